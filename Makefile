@@ -68,11 +68,16 @@ $(B)/obj/tests/unit/%.o: HARDEN := $(filter-out -D_FORTIFY_SOURCE=%,$(HARDEN))
 $(B)/obj/tests/fuzz/%.o: OPT := -O1 -g # half the time; they run no hot loops of their own
 LDFLAGS   = -pie -Wl,-z,relro,-z,now $(if $(SAN),-fsanitize=$(SAN)) $(if $(COV),--coverage)
 
-# ---- modules: one archive per directory, from all .c files except main.c and main_*.c ----
-archive   = $(B)/lib/lib$(subst /,-,$(1)).a
-AGENT    := $(addprefix agent/,api fence guard files machine peers trace) agent
-TOOLS    := tools tools/simulate
-MODULES  := util core core/events hb net proc store config report resource ocf monitor fence fence/agents disk volume postgres ctl ctl/channel ctl/site ctl/etcd setup $(AGENT) manage $(TOOLS) cli cli/compat rest
+# ---- modules: one archive for each directory, from every .c file except main.c and main_*.c ----
+archive   = $(B)/lib/lib$(subst /,-,$(1:lib/%=%)).a
+CORE     := agent/core $(addprefix agent/core/,fence group membership placement quorum replica site) lib/events
+DAEMON   := $(addprefix agent/,admin api daemon fence node peer site storage trace worker)
+HB       := hb/loader hb/udp hb/wire
+DISK     := disk/fs disk/quorum disk/scsi
+TOOL     := cli/tool cli/simulate
+MODULES  := $(addprefix lib/,config net proc store util varlink) $(CORE) $(DAEMON) $(HB) $(DISK) $(TOOL) \
+            $(addprefix agent/,manager monitor proxy report resource resource/ocf resource/postgres site/etcd site/proxy) \
+            disk/volume fence/agents fence/run cli cli/compat cli/setup rest
 module_src = $(filter-out $(1)/main.c $(1)/main_%.c,$(wildcard $(1)/*.c))
 module_obj = $(patsubst %.c,$(B)/obj/%.o,$(call module_src,$(1)))
 LIBS     := $(foreach m,$(MODULES),$(if $(call module_src,$(m)),$(call archive,$(m))))
@@ -90,19 +95,19 @@ $(B)/obj/%.o: %.c | libraries
 # Text files that are embedded in programs, each as a C array.
 text_array = $(call say,GEN,$@)mkdir -p $(@D); { printf 'extern const char $(1)[];\nconst char $(1)[] = {\n'; \
 	  od -An -v -tu1 $< | sed 's/\([0-9]\+\)/\1,/g'; printf '0};\n'; } >$@
-$(B)/obj/ctl/io.holdfast.Agent.varlink.c: ctl/io.holdfast.Agent.varlink
+$(B)/obj/lib/varlink/io.holdfast.Agent.varlink.c: lib/varlink/io.holdfast.Agent.varlink
 	$(call text_array,agent_varlink)
-$(B)/obj/ctl/org.varlink.service.varlink.c: ctl/org.varlink.service.varlink
+$(B)/obj/lib/varlink/org.varlink.service.varlink.c: lib/varlink/org.varlink.service.varlink
 	$(call text_array,service_varlink)
 $(B)/obj/rest/openapi.json.c: rest/openapi.json
 	$(call text_array,rest_openapi_json)
 PAGE := $(wildcard rest/page/*.html rest/page/*.css rest/page/*.js rest/page/*.svg)
 $(PAGE:%=$(B)/obj/%.c): $(B)/obj/%.c: %
 	$(call text_array,page_$(subst .,_,$(notdir $<)))
-TEXTS := $(B)/obj/ctl/io.holdfast.Agent.varlink.o $(B)/obj/ctl/org.varlink.service.varlink.o $(B)/obj/rest/openapi.json.o $(PAGE:%=$(B)/obj/%.o)
+TEXTS := $(B)/obj/lib/varlink/io.holdfast.Agent.varlink.o $(B)/obj/lib/varlink/org.varlink.service.varlink.o $(B)/obj/rest/openapi.json.o $(PAGE:%=$(B)/obj/%.o)
 $(TEXTS): %.o: %.c | libraries
 	$(call say,CC,$<)$(CC) $(CFLAGS) -c -o $@ $<
-$(B)/lib/libctl.a: $(B)/obj/ctl/io.holdfast.Agent.varlink.o $(B)/obj/ctl/org.varlink.service.varlink.o
+$(B)/lib/libvarlink.a: $(B)/obj/lib/varlink/io.holdfast.Agent.varlink.o $(B)/obj/lib/varlink/org.varlink.service.varlink.o
 $(B)/lib/librest.a: $(B)/obj/rest/openapi.json.o $(PAGE:%=$(B)/obj/%.o)
 
 # The BPF programs. Their object file, including its BTF, is embedded in the daemon as a byte array.
@@ -117,10 +122,10 @@ $(B)/obj/hb/bpf/object.c: $(B)/obj/hb/bpf/holdfast.bpf.o
 	  od -An -v -tu1 $< | sed 's/\([0-9]\+\)/\1,/g'; printf '};\nconst size_t hb_bpf_object_bytes = sizeof(hb_bpf_object);\n'; } >$@
 $(B)/obj/hb/bpf/object.o: $(B)/obj/hb/bpf/object.c hb/bpf/object.h
 	$(call say,CC,$<)$(CC) $(CPPFLAGS) $(CFLAGS) -c -o $@ $<
-$(B)/lib/libhb.a: $(B)/obj/hb/bpf/object.o
+$(B)/lib/libhb-loader.a: $(B)/obj/hb/bpf/object.o
 
 # Type information for the core state, which lets a daemon of a different build read that state in a
-# hot restart (agent/layout.h). The types must be those of the host, with its C library headers,
+# hot restart (agent/daemon/btf_migrate.h). The types must be those of the host, with its C library headers,
 # which clang does not read when it targets BPF. But only the BPF back end emits BTF, so the source
 # is compiled to LLVM IR for the host first.
 #
@@ -128,107 +133,99 @@ $(B)/lib/libhb.a: $(B)/obj/hb/bpf/object.o
 # declared for each enum in its headers, except for the following enums, which are never stored.
 TRANSIENT_ENUMS := core_event_type core_action_type resource_result address_probe_result core_fence_command peer_state qdisk_reply_kind \
                    event_id event_severity job_kind event_name_kind fence_on_outcome durability
-$(B)/obj/agent/core.btf: core/internal.h Makefile | libraries
-	$(call say,BTF,$@)mkdir -p $(@D); set -o pipefail; { printf '#include "core/internal.h"\nstruct core core;\n'; \
+$(B)/obj/agent/core.btf: agent/core/state.h Makefile | libraries
+	$(call say,BTF,$@)mkdir -p $(@D); set -o pipefail; { printf '#include "agent/core/state.h"\nstruct core core;\n'; \
 	  $(BPF_CC) $(CPPFLAGS) -w -E $< | sed -n 's/^enum \([a-z0-9_]*\) {.*/enum \1 enum_\1;/p' | grep -vw $(TRANSIENT_ENUMS:%=-e %); } | \
 	$(BPF_CC) $(CPPFLAGS) -std=gnu17 -fms-extensions -O2 -g -w -MMD -MP -MF $@.d -MT $@ -emit-llvm -x c -c -o $@.bc - && \
 	$(BPF_CC) -target bpf -g -Wno-override-module -x ir -c -o $@.o $@.bc && llvm-objcopy --dump-section .BTF=$@ $@.o /dev/null
 $(B)/obj/agent/core_layout.c: $(B)/obj/agent/core.btf
-	$(call say,GEN,$@){ printf '#include "agent/layout.h"\nstatic const unsigned char types[] __attribute__((aligned(8))) = {\n'; \
+	$(call say,GEN,$@){ printf '#include "agent/daemon/btf_migrate.h"\nstatic const unsigned char types[] __attribute__((aligned(8))) = {\n'; \
 	  od -An -v -tu1 $< | sed 's/\([0-9]\+\)/\1,/g'; printf '};\nconst struct struct_layout layout_of_core = {.types = types, .types_size = sizeof(types)};\n'; } >$@
-$(B)/obj/agent/core_layout.o: $(B)/obj/agent/core_layout.c agent/layout.h
+$(B)/obj/agent/core_layout.o: $(B)/obj/agent/core_layout.c agent/daemon/btf_migrate.h
 	$(call say,CC,$<)$(CC) $(CPPFLAGS) $(CFLAGS) -c -o $@ $<
-$(B)/lib/libagent.a: $(B)/obj/agent/core_layout.o
+$(B)/lib/libagent-daemon.a: $(B)/obj/agent/core_layout.o
 
-# The ABI hash of the messages between holdfastd and its worker process (agent/work.h).
-$(B)/obj/agent/work_form.c: proc/helper.h monitor/worker.h agent/files/files.h $(addprefix include/,proc.h monitor.h event.h cluster.h)
-	$(call say,GEN,$@)mkdir -p $(@D); printf '#include "agent/work.h"\nchar work_form[] = "$(VERSION)-%s";\n' $$(cat $^ | cksum | cut -d' ' -f1) >$@
-$(B)/obj/agent/work_form.o: $(B)/obj/agent/work_form.c agent/work.h | libraries
+# The ABI hash of the messages between holdfastd and its worker process (agent/worker/worker.h).
+$(B)/obj/agent/work_form.c: lib/proc/helper.h agent/monitor/worker.h agent/daemon/worker_client.h $(addprefix include/,proc.h ipc/monitor.h event.h cluster.h)
+	$(call say,GEN,$@)mkdir -p $(@D); printf '#include "agent/worker/worker.h"\nchar work_form[] = "$(VERSION)-%s";\n' $$(cat $^ | cksum | cut -d' ' -f1) >$@
+$(B)/obj/agent/work_form.o: $(B)/obj/agent/work_form.c agent/worker/worker.h | libraries
 	$(call say,CC,$<)$(CC) $(CPPFLAGS) $(CFLAGS) -c -o $@ $<
-$(B)/lib/libagent.a: $(B)/obj/agent/work_form.o
+$(B)/lib/libagent-daemon.a: $(B)/obj/agent/work_form.o
 
 # ---- programs ----
-PROGRAMS := $(if $(wildcard agent/main.c),$(B)/bin/holdfastd) $(if $(wildcard cli/main.c),$(B)/bin/holdfast) \
-            $(B)/bin/holdfast-work $(B)/bin/holdfast-once $(B)/bin/holdfast-manager $(B)/bin/holdfast-ocf \
-            $(if $(wildcard ctl/channel/main.c),$(B)/bin/holdfast-channel) \
-            $(if $(wildcard ctl/site/main.c),$(B)/bin/holdfast-site) \
-            $(if $(wildcard ctl/etcd/main.c),$(B)/bin/holdfast-etcd) \
-            $(if $(wildcard tools/main.c),$(B)/bin/holdfast-tool) $(B)/bin/holdfast-import $(B)/bin/holdfast-connections $(B)/bin/holdfast-postgres \
-            $(if $(wildcard setup/main.c),$(B)/bin/holdfast-setup) \
-            $(if $(wildcard cli/compat/main.c),$(B)/bin/holdfast-compat) \
-            $(if $(wildcard rest/main.c),$(B)/bin/holdfast-rest) $(B)/bin/holdfast-clients \
-            $(if $(wildcard disk/main.c),$(B)/bin/holdfast-disk) \
-            $(if $(wildcard volume/main.c),$(B)/bin/holdfast-volume $(B)/bin/holdfast-drbd) \
-            $(patsubst fence/agents/main_%.c,$(B)/bin/fence_holdfast_%,$(wildcard fence/agents/main_*.c)) \
-            $(if $(wildcard tests/sim/main.c),$(B)/bin/holdfast-sim)
+PROGRAMS := $(addprefix $(B)/bin/,holdfastd holdfast \
+              $(addprefix holdfast-,work once manager ocf channel site etcd tool import connections postgres \
+                setup compat rest clients disk volume drbd) \
+              $(patsubst fence/agents/main_%.c,fence_holdfast_%,$(wildcard fence/agents/main_*.c)) \
+              $(if $(wildcard tests/sim/main.c),holdfast-sim))
 all: $(PROGRAMS) ##! build the programs (default), into build/bin
 
 link      = $(call say,LD,$@)mkdir -p $(@D); $(CC) $(CFLAGS) $(LDFLAGS) -o $@ $(filter %.o,$^) \
             -Wl,--start-group $(filter %.a,$^) -Wl,--end-group $(PKG_LIBS) $(1)
-$(B)/bin/holdfastd: $(B)/obj/agent/main.o $(call lib,$(AGENT) report store config proc resource monitor fence ctl/site ctl/channel ctl net hb core core/events util) | $(B)/bin/holdfast-work $(B)/bin/holdfast-once
+$(B)/bin/holdfastd: $(B)/obj/agent/daemon/main.o $(call lib,$(DAEMON) agent/report lib/store lib/config lib/proc agent/resource agent/resource/postgres agent/monitor fence/run agent/site/proxy agent/proxy lib/varlink lib/net $(HB) $(CORE) lib/util) | $(B)/bin/holdfast-work $(B)/bin/holdfast-once
 	$(call link,$(EXPAT_LIBS))
-$(B)/bin/holdfast-once: $(B)/obj/agent/main_once.o $(call lib,agent agent/api agent/files store config fence resource proc ctl net hb core core/events util)
+$(B)/bin/holdfast-once: $(B)/obj/agent/admin/main.o $(call lib,$(DAEMON) lib/store lib/config fence/run agent/resource lib/proc lib/varlink lib/net $(HB) $(CORE) lib/util)
 	$(call link,$(EXPAT_LIBS))
-$(B)/bin/holdfast-work: $(B)/obj/agent/main_work.o $(call lib,$(AGENT) monitor config resource proc net ctl core core/events util)
+$(B)/bin/holdfast-work: $(B)/obj/agent/worker/main.o $(call lib,$(DAEMON) agent/monitor lib/config agent/resource lib/proc lib/net lib/varlink $(CORE) lib/util)
 	$(call own_link,$(call pkg,--libs libsystemd libnl-3.0 libconfig jansson) $(EXPAT_LIBS))
-$(B)/bin/holdfast-manager: $(B)/obj/manage/main.o $(call lib,manage report store config resource proc net ctl/site ctl/channel ctl core core/events util)
+$(B)/bin/holdfast-manager: $(B)/obj/agent/manager/main.o $(call lib,agent/manager agent/report lib/store lib/config agent/resource lib/proc lib/net agent/site/proxy agent/proxy lib/varlink $(CORE) lib/util)
 	$(call own_link,$(call pkg,--libs libsystemd libnl-3.0 libconfig jansson nettle) $(EXPAT_LIBS))
 PACEMAKER_TOOLS := attrd_updater cibadmin crm_attribute crm_master crm_mon crm_node crm_resource pacemakerd
-$(B)/bin/holdfast-ocf: $(B)/obj/ocf/main.o $(call lib,ocf ctl proc util)
+$(B)/bin/holdfast-ocf: $(B)/obj/agent/resource/ocf/main.o $(call lib,agent/resource/ocf lib/varlink lib/proc lib/util)
 	$(Q)mkdir -p $(@D)/pacemaker; for tool in $(PACEMAKER_TOOLS); do ln -sfn ../$(@F) $(@D)/pacemaker/$$tool; done
 	$(call own_link,$(call pkg,--libs libsystemd jansson))
-$(B)/bin/holdfast-tool: $(B)/obj/tools/main.o $(call lib,$(TOOLS) config resource fence proc net ctl core core/events util)
+$(B)/bin/holdfast-tool: $(B)/obj/cli/tool/main.o $(call lib,$(TOOL) lib/config agent/resource fence/run lib/proc lib/net lib/varlink $(CORE) lib/util)
 	$(call own_link,$(call pkg,--libs libsystemd libnl-3.0 libconfig jansson) $(EXPAT_LIBS))
-$(B)/bin/holdfast-import: tools/import/holdfast-import # finds its parts beside itself
+$(B)/bin/holdfast-import: cli/import/holdfast-import # finds its parts beside itself
 	$(call say,LN,$@)mkdir -p $(@D); ln -sfn $(abspath $<) $@
-$(B)/bin/holdfast-setup: $(B)/obj/setup/main.o $(call lib,setup ctl/channel ctl config resource fence proc net hb core core/events util)
+$(B)/bin/holdfast-setup: $(B)/obj/cli/setup/main.o $(call lib,cli/setup agent/proxy lib/varlink lib/config agent/resource fence/run lib/proc lib/net $(HB) $(CORE) lib/util)
 	$(call own_link,$(PKG_LIBS) $(TLS_LIBS) $(EXPAT_LIBS))
-$(B)/bin/holdfast-channel: $(B)/obj/ctl/channel/main.o $(call lib,ctl/channel ctl util)
+$(B)/bin/holdfast-channel: $(B)/obj/agent/proxy/main.o $(call lib,agent/proxy lib/varlink lib/util)
 	$(call link,$(TLS_LIBS))
-$(B)/bin/holdfast-site: $(B)/obj/ctl/site/main.o $(call lib,ctl/site ctl/channel ctl util)
+$(B)/bin/holdfast-site: $(B)/obj/agent/site/proxy/main.o $(call lib,agent/site/proxy agent/proxy lib/varlink lib/util)
 	$(call link,$(TLS_LIBS))
-$(B)/bin/holdfast-etcd: $(B)/obj/ctl/etcd/main.o $(call lib,ctl/etcd ctl/channel ctl util)
+$(B)/bin/holdfast-etcd: $(B)/obj/agent/site/etcd/main.o $(call lib,agent/site/etcd agent/proxy lib/varlink lib/util)
 	$(call own_link,$(call pkg,--libs libsystemd jansson nettle) $(CURL_LIBS))
-$(B)/bin/holdfast: $(B)/obj/cli/main.o $(call lib,cli ctl hb core core/events util)
+$(B)/bin/holdfast: $(B)/obj/cli/main.o $(call lib,cli lib/varlink $(HB) $(CORE) lib/util)
 	$(call link)
-$(B)/bin/holdfast-compat: $(B)/obj/cli/compat/main.o $(call lib,cli/compat cli ctl hb core core/events util)
+$(B)/bin/holdfast-compat: $(B)/obj/cli/compat/main.o $(call lib,cli/compat cli lib/varlink $(HB) $(CORE) lib/util)
 	$(call link)
 # Programs other than the daemon link only the libraries that they use. This matters for fence
 # agents, which are started once for each action.
 own_link = $(call say,LD,$@)mkdir -p $(@D); $(CC) $(CFLAGS) $(LDFLAGS) -o $@ $(filter %.o,$^) \
             -Wl,--start-group $(filter %.a,$^) -Wl,--end-group $(1)
-$(B)/bin/holdfast-rest: $(B)/obj/rest/main.o $(call lib,rest config ctl proc core/events util)
+$(B)/bin/holdfast-rest: $(B)/obj/rest/main.o $(call lib,rest lib/config lib/varlink lib/proc lib/events lib/util)
 	$(call own_link,$(call pkg,--libs libsystemd libconfig jansson) $(REST_LIBS))
-$(B)/bin/holdfast-connections: resource/holdfast-connections
+$(B)/bin/holdfast-connections: agent/resource/holdfast-connections
 	$(call say,LN,$@)mkdir -p $(@D); ln -sfn $(abspath $<) $@
-$(B)/bin/holdfast-clients: rest/clients/holdfast-clients # finds its parts beside itself
+$(B)/bin/holdfast-clients: rest/compat/holdfast-clients # finds its parts beside itself
 	$(call say,LN,$@)mkdir -p $(@D); ln -sfn $(abspath $<) $@
-$(B)/bin/holdfast-disk: $(B)/obj/disk/main.o $(call lib,disk store proc util)
+$(B)/bin/holdfast-disk: $(B)/obj/disk/main.o $(call lib,$(DISK) lib/store lib/proc lib/util)
 	$(call own_link,$(DISK_LIBS) $(call pkg,--libs jansson libconfig))
-$(B)/bin/holdfast-volume: $(B)/obj/volume/main.o $(call lib,volume proc util)
+$(B)/bin/holdfast-volume: $(B)/obj/disk/volume/main.o $(call lib,disk/volume lib/proc lib/util)
 	$(call own_link,$(call pkg,--libs libnl-3.0))
-$(B)/bin/holdfast-postgres: $(B)/obj/postgres/main.o $(call lib,postgres ctl proc util)
+$(B)/bin/holdfast-postgres: $(B)/obj/agent/resource/postgres/main.o $(call lib,agent/resource/postgres lib/varlink lib/proc lib/util)
 	$(call own_link,$(PQ_LIBS) $(call pkg,--libs jansson))
-$(B)/bin/holdfast-drbd: $(B)/obj/volume/main_drbd.o $(call lib,volume proc util)
+$(B)/bin/holdfast-drbd: $(B)/obj/disk/volume/main_drbd.o $(call lib,disk/volume lib/proc lib/util)
 	$(call own_link)
-$(B)/bin/fence_holdfast_ipmi: $(B)/obj/fence/agents/main_ipmi.o $(call lib,fence/agents proc util)
+$(B)/bin/fence_holdfast_ipmi: $(B)/obj/fence/agents/main_ipmi.o $(call lib,fence/agents lib/proc lib/util)
 	$(call own_link,$(FENCE_IPMI_LIBS))
-$(B)/bin/fence_holdfast_modbus: $(B)/obj/fence/agents/main_modbus.o $(call lib,fence/agents proc util)
+$(B)/bin/fence_holdfast_modbus: $(B)/obj/fence/agents/main_modbus.o $(call lib,fence/agents lib/proc lib/util)
 	$(call own_link,$(FENCE_MODBUS_LIBS))
-$(B)/bin/fence_holdfast_redfish: $(B)/obj/fence/agents/main_redfish.o $(call lib,fence/agents proc util)
+$(B)/bin/fence_holdfast_redfish: $(B)/obj/fence/agents/main_redfish.o $(call lib,fence/agents lib/proc lib/util)
 	$(call own_link,$(CURL_LIBS) $(TLS_LIBS) $(call pkg,--libs jansson))
-$(B)/bin/fence_holdfast_scsi: $(B)/obj/fence/agents/main_scsi.o $(call lib,fence/agents disk proc util)
+$(B)/bin/fence_holdfast_scsi: $(B)/obj/fence/agents/main_scsi.o $(call lib,fence/agents $(DISK) lib/proc lib/util)
 	$(call own_link,-lsgutils2)
-$(B)/bin/fence_holdfast_script: $(B)/obj/fence/agents/main_script.o $(call lib,fence/agents proc util)
+$(B)/bin/fence_holdfast_script: $(B)/obj/fence/agents/main_script.o $(call lib,fence/agents lib/proc lib/util)
 	$(call own_link)
-$(B)/bin/holdfast-sim: $(patsubst %.c,$(B)/obj/%.o,$(wildcard tests/sim/*.c)) $(call lib,hb core core/events util)
+$(B)/bin/holdfast-sim: $(patsubst %.c,$(B)/obj/%.o,$(wildcard tests/sim/*.c)) $(call lib,$(HB) $(CORE) lib/util)
 	$(call link)
 
 # ---- tests ----
 include tests/tests.mk
 
 # ---- style and tools ----
-SOURCES  := $(wildcard $(foreach d,$(MODULES) include,$(d)/*.[ch]) hb/bpf/*.[ch] tests/*/*.[ch])
+SOURCES  := $(wildcard $(foreach d,$(MODULES) disk hb include include/ipc,$(d)/*.[ch]) hb/bpf/*.[ch] tests/*/*.[ch])
 lint: ## static analysis of files that changed: make lint [FULL=1] [BASE=commit] [DEEP=1]
 	$(needs) lint
 	$(Q)tests/lint/run $(if $(filter 1,$(FULL)),--full) $(if $(filter 1,$(DEEP)),--deep) $(if $(BASE),--base '$(BASE)')

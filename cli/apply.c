@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
  * `holdfast config apply`: reads the file, shows the planned changes and asks for confirmation. The
- * transaction itself is described in include/transaction.h.
+ * transaction itself is described in include/config_client.h.
  */
 #include "cli/call.h"
 #include "cli/change.h"
@@ -9,9 +9,9 @@
 #include "cli/text.h"
 #include "cli/tool.h"
 #include "include/status.h"
-#include "include/transaction.h"
-#include "util/file.h"
-#include "util/utf8.h"
+#include "include/config_client.h"
+#include "lib/util/file.h"
+#include "lib/util/utf8.h"
 
 #include <errno.h>
 #include <fcntl.h>

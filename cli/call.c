@@ -3,7 +3,7 @@
 
 #include "cli/text.h"
 #include "include/status.h"
-#include "util/cleanup.h"
+#include "lib/util/cleanup.h"
 
 #include <errno.h>
 #include <string.h>

@@ -6,9 +6,9 @@
 #include "cli/tool.h"
 #include "include/cluster.h"
 #include "include/status.h"
-#include "util/clock.h"
-#include "util/parse.h"
-#include "util/time.h"
+#include "lib/util/clock.h"
+#include "lib/util/parse.h"
+#include "lib/util/time.h"
 
 #include <errno.h>
 #include <stdarg.h>

@@ -2,8 +2,8 @@
 /* Helpers for all commands: exiting, error messages, JSON output and option values. */
 #include "cli/cli.h"
 #include "cli/text.h"
-#include "util/file.h"
-#include "util/parse.h"
+#include "lib/util/file.h"
+#include "lib/util/parse.h"
 
 #include <assert.h>
 #include <errno.h>

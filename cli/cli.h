@@ -4,14 +4,14 @@
 
 /*
  * Definitions shared by all commands: output streams, exit codes, commands and options. cli.c has
- * the helpers, run.c parses the command line, and commands.c has the command table.
+ * the helpers, cmdline.c parses the command line, and commands.c has the command table.
  *
  * An error normally prints a message and exits the process, so a command frees only memory that it
  * allocates repeatedly. A command that must clean up or try alternatives sets `keep_going`.
  */
 
-#include "include/ctl.h"
-#include "include/member.h"
+#include "include/varlink.h"
+#include "include/find_member.h"
 
 #include <stdio.h>
 

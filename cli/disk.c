@@ -7,8 +7,8 @@
 #include "cli/render.h"
 #include "cli/text.h"
 #include "cli/tool.h"
-#include "include/disk.h"
-#include "util/parse.h"
+#include "include/ipc/disk.h"
+#include "lib/util/parse.h"
 
 #include <glob.h>
 #include <string.h>

@@ -10,7 +10,7 @@
 #include "include/status.h"
 #include "cli/text.h"
 #include "cli/tool.h"
-#include "util/clock.h"
+#include "lib/util/clock.h"
 
 #include <errno.h>
 #include <poll.h>

@@ -2,7 +2,7 @@
 #include "cli/call.h"
 #include "include/status.h"
 #include "cli/text.h"
-#include "util/time.h"
+#include "lib/util/time.h"
 
 #include <errno.h>
 #include <poll.h>

@@ -3,7 +3,7 @@
 #include "cli/call.h"
 #include "include/status.h"
 #include "cli/text.h"
-#include "util/time.h"
+#include "lib/util/time.h"
 
 #include <string.h>
 

@@ -4,7 +4,7 @@
 #include "cli/change.h"
 #include "cli/render.h"
 #include "cli/text.h"
-#include "util/clock.h"
+#include "lib/util/clock.h"
 
 #include <errno.h>
 #include <string.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * `holdfast node remove` stops the node, then applies a configuration without it (docs/protocol.md,
+ * `holdfast node remove` stops the node, then applies a configuration without it (docs/design/protocol.md,
  * J8).
  */
 #include "cli/call.h"
@@ -9,8 +9,8 @@
 #include "cli/text.h"
 #include "cli/tool.h"
 #include "include/status.h"
-#include "util/clock.h"
-#include "util/file.h"
+#include "lib/util/clock.h"
+#include "lib/util/file.h"
 
 #include <errno.h>
 #include <poll.h>

@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* `holdfast postgres create` and `promote` (docs/postgres.md). */
+/* `holdfast postgres create` and `promote` (docs/design/postgres.md). */
 #include "cli/call.h"
 #include "cli/change.h"
 #include "cli/config.h"
 #include "cli/text.h"
 #include "cli/tool.h"
 #include "include/status.h"
-#include "util/clock.h"
-#include "util/file.h"
-#include "util/parse.h"
+#include "lib/util/clock.h"
+#include "lib/util/file.h"
+#include "lib/util/parse.h"
 
 #include <glob.h>
 #include <poll.h>

@@ -2,7 +2,7 @@
 /* Renders a quorum disk: the last write of each node or, for `dump`, its complete contents. */
 #include "cli/render.h"
 #include "cli/text.h"
-#include "util/time.h"
+#include "lib/util/time.h"
 
 #include <string.h>
 

@@ -6,7 +6,7 @@
  */
 #include "cli/render.h"
 #include "cli/text.h"
-#include "util/time.h"
+#include "lib/util/time.h"
 
 #include <string.h>
 

@@ -7,7 +7,7 @@
 #include "cli/tool.h"
 #include "include/hb.h"
 #include "include/status.h"
-#include "util/clock.h"
+#include "lib/util/clock.h"
 
 #include <errno.h>
 #include <string.h>

@@ -5,7 +5,7 @@
 #include "cli/render.h"
 #include "cli/text.h"
 #include "include/status.h"
-#include "util/clock.h"
+#include "lib/util/clock.h"
 
 #include <poll.h>
 #include <string.h>

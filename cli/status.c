@@ -5,7 +5,7 @@
 #include "cli/call.h"
 #include "cli/render.h"
 #include "cli/text.h"
-#include "util/clock.h"
+#include "lib/util/clock.h"
 
 #include <string.h>
 #include <time.h>

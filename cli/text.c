@@ -2,8 +2,8 @@
 #include "cli/text.h"
 
 #include "include/status.h"
-#include "util/parse.h"
-#include "util/utf8.h"
+#include "lib/util/parse.h"
+#include "lib/util/utf8.h"
 
 #include <assert.h>
 #include <stdarg.h>

@@ -3,8 +3,8 @@
 
 #include "cli/call.h"
 #include "include/status.h"
-#include "util/file.h"
-#include "util/program.h"
+#include "lib/util/file.h"
+#include "lib/util/program.h"
 
 #include <errno.h>
 #include <fcntl.h>

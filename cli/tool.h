@@ -4,7 +4,7 @@
 
 /*
  * Runs the helper programs that work without an agent: holdfast-tool for configuration files
- * (tools/tools.h), and holdfast-disk. argv[0] is the program's name.
+ * (cli/tool/tools.h), and holdfast-disk. argv[0] is the program's name.
  */
 
 #include "cli/cli.h"

@@ -6,9 +6,9 @@
 #include "cli/text.h"
 #include "cli/tool.h"
 #include "include/status.h"
-#include "util/clock.h"
-#include "util/file.h"
-#include "util/parse.h"
+#include "lib/util/clock.h"
+#include "lib/util/file.h"
+#include "lib/util/parse.h"
 
 #include <errno.h>
 #include <fcntl.h>

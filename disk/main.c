@@ -3,16 +3,16 @@
  * holdfast-disk does all I/O on shared disks for holdfastd, because a disk may hang forever. It
  * runs with a timeout for each file system operation, and continuously for the quorum disk.
  */
-#include "disk/audit.h"
-#include "disk/quorum.h"
-#include "disk/mount.h"
-#include "disk/paths.h"
-#include "disk/queueing.h"
+#include "disk/scsi/audit.h"
+#include "disk/quorum/quorum.h"
+#include "disk/fs/mount.h"
+#include "disk/scsi/paths.h"
+#include "disk/scsi/queueing.h"
 
-#include "include/disk.h"
-#include "util/log.h"
-#include "util/parse.h"
-#include "util/why.h"
+#include "include/ipc/disk.h"
+#include "lib/util/log.h"
+#include "lib/util/parse.h"
+#include "lib/util/errmsg.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -3,13 +3,13 @@
 #define HF_HB_INTERNAL_H
 
 /*
- * Definitions shared by the files of the wire codec: section types, sizes (docs/wire.md) and range
- * checks. One function both encodes and decodes each part (util/codec.h). Checks apply only when
+ * Definitions shared by the files of the wire codec: section types, sizes (docs/design/wire.md) and range
+ * checks. One function both encodes and decodes each part (lib/util/codec.h). Checks apply only when
  * decoding; the sender is responsible for the values that it encodes.
  */
 
 #include "include/hb.h"
-#include "include/rows.h"
+#include "include/record_codec.h"
 
 #define WIRE_MAGIC 0x48466862U /* "HFhb" */
 #define WIRE_MAJOR 5
@@ -112,7 +112,7 @@ static inline void wire_section_end(const struct codec *c, uint8_t *length)
 	codec_put_u16(&w, (uint16_t)(c->at - length - 2));
 }
 
-/* ---- hb/wire.c ---- */
+/* ---- hb/wire/wire.c ---- */
 
 /* Decodes a datagram whose header and HMAC have been checked; sets all of *ret but `key`. */
 enum hb_drop_reason wire_decode_authenticated(const uint8_t *data, size_t n,
@@ -120,7 +120,7 @@ enum hb_drop_reason wire_decode_authenticated(const uint8_t *data, size_t n,
 					      struct heartbeat_records *records,
 					      struct hb_decoded *ret);
 
-/* ---- hb/wire_body.c ---- */
+/* ---- hb/wire/wire_body.c ---- */
 
 /*
  * Returns true if a successfully decoded body is a continuation, which omits the per-peer entries

@@ -6,12 +6,12 @@
  * Types that all modules share: limits, the heartbeat that each node broadcasts, and the records in
  * it. A desired record is written by the coordinator and says what should be; an observed record is
  * written by each node and says what is. Fields that end in _us are microseconds. Rule numbers
- * refer to docs/protocol.md and the other design documents.
+ * refer to docs/design/protocol.md and the other design documents.
  */
 
-#include "util/mac_list.h"
-#include "util/mask.h"
-#include "util/time.h"
+#include "lib/util/mac_list.h"
+#include "lib/util/mask.h"
+#include "lib/util/time.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -43,7 +43,7 @@ enum node_mode {
 	NODE_MODE_COUNT_
 };
 
-/* An agreed membership (docs/protocol.md, "Views"). Epoch 0 means no view. */
+/* An agreed membership (docs/design/protocol.md, "Views"). Epoch 0 means no view. */
 struct view {
 	uint64_t epoch;
 	node_mask members;
@@ -87,7 +87,7 @@ enum placement_cause {
 	CAUSE_COLOCATION, /* Colocated groups move and stop together (G21). */
 	/* Clients cannot reach the owner (G16), or the owner has lost its disk (E23). */
 	CAUSE_LINK,
-	CAUSE_SITE,	     /* Another site is active (docs/sites.md). */
+	CAUSE_SITE,	     /* Another site is active (docs/design/sites.md). */
 	CAUSE_CONFIG_CHANGE, /* The group's configuration has changed (C7). */
 	CAUSE_COUNT_
 };
@@ -123,7 +123,7 @@ enum cluster_mode {
 	CLUSTER_MODE_COUNT_
 };
 
-/* The role of this cluster in a pair of sites (docs/sites.md). */
+/* The role of this cluster in a pair of sites (docs/design/sites.md). */
 enum site_role {
 	SITE_PASSIVE,
 	SITE_TAKING,  /* Is becoming active without a handover from the other site. */
@@ -185,7 +185,7 @@ struct monitor_observed {
 };
 
 /*
- * The cluster's record of which replicas of a volume hold the current data (docs/volumes.md, U3).
+ * The cluster's record of which replicas of a volume hold the current data (docs/design/volumes.md, U3).
  */
 struct volume_desired {
 	struct record_version version;
@@ -213,7 +213,7 @@ enum replica_state {
 	REPLICA_STATE_COUNT_
 };
 
-/* Whether a node may be missing the newest record of a volume (docs/volumes.md, U11). */
+/* Whether a node may be missing the newest record of a volume (docs/design/volumes.md, U11). */
 enum record_staleness {
 	MAYBE_STALE_NO,
 	MAYBE_STALE_LOCAL, /* The node has lost its state or never had the record. */
@@ -320,7 +320,7 @@ struct resource_observed {
 	uint8_t failures; /* since the group's attempt number changed; saturates */
 };
 
-/* A node's progress in fencing another node, the target (docs/fencing.md). */
+/* A node's progress in fencing another node, the target (docs/design/fencing.md). */
 enum fence_state {
 	FENCE_IDLE,
 	FENCE_DELAYED, /* This node is the executor and waits for the fence delay (X10). */
@@ -503,7 +503,7 @@ struct heartbeat_header {
 	uint64_t ratio_left_us; /* remaining duration of the timeout multiplier in `cluster` (R2) */
 	/*
 	 * How long no other site can become active, according to the sender's own renewal of the
-	 * site lease (docs/sites.md, Z3).
+	 * site lease (docs/design/sites.md, Z3).
 	 */
 	/*
 	 * In units of SITE_LEASE_UNIT_US. The passive site reports its peer-site lease here (Z12).
@@ -541,7 +541,7 @@ struct heartbeat_header {
 
 /*
  * Returns the probers with which the sender offers heartbeat offload, or 0 if it does not offer it
- * (docs/kernel.md, K19).
+ * (docs/design/kernel.md, K19).
  */
 static inline node_mask heartbeat_offload_probers(const struct heartbeat_header *header)
 {
@@ -566,7 +566,7 @@ struct connectivity {
 };
 
 /* The report travels in `age_us` of the sender's own entry, where older versions send 0 and which
- * they never read (docs/wire.md). Bits 4 to 7 and 15 are reserved, and ignored on receipt. */
+ * they never read (docs/design/wire.md). Bits 4 to 7 and 15 are reserved, and ignored on receipt. */
 static inline uint32_t connectivity_pack(struct connectivity report)
 {
 	return (uint32_t)report.delay_ms << 16 | (uint32_t)report.loss_percent << 8 |
@@ -623,7 +623,7 @@ struct heartbeat_records {
 	struct volume_observed observed_volumes[VOLUMES_MAX];
 };
 
-/* The probe that a daemon sends to a peer's BPF responder on each link (docs/kernel.md). */
+/* The probe that a daemon sends to a peer's BPF responder on each link (docs/design/kernel.md). */
 struct bpf_probe_request {
 	uint64_t incarnation;	 /* of the prober */
 	ha_time stamp;		 /* send time on the prober's clock; echoed in the reply */

@@ -9,9 +9,9 @@
  */
 
 #include "include/core.h"
-#include "include/ctl.h"
+#include "include/varlink.h"
 #include "include/net.h"
-#include "util/cleanup.h"
+#include "lib/util/cleanup.h"
 
 #include <stdio.h>
 #include <sys/socket.h>
@@ -39,7 +39,7 @@ enum config_section {
 	CONFIG_LOCAL_SITE,
 	/*
 	 * The remaining sections are written by the agents, not by the administrator
-	 * (config/managed.c).
+	 * (lib/config/managed.c).
 	 */
 	CONFIG_MANAGED,
 	CONFIG_VOLUME,
@@ -141,7 +141,7 @@ struct monitor_config {
 
 enum fence_cuts { FENCE_CUTS_POWER, FENCE_CUTS_STORAGE };
 
-/* A fence agent with its parameters (docs/fencing.md). Strings are allocated. */
+/* A fence agent with its parameters (docs/design/fencing.md). Strings are allocated. */
 struct fence_device_config {
 	char name[NAME_SIZE];
 	unsigned int line;
@@ -192,7 +192,7 @@ struct watchdog_config {
 
 #define DISK_ID_SIZE 17 /* 16 hexadecimal digits */
 
-/* The quorum disk (docs/disk.md). `device` is NULL if there is none. */
+/* The quorum disk (docs/design/disk.md). `device` is NULL if there is none. */
 struct quorum_disk_config {
 	char *device;
 	char id[DISK_ID_SIZE]; /* The ID that the label on the device must have. */
@@ -200,7 +200,7 @@ struct quorum_disk_config {
 	unsigned int line;
 };
 
-/* ---- replicated volumes (docs/volumes.md) ---- */
+/* ---- replicated volumes (docs/design/volumes.md) ---- */
 
 #define VOLUME_REPLICAS	  2
 #define VOLUME_BYTES_UNIT (4U << 20) /* Volume sizes are multiples of this. */
@@ -231,13 +231,13 @@ struct volume_config {
 	uint64_t created_s, deleted_s, purged_s, moved_s;
 	/*
 	 * Client metadata; the snapshot to roll back to; the nodes of a replica move
-	 * (include/copies.h).
+	 * (include/config_replicas.h).
 	 */
 	char *notes, *back, *from, *to;
 };
 
 /*
- * A resource that replicates its own data (docs/postgres.md). The core treats it as an additional
+ * A resource that replicates its own data (docs/design/postgres.md). The core treats it as an additional
  * volume.
  */
 struct database_config {
@@ -260,7 +260,7 @@ struct local_site_config {
 	 * the operator's control.
 	 */
 	bool operators_pair;
-	/* Election of the active site (docs/sites.md). */
+	/* Election of the active site (docs/design/sites.md). */
 	uint64_t lease_us;
 	char **etcd; /* URLs of the etcd members; NULL if etcd is not used. */
 	char *etcd_ca, *etcd_certificate, *etcd_key, *etcd_user, *etcd_password_file;
@@ -333,7 +333,7 @@ struct node_config {
 	uint32_t votes;
 	bool witness;
 	/*
-	 * Only the name and the position, which determines the node ID, remain (docs/protocol.md,
+	 * Only the name and the position, which determines the node ID, remain (docs/design/protocol.md,
 	 * J8). The node is treated like a witness without a vote or an address.
 	 */
 	bool removed;
@@ -533,7 +533,7 @@ bool config_fencing_breaks_tie(const struct config *config);
 bool config_has_arbiter(const struct config *config);
 /* Rule A23: nodes ping the arbiter and compare the results, whether or not it has a vote. */
 bool config_pings_arbiter(const struct config *config);
-/* Returns true if a quorum disk breaks the tie in an even split (docs/disk.md, B10). */
+/* Returns true if a quorum disk breaks the tie in an even split (docs/design/disk.md, B10). */
 bool config_has_quorum_disk(const struct config *config);
 /*
  * Returns true if this node's watchdog stops its services before another node may take over on
@@ -600,7 +600,7 @@ uint64_t config_group_max_start_us(const struct config *config, uint16_t group, 
 /* Formats all failover times as a report. The caller frees the result; NULL if out of memory. */
 char *config_format_failover_times(const struct config *config);
 
-/* ---- two sites, one active (docs/sites.md) ---- */
+/* ---- two sites, one active (docs/design/sites.md) ---- */
 
 /* Returns the paired site, or NULL if there is none. */
 const struct site_config *config_get_paired_site(const struct config *config);
@@ -747,13 +747,13 @@ enum config_resource_change config_classify_change(const struct config *from,
 						   const struct config *to, uint16_t resource);
 /*
  * Sets bit g if group g of `from` has a resource that `to` removes or changes. Such a group must be
- * offline when `to` is applied (docs/operations.md, C4).
+ * offline when `to` is applied (docs/design/operations.md, C4).
  */
 void config_find_affected_groups(const struct config *from, const struct config *to,
 				 uint8_t ret[GROUPS_MAX / 8]);
 /*
  * Lists the changes that a running process cannot apply, one per line, or "" if there are none. A
- * `hot_restart` can also change nodes, votes and links (docs/protocol.md, J1). The caller frees the
+ * `hot_restart` can also change nodes, votes and links (docs/design/protocol.md, J1). The caller frees the
  * result; NULL if out of memory.
  */
 char *config_list_restart_reasons(const struct config *from, const struct config *to,

@@ -5,7 +5,7 @@
 /*
  * The core makes all decisions of one node, as a pure state machine. It uses no file descriptor and
  * no clock, allocates nothing after core_new(), and always turns the same events into the same
- * actions. The daemon and the simulator run the same object code. docs/protocol.md is the
+ * actions. The daemon and the simulator run the same object code. docs/design/protocol.md is the
  * specification, and comments cite its rule numbers.
  *
  * Fields that end in _us are microseconds. An ha_time is on the local boot-time clock unless a
@@ -15,9 +15,9 @@
 
 #include "include/core_config.h"
 #include "include/event.h"
-#include "include/quorum_disk.h"
+#include "include/ipc/qdisk.h"
 #include "include/site_role.h"
-#include "util/cleanup.h"
+#include "lib/util/cleanup.h"
 
 struct core;
 
@@ -729,7 +729,7 @@ enum group_block {
 	GROUP_BLOCK_UNCHECKED,
 	GROUP_BLOCK_HALTED, /* a final action has stopped it (rule G14) */
 	GROUP_BLOCK_DATA,   /* No available node has up-to-date replicas of all its volumes (U5). */
-	GROUP_BLOCK_SITE,   /* this site is not the active one (docs/sites.md) */
+	GROUP_BLOCK_SITE,   /* this site is not the active one (docs/design/sites.md) */
 	GROUP_BLOCK_IN_USE, /* Its disk is in use outside the cluster on another node (G30). */
 	GROUP_BLOCK_CONFIG_CHANGE, /* It is paused for a configuration change (C7). */
 	GROUP_BLOCK_COUNT_

@@ -158,7 +158,7 @@ struct core_monitor_config {
 	uint64_t script_timeout_us;
 };
 
-/* A replicated volume (docs/volumes.md). */
+/* A replicated volume (docs/design/volumes.md). */
 struct core_volume_config {
 	char name[NAME_SIZE];
 	node_mask replica_nodes; /* the nodes that have a replica */
@@ -209,7 +209,7 @@ struct core_config {
 	/* The arbiter has no vote, but shows which nodes clients can reach (A23). */
 	bool pings_arbiter;
 	uint64_t disk_timeout_us; /* duration of the quorum disk lock (B5); 0: no quorum disk */
-	/* Two sites, of which one is active (docs/sites.md). */
+	/* Two sites, of which one is active (docs/design/sites.md). */
 	bool site;		/* This cluster is paired with another site. */
 	bool site_odd;		/* This site uses the odd terms for its switches. */
 	uint64_t site_lease_us; /* duration of the site lease in etcd; 0: etcd is not used */
@@ -227,7 +227,7 @@ struct core_config {
 	 * The caller calls core_build_probe() with each CORE_ACTION_SEND. Needed to replay a trace.
 	 */
 	bool probes;
-	/* Fencing (docs/fencing.md). */
+	/* Fencing (docs/design/fencing.md). */
 	bool fence_tie;	       /* In an even split, one half may fence the other (X8). */
 	bool fence_reboot;     /* Power a node on again after it was confirmed off (X7b). */
 	uint8_t fence_retries; /* immediate retries of one level */

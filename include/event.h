@@ -102,7 +102,7 @@ enum event_id {
 	EVENT_PROBES_UNANSWERED = 321, /* the evidence for a takeover (A5) */
 	EVENT_LEASE_STARVED = 330,     /* grants arrive too late for a lease (rule L21) */
 	EVENT_LEASE_STARVED_END = 331,
-	/* 35x: fencing (docs/fencing.md) */
+	/* 35x: fencing (docs/design/fencing.md) */
 	EVENT_FENCE_ORDERED = 350, /* An executor was chosen. */
 	EVENT_FENCE_DELAYED = 351,
 	EVENT_FENCE_STARTED = 352, /* one attempt at one level */
@@ -314,7 +314,7 @@ enum site_undo {
 enum event_severity { EVENT_INFO, EVENT_NOTICE, EVENT_WARNING, EVENT_ERROR, EVENT_SEVERITY_COUNT_ };
 
 /*
- * The evidence that an absent node runs nothing, which allows a takeover (docs/protocol.md, Q1 to
+ * The evidence that an absent node runs nothing, which allows a takeover (docs/design/protocol.md, Q1 to
  * Q6).
  */
 enum down_confirmation {
@@ -361,7 +361,7 @@ enum monitor_skip {
 };
 
 /*
- * Jobs, which continue after their requester has disconnected (docs/volumes.md, H1). This is the
+ * Jobs, which continue after their requester has disconnected (docs/design/volumes.md, H1). This is the
  * first argument of the EVENT_JOB_* events.
  */
 enum job_kind {

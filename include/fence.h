@@ -4,7 +4,7 @@
 
 /*
  * Fence devices: the operations on one level of devices, the process that executes them, and its
- * output (docs/fencing.md). The core decides which node is fenced, when, and by which node.
+ * output (docs/design/fencing.md). The core decides which node is fenced, when, and by which node.
  */
 
 #include "include/config.h"

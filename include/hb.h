@@ -3,12 +3,12 @@
 #define HF_HB_H
 
 /*
- * Heartbeats: cluster keys, the wire codec (pure, hb/wire.c), and the UDP transport (hb/lan.c),
- * which sends by unicast over 1 to 8 links. docs/wire.md describes the format.
+ * Heartbeats: cluster keys, the wire codec (pure, hb/wire/wire.c), and the UDP transport (hb/udp/udp.c),
+ * which sends by unicast over 1 to 8 links. docs/design/wire.md describes the format.
  */
 
 #include "include/cluster.h"
-#include "util/cleanup.h"
+#include "lib/util/cleanup.h"
 
 #include <poll.h>
 #include <sys/socket.h>
@@ -20,7 +20,7 @@
 
 struct hb_keys {
 	uint8_t n;
-	uint8_t sign; /* Index of the signing key. It is 0, except in hb/lan.c during a rotation. */
+	uint8_t sign; /* Index of the signing key. It is 0, except in hb/udp/udp.c during a rotation. */
 	uint32_t id[HB_KEYS_MAX]; /* First 32 bits of the key's SHA-256; sent in each datagram. */
 	uint8_t key[HB_KEYS_MAX][HB_KEY_BYTES];
 };
@@ -52,7 +52,7 @@ void hb_keys_wipe(struct hb_keys *keys);
 enum hb_message_type {
 	HB_MESSAGE_HEARTBEAT = 1,
 	HB_MESSAGE_EVENTS = 2,
-	/* The reply of a peer's kernel to our probe; decoded by hb/probe.c. */
+	/* The reply of a peer's kernel to our probe; decoded by hb/wire/wire_probe.c. */
 	HB_MESSAGE_PROBE_REPLY = 3,
 };
 
@@ -142,7 +142,7 @@ size_t hb_wire_encode_heartbeat(const struct heartbeat *v, const struct hb_limit
 				uint8_t out[HB_DATAGRAM_MAX]);
 
 /*
- * Selection of the records that each peer receives with a heartbeat (docs/wire.md, Parts). A zeroed
+ * Selection of the records that each peer receives with a heartbeat (docs/design/wire.md, Parts). A zeroed
  * struct hb_tx_state means that nothing has been sent yet. Call hb_tx_plan_heartbeat() for each
  * heartbeat, then encode one part for each cursor that hb_tx_next_part() returns.
  */

@@ -9,9 +9,9 @@
  * events. A `struct net` serves the network namespace of the thread that called net_new().
  */
 
-#include "util/cleanup.h"
-#include "util/mac_list.h"
-#include "util/time.h"
+#include "lib/util/cleanup.h"
+#include "lib/util/mac_list.h"
+#include "lib/util/time.h"
 
 #include <netinet/in.h>
 #include <stdbool.h>

@@ -9,8 +9,8 @@
  * as asynchronous jobs; other processes use the proc_watch functions.
  */
 
-#include "util/cleanup.h"
-#include "util/time.h"
+#include "lib/util/cleanup.h"
+#include "lib/util/time.h"
 
 #include <limits.h>
 #include <systemd/sd-event.h>
@@ -43,7 +43,7 @@ struct proc_program {
 	char *const *env; /* If NULL, the environment contains only PATH. */
 	/*
 	 * Additional variables in the form "NAME=file", or NULL. The new process reads each value
-	 * from the first line of a file that only root can read (util/secret.h).
+	 * from the first line of a file that only root can read (lib/util/secret.h).
 	 */
 	char *const *secrets;
 	const char *user; /* The user to run as; NULL for root. */
@@ -113,7 +113,7 @@ static inline bool proc_succeeded(const struct proc_result *end)
 
 /* ---- asynchronous jobs, for the agent ---- */
 
-/* The set of running jobs. A small helper process forks them on request (proc/helper.h). */
+/* The set of running jobs. A small helper process forks them on request (lib/proc/helper.h). */
 struct proc_jobs;
 
 /*

@@ -5,7 +5,7 @@
 /*
  * Maps each kind of request to the type of object that it refers to. The core uses this to execute
  * a request, holdfastd to submit it, and the manager to report its result. The heartbeat format
- * depends on it too (docs/wire.md).
+ * depends on it too (docs/design/wire.md).
  */
 
 #include "include/cluster.h"

@@ -6,10 +6,10 @@
  * The resource layer of this node: it executes the core's start and stop operations, keeps run
  * markers, and reports the results.
  *
- * Each resource type has a driver in its own file and an entry in resource/types.c. Its struct
+ * Each resource type has a driver in its own file and an entry in agent/resource/types.c. Its struct
  * resource_type defines how it is configured, validated, started, stopped and probed; no other code
  * knows the type. Code that waits for programs is not part of holdfastd, and is kept in
- * resource/inspect.c and resource/looks.c.
+ * agent/resource/inspect.c and agent/resource/health_checks.c.
  *
  * A resource has an index into the configuration, which a reload may change, and a number, which is
  * stable.
@@ -17,7 +17,7 @@
 
 #include "include/config_key.h"
 #include "include/event.h"
-#include "include/instance.h"
+#include "include/clone.h"
 #include "include/proc.h"
 
 /* ---- Resource types ---- */
@@ -84,7 +84,7 @@ struct env_builder;
 
 /* The arguments of a call to a driver. */
 struct resource_command {
-	struct resources *resources; /* for the callbacks in resource/types.h */
+	struct resources *resources; /* for the callbacks in agent/resource/types.h */
 	const struct resource_config *config;
 	void *priv;	    /* the driver's part of the configuration */
 	void *state;	    /* per-type state, as created by init() */
@@ -111,7 +111,7 @@ struct resource_type {
 	const char *name; /* as in the configuration file: type = "fip" */
 
 	/* ---- Configuration ---- */
-	/* in addition to the keys common to all resources (config/keys.c) */
+	/* in addition to the keys common to all resources (lib/config/keys.c) */
 	const struct config_key *keys;
 	size_t priv_size;    /* size of the private struct that the keys fill */
 	bool is_address;     /* the private struct begins with a struct net_fip_config */
@@ -223,7 +223,7 @@ struct resource_type {
 	bool (*watches_processes)(const struct resource_config *resource);
 	/*
 	 * For types whose results are verified against the kernel (G33 to G35): adds the options of
-	 * resource/footprint.h that describe the resource. `state` is the per-type state while the
+	 * agent/resource/footprint.h that describe the resource. `state` is the per-type state while the
 	 * driver is reporting a result, and NULL otherwise. NULL if the driver queries the kernel
 	 * itself.
 	 */
@@ -288,7 +288,7 @@ static inline bool resource_is_isolated(const struct resource_config *resource)
 
 /*
  * How a running resource is monitored. These functions run in a process that may block
- * (monitor/resource.c).
+ * (agent/monitor/resource.c).
  */
 struct resource_monitor_ops {
 	/*

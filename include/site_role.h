@@ -3,7 +3,7 @@
 #define HF_SITE_ROLE_H
 
 /*
- * Two sites, of which one is active (docs/sites.md): the core's inputs from the other site and from
+ * Two sites, of which one is active (docs/design/sites.md): the core's inputs from the other site and from
  * etcd, and its status query. Fields that end in _us are microseconds.
  */
 
@@ -11,7 +11,7 @@
 
 /*
  * What the other site reports periodically about itself while it has quorum. It reports only a role
- * that is on the disks of its members (docs/sites.md).
+ * that is on the disks of its members (docs/design/sites.md).
  */
 struct peer_site_report {
 	uint32_t term;

@@ -5,14 +5,14 @@
 /*
  * Persistent storage: the state file (promises and desired state) and the event ring. The agent
  * never writes to disk itself. The child process "holdfast-store", started before the agent becomes
- * real-time, does, so that a hung disk delays promises but not heartbeats. docs/disk-formats.md
+ * real-time, does, so that a hung disk delays promises but not heartbeats. docs/design/disk-formats.md
  * describes both files.
  */
 
 #include "include/cluster.h"
 #include "include/event.h"
-#include "util/cleanup.h"
-#include "util/codec.h"
+#include "lib/util/cleanup.h"
+#include "lib/util/codec.h"
 
 #define STORE_ERROR_SIZE 512
 #define STATE_FILE	 "state" /* in the state directory, /var/lib/holdfast */
@@ -49,7 +49,7 @@ _must_check_ int state_decode_slot(const uint8_t in[STATE_SLOT_BYTES], struct du
 
 /*
  * Input for recovering a damaged or lost state file, supplied by an administrator from the state of
- * the other nodes (docs/disk-formats.md, Recovery). No value in the new file is lower than these or
+ * the other nodes (docs/design/disk-formats.md, Recovery). No value in the new file is lower than these or
  * than what can still be read from the damaged file, which is kept as "state.damaged-N".
  */
 struct state_reset_options {
@@ -93,7 +93,7 @@ struct event_record {
 	int64_t local_us; /* On the boot-time clock; negative if it was before this node booted. */
 	/* The incarnation of this node to which that clock value refers. */
 	uint64_t local_incarnation;
-	/* The names that the indexes in the event referred to; see report/names.h. */
+	/* The names that the indexes in the event referred to; see agent/report/event_names.h. */
 	uint8_t names[EVENT_NAMES_BYTES];
 };
 

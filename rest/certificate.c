@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 #include "rest/certificate.h"
 
-#include "util/clock.h"
-#include "util/file.h"
-#include "util/log.h"
-#include "util/secret.h"
+#include "lib/util/clock.h"
+#include "lib/util/file.h"
+#include "lib/util/log.h"
+#include "lib/util/secret.h"
 
 #include <assert.h>
 #include <errno.h>

@@ -4,7 +4,7 @@
 
 /* The settings of holdfast-rest.conf(5). Their limits and defaults are in the table in config.c. */
 
-#include "util/cleanup.h"
+#include "lib/util/cleanup.h"
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 #include "rest/failure.h"
-#include "util/utf8.h"
+#include "lib/util/utf8.h"
 
 #include <errno.h>
 #include <stdarg.h>

@@ -3,10 +3,10 @@
 #define HF_REST_FAILURE_H
 
 /*
- * Request errors and the result envelope that reports them (docs/rest.md, Replies). Pure functions.
+ * Request errors and the result envelope that reports them (docs/design/rest.md, Replies). Pure functions.
  */
 
-#include "util/cleanup.h"
+#include "lib/util/cleanup.h"
 
 #include <jansson.h>
 #include <stdbool.h>

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Startup, main loop and shutdown of the gateway process. */
 #include "rest/gateway.h"
-#include "util/clock.h"
-#include "util/log.h"
+#include "lib/util/clock.h"
+#include "lib/util/log.h"
 
 #include <errno.h>
 #include <malloc.h>

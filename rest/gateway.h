@@ -5,18 +5,18 @@
 /*
  * Internals of the unprivileged gateway process. Its files, from the lowest layer up:
  *
- *   rest/ask.c       calls the agent
+ *   rest/agent_client.c       calls the agent
  *   rest/http.c      runs libmicrohttpd
- *   rest/identify.c  authenticates clients
- *   rest/door.c      accepts connections
- *   rest/status.c    caches the agent's status
- *   rest/order.c     executes operations
- *   rest/stream.c    streams events
+ *   rest/auth.c  authenticates clients
+ *   rest/listener.c      accepts connections
+ *   rest/status_cache.c    caches the agent's status
+ *   rest/execute.c     executes operations
+ *   rest/event_stream.c    streams events
  *   rest/live.c      streams status changes
- *   rest/foresee.c   runs simulations
- *   rest/page.c      serves the web UI
- *   rest/clients.c, rest/tcf.c  serve the APIs of other products
- *   rest/serve.c     handles a request from its headers to its reply
+ *   rest/simulate.c   runs simulations
+ *   rest/web_ui.c      serves the web UI
+ *   rest/compat_bridge.c, rest/federation.c  serve the APIs of other products
+ *   rest/request.c     handles a request from its headers to its reply
  *   rest/gateway.c   starts and stops the process
  *
  * Each connection has a libmicrohttpd thread, which may block. The main thread
@@ -24,16 +24,16 @@
  * lock protects all shared state; every thread holds it except while it blocks.
  */
 
-#include "include/ctl.h"
-#include "include/member.h"
-#include "rest/keeper.h"
-#include "rest/known.h"
+#include "include/varlink.h"
+#include "include/find_member.h"
+#include "rest/privsep.h"
+#include "rest/login_cache.h"
 #include "rest/metrics.h"
 #include "rest/operate.h"
-#include "rest/seal.h"
-#include "rest/show.h"
+#include "rest/token.h"
+#include "rest/get_reply.h"
 
-#include "util/log.h"
+#include "lib/util/log.h"
 
 #include <microhttpd.h>
 
@@ -108,7 +108,7 @@ struct MHD_Response *http_events(MHD_ContentReaderCallback read, void *cls,
 /* Restarts the connection's inactivity timer (REPLY_STALL_S). */
 void http_restart_idle_timer(struct MHD_Connection *http);
 
-/* ---- door.c ---- */
+/* ---- listener.c ---- */
 
 struct connection {
 	struct connection *next;
@@ -140,14 +140,14 @@ void listener_expire_connections(struct gateway *g, ha_time now);
 void listener_on_mhd_notify(void *cls, struct MHD_Connection *http, void **context,
 			    enum MHD_ConnectionNotificationCode code);
 
-/* ---- serve.c ---- */
+/* ---- request.c ---- */
 
 #define AUTH_USER_SIZE 33
 
 /* How the end of the body is determined. */
 enum framing { FRAMING_NONE, FRAMING_CLEAR, FRAMING_UNCLEAR };
 
-/* Another product's API, served below its own path prefix (docs/rest.md, Dialects). */
+/* Another product's API, served below its own path prefix (docs/design/rest.md, Dialects). */
 struct compat_api {
 	const char *path;
 	/*
@@ -217,7 +217,7 @@ enum MHD_Result request_on_mhd_access(void *cls, struct MHD_Connection *http, co
 void request_on_mhd_completed(void *cls, struct MHD_Connection *http, void **request,
 			      enum MHD_RequestTerminationCode code);
 
-/* ---- identify.c ---- */
+/* ---- auth.c ---- */
 
 struct authenticator;
 _must_check_ int auth_new(struct gateway *g, const uint8_t *token_key, struct authenticator **ret);
@@ -233,7 +233,7 @@ void auth_use_session_token(struct request *r, const char *login, const char *us
 void auth_cancel_connection(struct authenticator *auth, const struct connection *c);
 void auth_expire_pending(struct authenticator *auth, ha_time now);
 /*
- * Encrypts the request's credentials into a token that a browser can keep (rest/seal.h). Returns 0
+ * Encrypts the request's credentials into a token that a browser can keep (rest/token.h). Returns 0
  * or -errno.
  */
 _must_check_ int auth_create_token(const struct request *r, uint64_t until_s,
@@ -241,7 +241,7 @@ _must_check_ int auth_create_token(const struct request *r, uint64_t until_s,
 /* Returns the request's user name, sanitized for logging. */
 char *auth_format_user_name(const struct request *r, char user[AUTH_USER_SIZE]);
 
-/* ---- ask.c ---- */
+/* ---- agent_client.c ---- */
 
 /*
  * Connects to the agent of `node`, or the local one if it is "". Blocks, so call it without the
@@ -260,7 +260,7 @@ json_t *rest_call_agent(const struct gateway *g, const struct operate_call *call
  */
 json_t *rest_query_agent(struct gateway *g, const struct operate_call *call, struct failure *f);
 
-/* ---- status.c ---- */
+/* ---- status_cache.c ---- */
 
 struct agent_reply {
 	json_t *json; /* NULL if the call failed; `failure` has the reason. */
@@ -302,7 +302,7 @@ void status_cache_invalidate(struct gateway *g);
 json_t *status_fetch_from_agent(const struct gateway *g, const struct operate_call *call,
 				struct failure *f);
 
-/* ---- order.c, stream.c ---- */
+/* ---- execute.c, event_stream.c ---- */
 
 /* Executes a POST request; r->failure holds the outcome. */
 void rest_run_operation(struct request *r);
@@ -328,7 +328,7 @@ json_t *rest_send_command_timeout(struct request *r, const char *method, json_t 
  */
 struct MHD_Response *rest_get_events_or_explain(struct request *r);
 
-/* ---- tcf.c ---- */
+/* ---- federation.c ---- */
 
 /* The agent's latest reply about the site roles. */
 struct site_role_cache {
@@ -366,7 +366,7 @@ struct MHD_Response *live_handle_status(struct request *r);
 void live_handle_failovers(struct request *r);
 void live_cleanup(struct live *live);
 
-/* ---- page.c, foresee.c ---- */
+/* ---- web_ui.c, simulate.c ---- */
 
 /* Returns a file of the web UI, or NULL with r->failure set. */
 struct MHD_Response *web_ui_serve_file(struct request *r);

@@ -7,7 +7,7 @@
 
 #include "include/status.h"
 #include "rest/gateway.h"
-#include "util/clock.h"
+#include "lib/util/clock.h"
 
 #include <errno.h>
 #include <poll.h>

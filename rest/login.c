@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 #include "rest/login.h"
 
-#include "util/log.h"
-#include "util/utf8.h"
+#include "lib/util/log.h"
+#include "lib/util/utf8.h"
 
 #include <grp.h>
 #include <pwd.h>

@@ -7,7 +7,7 @@
  * crash.
  */
 
-#include "rest/keeper.h"
+#include "rest/privsep.h"
 
 /* Returns a mask of enum login_result_bits. Blocks, and wipes the password. */
 uint32_t login_check_password(const struct rest_config *config, struct login_request *question);

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* holdfast-rest: the command line. See holdfast-rest(8). */
-#include "rest/keeper.h"
+#include "rest/privsep.h"
 
 #include "include/config_key.h"
 #include "rest/config.h"
 #include "rest/settings.h"
-#include "util/file.h"
-#include "util/log.h"
+#include "lib/util/file.h"
+#include "lib/util/log.h"
 
 #include <errno.h>
 #include <getopt.h>

@@ -4,7 +4,7 @@
 
 /* The status in the text format of Prometheus (0.0.4). Pure. */
 
-#include "util/cleanup.h"
+#include "lib/util/cleanup.h"
 
 #include <jansson.h>
 #include <stddef.h>
@@ -20,7 +20,7 @@ struct metrics_gateway {
 };
 
 /*
- * Formats the metrics. `status` is as in show.h, or NULL if the agent is unreachable, which is
+ * Formats the metrics. `status` is as in get_reply.h, or NULL if the agent is unreachable, which is
  * reported as holdfast_up 0. The caller frees *ret, which has *ret_n bytes and a NUL. Returns 0 or
  * -ENOMEM.
  */

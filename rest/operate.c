@@ -3,9 +3,9 @@
 
 #include "include/cluster.h"
 #include "include/status.h"
-#include "util/parse.h"
-#include "util/time.h"
-#include "util/utf8.h"
+#include "lib/util/parse.h"
+#include "lib/util/time.h"
+#include "lib/util/utf8.h"
 
 #include <arpa/inet.h>
 #include <ctype.h>

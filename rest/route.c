@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 #include "rest/route.h"
 
-#include "util/parse.h"
+#include "lib/util/parse.h"
 
 #include <string.h>
 

@@ -2,8 +2,8 @@
 #include "rest/settings.h"
 
 #include "include/config_key.h"
-#include "util/address.h"
-#include "util/log.h"
+#include "lib/util/address.h"
+#include "lib/util/log.h"
 
 #include <assert.h>
 #include <errno.h>

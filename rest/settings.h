@@ -8,7 +8,7 @@
  */
 
 #include "rest/certificate.h"
-#include "rest/seal.h"
+#include "rest/token.h"
 
 #include <sys/types.h>
 

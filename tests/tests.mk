@@ -2,10 +2,10 @@
 # Test targets. `check` runs every kind of test, and each part can also be run alone.
 
 TEST_LIBS := $(LIBS) $(B)/lib/libtest.a
-$(B)/lib/libtest.a: $(B)/obj/tests/unit/core_world.o
+$(B)/lib/libtest.a: $(B)/obj/tests/unit/core_fixture.o
 	$(call say,AR,$@)mkdir -p $(@D); rm -f $@; ar rcs $@ $^
 # Optimize the only test code that has hot loops of its own.
-$(patsubst %,$(B)/obj/tests/unit/%.o,core_world test_store_anomaly test_kernel_lease test_site_terms): OPT := -O2 -g
+$(patsubst %,$(B)/obj/tests/unit/%.o,core_fixture test_store_anomaly test_bpf_lease test_site_terms): OPT := -O2 -g
 # Debug information more than doubles the time of a link. DEBUG=1 keeps it, as sanitizers do.
 $(B)/test/%: private LDFLAGS += $(if $(SAN)$(DEBUG),,-Wl$(comma)--strip-debug)
 
@@ -39,7 +39,7 @@ check-unit: $(UNIT_TESTS) $(PROGRAMS) ## unit tests (cmocka) and golden files
 	$(needs) check
 	$(call pytest,-n $(JOBS) -m "not root and not netns" tests/unit tests/stories tests/golden)
 
-state-schema: $(B)/test/test_layout ## record additions to the core state in tests/golden/core-state.txt
+state-schema: $(B)/test/test_btf_migrate ## record additions to the core state in tests/golden/core-state.txt
 	$(Q)GOLDEN_UPDATE=1 $< '*schema_matches_golden_file'
 
 check-sim: $(B)/bin/holdfast-sim ## cluster simulation and its mutants
@@ -111,7 +111,7 @@ stress-manager: ## check-e2e while managers are killed, frozen and starved at ra
 	$(Q)TROUBLE=$(or $(SEED),1) $(MAKE) --no-print-directory check-e2e
 stress-partitions: $(PROGRAMS) $(B)/test/fence_pdu ## every one-way partition of three nodes, 6 min: make stress-partitions [CASES="lease:n2:12"] [FIREWALL=1]
 	$(needs) check
-	$(call pytest,-n 3 -m stress tests/e2e/test_cuts.py)
+	$(call pytest,-n 3 -m stress tests/e2e/test_partitions.py)
 stress-two-node: $(PROGRAMS) ## random faults of two nodes with an arbiter, under load: make stress-two-node [RUNS=200] [CASES="frozen:n1 cut:n2"]
 	$(needs) check
 	$(call pytest,-n 3 -rP -m stress tests/e2e/test_arbiter.py)

@@ -2,7 +2,7 @@
 #ifndef HF_TEST_TRACE_READ_H
 #define HF_TEST_TRACE_READ_H
 
-/* Reads traces, for replay. docs/trace.md describes the format. */
+/* Reads traces, for replay. docs/design/trace.md describes the format. */
 #include "agent/trace/format.h"
 
 #include <errno.h>

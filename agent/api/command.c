@@ -3,16 +3,16 @@
  * Passes commands from clients to the core. The method table calls method_core_command():
  *   1. The method becomes a request kind, and names become indexes: request_kind_from_method(),
  *      resolve_command_object().
- *   2. The request is posted to the core (core/request.c), and the call stays pending:
+ *   2. The request is posted to the core (agent/core/request.c), and the call stays pending:
  *      command_submit().
  *   3. The core replies in a later step: command_on_core_result().
  * None of this needs the manager. It is used afterwards, to tell the client why the
- * command was rejected or how far it has got (manage/command.c).
+ * command was rejected or how far it has got (agent/manager/command_result.c).
  */
 #include "agent/api/internal.h"
 
-#include "util/clock.h"
-#include "util/parse.h"
+#include "lib/util/clock.h"
+#include "lib/util/parse.h"
 
 #include <string.h>
 

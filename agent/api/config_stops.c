@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Decides whether resources must stop before a node can activate a new configuration. */
-#include "agent/api/apply.h"
+#include "agent/api/config_txn.h"
 
-#include "agent/host.h"
-#include "include/config_take.h"
-#include "include/copies.h"
+#include "agent/daemon/context.h"
+#include "include/config_values.h"
+#include "include/config_replicas.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -25,7 +25,7 @@ static bool is_resource_stop_stuck(const struct daemon_context *ctx, uint16_t re
 }
 
 /*
- * Returns true if the resource is a volume whose replica on `node` is removed (docs/volumes.md,
+ * Returns true if the resource is a volume whose replica on `node` is removed (docs/design/volumes.md,
  * U17).
  */
 static bool node_loses_volume_replica(const struct config *from, const struct config *to,

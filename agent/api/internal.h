@@ -7,10 +7,10 @@
  * describes each file.
  */
 
-#include "agent/api/api.h"
+#include "agent/api/methods.h"
 #include "include/status.h"
-#include "report/command.h"
-#include "report/kind.h"
+#include "agent/report/command.h"
+#include "agent/report/object_types.h"
 
 /* ---- methods that holdfastd handles itself, at least in part ---- */
 
@@ -26,7 +26,7 @@ varlink_handler method_site_start_pairing, method_site_complete_pairing, method_
 varlink_handler method_peer_talk, method_peer_pair, method_peer_hello, method_peer_demote,
 	method_peer_term;
 
-/* ---- agent/api/manager.c ---- */
+/* ---- agent/api/manager_client.c ---- */
 
 _must_check_ int manager_new(struct api *api, struct manager **ret);
 struct manager *manager_free(struct manager *manager);
@@ -51,7 +51,7 @@ void manager_validate_call(struct manager *manager, struct varlink_call *call,
 			   manager_validated_fn *on_checked);
 /*
  * Starts an internal job about the volume or site `id`. `job_name` is a name from the table in
- * manage/main.c. Takes ownership of `parameters`.
+ * agent/manager/main.c. Takes ownership of `parameters`.
  */
 void manager_start_job(struct manager *manager, const char *job_name, uint32_t id,
 		       json_t *parameters);
@@ -64,7 +64,7 @@ bool manager_queue_is_busy(const struct manager *manager, enum request_queue que
  */
 bool manager_drop_call(struct manager *manager, const struct varlink_call *call);
 
-/* ---- agent/api/board.c, agent/api/jobs.c ---- */
+/* ---- agent/api/status_shm.c, agent/api/jobs.c ---- */
 
 _must_check_ int status_shm_open(struct api *api);
 void status_shm_close(struct api *api);
@@ -91,7 +91,7 @@ void jobs_log_end(struct api *api, uint64_t number, const char *errmsg);
 void jobs_on_process_exit(struct api *api, uint64_t number);
 void jobs_log_volume_grown(struct api *api, uint32_t id, uint64_t bytes);
 
-/* ---- agent/api/command.c, agent/api/trial.c ---- */
+/* ---- agent/api/command.c, agent/api/fault_inject.c ---- */
 
 /* Submits a command to the core. The result goes to the manager, which replies to the client. */
 void command_submit(struct api *api, struct varlink_call *call, struct command command);
@@ -113,7 +113,7 @@ void fault_inject_drop_if_undone(struct api *api, const struct command *command)
 void fault_inject_on_disconnect(struct api *api, const void *client);
 void fault_inject_undo_abandoned(struct api *api, ha_time now);
 
-/* ---- agent/api/site.c, agent/api/peer.c, agent/api/active.c ---- */
+/* ---- agent/site/pair_methods.c, agent/site/peer_rpc.c, agent/site/role_methods.c ---- */
 
 /*
  * Handles the other site's reply to PeerPair, or the error, for the pairing key that a local client
@@ -208,7 +208,7 @@ void pair_handle_peer_talk(struct api *api, struct varlink_call *call, uint32_t 
 void pair_reconcile_with_remote(struct api *api, ha_time now);
 /*
  * Moves the volume's source `here` or to the other site, because its group runs only at the active
- * site (docs/sites.md, Z10). Requests a switch, or takes the volume over if the other site is
+ * site (docs/design/sites.md, Z10). Requests a switch, or takes the volume over if the other site is
  * unreachable.
  */
 void pair_move_source(struct api *api, const struct volume_config *volume, bool here);
@@ -225,7 +225,7 @@ bool pair_get_local_side(struct api *api, const struct pair_config *pair,
  */
 void pair_update_all(struct api *api, ha_time now);
 
-/* ---- agent/api/fence.c, agent/api/ocf.c, agent/api/config.c ---- */
+/* ---- agent/api/fence_methods.c, agent/api/ocf_methods.c, agent/api/config_txn.c ---- */
 
 bool fence_methods_drop_call(struct api *api, const struct varlink_call *call);
 bool ocf_exchange_drop_call(struct api *api, const struct varlink_call *call);
@@ -234,7 +234,7 @@ void config_calls_free(struct config_calls *config);
 bool config_txn_drop_call(struct api *api, const struct varlink_call *call);
 void config_txn_on_disconnect(struct api *api, const void *client);
 
-/* ---- agent/api/parameter.c ---- */
+/* ---- agent/api/params.c ---- */
 
 /*
  * Replies with `parameters` and takes ownership of them. If they are NULL because allocation

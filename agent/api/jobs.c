@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Tracks jobs: operations that continue after their client has disconnected (docs/volumes.md, H1).
+ * Tracks jobs: operations that continue after their client has disconnected (docs/design/volumes.md, H1).
  * Every node learns of all jobs from their events and lists them in its status snapshot. The
- * manager determines their progress (manage/jobs.c).
+ * manager determines their progress (agent/manager/job_progress.c).
  */
 #include "agent/api/internal.h"
 
-#include "report/names.h"
+#include "agent/report/event_names.h"
 
 #include <stdio.h>
 #include <string.h>

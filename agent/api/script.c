@@ -3,7 +3,7 @@
 
 #include "agent/api/internal.h"
 
-#include "util/log.h"
+#include "lib/util/log.h"
 
 #include <limits.h>
 #include <stdio.h>

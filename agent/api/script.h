@@ -9,7 +9,7 @@
  * script.
  */
 
-#include "agent/api/api.h"
+#include "agent/api/methods.h"
 
 #include <string.h>
 

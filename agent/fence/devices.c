@@ -2,7 +2,7 @@
 /* The table of fence devices with the result of the last check of each. It starts no job. */
 #include "agent/fence/internal.h"
 
-#include "util/clock.h"
+#include "lib/util/clock.h"
 
 #include <errno.h>
 #include <stdio.h>

@@ -3,13 +3,13 @@
 #define HF_AGENT_FENCE_FENCE_H
 
 /*
- * The daemon's side of fencing (docs/fencing.md): requests of the core and of administrators, and
- * periodic device checks. Each runs in a separate process (fence/tool.h), so the daemon never waits
+ * The daemon's side of fencing (docs/design/fencing.md): requests of the core and of administrators, and
+ * periodic device checks. Each runs in a separate process (fence/run/level.h), so the daemon never waits
  * for a device.
  */
 
-#include "agent/host.h"
-#include "include/board.h"
+#include "agent/daemon/context.h"
+#include "include/ipc/status_shm.h"
 #include "include/fence.h"
 
 struct fencing;

@@ -176,7 +176,7 @@ void fence_job_complete_finished(struct fencing *fencing, ha_time now);
 /* Returns true if any job other than a periodic check is running. */
 bool fence_job_any_non_check(const struct fencing *fencing);
 
-/* agent/fence/orders.c. Handles a job whose process has exited. Its `end` is always filled in. */
+/* agent/fence/requests.c. Handles a job whose process has exited. Its `end` is always filled in. */
 void fence_dispatch_job_result(struct fencing *fencing, struct fence_job *job, uint8_t result);
 void fence_post_result_to_core(struct daemon_context *ctx, uint32_t operation, uint8_t result,
 			       const char *text);
@@ -186,7 +186,7 @@ void fence_record_power_on_failure(struct fencing *fencing, uint8_t node, uint8_
 void fence_power_on_target(struct fencing *fencing, uint8_t target);
 void fence_repeat_power_probe(struct fencing *fencing, uint8_t target);
 
-/* agent/fence/check.c */
+/* agent/fence/device_check.c */
 _must_check_ int fence_check_reschedule_all(struct fencing *fencing);
 void fence_check_on_job_end(struct fencing *fencing, struct fence_job *job);
 /* Aborts the running checks, because a fence request is about to start. */

@@ -7,9 +7,9 @@
 #include "agent/fence/internal.h"
 
 #include "include/resource.h"
-#include "util/clock.h"
-#include "util/file.h"
-#include "util/log.h"
+#include "lib/util/clock.h"
+#include "lib/util/file.h"
+#include "lib/util/log.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 #include "agent/fence/ledger.h"
 
-#include "util/codec.h"
-#include "util/hex.h"
+#include "lib/util/codec.h"
+#include "lib/util/hex.h"
 
 #include <errno.h>
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * The power-cycle test (docs/fencing.md, rule X19): switches a standby node off with one level of
+ * The power-cycle test (docs/design/fencing.md, rule X19): switches a standby node off with one level of
  * its devices, checks that this node and no other went away, and switches it on again.
  *
  *   SAVING --> OFF --> WATCHING --> ON --> RETURNING
@@ -9,8 +9,8 @@
  */
 #include "agent/fence/internal.h"
 
-#include "util/clock.h"
-#include "util/why.h"
+#include "lib/util/clock.h"
+#include "lib/util/errmsg.h"
 
 #include <errno.h>
 #include <stdarg.h>

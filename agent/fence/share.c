@@ -6,9 +6,9 @@
 #include "agent/fence/internal.h"
 
 #include "include/hb.h"
-#include "util/backoff.h"
-#include "util/clock.h"
-#include "util/log.h"
+#include "lib/util/backoff.h"
+#include "lib/util/clock.h"
+#include "lib/util/log.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -1,16 +1,16 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Verification of fence devices (docs/fencing.md, rules X16 to X21): compares the readings of a
+ * Verification of fence devices (docs/design/fencing.md, rules X16 to X21): compares the readings of a
  * check with the target's heartbeats and identity, and keeps the result across restarts.
  */
 #include "agent/fence/internal.h"
 
-#include "agent/files/files.h"
+#include "agent/daemon/worker_client.h"
 #include "include/resource.h"
-#include "util/clock.h"
-#include "util/file.h"
-#include "util/hash.h"
-#include "util/log.h"
+#include "lib/util/clock.h"
+#include "lib/util/file.h"
+#include "lib/util/hash.h"
+#include "lib/util/log.h"
 
 #include <errno.h>
 #include <limits.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Encodes and decodes the entries of a trace (docs/trace.md). */
+/* Encodes and decodes the entries of a trace (docs/design/trace.md). */
 #include "agent/trace/format.h"
 
 #include "include/store.h"

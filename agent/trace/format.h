@@ -3,12 +3,12 @@
 #define HF_AGENT_TRACE_FORMAT_H
 
 /*
- * The trace format (docs/trace.md). Writer and reader share one description of each entry
- * (util/codec.h).
+ * The trace format (docs/design/trace.md). Writer and reader share one description of each entry
+ * (lib/util/codec.h).
  */
 
 #include "agent/trace/trace.h"
-#include "util/codec.h"
+#include "lib/util/codec.h"
 
 #define TRACE_MAGIC	   "HFtraceL"
 #define TRACE_HEADER_BYTES 5		/* kind, length of the body */

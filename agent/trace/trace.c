@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Writes traces. docs/trace.md describes the format. */
+/* Writes traces. docs/design/trace.md describes the format. */
 #include "agent/trace/trace.h"
 
 #include "agent/trace/format.h"
-#include "util/log.h"
+#include "lib/util/log.h"
 
 #include <errno.h>
 #include <stdio.h>

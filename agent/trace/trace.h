@@ -4,13 +4,13 @@
 
 /*
  * Records all inputs of the core: its configuration, the state on disk, and every event with its
- * time. The simulator replays a trace, so a failure in production becomes a test. docs/trace.md
+ * time. The simulator replays a trace, so a failure in production becomes a test. docs/design/trace.md
  * describes the format.
  */
 
 #include "include/core.h"
 #include "include/hb.h"
-#include "util/cleanup.h"
+#include "lib/util/cleanup.h"
 
 struct trace;
 

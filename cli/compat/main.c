@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 #include "cli/compat/compat.h"
 
-#include "util/file.h"
+#include "lib/util/file.h"
 
 #include <getopt.h>
 #include <string.h>

@@ -2,9 +2,9 @@
 #ifndef HF_FENCE_AGENTS_API_INTERNAL_H
 #define HF_FENCE_AGENTS_API_INTERNAL_H
 
-#include "fence/agents/api.h"
+#include "fence/agents/agent_main.h"
 
-#include "util/secret.h"
+#include "lib/util/secret.h"
 
 #define FENCE_INPUT_MAX	 (64U * 1024) /* bytes of standard input */
 #define FENCE_SECRET_MAX 512	      /* bytes of a password */

@@ -2,7 +2,7 @@
 /* The parameters of a fence agent: tables, parsing and validation. Pure. */
 #include "fence/agents/api_internal.h"
 
-#include "util/parse.h"
+#include "lib/util/parse.h"
 
 #include <assert.h>
 #include <ctype.h>

@@ -2,8 +2,8 @@
 /* fence_holdfast_ipmi controls the power of a server through its BMC, using libfreeipmi. */
 #include "fence/agents/ipmi.h"
 
-#include "fence/agents/run.h"
-#include "util/hex.h"
+#include "fence/agents/deadline.h"
+#include "lib/util/hex.h"
 
 #include <freeipmi/freeipmi.h>
 

@@ -2,7 +2,7 @@
 #ifndef HF_FENCE_AGENTS_IPMI_H
 #define HF_FENCE_AGENTS_IPMI_H
 
-#include "fence/agents/api.h"
+#include "fence/agents/agent_main.h"
 
 #define FENCE_IPMI_KG_MAX    20
 #define FENCE_IPMI_HOST_SIZE 280

@@ -2,7 +2,7 @@
 /* The parameters of the IPMI driver, and their translation for libfreeipmi. Pure. */
 #include "fence/agents/ipmi.h"
 
-#include "util/parse.h"
+#include "lib/util/parse.h"
 
 #include <freeipmi/freeipmi.h>
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-#include "fence/agents/api.h"
+#include "fence/agents/agent_main.h"
 
 int main(int argc, char **argv)
 {

@@ -2,7 +2,7 @@
 /* fence_holdfast_modbus controls PDUs and relays, using libmodbus. */
 #include "fence/agents/modbus.h"
 
-#include "fence/agents/run.h"
+#include "fence/agents/deadline.h"
 
 #include <modbus/modbus.h>
 

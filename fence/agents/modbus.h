@@ -2,7 +2,7 @@
 #ifndef HF_FENCE_AGENTS_MODBUS_H
 #define HF_FENCE_AGENTS_MODBUS_H
 
-#include "fence/agents/api.h"
+#include "fence/agents/agent_main.h"
 
 #define FENCE_MODBUS_OUTLETS 16 /* for one server; `outlets` may define more */
 

@@ -8,7 +8,7 @@
 #include "fence/agents/redfish_client.h"
 
 #include "fence/agents/api_internal.h"
-#include "util/clock.h"
+#include "lib/util/clock.h"
 
 #include <string.h>
 

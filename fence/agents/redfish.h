@@ -7,7 +7,7 @@
  * sends. The protocol is DMTF DSP0266; the resources are described in DSP0268.
  */
 
-#include "fence/agents/api.h"
+#include "fence/agents/agent_main.h"
 
 #include <jansson.h>
 

@@ -2,9 +2,9 @@
 /* The HTTPS client of fence_holdfast_redfish, on libcurl. */
 #include "fence/agents/redfish_client.h"
 
-#include "fence/agents/run.h"
-#include "util/clock.h"
-#include "util/utf8.h"
+#include "fence/agents/deadline.h"
+#include "lib/util/clock.h"
+#include "lib/util/utf8.h"
 
 #include <gnutls/abstract.h>
 #include <gnutls/crypto.h>

@@ -2,7 +2,7 @@
 /* Parsers of Redfish replies. No I/O. Any doubtful reply yields an error, never "off". */
 #include "fence/agents/redfish.h"
 
-#include "util/utf8.h"
+#include "lib/util/utf8.h"
 
 #include <errno.h>
 #include <string.h>

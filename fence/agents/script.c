@@ -4,11 +4,11 @@
  * script gets CLP_FORCESTOP_MODE (0: check, 1: stop), CLP_SERVER_DOWN and CLP_SERVER_LOCAL. Its
  * exit code 0 is the only confirmation, so it must wait until the server is off.
  */
-#include "fence/agents/api.h"
+#include "fence/agents/agent_main.h"
 
 #include "fence/agents/api_internal.h"
-#include "fence/agents/run.h"
-#include "util/clock.h"
+#include "fence/agents/deadline.h"
+#include "lib/util/clock.h"
 
 #include <errno.h>
 #include <string.h>

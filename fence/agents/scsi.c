@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
  * fence_holdfast_scsi cuts a node off from shared disks by SCSI-3 persistent reservations
- * (docs/disk.md, E11 and E12). A node counts as "on" if it can write to at least one of them.
+ * (docs/design/disk.md, E11 and E12). A node counts as "on" if it can write to at least one of them.
  */
-#include "fence/agents/api.h"
+#include "fence/agents/agent_main.h"
 
-#include "include/reserve.h"
+#include "include/scsi_pr.h"
 
 #include <errno.h>
 #include <limits.h>

@@ -5,7 +5,7 @@
 /*
  * The data that the BPF programs and the agent share: the probe datagram and the state map. This is
  * compiled for BPF, the agent and the simulator, so it uses only fixed-width types, no pointers and
- * no implicit padding. docs/kernel.md explains the fields and defines the K rules.
+ * no implicit padding. docs/design/kernel.md explains the fields and defines the K rules.
  */
 
 /* Version of struct kernel_state. Maps of another version are not adopted. */

@@ -3,7 +3,7 @@
 #define HF_HB_BPF_PROBE_H
 
 /*
- * The probe responder (docs/kernel.md, Datagram). It validates an incoming probe and rewrites it
+ * The probe responder (docs/design/kernel.md, Datagram). It validates an incoming probe and rewrites it
  * into the reply. Packets for other ports or addresses are left alone, invalid probes are counted
  * by reason and dropped, and replies are passed on to the agent.
  */
@@ -11,7 +11,7 @@
 #include "hb/bpf/filter.h"
 #include "hb/bpf/siphash.h"
 #ifndef HF_BPF_SHIM
-#include "hb/bpf/alarm.h"
+#include "hb/bpf/wakeup_timer.h"
 #endif
 
 #define PROBE_UDP_BYTES	 (PACKET_UDP_BYTES + KERNEL_PROBE_BYTES)

@@ -9,7 +9,7 @@
  * round runs every variant, and ratios are relative to the run without programs in the same round.
  * A second table shows the cost of the programs in isolation (BPF_PROG_TEST_RUN).
  */
-#include "tests/unit/kernel_world.h"
+#include "tests/unit/bpf_net_fixture.h"
 
 #include <bpf/bpf.h>
 #include <linux/ip.h>

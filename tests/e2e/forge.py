@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Forges eBPF heartbeat probes. The format is implemented from docs/kernel.md alone.
+"""Forges eBPF heartbeat probes. The format is implemented from docs/design/kernel.md alone.
 
  forge.py send IF MAC KEY_FILE CLUSTER PORT SELF PEER STRANGER_IP COUNT
 
@@ -224,7 +224,7 @@ def send_forged_probes(interface, mac, key_file, cluster, port, self_, peer, str
     for inbound, source, destination, payload in switch_port.hear(20):
         d = decode_probe(payload)
         if d['cluster'] != cluster_id(cluster) or siphash128(key, payload[:104]) != payload[104:]:
-            sys.exit(f'not what docs/kernel.md says: {payload.hex()}')
+            sys.exit(f'not what docs/design/kernel.md says: {payload.hex()}')
         if inbound and source == address[peer] and d['to'] == self_:
             seen['probe' if d['type'] == PROBE else 'answer'] = payload
         elif not inbound and destination == address[peer] and d['type'] == PROBE:

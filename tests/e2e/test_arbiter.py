@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests two-node clusters that use their gateway as the arbiter (docs/protocol.md, A1 to A9).
+"""Tests two-node clusters that use their gateway as the arbiter (docs/design/protocol.md, A1 to A9).
 
 A case names a fault and the affected node, such as `frozen:n1`. Each node runs a group with a
 floating IP. A client on the same switch sends requests to one floating IP, and also to each node

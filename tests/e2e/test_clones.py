@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Tests promotable clones: services that run on all nodes and are promoted on the node that owns
-their group (docs/protocol.md, G40 to G47).
+their group (docs/design/protocol.md, G40 to G47).
 """
 import os
 import signal

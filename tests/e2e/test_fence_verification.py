@@ -50,7 +50,7 @@ def wait_verdict(c, node, text):
 
 def is_saved(c, node):
     """Returns whether the verification file has the expected levels, identified by their last
-    fields (docs/disk-formats.md).
+    fields (docs/design/disk-formats.md).
     """
     failed_with_two_outlets, seen_on = '000000010202', '00000000000105'
     with contextlib.suppress(FileNotFoundError):

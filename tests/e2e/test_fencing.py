@@ -207,7 +207,7 @@ def start_drbd_fence_handler(c, node, peer):
             f'PATH={tools}:{BIN}:{os.environ["PATH"]}',
             'DRBD_RESOURCE=r0',
             f'DRBD_PEER={peer}',
-            f'{TOP}/resource/holdfast-fence-peer',
+            f'{TOP}/agent/resource/holdfast-fence-peer',
             '--socket',
             c.socket(node),
         ],

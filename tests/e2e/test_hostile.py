@@ -890,7 +890,7 @@ def check_damage_detected(c, folder, name, what):
 @pytest.mark.root
 @pytest.mark.slow
 def test_reset_state(cluster):
-    """Follows the section "Recovery" of docs/disk-formats.md, and also tries the likely mistakes."""
+    """Follows the section "Recovery" of docs/design/disk-formats.md, and also tries the likely mistakes."""
     c = cluster
     c.wait_stable()
     config = f'{c.dir}/n3/conf'

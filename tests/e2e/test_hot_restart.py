@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests that a new daemon resumes from the state of a killed or upgraded one (docs/kernel.md, K16).
+"""Tests that a new daemon resumes from the state of a killed or upgraded one (docs/design/kernel.md, K16).
 """
 import os
 import signal
@@ -12,7 +12,7 @@ import lib
 from lib import SETTLE_TIME, VIP, check, check_single_owner, other_node, report, node_state
 from test_arbiter import GATEWAY, Pair
 from test_hostile import view_epochs
-from test_kernel import (
+from test_bpf_datapath import (
     make_bpf_cluster,
     wait_new_owner_answers,
     check_no_request_lost,

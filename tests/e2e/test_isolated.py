@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests systemd units that eBPF isolates from the network when the lease expires (docs/kernel.md,
+"""Tests systemd units that eBPF isolates from the network when the lease expires (docs/design/kernel.md,
 K18). units.c emulates systemd.
 """
 import contextlib

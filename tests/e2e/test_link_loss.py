@@ -220,7 +220,7 @@ def test_addresses_flushed(use_cluster):
         run_realtime_shell(c, owner, f'ip addr flush dev eth0; {own_address_commands(c, owner)}')
         wait_reply_ms(c, w, w.now(), 'the address to be restored')
         gaps.append(w.outage_ms(start, w.now()))
-        time.sleep(0.25)  # Removals within 100 ms are attributed to the same command (net/fip.c).
+        time.sleep(0.25)  # Removals within 100 ms are attributed to the same command (lib/net/fip.c).
     check(
         c.address_owners() == [owner] and not c.events(owner, 'group-stopping'), 'the group moved'
     )

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests a manager process (docs/manager.md) that hangs, starves or dies.
+"""Tests a manager process (docs/design/manager.md) that hangs, starves or dies.
 
 No service or failover may depend on the manager, and its replacement must answer pending clients.
 """
@@ -20,7 +20,7 @@ import trouble
 from lib import BIN, Cluster, check, other_node, report
 from test_configuration import DaemonConnection
 from test_hostile import view_epochs, start_served_watch
-from test_kernel import check_no_request_lost
+from test_bpf_datapath import check_no_request_lost
 
 pytestmark = [pytest.mark.root, pytest.mark.slow]
 

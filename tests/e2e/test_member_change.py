@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests online changes of the nodes, votes, links and takeover mode (docs/protocol.md, J1 to J9).
+"""Tests online changes of the nodes, votes, links and takeover mode (docs/design/protocol.md, J1 to J9).
 """
 import threading
 
@@ -8,7 +8,7 @@ import pytest
 from lib import EXIT_HOT_RESTART, check, check_single_owner, other_node, report, sh
 from power import PoweredCluster
 from test_fencing import check_rejoin, check_fenced_takeover
-from test_kernel import make_bpf_cluster, check_no_request_lost, wait_datapath_ready
+from test_bpf_datapath import make_bpf_cluster, check_no_request_lost, wait_datapath_ready
 from test_qdisk import QdiskFipCluster, QdiskFencedCluster
 
 pytestmark = pytest.mark.root

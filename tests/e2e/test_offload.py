@@ -1,13 +1,13 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Tests heartbeat offload: with a short interval, daemons that run no group sleep until their eBPF
-program wakes them (docs/kernel.md, K19 to K22).
+program wakes them (docs/design/kernel.md, K19 to K22).
 """
 import time
 
 import pytest
 
 from lib import check, check_single_owner, other_node, report, node_state
-from test_kernel import make_bpf_cluster, wait_new_owner_answers, wait_datapath_ready
+from test_bpf_datapath import make_bpf_cluster, wait_new_owner_answers, wait_datapath_ready
 from test_member_change import apply_config
 
 pytestmark = [pytest.mark.root, pytest.mark.slow]

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests PostgreSQL with a synchronous standby (docs/postgres.md), using real servers in Debian's
+"""Tests PostgreSQL with a synchronous standby (docs/design/postgres.md), using real servers in Debian's
 layout and clients that track acknowledged rows.
 """
 import contextlib

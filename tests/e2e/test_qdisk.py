@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests two nodes with a quorum disk (docs/disk.md).
+"""Tests two nodes with a quorum disk (docs/design/disk.md).
 
 The basic setup runs a service with takeover by lease and a watchdog on each node, without fencing
 or accept_split_brain_risk. After any single failure, exactly one node must run the service.

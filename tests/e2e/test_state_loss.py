@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests nodes whose state directory is empty or restored from a backup (docs/protocol.md, P6 and
+"""Tests nodes whose state directory is empty or restored from a backup (docs/design/protocol.md, P6 and
 P7).
 """
 import os
@@ -9,7 +9,7 @@ import pytest
 
 from lib import check, check_single_owner, other_node, report
 from test_hot_restart import wait_datapath_ready
-from test_kernel import make_bpf_cluster
+from test_bpf_datapath import make_bpf_cluster
 
 pytestmark = [pytest.mark.root, pytest.mark.slow]
 

@@ -13,7 +13,7 @@ import pytest
 
 import lib
 from lib import check, check_single_owner, report
-from test_kernel import make_bpf_cluster, check_no_request_lost, wait_datapath_ready
+from test_bpf_datapath import make_bpf_cluster, check_no_request_lost, wait_datapath_ready
 from test_state_loss import stop_daemon
 from test_status_reasons import wait_status_reason
 

@@ -13,7 +13,7 @@ import struct
 import pytest
 
 import loop_device
-import test_kernel
+import test_bpf_datapath
 from lib import BIN, VIP, Cluster, check, check_single_owner, sh
 from test_groups import ServiceCluster, group_config, script_monitor
 
@@ -224,11 +224,11 @@ def test_admin_tool_hangs(use_cluster):
     """A restart with an unchanged configuration does not wait for the hung tool. With a changed
     one, the wait times out after 30 s.
     """
-    c = use_cluster(test_kernel.make_bpf_cluster())
+    c = use_cluster(test_bpf_datapath.make_bpf_cluster())
     copy_programs(c, 'holdfast-work')
     c.up().wait_stable()
     c.cli('n2', 'group', 'move', 'web', 'n1', '--wait', check=False)
-    _, w = test_kernel.wait_datapath_ready(c)
+    _, w = test_bpf_datapath.wait_datapath_ready(c)
     os.unlink(f'{c.dir}/bin/holdfast-once')
     with open(f'{c.dir}/bin/holdfast-once', 'w', encoding='ascii') as f:
         f.write(f'#!/bin/sh\necho $$ >>{c.dir}/hung\nexec sleep 300\n')
@@ -266,7 +266,7 @@ def test_admin_tool_hangs(use_cluster):
             lambda: c.status('n1') and len(c.events('n1', 'agent-resumed')) > before,
             limit=25,
         )
-        test_kernel.wait_datapath_active(c)
+        test_bpf_datapath.wait_datapath_active(c)
 
     since = w.now()
     restart()
@@ -283,7 +283,7 @@ def test_admin_tool_hangs(use_cluster):
         c.address_owners() == ['n1'] and not os.path.exists(f'{c.dir}/hung'),
         'the group has moved, or holdfast-once was asked',
     )
-    test_kernel.check_no_request_lost(c, w, since)
+    test_bpf_datapath.check_no_request_lost(c, w, since)
 
     c.kill_agent('n1')
     edit_file(c, 'n1')

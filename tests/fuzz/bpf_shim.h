@@ -111,7 +111,7 @@ static inline void *shim_map_lookup(size_t bytes, const void *key)
 	return NULL;
 }
 
-/* Replaces hb/bpf/alarm.h. Real timers are tested by tests/e2e/test_offload.py. */
+/* Replaces hb/bpf/wakeup_timer.h. Real timers are tested by tests/e2e/test_offload.py. */
 static inline void arm_wakeup_timer(__u32 node, __u64 us)
 {
 	assert(node < shim.state.n_nodes && us);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Fuzzes the ARP parser. It must not crash, and accepted messages must be plausible. */
-#include "net/packet.h"
+#include "lib/net/packet.h"
 
 #include <assert.h>
 

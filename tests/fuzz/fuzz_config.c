@@ -3,7 +3,7 @@
  * Fuzzes the configuration parser. A text is either rejected with a reason, or its printed form is
  * accepted too and prints identically.
  */
-#include "config/internal.h"
+#include "lib/config/internal.h"
 
 #include <assert.h>
 #include <string.h>

@@ -4,7 +4,7 @@
  * level and the chunk size; the rest is the data that the client sends. Every reply must be a JSON
  * object, at most one call may be pending, and the session's buffers must stay within their limits.
  */
-#include "ctl/internal.h"
+#include "lib/varlink/internal.h"
 
 #include <assert.h>
 #include <stdint.h>

@@ -4,8 +4,8 @@
  * label or a kind of record, and whether the checksums are corrected first. Accepted input must
  * encode to the same bytes.
  */
-#include "disk/area.h"
-#include "util/codec.h"
+#include "disk/quorum/layout.h"
+#include "lib/util/codec.h"
 
 #include <assert.h>
 

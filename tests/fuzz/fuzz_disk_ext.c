@@ -3,7 +3,7 @@
  * Fuzzes the parsers of the ext4 superblock and multi-mount protection block. The input is written
  * to a file, because the code reads a device with direct I/O.
  */
-#include "disk/mount.h"
+#include "disk/fs/mount.h"
 
 #include <assert.h>
 #include <stdint.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Fuzzes the ICMP parser. It must not crash, and must accept only replies to our echo requests. */
-#include "util/echo.h"
+#include "lib/util/echo.h"
 
 #include <assert.h>
 

@@ -3,7 +3,7 @@
  * Fuzzes the parser of etcd's replies and of the record that two sites share. Any accepted state
  * must yield a valid next request.
  */
-#include "include/etcd.h"
+#include "include/ipc/etcd.h"
 
 #include <assert.h>
 #include <errno.h>

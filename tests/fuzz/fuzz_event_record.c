@@ -6,7 +6,7 @@
  */
 #include "tests/fuzz/fuzz_file.h"
 #include "tests/unit/store_sample.h"
-#include "util/hash.h"
+#include "lib/util/hash.h"
 
 #include <assert.h>
 

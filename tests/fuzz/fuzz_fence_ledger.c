@@ -4,8 +4,8 @@
  * of "identify".
  */
 #include "agent/fence/ledger.h"
-#include "fence/output.h"
-#include "util/utf8.h"
+#include "fence/run/output.h"
+#include "lib/util/utf8.h"
 
 #include <stdlib.h>
 #include <string.h>

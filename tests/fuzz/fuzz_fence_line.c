@@ -4,9 +4,9 @@
  * be confirmed only by a line that says so. Also checks that sanitized output of a fence agent is
  * printable and contains no secret.
  */
-#include "fence/output.h"
+#include "fence/run/output.h"
 #include "include/fence.h"
-#include "util/utf8.h"
+#include "lib/util/utf8.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -3,7 +3,7 @@
  * Fuzzes the parser of fence agent metadata. Table indices must stay in bounds, and the result must
  * be usable for checking a device.
  */
-#include "fence/metadata.h"
+#include "fence/run/metadata.h"
 
 #include <stdlib.h>
 #include <string.h>

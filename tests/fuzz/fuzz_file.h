@@ -4,7 +4,7 @@
 
 /* A read-only file in memory, as an I/O backend for the store. */
 
-#include "store/internal.h"
+#include "lib/store/internal.h"
 
 #include <errno.h>
 #include <string.h>

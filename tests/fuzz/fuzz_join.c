@@ -3,7 +3,7 @@
  * Fuzzes the parsers of the join code that an administrator enters and of a joining machine's
  * description of itself. Accepted input must survive a round trip.
  */
-#include "setup/internal.h"
+#include "cli/setup/internal.h"
 
 #include <assert.h>
 #include <errno.h>

@@ -14,7 +14,7 @@
 #include "hb/bpf/holdfast.bpf.c"
 
 #include "hb/bpf/writer.h"
-#include "tests/unit/kernel_frame.h"
+#include "tests/unit/bpf_frame.h"
 
 #define NOW_US 0x100000000ULL
 

@@ -4,8 +4,8 @@
  * mount. It must not crash, and a shared mount must have a path and a type. Also fuzzes the lines
  * of a footprint record.
  */
-#include "resource/footprint.h"
-#include "resource/mounts.h"
+#include "agent/resource/footprint.h"
+#include "agent/resource/mounts.h"
 
 #include <assert.h>
 #include <string.h>

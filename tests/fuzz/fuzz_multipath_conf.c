@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Fuzzes the parsers of multipath-tools output and of logical volume paths. */
-#include "disk/multipath_conf.h"
+#include "disk/scsi/multipath_conf.h"
 #include "include/lvm.h"
-#include "util/cleanup.h"
+#include "lib/util/cleanup.h"
 
 #include <assert.h>
 #include <stdint.h>

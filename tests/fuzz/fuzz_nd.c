@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Fuzzes the neighbour discovery parser, with both the raw and a corrected checksum. */
-#include "net/packet.h"
+#include "lib/net/packet.h"
 
 #include <assert.h>
 

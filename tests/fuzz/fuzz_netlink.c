@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Fuzzes the rtnetlink parsers. The kernel is trusted, but validating its messages is cheap. */
-#include "net/netlink.h"
+#include "lib/net/netlink.h"
 
 #include <assert.h>
 

@@ -3,7 +3,7 @@
  * Checks that a node can be added to the node list of any configuration text and removed again
  * without other changes.
  */
-#include "config/internal.h"
+#include "lib/config/internal.h"
 
 #include <assert.h>
 #include <stdio.h>

@@ -4,7 +4,7 @@
  * which must converge when merged. Any other input is parsed as the arguments of an attribute tool,
  * one per line.
  */
-#include "ocf/call.h"
+#include "agent/resource/ocf/attr_args.h"
 
 #include <string.h>
 

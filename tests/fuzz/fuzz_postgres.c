@@ -4,7 +4,7 @@
  * supervisor reads. The parsers must not crash, only plain text may reach a log or a configuration
  * file, and the lines that Holdfast adds to a file must remain a single block.
  */
-#include "postgres/server.h"
+#include "agent/resource/postgres/server.h"
 
 #include <assert.h>
 #include <string.h>

@@ -5,7 +5,7 @@
  * agent's output.
  */
 #include "fence/agents/redfish.h"
-#include "util/utf8.h"
+#include "lib/util/utf8.h"
 
 #include <assert.h>
 #include <stdlib.h>

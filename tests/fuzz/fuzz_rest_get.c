@@ -5,7 +5,7 @@
  * with a reason, and the metrics must keep their line format.
  */
 #include "rest/metrics.h"
-#include "rest/show.h"
+#include "rest/get_reply.h"
 
 #include <assert.h>
 #include <stdint.h>

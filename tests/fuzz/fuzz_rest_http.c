@@ -4,7 +4,7 @@
  * that a client sends on one connection. The reply must always be HTTP, and a closed connection
  * must leak no resources.
  */
-#include "tests/unit/rest_gateway.h"
+#include "tests/unit/rest_fixture.h"
 
 #define REPLY_PREFIX "HTTP/1."
 

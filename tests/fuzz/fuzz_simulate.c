@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Fuzzes the saved state that the simulate command reads, which may be arbitrary JSON. */
-#include "tools/simulate/simulate.h"
+#include "cli/simulate/simulate.h"
 
 #include <stdlib.h>
 

@@ -4,8 +4,8 @@
  * is hex-encoded first. An accepted key must print exactly as it was read. Also fuzzes the identity
  * by which an unauthenticated peer claims to know a key.
  */
-#include "ctl/site/internal.h"
-#include "util/hex.h"
+#include "agent/site/proxy/internal.h"
+#include "lib/util/hex.h"
 
 #include <assert.h>
 #include <string.h>

@@ -4,8 +4,8 @@
  * valid in a configuration, and numbers must be small enough for arithmetic.
  */
 #include "agent/api/internal.h"
-#include "manage/order.h"
-#include "util/parse.h"
+#include "agent/manager/config_job.h"
+#include "lib/util/parse.h"
 #include "tests/unit/fake.h"
 
 #include <assert.h>

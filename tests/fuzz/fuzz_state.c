@@ -5,7 +5,7 @@
  * Accepted input must be valid and encode to the same bytes.
  */
 #include "tests/fuzz/fuzz_file.h"
-#include "util/hash.h"
+#include "lib/util/hash.h"
 
 #include <assert.h>
 

@@ -3,7 +3,7 @@
  * Fuzzes the line parser for the output of DRBD's tools, and the next step and the report that are
  * derived from the replica's state.
  */
-#include "volume/plan.h"
+#include "disk/volume/plan.h"
 
 #include <assert.h>
 #include <string.h>

@@ -18,7 +18,7 @@ import tempfile
 import traceback
 
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-sys.path.insert(0, f'{TOP}/tools/import')
+sys.path.insert(0, f'{TOP}/cli/import')
 import command  # noqa: E402
 from repair import validate_and_repair  # noqa: E402
 from target import ImportReport, ImportRejected, ConfigWriter  # noqa: E402

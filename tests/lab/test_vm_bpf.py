@@ -11,12 +11,12 @@ from vm_service import lab
 pytestmark = [pytest.mark.vm, pytest.mark.slow, pytest.mark.root, pytest.mark.timeout(1800)]
 
 PROGRAMS = [
-    'test_kernel_prog',
-    'test_kernel_filter',
-    'test_netns_kernel_prog',
-    'test_netns_kernel',
+    'test_bpf_prog',
+    'test_bpf_filter',
+    'test_netns_bpf_prog',
+    'test_netns_bpf',
     'test_story_netns_kernel_beside',
-    'test_netns_kernel_life',
+    'test_netns_bpf_lifecycle',
 ]
 DIRECTORY = '/root/kernel-load'
 

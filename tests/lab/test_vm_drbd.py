@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Verifies the assumptions that docs/volumes.md makes about DRBD 8.4 and device-mapper, on two VMs
+"""Verifies the assumptions that docs/design/volumes.md makes about DRBD 8.4 and device-mapper, on two VMs
 without Holdfast.
 
 Each test starts with two identical replicas and performs the same steps as holdfast-volume.

@@ -16,19 +16,20 @@ LICENCE = 'SPDX-License-Identifier: GPL-3.0-or-later'
 MAX_CYCLE = 3
 UNDEFINED = ('U', 'w')
 
-PURE_FILES = '''core/*.c util/conftext.c util/digest.c util/hash.c util/parse.c util/utf8.c
-    store/*_codec.c disk/area.c volume/events.c volume/plan.c hb/wire*.c hb/probe.c
-    report/verdict*.c report/explain*.c report/names.c monitor/plan.c monitor/parse.c'''.split()
+PURE_FILES = '''agent/core/*.c lib/events/*.c lib/util/conftext.c lib/util/digest.c lib/util/hash.c
+    lib/util/parse.c lib/util/utf8.c lib/store/*_codec.c disk/quorum/layout.c disk/volume/drbd_events.c
+    disk/volume/plan.c hb/wire/wire*.c agent/report/health*.c agent/report/timeline*.c
+    agent/report/event_names.c agent/monitor/plan.c agent/monitor/parse.c'''.split()
 PURE_FUNCTIONS = re.compile(
     'mem(cpy|set|cmp|move|r?chr)|str(n?[cl]|p|r|s)[a-z]*|strerrordesc_np|__(mem|str)[a-z]+_chk|'
     '__v?snprintf_chk|v?snprintf|(__isoc(99|23)_)?sscanf|__assert_fail|__stack_chk_fail|'
     '__ctype_b_loc|bsearch|qsort|_GLOBAL_OFFSET_TABLE_|__popcountdi2|__errno_location'
 )
 PURITY_EXCEPTIONS = {
-    r'core/(core|reconfigure)\.c': 'malloc|calloc|free',
+    r'agent/core/(core|reconfigure)\.c': 'malloc|calloc|free',
     r'hb/.*': 'digest_[a-z]+|explicit_bzero',
-    r'util/digest\.c': 'nettle_[a-z0-9_]+|explicit_bzero',
-    r'(report|monitor)/.*': 'malloc|calloc|free|store_[a-z_]+|status_text|json_[a-z_]+|config_(find|object)',
+    r'lib/util/digest\.c': 'nettle_[a-z0-9_]+|explicit_bzero',
+    r'agent/(report|monitor)/.*': 'malloc|calloc|free|store_[a-z_]+|status_text|json_[a-z_]+|config_(find|object)',
 }
 
 
@@ -114,7 +115,7 @@ def readmes(directories):
 def rule_numbers():
     counts = collections.Counter(
         number
-        for path in glob.glob('docs/*.md')
+        for path in glob.glob('docs/**/*.md', recursive=True)
         for number in re.findall(r'^ *- \**([A-Z][0-9]+[a-z]?) ', snapshot(path).text, re.M)
     )
     return [f'{number}: two rules have this number' for number in counts if counts[number] > 1]

@@ -15,7 +15,7 @@ import lint_cache
 import lint_cleanup
 from harness import TOP
 
-PROLOGUE = '#include "util/cleanup.h"\n'
+PROLOGUE = '#include "lib/util/cleanup.h"\n'
 
 
 class Repository:
@@ -58,8 +58,8 @@ def repository(tmp_path):
         repository.path / 'tests/lint',
         ignore=shutil.ignore_patterns('__pycache__'),
     )
-    (repository.path / 'util').mkdir()
-    for name in ('.clang-tidy', '.flake8', '.shellcheckrc', '.gitignore', 'util/cleanup.h'):
+    (repository.path / 'lib/util').mkdir(parents=True)
+    for name in ('.clang-tidy', '.flake8', '.shellcheckrc', '.gitignore', 'lib/util/cleanup.h'):
         shutil.copy(f'{TOP}/{name}', repository.path / name)
     repository.git('init', '--quiet')
     return repository
@@ -144,12 +144,12 @@ def test_missing_licence(repository):
 
 
 def test_impure_call_and_cycle(repository):
-    repository.write('core/clock.c', '#include <time.h>\nlong now(void) { return time(0); }\n')
+    repository.write('agent/core/clock.c', '#include <time.h>\nlong now(void) { return time(0); }\n')
     for n in range(4):
         callee = f'f{(n + 1) % 4}'
         repository.write(f'new/{n}.c', f'void {callee}(void); void f{n}(void) {{ {callee}(); }}\n')
     output = repository.lint('purity', '--only', 'cycles', fails=True)
-    assert 'core/clock.c: calls time' in output and '4 files call each other' in output
+    assert 'agent/core/clock.c: calls time' in output and '4 files call each other' in output
 
 
 def test_duplicate_global_symbol(repository):

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
  * Spin model of views, grants, leases and takeover for one group. Rule numbers refer to
- * docs/protocol.md. README.md describes the scope and the bounds of the model.
+ * docs/design/protocol.md. README.md describes the scope and the bounds of the model.
  *
  * There is one process. Each of its steps is one step of a node's core, or one tick of time. A
  * frozen, partitioned or crashed node simply takes no steps. "j hears i" models the receipt of a

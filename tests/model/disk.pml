@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Spin model of the quorum disk lock (docs/disk.md, rules B5 to B9). Each of two sides has a slot
+ * Spin model of the quorum disk lock (docs/design/disk.md, rules B5 to B9). Each of two sides has a slot
  * on a disk whose reads and writes take arbitrarily long. The lock is valid for L ticks from the
  * moment at which the write that acquired it was submitted.
  *

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Spin model of an even split between two nodes (docs/fencing.md, X3, X4, X7 to X9, L9, X11, X16),
+ * Spin model of an even split between two nodes (docs/design/fencing.md, X3, X4, X7 to X9, L9, X11, X16),
  * with takeover = "fence", one group and one record that commands change. README.md describes the
  * scope and the bounds of the model.
  *

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Spin model of the BPF datapath (docs/kernel.md, K1 to K10) on top of views and leases
- * (docs/protocol.md). Nodes 0 and 1 are granters, and A is the holder of the lease under test. Each
+ * Spin model of the BPF datapath (docs/design/kernel.md, K1 to K10) on top of views and leases
+ * (docs/design/protocol.md). Nodes 0 and 1 are granters, and A is the holder of the lease under test. Each
  * node consists of a daemon and a kernel that keeps running without it. README.md describes the
  * scope and the bounds of the model.
  *

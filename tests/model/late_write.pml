@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Late writes to a reserved disk (docs/disk.md, rules E3, E6 to E8 and E13; docs/disk-stop.md).
+ * Late writes to a reserved disk (docs/design/disk.md, rules E3, E6 to E8 and E13; docs/disk-stop.md).
  *
  * A node's writes wait in a queue, for any length of time, until a path works. The target accepts
  * a write if it has no reservation or the writer is registered. Checked: it never accepts a write

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Spin model of the cluster's record of a volume (docs/volumes.md, rules U4a and U11). The record
+ * Spin model of the cluster's record of a volume (docs/design/volumes.md, rules U4a and U11). The record
  * is recommitted in each view. It holds one flag (`word`), on which a node acts once enough nodes
  * have it. A crashed node loses its memory, and some nodes also lose their disks.
  *

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Spin model of two sites, one of them active, that share a record in etcd (docs/sites.md, Z1 to
+ * Spin model of two sites, one of them active, that share a record in etcd (docs/design/sites.md, Z1 to
  * Z6). A site's write takes effect at any time or never, and its reply arrives at any time or
  * never. A site lease (`right`) lasts L ticks from the moment at which the write that acquired it
  * was sent. A waiting site counts one tick more, to allow for clock drift. All daemons of a site

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Two nodes with an arbiter (docs/protocol.md, rules A2 to A8 and A12): one floating IP on one
+ * Two nodes with an arbiter (docs/design/protocol.md, rules A2 to A8 and A12): one floating IP on one
  * segment. One iteration of the loop is one tick, and one probe round; a lease lasts L ticks. Any
  * fault may begin or end between two ticks, FAULTS times in all.
  *

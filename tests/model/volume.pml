@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Spin model of which replica of a volume may be promoted (docs/volumes.md, rules U3 to U8). It has
+ * Spin model of which replica of a volume may be promoted (docs/design/volumes.md, rules U3 to U8). It has
  * two replicas, the DRBD link between them, and the cluster's record of the in-sync replicas.
  * cluster.pml covers the durability of records and the uniqueness of the coordinator, so here the
  * record is a single variable that nodes see with a delay. Nothing is required of a previous owner:

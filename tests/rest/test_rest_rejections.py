@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests how invalid requests, users, API versions and schemes are rejected, as docs/rest.md
+"""Tests how invalid requests, users, API versions and schemes are rejected, as docs/design/rest.md
 specifies.
 """
 import json

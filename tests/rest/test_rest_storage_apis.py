@@ -577,7 +577,7 @@ def check_helper_functions():
     """Tests the helpers for names, sizes and notes, and the proof by which an API server shows that
     it issued a token.
     """
-    sys.path.insert(0, f'{rig.TOP}/rest/clients')
+    sys.path.insert(0, f'{rig.TOP}/rest/compat')
     import common
     import remote
 

@@ -217,7 +217,7 @@ static bool is_stall_fault(enum fault_type type)
 	       type == FAULT_KILL;
 }
 
-/* The quorum disk decides nothing while the nodes reach each other (docs/disk.md, B10). */
+/* The quorum disk decides nothing while the nodes reach each other (docs/design/disk.md, B10). */
 static bool is_qdisk_fault(enum fault_type type)
 {
 	return type >= FAULT_QDISK_HANG && type <= FAULT_QDISK_CUT;

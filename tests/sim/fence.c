@@ -2,7 +2,7 @@
 /*
  * Simulates fence devices and the part of the daemon that operates them. A machine loses power at
  * the instant at which all devices of one of its levels are off. Like the real driver, an operation
- * succeeds only if every device reads back the requested state (docs/fencing.md, X7a).
+ * succeeds only if every device reads back the requested state (docs/design/fencing.md, X7a).
  */
 #include "tests/sim/world.h"
 

@@ -79,7 +79,7 @@ bool sim_fence_is_possible(const struct world *w, unsigned int target);
 /* Returns the longest time, in microseconds, that fencing adds to a recovery. */
 uint64_t sim_fence_recovery_bound(const struct schedule *s);
 
-/* ---- tests/sim/fence_rules.c: invariants ---- */
+/* ---- tests/sim/fence_invariants.c: invariants ---- */
 void sim_fence_check_request(struct world *w, struct node *n, const struct core_action *action);
 bool sim_fence_is_reachable(const struct world *w, const struct node *n, uint8_t target);
 void sim_fence_check_cancellation(struct world *w, struct node *n);

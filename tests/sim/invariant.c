@@ -24,7 +24,7 @@
  * same precondition is accepted), "P" (one state write at a time), "G7" (start order) and
  * "G11" (exclusions).
  *
- * This file checks I1, I3 and I6. tests/sim/told.c checks I4 and I5, and
+ * This file checks I1, I3 and I6. tests/sim/history.c checks I4 and I5, and
  * tests/sim/recovery.c checks I2.
  */
 #include "tests/sim/world.h"

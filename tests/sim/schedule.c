@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Generates a schedule from a seed: the cluster, the background conditions and the faults. */
 #include "tests/sim/pattern.h"
-#include "tests/sim/quorum.h"
+#include "tests/sim/qdisk.h"
 #include "tests/sim/sites.h"
-#include "tests/sim/two.h"
+#include "tests/sim/arbiter.h"
 #include "tests/sim/volume.h"
 
 #include <stdio.h>

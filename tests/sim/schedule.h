@@ -49,12 +49,12 @@ enum fault_type {
 	FAULT_CONFIRM,	      /* an admin at `peer` confirms that `node` is off, if it is (X11) */
 	/* a crash, after which the disk is empty, or an old backup if `value` is set */
 	FAULT_REPLACE_DISK,
-	/* the daemon is killed and hot-restarted after duration_us (tests/sim/kill.c) */
+	/* the daemon is killed and hot-restarted after duration_us (tests/sim/hot_restart.c) */
 	FAULT_KILL,
 	FAULT_FRAMES,	   /* from node to peer on the segment, all frames except heartbeats */
 	FAULT_ARBITER,	   /* the node cannot reach the arbiter */
 	FAULT_CLIENT_LINK, /* clients cannot reach the floating IPs of the nodes in `mask` */
-	/* Faults of the quorum disk, for the nodes in `mask` (tests/sim/quorum.c). */
+	/* Faults of the quorum disk, for the nodes in `mask` (tests/sim/qdisk.c). */
 	FAULT_QDISK_HANG, /* I/O blocks until the fault ends */
 	FAULT_QDISK_SLOW, /* each I/O takes up to `value` us longer */
 	FAULT_QDISK_FAIL, /* I/O fails intermittently, sometimes after taking effect */
@@ -63,7 +63,7 @@ enum fault_type {
 	FAULT_REPLICA_CUT,  /* the replicas cannot reach each other */
 	FAULT_REPLICA_SLOW, /* messages between daemon and volume helper take up to `value` us */
 	/*
-	 * Port faults of two nodes with an arbiter (tests/sim/two_net.c). `kind` is a mask of enum
+	 * Port faults of two nodes with an arbiter (tests/sim/arbiter_net.c). `kind` is a mask of enum
 	 * two_direction.
 	 */
 	FAULT_LOSSY, /* loses `value` permille, in bursts if `object` gives their period in ms */
@@ -173,23 +173,23 @@ struct schedule {
 	uint64_t seed;
 	uint8_t theme;
 	struct core_config config; /* self is set per node */
-	bool group_rules;	   /* see tests/sim/rules.c */
-	bool operations;	   /* monitors and cluster commands: tests/sim/operate.c */
+	bool group_rules;	   /* see tests/sim/group_rules_gen.c */
+	bool operations;	   /* monitors and cluster commands: tests/sim/operations.c */
 	node_mask bpf_nodes;	   /* nodes with the BPF datapath */
 	bool probes;		   /* daemons send BPF probes; if false, no node has the datapath */
 	bool watchdog;		   /* resets a node whose processes outlive its lease */
-	bool partitions;	   /* see tests/sim/cuts.c */
-	bool arbiter;		   /* two nodes with an arbiter: tests/sim/two.c */
+	bool partitions;	   /* see tests/sim/partitions.c */
+	bool arbiter;		   /* two nodes with an arbiter: tests/sim/arbiter.c */
 	bool exchange_macs;	   /* the two nodes know each other's MAC addresses */
-	bool impaired_ports;	   /* with the faults of tests/sim/two_net.c */
-	bool qdisk_checks;	   /* only the faults that tests/sim/quorum_rules.c can check */
+	bool impaired_ports;	   /* with the faults of tests/sim/arbiter_net.c */
+	bool qdisk_checks;	   /* only the faults that tests/sim/qdisk_invariants.c can check */
 	bool started_at_boot;	   /* systemd starts the services at boot (G22) */
 	bool isolated;		   /* the kernel isolates services when the lease ends (K18) */
 	bool clones;		   /* services are promotable clones (G40) */
 	bool fencing;		   /* nodes have fence devices */
 	bool miswired;		   /* some devices are miswired, and all start unverified */
-	bool client_links;	   /* see tests/sim/reach.c */
-	bool member_changes;	   /* see tests/sim/regroup.c */
+	bool client_links;	   /* see tests/sim/client_links.c */
+	bool member_changes;	   /* see tests/sim/member_change.c */
 	bool has_spare;		   /* the last node is added later */
 	bool removes_node;	   /* leaving_node is removed while it is down */
 	uint8_t leaving_node;
@@ -217,7 +217,7 @@ struct schedule {
 	uint8_t absence;	     /* enum absence */
 	/*
 	 * Between these times, the groups of this node must stay on it and run nowhere else
-	 * (tests/sim/two.c).
+	 * (tests/sim/arbiter.c).
 	 */
 	uint8_t healthy_node;
 	uint64_t healthy_from_us, healthy_until_us;
@@ -236,18 +236,18 @@ struct schedule_options {
 	uint64_t keep;	     /* bit i: fault i is kept */
 	bool kernel;	     /* only faults that exercise the BPF datapath */
 	bool no_kernel;	     /* without the BPF datapath and its faults */
-	bool cuts;	     /* sets of one-way cuts: tests/sim/cuts.c */
-	bool arbiter;	     /* two nodes with an arbiter: tests/sim/two_draw.c */
-	bool disk;	     /* two or four nodes with a quorum disk: tests/sim/quorum_draw.c */
+	bool cuts;	     /* sets of one-way cuts: tests/sim/partitions.c */
+	bool arbiter;	     /* two nodes with an arbiter: tests/sim/arbiter_gen.c */
+	bool disk;	     /* two or four nodes with a quorum disk: tests/sim/qdisk_gen.c */
 	bool enabled;	     /* systemd starts the services at boot */
 	bool isolated;	     /* the kernel isolates services when the lease ends; no watchdog */
-	bool clones;	     /* services are promotable clones: tests/sim/instance.c */
-	bool client_links;   /* client links fail and recover: tests/sim/reach.c */
-	bool offload;	     /* heartbeat offload: tests/sim/stall.c */
-	bool member_changes; /* votes and nodes change: tests/sim/regroup.c */
+	bool clones;	     /* services are promotable clones: tests/sim/clone.c */
+	bool client_links;   /* client links fail and recover: tests/sim/client_links.c */
+	bool offload;	     /* heartbeat offload: tests/sim/stall_gen.c */
+	bool member_changes; /* votes and nodes change: tests/sim/member_change.c */
 	bool fence;	     /* only clusters with fence devices, and faults that need them */
 	bool miswired;	     /* with `fence`: some devices are miswired */
-	bool volumes;	     /* replicated volumes: tests/sim/volume_draw.c */
+	bool volumes;	     /* replicated volumes: tests/sim/volume_gen.c */
 	bool sites;	     /* two clusters of three nodes, one active: tests/sim/sites.c */
 };
 
@@ -273,7 +273,7 @@ void schedule_add_fence_pattern(struct schedule *s, struct rng *rng);
 /* Generates the schedule for `options`. The result depends on nothing else. */
 void schedule_generate(const struct schedule_options *options, struct schedule *ret);
 
-/* Generates the schedule for --cuts (tests/sim/cuts.c). */
+/* Generates the schedule for --cuts (tests/sim/partitions.c). */
 void partitions_gen_schedule(const struct schedule_options *options, struct schedule *ret);
 /*
  * Set up a small cluster: first its timing and nodes, then groups of one resource each. Node

@@ -4,7 +4,7 @@
 
 /*
  * Replicated volumes (--volumes): DRBD on two nodes per volume, and the volume helper between DRBD
- * and the daemon. tests/sim/volume.c has the model and the invariants, and tests/sim/volume_draw.c
+ * and the daemon. tests/sim/volume.c has the model and the invariants, and tests/sim/volume_gen.c
  * generates the schedules.
  */
 
@@ -90,7 +90,7 @@ void sim_volume_on_forced_promote(struct world *w, const struct event *e);
 /* Returns the time, in microseconds, that volumes add to a recovery. */
 uint64_t sim_volume_recovery_bound(const struct schedule *s);
 
-/* ---- tests/sim/volume_draw.c ---- */
+/* ---- tests/sim/volume_gen.c ---- */
 void schedule_add_volumes(struct schedule *s);
 void sim_volume_init(struct world *w);
 

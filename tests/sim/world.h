@@ -13,13 +13,13 @@
 
 #include "include/core.h"
 #include "include/hb.h"
-#include "include/instance.h"
+#include "include/clone.h"
 #include "tests/sim/fence.h"
-#include "tests/sim/kernel.h"
-#include "tests/sim/quorum.h"
+#include "tests/sim/bpf.h"
+#include "tests/sim/qdisk.h"
 #include "tests/sim/schedule.h"
 #include "tests/sim/sites.h"
-#include "tests/sim/two.h"
+#include "tests/sim/arbiter.h"
 #include "tests/sim/volume.h"
 
 #include <stdarg.h>
@@ -107,7 +107,7 @@ struct sim_resource {
 	uint64_t began_us, ended_us; /* of the last operation, in local time */
 };
 
-/* State of a clone instance (tests/sim/instance.c). The flag marks its operation numbers. */
+/* State of a clone instance (tests/sim/clone.c). The flag marks its operation numbers. */
 #define CLONE_OPERATION_FLAG 0x40000000u
 struct sim_instance {
 	struct clone_instance instance;
@@ -256,7 +256,7 @@ struct sim_stats {
 		accepted, resets, conflicts, quarantines, overlaps, probes, probe_replies,
 		interrupted_steps, stalls, fence_requests, fenced, fence_cancels, powered_on,
 		confirms, even_split_views, fence_races, hot_restarts, disks_replaced, wakeups;
-	uint64_t longest_double_us; /* both nodes served on one segment (tests/sim/two.c) */
+	uint64_t longest_double_us; /* both nodes served on one segment (tests/sim/arbiter.c) */
 	double worst_recovery;	    /* as a fraction of the bound */
 	uint64_t worst_seed;
 };
@@ -377,16 +377,16 @@ void node_free_memory(struct node *n);
 void node_complete_state_write(struct world *w, struct node *n, uint64_t run_id);
 bool node_is_stalled(const struct node *n);
 
-/* ---- tests/sim/replace.c ---- */
+/* ---- tests/sim/state_loss.c ---- */
 void sim_replace_node_disk(struct world *w, struct node *n, const struct fault *f);
 void sim_back_up_node_disk(struct node *n);
 
-/* ---- tests/sim/kill.c ---- */
+/* ---- tests/sim/hot_restart.c ---- */
 void sim_kill_daemon_from_fault(struct world *w, struct node *n, const struct fault *f);
 void sim_kill_daemon(struct world *w, struct node *n);
 _must_check_ bool sim_try_hot_restart(struct world *w, struct node *n);
 
-/* ---- tests/sim/service.c ---- */
+/* ---- tests/sim/resource.c ---- */
 void sim_resource_start_op(struct world *w, struct node *n, const struct core_action *action);
 /* A newly started daemon probes which resources are already running on its node. */
 void sim_resource_probe_unmanaged(struct world *w, struct node *n, const bool *orphans,
@@ -402,7 +402,7 @@ bool node_has_valid_lease(const struct world *w, const struct node *n);
 
 void sim_resource_set_running(struct world *w, struct node *n, unsigned int resource, bool running);
 
-/* ---- tests/sim/instance.c ---- */
+/* ---- tests/sim/clone.c ---- */
 void sim_clone_start_operation(struct world *w, struct node *n, const struct core_action *action);
 void sim_clone_abort_operation(struct world *w, struct node *n, unsigned int index);
 void sim_clone_handle_event(struct world *w, struct node *n, uint32_t number, uint64_t run_id);
@@ -439,7 +439,7 @@ void command_issue_from_fault(struct world *w, const struct fault *f);
 void command_issue(struct world *w, const struct sim_command *cmd);
 void command_on_reply(struct world *w, struct node *n, const struct core_action *action);
 
-/* How a configuration differs from the first one (tests/sim/regroup.c). */
+/* How a configuration differs from the first one (tests/sim/member_change.c). */
 struct config_variant {
 	unsigned int extra_voter; /* 1 + the node with an extra vote; 0: none */
 	bool with_spare, node_removed;
@@ -458,7 +458,7 @@ bool sim_member_is_unused_spare(const struct world *w, const struct node *n);
 /* True for the spare node while the other nodes do not know it yet. */
 bool sim_member_is_unknown_spare(const struct world *w, const struct node *n);
 
-/* ---- tests/sim/operate.c ---- */
+/* ---- tests/sim/operations.c ---- */
 void ops_control_monitor(struct world *w, struct node *n, const struct core_action *action);
 void ops_run_monitor_check(struct world *w, struct node *n, unsigned int monitor, uint64_t cycle);
 void ops_start_recovery_hook(struct world *w, struct node *n, const struct core_action *action);
@@ -476,7 +476,7 @@ void ops_record_maintenance_mode(struct node *n);
 void ops_check_heartbeat_lease(struct world *w, const struct node *n,
 			       const struct heartbeat_header *h);
 
-/* ---- tests/sim/reach.c ---- */
+/* ---- tests/sim/client_links.c ---- */
 void client_link_report_state(struct world *w, struct node *n);
 void client_link_apply_fault(struct world *w, node_mask nodes, int delta);
 /* True if clients reach the group's owner, or would reach no eligible node in `members`. */
@@ -488,7 +488,7 @@ bool client_link_is_owner_best(const struct world *w, unsigned int group,
 bool ops_is_owner_preferred(const struct world *w, unsigned int group,
 			    const struct core_group_info *info, node_mask members);
 
-/* ---- tests/sim/cuts.c ---- */
+/* ---- tests/sim/partitions.c ---- */
 uint64_t partitions_recovery_bound(const struct schedule *s);
 /* Call whenever the reachability between nodes may have changed. */
 void partitions_on_link_change(struct world *w);

@@ -47,7 +47,7 @@ esac
 
 def setup_detection_ms():
     """Returns the detection time that `holdfast setup` configures for a two-node cluster."""
-    with open(f'{TOP}/setup/internal.h', encoding='utf-8') as header:
+    with open(f'{TOP}/cli/setup/internal.h', encoding='utf-8') as header:
         return int(re.search(r'#define PLAN_FAST_DETECTION "(\d+)ms"', header.read())[1])
 
 

@@ -3,7 +3,7 @@
 #define HF_TEST_STORY_CONFIGURATIONS_H
 
 /* Asks whether a core would accept the fixture's configuration, without applying it. */
-#include "tests/unit/core_world.h"
+#include "tests/unit/core_fixture.h"
 
 #include <errno.h>
 

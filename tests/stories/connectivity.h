@@ -3,7 +3,7 @@
 #ifndef HF_TEST_STORY_CONNECTIVITY_H
 #define HF_TEST_STORY_CONNECTIVITY_H
 
-#include "tests/unit/core_world.h"
+#include "tests/unit/core_fixture.h"
 
 #define PING_US 40000
 

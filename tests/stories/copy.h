@@ -3,7 +3,7 @@
 #define HF_TEST_STORY_COPY_H
 
 /* Fixture: the local replica of volume 7, as the volume helper sees it. */
-#include "volume/plan.h"
+#include "disk/volume/plan.h"
 
 #include <string.h>
 

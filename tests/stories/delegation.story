@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 # pytest, all cases: compute
-# Lease grants that a kernel makes on behalf of its daemon (docs/kernel.md, rules K8 to K10).
+# Lease grants that a kernel makes on behalf of its daemon (docs/design/kernel.md, rules K8 to K10).
 use kernels
 
 condition the kernel of $n grants nothing to $peer

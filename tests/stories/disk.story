@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-# Two nodes with services and a quorum disk (docs/disk.md, B4 to B13). There must always be an
+# Two nodes with services and a quorum disk (docs/design/disk.md, B4 to B13). There must always be an
 # owner, and never two, which the fixture checks after each step. The simulator covers slow and
 # failing disks in depth.
 use fencing

@@ -6,7 +6,7 @@
  * A minimal fake of DRBD for one volume with replicas on n0 and n1. The simulator has a faithful
  * model.
  */
-#include "tests/unit/core_world.h"
+#include "tests/unit/core_fixture.h"
 
 /* DRBD's state. Whether r0 runs and whether a node is alive is taken from the cluster fixture. */
 static struct {

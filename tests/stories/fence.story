@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-# A lost node is powered off before its groups are taken over (docs/fencing.md, rules X1 to X7).
+# A lost node is powered off before its groups are taken over (docs/design/fencing.md, rules X1 to X7).
 use fencing
 
 # ---- X1: which nodes are fenced ----

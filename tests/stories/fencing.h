@@ -3,7 +3,7 @@
 #define HF_TEST_STORY_FENCING_H
 
 /* C helpers for fencing.words. */
-#include "tests/unit/core_world.h"
+#include "tests/unit/core_fixture.h"
 
 /* Returns the total number of power-off requests, from any node and for any target. */
 static inline unsigned int shots(const struct world *w)

@@ -170,7 +170,7 @@ story a monitor can ban a node or express a preference
 		m has ("gate = " $value ";"); core(n0).monitors[m0].gate = $gate
 		core(n0).monitors[m0].lag_us = 61s # a minute between checks
 
-# ---- removed nodes (docs/protocol.md, J8) ----
+# ---- removed nodes (docs/design/protocol.md, J8) ----
 
 define n1 is removed: change "links = '10.0.0.2';" to "removed = true;"
 define three nodes and an arbiter: a cluster of three; the cluster has "arbiter = '10.0.0.254';"
@@ -196,7 +196,7 @@ story a removed node keeps only its number
 	three nodes and an arbiter; n1 is removed; change "'n2'" to "'n1'"
 	it is refused with "has the same name"
 
-# ---- an active and a passive site (docs/sites.md) ----
+# ---- an active and a passive site (docs/design/sites.md) ----
 
 define a group for the active site
 	a cluster of two; the cluster has "arbiter = '10.0.0.254';"

@@ -3,7 +3,7 @@
 #ifndef HF_TEST_STORY_FITNESS_H
 #define HF_TEST_STORY_FITNESS_H
 
-#include "tests/unit/core_world.h"
+#include "tests/unit/core_fixture.h"
 
 /* A wrapper that takes the fixture as its first argument, as scenarios require. */
 static inline const char *obstacle_name(const struct world *w, enum unmet_prereq obstacle)

@@ -3,7 +3,7 @@
 #define HF_TEST_STORY_FORGET_H
 
 /* Backs up and restores a node's durable state. */
-#include "tests/unit/core_world.h"
+#include "tests/unit/core_fixture.h"
 
 static struct durable_state backup;
 

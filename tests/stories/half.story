@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-# Even splits with a quorum disk (docs/disk.md): witnesses, nodes that cannot reach the disk, and
+# Even splits with a quorum disk (docs/design/disk.md): witnesses, nodes that cannot reach the disk, and
 # the combination with fencing. There must always be an owner, and never two, which the fixture
 # checks after each step.
 use fencing

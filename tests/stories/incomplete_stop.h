@@ -3,7 +3,7 @@
 #ifndef HF_TEST_STORY_INCOMPLETE_STOP_H
 #define HF_TEST_STORY_INCOMPLETE_STOP_H
 
-#include "tests/unit/core_world.h"
+#include "tests/unit/core_fixture.h"
 
 static inline bool must_stop(const struct world *w, uint8_t node, uint16_t resource)
 {

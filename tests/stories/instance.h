@@ -3,7 +3,7 @@
 #define HF_TEST_STORY_INSTANCE_H
 
 /* Fixture: one instance of a clone, and the input that its daemon provides. */
-#include "include/instance.h"
+#include "include/clone.h"
 
 static struct clone_instance instance, *const w = &instance;
 static struct clone_input FACTS;

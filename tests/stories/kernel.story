@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-# Probe replies from kernels, lease grants by probe, and the lease in the kernel (docs/kernel.md).
+# Probe replies from kernels, lease grants by probe, and the lease in the kernel (docs/design/kernel.md).
 use kernels
 
 # Injects a reply with a grant to a probe that was sent just now. The settings are fields of the

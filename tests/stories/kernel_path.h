@@ -6,7 +6,7 @@
  * Fixture: the real BPF datapath of one node, between network namespaces. kernel_path.words defines
  * the scenario steps.
  */
-#include "tests/unit/kernel_world.h"
+#include "tests/unit/bpf_net_fixture.h"
 
 #include <sys/wait.h>
 #include <wchar.h>

@@ -3,7 +3,7 @@
 #define HF_TEST_STORY_KERNELS_H
 
 /* C helpers for kernels.words, which simulate the BPF datapath. */
-#include "tests/unit/core_world.h"
+#include "tests/unit/core_fixture.h"
 
 /*
  * Gives read and write access to struct kernels (tests/unit/core_kernel.h), as in

@@ -6,7 +6,7 @@
  * Queries of the state that node `at` reports, returned by value. They implement expressions such
  * as `n0.g1.state` in scenarios.
  */
-#include "tests/unit/core_world.h"
+#include "tests/unit/core_fixture.h"
 
 static inline struct core_self_info self_at(const struct world *w, uint8_t at)
 {

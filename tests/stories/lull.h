@@ -3,7 +3,7 @@
 #define HF_TEST_STORY_LULL_H
 
 /* Counters for the scenarios about heartbeat offload. */
-#include "tests/unit/core_world.h"
+#include "tests/unit/core_fixture.h"
 
 static inline node_mask sleepers(const struct world *w)
 {

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-# Heartbeat offload: daemons sleep while the cluster is idle (docs/kernel.md, rules K19 to K22).
+# Heartbeat offload: daemons sleep while the cluster is idle (docs/design/kernel.md, rules K19 to K22).
 use kernels
 include tests/stories/lull.h
 

@@ -3,7 +3,7 @@
 #define HF_TEST_STORY_MONITOR_H
 
 /* Helpers for scenarios with the maximum number of monitors. */
-#include "tests/unit/core_world.h"
+#include "tests/unit/core_fixture.h"
 
 /* Repeats the configured monitors until there are MONITORS_MAX. */
 static inline void repeat_monitors(struct world *w)

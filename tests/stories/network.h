@@ -6,9 +6,9 @@
  * Fixture: the floating IPs of include/net.h on the real kernel. network.words defines the scenario
  * steps.
  */
-#include "tests/unit/fip_world.h"
+#include "tests/unit/fip_fixture.h"
 
-#include "net/internal.h"
+#include "lib/net/internal.h"
 
 #define X42	     "xxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxx"
 #define LONGEST_NAME X42 X42 X42 "x" /* longest valid interface name */

@@ -3,7 +3,7 @@
 #ifndef HF_TEST_STORY_OPERATE_H
 #define HF_TEST_STORY_OPERATE_H
 
-#include "tests/unit/core_world.h"
+#include "tests/unit/core_fixture.h"
 
 /* Returns the newest command that `at` knows for the same object as this one (N4). */
 static inline uint64_t newest(const struct world *w, uint8_t at, uint8_t kind, uint8_t target)

@@ -3,7 +3,7 @@
 #ifndef HF_TEST_STORY_RECONFIGURE_H
 #define HF_TEST_STORY_RECONFIGURE_H
 
-#include "tests/unit/core_world.h"
+#include "tests/unit/core_fixture.h"
 
 #include <errno.h>
 

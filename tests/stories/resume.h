@@ -3,7 +3,7 @@
 #define HF_TEST_STORY_RESUME_H
 
 /* The daemon's part of a hot restart, for the scenarios that test it. */
-#include "tests/unit/core_world.h"
+#include "tests/unit/core_fixture.h"
 
 #include <errno.h>
 

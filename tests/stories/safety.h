@@ -3,7 +3,7 @@
 #define HF_TEST_STORY_SAFETY_H
 
 /* Inspects and delays heartbeats that are in flight between two nodes. */
-#include "tests/unit/core_world.h"
+#include "tests/unit/core_fixture.h"
 
 /*
  * True if a heartbeat says that its sender runs nothing (Q5), has no view, and has promised an

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 # Two sites A and B, of which one is active, with or without a shared record in etcd
-# (docs/sites.md). The fixture checks continuously that they never both serve. No scenario may leave
+# (docs/design/sites.md). The fixture checks continuously that they never both serve. No scenario may leave
 # both passive permanently.
 about sites
 

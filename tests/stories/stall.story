@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-# Daemons that stall while their kernel still answers (docs/kernel.md, rule K11).
+# Daemons that stall while their kernel still answers (docs/design/kernel.md, rule K11).
 use kernels
 
 story a kernel path that appears or disappears is logged once, and changes nothing else

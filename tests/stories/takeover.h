@@ -3,7 +3,7 @@
 #define HF_TEST_STORY_TAKEOVER_H
 
 /* Wrappers of two core functions, for the scenarios about the takeover mode. */
-#include "tests/unit/core_world.h"
+#include "tests/unit/core_fixture.h"
 
 #include <errno.h>
 

@@ -3,7 +3,7 @@
 #define HF_TEST_STORY_VERDICT_H
 
 /* Fixture: the input of the health evaluation, and its result. */
-#include "report/verdict.h"
+#include "agent/report/health.h"
 #include "tests/unit/test.h"
 
 #include <stdio.h>

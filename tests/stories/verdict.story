@@ -278,7 +278,7 @@ story a node without its peer, with a quorum disk
 	it is UNPROTECTED with "neither a majority of the cluster nor the quorum disk (it does not \
 		answer)"
 
-story two sites without etcd (docs/sites.md, Z12)
+story two sites without etcd (docs/design/sites.md, Z12)
 	five nodes; set by_peer_lease=yes
 	the first line is "all groups are online without etcd, and stop if the sites lose each \
 		other (groups 2 of 2, nodes 5 of 5)"

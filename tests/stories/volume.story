@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-# A replicated volume (docs/volumes.md): which node gets it, when writes continue without the other
+# A replicated volume (docs/design/volumes.md): which node gets it, when writes continue without the other
 # replica, and how stale data is handled.
 use volumes
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-# Even splits in which the halves fence each other (docs/fencing.md, rules X2, X4, X8 to X11, L9).
+# Even splits in which the halves fence each other (docs/design/fencing.md, rules X2, X4, X8 to X11, L9).
 # To "waive" a node is to discount its votes.
 use fencing
 

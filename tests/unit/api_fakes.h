@@ -4,7 +4,7 @@
 
 /* A core whose answers are a table, and a client that keeps what it is told. These functions stand
  * in for the real ones (tests/unit/fake.h). */
-#include "tests/unit/api_world.h"
+#include "tests/unit/api_fixture.h"
 #include "tests/unit/fake.h"
 
 #define NODES 3

@@ -3,7 +3,7 @@
 #define HF_TEST_CONFIG_TEXT_H
 
 /* Helpers that load a configuration from a string and inspect the report of the latest load. */
-#include "config/internal.h"
+#include "lib/config/internal.h"
 #include "tests/unit/test.h"
 
 #include <errno.h>

@@ -9,7 +9,7 @@
  * process that waits for a hanging call cannot be killed. Requires root and a private mount
  * namespace.
  */
-#include "disk/area.h"
+#include "disk/quorum/layout.h"
 
 #include <linux/fuse.h>
 

@@ -7,7 +7,7 @@
  * real transport. Its peers are plain sockets that send datagrams built by the test.
  */
 
-#include "tests/unit/hb_vector.h"
+#include "tests/unit/hb_random.h"
 #include "tests/unit/support.h"
 
 #define NET_NODES    3

@@ -4,11 +4,11 @@
 
 /*
  * Builds probe replies as the BPF responder of a peer would, byte by byte according to
- * docs/kernel.md.
+ * docs/design/kernel.md.
  */
 
 #include "hb/internal.h"
-#include "include/kernel.h"
+#include "include/hb_bpf.h"
 
 #include <linux/types.h>
 

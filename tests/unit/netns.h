@@ -10,8 +10,8 @@
  */
 
 #include "include/net.h"
-#include "net/netlink.h"
-#include "net/packet.h"
+#include "lib/net/netlink.h"
+#include "lib/net/packet.h"
 #include "tests/unit/support.h"
 
 #include <linux/if_ether.h>

@@ -7,7 +7,7 @@
  * /etc, in a mount namespace that is private to this process and its children.
  */
 
-#include "util/file.h"
+#include "lib/util/file.h"
 #include "tests/unit/test.h"
 
 #include <errno.h>

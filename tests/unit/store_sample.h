@@ -4,8 +4,8 @@
 
 /* Generates states and events for the store tests. The same seed always gives the same result. */
 
-#include "store/internal.h"
-#include "util/hash.h"
+#include "lib/store/internal.h"
+#include "lib/util/hash.h"
 
 #include <errno.h>
 #include <stdio.h>

@@ -7,7 +7,7 @@
  */
 
 #include "tests/unit/test.h"
-#include "util/clock.h"
+#include "lib/util/clock.h"
 
 #include <arpa/inet.h>
 #include <errno.h>

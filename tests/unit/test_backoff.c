@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 #include "tests/unit/test.h"
-#include "util/backoff.h"
+#include "lib/util/backoff.h"
 
 #include <limits.h>
 

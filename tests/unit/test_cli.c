@@ -2,8 +2,8 @@
 /* Tests command-line parsing, shell completion, and the commands that need no agent. */
 #define AS_ROOT_SOCKETS_ONLY
 #include "tests/unit/as_root.h"
-#include "tests/unit/cli_world.h"
-#include "include/transaction.h"
+#include "tests/unit/cli_fixture.h"
+#include "include/config_client.h"
 
 #include <limits.h>
 

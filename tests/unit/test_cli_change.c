@@ -4,7 +4,7 @@
  * checks.
  */
 #include "tests/unit/as_root.h"
-#include "tests/unit/cli_world.h"
+#include "tests/unit/cli_fixture.h"
 
 #include <fcntl.h>
 #include <grp.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Tests the `holdfast fence` commands. */
 #include "tests/unit/as_root.h"
-#include "tests/unit/cli_world.h"
+#include "tests/unit/cli_fixture.h"
 
 TEST(fence_status_and_history)
 {

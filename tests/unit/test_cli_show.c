@@ -2,7 +2,7 @@
 /* Tests the read-only commands: status, lists, events and explain. */
 #include "cli/tool.h"
 #include "tests/unit/as_root.h"
-#include "tests/unit/cli_world.h"
+#include "tests/unit/cli_fixture.h"
 
 TEST(status_exit_code_shows_health)
 {

@@ -6,7 +6,7 @@
  */
 
 #include "include/config.h"
-#include "config/internal.h"
+#include "lib/config/internal.h"
 #include "tests/unit/test.h"
 
 #include <errno.h>

@@ -4,9 +4,9 @@
  * defaults. Also checks that the examples in that page and in two section 7 pages load.
  */
 
-#include "config/internal.h"
+#include "lib/config/internal.h"
 #include "tests/unit/test.h"
-#include "util/parse.h"
+#include "lib/util/parse.h"
 
 #include <inttypes.h>
 #include <string.h>

@@ -4,7 +4,7 @@
  * the administrator's part, and which objects result from it.
  */
 
-#include "include/copies.h"
+#include "include/config_replicas.h"
 #include "tests/unit/config_text.h"
 
 #define FILE_PATH "tests/golden/config/good-volumes.conf"

@@ -3,13 +3,13 @@
  * Tests configuration files on disk: the problems that config_load() detects, and `config check`.
  */
 
-#include "include/config_take.h"
-#include "include/deciders.h"
+#include "include/config_values.h"
+#include "include/config_tiebreakers.h"
 #include "include/resource.h"
-#include "resource/types.h"
+#include "agent/resource/types.h"
 #include "tests/unit/as_root.h"
 #include "tests/unit/config_text.h"
-#include "tools/tools.h"
+#include "cli/tool/tools.h"
 
 #include <jansson.h>
 #include <sys/stat.h>

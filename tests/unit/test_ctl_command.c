@@ -4,7 +4,7 @@
  * report: which commands are rejected and how, which progress a waiting client receives, and when a
  * command is complete.
  */
-#include "manage/command.h"
+#include "agent/manager/command_result.h"
 #include "tests/unit/api_fakes.h"
 
 static struct core_group_info *const web = &fake_core.group[WEB];

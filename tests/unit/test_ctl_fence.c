@@ -4,7 +4,7 @@
  * they report, the requests that they submit, the replies to the client, and the fate of a request
  * whose client disconnects.
  */
-#include "report/names.h"
+#include "agent/report/event_names.h"
 #include "tests/unit/api_fakes.h"
 
 #include <errno.h>

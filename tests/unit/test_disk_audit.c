@@ -3,11 +3,11 @@
  * Tests the audit of the storage stack against a fake sysfs tree and fake tools. The output of the
  * tools is that of multipath-tools 0.9.4 and LVM 2.03.16.
  */
-#include "disk/audit.h"
-#include "disk/sysfs.h"
+#include "disk/scsi/audit.h"
+#include "disk/scsi/sysfs.h"
 #include "include/disk_audit.h"
 #include "tests/unit/test.h"
-#include "util/address.h"
+#include "lib/util/address.h"
 
 #include <stdio.h>
 #include <stdlib.h>

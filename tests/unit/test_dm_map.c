@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Tests the parsing of status lines of the multipath target, in the format of Linux 6.1. */
-#include "disk/queueing.h"
+#include "disk/scsi/queueing.h"
 
 #include "tests/unit/test.h"
 

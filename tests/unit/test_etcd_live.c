@@ -6,10 +6,10 @@
  * also compact etcd's history. Requires root for a private /etc/hosts and network namespace.
  */
 
-#include "agent/peers/etcd.h"
-#include "include/etcd.h"
+#include "agent/site/etcd_client.h"
+#include "include/ipc/etcd.h"
 #include "tests/unit/test.h"
-#include "util/clock.h"
+#include "lib/util/clock.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
@@ -53,7 +53,7 @@ static uint64_t read_us(clockid_t id)
 	       *fixture.skipped_us;
 }
 
-/* These two functions replace util/clock.c, so that a test can skip hours. */
+/* These two functions replace lib/util/clock.c, so that a test can skip hours. */
 ha_time clock_boottime(void)
 {
 	return (ha_time){read_us(CLOCK_BOOTTIME)};

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
  * Tests the record that two sites share, in the form in which etcd's JSON interface carries it
- * (docs/sites.md, Z2).
+ * (docs/design/sites.md, Z2).
  */
 
-#include "include/etcd.h"
+#include "include/ipc/etcd.h"
 #include "tests/unit/test.h"
 
 #include <errno.h>

@@ -3,7 +3,7 @@
 #include "include/core.h"
 #include "include/event.h"
 #include "tests/unit/test.h"
-#include "util/utf8.h"
+#include "lib/util/utf8.h"
 
 #include <ctype.h>
 #include <errno.h>

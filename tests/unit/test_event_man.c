@@ -7,7 +7,7 @@
  */
 #include "include/event.h"
 #include "tests/unit/test.h"
-#include "util/file.h"
+#include "lib/util/file.h"
 
 #include <stdarg.h>
 #include <stdio.h>

@@ -4,11 +4,11 @@
  * to root. Like the code under test, it relies on files that count as root's.
  */
 #include "fence/agents/api_internal.h"
-#include "fence/agents/run.h"
+#include "fence/agents/deadline.h"
 
 #include "tests/unit/as_root.h"
 #include "tests/unit/test.h"
-#include "util/clock.h"
+#include "lib/util/clock.h"
 
 #include <errno.h>
 #include <fcntl.h>

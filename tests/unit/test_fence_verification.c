@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Tests the pure parts of fence verification (docs/fencing.md, X16 to X20). */
+/* Tests the pure parts of fence verification (docs/design/fencing.md, X16 to X20). */
 #include "agent/fence/ledger.h"
 #include "tests/unit/support.h"
 

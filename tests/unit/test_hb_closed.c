@@ -9,7 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "hb/lan.h"
+#include "hb/udp/udp.h"
 #include "tests/unit/test.h"
 
 #include <arpa/inet.h>

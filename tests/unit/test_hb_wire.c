@@ -5,7 +5,7 @@
  */
 
 #include "hb/internal.h"
-#include "tests/unit/hb_vector.h"
+#include "tests/unit/hb_random.h"
 #include "tests/unit/test.h"
 
 #include <errno.h>
@@ -190,7 +190,7 @@ static void make_realistic(const struct hb_limits *limits, struct heartbeat_reco
 							       .check = FENCE_CHECK_NORMAL};
 }
 
-/* Checks the fragment counts that docs/wire.md promises for realistic clusters. */
+/* Checks the fragment counts that docs/design/wire.md promises for realistic clusters. */
 TEST(fragment_counts_match_documentation)
 {
 	static const struct {

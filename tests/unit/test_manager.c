@@ -2,14 +2,14 @@
 /*
  * Tests queries that pass through the agent's socket to the real holdfast-manager, which replies to
  * the client, and the manager's copies of the agent's memory. Scheduling and failures are tested in
- * tests/unit/test_manager_turns.c.
+ * tests/unit/test_manager_client.c.
  */
-#include "report/names.h"
+#include "agent/report/event_names.h"
 #include "tests/unit/as_root.h"
-#include "tests/unit/api_world.h"
-#include "tests/unit/ctl_world.h"
+#include "tests/unit/api_fixture.h"
+#include "tests/unit/varlink_fixture.h"
 #include "tests/unit/fake.h"
-#include "tests/unit/host_world.h"
+#include "tests/unit/context_fixture.h"
 
 #include <sys/mman.h>
 
@@ -361,7 +361,7 @@ TEST(oneway_calls_get_no_reply, setup, teardown)
 	CALL_AND_EXPECT("Explain", "{}", "group web failed over");
 }
 
-/* ---- state copies (manage/look.c), taken while a child process acts as the agent ---- */
+/* ---- state copies (agent/manager/state_copy.c), taken while a child process acts as the agent ---- */
 
 #define ITERATIONS	  1500
 #define CONFIG_ITERATIONS 100 /* iterations between configuration changes */

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Tests the real monitor process: its commands, its reports and its life cycle. */
-#include "monitor_world.h"
+#include "tests/unit/monitor_fixture.h"
 
-#include "agent/work.h"
+#include "agent/worker/worker.h"
 
 #include <signal.h>
 

@@ -4,9 +4,9 @@
  * child_signal_group() is replaced by a version that does nothing while the file "unkillable"
  * exists.
  */
-#include "monitor_world.h"
+#include "tests/unit/monitor_fixture.h"
 
-#include "monitor/worker.h"
+#include "agent/monitor/worker.h"
 
 #include <errno.h>
 #include <signal.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Tests the TCP and HTTP monitors. */
-#include "monitor_world.h"
+#include "tests/unit/monitor_fixture.h"
 
 #include <arpa/inet.h>
 #include <netinet/in.h>

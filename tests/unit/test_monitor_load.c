@@ -6,9 +6,9 @@
  * HF_LOAD_SECONDS sets the duration of a measurement (default 3). HF_LOAD_REALTIME=1 gives the loop
  * the agent's real-time priority.
  */
-#include "monitor_world.h"
+#include "tests/unit/monitor_fixture.h"
 
-#include "agent/machine/realtime.h"
+#include "agent/node/realtime.h"
 
 #include <arpa/inet.h>
 #include <netinet/in.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Tests the monitors of the local node: processes, user space and disks. */
-#include "monitor_world.h"
+#include "tests/unit/monitor_fixture.h"
 
 #include <signal.h>
 #include <sys/prctl.h>

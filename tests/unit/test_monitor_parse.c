@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Tests the parsers for the external input of monitors. */
-#include "monitor/parse.h"
+#include "agent/monitor/parse.h"
 #include "tests/unit/test.h"
-#include "util/echo.h"
+#include "lib/util/echo.h"
 
 #include <errno.h>
 #include <stdarg.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Tests the built-in health checks of resources, using a fake resource type. */
-#include "tests/unit/monitor_world.h"
+#include "tests/unit/monitor_fixture.h"
 
 #include "include/resource.h"
 
@@ -59,7 +59,7 @@ static enum resource_probe_result fake_run_check(const struct resource_config *r
 
 static const struct resource_type fake_type = {.name = "toy", .has_monitor = true};
 
-/* Replaces the function in resource/looks.c. */
+/* Replaces the function in agent/resource/health_checks.c. */
 const struct resource_monitor_ops *resource_get_monitor_ops(const struct resource_type *)
 {
 	static const struct resource_monitor_ops watcher = {fake_list_checks, fake_run_check};

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Tests the script monitor. */
-#include "monitor_world.h"
+#include "tests/unit/monitor_fixture.h"
 
 TEST(script_success_is_reported_once, monitor_fixture_setup, monitor_fixture_teardown)
 {

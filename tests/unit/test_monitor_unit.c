@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Tests the systemd monitor against a fake systemd that serves unit properties over real D-Bus. */
-#include "monitor_world.h"
+#include "tests/unit/monitor_fixture.h"
 
 #include <sys/epoll.h>
 #include <sys/socket.h>

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
  * Tests reservations on a multipath disk, where mpathpersist and multipathd may report more than
- * they have done (docs/disk.md, E9). The disk sees each path as a separate host.
+ * they have done (docs/design/disk.md, E9). The disk sees each path as a separate host.
  */
-#include "disk/below.h"
-#include "disk/scsi.h"
+#include "disk/scsi/backing.h"
+#include "disk/scsi/scsi.h"
 #include "include/proc.h"
 
 #include <errno.h>

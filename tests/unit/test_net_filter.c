@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Tests the socket filters by sending datagrams through a Unix socket pair in the real kernel. */
-#include "net/filter.h"
-#include "net/packet.h"
+#include "lib/net/filter.h"
+#include "lib/net/packet.h"
 #include "tests/unit/test.h"
 
 #include <errno.h>

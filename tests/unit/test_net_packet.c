@@ -2,7 +2,7 @@
 /*
  * Tests building and parsing ARP and IPv6 neighbour discovery packets, and the IP address helpers.
  */
-#include "net/packet.h"
+#include "lib/net/packet.h"
 #include "tests/unit/test.h"
 
 #include <arpa/inet.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Tests the table of links and addresses, and the parsing of the netlink messages that fill it. */
 #include "include/net.h"
-#include "net/netlink.h"
+#include "lib/net/netlink.h"
 #include "tests/unit/test.h"
 
 #include <arpa/inet.h>

@@ -6,10 +6,10 @@
  */
 #include "tests/unit/netns.h"
 
-#include "agent/peers/arbiter.h"
-#include "tests/unit/host_world.h"
-#include "include/deciders.h"
-#include "util/echo.h"
+#include "agent/peer/arbiter_ping.h"
+#include "tests/unit/context_fixture.h"
+#include "include/config_tiebreakers.h"
+#include "lib/util/echo.h"
 
 #define TIMEOUT_US (240 * USEC_PER_MSEC) /* one ping every 40 ms */
 

@@ -5,11 +5,11 @@
  * or timing, or use hundreds of addresses. The others are in tests/stories/netns_fip.story and
  * netns_faults.story.
  */
-#include "tests/unit/fip_world.h"
+#include "tests/unit/fip_fixture.h"
 
-#include "include/deciders.h"
+#include "include/config_tiebreakers.h"
 #include "include/resource.h"
-#include "net/internal.h"
+#include "lib/net/internal.h"
 
 /* A new instance has no floating IP events. After a start, each event arrives once and in order. */
 BARE_TEST(event_order)

@@ -6,7 +6,7 @@
  */
 #include "netns.h"
 
-#include "monitor_world.h"
+#include "tests/unit/monitor_fixture.h"
 
 struct fixture {
 	struct netns_fixture *net;

@@ -2,7 +2,7 @@
 /* pytest, all cases: netns */
 /* Tests the routes and rules of a floating IP against the real kernel. Needs root; see netns.h. */
 #include "tests/unit/netns.h"
-#include "net/internal.h"
+#include "lib/net/internal.h"
 
 #define ROUTES_MAX 8
 

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Tests the OCF resource type: agent paths, environment, metadata and configuration checks. */
-#include "resource/ocf.h"
+#include "agent/resource/ocf.h"
 
-#include "resource/env.h"
-#include "resource/ocf_metadata.h"
+#include "agent/resource/env.h"
+#include "agent/resource/ocf_metadata.h"
 #include "tests/unit/test.h"
 
 #include <errno.h>

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
  * Tests the node attributes of OCF agents, when a node may trust them, and which node is promoted
- * (docs/roles.md).
+ * (docs/design/clones.md).
  */
-#include "ocf/call.h"
-#include "ocf/judge.h"
+#include "agent/resource/ocf/attr_args.h"
+#include "agent/resource/ocf/promotion.h"
 #include "tests/unit/test.h"
 
 #include <stdarg.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Tests finding the process that is bound to a port, with IPv4, IPv6 and another user. */
-#include "util/port.h"
+#include "lib/util/port.h"
 #include "tests/unit/test.h"
 
 #include <errno.h>

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Tests the PostgreSQL supervisor (docs/postgres.md) without a database server. */
-#include "postgres/jobs.h"
-#include "postgres/primary.h"
+/* Tests the PostgreSQL supervisor (docs/design/postgres.md) without a database server. */
+#include "agent/resource/postgres/jobs.h"
+#include "agent/resource/postgres/primary.h"
 #include "tests/unit/test.h"
-#include "util/file.h"
+#include "lib/util/file.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -77,7 +77,7 @@ static void step_server(struct model *w, bool faults)
 		w->acknowledged = w->standby_lsn;
 }
 
-/* Drives the state machine as postgres/keeper.c does. */
+/* Drives the state machine as agent/resource/postgres/supervisor.c does. */
 static void step_supervisor(struct model *w)
 {
 	if (w->directive_seq == w->change && primary_may_go_async(&w->p)) {

@@ -4,10 +4,10 @@
  * by itself.
  */
 
-#include "agent/guard/power.h"
-#include "host_world.h"
+#include "agent/fence/power.h"
+#include "tests/unit/context_fixture.h"
 #include "tests/unit/test.h"
-#include "util/clock.h"
+#include "lib/util/clock.h"
 
 #include <errno.h>
 #include <stdio.h>

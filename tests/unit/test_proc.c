@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Tests running real processes: their results, output floods, and the environment they inherit. */
 #include "tests/unit/as_root.h"
-#include "tests/unit/proc_world.h"
+#include "tests/unit/proc_fixture.h"
 
 #include <errno.h>
 #include <fcntl.h>

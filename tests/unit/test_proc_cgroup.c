@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* pytest, all cases: root */
 /* Tests the use of cgroups to track processes that a program starts in new sessions. */
-#include "proc/cgroup.h"
-#include "tests/unit/proc_world.h"
-#include "util/file.h"
+#include "lib/proc/cgroup.h"
+#include "tests/unit/proc_fixture.h"
+#include "lib/util/file.h"
 
 #include <errno.h>
 #include <fcntl.h>

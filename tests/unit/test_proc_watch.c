@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Tests programs that the calling process supervises directly, and forked helper processes. */
-#include "proc/program.h"
-#include "tests/unit/proc_world.h"
+#include "lib/proc/program.h"
+#include "tests/unit/proc_fixture.h"
 
 #include <errno.h>
 #include <fcntl.h>

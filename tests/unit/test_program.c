@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Tests locating Holdfast's own programs, and the error for a user who cannot run them. */
-#include "util/program.h"
+#include "lib/util/program.h"
 #include "tests/unit/test.h"
 
 #include <errno.h>

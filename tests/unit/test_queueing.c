@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Multipath queueing during a stop (docs/disk-stop.md, rules E14 and E15), with a simulated kernel
  * and multipathd. */
-#include "disk/queueing.h"
-#include "include/disk.h"
+#include "disk/scsi/queueing.h"
+#include "include/ipc/disk.h"
 #include "include/proc.h"
 
 #include <errno.h>

@@ -6,8 +6,8 @@
  * of fake_storage.sh. The logical volume vg/data is a loop device, so that it can really be
  * mounted.
  */
-#include "disk/mount.h"
-#include "disk/refresh.h"
+#include "disk/fs/mount.h"
+#include "disk/fs/refresh.h"
 
 #include <errno.h>
 #include <limits.h>

@@ -5,8 +5,8 @@
  * starts, stops and probes it as it does the real types.
  */
 #include "include/resource.h"
-#include "resource/held.h"
-#include "resource/types.h"
+#include "agent/resource/run_marker.h"
+#include "agent/resource/types.h"
 #include "tests/unit/test.h"
 
 #include <errno.h>
@@ -176,7 +176,7 @@ static struct resource_type toy = {
 	.dispatch = toy_dispatch,
 };
 
-/* The linker prefers this definition to the one in resource/types.c. */
+/* The linker prefers this definition to the one in agent/resource/types.c. */
 const struct resource_type *const resource_types[] = {&toy, NULL};
 
 /* ---- configuration ---- */

@@ -7,9 +7,9 @@
 #include "rest/certificate.h"
 #include "tests/unit/as_root.h"
 #include "tests/unit/test.h"
-#include "util/clock.h"
-#include "util/file.h"
-#include "util/log.h"
+#include "lib/util/clock.h"
+#include "lib/util/file.h"
+#include "lib/util/log.h"
 
 #include <arpa/inet.h>
 #include <errno.h>

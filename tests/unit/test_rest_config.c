@@ -7,7 +7,7 @@
 #include "include/config_key.h"
 #include "rest/config.h"
 #include "tests/unit/support.h"
-#include "util/parse.h"
+#include "lib/util/parse.h"
 
 #include <inttypes.h>
 

@@ -2,7 +2,7 @@
 /* Tests behaviour of the API server that depends on the order of events. */
 #include <stdarg.h>
 
-#include "tests/unit/rest_gateway.h"
+#include "tests/unit/rest_fixture.h"
 #include "tests/unit/test.h"
 
 #include <fcntl.h>

@@ -4,7 +4,7 @@
 #include "tests/unit/rest_users.h"
 
 #include "rest/login.h"
-#include "util/log.h"
+#include "lib/util/log.h"
 
 #include <time.h>
 

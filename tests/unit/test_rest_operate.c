@@ -6,7 +6,7 @@
 #include "rest/operate.h"
 
 #include "tests/unit/test.h"
-#include "util/time.h"
+#include "lib/util/time.h"
 
 #include <errno.h>
 #include <inttypes.h>

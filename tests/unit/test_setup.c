@@ -3,9 +3,9 @@
  * Tests the building blocks of cluster creation: join codes, link selection and the generated
  * configuration.
  */
-#include "ctl/internal.h"
+#include "lib/varlink/internal.h"
 #include "include/config.h"
-#include "setup/internal.h"
+#include "cli/setup/internal.h"
 #include "tests/unit/test.h"
 
 #include <errno.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Tests the simulator, from a status as the agent reports it to the decisions of the real core. */
-#include "tools/simulate/simulate.h"
+#include "cli/simulate/simulate.h"
 #include "tests/unit/test.h"
 
 #include <errno.h>

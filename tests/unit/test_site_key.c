@@ -3,7 +3,7 @@
  * Tests the pairing keys of sites and volumes. Only intact keys are accepted, and secrets are
  * derived correctly.
  */
-#include "include/site.h"
+#include "include/ipc/site.h"
 #include "tests/unit/test.h"
 
 #include <errno.h>

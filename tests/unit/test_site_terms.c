@@ -6,7 +6,7 @@
  * must never be in use at both sites, and must eventually be in use at one. A second run adds
  * manual decisions by administrators.
  */
-#include "include/site.h"
+#include "include/ipc/site.h"
 #include "tests/unit/test.h"
 
 #include <stdarg.h>

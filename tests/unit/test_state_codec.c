@@ -2,7 +2,7 @@
 /* Tests the store's on-disk formats: the state, event records and the ring header. */
 #include "tests/unit/store_sample.h"
 #include "tests/unit/test.h"
-#include "util/hash.h"
+#include "lib/util/hash.h"
 
 #include <errno.h>
 #include <stdarg.h>

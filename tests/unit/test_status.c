@@ -10,7 +10,7 @@
 #include <stdio.h>
 #include <string.h>
 
-extern const char agent_varlink[]; /* ctl/io.holdfast.Agent.varlink */
+extern const char agent_varlink[]; /* lib/varlink/io.holdfast.Agent.varlink */
 
 /* ---- the field table ---- */
 

@@ -3,9 +3,9 @@
  * Tests the store with its real helper process on real files, and on a simulated disk that hangs or
  * is full.
  */
-#include "store/parent.h"
+#include "lib/store/parent.h"
 #include "tests/unit/store_sim.h"
-#include "util/log.h"
+#include "lib/util/log.h"
 
 #include <pthread.h>
 #include <sched.h>

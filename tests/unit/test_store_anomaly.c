@@ -7,9 +7,9 @@
  * The next start must find the last confirmed state or a later submitted one, never an older or a
  * mixed one, and all confirmed events. It must never reject the files as damaged.
  */
-#include "store/parent.h"
+#include "lib/store/parent.h"
 #include "tests/unit/store_sim.h"
-#include "util/log.h"
+#include "lib/util/log.h"
 
 #define VARIANTS	      16 /* see run_with_fault() */
 #define VARIANT_LOSE_UNSYNCED 1	 /* a power cut loses all unsynced data */
@@ -23,7 +23,7 @@
 static struct sim *sim;
 static char error[STORE_ERROR_SIZE];
 
-/* Replaces store/spawn.c, so that this process acts as the store process. */
+/* Replaces lib/store/spawn.c, so that this process acts as the store process. */
 static struct store_child store_process = {.socket = -1};
 
 pid_t store_spawn_child(const struct store_child *child, int *ret_fd)

@@ -1,16 +1,16 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Tests the small utilities: parsers, the binary codec, hashes, time, logging and capabilities. */
 
-#include "util/codec.h"
+#include "lib/util/codec.h"
 #include "tests/unit/test.h"
-#include "util/capability.h"
-#include "util/clock.h"
-#include "util/distance.h"
-#include "util/hash.h"
-#include "util/log.h"
-#include "util/mask.h"
-#include "util/parse.h"
-#include "util/utf8.h"
+#include "lib/util/capability.h"
+#include "lib/util/clock.h"
+#include "lib/util/distance.h"
+#include "lib/util/hash.h"
+#include "lib/util/log.h"
+#include "lib/util/mask.h"
+#include "lib/util/parse.h"
+#include "lib/util/utf8.h"
 
 #include <errno.h>
 #include <fcntl.h>

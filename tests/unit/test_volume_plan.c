@@ -3,7 +3,7 @@
  * Tests parsing complete DRBD output. Single events and the resulting steps are tested in
  * tests/stories/copy.story.
  */
-#include "volume/plan.h"
+#include "disk/volume/plan.h"
 #include "tests/unit/test.h"
 
 #include <stdarg.h>

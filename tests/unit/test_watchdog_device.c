@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Tests the watchdog device functions that the userspace monitor uses, with a simulated device. */
-#include "util/watchdog.h"
+#include "lib/util/watchdog.h"
 #include "tests/unit/test.h"
 
 #include <errno.h>

@@ -203,7 +203,7 @@ class FakeStorage:
             'volume_program',
             f'{HERE}/kernel.c',
             f'{build}/obj/volume/main.o',
-            *(f'{build}/lib/lib{x}.a' for x in ('volume', 'proc', 'util')),
+            *(f'{build}/lib/lib{x}.a' for x in ('disk-volume', 'proc', 'util')),
             '-lnl-3',
         )
         for name in TOOLS:

@@ -37,7 +37,7 @@ UNKNOWN, NONE, CONSISTENT, STALE, INCONSISTENT, FAILED, SPLIT = range(7)
 ) = range(10)
 
 
-# ---- include/volume.h ----
+# ---- include/ipc/volume.h ----
 def struct(name, *fields):
     types = {'b': ctypes.c_uint8, 'h': ctypes.c_uint16, 'i': ctypes.c_uint32, 'q': ctypes.c_uint64}
     return type(

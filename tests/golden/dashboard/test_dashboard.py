@@ -108,7 +108,7 @@ def table_width(panel):
 
 def find_misleading(board):
     """Yields the places where Grafana would display correct query results in a misleading way."""
-    ranks = dict(re.findall(r'\[HEALTH_(\w+)\] = (\d)', read('report/verdict_reasons.c')))
+    ranks = dict(re.findall(r'\[HEALTH_(\w+)\] = (\d)', read('agent/report/health_reasons.c')))
     text = json.dumps(board).replace('\\"', '"')
     numbers = re.findall(r'(?:(\d) \* )?holdfast_verdict{level="(\w+)"', text) + re.findall(
         r'"(\d)": {"text": "(\w+)"', text

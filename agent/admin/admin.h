@@ -1,0 +1,33 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_AGENT_ADMIN_ADMIN_H
+#define HF_AGENT_ADMIN_ADMIN_H
+
+/*
+ * One-shot tasks that a running daemon does not need are in a separate program, which a holdfastd
+ * process executes (docs/decisions/024-once.md):
+ *
+ *   holdfast-once --hand-over ABI_HASH CONFIG_FILE
+ *   holdfast-once --reset-state ABI_HASH CONFIG_FILE <epoch> <incarnation> <lease>
+ *   holdfast-once --script ...        see agent/api/script.h
+ *   holdfast-once --fence ... test    see include/fence.h
+ *   holdfast-once --check NAME        reads a text, prints config_report_to_lines()
+ *
+ * ABI_HASH is hot_restart_abi_hash() of the calling holdfastd, on whose behalf the program decides
+ * whether a hot restart is possible. After an upgrade, the old daemon may run a newer
+ * holdfast-once, so the arguments of --script, --fence and --check must never change.
+ */
+
+#include <inttypes.h>
+
+#define ADMIN_PROGRAM	"holdfast-once"
+#define ABI_HASH_FORMAT "%016" PRIx64
+#define ABI_HASH_SIZE	17
+
+/*
+ * Replaces the running daemon with one of this build by a hot restart; the groups keep running.
+ * `config` is the hash of the configuration file that the new daemon will read. Returns 0 or
+ * -errno.
+ */
+int hot_restart_running_daemon(const char *run_directory, uint64_t config);
+
+#endif

@@ -1,0 +1,149 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * holdfastd --hand-over, which packages run after an upgrade. The running daemon exits as if it had
+ * been killed, and the service manager starts the new version, which continues from the saved state
+ * (docs/design/kernel.md, K16).
+ */
+#include "agent/admin/admin.h"
+#include "agent/daemon/hot_restart.h"
+#include "agent/worker/worker.h"
+
+#include "lib/util/clock.h"
+#include "lib/util/log.h"
+#include "lib/util/program.h"
+
+#include <errno.h>
+#include <limits.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/pidfd.h>
+
+#define SIGNAL_INTERVAL_MS   500
+#define HAND_OVER_TIMEOUT_US (60 * USEC_PER_SEC)
+
+/* After a crash, another program may have reused the daemon's process ID. */
+static bool is_holdfastd_process(pid_t pid)
+{
+	char path[40], program[PATH_MAX] = "";
+
+	(void)snprintf(path, sizeof path, "/proc/%d/exe", (int)pid);
+	return readlink(path, program, sizeof program - 1) > 0 && strstr(program, "/holdfastd");
+}
+
+/* Signals the daemon until it exits. It ignores the signal while a resource starts or stops. */
+static int signal_daemon_until_exit(pid_t pid, ha_time deadline)
+{
+	_cleanup_close_ int fd = pidfd_open(pid, 0);
+	struct pollfd ended = {.fd = fd, .events = POLLIN};
+
+	if (fd < 0)
+		return -errno;
+	while (poll(&ended, 1, 0) == 0) {
+		if (ha_time_reached(deadline, clock_boottime()))
+			return -ETIMEDOUT;
+		if (pidfd_send_signal(fd, SIGUSR2, NULL, 0) < 0 && errno != ESRCH)
+			return -errno;
+		(void)poll(&ended, 1, SIGNAL_INTERVAL_MS);
+	}
+	return 0;
+}
+
+enum successor_result {
+	SUCCESSOR_NONE, /* no daemon started in time */
+	SUCCESSOR_HOT_START,
+	SUCCESSOR_COLD_START,
+};
+
+/* Waits for the daemon that follows `old`, and returns how it has started. */
+static enum successor_result wait_for_next_daemon(const char *run_directory,
+						  const struct running_daemon_info *old,
+						  ha_time deadline)
+{
+	struct running_daemon_info now = *old;
+
+	while (!ha_time_reached(deadline, clock_boottime())) {
+		const char *blocker = hot_restart_inspect_daemon(run_directory, &now);
+
+		if ((!blocker || *blocker) && now.pid != old->pid)
+			return now.n_restarts <= old->n_restarts ? SUCCESSOR_COLD_START
+								 : SUCCESSOR_HOT_START;
+		(void)poll(NULL, 0, SIGNAL_INTERVAL_MS / 10);
+	}
+	return SUCCESSOR_NONE;
+}
+
+/*
+ * Refuses if the configuration file was edited: the next daemon would start cold and restart the
+ * groups.
+ */
+int hot_restart_running_daemon(const char *run_directory, uint64_t config)
+{
+	struct running_daemon_info old = {0};
+	const char *blocker = hot_restart_inspect_daemon(run_directory, &old);
+	ha_time deadline = ha_time_add(clock_boottime(), HAND_OVER_TIMEOUT_US);
+	int r;
+
+	if ((blocker && !*blocker) || (old.pid && !is_holdfastd_process(old.pid))) {
+		log_notice("no holdfastd runs on this node");
+		return 0;
+	}
+	if (blocker && !old.stopped) {
+		log_warning("the holdfastd that runs on this node stays, and its groups with it: "
+			    "%s. To move them and use this version: systemctl restart holdfast",
+			    blocker);
+		return -EBUSY;
+	}
+	if (old.config_hash != config && !old.stopped) {
+		log_warning(
+			"the holdfastd that runs on this node stays: its configuration file was "
+			"changed, and that is not in force yet. Put it in force (holdfast config "
+			"apply) or take it back, then: holdfastd --hand-over");
+		return -EBUSY;
+	}
+	if (!old.stopped && hot_restart_lease_needs_daemon(run_directory)) {
+		log_warning(
+			"the running holdfastd stays, because a restart could interrupt its "
+			"groups: the other node is unreachable and did not stop cleanly, so "
+			"they run only while holdfastd keeps asking the arbiter. When that node "
+			"is back, run: holdfastd --hand-over. To restart the groups and use this "
+			"version now: systemctl restart holdfast");
+		return -EBUSY;
+	}
+	if (program_find_executable(WORKER_PROGRAM, (char[PATH_MAX]){0}) < 0) {
+		log_warning(
+			"the holdfastd that runs on this node stays: the next one would check no "
+			"monitors, since " WORKER_PROGRAM " is missing. Install Holdfast again");
+		return -EBUSY;
+	}
+	r = signal_daemon_until_exit(old.pid, deadline);
+	if (r == -ETIMEDOUT)
+		log_warning("the holdfastd that runs on this node stays: groups are still starting "
+			    "or stopping. Try again later: holdfastd --hand-over");
+	else if (r < 0)
+		log_err("cannot end the holdfastd that runs on this node: %s", strerror(-r));
+	if (r < 0)
+		return r == -ETIMEDOUT ? -EBUSY : r;
+	enum successor_result next = wait_for_next_daemon(
+		run_directory, &old, ha_time_add(clock_boottime(), HAND_OVER_TIMEOUT_US));
+	if (next == SUCCESSOR_NONE) {
+		log_err("no holdfastd has started after the one that has ended. To see why: "
+			"systemctl status holdfast");
+		return -ECHILD;
+	}
+	if (old.stopped) {
+		log_notice("version %s of holdfastd has taken over. This node stays stopped, as "
+			   "ordered",
+			   HOLDFAST_VERSION);
+		return 0;
+	}
+	if (next == SUCCESSOR_COLD_START) {
+		log_warning("the next holdfastd did not go on where the former one was. To see "
+			    "why: holdfast events");
+		return -ECHILD;
+	}
+	log_notice("version %s of holdfastd has taken over. The groups of this node kept running",
+		   HOLDFAST_VERSION);
+	return 0;
+}

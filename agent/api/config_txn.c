@@ -1,0 +1,1477 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * This node's part in a configuration change (see the diagram in agent/api/config_txn.h):
+ *   1. What a change requires (C4, J7 to J9): a reload, a hot restart, or a cluster stop.
+ *      agent/api/config_stops.c decides which resources must stop first.
+ *   2. The life cycle of a text: it is validated, saved, reported to the core as ready,
+ *      agreed on, activated by agent/daemon/reload.c, and written to the file. Manual edits of
+ *      that file are detected.
+ *   3. The API methods, from ConfigReserve to ConfigCommit. Start reading there.
+ */
+#include "agent/api/internal.h"
+
+#include "agent/daemon/worker_client.h"
+#include "include/config_key.h"
+#include "include/config_values.h"
+#include "include/config_replicas.h"
+#include "include/config_tiebreakers.h"
+#include "include/disk_audit.h"
+#include "include/net.h"
+#include "lib/util/clock.h"
+#include "lib/util/log.h"
+#include "lib/util/utf8.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/inotify.h>
+#include <sys/stat.h>
+
+#define MANAGED_BEGIN	  "managed = {" /* start of the daemon-maintained section */
+#define DISK_TIMEOUT_US	  (30 * USEC_PER_SEC)
+#define ACTIVATE_RETRY_US (USEC_PER_SEC)
+#define INSTALL_RETRY_US  (30 * USEC_PER_SEC)
+/* editors write a file more than once */
+#define EDIT_DEBOUNCE_US (500 * USEC_PER_MSEC)
+#define REPLY_GRACE_US	 (500 * USEC_PER_MSEC)
+#define CHECK_TIMEOUT_US (30 * USEC_PER_SEC)
+#define GET_CHUNK_SIZE	 (32 * 1024)
+
+/* ---- reload, hot restart or cluster stop ---- */
+
+/* Returns the result of core_check_member_change() for `config`. */
+static int check_membership_change(const struct daemon_context *ctx, const struct config *config)
+{
+	_cleanup_free_ struct core_config *next = calloc(1, sizeof *next);
+
+	if (!next)
+		return -ENOMEM;
+	config_to_core(config, ctx->self, next);
+	return core_check_member_change(ctx->core, next);
+}
+
+static node_mask nodes_removed_by_config(const struct daemon_context *ctx,
+					 const struct config *config)
+{
+	const struct config *from = ctx->config;
+	node_mask mask = 0;
+
+	for (uint8_t n = 0; n < from->n_nodes && n < config->n_nodes; n++)
+		mask |= !from->nodes[n].removed && config->nodes[n].removed ? node_bit(n) : 0;
+	return mask;
+}
+
+/* The daemon itself keeps running when the cluster service has stopped. */
+static bool is_cluster_service_stopped(const struct daemon_context *ctx)
+{
+	struct core_self_info self = {0};
+
+	if (ctx->core)
+		core_get_self_info(ctx->core, clock_boottime(), &self);
+	return self.mode == NODE_MODE_STOPPED;
+}
+
+/*
+ * A node that has just stopped is still in the view for a moment, so its state is checked instead
+ * (J8).
+ */
+static bool removed_node_may_run_groups(const struct daemon_context *ctx, node_mask removed)
+{
+	struct core_peer_info info;
+	unsigned int n;
+
+	node_mask_for_each (n, removed) {
+		core_get_peer_info(ctx->core, (uint8_t)n, clock_boottime(), &info);
+		if (info.state != PEER_LEFT && info.down_confirmation == DOWN_UNCONFIRMED)
+			return true;
+	}
+	return false;
+}
+
+/*
+ * Returns true if a node outside the view is not known to be powered off. An expired lease is not
+ * enough (J9).
+ */
+static bool absent_node_may_have_power(const struct daemon_context *ctx)
+{
+	struct core_self_info self;
+	struct core_peer_info info;
+
+	core_get_self_info(ctx->core, clock_boottime(), &self);
+	for (uint8_t n = 0; self.view.epoch && n < ctx->config->n_nodes; n++) {
+		if (node_mask_has(self.view.members, n) || ctx->config->nodes[n].removed)
+			continue;
+		core_get_peer_info(ctx->core, n, clock_boottime(), &info);
+		if (!down_implies_stopped(info.down_confirmation))
+			return true;
+	}
+	return false;
+}
+
+/* Returns why `takeover` cannot change while groups run (J9). */
+static const char *takeover_change_error(const struct config *from, const struct config *to)
+{
+	for (uint8_t n = 0; from->takeover == TAKEOVER_FENCE && n < from->n_nodes; n++)
+		if (n < to->n_nodes && from->nodes[n].n_fence_levels &&
+		    !to->nodes[n].n_fence_levels)
+			return "takeover can change while groups run if the nodes keep their "
+			       "fencing devices. Remove these with another holdfast config apply";
+	return "takeover can change while groups run, but not together with nodes or votes";
+}
+
+/*
+ * Returns why a hot restart cannot change nodes, votes, links or `takeover` while groups run, or
+ * NULL if it can.
+ */
+static const char *find_hot_restart_blocker(const struct config_txn *a, const struct config *config)
+{
+	int r;
+
+	if (!a->ctx->core)
+		return NULL; /* checked once the core exists */
+	if (is_cluster_service_stopped(a->ctx))
+		return "";
+	if (context_restart_blocker(a->ctx))
+		return context_restart_blocker(a->ctx);
+	if (!a->survives_restart)
+		return "groups would stop: kernel support does not protect all floating IPs here";
+	r = check_membership_change(a->ctx, config);
+	if (r == -EBUSY)
+		return "the nodes that are up now would not have a majority of the votes";
+	if (r == -EADDRINUSE)
+		return removed_node_may_run_groups(a->ctx, nodes_removed_by_config(a->ctx, config))
+			       ? CONFIG_TXN_MAY_STILL_RUN
+			       : NULL;
+	if (r < 0 && config->takeover != a->ctx->config->takeover)
+		return takeover_change_error(a->ctx->config, config);
+	if (config->takeover != a->ctx->config->takeover && absent_node_may_have_power(a->ctx))
+		return "a node cannot be reached, and may still have power. Start it; or, if it "
+		       "is off: "
+		       "holdfast fence confirm NODE";
+	return r < 0 ? "this cannot change while groups run. One vote or node at a time can, but "
+		       "not if one node alone is the majority"
+		     : NULL;
+}
+
+/*
+ * Determines whether the pending configuration needs a hot restart or a cluster stop, and sets
+ * pending_reasons.
+ */
+static int classify_pending_change(struct config_txn *a, const struct config *config)
+{
+	_cleanup_free_ char *all = config_list_restart_reasons(a->ctx->config, config, false);
+	_cleanup_free_ char *hard = config_list_restart_reasons(a->ctx->config, config, true);
+	const char *errmsg =
+		all && *all && hard && !*hard ? find_hot_restart_blocker(a, config) : "";
+
+	a->pending_removes_us =
+		node_mask_has(nodes_removed_by_config(a->ctx, config), a->ctx->self);
+	if (a->pending_removes_us) { /* this node only writes the file and exits (J8) */
+		a->pending_reasons = strdup("");
+		return a->pending_reasons ? 0 : -ENOMEM;
+	}
+
+	if (!all || !hard)
+		return -ENOMEM;
+	a->pending_hot_restart = *all && !errmsg;
+	a->pending_restart = *all && errmsg;
+	if (!a->pending_restart)
+		a->pending_reasons = strdup("");
+	else if (asprintf(&a->pending_reasons, "%s%s%s", all, errmsg, *errmsg ? "\n" : "") < 0)
+		a->pending_reasons = NULL;
+	return a->pending_reasons ? 0 : -ENOMEM;
+}
+
+/* ---- errors ---- */
+
+void config_txn_report_problem(struct config_txn *a, uint64_t generation, uint64_t hash,
+			       const char *errmsg)
+{
+	bool same = a->problem_generation == generation && strcmp(a->problem, errmsg) == 0;
+
+	(void)snprintf(a->problem, sizeof a->problem, "%s", errmsg);
+	if (same)
+		return;
+	a->problem_generation = generation;
+	context_log_event(
+		a->ctx, hash == a->ctx->config->hash ? EVENT_CONFIG_UNWRITTEN : EVENT_CONFIG_FAILED,
+		generation, hash, errmsg);
+}
+
+static void clear_problem(struct config_txn *a)
+{
+	a->problem[0] = '\0';
+	a->problem_generation = 0;
+}
+
+/* ---- the pending configuration ---- */
+
+static void free_pending_config(struct config_txn *a)
+{
+	a->pending = config_free(a->pending);
+	free(TAKE_PTR(a->pending_text));
+	free(TAKE_PTR(a->pending_reasons));
+	a->pending_hot_restart = a->pending_removes_us = a->installed_for_restart = a->abandoned =
+		false;
+	a->pending_until = HA_TIME_NEVER;
+	a->state = CONFIG_TXN_NONE;
+	a->on_saved = NULL;
+	a->due = false;
+}
+
+static void post_no_config_ready(struct daemon_context *ctx)
+{
+	ctx->post_event(ctx, &(struct core_event){.type = CORE_EVENT_CONFIG_READY});
+}
+
+static void post_config_ready(struct config_txn *a)
+{
+	struct core_event event = {.type = CORE_EVENT_CONFIG_READY};
+	int r = check_membership_change(a->ctx, a->pending);
+
+	if ((r < 0 && r != -EADDRINUSE) || a->pending_removes_us)
+		return; /* reported later, when that becomes possible */
+	event.config_ready.hash = a->pending->hash;
+	event.config_ready.abandoned = a->abandoned;
+	/* such changes must not overlap */
+	event.config_ready.changes_members = r || a->pending_hot_restart;
+	event.config_ready.changes_takeover = a->ctx->config->takeover != a->pending->takeover;
+	event.config_ready.removes = nodes_removed_by_config(a->ctx, a->pending);
+	a->ctx->post_event(a->ctx, &event);
+}
+
+static void log_job_failure(void *, bool ok, const char *reply, size_t)
+{
+	if (!ok)
+		log_warning("%s", reply);
+}
+
+/* Once the cluster has agreed on the pending configuration, it can no longer be discarded. */
+static bool is_pending_config_agreed(const struct config_txn *a)
+{
+	struct core_cluster_info info;
+
+	if (!a->pending || !a->ctx->core)
+		return false;
+	core_get_cluster_info(a->ctx->core, clock_boottime(), &info);
+	return info.desired.config_hash == a->pending->hash &&
+	       info.desired.config_hash != a->ctx->config->hash;
+}
+
+static bool should_announce_pending(const struct config_txn *a)
+{
+	return a->state == CONFIG_TXN_READY && !a->pending_restart &&
+	       a->pending->hash != a->ctx->config->hash;
+}
+
+static void remove_pending_file(struct config_txn *a)
+{
+	const struct worker_job job = {
+		.queue = WORKER_QUEUE_DISK,
+		.limit_us = DISK_TIMEOUT_US,
+		.args = {"forget", a->ctx->config->state_directory},
+		.done = log_job_failure,
+		.userdata = a,
+	};
+	int r = worker_submit_job(a->files, &job);
+
+	if (r < 0)
+		log_warning("cannot remove " CONFIG_PENDING ": %s", strerror(-r));
+}
+
+void config_txn_discard(struct config_txn *a)
+{
+	config_txn_done_fn on_saved = a->on_saved;
+
+	if (a->state == CONFIG_TXN_NONE)
+		return;
+	free_pending_config(a);
+	post_no_config_ready(a->ctx);
+	remove_pending_file(a);
+	if (on_saved)
+		on_saved(a->on_saved_userdata, false, "it was dropped meanwhile");
+}
+
+/*
+ * The client that wanted to apply the text has disconnected, possibly while the cluster was
+ * agreeing on it. The text is kept, but no new agreement on it may begin (C7).
+ */
+static void abandon_pending_config(struct config_txn *a)
+{
+	if (a->state == CONFIG_TXN_NONE || a->abandoned)
+		return;
+	a->abandoned = true;
+	if (should_announce_pending(a))
+		post_config_ready(a);
+}
+
+/* ---- preparing ---- */
+
+static void check_fip_interface_exists(const struct config_txn *a, const struct config *config,
+				       uint16_t index, struct config_report *report)
+{
+	const struct resource_config *r = &config->resources[index];
+	const struct group_config *g = &config->groups[r->group];
+
+	for (uint8_t i = 0; i < g->n_nodes; i++)
+		if (g->nodes[i] == a->ctx->self && r->fip && r->fip->interface[0] &&
+		    !net_has_interface(a->net, r->fip->interface))
+			config_report_error(report, r->line,
+					    "resource \"%s\": there is no interface \"%s\" on this "
+					    "server",
+					    r->name, r->fip->interface);
+}
+
+/* Reports requirements that this node does not meet as errors of the new text. */
+static void check_config_for_this_node(const struct config_txn *a, const struct config *config,
+				       struct config_report *report)
+{
+	const struct daemon_context *ctx = a->ctx;
+	const char *self = ctx->config->nodes[ctx->self].name;
+	int n = config_find_node(config, self);
+
+	if (n < 0 && config_find_node_slot(config, self) >= 0) {
+		if (!is_cluster_service_stopped(ctx))
+			config_report_error(report, 0,
+					    "it removes node %s, which runs. Use: holdfast node "
+					    "remove %s",
+					    self, self);
+		return;
+	}
+	if (n < 0) {
+		config_report_error(
+			report, 0,
+			"nodes: \"%s\" is missing. To remove it: holdfast node remove %s. "
+			"To rename it: remove it, and add it by its new name",
+			self, self);
+		return;
+	}
+	config_check_local_watchdog(config, ctx->config, report);
+	config_check_storage_change(ctx->config, config, ctx->self, report);
+	for (uint16_t i = 0; n == ctx->self && i < config->n_resources; i++)
+		check_fip_interface_exists(a, config, i, report);
+}
+
+#define OWN_PATHS                                                                   \
+	"# Written by 'holdfast config apply': the paths and the watchdog of this " \
+	"node\n"                                                                    \
+	"# were kept, the rest is as in the file that was applied.\n"
+
+/*
+ * Returns the text that this node stores; the caller frees it. If the node's own paths differ from
+ * the distributed ones, the text is regenerated.
+ */
+static char *text_with_local_settings(struct config *config, const struct config *local,
+				      const char *text)
+{
+	_cleanup_free_ char *printed = NULL;
+	char *ret = NULL;
+	int changed = config_keep_local_settings(config, local);
+
+	if (changed < 0)
+		return NULL;
+	if (changed == 0)
+		return strdup(text);
+	printed = config_print_file(config);
+	if (!printed || asprintf(&ret, "%s%s", OWN_PATHS, printed) < 0)
+		return NULL;
+	return ret;
+}
+
+static void on_pending_saved(void *userdata, bool ok, const char *reply, size_t)
+{
+	struct config_txn *a = userdata;
+	config_txn_done_fn on_saved = a->on_saved;
+
+	a->n_saving--;
+	if (a->state != CONFIG_TXN_SAVING || a->n_saving > 0)
+		return; /* the result is for a text that was discarded meanwhile */
+	a->on_saved = NULL;
+	if (ok) {
+		a->state = CONFIG_TXN_READY;
+		if (should_announce_pending(a))
+			post_config_ready(a);
+	} else {
+		free_pending_config(a);
+	}
+	on_saved(a->on_saved_userdata, ok, reply);
+}
+
+/* Returns true if only the daemon-maintained section differs. Returns false if out of memory. */
+static bool is_admin_section_unchanged(const char *a, const char *b)
+{
+	_cleanup_free_ char *one = config_replace_managed_part(a, MANAGED_BEGIN);
+	_cleanup_free_ char *other = config_replace_managed_part(b, MANAGED_BEGIN);
+
+	return one && other && strcmp(one, other) == 0;
+}
+
+static int start_saving_pending(struct config_txn *a)
+{
+	const struct config *active = a->ctx->config;
+	char disks[DISK_AUDIT_LIST_SIZE] = "", changes[12 + sizeof disks], generation[24];
+	struct worker_job job = {
+		.queue = WORKER_QUEUE_DISK,
+		.limit_us = DISK_TIMEOUT_US,
+		.args = {"keep", a->ctx->config->state_directory, changes},
+		.text = a->pending_text,
+		.n = strlen(a->pending_text),
+		.done = on_pending_saved,
+		.userdata = a,
+	};
+	_cleanup_free_ char *texts = NULL;
+	int r;
+
+	/*
+	 * A node that is catching up cannot reject the change, and must not wait for its storage.
+	 */
+	if (!is_pending_config_agreed(a))
+		disk_audit_list_changes(active, a->pending, active->nodes[a->ctx->self].name,
+					disks);
+	(void)snprintf(changes, sizeof changes, "%u%s",
+		       config_changed_tiebreakers(active, a->pending), disks);
+	/* it may be an outdated copy */
+	if (a->previous_text && !is_admin_section_unchanged(a->text, a->pending_text)) {
+		(void)snprintf(generation, sizeof generation, "%" PRIu64, a->generation);
+		r = asprintf(&texts, "%s%c%s%c%s", a->pending_text, '\0', a->text, '\0',
+			     a->previous_text);
+		if (r < 0)
+			return -ENOMEM;
+		job.args[3] = generation;
+		job.text = texts;
+		job.n = (size_t)r;
+	}
+	r = worker_submit_job(a->files, &job);
+	if (r >= 0)
+		a->n_saving++;
+	return r;
+}
+
+/*
+ * Parses `text`, checks it against this node, and makes it the pending configuration. Returns
+ * -EINVAL with the reasons in `report`.
+ */
+static int load_text_as_pending(struct config_txn *a, const char *text,
+				struct config_report *report)
+{
+	struct config *config = NULL;
+	int r = config_load_validated_text(text, &config, report);
+
+	if (r < 0)
+		return r;
+	check_config_for_this_node(a, config, report);
+	config_report_sort(report);
+	if (report->errors) {
+		(void)config_free(config);
+		return -EINVAL;
+	}
+	free_pending_config(a);
+	a->pending = config;
+	a->pending_text = text_with_local_settings(config, a->ctx->config, text);
+	if (!a->pending_text || classify_pending_change(a, config) < 0) {
+		free_pending_config(a);
+		return -ENOMEM;
+	}
+	return 0;
+}
+
+int config_txn_set_pending(struct config_txn *a, const char *text, struct config_report *report,
+			   config_txn_done_fn on_saved, void *userdata)
+{
+	bool was_ready = a->state == CONFIG_TXN_READY;
+	int r;
+
+	memset(report, 0, sizeof *report);
+	if (a->state == CONFIG_TXN_SAVING || a->due || is_pending_config_agreed(a))
+		return -EBUSY;
+	r = load_text_as_pending(a, text, report);
+	if (r < 0)
+		return r;
+	if (was_ready)
+		post_no_config_ready(a->ctx); /* until the new text is on disk */
+	a->state = CONFIG_TXN_SAVING;
+	a->on_saved = on_saved;
+	a->on_saved_userdata = userdata;
+	a->pending_until = ha_time_add(clock_boottime(), CONFIG_TXN_PENDING_US);
+	r = start_saving_pending(a);
+	if (r < 0)
+		free_pending_config(a);
+	return r;
+}
+
+/* ---- writing the file ---- */
+
+static void on_config_file_written(void *userdata, bool ok, const char *reply, size_t)
+{
+	struct config_txn *a = userdata;
+
+	a->installing = false;
+	if (a->on_installed) {
+		config_txn_done_fn installed = TAKE_PTR(a->on_installed);
+
+		installed(a->on_installed_userdata, ok, reply);
+		return;
+	}
+	if (ok) {
+		log_notice("the new configuration is in %s, the old one in %s.previous", a->path,
+			   a->path);
+		if (!a->install_due)
+			clear_problem(a);
+		return;
+	}
+	/* The configuration is active nevertheless, and is applied again after a restart. */
+	config_txn_report_problem(a, a->generation, a->ctx->config->hash, reply);
+	a->install_due = true;
+	a->install_at = ha_time_add(clock_boottime(), INSTALL_RETRY_US);
+}
+
+static int start_install_job(struct config_txn *a, const char *text, uint64_t generation,
+			     uint64_t hash)
+{
+	char numbers[3][24];
+	const struct worker_job job = {
+		.queue = WORKER_QUEUE_DISK,
+		.limit_us = DISK_TIMEOUT_US,
+		.args = {a->install_managed ? "change" : "install", a->ctx->config->state_directory,
+			 a->path, numbers[0], numbers[1], numbers[2]},
+		.text = text,
+		.n = strlen(text),
+		.done = on_config_file_written,
+		.userdata = a,
+	};
+
+	(void)snprintf(numbers[0], sizeof numbers[0], "%" PRIu64, generation);
+	(void)snprintf(numbers[1], sizeof numbers[1], "%016" PRIx64, hash);
+	(void)snprintf(numbers[2], sizeof numbers[2], "%" PRIu64, a->install_wall_us);
+	return worker_submit_job(a->files, &job);
+}
+
+static void write_active_config_file(struct config_txn *a, ha_time now)
+{
+	int r;
+
+	if (!a->install_due || a->installing)
+		return;
+	r = start_install_job(a, a->text, a->generation, a->ctx->config->hash);
+	if (r < 0) {
+		a->install_at = ha_time_add(now, INSTALL_RETRY_US);
+		return;
+	}
+	a->install_due = false;
+	a->installing = true;
+}
+
+/* Starts writing the pending configuration to the file, and calls `on_done` afterwards. */
+static int write_pending_config_file(struct config_txn *a, uint64_t generation,
+				     config_txn_done_fn on_done, void *userdata)
+{
+	int r;
+
+	if (a->state != CONFIG_TXN_READY)
+		return -ENOENT;
+	if (a->installing)
+		return -EBUSY;
+	a->install_wall_us = clock_wall_us();
+	a->install_managed = false;
+	r = start_install_job(a, a->pending_text, generation, a->pending->hash);
+	if (r < 0)
+		return r;
+	a->installing = true;
+	a->on_installed = on_done;
+	a->on_installed_userdata = userdata;
+	return 0;
+}
+
+/* ---- after the cluster has agreed ---- */
+
+void config_txn_on_agreed(struct config_txn *a, const struct core_action *action)
+{
+	if (a->state != CONFIG_TXN_READY || a->pending->hash != action->config.hash) {
+		config_txn_report_problem(a, action->config.generation, action->config.hash,
+					  "the new configuration is missing on this node");
+		return; /* it will be fetched, as on a node that was down */
+	}
+	a->due = true;
+	a->due_generation = action->config.generation;
+	a->due_hash = action->config.hash;
+	a->due_at = HA_TIME_ZERO;
+}
+
+bool config_txn_is_due(const struct config_txn *a, ha_time now)
+{
+	return a->due && ha_time_reached(a->due_at, now);
+}
+
+static void on_restart_config_written(void *userdata, bool ok, const char *reply)
+{
+	struct config_txn *a = userdata;
+
+	a->installed_for_restart = ok;
+	a->due_at = HA_TIME_ZERO;
+	if (!ok)
+		config_txn_retry_later(a, clock_boottime(), reply);
+}
+
+bool config_txn_prepare_restart(struct config_txn *a, ha_time now)
+{
+	if (a->installed_for_restart)
+		return true;
+	a->due_at = HA_TIME_NEVER;
+	if (write_pending_config_file(a, a->due_generation, on_restart_config_written, a) < 0)
+		a->due_at = ha_time_add(now, ACTIVATE_RETRY_US);
+	return false;
+}
+
+void config_txn_complete(struct config_txn *a, ha_time now)
+{
+	uint64_t generation = a->due_generation;
+
+	a->install_managed = is_admin_section_unchanged(a->text, a->pending_text);
+
+	free(a->previous_text);
+	a->previous_text = a->text;
+	a->ctx->config_text = a->text = TAKE_PTR(a->pending_text);
+	a->generation = a->generation_max = generation;
+	free_pending_config(a);
+	clear_problem(a);
+	context_log_event(a->ctx, EVENT_CONFIG_APPLIED, generation, a->ctx->config->hash, "");
+	a->install_wall_us = a->wall_us = clock_wall_us();
+	a->install_due = true;
+	write_active_config_file(a, now);
+}
+
+void config_txn_retry_later(struct config_txn *a, ha_time now, const char *errmsg)
+{
+	config_txn_report_problem(a, a->due_generation, a->due_hash, errmsg);
+	a->due_at = ha_time_add(now, ACTIVATE_RETRY_US);
+}
+
+static void on_removal_config_written(void *userdata, bool ok, const char *errmsg)
+{
+	struct config_txn *a = userdata;
+
+	if (ok)
+		a->reexec_at = HA_TIME_ZERO;
+	else
+		log_err("this node was removed, but its configuration file cannot say so: %s",
+			errmsg);
+}
+
+/*
+ * A removed node exits only after the cluster has agreed; until then it can be started again. It
+ * writes the configuration that excludes it and restarts. The next process logs the removal and
+ * exits (J8).
+ */
+static void finish_own_removal(struct config_txn *a, ha_time now)
+{
+	struct core_cluster_info info;
+
+	if (!a->pending_removes_us || a->state != CONFIG_TXN_READY || !is_pending_config_agreed(a))
+		return;
+	core_get_cluster_info(a->ctx->core, now, &info);
+	if (write_pending_config_file(a, info.desired.config_generation, on_removal_config_written,
+				      a) >= 0)
+		a->pending_removes_us = false; /* do this only once */
+}
+
+/* ---- detecting manual edits that have not been applied (C9) ---- */
+
+static void on_config_file_hashed(void *userdata, bool ok, const char *reply, size_t)
+{
+	struct config_txn *a = userdata;
+
+	if (!ok || worker_parse_config_hash(reply, &a->file_hash) < 0)
+		a->file_hash = 0;
+	a->edited = a->file_hash != a->ctx->config->hash && !a->install_due && !a->installing;
+}
+
+/* Compares the parsed configuration rather than the bytes, so a changed comment does not count. */
+static void check_file_for_edits(struct config_txn *a, ha_time now)
+{
+	const struct worker_job job = {
+		.queue = WORKER_QUEUE_DISK,
+		.limit_us = DISK_TIMEOUT_US,
+		.args = {"hash", a->path},
+		.text = a->text,
+		.n = strlen(a->text),
+		.done = on_config_file_hashed,
+		.userdata = a,
+	};
+
+	if (!ha_time_reached(a->file_check_at, now))
+		return;
+	a->file_check_at = HA_TIME_NEVER;
+	if (worker_submit_job(a->files, &job) < 0)
+		a->file_check_at = ha_time_add(now, DISK_TIMEOUT_US);
+}
+
+static int on_config_file_changed(sd_event_source *, const struct inotify_event *event,
+				  void *userdata)
+{
+	struct config_txn *a = userdata;
+
+	if (event->len == 0 || strcmp(event->name, strrchr(a->path, '/') + 1) != 0)
+		return 0;
+	a->file_check_at = ha_time_add(clock_boottime(), EDIT_DEBOUNCE_US);
+	a->ctx->run_iteration(a->ctx);
+	return 0;
+}
+
+/* If the file cannot be watched, the only loss is the warning about manual edits. */
+static void watch_config_file(struct config_txn *a)
+{
+	char directory[PATH_MAX];
+	int r;
+
+	(void)snprintf(directory, sizeof directory, "%.*s", (int)(strrchr(a->path, '/') - a->path),
+		       a->path);
+	r = sd_event_add_inotify(a->ctx->event, &a->watch, *directory ? directory : "/",
+				 IN_CLOSE_WRITE | IN_MOVED_TO, on_config_file_changed, a);
+	if (r < 0)
+		log_warning("cannot watch %s: %s", a->path, strerror(-r));
+}
+
+/* ---- timers ---- */
+
+ha_time config_txn_deadline(const struct config_txn *a)
+{
+	ha_time at = a->fetching ? HA_TIME_NEVER : a->fetch_at;
+
+	at = ha_time_min(ha_time_min(at, a->reexec_at), a->file_check_at);
+	if (a->state == CONFIG_TXN_READY)
+		at = ha_time_min(at, a->pending_until);
+	if (a->due)
+		at = ha_time_min(at, a->due_at);
+	if (a->install_due && !a->installing)
+		at = ha_time_min(at, a->install_at);
+	return at;
+}
+
+bool config_txn_run_timers(struct config_txn *a, ha_time now)
+{
+	if (a->state == CONFIG_TXN_READY && ha_time_reached(a->pending_until, now)) {
+		if (is_pending_config_agreed(a)) {
+			a->pending_until = ha_time_add(now, CONFIG_TXN_PENDING_US);
+		} else {
+			log_notice("discarding a new configuration that was never applied");
+			config_txn_discard(a);
+		}
+	}
+	if (ha_time_reached(a->install_at, now))
+		write_active_config_file(a, now);
+	check_file_for_edits(a, now);
+	config_fetch_if_outdated(a, now);
+	finish_own_removal(a, now);
+	return ha_time_reached(a->reexec_at, now);
+}
+
+/* ---- life cycle ---- */
+
+/*
+ * Loads the text that was ready when the previous daemon exited. The cluster may have agreed on it
+ * since.
+ */
+static int load_saved_pending_config(struct config_txn *a)
+{
+	_cleanup_free_ struct config_report *report = calloc(1, sizeof *report);
+	_cleanup_free_ char *text = NULL;
+	char path[PATH_MAX];
+	int r;
+
+	if (!report)
+		return -ENOMEM;
+	if (snprintf(path, sizeof path, "%s/" CONFIG_PENDING, a->ctx->config->state_directory) >=
+	    (int)sizeof path)
+		return 0;
+	if (access(path, F_OK) < 0)
+		return 0;
+	r = config_text_load(path, &text, &(mode_t){0}, report);
+	if (r >= 0)
+		r = worker_check_config_sync(path, text, report);
+	if (r >= 0)
+		r = load_text_as_pending(a, text, report);
+	if (r == -ENOMEM || r == -ENOEXEC)
+		return r;
+	if (r < 0 || a->pending->hash == a->ctx->config->hash || a->pending_restart) {
+		free_pending_config(a);
+		(void)unlink(path); /* useless; if this fails, the next one overwrites it */
+		return 0;
+	}
+	a->state = CONFIG_TXN_READY;
+	a->abandoned = true;
+	a->pending_until = ha_time_add(clock_boottime(), CONFIG_TXN_PENDING_US);
+	return 0;
+}
+
+static int make_absolute_path(const char *input, char path[PATH_MAX])
+{
+	char directory[PATH_MAX / 2];
+
+	if (input[0] == '/')
+		return snprintf(path, PATH_MAX, "%s", input) >= PATH_MAX ? -ENAMETOOLONG : 0;
+	if (!getcwd(directory, sizeof directory))
+		return -errno;
+	return snprintf(path, PATH_MAX, "%s/%s", directory, input) >= PATH_MAX ? -ENAMETOOLONG : 0;
+}
+
+/* A file without a modification time, as in some images, counts as written now. */
+static uint64_t file_mtime_us(const char *path)
+{
+	struct stat st;
+
+	if (stat(path, &st) < 0 || st.st_mtim.tv_sec <= 0)
+		return clock_wall_us();
+	return (uint64_t)st.st_mtim.tv_sec * USEC_PER_SEC + (uint64_t)st.st_mtim.tv_nsec / 1000;
+}
+
+/* Determines the generation and time of the configuration that the daemon starts with. */
+static void load_applied_generation(struct config_txn *a)
+{
+	struct config_applied last;
+	int r = worker_read_applied_marker(a->ctx->config->state_directory, &last);
+
+	a->wall_us = file_mtime_us(a->path);
+	if (r == -EBADMSG)
+		log_warning(CONFIG_APPLIED " in %s is damaged, ignoring",
+			    a->ctx->config->state_directory);
+	if (r < 0)
+		return;
+	a->generation_max = last.generation;
+	if (last.hash == a->ctx->config->hash) {
+		a->generation = last.generation;
+		a->wall_us = last.wall_us;
+		return;
+	}
+	log_notice("%s was changed since configuration %" PRIu64 " was applied", a->path,
+		   last.generation);
+}
+
+int config_txn_new(const struct config_txn_params *config, char *text, struct config_txn **ret)
+{
+	struct config_txn *a = calloc(1, sizeof *a);
+	int r;
+
+	if (!a) {
+		free(text);
+		return -ENOMEM;
+	}
+	*ret = a;
+	a->ctx = config->ctx;
+	a->files = config->files;
+	a->ctx->config_text = a->text = text;
+	a->pending_until = a->due_at = a->install_at = a->reexec_at = a->file_check_at =
+		HA_TIME_NEVER;
+	a->fetch_at = ha_time_add(clock_boottime(), CONFIG_FETCH_POLL_US);
+	r = make_absolute_path(config->path, a->path);
+	if (r < 0)
+		return r;
+	load_applied_generation(a);
+	return load_saved_pending_config(a);
+}
+
+void config_txn_start(struct config_txn *a)
+{
+	watch_config_file(a);
+	if (a->state == CONFIG_TXN_READY)
+		post_config_ready(a);
+}
+
+struct config_txn *config_txn_free(struct config_txn *a)
+{
+	if (!a)
+		return NULL;
+	free_pending_config(a);
+	sd_event_source_disable_unref(a->watch);
+	free(a->previous_text);
+	free(a->text);
+	free(a);
+	return NULL;
+}
+
+/* ---- clients that apply a configuration ---- */
+
+static void free_upload(struct config_upload *upload)
+{
+	free(upload->text);
+	*upload = (struct config_upload){0};
+}
+
+void config_calls_free(struct config_calls *c)
+{
+	free_upload(&c->upload);
+	free(TAKE_PTR(c->unchecked));
+	json_decref(TAKE_PTR(c->prepared));
+}
+
+bool config_txn_drop_call(struct api *api, const struct varlink_call *call)
+{
+	struct config_calls *c = &api->config_calls;
+
+	if (c->checking == call)
+		c->checking = NULL;
+	else if (c->preparing == call)
+		c->preparing = NULL;
+	else if (c->installing == call)
+		c->installing = NULL;
+	else
+		return false;
+	return true;
+}
+
+void config_txn_on_disconnect(struct api *api, const void *client)
+{
+	if (api->config_calls.reserving_client != client)
+		return;
+	api->config_calls.reserving_client = NULL;
+	abandon_pending_config(api->config_txn);
+	api->ctx->run_iteration(api->ctx);
+}
+
+static const char *get_string_param(json_t *parameters, const char *name)
+{
+	return json_string_value(json_object_get(parameters, name));
+}
+
+/* ---- ConfigReserve, ConfigPut ---- */
+
+static void reject_as_reserved(const struct api *api, struct varlink_call *call)
+{
+	api_reject_call(call, "busy",
+			"another 'config apply' is under way, on node %s. Wait until it has ended",
+			api->config_calls.reserved_by);
+}
+
+static bool is_valid_upload_id(const char *id)
+{
+	return id && *id && strlen(id) <= UPLOAD_ID_MAX;
+}
+
+/*
+ * Groups may be stopped for a client's text, so no other text may replace it until that client
+ * disconnects.
+ */
+void method_config_reserve(struct varlink_call *call, json_t *parameters, void *userdata)
+{
+	const char *id = get_string_param(parameters, "id"), *origin = varlink_call_origin(call);
+	struct api *api = userdata;
+	struct config_calls *c = &api->config_calls;
+
+	if (!is_valid_upload_id(id)) {
+		varlink_reply_invalid_param(call, "id");
+	} else if (c->reserving_client && c->reserving_client != varlink_call_client(call)) {
+		reject_as_reserved(api, call);
+	} else {
+		c->reserving_client = varlink_call_client(call);
+		(void)snprintf(c->reserved_id, sizeof c->reserved_id, "%s", id);
+		(void)snprintf(c->reserved_by, sizeof c->reserved_by, "%s",
+			       origin ? origin : api->ctx->config->nodes[api->ctx->self].name);
+		varlink_reply(call, NULL);
+	}
+}
+
+static int append_upload_chunk(struct config_upload *upload, const char *text, size_t n)
+{
+	char *more;
+
+	if (n > CONFIG_TXN_TEXT_MAX - upload->n)
+		return -EFBIG;
+	more = realloc(upload->text, upload->n + n + 1);
+	if (!more)
+		return -ENOMEM;
+	upload->text = more;
+	memcpy(more + upload->n, text, n + 1);
+	upload->n += n;
+	return 0;
+}
+
+void method_config_put(struct varlink_call *call, json_t *parameters, void *userdata)
+{
+	struct api *api = userdata;
+	struct config_upload *upload = &api->config_calls.upload;
+	const char *id = get_string_param(parameters, "id"),
+		   *text = get_string_param(parameters, "text");
+	uint64_t offset;
+	int r;
+
+	if (!is_valid_upload_id(id) || !text) {
+		varlink_reply_invalid_param(call, text ? "id" : "text");
+		return;
+	}
+	if (api->config_calls.reserving_client && strcmp(id, api->config_calls.reserved_id) != 0) {
+		reject_as_reserved(api, call);
+		return;
+	}
+	if (!api_get_number_param(call, parameters, "offset", UINT64_MAX, &offset))
+		return;
+	if (offset == 0) {
+		free_upload(upload);
+		(void)snprintf(upload->id, sizeof upload->id, "%s", id);
+	}
+	if (strcmp(upload->id, id) != 0 || offset != upload->n) {
+		api_reject_call(call, "busy", "another configuration is being sent to this node");
+		return;
+	}
+	r = append_upload_chunk(upload, text, strlen(text));
+	if (r == -EFBIG) {
+		free_upload(upload);
+		api_reject_call(call, "too-long", "a configuration has at most 1 MiB");
+		return;
+	}
+	api_reply_or_oom(call, r < 0 ? NULL : json_pack("{s:I}", "size", (json_int_t)upload->n));
+}
+
+/* ---- ConfigPrepare ---- */
+
+/* Returns `list`. */
+static json_t *append_problems_json(json_t *list, const struct config_report *report)
+{
+	for (size_t i = 0; i < report->n; i++) {
+		const struct config_problem *p = &report->problem[i];
+
+		(void)json_array_append_new(list, json_pack("{s:I, s:b, s:s}", "line",
+							    (json_int_t)p->line, "warning",
+							    p->warning, "text", p->text));
+	}
+	return list;
+}
+
+static json_t *text_lines_to_json(const char *text)
+{
+	json_t *list = text ? json_array() : NULL;
+
+	while (list && *text) {
+		size_t n = strcspn(text, "\n");
+		char *line = strndup(text, n);
+
+		if (json_array_append_new(list, status_string_to_json(line)) < 0) {
+			json_decref(list);
+			list = NULL;
+		}
+		free(line);
+		text += n + (text[n] == '\n');
+	}
+	return list;
+}
+
+static json_t *affected_groups_to_json(const struct config *from, const struct config *to)
+{
+	uint8_t affected[GROUPS_MAX / 8];
+	json_t *list = json_array();
+
+	config_find_affected_groups(from, to, affected);
+	for (uint16_t g = 0; list && g < from->n_groups; g++)
+		if (affected[g / 8] & 1U << g % 8)
+			(void)json_array_append_new(list, json_string(from->groups[g].name));
+	return list;
+}
+
+static json_t *build_prepare_reply(const struct api *api, const struct config_report *report)
+{
+	const struct config *to = api->config_txn->pending;
+	char hash[24];
+
+	(void)snprintf(hash, sizeof hash, "%016" PRIx64, to->hash);
+	return json_pack("{s:s, s:b, s:I, s:o, s:o, s:o}", "hash", hash, "removed",
+			 api->config_txn->pending_removes_us, "generation",
+			 (json_int_t)api->config_txn->generation_max, "problems",
+			 append_problems_json(json_array(), report), "affected",
+			 affected_groups_to_json(api->ctx->config, to), "restart",
+			 text_lines_to_json(api->config_txn->pending_reasons));
+}
+
+/* Adds the lines of `found` to the reply's problems. Returns false if any of them is an error. */
+static bool add_node_check_problems(json_t *prepared, const char *found)
+{
+	_cleanup_free_ struct config_report *report = calloc(1, sizeof *report);
+
+	if (!report)
+		return false;
+	config_report_add_lines(report, found);
+	append_problems_json(json_object_get(prepared, "problems"), report);
+	return report->errors == 0;
+}
+
+static void send_prepare_reply(void *userdata, bool ok, const char *found)
+{
+	struct api *api = userdata;
+	struct varlink_call *call = TAKE_PTR(api->config_calls.preparing);
+	json_t *prepared = TAKE_PTR(api->config_calls.prepared);
+
+	if (ok && prepared && !add_node_check_problems(prepared, found)) {
+		(void)json_object_set_new(prepared, "hash", json_string(""));
+		config_txn_discard(api->config_txn);
+	}
+	if (!call) { /* the client has disconnected and will not commit */
+		json_decref(prepared);
+		config_txn_discard(api->config_txn);
+	} else if (ok) {
+		api_reply_or_oom(call, prepared);
+	} else {
+		json_decref(prepared);
+		api_reject_call(call, "store-failed", "%s", found);
+	}
+}
+
+static void reply_with_config_errors(struct varlink_call *call, const struct config_report *report)
+{
+	api_reply_or_oom(call, json_pack("{s:s, s:b, s:i, s:o, s:[], s:[]}", "hash", "", "removed",
+					 0, "generation", 0, "problems",
+					 append_problems_json(json_array(), report), "affected",
+					 "restart"));
+}
+
+/*
+ * Returns the complete new text, or NULL if out of memory. An administrator's file cannot change
+ * the daemon-maintained section. A job, which passes `base`, changes only that section and must be
+ * based on the active configuration.
+ */
+static char *merge_upload_with_active(const struct api *api, const char *base)
+{
+	const char *text = api->config_calls.upload.text;
+
+	return base ? config_replace_managed_part(api->config_txn->text, text)
+		    : config_replace_managed_part(text, api->config_txn->text);
+}
+
+/* `base` is the hash of the configuration from which the text was derived. */
+static bool is_base_config_outdated(const struct api *api, const char *base)
+{
+	uint64_t hash;
+
+	return base &&
+	       (worker_parse_config_hash(base, &hash) < 0 || hash != api->ctx->config->hash);
+}
+
+static void reject_prepare_call(struct varlink_call *call, int error)
+{
+	if (error == -ESTALE)
+		api_reject_call(call, "busy", "the configuration has changed meanwhile");
+	else if (error == -EBUSY)
+		api_reject_call(call, "busy",
+				"another configuration is being applied on this node");
+	else
+		api_reject_call(call, "failed", "%s", strerror(-error));
+}
+
+/*
+ * Warns the administrator if the local file has manual edits that the pending configuration will
+ * overwrite.
+ */
+static void warn_about_manual_edits(const struct config_txn *a, struct config_report *report)
+{
+	if (a->edited && a->file_hash != a->pending->hash)
+		config_report_warning(report, 0,
+				      "%s was changed by hand on this node. That is not in force, "
+				      "and is replaced now",
+				      a->path);
+}
+
+static void on_upload_validated(void *userdata, bool ok, const char *problems, size_t)
+{
+	struct api *api = userdata;
+	struct config_calls *c = &api->config_calls;
+	_cleanup_free_ struct config_report *report = calloc(1, sizeof *report);
+	_cleanup_free_ char *text = TAKE_PTR(c->unchecked);
+	struct varlink_call *call = TAKE_PTR(c->checking);
+	int r;
+
+	if (!call)
+		return; /* the client has disconnected */
+	if (!ok || !report) {
+		api_reject_call(call, "store-failed", "%s", report ? problems : "no memory");
+		return;
+	}
+	config_report_add_lines(report, problems);
+	if (c->base_hash != api->ctx->config->hash)
+		r = -ESTALE;
+	else
+		r = report->errors ? -EINVAL
+				   : config_txn_set_pending(api->config_txn, text, report,
+							    send_prepare_reply, api);
+	if (r == -EINVAL) {
+		reply_with_config_errors(call, report);
+	} else if (r < 0) {
+		reject_prepare_call(call, r);
+	} else {
+		if (c->from_admin)
+			warn_about_manual_edits(api->config_txn, report);
+		c->preparing = call;
+		json_decref(c->prepared);
+		c->prepared = build_prepare_reply(api, report);
+	}
+}
+
+/* The daemon parses the text only after holdfast-work has found no error in it. */
+static int start_upload_validation(struct api *api, struct varlink_call *call, const char *base)
+{
+	struct config_calls *c = &api->config_calls;
+	_cleanup_free_ char *text = merge_upload_with_active(api, base);
+	const struct worker_job job = {.queue = WORKER_QUEUE_DISK,
+				       .limit_us = CHECK_TIMEOUT_US,
+				       .args = {"check"},
+				       .text = text,
+				       .n = text ? strlen(text) : 0,
+				       .done = on_upload_validated,
+				       .userdata = api};
+	int r = text ? worker_submit_job(api->config_txn->files, &job) : -ENOMEM;
+
+	if (r < 0)
+		return r;
+	c->checking = call;
+	c->unchecked = TAKE_PTR(text);
+	c->base_hash = api->ctx->config->hash;
+	c->from_admin = !base;
+	return 0;
+}
+
+void method_config_prepare(struct varlink_call *call, json_t *parameters, void *userdata)
+{
+	struct api *api = userdata;
+	struct config_calls *c = &api->config_calls;
+	const char *id = get_string_param(parameters, "id"),
+		   *base = get_string_param(parameters, "base");
+	int r;
+
+	if (!id || !c->upload.text || strcmp(id, c->upload.id) != 0) {
+		varlink_reply_invalid_param(call, "id");
+		return;
+	}
+	if (is_base_config_outdated(api, base))
+		r = -ESTALE;
+	else if (c->unchecked || api->config_txn->state == CONFIG_TXN_SAVING)
+		r = -EBUSY;
+	else
+		r = start_upload_validation(api, call, base);
+	free_upload(&c->upload);
+	if (r < 0)
+		reject_prepare_call(call, r);
+}
+
+/*
+ * The daemon handles this itself, because a broken manager on one node would otherwise block all
+ * configuration changes.
+ */
+void method_config_state(struct varlink_call *call, json_t *, void *userdata)
+{
+	const struct api *api = userdata;
+	const struct daemon_context *ctx = api->ctx;
+	struct core_cluster_info cluster;
+	struct core_peer_info self;
+	char hash[17];
+
+	core_get_cluster_info(ctx->core, clock_boottime(), &cluster);
+	core_get_peer_info(ctx->core, ctx->self, clock_boottime(), &self);
+	(void)snprintf(hash, sizeof hash, "%016" PRIx64, ctx->config->hash);
+	api_reply_or_oom(call, json_pack("{s:s, s:I, s:o, s:b}", "hash", hash, "generation",
+					 (json_int_t)cluster.desired.config_generation, "problem",
+					 status_string_to_json(api->config_txn->problem), "stopped",
+					 self.phase == NODE_MODE_STOPPED));
+}
+
+void method_config_forget(struct varlink_call *call, json_t *, void *userdata)
+{
+	struct api *api = userdata;
+
+	if (is_pending_config_agreed(api->config_txn)) {
+		api_reject_call(call, "busy",
+				"the cluster is already changing to this configuration");
+		return;
+	}
+	config_txn_discard(api->config_txn);
+	varlink_reply(call, NULL);
+	api->ctx->run_iteration(api->ctx);
+}
+
+/* ---- ConfigCommit, ConfigInstall ---- */
+
+/* Reads the parameter "hash". If it is invalid, rejects the call and returns false. */
+static bool get_hash_param(struct varlink_call *call, json_t *parameters, uint64_t *ret)
+{
+	const char *text = get_string_param(parameters, "hash");
+
+	if (text && worker_parse_config_hash(text, ret) >= 0)
+		return true;
+	varlink_reply_invalid_param(call, "hash");
+	return false;
+}
+
+/*
+ * Checks that every member could activate the pending configuration now (C4). Returns false after
+ * rejecting the call.
+ */
+static bool all_members_can_apply(const struct api *api, struct varlink_call *call,
+				  bool leave_running)
+{
+	struct core_self_info self;
+	char errmsg[CONFIG_TXN_ERROR_SIZE];
+	unsigned int n;
+
+	core_get_self_info(api->ctx->core, clock_boottime(), &self);
+	node_mask_for_each (n, self.view.members) {
+		if (config_txn_node_can_apply(api->ctx, api->config_txn->pending, (uint8_t)n,
+					      leave_running, errmsg))
+			continue;
+		api_reject_call(call, "group-running", "%s", errmsg);
+		return false;
+	}
+	return true;
+}
+
+/*
+ * An unreachable node that is still alive keeps using the old arbiter, so this node must not switch
+ * to another one (C8). Returns false after rejecting the call.
+ */
+static bool may_change_arbiter(const struct api *api, struct varlink_call *call)
+{
+	const struct config *config = api->ctx->config;
+	struct core_peer_info info;
+
+	if (!config_has_arbiter(config) ||
+	    !(config_changed_tiebreakers(config, api->config_txn->pending) & TIEBREAKER_ARBITER))
+		return true;
+	for (uint8_t n = 0; n < config->n_nodes; n++) {
+		core_get_peer_info(api->ctx->core, n, clock_boottime(), &info);
+		if (n == api->ctx->self || config->nodes[n].removed || info.state == PEER_MEMBER ||
+		    info.state == PEER_LEFT || down_implies_stopped(info.down_confirmation))
+			continue;
+		api_reject_call(call, "unproven",
+				"node %s is unreachable, and may still use the former "
+				"arbiter. Start it; or, if it has no power: holdfast fence "
+				"confirm %s",
+				config->nodes[n].name, config->nodes[n].name);
+		return false;
+	}
+	return true;
+}
+
+void method_config_commit(struct varlink_call *call, json_t *parameters, void *userdata)
+{
+	struct api *api = userdata;
+	const struct config_txn *a = api->config_txn;
+	uint64_t hash;
+	bool leave_running, wait;
+
+	if (!get_hash_param(call, parameters, &hash) ||
+	    !api_get_flag_param(call, parameters, "leave_running", &leave_running) ||
+	    !api_get_flag_param(call, parameters, "wait", &wait))
+		return;
+	if (a->state != CONFIG_TXN_READY || a->pending->hash != hash || a->pending_restart) {
+		api_reject_call(call, "not-ready",
+				"this node does not have the new configuration ready");
+		return;
+	}
+	if (!all_members_can_apply(api, call, leave_running) || !may_change_arbiter(api, call))
+		return;
+	command_submit(api, call,
+		       (struct command){.kind = REQUEST_CONFIG,
+					.target = NODE_NONE,
+					.group = UINT16_MAX,
+					.object = UINT16_MAX,
+					.value = hash,
+					.wait = wait});
+}
+
+bool config_txn_has_waiting_client(const struct api *api)
+{
+	for (size_t i = 0; i < COMMANDS_MAX; i++)
+		if (api->pending_commands[i].call &&
+		    api->pending_commands[i].command.kind == REQUEST_CONFIG)
+			return true;
+	return false;
+}
+
+static void send_install_reply(void *userdata, bool ok, const char *errmsg)
+{
+	struct api *api = userdata;
+	struct varlink_call *call = TAKE_PTR(api->config_calls.installing);
+
+	if (!ok) {
+		log_err("cannot install the new configuration: %s", errmsg);
+		if (call)
+			api_reject_call(call, "store-failed", "%s", errmsg);
+		return;
+	}
+	if (call)
+		varlink_reply(call, NULL);
+	log_notice("restarting with the new configuration");
+	/* The reply may still have to pass through the proxy, which exits with this daemon. */
+	api->config_txn->reexec_at = ha_time_add(clock_boottime(), REPLY_GRACE_US);
+	api->ctx->run_iteration(api->ctx);
+}
+
+void method_config_install(struct varlink_call *call, json_t *parameters, void *userdata)
+{
+	struct api *api = userdata;
+	const struct config_txn *a = api->config_txn;
+	struct core_self_info self;
+	uint64_t hash, generation;
+	int r;
+
+	if (!get_hash_param(call, parameters, &hash) ||
+	    !api_get_number_param(call, parameters, "generation", 0, &generation))
+		return;
+	if (generation == 0 || generation > EPOCH_MAX) {
+		varlink_reply_invalid_param(call, "generation");
+		return;
+	}
+	core_get_self_info(api->ctx->core, clock_boottime(), &self);
+	if (self.mode != NODE_MODE_STOPPED) {
+		api_reject_call(
+			call, "running",
+			"the cluster service is running here. Stop it first: holdfast cluster "
+			"stop");
+		return;
+	}
+	if (a->state != CONFIG_TXN_READY || a->pending->hash != hash) {
+		api_reject_call(call, "not-ready",
+				"this node does not have the new configuration ready");
+		return;
+	}
+	r = write_pending_config_file(api->config_txn, generation, send_install_reply, api);
+	if (r < 0)
+		api_reject_call(call, "failed", "%s", strerror(-r));
+	else
+		api->config_calls.installing = call;
+}
+
+/* ---- ConfigGet ---- */
+
+void method_config_get(struct varlink_call *call, json_t *parameters, void *userdata)
+{
+	struct api *api = userdata;
+	const struct config_txn *a = api->config_txn;
+	bool any = json_is_null(json_object_get(parameters, "hash")) ||
+		   !json_object_get(parameters, "hash");
+	uint64_t hash = api->ctx->config->hash, at;
+	const char *text = a->text;
+	size_t n;
+	json_t *reply;
+	char hex[24];
+
+	if ((!any && !get_hash_param(call, parameters, &hash)) ||
+	    !api_get_number_param(call, parameters, "offset", 0, &at))
+		return;
+	if (hash != api->ctx->config->hash)
+		text = a->state == CONFIG_TXN_READY && a->pending->hash == hash ? a->pending_text
+										: NULL;
+	if (!text) {
+		api_reject_call(call, "no-such-configuration", "this node does not have it");
+		return;
+	}
+	n = strlen(text);
+	if (at > n) {
+		varlink_reply_invalid_param(call, "offset");
+		return;
+	}
+	(void)snprintf(hex, sizeof hex, "%016" PRIx64, hash);
+	reply = json_pack("{s:s%, s:I, s:s}", "text", text + at,
+			  utf8_prefix_length(text + at, n - at, GET_CHUNK_SIZE), "total",
+			  (json_int_t)n, "hash", hex);
+	if (reply)
+		varlink_reply(call, reply);
+	else
+		api_reject_call(call, "not-utf-8", "the file is not UTF-8, or there is no memory");
+}

@@ -1,0 +1,641 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * Supervises holdfast-manager and passes requests to it (docs/design/manager.md). The manager forks a
+ * process for each request, which replies to the client directly. This file schedules the requests
+ * in queues, and retries a request if its process exits before it has had any effect.
+ */
+#include "agent/api/internal.h"
+#include "agent/daemon/supervise.h"
+#include "lib/util/clock.h"
+#include "lib/util/file.h"
+#include "lib/util/log.h"
+#include "lib/util/program.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/epoll.h>
+#include <sys/queue.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+
+#define PAUSE_FIRST_US (10 * USEC_PER_MSEC)
+#define PAUSE_MAX_US   (500 * USEC_PER_MSEC)
+/* for a running manager to accept a request */
+#define ACCEPT_TIMEOUT_US   (500 * USEC_PER_MSEC)
+#define PROGRESS_TIMEOUT_US (20 * USEC_PER_SEC)
+#define SEND_RETRY_US	    (20 * USEC_PER_MSEC) /* while the manager's socket is full */
+/* between events about the manager's exit */
+#define EXIT_LOG_INTERVAL_US (60 * USEC_PER_SEC)
+#define ATTEMPTS_MAX	     6
+#define CLIENT_JOBS_MAX	     32 /* limited, because jobs outlive their clients */
+
+/*
+ * For each queue: how many requests run concurrently, and how long each may go without a message. 0
+ * means no limit.
+ */
+static const struct {
+	unsigned int concurrency;
+	uint64_t timeout_us;
+} queue_limits[QUEUE_COUNT_] = {
+	[QUEUE_ADMIN] = {4, PROGRESS_TIMEOUT_US},
+	[QUEUE_SHORT] = {4, PROGRESS_TIMEOUT_US},
+	[QUEUE_LONG] = {4, PROGRESS_TIMEOUT_US},
+	[QUEUE_JOB] = {0, PROGRESS_TIMEOUT_US},
+	[QUEUE_CONFIG_CHANGE] = {1, 200 * USEC_PER_SEC},
+	[QUEUE_VOLUME_STEPS] = {1, 60 * USEC_PER_SEC},
+	[QUEUE_CYCLE] = {1, PROGRESS_TIMEOUT_US},
+	[QUEUE_PEER_CHECK] = {1, 250 * USEC_PER_SEC},
+};
+
+struct queued_request {
+	struct manager_request;
+	char *parameters; /* as JSON */
+	struct manager *manager;
+	struct varlink_call *call; /* NULL: no client waits for a reply */
+	bool is_job;		   /* it continues without its client */
+	bool abandoned; /* the client has disconnected; kept only to detect a hung manager */
+	bool queued;	/* it waits in `queue` */
+	uint8_t first_queue, tries;
+	manager_validated_fn *on_checked; /* NULL: the manager replies */
+	bool unchecked; /* it proceeds without the manager in the next iteration */
+
+	/* The request's process. */
+	int control_fd; /* -1: no process */
+	sd_event_source *source;
+	bool accepted;	  /* the process has sent a message */
+	pid_t pid;	  /* known once `accepted` is set */
+	bool has_effects; /* it may have changed something or replied, so it cannot be retried */
+	bool replying;	  /* the client may have received part of the reply */
+	bool overdue;
+	ha_time sent_at, due; /* `due`: deadline for its next message */
+	uint64_t job;
+	TAILQ_ENTRY(queued_request) link;
+};
+
+struct manager {
+	struct api *api;
+	struct supervised_helper process;
+	char program[PATH_MAX], *argv[2];
+	int program_fd; /* the executable as it was when this daemon started */
+	bool ready;	/* the manager has reported that it is running */
+	bool hangs;	/* it hangs or keeps failing, and is being terminated */
+	uint64_t accept_timeout_us;
+	ha_time retry_at, exit_logged_at;
+	TAILQ_HEAD(request_list, queued_request) requests; /* oldest first */
+};
+
+/* ---- ending a request ---- */
+
+/* Closing the control socket terminates the request's process. */
+static void close_control_socket(struct queued_request *a)
+{
+	a->source = sd_event_source_disable_unref(a->source);
+	cleanup_closep(&a->control_fd);
+	a->control_fd = -1;
+	a->pid = 0;
+	a->accepted = a->overdue = false;
+	a->due = HA_TIME_NEVER;
+}
+
+static void free_request(struct queued_request *a)
+{
+	if (a->job)
+		jobs_on_process_exit(a->manager->api, a->job);
+	close_control_socket(a);
+	TAILQ_REMOVE(&a->manager->requests, a, link);
+	free(a->parameters);
+	free(a);
+}
+
+/* This may step the core, which may end other requests too. */
+static void continue_checked_call(struct queued_request *a, const struct manager_msg *msg)
+{
+	json_t *parameters = json_loads(a->parameters, 0, NULL);
+	manager_validated_fn *on_checked = a->on_checked;
+	struct api *api = a->manager->api;
+	struct varlink_call *call = a->call;
+
+	free_request(a);
+	if (call && parameters)
+		on_checked(api, call, parameters, msg);
+	else if (call)
+		api_reply_or_oom(call, NULL);
+	json_decref(parameters);
+}
+
+/* Gives the client the best reply that is possible without the manager. */
+static void fail_request(struct queued_request *a)
+{
+	const struct daemon_context *ctx = a->manager->api->ctx;
+
+	if (a->on_checked && a->command.kind && !a->replying) {
+		close_control_socket(a);
+		a->unchecked = true;
+		a->queued = false;
+		a->due = HA_TIME_ZERO;
+		return;
+	}
+	if (a->call && a->replying)
+		varlink_finish_delegated_call(a->call, false);
+	else if (a->call && a->command.kind)
+		command_reply_without_manager(a->call, &a->command);
+	else if (a->call && a->has_effects)
+		api_reject_call(
+			a->call, "failed",
+			"the command was interrupted, since a process of holdfast-manager has "
+			"ended. It may have taken effect. Check: holdfast status");
+	else if (a->call)
+		api_reject_call(
+			a->call, "failed",
+			"holdfast-manager does not answer on %s. What runs goes on running. For "
+			"the reason, there: journalctl -u holdfast",
+			ctx->config->nodes[ctx->self].name);
+	else if (a->is_job)
+		log_warning("%s was not carried out: holdfast-manager does not answer", a->method);
+	free_request(a);
+}
+
+static void restart_hung_manager(struct manager *m)
+{
+	if (m->process.fd < 0 || m->hangs)
+		return;
+	m->hangs = true;
+	m->accept_timeout_us = m->accept_timeout_us < PROGRESS_TIMEOUT_US ? 2 * m->accept_timeout_us
+									  : m->accept_timeout_us;
+	supervise_terminate_helper(&m->process);
+}
+
+static void retry_request(struct queued_request *a)
+{
+	if (a->has_effects || ++a->tries == ATTEMPTS_MAX) {
+		fail_request(a);
+		return;
+	}
+	/* the fault may be in the state that its processes inherit */
+	if (a->tries == 2 && a->manager->ready)
+		restart_hung_manager(a->manager);
+	close_control_socket(a);
+	a->queue = a->first_queue;
+	a->queued = true;
+}
+
+bool manager_drop_call(struct manager *m, const struct varlink_call *call)
+{
+	struct queued_request *a = TAILQ_FIRST(&m->requests);
+
+	while (a && a->call != call)
+		a = TAILQ_NEXT(a, link);
+	if (!a)
+		return false;
+	a->call = NULL;
+	a->abandoned = !a->is_job;
+	if (a->on_checked)
+		log_notice("a command is not carried out: its client did not wait for the check");
+	if (a->abandoned && (a->control_fd < 0 || a->accepted)) {
+		free_request(a);
+		m->retry_at = clock_boottime(); /* another request can start now */
+	}
+	return true;
+}
+
+/* ---- messages from a request's process ---- */
+
+static void reset_progress_deadline(struct queued_request *a)
+{
+	uint64_t us = a->queued ? 0 : queue_limits[a->queue].timeout_us;
+
+	a->due = us ? ha_time_add(clock_boottime(), us) : HA_TIME_NEVER;
+}
+
+/* A send error is ignored: an exited process is detected when its control socket closes. */
+static void reply_to_request_process(struct queued_request *a, uint64_t number)
+{
+	status_shm_write(a->manager->api, manager_is_changing_config(a->manager));
+	(void)send(a->control_fd, &number, sizeof number, MSG_DONTWAIT | MSG_NOSIGNAL);
+}
+
+static void handle_process_message(struct queued_request *a, const struct manager_msg *msg)
+{
+	struct api *api = a->manager->api;
+
+	switch ((enum manager_msg_kind)msg->kind) {
+	case MANAGER_MSG_REPLY_BEGINS:
+		a->has_effects = a->replying = true;
+		break;
+	case MANAGER_MSG_REPLY_ENDS:
+		if (a->call)
+			varlink_finish_delegated_call(TAKE_PTR(a->call), true);
+		break;
+	case MANAGER_MSG_HEALTH:
+		api->healthy = msg->number == 0;
+		notify_service_manager(api->notify, "STATUS=%s", msg->text);
+		break;
+	case MANAGER_MSG_VOLUME_GROWN:
+		jobs_log_volume_grown(api, msg->id, msg->number);
+		break;
+	case MANAGER_MSG_PEER_CHECK:
+		status_shm_set_peer_error(api->shm, (uint8_t)(msg->id % NODES_MAX), msg->text);
+		break;
+	case MANAGER_MSG_REFRESH:
+		reply_to_request_process(a, 0);
+		break;
+	case MANAGER_MSG_ENTER_QUEUE:
+		a->queue = (uint8_t)(msg->number % QUEUE_COUNT_);
+		a->queued = true;
+		break;
+	case MANAGER_MSG_JOB_BEGINS:
+		a->has_effects = true;
+		a->job = jobs_log_start(api, (const struct manager_request *)a, msg);
+		reply_to_request_process(a, a->job);
+		break;
+	case MANAGER_MSG_JOB_ENDS:
+		jobs_log_end(api, msg->number, msg->text);
+		reply_to_request_process(a, 0);
+		break;
+	case MANAGER_MSG_ACCEPTED:
+		if (ha_time_since(clock_boottime(), a->sent_at) < ACCEPT_TIMEOUT_US / 2)
+			a->manager->accept_timeout_us = ACCEPT_TIMEOUT_US;
+		break;
+	case MANAGER_MSG_VALIDATED:
+	default:
+		break;
+	}
+}
+
+/*
+ * Handles all received messages. Returns false if the process has ended; `a` may then have been
+ * freed.
+ */
+static bool read_process_messages(struct queued_request *a)
+{
+	struct manager_msg msg;
+	ssize_t n;
+
+	while ((n = recv(a->control_fd, &msg, sizeof msg, MSG_DONTWAIT)) == sizeof msg) {
+		msg.text[sizeof msg.text - 1] = '\0';
+		a->accepted = true;
+		a->pid = msg.pid;
+		a->overdue = false;
+		if (a->abandoned)
+			break;
+		if (msg.kind == MANAGER_MSG_VALIDATED && a->on_checked) {
+			continue_checked_call(a, &msg);
+			explicit_bzero(&msg, sizeof msg);
+			return false;
+		}
+		handle_process_message(a, &msg);
+		reset_progress_deadline(a);
+	}
+	if (n < 0 && (errno == EAGAIN || errno == EINTR))
+		return true;
+	if (a->call || (a->is_job && !a->has_effects))
+		retry_request(a);
+	else
+		free_request(a);
+	return false;
+}
+
+static void schedule_queued_requests(struct manager *m);
+
+static int on_control_socket_readable(sd_event_source *, int, uint32_t, void *userdata)
+{
+	struct manager *m = ((struct queued_request *)userdata)->manager;
+
+	(void)read_process_messages(userdata);
+	schedule_queued_requests(m);
+	return 0;
+}
+
+/* ---- scheduling ---- */
+
+static int send_request_message(const struct queued_request *a, int control)
+{
+	size_t n = strlen(a->parameters);
+	_cleanup_free_ struct manager_request *message = malloc(sizeof *message + n);
+	struct passed_fds fds = {1, {control}};
+
+	if (!message)
+		return -ENOMEM;
+	*message = *(const struct manager_request *)a;
+	memcpy(message + 1, a->parameters, n);
+	if (a->call && !a->oneway)
+		fds.fd[fds.n++] = varlink_call_get_socket(a->call);
+	return file_send_with_fds(a->manager->process.fd, message, sizeof *message + n, fds);
+}
+
+static int start_request_process(struct queued_request *a)
+{
+	struct api *api = a->manager->api;
+	int control[2], r;
+
+	if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, control) < 0)
+		return -errno;
+	a->control_fd = control[0];
+	status_shm_write(api, manager_is_changing_config(a->manager));
+	r = sd_event_add_io(api->ctx->event, &a->source, a->control_fd, EPOLLIN,
+			    on_control_socket_readable, a);
+	if (r >= 0)
+		r = sd_event_source_set_priority(a->source, AGENT_PRIORITY_STREAM);
+	if (r >= 0)
+		r = send_request_message(a, control[1]);
+	(void)close(control[1]);
+	if (r < 0)
+		close_control_socket(a);
+	return r;
+}
+
+/* Returns false if the request must keep waiting. */
+static bool try_start_request(struct queued_request *a)
+{
+	struct manager *m = a->manager;
+
+	if (a->control_fd >= 0) {
+		a->has_effects |= a->queue == QUEUE_CONFIG_CHANGE || a->queue == QUEUE_VOLUME_STEPS;
+		a->queued = false;
+		reset_progress_deadline(a);
+		reply_to_request_process(a, 0);
+	} else if (m->process.fd >= 0 && !m->hangs && m->retry_at.us == HA_TIME_NEVER.us) {
+		a->queued = start_request_process(a) < 0;
+		a->sent_at = clock_boottime();
+		if (a->queued)
+			m->retry_at = ha_time_add(a->sent_at, SEND_RETRY_US);
+		else
+			a->due = ha_time_add(a->sent_at,
+					     m->ready ? m->accept_timeout_us : PROGRESS_TIMEOUT_US);
+	}
+	return !a->queued;
+}
+
+static void schedule_queued_requests(struct manager *m)
+{
+	unsigned int working[QUEUE_COUNT_] = {0};
+	struct queued_request *a;
+
+	if (ha_time_reached(m->retry_at, clock_boottime()))
+		m->retry_at = HA_TIME_NEVER;
+	TAILQ_FOREACH (a, &m->requests, link)
+		working[a->queue] += !a->queued;
+	TAILQ_FOREACH (a, &m->requests, link)
+		if (a->queued && (!queue_limits[a->queue].concurrency ||
+				  working[a->queue] < queue_limits[a->queue].concurrency))
+			working[a->queue] += try_start_request(a);
+}
+
+/* Kills the request's process. If it has none yet, the manager itself hangs and is restarted. */
+static void kill_unresponsive_process(struct queued_request *a, ha_time now)
+{
+	struct manager *m = a->manager;
+
+	a->overdue = true;
+	a->due = ha_time_add(now, PROGRESS_TIMEOUT_US);
+	if (a->pid > 0) {
+		log_warning("the process for %s was silent for too long, and is killed", a->method);
+		(void)kill(a->pid, SIGKILL);
+	} else {
+		restart_hung_manager(m);
+	}
+}
+
+void manager_dispatch(struct manager *m, ha_time now)
+{
+	struct queued_request *a, *next;
+	struct stat st;
+
+	/*
+	 * After an upgrade, the installed file is another build, which could not read our shared
+	 * memory.
+	 */
+	if (ha_time_reached(supervise_next_start_time(&m->process), now) &&
+	    fstat(m->program_fd, &st) == 0 && st.st_nlink == 0)
+		(void)snprintf(m->program, sizeof m->program, "/proc/%d/fd/%d", getpid(),
+			       m->program_fd);
+	supervise_start_if_due(&m->process, now);
+	for (a = TAILQ_FIRST(&m->requests); a; a = next) {
+		next = TAILQ_NEXT(a, link);
+		if (a->unchecked) {
+			continue_checked_call(a, NULL);
+			/* schedule an iteration that steps the core */
+			m->retry_at = ha_time_add(now, SEND_RETRY_US);
+			continue;
+		}
+		/* Read first: this daemon may have been the slow one. */
+		if (!ha_time_reached(a->due, now) || !read_process_messages(a) ||
+		    !ha_time_reached(a->due, now))
+			continue;
+		if (a->overdue)
+			fail_request(a);
+		else
+			kill_unresponsive_process(a, now);
+	}
+	schedule_queued_requests(m);
+}
+
+ha_time manager_deadline(const struct manager *m)
+{
+	ha_time at = ha_time_min(supervise_next_start_time(&m->process), m->retry_at);
+	const struct queued_request *a;
+
+	TAILQ_FOREACH (a, &m->requests, link)
+		at = ha_time_min(at, a->due);
+	return at;
+}
+
+/* ---- submitting requests ---- */
+
+static unsigned int count_client_jobs(const struct manager *m)
+{
+	const struct queued_request *a;
+	unsigned int n = 0;
+
+	TAILQ_FOREACH (a, &m->requests, link)
+		n += a->is_job && !a->internal;
+	return n;
+}
+
+bool manager_is_changing_config(const struct manager *m)
+{
+	const struct queued_request *a;
+
+	TAILQ_FOREACH (a, &m->requests, link)
+		if (a->queue == QUEUE_CONFIG_CHANGE || (a->internal && a->queue == QUEUE_JOB))
+			return true;
+	return false;
+}
+
+bool manager_queue_is_busy(const struct manager *m, enum request_queue queue)
+{
+	const struct queued_request *a;
+
+	TAILQ_FOREACH (a, &m->requests, link)
+		if (a->queue == queue)
+			return true;
+	return false;
+}
+
+static void fill_requester_info(const struct daemon_context *ctx, const struct varlink_call *call,
+				struct manager_request *request)
+{
+	const char *origin = call ? varlink_call_origin(call) : NULL;
+	int from = origin ? config_find_node(ctx->config, origin) : ctx->self;
+
+	request->from = from < 0 ? NODE_NONE : (uint8_t)from;
+	request->internal = !call;
+	if (!call)
+		return;
+	request->uid = varlink_call_uid(call);
+	request->more = varlink_call_wants_more(call);
+	request->oneway = varlink_call_is_oneway(call);
+	request->admin = varlink_call_access(call) >= VARLINK_ACCESS_ADMIN;
+}
+
+void manager_validate_call(struct manager *m, struct varlink_call *call,
+			   const struct manager_request *request, json_t *parameters,
+			   manager_validated_fn *on_checked)
+{
+	/* The serialized parameters may be several times as long as the client's message. */
+	_cleanup_free_ char *text =
+		parameters ? json_dumps(parameters, JSON_COMPACT) : strdup("{}");
+	bool is_job = request->queue == QUEUE_JOB && !request->command.kind;
+	bool fits = text && strlen(text) <= VARLINK_MESSAGE_MAX;
+	bool has_space = fits && m->program[0] &&
+			 (!is_job || !call || count_client_jobs(m) < CLIENT_JOBS_MAX);
+	struct queued_request *a = has_space ? calloc(1, sizeof *a) : NULL;
+
+	if (!a) {
+		if (on_checked && request->command.kind)
+			on_checked(m->api, call, parameters, NULL);
+		else if (call && request->command.kind)
+			command_reply_without_manager(call, &request->command);
+		else if (call && !m->program[0])
+			api_reject_call(call, "failed", MANAGER_PROGRAM " is not installed");
+		else if (call && text && !fits)
+			api_reject_call(call, "too-long", "the parameters are too long");
+		else if (call)
+			api_reject_call(call, "busy",
+					"too many commands wait on this node. Try again later");
+		return;
+	}
+	*a = (struct queued_request){.parameters = TAKE_PTR(text),
+				     .manager = m,
+				     .call = call,
+				     .is_job = is_job,
+				     .queued = true,
+				     .first_queue = request->queue,
+				     .on_checked = on_checked,
+				     .control_fd = -1,
+				     .due = HA_TIME_NEVER};
+	*(struct manager_request *)a = *request;
+	a->config_number = m->api->shm->seqlock.config_number;
+	fill_requester_info(m->api->ctx, call, (struct manager_request *)a);
+	TAILQ_INSERT_TAIL(&m->requests, a, link);
+	if (!status_shm_is_core_locked(m->api->shm)) /* otherwise at the end of the iteration */
+		schedule_queued_requests(m);
+}
+
+void manager_submit_request(struct manager *m, struct varlink_call *call,
+			    const struct manager_request *request, json_t *parameters)
+{
+	manager_validate_call(m, call, request, parameters, NULL);
+	json_decref(parameters);
+}
+
+void manager_start_job(struct manager *m, const char *job_name, uint32_t id, json_t *parameters)
+{
+	struct manager_request request = {.queue = QUEUE_JOB, .id = id};
+
+	(void)snprintf(request.method, sizeof request.method, "%s", job_name);
+	manager_submit_request(m, NULL, &request, parameters);
+}
+
+/* ---- the manager's main process ---- */
+
+static int on_manager_started(void *userdata)
+{
+	struct manager *m = userdata;
+	const struct passed_fds memory = {MANAGER_SHM_COUNT,
+					  {[MANAGER_SHM_STATUS] = m->api->shm_fd,
+					   [MANAGER_SHM_CORE] = m->api->core_fd,
+					   [MANAGER_SHM_EVENTS] = store_events_fd(m->api->store)}};
+
+	m->ready = m->hangs = false;
+	/* the manager needs the configuration to listen */
+	status_shm_write(m->api, manager_is_changing_config(m));
+	return file_send_with_fds(m->process.fd, "m", 1, memory);
+}
+
+static bool on_manager_message(void *userdata)
+{
+	struct manager *m = userdata;
+	char byte = 0;
+	ssize_t n = recv(m->process.fd, &byte, 1, MSG_DONTWAIT);
+
+	m->ready |= byte == MANAGER_READY;
+	if (byte == MANAGER_WANTS_REFRESH)
+		status_shm_refresh(m->api, manager_is_changing_config(m));
+	return n > 0 || (n < 0 && (errno == EAGAIN || errno == EINTR));
+}
+
+static void on_manager_exited(void *userdata, uint64_t pause_us, const char *errmsg)
+{
+	struct manager *m = userdata;
+	struct queued_request *a, *next;
+	ha_time now = clock_boottime();
+
+	if (!m->exit_logged_at.us ||
+	    ha_time_since(now, m->exit_logged_at) >= EXIT_LOG_INTERVAL_US) {
+		m->exit_logged_at = now;
+		context_log_event(m->api->ctx, EVENT_MANAGER_ENDED, pause_us, 0,
+				  m->hangs ? "it did not answer" : errmsg);
+	}
+	/* the manager cannot be started */
+	for (a = TAILQ_FIRST(&m->requests); a && !m->ready; a = next) {
+		next = TAILQ_NEXT(a, link);
+		if (a->control_fd < 0 && !a->unchecked)
+			retry_request(a);
+	}
+}
+
+int manager_new(struct api *api, struct manager **ret)
+{
+	struct manager *m = calloc(1, sizeof *m);
+
+	if (!m)
+		return -ENOMEM;
+	*ret = m;
+	TAILQ_INIT(&m->requests);
+	m->api = api;
+	m->argv[0] = m->program;
+	m->accept_timeout_us = ACCEPT_TIMEOUT_US;
+	m->retry_at = HA_TIME_NEVER;
+	m->process = (struct supervised_helper){.ctx = api->ctx,
+						.name = "manager",
+						.argv = m->argv,
+						.pause_first_us = PAUSE_FIRST_US,
+						.pause_max_us = PAUSE_MAX_US,
+						.userdata = m,
+						.on_starting = on_manager_started,
+						.on_message = on_manager_message,
+						.on_exited = on_manager_exited,
+						.fd = -1};
+	if (program_find_executable(MANAGER_PROGRAM, m->program) < 0)
+		log_err("cannot find " MANAGER_PROGRAM ": there is no status on this node");
+	m->program_fd = open(m->program, O_PATH | O_CLOEXEC);
+	return 0;
+}
+
+struct manager *manager_free(struct manager *m)
+{
+	if (!m)
+		return NULL;
+	for (struct queued_request *a = TAILQ_FIRST(&m->requests), *next; a; a = next) {
+		next = TAILQ_NEXT(a, link);
+		free_request(a);
+	}
+	supervise_close_socket(&m->process);
+	cleanup_closep(&m->program_fd);
+	free(m);
+	return NULL;
+}

@@ -1,0 +1,151 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_AGENT_API_METHODS_H
+#define HF_AGENT_API_METHODS_H
+
+/*
+ * The daemon's Varlink API (io.holdfast.Agent): its state, and the functions that the main loop
+ * calls.
+ */
+
+#include "agent/api/pending.h"
+#include "agent/api/config_txn.h"
+#include "agent/fence/fence.h"
+#include "agent/fence/watchdog.h"
+#include "agent/daemon/context.h"
+#include "agent/node/bpf.h"
+#include "agent/node/network.h"
+#include "agent/node/prereq.h"
+#include "agent/peer/arbiter_ping.h"
+#include "agent/storage/postgres_client.h"
+#include "agent/storage/qdisk_client.h"
+#include "agent/site/etcd_client.h"
+#include "agent/site/site_client.h"
+#include "agent/storage/volume_client.h"
+#include "agent/report/warnings.h"
+#include "include/ipc/status_shm.h"
+#include "include/store.h"
+#include "include/varlink.h"
+#include "include/hb.h"
+#include "include/ipc/monitor.h"
+#include "lib/util/notify.h"
+
+/* Tracks since when a condition has held for a volume. */
+struct volume_condition {
+	uint32_t id; /* volume ID; 0: the condition does not hold */
+	ha_time since;
+};
+
+struct api {
+	struct daemon_context *ctx;
+
+	/* Modules that the methods use. */
+	struct config_txn *config_txn;
+	const struct arbiters *arbiters;
+	const struct qdisk_client *qdisk; /* NULL: no quorum disk is configured */
+	struct fencing *fencing;
+	struct hb_udp *lan;
+	struct monitors *monitors;
+	struct site_client *sites;
+	struct etcd_client_process *etcd;
+	struct volumes *volumes;
+	struct databases *databases;
+	struct notify *notify;
+	struct store *store;
+	const struct bpf_datapath *bpf;
+	const struct prereqs *prereqs;
+	const struct network *network;
+	const struct daemon_watchdog *watchdog;
+	const struct resources *resources;
+
+	/* Daemon properties that the status shows. */
+	const struct warnings *warnings;
+	bool realtime, memory_locked;
+	uint64_t late_us_max; /* largest wake-up latency of the loop so far */
+	int core_fd;	      /* the shared memory that holds the core */
+
+	/* Calls in progress. */
+	struct varlink_server *ctl;
+	struct manager *manager;
+	uint64_t last_token;
+	struct pending_command pending_commands[COMMANDS_MAX];
+	struct fault_injection injections[INJECTIONS_MAX];
+	struct script scripts[SCRIPTS_MAX];
+	struct ocf_exchange *exchanges; /* pending OcfExchange calls */
+	struct config_calls config_calls;
+	struct fence_client fence_clients[FENCE_CLIENTS_MAX];
+	struct site_pairing site_pairing;
+	struct remote_demotion remote_demotion;
+	struct varlink_call *failover_call; /* pending SiteFailover call; NULL: none */
+
+	/* Other sites. */
+	struct remote_site_state remote_sites[SITES_MAX];
+	struct pair_runtime pairs[VOLUMES_MAX];
+	ha_time pairs_started_at;		    /* when this daemon first evaluated the pairs */
+	ha_time pairs_at, sites_at, volume_move_at; /* next run of each periodic task */
+
+	/* State for the manager. */
+	struct status_shm *shm;
+	int shm_fd;
+	struct volume_condition deleted[VOLUMES_MAX], create_failed[VOLUMES_MAX];
+	ha_time off_disk_since[NODES_MAX]; /* ZERO: not missing from the quorum disk */
+	ha_time cycle_at;		   /* start of the manager's last poll cycle */
+	uint64_t cycle_event_count;	   /* the snapshot's event count at that time */
+	bool healthy;			   /* result of that cycle */
+	ha_time stats_at;      /* last request for monitor statistics for the status fast path */
+	ha_time peer_check_at; /* next check that commands reach the peers */
+};
+
+/*
+ * Starts listening. Returns -EADDRINUSE if another daemon is running on this node, or another
+ * -errno.
+ */
+_must_check_ int api_start(struct api *api);
+void api_stop(struct api *api);
+
+/*
+ * Seqlock write section: the core changes only between these two calls, and the manager copies it
+ * at other times.
+ */
+void status_shm_lock_core(struct status_shm *shm, ha_time now);
+void status_shm_unlock_core(struct status_shm *shm, ha_time next_turn_at);
+/*
+ * Invalidates the snapshot, because state may change without an event. The next status request
+ * refreshes it.
+ */
+void status_shm_invalidate(struct status_shm *shm);
+/*
+ * Updates the snapshot from an event. The indexes in `event` refer to this node's active
+ * configuration.
+ */
+void status_shm_apply_event(struct api *api, const struct event *event,
+			    const struct event_record *record);
+/*
+ * Called once per second. Tracks since when members have been missing from a quorum disk that works
+ * here.
+ */
+void status_shm_track_qdisk_absence(struct api *api, ha_time now);
+
+/* Handle CORE_ACTION_REPLY. */
+void command_on_core_result(struct api *api, uint64_t token, uint8_t code,
+			    const struct request_id *id);
+void fault_inject_on_core_result(struct api *api, uint64_t token, uint8_t code);
+/*
+ * Returns true if this node is stopped only by a fault injection. The next daemon then rejoins the
+ * cluster.
+ */
+bool fault_inject_has_stopped_node(const struct api *api);
+/*
+ * api_run_pending_work() runs pending work for sites, pairs and the manager at the end of each
+ * iteration. api_deadline() returns when it must run at the latest.
+ */
+void api_run_pending_work(struct api *api, ha_time now);
+ha_time api_deadline(const struct api *api);
+/* Returns true if a local client still waits to learn that the new configuration was agreed on. */
+bool config_txn_has_waiting_client(const struct api *api);
+/*
+ * Discards state that refers to objects by index. Call this before a new configuration becomes
+ * active.
+ */
+void api_on_config_change(struct api *api);
+
+#endif

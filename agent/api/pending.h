@@ -1,0 +1,130 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_AGENT_API_PENDING_H
+#define HF_AGENT_API_PENDING_H
+
+/* State of calls that are answered later. A structure that is all zero is unused. */
+
+#include "include/core.h"
+#include "include/varlink.h"
+#include "include/ipc/manager.h"
+#include "include/site_pairs.h"
+
+/* ---- agent/api/command.c ---- */
+
+#define COMMANDS_MAX 32
+
+/* A command that the core has not answered yet. */
+struct pending_command {
+	struct command command;
+	struct varlink_call *call; /* NULL: the client has disconnected */
+	uint64_t token;		   /* 0: the slot is free */
+};
+
+/* ---- agent/api/fault_inject.c ---- */
+
+#define INJECTIONS_MAX 4
+
+/* An injected fault, which lasts as long as its client's connection. */
+struct fault_injection {
+	uint8_t undo;	/* enum request_kind that ends the fault; REQUEST_NONE: the slot is free */
+	uint8_t target; /* node */
+	char monitor[NAME_SIZE]; /* for REQUEST_MONITOR_UNFAIL */
+	const void *client;	 /* NULL: disconnected */
+	uint64_t token;		 /* of the request that awaits the core's result; 0: none */
+	uint64_t request_seq;	 /* core_get_request_revision() after the injection; 0: unknown */
+	bool undoing;		 /* the undo request has been submitted */
+	ha_time retry_at;	 /* earliest time of the next undo attempt */
+};
+
+/* ---- agent/api/config_txn.c ---- */
+
+#define UPLOAD_ID_MAX 64
+
+/* A configuration text that is being uploaded. There is only one; a later upload replaces it. */
+struct config_upload {
+	char id[UPLOAD_ID_MAX + 1];
+	char *text;
+	size_t n;
+};
+
+/* Configuration calls that wait for the disk or the worker. */
+struct config_calls {
+	struct config_upload upload;
+	struct varlink_call *checking, *preparing, *installing;
+	char *unchecked;    /* the text that holdfast-work is validating; NULL: none */
+	uint64_t base_hash; /* hash of the configuration that this text is based on */
+	bool from_admin;    /* the text is an administrator's file, not from a job */
+	/* connection of the client that is applying a configuration; NULL: none */
+	const void *reserving_client;
+	char reserved_by[NAME_SIZE];	     /* the node on which that client runs */
+	char reserved_id[UPLOAD_ID_MAX + 1]; /* the only upload that is accepted meanwhile */
+	json_t *prepared;		     /* the reply for `preparing` */
+};
+
+/* ---- agent/api/fence_methods.c: clients that wait for a fence request ---- */
+
+#define FENCE_CLIENTS_MAX 32
+
+struct fence_client {
+	struct varlink_call *call; /* NULL: the slot is free */
+	bool confirms;		   /* success confirms that the node is off */
+};
+
+/* ---- agent/api/pair*.c ---- */
+
+/* The runtime state of a volume pair. */
+struct pair_runtime {
+	uint32_t id;			/* ID of the local volume; 0: the slot is free */
+	char uuid[SITE_UUID_SIZE];	/* of the pair */
+	uint8_t state;			/* enum pair_state, from the newest event */
+	uint64_t since_us, complete_us; /* wall clock */
+	bool consistent;		/* the local data is consistent, or can be made so */
+	bool startup_done;		/* the start-up wait for the other site is over (Y5) */
+	uint8_t last_source; /* last logged source: 1 the other site, 2 this site, 0 none yet */
+	ha_time gone_since;  /* since when the other site no longer lists the pair; ZERO: it does */
+	/* The rest is used only on the node that has the volume. */
+	/* `remote` was received from the node that has the volume at the other site */
+	bool has_remote;
+	ha_time remote_at;
+	struct pair_report remote_config;
+	struct pair_remote_state remote;
+	bool remote_written;	       /* remote.alone is certain, not merely possible */
+	char last_snapshot[NAME_SIZE]; /* the last snapshot that was requested here */
+	/* since when the observed state differs from `state`; ZERO: it does not */
+	ha_time candidate_since;
+	uint8_t candidate; /* the observed state */
+};
+
+/* ---- agent/site/pair_methods.c ---- */
+
+/* A pending SiteComplete call, which uses the pairing key of another cluster. */
+struct site_pairing {
+	struct varlink_call *call; /* NULL: none */
+	struct site_key key;
+	json_t *notes;
+	ha_time until;
+};
+
+/* ---- agent/site/role_methods.c ---- */
+
+/* A pending call to promote this site, for which the other site is asked to demote itself. */
+struct remote_demotion {
+	struct varlink_call *call; /* NULL: none */
+	bool wait, accepts_loss;
+	uint32_t term; /* the term that it applies to; 0: any */
+	bool sent;
+	ha_time until;
+};
+
+/* ---- agent/api/script.c ---- */
+
+#define SCRIPTS_MAX	4 /* running at the same time */
+#define SCRIPT_NAME_MAX 64
+
+struct script {
+	uint32_t job; /* 0: the slot is free */
+	char name[SCRIPT_NAME_MAX + 1];
+	struct varlink_call *call; /* NULL: the client has disconnected */
+};
+
+#endif

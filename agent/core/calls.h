@@ -1,0 +1,179 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_AGENT_CORE_CALLS_H
+#define HF_AGENT_CORE_CALLS_H
+
+/*
+ * The core's internal functions: one header for each subsystem, and below them the functions that
+ * belong to none. Source files include agent/core/state.h, which defines the types and includes this
+ * header.
+ *
+ * The files are layered across subsystems. Each calls only files that precede it in this list:
+ *
+ *   agent/core/emit.c, agent/core/quorum/arbiter.c, agent/core/quorum/qdisk_lock.c, agent/core/quorum/votes.c, agent/core/membership/clique.c,
+ *   agent/core/node_query.c, agent/core/membership/connectivity.c, agent/core/records.c, agent/core/membership/member_change.c,
+ *   agent/core/replica/replica_set.c, agent/core/membership/timeout_ratio.c, agent/core/site/site_lease.c, agent/core/site/site_peer_lease.c, agent/core/site/site_role.c,
+ *   agent/core/restore.c, agent/core/quorum/down_confirm.c, agent/core/quorum/even_split.c, agent/core/placement/eligibility.c, agent/core/placement/colocation.c,
+ *   agent/core/placement/ordering.c, agent/core/placement/config_pause.c, agent/core/placement/select_node.c, agent/core/placement/retry.c, agent/core/quorum/arbiter_probe.c,
+ *   agent/core/group/unmanaged.c, agent/core/group/final_action.c, agent/core/replica/replica_local.c, agent/core/group/group.c,
+ *   agent/core/group/storage_loss.c, agent/core/group/recovery.c, agent/core/quorum/lease.c, agent/core/membership/offload.c,
+ *   agent/core/membership/bpf_probe.c, agent/core/membership/failure_detector.c, agent/core/membership/node_mode.c, agent/core/membership/state_loss.c, agent/core/quorum/qdisk_priority.c,
+ *   agent/core/quorum/qdisk_slots.c, agent/core/quorum/qdisk.c, agent/core/membership/view.c, agent/core/fence/fence_exec.c, agent/core/fence/power_on.c,
+ *   agent/core/fence/fence_plan.c, agent/core/group/monitor.c, agent/core/request_cluster.c, agent/core/request.c,
+ *   agent/core/placement/auto_move.c, agent/core/placement/scheduler.c, agent/core/persist.c, agent/core/membership/heartbeat.c, agent/core/membership/heartbeat_tx.c,
+ *   agent/core/core.c
+ */
+#include "agent/core/state.h"
+
+#include "agent/core/membership.h"
+#include "agent/core/quorum.h"
+#include "agent/core/placement.h"
+#include "agent/core/groups.h"
+#include "agent/core/fencing.h"
+#include "agent/core/replica.h"
+#include "agent/core/sites.h"
+
+/*
+ * ---- agent/core/emit.c: emitting actions and events, and flagging pending work (bits of enum
+ * pending_work) ----
+ */
+void core_set_pending(struct core *c, unsigned int work);
+void core_clear_pending(struct core *c, unsigned int work);
+bool core_is_pending(const struct core *c, enum pending_work work);
+/* Appends a zeroed action of this type to the current step's list, and returns it. */
+struct core_action *core_emit_action(struct core *c, enum core_action_type type);
+/*
+ * Logs an event with the arguments that the catalogue defines. Returns the event, so that the
+ * caller can set more fields.
+ */
+#define core_log(c, id, node, ...) core_log_event(c, id, node, (const uint64_t[4]){__VA_ARGS__})
+#define core_log_group(c, id, group, node, ...) \
+	core_log_group_event(c, id, group, node, (const uint64_t[4]){__VA_ARGS__})
+/* The first argument is the monitor's index. */
+#define core_log_monitor(c, id, ...) core_log(c, id, (c)->self, __VA_ARGS__)
+struct event *core_log_event(struct core *c, enum event_id id, uint8_t node, const uint64_t arg[4]);
+struct event *core_log_group_event(struct core *c, enum event_id id, uint16_t group, uint8_t node,
+				   const uint64_t arg[4]);
+/* Truncates `text` to fit; it may be NULL. */
+void core_set_event_text(struct event *e, const char *text);
+struct event *core_log_resource_event(struct core *c, enum event_id id, uint16_t index);
+uint32_t core_next_operation_id(struct core *c);
+
+/* ---- agent/core/node_query.c: queries about any node, including this one ---- */
+/* Writes this node's number and configuration hashes into its heartbeat header. */
+void core_init_local_header(struct core *c);
+/* Whether the newest heartbeat of `node` has accepted exactly the view that is installed here. */
+bool node_has_accepted_view(const struct core *c, unsigned int node);
+/* Whether the indexes in this peer's records refer to the same objects as ours (C3). */
+bool node_has_same_objects(const struct core *c, unsigned int node);
+bool core_in_maintenance_mode(const struct core *c);
+/*
+ * Whether any member is unresponsive. A group that is unassigned now could not start elsewhere
+ * until that member reports it stopped (K11).
+ */
+bool core_has_unresponsive_member(const struct core *c);
+/* Whether this node is the coordinator and may write records now (N2, N3). */
+bool core_may_write_records(const struct core *c);
+bool node_has_failed_group(const struct core *c, uint16_t group, unsigned int node);
+/* the members on which it has failed */
+node_mask node_set_where_group_failed(const struct core *c, uint16_t group);
+/*
+ * Whether a start has failed there after all retries, and the started resources are left as they
+ * are (G14).
+ */
+bool node_gave_up_group_start(const struct core *c, uint16_t group, unsigned int node);
+/*
+ * Whether `node` is leaving gracefully, according to its own report or its desired record (S3, O2).
+ */
+bool node_is_leaving(const struct core *c, unsigned int node);
+bool node_has_reboot_lock(const struct core *c, unsigned int node);
+bool node_has_critical_error(const struct core *c, unsigned int node);
+bool node_has_monitor_error(const struct core *c, unsigned int node);
+bool node_local_groups_offline(const struct core *c); /* Whether every group is OFFLINE here. */
+/* Whether every resource is OFFLINE too, and there is no lease. */
+bool node_local_holds_nothing(const struct core *c);
+/*
+ * Updates the reachability matrix after a new header from `node`. A restart of any node, including
+ * this one, changes the entries of all nodes.
+ */
+void view_update_reachability(struct core *c, uint8_t node, bool restarted);
+/* Returns the members of the newest installed view that any node reports. */
+node_mask view_newest_members(const struct core *c);
+uint64_t node_newest_known_incarnation(const struct core *c, unsigned int n);
+uint64_t lease_expiry_wait_us(const struct core *c, uint64_t lease_us);
+/*
+ * Returns the newest epoch that this node accepted without `node`. A lease of that node from an
+ * older epoch is not extended (L8).
+ */
+uint64_t lease_exclusion_epoch(const struct core *c, unsigned int node);
+
+/* ---- agent/core/records.c: record versions and digests ---- */
+/* Returns -1, 0 or 1. */
+int record_version_compare(const struct record_version *a, const struct record_version *b);
+/* Records that `epoch` is in use, so that no view is proposed with it. */
+void records_observe_epoch(struct core *c, uint64_t epoch);
+void records_on_desired_change(struct core *c);
+struct record_version records_next_version(struct core *c);
+/* the epoch of the newest group or cluster record */
+uint64_t records_newest_epoch(const struct core *c);
+uint64_t records_desired_digest(const struct core *c);
+/* Returns the digest of the observed records of `p`, which may be this node's own entry. */
+uint64_t records_observed_digest(const struct core *c, const struct peer *p);
+bool records_peer_is_complete(struct core *c, unsigned int node);
+/* Whether all records that this node knows are on the disk of every member (N4). */
+enum durability { DURABLE_NOT_YET, DURABLE_EVERYWHERE, DURABLE_FAILED };
+enum durability records_durability(const struct core *c);
+/*
+ * Whether the records are on enough disks that every later view will know them (docs/design/volumes.md,
+ * U4a).
+ */
+bool records_survive_view_change(const struct core *c);
+
+/* ---- agent/core/restore.c: records from a previous run ---- */
+void restore_initial_state(struct core *c, const struct durable_state *durable);
+void restore_default_records(struct core *c);
+/* Merges the newer records from another node's state on the quorum disk (B12). */
+void restore_merge_peer_state(struct core *c, const struct durable_state *durable);
+/* These return the index of the named object, or UINT16_MAX. */
+uint16_t restore_find_group(const struct core_config *cfg, const char name[NAME_SIZE]);
+uint16_t restore_find_monitor(const struct core_config *cfg, const char name[NAME_SIZE]);
+uint16_t restore_find_volume(const struct core_config *cfg, const char name[NAME_SIZE],
+			     uint32_t id);
+/* Save and retrieve the record of a volume that has left the configuration and may return (P5). */
+void restore_archive_volume_record(struct core *c, const struct stored_volume_record *record);
+void restore_unarchive_volume_record(struct core *c, uint16_t volume);
+
+/* ---- agent/core/request_cluster.c: the cluster record, and requests about nodes and the whole cluster ---- */
+void cluster_merge_peer_record(struct core *c, uint8_t node, const struct heartbeat_header *h);
+void cluster_recommit_record(struct core *c);
+uint8_t cluster_handle_node_start(struct core *c, const struct request *r);
+uint8_t cluster_handle_node_stop(struct core *c, const struct request *r);
+uint8_t cluster_handle_start_all(struct core *c, const struct request *r);
+uint8_t cluster_handle_stop_all(struct core *c, const struct request *r);
+uint8_t cluster_set_maintenance_mode(struct core *c, const struct request *r);
+uint8_t cluster_set_timeout_ratio(struct core *c, const struct request *r);
+uint8_t cluster_reset_timeout_ratio(struct core *c, const struct request *r);
+uint8_t cluster_commit_config(struct core *c, const struct request *r);
+bool cluster_request_is_applied(const struct core *c, const struct request *r);
+void cluster_on_config_staged(struct core *c, const struct core_event *event);
+void cluster_apply_agreed_config(struct core *c);
+
+/* ---- agent/core/request.c: administrators' requests ---- */
+void request_submit(struct core *c, const struct core_event *event);
+/* Adds the pending request and the replies to a heartbeat header. */
+void request_fill_heartbeat(const struct core *c, struct heartbeat_header *h);
+void request_process_pending(struct core *c);
+ha_time request_next_deadline(const struct core *c);
+/*
+ * Sets `target` as the next node of the group and of its colocated groups that have an owner.
+ * Returns true if any record has changed.
+ */
+bool request_set_group_target(struct core *c, uint16_t group, uint8_t target, uint8_t cause);
+
+/* ---- agent/core/persist.c: writing the durable state ---- */
+void persist_start_write_if_needed(struct core *c);
+void persist_on_write_done(struct core *c, uint64_t generation, int result);
+
+/* ---- agent/core/core.c: life cycle ---- */
+_must_check_ int core_config_validate(const struct core_config *cfg);
+
+#endif

@@ -1,0 +1,1060 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * Reconciles this node's groups: compares the desired state (the records and the lease) with the
+ * observed state, and starts and stops resources until they agree. The coordinator decides which
+ * node owns a group (agent/core/placement/scheduler.c).
+ *
+ * group_step(), at the end of the file, does the following for each group, and the sections are in
+ * the same order:
+ *   1. Decide the goal, that is, whether the group should run here.
+ *   2. Run operations. Each start or stop of a resource is an action for its driver,
+ *      and the result comes back as an event.
+ *   3. Order the operations within the group by their dependencies.
+ *   4. Derive the group's state, which heartbeats report to the other nodes.
+ *
+ *   OFFLINE --may start--> STARTING --all resources online--> ONLINE
+ *      ^                      |                                 |
+ *      +------ STOPPING <-----+------ must stop, or failed -----+
+ *                 |
+ *                 +--> STOP_FAILED (retried; blocks takeovers)
+ */
+#include "agent/core/state.h"
+
+#define HAND_OVER_US USEC_PER_SEC
+
+void group_init_all(struct core *c, const bool *orphans)
+{
+	for (uint16_t g = 0; g < c->cfg.n_groups; g++) {
+		c->groups.entries[g].state = GROUP_OFFLINE;
+		c->groups.entries[g].since = c->groups.entries[g].goal_since = c->now;
+		c->groups.entries[g].last_owner = c->groups.entries[g].may_run_on = NODE_NONE;
+	}
+	for (uint16_t i = 0; i < c->cfg.n_resources; i++) {
+		struct group *g = &c->groups.entries[c->cfg.resources[i].group];
+		bool orphaned = orphans && orphans[i];
+
+		if (g->n++ == 0)
+			g->first = i;
+		c->groups.resources[i].state = orphaned ? RESOURCE_UNKNOWN : RESOURCE_OFFLINE;
+		c->groups.resources[i].deadline = HA_TIME_NEVER;
+		if (orphaned)
+			g->state = GROUP_UNKNOWN;
+	}
+	colocation_compute_sets(c);
+	core_set_pending(c, TODO_GROUPS);
+}
+
+/* ---- 1. the goal: what should run here (G1, G2, G12) ---- */
+
+/*
+ * A start requires a record from the installed view, no promise to a newer view, and a valid lease.
+ * Otherwise the group may have been assigned to another node since (G1).
+ */
+static bool may_start_group(const struct core *c, uint16_t group)
+{
+	const struct group_desired *record = &c->desired.groups[group];
+
+	return local_hb(c)->installed.epoch &&
+	       local_hb(c)->installed.epoch == local_hb(c)->promised &&
+	       node_has_accepted_view(c, c->self) &&
+	       record->version.epoch == local_hb(c)->installed.epoch && record->owner == c->self &&
+	       record->target_state == TARGET_ONLINE && c->lease.valid &&
+	       local_hb(c)->mode == NODE_MODE_ONLINE && c->cfg.nodes[c->self].hosts &&
+	       c->groups.entries[group].failed_attempt != record->attempt &&
+	       address_probe_allows_start(c, group) && site_group_may_start(c, group);
+}
+
+/*
+ * Whether a running group may continue (G2). A group that should be offline keeps its owner while
+ * its stop waits for another group (G13). A node that leaves during an even split stops its groups
+ * without waiting for a record, because no node may write one (L9).
+ */
+static bool may_keep_group(const struct core *c, uint16_t group)
+{
+	const struct group_desired *record = &c->desired.groups[group];
+
+	bool ours = c->cfg.arbiter ? arbiter_may_keep_group(c, group) : record->owner == c->self;
+
+	return c->lease.valid && local_hb(c)->installed.epoch && ours &&
+	       !(c->lease.by_even_split && local_hb(c)->mode == NODE_MODE_STOPPING) &&
+	       site_group_may_run(c, group) &&
+	       c->groups.entries[group].failed_attempt != record->attempt;
+}
+
+/* Whether the lease or the site lease has ended, so that another node may start the group soon. */
+static bool has_lost_right_to_run(const struct core *c, uint16_t group)
+{
+	return !c->lease.valid || !site_group_may_run(c, group);
+}
+
+/* The lease has ended, so failed stops are retried immediately. */
+static void make_stop_urgent(struct core *c, struct group *g)
+{
+	g->urgent = true;
+	for (uint16_t i = g->first; i < g->first + g->n; i++)
+		if (c->groups.resources[i].state == RESOURCE_STOP_FAILED)
+			c->groups.resources[i].deadline = c->now;
+}
+
+static void reset_resource_failures(struct resource *r)
+{
+	r->failures = r->losses = 0;
+	r->stop_tries = 0;
+	r->failure_ignored = r->halted = false;
+	r->start_final = FINAL_OPEN;
+}
+
+/*
+ * A later request wants the resource running, whatever the result of its stop (G17). The stop keeps
+ * its full time limit, so that a database that is flushing for minutes is not killed.
+ */
+static void overrule_pending_stop(struct core *c, uint16_t group, uint16_t i)
+{
+	struct resource *r = &c->groups.resources[i];
+
+	if ((r->state != RESOURCE_STOPPING && r->state != RESOURCE_STOP_FAILED) || r->restart ||
+	    record_stops_resource(&c->desired.groups[group],
+				  (unsigned int)i - c->groups.entries[group].first))
+		return;
+	r->stop_overruled = true;
+}
+
+/*
+ * A node that held the addresses until just now has been watching for duplicates, so no new check
+ * is needed (G29).
+ */
+static bool was_just_handed_over(const struct core *c, const struct group *g)
+{
+	return g->released_at.us && ha_time_since(c->now, g->released_at) < HAND_OVER_US;
+}
+
+/* After a failure, the record still has the cause that brought the group here. */
+static uint8_t stop_cause(const struct core *c, uint16_t group)
+{
+	const struct group *g = &c->groups.entries[group];
+	const struct group_desired *record = &c->desired.groups[group];
+
+	if (record->owner != c->self || g->failed_attempt != record->attempt)
+		return record->cause;
+	return g->storage.gave_up ? (uint8_t)CAUSE_LINK : g->failed_cause;
+}
+
+static void set_group_goal(struct core *c, uint16_t group, bool run)
+{
+	struct group *g = &c->groups.entries[group];
+	const struct group_desired *record = &c->desired.groups[group];
+
+	g->run = run;
+	g->urgent = g->restarting = false;
+	if (!run && has_lost_right_to_run(c, group))
+		make_stop_urgent(c, g);
+	g->exclusive = run && (record->cause == CAUSE_FAILOVER || record->cause == CAUSE_LEAVE ||
+			       record->cause == CAUSE_LINK || was_just_handed_over(c, g) ||
+			       arbiter_ignores_probe_replies(c));
+	g->cause = run ? record->cause : stop_cause(c, group);
+	g->goal_since = c->now;
+	if (run)
+		g->last_request = record->request;
+	for (uint16_t i = g->first; i < g->first + g->n; i++) {
+		c->groups.resources[i].restart = c->groups.resources[i].stop_overruled = false;
+		if (!run)
+			continue;
+		reset_resource_failures(&c->groups.resources[i]);
+		overrule_pending_stop(c, group, i);
+	}
+	core_log_group(c, run ? EVENT_GROUP_STARTING : EVENT_GROUP_STOPPING, group, c->self,
+		       g->cause);
+}
+
+/*
+ * A new attempt retries a failed stop immediately. If a request began the attempt, it retries a
+ * failed start too, because an administrator may have fixed the cause.
+ */
+static void apply_new_attempt(struct core *c, uint16_t group)
+{
+	struct group *g = &c->groups.entries[group];
+	const struct group_desired *record = &c->desired.groups[group];
+	bool requested = !request_id_equal(&g->last_request, &record->request);
+
+	g->last_request = record->request;
+	if (g->tried_attempt == record->attempt)
+		return;
+	g->tried_attempt = record->attempt;
+	for (uint16_t i = g->first; i < g->first + g->n; i++) {
+		struct resource *r = &c->groups.resources[i];
+
+		if (r->state == RESOURCE_STOP_FAILED) {
+			r->stop_tries = 0;
+			r->deadline = c->now;
+		}
+		if (!requested && r->state == RESOURCE_START_FAILED && !r->failure_ignored)
+			/* The cause may have gone away with time (G20). */
+			r->failures = r->losses = 0;
+		if (!requested || !g->run)
+			continue;
+		if (r->state == RESOURCE_START_FAILED || r->halted)
+			reset_resource_failures(r);
+		overrule_pending_stop(c, group, i);
+	}
+}
+
+/*
+ * While another site uses a volume of the group, only the volumes and their dependencies run here
+ * (Y5).
+ */
+static void stop_all_but_volumes(struct core *c, const struct group *g)
+{
+	bool needed[RESOURCES_MAX] = {false};
+
+	for (uint16_t i = (uint16_t)(g->first + g->n); i-- > g->first;) {
+		const struct core_resource_config *cfg = &c->cfg.resources[i];
+
+		needed[i] |= replicas_resource_is_volume(c, i);
+		for (uint8_t d = 0; needed[i] && d < cfg->n_deps; d++)
+			needed[cfg->deps[d]] = true;
+		c->groups.resources[i].stop |= !needed[i];
+	}
+}
+
+/*
+ * Marks the resources that must be stopped although their group runs, and their dependents (G12).
+ */
+static void mark_resources_to_stop(struct core *c, uint16_t group)
+{
+	const struct group *g = &c->groups.entries[group];
+
+	for (uint16_t k = 0; k < g->n; k++) {
+		uint16_t i = (uint16_t)(g->first + k);
+		const struct core_resource_config *cfg = &c->cfg.resources[i];
+		struct resource *r = &c->groups.resources[i];
+
+		r->stop = r->halted || record_stops_resource(&c->desired.groups[group], k);
+		for (uint8_t d = 0; d < cfg->n_deps; d++)
+			r->stop |= c->groups.resources[cfg->deps[d]].stop;
+		if (r->stop && r->state == RESOURCE_OFFLINE)
+			r->failures = 0;
+	}
+	if (replicas_used_by_other_site(c, group) ||
+	    (replicas_span_sites(c, group) && !site_group_may_serve(c, group)))
+		stop_all_but_volumes(c, g);
+}
+
+static void update_group_goal(struct core *c, uint16_t group)
+{
+	struct group *g = &c->groups.entries[group];
+
+	apply_new_attempt(c, group);
+	if (c->desired.groups[group].target_state != TARGET_ONLINE)
+		/* While the group is stopped, any host may take its addresses. */
+		g->released_at = HA_TIME_ZERO;
+	mark_resources_to_stop(c, group);
+	if (g->run && !may_keep_group(c, group)) {
+		set_group_goal(c, group, false);
+	} else if (!g->run && !g->urgent && has_lost_right_to_run(c, group)) {
+		make_stop_urgent(c, g); /* The lease has ended during a graceful stop. */
+	} else if (!g->run && g->state != GROUP_UNKNOWN && may_start_group(c, group) &&
+		   !unmanaged_blocks_start(c, group)) {
+		set_group_goal(c, group, true);
+	}
+}
+
+/* ---- 1a. failures and unmet prerequisites, which change the goal (G6, G14, G16, M2) ---- */
+
+/*
+ * Gives up this attempt. All resources are stopped, and the coordinator places the group elsewhere
+ * (G6).
+ */
+static void mark_group_failed(struct core *c, uint16_t group, enum placement_cause cause)
+{
+	struct group *g = &c->groups.entries[group];
+
+	g->failed_attempt = c->desired.groups[group].attempt;
+	g->failed_cause = (uint8_t)cause;
+	g->failed_by = 0;
+	g->halted = false;
+	if (g->run)
+		set_group_goal(c, group, false);
+	core_set_pending(c, TODO_PLACE | TODO_GROUPS | TODO_AGAIN);
+}
+
+void group_fail_locally(struct core *c, uint16_t group, uint16_t resource,
+			enum placement_cause cause)
+{
+	struct event *e = core_log_group(c, EVENT_GROUP_FAILED, group, c->self, resource);
+	e->resource = resource;
+	mark_group_failed(c, group, cause);
+}
+
+/*
+ * Takes a final action (agent/core/group/final_action.c). FINAL_STOP_GROUP stops the whole group here and keeps other
+ * nodes from taking it (G14). FINAL_STOP_RESOURCE keeps one resource and its dependents stopped
+ * until the next request.
+ */
+bool group_take_final_action(struct core *c, enum final_action action, bool alone,
+			     const struct final_origin *origin)
+{
+	if (!final_action_execute(c, action, alone, origin))
+		return false;
+	if (action == FINAL_STOP_GROUP && origin->group < c->cfg.n_groups) {
+		mark_group_failed(c, origin->group, CAUSE_FAILURE);
+		c->groups.entries[origin->group].halted = true;
+	} else if (action == FINAL_STOP_RESOURCE && origin->resource < c->cfg.n_resources) {
+		c->groups.resources[origin->resource].halted = true;
+		core_set_pending(c, TODO_GROUPS | TODO_AGAIN);
+	}
+	return true;
+}
+
+void group_restart_in_place(struct core *c, uint16_t group, uint16_t resource)
+{
+	struct group *g = &c->groups.entries[group];
+
+	for (uint16_t i = g->first; i < g->first + g->n; i++) {
+		const struct core_resource_config *cfg = &c->cfg.resources[i];
+		struct resource *r = &c->groups.resources[i];
+
+		r->restart = resource == UINT16_MAX || i == resource;
+		for (uint8_t d = 0; d < cfg->n_deps; d++)
+			r->restart |= c->groups.resources[cfg->deps[d]].restart;
+		if (r->restart && !r->stop)
+			reset_resource_failures(r); /* Only failures of the coming start count. */
+	}
+	g->restarting = true;
+	g->goal_since = c->now;
+	core_set_pending(c, TODO_PLACE | TODO_GROUPS | TODO_AGAIN);
+}
+
+bool group_has_pending_operation(const struct core *c, uint16_t group)
+{
+	const struct group *g = &c->groups.entries[group];
+
+	for (uint16_t i = g->first; i < g->first + g->n; i++)
+		if (c->groups.resources[i].operation)
+			return true;
+	return false;
+}
+
+/* The cause of the group's failure has gone, so it may start here again (G24). */
+static void clear_group_failure(struct core *c, uint16_t group)
+{
+	struct group *g = &c->groups.entries[group];
+
+	g->failed_attempt = 0;
+	for (uint16_t i = g->first; i < g->first + g->n; i++) {
+		struct resource *r = &c->groups.resources[i];
+
+		if (r->state != RESOURCE_START_FAILED)
+			continue;
+		r->failures = 0;
+		r->start_final = FINAL_OPEN;
+	}
+}
+
+/*
+ * Returns the most severe of the problems that the daemon has reported and those that the core
+ * knows itself (G30, E21, A24).
+ */
+static uint8_t effective_unmet_prereq(const struct core *c, uint16_t group)
+{
+	const struct group *g = &c->groups.entries[group];
+
+	if (unmanaged_disk_in_use(c, group))
+		return PREREQ_DISK_IN_USE;
+	if (g->storage.access)
+		return PREREQ_MISSING;
+	return g->cut_off && g->unmet_prereq < PREREQ_NO_LINK ? (uint8_t)PREREQ_NO_LINK
+							      : g->unmet_prereq;
+}
+
+void group_on_prereq_change(struct core *c, const struct core_event *event)
+{
+	uint16_t group = event->prereq.group;
+	uint8_t prereq = event->prereq.prereq;
+	bool clear = prereq == PREREQ_OK;
+	uint64_t unreachable_us = event->prereq.unreachable_us;
+
+	if (group >= c->cfg.n_groups || prereq >= PREREQ_COUNT_)
+		return;
+	uint8_t logged_prereq = !clear		 ? prereq
+				: unreachable_us ? PREREQ_NO_LINK
+						 : c->groups.entries[group].unmet_prereq;
+	core_set_event_text(core_log_group(c, clear ? EVENT_GROUP_CLEAR : EVENT_GROUP_OBSTACLE,
+					   group, c->self, logged_prereq, unreachable_us),
+			    event->prereq.text);
+	if (clear && logged_prereq == PREREQ_OK)
+		clear_group_failure(c, group);
+	c->groups.entries[group].unmet_prereq = prereq;
+	c->peers[c->self].groups[group].unmet_prereq = effective_unmet_prereq(c, group);
+	core_set_pending(c, TODO_PLACE | TODO_GROUPS | TODO_AGAIN);
+}
+
+/* ---- 2. operations: one at a time for each resource, with a deadline (rules G6, G7) ---- */
+
+static void begin_resource_operation(struct core *c, uint16_t index, uint8_t state,
+				     uint64_t limit_us)
+{
+	struct resource *r = &c->groups.resources[index];
+
+	r->adopting = state == RESOURCE_STARTING && r->unmanaged == UNMANAGED_RUNNING;
+	r->state = state;
+	r->unmanaged = UNMANAGED_NONE;
+	r->operation = core_next_operation_id(c);
+	r->killed = false;
+	r->started = c->now;
+	r->deadline = ha_time_add(c->now, limit_us);
+	core_set_pending(c, TODO_GROUPS);
+}
+
+static void emit_resource_action(struct core *c, enum core_action_type type, uint16_t index)
+{
+	const struct group *g = &c->groups.entries[c->cfg.resources[index].group];
+	struct core_action *a = core_emit_action(c, type);
+
+	a->resource.operation = c->groups.resources[index].operation;
+	a->resource.resource = index;
+	a->resource.cause = g->restarting ? (uint8_t)CAUSE_RESTART : g->cause;
+	/*
+	 * When a single resource restarts in an online group, another host may have taken it
+	 * meanwhile.
+	 */
+	a->resource.exclusive = g->exclusive && g->state != GROUP_ONLINE;
+	a->resource.urgent = g->urgent;
+	if (type == CORE_ACTION_RESOURCE_START)
+		replica_set_promotion_flags(c, index, a);
+}
+
+static void start_resource(struct core *c, uint16_t index)
+{
+	c->groups.resources[index].failure_ignored = c->groups.resources[index].stop_overruled =
+		false;
+	begin_resource_operation(c, index, RESOURCE_STARTING,
+				 c->cfg.resources[index].start_timeout_us);
+	emit_resource_action(c, CORE_ACTION_RESOURCE_START, index);
+	core_log_resource_event(c, EVENT_RESOURCE_STARTING, index);
+}
+
+static void stop_resource(struct core *c, uint16_t index)
+{
+	c->groups.resources[index].failure_ignored = false;
+	begin_resource_operation(c, index, RESOURCE_STOPPING,
+				 c->cfg.resources[index].stop_timeout_us);
+	emit_resource_action(c, CORE_ACTION_RESOURCE_STOP, index);
+	core_log_resource_event(c, EVENT_RESOURCE_STOPPING, index);
+}
+
+/* Aborts the operation in progress. Its result, or the end of the grace period, completes it. */
+static void kill_resource_operation(struct core *c, uint16_t index)
+{
+	struct resource *r = &c->groups.resources[index];
+
+	if (r->killed)
+		return;
+	r->killed = true;
+	r->deadline = ha_time_add(c->now, KILL_GRACE_US);
+	emit_resource_action(c, CORE_ACTION_RESOURCE_KILL, index);
+	core_set_pending(c, TODO_GROUPS);
+}
+
+static void log_resource_retry(struct core *c, uint16_t index, uint8_t try, uint8_t retries,
+			       bool stop)
+{
+	struct event *e = core_log_resource_event(c, EVENT_RESOURCE_RETRY, index);
+
+	e->arg[0] = try;
+	e->arg[1] = retries;
+	e->arg[2] = stop;
+}
+
+static void on_start_finished(struct core *c, uint16_t index, bool ok, const char *text)
+{
+	struct resource *r = &c->groups.resources[index];
+	const struct core_resource_config *cfg = &c->cfg.resources[index];
+
+	core_set_event_text(
+		core_log_resource_event(c, ok ? EVENT_RESOURCE_ONLINE : EVENT_RESOURCE_START_FAILED,
+					index),
+		text);
+	r->state = ok ? RESOURCE_ONLINE : RESOURCE_START_FAILED;
+	if (ok)
+		return;
+	if (r->failures < UINT8_MAX)
+		r->failures++;
+	if (c->groups.entries[cfg->group].run && !r->stop && r->failures <= cfg->start_retries)
+		log_resource_retry(c, index, r->failures, cfg->start_retries, false);
+}
+
+/* Nothing but this node's failed stop keeps the group from starting on another node. */
+static bool blocks_takeover(const struct core *c, uint16_t group)
+{
+	const struct group_desired *record = &c->desired.groups[group];
+	uint16_t other;
+
+	return record->target_state == TARGET_ONLINE && record->owner == NODE_NONE &&
+	       placement_blocking_reason(c, group, &other) == GROUP_BLOCK_NONE &&
+	       placement_select_among(c, group, ~node_bit(c->self)) != NODE_NONE;
+}
+
+/*
+ * Rule E13. The blocked group already protects the data, and a reset ends every group of this node.
+ * So the reset waits until the stop has had STOP_RETRY_US, and until a takeover depends on it.
+ */
+static void reset_if_blocking(struct core *c, const struct final_origin *origin)
+{
+	struct resource *r = &c->groups.resources[origin->resource];
+	uint8_t retries = c->cfg.resources[origin->resource].stop_retries;
+	uint8_t attempt = c->desired.groups[origin->group].attempt;
+	bool had_time =
+		r->stop_tries > retries || ha_time_since(c->now, r->started) >= STOP_RETRY_US;
+
+	r->stop_tries = (uint8_t)(retries + 1);
+	if (had_time && r->stop_final_attempt != attempt && !core_in_maintenance_mode(c) &&
+	    blocks_takeover(c, origin->group) &&
+	    group_take_final_action(c, FINAL_WATCHDOG_RESET, false, origin))
+		r->stop_final_attempt = attempt;
+}
+
+/*
+ * A failed stop is retried immediately, then the final action is taken, and then it is retried
+ * periodically (G15).
+ */
+static void on_stop_failed(struct core *c, uint16_t index)
+{
+	struct resource *r = &c->groups.resources[index];
+	const struct core_resource_config *cfg = &c->cfg.resources[index];
+	const struct final_origin origin = {cfg->group, index, UINT16_MAX};
+	uint8_t attempt = c->desired.groups[cfg->group].attempt;
+
+	/* start_group_resources() either starts the resource now or retries the stop. */
+	if (r->stop_overruled) {
+		r->deadline = ha_time_add(c->now, STOP_RETRY_US);
+		return;
+	}
+	if (r->stop_tries < cfg->stop_retries) {
+		r->stop_tries++;
+		log_resource_retry(c, index, r->stop_tries, cfg->stop_retries, true);
+		stop_resource(c, index);
+		return;
+	}
+	r->deadline = ha_time_add(c->now, STOP_RETRY_US);
+	r->failure_ignored = cfg->stop_final == FINAL_CONTINUE;
+	if (cfg->reset_if_blocking)
+		reset_if_blocking(c, &origin);
+	/* In maintenance mode, the final action waits for a later retry (O1). */
+	if (r->stop_final_attempt == attempt || cfg->stop_final == FINAL_NONE ||
+	    core_in_maintenance_mode(c))
+		return;
+	r->stop_final_attempt = attempt;
+	(void)group_take_final_action(c, cfg->stop_final, cfg->final_alone, &origin);
+}
+
+static void on_stop_finished(struct core *c, uint16_t index, bool ok, const char *text)
+{
+	struct resource *r = &c->groups.resources[index];
+
+	core_set_event_text(
+		core_log_resource_event(c, ok ? EVENT_RESOURCE_OFFLINE : EVENT_RESOURCE_STOP_FAILED,
+					index),
+		text);
+	r->state = ok ? RESOURCE_OFFLINE : RESOURCE_STOP_FAILED;
+	r->operation = 0;
+	if (!ok) {
+		on_stop_failed(c, index);
+		return;
+	}
+	r->stop_tries = 0;
+	r->failure_ignored = r->stop_overruled = r->misplaced = false;
+}
+
+static void on_operation_finished(struct core *c, uint16_t index, enum resource_result result,
+				  const char *text)
+{
+	struct resource *r = &c->groups.resources[index];
+	bool ok = result == RESOURCE_RESULT_OK;
+
+	r->deadline = HA_TIME_NEVER;
+	if (r->state == RESOURCE_STARTING) {
+		on_start_finished(c, index, ok && !r->killed, text);
+		r->operation = 0;
+	} else {
+		on_stop_finished(c, index, ok, text);
+	}
+	core_set_pending(c, TODO_PLACE | TODO_GROUPS);
+}
+
+void group_on_resource_done(struct core *c, const struct core_event *event)
+{
+	if (!event->resource_done.operation)
+		return;
+	for (uint16_t i = 0; i < c->cfg.n_resources; i++)
+		if (c->groups.resources[i].operation == event->resource_done.operation) {
+			on_operation_finished(c, i, event->resource_done.result,
+					      event->resource_done.text);
+			return;
+		}
+	/* Ignore the result of an abandoned operation. Its resource has been told to stop since. */
+}
+
+/*
+ * A resource that exits unexpectedly is first restarted in place, `start_retries` times but at
+ * least once (G18). This does not apply to a floating IP, which its driver has already tried to
+ * restore.
+ */
+static bool may_restart_lost_resource(struct core *c, uint16_t index)
+{
+	const struct core_resource_config *cfg = &c->cfg.resources[index];
+	struct resource *r = &c->groups.resources[index];
+
+	if (c->cfg.failure_expiry_us &&
+	    ha_time_since(c->now, r->started) >= c->cfg.failure_expiry_us)
+		r->losses = 0;
+	return !cfg->address && r->losses < (cfg->start_retries ? cfg->start_retries : 1);
+}
+
+void group_on_resource_lost(struct core *c, const struct core_event *event)
+{
+	uint16_t i = event->resource_lost.resource;
+	struct resource *r;
+
+	if (i >= c->cfg.n_resources || c->groups.resources[i].state != RESOURCE_ONLINE)
+		return;
+	r = &c->groups.resources[i];
+	core_set_event_text(core_log_resource_event(c, EVENT_RESOURCE_LOST, i),
+			    event->resource_lost.text);
+	r->state = RESOURCE_START_FAILED;
+	if (may_restart_lost_resource(c, i))
+		r->losses++;
+	else if (c->cfg.resources[i].address && r->failures < UINT8_MAX)
+		r->failures++;
+	else /* No further attempt is made on this node. */
+		r->failures = UINT8_MAX;
+	core_set_pending(c, TODO_PLACE | TODO_GROUPS);
+}
+
+void group_time_out_operations(struct core *c)
+{
+	if (!ha_time_reached(c->groups.deadline, c->now))
+		return;
+	for (uint16_t i = 0; i < c->cfg.n_resources; i++) {
+		struct resource *r = &c->groups.resources[i];
+
+		if (!r->operation || !ha_time_reached(r->deadline, c->now))
+			continue;
+		if (r->killed) {
+			on_operation_finished(c, i, RESOURCE_RESULT_TIMEOUT,
+					      "did not end when killed");
+			continue;
+		}
+		core_log_resource_event(c, EVENT_RESOURCE_TIMEOUT, i);
+		kill_resource_operation(c, i);
+	}
+}
+
+/* ---- 3. stop order: dependents first (G7, L3) ---- */
+
+/*
+ * A resource that failed to stop does not hold up its dependencies if the lease is lost, or if its
+ * final action is to continue (G15).
+ */
+static bool counts_as_stopped(const struct group *g, const struct resource *r)
+{
+	return r->state == RESOURCE_OFFLINE ||
+	       (r->state == RESOURCE_STOP_FAILED && (g->urgent || r->failure_ignored));
+}
+
+static bool are_dependents_stopped(const struct core *c, const struct group *g, uint16_t index)
+{
+	for (uint16_t i = (uint16_t)(index + 1); i < g->first + g->n; i++) {
+		const struct core_resource_config *cfg = &c->cfg.resources[i];
+
+		for (uint8_t d = 0; d < cfg->n_deps; d++)
+			if (cfg->deps[d] == index && !counts_as_stopped(g, &c->groups.resources[i]))
+				return false;
+	}
+	return true;
+}
+
+static bool resource_needs_stop(const struct resource *r)
+{
+	return r->state == RESOURCE_UNKNOWN || r->state == RESOURCE_ONLINE ||
+	       r->state == RESOURCE_START_FAILED;
+}
+
+static void stop_resource_when_ready(struct core *c, const struct group *g, uint16_t i)
+{
+	struct resource *r = &c->groups.resources[i];
+	bool address = c->cfg.resources[i].address;
+
+	if (r->state == RESOURCE_STARTING && !address) {
+		kill_resource_operation(c, i);
+	} else if (r->state == RESOURCE_STARTING) {
+		/* Starting a floating IP runs no process that would have to be killed. */
+		stop_resource(c, i);
+	} else if (r->state == RESOURCE_STOP_FAILED) {
+		if (ha_time_reached(r->deadline, c->now))
+			stop_resource(c, i);
+	} else if (resource_needs_stop(r) &&
+		   ((g->urgent && address) || are_dependents_stopped(c, g, i))) {
+		stop_resource(c, i);
+	}
+}
+
+/* Dependents stop before their dependencies (G7). */
+static void stop_group_resources(struct core *c, uint16_t group)
+{
+	const struct group *g = &c->groups.entries[group];
+
+	for (uint16_t i = (uint16_t)(g->first + g->n); i-- > g->first;)
+		stop_resource_when_ready(c, g, i);
+}
+
+/*
+ * When the lease is lost, the floating IPs of all groups are removed before any service is stopped,
+ * because launching many stops takes long (L3).
+ */
+static void stop_fips_after_lease_loss(struct core *c)
+{
+	for (uint16_t i = 0; i < c->cfg.n_resources; i++) {
+		const struct group *g = &c->groups.entries[c->cfg.resources[i].group];
+
+		if (c->cfg.resources[i].address && !g->run && g->urgent)
+			stop_resource_when_ready(c, g, i);
+	}
+}
+
+/*
+ * Stops the unmanaged resources that must not run here, dependents first (G22). These stops are not
+ * urgent.
+ */
+static void stop_misplaced_resources(struct core *c, uint16_t group)
+{
+	struct group *g = &c->groups.entries[group];
+
+	for (uint16_t i = (uint16_t)(g->first + g->n); i-- > g->first;) {
+		if (!unmanaged_is_misplaced(c, i) || !are_dependents_stopped(c, g, i))
+			continue;
+		g->urgent = false;
+		g->stopping_misplaced |= g->state == GROUP_OFFLINE;
+		c->groups.resources[i].misplaced = true;
+		stop_resource(c, i);
+	}
+}
+
+/* ---- 3a. a start that has failed after all retries (G14) ---- */
+
+static bool is_out_of_start_retries(const struct core *c, uint16_t i)
+{
+	const struct resource *r = &c->groups.resources[i];
+
+	return r->state == RESOURCE_START_FAILED && !r->stop && !r->failure_ignored &&
+	       r->failures > c->cfg.resources[i].start_retries;
+}
+
+/*
+ * Counts the failovers that this resource has caused in this attempt, from the failure marks of the
+ * members.
+ */
+static unsigned int count_resource_failovers(const struct core *c, uint16_t group, uint16_t i)
+{
+	unsigned int n, count = 0;
+
+	node_mask_for_each (n, local_hb(c)->installed.members & ~node_bit(c->self)) {
+		if (node_has_failed_group(c, group, n) &&
+		    c->peers[n].resources[i].failures > c->cfg.resources[i].start_retries)
+			count++;
+	}
+	return count;
+}
+
+static bool may_fail_over(const struct core *c, uint16_t group, uint16_t i)
+{
+	unsigned int limit = c->cfg.resources[i].failovers;
+
+	if (limit == FAILOVERS_NODES)
+		limit = c->cfg.groups[group].n_nodes;
+	return count_resource_failovers(c, group, i) < limit &&
+	       placement_select_among(c, group, ~node_bit(c->self)) != NODE_NONE;
+}
+
+/*
+ * Fails the group over or, if that is impossible, takes the final action once. If that action did
+ * nothing, the group still fails over when another node becomes eligible.
+ */
+static void escalate_start_failure(struct core *c, uint16_t group, uint16_t i)
+{
+	const struct core_resource_config *cfg = &c->cfg.resources[i];
+	const struct final_origin origin = {group, i, UINT16_MAX};
+	struct resource *r = &c->groups.resources[i];
+
+	if (r->start_final != FINAL_TAKEN && may_fail_over(c, group, i)) {
+		group_fail_locally(c, group, i, CAUSE_FAILURE);
+		return;
+	}
+	c->groups.start_failed = true;
+	if (r->start_final != FINAL_OPEN)
+		return;
+	bool taken = group_take_final_action(c, cfg->start_final, cfg->final_alone, &origin);
+	r->start_final = taken && cfg->start_final != FINAL_NONE ? FINAL_TAKEN : FINAL_NOT_TAKEN;
+	r->failure_ignored = cfg->start_final == FINAL_CONTINUE;
+}
+
+static bool resource_has_failed(const struct resource *r)
+{
+	return !r->stop && (r->state == RESOURCE_STOP_FAILED ||
+			    (r->state == RESOURCE_START_FAILED && !r->failure_ignored));
+}
+
+/* In maintenance mode a failed resource is left as it is, and nothing more is started (O1). */
+static bool any_resource_failed(const struct core *c, const struct group *g)
+{
+	for (uint16_t i = g->first; i < g->first + g->n; i++)
+		if (resource_has_failed(&c->groups.resources[i]))
+			return true;
+	return false;
+}
+
+/*
+ * Returns false if the start of the group must not proceed, or the group should no longer run here.
+ */
+static bool handle_resource_failures(struct core *c, uint16_t group)
+{
+	const struct group *g = &c->groups.entries[group];
+	bool proceed = true;
+
+	if (core_in_maintenance_mode(c))
+		return !any_resource_failed(c, g);
+	for (uint16_t i = g->first; g->run && i < g->first + g->n; i++) {
+		const struct resource *r = &c->groups.resources[i];
+
+		if (r->state == RESOURCE_STOP_FAILED && !r->stop && !r->stop_overruled) {
+			group_fail_locally(c, group, i, CAUSE_FAILURE);
+		} else if (is_out_of_start_retries(c, i)) {
+			escalate_start_failure(c, group, i);
+			proceed &= r->failure_ignored;
+		}
+	}
+	return g->run && proceed;
+}
+
+/* ---- 3b. start order: dependencies first (G7, G12, M2) ---- */
+
+/* Whether the resource runs or its failure is ignored, so that its dependents may run. */
+static bool counts_as_running(const struct core *c, uint16_t index)
+{
+	const struct resource *r = &c->groups.resources[index];
+
+	return r->state == RESOURCE_ONLINE ||
+	       (r->state == RESOURCE_START_FAILED && r->failure_ignored);
+}
+
+static bool are_dependencies_running(const struct core *c, uint16_t index)
+{
+	const struct core_resource_config *cfg = &c->cfg.resources[index];
+
+	for (uint8_t d = 0; d < cfg->n_deps; d++)
+		if (!counts_as_running(c, cfg->deps[d]))
+			return false;
+	return true;
+}
+
+/*
+ * Stops the direct and indirect dependents of `index` in reverse order, and then the resource
+ * itself.
+ */
+static void stop_with_dependents(struct core *c, const struct group *g, uint16_t index)
+{
+	bool affected[RESOURCES_MAX] = {false};
+
+	affected[index] = true;
+	for (uint16_t i = (uint16_t)(index + 1); i < g->first + g->n; i++)
+		for (uint8_t d = 0; d < c->cfg.resources[i].n_deps; d++)
+			affected[i] |= affected[c->cfg.resources[i].deps[d]];
+	for (uint16_t i = (uint16_t)(g->first + g->n); i-- > index;)
+		if (affected[i] && resource_needs_stop(&c->groups.resources[i]) &&
+		    are_dependents_stopped(c, g, i))
+			stop_resource(c, i);
+}
+
+/*
+ * A restart in place stops all affected resources, dependents first, before it starts any of them
+ * (M2).
+ */
+static void stop_resources_for_restart(struct core *c, uint16_t group)
+{
+	const struct group *g = &c->groups.entries[group];
+	bool stopped = true;
+
+	for (uint16_t i = (uint16_t)(g->first + g->n); i-- > g->first;) {
+		const struct resource *r = &c->groups.resources[i];
+
+		if (!r->restart)
+			continue;
+		if (resource_needs_stop(r) && are_dependents_stopped(c, g, i))
+			stop_resource(c, i);
+		stopped &= r->state == RESOURCE_OFFLINE;
+	}
+	for (uint16_t i = g->first; stopped && i < g->first + g->n; i++)
+		c->groups.resources[i].restart = false;
+}
+
+/* Starts each resource whose dependencies are running (G7). */
+static void start_group_resources(struct core *c, uint16_t group)
+{
+	const struct group *g = &c->groups.entries[group];
+
+	for (uint16_t i = (uint16_t)(g->first + g->n); i-- > g->first;)
+		if (c->groups.resources[i].stop)
+			stop_resource_when_ready(c, g, i);
+	if (g->storage.access) /* a restart would fail the I/O that waits for a path (rule E21) */
+		return;
+	if (!handle_resource_failures(c, group))
+		return;
+	if (g->restarting)
+		stop_resources_for_restart(c, group);
+	for (uint16_t i = g->first; i < g->first + g->n; i++) {
+		struct resource *r = &c->groups.resources[i];
+
+		if (r->stop)
+			continue;
+		/* Rule G15: a dependency may be unable to restart until this stop succeeds. */
+		if (r->state == RESOURCE_STOP_FAILED &&
+		    (r->restart || !are_dependencies_running(c, i)))
+			stop_resource_when_ready(c, g, i);
+		if (r->restart)
+			continue;
+		if (r->state == RESOURCE_START_FAILED && !r->failure_ignored)
+			stop_with_dependents(c, g, i);
+		else if ((r->state == RESOURCE_OFFLINE || r->state == RESOURCE_STOP_FAILED) &&
+			 are_dependencies_running(c, i) && replica_prepare_promotion(c, i))
+			start_resource(c, i);
+	}
+}
+
+/* ---- 4. the state of the group, as reported to other nodes ---- */
+
+/* A restart in place is finished when the group is online again, or can get no further. */
+static void finish_group_restart(struct core *c, uint16_t group)
+{
+	struct group *g = &c->groups.entries[group];
+
+	if (!g->restarting || group_has_pending_operation(c, group) || g->storage.access)
+		return;
+	g->restarting = false;
+	for (uint16_t i = g->first; i < g->first + g->n; i++)
+		c->groups.resources[i].restart = false;
+	core_set_pending(c, TODO_AGAIN);
+}
+
+static uint8_t compute_group_state(const struct core *c, const struct group *g)
+{
+	bool unknown = false, stop_failed = false, offline = true, online = true;
+
+	for (uint16_t i = g->first; i < g->first + g->n; i++) {
+		const struct resource *r = &c->groups.resources[i];
+		uint8_t s = r->state;
+
+		unknown |= s == RESOURCE_UNKNOWN;
+		stop_failed |= s == RESOURCE_STOP_FAILED && !(g->run && r->stop);
+		offline &= s == RESOURCE_OFFLINE;
+		online &= r->stop || counts_as_running(c, i);
+	}
+	if (stop_failed)
+		return GROUP_STOP_FAILED;
+	if (unknown)
+		return GROUP_UNKNOWN;
+	if (g->run)
+		return online ? GROUP_ONLINE : GROUP_STARTING;
+	return offline ? GROUP_OFFLINE : GROUP_STOPPING;
+}
+
+static void update_group_state(struct core *c, uint16_t group)
+{
+	struct group *g = &c->groups.entries[group];
+	uint8_t state = compute_group_state(c, g);
+	/* A lost resource restarts without a new goal, so measure from the last state change. */
+	ha_time began =
+		state == GROUP_ONLINE ? ha_time_max(g->goal_since, g->since) : g->goal_since;
+	bool misplaced;
+
+	if (state == g->state)
+		return;
+	g->state = state;
+	g->since = c->now;
+	core_set_pending(c, TODO_PLACE | TODO_AGAIN);
+	if (state != GROUP_ONLINE && state != GROUP_OFFLINE)
+		return;
+	misplaced = g->stopping_misplaced;
+	g->stopping_misplaced = false;
+	if (misplaced && state == GROUP_OFFLINE)
+		return; /* No start was logged for the group, so no stop is logged either. */
+	core_log_group(c, state == GROUP_ONLINE ? EVENT_GROUP_ONLINE : EVENT_GROUP_OFFLINE, group,
+		       c->self, g->restarting ? (uint8_t)CAUSE_RESTART : g->cause,
+		       ha_time_since(c->now, began));
+}
+
+/*
+ * The resource's next deadline. A failed stop whose retry is overdue has none: its group is to run,
+ * and waits for something else, such as the end of maintenance mode.
+ */
+static ha_time resource_next_deadline(const struct core *c, const struct resource *r)
+{
+	return r->state == RESOURCE_STOP_FAILED && ha_time_reached(r->deadline, c->now)
+		       ? HA_TIME_NEVER
+		       : r->deadline;
+}
+
+static void publish_observed_state(struct core *c)
+{
+	struct peer *local = &c->peers[c->self];
+
+	for (uint16_t i = 0; i < c->cfg.n_groups; i++) {
+		uint8_t unmanaged = unmanaged_group_state(c, i);
+
+		/* The coordinator may be waiting for this change. */
+		if (unmanaged != local->groups[i].unmanaged ||
+		    effective_unmet_prereq(c, i) != local->groups[i].unmet_prereq)
+			core_set_pending(c, TODO_PLACE | TODO_AGAIN);
+		local->groups[i] = (struct group_observed){
+			.since = c->groups.entries[i].since,
+			.state = c->groups.entries[i].state,
+			.failed_attempt = c->groups.entries[i].failed_attempt,
+			.by_monitor = c->groups.entries[i].failed_cause == CAUSE_MONITOR,
+			.halted = c->groups.entries[i].halted,
+			.unmet_prereq = effective_unmet_prereq(c, i),
+			.unmanaged = unmanaged,
+		};
+	}
+	c->groups.has_unmanaged = false;
+	for (uint16_t i = 0; i < c->cfg.n_groups; i++)
+		c->groups.has_unmanaged |= local->groups[i].unmanaged == UNMANAGED_RUNNING;
+	c->groups.deadline = HA_TIME_NEVER;
+	for (uint16_t i = 0; i < c->cfg.n_resources; i++) {
+		local->resources[i] = (struct resource_observed){
+			.state = (uint8_t)core_get_resource_state(c, i, c->self),
+			.failures = c->groups.resources[i].failures,
+		};
+		c->groups.deadline = ha_time_min(
+			c->groups.deadline, resource_next_deadline(c, &c->groups.resources[i]));
+	}
+	local->header.observed_digest = records_observed_digest(c, local);
+}
+
+void group_reconcile_all(struct core *c)
+{
+	if (!core_is_pending(c, TODO_GROUPS) && !ha_time_reached(c->groups.deadline, c->now))
+		return;
+	core_clear_pending(c, TODO_GROUPS);
+	for (uint16_t g = 0; g < c->cfg.n_groups; g++)
+		update_group_goal(c, g);
+	c->groups.start_failed = false;
+	stop_fips_after_lease_loss(c);
+	for (uint16_t g = 0; g < c->cfg.n_groups; g++) {
+		stop_misplaced_resources(c, g);
+		if (c->groups.entries[g].run)
+			start_group_resources(c, g);
+		if (!c->groups.entries[g].run)
+			stop_group_resources(c, g);
+		update_group_state(c, g);
+		finish_group_restart(c, g);
+	}
+	publish_observed_state(c);
+}

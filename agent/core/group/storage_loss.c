@@ -1,0 +1,124 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * An owner that has no path to a disk of its group (docs/storage-paths.md, rules E21 to E23). The
+ * group pauses: nothing of it is started or restarted here. It is handed over if another node has
+ * a path. The owner gives the group up like one that has failed, so the usual rules (G3) keep it
+ * from running twice, and a coordinator of an older version moves it too.
+ */
+#include "agent/core/state.h"
+
+/* A standby reports an unanswered probe within 6 s, and the owner's last answer can be 1 s older
+ * than the outage. So after this time a standby that reports nothing is not affected. */
+#define HANDOVER_US (9 * USEC_PER_SEC)
+/* multipathd checks a failed path every 5 s, and only then reinstates it. */
+#define REINSTATE_US (15 * USEC_PER_SEC)
+/* After a common outage the nodes log in again at different times: an iSCSI login times out after
+ * 15 s. */
+#define RECONNECT_US (30 * USEC_PER_SEC)
+/* An older version does not check its paths, so its silence is no evidence. */
+#define UNCHECKED_US (60 * USEC_PER_SEC)
+
+void storage_loss_on_report(struct core *c, const struct core_event *event)
+{
+	struct storage_loss *loss;
+	uint64_t silent_us = event->storage.silent_us;
+
+	if (event->storage.group >= c->cfg.n_groups ||
+	    event->storage.access >= STORAGE_ACCESS_COUNT_)
+		return;
+	loss = &c->groups.entries[event->storage.group].storage;
+	core_set_pending(c, TODO_PLACE | TODO_GROUPS | TODO_AGAIN);
+	if (event->storage.access == STORAGE_AVAILABLE) {
+		*loss = (struct storage_loss){.gave_up = loss->gave_up};
+		return;
+	}
+	if (!loss->access) {
+		loss->since.us = c->now.us > silent_us ? c->now.us - silent_us : 0;
+		loss->earliest = ha_time_add(loss->since, HANDOVER_US);
+	}
+	loss->access = event->storage.access;
+	/* Only once, or a path that flaps would keep the group here for ever. */
+	if (loss->access == STORAGE_RECOVERING && !loss->extended) {
+		loss->extended = true;
+		loss->earliest = ha_time_max(loss->earliest, ha_time_add(c->now, REINSTATE_US));
+	}
+}
+
+/* Rule E22: `node` has a path, and the outage is this node's alone. */
+static bool peer_has_storage_path(struct core *c, const struct storage_loss *loss,
+				  unsigned int node)
+{
+	const struct peer *p = &c->peers[node];
+	ha_time returned = ha_time_max(p->prereq_restored_at, p->incarnation_since),
+		at = loss->earliest;
+
+	if (ha_time_before(loss->since, returned))
+		at = ha_time_max(at, ha_time_add(returned, RECONNECT_US));
+	if (!connectivity_get_report(c, node).checks_paths)
+		at = ha_time_max(at, ha_time_add(loss->since, UNCHECKED_US));
+	/* The echo of our stamp proves that the report is not older than `at`. */
+	return ha_time_reached(at, p->header.peer[c->self].stamp) &&
+	       records_peer_is_complete(c, node);
+}
+
+static uint8_t find_node_with_storage(struct core *c, uint16_t group)
+{
+	node_mask nodes = 0;
+	unsigned int n;
+
+	if (core_in_maintenance_mode(c) || c->cfg.groups[group].failover_manual)
+		return NODE_NONE;
+	node_mask_for_each (n, local_hb(c)->installed.members & ~node_bit(c->self)) {
+		if (peer_has_storage_path(c, &c->groups.entries[group].storage, n))
+			nodes |= node_bit(n);
+	}
+	return placement_select_among(c, group, nodes);
+}
+
+static void hand_over_group_if_possible(struct core *c, uint16_t group)
+{
+	struct group *g = &c->groups.entries[group];
+	uint64_t lost_us = ha_time_since(c->now, g->storage.since);
+	uint8_t successor = find_node_with_storage(c, group);
+
+	if (successor != NODE_NONE) {
+		core_log_group(c, EVENT_STORAGE_HANDOVER, group, c->self, successor, lost_us);
+		g->storage.gave_up = true;
+		group_fail_locally(c, group, UINT16_MAX, CAUSE_MONITOR);
+	} else if (!g->storage.wait_logged &&
+		   ha_time_reached(ha_time_add(g->storage.earliest, c->cfg.timeout_us), c->now)) {
+		g->storage.wait_logged = true;
+		core_log_group(c, EVENT_STORAGE_WAIT, group, c->self, lost_us);
+	}
+}
+
+/*
+ * The group did not fail by its own fault, so this node is eligible again as soon as it has a path.
+ * Until then, its unmet prerequisite keeps the group away (E23).
+ */
+static void clear_storage_failure(struct core *c, uint16_t group)
+{
+	struct group *g = &c->groups.entries[group];
+
+	if (g->state != GROUP_OFFLINE || g->unmet_prereq == PREREQ_MISSING || g->storage.access ||
+	    c->desired.groups[group].owner == c->self)
+		return;
+	g->storage.gave_up = false;
+	g->failed_attempt = 0;
+	core_set_pending(c, TODO_PLACE | TODO_GROUPS | TODO_AGAIN);
+}
+
+/* Needs no deadline: a handover needs a heartbeat of the successor, and each one is a step. */
+void storage_loss_update_groups(struct core *c)
+{
+	for (uint16_t i = 0; i < c->cfg.n_groups; i++) {
+		struct group *g = &c->groups.entries[i];
+
+		if (g->run)
+			g->storage.gave_up = false;
+		if (g->run && g->storage.access)
+			hand_over_group_if_possible(c, i);
+		else if (g->storage.gave_up)
+			clear_storage_failure(c, i);
+	}
+}

@@ -1,0 +1,141 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * Handles resources that run here although no daemon started them, but systemd at boot or an
+ * administrator (G22). Such a resource is adopted on the node where its group is to run, and
+ * stopped everywhere else. Leases and down confirmations do not cover it.
+ */
+#include "agent/core/state.h"
+
+static void log_unmanaged_change(struct core *c, uint16_t index, uint8_t previous, const char *text)
+{
+	uint8_t state = c->groups.resources[index].unmanaged;
+
+	if (previous == UNMANAGED_DISK_IN_USE)
+		core_log_resource_event(c, EVENT_DISK_FREE, index);
+	if (state == UNMANAGED_RUNNING)
+		core_set_event_text(core_log_resource_event(c, EVENT_RESOURCE_FOUND, index), text);
+	if (state == UNMANAGED_DISK_IN_USE)
+		core_set_event_text(core_log_resource_event(c, EVENT_DISK_IN_USE, index), text);
+}
+
+void unmanaged_on_probe_result(struct core *c, const struct core_event *event)
+{
+	uint16_t i = event->unmanaged.resource;
+	uint8_t state = event->unmanaged.unmanaged;
+	struct resource *r;
+	uint8_t previous;
+
+	if (i >= c->cfg.n_resources || state > UNMANAGED_STANDBY)
+		return;
+	r = &c->groups.resources[i];
+	/* For a clone instance, only standby or not is reported (G47). */
+	if (state == UNMANAGED_STANDBY || r->standby) {
+		r->standby = state == UNMANAGED_STANDBY;
+		core_set_pending(c, TODO_GROUPS);
+		return;
+	}
+	previous = r->unmanaged;
+	/* The disk counts as in use until the probe has a result. */
+	if (r->state != RESOURCE_OFFLINE || previous == state ||
+	    (previous == UNMANAGED_DISK_IN_USE && state == UNMANAGED_PROBING))
+		return;
+	r->unmanaged_at_start =
+		state == UNMANAGED_PROBING
+			? local_hb(c)->mode == NODE_MODE_STARTING
+			: r->unmanaged_at_start && r->unmanaged == UNMANAGED_PROBING;
+	r->unmanaged = state;
+	log_unmanaged_change(c, i, previous, event->unmanaged.text);
+	core_set_pending(c, TODO_PLACE | TODO_GROUPS);
+}
+
+uint8_t unmanaged_group_state(const struct core *c, uint16_t group)
+{
+	const struct group *g = &c->groups.entries[group];
+	uint8_t all = UNMANAGED_NONE;
+
+	for (uint16_t i = g->first; !g->run && i < g->first + g->n; i++) {
+		if (c->groups.resources[i].unmanaged == UNMANAGED_PROBING)
+			return UNMANAGED_PROBING;
+		if (c->groups.resources[i].unmanaged == UNMANAGED_RUNNING)
+			all = UNMANAGED_RUNNING;
+	}
+	return all;
+}
+
+bool unmanaged_disk_in_use(const struct core *c, uint16_t group)
+{
+	const struct group *g = &c->groups.entries[group];
+
+	for (uint16_t i = g->first; i < g->first + g->n; i++)
+		if (c->groups.resources[i].unmanaged == UNMANAGED_DISK_IN_USE)
+			return true;
+	return false;
+}
+
+/*
+ * A resource that started before its dependencies may have the wrong data, such as the files below
+ * a mount point that was mounted later. While a dependency is still being probed this is unknown,
+ * and unmanaged_blocks_start() delays the start.
+ */
+static bool started_before_dependencies(const struct core *c, uint16_t index)
+{
+	const struct core_resource_config *cfg = &c->cfg.resources[index];
+
+	for (uint8_t d = 0; d < cfg->n_deps; d++) {
+		const struct resource *r = &c->groups.resources[cfg->deps[d]];
+
+		if (!c->cfg.resources[cfg->deps[d]].address && r->unmanaged != UNMANAGED_RUNNING &&
+		    r->unmanaged != UNMANAGED_PROBING && r->state != RESOURCE_ONLINE &&
+		    !(r->state == RESOURCE_STARTING && r->adopting))
+			return true;
+	}
+	return false;
+}
+
+/* Whether the group's placement is known, and this node may act on it without a request. */
+static bool is_placement_decided(const struct core *c, uint16_t group)
+{
+	return local_hb(c)->installed.epoch && c->lease.valid && local_hb(c)->startup_done &&
+	       local_hb(c)->mode == NODE_MODE_ONLINE && !core_in_maintenance_mode(c) &&
+	       c->desired.groups[group].version.epoch == local_hb(c)->installed.epoch;
+}
+
+bool unmanaged_is_misplaced(const struct core *c, uint16_t index)
+{
+	const struct resource *r = &c->groups.resources[index];
+	uint16_t group = c->cfg.resources[index].group;
+	const struct group_desired *record = &c->desired.groups[group];
+	uint8_t next;
+
+	if (r->state != RESOURCE_OFFLINE || r->unmanaged != UNMANAGED_RUNNING ||
+	    !is_placement_decided(c, group))
+		return false;
+	/*
+	 * A stop request still holds after a boot. A resource that an administrator has started
+	 * since is left alone.
+	 */
+	if (record->target_state == TARGET_OFFLINE)
+		return r->unmanaged_at_start && record->request.number;
+	next = record->owner != NODE_NONE ? record->owner
+	       : record->paused && record->cause == CAUSE_CONFIG_CHANGE
+		       /* A paused group resumes wherever it is running (C7). */
+		       ? (uint8_t)NODE_NONE
+		       : record->target;
+	if (next != c->self)
+		return next != NODE_NONE && node_mask_has(local_hb(c)->installed.members, next);
+	if (record->owner == NODE_NONE)
+		return false;
+	return r->stop ? r->unmanaged_at_start : started_before_dependencies(c, index);
+}
+
+bool unmanaged_blocks_start(const struct core *c, uint16_t group)
+{
+	const struct group *g = &c->groups.entries[group];
+
+	for (uint16_t i = g->first; i < g->first + g->n; i++)
+		if (c->groups.resources[i].misplaced ||
+		    c->groups.resources[i].unmanaged == UNMANAGED_PROBING ||
+		    unmanaged_is_misplaced(c, i))
+			return true;
+	return false;
+}

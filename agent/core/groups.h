@@ -1,0 +1,85 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_AGENT_CORE_GROUPS_H
+#define HF_AGENT_CORE_GROUPS_H
+
+/* Groups, resources and monitors on the local node, and their recovery. */
+
+#include "agent/core/state.h"
+
+/* ---- agent/core/group/unmanaged.c: resources that run here although no daemon started them (G22) ---- */
+void unmanaged_on_probe_result(struct core *c, const struct core_event *event);
+/* Returns the enum unmanaged_state that this node reports for the group. */
+uint8_t unmanaged_group_state(const struct core *c, uint16_t group);
+/* Whether its disk is in use here outside the cluster (G30). */
+bool unmanaged_disk_in_use(const struct core *c, uint16_t group);
+/* Whether the resource was found running here and must be stopped. */
+bool unmanaged_is_misplaced(const struct core *c, uint16_t index);
+/*
+ * Whether a resource of the group is misplaced or still being probed, so that the group may not
+ * start here yet.
+ */
+bool unmanaged_blocks_start(const struct core *c, uint16_t group);
+
+/*
+ * ---- agent/core/group/final_action.c: final actions ----
+ *
+ * Takes a final action and logs it. Unless `even_if_last` is set, an action that ends the node's
+ * service is suppressed when no other node is healthy, and the result is false (F2). Other actions
+ * are only logged here; see group_take_final_action().
+ */
+bool final_action_execute(struct core *c, enum final_action action, bool even_if_last,
+			  const struct final_origin *origin);
+/* Applies `action` to this machine immediately. The driver logs the outcome. */
+void final_action_emit_power(struct core *c, enum final_action action,
+			     const struct final_origin *origin);
+/*
+ * Takes the `on_quorum_loss` action if the lease was valid and this node is not leaving (W5). Call
+ * this before the lease is ended.
+ */
+void final_action_on_quorum_loss(struct core *c);
+
+/* ---- agent/core/group/group.c: this node's groups and their resources ---- */
+void group_init_all(struct core *c, const bool *orphans);
+void group_reconcile_all(struct core *c);
+void group_on_resource_done(struct core *c, const struct core_event *event);
+void group_on_resource_lost(struct core *c, const struct core_event *event);
+void group_time_out_operations(struct core *c);
+/*
+ * Marks the group as failed here. All its resources are stopped, and the coordinator places it
+ * elsewhere (G6). `resource` is the one that failed, or UINT16_MAX. `cause` is CAUSE_FAILURE or
+ * CAUSE_MONITOR.
+ */
+void group_fail_locally(struct core *c, uint16_t group, uint16_t resource,
+			enum placement_cause cause);
+/* Like final_action_execute(), but also carries out the actions that stop a group or a resource. */
+bool group_take_final_action(struct core *c, enum final_action action, bool alone,
+			     const struct final_origin *origin);
+/*
+ * Restarts `resource` and its dependents in place, or the whole group if `resource` is UINT16_MAX
+ * (M2).
+ */
+void group_restart_in_place(struct core *c, uint16_t group, uint16_t resource);
+/* Whether a resource of the group is being started or stopped. */
+bool group_has_pending_operation(const struct core *c, uint16_t group);
+/* Records a change in the group's prerequisites on this node (G16). */
+void group_on_prereq_change(struct core *c, const struct core_event *event);
+
+/* ---- agent/core/group/storage_loss.c: an owner without a path to its disk (E21 to E23) ---- */
+void storage_loss_on_report(struct core *c, const struct core_event *event);
+void storage_loss_update_groups(struct core *c);
+
+/* ---- agent/core/group/recovery.c: recovery after a monitor's error ---- */
+void recovery_process_errors(struct core *c);
+/* Whether the monitor is paused because its target is being recovered (M1, M3). */
+bool recovery_pauses_monitor(const struct core *c, uint16_t monitor);
+void recovery_on_hook_done(struct core *c, const struct core_event *event);
+
+/* ---- agent/core/group/monitor.c: monitors ---- */
+void monitor_update_all(struct core *c);
+void monitor_on_check_result(struct core *c, const struct core_event *event);
+uint8_t monitor_handle_request(struct core *c, const struct request *r);
+bool monitor_request_is_applied(const struct core *c, const struct request *r);
+bool monitor_merge_peer_records(struct core *c, const struct heartbeat *v);
+void monitor_recommit_records(struct core *c);
+
+#endif

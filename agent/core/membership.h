@@ -1,0 +1,177 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_AGENT_CORE_MEMBERSHIP_H
+#define HF_AGENT_CORE_MEMBERSHIP_H
+
+/* Heartbeats, failure detection and the agreement on views. */
+
+#include "agent/core/state.h"
+
+/*
+ * ---- agent/core/membership/clique.c: clique search (V1) ----
+ *
+ * Returns the best clique that consists of the clique `base` and some of `candidates`.
+ */
+node_mask clique_find_best(const struct core *c, const struct clique_input *in, node_mask base,
+			   node_mask candidates);
+/* Whether all nodes in `set` can reach each other. */
+bool clique_is_fully_connected(const struct clique_input *in, node_mask set);
+
+/* ---- agent/core/membership/connectivity.c: what each node reports about its network (A22 to A24, L20, L21) ---- */
+struct connectivity connectivity_get_report(const struct core *c, unsigned int node);
+/* `node` is starved of grants and has no lease now, so it could start nothing. */
+bool connectivity_lacks_lease(const struct core *c, unsigned int node);
+uint8_t connectivity_placement_bits(const struct heartbeat_header *header,
+				    struct connectivity report);
+/* The round trip to `node`, if it has been too long for `phase` for a timeout; otherwise 0. */
+uint64_t connectivity_excess_rtt_us(const struct core *c, unsigned int node,
+				    enum lease_phase phase);
+/* Call this for each new header of `node`. */
+void connectivity_measure_round_trip(struct core *c, uint8_t node);
+void connectivity_on_ping_reply(struct core *c, const struct core_event *event);
+void connectivity_update_report(struct core *c);
+
+/* ---- agent/core/membership/member_change.c: changing nodes or votes while the cluster runs (J1 to J9) ---- */
+/* Returns 1, -EINVAL or -EBUSY, as core_check_member_change() does. */
+int member_change_validate(const struct core *c, const struct core_config *next);
+/* the nodes to be removed that must first be confirmed down (J8) */
+node_mask member_change_removed_nodes(const struct core *c, const struct core_config *next);
+void member_change_migrate_state(const struct core *old, struct core *c);
+/* Whether lease grants of `node` count here. */
+bool member_change_grants_count(const struct core *c, unsigned int node);
+bool member_change_sender_is_newer(const struct core *c, const struct heartbeat_header *h);
+/* Returns the cluster record with the newest configuration on which a quorum has agreed. */
+const struct cluster_desired *member_change_newest_record(const struct core *c);
+bool member_change_is_local_turn(const struct core *c);
+/* Views are frozen until this time; ZERO: they are not. */
+ha_time member_change_view_frozen_until(const struct core *c);
+/*
+ * Completes the change once all nodes use the new configuration. `others_off` says that all
+ * non-members are confirmed off (J9).
+ */
+void member_change_try_complete(struct core *c, bool others_off);
+
+/* ---- agent/core/membership/timeout_ratio.c: the timeout multiplier and the timeouts in force ---- */
+/* Returns the silence after which `node` counts as failed (R4). */
+uint64_t timeout_for_peer_us(const struct core *c, unsigned int node);
+/* Return how much longer a node may stay silent, on all links or on one link. */
+uint64_t timeout_peer_remaining_us(const struct core *c, unsigned int node);
+uint64_t timeout_link_remaining_us(const struct core *c, unsigned int node, uint8_t link);
+/* Returns how much longer a node's BPF responder may stay silent after `silence_us`. */
+uint64_t timeout_responder_remaining_us(const struct core *c, unsigned int node,
+					uint64_t silence_us);
+void timeout_reset_on_heartbeat(struct core *c, uint8_t node, uint8_t link);
+void timeout_ratio_on_write_start(struct core *c);
+uint64_t timeout_ratio_remaining_us(const struct core *c, ha_time now);
+void timeout_ratio_start_countdown(struct core *c, uint64_t left_us);
+void timeout_ratio_sync_countdown(struct core *c, uint64_t left_us);
+void timeout_ratio_update(struct core *c);
+void timeout_ratio_apply(struct core *c);
+void timeout_lower_max_lease(struct core *c);
+ha_time timeout_ratio_next_deadline(const struct core *c);
+
+/* ---- agent/core/membership/offload.c: heartbeat offload, in which BPF probes replace heartbeats (K19 to K22) ---- */
+bool offload_is_local_prober(const struct core *c);
+/*
+ * Whether the newest heartbeat of `node` says that it may be idle, and the longest time for which
+ * an idle node may send none.
+ */
+bool offload_peer_may_be_idle(const struct core *c, unsigned int node);
+uint64_t offload_max_heartbeat_gap_us(const struct core *c);
+/* A longer gap between two probes ends the offload. */
+uint64_t offload_max_probe_gap_us(const struct core *c);
+/* Returns how much of the elapsed time counts as silence (D3). */
+uint64_t offload_advance_time(struct core *c, const struct core_event *event, uint64_t elapsed_us);
+/* Whether `node` must be probed at every opportunity. */
+bool offload_must_probe(const struct core *c, unsigned int node);
+void offload_on_probe_reply(struct core *c, const struct core_event *event, uint64_t silence_us);
+uint64_t offload_token_age_us(const struct core *c, unsigned int node, ha_time now);
+void offload_begin_or_end(struct core *c);
+void offload_end(struct core *c);
+ha_time offload_next_deadline(const struct core *c);
+
+/* ---- agent/core/membership/bpf_probe.c: BPF probes and delegated grants ---- */
+void responder_advance_time(struct core *c, uint64_t add_us);
+void responder_on_probe_reply(struct core *c, const struct core_event *event);
+void responder_expire_links(struct core *c, uint8_t node);
+/* Whether the newest answered probe was delayed by a queue on every link (D9). */
+bool responder_path_is_congested(const struct core *c, unsigned int node);
+/* Whether the daemon of `node` is not running, but the node does not count as failed yet (K11). */
+bool responder_peer_is_unresponsive(const struct core *c, unsigned int node);
+/* Returns how much longer the node may stay unresponsive if nothing more arrives. */
+uint64_t responder_stall_left_us(const struct core *c, unsigned int node);
+/*
+ * Returns the heartbeat age at which an unresponsive node counts as failed, under the current
+ * timeout multiplier.
+ */
+uint64_t responder_stall_timeout_us(const struct core *c);
+uint64_t responder_stall_age_us(const struct core *c, unsigned int node);
+/* Updates the leases that our BPF responder may grant on the daemon's behalf. */
+void delegation_update(struct core *c);
+void delegation_on_revoked(struct core *c, const struct core_event *event);
+
+/* ---- agent/core/membership/failure_detector.c: the failure detector ---- */
+void detector_advance_time(struct core *c, uint64_t elapsed_us);
+void detector_evaluate_peers(struct core *c);
+ha_time detector_next_deadline(const struct core *c);
+/* Quarantine of flapping nodes (D5). */
+void quarantine_count_departures(struct core *c, node_mask departed);
+void quarantine_end_for_members(struct core *c, node_mask members);
+void quarantine_release_node(struct core *c, uint8_t node);
+node_mask quarantine_local_set(const struct core *c);
+node_mask quarantine_cluster_set(const struct core *c);
+
+/* ---- agent/core/membership/node_mode.c: starting and stopping this node's cluster service ---- */
+void node_mode_advance(struct core *c);
+void node_mode_start_incarnation(struct core *c);
+/*
+ * Cancels this node's departure after a later request, unless it has already reported STOPPED
+ * (G17).
+ */
+void node_mode_cancel_leave(struct core *c);
+ha_time node_mode_next_deadline(const struct core *c);
+
+/* ---- agent/core/membership/state_loss.c: loss of the state directory ---- */
+/*
+ * Checks whether an authenticated heartbeat refers to an incarnation of this node that it does not
+ * remember (P6).
+ */
+void state_loss_check_heartbeat(struct core *c, const struct heartbeat_header *h);
+/* Whether the heartbeat comes from a node that has lost its state and does not know it yet. */
+bool state_loss_peer_is_unaware(struct core *c, uint8_t node, const struct heartbeat_header *h);
+void state_loss_update_recovery(struct core *c);
+/* Call this for each heartbeat that is sent. */
+void state_loss_record_sent_stamp(struct core *c, ha_time stamp);
+/* Handles a slot on the quorum disk from an incarnation that this node does not remember. */
+void state_loss_on_unknown_slot(struct core *c, const struct qdisk_heartbeat *slot);
+/*
+ * This node proposes no view until the returned time, unless it reads the quorum disk first (B9).
+ * ZERO: it does not wait.
+ */
+ha_time state_loss_qdisk_wait_until(const struct core *c);
+/* Returns those among this node and its reachable peers that report a loss of state (P7). */
+node_mask state_loss_affected_nodes(const struct core *c);
+/*
+ * Whether every member of the view reports the records that are on our disk. Together the members
+ * know all records.
+ */
+bool state_loss_has_caught_up(const struct core *c);
+/* Whether `members` together know every request that was ever accepted. */
+bool state_loss_allows_view(const struct core *c, node_mask members);
+
+/* ---- agent/core/membership/view.c: the membership protocol ---- */
+void view_run_membership_protocol(struct core *c);
+/*
+ * Whether all nodes of the proposed view propose exactly that view, and know this of each other
+ * (V2).
+ */
+bool view_is_agreed_by_all(const struct core *c);
+ha_time view_next_deadline(const struct core *c);
+
+/* ---- agent/core/membership/heartbeat.c: the contents of heartbeats ---- */
+void heartbeat_receive(struct core *c, const struct heartbeat *v, uint8_t link);
+
+/* ---- agent/core/membership/heartbeat_tx.c: when heartbeats are sent ---- */
+void heartbeat_send_if_due(struct core *c);
+ha_time heartbeat_next_deadline(const struct core *c);
+
+#endif

@@ -1,0 +1,259 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * Evaluates this node's connectivity: whether the arbiter answers it (A22 to A24), and whether
+ * grants arrive in time for a lease (L20, L21). Each node evaluates only itself, and reports the
+ * result in its heartbeats. The reports affect placement and status, but never a lease, a view or a
+ * down confirmation.
+ */
+#include "agent/core/state.h"
+
+/* a minimum, which is longer than address resolution takes */
+#define STABLE_US	    (2 * USEC_PER_SEC)
+#define LOSSY_FROM_PERCENT  21
+#define LOSSY_UNTIL_PERCENT 10
+
+struct connectivity connectivity_get_report(const struct core *c, unsigned int node)
+{
+	return is_self(c, node) ? c->connectivity.local
+				: heartbeat_connectivity(&c->peers[node].header);
+}
+
+bool connectivity_lacks_lease(const struct core *c, unsigned int node)
+{
+	return connectivity_get_report(c, node).starved && !c->peers[node].header.lease_epoch;
+}
+
+/* The part of a report that placement depends on; the figures are only for the status. */
+uint8_t connectivity_placement_bits(const struct heartbeat_header *header,
+				    struct connectivity report)
+{
+	return (uint8_t)(report.arbiter << 2 | report.starved << 1 |
+			 (report.starved && !header->lease_epoch));
+}
+
+/* How long a fault must have been absent before the node counts as recovered. */
+static uint64_t recovery_period_us(uint64_t timeout_us)
+{
+	return 2 * timeout_us > STABLE_US ? 2 * timeout_us : STABLE_US;
+}
+
+/* Time since `at`, but not from before this daemon started or last stalled (rule D3). */
+static uint64_t observed_time_since(const struct core *c, ha_time at)
+{
+	return ha_time_since(c->now,
+			     ha_time_max(at, ha_time_max(c->node.started_at, c->node.gap_end)));
+}
+
+/* ---- the arbiter ---- */
+
+static uint64_t arbiter_timeout_us(const struct core *c)
+{
+	uint64_t us = local_hb(c)->timeout_us;
+
+	return c->cfg.arbiter || us > ARBITER_NO_VOTE_TIMEOUT_US ? us : ARBITER_NO_VOTE_TIMEOUT_US;
+}
+
+void connectivity_on_ping_reply(struct core *c, const struct core_event *event)
+{
+	struct connectivity_state *s = &c->connectivity;
+	uint8_t loss = event->arbiter.loss_percent;
+
+	s->local.loss_percent = loss < 100 ? loss : 100;
+	s->lossy = s->lossy ? loss > LOSSY_UNTIL_PERCENT : loss >= LOSSY_FROM_PERCENT;
+}
+
+/*
+ * The arbiter is lost after a timeout without a reply, and unstable for a while afterwards or under
+ * heavy ping loss (A22).
+ */
+static enum arbiter_reach evaluate_arbiter_reach(struct core *c)
+{
+	struct connectivity_state *s = &c->connectivity;
+	uint64_t timeout_us = arbiter_timeout_us(c);
+	bool replied = c->arbiter.last_ping_at.us &&
+		       ha_time_since(c->now, c->arbiter.last_ping_at) < timeout_us;
+
+	if (!c->cfg.arbiter && !c->cfg.pings_arbiter)
+		return ARBITER_REACH_UNKNOWN;
+	if (!replied && (s->local.arbiter == ARBITER_REACH_LOST ||
+			 observed_time_since(c, c->arbiter.last_ping_at) >= timeout_us)) {
+		s->lost_at = c->now;
+		return ARBITER_REACH_LOST;
+	}
+	if (s->lossy ||
+	    (s->lost_at.us && ha_time_since(c->now, s->lost_at) < recovery_period_us(timeout_us)))
+		return ARBITER_REACH_UNSTABLE;
+	return replied ? ARBITER_REACH_GOOD : ARBITER_REACH_UNKNOWN;
+}
+
+/*
+ * Another node that can run groups reports a good connection to the arbiter, in a heartbeat that
+ * it sent after `since`. The echo of our own stamp proves that, however long the heartbeat took.
+ */
+static bool other_reaches_arbiter(const struct core *c, ha_time since)
+{
+	unsigned int n;
+
+	node_mask_for_each (n, c->membership.configured & ~node_bit(c->self)) {
+		const struct peer *p = &c->peers[n];
+
+		if (p->reachable && !p->unresponsive && !p->mismatch && c->cfg.nodes[n].hosts &&
+		    connectivity_get_report(c, n).arbiter == ARBITER_REACH_GOOD &&
+		    ha_time_reached(since, p->header.peer[c->self].stamp))
+			return true;
+	}
+	return false;
+}
+
+/*
+ * Rule A23: the fault is on this node's side. When the arbiter itself fails, the nodes notice it at
+ * slightly different times, so the difference must last for another timeout.
+ */
+static bool is_cut_off_from_arbiter(struct core *c)
+{
+	struct connectivity_state *s = &c->connectivity;
+
+	if (s->local.arbiter != ARBITER_REACH_LOST || !other_reaches_arbiter(c, HA_TIME_ZERO)) {
+		s->behind_since = HA_TIME_ZERO;
+		return false;
+	}
+	if (!s->behind_since.us || ha_time_before(s->behind_since, c->node.gap_end))
+		s->behind_since = c->now;
+	return other_reaches_arbiter(c, ha_time_add(s->behind_since, arbiter_timeout_us(c)));
+}
+
+static void set_group_cut_off(struct core *c, uint16_t group, bool cut_off)
+{
+	struct group *g = &c->groups.entries[group];
+	ha_time since =
+		ha_time_max(ha_time_max(c->arbiter.last_ping_at, c->node.started_at), g->since);
+	bool serves = cut_off && g->state == GROUP_ONLINE;
+
+	if (g->cut_off == cut_off)
+		return;
+	g->cut_off = cut_off;
+	core_set_pending(c, TODO_PLACE | TODO_GROUPS | TODO_AGAIN);
+	if (g->unmet_prereq >= PREREQ_NO_LINK) /* the daemon has logged a more precise reason */
+		return;
+	core_set_event_text(core_log_group(c, cut_off ? EVENT_GROUP_OBSTACLE : EVENT_GROUP_CLEAR,
+					   group, c->self, PREREQ_NO_LINK,
+					   serves ? ha_time_since(c->now, since) : 0),
+			    cut_off ? "the arbiter answers another node, but not this one" : NULL);
+}
+
+/*
+ * Rule A24: groups treat this like a lost link (G16). A group that still runs here may stay as soon
+ * as the evidence ends, but no group returns before the connection is stable.
+ */
+static void update_cut_off_groups(struct core *c)
+{
+	struct connectivity_state *s = &c->connectivity;
+	bool cut_off = is_cut_off_from_arbiter(c), was = s->recovering;
+
+	s->recovering = cut_off || (was && s->local.arbiter > ARBITER_REACH_GOOD);
+	for (uint16_t g = 0; (was || s->recovering) && g < c->cfg.n_groups; g++) {
+		const struct core_group_config *config = &c->cfg.groups[g];
+
+		if (memchr(config->nodes, c->self, config->n_nodes) || c->groups.entries[g].cut_off)
+			set_group_cut_off(c, g, c->groups.entries[g].run ? cut_off : s->recovering);
+	}
+}
+
+/* ---- the delay of grants ---- */
+
+/*
+ * Rule L20. A grant can be two intervals old before the network adds its delay. A new lease must
+ * outlast a second round trip, because only stamps sent after its start prolong it (L7).
+ */
+static uint64_t round_trip_limit_us(const struct core *c, enum lease_phase phase)
+{
+	uint64_t lease_us = local_hb(c)->lease_us, waits_us = 2 * c->cfg.interval_us;
+	uint64_t us = lease_us - (waits_us < lease_us / 2 ? waits_us : lease_us / 2);
+
+	return phase == LEASE_RENEW ? us : us / 2;
+}
+
+void connectivity_measure_round_trip(struct core *c, uint8_t node)
+{
+	const struct peer_entry *echo = &c->peers[node].header.peer[c->self];
+	struct round_trip *trip = &c->connectivity.round_trips[node];
+	uint64_t us = ha_time_since(c->now, echo->stamp);
+
+	if (ha_time_before(echo->stamp,
+			   c->node.gap_end)) /* our own stall is not the network's delay */
+		return;
+	trip->us = echo->reachable && us > echo->age_us ? us - echo->age_us : 0;
+	for (enum lease_phase phase = 0; phase < LEASE_PHASE_COUNT_; phase++) {
+		if (trip->us < round_trip_limit_us(c, phase))
+			trip->slow_since[phase] = HA_TIME_ZERO;
+		else if (!trip->slow_since[phase].us || !c->peers[node].reachable)
+			trip->slow_since[phase] = c->now;
+	}
+}
+
+uint64_t connectivity_excess_rtt_us(const struct core *c, unsigned int node, enum lease_phase phase)
+{
+	const struct round_trip *trip = &c->connectivity.round_trips[node];
+	const struct peer *p = &c->peers[node];
+	ha_time since = trip->slow_since[phase];
+	bool lasts = since.us && ha_time_since(p->header_received, since) >= c->cfg.timeout_us;
+
+	return p->reachable && lasts ? trip->us : 0;
+}
+
+/* The shortest of the excessive round trips, if the other nodes are no majority; otherwise 0. */
+static uint64_t majority_excess_rtt_us(const struct core *c, enum lease_phase phase)
+{
+	node_mask prompt = node_bit(c->self);
+	uint64_t shortest = 0;
+	unsigned int n;
+
+	node_mask_for_each (n, c->membership.configured & ~node_bit(c->self)) {
+		uint64_t us = connectivity_excess_rtt_us(c, n, phase);
+
+		if (us && (!shortest || us < shortest))
+			shortest = us;
+		prompt |= c->peers[n].reachable && !us ? node_bit(n) : 0;
+	}
+	return shortest && !votes_is_majority(c, prompt) ? shortest : 0;
+}
+
+/* Rule L21. The stricter limit is not certain to fail, so it applies only after a lost lease. */
+static void detect_lease_starvation(struct core *c)
+{
+	struct connectivity_state *s = &c->connectivity;
+	bool has_lost = !c->lease.valid && c->lease.number > 1;
+	bool watches = local_hb(c)->proposed && (!c->lease.valid || s->local.starved);
+	uint64_t delay_us =
+		watches ? majority_excess_rtt_us(c, has_lost ? LEASE_BEGIN : LEASE_RENEW) : 0;
+	uint64_t delay_ms = delay_us / USEC_PER_MSEC;
+
+	if (delay_us) {
+		if (!s->local.starved)
+			core_log(c, EVENT_LEASE_STARVED, c->self, delay_us, local_hb(c)->lease_us);
+		s->local.starved = true;
+		s->local.delay_ms = delay_ms < UINT16_MAX ? (uint16_t)delay_ms : UINT16_MAX;
+		s->starved_at = c->now;
+	} else if (s->local.starved &&
+		   ha_time_since(c->now, s->starved_at) >= recovery_period_us(c->cfg.timeout_us)) {
+		core_log(c, EVENT_LEASE_STARVED_END, c->self);
+		s->local.starved = false;
+		s->local.delay_ms = 0;
+	}
+}
+
+/* Needs no deadline: a node that pings the arbiter, or has no lease, steps with each heartbeat. */
+void connectivity_update_report(struct core *c)
+{
+	struct connectivity_state *s = &c->connectivity;
+	uint8_t summary;
+
+	s->local.checks_paths = true;
+	s->local.arbiter = (uint8_t)evaluate_arbiter_reach(c);
+	update_cut_off_groups(c);
+	detect_lease_starvation(c);
+	summary = connectivity_placement_bits(local_hb(c), s->local);
+	if (summary != s->summary)
+		core_set_pending(c, TODO_PLACE | TODO_SEND);
+	s->summary = summary;
+}

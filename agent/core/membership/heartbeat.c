@@ -1,0 +1,434 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * Builds and receives heartbeats. A heartbeat has a header that describes the sender, including its
+ * request or its replies (agent/core/request.c), followed by records. A desired record says what the
+ * coordinator wants of an object, and an observed record gives that object's state on the sender. A
+ * heartbeat is a state and not a message, so each one replaces the one before.
+ *
+ * core_vector() builds this node's heartbeat when agent/core/membership/heartbeat_tx.c has requested one.
+ * heartbeat_receive(), at the end of the file, applies as much of a peer's heartbeat as can be
+ * trusted (D1, D2, D4).
+ */
+#include "agent/core/state.h"
+
+/* ---- building this node's heartbeat ---- */
+
+static uint32_t saturate_u32(uint64_t v)
+{
+	return v > UINT32_MAX ? UINT32_MAX : (uint32_t)v;
+}
+
+static uint16_t epoch_distance_u16(uint64_t earlier, uint64_t epoch)
+{
+	uint64_t n = epoch > earlier ? epoch - earlier : 0;
+
+	return n > UINT16_MAX ? UINT16_MAX : (uint16_t)n;
+}
+
+/* A grant is recorded at the moment at which it is put into the entry (L1, L4). */
+static struct peer_entry build_peer_entry(struct core *c, uint8_t n, ha_time now)
+{
+	struct peer *p = &c->peers[n];
+	struct peer_entry e = {
+		.incarnation = p->echo_incarnation,
+		.stamp = p->echo_stamp,
+		.reachable = p->reachable,
+		.paths = p->paths,
+		.age_us = saturate_u32(ha_time_since(now, p->echo_received)),
+	};
+
+	if (is_self(c, n))
+		return (struct peer_entry){.incarnation = local_hb(c)->incarnation,
+					   .stamp = now,
+					   .age_us = connectivity_pack(c->connectivity.local),
+					   .paths = (uint8_t)c->offload.probers};
+	if (!p->echo_incarnation) { /* The peer is known only from our state file (P6). */
+		e.incarnation = p->never_joined ? 0 : p->last_seen;
+		e.stamp = p->last_seen_stamp;
+		e.age_us = UINT32_MAX;
+	} else if (e.age_us == UINT32_MAX) {
+		e.age_us--;
+	}
+	if (lease_is_granted_to(c, n)) {
+		e.grant = true;
+		p->grant_expiry =
+			ha_time_max(p->grant_expiry,
+				    ha_time_add(p->echo_received,
+						lease_expiry_wait_us(c, local_hb(c)->lease_us)));
+	}
+	e.grant_expiry_us = saturate_u32(ha_time_since(p->grant_expiry, now));
+	if (node_mask_has(c->bpf.delegated,
+			  /*
+			 * Our BPF responder may be granting right now, so no expiry can be given
+			 * (K9).
+			 */
+			  n)) {
+		e.grant_expiry_us = UINT32_MAX;
+		c->bpf.sent_while_revoking |= c->bpf.delegation.incarnation[n] ? 0 : node_bit(n);
+	}
+	return e;
+}
+
+static void attach_local_records(struct core *c, struct heartbeat *v)
+{
+	const struct peer *local = &c->peers[c->self];
+
+	v->n_groups = c->cfg.n_groups;
+	v->n_resources = c->cfg.n_resources;
+	v->n_monitors = c->cfg.n_monitors;
+	v->n_nodes = v->n_fences = c->cfg.n_nodes;
+	v->n_volumes = c->cfg.n_volumes;
+	v->desired_groups = c->desired.groups;
+	v->desired_nodes = c->desired.nodes;
+	v->desired_monitors = c->desired.monitors;
+	v->observed_groups = local->groups;
+	v->observed_resources = local->resources;
+	v->observed_monitors = local->monitors;
+	v->fences = local->fences;
+	v->desired_volumes = c->desired.volumes;
+	v->observed_volumes = local->volumes;
+}
+
+const struct heartbeat *core_build_heartbeat(struct core *c, ha_time now)
+{
+	struct heartbeat_header *h = &c->heartbeat.out.header;
+
+	now = ha_time_max(now, c->now);
+	*h = *local_hb(c);
+	h->sequence = ++c->heartbeat.sequence;
+	h->stamp = now;
+	if (h->mode == NODE_MODE_STOPPED && !arbiter_may_announce_stop(c))
+		/* STOPPED may be announced only when the stop mark is on disk (A12). */
+		h->mode = NODE_MODE_STOPPING;
+	state_loss_record_sent_stamp(c, now);
+	h->cluster = c->desired.cluster;
+	h->ratio_left_us = timeout_ratio_remaining_us(c, now);
+	h->site_lease_left = site_lease_encode_remaining(c, now);
+	h->etcd_ok = site_record_is_valid(c, now);
+	h->quarantined = quarantine_local_set(c);
+	h->left_out_epochs = epoch_distance_u16(c->membership.left_out_epoch, h->accepted.epoch);
+	h->holds_nothing = node_local_holds_nothing(c);
+	for (uint8_t n = 0; n < c->cfg.n_nodes; n++)
+		h->peer[n] = build_peer_entry(c, n, now);
+	request_fill_heartbeat(c, h);
+	attach_local_records(c, &c->heartbeat.out);
+	return &c->heartbeat.out;
+}
+
+/* ---- a peer's header ---- */
+
+static void update_peer_echo(struct core *c, uint8_t node, const struct heartbeat_header *h)
+{
+	struct peer *p = &c->peers[node];
+
+	if (h->incarnation > p->last_seen) {
+		p->last_seen = h->incarnation;
+		p->last_seen_stamp = h->stamp;
+		core_set_pending(c, TODO_PERSIST);
+	}
+	if (h->incarnation < p->echo_incarnation ||
+	    (h->incarnation == p->echo_incarnation && h->sequence <= p->echo_sequence))
+		return;
+	p->echo_incarnation = h->incarnation;
+	p->echo_sequence = h->sequence;
+	p->echo_stamp = h->stamp;
+	p->echo_received = c->now;
+	/* Rule A13: the peer runs. Otherwise its next silence would count as confirmed too. */
+	if (c->cfg.arbiter && node_mask_has(c->quorum.admin_confirmed, node)) {
+		c->quorum.admin_confirmed &= ~node_bit(node);
+		p->fenced_incarnation = 0;
+		p->fenced_at = HA_TIME_ZERO;
+		core_set_pending(c, TODO_PLACE);
+	}
+}
+
+static void reset_peer_for_incarnation(struct core *c, uint8_t node, uint64_t incarnation)
+{
+	struct peer *p = &c->peers[node];
+
+	/* A restart after a clean stop is expected, and the node logs it itself. */
+	if (p->verified && p->left_incarnation != p->header.incarnation)
+		core_log(c, EVENT_NODE_RESTARTED, node, incarnation, p->header.incarnation);
+	for (uint16_t g = 0; g < c->cfg.n_groups; g++)
+		p->groups[g] = (struct group_observed){0}; /* GROUP_UNKNOWN blocks takeovers */
+	for (uint16_t r = 0; r < c->cfg.n_resources; r++)
+		p->resources[r] = (struct resource_observed){0};
+	for (uint16_t i = 0; i < c->cfg.n_monitors; i++)
+		p->monitors[i] = (struct monitor_observed){0};
+	for (uint16_t v = 0; v < c->cfg.n_volumes; v++)
+		/*
+		 * Its records may arrive after its header. Until then, assume that it may have lost
+		 * them (U11).
+		 */
+		p->volumes[v] = (struct volume_observed){.maybe_stale = MAYBE_STALE_LOCAL};
+	core_set_pending(c, TODO_MONITORS);
+	p->observed_digest_stale = true;
+	for (uint8_t n = 0; n < c->cfg.n_nodes; n++)
+		p->fences[n] = (struct fence_target_record){.executor = NODE_NONE};
+	p->incarnation_since = c->now;
+	p->responder.fips_blocked_epoch = 0;
+	p->left_incarnation = 0;
+	p->fenced_incarnation = 0;
+	p->fenced_at = HA_TIME_ZERO;
+	c->quorum.admin_confirmed &= ~node_bit(node);
+	p->lease_until = HA_TIME_ZERO;
+}
+
+static void compare_config_hashes(struct core *c, uint8_t node, const struct heartbeat_header *h)
+{
+	struct peer *p = &c->peers[node];
+	bool differs = h->config_hash != c->cfg.config_hash;
+	bool objects = h->objects_hash != c->cfg.objects_hash;
+
+	if (p->mismatch != (h->safety_hash != c->cfg.safety_hash))
+		core_set_pending(c, TODO_PLACE | TODO_AGAIN);
+	p->mismatch = h->safety_hash != c->cfg.safety_hash;
+	if (objects != p->objects_differ) {
+		p->objects_differ_since = c->now;
+		core_set_pending(c, TODO_PLACE | TODO_AGAIN);
+	}
+	p->objects_differ = objects;
+	if (differs != p->config_differs)
+		p->config_since = c->now;
+	p->config_differs = differs;
+}
+
+static void apply_peer_mode(struct core *c, uint8_t node, const struct heartbeat_header *h)
+{
+	struct peer *p = &c->peers[node];
+
+	if (h->mode != p->header.mode && h->mode == NODE_MODE_STOPPING)
+		core_log(c, EVENT_NODE_LEAVING, node, h->incarnation);
+	if (h->mode != NODE_MODE_STOPPED) {
+		/* Any newer heartbeat ends the confirmation that the node has left (Q3). */
+		p->left_incarnation = 0;
+	} else if (p->left_incarnation != h->incarnation) {
+		p->left_incarnation = h->incarnation;
+		core_log(c, EVENT_NODE_LEFT, node, h->incarnation);
+	}
+}
+
+/*
+ * Whether header `a` gives the expiry of the peer's grants to some node, while `b` did not (L4,
+ * K9).
+ */
+static bool newly_reports_grant_expiry(const struct heartbeat_header *a,
+				       const struct heartbeat_header *b)
+{
+	for (uint8_t n = 0; n < a->n_peers; n++)
+		if (a->peer[n].grant_expiry_us != UINT32_MAX &&
+		    b->peer[n].grant_expiry_us == UINT32_MAX)
+			return true;
+	return false;
+}
+
+/* Whether an input of scheduler_place_groups() has changed, and not only time stamps. */
+static bool header_affects_placement(const struct heartbeat_header *a,
+				     const struct heartbeat_header *b)
+{
+	return a->incarnation != b->incarnation || a->mode != b->mode ||
+	       a->startup_done != b->startup_done || !view_equal(&a->accepted, &b->accepted) ||
+	       !view_equal(&a->installed, &b->installed) ||
+	       a->desired_digest != b->desired_digest || a->observed_digest != b->observed_digest ||
+	       a->durable_digest != b->durable_digest || a->pending_hash != b->pending_hash ||
+	       a->config_hash != b->config_hash ||
+	       connectivity_placement_bits(a, heartbeat_connectivity(a)) !=
+		       connectivity_placement_bits(b, heartbeat_connectivity(b));
+}
+
+/*
+ * Handles a peer with other nodes or votes (J6). Its grants count if it is on the other side of the
+ * current membership change. If its configuration was agreed after ours, its report of a view
+ * without us counts too.
+ */
+static void apply_mismatched_header(struct core *c, uint8_t node, const struct heartbeat_header *h)
+{
+	if (member_change_grants_count(c, node))
+		lease_apply_heartbeat_grant(c, node, h);
+	if (!member_change_sender_is_newer(c, h))
+		return;
+	(void)lease_check_newer_record(c, node, &h->cluster.version, &c->desired.cluster.version);
+	lease_check_for_exclusion(c, node, h);
+}
+
+static void apply_peer_header(struct core *c, uint8_t node, const struct heartbeat_header *h)
+{
+	struct peer *p = &c->peers[node];
+	bool restarted = !p->verified || h->incarnation != p->header.incarnation;
+
+	if (restarted)
+		reset_peer_for_incarnation(c, node, h->incarnation);
+	compare_config_hashes(c, node, h);
+	apply_peer_mode(c, node, h);
+	if (!p->verified || header_affects_placement(h, &p->header) ||
+	    newly_reports_grant_expiry(h, &p->header)) {
+		c->heartbeat.changed_at = c->now;
+		core_set_pending(c, TODO_PLACE);
+	}
+	p->header = *h;
+	view_update_reachability(c, node, restarted);
+	connectivity_measure_round_trip(c, node);
+	p->header_received = c->now;
+	p->verified = true;
+	records_observe_epoch(c, h->promised);
+	records_observe_epoch(c, h->accepted.epoch);
+	records_observe_epoch(c, h->installed.epoch);
+	if (p->mismatch) { /* Its node numbers may refer to other nodes (D4). */
+		apply_mismatched_header(c, node, h);
+		return;
+	}
+	/* Once the start-up wait has ended on one node, it has ended on all (S2). */
+	local_hb(c)->startup_done |= h->startup_done;
+	cluster_merge_peer_record(c, node, h);
+	lease_apply_heartbeat_grant(c, node, h);
+	site_lease_on_heartbeat(c, h);
+	lease_check_for_exclusion(c, node, h);
+}
+
+/* ---- a peer's records ---- */
+
+static void store_node_record(struct core *c, uint8_t node, const struct node_desired *record)
+{
+	bool new_command = !request_id_equal(&c->desired.nodes[node].request, &record->request);
+
+	c->desired.nodes[node] = *record;
+	if (new_command && record->target_state == TARGET_ONLINE)
+		quarantine_release_node(c, node);
+}
+
+/* For each desired record, the higher version wins (N1). */
+static void merge_desired_records(struct core *c, const struct heartbeat *v)
+{
+	bool changed = monitor_merge_peer_records(c, v);
+
+	for (uint16_t i = 0; i < v->n_groups; i++) {
+		const struct group_desired *record = &v->desired_groups[i];
+		unsigned int g = v->first_group + i;
+
+		if (g >= c->cfg.n_groups ||
+		    !lease_check_newer_record(c, v->header.node, &record->version,
+					      &c->desired.groups[g].version))
+			continue;
+		c->desired.groups[g] = *record;
+		changed = true;
+	}
+	for (uint16_t i = 0; i < v->n_nodes; i++) {
+		const struct node_desired *record = &v->desired_nodes[i];
+		unsigned int n = v->first_node + i;
+
+		if (n >= c->cfg.n_nodes ||
+		    !lease_check_newer_record(c, v->header.node, &record->version,
+					      &c->desired.nodes[n].version))
+			continue;
+		store_node_record(c, (uint8_t)n, record);
+		changed = true;
+	}
+	for (uint16_t i = 0; i < v->n_volumes; i++) {
+		const struct volume_desired *record = &v->desired_volumes[i];
+		unsigned int at = v->first_volume + i;
+
+		if (at >= c->cfg.n_volumes ||
+		    !lease_check_newer_record(c, v->header.node, &record->version,
+					      &c->desired.volumes[at].version))
+			continue;
+		c->desired.volumes[at] = *record;
+		changed = true;
+	}
+	if (changed)
+		records_on_desired_change(c);
+}
+
+/* Also records when the peer that last served the group released it (G29). */
+static void store_observed_group(struct core *c, struct peer *p, uint16_t group,
+				 const struct group_observed *current)
+{
+	const struct group_observed *previous = &p->groups[group];
+	ha_time *released_at = &c->groups.entries[group].released_at;
+
+	if (current->state != previous->state) {
+		bool served = previous->state == GROUP_ONLINE &&
+			      previous->unmet_prereq < PREREQ_ADDRESS_CONFLICT;
+
+		served |= previous->state == GROUP_STOPPING && released_at->us;
+		if (served && c->desired.groups[group].target_state == TARGET_ONLINE)
+			*released_at = c->now;
+		else
+			*released_at = HA_TIME_ZERO;
+	}
+	if (previous->unmet_prereq == PREREQ_MISSING && current->unmet_prereq != PREREQ_MISSING)
+		p->prereq_restored_at = c->now;
+	p->groups[group] = *current;
+}
+
+static void apply_peer_records(struct core *c, uint8_t node, const struct heartbeat *v)
+{
+	struct peer *p = &c->peers[node];
+
+	for (uint16_t i = 0; i < v->n_groups && v->first_group + i < c->cfg.n_groups; i++)
+		store_observed_group(c, p, (uint16_t)(v->first_group + i), &v->observed_groups[i]);
+	for (uint16_t i = 0; i < v->n_resources && v->first_resource + i < c->cfg.n_resources; i++)
+		p->resources[v->first_resource + i] = v->observed_resources[i];
+	for (uint16_t i = 0; i < v->n_monitors && v->first_monitor + i < c->cfg.n_monitors; i++)
+		p->monitors[v->first_monitor + i] = v->observed_monitors[i];
+	for (uint16_t i = 0; i < v->n_volumes && v->first_volume + i < c->cfg.n_volumes; i++)
+		p->volumes[v->first_volume + i] = v->observed_volumes[i];
+	if (v->n_monitors)
+		core_set_pending(c, TODO_MONITORS);
+	if (v->n_groups || v->n_resources || v->n_monitors || v->n_volumes) {
+		p->observed_digest_stale = true;
+		/*
+		 * The header came in an earlier datagram, and scheduler_place_groups() may be
+		 * waiting for these records.
+		 */
+		if (p->observed_digest != p->header.observed_digest)
+			core_set_pending(c, TODO_PLACE);
+	}
+	if (!p->mismatch)
+		fence_merge_peer_records(c, node, v);
+	merge_desired_records(c, v);
+}
+
+/* ---- deciding whether a peer's heartbeat counts ---- */
+
+void heartbeat_receive(struct core *c, const struct heartbeat *v, uint8_t link)
+{
+	const struct heartbeat_header *h = &v->header;
+	struct peer *p;
+
+	if (!node_mask_has(votes_all_nodes(c), h->node) || is_self(c, h->node) ||
+	    h->n_peers <= c->self ||
+	    (h->n_peers != c->cfg.n_nodes && h->safety_hash == c->cfg.safety_hash))
+		return;
+	p = &c->peers[h->node];
+	if (state_loss_peer_is_unaware(c, h->node, h) || h->incarnation < p->last_seen)
+		/*
+		 * It is from an earlier incarnation, or from a node that does not know of its state
+		 * loss yet (D2, P6).
+		 */
+		return;
+	update_peer_echo(c, h->node, h);
+	state_loss_check_heartbeat(c, h);
+	if (h->peer[c->self].incarnation != local_hb(c)->incarnation || !c->node.incarnation_stored)
+		return; /* It does not echo our incarnation, so it may be a replay (D1). */
+	if (p->verified) {
+		bool older = h->incarnation != p->header.incarnation
+				     ? h->incarnation < p->header.incarnation
+				     : h->sequence < p->header.sequence;
+		if (older)
+			return; /* It arrived late, over a slower link (D2). */
+	}
+	if (!p->verified || h->incarnation != p->header.incarnation ||
+	    h->sequence != p->header.sequence)
+		apply_peer_header(c, h->node, h);
+	/* Otherwise its indexes refer to other groups (D4, C3). */
+	if (node_has_same_objects(c, h->node))
+		apply_peer_records(c, h->node, v);
+	p->silence_us = 0;
+	p->late = false;
+	timeout_reset_on_heartbeat(c, h->node, link);
+	if (link < LINKS_MAX) {
+		p->links_known |= (uint8_t)(1U << link);
+		p->link_silence_us[link] = 0;
+		p->link_received[link] = c->now;
+	}
+}

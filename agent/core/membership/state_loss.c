@@ -1,0 +1,228 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * Detects and recovers from the loss of a node's durable state, and with it of its promises (P6,
+ * P7). This happens when a disk is replaced or an old copy of the state directory is restored.
+ */
+#include "agent/core/state.h"
+#include "lib/util/hash.h"
+
+/* More epochs than a node can have accepted without its peers' knowledge. */
+#define LOST_EPOCHS_BOUND (1ULL << 20)
+
+static uint64_t *locate_stamp_filter_bit(struct core *c, ha_time stamp, uint64_t *ret_bit)
+{
+	uint64_t hash = hash64_u64(HASH64_INIT, stamp.us);
+
+	*ret_bit = 1ULL << (hash & 63);
+	return &c->heartbeat.sent_stamps[(hash >> 6) % STAMP_WORDS];
+}
+
+/*
+ * Records the stamps sent before the first view. An echo of any other stamp reveals an incarnation
+ * that this node does not remember.
+ */
+void state_loss_record_sent_stamp(struct core *c, ha_time stamp)
+{
+	uint64_t bit, *word = locate_stamp_filter_bit(c, stamp, &bit);
+
+	if (!c->node.has_joined)
+		*word |= bit;
+}
+
+/* The filter has false positives, but no false negatives. */
+static bool stamp_may_have_been_sent(struct core *c, ha_time stamp)
+{
+	uint64_t bit, *word = locate_stamp_filter_bit(c, stamp, &bit);
+
+	return *word & bit;
+}
+
+static bool echoes_local_stamp(struct core *c, const struct peer_entry *our_entry)
+{
+	return ha_time_reached(c->node.started_at, our_entry->stamp) &&
+	       ha_time_reached(our_entry->stamp, c->now) &&
+	       stamp_may_have_been_sent(c, our_entry->stamp);
+}
+
+/*
+ * Whether a peer echoes an incarnation of this node that it does not remember. That is a newer one,
+ * an earlier one with the same number, or, if this node has never joined, any that the peer knew
+ * before it received our heartbeats.
+ */
+static bool echoes_unknown_incarnation(struct core *c, const struct peer_entry *our_entry)
+{
+	bool ours = our_entry->incarnation >= c->node.first_incarnation &&
+		    our_entry->incarnation <= local_hb(c)->incarnation &&
+		    echoes_local_stamp(c, our_entry);
+
+	if (!our_entry->incarnation || ours)
+		return our_entry->incarnation && local_hb(c)->never_joined &&
+		       our_entry->age_us == UINT32_MAX;
+	return local_hb(c)->never_joined || our_entry->incarnation >= local_hb(c)->incarnation;
+}
+
+static void assume_outstanding_grants(struct core *c, uint64_t lease_us)
+{
+	if (lease_us > c->lease.longest_us)
+		c->lease.longest_us = lease_us;
+	c->lease.shortened_at = c->now;
+	for (uint8_t n = 0; n < c->cfg.n_nodes; n++) {
+		struct peer *p = &c->peers[n];
+
+		p->grant_expiry = ha_time_max(
+			p->grant_expiry,
+			ha_time_add(c->now, lease_expiry_wait_us(c, c->lease.longest_us)));
+	}
+	core_set_pending(c, TODO_PERSIST);
+}
+
+/*
+ * Assumes the highest epoch that the lost state can have promised, and the longest lease that it
+ * can have granted.
+ */
+static void assume_worst_case_promises(struct core *c, uint64_t lease_us)
+{
+	c->membership.highest_epoch += LOST_EPOCHS_BOUND;
+	local_hb(c)->promised = c->membership.highest_epoch;
+	local_hb(c)->accepted.members = 0;
+	for (uint8_t n = 0; n < c->cfg.n_nodes; n++)
+		c->peers[n].excluded = c->peers[n].included = local_hb(c)->promised;
+	assume_outstanding_grants(c, lease_us);
+}
+
+/*
+ * The heartbeats of such a peer are ignored, so that ours keep telling it of its earlier
+ * incarnation. Its incarnation number proves nothing, because it may have started alone more often
+ * than the old installation had.
+ */
+bool state_loss_peer_is_unaware(struct core *c, uint8_t node, const struct heartbeat_header *h)
+{
+	struct peer *p = &c->peers[node];
+
+	if (h->never_joined && p->last_seen && !p->never_joined &&
+	    (records_newest_epoch(c) || h->desired_digest != local_hb(c)->desired_digest))
+		return true;
+	if (p->never_joined != h->never_joined)
+		core_set_pending(c, TODO_PERSIST);
+	p->never_joined = h->never_joined;
+	return false;
+}
+
+/* A node that has been in a view remembers everything since. */
+static bool may_have_lost_state(const struct core *c)
+{
+	return (local_hb(c)->mode == NODE_MODE_STARTING || local_hb(c)->mode == NODE_MODE_ONLINE) &&
+	       !c->node.has_joined && !c->node.leave_requested;
+}
+
+static void restart_above_incarnation(struct core *c, uint64_t incarnation, uint64_t lease_us)
+{
+	core_log(c, EVENT_STATE_LOST, c->self, incarnation, local_hb(c)->incarnation);
+	local_hb(c)->lost_state = true;
+	local_hb(c)->never_joined = false;
+	replicas_mark_records_stale(c);
+	if (incarnation > local_hb(c)->incarnation)
+		local_hb(c)->incarnation = incarnation;
+	if (c->lease.valid)
+		lease_terminate(c); /* Until now it had a lease without any peer. */
+	assume_worst_case_promises(c, lease_us);
+	node_mode_start_incarnation(c);
+	c->node.first_incarnation = local_hb(c)->incarnation;
+}
+
+void state_loss_check_heartbeat(struct core *c, const struct heartbeat_header *h)
+{
+	const struct peer_entry *our_entry = &h->peer[c->self];
+
+	/*
+	 * If the sender has other nodes configured, that entry may describe a different node (D4).
+	 */
+	if ((h->safety_hash != c->cfg.safety_hash && !member_change_sender_is_newer(c, h)) ||
+	    !may_have_lost_state(c))
+		return;
+	if (local_hb(c)->lost_state && h->lease_us > c->lease.longest_us)
+		/* The lost state no longer says how long our leases were. */
+		assume_outstanding_grants(c, h->lease_us);
+	if (!echoes_unknown_incarnation(c, our_entry))
+		return;
+	records_observe_epoch(c, h->promised);
+	records_observe_epoch(c, h->installed.epoch);
+	restart_above_incarnation(c, our_entry->incarnation, h->lease_us);
+}
+
+void state_loss_on_unknown_slot(struct core *c, const struct qdisk_heartbeat *slot)
+{
+	if (!may_have_lost_state(c))
+		return;
+	records_observe_epoch(c, slot->epoch);
+	records_observe_epoch(c, slot->installed);
+	restart_above_incarnation(c, slot->incarnation, 0);
+}
+
+ha_time state_loss_qdisk_wait_until(const struct core *c)
+{
+	ha_time until = ha_time_add(c->node.started_at, qdisk_lock_duration_us(c));
+
+	return c->cfg.disk_timeout_us && local_hb(c)->never_joined && !c->qdisk.succeeded_at.us &&
+			       !ha_time_reached(until, c->now)
+		       ? until
+		       : HA_TIME_ZERO;
+}
+
+bool state_loss_has_caught_up(const struct core *c)
+{
+	unsigned int n;
+
+	if (!local_hb(c)->installed.epoch ||
+	    local_hb(c)->durable_digest != local_hb(c)->desired_digest)
+		return false;
+	node_mask_for_each (n, local_hb(c)->installed.members) {
+		if (!node_has_accepted_view(c, n) ||
+		    c->peers[n].header.desired_digest != local_hb(c)->desired_digest)
+			return false;
+	}
+	return true;
+}
+
+void state_loss_update_recovery(struct core *c)
+{
+	/* In a single-node view, no peer can tell it what it has lost (A4). */
+	c->node.has_joined |= local_hb(c)->installed.epoch != 0 && !arbiter_in_single_node_view(c);
+	replicas_update_staleness(c);
+	local_hb(c)->never_joined = local_hb(c)->never_joined && !c->node.has_joined;
+	if (!local_hb(c)->lost_state || !state_loss_has_caught_up(c))
+		return;
+	local_hb(c)->lost_state = false;
+	core_set_pending(c, TODO_PERSIST | TODO_AGAIN);
+}
+
+node_mask state_loss_affected_nodes(const struct core *c)
+{
+	node_mask mask = local_hb(c)->lost_state ? node_bit(c->self) : 0;
+
+	for (uint8_t n = 0; n < c->cfg.n_nodes; n++)
+		mask |= c->peers[n].reachable && c->peers[n].header.lost_state ? node_bit(n) : 0;
+	return mask;
+}
+
+/* The members of an installed view together know every request that was accepted before it. */
+static bool contains_installed_view(const struct core *c, node_mask nodes)
+{
+	unsigned int n;
+
+	node_mask_for_each (n, nodes) {
+		const struct view *v = &c->peers[n].header.installed;
+
+		if (v->members && !(v->members & ~nodes))
+			return true;
+	}
+	return false;
+}
+
+bool state_loss_allows_view(const struct core *c, node_mask members)
+{
+	node_mask intact = members & ~state_loss_affected_nodes(c);
+
+	return intact == members || c->cfg.arbiter || votes_is_quorate(c, intact) ||
+	       contains_installed_view(c, intact) || !(votes_voting_nodes(c) & ~members);
+}

@@ -1,0 +1,122 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_AGENT_CORE_PLACEMENT_H
+#define HF_AGENT_CORE_PLACEMENT_H
+
+/* The scheduler, which assigns groups to nodes. */
+
+#include "agent/core/state.h"
+
+/* ---- agent/core/placement/eligibility.c: which nodes are eligible to run a group ---- */
+/*
+ * Exclusion rules (G11). These tell whether two groups may never share a node, whether another
+ * group on `node` forbids this one there, and whether it only makes `node` a worse choice.
+ */
+bool exclusion_separates_groups(const struct core *c, uint16_t group, uint16_t other);
+bool exclusion_forbids_node(const struct core *c, uint16_t group, unsigned int node);
+bool exclusion_discourages_node(const struct core *c, uint16_t group, unsigned int node);
+bool placement_group_lists_node(const struct core *c, uint16_t group, unsigned int node);
+bool placement_is_eligible(const struct core *c, uint16_t group, unsigned int node);
+/* Whether one of `nodes` is eligible for the group and meets its prerequisites. */
+bool placement_any_eligible(const struct core *c, uint16_t group, node_mask nodes);
+/* Whether the group could not run on `node`, or clients could not reach it there (G16). */
+bool placement_has_unmet_prereq(const struct core *c, uint16_t group, unsigned int node);
+/*
+ * Whether `node` lacks the disk lock, which each member of an even-split view needs for its lease
+ * (B10).
+ */
+bool placement_lacks_disk_lock(const struct core *c, unsigned int node);
+/* A member has this incarnation of `node` on record as off. Its groups would be taken over without
+ * fencing at its next silence, so it must not get any (X22). */
+bool placement_is_recorded_off(const struct core *c, unsigned int node);
+/* Whether a critical monitor or a location constraint bans the group from `node` (M8). */
+bool placement_is_banned_by_monitor(const struct core *c, uint16_t group, unsigned int node);
+/* the nodes on which its disk is in use outside the cluster (G30) */
+node_mask placement_disk_in_use_nodes(const struct core *c, uint16_t group);
+/*
+ * Returns the nodes that are ineligible for the reason `block`, which is one of
+ * GROUP_BLOCK_EXCLUDED, GROUP_BLOCK_MONITOR_ERROR, GROUP_BLOCK_UNCHECKED, GROUP_BLOCK_MISSING,
+ * GROUP_BLOCK_DATA and GROUP_BLOCK_IN_USE.
+ */
+node_mask placement_nodes_blocked_by(const struct core *c, uint16_t group, enum group_block block);
+/*
+ * Returns an absent node that may still run the group (Q6) or failed to stop it (Q4), or NODE_NONE.
+ */
+uint8_t placement_find_blocking_absentee(const struct core *c, uint16_t group,
+					 node_mask unconfirmed);
+bool placement_awaits_unresponsive(const struct core *c, uint16_t group);
+/* Whether another failover would exceed the group's limit (G10). */
+bool placement_at_failover_limit(const struct core *c, uint16_t group);
+
+/* ---- agent/core/placement/colocation.c: colocated groups (G21) ---- */
+void colocation_compute_sets(struct core *c);
+bool colocation_in_same_set(const struct core *c, uint16_t group, uint16_t other);
+/*
+ * Whether the group has an owner, and must move to another node once the groups that follow it have
+ * stopped.
+ */
+bool colocation_move_is_pending(const struct group_desired *record);
+/* Whether the group and all groups that it follows will stay on their node. */
+bool colocation_group_stays(const struct core *c, uint16_t group);
+/* Returns a group that follows this one and must stop before it, or UINT16_MAX. */
+uint16_t colocation_follower_to_stop(const struct core *c, uint16_t group);
+/* Whether all other groups of its colocation set that should run could run on `node`. */
+bool colocation_set_fits_node(const struct core *c, uint16_t group, unsigned int node);
+/* Whether another group of its colocation set will stay on a different node. */
+bool colocation_set_stays_elsewhere(const struct core *c, uint16_t group, unsigned int node);
+
+/* ---- agent/core/placement/ordering.c: start and stop ordering between groups (G13) ---- */
+enum group_block ordering_start_block(const struct core *c, uint16_t group, uint16_t *ret_for);
+/* the nodes that its start ordering allows */
+node_mask ordering_allowed_nodes(const struct core *c, uint16_t group);
+void ordering_track_start_wait(struct core *c, uint16_t group, uint16_t other);
+void ordering_clear_start_wait(struct core *c, uint16_t group);
+/* Waits for other groups to stop first. Returns true while the owner must keep the group. */
+bool ordering_must_delay_stop(struct core *c, uint16_t group);
+/* Returns the group that must stop first, or UINT16_MAX. */
+uint16_t ordering_group_to_stop_first(const struct core *c, uint16_t group);
+void ordering_clear_stop_wait(struct core *c, uint16_t group);
+
+/* Whether the groups that it follows are not on `node`, and it could join them elsewhere (G21). */
+bool ordering_can_rejoin_leaders(const struct core *c, uint16_t group, uint8_t node);
+/* Whether all members that host groups are leaving. */
+bool ordering_all_hosts_leaving(const struct core *c);
+/* Whether the group is separated from the groups that it follows, and must move or stop (G21). */
+bool ordering_colocation_violated(const struct core *c, uint16_t group);
+
+/* ---- agent/core/placement/config_pause.c: groups that are paused for a configuration change (C7) ---- */
+/* Whether every member has staged the same configuration. */
+bool config_pause_may_begin(const struct core *c);
+bool config_pause_is_active(const struct core *c, uint16_t group);
+
+/* ---- agent/core/placement/select_node.c: selecting the best node for a group ---- */
+uint8_t placement_select_node(const struct core *c, uint16_t group);
+/* Returns a fully eligible node that precedes the owner in the group's list, or NODE_NONE (G9). */
+uint8_t placement_find_failback_node(const struct core *c, uint16_t group);
+/*
+ * Returns the best of `nodes` on which the group and its colocated groups could run, or NODE_NONE.
+ */
+uint8_t placement_select_among(const struct core *c, uint16_t group, node_mask nodes);
+/* Returns a node where fewer preference monitors fail than on `than` (M9), or NODE_NONE. */
+uint8_t placement_find_preferred_node(const struct core *c, uint16_t group, uint8_t than);
+/*
+ * Returns why a group that should run and has no owner cannot be placed. Sets *ret_for to a group
+ * that it waits for.
+ */
+enum group_block placement_blocking_reason(const struct core *c, uint16_t group, uint16_t *ret_for);
+
+/* ---- agent/core/placement/retry.c: expiry of failures, and retries ---- */
+/* `active` are the nodes on which the group runs. Returns true if its record has changed. */
+bool retry_update_group(struct core *c, uint16_t group, node_mask active);
+
+/* ---- agent/core/placement/auto_move.c: automatic moves of running groups ---- */
+/* Moves it to a node that clients reach or its monitors prefer (G16, M9). */
+bool auto_move_to_better_node(struct core *c, uint16_t group);
+/* Moves it back to a more preferred node (G9). */
+bool auto_move_fail_back(struct core *c, uint16_t group);
+/* Moves it together with the groups that it follows (G21). */
+bool auto_move_colocation_set(struct core *c, uint16_t group);
+
+/* ---- agent/core/placement/scheduler.c: the coordinator's assignment of groups to nodes ---- */
+void scheduler_place_groups(struct core *c);
+
+#endif

@@ -1,0 +1,215 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * Automatic moves of running groups: to a better node, back to a preferred node, or together with
+ * colocated groups (G9, G16, G21, M9). The coordinator sets the target in the record, as it does
+ * for a request (agent/core/request.c), and agent/core/placement/scheduler.c then unassigns the group gracefully.
+ */
+#include "agent/core/state.h"
+
+#define DAMPING_FIRST_US  (10 * USEC_PER_SEC)
+#define DAMPING_DOUBLINGS 13 /* The longest wait is about a day. */
+#define DAMPING_RESET_US  (3600 * USEC_PER_SEC)
+
+static bool damping_allows_move(struct core *c, struct flap_damping *d)
+{
+	uint64_t wait_us = DAMPING_FIRST_US << d->doublings;
+
+	if (!d->at.us)
+		return true;
+	if (ha_time_since(c->now, d->at) >= DAMPING_RESET_US + 4 * wait_us)
+		d->doublings = 0;
+	if (ha_time_since(c->now, d->at) >= wait_us)
+		return true;
+	c->placement.deadline = ha_time_min(c->placement.deadline, ha_time_add(d->at, wait_us));
+	return false;
+}
+
+static void damping_record_move(const struct core *c, struct flap_damping *d)
+{
+	d->doublings = (uint8_t)(d->doublings + (d->doublings < DAMPING_DOUBLINGS));
+	d->at = c->now;
+}
+
+/*
+ * Whether the group runs on its owner and nowhere else, so that it could be reassigned immediately.
+ */
+static bool is_group_movable(const struct core *c, uint16_t group)
+{
+	const struct group_desired *record = &c->desired.groups[group];
+	unsigned int n;
+
+	if (core_has_unresponsive_member(c) || core_in_maintenance_mode(c) ||
+	    record->target_state != TARGET_ONLINE || record->owner == NODE_NONE ||
+	    colocation_move_is_pending(record) ||
+	    c->peers[record->owner].groups[group].state != GROUP_ONLINE)
+		return false;
+	node_mask_for_each (n, local_hb(c)->installed.members & ~node_bit(record->owner)) {
+		if (c->peers[n].groups[group].state != GROUP_OFFLINE ||
+		    c->peers[n].groups[group].unmanaged != UNMANAGED_NONE)
+			return false;
+	}
+	return true;
+}
+
+/*
+ * Counted failovers prevent a failback (G9). Failovers caused by a monitor, which may have
+ * recovered, do so only when a single one is left before the limit, because that one may be needed.
+ */
+static bool failovers_prevent_failback(const struct core *c, uint16_t group)
+{
+	const struct group_desired *record = &c->desired.groups[group];
+	uint8_t limit = c->cfg.groups[group].failover_limit;
+	bool monitored = record->cause == CAUSE_GATE || record->cause == CAUSE_MONITOR;
+
+	return record->failovers && !(monitored && (!limit || record->failovers + 1 < limit));
+}
+
+/* Checks is_group_movable() for every group in the colocation set that has an owner. */
+static bool is_colocation_set_movable(const struct core *c, uint16_t group, bool failback)
+{
+	for (uint16_t g = 0; g < c->cfg.n_groups; g++) {
+		const struct group_desired *record = &c->desired.groups[g];
+
+		if (!colocation_in_same_set(c, group, g))
+			continue;
+		/* This group is about to follow the others, or has failed. */
+		if (record->owner == NODE_NONE) {
+			if (failback && record->target_state == TARGET_ONLINE &&
+			    !c->cfg.groups[g].failover_manual)
+				return false;
+			continue;
+		}
+		if (!is_group_movable(c, g) ||
+		    (failback &&
+		     (record->target == record->owner || failovers_prevent_failback(c, g))) ||
+		    (!failback && c->cfg.groups[g].failover_manual))
+			return false;
+	}
+	return true;
+}
+
+/*
+ * Returns how long a move waits, because a monitor that fails on `node` may be about to fail
+ * elsewhere too.
+ */
+static uint64_t preference_settle_time_us(const struct core *c, unsigned int node)
+{
+	uint64_t longest = 0;
+
+	for (uint16_t i = 0; i < c->cfg.n_monitors; i++)
+		if (c->cfg.monitors[i].gate == LOCATION_PREFERRED &&
+		    c->peers[node].monitors[i].status == MONITOR_ERROR &&
+		    c->cfg.monitors[i].lag_us > longest)
+			longest = c->cfg.monitors[i].lag_us;
+	return longest;
+}
+
+/*
+ * Moves the group to a node that its monitors prefer (M9). This counts as a failover, so that
+ * flapping checks cannot move it forever. At the limit, the group stays where it is.
+ */
+static bool move_to_preferred_node(struct core *c, uint16_t group)
+{
+	struct group_desired *record = &c->desired.groups[group];
+	struct group *g = &c->groups.entries[group];
+	uint8_t target = placement_find_preferred_node(c, group, record->owner);
+	ha_time at;
+
+	if (target == NODE_NONE || placement_at_failover_limit(c, group)) {
+		g->worse_since = HA_TIME_ZERO;
+		return false;
+	}
+	if (!g->worse_since.us)
+		g->worse_since = c->now;
+	at = ha_time_add(g->worse_since, preference_settle_time_us(c, record->owner));
+	if (!ha_time_reached(at, c->now)) {
+		c->placement.deadline = ha_time_min(c->placement.deadline, at);
+		return false;
+	}
+	g->worse_since = HA_TIME_ZERO;
+	if (!request_set_group_target(c, group, target, CAUSE_GATE))
+		return false;
+	record->failovers =
+		(uint8_t)(record->failovers + (record->failovers < FAILOVERS_HALTED - 1));
+	return true;
+}
+
+/*
+ * A group that clients cannot reach moves if another node is certainly better (G16). A reachable
+ * group may move to a node that its monitors prefer.
+ */
+bool auto_move_to_better_node(struct core *c, uint16_t group)
+{
+	const struct group_desired *record = &c->desired.groups[group];
+	uint8_t target;
+	uint16_t other;
+
+	if (!is_group_movable(c, group) || !is_colocation_set_movable(c, group, false) ||
+	    ordering_start_block(c, group, &other) != GROUP_BLOCK_NONE) {
+		c->groups.entries[group].worse_since = HA_TIME_ZERO;
+		return false;
+	}
+	if (c->peers[record->owner].groups[group].unmet_prereq != PREREQ_NO_LINK)
+		return move_to_preferred_node(c, group);
+	target = placement_select_among(c, group, ~node_bit(record->owner));
+	return target != NODE_NONE && request_set_group_target(c, group, target, CAUSE_LINK);
+}
+
+/*
+ * There is no failback while failovers are counted, so that a broken preferred node cannot use up
+ * the limit (G9, G10). Failbacks to a node with a flapping link are damped.
+ */
+bool auto_move_fail_back(struct core *c, uint16_t group)
+{
+	struct flap_damping *damping = &c->groups.entries[group].failback_damping;
+	bool link = c->desired.groups[group].cause == CAUSE_LINK;
+	ha_time stable_at = ha_time_add(c->membership.installed_at, c->cfg.timeout_us);
+	uint8_t target;
+
+	if (!c->cfg.groups[group].failback || !is_group_movable(c, group) ||
+	    !is_colocation_set_movable(c, group, true))
+		return false;
+	target = placement_find_failback_node(c, group);
+	if (target == NODE_NONE)
+		return false;
+	if (!ha_time_reached(stable_at, c->now)) {
+		c->placement.deadline = ha_time_min(c->placement.deadline, stable_at);
+		return false;
+	}
+	if (link && !damping_allows_move(c, damping))
+		return false;
+	if (link)
+		damping_record_move(c, damping);
+	return request_set_group_target(c, group, target, CAUSE_FAILBACK);
+}
+
+/*
+ * The group cannot run on the node of the groups that it follows, so all of them move (G21). A
+ * location constraint or an unmet prerequisite may ban it from the next node too, so these moves
+ * are damped. Moves after failed starts need no damping, because failure marks limit them.
+ */
+bool auto_move_colocation_set(struct core *c, uint16_t group)
+{
+	const struct core_group_config *cfg = &c->cfg.groups[group];
+	struct flap_damping *damping = &c->groups.entries[group].colocation_damping;
+	bool failed = node_set_where_group_failed(c, group);
+	uint8_t target;
+
+	if (c->groups
+		    .entries[group]
+		    /* It has already failed everywhere, so do not move the others again. */
+		    .retries)
+		return false;
+	for (uint8_t i = 0; i < cfg->n_start_after; i++)
+		if (c->desired.groups[cfg->start_after[i]].owner == NODE_NONE)
+			return false; /* It is still waiting for that group. */
+	if (!cfg->start_same_node || !is_colocation_set_movable(c, group, false))
+		return false;
+	target = placement_select_among(c, group, votes_all_nodes(c));
+	if (target == NODE_NONE || !(failed || damping_allows_move(c, damping)) ||
+	    !request_set_group_target(c, group, target, CAUSE_COLOCATION))
+		return false;
+	if (!failed)
+		damping_record_move(c, damping);
+	return true;
+}

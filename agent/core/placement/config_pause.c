@@ -1,0 +1,68 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * Groups that are paused for a configuration change (C7). The client that applies the configuration
+ * may die at any moment, so the cluster itself detects the end of the pause, from the staged
+ * configuration that each member reports.
+ */
+#include "agent/core/state.h"
+
+#define REPORT_HEARTBEATS 3
+/* Groups stop waiting after this time, in case a member cannot apply the configuration. */
+#define APPLY_LIMIT_US 60000000ULL
+
+bool config_pause_may_begin(const struct core *c)
+{
+	uint64_t hash = local_hb(c)->pending_hash;
+	unsigned int n;
+
+	node_mask_for_each (n, local_hb(c)->installed.members) {
+		if (c->peers[n].header.pending_hash != hash)
+			return false;
+	}
+	return hash;
+}
+
+static ha_time config_apply_deadline(const struct core *c)
+{
+	return ha_time_add(c->reconfig.agreed_at, APPLY_LIMIT_US);
+}
+
+/*
+ * Whether a configuration was agreed but some member does not use it yet. A member that has only
+ * just switched counts too, because it has had no time to report unmanaged resources (G22).
+ */
+static bool is_config_being_applied(const struct core *c)
+{
+	uint64_t hash = member_change_newest_record(c)->config_hash;
+	unsigned int n;
+
+	if (!hash || ha_time_reached(config_apply_deadline(c), c->now))
+		return false;
+	node_mask_for_each (n, local_hb(c)->installed.members) {
+		if (c->peers[n].header.pending_hash == hash ||
+		    (!is_self(c, n) && ha_time_since(c->now, c->peers[n].config_since) <
+					       REPORT_HEARTBEATS * c->cfg.interval_us))
+			return true;
+	}
+	return false;
+}
+
+/* Whether the daemon that received the request is still a member, in the same incarnation. */
+static bool is_requesting_daemon_member(const struct core *c, const struct request_id *id)
+{
+	return id->node < c->cfg.n_nodes &&
+	       node_mask_has(local_hb(c)->installed.members, id->node) &&
+	       c->peers[id->node].header.incarnation == id->incarnation;
+}
+
+bool config_pause_is_active(const struct core *c, uint16_t group)
+{
+	const struct group_desired *record = &c->desired.groups[group];
+
+	if (!record->paused)
+		return false;
+	if (member_change_newest_record(c)->config_hash == local_hb(c)->pending_hash)
+		return is_config_being_applied(c);
+	return is_config_being_applied(c) ||
+	       (config_pause_may_begin(c) && is_requesting_daemon_member(c, &record->request));
+}

@@ -1,0 +1,291 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * Decides which nodes are eligible to run a group, and why the others are not (G5, G11, G16, M8).
+ */
+#include "agent/core/state.h"
+
+static bool exclusion_includes_group(const struct core_exclusion_config *rule, uint16_t group)
+{
+	return rule->groups[group / 8] & 1U << group % 8;
+}
+
+/* Whether the group is assigned to the node, or may still be running there. */
+static bool group_occupies_node(const struct core *c, uint16_t group, unsigned int node)
+{
+	return c->desired.groups[group].owner == node ||
+	       c->peers[node].groups[group].state != GROUP_OFFLINE;
+}
+
+static bool violates_exclusion(const struct core *c, uint16_t group, unsigned int node,
+			       bool absolute)
+{
+	for (uint8_t i = 0; i < c->cfg.n_exclusions; i++) {
+		const struct core_exclusion_config *rule = &c->cfg.exclusions[i];
+
+		if (rule->absolute != absolute || !exclusion_includes_group(rule, group))
+			continue;
+		for (uint16_t g = 0; g < c->cfg.n_groups; g++)
+			if (g != group && exclusion_includes_group(rule, g) &&
+			    group_occupies_node(c, g, node))
+				return true;
+	}
+	return false;
+}
+
+bool exclusion_separates_groups(const struct core *c, uint16_t group, uint16_t other)
+{
+	for (uint8_t i = 0; i < c->cfg.n_exclusions; i++) {
+		const struct core_exclusion_config *rule = &c->cfg.exclusions[i];
+
+		if (rule->absolute && exclusion_includes_group(rule, group) &&
+		    exclusion_includes_group(rule, other))
+			return true;
+	}
+	return false;
+}
+
+bool exclusion_forbids_node(const struct core *c, uint16_t group, unsigned int node)
+{
+	return violates_exclusion(c, group, node, true);
+}
+
+bool exclusion_discourages_node(const struct core *c, uint16_t group, unsigned int node)
+{
+	return violates_exclusion(c, group, node, false);
+}
+
+bool placement_lacks_disk_lock(const struct core *c, unsigned int node)
+{
+	const struct quorum_disk *d = &c->qdisk;
+
+	if (!c->cfg.disk_timeout_us || votes_is_majority(c, local_hb(c)->installed.members))
+		return false;
+	return is_self(c, node) ? !d->lock_until.us
+				: !node_mask_has(d->writers, node) || !d->seen[node].slot.lock_us;
+}
+
+/*
+ * Whether the node cannot get a lease. One reason is a group that is not confirmed stopped there,
+ * because a lease begins only when all groups are OFFLINE (L8).
+ */
+static bool node_cannot_get_lease(const struct core *c, unsigned int node)
+{
+	bool leased = c->peers[node].header.lease_epoch != 0;
+
+	if (placement_lacks_disk_lock(c, node) || connectivity_lacks_lease(c, node))
+		return true;
+	for (uint16_t g = 0; !leased && g < c->cfg.n_groups; g++)
+		if (c->peers[node].groups[g].state != GROUP_OFFLINE)
+			return true;
+	return false;
+}
+
+bool placement_is_recorded_off(const struct core *c, unsigned int node)
+{
+	uint64_t incarnation = c->peers[node].header.incarnation;
+	unsigned int n;
+
+	/* A pair revokes the record (A13), and a node survives being cut off from storage (X13). */
+	if (c->cfg.arbiter || c->cfg.nodes[node].storage_levels || !incarnation)
+		return false;
+	node_mask_for_each (n, local_hb(c)->installed.members & ~node_bit(node)) {
+		if (c->peers[n].fences[node].off_incarnation == incarnation)
+			return true;
+	}
+	return false;
+}
+
+/*
+ * Whether the node could run the group, ignoring monitors, exclusion rules and an unresponsive
+ * daemon (K11).
+ */
+static bool is_available_if_responsive(const struct core *c, uint16_t group, unsigned int node)
+{
+	return node_mask_has(local_hb(c)->installed.members, node) && c->cfg.nodes[node].hosts &&
+	       c->peers[node].header.mode == NODE_MODE_ONLINE && !node_is_leaving(c, node) &&
+	       !node_has_failed_group(c, group, node) && !node_cannot_get_lease(c, node) &&
+	       !placement_is_recorded_off(c, node);
+}
+
+static bool is_node_available(const struct core *c, uint16_t group, unsigned int node)
+{
+	return is_available_if_responsive(c, group, node) && !c->peers[node].unresponsive;
+}
+
+/* Whether a node in the group's list could run it if its daemon were responsive. */
+bool placement_awaits_unresponsive(const struct core *c, uint16_t group)
+{
+	const struct core_group_config *g = &c->cfg.groups[group];
+
+	for (uint8_t i = 0; i < g->n_nodes; i++)
+		if (c->peers[g->nodes[i]].unresponsive &&
+		    is_available_if_responsive(c, group, g->nodes[i]))
+			return true;
+	return false;
+}
+
+/* Whether `node` lacks something that the group needs, so that a start would fail there (G16). */
+static bool lacks_prerequisite(const struct core *c, uint16_t group, unsigned int node)
+{
+	return c->peers[node].groups[group].unmet_prereq == PREREQ_MISSING;
+}
+
+static bool is_disk_used_externally(const struct core *c, uint16_t group, unsigned int node)
+{
+	return c->peers[node].groups[group].unmet_prereq == PREREQ_DISK_IN_USE;
+}
+
+node_mask placement_disk_in_use_nodes(const struct core *c, uint16_t group)
+{
+	node_mask mask = 0;
+	unsigned int n;
+
+	node_mask_for_each (n, votes_all_nodes(c)) {
+		if ((is_self(c, n) || c->peers[n].reachable) &&
+		    is_disk_used_externally(c, group, n))
+			mask |= node_bit(n);
+	}
+	return mask;
+}
+
+bool placement_has_unmet_prereq(const struct core *c, uint16_t group, unsigned int node)
+{
+	return lacks_prerequisite(c, group, node) || placement_disk_in_use_nodes(c, group) ||
+	       c->peers[node].groups[group].unmet_prereq == PREREQ_NO_LINK;
+}
+
+bool placement_group_lists_node(const struct core *c, uint16_t group, unsigned int node)
+{
+	const struct core_group_config *g = &c->cfg.groups[group];
+
+	for (uint8_t i = 0; i < g->n_nodes; i++)
+		if (g->nodes[i] == node)
+			return true;
+	return false;
+}
+
+bool placement_is_banned_by_monitor(const struct core *c, uint16_t group, unsigned int node)
+{
+	return node_has_critical_error(c, node) ||
+	       node_mask_has(c->groups.entries[group].banned_on, node);
+}
+
+static bool has_pending_checks(const struct core *c, uint16_t group, unsigned int node)
+{
+	return node_mask_has(c->groups.entries[group].unchecked, node) ||
+	       replicas_unreported_on(c, group, node);
+}
+
+bool placement_is_eligible(const struct core *c, uint16_t group, unsigned int node)
+{
+	return is_node_available(c, group, node) &&
+	       !placement_is_banned_by_monitor(c, group, node) &&
+	       !has_pending_checks(c, group, node) && !exclusion_forbids_node(c, group, node) &&
+	       !lacks_prerequisite(c, group, node) && !placement_disk_in_use_nodes(c, group) &&
+	       replicas_up_to_date_on(c, group, node);
+}
+
+bool placement_any_eligible(const struct core *c, uint16_t group, node_mask nodes)
+{
+	const struct core_group_config *g = &c->cfg.groups[group];
+
+	for (uint8_t i = 0; i < g->n_nodes; i++)
+		if (node_mask_has(nodes, g->nodes[i]) &&
+		    placement_is_eligible(c, group, g->nodes[i]) &&
+		    !placement_has_unmet_prereq(c, group, g->nodes[i]))
+			return true;
+	return false;
+}
+
+node_mask placement_nodes_blocked_by(const struct core *c, uint16_t group, enum group_block block)
+{
+	const struct core_group_config *g = &c->cfg.groups[group];
+	node_mask mask = 0;
+
+	if (block == GROUP_BLOCK_IN_USE)
+		return placement_disk_in_use_nodes(c, group);
+	for (uint8_t i = 0; i < g->n_nodes; i++) {
+		uint8_t n = g->nodes[i];
+		bool out = block == GROUP_BLOCK_EXCLUDED    ? exclusion_forbids_node(c, group, n)
+			   : block == GROUP_BLOCK_MISSING   ? lacks_prerequisite(c, group, n)
+			   : block == GROUP_BLOCK_UNCHECKED ? has_pending_checks(c, group, n)
+			   : block == GROUP_BLOCK_DATA
+				   ? !replicas_up_to_date_on(c, group, n)
+				   : placement_is_banned_by_monitor(c, group, n);
+
+		if (is_node_available(c, group, n) && out)
+			mask |= node_bit(n);
+	}
+	return mask;
+}
+
+bool placement_at_failover_limit(const struct core *c, uint16_t group)
+{
+	uint8_t limit = c->cfg.groups[group].failover_limit;
+
+	return limit && c->desired.groups[group].failovers >= limit;
+}
+
+/*
+ * Checks the resources too, because the failed stop of a single resource does not show in the
+ * group's state (G12). Under arbiter quorum a floating IP is exempt, because this node probes
+ * whether it is still in use (A5).
+ */
+static bool group_stop_failed_on_node(const struct core *c, uint16_t group, unsigned int node)
+{
+	const struct group *g = &c->groups.entries[group];
+	bool probes_addresses = arbiter_in_single_node_view(c);
+
+	for (uint16_t i = g->first; i < g->first + g->n; i++)
+		if (c->peers[node].resources[i].state == RESOURCE_STOP_FAILED &&
+		    !(probes_addresses && c->cfg.resources[i].address))
+			return true;
+	return !probes_addresses && c->peers[node].groups[group].state == GROUP_STOP_FAILED;
+}
+
+/*
+ * Whether the group consists only of floating IPs, and the BPF filter of `node` blocks them all
+ * (Q6). This does not hold if the node has reported that only its daemon enforces the lease, or
+ * another unmet prerequisite that could hide such a report.
+ */
+static bool are_group_fips_blocked(const struct core *c, uint16_t group, unsigned int node)
+{
+	const struct group *g = &c->groups.entries[group];
+	const struct group_observed *observed = &c->peers[node].groups[group];
+
+	for (uint16_t i = g->first; i < g->first + g->n; i++)
+		if (!c->cfg.resources[i].address)
+			return false;
+	return down_fips_are_blocked(c, node) && observed->state != GROUP_UNKNOWN &&
+	       observed->unmet_prereq == PREREQ_OK;
+}
+
+/*
+ * Whether the absent `node` has reported a failed stop of the group or an external use of its disk,
+ * and is not known to be off (Q4, G30).
+ */
+static bool may_be_stuck_on_absent_node(const struct core *c, uint16_t group, unsigned int node)
+{
+	ha_time at;
+
+	return (group_stop_failed_on_node(c, group, node) ||
+		is_disk_used_externally(c, group, node)) &&
+	       !down_implies_stopped(down_get_confirmation(c, node, &at));
+}
+
+uint8_t placement_find_blocking_absentee(const struct core *c, uint16_t group,
+					 node_mask unconfirmed)
+{
+	uint8_t found = NODE_NONE;
+	unsigned int a;
+
+	node_mask_for_each (a, unconfirmed)
+		found = are_group_fips_blocked(c, group, a) ? found : (uint8_t)a;
+	if (found != NODE_NONE)
+		return found;
+	node_mask_for_each (a, votes_all_nodes(c) & ~local_hb(c)->installed.members) {
+		if (may_be_stuck_on_absent_node(c, group, a))
+			return (uint8_t)a;
+	}
+	return NODE_NONE;
+}

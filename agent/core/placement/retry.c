@@ -1,0 +1,133 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * Expires a group's failures once it has been online for long enough (G6, G10), and retries a group
+ * that has failed everywhere, with exponential backoff (G20).
+ */
+#include "agent/core/state.h"
+#include "lib/util/backoff.h"
+
+#define RETRY_US	(10 * USEC_PER_SEC)
+#define RETRY_MAX_US	(300 * USEC_PER_SEC)
+#define RETRY_DOUBLINGS 5
+
+/* Returns the wait before the next attempt, after `retries` earlier ones. */
+static uint64_t retry_backoff_us(unsigned int retries)
+{
+	return backoff_delay_us(retries, RETRY_US, RETRY_MAX_US);
+}
+
+/*
+ * Whether the group has been online on its owner, and nowhere else, for `limit_us`. Always false if
+ * the limit is 0.
+ */
+static bool has_been_online_for(struct core *c, uint16_t group, node_mask active, uint64_t limit_us)
+{
+	const struct group_desired *record = &c->desired.groups[group];
+	const struct group_observed *a;
+	ha_time since, at;
+
+	if (record->owner == NODE_NONE || active != node_bit(record->owner) || !limit_us)
+		return false;
+	a = &c->peers[record->owner].groups[group];
+	if (a->state != GROUP_ONLINE)
+		return false;
+	/* `since` is on the owner's clock, so convert it through its age to our clock. */
+	since = is_self(c, record->owner) ? c->now : c->peers[record->owner].header.stamp;
+	at = is_self(c, record->owner) ? c->now : c->peers[record->owner].header_received;
+	at = ha_time_add(at, limit_us);
+	at.us -= ha_time_since(since, a->since) < at.us ? ha_time_since(since, a->since) : at.us;
+	if (ha_time_reached(at, c->now))
+		return true;
+	c->placement.deadline = ha_time_min(c->placement.deadline, at);
+	return false;
+}
+
+/*
+ * Failures expire only after the group has been online for a while. If they expired earlier, a
+ * group that fails everywhere would move around forever.
+ */
+static bool expire_group_failures(struct core *c, uint16_t group, node_mask active)
+{
+	struct group_desired *record = &c->desired.groups[group];
+	bool marks = node_set_where_group_failed(c, group) &&
+		     has_been_online_for(c, group, active, c->cfg.failure_expiry_us);
+	bool count = record->failovers && record->failovers != FAILOVERS_HALTED &&
+		     has_been_online_for(c, group, active, c->cfg.groups[group].failover_window_us);
+
+	if (core_in_maintenance_mode(c) || (!marks && !count))
+		return false;
+	record->version = records_next_version(c);
+	record->attempt = marks ? next_attempt_number(record->attempt) : record->attempt;
+	record->failovers = count ? 0 : record->failovers;
+	return true;
+}
+
+/* Such a group is not retried, because each retry would take a node down. */
+static bool has_node_level_final_action(const struct core *c, uint16_t group)
+{
+	const struct group *g = &c->groups.entries[group];
+
+	for (uint16_t i = g->first; i < g->first + g->n; i++)
+		if (c->cfg.resources[i].start_final > FINAL_STOP_GROUP)
+			return true;
+	return false;
+}
+
+/* Whether the group has failed so that only a later retry or a request can start it. */
+static bool group_needs_retry(const struct core *c, uint16_t group)
+{
+	const struct group_desired *record = &c->desired.groups[group];
+	enum group_block block;
+	uint16_t other;
+
+	if (record->target_state != TARGET_ONLINE || record->failovers == FAILOVERS_HALTED ||
+	    core_in_maintenance_mode(c) || has_node_level_final_action(c, group))
+		return false;
+	if (record->owner != NODE_NONE)
+		return node_gave_up_group_start(c, group, record->owner);
+	block = placement_blocking_reason(c, group, &other);
+	if (block == GROUP_BLOCK_LIMIT)
+		return true;
+	return (block == GROUP_BLOCK_NONE || block == GROUP_BLOCK_EXCLUDED ||
+		block == GROUP_BLOCK_MONITOR_ERROR || block == GROUP_BLOCK_MISSING ||
+		block == GROUP_BLOCK_DATA) &&
+	       node_set_where_group_failed(c, group) &&
+	       placement_select_node(c, group) == NODE_NONE;
+}
+
+static bool retry_group_when_due(struct core *c, uint16_t group)
+{
+	struct group *g = &c->groups.entries[group];
+	struct group_desired *record = &c->desired.groups[group];
+
+	if (!group_needs_retry(c, group)) {
+		g->retry_at = HA_TIME_ZERO;
+		return false;
+	}
+	if (!g->retry_at.us) {
+		g->retry_at = ha_time_add(c->now, retry_backoff_us(g->retries));
+		core_log_group(c, EVENT_GROUP_RETRY_WAIT, group, record->owner,
+			       retry_backoff_us(g->retries), g->retries);
+	}
+	if (!ha_time_reached(g->retry_at, c->now)) {
+		c->placement.deadline = ha_time_min(c->placement.deadline, g->retry_at);
+		return false;
+	}
+	g->retry_at = HA_TIME_ZERO;
+	if (g->retries < RETRY_DOUBLINGS)
+		g->retries++;
+	record->version = records_next_version(c);
+	record->attempt = next_attempt_number(record->attempt);
+	record->failovers = 0;
+	core_log_group(c, EVENT_GROUP_RETRY, group, record->owner, g->retries);
+	return true;
+}
+
+bool retry_update_group(struct core *c, uint16_t group, node_mask active)
+{
+	struct group *g = &c->groups.entries[group];
+
+	if (g->retries && has_been_online_for(c, group, active, retry_backoff_us(g->retries - 1U)))
+		g->retries = 0;
+	return expire_group_failures(c, group, active) || retry_group_when_due(c, group);
+}

@@ -1,0 +1,193 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * Selects the best node for a group, or explains why it cannot be placed (G5, G8, G10, G11, G13).
+ * These are pure queries on the local state; the coordinator acts on them in agent/core/placement/scheduler.c.
+ */
+#include "agent/core/state.h"
+
+/* outweighs all lesser penalties together */
+#define RANK_COLOCATION_PENALTY (4U * (GROUPS_MAX * (MONITORS_MAX + 1U) + 1U))
+#define RANK_RANGE		(2 * RANK_COLOCATION_PENALTY)
+
+/*
+ * Counts the preference monitors of the group and its colocation set that fail on `node` (M9). A
+ * monitor without a result counts too, unless the group `runs` there, because a missing result is
+ * no reason to move.
+ */
+static unsigned int count_failed_preferences(const struct core *c, uint16_t group,
+					     unsigned int node, bool runs)
+{
+	unsigned int sum = 0;
+
+	for (uint16_t g = 0; g < c->cfg.n_groups; g++) {
+		if (!colocation_in_same_set(c, group, g) ||
+		    (g != group && c->desired.groups[g].target_state != TARGET_ONLINE))
+			continue;
+		sum += c->groups.entries[g].failed_preferences[node];
+		sum += !runs && node_mask_has(c->groups.entries[g].preference_unchecked, node);
+	}
+	return sum;
+}
+
+/* A lower rank is better. Within one rank, the order of the group's node list decides. */
+static unsigned int rank_node(const struct core *c, uint16_t group, unsigned int node)
+{
+	/* A lost arbiter or late lease grants make a node a worse choice (A24, L21). */
+	struct connectivity report = connectivity_get_report(c, node);
+	bool doubtful = node_has_monitor_error(c, node) || report.arbiter == ARBITER_REACH_LOST;
+
+	return (placement_has_unmet_prereq(c, group, node) || report.starved ? RANK_RANGE : 0U) +
+	       (colocation_set_fits_node(c, group, node) ? 0U : RANK_COLOCATION_PENALTY) +
+	       4 * count_failed_preferences(c, group, node, false) +
+	       (exclusion_discourages_node(c, group, node) ? 2U : 0U) + (doubtful ? 1U : 0U);
+}
+
+/*
+ * An unmanaged resource that clients can reach is adopted without an interruption, so its node is
+ * preferred (G22).
+ */
+static bool runs_unmanaged_on(const struct core *c, uint16_t group, unsigned int node)
+{
+	return c->peers[node].groups[group].unmanaged == UNMANAGED_RUNNING &&
+	       !placement_has_unmet_prereq(c, group, node);
+}
+
+/*
+ * Prefers the target that a request has named, and otherwise the best eligible node in the group's
+ * list (G5). The node on which the group ran before a configuration change ranks first only among
+ * the nodes on which it is not already running (C7).
+ */
+uint8_t placement_select_node(const struct core *c, uint16_t group)
+{
+	const struct core_group_config *g = &c->cfg.groups[group];
+	const struct group_desired *record = &c->desired.groups[group];
+	node_mask nodes = ordering_allowed_nodes(c, group);
+	unsigned int best_rank = UINT32_MAX;
+	uint8_t best = NODE_NONE;
+
+	for (uint8_t i = 0; i < g->n_nodes; i++) {
+		uint8_t n = g->nodes[i];
+		/* Its colocated groups that still run should not have to move for it. */
+		bool ran = n == record->target && record->cause == CAUSE_CONFIG_CHANGE;
+		unsigned int r = (ran ? 0 : rank_node(c, group, n)) +
+				 (runs_unmanaged_on(c, group, n) ? 0 : RANK_RANGE) +
+				 (colocation_set_stays_elsewhere(c, group, n) ? 2 * RANK_RANGE : 0);
+
+		r = 2 * r + !ran;
+
+		if (!node_mask_has(nodes, n) || !placement_is_eligible(c, group, n))
+			continue;
+		if (n == record->target && !ran)
+			return n;
+		if (r < best_rank) {
+			best_rank = r;
+			best = n;
+		}
+	}
+	return best;
+}
+
+uint8_t placement_select_among(const struct core *c, uint16_t group, node_mask nodes)
+{
+	const struct core_group_config *g = &c->cfg.groups[group];
+	uint8_t best = NODE_NONE;
+
+	for (uint8_t i = 0; i < g->n_nodes; i++) {
+		uint8_t n = g->nodes[i];
+
+		/*
+		 * A group that follows no other group moves regardless, and its followers come
+		 * along if they can.
+		 */
+		if (node_mask_has(nodes, n) && placement_any_eligible(c, group, node_bit(n)) &&
+		    (!g->start_same_node || colocation_set_fits_node(c, group, n)) &&
+		    (best == NODE_NONE || rank_node(c, group, n) < rank_node(c, group, best)))
+			best = n;
+	}
+	return best;
+}
+
+uint8_t placement_find_preferred_node(const struct core *c, uint16_t group, uint8_t than)
+{
+	unsigned int n, now = count_failed_preferences(c, group, than, true);
+	node_mask better = 0;
+
+	node_mask_for_each (n, now ? local_hb(c)->installed.members & ~node_bit(than) : 0) {
+		if (count_failed_preferences(c, group, n, false) < now &&
+		    colocation_set_fits_node(c, group, n))
+			better |= node_bit(n);
+	}
+	return better ? placement_select_among(c, group, better) : (uint8_t)NODE_NONE;
+}
+
+/* Fails back only to a node that has no penalty at all (G9). */
+uint8_t placement_find_failback_node(const struct core *c, uint16_t group)
+{
+	const struct core_group_config *g = &c->cfg.groups[group];
+	const struct group_desired *record = &c->desired.groups[group];
+	node_mask nodes = ordering_allowed_nodes(c, group);
+	uint16_t other;
+
+	if (ordering_start_block(c, group, &other) != GROUP_BLOCK_NONE)
+		return NODE_NONE;
+	for (uint8_t i = 0; i < g->n_nodes && g->nodes[i] != record->owner; i++) {
+		uint8_t n = g->nodes[i];
+
+		if (node_mask_has(nodes, n) && placement_is_eligible(c, group, n) &&
+		    rank_node(c, group, n) == 0)
+			return n;
+	}
+	return NODE_NONE;
+}
+
+/* Whether the group's own failures have used up its failover limit. */
+static bool is_blocked_by_failover_limit(const struct core *c, uint16_t group)
+{
+	const struct group_desired *record = &c->desired.groups[group];
+
+	return placement_at_failover_limit(c, group) &&
+	       (record->cause == CAUSE_FAILURE || record->cause == CAUSE_MONITOR);
+}
+
+static bool needs_manual_failover(const struct core *c, uint16_t group)
+{
+	uint8_t cause = c->desired.groups[group].cause;
+
+	if (!c->cfg.groups[group].failover_manual)
+		return false;
+	if (cause == CAUSE_GATE) /* It may restart only on the node where it ran (M8). */
+		return placement_select_node(c, group) != c->desired.groups[group].target;
+	return cause == CAUSE_FAILOVER || cause == CAUSE_FAILURE || cause == CAUSE_MONITOR;
+}
+
+enum group_block placement_blocking_reason(const struct core *c, uint16_t group, uint16_t *ret_for)
+{
+	*ret_for = UINT16_MAX;
+	if (!site_group_may_be_placed(c, group))
+		return GROUP_BLOCK_SITE;
+	if (config_pause_is_active(c, group))
+		return GROUP_BLOCK_CONFIG_CHANGE;
+	/* Nothing starts automatically in maintenance mode (O1). */
+	if (core_in_maintenance_mode(c) && !c->groups.entries[group].in_transit)
+		return GROUP_BLOCK_SUSPENDED;
+	if (c->desired.groups[group].failovers == FAILOVERS_HALTED)
+		return GROUP_BLOCK_HALTED;
+	if (is_blocked_by_failover_limit(c, group))
+		return GROUP_BLOCK_LIMIT;
+	if (needs_manual_failover(c, group))
+		return GROUP_BLOCK_MANUAL;
+	if (placement_disk_in_use_nodes(c, group))
+		return GROUP_BLOCK_IN_USE;
+	enum group_block block = ordering_start_block(c, group, ret_for);
+	if (block != GROUP_BLOCK_NONE || placement_select_node(c, group) != NODE_NONE)
+		return block;
+	if (placement_awaits_unresponsive(c, group))
+		return GROUP_BLOCK_UNRESPONSIVE;
+	static const enum group_block left_out[] = {GROUP_BLOCK_UNCHECKED, GROUP_BLOCK_EXCLUDED,
+						    GROUP_BLOCK_MONITOR_ERROR, GROUP_BLOCK_MISSING,
+						    GROUP_BLOCK_DATA};
+	for (size_t i = 0; i < sizeof left_out / sizeof *left_out; i++)
+		if (placement_nodes_blocked_by(c, group, left_out[i]))
+			return left_out[i];
+	return GROUP_BLOCK_NONE;
+}

@@ -1,0 +1,191 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_AGENT_CORE_QUORUM_H
+#define HF_AGENT_CORE_QUORUM_H
+
+/* Votes, tiebreakers, leases and the confirmation that a node is down. */
+
+#include "agent/core/state.h"
+
+/* ---- agent/core/quorum/arbiter.c: quorum for two nodes with an arbiter ---- */
+bool arbiter_gives_quorum(const struct core *c); /* Whether this node alone may form a view (A3). */
+ha_time arbiter_lease_until(const struct core *c);
+ha_time arbiter_lease_limit(const struct core *c);
+bool arbiter_in_single_node_view(const struct core *c);
+bool arbiter_is_view_superseded(const struct core *c, const struct view *v);
+/* Returns the lowest epoch from `epoch` on that this node may propose (A4). */
+uint64_t arbiter_next_local_epoch(const struct core *c, uint64_t epoch);
+/* Whether the group may keep running here, even if the peer runs it too (A8). */
+bool arbiter_may_keep_group(const struct core *c, uint16_t group);
+void arbiter_update_quorum_state(struct core *c);
+ha_time arbiter_next_deadline(const struct core *c);
+bool arbiter_group_has_fip(const struct core *c, uint16_t group);
+void arbiter_record_ping_reply(struct core *c, const struct core_event *event);
+bool arbiter_peer_has_left(const struct core *c);
+/* Whether authenticated heartbeats of the peer arrive, verified or not. */
+bool arbiter_receives_peer_heartbeats(const struct core *c);
+/*
+ * Whether this node stopped cleanly, and so may take no group until it has heard from its peer
+ * (A12).
+ */
+bool arbiter_must_await_peer(const struct core *c);
+bool arbiter_may_announce_stop(const struct core *c);
+/* Whether a write of the stop mark is outstanding. */
+bool arbiter_stop_mark_is_pending(const struct core *c);
+/*
+ * The first function records that an administrator has confirmed the peer off. The second tells
+ * whether that confirmation is still in force (A13).
+ */
+void arbiter_on_admin_confirm(struct core *c);
+bool arbiter_ignores_probe_replies(const struct core *c);
+
+/* ---- agent/core/quorum/qdisk_lock.c: queries about the quorum disk lock ---- */
+uint64_t qdisk_lock_duration_us(const struct core *c);
+uint64_t qdisk_cycle_interval_us(const struct core *c); /* time between two I/O cycles */
+/* Whether this node holds the lock against all nodes in `outside` (B5). */
+bool qdisk_lock_is_held(const struct core *c, node_mask outside);
+/* The same, with more than half of the lock's duration left (B10). */
+bool qdisk_lock_has_time_left(const struct core *c, node_mask outside);
+/* Whether the lease still depends on the lock during a membership change (J4). */
+bool qdisk_lock_delays_member_change(const struct core *c);
+/* Whether peers need not wait for our lock to expire, as far as this node can tell. */
+bool qdisk_lock_is_released(const struct core *c);
+
+/* ---- agent/core/quorum/votes.c: node sets and their votes; removed nodes are in no set (J8) ---- */
+void votes_load_from_config(struct core *c); /* Call this after the configuration has changed. */
+node_mask votes_all_nodes(const struct core *c);
+uint32_t votes_sum(const struct core *c, node_mask mask);
+node_mask votes_voting_nodes(const struct core *c);
+bool votes_is_majority(const struct core *c, node_mask mask);
+/* Whether lease expiry is not enough to confirm a node down (Q4, J9). */
+bool votes_takeover_needs_fencing(const struct core *c);
+/* Whether fencing decides an even split (X8, J9). */
+bool votes_fencing_decides_split(const struct core *c);
+/* Whether `mask` has exactly half of the votes, and fencing decides such a split (X8). */
+bool votes_is_fencing_split(const struct core *c, node_mask mask);
+/*
+ * Whether `mask` has exactly half of the votes, and fencing or the quorum disk can make that enough
+ * (B10).
+ */
+bool votes_is_decidable_half(const struct core *c, node_mask mask);
+/*
+ * Whether `mask` is such a half, and this node holds the disk lock against all other nodes. That is
+ * enough for a lease.
+ */
+bool votes_is_half_with_disk_lock(const struct core *c, node_mask mask);
+/*
+ * Whether `mask` is a majority, or a half whose other half is discounted (X9) or locked out by the
+ * quorum disk (B10).
+ */
+bool votes_is_quorate(const struct core *c, node_mask mask);
+/* Whether `staying` would keep quorum if all other members left gracefully. */
+bool votes_keep_quorum_after_leave(const struct core *c, node_mask staying);
+
+/* ---- agent/core/quorum/down_confirm.c: confirming that an absent node runs nothing ---- */
+/*
+ * Records that `incarnation` of `target` and all earlier ones have ended, and that the node was off
+ * at some point after `at`.
+ */
+void down_record_node_off(struct core *c, uint8_t target, uint64_t incarnation, ha_time at);
+enum down_confirmation down_get_confirmation(const struct core *c, unsigned int a, ha_time *ret_at);
+/* Whether the BPF filter of absent node `a` blocks its floating IPs (Q6). */
+bool down_fips_are_blocked(const struct core *c, unsigned int a);
+/* With an arbiter: returns how long the peer's lease may last unobserved (A5). */
+uint64_t down_arbiter_wait_us(const struct core *c);
+/* Updates the set of nodes that report that they run nothing (Q5). */
+void down_update_released_nodes(struct core *c);
+/* With takeover = "fence": returns the absent nodes that only fencing can confirm down (G3). */
+node_mask down_nodes_needing_fencing(const struct core *c);
+/* Whether all `nodes` are confirmed down (J8). */
+bool down_all_confirmed(const struct core *c, node_mask nodes);
+/* The same, but lease expiry is not enough (J9). */
+bool down_all_confirmed_stopped(const struct core *c, node_mask nodes);
+
+/* ---- agent/core/quorum/even_split.c: even splits ---- */
+/* Whether `mask` has half of the votes, and that is enough for this node's lease (L9). */
+bool split_half_sustains_lease(const struct core *c, node_mask mask);
+void split_discount_down_voters(struct core *c);
+void split_restore_votes(struct core *c, node_mask members);
+void split_reset_state(struct core *c);
+/* Applies an administrator's confirmation that a node is off. Returns an enum reply_code. */
+uint8_t split_handle_admin_confirm(struct core *c, const struct request *r);
+
+/* ---- agent/core/quorum/arbiter_probe.c: probing whether floating IPs are in use ---- */
+/*
+ * Whether the arbiter rules allow the group to start here. Always true except in a single-node view
+ * (A5, A6).
+ */
+bool address_probe_allows_start(const struct core *c, uint16_t group);
+void address_probe_on_ping_reply(struct core *c, const struct core_event *event);
+void address_probe_on_result(struct core *c, const struct core_event *event);
+void address_probe_finish_round(struct core *c); /* Call this before groups are placed. */
+void address_probe_schedule(struct core *c);	 /* Call this at the end of a step. */
+
+/* ---- agent/core/quorum/lease.c: leases ---- */
+void lease_end_if_expired(struct core *c);
+void lease_apply_bpf_grants(struct core *c, const struct core_event *event, uint64_t elapsed_us);
+/* Records a grant from `node` for one of our stamps. */
+void lease_record_grant(struct core *c, uint8_t node, ha_time stamp, uint64_t lease_us);
+void lease_acquire_or_extend(struct core *c);
+void lease_apply_heartbeat_grant(struct core *c, uint8_t node,
+				 const struct heartbeat_header *header);
+void lease_check_for_exclusion(struct core *c, uint8_t node, const struct heartbeat_header *header);
+/*
+ * Returns whether a record from `node` is newer than ours. If it is, also records its epoch, which
+ * ends our lease if we never promised that epoch (N1, L6).
+ */
+bool lease_check_newer_record(struct core *c, uint8_t node, const struct record_version *theirs,
+			      const struct record_version *ours);
+void lease_terminate(struct core *c);
+/* Ends our lease, because `node` has installed a view of this epoch without us. */
+void lease_end_on_exclusion(struct core *c, uint8_t node, uint64_t epoch);
+/*
+ * Whether this node may grant `node` a lease (L1). lease_is_granted_to() also checks the stamp and
+ * the peer's lease epoch (L8).
+ */
+bool lease_may_grant(const struct core *c, unsigned int node);
+bool lease_is_granted_to(const struct core *c, unsigned int node);
+
+/* ---- agent/core/quorum/qdisk_priority.c: which half of an even split continues (X10, B10a) ---- */
+/* Returns the nodes on this side if they have exactly half of the votes, otherwise 0. */
+node_mask split_find_local_half(const struct core *c);
+/* Whether one of `nodes` could run a group that should be online, or no group should be. */
+bool split_half_can_serve(const struct core *c, node_mask nodes);
+/* The same, counting only those of `nodes` that write to the quorum disk. */
+bool split_writers_can_serve(const struct core *c, node_mask nodes);
+/* Returns the node that proposes the view of `nodes` (V2). */
+uint8_t split_choose_proposer(const struct core *c, node_mask nodes);
+/*
+ * Whether this half has priority because it owns more groups, according to the records that both
+ * halves know.
+ */
+bool split_half_has_priority(const struct core *c, node_mask half);
+/*
+ * Returns the time from which this node has listened long enough to know which peers are
+ * unreachable.
+ */
+ha_time split_listening_done_at(const struct core *c);
+/* the earliest time to claim the lock, if nothing else prevents it */
+ha_time split_lock_claim_time(const struct core *c);
+ha_time split_next_deadline(const struct core *c);
+
+/* ---- agent/core/quorum/qdisk_slots.c: the slots of other nodes on the quorum disk ---- */
+void qdisk_on_peer_slot(struct core *c, unsigned int n, const struct qdisk_heartbeat *slot);
+void qdisk_evaluate_peer_slots(struct core *c);
+/* Returns when the lock that `n` has recorded no longer prevents a claim (B6, step 1). */
+ha_time qdisk_peer_lock_expiry(const struct core *c, unsigned int n);
+/*
+ * Continues from the slot that our previous incarnation left (B9). Returns 1 when done, 0 if not
+ * yet, and -EBUSY if another machine writes to the slot.
+ */
+_must_check_ int qdisk_inherit_local_slot(struct core *c, const struct qdisk_heartbeat *slot);
+
+/* ---- agent/core/quorum/qdisk.c: acquiring and renewing the quorum disk lock ---- */
+void qdisk_on_peer_records(struct core *c, const struct core_event *event);
+void qdisk_on_cycle_done(struct core *c, const struct core_event *event);
+void qdisk_update_state(struct core *c);
+void qdisk_start_cycle_if_due(struct core *c);
+/* After a hot restart, the result of the cycle in progress is lost. */
+void qdisk_after_hot_restart(struct core *c);
+ha_time qdisk_next_deadline(const struct core *c);
+
+#endif

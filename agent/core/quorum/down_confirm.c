@@ -1,0 +1,304 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * Confirms that an absent node runs nothing, which every takeover requires (Q1 to Q6). In this
+ * file, `a` is the absent node and `b` is a member.
+ */
+#include "agent/core/state.h"
+
+/*
+ * Returns when the grants from `b` to `a` have expired, according to the newest heartbeat of `b`.
+ * The largest value of the field means that no end is known.
+ */
+static ha_time reported_grant_expiry(const struct core *c, unsigned int b, unsigned int a)
+{
+	const struct peer *p = &c->peers[b];
+	uint32_t expiry_us = p->header.peer[a].grant_expiry_us;
+
+	if (is_self(c, b))
+		return c->peers[a].grant_expiry;
+	return expiry_us == UINT32_MAX ? HA_TIME_NEVER : ha_time_add(p->header_received, expiry_us);
+}
+
+/*
+ * Sets *ret_at to the time at which the grants of all members to `a` have expired. Returns false if
+ * a member has not reported that in this view yet (Q1).
+ */
+static bool get_cluster_grant_expiry(const struct core *c, unsigned int a, ha_time *ret_at)
+{
+	ha_time at = HA_TIME_ZERO;
+	unsigned int b;
+
+	if (node_mask_has(c->bpf.delegated, a)) {
+		/*
+		 * Our BPF responder may be granting to it right now, until the revocation is
+		 * confirmed (K9).
+		 */
+		*ret_at = ha_time_add(c->now, lease_expiry_wait_us(c, c->bpf.longest_lease_us));
+		return true;
+	}
+	node_mask_for_each (b, local_hb(c)->installed.members) {
+		if (!node_has_accepted_view(c, b))
+			return false;
+		at = ha_time_max(at, reported_grant_expiry(c, b, a));
+	}
+	*ret_at = at;
+	return true;
+}
+
+/*
+ * A member that has seen no incarnation of `a` since it started may have dealt with one before.
+ * Where lease expiry does not count, that incarnation has ended only if `a` was off at some point
+ * after the member's start (Q4).
+ */
+static bool was_off_since_member_start(const struct core *c, unsigned int a, unsigned int b)
+{
+	ha_time start = c->peers[b].incarnation_since;
+
+	return c->peers[a].fenced_at.us && ha_time_reached(start, c->peers[a].fenced_at);
+}
+
+/*
+ * Given that `incarnation` of `a` has ended, sets *ret_at to the time from which no member can have
+ * a grant to a later one (Q2, Q3). Returns false if that cannot be established. A member that has
+ * seen no incarnation since it started may have granted before its start (L5).
+ */
+static bool get_incarnation_end_time(const struct core *c, unsigned int a, uint64_t incarnation,
+				     ha_time *ret_at)
+{
+	const struct peer *absent = &c->peers[a];
+	bool needs_off = votes_takeover_needs_fencing(c) || !incarnation;
+	ha_time at = HA_TIME_ZERO;
+	unsigned int b;
+
+	if (node_mask_has(c->bpf.delegated,
+			  a)) /* Our BPF responder may be granting to it right now (K9). */
+		return false;
+	node_mask_for_each (b, local_hb(c)->installed.members) {
+		const struct peer *p = &c->peers[b];
+		const struct peer_entry *e = &p->header.peer[a];
+		/* An entry without an age dates from before that member's start (P6). */
+		uint64_t newest = is_self(c, b)		    ? absent->echo_incarnation
+				  : e->age_us != UINT32_MAX ? e->incarnation
+							    : 0;
+
+		if (!node_has_accepted_view(c, b) || newest > incarnation)
+			return false;
+		if (!newest && needs_off && !was_off_since_member_start(c, a, b))
+			return false;
+		at = newest ? at : ha_time_max(at, reported_grant_expiry(c, b, a));
+	}
+	*ret_at = at;
+	return true;
+}
+
+/*
+ * Whether the time from get_incarnation_end_time() has been reached. If it lies in the future,
+ * lowers *ret_at to it.
+ */
+static bool has_incarnation_ended(const struct core *c, unsigned int a, uint64_t incarnation,
+				  ha_time *ret_at)
+{
+	ha_time at;
+
+	if (!get_incarnation_end_time(c, a, incarnation, &at))
+		return false;
+	if (ha_time_reached(at, c->now))
+		return true;
+	*ret_at = ha_time_min(*ret_at, at);
+	return false;
+}
+
+/*
+ * Whether `a` reports that it runs nothing and has no view in which it could start again. Its
+ * promised epoch must show that the report is newer than any view that we accepted with it (Q5).
+ */
+static bool reports_holding_nothing(const struct core *c, unsigned int a)
+{
+	const struct peer *p = &c->peers[a];
+	const struct heartbeat_header *h = &p->header;
+
+	return p->reachable && p->verified && !p->mismatch && h->holds_nothing && !h->lease_epoch &&
+	       !h->installed.epoch && !h->accepted.members && h->promised >= p->included;
+}
+
+/*
+ * A node that may only have been fenced from its storage answers for its addresses until its lease
+ * expires (X13).
+ */
+static bool storage_fenced_lease_expired(const struct core *c, unsigned int a, ha_time *ret_at)
+{
+	ha_time at;
+
+	if (!c->cfg.nodes[a].storage_levels)
+		return true;
+	if (!get_cluster_grant_expiry(c, a, &at))
+		return false;
+	if (ha_time_reached(at, c->now))
+		return true;
+	*ret_at = ha_time_min(*ret_at, at);
+	return false;
+}
+
+void down_update_released_nodes(struct core *c)
+{
+	node_mask released = 0;
+	unsigned int a;
+
+	node_mask_for_each (a, votes_all_nodes(c) & ~local_hb(c)->accepted.members &
+				       ~node_bit(c->self))
+		released |= reports_holding_nothing(c, a) ? node_bit(a) : 0;
+	if (released == local_hb(c)->released)
+		return;
+	local_hb(c)->released = released;
+	core_set_pending(c, TODO_PLACE | TODO_AGAIN);
+}
+
+/* Whether the report of `a` is newer than any view that member `b` has accepted with it. */
+static bool member_confirms_release(const struct core *c, unsigned int a, unsigned int b)
+{
+	const struct heartbeat_header *h = &c->peers[b].header;
+
+	if (is_self(c, b))
+		return node_mask_has(local_hb(c)->released, a);
+	/* Either `b` received the report itself, or we did and the epochs show that it is newer. */
+	return node_mask_has(h->released, a) ||
+	       (node_mask_has(local_hb(c)->released, a) &&
+		c->peers[a].header.promised + h->left_out_epochs >= h->accepted.epoch);
+}
+
+/*
+ * Whether so many members confirm the release that the remaining nodes cannot have formed a quorum
+ * that gave `a` a new lease.
+ */
+static bool is_release_confirmed_by_quorum(const struct core *c, unsigned int a)
+{
+	node_mask others = votes_all_nodes(c);
+	unsigned int b;
+
+	node_mask_for_each (b, local_hb(c)->installed.members) {
+		if (node_has_accepted_view(c, b) && member_confirms_release(c, a, b))
+			others &= ~node_bit(b);
+	}
+	return !votes_is_majority(c, others) &&
+	       !(votes_is_decidable_half(c, others) && !qdisk_lock_is_held(c, others));
+}
+
+uint64_t down_arbiter_wait_us(const struct core *c)
+{
+	uint64_t peer_lease_us = c->peers[core_pair_peer(c)].header.lease_us,
+		 longest = c->lease.longest_us;
+
+	longest = longest > local_hb(c)->lease_us ? longest : local_hb(c)->lease_us;
+	return lease_expiry_wait_us(c, peer_lease_us > longest ? peer_lease_us : longest);
+}
+
+/*
+ * In an even split, down confirmations are valid only while the coordinator holds the disk lock
+ * (B11).
+ */
+static bool view_lacks_disk_lock(const struct core *c)
+{
+	return c->cfg.disk_timeout_us && !votes_is_majority(c, local_hb(c)->installed.members) &&
+	       !votes_is_half_with_disk_lock(c, local_hb(c)->installed.members);
+}
+
+bool down_fips_are_blocked(const struct core *c, unsigned int a)
+{
+	return local_hb(c)->installed.epoch &&
+	       c->peers[a].responder.fips_blocked_epoch == local_hb(c)->installed.epoch &&
+	       !votes_takeover_needs_fencing(c) && node_has_same_objects(c, a) &&
+	       !view_lacks_disk_lock(c);
+}
+
+/*
+ * Returns the evidence that absent node `a` runs nothing. If there is none yet, *ret_at is the time
+ * at which lease expiry will provide it, or HA_TIME_NEVER.
+ */
+enum down_confirmation down_get_confirmation(const struct core *c, unsigned int a, ha_time *ret_at)
+{
+	const struct peer *p = &c->peers[a];
+	ha_time at = HA_TIME_NEVER;
+
+	*ret_at = HA_TIME_NEVER;
+	if (!c->cfg.nodes[a].hosts)
+		return DOWN_NEVER_HOSTS;
+	if (view_lacks_disk_lock(c))
+		return DOWN_UNCONFIRMED;
+	if (p->left_incarnation && has_incarnation_ended(c, a, p->left_incarnation, ret_at))
+		return DOWN_LEFT;
+	if (is_release_confirmed_by_quorum(c, a))
+		return DOWN_RELEASED;
+	if (!p->reachable && (p->fenced_incarnation || p->fenced_at.us) &&
+	    has_incarnation_ended(c, a, p->fenced_incarnation, ret_at) &&
+	    storage_fenced_lease_expired(c, a, ret_at))
+		return c->cfg.nodes[a].storage_levels ? DOWN_STORAGE_FENCED : DOWN_FENCED;
+	if (votes_takeover_needs_fencing(c) || !node_has_accepted_view(c, c->self) ||
+	    !get_cluster_grant_expiry(c, a, &at))
+		return DOWN_UNCONFIRMED;
+	/* The arbiter may be extending its lease (A5). */
+	if (c->cfg.arbiter)
+		at = c->arbiter.quorate_since.us
+			     ? ha_time_max(at, ha_time_add(c->arbiter.quorate_since,
+							   down_arbiter_wait_us(c)))
+			     : HA_TIME_NEVER;
+	if (ha_time_reached(at, c->now))
+		return c->cfg.arbiter ? DOWN_BY_ARBITER : DOWN_LEASE_EXPIRED;
+	*ret_at = ha_time_min(*ret_at, at);
+	return DOWN_UNCONFIRMED;
+}
+
+node_mask down_nodes_needing_fencing(const struct core *c)
+{
+	node_mask mask = 0;
+	unsigned int a;
+	ha_time at;
+
+	if (!votes_takeover_needs_fencing(c))
+		return 0;
+	node_mask_for_each (a, votes_all_nodes(c) & ~local_hb(c)->installed.members) {
+		if (down_get_confirmation(c, a, &at) == DOWN_UNCONFIRMED && at.us == UINT64_MAX)
+			mask |= node_bit(a);
+	}
+	return mask;
+}
+
+bool down_all_confirmed(const struct core *c, node_mask nodes)
+{
+	unsigned int n;
+	ha_time at;
+
+	node_mask_for_each (n, nodes) {
+		if (node_mask_has(local_hb(c)->installed.members, n) ||
+		    down_get_confirmation(c, n, &at) == DOWN_UNCONFIRMED)
+			return false;
+	}
+	return true;
+}
+
+bool down_all_confirmed_stopped(const struct core *c, node_mask nodes)
+{
+	unsigned int n;
+	ha_time at;
+
+	node_mask_for_each (n, nodes) {
+		if (!down_implies_stopped(down_get_confirmation(c, n, &at)))
+			return false;
+	}
+	return true;
+}
+
+void down_record_node_off(struct core *c, uint8_t target, uint64_t incarnation, ha_time at)
+{
+	struct peer *p = &c->peers[target];
+
+	/*
+	 * These are two independent facts: all incarnations up to this one have ended, and the node
+	 * was off at that time.
+	 */
+	if (incarnation <= p->fenced_incarnation && !ha_time_before(p->fenced_at, at))
+		return;
+	if (incarnation > p->fenced_incarnation)
+		p->fenced_incarnation = incarnation;
+	p->fenced_at = ha_time_max(p->fenced_at, at);
+	core_set_pending(c, TODO_PLACE | TODO_AGAIN);
+}

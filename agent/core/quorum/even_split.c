@@ -1,0 +1,147 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * Decides when exactly half of the votes is enough (docs/design/fencing.md, X8, X9, X11, L9). For a lease,
+ * all other voters must have shared a view and its records with this incarnation. For a view, each
+ * of them must also be confirmed down, so that its votes can be discounted.
+ */
+#include "agent/core/state.h"
+
+/*
+ * This also holds for a node that has joined a half with an installed view, because some member of
+ * that view has discounted the other voters (L9).
+ */
+bool split_half_sustains_lease(const struct core *c, node_mask mask)
+{
+	if (!votes_is_fencing_split(c, mask))
+		return false;
+	return !(votes_voting_nodes(c) & ~mask & ~c->quorum.synced_peers) ||
+	       (local_hb(c)->installed.epoch && !(local_hb(c)->installed.members & ~mask));
+}
+
+/* Returns the newest incarnation of `n` that this node or any node of its clique has seen (X9). */
+static uint64_t newest_incarnation_in_clique(const struct core *c, unsigned int n)
+{
+	uint64_t newest = c->peers[n].echo_incarnation;
+	unsigned int b;
+
+	node_mask_for_each (b, local_hb(c)->proposed & ~node_bit(c->self)) {
+		const struct peer *p = &c->peers[b];
+
+		if (p->verified && p->header.peer[n].incarnation > newest)
+			newest = p->header.peer[n].incarnation;
+	}
+	return newest;
+}
+
+static bool is_voter_confirmed_down(const struct core *c, unsigned int n)
+{
+	const struct peer *p = &c->peers[n];
+	uint64_t ended = p->left_incarnation > p->fenced_incarnation ? p->left_incarnation
+								     : p->fenced_incarnation;
+
+	/*
+	 * Here, only an administrator's confirmation can mark a node off without a known
+	 * incarnation.
+	 */
+	return (ended || p->fenced_at.us) && newest_incarnation_in_clique(c, n) <= ended &&
+	       (!p->reachable || p->left_incarnation == p->header.incarnation);
+}
+
+/*
+ * A member that has accepted the same view and reports the same records knows every request that
+ * was ever accepted, and so do we (X4). The view alone is not enough, because a header may arrive
+ * before the records.
+ */
+static void record_synced_members(struct core *c)
+{
+	unsigned int n;
+
+	node_mask_for_each (n, local_hb(c)->installed.members & ~node_bit(c->self) &
+				       ~c->quorum.synced_peers) {
+		if (node_has_accepted_view(c, n) && node_has_accepted_view(c, c->self) &&
+		    node_has_same_objects(c, n) &&
+		    c->peers[n].header.desired_digest == local_hb(c)->desired_digest)
+			c->quorum.synced_peers |= node_bit(n);
+	}
+	if (replicas_records_are_current(c))
+		c->replicas.known_peers |= c->quorum.synced_peers;
+}
+
+void split_discount_down_voters(struct core *c)
+{
+	node_mask others;
+	unsigned int n;
+
+	record_synced_members(c);
+	others = votes_voting_nodes(c) & c->quorum.synced_peers & ~local_hb(c)->proposed &
+		 ~c->quorum.discounted;
+	if (!votes_fencing_decides_split(c) || !local_hb(c)->proposed)
+		return;
+	node_mask_for_each (n, others) {
+		const struct peer *p = &c->peers[n];
+
+		if (!is_voter_confirmed_down(c, n))
+			continue;
+		c->quorum.discounted |= node_bit(n);
+		core_set_pending(c, TODO_AGAIN);
+		core_log(c, EVENT_VOTES_WAIVED, (uint8_t)n,
+			 p->left_incarnation >= p->fenced_incarnation ? DOWN_LEFT : DOWN_FENCED,
+			 p->left_incarnation >= p->fenced_incarnation ? p->left_incarnation
+								      : p->fenced_incarnation);
+	}
+}
+
+/*
+ * Called when a view with `members` is accepted. From now on they may learn more than we know, so
+ * their votes count again.
+ */
+void split_restore_votes(struct core *c, node_mask members)
+{
+	c->quorum.discounted &= ~members;
+}
+
+void split_reset_state(struct core *c)
+{
+	c->quorum.discounted = c->quorum.synced_peers = c->quorum.admin_confirmed =
+		c->replicas.known_peers = 0;
+}
+
+/*
+ * After an administrator's confirmation, epochs jump to a block that only this node uses. Records
+ * that the other half writes after a similar confirmation can then never be mistaken for ours. The
+ * block grows with the Unix time in `seconds`, so the half that was confirmed last wins if the
+ * clocks are right (X11).
+ */
+static uint64_t next_private_epoch_block(const struct core *c, uint64_t seconds)
+{
+	uint64_t block = (c->membership.highest_epoch >> CONFIRM_BLOCK_BITS) + 1;
+
+	if (seconds < CONFIRM_SECONDS_MAX && block < seconds * NODES_MAX)
+		block = seconds * NODES_MAX;
+
+	while (block % NODES_MAX != c->self)
+		block++;
+	return block << CONFIRM_BLOCK_BITS;
+}
+
+uint8_t split_handle_admin_confirm(struct core *c, const struct request *r)
+{
+	struct peer *p = &c->peers[r->target];
+	uint64_t incarnation = node_newest_known_incarnation(c, r->target);
+
+	if (is_self(c, r->target))
+		return REPLY_BAD_TARGET;
+	/* rule A13: heartbeats in one direction, or a kernel with a lease, show that it runs */
+	if (p->reachable || (c->cfg.arbiter && (arbiter_receives_peer_heartbeats(c) ||
+						(p->responder.paths && p->responder.lease_valid))))
+		return REPLY_TARGET_UP;
+	down_record_node_off(c, r->target, incarnation, c->now);
+	if (votes_fencing_decides_split(c) && !node_mask_has(c->quorum.synced_peers, r->target))
+		c->membership.highest_epoch = next_private_epoch_block(c, r->value);
+	c->quorum.synced_peers |= node_bit(r->target);
+	c->quorum.admin_confirmed |= node_bit(r->target);
+	arbiter_on_admin_confirm(c);
+	core_set_pending(c, TODO_PLACE | TODO_PERSIST | TODO_AGAIN);
+	core_log(c, EVENT_FENCE_BY_PERSON, r->target, incarnation, r->id.number);
+	return REPLY_ACCEPTED;
+}

@@ -1,0 +1,414 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * Leases: the grants that this node gives to its peers, and its own lease, which rests on their
+ * grants (L1 to L8, V6, K7).
+ */
+#include "agent/core/state.h"
+
+/* Uninstalls the view and withdraws its acceptance. The promised epoch stays (V6). */
+static void discard_view(struct core *c)
+{
+	if (local_hb(c)->installed.epoch)
+		core_log(c, EVENT_VIEW_LOST, NODE_NONE, local_hb(c)->installed.members);
+	local_hb(c)->installed = (struct view){.coordinator = NODE_NONE};
+	local_hb(c)->accepted.members = 0;
+	c->desired.recommitted = false;
+	core_set_pending(c, TODO_PLACE);
+}
+
+/*
+ * Whether `node` has no lease, or one that is not older than the last view that excluded it (L8).
+ */
+static bool lease_postdates_exclusion(const struct core *c, unsigned int node)
+{
+	uint64_t epoch = c->peers[node].header.lease_epoch;
+
+	return epoch == 0 || epoch >= lease_exclusion_epoch(c, node);
+}
+
+bool lease_may_grant(const struct core *c, unsigned int node)
+{
+	const struct peer *p = &c->peers[node];
+
+	return c->node.incarnation_stored && !is_self(c, node) && p->reachable && p->verified &&
+	       member_change_grants_count(c, node) &&
+	       node_mask_has(local_hb(c)->accepted.members, node) &&
+	       p->header.incarnation == p->member_incarnation &&
+	       p->header.incarnation == p->echo_incarnation;
+}
+
+/*
+ * Whether the next heartbeat grants `node` a lease. The grant is for the stamp in the peer's
+ * verified header (L1).
+ */
+bool lease_is_granted_to(const struct core *c, unsigned int node)
+{
+	const struct peer *p = &c->peers[node];
+
+	return lease_may_grant(c, node) && p->header.sequence == p->echo_sequence &&
+	       lease_postdates_exclusion(c, node);
+}
+
+/*
+ * Returns the end of the grant from `node`, if that node has accepted the view that is installed
+ * here (L8). Otherwise returns HA_TIME_ZERO.
+ */
+static ha_time in_view_grant_until(const struct core *c, unsigned int node)
+{
+	const struct heartbeat_header *h = &c->peers[node].header;
+	const struct peer_entry *our_entry = &h->peer[c->self];
+
+	if (!node_has_accepted_view(c, node) || !our_entry->grant ||
+	    our_entry->incarnation != local_hb(c)->incarnation ||
+	    !ha_time_before(c->lease.grants_after, our_entry->stamp) ||
+	    !ha_time_reached(our_entry->stamp, c->now))
+		return HA_TIME_ZERO;
+	return ha_time_add(our_entry->stamp, h->lease_us);
+}
+
+/*
+ * Returns the time until which this node and its granters satisfy `enough`, or HA_TIME_ZERO if they
+ * do not. `until_by` is indexed by node, and this node's entry is ignored.
+ */
+static ha_time sufficient_grants_until(const struct core *c, const ha_time until_by[NODES_MAX],
+				       bool (*enough)(const struct core *c, node_mask granting),
+				       node_mask *ret_granting)
+{
+	node_mask granting = node_bit(c->self), remaining = votes_all_nodes(c) & ~granting;
+	ha_time until = HA_TIME_NEVER;
+
+	while (!enough(c, granting)) {
+		unsigned int n, best = NODES_MAX;
+
+		node_mask_for_each (n, remaining) {
+			if (best == NODES_MAX || until_by[n].us > until_by[best].us)
+				best = n;
+		}
+		if (best == NODES_MAX || ha_time_reached(until_by[best], c->now))
+			return HA_TIME_ZERO;
+		until = ha_time_min(until, until_by[best]);
+		granting |= node_bit(best);
+		remaining &= ~node_bit(best);
+	}
+	*ret_granting = granting;
+	return until;
+}
+
+static ha_time majority_grants_until(const struct core *c, const ha_time until_by[NODES_MAX],
+				     node_mask *ret_granting)
+{
+	return sufficient_grants_until(c, until_by, votes_is_majority, ret_granting);
+}
+
+/* Counts only the grants from our half, and ends no later than the disk lock (B10). */
+static ha_time disk_lock_lease_until(const struct core *c, const ha_time until_by[NODES_MAX],
+				     node_mask *ret_granting)
+{
+	ha_time half_by[NODES_MAX];
+
+	for (uint8_t n = 0; n < c->cfg.n_nodes; n++)
+		half_by[n] = node_mask_has(c->qdisk.against, n) ? HA_TIME_ZERO : until_by[n];
+	return ha_time_min(
+		sufficient_grants_until(c, half_by, votes_is_half_with_disk_lock, ret_granting),
+		c->qdisk.lock_until);
+}
+
+/*
+ * Returns the end of a lease without a majority (L9, A3, B10). Only the daemon can extend such a
+ * lease, so it lasts no longer than peers wait for an unresponsive daemon.
+ */
+static ha_time even_split_lease_until(const struct core *c, const ha_time until_by[NODES_MAX],
+				      node_mask *ret_granting)
+{
+	uint64_t self_grant_us = local_hb(c)->lease_us;
+	ha_time until;
+
+	if (!votes_fencing_decides_split(c) && !c->cfg.disk_timeout_us) {
+		*ret_granting = node_bit(c->self);
+		return arbiter_lease_until(c);
+	}
+	if (self_grant_us < c->cfg.stall_timeout_us)
+		self_grant_us = c->cfg.stall_timeout_us;
+	until = c->cfg.disk_timeout_us
+			? disk_lock_lease_until(c, until_by, ret_granting)
+			: sufficient_grants_until(c, until_by, split_half_sustains_lease,
+						  ret_granting);
+	return ha_time_min(until, ha_time_add(c->now, self_grant_us));
+}
+
+/*
+ * With a quorum disk, a lease that a majority supports does not rely on the lock, so that the lock
+ * can be released or lost (B10b).
+ */
+static bool needs_even_split_lease(const struct core *c)
+{
+	if (!c->cfg.disk_timeout_us)
+		return true;
+	return (c->qdisk.half || !votes_is_majority(c, local_hb(c)->installed.members)) &&
+	       ha_time_since(c->lease.quorum_until, c->now) < local_hb(c)->lease_us / 2;
+}
+
+static node_mask peers_still_granting(const struct core *c)
+{
+	node_mask mask = 0;
+
+	for (uint8_t n = 0; n < c->cfg.n_nodes; n++)
+		mask |= ha_time_before(c->now, c->peers[n].lease_until) ? node_bit(n) : 0;
+	return mask;
+}
+
+/*
+ * After this, the node may run nothing, and only a new view can give it a lease again (L3, L7, V6).
+ */
+void lease_terminate(struct core *c)
+{
+	final_action_on_quorum_loss(c);
+	c->lease.number += c->lease.valid;
+	c->lease.valid = c->lease.by_even_split = false;
+	c->lease.until = c->lease.quorum_until = HA_TIME_ZERO;
+	local_hb(c)->lease_epoch = 0;
+	c->lease.grants_after = c->now;
+	/* Groups that failed here before the node lost its lease may be tried here again (G6). */
+	for (uint16_t g = 0; g < c->cfg.n_groups; g++) {
+		c->groups.entries[g].failed_attempt = 0;
+		c->groups.entries[g].halted = false;
+	}
+	for (uint8_t n = 0; n < c->cfg.n_nodes; n++)
+		c->peers[n].lease_until = HA_TIME_ZERO;
+	discard_view(c);
+	core_set_pending(c, TODO_GROUPS | TODO_AGAIN);
+}
+
+/*
+ * Ends the lease because a newer view excludes this node (L6). A machine that was paused may also
+ * wrongly believe that it holds the disk lock, but the newer view either has the lock or needs
+ * none.
+ */
+void lease_end_on_exclusion(struct core *c, uint8_t node, uint64_t epoch)
+{
+	core_log(c, EVENT_LEASE_REFUSED, node, epoch);
+	if (c->qdisk.lock_until.us)
+		core_log(c, EVENT_DISK_HOLD_LOST, c->self, 1);
+	/* until a disk cycle shows that the lock is still ours */
+	c->qdisk.lock_until = HA_TIME_ZERO;
+	lease_terminate(c);
+}
+
+void lease_end_if_expired(struct core *c)
+{
+	if (!c->lease.valid || ha_time_before(c->now, c->lease.until))
+		return;
+	core_log(c, EVENT_LEASE_EXPIRED, NODE_NONE, ha_time_since(c->now, c->lease.until),
+		 peers_still_granting(c));
+	lease_terminate(c);
+}
+
+void lease_record_grant(struct core *c, uint8_t node, ha_time stamp, uint64_t lease_us)
+{
+	struct peer *p = &c->peers[node];
+
+	/*
+	 * Ignore grants for stamps from before the current lease (L2, L7), and stamps from the
+	 * future, which cannot be ours.
+	 */
+	if (ha_time_reached(stamp, c->now) && ha_time_before(c->lease.grants_after, stamp))
+		p->lease_until = ha_time_max(p->lease_until, ha_time_add(stamp, lease_us));
+}
+
+void lease_apply_heartbeat_grant(struct core *c, uint8_t node,
+				 const struct heartbeat_header *header)
+{
+	const struct peer_entry *our_entry = &header->peer[c->self];
+
+	if (our_entry->grant && node_mask_has(header->accepted.members, c->self))
+		lease_record_grant(c, node, our_entry->stamp, header->lease_us);
+}
+
+/*
+ * A record from an epoch that we never promised comes from a view that was installed without us
+ * (L6).
+ */
+bool lease_check_newer_record(struct core *c, uint8_t node, const struct record_version *theirs,
+			      const struct record_version *ours)
+{
+	if (record_version_compare(theirs, ours) <= 0)
+		return false;
+	/*
+	 * With an arbiter, it may come from the peer's single-node view, which is no quorum against
+	 * us (A4).
+	 */
+	if (local_hb(c)->installed.epoch && theirs->epoch > local_hb(c)->promised &&
+	    !c->cfg.arbiter)
+		lease_end_on_exclusion(c, node, theirs->epoch);
+	records_observe_epoch(c, theirs->epoch);
+	return true;
+}
+
+/*
+ * Only an installed view without this node ends its lease (L6). A view that is merely accepted may
+ * be the proposal of a node that has long been outside, which no other node will follow.
+ */
+void lease_check_for_exclusion(struct core *c, uint8_t node, const struct heartbeat_header *header)
+{
+	if (c->cfg.arbiter || !local_hb(c)->installed.epoch ||
+	    node_mask_has(header->installed.members, c->self) ||
+	    header->installed.epoch <= local_hb(c)->installed.epoch)
+		return;
+	lease_end_on_exclusion(c, node, header->installed.epoch);
+}
+
+/*
+ * A lease begins, or moves to a newer epoch, only through grants from nodes that have accepted that
+ * view (L8).
+ */
+static void try_acquire_lease(struct core *c)
+{
+	ha_time until_by[NODES_MAX] = {{0}}, until;
+	node_mask granting = 0;
+
+	if (!node_has_accepted_view(c, c->self) ||
+	    local_hb(c)->installed.epoch != local_hb(c)->promised ||
+	    local_hb(c)->lease_epoch == local_hb(c)->installed.epoch ||
+	    (!c->lease.valid && !node_local_groups_offline(c)))
+		return;
+	for (uint8_t n = 0; n < c->cfg.n_nodes; n++)
+		until_by[n] = is_self(c, n) ? HA_TIME_ZERO : in_view_grant_until(c, n);
+	until = majority_grants_until(c, until_by, &granting);
+	c->lease.quorum_until = ha_time_max(c->lease.quorum_until, until);
+	if (!until.us)
+		until = even_split_lease_until(c, until_by, &granting);
+	if (!until.us)
+		return;
+	local_hb(c)->lease_epoch = local_hb(c)->installed.epoch;
+	c->lease.until = ha_time_max(c->lease.until, until);
+	if (c->lease.valid)
+		return;
+	c->lease.valid = true;
+	c->lease.number++;
+	/*
+	 * Earlier grants were made to a node that reported no lease, and must not extend this one
+	 * (L7).
+	 */
+	c->lease.grants_after = c->now;
+	for (uint8_t n = 0; n < c->cfg.n_nodes; n++)
+		c->peers[n].lease_until = HA_TIME_ZERO;
+	core_set_pending(c, TODO_GROUPS | TODO_AGAIN);
+	core_log(c, EVENT_LEASE_VALID, NODE_NONE,
+		 until.us == UINT64_MAX ? 0 : ha_time_since(until, c->now), granting);
+}
+
+static void extend_lease_in_even_split(struct core *c, const ha_time until_by[NODES_MAX])
+{
+	node_mask granting = 0;
+	ha_time until = even_split_lease_until(c, until_by, &granting);
+
+	/* Extend in large steps, because each one updates the BPF datapath. */
+	if (ha_time_since(until, c->now) / 2 > ha_time_since(c->lease.until, c->now))
+		c->lease.until = until;
+	/* Rule A20: a lease that is about to end uses all that the arbiter's last reply allows. */
+	if (c->cfg.arbiter && ha_time_since(c->lease.until, c->now) < 2 * c->cfg.interval_us)
+		c->lease.until = ha_time_max(c->lease.until, until);
+}
+
+/* Records and logs whether only half of the votes support the lease. */
+static void update_even_split_flag(struct core *c)
+{
+	bool by_even_split = ha_time_reached(c->lease.quorum_until, c->now);
+
+	if (by_even_split == c->lease.by_even_split || ha_time_reached(c->lease.until, c->now))
+		return;
+	core_log(c, EVENT_LEASE_BY_HALF, NODE_NONE,
+		 by_even_split && c->cfg.arbiter ? 2 : by_even_split);
+	c->lease.by_even_split = by_even_split;
+	core_set_pending(c, TODO_GROUPS);
+}
+
+/*
+ * Any grant extends a valid lease (L3). The lease is shortened only by lease_terminate(), and when
+ * the peer of a pair returns (K16a).
+ */
+static void extend_lease(struct core *c)
+{
+	ha_time until_by[NODES_MAX] = {{0}}, until;
+	node_mask granting = 0;
+
+	if (!c->lease.valid)
+		return;
+	for (uint8_t n = 0; n < c->cfg.n_nodes; n++)
+		until_by[n] = c->peers[n].lease_until;
+	until = majority_grants_until(c, until_by, &granting);
+	c->lease.until = ha_time_max(c->lease.until, until);
+	c->lease.quorum_until = ha_time_max(c->lease.quorum_until, until);
+	if (needs_even_split_lease(c))
+		extend_lease_in_even_split(c, until_by);
+	c->lease.until = ha_time_min(c->lease.until, arbiter_lease_limit(c));
+	update_even_split_flag(c);
+}
+
+/*
+ * Applies the grants that the BPF datapath received while this daemon did not run. This must
+ * precede the expiry check. The datapath accepts grants only while the lease is valid, so the lease
+ * had no gap (K7).
+ */
+void lease_apply_bpf_grants(struct core *c, const struct core_event *event, uint64_t elapsed_us)
+{
+	bool over = ha_time_reached(c->lease.until, c->now);
+	uint64_t over_us = ha_time_since(c->now, c->lease.until);
+
+	if (!c->lease.valid || event->kernel.lease != c->lease.number)
+		return;
+	if (event->kernel.refused_epoch) { /* A newer view has excluded this node (K5). */
+		lease_end_on_exclusion(c, event->kernel.refused_by, event->kernel.refused_epoch);
+		return;
+	}
+	for (uint8_t n = 0; n < c->cfg.n_nodes; n++) {
+		struct peer *p = &c->peers[n];
+
+		if (!is_self(c, n))
+			p->lease_until = ha_time_max(p->lease_until, event->kernel.until[n]);
+	}
+	extend_lease(c);
+	if (!over || core_is_offload_idle(c) || ha_time_reached(c->lease.until, c->now))
+		return;
+	core_log(c, EVENT_LEASE_KEPT, NODE_NONE, elapsed_us, over_us, peers_still_granting(c));
+}
+
+/*
+ * The BPF datapath enforces this time even if no daemon runs, so it must not be later than the end
+ * of the site lease (docs/design/sites.md, Z3). Once the site lease has ended, the daemon stops the
+ * affected groups.
+ */
+static ha_time lease_end_for_datapath(const struct core *c)
+{
+	ha_time site = c->cfg.site_lease_us ? site_lease_end(c) : HA_TIME_ZERO;
+
+	return ha_time_before(c->now, site) ? ha_time_min(site, c->lease.until) : c->lease.until;
+}
+
+/* Passes each change of the lease to the drivers and the BPF datapath (K2). */
+static void publish_lease_change(struct core *c)
+{
+	uint64_t installed = local_hb(c)->installed.epoch;
+
+	if (c->lease.reported.until.us == lease_end_for_datapath(c).us &&
+	    c->lease.reported.number == c->lease.number &&
+	    c->lease.reported.epoch == local_hb(c)->lease_epoch &&
+	    c->lease.reported.installed == installed)
+		return;
+	c->lease.reported.until = lease_end_for_datapath(c);
+	c->lease.reported.number = c->lease.number;
+	c->lease.reported.epoch = local_hb(c)->lease_epoch;
+	c->lease.reported.installed = installed;
+	struct core_action *a = core_emit_action(c, CORE_ACTION_LEASE);
+	a->lease.until = c->lease.reported.until;
+	a->lease.number = c->lease.number;
+	a->lease.epoch = local_hb(c)->lease_epoch;
+	a->lease.installed = installed;
+}
+
+void lease_acquire_or_extend(struct core *c)
+{
+	try_acquire_lease(c);
+	extend_lease(c);
+	publish_lease_change(c);
+}

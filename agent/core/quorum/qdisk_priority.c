@@ -1,0 +1,212 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * Detects an even split, and decides which half claims the quorum disk lock first (docs/design/disk.md,
+ * B10a). Priority goes to the half that runs the services now and could continue to.
+ */
+#include "agent/core/state.h"
+
+static bool node_could_run_group(const struct core *c, uint16_t group, unsigned int node)
+{
+	/* A starting node still has to stop its orphans. */
+	return c->peers[node].header.mode != NODE_MODE_STARTING &&
+	       !placement_has_unmet_prereq(c, group, node) &&
+	       !placement_is_banned_by_monitor(c, group, node) &&
+	       !node_has_failed_group(c, group, node) && replicas_up_to_date_on(c, group, node) &&
+	       c->peers[node].groups[group].state != GROUP_STOP_FAILED;
+}
+
+/*
+ * This node counts while it holds the lock, because a disk that has just failed may recover before
+ * the lock expires.
+ */
+static node_mask get_disk_writers(const struct core *c)
+{
+	bool here = c->qdisk.state == QDISK_STATE_OK || c->qdisk.lock_until.us;
+
+	return c->qdisk.writers | (here ? node_bit(c->self) : 0);
+}
+
+bool split_half_can_serve(const struct core *c, node_mask nodes)
+{
+	bool any = false;
+	unsigned int n;
+
+	for (uint16_t g = 0; g < c->cfg.n_groups; g++) {
+		if (c->desired.groups[g].target_state != TARGET_ONLINE)
+			continue;
+		node_mask_for_each (n, nodes) {
+			if (placement_group_lists_node(c, g, n) && node_could_run_group(c, g, n))
+				return true;
+		}
+		any = true;
+	}
+	return !any;
+}
+
+/* Only nodes that write to the disk count, because a node without the lock gets no lease (B10). */
+bool split_writers_can_serve(const struct core *c, node_mask nodes)
+{
+	node_mask writers = nodes & get_disk_writers(c);
+
+	return writers && split_half_can_serve(c, writers);
+}
+
+uint8_t split_choose_proposer(const struct core *c, node_mask nodes)
+{
+	node_mask writers = 0;
+	unsigned int n;
+
+	node_mask_for_each (n, votes_is_majority(c, nodes) ? 0 : nodes)
+		writers |= c->peers[n].header.qdisk_ok ? node_bit(n) : 0;
+	return (uint8_t)node_mask_first(writers ? writers : nodes);
+}
+
+bool split_half_has_priority(const struct core *c, node_mask half)
+{
+	int more = 0;
+
+	for (uint16_t g = 0; g < c->cfg.n_groups; g++) {
+		const struct group_desired *record = &c->desired.groups[g];
+
+		if (record->target_state == TARGET_ONLINE && record->owner < c->cfg.n_nodes)
+			more += node_mask_has(half, record->owner) ? 1 : -1;
+	}
+	return more > 0 ||
+	       (more == 0 && node_mask_has(half, node_mask_first(c->membership.configured)));
+}
+
+/* ---- late peers ---- */
+
+/*
+ * Returns how long `n` has been silent or, if longer, by how much its echo of our stamp is older
+ * than usual.
+ */
+static uint64_t time_without_echo_us(const struct core *c, unsigned int n)
+{
+	const struct peer *p = &c->peers[n];
+	uint64_t usual_us = 2 * c->cfg.interval_us;
+	uint64_t echo_us = p->verified ? ha_time_since(c->now, p->header.peer[c->self].stamp) : 0;
+
+	echo_us = echo_us > usual_us ? echo_us - usual_us : 0;
+	return echo_us > p->silence_us ? echo_us : p->silence_us;
+}
+
+/*
+ * The threshold tolerates one lost heartbeat, and leaves time for disk cycles before the lease
+ * expires.
+ */
+static uint64_t late_threshold_us(const struct core *c, unsigned int n, bool first)
+{
+	uint64_t us = c->peers[n].limit_us / 4 * (first ? 2 : 3);
+	uint64_t beats_us = (first ? 2 : 3) * c->cfg.interval_us;
+
+	return us > beats_us ? us : beats_us;
+}
+
+static node_mask get_timely_nodes(const struct core *c, bool first)
+{
+	node_mask mask = local_hb(c)->proposed;
+	unsigned int n;
+
+	node_mask_for_each (n, local_hb(c)->proposed & ~node_bit(c->self)) {
+		if (time_without_echo_us(c, n) >= late_threshold_us(c, n, first))
+			mask &= ~node_bit(n);
+	}
+	return mask;
+}
+
+/* Whether the end of the lease would stop a group here. */
+static bool runs_groups_under_lease(const struct core *c)
+{
+	return c->lease.valid && !node_local_groups_offline(c);
+}
+
+static node_mask find_candidate_half(const struct core *c)
+{
+	node_mask half = local_hb(c)->proposed, first = get_timely_nodes(c, true),
+		  second = get_timely_nodes(c, false);
+
+	if (votes_is_decidable_half(c, half))
+		return half;
+	if (votes_is_decidable_half(c, first) && split_half_has_priority(c, first) &&
+	    split_writers_can_serve(c, first))
+		return first;
+	if (votes_is_decidable_half(c, second) && runs_groups_under_lease(c) &&
+	    split_writers_can_serve(c, second))
+		return second;
+	return 0;
+}
+
+/*
+ * A node that is cut off loses its peers one after another, so all remaining peers must have been
+ * heard recently.
+ */
+static bool is_half_fully_reachable(const struct core *c, node_mask half)
+{
+	unsigned int n;
+
+	node_mask_for_each (n, half & ~node_bit(c->self)) {
+		if (time_without_echo_us(c, n) > c->cfg.interval_us * 3 / 2)
+			return false;
+	}
+	return true;
+}
+
+node_mask split_find_local_half(const struct core *c)
+{
+	node_mask half = find_candidate_half(c);
+
+	return half == c->qdisk.half || is_half_fully_reachable(c, half) ? half : 0;
+}
+
+/* ---- when to claim the lock ---- */
+
+ha_time split_listening_done_at(const struct core *c)
+{
+	return ha_time_add(c->membership.active_since, local_hb(c)->timeout_us);
+}
+
+/*
+ * Two nodes that keep outbidding each other back off for longer each time, except for the lowest
+ * node of the half with priority.
+ */
+static uint64_t claim_backoff_us(const struct core *c, bool first)
+{
+	uint64_t rank =
+		c->self - node_mask_first(c->membership.configured) + (first ? 0U : c->cfg.n_nodes);
+	uint64_t us = c->qdisk.yields * rank * 2 * c->qdisk.took_us,
+		 max_us = c->cfg.disk_timeout_us;
+
+	return us < max_us ? us : max_us;
+}
+
+ha_time split_lock_claim_time(const struct core *c)
+{
+	const struct quorum_disk *d = &c->qdisk;
+	bool first = split_half_has_priority(c, d->half);
+	uint64_t wait_us = first || !votes_is_decidable_half(c, local_hb(c)->proposed)
+				   ? 0
+				   : 2 * c->cfg.interval_us;
+
+	if (!d->can_serve)
+		wait_us = local_hb(c)->timeout_us / 2;
+	return ha_time_add(ha_time_max(split_listening_done_at(c), d->half_since),
+			   wait_us + claim_backoff_us(c, first));
+}
+
+ha_time split_next_deadline(const struct core *c)
+{
+	ha_time at = HA_TIME_NEVER;
+	unsigned int n;
+
+	node_mask_for_each (n, local_hb(c)->proposed & ~node_bit(c->self)) {
+		uint64_t us = time_without_echo_us(c, n);
+
+		for (int first = 0; first < 2; first++)
+			if (us < late_threshold_us(c, n, first))
+				at = ha_time_min(
+					at,
+					ha_time_add(c->now, late_threshold_us(c, n, first) - us));
+	}
+	return at;
+}

@@ -1,0 +1,154 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Counts the votes of node sets, and decides which sets are quorate. */
+#include "agent/core/state.h"
+
+node_mask votes_all_nodes(const struct core *c)
+{
+	return c->membership.configured;
+}
+
+void votes_load_from_config(struct core *c)
+{
+	c->membership.configured = 0;
+	for (uint8_t n = 0; n < c->cfg.n_nodes; n++) {
+		c->membership.configured |= c->cfg.nodes[n].removed ? 0 : node_bit(n);
+		c->quorum.votes[n] = c->cfg.nodes[n].votes;
+	}
+	c->quorum.votes_total = votes_sum(c, c->membership.configured);
+}
+
+uint32_t votes_sum(const struct core *c, node_mask mask)
+{
+	uint32_t votes = 0;
+	unsigned int n;
+
+	node_mask_for_each (n, mask)
+		votes += c->cfg.nodes[n].votes;
+	return votes;
+}
+
+/* Nodes without votes play no part in deciding an even split. */
+node_mask votes_voting_nodes(const struct core *c)
+{
+	node_mask mask = 0;
+
+	for (uint8_t n = 0; n < c->cfg.n_nodes; n++)
+		mask |= c->cfg.nodes[n].votes ? node_bit(n) : 0;
+	return mask;
+}
+
+bool votes_is_majority(const struct core *c, node_mask mask)
+{
+	return votes_sum(c, mask) * 2 > c->quorum.votes_total;
+}
+
+bool votes_takeover_needs_fencing(const struct core *c)
+{
+	return c->cfg.takeover == TAKEOVER_FENCE || c->desired.cluster.changes_takeover;
+}
+
+/*
+ * Whether fencing could decide an even split (X8), regardless of whether the configuration asks for
+ * that.
+ */
+static bool fencing_could_decide_split(const struct core *c)
+{
+	unsigned int n;
+
+	node_mask_for_each (n, votes_all_nodes(c)) {
+		const struct core_node_config *node = &c->cfg.nodes[n];
+
+		if (!node->votes || !node->n_fence_levels || node->storage_levels)
+			return false;
+	}
+	return !c->cfg.disk_timeout_us;
+}
+
+/*
+ * During a membership change only majorities count, because only they are certain to intersect
+ * (J4). If only `takeover` changes, fencing continues to decide, even on nodes that have switched
+ * to leases (J9).
+ */
+bool votes_fencing_decides_split(const struct core *c)
+{
+	if (!c->desired.cluster.changes_members || c->cfg.takeover == TAKEOVER_FENCE)
+		return c->cfg.fence_tie &&
+		       c->desired.cluster.changes_members == c->desired.cluster.changes_takeover;
+	return c->desired.cluster.changes_takeover &&
+	       c->desired.cluster.config_hash == c->cfg.config_hash &&
+	       fencing_could_decide_split(c);
+}
+
+bool votes_is_fencing_split(const struct core *c, node_mask mask)
+{
+	return votes_sum(c, mask) * 2 == c->quorum.votes_total && votes_fencing_decides_split(c);
+}
+
+/*
+ * The disk does not decide during a membership change, except after a pure removal (J4). A change
+ * of `takeover` affects neither the halves nor the disk (J9).
+ */
+static bool qdisk_decides_split(const struct core *c)
+{
+	bool meets =
+		c->reconfig.only_removed && c->desired.cluster.config_hash == c->cfg.config_hash;
+
+	return c->cfg.disk_timeout_us &&
+	       (c->desired.cluster.changes_members == c->desired.cluster.changes_takeover || meets);
+}
+
+bool votes_is_decidable_half(const struct core *c, node_mask mask)
+{
+	return votes_is_fencing_split(c, mask) ||
+	       (qdisk_decides_split(c) && votes_sum(c, mask) * 2 == c->quorum.votes_total);
+}
+
+bool votes_is_half_with_disk_lock(const struct core *c, node_mask mask)
+{
+	return votes_is_decidable_half(c, mask) &&
+	       qdisk_lock_is_held(c, votes_all_nodes(c) & ~mask);
+}
+
+/*
+ * Half of the votes is enough in three cases: every voter of the other half is confirmed down (X9),
+ * this node holds the quorum disk lock (B10), or this node is one of a pair and has the arbiter
+ * (A3).
+ */
+bool votes_is_quorate(const struct core *c, node_mask mask)
+{
+	return votes_is_majority(c, mask) ||
+	       (mask == node_bit(c->self) && arbiter_gives_quorum(c)) ||
+	       (votes_is_fencing_split(c, mask) &&
+		!(votes_voting_nodes(c) & ~mask & ~c->quorum.discounted)) ||
+	       (votes_is_decidable_half(c, mask) &&
+		qdisk_lock_has_time_left(c, votes_all_nodes(c) & ~mask));
+}
+
+/*
+ * Every node of the half must reach the quorum disk, because each needs the lock for its lease
+ * (B10).
+ */
+static bool half_could_take_disk_lock(const struct core *c, node_mask half)
+{
+	unsigned int n;
+
+	node_mask_for_each (n, half) {
+		if (!c->peers[n].header.qdisk_ok || node_mask_has(c->qdisk.on_other_disk, n))
+			return false;
+	}
+	return votes_is_decidable_half(c, half);
+}
+
+/*
+ * The votes of nodes that leave gracefully are discounted (X9, A3). Nodes that are already absent
+ * must have shared a view with this incarnation (L9).
+ */
+bool votes_keep_quorum_after_leave(const struct core *c, node_mask staying)
+{
+	node_mask absent = votes_voting_nodes(c) & ~local_hb(c)->installed.members;
+
+	return votes_is_quorate(c, staying) || c->cfg.arbiter ||
+	       (c->cfg.disk_timeout_us ? half_could_take_disk_lock(c, staying)
+				       : votes_is_fencing_split(c, staying) &&
+						 !(absent & ~c->quorum.synced_peers));
+}

@@ -1,0 +1,355 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * Applies a new configuration to a running core (C4). All state is carried over by name, and the
+ * state of objects that no longer exist is dropped. Indexes change, so a peer's records count again
+ * only when that peer has the new objects too (C3).
+ */
+#include "agent/core/state.h"
+
+#include <errno.h>
+#include <string.h>
+
+/*
+ * Maps each index in the new configuration to the index in the old one, or to UINT16_MAX for a new
+ * object.
+ */
+struct index_map {
+	uint16_t group[GROUPS_MAX], resource[RESOURCES_MAX], monitor[MONITORS_MAX],
+		volume[VOLUMES_MAX];
+};
+
+/*
+ * Whether nodes, votes, links and `takeover` are unchanged. A change of these needs the cluster's
+ * agreement (J3).
+ */
+static bool has_same_membership(const struct core_config *a, const struct core_config *b)
+{
+	if (a->n_nodes != b->n_nodes || a->self != b->self || a->n_links != b->n_links ||
+	    a->takeover != b->takeover || a->arbiter != b->arbiter ||
+	    !a->disk_timeout_us != !b->disk_timeout_us)
+		return false;
+	for (uint8_t n = 0; n < a->n_nodes; n++)
+		if (!object_name_equal(a->nodes[n].name, b->nodes[n].name) ||
+		    a->nodes[n].votes != b->nodes[n].votes ||
+		    a->nodes[n].removed != b->nodes[n].removed ||
+		    a->nodes[n].hosts != b->nodes[n].hosts)
+			return false;
+	return true;
+}
+
+/* Returns the index of the resource with this name in the group with this name, or UINT16_MAX. */
+static uint16_t find_resource_by_name(const struct core_config *cfg, const char *name,
+				      const char *group)
+{
+	for (uint16_t i = 0; i < cfg->n_resources; i++)
+		if (object_name_equal(cfg->resources[i].name, name) &&
+		    object_name_equal(cfg->groups[cfg->resources[i].group].name, group))
+			return i;
+	return UINT16_MAX;
+}
+
+static void build_index_map(const struct core_config *old, const struct core_config *cfg,
+			    struct index_map *map)
+{
+	for (uint16_t g = 0; g < cfg->n_groups; g++)
+		map->group[g] = restore_find_group(old, cfg->groups[g].name);
+	for (uint16_t i = 0; i < cfg->n_resources; i++)
+		map->resource[i] = find_resource_by_name(old, cfg->resources[i].name,
+							 cfg->groups[cfg->resources[i].group].name);
+	for (uint16_t m = 0; m < cfg->n_monitors; m++)
+		map->monitor[m] = restore_find_monitor(old, cfg->monitors[m].name);
+	for (uint16_t v = 0; v < cfg->n_volumes; v++)
+		map->volume[v] = restore_find_volume(old, cfg->volumes[v].name, cfg->volumes[v].id);
+}
+
+/*
+ * A resource that is removed or changes its kind must not be running, because it could no longer be
+ * stopped. One whose stop has failed anyway is dropped with the administrator's consent
+ * (agent/api/config_txn.c).
+ */
+static bool would_drop_running_resource(const struct core *old, const struct core_config *cfg)
+{
+	for (uint16_t i = 0; i < old->cfg.n_resources; i++) {
+		const struct core_resource_config *r = &old->cfg.resources[i];
+		uint16_t now = find_resource_by_name(cfg, r->name, old->cfg.groups[r->group].name);
+
+		if (now != UINT16_MAX && cfg->resources[now].address == r->address)
+			continue;
+		if (old->groups.entries[r->group].run || old->groups.resources[i].operation ||
+		    (old->groups.resources[i].state != RESOURCE_OFFLINE &&
+		     old->groups.resources[i].state != RESOURCE_STOP_FAILED))
+			return true;
+	}
+	return false;
+}
+
+/* The bits are numbered from the group's first resource (G12). */
+static void remap_stopped_bits(const struct core *old, struct core *c, const struct index_map *map,
+			       uint16_t g)
+{
+	const struct group *now = &c->groups.entries[g];
+	uint16_t old_group = map->group[g];
+
+	memset(c->desired.groups[g].stopped, 0, sizeof c->desired.groups[g].stopped);
+	for (uint16_t replica = 0; replica < now->n; replica++) {
+		uint16_t from = map->resource[now->first + replica];
+
+		record_set_resource_stop(
+			&c->desired.groups[g], replica,
+			from != UINT16_MAX &&
+				record_stops_resource(&old->desired.groups[old_group],
+						      from - old->groups.entries[old_group].first));
+	}
+}
+
+/*
+ * Copies each element from its old index to its new one. Elements for new objects are left
+ * unchanged.
+ */
+static void remap_array(void *to, const void *from, size_t size, const uint16_t *map, uint16_t n)
+{
+	for (uint16_t i = 0; i < n; i++)
+		if (map[i] != UINT16_MAX)
+			memcpy((char *)to + i * size, (const char *)from + map[i] * size, size);
+}
+
+static void migrate_group_state(const struct core *old, struct core *c, const struct index_map *map)
+{
+	const struct core_config *cfg = &c->cfg;
+
+	c->arbiter.probing.round.spoiled = true; /* its target may have another index now */
+	remap_array(c->desired.groups, old->desired.groups, sizeof *c->desired.groups, map->group,
+		    cfg->n_groups);
+	for (uint16_t g = 0; g < cfg->n_groups; g++) {
+		uint16_t first = c->groups.entries[g].first, n = c->groups.entries[g].n;
+
+		if (map->group[g] == UINT16_MAX)
+			continue;
+		c->groups.entries[g] = old->groups.entries[map->group[g]];
+		c->groups.entries[g].failed_by = 0; /* Monitor indexes may have changed. */
+		c->groups.entries[g].first = first;
+		c->groups.entries[g].n = n;
+		remap_stopped_bits(old, c, map, g);
+	}
+	remap_array(c->groups.resources, old->groups.resources, sizeof *c->groups.resources,
+		    map->resource, cfg->n_resources);
+	/* The stop program may have changed, so retry failed stops immediately. */
+	for (uint16_t i = 0; i < cfg->n_resources; i++)
+		if (c->groups.resources[i].state == RESOURCE_STOP_FAILED)
+			c->groups.resources[i].deadline = c->now;
+	remap_array(c->desired.monitors, old->desired.monitors, sizeof *c->desired.monitors,
+		    map->monitor, cfg->n_monitors);
+	remap_array(c->monitors.entries, old->monitors.entries, sizeof *c->monitors.entries,
+		    map->monitor, cfg->n_monitors);
+	/* Monitors are restarted, and their last results hold until they report new ones. */
+	for (uint16_t m = 0; m < cfg->n_monitors; m++) {
+		c->monitors.entries[m].untried |= map->monitor[m] == UINT16_MAX;
+		c->monitors.entries[m].run = c->monitors.entries[m].failing =
+			c->monitors.entries[m].result_logged = c->monitors.entries[m].recovery_due =
+				false;
+	}
+}
+
+/*
+ * If this node gains or loses its replica, the old replica's state does not apply any more. Nodes
+ * that no longer have a replica are removed from all masks (U17).
+ */
+static void migrate_replica_state(const struct core *old, struct core *c, uint16_t was, uint16_t v)
+{
+	node_mask replica_nodes = c->cfg.volumes[v].replica_nodes,
+		  before = old->cfg.volumes[was].replica_nodes;
+	struct local_replica *replica = &c->replicas.entries[v];
+
+	if ((replica_nodes ^ before) & node_bit(c->self)) {
+		*replica = (struct local_replica){.maybe_stale_before = replica->maybe_stale_before,
+						  .directive.number = replica->directive.number};
+		return;
+	}
+	replica->report.connected &= replica_nodes;
+	replica->report.in_sync &= replica_nodes;
+	replica->report.promoted &= replica_nodes;
+	replica->previous_up_to_date &= replica_nodes;
+	replica->missing &= replica_nodes;
+	replica->disconnected &= replica_nodes;
+}
+
+/* All directives are sent again, because the volume indexes have changed. */
+static void migrate_volume_state(const struct core *old, struct core *c,
+				 const struct index_map *map)
+{
+	uint16_t n = c->cfg.n_volumes;
+
+	remap_array(c->desired.volumes, old->desired.volumes, sizeof *c->desired.volumes,
+		    map->volume, n);
+	remap_array(c->replicas.entries, old->replicas.entries, sizeof *c->replicas.entries,
+		    map->volume, n);
+	for (uint16_t v = 0; v < n; v++) {
+		c->replicas.entries[v].directive_sent = false;
+		if (map->volume[v] == UINT16_MAX)
+			restore_unarchive_volume_record(c, v);
+		else
+			migrate_replica_state(old, c, map->volume[v], v);
+	}
+	for (uint16_t v = 0; v < old->cfg.n_volumes; v++) {
+		const struct core_volume_config *was = &old->cfg.volumes[v];
+		struct stored_volume_record record = {.id = was->id,
+						      .desired = old->desired.volumes[v]};
+
+		memcpy(record.name, was->name, NAME_SIZE);
+		if (!old->replicas.entries[v].maybe_stale_before &&
+		    restore_find_volume(&c->cfg, was->name, was->id) == UINT16_MAX)
+			restore_archive_volume_record(c, &record);
+	}
+}
+
+/*
+ * New objects have never run on this node. Their state on peers is unknown until reported, which
+ * blocks takeovers.
+ */
+static void migrate_peer_records(const struct core *old, struct core *c,
+				 const struct index_map *map, uint8_t n)
+{
+	const struct core_config *cfg = &c->cfg;
+	const struct peer *from = &old->peers[n];
+	struct peer *p = &c->peers[n];
+
+	memset(p->groups, 0, sizeof p->groups);
+	memset(p->resources, 0, sizeof p->resources);
+	memset(p->monitors, 0, sizeof p->monitors);
+	memset(p->volumes, 0, sizeof p->volumes);
+	for (uint16_t g = 0; is_self(c, n) && g < cfg->n_groups; g++)
+		p->groups[g].state = GROUP_OFFLINE;
+	for (uint16_t i = 0; is_self(c, n) && i < cfg->n_resources; i++)
+		p->resources[i].state = RESOURCE_OFFLINE;
+	remap_array(p->groups, from->groups, sizeof *p->groups, map->group, cfg->n_groups);
+	remap_array(p->resources, from->resources, sizeof *p->resources, map->resource,
+		    cfg->n_resources);
+	remap_array(p->monitors, from->monitors, sizeof *p->monitors, map->monitor,
+		    cfg->n_monitors);
+	remap_array(p->volumes, from->volumes, sizeof *p->volumes, map->volume, cfg->n_volumes);
+	for (uint16_t v = 0; v < cfg->n_volumes; v++)
+		if (map->volume[v] != UINT16_MAX &&
+		    ((cfg->volumes[v].replica_nodes ^
+		      old->cfg.volumes[map->volume[v]].replica_nodes) &
+		     node_bit(n)))
+			p->volumes[v] =
+				(struct volume_observed){.report_seq = p->volumes[v].report_seq};
+	p->observed_digest_stale = true;
+	p->config_differs = p->verified && p->header.config_hash != cfg->config_hash;
+	p->objects_differ = p->verified && p->header.objects_hash != cfg->objects_hash;
+	p->config_since = p->objects_differ_since = c->now;
+}
+
+/* Queued requests refer to objects by index. */
+static void remap_queued_requests(const struct core *old, struct core *c,
+				  const struct index_map *map)
+{
+	for (uint32_t q = 0; q < c->requests.n_queued; q++) {
+		struct request *r = &c->requests.queue[q].request;
+		const struct request *from = &old->requests.queue[q].request;
+		bool monitor =
+			r->kind >= REQUEST_MONITOR_SUSPEND && r->kind <= REQUEST_MONITOR_UNFAIL;
+		bool volume = r->kind == REQUEST_VOLUME_PROMOTE;
+
+		r->group = r->object = UINT16_MAX;
+		for (uint16_t g = 0; g < c->cfg.n_groups; g++)
+			if (map->group[g] != UINT16_MAX && map->group[g] == from->group)
+				r->group = g;
+		for (uint16_t v = 0; volume && v < c->cfg.n_volumes; v++)
+			if (map->volume[v] != UINT16_MAX && map->volume[v] == from->object)
+				r->object = v;
+		for (uint16_t i = 0; !monitor && !volume && i < c->cfg.n_resources; i++)
+			if (map->resource[i] != UINT16_MAX && map->resource[i] == from->object)
+				r->object = i;
+		for (uint16_t m = 0; monitor && m < c->cfg.n_monitors; m++)
+			if (map->monitor[m] != UINT16_MAX && map->monitor[m] == from->object)
+				r->object = m;
+	}
+}
+
+/* Resets all state that is indexed by object, as in a new core. */
+static void reset_indexed_state(struct core *c)
+{
+	memset(c->desired.groups, 0, sizeof c->desired.groups);
+	memset(c->groups.entries, 0, sizeof c->groups.entries);
+	memset(c->groups.resources, 0, sizeof c->groups.resources);
+	memset(c->desired.monitors, 0, sizeof c->desired.monitors);
+	memset(c->monitors.entries, 0, sizeof c->monitors.entries);
+	memset(c->desired.volumes, 0, sizeof c->desired.volumes);
+	memset(c->replicas.entries, 0, sizeof c->replicas.entries);
+	restore_default_records(c);
+	group_init_all(c, NULL);
+}
+
+static void migrate_core_state(const struct core *old, struct core *c, const struct index_map *map)
+{
+	core_init_local_header(c);
+	reset_indexed_state(c);
+	migrate_group_state(old, c, map);
+	migrate_volume_state(old, c, map);
+	colocation_compute_sets(c);
+	remap_queued_requests(old, c, map);
+	for (uint8_t n = 0; n < c->cfg.n_nodes; n++)
+		migrate_peer_records(old, c, map, n);
+	for (uint8_t n = 0; n < c->cfg.n_nodes; n++) {
+		bool had = old->cfg.nodes[n].n_fence_levels, has = c->cfg.nodes[n].n_fence_levels;
+
+		if (had != has && n != c->self) /* The last check was of other devices. */
+			c->peers[c->self].fences[n].check =
+				has ? FENCE_CHECK_UNKNOWN : FENCE_CHECK_NONE;
+	}
+	fence_reset_verification(c);
+	if (c->reconfig.ready_hash == c->cfg.config_hash)
+		cluster_on_config_staged(c, &(struct core_event){0});
+	local_hb(c)->desired_digest = records_desired_digest(c);
+	local_hb(c)->durable_digest = c->persist.digest =
+		0; /* Nothing has been written with the new indexes yet. */
+	local_hb(c)->observed_digest = records_observed_digest(c, &c->peers[c->self]);
+	core_set_pending(c, TODO_PLACE | TODO_GROUPS | TODO_MONITORS | TODO_PERSIST);
+	core_set_pending(c, TODO_SEND);
+	memset(&c->heartbeat.out, 0, sizeof c->heartbeat.out);
+}
+
+int core_check_member_change(const struct core *c, const struct core_config *config)
+{
+	int r = has_same_membership(&c->cfg, config) ? 0 : member_change_validate(c, config);
+
+	return r > 0 && !down_all_confirmed(c, member_change_removed_nodes(c, config)) ? -EADDRINUSE
+										       : r;
+}
+
+int core_reconfigure(const struct core *old, const struct core_config *config, struct core **ret)
+{
+	_cleanup_free_ struct core *c = NULL;
+	_cleanup_free_ struct index_map *map = NULL;
+	int r = core_config_validate(config);
+	bool changes_members;
+
+	if (r < 0)
+		return r;
+	changes_members = !has_same_membership(&old->cfg, config);
+	r = changes_members ? core_check_member_change(old, config) : 0;
+	if (r < 0)
+		return r;
+	/*
+	 * No running resource may be dropped, and the other members must have agreed to a
+	 * membership change.
+	 */
+	if (would_drop_running_resource(old, config) ||
+	    (changes_members && local_hb(old)->installed.epoch &&
+	     !old->desired.cluster.changes_members))
+		return -EBUSY;
+	c = malloc(sizeof *c);
+	map = calloc(1, sizeof *map);
+	if (!c || !map)
+		return -ENOMEM;
+	build_index_map(&old->cfg, config, map);
+	*c = *old;
+	c->cfg = *config;
+	if (changes_members)
+		member_change_migrate_state(old, c);
+	migrate_core_state(old, c, map);
+	site_after_reconfigure(c, &old->cfg);
+	*ret = TAKE_PTR(c);
+	return 0;
+}

@@ -1,0 +1,82 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_AGENT_CORE_REPLICA_H
+#define HF_AGENT_CORE_REPLICA_H
+
+/* The replicas of volumes. */
+
+#include "agent/core/state.h"
+
+/* ---- agent/core/replica/replica_set.c: which replicas of a volume have the current data ---- */
+/* Whether its own metadata shows it neither outdated nor partly written. */
+bool replica_is_consistent(uint8_t state);
+/*
+ * Whether the replica on `node` is consistent, or an administrator has allowed its use anyway
+ * (U12).
+ */
+bool replicas_usable_on(const struct core *c, unsigned int volume, unsigned int node);
+/*
+ * Whether `node`, or at least one of `nodes`, has up-to-date replicas of all volumes of the group
+ * (U5).
+ */
+bool replicas_up_to_date_on(const struct core *c, uint16_t group, unsigned int node);
+bool replicas_up_to_date_on_any(const struct core *c, uint16_t group, node_mask nodes);
+/* Whether some of `nodes` have data of the group's volumes, but none of them is up to date. */
+bool replicas_all_stale_on(const struct core *c, uint16_t group, node_mask nodes);
+/* Whether a volume of the group is neither up to date nor already promoted on `node`. */
+bool replicas_unavailable_on(const struct core *c, uint16_t group, unsigned int node);
+/* Whether `node` has not yet reported a replica that the group needs, or is still creating it. */
+bool replicas_unreported_on(const struct core *c, uint16_t group, unsigned int node);
+/*
+ * Whether another site may be using a volume of the group. Only the group's volumes run here then
+ * (Y5).
+ */
+bool replicas_used_by_other_site(const struct core *c, uint16_t group);
+/* Whether a volume of the group is replicated to another site. */
+bool replicas_span_sites(const struct core *c, uint16_t group);
+/* Whether this resource promotes a volume. */
+bool replicas_resource_is_volume(const struct core *c, uint16_t resource);
+/* Whether a member uses the volume, or may be using it. */
+bool replicas_volume_in_use(const struct core *c, unsigned int volume);
+/*
+ * If the volume in arg[0] is a database, turns `e` into the corresponding database event. Returns
+ * `e`.
+ */
+struct event *replicas_adapt_database_event(const struct core *c, struct event *e);
+/* Marks all volume records as possibly stale, because this node may have lost newer ones (U11). */
+void replicas_mark_records_stale(struct core *c);
+/* Clears that mark for the records that this node has learned since. Called in every step. */
+void replicas_update_staleness(struct core *c);
+/* Returns an enum record_staleness. */
+uint8_t replicas_local_staleness(const struct core *c, unsigned int volume);
+/* Whether all volume records are from the installed view. */
+bool replicas_records_are_current(const struct core *c);
+/* Whether a newer record of the volume may exist than any member knows (U11). */
+bool replicas_record_maybe_stale(const struct core *c, unsigned int volume);
+/*
+ * Whether the local record shows that the volume was never assigned, and that no administrator has
+ * chosen a replica.
+ */
+bool replicas_never_assigned(const struct core *c, unsigned int volume);
+/*
+ * On the coordinator: rewrites the volume records in this epoch and applies the owners' reports.
+ * Returns true if a record has changed.
+ */
+bool replicas_update_records(struct core *c);
+/* Assigns the group's volumes to its new owner `node`, except those whose records may be stale. */
+void replicas_assign_to_node(struct core *c, uint16_t group, uint8_t node);
+uint8_t replicas_handle_promote_request(struct core *c, const struct request *r);
+/* Whether the record results from this very request, which must not be executed twice (N4). */
+bool replicas_request_is_applied(const struct core *c, const struct request *r);
+
+/* ---- agent/core/replica/replica_local.c: this node's replicas ---- */
+void replica_on_drbd_report(struct core *c, const struct core_event *event);
+void replica_update_all_local(struct core *c);
+/*
+ * Returns true if the resource promotes no volume, or can promote it now. Otherwise prepares the
+ * promotion (U6).
+ */
+bool replica_prepare_promotion(struct core *c, uint16_t index);
+/* Sets `standalone` and `force` in the action that starts a volume's resource. */
+void replica_set_promotion_flags(const struct core *c, uint16_t index, struct core_action *start);
+
+#endif

@@ -1,0 +1,511 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * Manages this node's replica of each volume (docs/design/volumes.md): what the node reports about it, and
+ * what DRBD may do. The owner of a volume reports which replicas have every write. Once the record
+ * says the same and is safely stored (U4a), DRBD need not wait for the other replicas:
+ *   DRBD state -> owner's report -> coordinator's record -> disks -> replica directive
+ */
+#include "agent/core/state.h"
+
+#define LOG_SUSPENDED_AFTER_US (10 * USEC_PER_SEC)
+
+static const struct core_volume_config *get_volume_config(const struct core *c, unsigned int v)
+{
+	return &c->cfg.volumes[v];
+}
+
+/* ---- the owner's report (U4, U6) ---- */
+
+/* Whether the record is from this view and names this node as the volume's last owner. */
+static bool is_assigned_locally(const struct core *c, unsigned int v)
+{
+	const struct volume_desired *record = &c->desired.volumes[v];
+
+	return local_hb(c)->installed.epoch &&
+	       record->version.epoch == local_hb(c)->installed.epoch &&
+	       record->last_owner == c->self;
+}
+
+static bool record_matches_local_report(const struct core *c, unsigned int v)
+{
+	const struct volume_desired *record = &c->desired.volumes[v];
+	const struct volume_observed *observed = &c->peers[c->self].volumes[v];
+
+	return is_assigned_locally(c, v) && observed->in_sync &&
+	       record->report_seq >= observed->report_seq &&
+	       record->up_to_date == observed->in_sync;
+}
+
+static bool is_promoted_locally(const struct core *c, unsigned int v)
+{
+	return node_mask_has(c->replicas.entries[v].report.promoted, c->self);
+}
+
+static bool is_fully_disconnected(const struct local_replica *replica)
+{
+	return replica->directive_sent && !replica->directive.may_connect &&
+	       replica->report.applied_directive == replica->directive.number &&
+	       !replica->report.connected;
+}
+
+/* Whether the replica was not promoted, and no immediate retry will follow. */
+static bool is_promotion_abandoned(const struct core *c, unsigned int v)
+{
+	uint16_t i = get_volume_config(c, v)->resource;
+	const struct resource *r = &c->groups.resources[i];
+
+	return r->state == RESOURCE_START_FAILED ||
+	       (r->state == RESOURCE_OFFLINE &&
+		(!c->groups.entries[c->cfg.resources[i].group].run || r->stop));
+}
+
+/*
+ * Whether the record names only this replica although nothing was written here without the others.
+ * That happens if a previous daemon prepared a standalone promotion and did not complete it. A
+ * replica that an administrator has chosen does not count.
+ */
+static bool is_standalone_record_unused(const struct core *c, unsigned int v)
+{
+	const struct volume_desired *record = &c->desired.volumes[v];
+	const struct replica_report *report = &c->replicas.entries[v].report;
+
+	return is_assigned_locally(c, v) && record->up_to_date == node_bit(c->self) &&
+	       !record->request.number && replica_is_consistent(report->state) && !report->ahead &&
+	       !c->replicas.entries[v].used && !c->replicas.entries[v].ran;
+}
+
+/*
+ * If the promotion failed, nothing was written, and the record must be restored (U6). A resource
+ * that has been online was promoted, even if it stopped before DRBD reported that.
+ */
+static void update_standalone_state(struct core *c, unsigned int v)
+{
+	struct local_replica *replica = &c->replicas.entries[v];
+	uint16_t i = get_volume_config(c, v)->resource;
+
+	replica->ran |= i != UINT16_MAX && c->groups.resources[i].state == RESOURCE_ONLINE;
+	if (replica->standalone == STANDALONE_NO &&
+	    get_volume_config(c, v)->resource != UINT16_MAX && is_standalone_record_unused(c, v) &&
+	    is_promotion_abandoned(c, v)) {
+		replica->previous_up_to_date = get_volume_config(c, v)->replica_nodes;
+		replica->standalone = STANDALONE_REVERTING;
+	}
+	if (replica->standalone == STANDALONE_NO)
+		return;
+	if (is_promoted_locally(c, v) || c->desired.volumes[v].last_owner != c->self ||
+	    (replica->standalone == STANDALONE_REVERTING && record_matches_local_report(c, v)))
+		replica->standalone = STANDALONE_NO;
+	else if (is_promotion_abandoned(c, v))
+		replica->standalone = replica->report.ahead || replica->ran ? STANDALONE_NO
+									    : STANDALONE_REVERTING;
+}
+
+/*
+ * Returns the up-to-date replicas if a resync has added some while the volume was not promoted, so
+ * that no node could write. Otherwise returns 0. If the record may be stale, all replicas must be
+ * in sync (U11).
+ */
+static node_mask replicas_resynced_while_idle(const struct core *c, unsigned int v)
+{
+	const struct replica_report *report = &c->replicas.entries[v].report;
+	node_mask current = c->desired.volumes[v].up_to_date,
+		  replica_nodes = get_volume_config(c, v)->replica_nodes;
+	node_mask same = report->in_sync & local_hb(c)->installed.members;
+
+	if (report->promoted || !replica_is_consistent(report->state))
+		return 0;
+	if (replicas_record_maybe_stale(c, v))
+		return (same | node_bit(c->self)) == replica_nodes ? replica_nodes : 0;
+	return is_assigned_locally(c, v) && node_mask_has(current, c->self) && (same & ~current)
+		       ? (current & replica_nodes) | same
+		       : 0;
+}
+
+/*
+ * Returns the replicas that have every write according to DRBD, or 0 if this node does not own the
+ * volume.
+ */
+static node_mask compute_in_sync_replicas(const struct core *c, unsigned int v)
+{
+	const struct local_replica *replica = &c->replicas.entries[v];
+	uint16_t i = get_volume_config(c, v)->resource;
+
+	if (replica->standalone == STANDALONE_REVERTING)
+		return replica->previous_up_to_date;
+	if (replica->standalone == STANDALONE_REQUESTED)
+		return is_fully_disconnected(replica) && replicas_usable_on(c, v, c->self)
+			       ? node_bit(c->self)
+			       : 0;
+	if (i == UINT16_MAX)
+		return 0;
+	if (c->groups.resources[i].state == RESOURCE_OFFLINE)
+		return replicas_resynced_while_idle(c, v);
+	if (!is_promoted_locally(c, v))
+		return 0;
+	/* Without a view no record can be written, so keep the last report. */
+	if (!local_hb(c)->installed.epoch)
+		return c->peers[c->self].volumes[v].in_sync;
+	return (replica_is_consistent(replica->report.state) ? node_bit(c->self) : 0) |
+	       (replica->report.in_sync & local_hb(c)->installed.members &
+		get_volume_config(c, v)->replica_nodes);
+}
+
+/* Returns true if the report has changed. */
+static bool update_in_sync_report(struct core *c, unsigned int v)
+{
+	const struct volume_desired *record = &c->desired.volumes[v];
+	struct volume_observed *observed = &c->peers[c->self].volumes[v];
+	node_mask in_sync = compute_in_sync_replicas(c, v);
+	bool overwritten = is_assigned_locally(c, v) &&
+			   record->report_seq >= observed->report_seq &&
+			   record->up_to_date != in_sync;
+
+	if (in_sync == observed->in_sync && !(in_sync && overwritten))
+		return false;
+	observed->report_seq = (observed->report_seq > record->report_seq ? observed->report_seq
+									  : record->report_seq) +
+			       1;
+	observed->lost_s = record->up_to_date & ~in_sync ? c->replicas.entries[v].report.wall_s
+							 : record->lost_s;
+	observed->in_sync = in_sync;
+	return true;
+}
+
+/* ---- directives for DRBD (U4, U8, U16) ---- */
+
+/*
+ * Whether this replica may connect to the one on `node` (U8). Connecting is not always safe: DRBD
+ * lets the replica that was promoted last overwrite the other, and a suspended replica resumes by
+ * itself when its peer returns from a reboot.
+ */
+static bool may_connect_to_replica(const struct core *c, unsigned int v, unsigned int node)
+{
+	const struct volume_desired *record = &c->desired.volumes[v];
+
+	if (!node_mask_has(local_hb(c)->installed.members, node))
+		return false;
+	/* Both nodes are present, so DRBD determines the newer replica (U11). */
+	if (replicas_record_maybe_stale(c, v))
+		return !replicas_volume_in_use(c, v);
+	if (record->version.epoch != local_hb(c)->installed.epoch)
+		return false;
+	return !node_mask_has(record->up_to_date, c->self) || is_promoted_locally(c, v) ||
+	       c->replicas.entries[v].report.ahead ||
+	       (node_mask_has(record->up_to_date, node) && !replicas_volume_in_use(c, v));
+}
+
+/*
+ * Whether the replica on `node` is connected, or is allowed to connect and has not disconnected
+ * since.
+ */
+static bool is_connected_or_connecting(const struct core *c, unsigned int v, unsigned int node)
+{
+	const struct local_replica *replica = &c->replicas.entries[v];
+
+	return node_mask_has(replica->report.connected, node) ||
+	       (replica->directive_sent &&
+		node_mask_has(replica->directive.may_connect & ~replica->disconnected, node) &&
+		node_mask_has(local_hb(c)->installed.members, node));
+}
+
+static node_mask compute_allowed_connections(const struct core *c, unsigned int v)
+{
+	const struct local_replica *replica = &c->replicas.entries[v];
+	node_mask mask = 0;
+	unsigned int n;
+
+	if (replica->standalone != STANDALONE_NO || local_hb(c)->mode == NODE_MODE_STOPPED)
+		return 0;
+	if (!local_hb(c)->installed.epoch)
+		return replica->report.connected;
+	node_mask_for_each (n, get_volume_config(c, v)->replica_nodes & ~node_bit(c->self)) {
+		/* The promoted replica does not wait for a node that has left the view. */
+		bool stays = is_connected_or_connecting(c, v, n) &&
+			     (!is_promoted_locally(c, v) ||
+			      node_mask_has(local_hb(c)->installed.members, n));
+
+		mask |= stays || may_connect_to_replica(c, v, n) ? node_bit(n) : 0;
+	}
+	return mask;
+}
+
+/*
+ * Whether all members have reported their records, and none shows any use of the volume. Two empty
+ * replicas are then up to date. If the volume was used, empty replicas mean that its data is lost
+ * (U11b).
+ */
+static bool is_volume_known_unused(const struct core *c, unsigned int v)
+{
+	if (!local_hb(c)->installed.epoch || !replicas_never_assigned(c, v))
+		return false;
+	return replicas_record_maybe_stale(c, v)
+		       ? state_loss_has_caught_up(c)
+		       : c->desired.volumes[v].version.epoch == local_hb(c)->installed.epoch;
+}
+
+static void send_replica_directive(struct core *c, unsigned int v, bool committed)
+{
+	struct local_replica *replica = &c->replicas.entries[v];
+	node_mask in_sync = c->peers[c->self].volumes[v].in_sync;
+	const struct replica_directive directive = {
+		.volume = (uint8_t)v,
+		.number = replica->directive.number + 1,
+		.report_seq = replica->report.seq,
+		.resume_io = committed && is_promoted_locally(c, v) &&
+			     node_mask_has(in_sync, c->self) &&
+			     in_sync != get_volume_config(c, v)->replica_nodes,
+		.leaving = local_hb(c)->mode == NODE_MODE_STOPPED,
+		.never_used = is_volume_known_unused(c, v),
+		.may_connect = compute_allowed_connections(c, v),
+	};
+
+	replica->disconnected = 0;
+	/* Permission to resume I/O applies to one report only. All other fields stay valid. */
+	if (replica->directive_sent && directive.resume_io == replica->directive.resume_io &&
+	    directive.leaving == replica->directive.leaving &&
+	    directive.never_used == replica->directive.never_used &&
+	    directive.may_connect == replica->directive.may_connect &&
+	    (!directive.resume_io || directive.report_seq == replica->directive.report_seq))
+		return;
+	replica->directive_sent = true;
+	replica->directive = directive;
+	core_emit_action(c, CORE_ACTION_VOLUME)->volume = directive;
+}
+
+static const char *describe_write_suspension(const struct core *c, unsigned int v)
+{
+	if (!local_hb(c)->installed.epoch)
+		return "this node has no quorum";
+	if (replicas_record_maybe_stale(c, v))
+		return "no node remembers which copy is the newest";
+	return record_matches_local_report(c, v) ? "too few nodes can write their state file"
+						 : "the other nodes have not answered yet";
+}
+
+static void log_suspended_writes(struct core *c, unsigned int v)
+{
+	struct local_replica *replica = &c->replicas.entries[v];
+	ha_time at = ha_time_add(replica->frozen_since, LOG_SUSPENDED_AFTER_US);
+
+	if (!replica->report.frozen || replica->wait_logged)
+		return;
+	if (!ha_time_reached(at, c->now)) {
+		c->groups.deadline = ha_time_min(c->groups.deadline, at);
+		return;
+	}
+	replica->wait_logged = true;
+	core_set_event_text(replicas_adapt_database_event(
+				    c, core_log(c, EVENT_VOLUME_WAITS, c->self, v,
+						ha_time_since(c->now, replica->frozen_since))),
+			    describe_write_suspension(c, v));
+}
+
+/*
+ * Logs which replicas writes now continue without and how long they waited, or that all replicas
+ * are back.
+ */
+static void log_missing_replicas(struct core *c, unsigned int v)
+{
+	struct local_replica *replica = &c->replicas.entries[v];
+	node_mask missing =
+		get_volume_config(c, v)->replica_nodes & ~c->peers[c->self].volumes[v].in_sync;
+	uint64_t waited_us =
+		replica->report.frozen ? ha_time_since(c->now, replica->frozen_since) : 0;
+
+	if (missing & ~replica->missing)
+		replicas_adapt_database_event(c, core_log(c, EVENT_VOLUME_COPY_LOST, c->self, v,
+							  missing & ~replica->missing, waited_us));
+	else if (replica->missing && !missing)
+		replicas_adapt_database_event(c, core_log(c, EVENT_VOLUME_COMPLETE, c->self, v));
+	replica->missing = missing;
+}
+
+/*
+ * Up-to-date peers that are present get a moment to connect, as after a cold start. Otherwise they
+ * would need a resync.
+ */
+static ha_time peer_connect_deadline(const struct core *c, unsigned int v)
+{
+	const struct group *g =
+		&c->groups.entries[c->cfg.resources[get_volume_config(c, v)->resource].group];
+
+	return ha_time_add(g->goal_since, 2 * c->cfg.timeout_us);
+}
+
+/*
+ * A start waits until this time for permission to promote standalone. It is then attempted anyway,
+ * so that it fails with a reason.
+ */
+static ha_time standalone_approval_deadline(const struct core *c, unsigned int v)
+{
+	return ha_time_add(c->replicas.entries[v].standalone_requested_at,
+			   c->cfg.resources[get_volume_config(c, v)->resource].start_timeout_us);
+}
+
+/* Schedules a step for the next deadline on which the volume's start depends. */
+static void schedule_promotion_deadline(struct core *c, unsigned int v)
+{
+	const struct local_replica *replica = &c->replicas.entries[v];
+	ha_time at =
+		replica->waits ? peer_connect_deadline(c, v) : standalone_approval_deadline(c, v);
+
+	if ((replica->waits || (replica->standalone == STANDALONE_REQUESTED && !replica->ready)) &&
+	    !ha_time_reached(at, c->now))
+		c->groups.deadline = ha_time_min(c->groups.deadline, at);
+}
+
+static bool update_local_replica(struct core *c, unsigned int v, bool durable)
+{
+	struct local_replica *replica = &c->replicas.entries[v];
+	struct volume_observed *observed = &c->peers[c->self].volumes[v];
+	const struct volume_observed before = *observed;
+	bool committed;
+
+	observed->maybe_stale = replicas_local_staleness(c, v);
+	if (get_volume_config(c, v)->resource == UINT16_MAX) { /* Its resource was deleted. */
+		replica->standalone = STANDALONE_NO;
+		replica->waits = false;
+	}
+	if (!replica->reported)
+		return observed->maybe_stale != before.maybe_stale;
+	observed->replica_state = replica->report.state;
+	observed->percent = replica->report.percent;
+	update_standalone_state(c, v);
+	bool report_changed = update_in_sync_report(c, v);
+	committed = durable && record_matches_local_report(c, v);
+	if (replica->standalone == STANDALONE_REQUESTED && committed && !replica->ready)
+		core_set_pending(c, TODO_GROUPS | TODO_AGAIN);
+	replica->ready = replica->standalone == STANDALONE_REQUESTED && committed;
+	if (!observed->in_sync)
+		replica->missing = 0;
+	else if (committed && is_promoted_locally(c, v))
+		log_missing_replicas(c, v);
+	log_suspended_writes(c, v);
+	send_replica_directive(c, v, committed);
+	if (get_volume_config(c, v)->resource != UINT16_MAX)
+		schedule_promotion_deadline(c, v);
+	return report_changed || observed->replica_state != before.replica_state ||
+	       observed->maybe_stale != before.maybe_stale;
+}
+
+void replica_update_all_local(struct core *c)
+{
+	bool changed = false;
+
+	if (!c->cfg.n_volumes)
+		return;
+	bool durable = local_hb(c)->installed.epoch && records_survive_view_change(c);
+	for (unsigned int v = 0; v < c->cfg.n_volumes; v++)
+		changed |= update_local_replica(c, v, durable);
+	if (!changed)
+		return;
+	local_hb(c)->observed_digest = records_observed_digest(c, &c->peers[c->self]);
+	core_set_pending(c, TODO_PLACE | TODO_AGAIN);
+}
+
+void replica_on_drbd_report(struct core *c, const struct core_event *event)
+{
+	const struct replica_report *report = &event->volume;
+	struct local_replica *replica = &c->replicas.entries[report->volume % VOLUMES_MAX];
+
+	if (report->volume >= c->cfg.n_volumes || report->state >= REPLICA_STATE_COUNT_)
+		return;
+	if (report->frozen && !(replica->reported && replica->report.frozen)) {
+		replica->frozen_since = c->now;
+		replica->wait_logged = false;
+	}
+	replica->used |= report->promoted || report->connected;
+	replica->disconnected |=
+		replica->reported ? replica->report.connected & ~report->connected : 0;
+	replica->report = *report;
+	replica->reported = true;
+	/* 0 means that the volume helper was started after our last directive. */
+	replica->directive_sent = replica->directive_sent && report->applied_directive;
+	core_set_pending(c, TODO_GROUPS);
+}
+
+/* ---- promotion (U6) ---- */
+
+/* Returns the volume that this resource promotes, or n_volumes if there is none. */
+static unsigned int find_volume_by_resource(const struct core *c, uint16_t resource)
+{
+	unsigned int v = 0;
+
+	while (v < c->cfg.n_volumes && get_volume_config(c, v)->resource != resource)
+		v++;
+	return v;
+}
+
+/*
+ * Returns the other replicas that every write will wait for. A peer that is still promoted is
+ * excluded, because its stop may have failed (U10). A database standby connects only after the
+ * promotion, and nothing is acknowledged before it does (U23).
+ */
+static node_mask get_synchronous_peers(const struct core *c, unsigned int v)
+{
+	const struct replica_report *report = &c->replicas.entries[v].report;
+	node_mask members = local_hb(c)->installed.members, up_to_date = 0;
+	unsigned int n;
+
+	if (!get_volume_config(c, v)->database)
+		return report->connected & members & ~report->promoted;
+	node_mask_for_each (n, members & c->desired.volumes[v].up_to_date)
+		up_to_date |= replica_is_consistent(c->peers[n].volumes[v].replica_state)
+				      ? node_bit(n)
+				      : 0;
+	return up_to_date;
+}
+
+bool replica_prepare_promotion(struct core *c, uint16_t index)
+{
+	unsigned int v = find_volume_by_resource(c, index);
+	struct local_replica *replica = &c->replicas.entries[v % VOLUMES_MAX];
+	const struct volume_desired *record = &c->desired.volumes[v % VOLUMES_MAX];
+	node_mask members = local_hb(c)->installed.members, missing;
+
+	if (v == c->cfg.n_volumes)
+		return true;
+	replica->waits = false;
+	if (!replica->reported || !is_assigned_locally(c, v))
+		return false;
+	if (!replica_is_consistent(replica->report.state) && !record->force)
+		/*
+		 * The replica is being overwritten, so the group will be assigned to another node
+		 * (U5).
+		 */
+		return false;
+	if (replica->standalone == STANDALONE_NO) {
+		missing = get_volume_config(c, v)->replica_nodes & ~node_bit(c->self) &
+			  ~get_synchronous_peers(c, v);
+		/* No other node has the volume promoted (G3). */
+		if (!missing && replica_is_consistent(replica->report.state))
+			return true;
+		replica->waits =
+			!get_volume_config(c, v)->database &&
+			(missing & members & (record->up_to_date | replica->report.promoted)) &&
+			!ha_time_reached(peer_connect_deadline(c, v), c->now);
+		if (replica->waits)
+			return false;
+		replica->previous_up_to_date = is_standalone_record_unused(c, v)
+						       ? get_volume_config(c, v)->replica_nodes
+						       : record->up_to_date;
+	}
+	if (replica->standalone != STANDALONE_REQUESTED) {
+		replica->standalone = STANDALONE_REQUESTED;
+		replica->standalone_requested_at = c->now;
+		replica->ready = replica->ran = false;
+		core_set_pending(c, TODO_AGAIN);
+	}
+	return replica->ready || ha_time_reached(standalone_approval_deadline(c, v), c->now);
+}
+
+void replica_set_promotion_flags(const struct core *c, uint16_t index, struct core_action *start)
+{
+	unsigned int v = find_volume_by_resource(c, index);
+
+	if (v == c->cfg.n_volumes)
+		return;
+	start->resource.standalone = c->replicas.entries[v].ready;
+	start->resource.force = start->resource.standalone && c->desired.volumes[v].force &&
+				!replica_is_consistent(c->replicas.entries[v].report.state);
+}

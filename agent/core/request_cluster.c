@@ -1,0 +1,469 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * The cluster record, and the requests that concern nodes or the whole cluster (O1 to O5, R1 to R6,
+ * C1, C2).
+ */
+#include "agent/core/state.h"
+#include "lib/util/hash.h"
+
+/* ---- the cluster record ---- */
+
+static void log_cluster_record_change(struct core *c, const struct cluster_desired *previous)
+{
+	const struct cluster_desired *record = &c->desired.cluster;
+
+	if (record->mode != previous->mode)
+		core_log(c,
+			 record->mode == CLUSTER_SUSPENDED ? EVENT_CLUSTER_SUSPENDED
+							   : EVENT_CLUSTER_RESUMED,
+			 record->request.node, record->request.number);
+	if (record->config_generation > previous->config_generation) {
+		core_log(c, EVENT_CONFIG_AGREED, NODE_NONE, record->config_generation,
+			 record->config_hash);
+		c->reconfig.agreed_at = c->now;
+	}
+}
+
+void cluster_merge_peer_record(struct core *c, uint8_t node, const struct heartbeat_header *h)
+{
+	const struct cluster_desired previous = c->desired.cluster, *record = &h->cluster;
+
+	if (record->version.epoch &&
+	    record_version_compare(&record->version, &previous.version) == 0)
+		timeout_ratio_sync_countdown(c, h->ratio_left_us);
+	if (!lease_check_newer_record(c, node, &record->version, &previous.version))
+		return;
+	c->desired.cluster = *record;
+	if (record->ratio == previous.ratio &&
+	    request_id_equal(&record->request, &previous.request))
+		/* The same multiplier was recommitted in another view. */
+		timeout_ratio_sync_countdown(c, h->ratio_left_us);
+	else
+		timeout_ratio_start_countdown(c, h->ratio_left_us);
+	log_cluster_record_change(c, &previous);
+	site_on_cluster_record_change(c, &previous);
+	records_on_desired_change(c);
+}
+
+void cluster_recommit_record(struct core *c)
+{
+	if (c->desired.cluster.version.epoch)
+		c->desired.cluster.version = records_next_version(c);
+}
+
+static void new_cluster_record_version(struct core *c, const struct request *r)
+{
+	c->desired.cluster.version = records_next_version(c);
+	c->desired.cluster.request = r->id;
+}
+
+uint8_t cluster_set_maintenance_mode(struct core *c, const struct request *r)
+{
+	uint8_t mode = r->kind == REQUEST_CLUSTER_SUSPEND ? CLUSTER_SUSPENDED : CLUSTER_RUN;
+	const struct cluster_desired previous = c->desired.cluster;
+
+	if (c->desired.cluster.mode == mode)
+		return REPLY_NOTHING_TO_DO;
+	new_cluster_record_version(c, r);
+	c->desired.cluster.mode = mode;
+	log_cluster_record_change(c, &previous);
+	records_on_desired_change(c);
+	return REPLY_NONE;
+}
+
+uint8_t cluster_reset_timeout_ratio(struct core *c, const struct request *r)
+{
+	if (c->desired.cluster.ratio <= 1)
+		return REPLY_NOTHING_TO_DO;
+	new_cluster_record_version(c, r);
+	c->desired.cluster.ratio = 1;
+	records_on_desired_change(c);
+	return REPLY_NONE;
+}
+
+uint8_t cluster_set_timeout_ratio(struct core *c, const struct request *r)
+{
+	if (r->ratio == 1 && r->value <= RATIO_TIME_MAX_US)
+		return cluster_reset_timeout_ratio(c, r);
+	if (r->ratio < 2 || r->ratio > RATIO_MAX || r->value == 0 || r->value > RATIO_TIME_MAX_US)
+		return REPLY_BAD_VALUE;
+	new_cluster_record_version(c, r);
+	c->desired.cluster.ratio = r->ratio;
+	timeout_ratio_start_countdown(c, r->value);
+	records_on_desired_change(c);
+	return REPLY_NONE;
+}
+
+/* ---- the configuration ---- */
+
+/*
+ * Returns the members that run this configuration and, if `ready` is set, also those that have
+ * staged it.
+ */
+static node_mask members_with_config(const struct core *c, uint64_t hash, bool ready)
+{
+	node_mask mask = 0;
+	unsigned int n;
+
+	node_mask_for_each (n, local_hb(c)->installed.members) {
+		const struct heartbeat_header *h = &c->peers[n].header;
+		uint64_t pending = h->pending_hash;
+		uint64_t running = h->config_hash;
+
+		if (running == hash || (ready && pending == hash))
+			mask |= node_bit(n);
+	}
+	return mask;
+}
+
+/*
+ * Where half of the votes can be enough, all voters must be members. An absent voter could
+ * otherwise form a quorum without knowing of the change (J3).
+ */
+static bool may_change_membership(const struct core *c)
+{
+	bool halves = c->cfg.arbiter || c->cfg.fence_tie || c->cfg.disk_timeout_us;
+	node_mask members = local_hb(c)->installed.members;
+
+	return votes_is_majority(c, members) &&
+	       !(halves && (votes_voting_nodes(c) & ~members & ~c->reconfig.removes)) &&
+	       down_all_confirmed(c, c->reconfig.removes) &&
+	       (!c->reconfig.changes_takeover ||
+		down_all_confirmed_stopped(c, votes_all_nodes(c) & ~members));
+}
+
+uint8_t cluster_commit_config(struct core *c, const struct request *r)
+{
+	const struct cluster_desired previous = c->desired.cluster;
+
+	if (r->value == 0)
+		return REPLY_BAD_VALUE;
+	if (r->value == previous.config_hash &&
+	    members_with_config(c, r->value, false) == local_hb(c)->installed.members)
+		return REPLY_NOTHING_TO_DO;
+	/*
+	 * All members switch or none does, so each must have validated the configuration (C1).
+	 * Changes are made one at a time, or a node could miss a configuration that others use
+	 * (J4).
+	 */
+	if (c->desired.cluster.changes_members ||
+	    (c->reconfig.changes_members && !may_change_membership(c)) ||
+	    members_with_config(c, r->value, true) != local_hb(c)->installed.members)
+		return REPLY_NOT_READY;
+	new_cluster_record_version(c, r);
+	if (c->desired.cluster.config_generation < c->cfg.config_generation)
+		c->desired.cluster.config_generation = c->cfg.config_generation;
+	c->desired.cluster.config_generation++;
+	c->desired.cluster.config_hash = r->value;
+	c->desired.cluster.changes_members = c->reconfig.changes_members;
+	c->desired.cluster.changes_takeover =
+		c->reconfig.changes_members && c->reconfig.changes_takeover;
+	log_cluster_record_change(c, &previous);
+	records_on_desired_change(c);
+	return REPLY_NONE;
+}
+
+static bool is_request_unanswered(const struct core *c, const struct request_id *id)
+{
+	uint8_t coordinator = local_hb(c)->installed.coordinator;
+	const struct heartbeat_header *h = &c->peers[coordinator].header;
+
+	if (!local_hb(c)->installed.epoch)
+		return true; /* Without a view, the other nodes may never learn of the request. */
+	if (!is_self(c, coordinator) && !c->peers[coordinator].reachable)
+		return false;
+	for (uint8_t i = 0; i < h->n_replies; i++)
+		if (request_id_equal(&h->replies[i].id, id) && h->replies[i].code == REPLY_NONE)
+			return true;
+	return false;
+}
+
+/* Whether a peer already runs this configuration, which shows that it was agreed. */
+static bool peer_runs_config(const struct core *c, uint64_t hash)
+{
+	for (uint8_t n = 0; n < c->cfg.n_nodes; n++)
+		if (c->peers[n].reachable && c->peers[n].header.config_hash == hash)
+			return true;
+	return false;
+}
+
+/*
+ * With a quorum disk, an absent voter that does not know of the change may have run groups in an
+ * even split (J3).
+ */
+static bool are_absent_voters_down(const struct core *c)
+{
+	return !c->cfg.disk_timeout_us ||
+	       down_all_confirmed(c, votes_voting_nodes(c) & ~local_hb(c)->installed.members);
+}
+
+/*
+ * Whether the record of the change is on the disks of all members (J3), or was before some of them
+ * were lost (J9).
+ */
+static bool is_change_durable_everywhere(const struct core *c)
+{
+	return (local_hb(c)->installed.epoch && records_durability(c) == DURABLE_EVERYWHERE &&
+		are_absent_voters_down(c)) ||
+	       ((c->desired.cluster.changes_takeover || c->cfg.disk_timeout_us) &&
+		c->reconfig.durable_generation == c->desired.cluster.config_generation);
+}
+
+/*
+ * All nodes apply a configuration or none does (C1). So its record must be on our disk, and either
+ * its request waits for no other disk, or a peer has already applied it. If the coordinator is
+ * lost, the next one takes the record over.
+ */
+static bool may_apply_config(const struct core *c)
+{
+	/* For a membership change, all members must know of it first (J3). */
+	if (c->desired.cluster.changes_members)
+		return (is_change_durable_everywhere(c) ||
+			peer_runs_config(c, c->desired.cluster.config_hash)) &&
+		       member_change_is_local_turn(c);
+	return local_hb(c)->durable_digest == local_hb(c)->desired_digest &&
+	       (!is_request_unanswered(c, &c->desired.cluster.request) ||
+		peer_runs_config(c, c->desired.cluster.config_hash));
+}
+
+static void advertise_staged_config(struct core *c, uint64_t hash)
+{
+	if (local_hb(c)->pending_hash == hash)
+		return;
+	local_hb(c)->pending_hash = hash;
+	core_set_pending(c, TODO_SEND | TODO_PLACE);
+}
+
+void cluster_apply_agreed_config(struct core *c)
+{
+	const struct cluster_desired *newest = member_change_newest_record(c);
+
+	if (c->desired.cluster.changes_members && is_change_durable_everywhere(c))
+		c->reconfig.durable_generation = c->desired.cluster.config_generation;
+	if (!newest->config_hash || newest->config_hash == c->cfg.config_hash ||
+	    newest->config_hash != c->reconfig.ready_hash)
+		return;
+	/* Advertise it regardless of which client staged it. */
+	advertise_staged_config(c, c->reconfig.ready_hash);
+	if (newest->config_generation == c->reconfig.reported_generation ||
+	    (newest->config_hash == c->desired.cluster.config_hash && !may_apply_config(c)))
+		return;
+	c->reconfig.reported_generation = newest->config_generation;
+	struct core_action *a = core_emit_action(c, CORE_ACTION_CONFIG);
+	a->config.generation = newest->config_generation;
+	a->config.hash = newest->config_hash;
+}
+
+void cluster_on_config_staged(struct core *c, const struct core_event *event)
+{
+	uint64_t hash = event->config_ready.hash;
+
+	if (hash && hash != c->reconfig.ready_hash)
+		core_log(c, EVENT_CONFIG_READY, c->self, c->cfg.config_generation, hash);
+	c->reconfig.ready_hash = hash;
+	advertise_staged_config(c, event->config_ready.abandoned ? 0 : hash);
+	c->reconfig.changes_members = event->config_ready.changes_members;
+	c->reconfig.changes_takeover = event->config_ready.changes_takeover;
+	c->reconfig.removes = event->config_ready.removes;
+	c->reconfig.reported_generation = 0;
+	core_set_pending(c, TODO_SEND);
+}
+
+/* ---- nodes ---- */
+
+static bool is_node_reachable(const struct core *c, uint8_t node)
+{
+	return is_self(c, node) || (c->peers[node].reachable && !c->peers[node].mismatch);
+}
+
+static void write_node_record(struct core *c, const struct request *r, uint8_t node,
+			      uint8_t target_state, uint8_t power)
+{
+	const struct peer *p = &c->peers[node];
+
+	c->desired.nodes[node] = (struct node_desired){
+		.version = records_next_version(c),
+		.request = r->id,
+		.incarnation = p->header.incarnation,
+		.target_state = target_state,
+		.power = power,
+	};
+	if (target_state == TARGET_ONLINE)
+		quarantine_release_node(c, node);
+	records_on_desired_change(c);
+}
+
+/* Returns the enum power_action that follows when the nodes have left. */
+static uint8_t power_action_for_request(uint8_t kind)
+{
+	if (kind == REQUEST_NODE_SHUTDOWN || kind == REQUEST_CLUSTER_SHUTDOWN)
+		return POWER_SHUTDOWN;
+	return kind == REQUEST_NODE_REBOOT || kind == REQUEST_CLUSTER_REBOOT ? POWER_REBOOT
+									     : POWER_NONE;
+}
+
+static bool is_stopping_or_stopped(uint8_t mode)
+{
+	return mode == NODE_MODE_STOPPED || mode == NODE_MODE_STOPPING;
+}
+
+/*
+ * Whether a request to leave would change nothing for `node`. A stopping node whose departure was
+ * cancelled may not know that yet.
+ */
+static bool is_leave_redundant(const struct core *c, uint8_t node, uint8_t power)
+{
+	const struct node_desired *record = &c->desired.nodes[node];
+	const struct heartbeat_header *h = &c->peers[node].header;
+	bool stays = record->version.epoch && record->incarnation == h->incarnation &&
+		     record->target_state == TARGET_ONLINE && h->mode == NODE_MODE_STOPPING;
+
+	return power == POWER_NONE && is_stopping_or_stopped(h->mode) && !stays;
+}
+
+/*
+ * Returns the members on which the group is starting, online or stopping, or 0 if it should be
+ * offline.
+ */
+static node_mask members_running_group(const struct core *c, uint16_t group)
+{
+	node_mask on = 0;
+	unsigned int n;
+
+	node_mask_for_each (n, local_hb(c)->installed.members) {
+		uint8_t state = c->peers[n].groups[group].state;
+
+		if (state == GROUP_STARTING || state == GROUP_ONLINE || state == GROUP_STOPPING)
+			on |= node_bit(n);
+	}
+	return c->desired.groups[group].target_state == TARGET_ONLINE ? on : 0;
+}
+
+/*
+ * Returns the enum reply_code that explains why stopping `node` would stop a group that could
+ * otherwise continue, or REPLY_NONE (O5).
+ */
+static uint8_t check_leave_is_safe(const struct core *c, uint8_t node)
+{
+	node_mask staying = 0;
+	unsigned int n;
+
+	if (!node_mask_has(local_hb(c)->installed.members, node) || node_is_leaving(c, node))
+		return REPLY_NONE;
+	node_mask_for_each (n, local_hb(c)->installed.members & ~node_bit(node))
+		staying |= is_node_reachable(c, (uint8_t)n) && !node_is_leaving(c, n) ? node_bit(n)
+										      : 0;
+	bool needed = c->cfg.nodes[node].votes && !votes_keep_quorum_after_leave(c, staying);
+	bool stuck = fence_has_unfenceable_node(c);
+	for (uint16_t g = 0; (needed || stuck) && g < c->cfg.n_groups; g++) {
+		node_mask on = members_running_group(c, g);
+		bool stays = on & staying,
+		     moves = on && !stays && placement_any_eligible(c, g, staying);
+
+		if (needed && (stays || moves))
+			return REPLY_NEEDED_FOR_QUORUM;
+		if (stuck && moves)
+			return REPLY_NOT_CONFIRMED_DOWN;
+	}
+	for (uint16_t g = 0; g < c->cfg.n_groups; g++)
+		if (node_mask_has(members_running_group(c, g), node) &&
+		    replicas_all_stale_on(c, g, staying))
+			/* The group could run nowhere until that node is back. */
+			return REPLY_STALE_REPLICA;
+	return REPLY_NONE;
+}
+
+/* Only one node at a time may hold the reboot lock (O6). */
+static bool other_node_has_reboot_lock(const struct core *c, uint8_t node)
+{
+	unsigned int n;
+
+	node_mask_for_each (n, votes_all_nodes(c) & ~node_bit(node))
+		if (node_has_reboot_lock(c, n))
+			return true;
+	return false;
+}
+
+uint8_t cluster_handle_node_stop(struct core *c, const struct request *r)
+{
+	uint8_t power = power_action_for_request(r->kind), code;
+	bool wants_reboot_lock = r->value == VALUE_REBOOT_LOCK;
+
+	if (!is_node_reachable(c, r->target) &&
+	    !node_mask_has(quarantine_cluster_set(c), r->target))
+		return REPLY_TARGET_DOWN;
+	if (is_leave_redundant(c, r->target, power) &&
+	    (!wants_reboot_lock || node_has_reboot_lock(c, r->target)))
+		return REPLY_NOTHING_TO_DO;
+	if (wants_reboot_lock && other_node_has_reboot_lock(c, r->target))
+		return REPLY_BUSY;
+	code = r->force ? (uint8_t)REPLY_NONE : check_leave_is_safe(c, r->target);
+	if (code != REPLY_NONE)
+		return code;
+	write_node_record(c, r, r->target, TARGET_OFFLINE, power);
+	return REPLY_NONE;
+}
+
+uint8_t cluster_handle_node_start(struct core *c, const struct request *r)
+{
+	bool quarantined = node_mask_has(quarantine_cluster_set(c), r->target);
+	struct node_desired *record = &c->desired.nodes[r->target];
+
+	/* Revoke the reboot lock of a node that does not return (O6). */
+	if (!is_node_reachable(c, r->target) && !quarantined && r->value == VALUE_REBOOT_LOCK &&
+	    record->target_state == TARGET_OFFLINE) {
+		record->version = records_next_version(c);
+		record->request = r->id;
+		record->target_state = TARGET_ONLINE;
+		records_on_desired_change(c);
+		return REPLY_NONE;
+	}
+	if (!is_node_reachable(c, r->target) && !quarantined)
+		return REPLY_TARGET_DOWN;
+	if (!node_is_leaving(c, r->target) && !quarantined)
+		return REPLY_NOTHING_TO_DO;
+	write_node_record(c, r, r->target, TARGET_ONLINE, POWER_NONE);
+	return REPLY_NONE;
+}
+
+/*
+ * Writes all node records in one step, so that no node stays eligible and the groups stop instead
+ * of moving (O3).
+ */
+uint8_t cluster_handle_stop_all(struct core *c, const struct request *r)
+{
+	uint8_t power = power_action_for_request(r->kind);
+	bool any = false;
+
+	for (uint8_t n = 0; n < c->cfg.n_nodes; n++) {
+		if (!is_node_reachable(c, n) || is_leave_redundant(c, n, power))
+			continue;
+		write_node_record(c, r, n, TARGET_OFFLINE, power);
+		any = true;
+	}
+	return any ? REPLY_NONE : REPLY_NOTHING_TO_DO;
+}
+
+uint8_t cluster_handle_start_all(struct core *c, const struct request *r)
+{
+	bool any = false;
+
+	for (uint8_t n = 0; n < c->cfg.n_nodes; n++) {
+		if (!is_node_reachable(c, n) || !node_is_leaving(c, n))
+			continue;
+		write_node_record(c, r, n, TARGET_ONLINE, POWER_NONE);
+		any = true;
+	}
+	return any ? REPLY_NONE : REPLY_NOTHING_TO_DO;
+}
+
+/* Whether an earlier coordinator has already written a record for this request. */
+bool cluster_request_is_applied(const struct core *c, const struct request *r)
+{
+	if (request_id_equal(&c->desired.cluster.request, &r->id))
+		return true;
+	for (uint8_t n = 0; n < c->cfg.n_nodes; n++)
+		if (request_id_equal(&c->desired.nodes[n].request, &r->id))
+			return true;
+	return false;
+}

@@ -1,0 +1,207 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * The peer-site lease, which replaces etcd while etcd is unavailable (docs/design/sites.md, Z12). Every
+ * member of the passive site keeps the promise itself, as with node leases, so the promise outlives
+ * any coordinator.
+ */
+#include "agent/core/site/site_peer_lease.h"
+
+#define ENCODED_MAX (UINT16_MAX - 1)
+
+/*
+ * The lease lasts 1.5 times as long as a site with the same settings needs, which leaves time to
+ * renew it. It depends only on the configuration, because a restarted node must assume that its
+ * previous incarnation granted one.
+ */
+static uint64_t peer_lease_duration_us(const struct core *c)
+{
+	uint64_t needed = c->cfg.site_lease_us + c->cfg.site_margin_us + c->cfg.stall_timeout_us +
+			  lease_expiry_wait_us(c, c->cfg.lease_us);
+
+	return needed + needed / 2;
+}
+
+static ha_time local_promise_until(const struct core *c)
+{
+	return ha_time_max(c->site.peer_lease_until,
+			   ha_time_add(c->node.started_at, peer_lease_duration_us(c)));
+}
+
+/*
+ * A member of the passive site sends 0 if its version does not support peer-site leases. Otherwise
+ * it sends the remaining time, rounded down, plus one.
+ */
+static uint64_t decode_promise_us(const struct heartbeat_header *h)
+{
+	return h->site_lease_left ? (h->site_lease_left - 1ULL) * SITE_LEASE_UNIT_US : 0;
+}
+
+static bool is_passive_site_with_etcd(const struct core *c)
+{
+	return c->cfg.site_lease_us && c->desired.cluster.site == SITE_PASSIVE;
+}
+
+/* ---- at the passive site ---- */
+
+void site_peer_lease_grant(struct core *c)
+{
+	if (is_passive_site_with_etcd(c))
+		c->site.peer_lease_until = ha_time_max(
+			c->site.peer_lease_until, ha_time_add(c->now, peer_lease_duration_us(c)));
+}
+
+/*
+ * Adopts a member's promise only if it is clearly longer than ours. Otherwise echoes would extend
+ * it forever.
+ */
+void site_peer_lease_on_heartbeat(struct core *c, const struct heartbeat_header *h)
+{
+	ha_time until = ha_time_add(c->now, decode_promise_us(h));
+
+	if (is_passive_site_with_etcd(c) &&
+	    ha_time_before(ha_time_add(local_promise_until(c), peer_lease_duration_us(c) / 8),
+			   until))
+		c->site.peer_lease_until = until;
+}
+
+/*
+ * Returns the time until which a peer's promise certainly lasts. It counts from the stamp of ours
+ * that the peer's heartbeat echoes, because the heartbeat was sent after that.
+ */
+static ha_time member_promise_until(const struct core *c, unsigned int node)
+{
+	const struct heartbeat_header *h = &c->peers[node].header;
+	const struct peer_entry *our_entry = &h->peer[c->self];
+
+	if (!c->peers[node].verified || h->cluster.site != SITE_PASSIVE || !decode_promise_us(h) ||
+	    our_entry->incarnation != local_hb(c)->incarnation)
+		return HA_TIME_ZERO;
+	return ha_time_add(our_entry->stamp, decode_promise_us(h));
+}
+
+/*
+ * An absent node that is not confirmed down might have activated this site just before it was lost,
+ * and be running its groups.
+ */
+static bool absent_nodes_cannot_activate(const struct core *c, ha_time now)
+{
+	unsigned int n;
+
+	node_mask_for_each (n, votes_all_nodes(c) & ~local_hb(c)->installed.members) {
+		if (!ha_time_before(now, member_promise_until(c, n)) &&
+		    !down_all_confirmed(c, node_bit(n)))
+			return false;
+	}
+	return true;
+}
+
+/*
+ * The coordinator reports no remaining time until all non-members are confirmed down, which only
+ * the coordinator can know.
+ */
+uint16_t site_peer_lease_encode(const struct core *c, ha_time now)
+{
+	uint64_t remaining = ha_time_since(local_promise_until(c), now) / SITE_LEASE_UNIT_US;
+
+	if (!c->cfg.site_lease_us)
+		return 0;
+	if (is_coordinator(c) && node_has_accepted_view(c, c->self) &&
+	    !absent_nodes_cannot_activate(c, now))
+		return 1;
+	return (uint16_t)(1 + (remaining < ENCODED_MAX ? remaining : ENCODED_MAX));
+}
+
+bool site_peer_lease_is_binding(const struct core *c)
+{
+	unsigned int n;
+
+	if (!c->cfg.site_lease_us) /* etcd is no longer configured. */
+		return ha_time_before(c->now, c->site.peer_lease_until);
+	if (!c->desired.cluster.site_term)
+		return false; /* No site has ever been active. */
+	if (ha_time_before(c->now, local_promise_until(c)))
+		return true;
+	node_mask_for_each (n, local_hb(c)->installed.members & ~node_bit(c->self)) {
+		const struct peer *p = &c->peers[n];
+
+		if (!site_role_is_active(p->header.cluster.site) && decode_promise_us(&p->header) &&
+		    ha_time_since(c->now, p->header_received) <
+			    decode_promise_us(&p->header) + SITE_LEASE_UNIT_US)
+			return true;
+	}
+	return false;
+}
+
+/*
+ * A node whose version does not support peer-site leases might activate the site despite the
+ * promise.
+ */
+static bool node_supports_peer_lease(const struct core *c, unsigned int node)
+{
+	const struct peer *p = &c->peers[node];
+
+	return !p->verified || p->config_differs || p->header.cluster.site != SITE_PASSIVE ||
+	       p->header.site_lease_left;
+}
+
+uint64_t site_peer_lease_remaining_us(const struct core *c, ha_time now)
+{
+	uint64_t remaining = (site_peer_lease_encode(c, now) - 1ULL) * SITE_LEASE_UNIT_US;
+	unsigned int n;
+
+	if (!is_passive_site_with_etcd(c) || !c->desired.cluster.site_term ||
+	    !local_hb(c)->installed.epoch || records_durability(c) != DURABLE_EVERYWHERE)
+		return 0;
+	node_mask_for_each (n, votes_all_nodes(c) & ~node_bit(c->self)) {
+		uint64_t theirs = ha_time_since(member_promise_until(c, n), now);
+
+		if (!node_supports_peer_lease(c, n))
+			return 0;
+		if (!node_mask_has(local_hb(c)->installed.members, n))
+			continue;
+		if (!node_has_accepted_view(c, n) ||
+		    c->peers[n].header.installed.epoch != local_hb(c)->installed.epoch)
+			return 0;
+		remaining = theirs < remaining ? theirs : remaining;
+	}
+	return remaining;
+}
+
+/* ---- at the active site ---- */
+
+/* True if less than 70 % of the site lease remains, which does not happen while etcd answers. */
+bool site_peer_lease_is_needed(const struct core *c, ha_time now)
+{
+	return c->cfg.site_lease_us && site_role_is_active(c->desired.cluster.site) &&
+	       c->site.lease.term == c->desired.cluster.site_term &&
+	       ha_time_since(site_lease_end(c), now) < c->cfg.site_lease_us / 10 * 7;
+}
+
+/*
+ * A node that has not held the site lease in this incarnation cannot start from a peer-site lease,
+ * because it may belong to a copy of this cluster that was started elsewhere (Z4).
+ */
+void site_peer_lease_accept(struct core *c, const struct peer_site_report *report)
+{
+	uint64_t lease = c->cfg.site_lease_us, stop_time_us = site_lease_expiry_wait_us(c) - lease;
+	uint64_t remaining =
+		report->peer_lease_us - report->peer_lease_us / 500000 * c->cfg.drift_ppm;
+	ha_time until;
+
+	if (!lease || report->role != SITE_PASSIVE || remaining <= stop_time_us ||
+	    !site_role_is_active(c->desired.cluster.site) ||
+	    c->site.lease.term != c->desired.cluster.site_term ||
+	    !ha_time_reached(report->requested_at, c->now))
+		return;
+	remaining -= stop_time_us;
+	until = ha_time_add(report->requested_at, remaining < lease ? remaining : lease);
+	if (!ha_time_before(ha_time_max(c->now, site_lease_end(c)), until))
+		return;
+	if (!site_record_is_recent(c, ha_time_add(c->now, lease / 2)) &&
+	    !c->site.peer_lease_logged) {
+		c->site.peer_lease_logged = true;
+		core_log(c, EVENT_SITE_BY_WORD, c->self);
+	}
+	c->site.acquired_lease = (struct site_lease){until, c->desired.cluster.site_term};
+	site_lease_extend(c, until, c->desired.cluster.site_term);
+}

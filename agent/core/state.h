@@ -1,0 +1,1014 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_AGENT_CORE_STATE_H
+#define HF_AGENT_CORE_STATE_H
+
+/*
+ * The state of the core. The core's source files form layers, which agent/core/calls.h lists from the
+ * lowest to the highest; each file calls only files that are listed before it. agent/core/core.c steps
+ * them in a fixed order.
+ */
+
+#include "include/core.h"
+
+#include <string.h>
+
+#define EPOCH_BLOCK  1000 /* epochs reserved on disk ahead of use (rule P2) */
+#define REQUESTS_MAX 16	  /* requests that can be queued on one node */
+#define FLAPS_MAX    8
+/* More passes in one step would indicate a loop that makes no progress. */
+#define STEP_PASSES_MAX 16
+/* In larger clusters, a change in reachability waits for the next periodic heartbeat. */
+#define SMALL_CLUSTER_MAX 8
+/* How often all records are sent to a peer that may lack them, in case of packet loss. */
+#define FULL_SYNC_REPEATS 3
+#define STOP_RETRY_US	  (30 * USEC_PER_SEC)
+/* Value of group_desired.failovers: a final action has stopped the group permanently (G14). */
+#define FAILOVERS_HALTED UINT8_MAX
+/* A Unix time beyond this means that the clock is wrong. */
+#define CONFIRM_SECONDS_MAX (1ULL << 36)
+/* log2 of the size of the epoch block that an administrator's confirmation begins (X11) */
+#define CONFIRM_BLOCK_BITS 20
+#define KILL_GRACE_US	   (10 * USEC_PER_SEC)
+#define STORE_RETRY_US	   USEC_PER_SEC
+/* A lease of this length still fits the wire format when multiplied by the largest ratio. */
+#define LEASE_CONFIG_MAX_US (EPOCH_MAX / RATIO_MAX / 2)
+
+/*
+ * What a peer's BPF responder has replied (docs/design/kernel.md, K11). Silence is counted only while this
+ * daemon runs (D3).
+ */
+struct peer_responder {
+	uint64_t incarnation; /* of the peer's daemon, from the newest reply; 0: no reply yet */
+	ha_time stamp;	      /* send time of the probe that was answered */
+	uint64_t silence_us;  /* time since that probe was sent */
+	ha_time link_stamp[LINKS_MAX];
+	uint64_t link_silence_us[LINKS_MAX];
+	uint8_t paths; /* Bit k is set if replies arrive on link k. */
+	bool daemon_gone;
+	bool lease_valid;
+	bool daemon_late; /* The peer's daemon was late with a heartbeat when the reply was made. */
+	/* No lease from a view up to this epoch is or will be valid on the peer (Q6). */
+	uint64_t fips_blocked_epoch;
+	/* age of the daemon's last heartbeat, including the time since the reply */
+	uint64_t age_us;
+	/* unless `daemon_late`: time since the first reply that showed the daemon running */
+	uint64_t awake_us;
+	uint64_t rtt_us;
+	ha_time probed_at;    /* when the last probe was sent */
+	uint64_t base_rtt_us; /* usual time to the first reply without queueing delay; 0: unknown */
+	ha_time queued_until; /* Until this time, the path to the peer counts as congested (D9). */
+	/*
+	 * The token and lease epoch that our probes grant a lease for, and when they were received
+	 * (K6).
+	 */
+	uint64_t token, lease_epoch;
+	ha_time received;
+};
+
+struct peer {
+	struct heartbeat_header header; /* the newest verified header (D1, D2) */
+	ha_time header_received;
+	bool verified; /* `header` is valid. */
+	bool reachable;
+	bool unresponsive; /* Only its BPF responder keeps the peer reachable (K11). */
+	ha_time unresponsive_since;
+	ha_time reachable_since; /* valid while `reachable` */
+	/*
+	 * since when it has been in no view installed here; ZERO: it is a member, or no view was
+	 * installed
+	 */
+	ha_time outside_since;
+	bool late;     /* The warning for the current silence has been logged. */
+	bool isolated; /* The event for the current isolation has been logged. */
+	bool mismatch;
+	bool config_differs, config_diff_logged;
+	ha_time config_since;
+	uint64_t silence_us; /* counted only while this daemon runs (D3) */
+	uint64_t link_silence_us[LINKS_MAX];
+	ha_time link_received[LINKS_MAX]; /* arrival of the newest heartbeat on each link */
+	uint64_t limit_us, link_limit_us[LINKS_MAX]; /* timeouts for those silences (R4) */
+	uint8_t links_known; /* Bit k is set if link k has ever delivered a heartbeat. */
+	uint8_t paths;
+
+	/* newest incarnation ever received, even before this daemon started (P6) */
+	uint64_t last_seen;
+	ha_time last_seen_stamp; /* stamp of the first heartbeat of that incarnation */
+	bool never_joined;	 /* From its newest heartbeat: it had no state to lose. */
+	/* The newest authenticated heartbeat, verified or not, which our heartbeats echo. */
+	uint64_t echo_incarnation, echo_sequence;
+	ha_time echo_stamp, echo_received;
+
+	ha_time lease_until;	     /* end of this peer's grant to us, on our clock (L2) */
+	ha_time grant_expiry;	     /* when our grants to this peer have certainly expired (L4) */
+	uint64_t member_incarnation; /* its incarnation when we accepted the current view */
+	uint64_t excluded;	     /* newest epoch that we accepted without this peer (L8) */
+	uint64_t excluded_before;    /* the value of `excluded` before the newest accepted view */
+	uint64_t included;	     /* newest epoch that we accepted with this peer (Q5) */
+	/* number of the first delegation that omitted this peer (K9) */
+	uint64_t revoking_delegation;
+	struct peer_responder responder;
+
+	struct fence_target_record fences[NODES_MAX]; /* its fence records, by target */
+
+	uint64_t left_incarnation; /* the incarnation that reported STOPPED (Q3); 0: none */
+	/*
+	 * The incarnation that is confirmed off (Q2), or 0. If it is 0 and `fenced_at` is set, the
+	 * node was confirmed off while no incarnation was known.
+	 */
+	uint64_t fenced_incarnation;
+	ha_time fenced_at; /* The node was off at some point after this time; ZERO: unknown. */
+	ha_time incarnation_since; /* when `header.incarnation` was first verified */
+	/* when it last stopped reporting PREREQ_MISSING for any group (rule E22) */
+	ha_time prereq_restored_at;
+
+	uint64_t observed_digest;   /* digest of our copy of its observed records below */
+	bool observed_digest_stale; /* The digest must be recomputed. */
+	struct group_observed groups[GROUPS_MAX];
+	struct resource_observed resources[RESOURCES_MAX];
+	struct monitor_observed monitors[MONITORS_MAX];
+	struct volume_observed volumes[VOLUMES_MAX];
+
+	ha_time flaps[FLAPS_MAX];
+	uint32_t n_flaps, strikes;
+	ha_time quarantine_until;
+
+	uint64_t
+		sync_identity; /* When this changes, the peer may lack records; see agent/core/membership/heartbeat_tx.c. */
+	uint8_t full_syncs_due; /* how many more times it is sent all records */
+	/* heartbeats since its desired records began to differ from ours */
+	uint8_t out_of_sync_beats;
+
+	/* Its indexes may refer to other groups and resources than ours (C3). */
+	bool objects_differ;
+	ha_time objects_differ_since;
+};
+
+/*
+ * The progress of the final action after a failed start. FINAL_NOT_TAKEN means that the action was
+ * FINAL_NONE or was suppressed.
+ */
+enum final_progress { FINAL_OPEN, FINAL_NOT_TAKEN, FINAL_TAKEN };
+
+struct resource {
+	uint8_t state;	   /* enum resource_state */
+	uint8_t unmanaged; /* enum unmanaged_state, while OFFLINE (G22) */
+	/*
+	 * It was found running when the daemon started; the start in progress adopts a running
+	 * instance.
+	 */
+	bool unmanaged_at_start, adopting;
+	/* It was found running on the wrong node, and has not been stopped yet (G22). */
+	bool misplaced;
+	uint8_t failures;
+	uint8_t losses;	     /* unexpected exits after which it was restarted here (G18) */
+	uint8_t stop_tries;  /* at once, of the present stop (rules G15, E13) */
+	uint8_t start_final; /* enum final_progress */
+	/* the attempt in which the final action for a failed stop was taken */
+	uint8_t stop_final_attempt;
+	bool killed, standby;
+	bool halted;	      /* A final action stopped it, until the next request or start. */
+	bool stop;	      /* It must be stopped although the group runs (G12). */
+	bool restart;	      /* It must be stopped and then restarted in place (M2). */
+	bool failure_ignored; /* It failed, and its final action is to continue regardless. */
+	/* A later request wants it running, so its stop need not succeed (G17). */
+	bool stop_overruled;
+	uint32_t operation; /* the operation in progress; 0: none */
+	ha_time started;    /* start of that operation */
+	ha_time deadline;   /* of that operation, or of the next stop retry */
+};
+
+/* The groups that this node could take are probed, and taken, in sets (rule A5). */
+enum probe_set {
+	PROBE_SET_NONE,	   /* not to be taken */
+	PROBE_SET_PEER,	   /* the peer has reported it online or replied, or it has no address */
+	PROBE_SET_UNKNOWN, /* no machine is known to hold its addresses */
+	PROBE_SET_FOREIGN, /* a third machine has replied */
+	PROBE_SET_COUNT_
+};
+
+/*
+ * The state of the probes for a group's floating IPs while this node is without its peer (A5, A6).
+ */
+struct address_probe_state {
+	uint32_t operation; /* in progress; 0: none */
+	ha_time sent;
+	ha_time next;		/* it could not be probed, and is skipped until then */
+	uint8_t set;		/* enum probe_set */
+	uint8_t holder;		/* enum probe_set: PEER, FOREIGN, or NONE if unknown */
+	uint8_t valid_rounds;	/* valid rounds that probed it since it joined its set; saturates */
+	uint16_t address_index; /* selects one of its addresses */
+	bool assigned;		/* `operation` probes an address that this node holds (rule A8) */
+	bool yields;		/* the peer holds it too, and this node gives it up */
+	bool claimed;		/* it may be taken: only in the step in which the claim ends */
+	bool replied;
+	bool replier_is_peer; /* `by` is one of the peer's hardware addresses */
+	char replier[20];
+};
+
+/* The evidence that no machine holds the addresses of a set. */
+struct probe_count {
+	ha_time since;		     /* the first round without a reply; ZERO: none */
+	ha_time next;		     /* after a reply, no round before then */
+	uint16_t valid, lost;	     /* rounds since, by the fate of their control ping */
+	uint16_t members, addressed; /* groups in the set; those of them with a floating IP */
+	uint16_t cursor;	     /* the group that is probed next */
+};
+
+struct probe_round {
+	uint32_t operation; /* of its control ping; 0: no round is open */
+	ha_time sent, ends;
+	uint16_t target; /* the group that is probed; UINT16_MAX: the set has no address */
+	uint8_t set;	 /* enum probe_set */
+	bool claim;
+	bool echoed;  /* the control ping was answered */
+	bool spoiled; /* a machine replied or claimed, or the probe could not be sent */
+};
+
+struct probing {
+	struct probe_round round;
+	struct probe_count count[PROBE_SET_COUNT_];
+	ha_time next_round, next_assigned_probe;
+	uint64_t rtt_us; /* of the newest ping */
+	uint16_t last_assigned_group;
+	bool peer_alive; /* it has replied to a probe although its heartbeats do not arrive */
+};
+
+struct pair_state {
+	/* Rule A12: the peer may run without an arbiter. In memory, being written, and on disk. */
+	bool stop_mark, stop_mark_in_flight, stop_mark_stored;
+	bool awaits_logged;
+	ha_time awaits_since;
+	/* Rule A13 */
+	uint64_t confirmed_lease; /* the lease_number for which the confirmation was given */
+	ha_time reached_since;	  /* arbiters have replied without a break since then */
+	bool arbiter_is_back;	  /* since the confirmation */
+};
+
+/* Exponential backoff for a move that is immediate the first time and then increasingly rare. */
+struct flap_damping {
+	uint8_t doublings;
+	ha_time at; /* time of the last move; ZERO: never */
+};
+
+/* Rules E21 to E23: this node has no path to a disk that the group uses here. */
+struct storage_loss {
+	uint8_t access;	  /* enum storage_access; if it is 0, only `gave_up` is valid */
+	bool extended;	  /* `earliest` was postponed for a path that answers again */
+	bool wait_logged; /* EVENT_STORAGE_WAIT */
+	bool gave_up;	  /* the group's failure on this node is due to the loss */
+	ha_time since;	  /* the disk last answered */
+	ha_time earliest; /* the group is not handed over before this time */
+};
+
+struct group {
+	uint8_t state;	 /* enum group_state */
+	bool run;	 /* The goal: the group should run on this node. */
+	bool urgent;	 /* The stop is urgent because the lease is lost. */
+	bool exclusive;	 /* No other node can be running the group that is being started. */
+	bool restarting; /* A monitor's recovery is restarting it in place. */
+	uint8_t failed_attempt;
+	uint8_t failed_cause; /* CAUSE_FAILURE or CAUSE_MONITOR */
+	uint16_t failed_by;   /* for CAUSE_MONITOR: the monitor's index plus 1; 0: unknown */
+	/* A final action stopped it in that attempt, and no other node may take it (G14). */
+	bool halted;
+	uint8_t tried_attempt; /* the attempt for which a failed stop was last retried */
+	uint8_t unmet_prereq;  /* enum unmet_prereq, on this node */
+	bool cut_off; /* This node is cut off from the arbiter, which adds PREREQ_NO_LINK (A24). */
+	struct request_id last_request; /* the last request seen in its desired record */
+	uint8_t cause;			/* enum placement_cause of the goal */
+	uint16_t first, n; /* Its resources, which are contiguous in the configuration. */
+	/* the lowest index among the groups that are colocated with it (G21) */
+	uint16_t colocation_set;
+	/*
+	 * Nodes on which a required location constraint fails, and on which one has no result yet
+	 * (M8).
+	 */
+	node_mask banned_on, unchecked;
+	/*
+	 * For its preference monitors (M9): how many fail on each node, and where one has no result
+	 * yet.
+	 */
+	uint16_t failed_preferences[NODES_MAX];
+	node_mask preference_unchecked;
+	ha_time since, goal_since;
+	/* when a member that was serving the group released it; ZERO: none did (G29) */
+	ha_time released_at;
+	/* The remaining fields, up to `address_probe`, are used by the coordinator. */
+	uint8_t last_owner; /* the owner before the group was unassigned, or NODE_NONE */
+	uint8_t may_run_on;
+	uint8_t no_target_attempt;
+	bool conflict;
+	/* The group is stopped except for an unmanaged resource that was found here (G22). */
+	bool stopping_misplaced;
+	bool in_transit; /* It left its node for another one before maintenance mode began (O1). */
+	/* the block that was last logged, and in which attempt */
+	uint8_t block_logged, block_attempt;
+	uint8_t wait_attempt; /* the attempt in which its start began to wait */
+	bool waiting, wait_over, stop_waiting, stop_wait_over;
+	/* since when its preference monitors favour another node (M9); ZERO: they do not */
+	ha_time worse_since;
+	struct flap_damping colocation_damping; /* for moves of its colocation set (G21) */
+	/* for failbacks to a node that it left because of a lost link (G16) */
+	struct flap_damping failback_damping;
+	uint8_t retries;  /* how often the wait before a retry has doubled (G20) */
+	ha_time retry_at; /* time of the next retry; ZERO: none is scheduled */
+	ha_time wait_since, stop_wait_since;
+	struct address_probe_state address_probe;
+	struct storage_loss storage;
+};
+
+struct monitor {
+	uint8_t result;	    /* enum monitor_status; MONITOR_OFFLINE before the first result */
+	bool run, failing;  /* as last sent to its driver */
+	bool suspended;	    /* as last logged */
+	bool result_logged; /* A result has been logged since the monitor started. */
+	bool recovery_due;  /* It has reported an error that has not been handled yet. */
+	bool recovering;    /* Its recovery is in progress, so it does not check (M3). */
+	/*
+	 * one bit per enum monitor_skip that was logged since its last recovery step or successful
+	 * check
+	 */
+	uint8_t skips;
+	bool final; /* Its final action was taken or suppressed. */
+	/*
+	 * It was added while its target ran and has not succeeded since, so it may be misconfigured
+	 * (M3).
+	 */
+	bool untried;
+	uint8_t restarts, failovers;
+	uint8_t step;	 /* enum recovery_step that follows `script` */
+	uint32_t script; /* operation number of the running pre-recovery hook; 0: none */
+	ha_time script_deadline, normal_since;
+};
+
+/* Whether the local replica is to be promoted without the others (docs/design/volumes.md, U6). */
+enum standalone_state {
+	STANDALONE_NO,
+	/* The peers are disconnected, then the record is updated, then the replica is promoted. */
+	STANDALONE_REQUESTED,
+	STANDALONE_REVERTING, /* The promotion did not happen, so the record must be restored. */
+};
+
+/* This node's replica of a volume. */
+struct local_replica {
+	bool reported;	     /* `report` is current. */
+	bool directive_sent; /* `directive` has been sent to the volume helper. */
+	bool waits;	     /* Its start waits for the other replicas to connect. */
+	bool ready; /* The record confirms STANDALONE_REQUESTED and is safely stored (U4a). */
+	uint8_t standalone; /* enum standalone_state */
+	/* peers that were connected after the last directive and no longer are */
+	node_mask disconnected;
+	/* the up-to-date replicas in the record before standalone promotion was requested */
+	node_mask previous_up_to_date;
+	/* replicas that were logged as missing while this node owns the volume */
+	node_mask missing;
+	bool wait_logged; /* The long suspension of writes has been logged. */
+	bool used;	  /* It was promoted or connected during this incarnation. */
+	bool ran;	  /* Its resource has been online since STANDALONE_REQUESTED. */
+	/*
+	 * This node may have lost records from before this epoch (U11). UINT64_MAX: it has been in
+	 * no view since the loss. 0: it has lost none.
+	 */
+	uint64_t maybe_stale_before;
+	ha_time frozen_since;
+	ha_time standalone_requested_at;
+	struct replica_report report;
+	struct replica_directive directive;
+};
+
+/* The objects that caused a final action. Unknown indexes are UINT16_MAX. */
+struct final_origin {
+	uint16_t group, resource, monitor;
+};
+
+enum fence_cancel_reason {
+	CANCEL_REACHABLE,
+	CANCEL_WITHDRAWN,
+	CANCEL_CONFIRMED_DOWN,
+	CANCEL_SUSPENDED
+};
+
+/* This node's state as the fence executor for one target (docs/design/fencing.md). */
+struct fence_job {
+	uint8_t state; /* enum fence_state */
+	uint8_t level, tries;
+	bool cancelled;	       /* The attempt was cancelled, but its result is still outstanding. */
+	uint8_t cancel_reason; /* enum fence_cancel_reason */
+	uint8_t on_level;
+	/* one bit per level that is not used and cannot confirm anything (X16) */
+	uint8_t unverified;
+	uint32_t operation;    /* while RUNNING */
+	uint32_t on_operation; /* the operation that powers the target on again; 0: none */
+	/* failed passes through all levels since the target was last reachable or confirmed off */
+	uint32_t rounds;
+	uint64_t incarnation; /* the target's incarnation that this attempt would confirm off */
+	uint64_t epoch;	      /* epoch of the installed view when fencing was requested; 0: none */
+	ha_time since, started, deadline, on_deadline;
+	/* while DELAYED, the time of the first attempt; after FAILED, that of the next pass */
+	ha_time due;
+	/* when to check next whether the needed node is off (X15); ZERO: it is not needed */
+	ha_time power_check_at;
+	uint64_t power_check_interval_us; /* interval to the check after that */
+};
+
+enum fence_reason { FENCE_REASON_GROUP, FENCE_REASON_EVEN_SPLIT };
+
+/*
+ * Why this node may fence a target: the coordinator has chosen it, it is the lowest node of one
+ * half in an even split, or both.
+ */
+enum fence_mandate {
+	FENCE_MANDATE_NONE,
+	FENCE_MANDATE_VIEW,
+	FENCE_MANDATE_EVEN_SPLIT,
+	FENCE_MANDATE_BOTH
+};
+
+struct pending_request {
+	struct request request;
+	uint64_t token;
+	ha_time deadline;
+	/* The request restarted this node's cluster service as soon as it was submitted. */
+	bool restarted;
+};
+
+/* If this site is active in `term`, no other site can become active before `until`. */
+struct site_lease {
+	ha_time until;
+	uint32_t term;
+};
+
+/* The other site, and the record in etcd (docs/design/sites.md). */
+struct site {
+	struct peer_site_report peer_report;
+	ha_time peer_report_at; /* when that report arrived; ZERO: never */
+	/* The last term was rejected as too far ahead: [0] from the other site, [1] from etcd. */
+	bool term_rejected[2];
+	/* The whole cluster has started and does not know what the other site did meanwhile. */
+	bool cold_start;
+	/* The record in etcd. */
+	struct site_record record;
+	ha_time read_at; /* time of the last read; ZERO: never */
+	/* The record has been watched continuously and has not changed since this time. */
+	ha_time unchanged_since;
+	/* when another writer renewed the record; ZERO: not since `unchanged_since` */
+	ha_time renewed;
+	uint32_t round; /* the etcd operation in progress; 0: none */
+	ha_time sent, next;
+	bool writes;			   /* That operation writes the record. */
+	struct site_record pending_record; /* the record that it writes */
+	bool etcd_lost_logged;
+	bool auto_failover;		  /* as last reported by the etcd helper */
+	struct site_lease acquired_lease; /* the site lease that this node acquired itself */
+	struct site_lease lease;	  /* the site lease, including what peers have reported */
+	ha_time peer_lease_until; /* This site will not become active before this time (Z12). */
+	/* It has been logged that this site is active on a peer-site lease. */
+	bool peer_lease_logged;
+	/* The switch in progress. */
+	ha_time since; /* time of the last role change */
+	/* since when no group of the active site runs or can start here; ZERO: one may */
+	ha_time drained_at;
+	uint8_t undo; /* enum site_undo: why this site must become active again */
+	/* No write that hands over the role can have been sent since the switch began. */
+	bool handover_unsent;
+	bool automatic; /* No administrator requested the switch. */
+	bool serves;
+};
+
+enum qdisk_lock_phase { DISK_IDLE, DISK_CLAIMING, DISK_HOLDING, DISK_CONTESTED };
+
+/* What another node has written to the quorum disk. */
+struct qdisk_peer_slot {
+	struct qdisk_heartbeat slot; /* as last read */
+	bool read;
+	ha_time lock_since;	     /* the first read that showed the current lock fields */
+	ha_time written;	     /* the newest read that showed a change; ZERO: none has */
+	uint64_t locked_incarnation; /* its newest incarnation that has recorded a lock */
+	/*
+	 * Since this time the node has reported a working disk, so its writes should be visible;
+	 * ZERO: it does not.
+	 */
+	ha_time expected;
+};
+
+/* The quorum disk (docs/design/disk.md). */
+struct quorum_disk {
+	uint8_t state;	/* enum qdisk_state */
+	uint8_t phase;	/* enum qdisk_lock_phase: the purpose of the newest I/O cycle */
+	bool inherited; /* `slot` continues from the slot of the previous incarnation (B9). */
+	uint64_t inherited_number;   /* until then: the sequence number found in the slot */
+	ha_time inherited_number_at; /* when that number was first read */
+	bool can_serve;		     /* This half could run some group that should be online. */
+	/* the I/O cycle in progress (0: none), and the last number used */
+	uint32_t round, last_round;
+	ha_time sent, next; /* start of the current or last cycle, and of the next one */
+	ha_time retry_at;   /* earliest time for the next cycle after a failed one */
+	/* end of the newest successful cycle, and of the one before the last claim */
+	ha_time succeeded_at, claim_read_at;
+	/* Until this time, another node may hold a lock that the disk has lost. */
+	ha_time no_claim_until;
+	bool overtaken; /* A node outside this half has held the lock since we last renewed ours. */
+	uint64_t took_us;
+	struct qdisk_heartbeat slot; /* as last written */
+	/* until when the recorded lock, which has ended, may still count as valid */
+	ha_time stale_lock_until;
+	node_mask half;	    /* the nodes on this side of an even split, or 0 */
+	ha_time half_since; /* when the split began, or a rival last won the race */
+	uint8_t yields;	    /* consecutive races that a rival has won */
+	node_mask against;  /* the nodes against which the lock is claimed or held */
+	ha_time lock_until; /* ZERO: the lock is not held */
+	uint64_t epoch; /* the highest epoch for even-split views that our slot reserves (B12) */
+	/* digest of the records in our state on the quorum disk */
+	uint64_t digest, digest_in_flight;
+	/* That state is being replaced by this cycle, or has been in this incarnation. */
+	bool replaces, replaced;
+	/*
+	 * peers that write their slots, and those of them that were logged as visible only on the
+	 * disk
+	 */
+	node_mask writers, disk_only;
+	node_mask on_other_disk; /* peers that write to a different disk (B3a) */
+	/* by node: the incarnation for which a poison pill was written (B13) */
+	uint64_t poisoned[NODES_MAX];
+	uint64_t pill_incarnation; /* our incarnation that a poison pill names */
+	ha_time pill_read_at;	   /* when that pill was first read */
+	uint64_t pill_handled;	   /* our incarnation whose pill needs no further action */
+	struct qdisk_peer_slot seen[NODES_MAX];
+};
+
+/* Heartbeat offload (docs/design/kernel.md, K19 to K22). */
+struct offload_state {
+	node_mask probers; /* the probers in this node's offer; 0: it makes no offer */
+	bool on;	   /* All nodes make the same offer. */
+	ha_time since;	   /* when this node made or withdrew its offer */
+	/* probers from whose BPF responders this node has had no token since it woke up */
+	node_mask tokens_needed;
+	bool grants_due; /* Such a token has just arrived. */
+	ha_time probed_at[OFFLOAD_NODES_MAX];
+};
+
+enum lease_phase { LEASE_RENEW, LEASE_BEGIN, LEASE_PHASE_COUNT_ };
+
+/* The round trip of heartbeats to one peer (L20). */
+struct round_trip {
+	uint64_t us;
+	ha_time slow_since[LEASE_PHASE_COUNT_]; /* too long for that phase; ZERO: it is not */
+};
+
+/* The state of agent/core/membership/connectivity.c. */
+struct connectivity_state {
+	struct connectivity local;
+	uint8_t summary;      /* connectivity_placement_bits() in the last step */
+	bool lossy;	      /* too many pings are lost, with hysteresis (rule A22) */
+	bool recovering;      /* it was cut off, and the connection is not stable yet (A24) */
+	ha_time lost_at;      /* the last step in which the arbiter was LOST; ZERO: none */
+	ha_time behind_since; /* LOST here and GOOD on another node (rule A23); ZERO: not so */
+	ha_time starved_at;   /* the last step in which grants were too late (rule L21) */
+	struct round_trip round_trips[NODES_MAX];
+};
+
+struct clique_input {
+	node_mask edges[NODES_MAX]; /* by node: its mutual neighbours among the candidates */
+	uint8_t groups[NODES_MAX];  /* by node: the number of groups assigned to it */
+	node_mask preferred;	    /* members of the newest installed view */
+};
+
+/* All inputs of the clique search. It is compared with memcmp(), so it must have no padding. */
+struct clique_cache_key {
+	node_mask reaches[NODES_MAX];	  /* by node: the candidates that it can reach */
+	node_mask quarantines[NODES_MAX]; /* by node: the nodes that it has quarantined */
+	node_mask candidates;
+	node_mask members;   /* of the newest installed view */
+	uint64_t discounted; /* nodes whose votes are discounted, which affects what is a quorum */
+	uint64_t locked_out; /* nodes against which the disk lock is held, which does so too */
+	uint64_t desired_digest; /* stands for the assignment of groups to nodes */
+};
+
+/* Work that a change makes necessary, in this step or soon after it. */
+enum pending_work {
+	TODO_PLACE = 1,	   /* The coordinator must re-evaluate placement. */
+	TODO_GROUPS = 2,   /* This node must re-evaluate its groups. */
+	TODO_MONITORS = 4, /* A monitor's status has changed on some node. */
+	TODO_PERSIST = 8,  /* The durable state must be written. */
+	TODO_SEND = 16,	   /* Peers must be sent a heartbeat promptly. */
+	/* This step needs another pass, because earlier stages have not seen the change. */
+	TODO_AGAIN = 32,
+};
+
+#define STAMP_WORDS 256
+
+/* The life cycle of the local node: start-up, shutdown and final actions. */
+struct core_node_state {
+	/* The first incarnation of this process; it has lost no state since then. */
+	uint64_t first_incarnation;
+	ha_time started_at;
+	/* The current incarnation is on disk (P1). */
+	bool incarnation_stored;
+	/* The node has been in a view since this process started. */
+	bool has_joined;
+	bool startup_logged;
+	/* CORE_EVENT_PEER_WAS_ABSENT was received. */
+	bool was_alone;
+	/* CORE_EVENT_LEAVE was received. */
+	bool leave_requested;
+	/* CORE_ACTION_LEFT was issued. */
+	bool left_reported;
+	ha_time stopping_since;
+	ha_time stopped_at;
+	/* The request that made this node rejoin the cluster. */
+	struct request_id start_request;
+	/* A final action (F1) or CORE_EVENT_STAY_STOPPED has stopped the cluster service here. */
+	bool stop_latched;
+	/*
+	 * The request in this node's record when the stop was latched. Only a newer one ends the
+	 * stop.
+	 */
+	struct request_id stop_request;
+	/*
+	 * After CORE_EVENT_STAY_STOPPED: the incarnation that was stopped, whose records still
+	 * apply. Otherwise 0.
+	 */
+	uint64_t stopped_incarnation;
+	/*
+	 * FINAL_SHUTDOWN or FINAL_REBOOT, to be issued once all groups have stopped; or FINAL_NONE.
+	 */
+	uint8_t power_action;
+	bool power_issued;
+	struct final_origin power_origin;
+	/* Recent input was lost in a hot restart (K16), or has not been read yet (K21). */
+	bool input_missed;
+	/*
+	 * The end and the length of the latest period in which the daemon did not run, beyond the
+	 * part that counts as silence of its peers (D3).
+	 */
+	ha_time gap_end;
+	uint64_t gap_us;
+};
+
+/* The configured nodes, their connectivity, and the agreement on views. */
+struct core_membership_state {
+	/* All nodes that have not been removed (J8). */
+	node_mask configured;
+	/* The highest epoch that this node has heard of. */
+	uint64_t highest_epoch;
+	/* The newest epoch accepted with a node that the accepted view excludes (Q5). */
+	uint64_t left_out_epoch;
+	/* The previously accepted view, which another node may or may not have installed (L8). */
+	struct view unconfirmed_view;
+	/* For each peer, the nodes that it reports as reachable. */
+	node_mask reachable_from[NODES_MAX];
+	/* The input of the last clique search, and its cached result. */
+	struct clique_cache_key clique_key;
+	node_mask clique;
+	/* The proposed membership last changed, or a view was installed. */
+	ha_time proposed_since;
+	ha_time installed_at;
+	/* The node began to take part in the membership protocol. */
+	ha_time active_since;
+};
+
+/* Votes, and the evidence that lets exactly half of them continue (docs/design/fencing.md). */
+struct core_quorum_state {
+	uint32_t votes[NODES_MAX];
+	uint32_t votes_total;
+	/* Peers that have shared an installed view and its records with this incarnation. */
+	node_mask synced_peers;
+	/* Nodes that are known to be down, so that their votes are not required (X9). */
+	node_mask discounted;
+	/* Nodes that an administrator has confirmed as off, or has had fenced (X11, X12). */
+	node_mask admin_confirmed;
+};
+
+/* Two nodes with an arbiter as their tiebreaker (A1 to A9). */
+struct core_arbiter_state {
+	/* The send time of the newest ping that an arbiter has answered. */
+	ha_time last_ping_at;
+	/*
+	 * Since then the node has been able to run without its peer, with no break. ZERO: it is
+	 * not.
+	 */
+	ha_time quorate_since;
+	ha_time probe_deadline;
+	struct probing probing;
+	struct pair_state pair;
+};
+
+/* The local node's lease, without which it runs no group. */
+struct core_lease_state {
+	bool valid;
+	ha_time until;
+	/* The end of the lease as far as a quorum has granted it. */
+	ha_time quorum_until;
+	/* The lease continues only by the rule for an even split (L9), and that was logged. */
+	bool by_even_split;
+	/* Grants for timestamps up to this time are ignored (L7). */
+	ha_time grants_after;
+	/* Even while the lease is valid (K1). */
+	uint64_t number;
+	/* The contents of the last CORE_ACTION_LEASE. */
+	struct {
+		ha_time until;
+		uint64_t number, epoch, installed;
+	} reported;
+	/* The longest lease duration for which a grant of this node may still be running. */
+	uint64_t longest_us;
+	/* Grants became shorter at this time, or the previous run ended. */
+	ha_time shortened_at;
+};
+
+/* The leases that the BPF datapath may grant on behalf of this node (K8, K9). */
+struct core_bpf_state {
+	struct delegation delegation;
+	/* Peers that may still receive grants from it, until the revocation is confirmed. */
+	node_mask delegated;
+	/* Those of them for which a heartbeat was built while the revocation was pending. */
+	node_mask sent_while_revoking;
+	/* The longest lease that it may be granting. */
+	uint64_t longest_lease_us;
+	/* The datapath may not have received the current delegation (K16). */
+	bool must_resend;
+};
+
+/* Outgoing heartbeats. */
+struct core_heartbeat_state {
+	uint64_t sequence;
+	/* One hashed bit for the timestamp of each heartbeat sent before the node joined (P6). */
+	uint64_t sent_stamps[STAMP_WORDS];
+	/* The next periodic heartbeat. */
+	ha_time next_at;
+	ha_time last_sent_at;
+	/* A heartbeat or a probe was last due. */
+	ha_time last_attempt_at;
+	/* Detects changes that the peers have not been sent yet. */
+	uint64_t sent_hash;
+	/* The accepted epoch at the time of the last heartbeat. */
+	uint64_t sent_epoch;
+	/* The last change, on any node, that other nodes act on. */
+	ha_time changed_at;
+	struct heartbeat out;
+};
+
+/* The replicated records of the desired state, which the coordinator writes. */
+struct core_desired_state {
+	struct group_desired groups[GROUPS_MAX];
+	struct node_desired nodes[NODES_MAX];
+	struct monitor_desired monitors[MONITORS_MAX];
+	struct volume_desired volumes[VOLUMES_MAX];
+	struct cluster_desired cluster;
+	/* Numbers the record versions within the installed epoch. */
+	uint32_t version_counter;
+	/* The records have been rewritten in the installed view (N3). */
+	bool recommitted;
+};
+
+/* The timeout multiplier, which users know as the timeout ratio. */
+struct core_ratio_state {
+	/* The multiplier of the timeout and the lease that are in force (R5). */
+	uint16_t applied;
+	/* The multiplier in the cluster record expires then, by the local clock (R2). */
+	ha_time until;
+	/* Its remaining time was last written to disk. */
+	ha_time stored_at;
+	/* The multiplier that the drivers were last given; 0: none yet. */
+	uint16_t reported;
+	/* The same multiplier was set again. */
+	bool renewed;
+	/* The time since the local timeout became shorter, counted as silence is (R4). */
+	uint64_t since_shrink_us;
+};
+
+/* A change of the configuration while the cluster runs. */
+struct core_reconfig_state {
+	/*
+	 * The hash of the configuration that is prepared on this node, or 0. It is announced for as
+	 * long as the change is in progress (C7).
+	 */
+	uint64_t ready_hash;
+	/* The prepared configuration has other nodes or votes (J3). */
+	bool changes_members;
+	/* It has another takeover policy (J9). */
+	bool changes_takeover;
+	/* The nodes that it removes (J8). */
+	node_mask removes;
+	/* This node saw the agreement on the newest configuration. */
+	ha_time agreed_at;
+	/* The last change only removed nodes; all other votes are unchanged (J4). */
+	bool only_removed;
+	/* The generation whose record is known to have been on every disk (J9). */
+	uint64_t durable_generation;
+	/* The generation that was last passed to the daemon (C2). */
+	uint64_t reported_generation;
+};
+
+/* Writes to the state file. A field ending in _in_flight belongs to the write in progress. */
+struct core_persist_state {
+	uint64_t generation;
+	uint64_t generation_in_flight;
+	/* Epochs up to this one are reserved on disk (P2). */
+	uint64_t epoch_reserve;
+	uint64_t reserve_in_flight;
+	/* The value of lease.longest_us that is on disk. */
+	uint64_t lease_max_us;
+	uint64_t lease_max_in_flight;
+	/* The digest of the records that are on disk. */
+	uint64_t digest;
+	uint64_t digest_in_flight;
+	uint64_t incarnation_in_flight;
+	/* A write is in progress. */
+	bool busy;
+	/* After a failed write, the next one waits until then. */
+	ha_time retry_at;
+};
+
+/* Groups and their resources on this node. */
+struct core_groups_state {
+	struct group entries[GROUPS_MAX];
+	struct resource resources[RESOURCES_MAX];
+	/* A start has failed here permanently; another node may become eligible. */
+	bool start_failed;
+	/* A resource runs here that no daemon has started (G22). */
+	bool has_unmanaged;
+	ha_time deadline;
+};
+
+/* Monitors on this node, and a summary of those on all nodes. */
+struct core_monitors_state {
+	struct monitor entries[MONITORS_MAX];
+	/* Nodes on which any monitor reports an error. */
+	node_mask error_on;
+	/* Nodes on which a critical monitor reports an error. */
+	node_mask critical_on;
+	ha_time deadline;
+};
+
+/* This node's replicas of volumes (docs/design/volumes.md). */
+struct core_replicas_state {
+	struct local_replica entries[VOLUMES_MAX];
+	/*
+	 * The nodes of quorum.synced_peers since whose entry there this node has known all volume
+	 * records (U11a).
+	 */
+	node_mask known_peers;
+	/* The epoch of the view from which the members of the view proposed here came. */
+	uint64_t source_epoch;
+	/* The records of volumes that are no longer in the configuration (P5). */
+	struct stored_volume_record retired[VOLUMES_MAX];
+	uint16_t n_retired;
+};
+
+/* The scheduler, which runs on the coordinator. */
+struct core_placement_state {
+	/*
+	 * The view in which the whole cluster started, until its records are recommitted (G8).
+	 * Otherwise 0.
+	 */
+	uint64_t cold_start_epoch;
+	ha_time deadline;
+	/* Absent nodes whose down confirmation has been logged. */
+	node_mask down_logged;
+	/* Absent nodes whose blocked floating IPs have been logged (Q6). */
+	node_mask fips_blocked_logged;
+	/* Absent nodes for which the wait for a confirmation has been logged. */
+	node_mask wait_logged;
+};
+
+/* Administrators' commands that wait at this node. */
+struct core_requests_state {
+	struct pending_request queue[REQUESTS_MAX];
+	uint32_t n_queued;
+	/* The number in the newest request ID that this node has assigned. */
+	uint32_t last_number;
+};
+
+/* Fencing (docs/design/fencing.md). */
+struct core_fencing_state {
+	/* On the coordinator: nodes whose down confirmation a group is waiting for (X1). */
+	node_mask needed;
+	/* Indexed by target. */
+	struct fence_job jobs[NODES_MAX];
+};
+
+/* The complete state of one node. A hot restart maps it by field path (agent/daemon/btf_migrate.h). */
+struct core {
+	struct core_config cfg;
+	uint8_t self;
+	ha_time now;
+	uint32_t last_operation; /* The ID of the newest operation given to a driver. */
+	/*
+	 * Bits of enum pending_work; changed only by core_set_pending() and core_clear_pending().
+	 */
+	unsigned int todo;
+	/*
+	 * TODO_AGAIN was still set after STEP_PASSES_MAX passes. core_assert_invariants() reports
+	 * this defect.
+	 */
+	bool not_converged;
+	struct core_actions *actions;
+
+	struct core_node_state node;
+	struct core_membership_state membership;
+	struct connectivity_state connectivity;
+	struct core_quorum_state quorum;
+	struct core_arbiter_state arbiter;
+	struct quorum_disk qdisk;
+	struct core_lease_state lease;
+	struct core_bpf_state bpf;
+	struct core_heartbeat_state heartbeat;
+	struct offload_state offload;
+	struct core_desired_state desired;
+	struct core_ratio_state ratio;
+	struct core_reconfig_state reconfig;
+	struct core_persist_state persist;
+	struct core_groups_state groups;
+	struct core_monitors_state monitors;
+	struct core_replicas_state replicas;
+	struct core_placement_state placement;
+	struct core_requests_state requests;
+	struct core_fencing_state fencing;
+	struct site site;
+
+	/*
+	 * The local node has an entry too, so that most queries treat all nodes alike. Its header
+	 * and records are the ones that it sends; core_build_heartbeat() adds the fields that
+	 * differ in each heartbeat. The local entry never counts as reachable.
+	 */
+	struct peer peers[NODES_MAX];
+};
+
+/* This node's own heartbeat header, which holds its membership and lease state. */
+#define local_hb(c) (&(c)->peers[(c)->self].header)
+
+static inline bool is_self(const struct core *c, unsigned int node)
+{
+	return node == c->self;
+}
+
+/* Returns the other node. A cluster with an arbiter has exactly two (A1). */
+static inline uint8_t core_pair_peer(const struct core *c)
+{
+	return (uint8_t)node_mask_first(c->membership.configured & ~node_bit(c->self));
+}
+
+/*
+ * Whether this node has the higher number of the two. The peer need not be node 0, because removed
+ * nodes keep their numbers (J8).
+ */
+static inline bool core_is_higher_of_pair(const struct core *c)
+{
+	return c->self > core_pair_peer(c);
+}
+
+/* The wait only lets groups start on their preferred nodes (S2). It is pointless for a peer that
+ * the previous daemon had already found absent (K16a). */
+static inline uint64_t core_startup_wait_us(const struct core *c)
+{
+	return c->node.was_alone ? 0 : c->cfg.startup_wait_us;
+}
+
+static inline bool is_coordinator(const struct core *c)
+{
+	return local_hb(c)->installed.epoch && local_hb(c)->installed.coordinator == c->self;
+}
+
+static inline bool view_equal(const struct view *a, const struct view *b)
+{
+	return a->epoch == b->epoch && a->members == b->members && a->coordinator == b->coordinator;
+}
+
+static inline bool request_id_equal(const struct request_id *a, const struct request_id *b)
+{
+	return a->node == b->node && a->incarnation == b->incarnation && a->number == b->number;
+}
+
+static inline bool object_name_equal(const char a[NAME_SIZE], const char b[NAME_SIZE])
+{
+	return strncmp(a, b, NAME_SIZE) == 0;
+}
+
+/* Whether resource `i` of the group must be stopped although the group runs (G12). */
+static inline bool record_stops_resource(const struct group_desired *record, unsigned int i)
+{
+	return record->stopped[i / 8] & 1U << i % 8;
+}
+
+static inline void record_set_resource_stop(struct group_desired *record, unsigned int i, bool stop)
+{
+	record->stopped[i / 8] =
+		(uint8_t)((record->stopped[i / 8] & ~(1U << i % 8)) | (unsigned int)stop << i % 8);
+}
+
+/* Whether the group must stop, either permanently or for a configuration change (C7). */
+static inline bool record_stops_group(const struct group_desired *record)
+{
+	return record->target_state == TARGET_OFFLINE || record->paused;
+}
+
+/* Skips 0, which means that no attempt has failed. */
+static inline uint8_t next_attempt_number(uint8_t attempt)
+{
+	return attempt == UINT8_MAX ? 1 : (uint8_t)(attempt + 1);
+}
+
+#include "agent/core/calls.h"
+
+#endif

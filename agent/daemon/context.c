@@ -1,0 +1,65 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#include "agent/daemon/context.h"
+
+#include "lib/util/clock.h"
+
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+/*
+ * Packages request a hot restart after each upgrade. If this daemon is still running, the installed
+ * version has probably rejected its state and would start cold.
+ */
+static bool is_executable_replaced(void)
+{
+	char path[PATH_MAX] = "";
+
+	return readlink("/proc/self/exe", path, sizeof path - 1) > 0 && strstr(path, " (deleted)");
+}
+
+const char *context_restart_blocker(const struct daemon_context *ctx)
+{
+	if (!getenv("INVOCATION_ID"))
+		return "holdfastd has to restart for this, but systemd does not run it here";
+	if (is_executable_replaced())
+		return "holdfastd has to restart for this, but an upgrade is pending here. First "
+		       "run: holdfastd --hand-over";
+	if (core_lease_needs_daemon(ctx->core))
+		return "holdfastd has to restart for this, and groups could stop while the other "
+		       "node is unreachable";
+	return NULL;
+}
+
+struct event context_make_event(const struct daemon_context *ctx, enum event_id id)
+{
+	struct core_self_info self;
+	ha_time now = clock_boottime();
+	struct event event = {
+		.at = now,
+		.id = (uint16_t)id,
+		.origin = ctx->self,
+		.node = ctx->self,
+		.group = UINT16_MAX,
+		.resource = UINT16_MAX,
+	};
+
+	if (ctx->core) {
+		core_get_self_info(ctx->core, now, &self);
+		event.epoch = self.view.epoch;
+	}
+	return event;
+}
+
+void context_log_event(struct daemon_context *ctx, enum event_id id, uint64_t arg0, uint64_t arg1,
+		       const char *text)
+{
+	struct event event = context_make_event(ctx, id);
+
+	event.arg[0] = arg0;
+	event.arg[1] = arg1;
+	(void)snprintf(event.text, sizeof event.text, "%.*s", EVENT_TEXT_SIZE - 1, text);
+	ctx->log_event(ctx, &event);
+}

@@ -1,0 +1,141 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_AGENT_DAEMON_HOT_RESTART_H
+#define HF_AGENT_DAEMON_HOT_RESTART_H
+
+/*
+ * Hot restart (docs/design/kernel.md, K16). The core lives in a memory-mapped file in the run directory,
+ * so the next daemon can continue with it after a kill. If the file is missing or cannot be
+ * trusted, that daemon starts cold. It may be a different build; see agent/daemon/btf_migrate.h.
+ */
+
+#include "agent/daemon/btf_migrate.h"
+#include "include/core.h"
+
+#include <stdbool.h>
+#include <sys/types.h>
+
+struct hot_restart;
+
+#define HOT_RESTART_FILE "memory" /* in the run directory */
+
+#define HOT_RESTART_REASON_SIZE (LAYOUT_ERROR_SIZE + 64)
+
+/*
+ * Maps the state file, creating it if necessary. If that fails, logs a warning and uses memory that
+ * does not outlive this daemon. Returns NULL if that fails too.
+ */
+struct hot_restart *hot_restart_open(const char *run_directory);
+/* Returns the descriptor from which the manager copies the core. The caller must not close it. */
+int hot_restart_state_fd(const struct hot_restart *restart);
+
+/* The last lease that the previous daemon gave to the kernel. */
+struct hot_restart_lease {
+	uint64_t incarnation, number;
+	ha_time until;
+	bool handed_over; /* that daemon exited on purpose, to be replaced by this one */
+};
+/*
+ * Returns NULL if the saved core can be used, provided that the kernel still has the lease *ret.
+ * Otherwise returns the reason for a cold start ("" if no daemon was killed), and the caller must
+ * call hot_restart_invalidate(). Call this once no other daemon can run on this node, and before
+ * touching anything that the previous one left behind.
+ */
+_must_check_ const char *hot_restart_try_restore(struct hot_restart *restart,
+						 const struct core_config *config,
+						 const struct durable_state *state,
+						 struct hot_restart_lease *ret);
+/*
+ * Returns the previous daemon's core. Call this only after hot_restart_try_restore() has returned
+ * NULL.
+ */
+struct core *hot_restart_adopt_core(struct hot_restart *restart);
+/*
+ * Moves `core` into the file, replacing the previous core, and returns its new address. `config` is
+ * the hash of its configuration.
+ */
+struct core *hot_restart_store_core(struct hot_restart *restart, struct core *core,
+				    uint64_t config);
+/* Records the text of the active configuration, for hot_restart_config_matches(). */
+void hot_restart_record_config(struct hot_restart *restart, const char *text);
+/*
+ * Exits as if killed, so that the next daemon continues from the saved state. Call this between two
+ * steps. Returns only if the state is not in a file.
+ */
+void hot_restart_exit(struct hot_restart *restart);
+/*
+ * Whether an administrator has stopped the node's cluster service. The next daemon keeps it stopped
+ * (O4).
+ */
+enum admin_stop_state {
+	ADMIN_STOP_NONE, /* not stopped, or the daemon itself is shutting down */
+	ADMIN_STOP_IN_PROGRESS,
+	ADMIN_STOP_DONE, /* all resources have stopped */
+};
+void hot_restart_record_stopped(struct hot_restart *restart, enum admin_stop_state stopped);
+/*
+ * Returns true if the previous daemon, in this boot, exited while an administrator had the node
+ * stopped, and without having been asked to exit.
+ */
+bool hot_restart_was_stopped(const struct hot_restart *restart);
+/*
+ * Records that this node of a two-node cluster had a view without its peer at `at`. HA_TIME_ZERO
+ * clears the record.
+ */
+void hot_restart_record_peerless(struct hot_restart *restart, ha_time at);
+/*
+ * Returns true if the previous daemon died, or has just stopped, while running without its peer
+ * (K16a). Call this before hot_restart_invalidate().
+ */
+bool hot_restart_was_peerless(const struct hot_restart *restart);
+/* Marks the saved state as invalid, so that the next daemon starts cold. */
+void hot_restart_invalidate(struct hot_restart *restart);
+/* Also unmaps the core. Returns NULL. */
+struct hot_restart *hot_restart_free(struct hot_restart *restart);
+
+/* Bracket each change of the core. If the daemon dies in between, the saved state is not used. */
+void hot_restart_begin_update(struct hot_restart *restart);
+void hot_restart_end_update(struct hot_restart *restart);
+/*
+ * Records the lease that was given to the kernel. `enforced`: the BPF filter covers all floating
+ * IPs.
+ */
+void hot_restart_record_lease(struct hot_restart *restart, uint64_t number, ha_time until,
+			      bool enforced);
+
+/*
+ * For `holdfastd --cleanup`: returns true if a daemon is about to start and will do a hot restart.
+ */
+bool hot_restart_is_expected(const char *run_directory);
+/*
+ * Returns true if there is a usable saved state, written by this executable with exactly this
+ * configuration text.
+ */
+bool hot_restart_config_matches(const char *run_directory, const char *text);
+
+/* ---- holdfastd --hand-over ---- */
+
+/* Returns a hash of all build properties that decide whether a saved state can be used. */
+uint64_t hot_restart_abi_hash(void);
+/* The version of the state. A daemon never resumes from a state of another version. */
+uint64_t hot_restart_state_version(void);
+/* The complete layout of `struct core` in this build. Its pointers refer to static data. */
+struct struct_layout hot_restart_core_layout(void);
+
+struct running_daemon_info {
+	pid_t pid;	      /* of the running daemon */
+	uint64_t config_hash; /* of its active configuration */
+	uint32_t n_restarts;  /* hot restarts since the last cold start */
+	bool stopped; /* an administrator has stopped the node, so a restart harms nothing */
+	/* storage for the result of hot_restart_inspect_daemon() */
+	char mismatch[HOT_RESTART_REASON_SIZE];
+};
+/*
+ * Returns NULL if this build could take over from the running daemon, "" if none is running, and
+ * otherwise the reason why it cannot.
+ */
+_must_check_ const char *hot_restart_inspect_daemon(const char *run_directory,
+						    struct running_daemon_info *ret);
+/* core_lease_needs_daemon() of the running daemon; false if its state cannot be read. */
+bool hot_restart_lease_needs_daemon(const char *run_directory);
+
+#endif

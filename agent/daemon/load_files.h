@@ -1,0 +1,46 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_AGENT_DAEMON_LOAD_FILES_H
+#define HF_AGENT_DAEMON_LOAD_FILES_H
+
+/*
+ * Loads the daemon's configuration and key files, and defines its exit codes. All errors are
+ * logged.
+ */
+
+#include "include/config.h"
+#include "include/hb.h"
+
+/* Exit codes of the daemon. They are a stable interface (holdfastd(8)). */
+enum agent_exit {
+	AGENT_EXIT_OK = 0,
+	AGENT_EXIT_FAILURE = 1,
+	AGENT_EXIT_USAGE = 64,
+	AGENT_EXIT_DAMAGED = 65, /* a file in the state directory is corrupt */
+	AGENT_EXIT_NO_INPUT = 66,
+	AGENT_EXIT_BUSY = 75, /* another daemon is running on this node */
+	AGENT_EXIT_PERMISSION = 77,
+	AGENT_EXIT_CONFIG = 78,
+	AGENT_EXIT_HOT_RESTART = 79, /* planned; the next daemon resumes from the saved state */
+	AGENT_EXIT_REEXEC = 256,     /* internal only: the daemon executes itself again */
+};
+
+/* Maps a -errno from agent_new(), agent_cleanup_fips() or the functions below to an exit code. */
+int agent_exit_code(int error);
+
+/*
+ * Validates a configuration like worker_check_config_sync(). A text that a killed daemon was
+ * running with has been validated before and is accepted without holdfast-once, so that groups do
+ * not fail over because that program is missing or hangs.
+ */
+_must_check_ int agent_check_config(const char *path, const char *text,
+				    struct config_report *report);
+/*
+ * Loads the configuration. The caller frees *ret and *ret_text, the source text. Returns -EINVAL if
+ * it has errors, -ENOEXEC if it could not be validated, or another -errno. Without `check`, only
+ * individual values are validated, and no daemon may run with the result.
+ */
+_must_check_ int agent_load_config(const char *path, bool check, struct config **ret,
+				   struct config_report *report, char **ret_text);
+_must_check_ int agent_load_keys(const char *path, struct hb_keys *ret);
+
+#endif

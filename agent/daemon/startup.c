@@ -1,0 +1,580 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Start-up and teardown of the daemon. Every error that prevents a start is logged. */
+#include "agent/daemon/agent.h"
+#include "agent/api/config_txn.h"
+#include "agent/peer/arbiter_ping.h"
+#include "agent/peer/proxy_client.h"
+#include "agent/site/site_client.h"
+#include "agent/storage/qdisk_client.h"
+#include "agent/site/etcd_client.h"
+#include "agent/fence/fence.h"
+#include "agent/daemon/worker_client.h"
+#include "agent/daemon/orphans.h"
+#include "agent/node/path_perms.h"
+#include "agent/node/port_conflict.h"
+#include "agent/node/bpf.h"
+#include "agent/daemon/hot_restart.h"
+#include "agent/daemon/recovery_hook.h"
+#include "agent/worker/worker.h"
+#include "agent/fence/watchdog.h"
+#include "agent/node/realtime.h"
+
+#include "lib/util/clock.h"
+#include "lib/util/hash.h"
+#include "lib/util/log.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+
+#define STORE_WAIT_US  (2 * USEC_PER_SEC)
+#define HOST_NAME_SIZE 256
+
+/* ---- configuration ---- */
+
+static int find_local_node(struct agent *agent)
+{
+	char hostname[HOST_NAME_SIZE];
+	const char *name = agent->options->node;
+	int n;
+
+	if (!name) {
+		if (gethostname(hostname, sizeof hostname) < 0)
+			return -errno;
+		hostname[sizeof hostname - 1] = '\0';
+		name = hostname;
+	}
+	n = config_find_node(agent->ctx.config, name);
+	if (n < 0 && config_find_node_slot(agent->ctx.config, name) >= 0) {
+		log_err("this node, %s, was removed from cluster %s, so holdfastd does not run "
+			"here. To let it in again, run on a node of that cluster: holdfast node "
+			"add",
+			name, agent->ctx.config->cluster_name);
+		return -EINVAL;
+	}
+	if (n < 0) {
+		log_err("%s has no node named \"%s\"%s", agent->options->config_path, name,
+			agent->options->node
+				? ""
+				: " (the host name). Give its name with --node, or rename it");
+		return -EINVAL;
+	}
+	agent->ctx.self = (uint8_t)n;
+	return 0;
+}
+
+static int load_startup_config(struct agent *agent)
+{
+	struct config_txn_params apply = {.ctx = &agent->ctx, .path = agent->options->config_path};
+	_cleanup_free_ struct config_report *report = calloc(1, sizeof *report);
+	_cleanup_free_ char *text = NULL;
+	int r;
+
+	if (!report)
+		return -ENOMEM;
+	r = agent_load_config(agent->options->config_path, true, &agent->ctx.config, report, &text);
+	if (r < 0)
+		return r;
+	r = find_local_node(agent);
+	if (r >= 0)
+		r = worker_client_new(&agent->ctx, &agent->files);
+	agent->prereqs.scan.files = apply.files = agent->files;
+	return r < 0 ? r : config_txn_new(&apply, TAKE_PTR(text), &agent->config_txn);
+}
+
+/* ---- files ---- */
+
+static int open_state_store(struct agent *agent, struct durable_state *ret_state, bool *ret_first)
+{
+	const struct config *config = agent->ctx.config;
+	char error[STORE_ERROR_SIZE] = "";
+	int r;
+
+	r = path_perms_check_all(config, agent->options->config_path);
+	if (r < 0)
+		return r;
+	r = store_new(&(struct store_config){.directory = config->state_directory,
+					     .ring_records = config->event_records},
+		      &agent->store, ret_state, error);
+	if (r < 0) {
+		log_err("%s", error[0] ? error : strerror(-r));
+		return r;
+	}
+	*ret_first = ret_state->generation == 0;
+	return 0;
+}
+
+static int start_helper_processes(struct agent *agent)
+{
+	const struct proc_fork_server work = {
+		.argv = {WORKER_PROGRAM, work_form, agent->options->debug ? "--debug" : NULL}};
+	int r = proc_jobs_new(agent->ctx.event, AGENT_PRIORITY_EXEC,
+			      agent->ctx.config->run_directory, &agent->ctx.jobs);
+
+	if (r >= 0)
+		r = proc_jobs_new_fork_server(agent->ctx.event, AGENT_PRIORITY_EXEC, &work,
+					      &agent->ctx.worker);
+	if (r < 0)
+		log_err("cannot start the process that starts programs: %s", strerror(-r));
+	else
+		r = recovery_hook_start_monitors(&agent->ctx, &agent->monitors);
+	if (r >= 0)
+		r = fencing_new(&agent->ctx, &agent->fencing);
+	return r;
+}
+
+/* ---- network ---- */
+
+static int open_netlink(struct agent *agent)
+{
+	int r = net_new(&agent->net);
+
+	agent->bpf.net = agent->prereqs.net = agent->prereqs.conflicts.net = agent->net;
+	agent->config_txn->net = agent->net;
+	if (r < 0)
+		log_err("cannot open netlink for floating IPs: %s", strerror(-r));
+	else
+		network_init(&agent->network, &agent->ctx, agent->net, &agent->bpf);
+	return r;
+}
+
+static int start_cluster_transports(struct agent *agent)
+{
+	_cleanup_free_ struct hb_udp_config *lan = calloc(1, sizeof *lan);
+	const struct config *config = agent->ctx.config;
+	char error[HB_ERROR_SIZE] = "";
+	int r;
+
+	if (!lan)
+		return -ENOMEM;
+	lan->limits = (struct hb_limits){
+		.cluster_id =
+			hash64(HASH64_INIT, config->cluster_name, strlen(config->cluster_name)),
+		.n_nodes = config->n_nodes,
+		.n_groups = config->n_groups,
+		.n_resources = config->n_resources,
+		.n_monitors = config->n_monitors,
+		.n_volumes = config_count_core_volumes(config),
+		.objects_hash = config->objects_hash,
+	};
+	lan->self = agent->ctx.self;
+	lan->n_links = config->n_links;
+	lan->port = config->port;
+	lan->timeout_us = config->timing.timeout_us;
+	lan->late_percent = config->timing.late_percent;
+	for (uint8_t n = 0; n < config->n_nodes; n++)
+		memcpy(lan->address[n], config->nodes[n].link, sizeof lan->address[n]);
+	r = agent_load_keys(config->key_file, &lan->keys);
+	if (r < 0)
+		return r;
+	r = hb_udp_new(lan, &agent->lan, error);
+	if (r < 0)
+		log_err("%s", error[0] ? error : strerror(-r));
+	agent->ports.lan = agent->lan;
+	if (r >= 0)
+		r = port_conflict_detect(&agent->ports);
+	if (r >= 0)
+		r = proxy_client_new(&agent->ctx, &lan->keys, &agent->proxy);
+	if (r >= 0)
+		r = site_client_new(&agent->ctx, &lan->keys, &agent->sites);
+	if (r >= 0)
+		r = etcd_client_process_new(&agent->ctx, agent->sites, &agent->etcd);
+	if (r >= 0)
+		r = volumes_new(&agent->ctx, &lan->keys, &agent->volumes);
+	if (r >= 0)
+		r = databases_new(&agent->ctx, &lan->keys, &agent->databases);
+	hb_keys_wipe(&lan->keys);
+	return r;
+}
+
+/* ---- core ---- */
+
+static int open_trace_file(struct agent *agent, const struct core_config *config,
+			   const struct durable_state *durable, ha_time now)
+{
+	_cleanup_free_ struct trace_start *start = calloc(1, sizeof *start);
+	int r;
+
+	if (!start)
+		return -ENOMEM;
+	start->config = *config;
+	start->now = now;
+	start->has_durable = durable != NULL;
+	if (durable)
+		start->durable = *durable;
+	memcpy(start->orphans, resources_get_orphans(agent->resources),
+	       config->n_resources * sizeof(bool));
+	r = trace_new(agent->options->trace_path, start, &agent->trace);
+	if (r < 0)
+		log_err("cannot write %s: %s", agent->options->trace_path, strerror(-r));
+	return r;
+}
+
+static int create_core(struct agent *agent, struct core_config *config,
+		       const struct durable_state *durable)
+{
+	struct core *core = NULL;
+	ha_time now = clock_boottime();
+	int r;
+
+	config->kernel = agent->bpf.programs != NULL;
+	r = core_new(config, durable, resources_get_orphans(agent->resources), now, &core);
+	if (r < 0) {
+		log_err("the configuration cannot be used: %s", strerror(-r));
+		return r;
+	}
+	agent->ctx.core = hot_restart_store_core(agent->hot_restart, core, config->config_hash);
+	if (agent->stays_stopped) /* recorded now, in case this start fails */
+		hot_restart_record_stopped(agent->hot_restart, ADMIN_STOP_IN_PROGRESS);
+	return agent->options->trace_path ? open_trace_file(agent, config, durable, now) : 0;
+}
+
+static int start_api(struct agent *agent)
+{
+	agent->api = (struct api){
+		.ctx = &agent->ctx,
+		.config_txn = agent->config_txn,
+		.fencing = agent->fencing,
+		.lan = agent->lan,
+		.arbiters = agent->arbiters,
+		.qdisk = agent->qdisk,
+		.monitors = agent->monitors,
+		.volumes = agent->volumes,
+		.databases = agent->databases,
+		.sites = agent->sites,
+		.etcd = agent->etcd,
+		.notify = agent->notify,
+		.store = agent->store,
+		.bpf = &agent->bpf,
+		.prereqs = &agent->prereqs,
+		.network = &agent->network,
+		.watchdog = &agent->watchdog,
+		.resources = agent->resources,
+		.warnings = &agent->warnings,
+	};
+	return api_start(&agent->api);
+}
+
+static int init_event_log_and_queue(struct agent *agent)
+{
+	int r;
+
+	agent->event_log.store = agent->store;
+	agent->event_log.notify = agent->notify;
+	agent->event_log.lan = agent->lan;
+	r = event_log_init(&agent->event_log);
+	return r < 0 ? r : loop_init_stepping(agent);
+}
+
+/* ---- real-time priority and start-up events ---- */
+
+static void enable_realtime(struct agent *agent)
+{
+	int r = 0;
+
+	if (agent->ctx.config->realtime)
+		r = realtime_enable_scheduling();
+	agent->api.realtime = agent->ctx.config->realtime && r >= 0;
+	if (r < 0) {
+		context_log_event(&agent->ctx, EVENT_NO_REALTIME, (uint64_t)-r, 0, strerror(-r));
+		agent->ctx.warn(&agent->ctx,
+				"no real-time priority (%s): heartbeats may be late under load",
+				strerror(-r));
+	}
+	r = agent->ctx.config->realtime ? realtime_lock_memory() : 0;
+	agent->api.memory_locked = agent->ctx.config->realtime && r >= 0;
+	if (r < 0) {
+		context_log_event(&agent->ctx, EVENT_NO_MEMLOCK, (uint64_t)-r, 0, strerror(-r));
+		agent->ctx.warn(
+			&agent->ctx,
+			"memory is not locked (%s): heartbeats may be late when the node swaps",
+			strerror(-r));
+	}
+}
+
+static void log_daemon_started(struct agent *agent)
+{
+	struct event event = context_make_event(
+		&agent->ctx, agent->hot_restarted ? EVENT_AGENT_RESUMED : EVENT_AGENT_STARTED);
+
+	if (agent->cold_start_reason[0])
+		context_log_event(&agent->ctx, EVENT_AGENT_NOT_RESUMED, 0, 0,
+				  agent->cold_start_reason);
+
+	event.node = agent->ctx.self;
+	event.arg[0] = agent->event_log.incarnation;
+	event.arg[1] = (uint64_t)getpid();
+	(void)snprintf(event.text, sizeof event.text, "%sversion %s",
+		       agent->stays_stopped    ? "the node stays stopped, as ordered; "
+		       : !agent->hot_restarted ? ""
+		       : agent->handed_over    ? "replaced by "
+					       : "it was killed; ",
+		       HOLDFAST_VERSION);
+	agent->ctx.log_event(&agent->ctx, &event);
+}
+
+static void log_unsafe_groups(struct daemon_context *ctx)
+{
+	for (uint16_t g = 0; g < ctx->config->n_groups; g++) {
+		const char *name = ctx->config->groups[g].name;
+		struct event event = context_make_event(ctx, EVENT_UNSAFE_CONFIG);
+
+		if (!config_is_group_unenforced(ctx->config, g))
+			continue;
+		event.group = g;
+		(void)snprintf(event.text, sizeof event.text,
+			       "group %s could run on two nodes after a failure", name);
+		ctx->log_event(ctx, &event);
+	}
+}
+
+/* ---- life cycle ---- */
+
+static void block_signals(void)
+{
+	sigset_t set;
+
+	(void)sigemptyset(&set);
+	(void)sigaddset(&set, SIGTERM);
+	(void)sigaddset(&set, SIGINT);
+	(void)sigaddset(&set, SIGHUP);
+	(void)sigaddset(&set, SIGUSR2);
+	(void)sigprocmask(SIG_BLOCK, &set, NULL); /* cannot fail with valid arguments */
+	(void)signal(SIGPIPE, SIG_IGN);
+}
+
+/* Continues with the core of a killed daemon (K16). Returns false if this is a cold start. */
+static bool try_hot_restart(struct agent *agent, const struct core_config *config,
+			    const struct durable_state *state)
+{
+	struct hot_restart_lease lease;
+	bool stopped = hot_restart_was_stopped(agent->hot_restart);
+	const char *blocker = hot_restart_try_restore(agent->hot_restart, config, state, &lease);
+
+	if (!blocker && agent->options->trace_path)
+		blocker = "a trace begins with a start";
+	if (!blocker &&
+	    datapath_resume_lease(&agent->bpf, lease.incarnation, lease.until, lease.number) < 0)
+		blocker = "the node had lost quorum, or its kernel support";
+	if (blocker) {
+		hot_restart_invalidate(agent->hot_restart);
+		agent->stays_stopped = stopped;
+		if (!stopped)
+			(void)snprintf(agent->cold_start_reason, sizeof agent->cold_start_reason,
+				       "%s", blocker);
+		return false;
+	}
+	agent->ctx.core = hot_restart_adopt_core(agent->hot_restart);
+	agent->handed_over = lease.handed_over;
+	return true;
+}
+
+static int restore_or_create_core(struct agent *agent, const struct durable_state *state)
+{
+	_cleanup_free_ struct core_config *config = calloc(1, sizeof *config);
+	struct core_self_info info;
+	bool was_alone;
+	int r;
+
+	if (!config)
+		return -ENOMEM;
+	config_to_core(agent->ctx.config, agent->ctx.self, config);
+	config->config_generation = agent->config_txn->generation;
+	config->kernel = true; /* a hot restart requires the BPF datapath */
+	agent->hot_restart = hot_restart_open(agent->ctx.config->run_directory);
+	if (!agent->hot_restart)
+		return -ENOMEM;
+	agent->api.core_fd = hot_restart_state_fd(agent->hot_restart);
+	was_alone = hot_restart_was_peerless(agent->hot_restart);
+	agent->hot_restarted = try_hot_restart(agent, config, state);
+	r = agent->hot_restarted ? 0 : orphans_clean_at_cold_start(agent);
+	if (r >= 0)
+		r = init_event_log_and_queue(agent);
+	if (r >= 0 && !agent->hot_restarted)
+		r = create_core(agent, config, state);
+	if (r < 0)
+		return r;
+	hot_restart_record_config(agent->hot_restart, agent->ctx.config_text);
+	core_get_self_info(agent->ctx.core, clock_boottime(), &info);
+	event_log_set_incarnation(&agent->event_log, info.incarnation);
+	if (agent->hot_restarted)
+		resource_adopt_after_restart(agent);
+	else
+		resource_probe_all(agent);
+	if (was_alone && !agent->hot_restarted && !agent->stays_stopped)
+		agent->ctx.post_event(&agent->ctx,
+				      &(struct core_event){.type = CORE_EVENT_PEER_WAS_ABSENT});
+	if (agent->stays_stopped)
+		agent->ctx.post_event(&agent->ctx,
+				      &(struct core_event){.type = CORE_EVENT_STAY_STOPPED});
+	fencing_start(agent->fencing, agent->lan, agent->files);
+	resource_report_macs(agent);
+	return 0;
+}
+
+/*
+ * The store and exec helpers start first, while few descriptors are open. Real-time priority comes
+ * last: the helpers must not inherit it, and no slow work may run with it.
+ */
+static int start_all_modules(struct agent *agent)
+{
+	_cleanup_free_ struct durable_state *state = calloc(1, sizeof *state);
+	bool first = false;
+	int r;
+
+	if (!state)
+		return -ENOMEM;
+	r = load_startup_config(agent);
+	if (r >= 0)
+		r = open_state_store(agent, state, &first);
+	if (r >= 0)
+		r = sd_event_new(&agent->ctx.event);
+	if (r >= 0)
+		r = start_helper_processes(agent);
+	if (r >= 0)
+		r = notify_new(&agent->notify);
+	agent->watchdog.notify = agent->notify;
+	agent->power.fencing = agent->fencing;
+	if (r >= 0)
+		r = open_netlink(agent);
+	if (r >= 0)
+		r = arbiters_new(&agent->ctx, agent->net, &agent->arbiters);
+	if (r >= 0)
+		r = qdisk_client_new(&agent->ctx, &agent->qdisk);
+	qdisk_client_set_local_state(agent->qdisk, state);
+	if (r >= 0)
+		r = resource_ops_init(agent);
+	if (r >= 0)
+		r = start_cluster_transports(agent);
+	if (r >= 0)
+		r = start_api(agent);
+	/*
+	 * From here on it is certain that no other daemon runs on this node. The next step would
+	 * remove that daemon's BPF programs and addresses.
+	 */
+	if (r >= 0)
+		r = restore_or_create_core(agent, first ? NULL : state);
+	if (r >= 0)
+		r = loop_init(agent);
+	/*
+	 * This must be the last step that can fail: a later failure would leave the watchdog armed.
+	 */
+	if (r >= 0)
+		r = watchdog_start(&agent->watchdog);
+	if (r < 0)
+		return r;
+	config_txn_start(agent->config_txn);
+	reload_collect_warnings(agent, true);
+	log_daemon_started(agent);
+	port_conflict_log(&agent->ports);
+	datapath_log_start_result(&agent->bpf);
+	log_unsafe_groups(&agent->ctx);
+	enable_realtime(agent);
+	return 0;
+}
+
+static void add_status_warning(struct daemon_context *ctx, const char *format, ...)
+{
+	va_list ap;
+
+	va_start(ap, format);
+	warnings_add(&agent_from_context(ctx)->warnings, format, ap);
+	va_end(ap);
+}
+
+/* Passes the context to the modules that need nothing else to be initialized. */
+static void connect_modules_to_context(struct agent *agent)
+{
+	struct daemon_context *ctx = &agent->ctx;
+
+	ctx->run_iteration = loop_run_iteration;
+	ctx->warn = add_status_warning;
+	agent->bpf.ctx = agent->ports.ctx = agent->recovery_hooks.ctx = agent->roles.ctx = ctx;
+	agent->prereqs.ctx = agent->prereqs.scan.ctx = agent->prereqs.conflicts.ctx = ctx;
+	path_monitor_init(&agent->prereqs.storage, ctx, &agent->prereqs.check_at);
+	agent->prereqs.bpf = agent->prereqs.conflicts.bpf = &agent->bpf;
+	agent->watchdog.ctx = agent->power.ctx = agent->event_log.ctx = ctx;
+	agent->power.watchdog = &agent->watchdog;
+	agent->prereqs.watchdog_error = agent->watchdog.error;
+}
+
+int agent_new(const struct agent_options *options, struct agent **ret)
+{
+	struct agent *agent = calloc(1, sizeof *agent);
+	int r;
+
+	if (!agent) {
+		log_err("no memory");
+		return -ENOMEM;
+	}
+	agent->options = options;
+	connect_modules_to_context(agent);
+	agent->bpf.lease_until = HA_TIME_ZERO;
+	block_signals();
+	r = start_all_modules(agent);
+	if (r < 0) {
+		if (r == -ENOMEM)
+			log_err("no memory");
+		(void)agent_free(agent);
+		return r;
+	}
+	*ret = agent;
+	return 0;
+}
+
+static bool node_runs_nothing(const struct agent *agent)
+{
+	struct core_self_info self = {0};
+
+	if (agent->ctx.core)
+		core_get_self_info(agent->ctx.core, clock_boottime(), &self);
+	return self.holds_nothing;
+}
+
+struct agent *agent_free(struct agent *agent)
+{
+	if (!agent)
+		return NULL;
+	hot_restart_invalidate(agent->hot_restart);
+	if (agent->ctx.core)
+		resources_stop_all_fips(agent->resources);
+	watchdog_shutdown(&agent->watchdog, agent->left);
+	if (agent->left && node_runs_nothing(agent))
+		datapath_release_units(&agent->bpf);
+	if (agent->store && agent->ctx.core && agent->event_log.sync)
+		agent->ctx.publish_events(&agent->ctx);
+	api_stop(&agent->api);
+	agent->monitors = monitor_free(agent->monitors);
+	agent->fencing = fencing_free(agent->fencing);
+	agent->proxy = proxy_client_free(agent->proxy);
+	agent->sites = site_client_free(agent->sites);
+	agent->etcd = etcd_client_process_free(agent->etcd);
+	agent->arbiters = arbiters_free(agent->arbiters);
+	agent->qdisk = qdisk_client_free(agent->qdisk);
+	path_monitor_destroy(&agent->prereqs.storage);
+	agent->volumes = volumes_free(agent->volumes, agent->left);
+	agent->databases = databases_free(agent->databases);
+	agent->resources = resources_free(agent->resources);
+	agent->ctx.jobs = proc_jobs_free(agent->ctx.jobs);
+	agent->ctx.worker = proc_jobs_free(agent->ctx.worker);
+	datapath_stop(&agent->bpf);
+	agent->lan = hb_udp_free(agent->lan);
+	agent->net = net_free(agent->net);
+	agent->event_log.sync = event_sync_free(agent->event_log.sync);
+	agent->store = store_free(agent->store, STORE_WAIT_US);
+	agent->trace = trace_free(agent->trace);
+	agent->hot_restart = hot_restart_free(agent->hot_restart);
+	agent->notify = notify_free(agent->notify);
+	agent->config_txn = config_txn_free(agent->config_txn);
+	agent->files = worker_client_free(agent->files);
+	sd_event_unref(agent->ctx.event);
+	warnings_cleanup(&agent->warnings);
+	event_queue_destroy(&agent->queue);
+	free(agent->actions);
+	free(agent->more_actions);
+	agent->ctx.config = config_free(agent->ctx.config);
+	free(agent);
+	return NULL;
+}

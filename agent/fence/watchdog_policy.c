@@ -1,0 +1,245 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#include "agent/fence/watchdog_policy.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <linux/watchdog.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#define SHORTEST_MAX_S 8 /* a device that accepts no timeout up to this keeps its current one */
+/* One late reading proves nothing: an emulated device stops while its virtual machine is paused. */
+#define LATE_READINGS_MAX 3
+
+static uint64_t device_timeout_us(const struct watchdog_policy *g)
+{
+	return g->device.timeout_s * USEC_PER_SEC;
+}
+
+static void record_feeding(struct watchdog_policy *g, ha_time now)
+{
+	g->fed_at = now;
+	g->next_at = ha_time_add(now, device_timeout_us(g) / 4);
+}
+
+void watchdog_policy_init(struct watchdog_policy *policy, const struct watchdog *device,
+			  const struct watchdog_times *times, ha_time (*clock)(void))
+{
+	*policy = (struct watchdog_policy){
+		.device = *device,
+		.clock = clock,
+		.armed = true,
+		.timeout_s = times->timeout_s,
+		.max_s = times->max_s,
+	};
+	record_feeding(policy, clock());
+	if (device->requested_s != times->timeout_s)
+		/* set the configured timeout as soon as feeding is allowed */
+		policy->next_at = policy->fed_at;
+}
+
+uint64_t watchdog_policy_since_fed_us(const struct watchdog_policy *policy, ha_time now)
+{
+	return ha_time_since(now, policy->fed_at);
+}
+
+uint64_t watchdog_policy_time_left_us(const struct watchdog_policy *policy, ha_time now)
+{
+	uint64_t elapsed = watchdog_policy_since_fed_us(policy, now);
+
+	return elapsed < device_timeout_us(policy) ? device_timeout_us(policy) - elapsed : 0;
+}
+
+/*
+ * An adopted device may have another timeout. Setting the timeout also feeds it, so that is done
+ * only here.
+ */
+static int feed_device(struct watchdog_policy *g)
+{
+	int r = g->device.requested_s == g->timeout_s
+			? watchdog_feed(&g->device)
+			: watchdog_set_timeout(&g->device, g->timeout_s);
+
+	if (r >= 0 && g->max_s && g->device.timeout_s > g->max_s)
+		return -ERANGE;
+	return r;
+}
+
+/*
+ * Sets the shortest timeout from `min_s` on that the device accepts, unless that would delay the
+ * reset.
+ */
+static void shorten_device_timeout(struct watchdog_policy *g, unsigned int min_s,
+				   unsigned int max_s, uint64_t left_us)
+{
+	unsigned int before = g->device.timeout_s;
+
+	for (unsigned int s = min_s; s <= max_s && s < before; s++) {
+		if (s > 1 && s * USEC_PER_SEC > left_us)
+			return;
+		if (watchdog_set_timeout(&g->device, s) >= 0) {
+			record_feeding(g, g->clock());
+			return;
+		}
+	}
+}
+
+/*
+ * The daemon was descheduled between reading the clock and feeding, and has extended the countdown
+ * without a lease. Restores the remaining time as closely as the device allows.
+ */
+static void undo_late_feeding(struct watchdog_policy *g, uint64_t left_us)
+{
+	unsigned int left_s = (unsigned int)(left_us / USEC_PER_SEC);
+
+	if (left_s < 1)
+		left_s = 1;
+	record_feeding(g, g->clock());
+	if (left_s < g->device.timeout_s && watchdog_set_timeout(&g->device, left_s) >= 0)
+		record_feeding(g, g->clock());
+}
+
+/*
+ * A driver may accept a timeout that its hardware does not apply, or its timer may not run. If the
+ * device shows its countdown, that is compared with our clock before each feeding (rule W6).
+ */
+static void check_device_countdown(struct watchdog_policy *g)
+{
+	/* The count is rounded up, and some devices count a long timeout in minutes. */
+	uint64_t unit_us = (g->device.timeout_s < 60 ? 1 : 60) * USEC_PER_SEC;
+	uint64_t max_us = watchdog_policy_time_left_us(g, g->clock()) + unit_us;
+	int left_s = watchdog_time_left(&g->device);
+
+	if (left_s < 0 || (unsigned int)left_s <= max_us / USEC_PER_SEC)
+		g->late_readings = 0;
+	else if (g->late_readings < LATE_READINGS_MAX)
+		g->late_readings++;
+}
+
+static enum watchdog_change record_feed_failure(struct watchdog_policy *g, int r)
+{
+	bool logged = g->failure < 0;
+
+	g->failure = r;
+	(void)snprintf(g->error, sizeof g->error,
+		       r == -ERANGE  ? "the device takes %u s and more: too long"
+		       : r == -ETIME ? "the device does not count down from its timeout of %u s"
+				     : "the device does not respond within %u s: %s",
+		       g->device.timeout_s, strerror(-r));
+	return logged ? WATCHDOG_UNCHANGED : WATCHDOG_FAILING;
+}
+
+static enum watchdog_change feed_and_recheck_lease(struct watchdog_policy *g,
+						   const struct watchdog_input *input)
+{
+	bool failed = g->failure < 0;
+	uint64_t left_us;
+	ha_time after;
+	int r;
+
+	check_device_countdown(g);
+	r = feed_device(g);
+	after = g->clock();
+	left_us = watchdog_policy_time_left_us(g, after);
+	if (!input->all_offline && !ha_time_before(after, input->lease_until)) {
+		if (r >= 0)
+			undo_late_feeding(g, left_us);
+		g->expiring = true;
+		return WATCHDOG_EXPIRING;
+	}
+	if (r >= 0 || r == -ERANGE)
+		record_feeding(g, after);
+	else
+		g->next_at = ha_time_add(after, device_timeout_us(g) / 8);
+	if (r >= 0 && g->late_readings == LATE_READINGS_MAX)
+		r = -ETIME;
+	if (r < 0)
+		return record_feed_failure(g, r);
+	g->failure = 0;
+	g->error[0] = '\0';
+	return failed ? WATCHDOG_RECOVERED : WATCHDOG_UNCHANGED;
+}
+
+enum watchdog_change watchdog_policy_update(struct watchdog_policy *policy,
+					    const struct watchdog_input *input)
+{
+	ha_time now = policy->clock();
+
+	if (!policy->armed || policy->final)
+		return WATCHDOG_UNCHANGED;
+	if (!input->all_offline && !ha_time_before(now, input->lease_until)) {
+		if (policy->expiring)
+			return WATCHDOG_UNCHANGED;
+		policy->expiring = true;
+		return WATCHDOG_EXPIRING;
+	}
+	/*
+	 * A new lease also resumes feeding: it begins only when all groups are OFFLINE (L8), and
+	 * that state may have passed before this function runs.
+	 */
+	if (!input->progress)
+		return WATCHDOG_UNCHANGED;
+	if (policy->unwanted && input->all_offline) {
+		watchdog_policy_disarm(policy);
+		return WATCHDOG_DISARMED;
+	}
+	if (policy->expiring) {
+		enum watchdog_change change;
+
+		policy->expiring = false;
+		change = feed_and_recheck_lease(policy, input);
+		return change == WATCHDOG_FAILING || change == WATCHDOG_EXPIRING
+			       ? change
+			       : WATCHDOG_FED_AGAIN;
+	}
+	return ha_time_reached(policy->next_at, now) ? feed_and_recheck_lease(policy, input)
+						     : WATCHDOG_UNCHANGED;
+}
+
+ha_time watchdog_policy_deadline(const struct watchdog_policy *policy)
+{
+	return !policy->armed || policy->final || policy->expiring ? HA_TIME_NEVER
+								   : policy->next_at;
+}
+
+void watchdog_policy_force_reset(struct watchdog_policy *policy)
+{
+	if (!policy->armed)
+		return;
+	policy->final = true;
+	shorten_device_timeout(policy, 1, SHORTEST_MAX_S,
+			       watchdog_policy_time_left_us(policy, policy->clock()));
+}
+
+static bool select_panic_governor(struct watchdog_policy *g)
+{
+	static const char governor[] = "panic";
+	_cleanup_close_ int fd =
+		g->device.io->attribute(g->device.fd, "pretimeout_governor", O_WRONLY);
+
+	return fd >= 0 && write(fd, governor, sizeof governor - 1) == sizeof governor - 1;
+}
+
+bool watchdog_policy_force_panic(struct watchdog_policy *policy)
+{
+	int before_s = 1;
+
+	if (!policy->armed)
+		return false;
+	policy->final = true;
+	/* At least two seconds, one of which is for the panic. */
+	shorten_device_timeout(policy, 2, SHORTEST_MAX_S,
+			       watchdog_policy_time_left_us(policy, policy->clock()));
+	return (policy->device.options & WDIOF_PRETIMEOUT) && policy->device.timeout_s >= 2 &&
+	       select_panic_governor(policy) &&
+	       policy->device.io->ioctl(policy->device.fd, WDIOC_SETPRETIMEOUT, &before_s) >= 0;
+}
+
+void watchdog_policy_disarm(struct watchdog_policy *policy)
+{
+	if (!policy->armed)
+		return;
+	watchdog_close(&policy->device);
+	policy->armed = policy->expiring = false;
+}

@@ -1,0 +1,1103 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * Reports the result of a command to its client, after the core has replied (agent/api/command.c).
+ * Nothing is changed here. handle_command_result(), near the end, reports one of:
+ *   1. Why the command was rejected, and what to do about it: fail_with_rejection_reason().
+ *   2. Its progress (done, failed or running): command_evaluate_progress(). That is evaluated once, or
+ *      until completion if the client waits.
+ */
+#include "agent/manager/command_result.h"
+
+#include "include/resource.h"
+#include "agent/report/command.h"
+#include "lib/util/parse.h"
+
+#include <stdio.h>
+#include <string.h>
+
+/* commands this close together count as simultaneous */
+#define CONFLICT_WINDOW_US (50 * USEC_PER_MSEC)
+
+static const char *format_object_name(const char *kind, const char *which)
+{
+	static char name[NAME_SIZE + 24];
+
+	(void)snprintf(name, sizeof name, "%s %s", kind, which);
+	return name;
+}
+
+/* Returns a phrase such as "group web" or "the cluster". */
+static const char *command_object_name(const struct config *config, const struct command *c)
+{
+	const struct event_names names = config_event_names(config);
+	enum request_object_type type = command_object_type(c);
+
+	if (type == REQUEST_ON_GROUP)
+		return format_object_name("group", config->groups[c->group].name);
+	if (type == REQUEST_ON_RESOURCE)
+		return format_object_name("resource", config->resources[c->object].name);
+	if (type == REQUEST_ON_MONITOR)
+		return format_object_name("monitor", config->monitors[c->object].name);
+	if (type == REQUEST_ON_VOLUME)
+		return format_object_name(
+			c->object < config->n_volumes ? "volume" : "database",
+			event_resolve_object_name(&names, NAMED_VOLUME, c->object));
+	if (type == REQUEST_ON_NODE)
+		return format_object_name("node", config->nodes[c->target].name);
+	if (type == REQUEST_ON_SITE)
+		return "this site";
+	return type == REQUEST_ON_RATIO ? "the timeout ratio" : "the cluster";
+}
+
+/* ---- 1. reasons for a rejection ---- */
+
+/*
+ * The text that follows the object's name. If after_node is set, the node's name and that text come
+ * next.
+ */
+static const struct {
+	const char *text, *after_node;
+} rejection_texts[REPLY_CODE_COUNT_] = {
+	[REPLY_NO_QUORUM] = {": command refused, this node has no quorum", NULL},
+	[REPLY_BAD_TARGET] = {": node ", " is not in its list of nodes, or runs no groups"},
+	[REPLY_TARGET_DOWN] = {": node ", " is not in the cluster, or is stopping"},
+	[REPLY_NO_TARGET] = {": no other node can run it", NULL},
+	[REPLY_OFFLINE] = {" is stopped: start it instead", NULL},
+	[REPLY_STORE_FAILED] = {": not confirmed, a node cannot write its state directory. The "
+				"command may have taken effect. Check: holdfast status",
+				NULL},
+	[REPLY_TIMEOUT] = {": not confirmed in time. The command may still take effect. Check: "
+			   "holdfast status",
+			   NULL},
+	[REPLY_SUSPENDED] = {": refused in maintenance mode. To end it: holdfast cluster resume",
+			     NULL},
+	[REPLY_EXCLUDED] = {": an exclusion rule forbids it on node ", ""},
+	[REPLY_UNMET_PREREQ] = {": cannot run on node ", ""},
+	[REPLY_COLOCATION] = {": cannot run on node ", " without the groups that share its node"},
+	[REPLY_MONITOR_ERROR] = {": a monitor reports an error on node ", ""},
+	[REPLY_BAD_VALUE] = {": the ratio must be 1 to 10000, the time up to 30 days", NULL},
+	[REPLY_NOT_CONFIRMED_DOWN] =
+		{": not moved or stopped, it might not start again. A node is "
+		 "unreachable and not confirmed off. Find it with 'holdfast fence "
+		 "status', then run 'holdfast fence off NODE'",
+		 NULL},
+	[REPLY_STALE_REPLICA] = {": the copy of its data on node ",
+				 " is not complete. Check: holdfast status"},
+	[REPLY_TARGET_UP] = {" is reachable, so it is not off", NULL},
+};
+
+/*
+ * Returns the node on which the newest command for the same object was issued, or NULL if unknown.
+ */
+static const char *find_competing_command_node(const struct request_context *q,
+					       const struct command *c)
+{
+	struct core_cluster_info cluster = {0};
+	struct core_monitor_info monitor;
+	struct core_volume_info volume;
+	struct core_group_info group;
+	struct core_peer_info peer;
+	struct request_id id = {0};
+
+	if (command_concerns_group(c)) {
+		core_get_group_info(q->core, c->group, q->now, &group);
+		id = group.desired.request;
+	} else if (command_object_type(c) == REQUEST_ON_MONITOR) {
+		core_get_monitor_info(q->core, c->object, &monitor);
+		id = monitor.desired.request;
+	} else if (command_object_type(c) == REQUEST_ON_VOLUME) {
+		core_get_volume_info(q->core, (uint8_t)c->object, &volume);
+		id = volume.desired.request;
+	} else if (command_object_type(c) == REQUEST_ON_NODE) {
+		core_get_peer_info(q->core, c->target, q->now, &peer);
+		id = peer.last_request;
+	} else {
+		core_get_cluster_info(q->core, q->now, &cluster);
+		id = cluster.desired.request;
+	}
+	return id.number ? config_node_name(q->config, id.node) : NULL;
+}
+
+/* Only one node at a time may hold the reboot lock (O6). */
+static void fail_if_reboot_lock_held(const struct request_context *q, const struct command *c,
+				     const char *name)
+{
+	const struct config *config = q->config;
+	struct core_peer_info info;
+
+	for (uint8_t n = 0; c->value == VALUE_REBOOT_LOCK && n < config->n_nodes; n++) {
+		core_get_peer_info(q->core, n, q->now, &info);
+		if (n != c->target && !config->nodes[n].removed && info.has_reboot_lock)
+			fail_exit(
+				reply_code_to_string(REPLY_BUSY),
+				"%s has to stay: node %s was stopped first and is not back. If it "
+				"does not come back: holdfast may reboot %s --release",
+				name, config->nodes[n].name, config->nodes[n].name);
+	}
+}
+
+/* Of two simultaneous commands, only one is executed (N4). */
+static _Noreturn void fail_with_competing_command(const struct request_context *q,
+						  const struct command *c, const char *name)
+{
+	/* If this command never reached the core, the other one is from this node. */
+	const char *node = c->submitted ? find_competing_command_node(q, c)
+					: config_node_name(q->config, q->self);
+
+	fail_if_reboot_lock_held(q, c, name);
+	fail_exit(reply_code_to_string(REPLY_BUSY),
+		  "%s: another command, given %s%s%sat the same moment, came first. To replace it, "
+		  "repeat this one",
+		  name, node ? "on node " : "", node ? node : "", node ? " " : "");
+}
+
+/* A command cannot reach the node, so an administrator must act on it directly. */
+static _Noreturn void fail_with_node_unreachable(const struct command *c, const char *name)
+{
+	bool start = c->kind == REQUEST_NODE_START;
+
+	fail_exit(reply_code_to_string(REPLY_TARGET_DOWN), "%s is unreachable%s", name,
+		  start ? ". If it is on, start holdfastd there: systemctl start holdfast"
+			: ", so it cannot be told to stop");
+}
+
+/* A running group must be moved rather than started. */
+static _Noreturn void fail_with_runs_elsewhere(const struct request_context *q,
+					       const struct command *c, const char *name)
+{
+	const struct config *config = q->config;
+	const char *group = config->groups[c->group].name, *current;
+	const char *target = config_node_name(config, c->target);
+	bool moves = c->kind != REQUEST_GROUP_STOP;
+	struct core_group_info info;
+
+	core_get_group_info(q->core, c->group, q->now, &info);
+	current = config_node_name(config, info.current == c->target ? NODE_NONE : info.current);
+	fail_exit(reply_code_to_string(REPLY_RUNS_ELSEWHERE),
+		  "%s%sgroup %s runs on %s%s, not on %s%s%s%s%s",
+		  command_object_type(c) == REQUEST_ON_GROUP ? "" : name,
+		  command_object_type(c) == REQUEST_ON_GROUP ? "" : ": ", group,
+		  current ? "node " : "", current ? current : "another node", target,
+		  moves ? ". To move it: holdfast group move " : "", moves ? group : "",
+		  moves ? " " : "", moves ? target : "");
+}
+
+/* The node is not stopped, because the others would lose quorum without it (O5). */
+static _Noreturn void fail_with_quorum_needed(const struct request_context *q,
+					      const struct command *c, const char *name)
+{
+	const char *verb = c->kind == REQUEST_NODE_STOP	      ? "stop"
+			   : c->kind == REQUEST_NODE_SHUTDOWN ? "shutdown"
+							      : "reboot";
+	const struct health_input *facts = q->health;
+	char names[HEALTH_NAMES_SIZE];
+	node_mask away = 0;
+
+	for (uint8_t n = 0; n < facts->n_nodes; n++)
+		if (n != c->target && facts->nodes[n].votes && !facts->nodes[n].usable)
+			away |= node_bit(n);
+	fail_exit(reply_code_to_string(REPLY_NEEDED_FOR_QUORUM),
+		  "%s is needed: without it the other nodes lose quorum and all groups stop%s%s%s. "
+		  "For all nodes at once: holdfast cluster %s. To accept the outage, repeat the "
+		  "command with --force",
+		  name, away ? ". Start " : "", health_format_node_names(facts, away, names),
+		  away ? " first" : "", verb);
+}
+
+/*
+ * Explains why the cluster cannot accept a new configuration now (docs/design/protocol.md, J3, J4 and J9).
+ */
+static _Noreturn void fail_with_config_not_ready(const struct request_context *q)
+{
+	const char *code = reply_code_to_string(REPLY_NOT_READY);
+	const struct health_node *node = q->health->nodes, *end = node + q->health->n_nodes;
+	struct core_cluster_info info;
+
+	core_get_cluster_info(q->core, q->now, &info);
+	while (node < end && (node->removed || (node->member && !node->config_differs)))
+		node++;
+	if (node == end)
+		fail_exit(code,
+			  "configuration: a node does not have the new configuration yet. Try "
+			  "again");
+	if (node->member)
+		fail_exit(code,
+			  "configuration: %s has another one. To compare: holdfast config diff %s",
+			  node->name, node->name);
+	if (info.desired.changes_members)
+		fail_exit(code,
+			  "configuration: the last change of nodes, votes or takeover is not "
+			  "complete on %s. Start it; or put another machine in its place: "
+			  "holdfast node replace %s",
+			  node->name, node->name);
+	fail_exit(code,
+		  "configuration: this change needs %s, which cannot be reached. Start "
+		  "it; or, if it is off: holdfast fence confirm %s",
+		  node->name, node->name);
+}
+
+/* The group cannot start anywhere while its disk is in use outside Holdfast on some node (G30). */
+static void fail_if_disk_in_use(const struct request_context *q, uint16_t group)
+{
+	for (uint8_t n = 0; n < q->config->n_nodes; n++)
+		if (q->health->groups[group].unmet_prereq[n] == PREREQ_DISK_IN_USE)
+			fail_exit(
+				reply_code_to_string(REPLY_UNMET_PREREQ),
+				"group %s cannot start on another node: its disk is in use on %s, "
+				"but not by Holdfast. To free it there: %s",
+				q->config->groups[group].name, q->config->nodes[n].name,
+				health_input_prereq_message(q, group, n) ?: "umount");
+}
+
+/* Fails with a specific message for site commands. Returns if there is none for this code. */
+static void explain_site_rejection(const struct request_context *q, const struct command *c)
+{
+	const char *code_name = reply_code_to_string((enum reply_code)c->code);
+
+	if (c->code == REPLY_NOT_READY)
+		fail_exit(code_name,
+			  "etcd cannot say which site is active, so nothing was switched: %s",
+			  *q->shm->etcd.text ? q->shm->etcd.text : "it has not answered yet");
+	if (c->code == REPLY_TARGET_UP)
+		fail_exit(code_name,
+			  "the other site is active, and only that site can give this up. It is "
+			  "unreachable from here: run 'holdfast site demote' there. If it was lost "
+			  "just now, try again in a few seconds");
+	if (c->code == REPLY_TARGET_DOWN && c->kind == REQUEST_SITE_DEMOTE)
+		fail_exit(code_name, "the other site is unreachable, so it cannot become active");
+	if (c->code == REPLY_TARGET_DOWN)
+		fail_exit(code_name,
+			  "the other site is unreachable. What it wrote last may be missing here, "
+			  "and if it still runs both could be active. To accept that: holdfast "
+			  "site promote --accept-data-loss");
+}
+
+/* The same for volume commands. */
+static void explain_volume_rejection(const struct request_context *q, const struct command *c,
+				     const char *name)
+{
+	const struct health_volume *fact = &q->health->volumes[c->object];
+	char since[DURATION_STRLEN];
+
+	if (c->code == REPLY_STALE_REPLICA && !c->submitted)
+		fail_exit(
+			"data-loss",
+			"the copy of %s on %s %s%s%s: what was written since then would be lost. To "
+			"accept that: --accept-data-loss",
+			name, q->config->nodes[c->target].name,
+			fact->maybe_stale ? "may be old" : "is old", fact->stale_us ? " for " : "",
+			fact->stale_us ? format_time_span(since, fact->stale_us) : "");
+	if (c->code == REPLY_RUNS_ELSEWHERE)
+		fail_exit(
+			reply_code_to_string(REPLY_RUNS_ELSEWHERE),
+			"%s is still in use on another node, or did not stop there. Stop its group "
+			"first, or switch that node off. Check: holdfast status",
+			name);
+}
+
+/* The same for node commands. */
+static void explain_node_rejection(const struct command *c, const char *name)
+{
+	if (c->code == REPLY_NOT_CONFIRMED_DOWN)
+		fail_exit(
+			reply_code_to_string(REPLY_NOT_CONFIRMED_DOWN),
+			"%s was not stopped: its groups could not start on another node, since an "
+			"unreachable node cannot be fenced. Find it with 'holdfast fence status'. "
+			"To accept the outage, repeat the command with --force",
+			name);
+	if (c->code == REPLY_TARGET_DOWN)
+		fail_with_node_unreachable(c, name);
+}
+
+static _Noreturn void fail_with_rejection_reason(const struct request_context *q,
+						 const struct command *c, const char *name)
+{
+	enum reply_code code = (enum reply_code)c->code;
+	const char *text = code < REPLY_CODE_COUNT_ ? rejection_texts[code].text : NULL;
+	const char *after_node = text ? rejection_texts[code].after_node : NULL;
+	const char *node = config_node_name(q->config, c->target) ?: "(none named)", *reason = NULL;
+
+	if (command_object_type(c) == REQUEST_ON_SITE)
+		explain_site_rejection(q, c);
+	if (command_object_type(c) == REQUEST_ON_VOLUME)
+		explain_volume_rejection(q, c, name);
+	if (command_object_type(c) == REQUEST_ON_NODE)
+		explain_node_rejection(c, name);
+	if (code == REPLY_UNMET_PREREQ && command_concerns_group(c)) {
+		fail_if_disk_in_use(q, c->group);
+		reason = health_input_prereq_message(q, c->group, c->target);
+		if (c->target < q->health->n_nodes && q->health->nodes[c->target].lacks_lease)
+			reason = "its heartbeats are too slow for a lease";
+	}
+	if (code == REPLY_BUSY)
+		fail_with_competing_command(q, c, name);
+	if (code == REPLY_NOT_READY)
+		fail_with_config_not_ready(q);
+	if (code == REPLY_RUNS_ELSEWHERE)
+		fail_with_runs_elsewhere(q, c, name);
+	if (code == REPLY_NEEDED_FOR_QUORUM)
+		fail_with_quorum_needed(q, c, name);
+	/* stopped by a command */
+	if (code == REPLY_NO_QUORUM && q->health->self_mode == NODE_MODE_STOPPED)
+		text = ": the cluster service is stopped. To start it: holdfast cluster start";
+	fail_exit(reply_code_to_string(code), "%s%s%s%s%s%s", name, text ?: ": command refused",
+		  after_node ? node : "", after_node ?: "", reason ? ": " : "", reason ?: "");
+}
+
+/* ---- 2. progress ---- */
+
+/* A failed start that is followed by no activity for this long will not be retried. */
+#define STUCK_US (3 * USEC_PER_SEC)
+/* A node that has been without quorum, or a link, for this long will not regain it soon. */
+#define DISCONNECTED_US (10 * USEC_PER_SEC)
+
+/* Formats the progress text, and evaluates to `outcome`. */
+#define outcome_with_text(text, outcome, ...) \
+	((void)snprintf(text, COMMAND_TEXT_SIZE, __VA_ARGS__), (outcome))
+
+static const char *node_name(const struct request_context *q, uint8_t node)
+{
+	const char *name = config_node_name(q->config, node);
+
+	return name ? name : "no node";
+}
+
+static bool is_command_superseded(const struct tracked_command *c, const struct request_id *newest)
+{
+	return c->code == REPLY_ACCEPTED && newest->number != 0 &&
+	       (newest->node != c->id.node || newest->incarnation != c->id.incarnation ||
+		newest->number != c->id.number);
+}
+
+/* Returns true once `holds` has been true for `us` without interruption. */
+static bool condition_held_for(const struct request_context *q, struct tracked_command *c,
+			       bool holds, uint64_t us)
+{
+	if (!holds || c->stuck_since.us == 0)
+		c->stuck_since = holds ? q->now : HA_TIME_ZERO;
+	return holds && ha_time_since(q->now, c->stuck_since) >= us;
+}
+
+static enum command_outcome report_replaced_command(const struct request_context *q,
+						    const struct request_id *by, char *text)
+{
+	return outcome_with_text(text, OUTCOME_REPLACED,
+				 "a later command, given on node %s, took its place",
+				 node_name(q, by->node));
+}
+
+/* ---- 2. progress: groups ---- */
+
+static bool was_resource_stopped_by_admin(const struct request_context *q,
+					  const struct tracked_command *c)
+{
+	return is_resource_stopped_by_admin(q->config, q->core, c->object, q->now);
+}
+
+/* Returns true if a later command has set a desired state that contradicts this one. */
+static bool is_overruled_by_later_command(const struct request_context *q,
+					  const struct tracked_command *c,
+					  const struct group_desired *desired)
+{
+	uint8_t to = desired->target != NODE_NONE ? desired->target : desired->owner;
+	bool up = desired->target_state == TARGET_ONLINE;
+
+	if (!is_command_superseded(c, &desired->request))
+		return false;
+	if (c->kind == REQUEST_GROUP_STOP)
+		return up;
+	if (c->kind == REQUEST_RESOURCE_STOP)
+		return up && !was_resource_stopped_by_admin(q, c);
+	if (!up || (c->kind == REQUEST_RESOURCE_START && was_resource_stopped_by_admin(q, c)))
+		return true;
+	if (c->target == NODE_NONE)
+		return c->kind == REQUEST_GROUP_MOVE && to != NODE_NONE && to == c->from;
+	return to != NODE_NONE && to != c->target;
+}
+
+static bool is_resource_state_pending(enum resource_state state)
+{
+	return state == RESOURCE_STARTING || state == RESOURCE_STOPPING ||
+	       state == RESOURCE_UNKNOWN;
+}
+
+/*
+ * Returns a resource of the group whose start failed on `node`, or NULL if there is none or if
+ * another resource is still changing state there.
+ */
+static const char *find_failed_start(const struct request_context *q, uint16_t group, uint8_t node)
+{
+	const char *failed = NULL;
+
+	for (uint16_t i = 0; i < q->config->n_resources && node != NODE_NONE; i++) {
+		enum resource_state state;
+
+		if (q->config->resources[i].group != group)
+			continue;
+		state = core_get_resource_state(q->core, i, node);
+		if (is_resource_state_pending(state))
+			return NULL;
+		if (state == RESOURCE_START_FAILED && !failed)
+			failed = q->config->resources[i].name;
+	}
+	return failed;
+}
+
+static void describe_group_state(const struct request_context *q, const struct tracked_command *c,
+				 const struct core_group_info *info, char *text)
+{
+	const char *other = info->waits_for < q->config->n_groups
+				    ? q->config->groups[info->waits_for].name
+				    : NULL;
+	bool placed = info->current != NODE_NONE;
+	int n = snprintf(text, COMMAND_TEXT_SIZE, "group %s is %s%s%s",
+			 q->config->groups[c->group].name,
+			 group_state_to_string((enum group_state)info->state), placed ? " on " : "",
+			 placed ? node_name(q, info->current) : "");
+	char reason[HEALTH_TEXT_SIZE];
+
+	if (info->blocked != GROUP_BLOCK_NONE)
+		(void)snprintf(
+			text + n, COMMAND_TEXT_SIZE - (size_t)n, ": %.90s",
+			health_format_block_reason((enum group_block)info->blocked, other, reason));
+	else if (other)
+		(void)snprintf(text + n, COMMAND_TEXT_SIZE - (size_t)n, ": it waits for group %s",
+			       other);
+}
+
+/* Returns true for a block that will not clear by itself. */
+static bool is_block_permanent(uint8_t block)
+{
+	return block == GROUP_BLOCK_SUSPENDED || block == GROUP_BLOCK_EXCLUDED ||
+	       block == GROUP_BLOCK_MONITOR_ERROR || block == GROUP_BLOCK_MISSING ||
+	       block == GROUP_BLOCK_ADDRESS_IN_USE || block == GROUP_BLOCK_IN_USE;
+}
+
+/*
+ * Returns how long `block` may last while the group's clone instances start and their OCF agents
+ * set a score (G48).
+ */
+static uint64_t clone_start_grace_us(const struct config *config, uint16_t group, uint8_t block)
+{
+	uint64_t us = 0;
+
+	for (uint16_t i = 0; block == GROUP_BLOCK_MISSING && i < config->n_resources; i++) {
+		const struct resource_config *r = &config->resources[i];
+
+		if (r->group == group && r->everywhere && r->type->reconcile &&
+		    r->start_timeout_us > us)
+			us = r->start_timeout_us;
+	}
+	return us;
+}
+
+/*
+ * Returns true if the group makes no progress: a start failed with no retry or failover left, or it
+ * is blocked.
+ */
+static bool is_group_start_stuck(const struct request_context *q, struct tracked_command *c,
+				 const struct core_group_info *info, char *text)
+{
+	const char *resource = find_failed_start(q, c->group, info->current);
+
+	if (group_block_needs_start((enum group_block)info->blocked)) {
+		describe_group_state(q, c, info, text);
+		return true;
+	}
+	if (!condition_held_for(q, c, resource || is_block_permanent(info->blocked),
+				STUCK_US +
+					clone_start_grace_us(q->config, c->group, info->blocked)))
+		return false;
+	if (resource)
+		(void)snprintf(text, COMMAND_TEXT_SIZE, "resource %s did not start on %s", resource,
+			       node_name(q, info->current));
+	else
+		describe_group_state(q, c, info, text);
+	return true;
+}
+
+static enum command_outcome evaluate_online_group(const struct request_context *q,
+						  const struct tracked_command *c,
+						  const struct core_group_info *info, char *text)
+{
+	const char *group = q->config->groups[c->group].name;
+
+	if (c->target != NODE_NONE && info->current != c->target &&
+	    node_mask_has(info->failed_on, c->target))
+		return outcome_with_text(text, OUTCOME_FAILED,
+					 "group %s failed on %s and is online on %s", group,
+					 node_name(q, c->target), node_name(q, info->current));
+	/*
+	 * The target was cleared. The group may have run there too briefly for us to see it (G21).
+	 */
+	if (c->target != NODE_NONE && info->current != c->target &&
+	    info->desired.target != c->target)
+		return outcome_with_text(text, OUTCOME_FAILED,
+					 "group %s is online on %s, not on %s", group,
+					 node_name(q, info->current), node_name(q, c->target));
+	if ((c->target == NODE_NONE || info->current == c->target) &&
+	    (c->kind != REQUEST_GROUP_MOVE || info->current != c->from ||
+	     c->code == REPLY_NOTHING_TO_DO))
+		return outcome_with_text(text, OUTCOME_DONE, "group %s is online on %s", group,
+					 node_name(q, info->current));
+	/* The move has ended but the group is still here, perhaps because the target was lost. */
+	if (c->kind == REQUEST_GROUP_MOVE &&
+	    (info->failed_on || (c->target == NODE_NONE && info->desired.target == NODE_NONE)))
+		return outcome_with_text(
+			text, OUTCOME_FAILED,
+			"group %s did not start on another node and is online on %s again", group,
+			node_name(q, info->current));
+	describe_group_state(q, c, info, text);
+	return OUTCOME_RUNNING;
+}
+
+static enum command_outcome evaluate_group_start(const struct request_context *q,
+						 struct tracked_command *c,
+						 const struct core_group_info *info, char *text)
+{
+	const char *group = q->config->groups[c->group].name;
+
+	if (info->state == GROUP_ONLINE && info->desired.target_state == TARGET_ONLINE &&
+	    info->current == info->desired.owner)
+		return evaluate_online_group(q, c, info, text);
+	if (info->failed)
+		return outcome_with_text(text, OUTCOME_FAILED,
+					 "group %s failed on every available node", group);
+	if (info->state == GROUP_STOP_FAILED)
+		return outcome_with_text(text, OUTCOME_FAILED, "group %s did not stop on %s", group,
+					 node_name(q, info->current));
+	if (is_group_start_stuck(q, c, info, text))
+		return OUTCOME_FAILED;
+	describe_group_state(q, c, info, text);
+	return OUTCOME_RUNNING;
+}
+
+/* Returns true if a clone instance of the group still has to stop on a member (G40). */
+static bool has_standby_instances(const struct request_context *q, uint16_t group)
+{
+	struct core_self_info self;
+	unsigned int n;
+
+	core_get_self_info(q->core, q->now, &self);
+	node_mask_for_each (n, self.view.members) {
+		for (uint16_t i = 0; i < q->config->n_resources; i++)
+			if (q->config->resources[i].group == group &&
+			    core_get_resource_state(q->core, i, (uint8_t)n) == RESOURCE_STANDBY)
+				return true;
+	}
+	return false;
+}
+
+static enum command_outcome evaluate_group_stop(const struct request_context *q,
+						const struct tracked_command *c,
+						const struct core_group_info *info, char *text)
+{
+	describe_group_state(q, c, info, text);
+	if (info->state == GROUP_OFFLINE)
+		return has_standby_instances(q, c->group) ? OUTCOME_RUNNING : OUTCOME_DONE;
+	return info->state == GROUP_STOP_FAILED ? OUTCOME_FAILED : OUTCOME_RUNNING;
+}
+
+/* ---- 2. progress: resources ---- */
+
+static enum command_outcome evaluate_resource_start(const struct request_context *q,
+						    struct tracked_command *c,
+						    const struct core_group_info *info, char *text)
+{
+	const char *name = q->config->resources[c->object].name;
+	uint8_t at = info->current;
+	enum resource_state state = at == NODE_NONE
+					    ? RESOURCE_OFFLINE
+					    : core_get_resource_state(q->core, c->object, at);
+	enum command_outcome outcome = OUTCOME_RUNNING;
+
+	if (info->failed) {
+		describe_group_state(q, c, info, text);
+		return OUTCOME_FAILED;
+	}
+	if (is_group_start_stuck(q, c, info, text))
+		return OUTCOME_FAILED;
+	if (state == RESOURCE_ONLINE && (c->target == NODE_NONE || at == c->target))
+		outcome = OUTCOME_DONE;
+	else if (state == RESOURCE_ONLINE && info->desired.target != c->target)
+		outcome = OUTCOME_FAILED; /* the group is no longer moving to the target */
+	(void)snprintf(text, COMMAND_TEXT_SIZE, "resource %s is %s%s%s", name,
+		       resource_state_to_string(state), at == NODE_NONE ? "" : " on ",
+		       at == NODE_NONE ? "" : node_name(q, at));
+	return outcome;
+}
+
+static enum command_outcome evaluate_resource_stop(const struct request_context *q,
+						   const struct tracked_command *c, char *text)
+{
+	const struct group_config *group = &q->config->groups[c->group];
+	const char *name = q->config->resources[c->object].name;
+	struct core_self_info self;
+
+	core_get_self_info(q->core, q->now, &self);
+	for (uint8_t i = 0; i < group->n_nodes; i++) {
+		uint8_t node = group->nodes[i];
+		enum resource_state state = core_get_resource_state(q->core, c->object, node);
+
+		if (!node_mask_has(self.view.members, node) || state == RESOURCE_OFFLINE)
+			continue;
+		(void)snprintf(text, COMMAND_TEXT_SIZE, "resource %s is %s on %s", name,
+			       resource_state_to_string(state), node_name(q, node));
+		return state == RESOURCE_STOP_FAILED ? OUTCOME_FAILED : OUTCOME_RUNNING;
+	}
+	return outcome_with_text(text, OUTCOME_DONE, "resource %s is offline", name);
+}
+
+/*
+ * A stop is complete only when the previous node certainly runs nothing, because the client may
+ * then touch the data.
+ */
+static enum command_outcome evaluate_stop_command(const struct request_context *q,
+						  struct tracked_command *c,
+						  const struct core_group_info *info, char *text)
+{
+	enum command_outcome outcome = c->kind == REQUEST_GROUP_STOP
+					       ? evaluate_group_stop(q, c, info, text)
+					       : evaluate_resource_stop(q, c, text);
+
+	if (outcome != OUTCOME_DONE || c->from == NODE_NONE ||
+	    !node_is_unconfirmed_down(q->core, c->from, q->now))
+		return outcome;
+	return outcome_with_text(
+		text,
+		condition_held_for(q, c, true, DISCONNECTED_US) ? OUTCOME_FAILED : OUTCOME_RUNNING,
+		"group %s may still run on %s, which is unreachable and not confirmed off",
+		q->config->groups[c->group].name, node_name(q, c->from));
+}
+
+/* Also evaluates resource commands, which change the record of their group. */
+static enum command_outcome evaluate_group_command(const struct request_context *q,
+						   struct tracked_command *c, char *text)
+{
+	struct core_self_info self;
+	struct core_group_info info;
+
+	core_get_self_info(q->core, q->now, &self);
+	if (!self.quorate) {
+		bool disconnected = self.mode == NODE_MODE_STOPPED ||
+				    condition_held_for(q, c, true, DISCONNECTED_US);
+
+		return outcome_with_text(
+			text, disconnected ? OUTCOME_FAILED : OUTCOME_RUNNING,
+			disconnected ? "%s is not in the cluster any more and cannot tell the "
+				       "result of this command"
+				     : "waiting: node %s has no quorum",
+			node_name(q, q->self));
+	}
+	core_get_group_info(q->core, c->group, q->now, &info);
+	if (is_overruled_by_later_command(q, c, &info.desired))
+		return report_replaced_command(q, &info.desired.request, text);
+	switch (c->kind) {
+	case REQUEST_GROUP_STOP:
+	case REQUEST_RESOURCE_STOP:
+		return evaluate_stop_command(q, c, &info, text);
+	case REQUEST_RESOURCE_START:
+		return evaluate_resource_start(q, c, &info, text);
+	default:
+		return evaluate_group_start(q, c, &info, text);
+	}
+}
+
+/* ---- 2. progress: nodes ---- */
+
+static bool node_has_left(const struct core_peer_info *info)
+{
+	return info->state == PEER_LEFT || info->mode == NODE_MODE_STOPPED;
+}
+
+/*
+ * A group that fails to stop keeps its node from leaving. This checks the resources, because a node
+ * that has left has no view and thus no group states.
+ */
+static const char *find_group_failed_to_stop(const struct request_context *q, uint8_t node)
+{
+	for (uint16_t i = 0; i < q->config->n_resources; i++)
+		if (core_get_resource_state(q->core, i, node) == RESOURCE_STOP_FAILED)
+			return q->config->groups[q->config->resources[i].group].name;
+	return NULL;
+}
+
+static bool is_start_command(const struct tracked_command *c)
+{
+	return c->kind == REQUEST_NODE_START || c->kind == REQUEST_CLUSTER_START;
+}
+
+/* Evaluates a node that has not reached the requested state yet. */
+static enum command_outcome evaluate_node_transition(const struct request_context *q,
+						     struct tracked_command *c, uint8_t node,
+						     char *text)
+{
+	const char *name = node_name(q, node), *group = NULL;
+	struct core_peer_info info;
+	bool leaves;
+
+	core_get_peer_info(q->core, node, q->now, &info);
+	leaves = info.phase == NODE_MODE_STOPPING || info.phase == NODE_MODE_STOPPED;
+	if (is_command_superseded(c, &info.last_request) && leaves == is_start_command(c))
+		return report_replaced_command(q, &info.last_request, text);
+	if (is_start_command(c) && info.state == PEER_MISMATCH)
+		return outcome_with_text(
+			text, OUTCOME_FAILED,
+			"node %s cannot join: its configuration differs. To compare: holdfast "
+			"config diff %s",
+			name, name);
+	if (!is_start_command(c))
+		group = find_group_failed_to_stop(q, node);
+	/* its daemon restarted before the stop was complete (O4) */
+	if (condition_held_for(q, c, !is_start_command(c) && !leaves, STUCK_US))
+		return outcome_with_text(text, OUTCOME_FAILED,
+					 "holdfastd on %s restarted before it had stopped", name);
+	if (!group)
+		return OUTCOME_RUNNING;
+	return outcome_with_text(text, OUTCOME_FAILED, "group %s did not stop on %s", group, name);
+}
+
+static enum command_outcome evaluate_node_command(const struct request_context *q,
+						  struct tracked_command *c, char *text)
+{
+	struct core_peer_info info;
+
+	core_get_peer_info(q->core, c->target, q->now, &info);
+	(void)snprintf(text, COMMAND_TEXT_SIZE, "node %s is %s%s", node_name(q, c->target),
+		       node_mode_to_string((enum node_mode)info.mode),
+		       info.state == PEER_UNREACHABLE || info.state == PEER_UNKNOWN
+			       ? ", unreachable"
+		       : info.state == PEER_MEMBER ? ""
+						   : ", not a member");
+	if (c->kind == REQUEST_FENCE_CONFIRM) /* effective as soon as the core accepts it */
+		return OUTCOME_DONE;
+	if (is_start_command(c) ? info.state == PEER_MEMBER && info.mode == NODE_MODE_ONLINE
+				: node_has_left(&info))
+		return OUTCOME_DONE;
+	if (info.state == PEER_UNREACHABLE)
+		return outcome_with_text(
+			text, OUTCOME_FAILED, "node %s became unreachable before it had %s",
+			node_name(q, c->target), is_start_command(c) ? "joined" : "stopped");
+	return evaluate_node_transition(q, c, c->target, text);
+}
+
+/* ---- 2. progress: the cluster ---- */
+
+static void append_node_name(const struct request_context *q, uint8_t node, char *text)
+{
+	size_t n = strlen(text);
+
+	(void)snprintf(text + n, COMMAND_TEXT_SIZE - n, "%s%s", text[n - 1] == ' ' ? "" : ", ",
+		       node_name(q, node));
+}
+
+/* The command is complete when all reachable nodes have joined, or have left. */
+static enum command_outcome evaluate_cluster_start_stop(const struct request_context *q,
+							struct tracked_command *c, char *text)
+{
+	bool start = c->kind == REQUEST_CLUSTER_START;
+	enum command_outcome outcome = OUTCOME_DONE;
+	struct core_peer_info info;
+	char reason[COMMAND_TEXT_SIZE];
+
+	(void)snprintf(text, COMMAND_TEXT_SIZE, "waiting for ");
+	for (uint8_t n = 0; n < q->config->n_nodes; n++) {
+		bool reachable, done;
+
+		core_get_peer_info(q->core, n, q->now, &info);
+		reachable = info.state != PEER_UNKNOWN && info.state != PEER_UNREACHABLE;
+		done = start ? info.state == PEER_MEMBER && info.mode == NODE_MODE_ONLINE
+			     : node_has_left(&info);
+		if (done || (!reachable && n != q->self))
+			continue;
+		outcome = evaluate_node_transition(q, c, n, reason);
+		if (outcome != OUTCOME_RUNNING) {
+			memcpy(text, reason, sizeof reason);
+			return outcome;
+		}
+		append_node_name(q, n, text);
+	}
+	if (outcome == OUTCOME_DONE)
+		(void)snprintf(text, COMMAND_TEXT_SIZE,
+			       start ? "all reachable nodes are online"
+				     : "all reachable nodes have stopped");
+	return outcome;
+}
+
+static enum command_outcome evaluate_maintenance_command(const struct tracked_command *c,
+							 const struct core_cluster_info *info,
+							 char *text)
+{
+	bool wanted = c->kind == REQUEST_CLUSTER_SUSPEND;
+	bool suspended = info->desired.mode == CLUSTER_SUSPENDED;
+
+	(void)snprintf(text, COMMAND_TEXT_SIZE, "maintenance mode is %s", suspended ? "on" : "off");
+	return suspended == wanted ? OUTCOME_DONE : OUTCOME_RUNNING;
+}
+
+static enum command_outcome evaluate_ratio_command(const struct tracked_command *c,
+						   const struct core_cluster_info *info, char *text)
+{
+	unsigned int wanted = c->kind == REQUEST_RATIO_SET && c->ratio > 1 ? c->ratio : 1;
+	unsigned int ratio = info->desired.ratio > 1 ? info->desired.ratio : 1;
+	char left[DURATION_STRLEN];
+
+	if (ratio == 1)
+		(void)snprintf(text, COMMAND_TEXT_SIZE, "timeouts are as configured");
+	else
+		(void)snprintf(text, COMMAND_TEXT_SIZE, "timeouts are multiplied by %u for %s",
+			       ratio, format_time_span(left, info->ratio_left_us));
+	return ratio == wanted ? OUTCOME_DONE : OUTCOME_RUNNING;
+}
+
+static enum command_outcome evaluate_cluster_command(const struct request_context *q,
+						     struct tracked_command *c, char *text)
+{
+	struct core_cluster_info info;
+	enum command_outcome outcome;
+
+	core_get_cluster_info(q->core, q->now, &info);
+	if (request_kind_object_type(c->kind) == REQUEST_ON_RATIO)
+		outcome = evaluate_ratio_command(c, &info, text);
+	else if (request_kind_object_type(c->kind) == REQUEST_ON_MODE)
+		outcome = evaluate_maintenance_command(c, &info, text);
+	else
+		return evaluate_cluster_start_stop(q, c, text);
+	if (outcome != OUTCOME_RUNNING || !is_command_superseded(c, &info.desired.request))
+		return outcome;
+	return report_replaced_command(q, &info.desired.request, text);
+}
+
+/* ---- 2. progress: monitors ---- */
+
+static node_mask monitor_pending_nodes(const struct tracked_command *c,
+				       const struct core_monitor_info *info, node_mask nodes)
+{
+	node_mask left = 0;
+	unsigned int n;
+
+	if (c->kind == REQUEST_MONITOR_FAIL)
+		return nodes & ~info->desired.failing;
+	if (c->kind == REQUEST_MONITOR_UNFAIL)
+		return nodes & info->desired.failing;
+	node_mask_for_each (n, nodes) {
+		bool suspended = info->on[n].status == MONITOR_SUSPENDED;
+
+		if (info->on[n].status != MONITOR_UNUSED &&
+		    suspended != (c->kind == REQUEST_MONITOR_SUSPEND))
+			left |= node_bit(n);
+	}
+	return left;
+}
+
+static enum command_outcome evaluate_monitor_command(const struct request_context *q,
+						     const struct tracked_command *c, char *text)
+{
+	const struct monitor_config *config = &q->config->monitors[c->object];
+	node_mask nodes = c->target == NODE_NONE ? config->nodes : node_bit(c->target);
+	struct core_monitor_info info;
+	node_mask pending;
+	unsigned int n;
+
+	core_get_monitor_info(q->core, c->object, &info);
+	pending = monitor_pending_nodes(c, &info, nodes);
+	if (!pending)
+		return outcome_with_text(text, OUTCOME_DONE, "done on %s",
+					 c->target == NODE_NONE ? "every node"
+								: node_name(q, c->target));
+	if (is_command_superseded(c, &info.desired.request))
+		return report_replaced_command(q, &info.desired.request, text);
+	(void)snprintf(text, COMMAND_TEXT_SIZE, "waiting for ");
+	node_mask_for_each (n, pending)
+		append_node_name(q, (uint8_t)n, text);
+	return OUTCOME_RUNNING;
+}
+
+/* ---- 2. progress: volumes ---- */
+
+static enum command_outcome evaluate_volume_command(const struct request_context *q,
+						    struct tracked_command *c, char *text)
+{
+	struct core_group_info group = {.current = NODE_NONE};
+	struct core_volume_info info;
+
+	core_get_volume_info(q->core, (uint8_t)c->object, &info);
+	if (is_command_superseded(c, &info.desired.request))
+		return report_replaced_command(q, &info.desired.request, text);
+	if (c->group != UINT16_MAX)
+		core_get_group_info(q->core, c->group, q->now, &group);
+	if (c->group == UINT16_MAX || group.desired.target_state != TARGET_ONLINE ||
+	    group.state == GROUP_ONLINE)
+		return outcome_with_text(text, OUTCOME_DONE, "the copy on %s is used",
+					 node_name(q, c->target));
+	describe_group_state(q, c, &group, text);
+	return is_group_start_stuck(q, c, &group, text) ? OUTCOME_FAILED : OUTCOME_RUNNING;
+}
+
+/* ---- 2. progress: sites ---- */
+
+/*
+ * Counts the groups that run only at the active site and should be online. *ret_online is how many
+ * of them are.
+ */
+static unsigned int count_site_groups(const struct request_context *q, unsigned int *ret_online)
+{
+	unsigned int n = 0;
+
+	*ret_online = 0;
+	for (uint16_t g = 0; g < q->config->n_groups; g++) {
+		struct core_group_info info;
+
+		core_get_group_info(q->core, g, q->now, &info);
+		if (!q->config->groups[g].site || info.desired.target_state != TARGET_ONLINE)
+			continue;
+		n++;
+		*ret_online += info.state == GROUP_ONLINE;
+	}
+	return n;
+}
+
+static enum command_outcome evaluate_site_command(const struct request_context *q,
+						  struct tracked_command *c, char *text)
+{
+	bool promote = c->kind == REQUEST_SITE_PROMOTE, undone;
+	unsigned int online, n = count_site_groups(q, &online);
+	struct core_site_info info;
+
+	core_get_site_info(q->core, q->now, &info);
+	(void)snprintf(text, COMMAND_TEXT_SIZE,
+		       "this site is %s, the other one %s; %u of %u groups online",
+		       site_role_to_string((enum site_role)info.role),
+		       site_role_to_string((enum site_role)info.peer_report.role), online, n);
+	if (promote ? info.serves && online == n
+		    : info.role == SITE_PASSIVE && info.peer_report.role == SITE_ACTIVE)
+		return OUTCOME_DONE;
+	undone = promote ? info.role == SITE_PASSIVE && info.peer_report.role == SITE_ACTIVE
+			 : info.role == SITE_ACTIVE;
+	if (condition_held_for(q, c, undone, DISCONNECTED_US))
+		return outcome_with_text(
+			text, OUTCOME_FAILED,
+			"the switch was undone. For the reason, at the site that was active: "
+			"holdfast events");
+	return OUTCOME_RUNNING;
+}
+
+enum command_outcome command_evaluate_progress(const struct request_context *q,
+					       struct tracked_command *c,
+					       char text[COMMAND_TEXT_SIZE])
+{
+	enum request_object_type type = request_kind_object_type(c->kind);
+
+	if (type == REQUEST_ON_GROUP || type == REQUEST_ON_RESOURCE)
+		return evaluate_group_command(q, c, text);
+	if (type == REQUEST_ON_MONITOR)
+		return evaluate_monitor_command(q, c, text);
+	if (type == REQUEST_ON_VOLUME)
+		return evaluate_volume_command(q, c, text);
+	if (type == REQUEST_ON_SITE)
+		return evaluate_site_command(q, c, text);
+	return type == REQUEST_ON_NODE ? evaluate_node_command(q, c, text)
+				       : evaluate_cluster_command(q, c, text);
+}
+
+/* ---- the reply ---- */
+
+#define CONFIG_CHANGED_TEXT "the configuration has changed meanwhile. Check: holdfast status"
+
+/* Returns true if the configuration has changed since the command's indexes were resolved. */
+static bool has_stale_indexes(const struct request_context *q)
+{
+	return command_has_config_index(&q->command) && q->shm->config_number != q->config_number;
+}
+
+/* Returns true if the accepted start or move cannot begin yet. */
+static bool is_start_blocked(const struct request_context *q, const struct command *c)
+{
+	return (c->kind == REQUEST_GROUP_START || c->kind == REQUEST_GROUP_MOVE ||
+		c->kind == REQUEST_RESOURCE_START) &&
+	       q->health->groups[c->group].blocked != GROUP_BLOCK_NONE;
+}
+
+/*
+ * A client that does not wait gets "accepted" unless a simultaneous command has replaced its own
+ * (N4). It also gets the current state if there is nothing to do or the command is blocked.
+ */
+static json_t *build_immediate_reply(struct request_context *q, struct tracked_command *c)
+{
+	const char *code_name = reply_code_to_string((enum reply_code)c->code);
+	char text[COMMAND_TEXT_SIZE] = "";
+
+	if (c->code == REPLY_ACCEPTED) {
+		(void)usleep(CONFLICT_WINDOW_US);
+		state_copy_refresh(q);
+	}
+	if (has_stale_indexes(q))
+		return json_pack("{s:s}", "answer", code_name);
+	if (command_evaluate_progress(q, c, text) == OUTCOME_REPLACED)
+		fail_exit(reply_code_to_string(REPLY_BUSY), "%s: %s",
+			  command_object_name(q->config, &q->command), text);
+	if (c->code == REPLY_ACCEPTED && !is_start_blocked(q, &q->command))
+		text[0] = '\0';
+	return json_pack("{s:s, s:o*}", "answer", code_name, "progress",
+			 *text ? status_string_to_json(text) : NULL);
+}
+
+static json_t *progress_to_json(const struct command *c, enum command_outcome outcome,
+				const char *text)
+{
+	return json_pack("{s:s, s:o, s:b, s:b}", "answer",
+			 reply_code_to_string((enum reply_code)c->code), "progress",
+			 status_string_to_json(text), "done", outcome == OUTCOME_DONE, "failed",
+			 outcome >= OUTCOME_FAILED);
+}
+
+/* Sends a progress reply whenever the text changes, if the client accepts multiple replies. */
+static json_t *follow_until_complete(struct request_context *q, struct tracked_command *c)
+{
+	char text[COMMAND_TEXT_SIZE] = "", last_sent[COMMAND_TEXT_SIZE] = "";
+
+	for (; !has_stale_indexes(q); state_copy_sleep_and_refresh(q)) {
+		enum command_outcome outcome = command_evaluate_progress(q, c, text);
+
+		if (outcome != OUTCOME_RUNNING)
+			return progress_to_json(&q->command, outcome, text);
+		agent_conn_enter_queue(QUEUE_WAITING);
+		if (q->more && strcmp(text, last_sent) != 0)
+			agent_conn_reply_partial(progress_to_json(&q->command, outcome, text));
+		memcpy(last_sent, text, sizeof last_sent);
+	}
+	return progress_to_json(&q->command, OUTCOME_FAILED, CONFIG_CHANGED_TEXT);
+}
+
+json_t *handle_command_result(struct request_context *q)
+{
+	const struct command *command = &q->command;
+	struct tracked_command tracked = {0};
+
+	*(struct command *)&tracked = *command;
+	if (command->code == REPLY_ACCEPTED || command->code == REPLY_NOTHING_TO_DO)
+		return command->wait ? follow_until_complete(q, &tracked)
+				     : build_immediate_reply(q, &tracked);
+	if (has_stale_indexes(q))
+		fail_exit(reply_code_to_string((enum reply_code)command->code),
+			  "command not confirmed, and " CONFIG_CHANGED_TEXT);
+	fail_with_rejection_reason(q, command, command_object_name(q->config, command));
+}
+
+/* ---- check before a command with the `idle` flag is submitted ---- */
+
+json_t *handle_idle_check(struct request_context *q)
+{
+	const struct command *c = &q->command;
+	struct manager_msg msg = {0};
+
+	if (has_stale_indexes(q))
+		fail_exit(reply_code_to_string(REPLY_BUSY),
+			  "the configuration has changed just now. Try again");
+	if (command_is_in_progress(q->config, q->core, c, q->now))
+		fail_exit(reply_code_to_string(REPLY_BUSY), "%s: another operation is under way",
+			  command_object_name(q->config, c));
+	if (c->kind != REQUEST_CLUSTER_START) /* a stopped cluster has no newest command */
+		msg.number = core_get_request_revision(q->core, (const struct request *)c);
+	agent_conn_return_validated(msg);
+}

@@ -1,0 +1,25 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_AGENT_MANAGER_COMMAND_RESULT_H
+#define HF_AGENT_MANAGER_COMMAND_RESULT_H
+
+#include "agent/manager/request.h"
+
+#define COMMAND_TEXT_SIZE 160
+
+struct tracked_command {
+	struct command;
+	ha_time stuck_since; /* since when it has been blocked without progress; zero: it is not */
+};
+
+enum command_outcome {
+	OUTCOME_RUNNING,
+	OUTCOME_DONE,
+	OUTCOME_FAILED,
+	OUTCOME_REPLACED /* superseded by a later command; counts as failed */
+};
+/* Returns the command's progress at q->now, and describes it in `text`. */
+enum command_outcome command_evaluate_progress(const struct request_context *q,
+					       struct tracked_command *c,
+					       char text[COMMAND_TEXT_SIZE]);
+
+#endif

@@ -1,0 +1,154 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_AGENT_MANAGER_CONFIG_JOB_H
+#define HF_AGENT_MANAGER_CONFIG_JOB_H
+
+/*
+ * Configuration jobs change the daemon-maintained section of the configuration: volumes, sites,
+ * pairs and accounts (docs/design/volumes.md, H1 and H2). They run one at a time. Each produces a text
+ * that the cluster agrees on like any other configuration (C1 to C6). Once all nodes have it, the
+ * client gets a job number with which it can query the progress (agent/manager/job_progress.c).
+ */
+
+#include "agent/manager/request.h"
+
+struct config_job {
+	char object[NAME_SIZE]; /* name of the volume or site */
+	uint32_t id;		/* its ID; both are set after the edit at the latest */
+	uint64_t value;		/* target value, such as a size */
+	/* Set by config_job_apply(). */
+	const struct request_context *q;
+	uint64_t wall_s;
+};
+
+/*
+ * Edits a copy of the configuration, or fails the request. Data that it stores there must outlive
+ * the call. It is called again on the newest configuration if another job came first or a reply was
+ * lost.
+ */
+typedef void config_edit_fn(struct config_job *order, struct config *config);
+
+/*
+ * Applies `edit`, and returns when all nodes have the change. It calls state_copy_refresh(), which
+ * invalidates pointers into `q`.
+ */
+void config_job_apply(struct request_context *q, struct config_job *job, config_edit_fn *edit);
+/*
+ * Like config_job_apply(), and starts a job of `kind` (enum job_kind). Returns the reply with the
+ * job's number.
+ */
+json_t *config_job_apply_and_track(struct request_context *q, struct config_job job,
+				   config_edit_fn *edit, uint8_t kind);
+/* Like config_job_apply(), for an internal request about q->id. It starts no tracked job. */
+void config_job_apply_internal(struct request_context *q, config_edit_fn *edit);
+
+struct config_job config_job_for_volume(const struct volume_config *volume);
+/* Returns the job's volume. It is found by ID, because names can be reused. */
+struct volume_config *config_job_get_volume(struct config_job *job, struct config *config);
+/* Returns a string parameter for storage in the configuration, or NULL. The request owns it. */
+char *config_job_string_param(const struct config_job *job, const char *name);
+/* Sets *notes from the parameter "notes", if present. */
+void config_job_set_notes(const struct config_job *job, char **notes);
+/*
+ * config_job_peek_next_id() returns an ID of at least `from` that this cluster has never used.
+ * config_job_allocate_id() allocates the next one.
+ */
+uint32_t config_job_peek_next_id(const struct config *config, uint32_t from);
+uint32_t config_job_allocate_id(struct config *config);
+/* Returns a random UUID, which the caller owns. */
+char *config_job_new_uuid(void);
+
+/* Removes an item from an array in the configuration. */
+#define CONFIG_LIST_REMOVE(list, n, item) \
+	memmove(item, (item) + 1, (size_t)(&(list)[--(n)] - (item)) * sizeof *(item))
+
+/* ---- agent/manager/job_progress.c ---- */
+
+/* The progress of a job, derived from the cluster's state. */
+struct job_progress {
+	enum job_state state;
+	uint8_t percent;
+	char errmsg[EVENT_TEXT_SIZE]; /* why it has failed */
+	config_edit_fn *undo;	      /* reverts the failed job's change; NULL: none */
+};
+typedef struct job_progress job_progress_fn(const struct request_context *q, const struct job *job);
+struct job_progress job_progress_failed(const char *format, ...)
+	__attribute__((format(printf, 1, 2)));
+/* Returns JOB_SUCCEEDED if `done`, otherwise JOB_RUNNING. */
+struct job_progress job_progress_make(bool done, unsigned int percent);
+
+manager_handler_fn handle_job_get, handle_job_list, handle_periodic_cycle;
+
+/* ---- agent/manager/volume_jobs.c, agent/manager/volume_move.c ---- */
+
+manager_handler_fn handle_volume_create, handle_volume_modify, handle_volume_delete,
+	handle_volume_restore, handle_volume_move;
+config_edit_fn volume_edit_snapshot_restored;
+job_progress_fn volume_job_progress, volume_move_job_progress;
+/*
+ * Return the edit that this node should now apply automatically to a deleted or moving volume, or
+ * NULL.
+ */
+config_edit_fn *volume_deleted_next_edit(const struct request_context *q, uint8_t i);
+config_edit_fn *volume_move_next_edit(const struct request_context *q, uint8_t index);
+
+/* ---- agent/manager/volume_steps.c: volume operations that involve several nodes ---- */
+
+#define VOLUME_STEPS_MAX 8
+struct volume_steps {
+	uint32_t id;	    /* of the volume */
+	bool allow_partial; /* keep a snapshot even if only some replicas have it */
+	/* Fails the request if the steps became invalid while they were queued. May be NULL. */
+	void (*check)(const struct request_context *q, uint32_t id);
+	size_t n;
+	struct volume_step {
+		char node[NAME_SIZE], name[NAME_SIZE];
+		enum volume_command_type kind;
+		bool force;
+	} list[VOLUME_STEPS_MAX];
+};
+struct volume_step *volume_steps_add(struct volume_steps *steps, const char *node,
+				     enum volume_command_type what, const char *name);
+/*
+ * Starts a job, replies with its number, and executes the steps. Returns that number. If a step
+ * fails, the job fails and this process exits.
+ */
+uint64_t volume_steps_run_job(struct request_context *q, const struct volume_steps *steps,
+			      uint8_t kind, struct config_job change);
+
+manager_handler_fn handle_volume_snapshot, handle_snapshot_received_data, handle_volume_heal;
+/* Fails the request unless a snapshot of the volume can be restored now. */
+void snapshot_check_can_restore(const struct request_context *q, uint32_t id);
+/* Returns the steps that prepare the restore of snapshot `name`. */
+struct volume_steps snapshot_build_restore_steps(const struct request_context *q, uint8_t volume,
+						 const char *name);
+
+/* ---- agent/manager/site_jobs.c, agent/manager/site_pairs.c, agent/manager/volume_accounts.c ---- */
+
+manager_handler_fn handle_site_offer, handle_site_check_key, handle_site_pairing_failed,
+	handle_site_complete, handle_site_remove, handle_site_list;
+config_edit_fn site_edit_replace_secret, site_edit_update_identity;
+
+manager_handler_fn handle_pair_start, handle_pair_complete, handle_pair_modify, handle_pair_switch,
+	handle_pair_remove;
+manager_handler_fn handle_pair_auto_takeover, handle_pair_auto_switch;
+config_edit_fn pair_edit_bind_to_site, pair_edit_drop_ended, pair_edit_abort_switch,
+	pair_edit_advance_switch, pair_edit_adopt_remote_mode, pair_edit_snapshot_synced,
+	pair_edit_clear_recovery_flags;
+job_progress_fn pair_job_progress;
+/* Returns the member `pair` of a volume's status; JSON null if it has none. */
+json_t *pair_status_json_for_volume(const struct request_context *q, uint8_t volume);
+/* Fails the request if the replica at the other site is smaller than `bytes`. */
+void pair_check_remote_size(const struct request_context *q, const struct volume_config *volume,
+			    uint64_t bytes);
+/* Resolves a split brain by keeping the data of this site (`ours`) or of the other one. */
+json_t *pair_resolve_split_brain(struct request_context *q, const struct volume_config *volume,
+				 bool ours);
+/*
+ * In mode SnapshotsOnly, replicates the current data to the other site, which keeps it as snapshot
+ * `name`.
+ */
+void pair_replicate_snapshot(struct request_context *q, uint32_t id, const char *name);
+
+manager_handler_fn handle_account_add, handle_account_remove, handle_account_list;
+
+#endif

@@ -1,0 +1,49 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * The methods GetConfig and GetSettings: the whole configuration or single objects, including
+ * defaults.
+ */
+#include "agent/manager/request.h"
+
+#include "agent/report/object_types.h"
+
+#include <stdio.h>
+#include <string.h>
+
+/* Prints one object, or the whole configuration if `object` is NULL. */
+static json_t *config_text_to_json(const struct request_context *q, const struct object_type *kind,
+				   const char *object)
+{
+	struct config_printer printer = {.config = q->config, .hide_secrets = !q->admin};
+	_cleanup_free_ char *text =
+		object ? config_print_with_options(&printer, kind->section, object)
+		       : config_print_with_options(&printer, CONFIG_FILE, q->config);
+
+	return text ? status_string_to_json(text) : NULL;
+}
+
+json_t *handle_get_config(struct request_context *q)
+{
+	return json_pack("{s:b, s:o}", "hidden", !q->admin, "text",
+			 config_text_to_json(q, NULL, NULL));
+}
+
+json_t *handle_get_settings(struct request_context *q)
+{
+	const char *name = param_optional_string(q, "name"), *object;
+	const struct object_type *kind = object_type_find(param_required_string(q, "kind"));
+	json_t *objects = json_array();
+
+	if (!kind)
+		fail_exit_invalid_param("kind");
+	name = kind->error ? name : NULL; /* such a type has only one object */
+	for (size_t i = 0; (object = config_get_object(q->config, kind->section, i)); i++)
+		/* each object's struct begins with its name */
+		if (!name || strcmp(object, name) == 0)
+			(void)json_array_append_new(
+				objects, json_pack("{s:s, s:o}", "name", object, "text",
+						   config_text_to_json(q, kind, object)));
+	if (name && json_array_size(objects) == 0)
+		fail_exit_no_such_object(kind->name, name);
+	return json_pack("{s:o}", "objects", objects);
+}

@@ -1,0 +1,496 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * Collects the input of the health evaluation (agent/report/health.h) from the core and the status
+ * snapshot.
+ */
+#include "agent/manager/request.h"
+
+#include "include/resource.h"
+#include "agent/report/command.h"
+#include "lib/util/clock.h"
+#include "lib/util/echo.h"
+
+#include <stdio.h>
+#include <string.h>
+
+/*
+ * Returns the links that both nodes have configured and on which heartbeats do not pass in both
+ * directions.
+ */
+static uint8_t links_down_between(const struct request_context *q, uint8_t a, uint8_t b)
+{
+	uint8_t working = core_get_working_links(q->core, a, b) &
+			  core_get_working_links(q->core, b, a),
+		down = 0;
+	const struct config *config = q->config;
+
+	for (uint8_t k = 0; k < config->n_links; k++) {
+		bool used = config->nodes[a].link[k].ss_family != AF_UNSPEC &&
+			    config->nodes[b].link[k].ss_family != AF_UNSPEC;
+
+		if (used && !(working & 1U << k))
+			down |= (uint8_t)(1U << k);
+	}
+	return down;
+}
+
+/* Considers only members whose daemons respond, because other nodes report nothing. */
+static void collect_down_links(const struct request_context *q, uint8_t a)
+{
+	struct health_node *nodes = q->health->nodes;
+
+	for (uint8_t b = 0; b < a; b++) {
+		bool both_report = nodes[a].member && nodes[b].member &&
+				   !nodes[a].unresponsive_us && !nodes[b].unresponsive_us;
+		uint8_t down = both_report ? links_down_between(q, a, b) : 0;
+
+		nodes[a].links_down[b] = nodes[b].links_down[a] = down;
+	}
+}
+
+/* some of these problems are checked only once per second */
+#define LINK_PROBLEM_RECENT_US (4 * USEC_PER_SEC)
+
+/*
+ * Returns true if the problem at `at` is recent, and no valid heartbeat has arrived on that link
+ * since.
+ */
+static bool is_link_problem_current(const struct hb_link_stats *s, ha_time at, ha_time now)
+{
+	return ha_time_before(s->last_received, at) &&
+	       ha_time_since(now, at) < LINK_PROBLEM_RECENT_US;
+}
+
+/*
+ * Collects what arrives from the addresses of an unreachable node, on any link. It is used only for
+ * messages.
+ */
+static void collect_unreachable_hints(const struct request_context *q, uint8_t n)
+{
+	struct health_node *fact = &q->health->nodes[n];
+
+	for (uint8_t k = 0; k < q->config->n_links && !fact->reachable; k++) {
+		const struct hb_link_stats s = q->shm->nodes[n].links[k];
+
+		fact->one_way |= is_link_problem_current(&s, s.no_echo_at, q->now);
+		if (is_link_problem_current(&s, s.dropped_at, q->now)) {
+			fact->refused = (uint8_t)s.drop_reason;
+			(void)config_format_link(&s.unexpected_address, fact->unexpected_address);
+		}
+		if (is_link_problem_current(&s, s.closed_at, q->now)) {
+			fact->closed = true;
+			fact->firewall = s.firewall;
+		}
+	}
+}
+
+static void collect_node_health(const struct request_context *q, uint8_t n,
+				const struct core_self_info *self)
+{
+	const struct node_config *config = &q->config->nodes[n];
+	struct health_node *fact = &q->health->nodes[n];
+	const char *no_commands = q->shm->nodes[n].command_error;
+	struct core_peer_info info;
+
+	core_get_peer_info(q->core, n, q->now, &info);
+	*fact = (struct health_node){
+		.votes = config->votes,
+		.hosts = !config->witness,
+		.removed = config->removed,
+		.member = node_mask_has(self->view.members, n),
+		.state = info.state,
+		.config_differs = info.config_differs,
+		.command_error = *no_commands ? no_commands : NULL,
+		.changing = node_is_starting_or_stopping(&info),
+		.leaving = info.mode == NODE_MODE_STOPPING || info.mode == NODE_MODE_STOPPED,
+		.reachable = n == q->self || info.paths,
+		.agent_gone = info.daemon_gone,
+		.keeps_us_out = info.quarantines_us,
+		.receives_from = info.reachable_peers,
+		.connectivity = info.connectivity,
+		.lacks_lease = info.lacks_lease,
+		.delay_us = info.delay_us,
+	};
+	(void)snprintf(fact->name, sizeof fact->name, "%s", config->name);
+	fact->unresponsive_us = info.state == PEER_UNRESPONSIVE ? info.unresponsive_us : 0;
+	fact->usable = fact->member && info.mode == NODE_MODE_ONLINE && !fact->unresponsive_us &&
+		       !info.lacks_lease;
+	/* A peer without kernel support never answers a probe. */
+	for (uint8_t k = 0; info.kernel_known && k < q->config->n_links; k++)
+		fact->links_lossy |= (uint8_t)(q->shm->nodes[n].links[k].lossy << k);
+	for (unsigned int kind = 0; kind < NETWORK_PROBLEM_COUNT_; kind++) {
+		const char *text = q->shm->nodes[n].network.text[kind];
+
+		fact->network[kind] = *text ? text : NULL;
+	}
+	fact->disks = q->shm->nodes[n].storage.disks;
+	fact->n_disks = NODE_DISKS_MAX;
+	fact->storage_problem = q->shm->nodes[n].storage.problem;
+	collect_down_links(q, n);
+	collect_unreachable_hints(q, n);
+}
+
+/* While this node has no quorum, finds the newest view that a reachable peer reports. */
+static void collect_remote_view(const struct request_context *q)
+{
+	struct health_input *facts = q->health;
+	struct core_peer_info info;
+	uint64_t newest = 0;
+
+	facts->elsewhere = 0;
+	for (uint8_t n = 0; n < facts->n_nodes && !facts->quorate; n++) {
+		core_get_peer_info(q->core, n, q->now, &info);
+		if (!info.paths || info.installed.epoch <= newest)
+			continue;
+		newest = info.installed.epoch;
+		facts->elsewhere = info.installed.members;
+	}
+	if (node_mask_has(facts->elsewhere, q->self))
+		facts->elsewhere = 0; /* this node is about to install it */
+}
+
+static void collect_fencing_health(const struct request_context *q, uint8_t n)
+{
+	struct health_node *fact = &q->health->nodes[n];
+	const struct fence_summary *summary = &q->shm->nodes[n].fence;
+	struct core_fence_info info;
+
+	fence_get_effective_info(q, n, &info);
+	fact->fence_check = (uint8_t)fence_combined_check(q, n, &info);
+	fact->fence_pending = fence_check_is_pending(q, n, &info);
+	fact->fence_survived =
+		fence_is_recorded_off(q, n, &info) && !config_storage_fence_levels(q->config, n);
+	fact->fence_fault = *summary->fault ? summary->fault : NULL;
+	fact->fence_on_failure = *summary->on_failure ? summary->on_failure : NULL;
+	fact->fence_state = info.state;
+	fact->fence_executor = info.executor;
+	fact->shared_view = info.was_synced_member;
+}
+
+const char *health_input_prereq_message(const struct request_context *q, uint16_t group,
+					uint8_t node)
+{
+	for (size_t i = 0; i < PREREQ_MESSAGES_MAX; i++) {
+		const struct prereq_message *message = &q->shm->prereq_messages[i];
+
+		if (message->text[0] && message->group == group && message->node == node)
+			return message->text;
+	}
+	return NULL;
+}
+
+static void collect_group_health(const struct request_context *q, uint16_t g)
+{
+	const struct group_config *config = &q->config->groups[g];
+	struct health_group *fact = &q->health->groups[g];
+
+	*fact = (struct health_group){.failover_manual = config->failover_manual};
+	core_get_group_info(q->core, g, q->now, (struct core_group_info *)fact);
+	fact->wanted = fact->desired.target_state == TARGET_ONLINE;
+	fact->owner = fact->desired.owner;
+	fact->failed_on |= fact->banned_on;
+	(void)snprintf(fact->name, sizeof fact->name, "%s", config->name);
+	for (uint8_t n = 0; n < q->config->n_nodes; n++)
+		if (fact->unmet_prereq[n] != PREREQ_OK)
+			fact->prereq_text[n] = health_input_prereq_message(q, g, n);
+	if (fact->failed || fact->state == GROUP_STOP_FAILED)
+		fact->failure = health_input_prereq_message(q, g, NODE_NONE);
+	for (uint8_t i = 0; i < config->n_nodes; i++)
+		fact->allowed |= node_bit(config->nodes[i]);
+	fact->stopped_by_command = config->autostart && !fact->wanted &&
+				   fact->desired.cause == CAUSE_ADMIN &&
+				   fact->state == GROUP_OFFLINE;
+}
+
+/* Rule E16: the nodes that only a reservation keeps from writing to a shared disk. That is the
+ * resource's own reservation, or the one by which a fence device has cut the node off (X13). */
+static node_mask find_possible_disk_writers(const struct request_context *q, uint16_t disk)
+{
+	const struct resource_config *r = &q->config->resources[disk];
+	struct shared_disk shared;
+	node_mask found = 0;
+
+	if (!r->type || !r->type->shared_disk || !r->type->shared_disk(r, &shared))
+		return 0;
+	for (uint8_t n = 0; n < q->config->n_nodes; n++) {
+		enum resource_state state = core_get_resource_state(q->core, disk, n);
+		struct core_peer_info peer;
+
+		if (state == RESOURCE_OFFLINE)
+			continue;
+		core_get_peer_info(q->core, n, q->now, &peer);
+		if (!shared.reservation && peer.down_confirmation != DOWN_STORAGE_FENCED)
+			continue;
+		/* a member, or its lease may still be valid */
+		if (peer.down_confirmation == DOWN_UNCONFIRMED)
+			found |= state == RESOURCE_STOP_FAILED ? node_bit(n) : 0;
+		else if ((!down_implies_stopped(peer.down_confirmation) ||
+			  peer.down_confirmation == DOWN_STORAGE_FENCED) &&
+			 !config_watchdog_enforces(q->config))
+			found |= node_bit(n);
+	}
+	return found;
+}
+
+/*
+ * Also finds resources that were stopped individually by a command (G12). One that failed to stop
+ * is reported first.
+ */
+static void collect_resource_health(const struct request_context *q)
+{
+	const struct config *config = q->config;
+	unsigned int bit = 0; /* index within the group; resources are sorted by group */
+
+	for (uint16_t i = 0; i < config->n_resources; i++) {
+		const struct resource_config *resource = &config->resources[i];
+		struct health_group *group = &q->health->groups[resource->group];
+		bool runs;
+
+		bit = i > 0 && resource[-1].group == resource->group ? bit + 1 : 0;
+		group->n_resources++;
+		group->late_writers |= find_possible_disk_writers(q, i);
+		if (group->current < config->n_nodes &&
+		    core_get_resource_state(q->core, i, group->current) == RESOURCE_STOPPING)
+			group->stopping = resource->name;
+		if (q->shm->blind_monitors[i])
+			group->blind_monitor = resource->name;
+		if (!(group->desired.stopped[bit / 8] & 1U << bit % 8))
+			continue;
+		runs = group->current < config->n_nodes &&
+		       core_get_resource_state(q->core, i, group->current) == RESOURCE_STOP_FAILED;
+		if (group->n_stopped++ == 0 || (runs && !group->still_runs))
+			(void)snprintf(group->stopped, NAME_SIZE, "%s", resource->name);
+		group->still_runs |= runs;
+	}
+}
+
+static void collect_monitor_health(const struct request_context *q, uint16_t m)
+{
+	const struct monitor_config *config = &q->config->monitors[m];
+	struct health_monitor *fact = &q->health->monitors[m];
+	struct core_monitor_info info;
+
+	core_get_monitor_info(q->core, m, &info);
+	*fact = (struct health_monitor){
+		.critical = config->critical,
+		.gate = config->gate,
+		.group = config_get_monitor_group(q->config, config),
+		.suspended = info.desired.suspended & config->nodes,
+		.failing = info.desired.failing & config->nodes,
+	};
+	(void)snprintf(fact->name, sizeof fact->name, "%s", config->name);
+	for (uint8_t n = 0; n < q->config->n_nodes; n++) {
+		if (info.on[n].status != MONITOR_ERROR)
+			continue;
+		fact->in_error |= node_bit(n);
+		q->health->nodes[n].ineligible |= config->critical;
+	}
+}
+
+/* Collects the state of the replicas of core volume `i`, which may be a database. */
+static void collect_replica_health(const struct request_context *q, uint8_t i, uint32_t id,
+				   const uint8_t nodes[static VOLUME_REPLICAS])
+{
+	struct health_volume *fact = &q->health->volumes[i];
+	uint64_t now_s = clock_wall_us() / USEC_PER_SEC;
+
+	core_get_volume_info(q->core, i, (struct core_volume_info *)fact);
+	if (fact->desired.lost_s && fact->desired.lost_s < now_s)
+		fact->stale_us = (now_s - fact->desired.lost_s) * USEC_PER_SEC;
+	for (uint8_t k = 0; k < VOLUME_REPLICAS; k++)
+		fact->replicas |= node_bit(nodes[k]);
+	for (size_t k = 0; k < REPLICA_PROBLEMS_MAX; k++)
+		if (q->shm->replica_problems[k].id == id)
+			fact->problem[q->shm->replica_problems[k].node] =
+				q->shm->replica_problems[k].text;
+	if (fact->group != UINT16_MAX)
+		q->health->groups[fact->group].allowed &= fact->replicas;
+}
+
+static void collect_pair_health(const struct request_context *q, uint8_t i)
+{
+	const struct pair_config *pair =
+		pair_find_by_volume_id(q->config, q->config->volumes[i].id);
+	const struct shm_pair *status = &q->shm->volumes[i].pair;
+	struct health_volume *fact = &q->health->volumes[i];
+	uint64_t now = clock_wall_us();
+
+	if (!pair || !pair->site[0])
+		return;
+	fact->pair = status->state;
+	fact->site = pair->site;
+	if (status->complete_us && status->complete_us < now)
+		fact->pair_old_us = now - status->complete_us;
+}
+
+static void collect_volume_health(const struct request_context *q, uint8_t i)
+{
+	const struct config *config = q->config;
+	const struct volume_config *volume = &config->volumes[i];
+	const struct volume_report *report = &q->shm->volumes[i].report;
+	struct health_volume *fact = &q->health->volumes[i];
+
+	*fact = (struct health_volume){
+		.group = volume_owning_group(config, i),
+		.deleted = volume->deleted_s != 0,
+		.restore_snapshot = volume->back && strcmp(volume->back, VOLUME_ROLLBACK_NONE) != 0
+					    ? volume->back
+					    : NULL,
+		.left_us = report->percent < 100 ? report->left_us : 0,
+	};
+	(void)snprintf(fact->name, sizeof fact->name, "%s", volume->name);
+	collect_replica_health(q, i, volume->id, volume->nodes);
+	collect_pair_health(q, i);
+}
+
+static void collect_database_health(const struct request_context *q,
+				    const struct database_config *database)
+{
+	const struct config *config = q->config;
+	const struct resource_config *r = &config->resources[database->resource];
+	uint8_t i = config_database_volume_index(config, database);
+
+	q->health->volumes[i] = (struct health_volume){.group = r->group, .database = true};
+	memcpy(q->health->volumes[i].name, r->name, NAME_SIZE);
+	collect_replica_health(q, i, database->id, config->groups[r->group].nodes);
+}
+
+/* All thin volumes are in the same pool. */
+static uint8_t thin_pool_used_percent(const struct request_context *q)
+{
+	const struct config *config = q->config;
+	uint64_t used = 0;
+
+	for (uint8_t i = 0; i < config->n_volumes; i++) {
+		const struct volume_report *r = &q->shm->volumes[i].report;
+
+		if (config->volumes[i].thin && r->pool_bytes > r->pool_free)
+			used = 100 - r->pool_free * 100 / r->pool_bytes;
+	}
+	return (uint8_t)used;
+}
+
+/* One arbiter is enough, so the one with the best reply rate counts. */
+static void collect_arbiter_reply_rate(struct health_input *facts, const struct arbiter_info *info)
+{
+	if (info->state == ARBITER_UNREACHABLE || info->percent <= facts->arbiter_percent)
+		return;
+	facts->arbiter_percent = info->percent;
+	(void)snprintf(facts->arbiter_partly, sizeof facts->arbiter_partly, "%s",
+		       info->percent < ECHO_GOOD_PERCENT ? info->address : "");
+}
+
+static void collect_arbiter_health(const struct request_context *q)
+{
+	struct health_input *facts = q->health;
+
+	facts->arbiter = config_has_arbiter(q->config);
+	facts->arbiter_answers = facts->arbiter_is_local = false;
+	facts->arbiter_silent[0] = facts->arbiter_partly[0] = '\0';
+	facts->arbiter_percent = 0;
+	facts->awaited = NULL;
+	for (uint8_t n = 0; facts->awaits_peer && n < q->config->n_nodes; n++)
+		if (n != facts->self && q->config->nodes[n].votes)
+			facts->awaited = q->config->nodes[n].name;
+	for (size_t i = 0; i < q->shm->n_arbiters; i++) {
+		const struct arbiter_info info = q->shm->arbiters[i];
+
+		collect_arbiter_reply_rate(facts, &info);
+		facts->arbiter_answers |= info.state != ARBITER_UNREACHABLE;
+		if (info.state != ARBITER_UNREACHABLE || facts->arbiter_silent[0])
+			continue;
+		facts->arbiter_is_local = info.is_local;
+		(void)snprintf(facts->arbiter_silent, sizeof facts->arbiter_silent, "%s",
+			       info.address);
+	}
+}
+
+static void collect_qdisk_health(const struct request_context *q)
+{
+	struct health_input *facts = q->health;
+	struct core_disk_info info;
+
+	core_get_disk_info(q->core, q->now, &info);
+	facts->disk.state = info.state;
+	facts->disk.holders = info.holders;
+	facts->disk.problem = q->shm->disk_problem;
+	/*
+	 * The node lost its state, and joined a view before it could read what its earlier
+	 * incarnation wrote (B9).
+	 */
+	if (info.state == QDISK_STATE_STARTING && info.since_success_us != UINT64_MAX) {
+		facts->disk.state = QDISK_STATE_LOST;
+		facts->disk.problem = "the state directory of this node was new. To use the disk, "
+				      "restart holdfastd here";
+	}
+	for (uint8_t n = 0; n < NODES_MAX && n < facts->n_nodes; n++) {
+		facts->nodes[n].on_disk = node_mask_has(info.writers, n);
+		facts->nodes[n].cut_off = node_mask_has(info.cut_off, n);
+		facts->nodes[n].off_disk = q->shm->nodes[n].off_disk;
+	}
+}
+
+/* Returns the message if etcd responds but has a problem, otherwise NULL. */
+static const char *get_etcd_warning(const struct request_context *q)
+{
+	const struct etcd_reply *etcd = &q->shm->etcd;
+
+	return q->config->site.etcd && etcd->result >= 0 && *etcd->text ? etcd->text : NULL;
+}
+
+static void collect_cluster_health(const struct request_context *q)
+{
+	struct core_cluster_info info;
+	struct core_site_info site;
+
+	core_get_cluster_info(q->core, q->now, &info);
+	q->health->suspended = info.desired.mode == CLUSTER_SUSPENDED;
+	q->health->ratio = info.desired.ratio;
+	core_get_site_info(q->core, q->now, &site);
+	q->health->passive = site.known && !site.serves && site.term;
+	q->health->etcd_warning = get_etcd_warning(q);
+	q->health->by_peer_lease = site.by_peer_lease;
+	q->health->unconfirmed = site.role == SITE_ACTIVE && !site.serves && site.term &&
+				 q->config->site.etcd && site.read_us >= q->config->site.lease_us;
+	q->health->ratio_left_us = info.ratio_left_us;
+}
+
+void health_input_collect(const struct request_context *q)
+{
+	struct health_input *facts = q->health;
+	struct core_self_info *self = (struct core_self_info *)facts;
+
+	core_get_self_info(q->core, q->now, self);
+	facts->starting = !self->startup_done;
+	facts->store_ok = !self->store_failed;
+	facts->pool_used = thin_pool_used_percent(q);
+	facts->self_mode = self->mode;
+	facts->self = q->self;
+	facts->port = q->config->port;
+	facts->channel_port = q->config->channel_port;
+	facts->key_file = q->config->key_file;
+	facts->n_nodes = q->config->n_nodes;
+	facts->n_groups = q->config->n_groups;
+	facts->n_monitors = q->config->n_monitors;
+	facts->n_volumes = config_count_core_volumes(q->config);
+	collect_cluster_health(q);
+	collect_remote_view(q);
+	collect_arbiter_health(q);
+	facts->takeover_fence = q->config->takeover == TAKEOVER_FENCE;
+	facts->fence_tie = config_fencing_breaks_tie(q->config);
+	for (uint8_t n = 0; n < facts->n_nodes; n++) {
+		collect_node_health(q, n, self);
+		facts->nodes[n].lost_state = node_mask_has(self->lost_state, n);
+		collect_fencing_health(q, n);
+	}
+	collect_qdisk_health(q); /* after the nodes, whose entries it updates */
+	for (uint16_t g = 0; g < facts->n_groups; g++)
+		collect_group_health(q, g);
+	collect_resource_health(q);
+	for (uint16_t m = 0; m < facts->n_monitors; m++)
+		collect_monitor_health(q, m);
+	for (uint8_t i = 0; i < q->config->n_volumes; i++)
+		collect_volume_health(q, i);
+	for (uint8_t i = 0; i < q->config->n_databases; i++)
+		collect_database_health(q, &q->config->databases[i]);
+}

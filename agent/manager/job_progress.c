@@ -1,0 +1,184 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * Tracks the progress of jobs (docs/design/volumes.md, H1): the methods that report it, and the periodic
+ * cycle that ends finished jobs. Progress is derived from the cluster's state, so any node can
+ * report on a job, even if the node that started it is down.
+ */
+#include "agent/manager/config_job.h"
+
+#include "lib/util/clock.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#define LIST_DEFAULT 100
+#define WAIT_MAX_US  (600 * USEC_PER_SEC)
+
+/* ---- evaluating progress ---- */
+
+/* For jobs that are complete once the configuration has changed. */
+static struct job_progress progress_always_done(const struct request_context *, const struct job *)
+{
+	return job_progress_make(true, 0);
+}
+
+/* The process that executes the steps reports the result, unless it has died. */
+static struct job_progress progress_of_step_job(const struct request_context *,
+						const struct job *job)
+{
+	return job->process_running
+		       ? job_progress_make(false, 0)
+		       : job_progress_failed("interrupted, since its process has ended");
+}
+
+static const struct {
+	const char *method;
+	job_progress_fn *evaluate;
+} job_kinds[JOB_KIND_COUNT_] = {
+	[JOB_NONE] = {NULL, progress_of_step_job},
+	[JOB_VOLUME_CREATE] = {"VolumeCreate", volume_job_progress},
+	[JOB_VOLUME_MODIFY] = {"VolumeModify", volume_job_progress},
+	[JOB_VOLUME_SNAPSHOT] = {"VolumeSnapshot", progress_of_step_job},
+	[JOB_VOLUME_DELETE] = {"VolumeDelete", volume_job_progress},
+	[JOB_VOLUME_RESTORE] = {"VolumeRestore", volume_job_progress},
+	[JOB_VOLUME_HEAL] = {"VolumeHeal", progress_of_step_job},
+	[JOB_SITE_COMPLETE] = {"SiteComplete", progress_always_done},
+	[JOB_SITE_REMOVE] = {"SiteRemove", progress_always_done},
+	[JOB_PAIR_COMPLETE] = {"PairComplete", pair_job_progress},
+	[JOB_PAIR_MODIFY] = {"PairModify", pair_job_progress},
+	[JOB_PAIR_SWITCH] = {"PairSwitch", pair_job_progress},
+	[JOB_PAIR_REMOVE] = {"PairRemove", progress_always_done},
+	[JOB_VOLUME_MOVE] = {"VolumeMove", volume_move_job_progress},
+};
+
+/*
+ * The node that started a job reports its end. If that node is not a member, the coordinator does.
+ */
+static bool is_responsible_for_job(const struct request_context *q, const struct job *job)
+{
+	const struct view *view = &q->health->view;
+	uint8_t origin = (uint8_t)(job->number % NODES_MAX);
+
+	return q->health->quorate && (origin == q->self || (view->coordinator == q->self &&
+							    !node_mask_has(view->members, origin)));
+}
+
+/* Ends the job if it has succeeded or failed. */
+static void end_job_if_finished(struct request_context *q, const struct job *job)
+{
+	struct config_job change = {.id = job->id};
+	struct job_progress progress;
+
+	if (job->state != JOB_RUNNING)
+		return;
+	/* on every node, because it may log an event */
+	progress = job_kinds[job->kind].evaluate(q, job);
+	if (progress.state == JOB_RUNNING || !is_responsible_for_job(q, job))
+		return;
+	if (progress.undo && !q->internal)
+		return; /* a query must change nothing; the next cycle undoes it */
+	agent_conn_end_job(job->number, progress.errmsg);
+	if (progress.undo)
+		config_job_apply(q, &change, progress.undo);
+}
+
+/* ---- the methods ---- */
+
+static json_t *job_to_json(const struct request_context *q, const struct job *job)
+{
+	static const char *const names[JOB_STATE_COUNT_] = {"running", "succeeded", "failed"};
+	unsigned int percent =
+		job->state == JOB_RUNNING ? job_kinds[job->kind].evaluate(q, job).percent : 0;
+	char user[NAME_SIZE + 24];
+
+	(void)snprintf(user, sizeof user, "%" PRIu64 "%s%s", job->uid, *job->from ? "@" : "",
+		       job->from);
+	return status_json(job, .number = job->number, .kind = job_kinds[job->kind].method,
+			   .object = job->object, .id = job->id, .user = user,
+			   .state = names[job->state],
+			   .percent = job->state == JOB_SUCCEEDED ? 100 : percent,
+			   .began_wall_us = job->began_wall_us,
+			   .ended_wall_us = job->ended_wall_us ? job->ended_wall_us : STATUS_NONE,
+			   .error = job->state == JOB_FAILED ? "failed" : NULL,
+			   .message = *job->message ? job->message : NULL);
+}
+
+static const struct job *find_job_or_fail(const struct request_context *q, uint64_t number)
+{
+	for (size_t i = 0; i < q->shm->n_jobs; i++)
+		if (q->shm->jobs[i].number == number)
+			return &q->shm->jobs[i];
+	fail_exit_with_error("NoSuchJob", json_pack("{s:I}", "job", (json_int_t)number));
+}
+
+json_t *handle_job_get(struct request_context *q)
+{
+	uint64_t number = param_optional_number(q, "job", 0),
+		 wait_us = param_optional_number(q, "wait_us", 0);
+	ha_time until =
+		ha_time_add(clock_boottime(), wait_us < WAIT_MAX_US ? wait_us : WAIT_MAX_US);
+
+	if (!param_get(q, "job"))
+		fail_exit_invalid_param("job");
+	while (find_job_or_fail(q, number)->state == JOB_RUNNING &&
+	       ha_time_before(clock_boottime(), until)) {
+		agent_conn_enter_queue(QUEUE_WAITING);
+		end_job_if_finished(q, find_job_or_fail(q, number));
+		state_copy_sleep_and_refresh(q);
+	}
+	return json_pack("{s:o}", "job", job_to_json(q, find_job_or_fail(q, number)));
+}
+
+json_t *handle_job_list(struct request_context *q)
+{
+	uint64_t limit = param_optional_number(q, "limit", LIST_DEFAULT);
+	json_t *list = json_array();
+
+	for (size_t i = 0; i < q->shm->n_jobs && i < limit; i++)
+		(void)json_array_append_new(list, job_to_json(q, &q->shm->jobs[i]));
+	return json_pack("{s:o}", "jobs", list);
+}
+
+/* ---- the periodic cycle ---- */
+
+static void send_health_to_daemon(const struct request_context *q)
+{
+	struct manager_msg msg = {.kind = MANAGER_MSG_HEALTH};
+	struct health_report verdict;
+
+	health_evaluate(q->health, &verdict);
+	msg.number = verdict.level;
+	memcpy(msg.text, verdict.text, sizeof msg.text);
+	(void)agent_conn_send(msg);
+}
+
+/* Makes at most one change. The next cycle sees its result. */
+static void run_next_volume_maintenance(struct request_context *q)
+{
+	for (uint8_t i = 0; i < q->config->n_volumes; i++) {
+		config_edit_fn *edit =
+			volume_move_next_edit(q, i) ?: volume_deleted_next_edit(q, i);
+		struct config_job change = config_job_for_volume(&q->config->volumes[i]);
+
+		if (!edit)
+			continue;
+		change.value = q->config->volumes[i].moved_s;
+		config_job_apply(q, &change, edit);
+		return;
+	}
+}
+
+/*
+ * Runs background work that is not urgent. holdfastd starts a cycle when there may be work
+ * (agent/api/methods.c). An interrupted cycle loses nothing.
+ */
+json_t *handle_periodic_cycle(struct request_context *q)
+{
+	send_health_to_daemon(q);
+	for (size_t i = 0; i < q->shm->n_jobs; i++)
+		end_job_if_finished(q, &q->shm->jobs[i]);
+	if (q->health->quorate && !q->shm->changing)
+		run_next_volume_maintenance(q);
+	return NULL;
+}

@@ -1,0 +1,63 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Reads the parameters of a request. An invalid one fails the request. */
+#include "agent/manager/request.h"
+
+#include "agent/report/object_types.h"
+
+const json_t *param_get(const struct request_context *q, const char *name)
+{
+	const json_t *value = json_object_get(q->parameters, name);
+
+	return json_is_null(value) ? NULL : value;
+}
+
+const char *param_optional_string(const struct request_context *q, const char *name)
+{
+	return param_get(q, name) ? param_required_string(q, name) : NULL;
+}
+
+const char *param_required_string(const struct request_context *q, const char *name)
+{
+	const char *text = json_string_value(param_get(q, name));
+
+	if (!text)
+		fail_exit_invalid_param(name);
+	return text;
+}
+
+uint64_t param_optional_number(const struct request_context *q, const char *name,
+			       uint64_t default_value)
+{
+	const json_t *value = param_get(q, name);
+
+	if (value && (!json_is_integer(value) || json_integer_value(value) < 0))
+		fail_exit_invalid_param(name);
+	return value ? (uint64_t)json_integer_value(value) : default_value;
+}
+
+bool param_optional_flag(const struct request_context *q, const char *name)
+{
+	const json_t *value = param_get(q, name);
+
+	if (value && !json_is_boolean(value))
+		fail_exit_invalid_param(name);
+	return json_is_true(value);
+}
+
+uint16_t param_required_object(const struct request_context *q, const char *name, const char *kind)
+{
+	enum config_section section = object_type_find(kind)->section;
+	const char *text = param_required_string(q, name);
+	/* also accepts an ID */
+	int i = section == CONFIG_VOLUME ? config_find_volume(q->config, text)
+					 : config_find_object(q->config, section, text);
+
+	if (i < 0)
+		fail_exit_no_such_object(kind, text);
+	return (uint16_t)i;
+}
+
+const struct volume_config *param_required_volume(const struct request_context *q)
+{
+	return &q->config->volumes[param_required_object(q, "volume", "volume")];
+}

@@ -1,0 +1,49 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * Checks that commands can reach the other nodes. Otherwise a blocked TCP connection between two
+ * nodes would be noticed only when a command needs it. holdfastd therefore has that path
+ * (docs/design/channel.md) tested periodically, and the status shows the result.
+ */
+#include "agent/manager/request.h"
+
+#include <errno.h>
+#include <stdio.h>
+
+#define RETRY_DELAY_S 2
+
+/*
+ * Sets msg->text to why the node in `msg` is unreachable, or to "". Returns false if that is
+ * unknown because the local proxy is not running, which is reported elsewhere.
+ */
+static bool probe_proxy_connection(const struct config *config, struct manager_msg *msg)
+{
+	char errmsg[VARLINK_HOST_ERROR_SIZE] = "it gives no answer";
+	struct varlink_client *client = NULL;
+	int r = varlink_client_connect_host(config->socket_path, config->nodes[msg->id].name,
+					    errmsg, &client);
+
+	(void)varlink_client_free(client);
+	(void)snprintf(msg->text, sizeof msg->text, "%.63s", r < 0 ? errmsg : "");
+	return r >= 0 || r == -EREMOTEIO || r == -ENXIO || r == -ETIMEDOUT || r == -EBADMSG;
+}
+
+static void check_and_report_peer(const struct request_context *q, uint8_t node)
+{
+	struct manager_msg msg = {.kind = MANAGER_MSG_PEER_CHECK, .id = node};
+	bool known = probe_proxy_connection(q->config, &msg);
+
+	if (known && *msg.text && !*q->shm->nodes[node].command_error) {
+		(void)sleep(RETRY_DELAY_S); /* a single failure may be transient */
+		known = probe_proxy_connection(q->config, &msg);
+	}
+	if (known)
+		(void)agent_conn_send(msg);
+}
+
+json_t *handle_peer_check(struct request_context *q)
+{
+	for (uint8_t n = 0; n < q->config->n_nodes; n++)
+		if (n != q->self && !q->config->nodes[n].removed)
+			check_and_report_peer(q, n);
+	return NULL;
+}

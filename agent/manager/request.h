@@ -1,0 +1,192 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_AGENT_MANAGER_REQUEST_H
+#define HF_AGENT_MANAGER_REQUEST_H
+
+/*
+ * A request is a client's call, or an internal job, that holdfastd has passed to the manager
+ * (docs/design/manager.md). Each request has its own process, which runs sequentially and may block.
+ * Nothing needs to be freed, and an error ends the process.
+ */
+
+#include "include/ipc/status_shm.h"
+#include "include/varlink.h"
+#include "include/ipc/manager.h"
+#include "include/status.h"
+#include "include/store.h"
+#include "agent/report/status_common.h"
+#include "agent/report/health.h"
+
+struct request_context {
+	struct manager_request;
+	json_t *parameters; /* a JSON object */
+	const struct event_ring *events;
+
+	/*
+	 * The cluster's state at `now`. The next state_copy_refresh() replaces all of it, so keep
+	 * names or IDs across that call, not pointers or indexes.
+	 */
+	const struct config *config;
+	const char *config_text; /* the source text of `config` */
+	const struct core *core;
+	const struct status_shm *shm;
+	struct health_input *health;
+	node_mask known; /* status_reporting_nodes() */
+	uint8_t self;
+	ha_time now;
+};
+
+/* Returns the parameters of the reply, or NULL if out of memory or no client waits. */
+typedef json_t *manager_handler_fn(struct request_context *q);
+
+/* ---- agent/manager/state_copy.c, agent/manager/health_input.c ---- */
+
+/*
+ * Maps the shared memory of holdfastd. Returns -EBADMSG if it is of another build, or another
+ * -errno.
+ */
+_must_check_ int state_copy_open(struct request_context *q,
+				 const int fds[static MANAGER_SHM_COUNT]);
+/* Loads a changed configuration in the main process, so that not every child has to. */
+void state_copy_preload_config(struct request_context *q);
+void state_copy_refresh(struct request_context *q);
+/*
+ * state_copy_refresh() for a process without a control socket. If the snapshot is stale or
+ * holdfastd is late, it requests a refresh on the manager's `socket` and waits.
+ */
+void state_copy_refresh_fast_path(struct request_context *q, int socket);
+/* Returns the user groups for each access level, as resolved by holdfastd. */
+const struct varlink_groups *state_copy_access_groups(void);
+/* Sleeps briefly and calls state_copy_refresh(). */
+void state_copy_sleep_and_refresh(struct request_context *q);
+void health_input_collect(const struct request_context *q);
+/*
+ * Returns the message of `node` about its unmet prerequisite for `group`, or with NODE_NONE why the
+ * group last failed. Returns NULL if unknown.
+ */
+const char *health_input_prereq_message(const struct request_context *q, uint16_t group,
+					uint8_t node);
+
+/* ---- agent/manager/params.c: parameters. A wrong type fails the request; null counts as absent ---- */
+
+const json_t *param_get(const struct request_context *q, const char *name);
+const char *param_optional_string(const struct request_context *q, const char *name);
+const char *param_required_string(const struct request_context *q, const char *name);
+uint64_t param_optional_number(const struct request_context *q, const char *name,
+			       uint64_t default_value);
+bool param_optional_flag(const struct request_context *q, const char *name);
+/* Returns the index of the "group", "server" or "volume" that the parameter `name` refers to. */
+uint16_t param_required_object(const struct request_context *q, const char *name, const char *kind);
+const struct volume_config *param_required_volume(const struct request_context *q);
+
+/* ---- agent/manager/status_socket.c: the status fast path ---- */
+
+/*
+ * Closes a client's connection in the main process, with a timeout so that the client cannot block
+ * it.
+ */
+void close_client_with_timeout(int client);
+/* Starts listening once the configuration is known. A failure is logged and not retried. */
+void status_socket_open(const struct request_context *q);
+/* Serves clients until holdfastd sends a message or exits. */
+void status_socket_serve(struct request_context *q);
+void status_socket_close(void);
+/* Closes the listener in a child process, so that the socket ends with the main process. */
+void status_socket_close_in_child(void);
+
+/* ---- agent/manager/agent_conn.c: messages to holdfastd and to the client ---- */
+
+/* From now on, this process exits as soon as holdfastd closes the control socket. */
+void agent_conn_init(int control, int client);
+/*
+ * Replaces agent_conn_init() for a client that holdfastd does not know of. Messages to holdfastd
+ * are then dropped.
+ */
+void agent_conn_init_client_only(int client);
+/* Returns the reply of holdfastd, if this kind of message has one. */
+uint64_t agent_conn_send(struct manager_msg msg);
+/* Moves the request to another queue, and waits until it may run there. */
+void agent_conn_enter_queue(enum request_queue queue);
+/* Ends a successful validation. holdfastd continues the call with the data in `msg`. */
+_Noreturn void agent_conn_return_validated(struct manager_msg msg);
+/*
+ * Starts a job (docs/design/volumes.md, H1) and returns its number. From now on, failing the request also
+ * fails the job.
+ */
+uint64_t agent_conn_begin_job(uint8_t kind, const char *object, uint32_t id, uint64_t value);
+/* `errmsg` says why the job failed, or is "" on success. */
+void agent_conn_end_job(uint64_t number, const char *errmsg);
+
+/*
+ * Sends the final reply and takes ownership of `parameters`. The process may continue afterwards.
+ */
+void agent_conn_reply_to_client(json_t *parameters);
+/* Sends one of several replies. The process exits if the client does not read it. */
+void agent_conn_reply_partial(json_t *parameters);
+
+/* Returns true if the client has closed the connection on which it waited for the reply. */
+bool request_client_disconnected(const struct request_context *q);
+
+/*
+ * Replies with the error Refused and exits. `answer` is a stable keyword; the formatted message is
+ * for humans.
+ */
+void fail_exit(const char *answer, const char *format, ...)
+	__attribute__((noreturn, format(printf, 2, 3)));
+/* `error` is an error name such as "NoSuchEvent". */
+void fail_exit_with_error(const char *error, json_t *parameters) __attribute__((noreturn));
+void fail_exit_invalid_param(const char *parameter) __attribute__((noreturn));
+void fail_exit_no_such_object(const char *kind, const char *name) __attribute__((noreturn));
+/* Returns `memory`. If it is NULL, this process exits and holdfastd retries the request. */
+void *exit_if_null(void *memory);
+
+/* ---- request handlers, by file ---- */
+
+/* agent/manager/status.c */
+manager_handler_fn handle_get_status, handle_ratio_get;
+
+/* agent/manager/status_objects.c: each returns one entry of a list in the status. */
+typedef json_t *status_entry_fn(const struct request_context *q, size_t index);
+status_entry_fn status_node_to_json, status_group_to_json, status_resource_to_json,
+	status_monitor_to_json, status_exclusion_to_json;
+json_t *status_list_to_json(const struct request_context *q, size_t n, status_entry_fn *to_json);
+
+/* agent/manager/status_fence.c */
+manager_handler_fn handle_fence_status;
+json_t *status_fencing_to_json(const struct request_context *q);
+/*
+ * Like core_get_fence_info(), but hides an obsolete operation. The core remembers a failed one for
+ * a while after its target has returned or was confirmed off.
+ */
+void fence_get_effective_info(const struct request_context *q, uint8_t target,
+			      struct core_fence_info *ret);
+/*
+ * Combines the checks of all members: ERROR if none of them could fence the target, UNKNOWN if it
+ * has devices that no member checks.
+ */
+enum fence_check fence_combined_check(const struct request_context *q, uint8_t target,
+				      const struct core_fence_info *info);
+/* Returns true if the newest known incarnation of the node has been confirmed off. */
+bool fence_is_recorded_off(const struct request_context *q, uint8_t n,
+			   const struct core_fence_info *info);
+/* Returns true if members check the target, but none has verified or checked its devices yet. */
+bool fence_check_is_pending(const struct request_context *q, uint8_t target,
+			    const struct core_fence_info *info);
+
+/* agent/manager/status_volumes.c, agent/manager/volume_snapshots.c */
+manager_handler_fn handle_volume_list, handle_volume_snapshots;
+status_entry_fn status_volume_to_json, status_database_to_json;
+
+/* agent/manager/peer_check.c */
+manager_handler_fn handle_peer_check;
+
+/* agent/manager/command_result.c, agent/manager/events.c, agent/manager/get_config.c, agent/manager/explain.c */
+manager_handler_fn handle_idle_check, handle_command_result, handle_get_events, handle_get_config,
+	handle_get_settings;
+manager_handler_fn handle_explain, handle_get_failovers;
+/*
+ * Converts an event for clients. It uses the names from the time of the event, which may since have
+ * been reused.
+ */
+json_t *event_to_json(const struct event_record *record);
+
+#endif

@@ -1,0 +1,826 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * Volumes that are replicated to another site (docs/design/volumes.md, Y3 to Y9): the commands of
+ * administrators, the jobs that holdfastd starts in response to the other site (agent/api/pair*.c),
+ * and the status.
+ */
+#include "agent/manager/config_job.h"
+
+#include "agent/report/command.h"
+#include "lib/util/clock.h"
+#include "lib/util/parse.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+#define OFFER_TIMEOUT_US (10 * USEC_PER_SEC) /* for the other site to announce a key */
+/* for the other site to confirm that its key was used */
+#define BIND_TIMEOUT_US (30 * USEC_PER_SEC)
+#define PAIR_SWITCH_S	120 /* a switch that takes longer is abandoned */
+#define PAIR_VALUE_HEAL 100 /* `value` of a PairModify job that resolves a split brain */
+
+/* ---- lookups ---- */
+
+static const struct shm_pair *get_pair_status(const struct request_context *q, uint32_t id)
+{
+	return &q->shm->volumes[config_find_volume_by_id(q->config, id)].pair;
+}
+
+/* Returns NULL if the pair has no site yet. */
+static const struct remote_site_state *get_remote_site_state(const struct request_context *q,
+							     const struct pair_config *pair)
+{
+	int site = config_find_object(q->config, CONFIG_SITE, pair->site);
+
+	return site < 0 ? NULL : &q->shm->sites[site];
+}
+
+/* Returns what the other site has reported about the pair, or NULL. */
+static const struct pair_report *get_remote_pair_info(const struct request_context *q,
+						      const struct pair_config *pair)
+{
+	return site_find_pair_report(get_remote_site_state(q, pair), pair->uuid);
+}
+
+static bool is_remote_site_connected(const struct request_context *q,
+				     const struct pair_config *pair)
+{
+	return get_remote_site_state(q, pair) &&
+	       site_is_connected(get_remote_site_state(q, pair), q->now);
+}
+
+void pair_check_remote_size(const struct request_context *q, const struct volume_config *volume,
+			    uint64_t bytes)
+{
+	const struct pair_config *pair = pair_find_by_volume_id(q->config, volume->id);
+	const struct pair_report *remote =
+		pair && pair->source ? get_remote_pair_info(q, pair) : NULL;
+	char size[SIZE_STRLEN];
+
+	if (remote && remote->bytes < bytes)
+		fail_exit(
+			"too-small",
+			"the copy at site %s has only %s. Enlarge it first, there: holdfast volume "
+			"resize %s SIZE",
+			pair->site, format_size(size, remote->bytes), remote->name);
+}
+
+/* ---- parameters ---- */
+
+static const struct volume_config *get_volume_param(const struct request_context *q)
+{
+	const struct volume_config *volume = param_required_volume(q);
+
+	if (volume->deleted_s)
+		fail_exit_no_such_object("volume", param_required_string(q, "volume"));
+	return volume;
+}
+
+/* Fails unless the volume has a pair whose key has been used. */
+static const struct pair_config *get_bound_pair_or_fail(const struct request_context *q,
+							const struct volume_config *volume)
+{
+	const struct pair_config *pair = pair_find_by_volume_id(q->config, volume->id);
+
+	if (!pair)
+		fail_exit("not-paired", "volume %s has no copy at another site", volume->name);
+	if (!pair->site[0])
+		fail_exit("not-paired",
+			  "the key of volume %s has not been used at another site yet",
+			  volume->name);
+	return pair;
+}
+
+static uint8_t get_mode_param(const struct request_context *q, uint8_t default_mode)
+{
+	const char *text = param_optional_string(q, "mode");
+
+	for (uint8_t i = 0; text && i <= PAIR_SNAPSHOTS_ONLY; i++)
+		if (strcasecmp(pair_mode_name(i), text) == 0)
+			return i;
+	if (text)
+		fail_exit_invalid_param("mode");
+	return default_mode;
+}
+
+static struct pair_config *find_pair_or_fail(const struct config_job *change,
+					     const struct config *config)
+{
+	struct pair_config *pair = pair_find_by_volume_id(config, change->id);
+
+	if (!pair)
+		fail_exit("not-paired", "volume %s is not paired any more", change->object);
+	return pair;
+}
+
+static struct pair_config *add_pair_to_config(struct config_job *change, struct config *config,
+					      const struct volume_config *volume)
+{
+	struct pair_config *pair = &config->pairs[config->n_pairs];
+
+	if (config->n_pairs == VOLUMES_MAX)
+		fail_exit("busy", "there are too many pairs");
+	*pair = (struct pair_config){.line = 1, .since_s = change->wall_s, .term = 1};
+	memcpy(pair->name, volume->name, NAME_SIZE);
+	config->n_pairs++;
+	return pair;
+}
+
+static _Noreturn void fail_already_paired(const struct volume_config *volume)
+{
+	fail_exit_with_error("AlreadyPaired", json_pack("{s:s}", "volume", volume->name));
+}
+
+static _Noreturn void fail_key_rejected(const char *reason)
+{
+	fail_exit_with_error("KeyRefused", json_pack("{s:s}", "reason", reason));
+}
+
+/* ---- PairStart ---- */
+
+/* A new key invalidates the previous one. */
+static void edit_offer_pair(struct config_job *change, struct config *config)
+{
+	int volume = config_find_volume_by_id(config, change->id);
+	struct pair_config *pair = pair_find_by_volume_id(config, change->id);
+	struct pair_key key = {.volume = change->id};
+
+	if (volume < 0 || (pair && pair->site[0]))
+		fail_exit("paired", "volume %.40s %s", change->object,
+			  pair ? "is paired already" : "is not there any more");
+	if (!pair)
+		pair = add_pair_to_config(change, config, &config->volumes[volume]);
+	pair->uuid = config_job_string_param(change, "uuid");
+	pair->mode = get_mode_param(change->q, PAIR_ASYNC);
+	pair->source = true;
+	site_format_endpoint(config->site.address, config->site.port, key.address);
+	memcpy(key.name, change->object, NAME_SIZE);
+	(void)snprintf(key.uuid, sizeof key.uuid, "%s", pair->uuid);
+	(void)json_object_set_new(change->q->parameters, "key", json_string(pair_key_format(&key)));
+	config_job_set_notes(change, &pair->notes);
+}
+
+json_t *handle_pair_start(struct request_context *q)
+{
+	const struct config *config = q->config;
+	const struct volume_config *volume = get_volume_param(q);
+	const struct pair_config *pair = pair_find_by_volume_id(config, volume->id);
+	struct config_job change = config_job_for_volume(volume);
+
+	(void)get_mode_param(q, PAIR_ASYNC);
+	if (pair && pair->site[0])
+		fail_already_paired(volume);
+	if (volume->target)
+		fail_exit(
+			"not-ready",
+			"volume %s is a copy of another site. To use it here first: holdfast volume "
+			"unpair %s",
+			volume->name, volume->name);
+	if (config->n_sites == 0 || !config->site.address)
+		fail_exit("not-ready",
+			  "volume %s cannot be paired yet: this cluster is not paired with another "
+			  "one. To do that: holdfast site pair",
+			  volume->name);
+	(void)json_object_set_new(q->parameters, "uuid", json_string(config_job_new_uuid()));
+	config_job_apply(q, &change, edit_offer_pair);
+	return json_pack("{s:O}", "key", param_get(q, "key"));
+}
+
+/* ---- PairComplete ---- */
+
+static void edit_join_pair(struct config_job *change, struct config *config)
+{
+	int volume = config_find_volume_by_id(config, change->id);
+	struct pair_config *pair = pair_find_by_volume_id(config, change->id);
+	const json_t *p = change->q->parameters;
+
+	if (pair && field_equals(p, "uuid", pair->uuid))
+		return; /* already joined by the first attempt */
+	if (volume < 0 || pair)
+		fail_exit("paired", "volume %.40s is paired already", change->object);
+	pair = add_pair_to_config(change, config, &config->volumes[volume]);
+	config->volumes[volume].target = true;
+	pair->uuid = config_job_string_param(change, "uuid");
+	pair->remote_name = config_job_string_param(change, "name");
+	pair->remote_id = (uint32_t)field_get_int(p, "id");
+	pair->mode = (uint8_t)change->value;
+	(void)snprintf(pair->site, sizeof pair->site, "%s", field_get_string(p, "site"));
+	config_job_set_notes(change, &pair->notes);
+}
+
+/*
+ * Returns the group that uses the volume now, or NULL. Data must not be overwritten under a running
+ * service.
+ */
+static const char *find_group_using_volume(const struct request_context *q,
+					   const struct volume_config *volume)
+{
+	uint16_t g = volume_owning_group(q->config, (uint8_t)(volume - q->config->volumes));
+
+	if (g == UINT16_MAX || config_group_is_implicit(&q->config->groups[g]) || volume->target)
+		return NULL;
+	return q->health->groups[g].current == NODE_NONE ? NULL : q->config->groups[g].name;
+}
+
+static void check_volume_can_join_pair(const struct request_context *q,
+				       const struct volume_config *volume,
+				       const struct pair_report *remote)
+{
+	const char *user = find_group_using_volume(q, volume);
+	char size[SIZE_STRLEN];
+	bool overwrite = param_optional_flag(q, "overwrite");
+
+	if (!remote->waiting)
+		fail_key_rejected("used");
+	if (remote->bytes > volume->bytes)
+		fail_exit("too-small",
+			  "volume %s is too small: the one at the other site has %s. To enlarge "
+			  "it: holdfast volume resize",
+			  volume->name, format_size(size, remote->bytes));
+	if (!overwrite && !volume->target)
+		fail_exit("data-loss",
+			  "all data of volume %s will be overwritten by those of volume %s at "
+			  "the other site. If that is right, add --overwrite",
+			  volume->name, remote->name);
+	if (user)
+		fail_exit("in-use",
+			  "group %s uses volume %s. Stop it first: holdfast group stop %s", user,
+			  volume->name, user);
+}
+
+/* No site has announced the key in time. */
+static _Noreturn void fail_key_not_announced(const struct request_context *q,
+					     const struct pair_key *key)
+{
+	const struct config *config = q->config;
+	char address[SITE_ENDPOINT_SIZE];
+
+	for (uint8_t i = 0; i < config->n_sites; i++) {
+		const struct site_config *site = &config->sites[i];
+
+		if (!site->addresses)
+			continue;
+		site_format_endpoint(site->addresses[0], site->port, address);
+		if (strcmp(address, key->address) == 0 &&
+		    !site_is_connected(&q->shm->sites[i], q->now))
+			fail_exit("target-down", "site %s cannot be reached", site->name);
+	}
+	fail_key_rejected("used");
+}
+
+/* Fails the request if the key itself is invalid. */
+static struct pair_key get_pairing_key_param(const struct request_context *q)
+{
+	const struct pair_config *pairs = q->config->pairs;
+	struct pair_key key;
+	int r = pair_key_parse(param_required_string(q, "key"), &key);
+
+	if (r < 0)
+		fail_key_rejected(r == -EBADMSG ? "other" : "damaged");
+	for (uint8_t i = 0; i < q->config->n_pairs; i++)
+		if (strcmp(pairs[i].uuid, key.uuid) == 0)
+			fail_key_rejected(pairs[i].source && !pairs[i].site[0] ? "own" : "used");
+	return key;
+}
+
+/* Returns the site that announces the key. Each site repeats its keys every few seconds. */
+static uint8_t wait_for_key_announcement(struct request_context *q, const struct pair_key *key)
+{
+	ha_time until = ha_time_add(clock_boottime(), OFFER_TIMEOUT_US);
+
+	for (; ha_time_before(clock_boottime(), until); state_copy_sleep_and_refresh(q))
+		for (uint8_t i = 0; i < q->config->n_sites; i++)
+			if (site_find_pair_report(&q->shm->sites[i], key->uuid))
+				return i;
+	fail_key_not_announced(q, key);
+}
+
+/* The key is checked first, so that a wrong key is reported regardless of the volume. */
+json_t *handle_pair_complete(struct request_context *q)
+{
+	const struct pair_key key = get_pairing_key_param(q);
+	const struct pair_report *remote;
+	struct config_job change;
+	uint8_t site;
+
+	if (pair_find_by_volume_id(q->config, get_volume_param(q)->id))
+		fail_already_paired(get_volume_param(q));
+	site = wait_for_key_announcement(q, &key);
+	/* the user may have noticed that it is the wrong volume */
+	if (request_client_disconnected(q))
+		fail_exit("failed", "the command was interrupted");
+	remote = site_find_pair_report(&q->shm->sites[site], key.uuid);
+	check_volume_can_join_pair(q, get_volume_param(q), remote);
+	change = config_job_for_volume(get_volume_param(q));
+	change.value = remote->mode;
+	(void)json_object_update_new(q->parameters,
+				     json_pack("{s:s, s:s, s:s, s:I}", "uuid", key.uuid, "site",
+					       q->config->sites[site].name, "name", remote->name,
+					       "id", (json_int_t)remote->id));
+	return config_job_apply_and_track(q, change, edit_join_pair, JOB_PAIR_COMPLETE);
+}
+
+/* ---- PairModify, PairRemove ---- */
+
+static void edit_modify_pair(struct config_job *change, struct config *config)
+{
+	struct pair_config *pair = find_pair_or_fail(change, config);
+	const json_t *paused = param_get(change->q, "paused");
+	const char *cut = config_job_string_param(change, "when_cut");
+	bool wait = cut && strcmp(cut, "wait") == 0;
+	uint8_t mode = get_mode_param(change->q, pair->mode);
+
+	if (cut && !wait && strcmp(cut, "continue") != 0)
+		fail_exit("bad-value", "when_cut is wait or continue");
+	wait = cut ? wait : pair->wait_when_cut && mode == PAIR_SYNC;
+	if (wait && mode != PAIR_SYNC)
+		fail_exit("bad-value", "writes can wait for the other site in mode Sync only");
+	if (mode != pair->mode || wait != pair->wait_when_cut)
+		pair->changes++;
+	pair->mode = mode;
+	pair->wait_when_cut = wait;
+	if (json_is_boolean(paused))
+		pair->paused = json_is_true(paused);
+}
+
+json_t *handle_pair_modify(struct request_context *q)
+{
+	const struct volume_config *volume = get_volume_param(q);
+	const struct pair_config *pair = get_bound_pair_or_fail(q, volume);
+	const struct shm_pair *status = get_pair_status(q, volume->id);
+	const json_t *paused = param_get(q, "paused");
+
+	if (json_is_false(paused) && !pair->paused && status->paused_remotely)
+		fail_exit("elsewhere",
+			  "copying of volume %s was paused at site %s. Resume it there",
+			  volume->name, pair->site);
+	if (json_is_true(paused) && status->state == PAIR_STATE_SPLIT)
+		fail_exit("busy", "volume %s is not copied: it was written at both sites",
+			  volume->name);
+	if (json_is_true(paused) && status->state == PAIR_STATE_SWITCHING)
+		fail_exit("busy", "volume %s is changing to the other site", volume->name);
+	return config_job_apply_and_track(q, config_job_for_volume(volume), edit_modify_pair,
+					  JOB_PAIR_MODIFY);
+}
+
+/* The local volume becomes independent, regardless of which site was the source. */
+static void edit_remove_pair(struct config_job *change, struct config *config)
+{
+	struct pair_config *pair = pair_find_by_volume_id(config, change->id);
+	int volume = config_find_volume_by_id(config, change->id);
+
+	if (volume < 0)
+		return;
+	if (config->volumes[volume].target || (pair && !pair->source))
+		config->volumes[volume].back = (char *)VOLUME_ROLLBACK_NONE;
+	config->volumes[volume].target = false;
+	if (!pair)
+		return;
+	if (pair->until_s)
+		fail_exit("busy", "volume %s is changing to the other site", pair->name);
+	CONFIG_LIST_REMOVE(config->pairs, config->n_pairs, pair);
+}
+
+json_t *handle_pair_remove(struct request_context *q)
+{
+	const struct volume_config *volume = get_volume_param(q);
+
+	if (!volume->target && !pair_find_by_volume_id(q->config, volume->id))
+		fail_exit("not-paired", "volume %s has no copy at another site", volume->name);
+	return config_job_apply_and_track(q, config_job_for_volume(volume), edit_remove_pair,
+					  JOB_PAIR_REMOVE);
+}
+
+/* ---- changing the source: gracefully (Y6), or without the other site (Y7) ---- */
+
+/* The inverse of pair_state_from_config(). */
+static void store_pair_term(struct config *config, struct pair_config *pair,
+			    const struct pair_local_state *local)
+{
+	int volume = config_find_object(config, CONFIG_VOLUME, pair->name);
+
+	if (local->term.number != pair->term)
+		pair->taken = pair->resigns = false;
+	pair->term = local->term.number;
+	pair->source = local->term.source;
+	pair->over = local->term.overrides;
+	if (!local->leaving) {
+		pair->until_s = 0;
+		pair->accept_loss = false;
+	} else if (!pair->until_s) {
+		pair->until_s = clock_wall_us() / USEC_PER_SEC + PAIR_SWITCH_S;
+	}
+	if (volume >= 0)
+		config->volumes[volume].target = !pair->source;
+}
+
+/*
+ * Begins a switch: the source offers the volume, or the other site requests it. `value` is nonzero
+ * if this site should become the source.
+ */
+static void edit_begin_switch(struct config_job *change, struct config *config)
+{
+	struct pair_config *pair = find_pair_or_fail(change, config);
+
+	if (pair->source == (change->value != 0))
+		return;
+	pair->until_s = change->wall_s + PAIR_SWITCH_S;
+	pair->accept_loss = param_optional_flag(change->q, "accept_data_loss");
+}
+
+/*
+ * The parameter "term" is the newest known term of the other site. With PAIR_VALUE_HEAL, the data
+ * that site has written may be discarded.
+ */
+static void edit_become_source(struct config_job *change, struct config *config)
+{
+	struct pair_config *pair = find_pair_or_fail(change, config);
+	const struct pair_remote_state theirs = {
+		.term = {.number = param_optional_number(change->q, "term", 0)}};
+	struct pair_local_state local = pair_state_from_config(pair);
+	bool over = change->value == PAIR_VALUE_HEAL;
+
+	if (pair->source && !over && !pair->until_s)
+		return;
+	pair_force_source(&local, &theirs, over);
+	store_pair_term(config, pair, &local);
+	pair->taken = !over;
+}
+
+static struct config_job make_volume_job(const struct request_context *q, uint32_t id,
+					 uint64_t value)
+{
+	int i = config_find_volume_by_id(q->config, id);
+	struct config_job change = {.id = id};
+
+	if (i >= 0)
+		change = config_job_for_volume(&q->config->volumes[i]);
+	change.value = value;
+	return change;
+}
+
+static json_t *start_become_source_job(struct request_context *q, uint32_t id, bool over)
+{
+	(void)json_object_set_new(q->parameters, "term",
+				  json_integer((json_int_t)get_pair_status(q, id)->newest_term));
+	return config_job_apply_and_track(q, make_volume_job(q, id, over ? PAIR_VALUE_HEAL : 1),
+					  edit_become_source,
+					  over ? JOB_PAIR_MODIFY : JOB_PAIR_SWITCH);
+}
+
+/* Says how much data the replica lacks, if that is known. */
+static _Noreturn void fail_with_data_loss_warning(const struct pair_config *pair,
+						  uint64_t complete_us)
+{
+	uint64_t now = clock_wall_us();
+	char span[DURATION_STRLEN];
+
+	if (complete_us && complete_us < now)
+		fail_exit("data-loss",
+			  "site %s cannot be reached. The copy here lacks what was written there "
+			  "in the last %s. To use it nevertheless: --accept-data-loss",
+			  pair->site, format_time_span(span, now - complete_us));
+	fail_exit("data-loss",
+		  "site %s cannot be reached, and it is not known how old the copy here "
+		  "is. To use it nevertheless: --accept-data-loss",
+		  pair->site);
+}
+
+static json_t *check_and_force_takeover(struct request_context *q,
+					const struct volume_config *volume,
+					const struct pair_config *pair)
+{
+	const struct shm_pair *status = get_pair_status(q, volume->id);
+	const struct pair_report *remote = get_remote_pair_info(q, pair);
+
+	/* then that site must release it */
+	if (remote && remote->serves && is_remote_site_connected(q, pair))
+		fail_exit(
+			"in-use",
+			"volume %s is in use at site %s, and the copy here does not have all data "
+			"yet. Wait until it has ('holdfast volume list'), or stop the volume's "
+			"group there first. If that site was lost just now, repeat this in 10 s",
+			volume->name, pair->site);
+	if (!status->consistent)
+		fail_exit("data-loss",
+			  "the copy of volume %s here is not complete, and cannot be used",
+			  volume->name);
+	if (!param_optional_flag(q, "accept_data_loss"))
+		fail_with_data_loss_warning(pair, status->complete_us);
+	return start_become_source_job(q, volume->id, false);
+}
+
+json_t *handle_pair_switch(struct request_context *q)
+{
+	const struct volume_config *volume = get_volume_param(q);
+	const struct pair_config *pair = get_bound_pair_or_fail(q, volume);
+	enum pair_state state = get_pair_status(q, volume->id)->state;
+	bool accept = param_optional_flag(q, "accept_data_loss");
+
+	if (state == PAIR_STATE_ACTIVE && !pair->source && !accept &&
+	    !is_remote_site_connected(q, pair))
+		/* with accept_data_loss, a graceful switch is still tried first */
+		state = PAIR_STATE_CUT;
+	if (state == PAIR_STATE_ACTIVE || (state == PAIR_STATE_SWITCHING && !accept))
+		return config_job_apply_and_track(q, make_volume_job(q, volume->id, !pair->source),
+						  edit_begin_switch, JOB_PAIR_SWITCH);
+	if (state == PAIR_STATE_SPLIT)
+		fail_exit("busy",
+			  "volume %s was written at both sites. First decide which data are kept: "
+			  "holdfast volume heal %s --keep SITE",
+			  volume->name, volume->name);
+	if (state == PAIR_STATE_IDLE)
+		fail_exit(
+			"busy",
+			"volume %s is copied at snapshots only. First have it copied all the time: "
+			"holdfast volume pair %s --mode Async",
+			volume->name, volume->name);
+	if (pair->source)
+		fail_exit("target-down",
+			  "site %s does not have all data of volume %s: see 'holdfast volume list'",
+			  pair->site, volume->name);
+	return check_and_force_takeover(q, volume, pair);
+}
+
+/* The job may have been queued, so the conditions that holdfastd saw are checked again (Y7). */
+static void edit_automatic_takeover(struct config_job *change, struct config *config)
+{
+	const struct pair_config *pair = find_pair_or_fail(change, config);
+	const struct shm_pair *status = get_pair_status(change->q, change->id);
+
+	if (!pair->source && !status->consistent)
+		fail_exit("data-loss", "volume %s is not taken over: the copy here is not complete",
+			  change->object);
+	if (!pair->source &&
+	    (pair_state_has_link(status->state) || is_remote_site_connected(change->q, pair)))
+		fail_exit("in-use", "volume %s is not taken over: site %s is back", change->object,
+			  pair->site);
+	edit_become_source(change, config);
+}
+
+/* The switch and the takeover, as internal jobs of holdfastd. */
+json_t *handle_pair_auto_switch(struct request_context *q)
+{
+	return config_job_apply_and_track(q,
+					  make_volume_job(q, q->id, param_optional_flag(q, "here")),
+					  edit_begin_switch, JOB_PAIR_SWITCH);
+}
+
+json_t *handle_pair_auto_takeover(struct request_context *q)
+{
+	return config_job_apply_and_track(q, make_volume_job(q, q->id, 1), edit_automatic_takeover,
+					  JOB_PAIR_SWITCH);
+}
+
+/* ---- after a split brain ---- */
+
+/* This site gives up its data. The other site decides when it learns of that. */
+static void edit_discard_local_data(struct config_job *change, struct config *config)
+{
+	struct pair_config *pair = pair_find_by_volume_id(config, change->id);
+
+	if (pair)
+		pair->resigns = true;
+}
+
+json_t *pair_resolve_split_brain(struct request_context *q, const struct volume_config *volume,
+				 bool ours)
+{
+	if (get_pair_status(q, volume->id)->state != PAIR_STATE_SPLIT)
+		fail_exit("nothing-to-do", "volume %s was not written at two sites", volume->name);
+	if (ours)
+		return start_become_source_job(q, volume->id, true);
+	if (!volume->thin && !param_optional_flag(q, "accept_data_loss"))
+		fail_exit(
+			"data-loss",
+			"no snapshot can be kept of the data that are overwritten: volume %s is not "
+			"thin. To accept that: --accept-data-loss",
+			volume->name);
+	return config_job_apply_and_track(q, make_volume_job(q, volume->id, PAIR_VALUE_HEAL),
+					  edit_discard_local_data, JOB_PAIR_MODIFY);
+}
+
+/* ---- replication at snapshots ---- */
+
+static void edit_request_snapshot_sync(struct config_job *change, struct config *config)
+{
+	struct pair_config *pair = pair_find_by_volume_id(config, change->id);
+
+	if (pair)
+		pair->refresh = config_job_string_param(change, "name");
+}
+
+void pair_replicate_snapshot(struct request_context *q, uint32_t id, const char *name)
+{
+	const struct pair_config *pair = pair_find_by_volume_id(q->config, id);
+
+	if (!pair || !pair->source || pair->mode != PAIR_SNAPSHOTS_ONLY)
+		return;
+	q->parameters = json_pack("{s:s}", "name", name);
+	config_job_apply(q, &(struct config_job){.id = id}, edit_request_snapshot_sync);
+}
+
+/*
+ * In mode SnapshotsOnly: the other site has all data of the snapshot `refresh`, and should now keep
+ * it.
+ */
+void pair_edit_snapshot_synced(struct config_job *change, struct config *config)
+{
+	struct pair_config *pair = pair_find_by_volume_id(config, change->id);
+
+	if (!pair || !pair->refresh)
+		return;
+	pair->kept = pair->refresh;
+	pair->refresh = NULL;
+}
+
+/* ---- jobs that holdfastd starts in response to the other site ---- */
+
+/* Binds the pair to the first site that reports having used its key. */
+void pair_edit_bind_to_site(struct config_job *change, struct config *config)
+{
+	struct pair_config *pair = pair_find_by_volume_id(config, change->id);
+	const json_t *p = change->q->parameters;
+
+	if (!pair || pair->site[0] || !field_equals(p, "uuid", pair->uuid))
+		return;
+	(void)snprintf(pair->site, sizeof pair->site, "%s", field_get_string(p, "site"));
+	pair->remote_name = config_job_string_param(change, "name");
+	pair->remote_id = (uint32_t)field_get_int(p, "id");
+}
+
+/*
+ * The volume itself is unchanged, so a replica stays unused until an administrator decides
+ * otherwise.
+ */
+void pair_edit_drop_ended(struct config_job *change, struct config *config)
+{
+	struct pair_config *pair = pair_find_by_volume_id(config, change->id);
+
+	if (!pair || !field_equals(change->q->parameters, "uuid", pair->uuid))
+		return;
+	CONFIG_LIST_REMOVE(config->pairs, config->n_pairs, pair);
+}
+
+/* The volume did not change sites in time. */
+void pair_edit_abort_switch(struct config_job *change, struct config *config)
+{
+	struct pair_config *pair = pair_find_by_volume_id(config, change->id);
+
+	if (pair && field_get_int(change->q->parameters, "term") == (json_int_t)pair->term) {
+		pair->until_s = 0;
+		pair->accept_loss = false;
+	}
+}
+
+void pair_edit_advance_switch(struct config_job *change, struct config *config)
+{
+	struct pair_config *pair = pair_find_by_volume_id(config, change->id);
+	const json_t *p = change->q->parameters;
+	struct pair_remote_state theirs = {.term = {.number = (uint64_t)field_get_int(p, "term"),
+						    .source = field_get_bool(p, "source"),
+						    .overrides = field_get_bool(p, "over")}};
+	enum pair_step step = (enum pair_step)field_get_int(p, "step");
+	struct pair_local_state local;
+
+	if (!pair || pair->term != (uint64_t)field_get_int(p, "from") ||
+	    pair->until_s != (uint64_t)field_get_int(p, "until"))
+		return; /* the pair has changed since the step was computed */
+	local = pair_state_from_config(pair);
+	pair_apply_step(&local, &theirs, step);
+	store_pair_term(config, pair, &local);
+}
+
+/*
+ * The replicas are identical again, so the flags of a forced takeover or a split-brain recovery are
+ * cleared.
+ */
+void pair_edit_clear_recovery_flags(struct config_job *change, struct config *config)
+{
+	struct pair_config *pair = pair_find_by_volume_id(config, change->id);
+
+	if (pair && pair->term == param_optional_number(change->q, "term", 0))
+		pair->taken = pair->over = pair->resigns = false;
+}
+
+void pair_edit_adopt_remote_mode(struct config_job *change, struct config *config)
+{
+	struct pair_config *pair = pair_find_by_volume_id(config, change->id);
+	const json_t *p = change->q->parameters;
+
+	if (!pair)
+		return;
+	pair->mode = (uint8_t)field_get_int(p, "mode");
+	pair->wait_when_cut = field_get_bool(p, "wait");
+	pair->changes = (uint64_t)field_get_int(p, "changes");
+}
+
+/* ---- status ---- */
+
+static const char *const pair_state_names[PAIR_STATE_COUNT_] = {
+	[PAIR_STATE_NONE] = "cut",
+	[PAIR_STATE_WAITING] = "waiting",
+	[PAIR_STATE_COPYING] = "copying",
+	[PAIR_STATE_ACTIVE] = "active",
+	[PAIR_STATE_IDLE] = "idle",
+	[PAIR_STATE_PAUSED] = "paused",
+	[PAIR_STATE_CUT] = "cut",
+	[PAIR_STATE_SLOW] = "slow",
+	[PAIR_STATE_FULL] = "full",
+	[PAIR_STATE_SWITCHING] = "switching",
+	[PAIR_STATE_TAKEN_OVER] = "taken-over",
+	[PAIR_STATE_SPLIT] = "split",
+	[PAIR_STATE_BROKEN] = "broken",
+};
+
+/* Explains the pair's state and what to do about it; "" if there is nothing to say. */
+static void describe_pair_state(const struct pair_config *pair, enum pair_state state,
+				const struct pair_report *remote,
+				const struct volume_pair_report *report, char text[static 320])
+{
+	text[0] = '\0';
+	if (remote && pair_report_is_too_far_ahead(pair, remote))
+		(void)snprintf(text, 320,
+			       "site %s tells a number of switches that cannot be right. End the "
+			       "pairing at both sites, and pair the volume again: holdfast volume "
+			       "unpair %s",
+			       pair->site, pair->name);
+	else if (state == PAIR_STATE_WAITING)
+		(void)snprintf(text, 320,
+			       "its key is not used yet. At the other site: holdfast volume pair "
+			       "NAME --key");
+	else if (state == PAIR_STATE_SPLIT)
+		(void)snprintf(text, 320,
+			       "written at both sites without each other. To keep the data of one: "
+			       "holdfast volume heal %s --keep SITE",
+			       pair->name);
+	else if (state == PAIR_STATE_PAUSED && pair->paused)
+		(void)snprintf(text, 320, "to continue: holdfast volume resume %s", pair->name);
+	else if (state == PAIR_STATE_TAKEN_OVER)
+		(void)snprintf(text, 320, "taken over without site %s, which does not know it yet",
+			       pair->site);
+	else if (report)
+		(void)snprintf(text, 320, "%s", report->problem);
+}
+
+json_t *pair_status_json_for_volume(const struct request_context *q, uint8_t volume)
+{
+	const struct config *config = q->config;
+	uint32_t id = config->volumes[volume].id;
+	const struct pair_config *pair = pair_find_by_volume_id(config, id);
+	const struct shm_pair *status = get_pair_status(q, id);
+	const struct volume_pair_report *report = status->report.up ? &status->report : NULL;
+	int site = pair ? config_find_object(config, CONFIG_SITE, pair->site) : -1;
+	enum pair_state state = status->state;
+	bool copies = report && state == PAIR_STATE_COPYING;
+	uint64_t now = clock_wall_us(), complete_us = status->complete_us;
+	char message[320];
+
+	if (!pair)
+		return json_null();
+	describe_pair_state(pair, state, get_remote_pair_info(q, pair), report, message);
+	return status_json(
+		pair, .uuid = pair->uuid, .site = pair->site,
+		.site_id = site < 0 ? 0 : config->sites[site].id, .remote_id = pair->remote_id,
+		.remote_name = pair->remote_name ? pair->remote_name : "",
+		.mode = pair_mode_name(pair->mode),
+		.when_cut = pair->wait_when_cut ? "wait" : "continue", .source = pair->source,
+		.state = pair_state_names[state],
+		.since_wall_us = status->since_us ? status->since_us : pair->since_s * USEC_PER_SEC,
+		.paused = state != PAIR_STATE_PAUSED ? NULL
+			  : pair->paused	     ? "here"
+						     : "there",
+		.behind_us = complete_us && complete_us < now ? now - complete_us : STATUS_NONE,
+		.behind_bytes = report ? report->behind_bytes : STATUS_NONE,
+		.complete_wall_us = complete_us ? complete_us : STATUS_NONE,
+		.percent = copies ? report->percent : STATUS_NONE,
+		.left_us = copies && report->left_us ? report->left_us : STATUS_NONE,
+		.message = *message ? message : NULL, .notes = pair->notes ? pair->notes : "");
+}
+
+/* For PairSwitch, `value` is nonzero if this site should become the source. */
+struct job_progress pair_job_progress(const struct request_context *q, const struct job *job)
+{
+	const struct pair_config *pair = pair_find_by_volume_id(q->config, job->id);
+	const struct pair_report *remote = pair ? get_remote_pair_info(q, pair) : NULL;
+
+	if (!pair)
+		return job_progress_failed("the pair was ended meanwhile");
+	if (job->kind == JOB_PAIR_COMPLETE)
+		return job_progress_make((remote && !remote->waiting) ||
+						 clock_wall_us() >
+							 job->began_wall_us + BIND_TIMEOUT_US,
+					 0);
+	if (job->kind == JOB_PAIR_MODIFY)
+		return job_progress_make(job->value != PAIR_VALUE_HEAL ||
+						 get_pair_status(q, job->id)->state !=
+							 PAIR_STATE_SPLIT,
+					 0);
+	if (pair->source == (job->value != 0))
+		return job_progress_make(true, 0);
+	if (pair->until_s)
+		return job_progress_make(false, 0);
+	return job_progress_failed("not possible in time. It stays at %s",
+				   pair->source ? "this site" : pair->site);
+}

@@ -1,0 +1,574 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * The nodes, groups, resources and monitors in the status, with the state names that CLUSTERPRO
+ * displays.
+ */
+#include "agent/manager/request.h"
+
+#include "include/resource.h"
+#include "agent/report/command.h"
+
+#include <string.h>
+
+json_t *status_list_to_json(const struct request_context *q, size_t n, status_entry_fn *to_json)
+{
+	json_t *list = exit_if_null(json_array());
+
+	for (size_t i = 0; i < n; i++)
+		(void)json_array_append_new(list, exit_if_null(to_json(q, i)));
+	return list;
+}
+
+/* ---- nodes ---- */
+
+static const char *link_status_name(bool used, bool up)
+{
+	return !used ? "Unused" : up ? "Normal" : "Error";
+}
+
+static json_t *link_to_json(const struct request_context *q, uint8_t peer, uint8_t link,
+			    const struct core_peer_info *info)
+{
+	const struct config *config = q->config;
+	const struct sockaddr_storage *ours = &config->nodes[q->self].link[link];
+	const struct sockaddr_storage *theirs = &config->nodes[peer].link[link];
+	bool used = ours->ss_family != AF_UNSPEC && theirs->ss_family != AF_UNSPEC;
+	uint8_t bit = (uint8_t)(1U << link);
+	char own_text[INET6_ADDRSTRLEN], peer_text[INET6_ADDRSTRLEN];
+	const struct hb_link_stats s = q->shm->nodes[peer].links[link];
+	uint64_t silent_ms = STATUS_NONE, heard_us = 0;
+
+	if (s.last_received.us)
+		silent_ms = ha_time_since(q->shm->links_at, s.last_received) / USEC_PER_MSEC;
+	if (s.reachable_since.us)
+		heard_us = ha_time_since(q->shm->links_at, s.reachable_since);
+	return status_json(link, .link = link, .address = config_format_link(ours, own_text),
+			   .peer_address = config_format_link(theirs, peer_text), .open = s.open,
+			   .status = link_status_name(used, (info->paths & bit) != 0),
+			   .last_heard_ms = silent_ms, .sent = s.sent, .received = s.received,
+			   .lost = s.lost, .late = s.late, .gap_us_max = s.gap_us_max,
+			   .heard_us = heard_us, .duplicate = s.duplicate,
+			   .send_errors = s.send_errors, .rtt_us_p50 = s.rtt_us_p50,
+			   .rtt_us_p99 = s.rtt_us_p99, .rtt_us_max = s.rtt_us_max,
+			   .kernel_status = link_status_name(used && info->kernel_known,
+							     (info->kernel_paths & bit) != 0),
+			   .kernel_probes = s.probes, .kernel_answers = s.probe_replies);
+}
+
+static json_t *node_links_to_json(const struct request_context *q, uint8_t node,
+				  const struct core_peer_info *info)
+{
+	json_t *links = json_array();
+
+	if (node == q->self)
+		return links;
+	for (uint8_t k = 0; k < q->config->n_links; k++)
+		(void)json_array_append_new(links, link_to_json(q, node, k, info));
+	return links;
+}
+
+/*
+ * Lists the peers that `node` receives heartbeats from, and on which links, according to its last
+ * heartbeat.
+ */
+static json_t *heartbeat_paths_to_json(const struct request_context *q, uint8_t node)
+{
+	json_t *paths = json_object();
+
+	for (uint8_t to = 0; to < q->config->n_nodes; to++) {
+		uint8_t mask = core_get_working_links(q->core, node, to);
+		json_t *links = json_array();
+
+		for (uint8_t k = 0; k < q->config->n_links; k++)
+			if (mask & 1U << k)
+				(void)json_array_append_new(links, json_integer(k));
+		if (to == node || !mask)
+			json_decref(links);
+		else
+			(void)json_object_set_new(paths, q->config->nodes[to].name, links);
+	}
+	return paths;
+}
+
+static const char *member_status_name(const struct core_peer_info *info, bool links_ok)
+{
+	static const char *const state_names[NODE_MODE_COUNT_] = {
+		[NODE_MODE_UNKNOWN] = "Unknown",
+		[NODE_MODE_STARTING] = "Online Pending",
+		[NODE_MODE_STOPPING] = "Offline Pending",
+		[NODE_MODE_STOPPED] = "Offline",
+		[NODE_MODE_ONLINE] = "Online",
+	};
+
+	if (info->mode == NODE_MODE_ONLINE && !links_ok)
+		return "Caution";
+	return info->mode < NODE_MODE_COUNT_ ? state_names[info->mode] : "Unknown";
+}
+
+static const char *node_status_name(const struct core_peer_info *info, bool links_ok)
+{
+	static const char *const state_names[PEER_STATE_COUNT_] = {
+		[PEER_UNKNOWN] = "Unknown",	[PEER_REACHABLE] = "Caution",
+		[PEER_UNREACHABLE] = "Offline", [PEER_LEFT] = "Offline",
+		[PEER_ISOLATED] = "Caution",	[PEER_QUARANTINED] = "Caution",
+		[PEER_MISMATCH] = "Caution",	[PEER_UNRESPONSIVE] = "Caution",
+	};
+
+	if (info->phase != info->mode)
+		return info->phase == NODE_MODE_STARTING ? "Online Pending" : "Offline Pending";
+	if (info->state == PEER_MEMBER)
+		return member_status_name(info, links_ok);
+	/* otherwise it is being kept out of the view */
+	if (info->state == PEER_REACHABLE && info->mode != NODE_MODE_ONLINE)
+		return info->mode == NODE_MODE_STOPPED ? "Offline" : "Online Pending";
+	return info->state < PEER_STATE_COUNT_ ? state_names[info->state] : "Unknown";
+}
+
+/*
+ * Lists the monitors that are in error on `node`. With `keep_away`, only those that ban groups from
+ * it.
+ */
+static json_t *failed_monitors_to_json(const struct request_context *q, uint8_t node,
+				       bool keep_away)
+{
+	json_t *names = json_array();
+
+	for (uint16_t m = 0; m < q->health->n_monitors; m++) {
+		const struct health_monitor *monitor = &q->health->monitors[m];
+
+		if (node_mask_has(monitor->in_error, node) &&
+		    (!keep_away || monitor_error_bans_groups(&q->config->monitors[m])))
+			(void)json_array_append_new(names, json_string(monitor->name));
+	}
+	return names;
+}
+
+/* Returns true if no link between `node` and this node is down. */
+static bool are_all_links_up(const struct health_input *facts, uint8_t node)
+{
+	return facts->nodes[node].links_down[facts->self] == 0;
+}
+
+/*
+ * The quorum disk is shown like a heartbeat link: whether this node can use it, or whether the
+ * other node writes to it.
+ */
+static const char *qdisk_status_name(const struct request_context *q, uint8_t node)
+{
+	const struct health_input *facts = q->health;
+	bool works = facts->disk.state == QDISK_STATE_OK;
+
+	if (facts->disk.state == QDISK_STATE_NONE)
+		return NULL;
+	if (node != facts->self && !works)
+		return "Unknown";
+	if (facts->disk.state == QDISK_STATE_STARTING)
+		return "Unknown";
+	return node == facts->self ? link_status_name(true, works)
+				   : link_status_name(true, facts->nodes[node].on_disk);
+}
+
+static const char *arbiter_reachability_name(const struct health_node *node)
+{
+	static const char *const state_names[] = {[ARBITER_REACH_UNKNOWN] = NULL,
+						  [ARBITER_REACH_GOOD] = "good",
+						  [ARBITER_REACH_UNSTABLE] = "unstable",
+						  [ARBITER_REACH_LOST] = "lost"};
+
+	return node->reachable ? state_names[node->connectivity.arbiter] : NULL;
+}
+
+json_t *status_node_to_json(const struct request_context *q, size_t index)
+{
+	const struct node_config *config = config_get_present_node(q->config, index);
+	uint8_t n = (uint8_t)(config - q->config->nodes);
+	struct core_peer_info info;
+	bool cut_off = q->health->nodes[n].cut_off; /* neither unreachable nor healthy */
+	bool seen, stalled, starved;
+
+	core_get_peer_info(q->core, n, q->now, &info);
+	seen = n != q->self && info.state != PEER_UNKNOWN;
+	stalled = info.state == PEER_UNRESPONSIVE && info.unresponsive_us;
+	starved = q->health->nodes[n].reachable && info.connectivity.starved;
+	return status_json(
+		server, .name = config->name, .id = n, .self = n == q->self, .votes = config->votes,
+		.hosts = !config->witness,
+		.status = cut_off ? "Caution"
+				  : node_status_name(&info, are_all_links_up(q->health, n)),
+		.state = cut_off ? "cut-off" : peer_state_to_string((enum peer_state)info.state),
+		.mode = node_mode_to_string((enum node_mode)info.phase),
+		.incarnation = info.incarnation, .silence_us = seen ? info.silence_us : STATUS_NONE,
+		.stalled_us = stalled ? info.unresponsive_us : STATUS_NONE,
+		.kernel_rtt_us =
+			info.kernel_known && info.kernel_rtt_us ? info.kernel_rtt_us : STATUS_NONE,
+		.quarantine_us = info.quarantine_us, .config_differs = info.config_differs,
+		.disk_status = qdisk_status_name(q, n), .grants_us = info.grants_us,
+		.permit = info.has_reboot_lock,
+		.proof =
+			down_confirmation_to_string((enum down_confirmation)info.down_confirmation),
+		.arbiter = arbiter_reachability_name(&q->health->nodes[n]),
+		.lease_delay_us =
+			starved ? info.connectivity.delay_ms * USEC_PER_MSEC : STATUS_NONE,
+		.hears = status_node_names_json(q->config, info.reachable_peers),
+		.paths = heartbeat_paths_to_json(q, n),
+		.monitors_in_error = failed_monitors_to_json(q, n, false),
+		.critical_in_error = failed_monitors_to_json(q, n, true),
+		.links = node_links_to_json(q, n, &info));
+}
+
+/* ---- groups ---- */
+
+/* A node that has left and is unreachable may have restarted without our noticing. */
+static bool is_node_known_stopped(const struct request_context *q, uint8_t node)
+{
+	return q->health->nodes[node].state == PEER_LEFT &&
+	       (node == q->self || core_get_working_links(q->core, q->self, node));
+}
+
+/*
+ * Without a view, we know only our own state, and that nodes that left gracefully run nothing. A
+ * group that does not run here may run elsewhere, unless all nodes have left.
+ */
+static bool is_cluster_state_known(const struct request_context *q)
+{
+	for (uint8_t n = 0; n < q->config->n_nodes && !q->health->quorate; n++)
+		if (!q->config->nodes[n].removed && !is_node_known_stopped(q, n))
+			return false;
+	return true;
+}
+
+static const char *group_status_name(const struct request_context *q,
+				     const struct core_group_info *info)
+{
+	static const char *const state_names[GROUP_STATE_COUNT_] = {
+		[GROUP_OFFLINE] = "Offline",   [GROUP_STARTING] = "Online Pending",
+		[GROUP_ONLINE] = "Online",     [GROUP_STOPPING] = "Offline Pending",
+		[GROUP_STOP_FAILED] = "Error", [GROUP_UNKNOWN] = "Unknown",
+	};
+
+	if (group_has_failed_for_good(info))
+		return "Error";
+	if (info->current != NODE_NONE && !node_mask_has(q->known, info->current))
+		return "Unknown";
+	if (info->state == GROUP_OFFLINE && !is_cluster_state_known(q))
+		return "Unknown";
+	return info->state < GROUP_STATE_COUNT_ ? state_names[info->state] : "Unknown";
+}
+
+static json_t *resource_names_to_json(const struct request_context *q, uint16_t group)
+{
+	json_t *names = json_array();
+
+	for (uint16_t i = 0; i < q->config->n_resources; i++)
+		if (q->config->resources[i].group == group)
+			(void)json_array_append_new(names,
+						    json_string(q->config->resources[i].name));
+	return names;
+}
+
+static json_t *group_names_to_json(const struct request_context *q, const uint16_t *groups,
+				   uint8_t n)
+{
+	json_t *names = json_array();
+
+	for (uint8_t i = 0; i < n; i++)
+		(void)json_array_append_new(names, json_string(q->config->groups[groups[i]].name));
+	return names;
+}
+
+static json_t *exclusion_names_to_json(const struct request_context *q, uint16_t group)
+{
+	json_t *names = json_array();
+
+	for (uint8_t i = 0; i < q->config->n_exclusions; i++) {
+		const struct exclusion_config *rule = &q->config->exclusions[i];
+
+		if (rule->groups[group / 8] & 1U << group % 8)
+			(void)json_array_append_new(names, json_string(rule->name));
+	}
+	return names;
+}
+
+static const char *awaited_group_name(const struct request_context *q,
+				      const struct core_group_info *info)
+{
+	return info->waits_for < q->config->n_groups ? q->config->groups[info->waits_for].name
+						     : NULL;
+}
+
+static json_t *group_block_to_json(const struct request_context *q,
+				   const struct core_group_info *info)
+{
+	enum group_block block = (enum group_block)info->blocked;
+	const char *other = block == GROUP_BLOCK_ADDRESS_IN_USE ? info->address_holder
+								: awaited_group_name(q, info);
+	char text[HEALTH_TEXT_SIZE];
+
+	if (block == GROUP_BLOCK_NONE)
+		return json_null();
+	return json_pack("{s:s, s:s}", "word", group_block_to_string(block), "text",
+			 health_format_block_reason(block, other, text));
+}
+
+/*
+ * Returns the component that stops the group on this node when the lease expires, or NULL if its
+ * failover does not depend on a lease.
+ */
+static const char *lease_enforcement_name(const struct request_context *q, uint16_t g)
+{
+	if (config_is_group_unenforced(q->config, g))
+		return "agent";
+	if (!config_group_needs_bpf(q->config, g))
+		return NULL;
+	return q->shm->bpf.enforces[g] ? "kernel" : "agent";
+}
+
+json_t *status_group_to_json(const struct request_context *q, size_t index)
+{
+	uint16_t g = (uint16_t)index;
+	const struct group_config *config = &q->config->groups[g];
+	enum group_service service = health_classify_group(q->health, &q->health->groups[g]);
+	struct core_group_info info;
+
+	core_get_group_info(q->core, g, q->now, &info);
+	return status_json(
+		group, .name = config->name, .status = group_status_name(q, &info),
+		.service = health_service_name(service), .served = health_is_serving(service),
+		.wanted = info.desired.target_state == TARGET_ONLINE ? "online" : "offline",
+		.current = config_node_name(q->config, info.current),
+		.owner = config_node_name(q->config, info.desired.owner),
+		.comment = config->comment, .start = config->autostart ? "auto" : "manual",
+		.failover = config->failover_manual ? "manual" : "auto",
+		.failback = config->failback ? "auto" : "manual",
+		.servers = status_group_nodes_json(q->config, g),
+		.resources = resource_names_to_json(q, g),
+		.start_after = group_names_to_json(q, config->start_after, config->n_start_after),
+		.stop_after = group_names_to_json(q, config->stop_after, config->n_stop_after),
+		.exclusions = exclusion_names_to_json(q, g),
+		.enforcement = lease_enforcement_name(q, g), .uptime_us = info.online_us,
+		.failovers = info.desired.failovers, .failovers_total = q->shm->failovers[g],
+		.failover_limit = config->failover_limit, .blocked = group_block_to_json(q, &info),
+		.waits_for = awaited_group_name(q, &info),
+		.failed_on = status_node_names_json(q->config, info.failed_on),
+		.may_run_on = config_node_name(q->config, info.may_run_on),
+		.cause = placement_cause_to_string((enum placement_cause)info.desired.cause),
+		.obstacles = status_unmet_prereqs_json(q->config, g, &info));
+}
+
+/* ---- resources ---- */
+
+/* Returns the time since the built-in check last found the resource running here. */
+static uint64_t time_since_check_passed_us(const struct request_context *q, uint16_t resource)
+{
+	ha_time at = q->shm->check_passed_at[resource];
+
+	if (!at.us || core_get_resource_state(q->core, resource, q->self) != RESOURCE_ONLINE)
+		return STATUS_NONE;
+	return ha_time_since(q->now, at);
+}
+
+json_t *status_resource_to_json(const struct request_context *q, size_t index)
+{
+	uint16_t i = (uint16_t)index;
+	const struct resource_config *config = &q->config->resources[i];
+	const struct group_config *group = &q->config->groups[config->group];
+	struct resource_summary all = status_summarize_resource(q->config, q->core, i, q->known);
+	json_t *servers = json_array();
+	bool unknown = !is_cluster_state_known(q);
+
+	for (uint8_t k = 0; k < group->n_nodes; k++) {
+		uint8_t node = group->nodes[k];
+		enum resource_state state = core_get_resource_state(q->core, i, node);
+		bool known = node_mask_has(q->known, node);
+
+		unknown |= q->health->nodes[node].member && !known;
+		/*
+		 * Most resources are offline on most nodes. Listing those would make the status
+		 * megabytes long.
+		 */
+		if (known && state != RESOURCE_OFFLINE && state != RESOURCE_STANDBY)
+			(void)json_array_append_new(servers,
+						    json_pack("{s:s, s:s}", "server",
+							      q->config->nodes[node].name, "status",
+							      resource_state_display_name(state)));
+	}
+	return status_json(resource, .name = config->name,
+			   .status = all.current == NODE_NONE && unknown
+					     ? "Unknown"
+					     : resource_state_display_name(all.state),
+			   .current = config_node_name(q->config, all.current),
+			   .type = config->type->name, .comment = config->comment,
+			   .group = group->name, .found_us = time_since_check_passed_us(q, i),
+			   .stopped = is_resource_stopped_by_admin(q->config, q->core, i, q->now),
+			   .servers = servers,
+			   .standby = status_node_names_json(q->config, all.standby));
+}
+
+/* ---- monitors ---- */
+
+static const char *monitor_status_name(uint8_t status)
+{
+	static const char *const state_names[MONITOR_STATUS_COUNT_] = {
+		[MONITOR_OFFLINE] = "Offline",	 [MONITOR_NORMAL] = "Normal",
+		[MONITOR_CAUTION] = "Caution",	 [MONITOR_ERROR] = "Error",
+		[MONITOR_SUSPENDED] = "Suspend", [MONITOR_UNUSED] = "Unused",
+	};
+
+	return status < MONITOR_STATUS_COUNT_ ? state_names[status] : "Unknown";
+}
+
+/* The current status on a node outside the view is unknown. */
+static const char *monitor_status_name_on_node(const struct core_monitor_info *info,
+					       unsigned int node)
+{
+	uint8_t status = info->on[node].status;
+
+	return status == MONITOR_UNUSED ? "Unknown" : monitor_status_name(status);
+}
+
+/* Returns true if there is nothing to report about the monitor on this node besides its status. */
+static bool monitor_has_no_details(const struct core_monitor_info *info, unsigned int node)
+{
+	const struct monitor_observed *on = &info->on[node];
+
+	return !on->restarts && !on->failovers && !on->final &&
+	       !node_mask_has(info->desired.failing | info->desired.suspended, node);
+}
+
+static json_t *monitor_on_node_to_json(const struct request_context *q,
+				       const struct core_monitor_info *info, unsigned int node)
+{
+	const struct monitor_observed *on = &info->on[node];
+	json_t *json = json_pack("{s:s, s:s}", "server", q->config->nodes[node].name, "status",
+				 monitor_status_name_on_node(info, node));
+
+	if (json && on->restarts)
+		(void)json_object_set_new(json, "restarts", json_integer(on->restarts));
+	if (json && on->failovers)
+		(void)json_object_set_new(json, "failovers", json_integer(on->failovers));
+	if (json && on->final)
+		(void)json_object_set_new(json, "final", json_true());
+	if (json && node_mask_has(info->desired.failing, node))
+		(void)json_object_set_new(json, "failing", json_true());
+	if (json && node_mask_has(info->desired.suspended, node))
+		(void)json_object_set_new(json, "suspended", json_true());
+	return json;
+}
+
+/*
+ * Nodes with the most common status are not listed, because the status would be megabytes long
+ * otherwise.
+ */
+static const char *most_common_monitor_status(const struct core_monitor_info *info, node_mask nodes)
+{
+	unsigned int count[MONITOR_STATUS_COUNT_] = {0}, best = MONITOR_UNUSED, n;
+
+	node_mask_for_each (n, nodes)
+		if (info->on[n].status < MONITOR_STATUS_COUNT_ && monitor_has_no_details(info, n))
+			count[info->on[n].status]++;
+	for (unsigned int i = 0; i < MONITOR_STATUS_COUNT_; i++)
+		best = count[i] > count[best] ? i : best;
+	return best == MONITOR_UNUSED ? "Unknown" : monitor_status_name((uint8_t)best);
+}
+
+static json_t *monitor_exceptions_to_json(const struct request_context *q,
+					  const struct core_monitor_info *info, node_mask nodes,
+					  const char *elsewhere)
+{
+	json_t *servers = json_array();
+	unsigned int n;
+
+	node_mask_for_each (n, nodes)
+		if (!monitor_has_no_details(info, n) ||
+		    strcmp(monitor_status_name_on_node(info, n), elsewhere) != 0)
+			(void)json_array_append_new(servers, monitor_on_node_to_json(q, info, n));
+	return servers;
+}
+
+/* JSON null stands for all nodes that can host groups. */
+static json_t *monitor_nodes_to_json(const struct config *config, node_mask nodes)
+{
+	node_mask hosting = 0;
+
+	for (uint8_t n = 0; n < config->n_nodes; n++)
+		if (!config->nodes[n].witness)
+			hosting |= node_bit(n);
+	return nodes == hosting ? json_null() : status_node_names_json(config, nodes);
+}
+
+static json_t *monitor_statistics_to_json(const struct request_context *q, uint16_t m)
+{
+	const struct shm_monitor *last = &q->shm->monitors[m];
+	const struct monitor_stats s = last->stats;
+
+	if (!node_mask_has(q->config->monitors[m].nodes, q->self))
+		return json_null();
+	if (s.checks == 0 && last->wall_us == 0)
+		return json_null();
+	return status_json(statistics, .checks = s.checks, .failures = s.failures,
+			   .timeouts = s.timeouts, .last_us = s.last_us, .mean_us = s.mean_us,
+			   .p99_us = s.p99_us, .max_us = s.max_us, .text = last->text,
+			   .last_wall_us = last->wall_us ? last->wall_us : STATUS_NONE);
+}
+
+static const char *recovery_target_name(const struct config *config,
+					const struct monitor_config *monitor)
+{
+	switch ((enum recovery_target)monitor->recovery) {
+	case RECOVER_RESOURCE:
+		return config->resources[monitor->target].name;
+	case RECOVER_GROUP:
+		return config->groups[monitor->target].name;
+	case RECOVER_NODE:
+		return "server";
+	case RECOVER_NOTHING:
+	default:
+		return NULL;
+	}
+}
+
+/* A node that has left gracefully runs no monitors. */
+static void mark_departed_nodes_offline(const struct request_context *q, node_mask nodes,
+					struct core_monitor_info *info)
+{
+	unsigned int n;
+
+	node_mask_for_each (n, nodes)
+		if (info->on[n].status == MONITOR_UNUSED && q->health->nodes[n].state == PEER_LEFT)
+			info->on[n].status = MONITOR_OFFLINE;
+}
+
+json_t *status_monitor_to_json(const struct request_context *q, size_t index)
+{
+	uint16_t m = (uint16_t)index;
+	const struct monitor_config *config = &q->config->monitors[m];
+	struct core_monitor_info info;
+	const char *elsewhere;
+
+	core_get_monitor_info(q->core, m, &info);
+	mark_departed_nodes_offline(q, config->nodes, &info);
+	elsewhere = most_common_monitor_status(&info, config->nodes);
+	return status_json(
+		monitor, .name = config->name, .type = config_monitor_type_to_string(config->type),
+		.comment = config->comment,
+		.status = is_cluster_state_known(q) ? monitor_status_name(info.status) : "Unknown",
+		.critical = config->critical, .recovery = recovery_target_name(q->config, config),
+		.nodes = monitor_nodes_to_json(q->config, config->nodes),
+		.servers = monitor_exceptions_to_json(q, &info, config->nodes, elsewhere),
+		.elsewhere = elsewhere, .statistics = monitor_statistics_to_json(q, m));
+}
+
+/* ---- exclusion rules ---- */
+
+json_t *status_exclusion_to_json(const struct request_context *q, size_t index)
+{
+	const struct config *config = q->config;
+	const struct exclusion_config *rule = &config->exclusions[index];
+	json_t *groups = json_array();
+
+	for (uint16_t g = 0; g < config->n_groups; g++)
+		if (rule->groups[g / 8] & 1U << g % 8)
+			(void)json_array_append_new(groups, json_string(config->groups[g].name));
+	return status_json(exclusion, .name = rule->name,
+			   .kind = rule->absolute ? "absolute" : "normal", .groups = groups);
+}

@@ -1,0 +1,480 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Volume jobs: how each one changes the configuration, and when it is complete. */
+#include "agent/manager/config_job.h"
+
+#include "lib/util/clock.h"
+#include "lib/util/hash.h"
+#include "lib/util/parse.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#define RETENTION_S	  (8 * 3600) /* of a deleted volume */
+#define ID_WANTED_MAX	  65279 /* highest Hitachi LDEV ID; if a client chooses it, none is left */
+#define RESIZE_TIMEOUT_US (180 * USEC_PER_SEC) /* for the new size to reach the configuration */
+#define CREATE_TIMEOUT_US (5 * USEC_PER_SEC)   /* for a replica that cannot be created */
+
+static uint64_t wall_clock_seconds(void)
+{
+	return clock_wall_us() / USEC_PER_SEC;
+}
+
+/* Returns the parameter `bytes`, rounded up to whole units, or 0 if it is absent. */
+static uint64_t get_size_param(const struct request_context *q)
+{
+	json_int_t bytes = json_integer_value(param_get(q, "bytes"));
+
+	if (param_get(q, "bytes") && (bytes <= 0 || bytes > (json_int_t)VOLUME_BYTES_MAX))
+		fail_exit("bad-value", "a volume has 4 MiB to 1024 TiB");
+	return ((uint64_t)bytes + VOLUME_BYTES_UNIT - 1) / VOLUME_BYTES_UNIT * VOLUME_BYTES_UNIT;
+}
+
+static void check_not_deleted(const struct volume_config *volume)
+{
+	if (volume->deleted_s)
+		fail_exit("offline", "volume %s is deleted", volume->name);
+}
+
+/* ---- create ---- */
+
+static void check_new_volume_name(const struct config *config, const char *name)
+{
+	uint64_t number;
+	int i = config_find_object(config, CONFIG_VOLUME, name);
+
+	if (parse_object_name(name) < 0 || parse_u64(name, 0, UINT64_MAX, &number) >= 0)
+		fail_exit("bad-value",
+			  "the name of a volume has 1 to %d of the characters A-Z a-z 0-9 "
+			  "_ - . and is no number",
+			  NAME_SIZE - 1);
+	if (i >= 0 && !config->volumes[i].purged_s)
+		fail_exit("exists", "there is a volume %s already%s%s", name,
+			  config->volumes[i].deleted_s
+				  ? ". It is deleted; to remove its data: holdfast volume "
+				    "delete --purge "
+				  : "",
+			  config->volumes[i].deleted_s ? name : "");
+	if (config_find_group(config, name) >= 0 || config_find_resource(config, name) >= 0)
+		fail_exit("exists", "there is a group or resource %s already. Choose another name",
+			  name);
+}
+
+static void choose_replica_nodes(struct config_job *change, const struct config *config,
+				 struct volume_config *volume)
+{
+	const json_t *names = param_get(change->q, "servers");
+	const char *name;
+
+	for (uint8_t n = 0; !names && n < config->n_nodes && volume->n_nodes < VOLUME_REPLICAS; n++)
+		if (!config->nodes[n].witness)
+			volume->nodes[volume->n_nodes++] = n;
+	for (size_t i = 0; (name = json_string_value(json_array_get(names, i))); i++) {
+		int n = config_find_node(config, name);
+
+		if (n < 0 || config->nodes[n].witness || i >= VOLUME_REPLICAS ||
+		    memchr(volume->nodes, n, volume->n_nodes))
+			fail_exit("bad-target",
+				  "a volume needs two nodes that run groups; %.40s %s", name,
+				  n < 0 ? "is no node" : "cannot be one of them");
+		volume->nodes[volume->n_nodes++] = (uint8_t)n;
+	}
+	if (volume->n_nodes < VOLUME_REPLICAS)
+		fail_exit("no-target", "a volume needs two nodes that run groups");
+}
+
+/* Returns true if this job's first attempt created the volume, but its reply was lost. */
+static bool is_already_created(const struct config_job *change, const struct config *config)
+{
+	for (uint8_t i = 0; change->id && i < config->n_volumes; i++)
+		if (config->volumes[i].id == change->id &&
+		    config->volumes[i].created_s == change->wall_s)
+			return strcmp(config->volumes[i].name, change->object) == 0;
+	return false;
+}
+
+/* Uses the next free ID, or the one that the client has chosen. */
+static void assign_volume_id(struct config_job *change, struct config *config,
+			     struct volume_config *volume)
+{
+	json_int_t wanted = json_integer_value(param_get(change->q, "id"));
+	uint32_t next = config_job_peek_next_id(config, 0);
+
+	if (!param_get(change->q, "id")) {
+		volume->id = config_job_allocate_id(config);
+		return;
+	}
+	if (wanted <= 0 || wanted > ID_WANTED_MAX ||
+	    config_job_peek_next_id(config, (uint32_t)wanted) != wanted)
+		fail_exit("bad-value",
+			  "a new volume cannot have this number: it was given already, "
+			  "or is not free. The next one is %" PRIu32,
+			  next);
+	volume->id = config->managed.last_id = (uint32_t)wanted;
+}
+
+/*
+ * Frees the name of a purged volume that some nodes have not removed yet, which may take
+ * indefinitely.
+ */
+static void rename_purged_volume(struct config *config, const char *name)
+{
+	int i = config_find_object(config, CONFIG_VOLUME, name);
+
+	if (i >= 0)
+		(void)snprintf(config->volumes[i].name, sizeof config->volumes[i].name,
+			       "purged-%" PRIu32, config->volumes[i].id);
+}
+
+static void edit_create_volume(struct config_job *change, struct config *config)
+{
+	const char *name = field_get_string(change->q->parameters, "name");
+	struct volume_config *volume = &config->volumes[config->n_volumes];
+
+	if (is_already_created(change, config))
+		return;
+	check_new_volume_name(config, name);
+	if (config_has_arbiter(config))
+		fail_exit(
+			"no-device",
+			"with an arbiter alone both nodes could change a volume while they cannot "
+			"reach each other. Add a third node, of any size, while all keeps running: "
+			"holdfast node add. Other ways: holdfast-two-nodes(7)");
+	if (!config->storage.volume_group)
+		fail_exit("no-device",
+			  "the cluster has no storage for volumes. Name a volume group of "
+			  "LVM that its nodes have: holdfast volume create %s SIZE "
+			  "--volume-group VG",
+			  name);
+	if (config->n_volumes == VOLUMES_MAX)
+		fail_exit("too-long", "a cluster has at most %d volumes", VOLUMES_MAX);
+	*volume = (struct volume_config){.line = 1,
+					 .thin = json_is_true(param_get(change->q, "thin")),
+					 .created_s = change->wall_s};
+	(void)snprintf(volume->name, sizeof volume->name, "%s", name);
+	change->value = volume->bytes = get_size_param(change->q);
+	if (!volume->bytes)
+		fail_exit("bad-value", "the size is missing");
+	choose_replica_nodes(change, config, volume);
+	config_job_set_notes(change, &volume->notes);
+	assign_volume_id(change, config, volume);
+	change->id = volume->id;
+	memcpy(change->object, volume->name, NAME_SIZE);
+	rename_purged_volume(config, volume->name);
+	config->n_volumes++;
+}
+
+json_t *handle_volume_create(struct request_context *q)
+{
+	return config_job_apply_and_track(q, (struct config_job){0}, edit_create_volume,
+					  JOB_VOLUME_CREATE);
+}
+
+/* ---- modify ---- */
+
+/* The other site depends on the properties that the job would change. */
+static void fail_if_volume_paired(const struct config *config, const struct volume_config *volume,
+				  const char *hint)
+{
+	if (config_find_object(config, CONFIG_PAIR, volume->name) >= 0)
+		fail_exit("paired", "volume %s is paired with one at another site. %s",
+			  volume->name, hint);
+}
+
+static void edit_modify_volume(struct config_job *change, struct config *config)
+{
+	const json_t *target = param_get(change->q, "target");
+	struct volume_config *volume = config_job_get_volume(change, config);
+	char now[SIZE_STRLEN];
+
+	config_job_set_notes(change, &volume->notes);
+	check_not_deleted(volume);
+	if (change->value && change->value < volume->bytes)
+		fail_exit("too-small", "volume %s has %s already, and cannot shrink", volume->name,
+			  format_size(now, volume->bytes));
+	if (change->value)
+		volume->bytes = change->value;
+	if (!target || volume->target == json_is_true(target))
+		return;
+	fail_if_volume_paired(config, volume, "To use it at the other one: holdfast volume switch");
+	if (volume->target)
+		volume->back = (char *)VOLUME_ROLLBACK_NONE;
+	volume->target = !volume->target;
+}
+
+/* Before a volume grows, all its nodes are asked whether they have enough space. */
+json_t *handle_volume_modify(struct request_context *q)
+{
+	const struct volume_config *volume = param_required_volume(q);
+	struct config_job change = config_job_for_volume(volume);
+	struct volume_steps steps = {.id = volume->id};
+	char bytes[24];
+
+	change.value = get_size_param(q);
+	pair_check_remote_size(q, volume, param_optional_number(q, "bytes", 0));
+	if (volume->deleted_s || change.value <= volume->bytes)
+		return config_job_apply_and_track(q, change, edit_modify_volume, JOB_VOLUME_MODIFY);
+	(void)snprintf(bytes, sizeof bytes, "%" PRIu64, change.value);
+	for (uint8_t i = 0; i < volume->n_nodes; i++)
+		(void)volume_steps_add(&steps, q->config->nodes[volume->nodes[i]].name,
+				       VOLUME_CHECK_SPACE, bytes);
+	(void)volume_steps_run_job(q, &steps, JOB_VOLUME_MODIFY, change);
+	config_job_apply(q, &change, edit_modify_volume);
+	return NULL;
+}
+
+/* ---- delete ---- */
+
+/*
+ * Fails if a resource that an administrator has defined uses the volume. Only the administrator may
+ * change that.
+ */
+static void check_volume_unused(const struct config *config, const struct volume_config *volume)
+{
+	uint16_t i = config_get_volume_resource(config, (uint8_t)(volume - config->volumes));
+	const struct resource_config *resource = i == UINT16_MAX ? NULL : &config->resources[i];
+
+	if (resource && !config_group_is_implicit(&config->groups[resource->group]))
+		fail_exit("in-use",
+			  "volume %s is used by resource %s of group %s. Remove that from "
+			  "holdfast.conf first",
+			  volume->name, resource->name, config->groups[resource->group].name);
+}
+
+static void edit_delete_volume(struct config_job *change, struct config *config)
+{
+	struct volume_config *volume = config_job_get_volume(change, config);
+
+	check_volume_unused(config, volume);
+	fail_if_volume_paired(config, volume, "First: holdfast volume unpair");
+	change->value = json_is_true(param_get(change->q, "purge"));
+	if (!volume->deleted_s)
+		volume->deleted_s = wall_clock_seconds();
+	if (change->value && !volume->purged_s)
+		volume->purged_s = wall_clock_seconds();
+}
+
+static void edit_remove_purged_volume(struct config_job *change, struct config *config)
+{
+	struct volume_config *volume = config_job_get_volume(change, config);
+
+	if (!volume->purged_s)
+		fail_exit("in-use", "volume %s is not purged", volume->name);
+	CONFIG_LIST_REMOVE(config->volumes, config->n_volumes, volume);
+}
+
+/*
+ * Returns true if no member has a replica of the volume any more. With `all`, its nodes must also
+ * all be members.
+ */
+static bool are_replicas_removed(const struct request_context *q, uint8_t volume, bool all)
+{
+	const struct health_volume *fact = &q->health->volumes[volume];
+	unsigned int n;
+
+	node_mask_for_each (n, fact->replicas)
+		if (q->health->nodes[n].member ? fact->on[n].replica_state != REPLICA_NONE : all)
+			return false;
+	return true;
+}
+
+/*
+ * With `forget`, a purged volume is dropped without waiting for its absent nodes, so that one of
+ * those can be removed. Members must remove their replicas first, because nothing would do it
+ * later.
+ */
+json_t *handle_volume_delete(struct request_context *q)
+{
+	const struct volume_config *volume = param_required_volume(q);
+	int from = volume->from ? config_find_node(q->config, volume->from) : -1;
+	bool forgets = json_is_true(param_get(q, "forget"));
+
+	if (forgets && volume->purged_s &&
+	    (!are_replicas_removed(q, (uint8_t)(volume - q->config->volumes), false) ||
+	     (from >= 0 && q->health->nodes[from].member)))
+		fail_exit(
+			"busy",
+			"the data of volume %s are still being removed. Repeat this command later. "
+			"Details: holdfast volume list",
+			volume->name);
+	return config_job_apply_and_track(q, config_job_for_volume(volume),
+					  forgets ? edit_remove_purged_volume : edit_delete_volume,
+					  JOB_VOLUME_DELETE);
+}
+
+static bool is_retention_expired(const struct volume_config *volume)
+{
+	return volume->deleted_s && !volume->purged_s &&
+	       volume->deleted_s + RETENTION_S < wall_clock_seconds();
+}
+
+/* Purges a volume whose retention has expired, unless it was restored meanwhile. */
+static void edit_purge_expired_volume(struct config_job *change, struct config *config)
+{
+	struct volume_config *volume = config_job_get_volume(change, config);
+
+	if (is_retention_expired(volume))
+		volume->purged_s = wall_clock_seconds();
+}
+
+/*
+ * Runs on the coordinator. It must itself have seen the volume as deleted for the whole retention
+ * time, so that a wrong clock cannot remove data too early.
+ */
+config_edit_fn *volume_deleted_next_edit(const struct request_context *q, uint8_t i)
+{
+	const struct volume_config *volume = &q->config->volumes[i];
+
+	if (q->health->view.coordinator != q->self)
+		return NULL;
+	if (volume->purged_s && !volume->from && are_replicas_removed(q, i, true))
+		return edit_remove_purged_volume;
+	return is_retention_expired(volume) &&
+			       q->shm->volumes[i].deleted_us >= RETENTION_S * USEC_PER_SEC
+		       ? edit_purge_expired_volume
+		       : NULL;
+}
+
+/* ---- restoring a deleted volume, or a snapshot (U14a) ---- */
+
+static void edit_undelete_volume(struct config_job *change, struct config *config)
+{
+	struct volume_config *volume = config_job_get_volume(change, config);
+
+	if (volume->purged_s)
+		fail_exit("offline", "the data of volume %s are removed already", volume->name);
+	volume->deleted_s = 0;
+}
+
+/* No data is written until the group starts, so another snapshot can be chosen until then. */
+static void edit_request_snapshot_restore(struct config_job *change, struct config *config)
+{
+	struct volume_config *volume = config_job_get_volume(change, config);
+
+	if (!volume->back || !field_equals(change->q->parameters, "snapshot", volume->back))
+		snapshot_check_can_restore(change->q, change->id);
+	volume->back = config_job_string_param(change, "snapshot");
+}
+
+void volume_edit_snapshot_restored(struct config_job *change, struct config *config)
+{
+	struct volume_config *volume = config_job_get_volume(change, config);
+
+	if (volume->back && field_equals(change->q->parameters, "snapshot", volume->back))
+		volume->back = NULL;
+}
+
+/* Returns the `value` that identifies the job that restores this snapshot. */
+static uint64_t restore_job_value(const char *snapshot)
+{
+	return 1 + (uint64_t)crc32c(0, snapshot, strlen(snapshot));
+}
+
+json_t *handle_volume_restore(struct request_context *q)
+{
+	const struct volume_config *volume = param_required_volume(q);
+	const char *snapshot = param_optional_string(q, "snapshot");
+	struct config_job change = config_job_for_volume(volume);
+	struct volume_steps steps;
+
+	if (!snapshot)
+		return config_job_apply_and_track(q, change, edit_undelete_volume,
+						  JOB_VOLUME_RESTORE);
+	if (parse_object_name(snapshot) < 0)
+		fail_exit_invalid_param("snapshot");
+	steps = snapshot_build_restore_steps(q, (uint8_t)(volume - q->config->volumes), snapshot);
+	change.value = restore_job_value(snapshot);
+	(void)volume_steps_run_job(q, &steps, JOB_VOLUME_RESTORE, change);
+	config_job_apply(q, &change, edit_request_snapshot_restore);
+	return NULL;
+}
+
+/* ---- progress ---- */
+
+static const char *find_creation_problem(const struct health_volume *fact)
+{
+	unsigned int n;
+
+	node_mask_for_each (n, fact->replicas)
+		if (fact->problem[n] && fact->on[n].replica_state <= REPLICA_NONE)
+			return fact->problem[n];
+	return NULL;
+}
+
+/* Deletes a volume that could not be created and was never used. It can still be restored. */
+static void edit_undo_create(struct config_job *change, struct config *config)
+{
+	struct volume_config *volume = config_job_get_volume(change, config);
+
+	if (!volume->deleted_s)
+		volume->deleted_s = wall_clock_seconds();
+}
+
+/*
+ * A volume that cannot be created is deleted again (H2), but only if it was never used, and only by
+ * the incarnation that started the job.
+ */
+static struct job_progress evaluate_create_job(const struct request_context *q,
+					       const struct job *job, uint8_t i)
+{
+	const struct health_input *facts = q->health;
+	const struct health_volume *fact = &facts->volumes[i];
+	bool started_here =
+		job->number % NODES_MAX == q->self && job->incarnation == facts->incarnation;
+	const char *problem = find_creation_problem(fact);
+	unsigned int n, complete = 0;
+	bool online;
+
+	if (problem && fact->never_used && started_here &&
+	    clock_wall_us() > job->began_wall_us + CREATE_TIMEOUT_US) {
+		struct job_progress failed = job_progress_failed("%s", problem);
+
+		failed.undo = edit_undo_create;
+		return failed;
+	}
+	node_mask_for_each (n, fact->replicas)
+		complete +=
+			strcmp(health_replica_state_name(facts, fact, (uint8_t)n), "complete") == 0;
+	online = fact->group >= facts->n_groups || !facts->groups[fact->group].wanted ||
+		 facts->suspended || facts->groups[fact->group].state == GROUP_ONLINE;
+	return job_progress_make(complete == node_mask_count(fact->replicas) && online,
+				 complete * 40);
+}
+
+/* Needed if the daemon was killed before it logged the growth, or if there was nothing to grow. */
+static void report_volume_grown(const struct job *job, const struct volume_report *report)
+{
+	if (report->bytes >= job->value && (report->promoted || !report->peer_promoted))
+		(void)agent_conn_send((struct manager_msg){
+			.kind = MANAGER_MSG_VOLUME_GROWN, .id = job->id, .number = report->bytes});
+}
+
+static bool is_restore_scheduled(const struct volume_config *volume, const struct job *job)
+{
+	return job->kind == JOB_VOLUME_RESTORE && volume->back &&
+	       restore_job_value(volume->back) == job->value;
+}
+
+struct job_progress volume_job_progress(const struct request_context *q, const struct job *job)
+{
+	int i = config_find_volume_by_id(q->config, job->id);
+
+	if (i < 0)
+		return job->kind == JOB_VOLUME_DELETE
+			       ? job_progress_make(true, 0)
+			       : job_progress_failed("the volume was deleted meanwhile");
+	if (job->kind == JOB_VOLUME_CREATE)
+		return evaluate_create_job(q, job, (uint8_t)i);
+	if (job->kind == JOB_VOLUME_DELETE)
+		return job_progress_make(!job->value || are_replicas_removed(q, (uint8_t)i, true),
+					 0);
+	if (!job->value || job->reached || is_restore_scheduled(&q->config->volumes[i], job))
+		return job_progress_make(true, 0);
+	if ((job->kind == JOB_VOLUME_RESTORE || q->config->volumes[i].bytes < job->value) &&
+	    clock_wall_us() > job->began_wall_us + RESIZE_TIMEOUT_US)
+		return job_progress_failed(
+			"the nodes did not accept the change of the configuration");
+	if (job->kind == JOB_VOLUME_MODIFY && q->internal)
+		report_volume_grown(job, &q->shm->volumes[i].report);
+	return job_progress_make(false, 0);
+}

@@ -1,0 +1,13 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#include "agent/monitor/worker.h"
+
+#include <errno.h>
+#include <signal.h>
+
+int child_signal_group(pid_t pid, int number)
+{
+	/* Right after the fork, the child may not have created its process group yet. */
+	if (kill(-pid, number) < 0 && kill(pid, number) < 0)
+		return -errno;
+	return 0;
+}

@@ -1,0 +1,128 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * The script monitor runs a program and evaluates its exit code. A limited number of its output
+ * lines is logged, and the last line is the reason for a failure. The checks of resources run their
+ * programs in the same way.
+ */
+#include "agent/monitor/worker.h"
+
+#include "agent/monitor/parse.h"
+
+#include <errno.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/prctl.h>
+#include <sys/wait.h>
+
+#define PATH_VARIABLE "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
+
+/* Number of lines of one run that are logged. Of the rest, only the last one is used. */
+#define LINES_OF_RUN 10
+
+struct program_run {
+	struct line_buffer lines;
+	const char *mark;
+	char *reason;
+	unsigned int n_lines; /* output lines so far */
+};
+
+static volatile sig_atomic_t terminated;
+
+/* The whole process group received the signal. This process waits while the program cleans up. */
+static void on_sigterm(int)
+{
+	terminated = 1;
+}
+
+static void process_output_line(struct program_run *run)
+{
+	size_t n = strlen(run->mark);
+
+	if (strncmp(run->lines.last, run->mark, n) == 0)
+		(void)snprintf(run->reason, EVENT_TEXT_SIZE, "%.*s", EVENT_TEXT_SIZE - 1,
+			       run->lines.last + n);
+	if (run->n_lines++ < LINES_OF_RUN)
+		job_log_line(run->lines.last);
+}
+
+static void on_program_output(const char *data, size_t n, void *userdata)
+{
+	struct program_run *run = userdata;
+
+	for (size_t at = 0; at < n;) {
+		bool line;
+
+		at += line_buffer_feed(&run->lines, data + at, n - at, &line);
+		if (line)
+			process_output_line(run);
+	}
+}
+
+/*
+ * Reaps the program's orphans. Returns true if some are still running; this process must then exit,
+ * so that they are killed with it.
+ */
+static bool reap_and_check_orphans(void)
+{
+	siginfo_t si;
+
+	for (;;) {
+		si.si_pid = 0;
+		if (waitid(P_ALL, 0, &si, WEXITED | WNOHANG) < 0)
+			return errno != ECHILD;
+		if (si.si_pid == 0)
+			return true;
+	}
+}
+
+void job_run_program(struct proc_program *program, const char *mark, struct proc_result *ret,
+		     char ret_reason[static EVENT_TEXT_SIZE], void *userdata)
+{
+	struct program_run run = {.mark = mark, .reason = ret_reason};
+	struct job_result *result = userdata;
+
+	program->dies_with_parent = program->shares_process_group = true;
+	ret_reason[0] = '\0';
+	(void)prctl(PR_SET_CHILD_SUBREAPER, 1);
+	(void)sigaction(SIGTERM, &(struct sigaction){.sa_handler = on_sigterm}, NULL);
+	*ret = proc_run_and_wait(
+		program, &(struct proc_output){.on_data = on_program_output, .userdata = &run});
+	if (line_buffer_flush(&run.lines))
+		process_output_line(&run);
+	if (terminated)
+		_exit(0);
+	(void)signal(SIGTERM, SIG_DFL);
+	result->omitted = run.n_lines > LINES_OF_RUN ? run.n_lines - LINES_OF_RUN : 0;
+	result->must_exit = reap_and_check_orphans();
+}
+
+static void run_script_check(const struct monitor *m, struct job_result *ret)
+{
+	const struct monitor_config *config = m->config;
+	const char *user = config->user ? config->user : "root";
+	char path[] = PATH_VARIABLE, user_variable[80], logname[80], name[80];
+	struct proc_program program = {.argv = config->command,
+				       .env = (char *[]){path, user_variable, logname, name, NULL},
+				       .user = config->user};
+	char last[EVENT_TEXT_SIZE];
+	struct proc_result end;
+
+	(void)snprintf(user_variable, sizeof user_variable, "USER=%s", user);
+	(void)snprintf(logname, sizeof logname, "LOGNAME=%s", user);
+	(void)snprintf(name, sizeof name, "HOLDFAST_MONITOR=%s", config->name);
+	job_run_program(&program, "", &end, last, ret);
+	if (proc_succeeded(&end))
+		return;
+	if (last[0])
+		job_failed(ret, "%.22s: %.70s", end.text, last);
+	else
+		job_failed(ret, "%s", end.text);
+	if (end.outcome == PROC_NOT_RUN && access(config->command[0], X_OK) < 0)
+		ret->outcome = MONITOR_IMPOSSIBLE;
+}
+
+static const struct check_job script_job = {.run = run_script_check,
+					    .timeout_text = "not finished"};
+
+const struct monitor_driver monitor_driver_script = {.job = &script_job};

@@ -1,0 +1,75 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/* The systemd monitor asks systemd over the system bus whether a unit is active. */
+#include "agent/monitor/worker.h"
+
+#include <stdio.h>
+#include <string.h>
+#include <systemd/sd-bus.h>
+
+#define DESTINATION "org.freedesktop.systemd1"
+#define OBJECT	    "/org/freedesktop/systemd1/unit"
+#define INTERFACE   "org.freedesktop.systemd1.Unit"
+
+enum property { ACTIVE_STATE, SUB_STATE, LOAD_STATE, PROPERTY_COUNT_ };
+
+struct unit_query {
+	sd_bus *bus;
+	sd_bus_error error;
+	char *path, *state[PROPERTY_COUNT_];
+};
+
+static void free_unit_query(struct unit_query *unit)
+{
+	for (int i = 0; i < PROPERTY_COUNT_; i++)
+		free(unit->state[i]);
+	free(unit->path);
+	sd_bus_error_free(&unit->error);
+	sd_bus_close_unref(unit->bus);
+}
+
+static int query_unit_state(const char *name, struct unit_query *unit)
+{
+	static const char *const properties[PROPERTY_COUNT_] = {"ActiveState", "SubState",
+								"LoadState"};
+	int r = sd_bus_open_system(&unit->bus);
+
+	if (r >= 0) /* the check has its own timeout */
+		r = sd_bus_set_method_call_timeout(unit->bus, UINT64_MAX);
+	if (r >= 0)
+		r = sd_bus_path_encode(OBJECT, name, &unit->path);
+	for (int i = 0; r >= 0 && i < PROPERTY_COUNT_; i++)
+		r = sd_bus_get_property_string(unit->bus, DESTINATION, unit->path, INTERFACE,
+					       properties[i], &unit->error, &unit->state[i]);
+	return r;
+}
+
+/* A unit that reloads its configuration still serves. */
+static bool is_active_state(const char *active)
+{
+	return strcmp(active, "active") == 0 || strcmp(active, "reloading") == 0 ||
+	       strcmp(active, "refreshing") == 0;
+}
+
+static void check_unit_active(const struct monitor *m, struct job_result *ret)
+{
+	_cleanup_(free_unit_query) struct unit_query unit = {.bus = NULL};
+	const char *name = m->config->unit;
+	int r = query_unit_state(name, &unit);
+
+	if (r >= 0 && is_active_state(unit.state[ACTIVE_STATE]))
+		return;
+	if (r >= 0)
+		job_failed(ret, "%.40s is %s (%s, %s)", name, unit.state[ACTIVE_STATE],
+			   unit.state[SUB_STATE], unit.state[LOAD_STATE]);
+	else if (sd_bus_error_is_set(&unit.error) && unit.error.message)
+		job_failed(ret, "%.30s: %.60s", name, unit.error.message);
+	else
+		job_failed(ret, "%.40s: no connection to systemd: %s", name,
+			   lowercase_strerror(-r));
+}
+
+static const struct check_job unit_job = {.run = check_unit_active,
+					  .subject_offset = offsetof(struct monitor_config, unit),
+					  .timeout_text = "no answer from systemd"};
+
+const struct monitor_driver monitor_driver_systemd = {.job = &unit_job};

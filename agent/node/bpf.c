@@ -1,0 +1,416 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#include "agent/node/bpf.h"
+
+#include "include/hb_bpf.h"
+#include "include/resource.h"
+#include "lib/util/clock.h"
+#include "lib/util/hash.h"
+#include "lib/util/log.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#define BPF_FS_DIRECTORY  "/sys/fs/bpf/"
+#define CHECK_INTERVAL_US USEC_PER_SEC
+
+/* ---- start and end ---- */
+
+int datapath_detach_all(void)
+{
+	char error[HB_ERROR_SIZE] = "";
+	int r = hb_bpf_detach_all(error);
+
+	if (r < 0)
+		log_err("cannot remove old kernel support from the interfaces. It may still "
+			"answer for this node: %s",
+			error[0] ? error : strerror(-r));
+	return r;
+}
+
+/* `incarnation` and `number` identify a lease to continue, or are 0. */
+static int load_bpf_programs(struct bpf_datapath *k, uint64_t incarnation, uint64_t number)
+{
+	_cleanup_free_ struct hb_bpf_config *kernel = calloc(1, sizeof *kernel);
+	const struct config *config = k->ctx->config;
+	struct hb_keys keys;
+	int r;
+
+	if (!kernel)
+		return -ENOMEM;
+	kernel->cluster_id =
+		hash64(HASH64_INIT, config->cluster_name, strlen(config->cluster_name));
+	kernel->self = k->ctx->self;
+	kernel->n_nodes = config->n_nodes;
+	kernel->n_links = config->n_links;
+	kernel->port = config->port;
+	kernel->resume_incarnation = incarnation;
+	kernel->resume_number = number;
+	for (uint8_t n = 0; n < config->n_nodes; n++) {
+		kernel->votes[n] = config->nodes[n].votes;
+		memcpy(kernel->address[n], config->nodes[n].link, sizeof kernel->address[n]);
+	}
+	r = hb_keys_load(k->ctx->config->key_file, &keys, k->problem);
+	if (r < 0)
+		return r;
+	kernel->keys = &keys;
+	r = hb_bpf_new(kernel, &k->programs, k->problem);
+	hb_keys_wipe(&keys);
+	return r;
+}
+
+/*
+ * Other programs occupy the hook of the only interface. Ours still work there as far as they can.
+ */
+static bool is_tolerable_attach_error(int r)
+{
+	return r >= 0 || r == -ENOTUNIQ || r == -EBUSY || r == -EEXIST;
+}
+
+static int start_attacher(struct bpf_datapath *k)
+{
+	k->attacher = attacher_new(k->ctx, k->programs);
+	return k->attacher ? 0 : -ENOMEM;
+}
+
+int datapath_start(struct bpf_datapath *k)
+{
+	uint64_t began_us = clock_boottime().us;
+	char error[HB_ERROR_SIZE] = "";
+	int r;
+
+	if (k->ctx->config->kernel_support == KERNEL_SUPPORT_OFF) {
+		r = datapath_detach_all();
+		return r < 0 ? r : 0;
+	}
+	r = load_bpf_programs(k, 0, 0);
+	if (r >= 0) {
+		r = hb_bpf_attach_all(k->programs, error);
+		if (hb_bpf_count_attached(k->programs) || is_tolerable_attach_error(r))
+			r = 0;
+		else
+			(void)snprintf(k->problem, sizeof k->problem, "%s", error);
+	}
+	log_debug("kernel support took %" PRIu64 " us", clock_boottime().us - began_us);
+	if (r >= 0)
+		return start_attacher(k);
+	k->programs = hb_bpf_free(k->programs);
+	k->load_error = r;
+	if (!k->problem[0])
+		(void)snprintf(k->problem, sizeof k->problem, "%s", strerror(-r));
+	r = datapath_detach_all();
+	return r < 0 ? r : 0;
+}
+
+int datapath_resume_lease(struct bpf_datapath *k, uint64_t incarnation, ha_time until,
+			  uint64_t number)
+{
+	char error[HB_ERROR_SIZE] = "";
+	int r;
+
+	if (k->ctx->config->kernel_support == KERNEL_SUPPORT_OFF)
+		return -EOPNOTSUPP;
+	r = load_bpf_programs(k, incarnation, number);
+	if (r < 0) {
+		k->problem[0] = '\0';
+		return r;
+	}
+	k->incarnation = incarnation;
+	k->lease_until = until;
+	k->lease_number = number;
+	r = hb_bpf_attach_all(k->programs, error);
+	if (r < 0)
+		log_debug("%s", error); /* the attacher reports each interface */
+	r = start_attacher(k);
+	if (r < 0)
+		datapath_stop(k);
+	return r;
+}
+
+void datapath_log_start_result(struct bpf_datapath *k)
+{
+	if (k->programs)
+		context_log_event(k->ctx, EVENT_KERNEL_PATH, attacher_interface_count(k->attacher),
+				  0, "");
+	if (!k->load_error)
+		return;
+	log_warning("no kernel support: %s. If holdfastd hangs, floating IPs are not protected",
+		    k->problem);
+	context_log_event(k->ctx, EVENT_KERNEL_UNAVAILABLE, (uint64_t)-k->load_error, 0,
+			  k->problem);
+}
+
+void datapath_stop(struct bpf_datapath *k)
+{
+	datapath_unmute_fip(k, NULL); /* an administrator may need one of the addresses now */
+	/* End the lease, so that no peer waits for a hot restart that will not come (K16). */
+	if (k->programs && k->lease_until.us)
+		hb_bpf_set_lease(k->programs, k->lease_number + 1, HA_TIME_ZERO, 0, 0);
+	k->attacher = attacher_free(k->attacher);
+	k->programs = hb_bpf_free(k->programs); /* attached programs stay attached (K10) */
+}
+
+void datapath_release_units(struct bpf_datapath *k)
+{
+	if (k->programs)
+		hb_bpf_release_units(k->programs);
+}
+
+void datapath_clear_dead_daemon(bool services_remain)
+{
+	char error[HB_ERROR_SIZE] = "";
+	int r = services_remain ? hb_bpf_end_lease(error) : hb_bpf_clear_lease_and_fips(error);
+
+	if (r < 0)
+		log_warning("%s", error[0] ? error : strerror(-r));
+}
+
+/* ---- changes ---- */
+
+void datapath_set_keys(struct bpf_datapath *k, const struct hb_keys *keys)
+{
+	if (k->programs)
+		hb_bpf_set_keys(k->programs, keys);
+}
+
+ha_time datapath_deadline(const struct bpf_datapath *k)
+{
+	return k->programs ? k->check_at : HA_TIME_NEVER;
+}
+
+/*
+ * The interfaces that have or would get floating IPs are checked every time, because tcx sends no
+ * notification of changes.
+ */
+void datapath_check_attachments(struct bpf_datapath *k, ha_time now)
+{
+	int links[RESOURCES_MAX];
+	struct net_fip_location place;
+	unsigned int n = 0;
+
+	_Static_assert(RESOURCES_MAX <= ATTACHER_LINKS_MAX, "one order holds all");
+	if (!ha_time_reached(datapath_deadline(k), now))
+		return;
+	k->check_at = ha_time_add(now, CHECK_INTERVAL_US);
+	for (uint16_t i = 0; i < k->ctx->config->n_resources; i++) {
+		const struct resource_config *r = &k->ctx->config->resources[i];
+
+		if (r->fip && net_fip_locate(k->net, r->fip, &place) >= 0)
+			links[n++] = place.link;
+	}
+	attacher_request_check(k->attacher, links, n);
+}
+
+/* ---- leases ---- */
+
+bool datapath_poll_lease_update(struct bpf_datapath *k, ha_time now, struct core_event *ret)
+{
+	node_mask probers = core_offload_probers(k->ctx->core);
+	bool due = probers || ha_time_reached(k->lease_until, now);
+	struct hb_bpf_lease lease;
+	unsigned int n;
+
+	if (!k->programs || !k->lease_until.us || (!due && !hb_bpf_is_lease_refused(k->programs)))
+		return false;
+	hb_bpf_read_lease(k->programs, now, &lease);
+	if (lease.number != k->lease_number || (!due && !lease.refused_epoch))
+		return false;
+	*ret = (struct core_event){.type = CORE_EVENT_BPF_STATE,
+				   .kernel = {.lease = lease.number,
+					      .refused_epoch = lease.refused_epoch,
+					      .refused_by = lease.refused_by}};
+	memcpy(ret->kernel.until, lease.until, sizeof ret->kernel.until);
+	node_mask_for_each (n, probers)
+		ret->kernel.probed_at[n] = hb_bpf_timer_armed_at(k->programs, (uint8_t)n);
+	return true;
+}
+
+int datapath_wakeup_fd(const struct bpf_datapath *k)
+{
+	return k->programs && core_is_offload_idle(k->ctx->core) ? hb_bpf_wakeup_fd(k->programs)
+								 : -1;
+}
+
+void datapath_ack_wakeup(struct bpf_datapath *k)
+{
+	hb_bpf_ack_wakeup(k->programs);
+}
+
+bool datapath_set_lease(struct bpf_datapath *k, const struct core_action *action)
+{
+	k->lease_until = action->lease.until;
+	k->lease_number = action->lease.number;
+	if (!k->programs)
+		return false;
+	hb_bpf_set_lease(k->programs, action->lease.number, action->lease.until,
+			 action->lease.epoch, action->lease.installed);
+	return !attacher_get_problem(k->attacher, 0);
+}
+
+void datapath_update_delegations(struct bpf_datapath *k, struct core_event *ret)
+{
+	struct delegation delegation;
+
+	core_get_delegation(k->ctx->core, &delegation);
+	*ret = (struct core_event){.type = CORE_EVENT_DELEGATION_REVOKED,
+				   .revoked = {.number = delegation.number}};
+	if (k->programs)
+		hb_bpf_delegate_grants(k->programs, &delegation, ret->revoked.granted_at);
+}
+
+void datapath_on_heartbeat_sent(struct bpf_datapath *k, const struct heartbeat *v, ha_time now)
+{
+	if (!k->programs)
+		return;
+	/*
+	 * For the peers, an incarnation begins with its first heartbeat; it is on disk by then
+	 * (P1). That happens at start-up, and after `server stop` and `server start`.
+	 */
+	if (k->incarnation != v->header.incarnation) {
+		k->incarnation = v->header.incarnation;
+		hb_bpf_set_incarnation(k->programs, v->header.incarnation);
+	}
+	k->sequence = v->header.sequence;
+	datapath_record_progress(k, now);
+}
+
+void datapath_record_progress(struct bpf_datapath *k, ha_time now)
+{
+	if (k->programs)
+		hb_bpf_record_heartbeat(k->programs, k->sequence, now);
+}
+
+/* ---- floating IPs ---- */
+
+void datapath_protect_fips(struct bpf_datapath *k, struct net_guard_request *list, size_t n)
+{
+	char errmsg[HB_PROBLEM_SIZE];
+	bool enforced = false;
+
+	for (size_t i = 0; i < n; i++) {
+		const struct net_fip_config *fip = list[i].config;
+		int r = k->programs
+				? hb_bpf_protect_address(k->programs, fip->family, &fip->address)
+				: 0;
+
+		if (i == 0 || list[i].link != list[i - 1].link)
+			enforced = k->programs &&
+				   attacher_wait_for_interface(k->attacher, list[i].link) &&
+				   datapath_enforces_interface(k, list[i].link, errmsg);
+		list[i].result = r < 0 ? r : enforced;
+	}
+}
+
+void datapath_unprotect_fip(struct bpf_datapath *k, const struct net_fip_config *fip)
+{
+	if (k->programs)
+		hb_bpf_unprotect_address(k->programs, fip->family, &fip->address);
+}
+
+void datapath_retire_fip(struct bpf_datapath *k, const struct net_fip_config *fip)
+{
+	if (!k->programs)
+		return;
+	hb_bpf_retire_address(k->programs, fip->family, &fip->address);
+	k->retains = true;
+}
+
+bool datapath_mute_fip(struct bpf_datapath *k, const struct net_fip_config *fip)
+{
+	return k->programs && hb_bpf_mute_address(k->programs, fip->family, &fip->address) >= 0;
+}
+
+void datapath_unmute_fip(struct bpf_datapath *k, const struct net_fip_config *fip)
+{
+	if (k->programs)
+		hb_bpf_unmute_address(k->programs, fip ? fip->family : 0,
+				      fip ? &fip->address : NULL);
+}
+
+static bool address_may_be_served(int family, const void *ip, void *resources)
+{
+	return resources_fip_may_be_served(resources, family, ip);
+}
+
+void datapath_prune_retired_fips(struct bpf_datapath *k, struct resources *resources)
+{
+	k->retains = k->programs && hb_bpf_prune_addresses_except(
+					    k->programs, address_may_be_served, resources) > 0;
+}
+
+bool datapath_enforces_fip(const struct bpf_datapath *k, const struct net_fip_config *fip,
+			   char errmsg[HB_PROBLEM_SIZE])
+{
+	struct net_fip_location place;
+
+	return datapath_enforces_interface(
+		k, net_fip_locate(k->net, fip, &place) < 0 ? 0 : place.link, errmsg);
+}
+
+bool datapath_enforces_interface(const struct bpf_datapath *k, int link,
+				 char errmsg[HB_PROBLEM_SIZE])
+{
+	const struct hb_bpf_problem *problem;
+
+	(void)snprintf(errmsg, HB_PROBLEM_SIZE, "%.*s", HB_PROBLEM_SIZE - 1, k->problem);
+	if (!k->programs)
+		return false;
+	for (unsigned int i = 0; (problem = attacher_get_problem(k->attacher, i)); i++) {
+		if (problem->index != link)
+			continue;
+		memcpy(errmsg, problem->text, HB_PROBLEM_SIZE);
+		return false;
+	}
+	return true;
+}
+
+bool datapath_enforces_group(const struct bpf_datapath *k, uint16_t group)
+{
+	char ignored[HB_PROBLEM_SIZE];
+
+	for (uint16_t i = 0; i < k->ctx->config->n_resources; i++) {
+		const struct resource_config *r = &k->ctx->config->resources[i];
+
+		if (r->group == group && r->fip && !datapath_enforces_fip(k, r->fip, ignored))
+			return false;
+	}
+	return true;
+}
+
+/* ---- lease filter for systemd units ---- */
+
+int datapath_pin_unit_filter(const struct bpf_datapath *k, char ret[static PATH_MAX],
+			     char errmsg[HB_ERROR_SIZE])
+{
+	/* One name per daemon on this machine. bpffs allows no dots in names. */
+	int n = snprintf(ret, PATH_MAX, "%s%s", BPF_FS_DIRECTORY,
+			 k->ctx->config->run_directory + 1);
+
+	if (!k->programs || n < 0 || n >= PATH_MAX) {
+		(void)snprintf(errmsg, HB_ERROR_SIZE, "%s",
+			       k->problem[0] ? k->problem : "kernel support is off");
+		return -EOPNOTSUPP;
+	}
+	for (char *c = ret + strlen(BPF_FS_DIRECTORY); *c; c++)
+		if (*c == '/' || *c == '.')
+			*c = '-';
+	return hb_bpf_pin_unit_filter(k->programs, ret, errmsg);
+}
+
+bool datapath_enforces_process(const struct bpf_datapath *k, pid_t process,
+			       char errmsg[HB_ERROR_SIZE])
+{
+	_cleanup_close_ int cgroup = proc_open_cgroup(process);
+	int r = !k->programs ? -EOPNOTSUPP
+		: cgroup < 0 ? cgroup
+			     : hb_bpf_is_cgroup_filtered(k->programs, cgroup);
+
+	if (r < 0)
+		(void)snprintf(errmsg, HB_ERROR_SIZE, "cannot look at its cgroup: %s",
+			       strerror(-r));
+	else if (r == 0)
+		(void)snprintf(errmsg, HB_ERROR_SIZE,
+			       "the kernel would not stop its traffic without quorum");
+	return r > 0;
+}

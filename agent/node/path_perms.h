@@ -1,0 +1,16 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_AGENT_NODE_PATH_PERMS_H
+#define HF_AGENT_NODE_PATH_PERMS_H
+
+/* Checks that only root can modify the files and directories that the daemon trusts. */
+
+#include "include/config.h"
+
+/*
+ * Creates the state and run directories if only their last component is missing. Returns -EPERM if
+ * other users could change the daemon's files or the programs that it runs as root; the log then
+ * has the command that fixes it.
+ */
+_must_check_ int path_perms_check_all(const struct config *config, const char *config_path);
+
+#endif

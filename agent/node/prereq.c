@@ -1,0 +1,329 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#include "agent/node/prereq.h"
+
+#include "agent/node/bpf.h"
+#include "agent/node/prereq_client.h"
+#include "agent/report/event_names.h"
+#include "lib/util/clock.h"
+#include "lib/util/hash.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+#define SETTLE_US (20 * USEC_PER_MSEC) /* notifications come in bursts */
+/*
+ * How long a link must be up again before a group moves here, because the link of its current node
+ * may return too. The time doubles whenever the link is lost again within FLAP_WINDOW_US, up to
+ * LINK_HOLD_MAX_US.
+ */
+#define LINK_HOLD_MIN_US (300 * USEC_PER_MSEC)
+#define FLAP_WINDOW_US	 (60 * USEC_PER_SEC)
+#define LINK_HOLD_MAX_US (300 * USEC_PER_SEC)
+
+struct finding {
+	enum unmet_prereq obstacle;
+	/* on the group's node: the current and the just-ended outage */
+	uint64_t lost_us, outage_us;
+	char text[EVENT_TEXT_SIZE];
+	/* of the text if a clone instance waits, so that a new text is reported */
+	uint32_t wait_checksum;
+};
+
+static void record_finding(struct finding *finding, enum unmet_prereq obstacle, const char *text)
+{
+	if (obstacle <= finding->obstacle)
+		return; /* only the most severe one is reported */
+	finding->obstacle = obstacle;
+	(void)snprintf(finding->text, sizeof finding->text, "%.*s", EVENT_TEXT_SIZE - 1, text);
+}
+
+/* Returns true if a link leads to the floating IP, or if link monitoring is off. */
+static bool fip_has_link(const struct prereqs *o, const struct net_fip_config *fip,
+			 const struct net_fip_location *place)
+{
+	if (!fip->link_timeout_us)
+		return true;
+	for (size_t i = 0; fip->uplinks && fip->uplinks[i]; i++)
+		if (net_interface_has_carrier(o->net, fip->uplinks[i]))
+			return true;
+	return !fip->uplinks && net_interface_has_carrier(o->net, place->interface);
+}
+
+static void describe_link_loss(const struct fip_reachability *reach,
+			       const struct resource_config *r,
+			       const struct net_fip_location *place, char text[EVENT_TEXT_SIZE])
+{
+	char *const interface_only[] = {(char *)place->interface, NULL};
+	char *const *uplinks = r->fip->uplinks ? r->fip->uplinks : interface_only;
+	int n;
+
+	if (place->text[0] || !reach->lost) {
+		(void)snprintf(text, EVENT_TEXT_SIZE, "%s",
+			       reach->lost ? place->text : "its floating IP was lost just now");
+		return;
+	}
+	n = snprintf(text, EVENT_TEXT_SIZE, "%.40s: no link on", r->name);
+	for (size_t i = 0; uplinks[i] && n < EVENT_TEXT_SIZE; i++)
+		n += snprintf(text + n, EVENT_TEXT_SIZE - (size_t)n, "%s %s", i ? "," : "",
+			      uplinks[i]);
+}
+
+/*
+ * A link_timeout of 0 disables only link monitoring. An address that is briefly missing still moves
+ * no group.
+ */
+static uint64_t link_loss_grace_us(const struct net_fip_config *fip)
+{
+	return fip->link_timeout_us ? fip->link_timeout_us : LINK_HOLD_MIN_US;
+}
+
+/*
+ * A change that would move a group must last for some time: a loss on its current node, or a
+ * recovery on another node. A change that lets it stay counts at once.
+ */
+static bool is_fip_unreachable(struct prereqs *o, uint16_t i, bool here, ha_time now)
+{
+	const struct fip_reachability *reach = &o->reach[i];
+	uint64_t us = here ? link_loss_grace_us(o->ctx->config->resources[i].fip) : reach->hold_us;
+	ha_time at = ha_time_add(reach->since, us);
+	bool waits = here == reach->lost && !ha_time_reached(at, now);
+
+	if (waits)
+		o->check_at = ha_time_min(o->check_at, at);
+	return here ? reach->lost && !waits : reach->lost || waits;
+}
+
+static void record_reachability_change(struct fip_reachability *reach, bool lost, ha_time now)
+{
+	bool again = lost && ha_time_since(now, reach->since) < FLAP_WINDOW_US;
+
+	if (lost)
+		reach->hold_us = again ? 2 * reach->hold_us : LINK_HOLD_MIN_US;
+	if (reach->hold_us < LINK_HOLD_MIN_US)
+		reach->hold_us = LINK_HOLD_MIN_US;
+	if (reach->hold_us > LINK_HOLD_MAX_US)
+		reach->hold_us = LINK_HOLD_MAX_US;
+	reach->outage_us = !lost && reach->since.us ? ha_time_since(now, reach->since) : 0;
+	reach->lost = lost;
+	reach->since = now;
+}
+
+/*
+ * If other programs keep removing an address, or the kernel rejects it, until its group must move,
+ * the address counts as unreachable here for a long time afterwards.
+ */
+static void update_fip_reachability(struct fip_reachability *reach,
+				    const struct net_fip_config *fip, bool linked, int error,
+				    ha_time now)
+{
+	bool refused = error < 0 && error != -ENODEV && error != -ENETDOWN;
+
+	if (reach->lost == linked)
+		record_reachability_change(reach, !linked, now);
+	if (refused && ha_time_since(now, reach->since) >= link_loss_grace_us(fip))
+		reach->hold_us = LINK_HOLD_MAX_US;
+}
+
+/*
+ * Records the outage that clients saw on the group's node, even if it was too short to move the
+ * group.
+ */
+static void record_outage_duration(struct fip_reachability *reach, bool here, ha_time now,
+				   struct finding *finding)
+{
+	uint64_t lost_us = reach->lost && reach->since.us ? ha_time_since(now, reach->since) : 0;
+
+	if (here && lost_us > finding->lost_us)
+		finding->lost_us = lost_us;
+	if (here && reach->outage_us > finding->outage_us)
+		finding->outage_us = reach->outage_us;
+	reach->outage_us = 0;
+}
+
+/*
+ * Returns true if only the BPF lease filter blocks the group's addresses in time, and the
+ * split-brain risk was not accepted.
+ */
+static bool group_relies_on_lease_filter(const struct config *config, uint16_t group)
+{
+	return config_group_needs_bpf(config, group) &&
+	       !config->groups[group].accept_split_brain_risk &&
+	       !config_is_group_unenforced(config, group) && !config_watchdog_enforces(config);
+}
+
+/* `here`: the resource's group runs here, or is about to. */
+static void check_fip_prereqs(struct prereqs *o, uint16_t i, bool here, ha_time now,
+			      struct finding *finding)
+{
+	const struct daemon_context *ctx = o->ctx;
+	const struct resource_config *r = &ctx->config->resources[i];
+	char text[EVENT_TEXT_SIZE], errmsg[HB_PROBLEM_SIZE];
+	struct net_fip_location place;
+	int error = net_fip_locate(o->net, r->fip, &place);
+
+	/* A dependency may create the interface. */
+	if (error < 0 && r->n_deps > 0 &&
+	    core_get_resource_state(ctx->core, i, ctx->self) != RESOURCE_ONLINE)
+		return;
+	if (error < 0 && !here)
+		record_finding(finding, PREREQ_MISSING, place.text);
+	update_fip_reachability(&o->reach[i], r->fip, error >= 0 && fip_has_link(o, r->fip, &place),
+				error, now);
+	record_outage_duration(&o->reach[i], here, now, finding);
+	if (is_fip_unreachable(o, i, here, now)) {
+		describe_link_loss(&o->reach[i], r, &place, text);
+		record_finding(finding, PREREQ_NO_LINK, text);
+	}
+	if (here && net_fip_get_missing_route(o->net, i))
+		record_finding(finding, PREREQ_NO_ROUTE, net_fip_get_missing_route(o->net, i));
+	if (error >= 0 && group_relies_on_lease_filter(ctx->config, r->group) &&
+	    !datapath_enforces_interface(o->bpf, place.link, errmsg))
+		record_finding(finding, PREREQ_LEASE_UNENFORCED, errmsg);
+}
+
+static bool may_run_here(const struct daemon_context *ctx, const struct group_config *group)
+{
+	for (uint8_t i = 0; i < group->n_nodes; i++)
+		if (group->nodes[i] == ctx->self)
+			return true;
+	return false;
+}
+
+/* The local instance of a clone is not running (G44). */
+static void record_instance_not_running(const struct prereqs *o, uint16_t i,
+					struct finding *finding)
+{
+	char text[EVENT_TEXT_SIZE];
+
+	(void)snprintf(text, sizeof text, "resource %s does not run there: %.50s",
+		       o->ctx->config->resources[i].name,
+		       resources_clone_failure_reason(o->conflicts.resources, i));
+	record_finding(finding, PREREQ_MISSING, text);
+}
+
+/* The local instance must not be promoted yet (G48). */
+static void record_instance_waiting(const struct prereqs *o, uint16_t i, struct finding *finding)
+{
+	char text[2 * EVENT_TEXT_SIZE];
+
+	(void)snprintf(text, sizeof text, "resource %s: %s", o->ctx->config->resources[i].name,
+		       resources_clone_wait_reason(o->conflicts.resources, i));
+	record_finding(finding, PREREQ_MISSING, text);
+}
+
+/* The other nodes take over on the assumption that the watchdog has reset this node (rule W6). */
+static void check_watchdog_prereq(const struct prereqs *o, uint16_t g, struct finding *finding)
+{
+	char text[2 * EVENT_TEXT_SIZE];
+
+	if (!o->watchdog_error || !*o->watchdog_error ||
+	    !config_group_needs_watchdog(o->ctx->config, g))
+		return;
+	(void)snprintf(text, sizeof text, "its watchdog fails: %s", o->watchdog_error);
+	record_finding(finding, PREREQ_LEASE_UNENFORCED, text);
+}
+
+static void check_group_prereqs(struct prereqs *o, uint16_t g, ha_time now)
+{
+	bool listed = may_run_here(o->ctx, &o->ctx->config->groups[g]);
+	struct finding finding = {.obstacle = PREREQ_OK};
+	struct core_group_info info;
+
+	core_get_group_info(o->ctx->core, g, now, &info);
+	conflicts_probe_failed_group(&o->conflicts, g,
+				     info.desired.target_state == TARGET_ONLINE &&
+					     info.state != GROUP_ONLINE &&
+					     (node_mask_has(info.failed_on, o->ctx->self) ||
+					      info.current == o->ctx->self));
+	for (uint16_t i = 0; i < o->ctx->config->n_resources; i++) {
+		const struct resource_config *r = &o->ctx->config->resources[i];
+
+		bool here = info.current == o->ctx->self;
+
+		if (r->group != g)
+			continue;
+		if (r->fip && conflicts_has_duplicate(&o->conflicts, i,
+						      info.desired.target_state == TARGET_OFFLINE))
+			record_finding(&finding, PREREQ_ADDRESS_CONFLICT, "");
+		if (!listed)
+			continue;
+		if (r->fip)
+			check_fip_prereqs(o, i, here, now, &finding);
+		else if (path_monitor_resource_blocker(&o->storage, i, here))
+			record_finding(&finding, PREREQ_MISSING,
+				       path_monitor_resource_blocker(&o->storage, i, here));
+		else if (!here && resources_clone_failure_reason(o->conflicts.resources, i))
+			record_instance_not_running(o, i, &finding);
+		else if (prereq_scan_get_message(&o->scan, i, here))
+			record_finding(&finding, here ? PREREQ_DISK_FULL : PREREQ_MISSING,
+				       prereq_scan_get_message(&o->scan, i, here));
+		if (!here && resources_clone_wait_reason(o->conflicts.resources, i)) {
+			record_instance_waiting(o, i, &finding);
+			finding.wait_checksum = crc32c(0, finding.text, strlen(finding.text));
+		}
+	}
+	if (listed)
+		check_watchdog_prereq(o, g, &finding);
+	bool outage_ended = finding.obstacle == PREREQ_OK && !finding.lost_us && finding.outage_us;
+	if (finding.obstacle == info.local_unmet_prereq && !outage_ended &&
+	    finding.wait_checksum == o->wait_checksum[g] &&
+	    (o->reported || finding.obstacle == PREREQ_OK))
+		return;
+	if (info.unmet_prereq[o->ctx->self] == PREREQ_DISK_IN_USE)
+		return; /* more severe than all others, and the core detects it itself (G30) */
+	o->wait_checksum[g] = finding.wait_checksum;
+	uint64_t unreached_us = outage_ended ? finding.outage_us : 0;
+	if (finding.obstacle == PREREQ_NO_LINK)
+		unreached_us = finding.lost_us;
+	if (finding.obstacle == PREREQ_ADDRESS_CONFLICT)
+		conflicts_describe_group(&o->conflicts, g, finding.text);
+	o->ctx->post_event(o->ctx,
+			   &(struct core_event){.type = CORE_EVENT_PREREQ,
+						.prereq = {.group = g,
+							   .prereq = (uint8_t)finding.obstacle,
+							   .unreachable_us = unreached_us,
+							   .text = finding.text}});
+}
+
+void prereq_check_all(struct prereqs *o)
+{
+	ha_time now = clock_boottime();
+
+	o->check_at = HA_TIME_NEVER;
+	prereq_scan_start_if_due(&o->scan, now);
+	path_monitor_update(&o->storage, now);
+	conflicts_scan_local(&o->conflicts);
+	for (uint16_t g = 0; g < o->ctx->config->n_groups; g++)
+		check_group_prereqs(o, g, now);
+	o->reported = true;
+}
+
+void prereq_schedule_check(struct prereqs *o, ha_time now)
+{
+	o->check_at = ha_time_min(o->check_at, ha_time_add(now, SETTLE_US));
+}
+
+void prereq_replay_events(struct prereqs *o, struct store *store)
+{
+	const struct event_record *record = store_event_after(store, 0);
+
+	for (; record; record = store_event_after(store, record->number)) {
+		struct event event = event_names_map_to_config(record, o->ctx->config);
+
+		prereq_apply_event(o, &event);
+		path_monitor_apply_event(&o->storage, &event);
+	}
+}
+
+void prereq_reset_for_reload(struct prereqs *o)
+{
+	memset(o->messages, 0, sizeof o->messages);
+	memset(o->reach, 0, sizeof o->reach);
+	memset(o->wait_checksum, 0, sizeof o->wait_checksum);
+	o->reported = false;
+	conflicts_reload(&o->conflicts);
+	path_monitor_reload(&o->storage);
+	memset(o->scan.text, 0, sizeof o->scan.text);
+	o->scan.scan_at = HA_TIME_ZERO;
+}

@@ -1,0 +1,52 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_AGENT_NODE_PREREQ_H
+#define HF_AGENT_NODE_PREREQ_H
+
+/* Detects unmet prerequisites of groups on this node before the groups need to run here (G16). */
+
+#include "agent/node/address_conflict.h"
+#include "agent/node/bpf.h"
+#include "agent/node/prereq_client.h"
+#include "agent/storage/path_monitor.h"
+#include "include/ipc/status_shm.h"
+#include "include/store.h"
+
+/* Tracks whether clients can reach a floating IP on this node, or could if it were here. */
+struct fip_reachability {
+	bool lost;
+	ha_time since;	    /* time of the last change; zero: before this daemon first checked */
+	uint64_t outage_us; /* duration of an outage that has just ended */
+	uint64_t hold_us;   /* how long it must be reachable again before a group may move here */
+};
+
+struct prereqs {
+	struct daemon_context *ctx;
+	struct net *net;
+	const struct bpf_datapath *bpf;
+	const char *watchdog_error; /* why the watchdog cannot be trusted; "" if it can */
+	struct prereq_scan scan;
+	struct path_monitor storage;
+	struct address_conflicts conflicts;
+	bool reported; /* the results were reported since the last configuration change */
+	struct fip_reachability reach[RESOURCES_MAX]; /* by resource */
+	/* of the last reported reason why the group's clone instances wait */
+	uint32_t wait_checksum[GROUPS_MAX];
+	ha_time check_at; /* next check, if before the next housekeeping */
+	struct prereq_message messages[PREREQ_MESSAGES_MAX];
+};
+
+/* Checks every group that may run here, without I/O, and reports changes to the core. */
+void prereq_check_all(struct prereqs *obstacles);
+/* Schedules a check, because interfaces or their links have changed. */
+void prereq_schedule_check(struct prereqs *obstacles, ha_time now);
+
+/*
+ * Stores the message of any node's event about a prerequisite. At start-up, prereq_replay_events()
+ * does that for the stored events.
+ */
+void prereq_apply_event(struct prereqs *obstacles, const struct event *event);
+/* Resets the state for a configuration change, because group and resource indexes change. */
+void prereq_reset_for_reload(struct prereqs *obstacles);
+void prereq_replay_events(struct prereqs *obstacles, struct store *store);
+
+#endif

@@ -1,0 +1,54 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * Stores the nodes' messages about unmet prerequisites and failures, for the status and for replies
+ * to commands that they block.
+ */
+#include "agent/node/prereq.h"
+
+#include <string.h>
+
+/* Returns PREREQ_MESSAGES_MAX if there is none. */
+static size_t find_prereq_message(const struct prereqs *o, uint16_t group, uint8_t node)
+{
+	size_t i = 0;
+
+	while (i < PREREQ_MESSAGES_MAX &&
+	       !(o->messages[i].text[0] && o->messages[i].group == group &&
+		 o->messages[i].node == node))
+		i++;
+	return i;
+}
+
+static size_t find_free_message_slot(const struct prereqs *o)
+{
+	size_t i = 0;
+
+	while (i < PREREQ_MESSAGES_MAX && o->messages[i].text[0])
+		i++;
+	return i;
+}
+
+void prereq_apply_event(struct prereqs *o, const struct event *event)
+{
+	bool failure =
+		event->id == EVENT_RESOURCE_START_FAILED || event->id == EVENT_RESOURCE_STOP_FAILED;
+	bool begins =
+		failure || event->id == EVENT_GROUP_OBSTACLE || event->id == EVENT_DISK_IN_USE;
+	uint8_t node =
+		failure || event->id == EVENT_GROUP_ONLINE ? (uint8_t)NODE_NONE : event->node;
+	struct prereq_message *message;
+	size_t i;
+
+	if (!begins && event->id != EVENT_GROUP_CLEAR && event->id != EVENT_DISK_FREE &&
+	    event->id != EVENT_GROUP_ONLINE)
+		return;
+	i = find_prereq_message(o, event->group, node);
+	if (i == PREREQ_MESSAGES_MAX && begins)
+		i = find_free_message_slot(o);
+	if (i == PREREQ_MESSAGES_MAX)
+		return;
+	message = &o->messages[i];
+	*message = (struct prereq_message){.group = event->group, .node = node};
+	if (begins)
+		memcpy(message->text, event->text, sizeof message->text);
+}

@@ -1,0 +1,22 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_AGENT_NODE_REALTIME_H
+#define HF_AGENT_NODE_REALTIME_H
+
+/* Protects the event loop from a busy machine, with real-time scheduling and locked memory. */
+
+#include "lib/util/cleanup.h"
+
+/* Above all normal processes, below the kernel's own real-time threads. */
+#define REALTIME_PRIORITY 10
+
+/* Sets SCHED_RR for this process. Its children get normal scheduling. Returns 0 or -errno. */
+_must_check_ int realtime_enable_scheduling(void);
+/* Restores normal scheduling and unlocks memory, before exec(). */
+void realtime_disable(void);
+/*
+ * Locks all current and future pages, and preloads those that a failover needs. Returns 0 or
+ * -errno.
+ */
+_must_check_ int realtime_lock_memory(void);
+
+#endif

@@ -1,0 +1,74 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_AGENT_PEER_EVENT_SYNC_H
+#define HF_AGENT_PEER_EVENT_SYNC_H
+
+/*
+ * Replicates every node's events to all nodes, so that the survivors can reconstruct the timeline
+ * of a dead one. Each node gossips the number of its newest record from each origin, and nodes with
+ * newer records send them. Lost messages are resent after the next gossip. A node that was down
+ * gets only the records that the others still have in memory. docs/design/wire.md describes the envelope
+ * of a message, and agent/peer/event_sync.c its content.
+ */
+
+#include "include/store.h"
+
+#include <stdbool.h>
+
+#define EVENT_SYNC_GOSSIP_US	USEC_PER_SEC
+#define EVENT_SYNC_GOSSIP_NODES 16	 /* each multiple of this many nodes adds one period */
+#define EVENT_SYNC_BURST	4	 /* messages to one peer in one batch */
+#define EVENT_SYNC_WINDOW	8	 /* unconfirmed messages per peer */
+#define EVENT_SYNC_PACE_US	20000ULL /* between batches while records remain */
+/* before sending a new event, so that several are combined */
+#define EVENT_SYNC_DELAY_US    3000ULL
+#define EVENT_SYNC_PER_NODE_US 8000ULL /* minimum gap between batches, per node in the cluster */
+/* a message that is unconfirmed for this long is lost */
+#define EVENT_SYNC_CONFIRM_US	  (100 * USEC_PER_MSEC)
+#define EVENT_SYNC_ABSENT_GOSSIPS 8 /* an unreachable peer gets only every 8th gossip */
+
+/* Access to the records: the daemon's store, or a list in a test. */
+struct event_sync_storage {
+	/* highest local number of `origin`; 0: none */
+	uint64_t (*newest)(void *userdata, uint8_t origin);
+	/* Returns the record of `origin` with the lowest number above `after`, or NULL. */
+	const struct event_record *(*next)(void *userdata, uint8_t origin, uint64_t after);
+	/*
+	 * Prepares a copy for another node: sets here_us to the event's age, which is at least 0.
+	 */
+	void (*prepare_copy)(void *userdata, struct event_record *copy);
+	/* Stores such a copy from another node. Its origin_number is above get_fresh_snapshot(). */
+	void (*append)(void *userdata, const struct event_record *record);
+};
+
+struct event_sync_config {
+	uint8_t self, n_nodes;
+	size_t message_max; /* maximum size of a message in bytes, HB_EVENT_MSG_MAX */
+	struct event_sync_storage storage;
+	void (*send)(void *userdata, uint8_t peer, const void *data, size_t n);
+	void *userdata; /* passed to all callbacks */
+};
+
+struct event_sync;
+
+_must_check_ int event_sync_new(const struct event_sync_config *config, ha_time now,
+				struct event_sync **ret);
+struct event_sync *event_sync_free(struct event_sync *replicate);
+
+/* Call this after a local event was stored. */
+void event_sync_on_local_event(struct event_sync *replicate, ha_time now);
+/* Sets whether a peer is reachable. An unreachable peer gets only occasional gossip. */
+void event_sync_set_peer_reachable(struct event_sync *replicate, uint8_t peer, bool reachable);
+/* Handles a message from `peer`. Returns -EBADMSG, without any effect, if it is malformed. */
+_must_check_ int event_sync_receive(struct event_sync *replicate, uint8_t peer, const void *data,
+				    size_t n, ha_time now);
+
+/*
+ * Returns the highest number of this node's events that any peer has. After the loss of the event
+ * file, new events must be numbered above it.
+ */
+uint64_t event_sync_highest_at_peers(const struct event_sync *replicate);
+
+ha_time event_sync_deadline(const struct event_sync *replicate);
+void event_sync_run_timers(struct event_sync *replicate, ha_time now);
+
+#endif

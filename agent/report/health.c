@@ -1,0 +1,766 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#include "agent/report/health.h"
+
+#include "lib/util/parse.h"
+
+#include <stdio.h>
+
+const char *health_level_to_string(enum health_level level)
+{
+	static const char *const names[HEALTH_LEVEL_COUNT_] = {
+		[HEALTH_HEALTHY] = "healthy",
+		[HEALTH_DEGRADED] = "degraded",
+		[HEALTH_DOWN] = "down",
+		[HEALTH_UNPROTECTED] = "unprotected",
+	};
+
+	return level < HEALTH_LEVEL_COUNT_ ? names[level] : "unknown";
+}
+
+/* ---- The service that clients get from a group ---- */
+
+/*
+ * This table is the source for the first line of the status and for the group's state in the socket
+ * API, the web UI, the REST API and the metrics.
+ */
+static const struct {
+	/* `one` follows "1 of 3 groups", and `many` follows "2 of 3 groups". */
+	const char *word, *one, *many;
+	bool served;
+} services[SERVICE_COUNT_] = {
+	[SERVICE_OFF] = {"off", "is not wanted", "are not wanted", false},
+	[SERVICE_ELSEWHERE] = {"elsewhere", "runs at the other site", "run at the other site",
+			       false},
+	[SERVICE_ONLINE] = {"online", "is online", "are online", true},
+	[SERVICE_PARTLY] = {"partly", "is partly stopped by command",
+			    "are partly stopped by command", true},
+	[SERVICE_FULL] = {"full", "has a full disk", "have a full disk", true},
+	[SERVICE_STOPPED] = {"stopped", "is stopped by command", "are stopped by command", false},
+	[SERVICE_ANSWERED] = {"answered", "is served by another machine",
+			      "are served by another machine", false},
+	[SERVICE_STARTING] = {"starting", "is starting", "are starting", false},
+	[SERVICE_UNREACHED] = {"unreached", "cannot be reached by clients",
+			       "cannot be reached by clients", false},
+	[SERVICE_UNKNOWN] = {"unknown", "does not answer", "do not answer", false},
+	[SERVICE_DOWN] = {"down", "is down", "are down", false},
+};
+
+const char *health_service_name(enum group_service service)
+{
+	return service < SERVICE_COUNT_ ? services[service].word : "unknown";
+}
+
+bool health_is_serving(enum group_service service)
+{
+	return service < SERVICE_COUNT_ && services[service].served;
+}
+
+/*
+ * The group's node is unreachable but still a member, so it is unknown whether its kernel still
+ * serves the addresses. This lasts until the other nodes have a majority or half of the votes
+ * without it (V2, X9).
+ */
+static bool is_group_node_unreachable(const struct health_input *f, const struct health_group *g)
+{
+	return g->current < f->n_nodes && g->current != f->self && f->nodes[g->current].member &&
+	       f->nodes[g->current].state == PEER_UNREACHABLE;
+}
+
+static enum group_service classify_running_group(const struct health_input *f,
+						 const struct health_group *g)
+{
+	uint8_t obstacle = g->current < f->n_nodes ? g->unmet_prereq[g->current] : PREREQ_OK;
+
+	if (obstacle == PREREQ_NO_LINK) /* Clients have no link to the node (G16). */
+		return SERVICE_UNREACHED;
+	if (obstacle == PREREQ_MISSING) /* The group waits for a path to its disk (E21). */
+		return SERVICE_UNKNOWN;
+	if (g->n_stopped && g->n_stopped == g->n_resources)
+		return SERVICE_STOPPED;
+	if (obstacle == PREREQ_DISK_FULL)
+		return SERVICE_FULL;
+	return g->n_stopped ? SERVICE_PARTLY : SERVICE_ONLINE;
+}
+
+enum group_service health_classify_group(const struct health_input *f, const struct health_group *g)
+{
+	if (!g->wanted)
+		return g->stopped_by_command ? SERVICE_STOPPED : SERVICE_OFF;
+	if (f->passive && g->blocked == GROUP_BLOCK_SITE)
+		return SERVICE_ELSEWHERE;
+	if (is_group_node_unreachable(f, g))
+		return SERVICE_UNKNOWN;
+	if (g->state == GROUP_ONLINE && !g->failed)
+		return classify_running_group(f, g);
+	if (!f->quorate && !health_all_nodes_stopped(f))
+		return SERVICE_UNKNOWN; /* The group may run where this node cannot see it. */
+	if (g->blocked == GROUP_BLOCK_ADDRESS_IN_USE)
+		return SERVICE_ANSWERED;
+	if (g->state == GROUP_STARTING && g->stopping) /* The stop phase of a restart. */
+		return SERVICE_DOWN;
+	return g->state == GROUP_STARTING || health_group_awaits_volume(f, g) ? SERVICE_STARTING
+									      : SERVICE_DOWN;
+}
+
+/*
+ * Formats a text such as "2 of 3 groups do not answer, 1 is starting", worst first. Returns the
+ * number of distinct states, which is 0, with an empty text, if all wanted groups are online.
+ */
+static unsigned int format_service_counts(const struct health_input *f, char text[HEALTH_TEXT_SIZE])
+{
+	unsigned int n[SERVICE_COUNT_] = {0}, all = 0, kinds = 0;
+	size_t at = 0;
+
+	text[0] = '\0';
+	for (uint16_t g = 0; g < f->n_groups; g++)
+		n[health_classify_group(f, &f->groups[g])]++;
+	for (unsigned int s = SERVICE_ONLINE; s < SERVICE_COUNT_; s++)
+		all += n[s];
+	for (unsigned int s = SERVICE_COUNT_; s-- > SERVICE_ONLINE + 1;) {
+		const char *phrase = n[s] == 1 ? services[s].one : services[s].many;
+
+		if (!n[s] || at >= HEALTH_TEXT_SIZE)
+			continue;
+		if (kinds++ == 0)
+			at += (size_t)snprintf(text, HEALTH_TEXT_SIZE, "%u of %u group%s %s", n[s],
+					       all, all == 1 ? "" : "s", phrase);
+		else
+			at += (size_t)snprintf(text + at, HEALTH_TEXT_SIZE - at, ", %u %s", n[s],
+					       phrase);
+	}
+	return kinds;
+}
+
+/* ---- Monitors and cluster-wide conditions ---- */
+
+#define CONSEQUENCE_SIZE (HEALTH_TEXT_SIZE / 2)
+
+static void check_cluster_mode(const struct health_input *f, struct health_report *v)
+{
+	char time[DURATION_STRLEN];
+
+	if (f->suspended)
+		health_add_problem(
+			v, HEALTH_UNPROTECTED,
+			"the cluster is in maintenance mode: no automatic start, stop or "
+			"failover. To end it: holdfast cluster resume");
+	if (f->ratio > 1)
+		health_add_reason(v, "timeouts are multiplied by %u for %s more", f->ratio,
+				  format_time_span(time, f->ratio_left_us));
+}
+
+/* A preferred gate never keeps the group from running somewhere (M9). */
+static const char *describe_preferred_gate(const struct health_input *f,
+					   const struct health_monitor *m,
+					   char text[CONSEQUENCE_SIZE])
+{
+	const struct health_group *g = m->group < f->n_groups ? &f->groups[m->group] : NULL;
+
+	if (!g)
+		return ": groups run on other nodes if they can";
+	if (g->state == GROUP_ONLINE && node_mask_has(m->in_error, g->current))
+		(void)snprintf(text, CONSEQUENCE_SIZE, ": group %s keeps running on %s", g->name,
+			       f->nodes[g->current].name);
+	else
+		(void)snprintf(text, CONSEQUENCE_SIZE, ": group %s runs on another node if it can",
+			       g->name);
+	return text;
+}
+
+static const char *describe_monitor_effect(const struct health_input *f,
+					   const struct health_monitor *m,
+					   char text[CONSEQUENCE_SIZE])
+{
+	if (m->gate == LOCATION_NONE)
+		return m->critical ? ": no group starts there" : "";
+	if (m->gate == LOCATION_PREFERRED)
+		return describe_preferred_gate(f, m, text);
+	if (m->group >= f->n_groups)
+		return ": no group runs there";
+	(void)snprintf(text, CONSEQUENCE_SIZE, ": group %s does not run there",
+		       f->groups[m->group].name);
+	return text;
+}
+
+static void check_monitor(const struct health_input *f, const struct health_monitor *m,
+			  struct health_report *v)
+{
+	char nodes[HEALTH_NAMES_SIZE], text[CONSEQUENCE_SIZE];
+
+	if (m->in_error) {
+		health_raise_level(v, HEALTH_DEGRADED);
+		health_add_reason(v, "%smonitor %s reports an error on %s%s",
+				  m->critical ? "critical " : "", m->name,
+				  health_format_node_names(f, m->in_error, nodes),
+				  describe_monitor_effect(f, m, text));
+	}
+	if (m->failing)
+		health_add_reason(v, "monitor %s has a test failure on %s", m->name,
+				  health_format_node_names(f, m->failing, nodes));
+	if (m->suspended)
+		health_add_reason(v, "monitor %s is paused on %s", m->name,
+				  health_format_node_names(f, m->suspended, nodes));
+}
+
+static void check_all_monitors(const struct health_input *input, struct health_report *report)
+{
+	/* Critical monitors come first because they make nodes ineligible. */
+	for (uint16_t i = 0; i < input->n_monitors; i++)
+		if (input->monitors[i].critical)
+			check_monitor(input, &input->monitors[i], report);
+	for (uint16_t i = 0; i < input->n_monitors; i++)
+		if (!input->monitors[i].critical)
+			check_monitor(input, &input->monitors[i], report);
+}
+
+char *health_format_block_reason(enum group_block block, const char *other,
+				 char text[HEALTH_TEXT_SIZE])
+{
+	if (other && block == GROUP_BLOCK_WAIT)
+		(void)snprintf(text, HEALTH_TEXT_SIZE, "it waits for group %s", other);
+	else if (other && block == GROUP_BLOCK_ADDRESS_IN_USE)
+		(void)snprintf(text, HEALTH_TEXT_SIZE,
+			       "another machine answers for its floating IP (%s)", other);
+	else if (other && block == GROUP_BLOCK_WAIT_FAILED)
+		(void)snprintf(text, HEALTH_TEXT_SIZE, "group %s did not come online in time",
+			       other);
+	else
+		(void)snprintf(text, HEALTH_TEXT_SIZE, "%s", group_block_description(block));
+	return text;
+}
+
+static void report_blocked_group(const struct health_input *f, const struct health_group *g,
+				 struct health_report *v)
+{
+	const char *other = g->waits_for < f->n_groups ? f->groups[g->waits_for].name : NULL;
+	bool command = group_block_needs_start((enum group_block)g->blocked);
+	char reason[HEALTH_TEXT_SIZE];
+
+	if (f->unconfirmed && g->blocked == GROUP_BLOCK_SITE)
+		return; /* Reported by check_site_role(). */
+	if (g->blocked == GROUP_BLOCK_ADDRESS_IN_USE && g->waits_node < f->n_nodes) {
+		other = f->nodes[g->waits_node].name;
+		health_add_reason(
+			v,
+			"group %s is not started: the MAC of node %s (%.17s) answers for its IP. "
+			"If that node has no power: holdfast fence confirm %s",
+			g->name, other, g->address_holder, other);
+		return;
+	}
+	if (g->blocked == GROUP_BLOCK_ADDRESS_IN_USE)
+		other = g->address_holder;
+	health_add_reason(v, "group %s is not started: %.120s%s%s", g->name,
+			  health_format_block_reason((enum group_block)g->blocked, other, reason),
+			  command ? ". To start it: holdfast group start " : "",
+			  command ? g->name : "");
+}
+
+/* Only the coordinator knows the time of the retry. */
+static void report_pending_retry(const struct health_group *g, struct health_report *v)
+{
+	char when[DURATION_STRLEN];
+
+	if (g->retry_us)
+		health_add_reason(v, "group %s will be tried again in %s", g->name,
+				  format_time_span(when, g->retry_us));
+}
+
+static bool runs_at_other_site(const struct health_input *f, const struct health_group *g)
+{
+	return health_classify_group(f, g) == SERVICE_ELSEWHERE;
+}
+
+/* Further details are reported by check_stopped_resources() and check_unmet_prerequisites(). */
+static bool is_group_online(const struct health_input *f, const struct health_group *g)
+{
+	return health_is_serving(health_classify_group(f, g)) ||
+	       (health_classify_group(f, g) == SERVICE_STOPPED && g->state == GROUP_ONLINE);
+}
+
+/* A group that should be stopped is reported if it may still be running. */
+static void check_incomplete_stop(const struct health_input *f, const struct health_group *g,
+				  struct health_report *v)
+{
+	if (!g->wanted && g->state == GROUP_STOPPING && g->stopping && g->current < f->n_nodes)
+		health_add_reason(v, "group %s is waiting for resource %s to stop on %s", g->name,
+				  g->stopping, f->nodes[g->current].name);
+	if (g->wanted || g->state != GROUP_STOP_FAILED || g->current >= f->n_nodes)
+		return;
+	health_add_problem(v, HEALTH_DEGRADED,
+			   "group %s could not be stopped on %s%s%s%s and may still run there",
+			   g->name, f->nodes[g->current].name, g->failure ? " (" : "",
+			   g->failure ?: "", g->failure ? ")" : "");
+}
+
+/* Reports nodes that may still have writes queued for a reserved disk (E16). */
+static void check_queued_disk_writes(const struct health_input *f, const struct health_group *g,
+				     struct health_report *v)
+{
+	for (uint8_t n = 0; n < f->n_nodes; n++)
+		if (node_mask_has(g->late_writers, n))
+			health_add_problem(
+				v, HEALTH_UNPROTECTED,
+				"node %s has not released a disk of group %s and may still "
+				"have writes queued for it. Do not clear the reservation or "
+				"restart the storage before %s is rebooted or off",
+				f->nodes[n].name, g->name, f->nodes[n].name);
+}
+
+/* After a cold start, groups wait for all nodes (S2). */
+static void check_startup_wait(const struct health_input *f, struct health_report *v)
+{
+	char time[DURATION_STRLEN];
+
+	if (f->quorate && f->starting && f->startup_left_us)
+		health_add_reason(v,
+				  "groups start when all nodes are there, or in %s (startup_wait)",
+				  format_time_span(time, f->startup_left_us));
+}
+
+static void check_site_role(const struct health_input *f, struct health_report *v)
+{
+	unsigned int n = 0;
+
+	if (f->etcd_warning)
+		health_add_problem(v, HEALTH_DEGRADED, "etcd: %s", f->etcd_warning);
+	if (f->by_peer_lease)
+		health_add_problem(
+			v, HEALTH_UNPROTECTED,
+			"etcd does not answer: this site stays active, since the other one "
+			"promises to stay passive. If they lose each other too, its groups "
+			"stop");
+	if (f->unconfirmed)
+		health_add_reason(
+			v, "this site was the active one, but neither etcd nor the other site "
+			   "confirms it now. What to do: holdfast site status");
+	for (uint16_t g = 0; g < f->n_groups; g++)
+		n += f->groups[g].wanted && runs_at_other_site(f, &f->groups[g]);
+	if (n)
+		health_add_reason(v, "this site is passive: %u %s only at the active one", n,
+				  n == 1 ? "group runs" : "groups run");
+}
+
+/* While a disk is in use outside Holdfast, no other node can run the group (G30). */
+static void check_disk_in_foreign_use(const struct health_input *f, const struct health_group *g,
+				      struct health_report *v)
+{
+	for (uint8_t n = 0; g->wanted && n < f->n_nodes; n++) {
+		if (g->unmet_prereq[n] != PREREQ_DISK_IN_USE)
+			continue;
+		health_add_problem(
+			v, HEALTH_UNPROTECTED,
+			"a disk of group %s is in use on %s, but not by Holdfast%s. To free "
+			"it there: %s",
+			g->name, f->nodes[n].name,
+			is_group_online(f, g) ? ", and two nodes that write to it destroy it" : "",
+			g->prereq_text[n] ?: "umount");
+	}
+}
+
+/*
+ * In an even split, the unreachable half is being fenced. Otherwise the cluster can do nothing
+ * about it.
+ */
+static void report_group_on_lost_node(const struct health_input *f, const struct health_group *g,
+				      struct health_report *v)
+{
+	const char *node = f->nodes[g->current].name;
+
+	if (f->even_split)
+		health_report_may_still_run(f, g->name, g->current, v);
+	else
+		health_add_reason(
+			v, "group %s does not answer: node %s, which ran it, does not respond",
+			g->name, node);
+}
+
+static void check_group_running(const struct health_input *f, const struct health_group *g,
+				struct health_report *v)
+{
+	check_incomplete_stop(f, g, v);
+	check_queued_disk_writes(f, g, v);
+	if (health_classify_group(f, g) == SERVICE_STOPPED && !g->wanted)
+		health_add_problem(
+			v, HEALTH_DEGRADED,
+			"group %s is stopped by command. To start it: holdfast group start %s",
+			g->name, g->name);
+	if (!g->wanted || is_group_online(f, g) || runs_at_other_site(f, g) ||
+	    health_group_awaits_volume(f, g))
+		return;
+	if (health_all_nodes_stopped(f))
+		health_raise_level(v, HEALTH_DOWN);
+	if (!f->quorate && g->current >= f->n_nodes)
+		return; /* The group may run on another node. */
+	if (f->quorate) /* If its address replies, the other node is most likely serving it. */
+		health_raise_level(v, g->blocked == GROUP_BLOCK_ADDRESS_IN_USE ? HEALTH_UNPROTECTED
+									       : HEALTH_DOWN);
+	if (is_group_node_unreachable(f, g))
+		report_group_on_lost_node(f, g, v);
+	else if (g->blocked != GROUP_BLOCK_NONE)
+		report_blocked_group(f, g, v);
+	else if (g->failed)
+		health_add_reason(
+			v,
+			"group %s is down: it failed on every available node%s%s%s. Fix the cause, "
+			"then: holdfast group start %s",
+			g->name, g->failure ? " (" : "", g->failure ?: "", g->failure ? ")" : "",
+			g->name);
+	else if ((g->state == GROUP_ONLINE || g->state == GROUP_STARTING) &&
+		 g->current < f->n_nodes && g->unmet_prereq[g->current] == PREREQ_MISSING)
+		health_add_reason(v, "group %s waits on %s: %s", g->name, f->nodes[g->current].name,
+				  g->prereq_text[g->current] ?: "a disk has no working path");
+	else if (g->state == GROUP_ONLINE && g->current < f->n_nodes)
+		health_add_reason(v, "clients cannot reach group %s on %s%s%s", g->name,
+				  f->nodes[g->current].name, g->prereq_text[g->current] ? ": " : "",
+				  g->prereq_text[g->current] ?: "");
+	else if (g->state == GROUP_STARTING && g->stopping && g->current < f->n_nodes)
+		health_add_reason(
+			v, "group %s is waiting for resource %s to stop on %s, to restart it",
+			g->name, g->stopping, f->nodes[g->current].name);
+	else if (g->state == GROUP_STARTING && g->current < f->n_nodes)
+		health_add_reason(v, "group %s is starting on %s", g->name,
+				  f->nodes[g->current].name);
+	else if (g->state == GROUP_STOPPING)
+		health_add_reason(v, "group %s is stopping and will start again", g->name);
+	else if (g->state == GROUP_STOP_FAILED)
+		health_add_reason(
+			v,
+			"group %s did not stop%s%s%s%s%s and cannot start on another node until it "
+			"has",
+			g->name, g->current < f->n_nodes ? " on " : "",
+			g->current < f->n_nodes ? f->nodes[g->current].name : "",
+			g->failure ? " (" : "", g->failure ?: "", g->failure ? ")" : "");
+	else if (g->may_run_on < f->n_nodes)
+		health_report_may_still_run(f, g->name, g->may_run_on, v);
+	else if (g->state == GROUP_UNKNOWN && g->current < f->n_nodes)
+		health_add_reason(v, "group %s may still run on %s, which is looking", g->name,
+				  f->nodes[g->current].name);
+	else if (!f->starting || !f->startup_left_us)
+		health_add_reason(v, "group %s is not online", g->name);
+	report_pending_retry(g, v);
+}
+
+/* Exactly half of the votes suffice if the other half is fenced or lacks the quorum disk's vote. */
+static bool survives_even_split(const struct health_input *f)
+{
+	return f->fence_tie || f->disk.state != QDISK_STATE_NONE;
+}
+
+/*
+ * Returns true if the view would lose quorum without `node`. The next function tests the same for
+ * the full configuration, in which case the lack of redundancy is by design.
+ */
+static bool quorum_depends_on_node(const struct health_input *f, unsigned int node)
+{
+	uint32_t left = 2 * (f->votes_view - f->nodes[node].votes);
+
+	return f->nodes[node].member &&
+	       (survives_even_split(f) ? left < f->votes_total : left <= f->votes_total);
+}
+
+static bool is_node_always_required(const struct health_input *f, unsigned int node)
+{
+	uint32_t left = 2 * (f->votes_total - f->nodes[node].votes);
+
+	return survives_even_split(f) ? left < f->votes_total : left <= f->votes_total;
+}
+
+/* Each of two nodes can continue alone only if an arbiter replies to it. */
+static void check_arbiter_replies(const struct health_input *f, struct health_report *v)
+{
+	const char *unreachable = f->arbiter_silent;
+
+	if (f->arbiter_answers && *f->arbiter_partly)
+		health_add_problem(
+			v, HEALTH_DEGRADED,
+			"arbiter %s answers only %u %% of pings. Groups keep running, but if "
+			"it answers less and a node fails, they stop. Add a second address "
+			"to arbiter, such as a switch or a name server",
+			f->arbiter_partly, f->arbiter_percent);
+	if (!*unreachable)
+		return;
+	health_raise_level(v, f->arbiter_answers ? HEALTH_DEGRADED : HEALTH_UNPROTECTED);
+	if (f->arbiter_is_local)
+		health_add_reason(
+			v,
+			"arbiter %s is an address of this node, so it decides nothing. Set "
+			"arbiter to an address outside both nodes",
+			unreachable);
+	else if (f->arbiter_answers)
+		health_add_reason(v, "arbiter %s does not answer. Test it: ping %s", unreachable,
+				  unreachable);
+	else
+		health_add_reason(
+			v,
+			"arbiter %s does not answer: if a node fails now, all groups stop. "
+			"Test it: ping %s",
+			unreachable, unreachable);
+}
+
+/*
+ * Unreachable nodes remain members if the others lack the majority for a new view. The kernels keep
+ * the leases alive, but no decision can be made.
+ */
+static bool check_unreachable_members(const struct health_input *f, struct health_report *v)
+{
+	uint32_t present = f->votes_view;
+	char names[HEALTH_NAMES_SIZE];
+	node_mask unreachable = 0;
+
+	for (uint8_t n = 0; n < f->n_nodes; n++)
+		if (f->nodes[n].member && f->nodes[n].state == PEER_UNREACHABLE) {
+			unreachable |= node_bit(n);
+			present -= f->nodes[n].votes;
+		}
+	if (!unreachable || f->even_split || 2 * present > f->votes_total)
+		return false;
+	health_add_problem(
+		v, HEALTH_UNPROTECTED,
+		"no failover or command is possible: holdfastd does not respond on %s (%u "
+		"of %u votes present). To start it there: systemctl start holdfast",
+		health_format_node_names(f, unreachable, names), present, f->votes_total);
+	return true;
+}
+
+static void check_quorum_redundancy(const struct health_input *f, struct health_report *v)
+{
+	if (f->arbiter) {
+		check_arbiter_replies(f, v);
+		return;
+	}
+	if (check_unreachable_members(f, v) || health_check_qdisk(f, v))
+		return;
+	for (uint8_t n = 0; n < f->n_nodes; n++) {
+		if (!quorum_depends_on_node(f, n))
+			continue;
+		if (is_node_always_required(f, n)) {
+			health_add_reason(
+				v,
+				"if node %s fails, all groups stop: the other nodes never "
+				"have a majority",
+				f->nodes[n].name);
+			continue;
+		}
+		health_add_problem(
+			v, HEALTH_UNPROTECTED,
+			"if node %s fails too, the cluster loses quorum and all groups stop "
+			"(%u of %u votes present)",
+			f->nodes[n].name, f->votes_view, f->votes_total);
+		return;
+	}
+}
+
+static void check_failover_target(const struct health_input *f, const struct health_group *g,
+				  struct health_report *v)
+{
+	node_mask spare = g->allowed & ~g->failed_on;
+
+	if (!g->wanted || g->state != GROUP_ONLINE || g->current >= f->n_nodes)
+		return;
+	spare &= ~node_bit(g->current);
+	for (uint8_t n = 0; n < f->n_nodes; n++)
+		if (!f->nodes[n].usable || !f->nodes[n].hosts || f->nodes[n].ineligible ||
+		    g->unmet_prereq[n] == PREREQ_NO_LINK || g->unmet_prereq[n] == PREREQ_MISSING)
+			spare &= ~node_bit(n);
+	if (g->failover_manual)
+		health_add_reason(v,
+				  "group %s does not fail over by itself: its failover is manual",
+				  g->name);
+	if (spare || g->failover_manual)
+		return; /* Missing replicas are reported by health_check_all_volumes(). */
+	if (node_mask_count(g->allowed) < 2) {
+		health_add_reason(v, "group %s can run on one node only", g->name);
+		return;
+	}
+	health_add_problem(v, HEALTH_UNPROTECTED,
+			   "if node %s fails, group %s stops: no other node can run it",
+			   f->nodes[g->current].name, g->name);
+}
+
+/* The group still counts as online, so explain why a resource is missing. */
+static void check_stopped_resources(const struct health_input *f, const struct health_group *g,
+				    struct health_report *v)
+{
+	char more[32] = "";
+
+	if (!f->quorate || !g->wanted || g->state != GROUP_ONLINE || g->n_stopped == 0)
+		return;
+	if (g->still_runs) {
+		health_add_problem(
+			v, HEALTH_DEGRADED,
+			"resource %s of group %s was told to stop and may still run on %s",
+			g->stopped, g->name, f->nodes[g->current].name);
+		return;
+	}
+	if (g->n_stopped > 1)
+		(void)snprintf(more, sizeof more, " (and %u more)", g->n_stopped - 1U);
+	health_add_problem(v, HEALTH_DEGRADED,
+			   "resource %s%s of group %s is stopped by command. To start it: holdfast "
+			   "resource start %s",
+			   g->stopped, more, g->name, g->stopped);
+}
+
+/* Only a node that has stopped the resource can detect this (G22a). */
+static void check_always_running_agent(const struct health_group *g, struct health_report *v)
+{
+	if (g->blind_monitor)
+		health_add_problem(
+			v, HEALTH_DEGRADED,
+			"the resource agent of %s reports it as running here after a stop, "
+			"so a crash may go unnoticed. Correct the agent or its parameters, "
+			"then restart holdfastd here",
+			g->blind_monitor);
+}
+
+/* Reports what would keep the group from running on the nodes of its list (G16). */
+static void check_unmet_prerequisites(const struct health_input *f, const struct health_group *g,
+				      struct health_report *v)
+{
+	for (uint8_t n = 0; g->wanted && n < f->n_nodes; n++) {
+		/* Reported by check_disk_in_foreign_use(). */
+		if (!f->nodes[n].member || g->unmet_prereq[n] == PREREQ_OK ||
+		    g->unmet_prereq[n] == PREREQ_DISK_IN_USE ||
+		    /* Reported by check_group_running(). */
+		    (n == g->current && g->state == GROUP_ONLINE &&
+		     g->unmet_prereq[n] == PREREQ_MISSING) ||
+		    (n == g->current && g->unmet_prereq[n] == PREREQ_NO_LINK))
+			continue;
+		health_add_problem(v, HEALTH_DEGRADED, "group %s %s on %s%s%s", g->name,
+				   unmet_prereq_description((enum unmet_prereq)g->unmet_prereq[n]),
+				   f->nodes[n].name, g->prereq_text[n] ? ": " : "",
+				   g->prereq_text[n] ? g->prereq_text[n] : "");
+	}
+}
+
+static const char *get_all_online_text(enum health_level level)
+{
+	static const char *const texts[HEALTH_LEVEL_COUNT_] = {
+		[HEALTH_HEALTHY] = "all groups are online",
+		[HEALTH_DEGRADED] =
+			"all groups are online and protected, but something needs attention",
+		[HEALTH_DOWN] = "all groups are online, but not all of them work",
+		[HEALTH_UNPROTECTED] = "all groups are online, but one more failure can stop them",
+	};
+
+	return level < HEALTH_LEVEL_COUNT_ ? texts[level] : "unknown";
+}
+
+static unsigned int count_configured_nodes(const struct health_input *f)
+{
+	unsigned int count = 0;
+
+	for (uint8_t n = 0; n < f->n_nodes; n++)
+		count += !f->nodes[n].removed;
+	return count;
+}
+
+/* Makes no claim about the groups, which may run on other nodes. */
+static void format_non_member_headline(const struct health_input *f, struct health_report *v)
+{
+	unsigned int reached = 0;
+	int n;
+
+	for (uint8_t i = 0; i < f->n_nodes; i++)
+		reached += f->nodes[i].reachable && i != f->self;
+	n = snprintf(v->text, sizeof v->text, "%s",
+		     f->self_mode == NODE_MODE_STOPPED
+			     ? "the cluster service on this node is stopped"
+			     : "this node has no quorum and runs no groups");
+	if (f->self_mode != NODE_MODE_STOPPED)
+		(void)snprintf(v->text + n, sizeof v->text - (size_t)n,
+			       " (it reaches %u of %u other nodes)", reached,
+			       count_configured_nodes(f) - 1);
+}
+
+static void format_headline(const struct health_input *f, struct health_report *v)
+{
+	unsigned int online = 0, members = 0, kinds;
+	char sum[HEALTH_TEXT_SIZE];
+
+	if ((!f->quorate && v->level == HEALTH_UNPROTECTED) ||
+	    (!f->lease_valid && f->quorate && v->level == HEALTH_UNPROTECTED)) {
+		format_non_member_headline(f, v);
+		return;
+	}
+	kinds = format_service_counts(f, sum);
+	for (uint16_t g = 0; g < f->n_groups; g++)
+		online += health_classify_group(f, &f->groups[g]) == SERVICE_ONLINE;
+	for (uint8_t n = 0; n < f->n_nodes; n++)
+		members += f->nodes[n].member;
+	if (kinds)
+		(void)snprintf(
+			v->text, sizeof v->text, "%.150s%s%s (nodes %u of %u)", sum,
+			f->unconfirmed ? ", since neither etcd nor the other site answers" : "",
+			v->level == HEALTH_UNPROTECTED ? ", and one more failure can stop more"
+						       : "",
+			members, count_configured_nodes(f));
+	else
+		(void)snprintf(v->text, sizeof v->text, "%s (groups %u of %u, nodes %u of %u)",
+			       f->by_peer_lease && v->level == HEALTH_UNPROTECTED
+				       ? "all groups are online without etcd, and stop if the "
+					 "sites lose each other"
+				       : get_all_online_text(v->level),
+			       online, online, members, count_configured_nodes(f));
+}
+
+/* Replaces the last reason with the number of omitted ones. */
+static void summarize_excess_reasons(struct health_report *v)
+{
+	if (v->n_reasons <= HEALTH_REASONS_MAX)
+		return;
+	(void)snprintf(v->reasons[HEALTH_REASONS_MAX - 1], HEALTH_TEXT_SIZE, "and %zu more reasons",
+		       v->n_reasons - HEALTH_REASONS_MAX + 1);
+	v->n_reasons = HEALTH_REASONS_MAX;
+}
+
+void health_evaluate(const struct health_input *input, struct health_report *ret)
+{
+	*ret = (struct health_report){.level = HEALTH_HEALTHY};
+	health_check_quorum(input, ret);
+	check_cluster_mode(input, ret);
+	check_startup_wait(input, ret);
+	check_site_role(input, ret);
+	for (uint16_t g = 0; g < input->n_groups; g++) {
+		check_disk_in_foreign_use(input, &input->groups[g], ret);
+		check_group_running(input, &input->groups[g], ret);
+	}
+	health_check_all_volumes(input, ret);
+	/* Comes later because a group that is down matters more. */
+	health_check_even_split(input, ret);
+	health_check_connectivity(input, ret);
+	if (input->quorate) {
+		check_quorum_redundancy(input, ret);
+		for (uint16_t g = 0; g < input->n_groups; g++)
+			check_failover_target(input, &input->groups[g], ret);
+	}
+	if (!input->store_ok)
+		health_add_problem(ret, HEALTH_DEGRADED,
+				   "this node cannot write its state directory. For the reason: "
+				   "holdfast events");
+	health_check_nodes(input, ret);
+	for (uint16_t g = 0; g < input->n_groups; g++) {
+		check_stopped_resources(input, &input->groups[g], ret);
+		check_unmet_prerequisites(input, &input->groups[g], ret);
+		check_always_running_agent(&input->groups[g], ret);
+	}
+	health_check_storage(input, ret);
+	health_check_fencing(input, ret);
+	check_all_monitors(input, ret);
+	format_headline(input, ret);
+	summarize_excess_reasons(ret);
+}
+
+void health_evaluate_blockers(const struct health_input *input, struct health_report *ret)
+{
+	*ret = (struct health_report){.level = HEALTH_HEALTHY};
+	health_check_quorum(input, ret);
+	health_check_all_volumes(input, ret);
+	for (uint8_t n = 0; n < input->n_nodes; n++) {
+		health_check_unresponsive(&input->nodes[n], ret);
+		health_check_fence_operation(input, &input->nodes[n], ret);
+	}
+	check_startup_wait(input, ret);
+	for (uint16_t g = 0; g < input->n_groups; g++)
+		check_group_running(input, &input->groups[g], ret);
+	summarize_excess_reasons(ret);
+}

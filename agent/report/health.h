@@ -1,0 +1,291 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_AGENT_REPORT_HEALTH_H
+#define HF_AGENT_REPORT_HEALTH_H
+
+/*
+ * Computes the first line of the status: whether the service is up, and whether it would survive
+ * the loss of another node. The functions are pure and see only struct health_input, so they can be
+ * tested with tables.
+ */
+
+#include "include/core.h"
+#include "include/hb.h"
+#include "include/site_pairs.h"
+
+#include <netinet/in.h>
+
+/*
+ * The values are the exit codes of `holdfast status`. They are not in order of severity: an actual
+ * outage is worse than the risk of one.
+ */
+enum health_level {
+	HEALTH_HEALTHY,
+	HEALTH_DEGRADED, /* Something has failed, but the service is up and protected. */
+	HEALTH_DOWN,	 /* A group that should run is not running. */
+	/* This node has no quorum, or losing one more node would stop the service. */
+	HEALTH_UNPROTECTED,
+	HEALTH_LEVEL_COUNT_
+};
+
+struct health_node {
+	char name[NAME_SIZE];
+	uint32_t votes;
+	bool hosts;
+	bool usable; /* The node is an online member and can take groups. */
+	bool member;
+	bool removed; /* The node was removed and only its ID remains (docs/design/protocol.md, J8). */
+	bool leaving;
+	bool changing; /* it is starting or stopping */
+	uint8_t state; /* An enum peer_state; PEER_MEMBER for the local node. */
+	/* For each member, the configured links to it that are down in either direction. */
+	uint8_t links_down[NODES_MAX];
+	/* Mask of the links from the local node to this one that lose most probes. */
+	uint8_t links_lossy;
+	/*
+	 * Clues to why it is not a member. Those before `reachable` are unauthenticated and can be
+	 * forged.
+	 */
+	uint8_t refused; /* The enum hb_drop_reason for which its heartbeats are dropped. */
+	char unexpected_address[INET6_ADDRSTRLEN]; /* HB_DROP_ADDRESS: from there */
+	bool one_way;	   /* Its heartbeats arrive, but it does not receive ours. */
+	bool closed;	   /* It reports that it does not accept heartbeats. */
+	bool firewall;	   /* Its firewall rejects them. */
+	bool reachable;	   /* Its heartbeats are accepted; always true for the local node. */
+	bool agent_gone;   /* Only its kernel replies. */
+	bool on_disk;	   /* It writes to the quorum disk. */
+	bool cut_off;	   /* It writes to the quorum disk but is unreachable on every link. */
+	bool off_disk;	   /* It is a member but has not written to the quorum disk recently. */
+	bool keeps_us_out; /* It has quarantined the local node, which was lost repeatedly. */
+	node_mask receives_from;
+	bool config_differs;
+	const char *command_error; /* Reason why commands do not reach this member, or NULL. */
+	uint64_t unresponsive_us;  /* How long this member's agent has been unresponsive, or 0. */
+	bool ineligible;	   /* A critical monitor is in error on it, so it gets no groups. */
+	/* This and the next two fields are as in struct core_peer_info. */
+	struct connectivity connectivity;
+	bool lacks_lease;
+	uint64_t delay_us;
+	/* Problems that the node reports; NULL for each that it does not have. */
+	const char *network[NETWORK_PROBLEM_COUNT_];
+	/* Disk paths that the node reports; may contain unused entries. */
+	const struct disk_paths *disks;
+	uint8_t n_disks;
+	const char *storage_problem; /* NULL or "": none */
+	/* Fencing state; see docs/design/fencing.md. */
+	uint8_t fence_check;	 /* An enum fence_check, combined over all members. */
+	uint8_t fence_state;	 /* The enum fence_state of an operation that targets this node. */
+	uint8_t fence_executor;	 /* node or NODE_NONE */
+	bool fence_pending;	 /* no member has verified its devices yet (X16) */
+	bool fence_survived;	 /* it was confirmed off in its present incarnation (X21) */
+	const char *fence_fault; /* Reason why a fencing level is not trusted, or NULL. */
+	const char *fence_on_failure; /* Reason why it could not be powered on again, or NULL. */
+	bool lost_state;	      /* It has lost its state and has no vote yet (P7). */
+	/* It has shared a view with the local node since the local agent started (X4). */
+	bool shared_view;
+};
+
+struct health_group {
+	/* Here, failed_on also includes nodes from which a gate bans the group. */
+	struct core_group_info;
+	char name[NAME_SIZE];
+	bool wanted;
+	uint8_t owner; /* The assigned node, or NODE_NONE. */
+	bool failover_manual;
+	node_mask allowed; /* Nodes that may run the group and have replicas of its volumes. */
+	const char *prereq_text[NODES_MAX]; /* NULL: not known */
+	const char *failure;		    /* Reason for its last failure; NULL if unknown. */
+	const char *blind_monitor; /* a resource whose monitor always says "running"; or NULL */
+	/* A resource of the running group that a command has stopped, or empty. */
+	char stopped[NAME_SIZE];
+	uint16_t n_stopped;   /* Number of such resources. */
+	uint16_t n_resources; /* Total number of resources. */
+	/* A command has stopped this group, which would otherwise start automatically. */
+	bool stopped_by_command;
+	bool still_runs;	/* The stopped resource may still be running. */
+	const char *stopping;	/* A resource that is being stopped on the group's node, or NULL. */
+	node_mask late_writers; /* nodes that may have queued writes for a reserved disk (E16) */
+};
+
+/* The service that clients get from a group, from best to worst. */
+enum group_service {
+	SERVICE_OFF, /* The group is not supposed to run. */
+	SERVICE_ELSEWHERE,
+	SERVICE_ONLINE,
+	SERVICE_PARTLY,
+	SERVICE_FULL,
+	SERVICE_STOPPED,
+	SERVICE_ANSWERED,
+	SERVICE_STARTING,
+	SERVICE_UNREACHED,
+	SERVICE_UNKNOWN,
+	SERVICE_DOWN,
+	SERVICE_COUNT_
+};
+
+struct health_monitor {
+	char name[NAME_SIZE];
+	bool critical;
+	uint8_t gate;	/* enum location_constraint */
+	uint16_t group; /* The monitor's group, or UINT16_MAX. */
+	node_mask in_error, suspended, failing;
+};
+
+struct health_volume {
+	struct core_volume_info;
+	char name[NAME_SIZE];
+	node_mask replicas; /* Nodes that have a replica. */
+	uint16_t group;	    /* The group that starts it, or UINT16_MAX. */
+	bool deleted;
+	bool database; /* It is a database, which is evaluated like a volume (docs/design/postgres.md). */
+	uint64_t stale_us; /* Time since a replica was lost; 0 if none was, or if unknown. */
+	uint64_t left_us;  /* Remaining time of the current resync; 0 if unknown. */
+	const char *problem[NODES_MAX]; /* Reason why each replica does not work, or NULL. */
+	uint8_t pair;			/* enum pair_state */
+	const char *site;		/* The site that it is replicated to. */
+	const char *restore_snapshot;	/* The snapshot that is being restored, or NULL. */
+	uint64_t pair_old_us;		/* Lag of the replica at the other site; 0 if unknown. */
+};
+
+struct health_input {
+	struct core_self_info;
+	uint8_t self;
+	bool starting;	     /* the start-up wait is not over */
+	node_mask elsewhere; /* Members of a view that peers report and that excludes this node. */
+	uint16_t port;	     /* UDP port for heartbeats. */
+	uint16_t channel_port; /* TCP port for commands. */
+	const char *key_file;
+	bool store_ok;
+	uint8_t self_mode;		/* enum node_mode */
+	bool suspended;			/* The cluster is in maintenance mode. */
+	bool takeover_fence, fence_tie; /* as configured */
+	/* Arbiters, for two nodes without a third (A1). */
+	bool arbiter; /* At least one arbiter is configured. */
+	/* The other node if this one is waiting for it (A12); otherwise NULL. */
+	const char *awaited;
+	bool arbiter_answers;	 /* At least one arbiter replies. */
+	bool arbiter_is_local;	 /* The arbiter that does not reply is an address of this node. */
+	char arbiter_silent[48]; /* The first arbiter that does not reply, or empty. */
+	/* The best arbiter if it misses too many probes; otherwise empty. */
+	char arbiter_partly[48];
+	unsigned int arbiter_percent; /* Percentage of probes to which that arbiter replies. */
+	struct {
+		uint8_t state;	     /* enum qdisk_state */
+		node_mask holders;   /* Other nodes that may hold its vote. */
+		const char *problem; /* Reason why it is lost; empty if unknown. */
+	} disk;
+	uint16_t ratio; /* Timeout multiplier; 0 and 1 both mean as configured. */
+	uint64_t ratio_left_us;
+	const char *etcd_warning; /* Warning about an impending etcd problem, or NULL. */
+	/*
+	 * This site stays active without etcd because the other site has promised to stay passive.
+	 */
+	bool by_peer_lease;
+	/* This site was active, but now neither etcd nor the other site replies. */
+	bool unconfirmed;
+	/* Another site is or is becoming active, so the site's groups do not run here. */
+	bool passive;
+	uint8_t n_nodes;
+	uint16_t n_groups;
+	uint16_t n_monitors;
+	uint8_t n_volumes;
+	uint8_t pool_used; /* Percentage of this node's thin pool that is in use. */
+	struct health_node nodes[NODES_MAX];
+	struct health_group groups[GROUPS_MAX];
+	struct health_monitor monitors[MONITORS_MAX];
+	struct health_volume volumes[VOLUMES_MAX];
+};
+
+#define HEALTH_TEXT_SIZE   256
+#define HEALTH_REASONS_MAX 16 /* If there are more reasons, the last one gives their number. */
+
+struct health_report {
+	enum health_level level;
+	char text[HEALTH_TEXT_SIZE];
+	size_t n_reasons;
+	char reasons[HEALTH_REASONS_MAX][HEALTH_TEXT_SIZE];
+};
+
+void health_evaluate(const struct health_input *input, struct health_report *ret);
+/* Reports only the reasons that currently block changes. */
+void health_evaluate_blockers(const struct health_input *input, struct health_report *ret);
+const char *health_level_to_string(enum health_level level);
+/*
+ * Formats the reason why a group is not started, as the end of a sentence; "" if it is not blocked.
+ * `other` is the group that it waits for, the host that answers for its floating IP, or NULL.
+ */
+char *health_format_block_reason(enum group_block block, const char *other,
+				 char text[HEALTH_TEXT_SIZE]);
+
+/* Returns true and formats a message if the node has a network problem that is only a warning. */
+bool health_format_network_warning(const struct health_input *facts, uint8_t node,
+				   enum network_problem kind, char ret[HEALTH_TEXT_SIZE]);
+
+/*
+ * Returns the reason why this node cannot use the quorum disk, or NULL if it can or there is none.
+ */
+const char *health_qdisk_problem(const struct health_input *facts);
+
+/* Returns "volume" or "database". */
+const char *health_volume_type_name(const struct health_volume *volume);
+/* Returns true if no node has been chosen yet to provide the database's data. */
+bool health_is_new_database(const struct health_volume *volume);
+/* Returns the state of one replica: "complete", "copying", "old", and so on. */
+const char *health_replica_state_name(const struct health_input *facts,
+				      const struct health_volume *volume, uint8_t node);
+/* Reports the problems of a single volume. */
+void health_check_volume(const struct health_input *facts, const struct health_volume *volume,
+			 struct health_report *verdict);
+
+enum group_service health_classify_group(const struct health_input *facts,
+					 const struct health_group *group);
+const char *health_service_name(enum group_service service);
+/* Returns true if clients get at least partial service. */
+bool health_is_serving(enum group_service service);
+
+/* ---- Shared by the files of the health check ---- */
+
+void health_add_reason(struct health_report *verdict, const char *format, ...)
+	__attribute__((format(printf, 2, 3)));
+/* Raises the level if `level` is more severe than the current one. */
+void health_raise_level(struct health_report *verdict, enum health_level level);
+/* Raises the level and adds a reason. */
+#define health_add_problem(verdict, level, ...) \
+	(health_raise_level(verdict, level), health_add_reason(verdict, __VA_ARGS__))
+/*
+ * health_format_node_names() formats node names as "n1, n2", ending with "..." if they do not fit.
+ */
+#define HEALTH_NAMES_SIZE (HEALTH_TEXT_SIZE / 2)
+char *health_format_node_names(const struct health_input *facts, node_mask nodes,
+			       char text[HEALTH_NAMES_SIZE]);
+/* Reports if this node may not run groups, with the reason. */
+void health_check_quorum(const struct health_input *facts, struct health_report *verdict);
+/* Reports nodes that are not members, are leaving, or have link problems. */
+void health_check_nodes(const struct health_input *facts, struct health_report *verdict);
+/* Reports nodes that do not reach the arbiter, or whose heartbeats are too slow for a lease. */
+void health_check_connectivity(const struct health_input *facts, struct health_report *verdict);
+/* Reports failed or missing paths to shared disks, and other storage problems. */
+void health_check_storage(const struct health_input *facts, struct health_report *verdict);
+void health_check_unresponsive(const struct health_node *node, struct health_report *verdict);
+/* Returns true if there is any sign that the node is powered on, even if it is unreachable. */
+bool health_node_has_power(const struct health_node *node);
+/* Returns true if every node reports that its cluster service is stopped. */
+bool health_all_nodes_stopped(const struct health_input *facts);
+void health_check_all_volumes(const struct health_input *facts, struct health_report *verdict);
+/* Returns true if a volume of the group is being created. */
+bool health_group_awaits_volume(const struct health_input *facts, const struct health_group *group);
+void health_check_fencing(const struct health_input *facts, struct health_report *verdict);
+/* Reports a fence operation that targets the node. */
+void health_check_fence_operation(const struct health_input *facts, const struct health_node *node,
+				  struct health_report *verdict);
+/*
+ * Reports problems with the quorum disk. Returns true if this node cannot use it and would lose
+ * quorum if another node failed.
+ */
+bool health_check_qdisk(const struct health_input *facts, struct health_report *verdict);
+/* Reports what an evenly split cluster is waiting for. */
+void health_check_even_split(const struct health_input *facts, struct health_report *verdict);
+/* Reports a group that cannot start because `node` may still run it. */
+void health_report_may_still_run(const struct health_input *facts, const char *group, uint8_t node,
+				 struct health_report *verdict);
+
+#endif

@@ -1,0 +1,122 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Health checks based on what each node can reach (A22 to A24, L21). */
+#include "agent/report/health.h"
+
+#include "lib/util/parse.h"
+
+#define NOTABLE_LOSS_PERCENT 11
+
+/* The nodes whose reports are current and matter for placement. */
+static node_mask get_reporting_hosts(const struct health_input *f)
+{
+	node_mask nodes = 0;
+
+	for (uint8_t n = 0; n < f->n_nodes; n++)
+		if (f->nodes[n].reachable && f->nodes[n].hosts && !f->nodes[n].removed)
+			nodes |= node_bit(n);
+	return nodes;
+}
+
+static node_mask nodes_with_arbiter_reach(const struct health_input *f, enum arbiter_reach reach)
+{
+	node_mask nodes = 0;
+	unsigned int n;
+
+	node_mask_for_each (n, get_reporting_hosts(f))
+		nodes |= f->nodes[n].connectivity.arbiter == reach ? node_bit(n) : 0;
+	return nodes;
+}
+
+static void check_arbiter_lost(const struct health_input *f, struct health_report *v)
+{
+	node_mask answered = nodes_with_arbiter_reach(f, ARBITER_REACH_GOOD) |
+			     nodes_with_arbiter_reach(f, ARBITER_REACH_UNSTABLE);
+	node_mask lost = nodes_with_arbiter_reach(f, ARBITER_REACH_LOST);
+	char names[HEALTH_NAMES_SIZE], others[HEALTH_NAMES_SIZE];
+
+	if (!lost)
+		return;
+	health_raise_level(v, f->arbiter ? HEALTH_UNPROTECTED : HEALTH_DEGRADED);
+	if (answered)
+		health_add_reason(
+			v,
+			"the arbiter answers %.32s but not %.32s, so clients probably cannot "
+			"reach %.32s either. Check the cable, switch port and firewall there",
+			health_format_node_names(f, answered, others),
+			health_format_node_names(f, lost, names), names);
+	/* Otherwise the report already names the arbiter's address. */
+	else if (!f->arbiter || f->arbiter_answers)
+		health_add_reason(v, "the arbiter does not answer %s. Test it there with ping",
+				  health_format_node_names(f, lost, names));
+}
+
+static void report_unstable_arbiter(const struct health_input *f, uint8_t node,
+				    struct health_report *v)
+{
+	const struct health_node *n = &f->nodes[node];
+
+	if (node == f->self && f->arbiter && *f->arbiter_partly)
+		return; /* reported with the address of the arbiter */
+	if (n->connectivity.loss_percent >= NOTABLE_LOSS_PERCENT)
+		health_add_problem(
+			v, HEALTH_DEGRADED,
+			"node %s loses %u %% of its pings to the arbiter%s. Check its network, "
+			"and the ICMP rate limit of the arbiter",
+			n->name, n->connectivity.loss_percent,
+			f->arbiter ? ", and may be unable to run groups alone" : "");
+	else
+		health_add_problem(
+			v, HEALTH_DEGRADED,
+			"node %s lost the arbiter a moment ago; the connection is not stable yet",
+			n->name);
+}
+
+/* The grants of a starved node are late too, so its votes keep no other lease alive. */
+static bool survives_node_failure(const struct health_input *f)
+{
+	uint32_t votes = 0, most = 0;
+
+	for (const struct health_node *n = f->nodes; n < f->nodes + f->n_nodes; n++) {
+		if (!n->member || n->lacks_lease)
+			continue;
+		votes += n->votes;
+		most = n->votes > most ? n->votes : most;
+	}
+	return 2 * (votes - most) > f->votes_total;
+}
+
+static void check_heartbeat_delay(const struct health_input *f, const struct health_node *n,
+				  struct health_report *v)
+{
+	char delay[DURATION_STRLEN];
+
+	if (n->lacks_lease && !survives_node_failure(f))
+		health_raise_level(v, HEALTH_UNPROTECTED);
+	if (n->connectivity.starved)
+		health_add_problem(
+			v, HEALTH_DEGRADED,
+			"node %s %s: its heartbeats take %s for a round trip. Check whether "
+			"its network link is saturated",
+			n->name,
+			n->lacks_lease ? "cannot get a lease and is given no groups"
+				       : "lost its lease recently",
+			format_time_span(delay, n->connectivity.delay_ms * USEC_PER_MSEC));
+	else if (n->delay_us && !f->nodes[f->self].connectivity.starved)
+		health_add_problem(
+			v, HEALTH_DEGRADED,
+			"heartbeats between %s and %s take %s for a round trip, too long to "
+			"renew a lease reliably. Check the network, or raise detection_time",
+			f->nodes[f->self].name, n->name, format_time_span(delay, n->delay_us));
+}
+
+void health_check_connectivity(const struct health_input *f, struct health_report *v)
+{
+	unsigned int n;
+
+	check_arbiter_lost(f, v);
+	node_mask_for_each (n, nodes_with_arbiter_reach(f, ARBITER_REACH_UNSTABLE))
+		report_unstable_arbiter(f, (uint8_t)n, v);
+	for (n = 0; n < f->n_nodes; n++)
+		if (f->nodes[n].reachable && !f->nodes[n].removed)
+			check_heartbeat_delay(f, &f->nodes[n], v);
+}

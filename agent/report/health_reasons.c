@@ -1,0 +1,50 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Helpers with which all health checks add their reasons. */
+#include "agent/report/health.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+
+/* Reasons are added most important first. */
+void health_add_reason(struct health_report *v, const char *format, ...)
+{
+	size_t at = v->n_reasons++;
+	va_list ap;
+
+	if (at >= HEALTH_REASONS_MAX)
+		return;
+	va_start(ap, format);
+	(void)vsnprintf(v->reasons[at], HEALTH_TEXT_SIZE, format, ap);
+	va_end(ap);
+}
+
+void health_raise_level(struct health_report *v, enum health_level level)
+{
+	static const uint8_t badness[HEALTH_LEVEL_COUNT_] = {
+		[HEALTH_HEALTHY] = 0,
+		[HEALTH_DEGRADED] = 1,
+		[HEALTH_UNPROTECTED] = 2,
+		[HEALTH_DOWN] = 3,
+	};
+
+	if (badness[level] > badness[v->level])
+		v->level = level;
+}
+
+char *health_format_node_names(const struct health_input *f, node_mask nodes,
+			       char text[HEALTH_NAMES_SIZE])
+{
+	size_t at = 0;
+	unsigned int n;
+
+	text[0] = '\0';
+	node_mask_for_each (n, nodes) {
+		if (n >= f->n_nodes || at + NAME_SIZE + 6 > HEALTH_NAMES_SIZE) {
+			(void)snprintf(text + at, HEALTH_NAMES_SIZE - at, ", ...");
+			break;
+		}
+		at += (size_t)snprintf(text + at, HEALTH_NAMES_SIZE - at, "%s%s", at ? ", " : "",
+				       f->nodes[n].name);
+	}
+	return text;
+}

@@ -1,0 +1,72 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Health checks for the paths to shared disks (E20). */
+#include "agent/report/health.h"
+
+#include <stdio.h>
+
+/* The report of an absent node may be out of date. */
+static bool is_report_current(const struct health_input *f, uint8_t node)
+{
+	return f->nodes[node].member || node == f->self;
+}
+
+/*
+ * A path that was removed, or was down when the node booted, is not part of the multipath map. It
+ * shows only by comparison: returns a node that has several paths to the disk, or NULL.
+ */
+static const struct health_node *find_node_with_multipath(const struct health_input *f, uint32_t id)
+{
+	for (uint8_t n = 0; n < f->n_nodes; n++)
+		for (uint8_t i = 0; is_report_current(f, n) && i < f->nodes[n].n_disks; i++)
+			if (f->nodes[n].disks[i].id == id && f->nodes[n].disks[i].total > 1)
+				return &f->nodes[n];
+	return NULL;
+}
+
+/* A failed cable affects all disks alike, so a node gets one reason, which names the worst disk. */
+static void check_disk_paths(const struct health_input *f, const struct health_node *n,
+			     struct health_report *v)
+{
+	const struct disk_paths *worst = NULL;
+	unsigned int count = 0;
+	char more[48] = "";
+
+	for (const struct disk_paths *d = n->disks; d && d < n->disks + n->n_disks; d++) {
+		if (d->working >= d->total &&
+		    !(d->total == 1 && find_node_with_multipath(f, d->id)))
+			continue;
+		count++;
+		if (!worst || d->working < worst->working)
+			worst = d;
+	}
+	if (!worst)
+		return;
+	if (count > 1)
+		(void)snprintf(more, sizeof more, ", and lacks paths to %u more %s", count - 1,
+			       count == 2 ? "disk" : "disks");
+	if (worst->working < worst->total)
+		health_add_problem(
+			v, HEALTH_DEGRADED,
+			"node %s has %u of %u paths to disk %s%s. Check there: multipath -ll",
+			n->name, worst->working, worst->total, worst->name, more);
+	else
+		health_add_problem(
+			v, HEALTH_DEGRADED,
+			"node %s has only one path to disk %s, while %s has several%s. Check "
+			"there: multipath -ll",
+			n->name, worst->name, find_node_with_multipath(f, worst->id)->name, more);
+}
+
+void health_check_storage(const struct health_input *f, struct health_report *v)
+{
+	for (uint8_t i = 0; i < f->n_nodes; i++) {
+		const struct health_node *n = &f->nodes[i];
+
+		if (!is_report_current(f, i))
+			continue;
+		check_disk_paths(f, n, v);
+		if (n->storage_problem && *n->storage_problem)
+			health_add_problem(v, HEALTH_DEGRADED, "node %s: %s", n->name,
+					   n->storage_problem);
+	}
+}

@@ -1,0 +1,362 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * Health checks for replicated volumes: whether their data is safe, and where it is
+ * (docs/design/volumes.md).
+ */
+#include "agent/report/health.h"
+
+#include "lib/util/parse.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#define FULL_PERCENT 90
+
+const char *health_volume_type_name(const struct health_volume *volume)
+{
+	return volume->database ? "database" : "volume";
+}
+
+/* Returns the first word of the CLI commands for this object. */
+static const char *get_cli_command_name(const struct health_volume *volume)
+{
+	return volume->database ? "postgres" : "volume";
+}
+
+/* ---- State of a replica ---- */
+
+const char *health_replica_state_name(const struct health_input *f,
+				      const struct health_volume *volume, uint8_t node)
+{
+	const struct volume_observed *on = &volume->on[node];
+	bool current = node_mask_has(volume->desired.up_to_date, node);
+
+	if (!f->nodes[node].member || f->nodes[node].state == PEER_UNREACHABLE)
+		return current || volume->never_used ? "unknown" : "old";
+	switch ((enum replica_state)on->replica_state) {
+	case REPLICA_CONSISTENT:
+		return current || volume->never_used ? "complete" : "old";
+	case REPLICA_PARTIAL:
+		return "copying";
+	case REPLICA_OUTDATED:
+		return on->percent ? "copying" : "old";
+	case REPLICA_FAILED:
+		return "failed";
+	case REPLICA_SPLIT_BRAIN:
+		return "split";
+	case REPLICA_NONE:
+		return "missing";
+	case REPLICA_UNKNOWN:
+	case REPLICA_STATE_COUNT_:
+	default:
+		return "unknown";
+	}
+}
+
+/* ---- Problems ---- */
+
+static bool can_node_host_groups(const struct health_input *f, uint8_t node)
+{
+	return f->nodes[node].usable && f->nodes[node].hosts;
+}
+
+static node_mask get_split_brain_replicas(const struct health_volume *volume)
+{
+	node_mask split = 0;
+	unsigned int n;
+
+	node_mask_for_each (n, volume->replicas)
+		if (volume->on[n].replica_state == REPLICA_SPLIT_BRAIN)
+			split |= node_bit(n);
+	return split;
+}
+
+/* Formats a text such as "copying, 43 %, 2 min left", to go in parentheses. */
+static void format_resync_progress(const struct health_volume *volume, uint8_t node,
+				   const char *state, char text[HEALTH_NAMES_SIZE])
+{
+	char left[DURATION_STRLEN], percent[16] = "";
+
+	if (volume->on[node].percent)
+		(void)snprintf(percent, sizeof percent, ", %u %%", volume->on[node].percent);
+	(void)snprintf(text, HEALTH_NAMES_SIZE, "%s%s%s%s", state, percent,
+		       volume->left_us && *percent ? ", " : "",
+		       volume->left_us && *percent ? format_time_span(left, volume->left_us) : "");
+	if (volume->left_us && *percent)
+		(void)snprintf(text + strlen(text), HEALTH_NAMES_SIZE - strlen(text), " left");
+}
+
+/* Reports a replica that could not take over. */
+static void check_replica_in_sync(const struct health_input *f, const struct health_volume *volume,
+				  uint8_t node, struct health_report *v)
+{
+	const char *name = f->nodes[node].name, *state = health_replica_state_name(f, volume, node);
+	char how[HEALTH_NAMES_SIZE];
+
+	if (!f->nodes[node].member)
+		return; /* An absent node is reported elsewhere. */
+	if (strcmp(state, "complete") == 0) {
+		/* The standby may be unable to take over. */
+		if (volume->database && volume->problem[node])
+			health_add_problem(v, HEALTH_UNPROTECTED,
+					   "database %s has a problem on %s: %s", volume->name,
+					   name, volume->problem[node]);
+		return;
+	}
+	format_resync_progress(volume, node, state, how);
+	health_add_problem(
+		v, HEALTH_UNPROTECTED,
+		"%s %s has only one complete copy: the copy on %s cannot be used (%s)%s%s",
+		health_volume_type_name(volume), volume->name, name, how,
+		volume->problem[node] ? ": " : "",
+		volume->problem[node] ? volume->problem[node] : "");
+}
+
+/* Reports an available but unusable replica that has the newest data, or may have it. */
+static void report_unusable_newest_data(const struct health_input *f,
+					const struct health_volume *volume, uint8_t node,
+					uint8_t other, struct health_report *v)
+{
+	const char *problem = volume->problem[node];
+	char remedy[2 * NAME_SIZE + 96] = "";
+
+	if (volume->database && volume->on[node].replica_state == REPLICA_OUTDATED) {
+		health_add_problem(
+			v, HEALTH_DOWN,
+			"database %s: the data on %s were replaced, as by a restore. To use "
+			"them: holdfast postgres promote %s %s --accept-data-loss",
+			volume->name, f->nodes[node].name, volume->name, f->nodes[node].name);
+		return;
+	}
+	if (other != NODE_NONE)
+		(void)snprintf(remedy, sizeof remedy,
+			       ". If they are lost for good: holdfast %s promote %s %s "
+			       "--accept-data-loss",
+			       get_cli_command_name(volume), volume->name, f->nodes[other].name);
+	health_add_problem(v, HEALTH_DOWN,
+			   "%s %s: the newest data are on %s and cannot be used%s%s%s",
+			   health_volume_type_name(volume), volume->name, f->nodes[node].name,
+			   problem ? ": " : "", problem ? problem : "", remedy);
+}
+
+/* The remaining node has stale data, so an administrator may have to decide (U5). */
+static void report_stale_replica(const struct health_input *f, const struct health_volume *volume,
+				 node_mask newest, uint8_t node, struct health_report *v)
+{
+	bool half = volume->on[node].replica_state == REPLICA_PARTIAL;
+	char names[HEALTH_NAMES_SIZE], since[DURATION_STRLEN];
+
+	(void)health_format_node_names(f, newest, names);
+	if (half && volume->database) { /* PostgreSQL cannot start on a partial replica. */
+		health_add_problem(
+			v, HEALTH_DOWN,
+			"database %s: the copy on %s is half written. Start %s, or, if it is "
+			"lost for good, restore a backup: man holdfast-postgres",
+			volume->name, f->nodes[node].name, names);
+		return;
+	}
+	health_add_problem(v, HEALTH_DOWN,
+			   "%s %s: the copy on %s %s%s%s, %s %s newer data. Start %s, or, if it is "
+			   "lost for good: holdfast %s promote %s %s --accept-data-loss",
+			   health_volume_type_name(volume), volume->name, f->nodes[node].name,
+			   half			 ? "is half written"
+			   : volume->maybe_stale ? "may be old"
+						 : "is old",
+			   volume->stale_us ? " for " : "",
+			   volume->stale_us ? format_time_span(since, volume->stale_us) : "", names,
+			   volume->maybe_stale ? "may have" : "has", names,
+			   get_cli_command_name(volume), volume->name, f->nodes[node].name);
+}
+
+static void report_no_usable_replica(const struct health_input *f,
+				     const struct health_volume *volume, struct health_report *v)
+{
+	node_mask newest = volume->desired.up_to_date & volume->replicas, available = 0;
+	unsigned int n, broken, other;
+
+	node_mask_for_each (n, volume->replicas)
+		if (can_node_host_groups(f, (uint8_t)n))
+			available |= node_bit(n);
+	if (!newest || volume->maybe_stale)
+		newest = volume->replicas & ~available;
+	if (!newest && volume->maybe_stale) {
+		health_add_problem(
+			v, HEALTH_DOWN,
+			"%s %s: no node remembers which copy is the newest. It is used "
+			"again when its copies %s. To use one as it is: holdfast %s promote %s "
+			"NODE --accept-data-loss",
+			health_volume_type_name(volume), volume->name,
+			volume->database ? "turn out to be the same"
+					 : "have been compared, which they do by themselves",
+			get_cli_command_name(volume), volume->name);
+		return;
+	}
+	broken = node_mask_first(newest & available);
+	other = node_mask_first(available & ~newest);
+	if (newest & available)
+		report_unusable_newest_data(f, volume, (uint8_t)broken,
+					    available & ~newest ? (uint8_t)other : NODE_NONE, v);
+	else if (newest && available)
+		report_stale_replica(f, volume, newest, (uint8_t)other, v);
+}
+
+static void check_site_replication(const struct health_volume *volume, struct health_report *v)
+{
+	static const char *const reasons[PAIR_STATE_COUNT_] = {
+		[PAIR_STATE_PAUSED] = "copying is paused. To continue: holdfast volume resume NAME",
+		[PAIR_STATE_CUT] = "the sites have no connection for it",
+		[PAIR_STATE_SLOW] = "the link cannot take what is written",
+		[PAIR_STATE_TAKEN_OVER] = "it was taken over, and that site has not returned yet",
+		[PAIR_STATE_BROKEN] = "the volume there is not as large",
+	};
+	char old[DURATION_STRLEN];
+
+	if (volume->pair == PAIR_STATE_SPLIT)
+		health_add_problem(
+			v, HEALTH_UNPROTECTED,
+			"volume %s has different data here and at site %s: both were written "
+			"without the other (split brain). Decide which site has the right data, "
+			"and replace the other copy: holdfast volume heal %s --keep SITE",
+			volume->name, volume->site, volume->name);
+	else if (reasons[volume->pair])
+		health_add_problem(
+			v, HEALTH_UNPROTECTED,
+			"volume %s and its copy at another site (%s) are not the same%s%s: %s",
+			volume->name, volume->site, volume->pair_old_us ? " for " : "",
+			volume->pair_old_us ? format_time_span(old, volume->pair_old_us) : "",
+			reasons[volume->pair]);
+}
+
+/* A replica cannot be inspected, so it is unknown which one has the newest data. */
+static bool is_replica_check_failing(const struct health_input *f,
+				     const struct health_volume *volume, uint8_t blocked)
+{
+	unsigned int n;
+
+	if (blocked != GROUP_BLOCK_UNCHECKED)
+		return false;
+	node_mask_for_each (n, volume->replicas)
+		if (can_node_host_groups(f, (uint8_t)n) && volume->problem[n])
+			return true;
+	return false;
+}
+
+/* The volume has never been used, and its replicas do not exist yet. */
+static bool is_being_created(const struct health_volume *volume)
+{
+	unsigned int n;
+
+	node_mask_for_each (n, volume->replicas)
+		if (volume->problem[n])
+			return false;
+	return volume->never_used && !volume->up_to_date && !volume->deleted && !volume->database;
+}
+
+bool health_is_new_database(const struct health_volume *volume)
+{
+	unsigned int n;
+
+	node_mask_for_each (n, volume->replicas)
+		if (volume->on[n].replica_state == REPLICA_CONSISTENT)
+			return false;
+	return volume->database && volume->desired.last_owner == NODE_NONE &&
+	       !volume->desired.report_seq && !volume->desired.request.number;
+}
+
+bool health_group_awaits_volume(const struct health_input *f, const struct health_group *g)
+{
+	for (uint8_t i = 0; g->blocked == GROUP_BLOCK_UNCHECKED && i < f->n_volumes; i++)
+		if (f->volumes[i].group == g - f->groups && is_being_created(&f->volumes[i]))
+			return true;
+	return false;
+}
+
+static void report_volume_creation(const struct health_input *f, const struct health_volume *volume,
+				   struct health_report *v)
+{
+	char names[HEALTH_NAMES_SIZE];
+	node_mask away = 0;
+
+	for (uint8_t n = 0; n < f->n_nodes; n++)
+		away |= f->nodes[n].member ? 0 : volume->replicas & node_bit(n);
+	health_add_problem(v, HEALTH_DEGRADED, "volume %s is being created%s%s", volume->name,
+			   away ? ", which waits for node " : "",
+			   away ? health_format_node_names(f, away, names) : "");
+}
+
+/* Returns false if no further checks apply. The servers of a stopped group report nothing. */
+static bool check_database_initialized(const struct health_volume *volume,
+				       const struct health_group *g, struct health_report *v)
+{
+	if (!g || !g->wanted)
+		return false;
+	if (!health_is_new_database(volume))
+		return true;
+	health_add_problem(
+		v, HEALTH_DOWN,
+		"database %s has no data yet. On the node whose data it is to have: holdfast "
+		"postgres create %s",
+		volume->name, volume->name);
+	return false;
+}
+
+void health_check_volume(const struct health_input *f, const struct health_volume *volume,
+			 struct health_report *v)
+{
+	const struct health_group *g =
+		volume->group < f->n_groups ? &f->groups[volume->group] : NULL;
+	node_mask split = get_split_brain_replicas(volume);
+	char names[HEALTH_NAMES_SIZE];
+	unsigned int n;
+
+	if (!f->quorate || volume->deleted)
+		return;
+	check_site_replication(volume, v);
+	if (volume->restore_snapshot && g && g->wanted)
+		health_add_problem(
+			v, HEALTH_DOWN,
+			"volume %s is getting the data of snapshot %s back. What uses it "
+			"starts when that is done",
+			volume->name, volume->restore_snapshot);
+	if (volume->frozen)
+		health_add_problem(
+			v, HEALTH_DOWN,
+			"writes to %s %s wait: its other copy was lost a moment ago, and "
+			"the cluster has not agreed yet to continue without it",
+			health_volume_type_name(volume), volume->name);
+	if (split) {
+		health_add_problem(
+			v, HEALTH_UNPROTECTED,
+			"the copies of volume %s differ, as %s says: each was written "
+			"without the other (split brain). Decide which node has the right "
+			"data, and replace the other copy: holdfast volume heal %s --keep NODE",
+			volume->name, health_format_node_names(f, split, names), volume->name);
+		return;
+	}
+	if (volume->database && !check_database_initialized(volume, g, v))
+		return;
+	if (g && health_group_awaits_volume(f, g)) {
+		report_volume_creation(f, volume, v);
+		return;
+	}
+	if (g && !volume->up_to_date &&
+	    (g->blocked == GROUP_BLOCK_DATA || is_replica_check_failing(f, volume, g->blocked))) {
+		report_no_usable_replica(f, volume, v);
+		return;
+	}
+	node_mask_for_each (n, volume->replicas)
+		check_replica_in_sync(f, volume, (uint8_t)n, v);
+}
+
+void health_check_all_volumes(const struct health_input *f, struct health_report *v)
+{
+	if (f->pool_used >= FULL_PERCENT)
+		health_add_problem(
+			v, HEALTH_UNPROTECTED,
+			"the thin pool of volumes on this node is %u %% full. When it is "
+			"full, the copies here fail. Enlarge it with lvextend, or remove "
+			"snapshots: holdfast volume snapshot NAME SNAPSHOT --delete",
+			f->pool_used);
+	for (uint8_t i = 0; i < f->n_volumes; i++)
+		health_check_volume(f, &f->volumes[i], v);
+}

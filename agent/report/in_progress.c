@@ -1,0 +1,148 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Determines, for the manager, whether groups, resources and nodes are in transition. */
+#include "agent/report/command.h"
+
+bool is_resource_stopped_by_admin(const struct config *config, const struct core *core, uint16_t i,
+				  ha_time now)
+{
+	const struct resource_config *resources = config->resources;
+	struct core_group_info info;
+	uint16_t bit = 0; /* Index within its group; resources are sorted by group. */
+
+	while (bit < i && resources[i - bit - 1].group == resources[i].group)
+		bit++;
+	core_get_group_info(core, resources[i].group, now, &info);
+	return (info.desired.stopped[bit / 8] & 1U << bit % 8) != 0;
+}
+
+bool group_has_failed_for_good(const struct core_group_info *info)
+{
+	return info->failed || (info->state == GROUP_OFFLINE &&
+				group_block_is_error((enum group_block)info->blocked));
+}
+
+/* A node that is reachable but in no view counts as starting. */
+bool node_is_starting_or_stopping(const struct core_peer_info *info)
+{
+	bool starting = info->phase == NODE_MODE_STARTING,
+	     stopping = info->phase == NODE_MODE_STOPPING;
+
+	return (starting || stopping) && (info->phase != info->mode || info->state == PEER_MEMBER ||
+					  info->state == PEER_REACHABLE);
+}
+
+/* ---- Operations in progress ---- */
+
+/* The group will not change until an administrator intervenes. */
+static bool group_needs_admin(const struct core_group_info *group)
+{
+	return group_has_failed_for_good(group) || group->state == GROUP_STOP_FAILED;
+}
+
+/* Without quorum or in maintenance mode, the core rejects the command with a more useful reason. */
+static bool can_cluster_act(const struct core *core, ha_time now)
+{
+	struct core_cluster_info cluster;
+	struct core_self_info self;
+
+	core_get_self_info(core, now, &self);
+	core_get_cluster_info(core, now, &cluster);
+	return self.quorate && cluster.desired.mode != CLUSTER_SUSPENDED;
+}
+
+/* The last report of an unreachable node is out of date. */
+static bool is_group_state_known(const struct core *core, const struct core_group_info *group,
+				 ha_time now)
+{
+	struct core_self_info self;
+	struct core_peer_info peer;
+
+	if (group->state == GROUP_UNKNOWN || group->current == NODE_NONE)
+		return group->state != GROUP_UNKNOWN;
+	core_get_self_info(core, now, &self);
+	core_get_peer_info(core, group->current, now, &peer);
+	return node_mask_has(self.view.members, group->current) && peer.state != PEER_UNREACHABLE;
+}
+
+/*
+ * Returns true if the observed state differs from the desired one. A group that is down without an
+ * owner does not count: apart from the moment in which an owner is chosen, it is waiting for a
+ * node, a down confirmation or an administrator.
+ */
+static bool is_group_in_transition(const struct core_group_info *group)
+{
+	bool up = group->state == GROUP_ONLINE;
+
+	if (group->state == GROUP_STARTING || group->state == GROUP_STOPPING)
+		return true;
+	if (group->desired.target_state != TARGET_ONLINE)
+		return up;
+	return up ? group->desired.owner != group->current : group->desired.owner != NODE_NONE;
+}
+
+static bool is_group_busy(const struct config *config, const struct core *core, uint16_t index,
+			  ha_time now)
+{
+	struct core_group_info group;
+
+	core_get_group_info(core, index, now, &group);
+	/* A group that waits for another is busy if that one is. */
+	for (uint16_t n = 0; n < config->n_groups && group.waits_for < config->n_groups &&
+			     !group_needs_admin(&group);
+	     n++)
+		core_get_group_info(core, group.waits_for, now, &group);
+	return group.blocked == GROUP_BLOCK_NONE && !group_needs_admin(&group) &&
+	       is_group_state_known(core, &group, now) && is_group_in_transition(&group);
+}
+
+/* Returns true if this single resource is starting or stopping. */
+static bool is_resource_busy(const struct config *config, const struct core *core,
+			     const struct command *command, ha_time now)
+{
+	enum resource_state state = RESOURCE_OFFLINE;
+	struct core_group_info group;
+
+	core_get_group_info(core, command->group, now, &group);
+	if (group.current != NODE_NONE)
+		state = core_get_resource_state(core, command->object, group.current);
+	return state == RESOURCE_STARTING || state == RESOURCE_STOPPING ||
+	       (state == RESOURCE_ONLINE &&
+		is_resource_stopped_by_admin(config, core, command->object, now));
+}
+
+/*
+ * A node that cannot leave because one of its groups does not stop is not busy; it needs an
+ * administrator.
+ */
+static bool is_node_busy(const struct config *config, const struct core *core, uint8_t node,
+			 ha_time now)
+{
+	struct core_group_info group;
+	struct core_peer_info peer;
+
+	core_get_peer_info(core, node, now, &peer);
+	for (uint16_t g = 0; g < config->n_groups && node_is_starting_or_stopping(&peer); g++) {
+		core_get_group_info(core, g, now, &group);
+		if (group.current == node && group_needs_admin(&group))
+			return false;
+	}
+	return node_is_starting_or_stopping(&peer);
+}
+
+bool command_is_in_progress(const struct config *config, const struct core *core,
+			    const struct command *command, ha_time now)
+{
+	enum request_object_type object = command_object_type(command);
+
+	if (command_concerns_group(command))
+		return can_cluster_act(core, now) &&
+		       (is_group_busy(config, core, command->group, now) ||
+			(object == REQUEST_ON_RESOURCE &&
+			 is_resource_busy(config, core, command, now)));
+	for (uint8_t n = 0; n < config->n_nodes; n++)
+		if ((command_concerns_cluster(command) ||
+		     (object == REQUEST_ON_NODE && n == command->target)) &&
+		    is_node_busy(config, core, n, now))
+			return true;
+	return false;
+}

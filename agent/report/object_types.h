@@ -1,0 +1,16 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_AGENT_REPORT_OBJECT_TYPES_H
+#define HF_AGENT_REPORT_OBJECT_TYPES_H
+
+#include "include/config.h"
+
+/* An object type that clients can refer to by name. */
+struct object_type {
+	/* `error` is the Varlink error for an unknown object; NULL if there is only one object. */
+	const char *name, *error;
+	enum config_section section;
+};
+/* Returns NULL for an unknown type. */
+const struct object_type *object_type_find(const char *name);
+
+#endif

@@ -1,0 +1,1366 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#include "agent/report/timeline_internal.h"
+
+#include "lib/util/parse.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* Maximum time from a cause to its placement. */
+#define LOOK_BACK_US ((int64_t)(600 * USEC_PER_SEC))
+/* Length of the window if there is no end event. */
+#define LOOK_AHEAD_US ((int64_t)(600 * USEC_PER_SEC))
+#define SLACK_US      ((int64_t)(20 * USEC_PER_MSEC)) /* Tolerance for measured clock offsets. */
+
+/* ---- the clocks of the nodes ---- */
+
+/* Within this time, clocks drift apart by less than the delay of replicating an event. */
+#define STEADY_US ((int64_t)(60 * USEC_PER_SEC))
+
+static bool is_from_incarnation(const struct incarnation_clock *incarnation,
+				const struct event_record *r)
+{
+	return incarnation->origin == r->event.origin &&
+	       incarnation->incarnation == r->origin_incarnation;
+}
+
+/* Replication delay adds to the observed lag, so the smallest lag is the most accurate. */
+static void measure_clock_lag(struct timeline_clock *clock, const struct event_record *r)
+{
+	int64_t at = (int64_t)r->event.at.us, lag = r->local_us - at;
+	int64_t wall = (int64_t)r->local_wall_us - (int64_t)clock->anchor->local_wall_us;
+	struct incarnation_clock *incarnation = clock->incarnations;
+	size_t i = 0;
+
+	while (i < clock->n && !(is_from_incarnation(&incarnation[i], r) &&
+				 incarnation[i].local_incarnation == r->local_incarnation))
+		i++;
+	if (i == TIMELINE_INCARNATIONS_MAX)
+		return;
+	if (i == clock->n) {
+		clock->n++;
+		incarnation[i] = (struct incarnation_clock){
+			.origin = r->event.origin,
+			.incarnation = r->origin_incarnation,
+			.local_incarnation = r->local_incarnation,
+			.near_us = at,
+			.lag_us = lag,
+			.shift_us = wall + (int64_t)clock->anchor->event.at.us - at,
+		};
+	}
+	if (lag < incarnation[i].lag_us && llabs(at - incarnation[i].near_us) < STEADY_US)
+		incarnation[i].lag_us = lag;
+}
+
+/* Two clocks can be related if one incarnation of this node has observed both. */
+static void relate_to_anchor_clock(const struct timeline_clock *clock,
+				   struct incarnation_clock *incarnation)
+{
+	for (size_t i = 0; i < clock->n && !incarnation->related; i++) {
+		const struct incarnation_clock *reference = &clock->incarnations[i];
+
+		if (!is_from_incarnation(reference, clock->anchor) ||
+		    reference->local_incarnation != incarnation->local_incarnation)
+			continue;
+		incarnation->shift_us = incarnation->lag_us - reference->lag_us;
+		incarnation->related = true;
+	}
+}
+
+void timeline_clock_init(const struct timeline_source *source, const struct event_record *anchor,
+			 struct timeline_clock *ret)
+{
+	size_t after = (size_t)(anchor - source->records), before = after;
+
+	ret->anchor = anchor;
+	ret->n = 0;
+	while (before > 0 || after < source->n) {
+		if (after < source->n)
+			measure_clock_lag(ret, &source->records[after++]);
+		if (before > 0)
+			measure_clock_lag(ret, &source->records[--before]);
+	}
+	for (size_t i = 0; i < ret->n; i++)
+		relate_to_anchor_clock(ret, &ret->incarnations[i]);
+}
+
+bool timeline_clock_convert(const struct timeline_clock *clock, const struct event_record *record,
+			    int64_t *ret_us)
+{
+	const struct incarnation_clock *best = NULL;
+
+	for (size_t i = 0; i < clock->n && !(best && best->related); i++)
+		if (is_from_incarnation(&clock->incarnations[i], record) &&
+		    (!best || clock->incarnations[i].related))
+			best = &clock->incarnations[i];
+	if (best)
+		*ret_us = (int64_t)record->event.at.us + best->shift_us;
+	return best;
+}
+
+/* ---- Monitors whose recovery affected the group ---- */
+
+/*
+ * Returns the monitor that caused an event of the group, or of all groups on the previous owner;
+ * otherwise UINT16_MAX.
+ */
+static uint64_t get_causing_monitor(const struct timeline_context *s, const struct event *e)
+{
+	if (e->group != s->group && (e->group != UINT16_MAX || e->origin != s->lost))
+		return UINT16_MAX;
+	switch (e->id) { /* Only these actions are caused by a monitor. */
+	case EVENT_MONITOR_RESTART:
+	case EVENT_MONITOR_FAILOVER:
+	case EVENT_RESOURCE_RESTARTING:
+	case EVENT_GROUP_RESTARTING:
+		return e->arg[0];
+	case EVENT_FINAL_ACTION:
+	case EVENT_FINAL_SUPPRESSED:
+	case EVENT_FINAL_IMPOSSIBLE:
+		return e->arg[1];
+	default:
+		return UINT16_MAX;
+	}
+}
+
+bool timeline_is_restart_event(const struct event *e)
+{
+	return e->id == EVENT_MONITOR_RESTART && e->group != UINT16_MAX;
+}
+
+/*
+ * Returns the monitor's next restart or failover on that node, or `record` itself if there was
+ * none.
+ */
+static const struct event_record *find_next_monitor_action(const struct timeline_source *source,
+							   const struct event_record *record)
+{
+	const struct event *e = &record->event;
+
+	for (size_t i = (size_t)(record - source->records); i < source->n; i++) {
+		const struct event_record *r = &source->records[i];
+
+		if (r->event.origin == e->origin && r->event.arg[0] == e->arg[0] &&
+		    (r->event.id == EVENT_MONITOR_RESTART || r->event.id == EVENT_MONITOR_FAILOVER))
+			return r;
+	}
+	return record;
+}
+
+static void find_involved_monitors(struct timeline_context *s)
+{
+	int64_t anchor = (int64_t)s->anchor->event.at.us, at;
+
+	for (size_t i = 0; i < s->source->n; i++) {
+		const struct event_record *r = &s->source->records[i];
+		uint64_t m = get_causing_monitor(s, &r->event);
+
+		if (m >= MONITORS_MAX || !timeline_clock_convert(&s->clock, r, &at) ||
+		    at < anchor - LOOK_BACK_US || at > anchor + LOOK_AHEAD_US)
+			continue;
+		s->monitors[m / 8] |= (uint8_t)(1U << m % 8);
+	}
+}
+
+/* Returns true for an event of an involved monitor on the previous or the new owner. */
+static bool is_involved_monitor_event(const struct timeline_context *s, const struct event *e)
+{
+	uint64_t m = e->arg[0];
+
+	return e->id >= EVENT_MONITOR_NORMAL && e->id <= EVENT_MONITOR_FORGOT && m < MONITORS_MAX &&
+	       (e->origin == s->lost || e->origin == s->owner) &&
+	       (s->monitors[m / 8] & 1U << m % 8) != 0;
+}
+
+static bool is_monitor_problem(const struct event *e)
+{
+	return e->id == EVENT_MONITOR_CAUTION || e->id == EVENT_MONITOR_ERROR ||
+	       e->id == EVENT_MONITOR_FAILING;
+}
+
+/*
+ * Returns the time of the involved monitors' first problem between two times on the reference
+ * clock, or `to_us` if there is none.
+ */
+static int64_t find_first_monitor_problem(const struct timeline_context *s, int64_t from_us,
+					  int64_t to_us)
+{
+	int64_t first = to_us, at;
+
+	for (size_t i = 0; i < s->source->n; i++) {
+		const struct event_record *r = &s->source->records[i];
+
+		if (is_monitor_problem(&r->event) && r->event.origin == s->lost &&
+		    is_involved_monitor_event(s, &r->event) &&
+		    timeline_clock_convert(&s->clock, r, &at) && at >= from_us && at < first)
+			first = at;
+	}
+	return first;
+}
+
+/* ---- Choosing the anchor: the latest failover, or the one that an event belongs to ---- */
+
+bool timeline_record_is_newer(const struct event_record *a, const struct event_record *b)
+{
+	return a->event.epoch == b->event.epoch ? a->number > b->number
+						: a->event.epoch > b->event.epoch;
+}
+
+bool timeline_is_placement(const struct event_record *r)
+{
+	return r->event.id == EVENT_GROUP_PLACED && r->event.node != NODE_NONE;
+}
+
+/* Returns true if the group was blocked and has not been placed since. */
+static bool is_group_still_blocked(const struct timeline_source *source,
+				   const struct event_record *blocked)
+{
+	if (blocked->event.id != EVENT_GROUP_BLOCKED)
+		return false;
+	for (size_t i = 0; i < source->n; i++) {
+		const struct event_record *r = &source->records[i];
+
+		if (r->event.group == blocked->event.group &&
+		    (timeline_is_placement(r) || r->event.id == EVENT_GROUP_BLOCKED) &&
+		    timeline_record_is_newer(r, blocked))
+			return false;
+	}
+	return true;
+}
+
+static bool is_client_link_event(const struct event_record *r, uint16_t id)
+{
+	return r->event.id == id && r->event.arg[0] == PREREQ_NO_LINK;
+}
+
+const struct event_record *timeline_find_link_recovery(const struct timeline_source *source,
+						       const struct event_record *record)
+{
+	bool end = is_client_link_event(record, EVENT_GROUP_CLEAR);
+
+	if (end)
+		return record->event.arg[1] ? record : NULL;
+	if (!is_client_link_event(record, EVENT_GROUP_OBSTACLE))
+		return NULL;
+	for (size_t i = 0; i < source->n; i++) {
+		const struct event_record *r = &source->records[i];
+
+		if (r->event.group == record->event.group &&
+		    r->event.origin == record->event.origin &&
+		    r->origin_incarnation == record->origin_incarnation &&
+		    r->origin_number > record->origin_number &&
+		    (r->event.id == EVENT_GROUP_CLEAR || r->event.id == EVENT_GROUP_STOPPING))
+			return is_client_link_event(r, EVENT_GROUP_CLEAR) && r->event.arg[1] ? r
+											     : NULL;
+	}
+	return NULL;
+}
+
+/* ---- The latest failover ---- */
+
+/* A failover ranks highest, then a move, and a first start lowest. */
+static int rank_placement_cause(const struct event_record *r)
+{
+	static const uint8_t above_start[CAUSE_COUNT_] = {
+		[CAUSE_FAILOVER] = 3,	   [CAUSE_FAILURE] = 3, [CAUSE_MONITOR] = 3,
+		[CAUSE_GATE] = 3,	   [CAUSE_LEAVE] = 2,	[CAUSE_CONFLICT] = 2,
+		[CAUSE_FAILBACK] = 2,	   [CAUSE_RESTART] = 2, [CAUSE_COLOCATION] = 2,
+		[CAUSE_LINK] = 3,	   [CAUSE_ADMIN] = 1,	[CAUSE_SITE] = 3,
+		[CAUSE_CONFIG_CHANGE] = 1,
+	};
+	uint64_t cause = r->event.arg[0];
+
+	return 1 + (cause < CAUSE_COUNT_ ? above_start[cause] : 0);
+}
+
+/* Ranks a record as an anchor: 0 means that it is none, and 1 is a group's first start. */
+static int rank_anchor_candidate(const struct timeline_source *source, const struct event_record *r)
+{
+	if (timeline_downtime_cause(source, r) != DOWNTIME_NONE)
+		return timeline_downtime_cause(source, r) == DOWNTIME_STOPPED ? 3 : 4;
+	if (timeline_is_placement(r))
+		return rank_placement_cause(r);
+	if (timeline_is_restart_event(&r->event))
+		return 3;
+	return is_group_still_blocked(source, r) || timeline_find_link_recovery(source, r) == r ? 4
+												: 0;
+}
+
+/*
+ * Returns the latest failover of the group, or of any group for UINT16_MAX. Returns NULL if there
+ * was none.
+ */
+static const struct event_record *find_latest_failover(const struct timeline_source *source,
+						       uint16_t group)
+{
+	const struct event_record *best = NULL;
+	int best_rank = 0;
+
+	for (size_t i = 0; i < source->n; i++) {
+		const struct event_record *r = &source->records[i];
+		int rank;
+
+		if (group != UINT16_MAX && r->event.group != group)
+			continue;
+		rank = rank_anchor_candidate(source, r);
+		if (rank == 0 || rank < best_rank ||
+		    (rank == best_rank && best && !timeline_record_is_newer(r, best)))
+			continue;
+		best = r;
+		best_rank = rank;
+	}
+	return best;
+}
+
+/* ---- The failover that an event belongs to ---- */
+
+/*
+ * Matches a placement of the event's group or, for a node event, one that took a group from that
+ * node.
+ */
+static bool is_related_placement(const struct event_record *placed, const struct event_record *r)
+{
+	if (!timeline_is_placement(placed))
+		return false;
+	if (r->event.group != UINT16_MAX)
+		return placed->event.group == r->event.group;
+	return r->event.node != NODE_NONE && placed->event.arg[1] == r->event.node;
+}
+
+/*
+ * Finds the last placement before the record, or the first after it. It compares times rather than
+ * journal positions, because replicated events arrive late.
+ */
+static const struct event_record *find_nearest_placement(const struct timeline_source *source,
+							 const struct event_record *r, bool before)
+{
+	const struct event_record *best = NULL;
+	struct timeline_clock clock;
+	int64_t best_us = 0, at;
+
+	timeline_clock_init(source, r, &clock);
+	for (size_t i = 0; i < source->n; i++) {
+		const struct event_record *placed = &source->records[i];
+		int64_t us;
+
+		if (!is_related_placement(placed, r) ||
+		    !timeline_clock_convert(&clock, placed, &at))
+			continue;
+		us = at - (int64_t)r->event.at.us;
+		if (before ? us > SLACK_US : us < -SLACK_US)
+			continue;
+		if (!best || (before ? us >= best_us : us < best_us)) {
+			best = placed;
+			best_us = us;
+		}
+	}
+	return best;
+}
+
+/* Returns the placement that the monitor caused, or its restart event. */
+static const struct event_record *find_monitor_recovery(const struct timeline_source *source,
+							const struct event_record *record)
+{
+	const struct event_record *done = find_next_monitor_action(source, record), *placed;
+
+	if (done->event.id != EVENT_MONITOR_RESTART && done->event.id != EVENT_MONITOR_FAILOVER)
+		return record;
+	placed = find_nearest_placement(source, done, false);
+	if (placed && placed->event.arg[0] == CAUSE_MONITOR &&
+	    placed->event.arg[1] == record->event.origin)
+		return placed;
+	return timeline_is_restart_event(&done->event) ? done : record;
+}
+
+/*
+ * Returns the anchor of the timeline that contains the record, or the record itself if there is
+ * none.
+ */
+static const struct event_record *find_anchor_for_event(const struct timeline_source *source,
+							const struct event_record *r)
+{
+	const struct event_record *placed;
+
+	if (is_group_still_blocked(source, r))
+		return r;
+	if (timeline_find_link_recovery(source, r))
+		return timeline_find_link_recovery(source, r);
+	if (r->event.id >= EVENT_MONITOR_NORMAL && r->event.id <= EVENT_MONITOR_FORGOT)
+		return find_monitor_recovery(source, r);
+	placed = r->event.group == UINT16_MAX ? NULL : find_nearest_placement(source, r, true);
+	if (!placed)
+		placed = find_nearest_placement(source, r, false);
+	return placed ? placed : r;
+}
+
+/* ---- The start of the outage, as reported by the previous owner or by its peers ---- */
+
+#define SERVICE_CHANGES_MAX 64
+
+/* A point at which service ended, or resumed after a transient interruption. */
+struct service_change {
+	const struct event_record *record;
+	int64_t at_us;
+	bool ended, transient;
+};
+
+struct service_changes {
+	size_t n;
+	struct service_change mark[SERVICE_CHANGES_MAX];
+};
+
+/* Keeps the list sorted by time; equal times stay in insertion order. */
+static void insert_service_change(struct service_changes *changes, struct service_change change)
+{
+	size_t i = changes->n;
+
+	if (changes->n == SERVICE_CHANGES_MAX)
+		return;
+	changes->n++;
+	for (; i > 0 && changes->mark[i - 1].at_us > change.at_us; i--)
+		changes->mark[i] = changes->mark[i - 1];
+	changes->mark[i] = change;
+}
+
+static bool is_same_incarnation(const struct event_record *a, const struct event_record *b)
+{
+	return a->event.origin == b->event.origin && a->origin_incarnation == b->origin_incarnation;
+}
+
+/* Finds the last time that the group went online before the end of the timeline. */
+static void find_last_group_online(struct timeline_context *s)
+{
+	int64_t end = s->end ? s->end_us : (int64_t)s->anchor->event.at.us, best = INT64_MIN, at;
+
+	for (size_t i = 0; i < s->source->n; i++) {
+		const struct event_record *r = &s->source->records[i];
+
+		if (r->event.id != EVENT_GROUP_ONLINE || r->event.group != s->group ||
+		    r == s->end || !timeline_clock_convert(&s->clock, r, &at) || at >= end ||
+		    at < best)
+			continue;
+		s->served = r;
+		s->served_us = best = at;
+	}
+}
+
+static void add_group_service_change(const struct timeline_context *s, const struct event_record *r,
+				     int64_t at, struct service_changes *changes)
+{
+	const struct event *e = &r->event;
+	bool link = e->arg[0] == PREREQ_NO_LINK;
+
+	switch (e->id) {
+	case EVENT_GROUP_STOPPING:
+	case EVENT_GROUP_OFFLINE:
+	case EVENT_GROUP_FAILED:
+		insert_service_change(changes, (struct service_change){r, at, true, false});
+		break;
+	case EVENT_RESOURCE_LOST:
+		insert_service_change(changes, (struct service_change){r, at, true, true});
+		break;
+	case EVENT_RESOURCE_ONLINE:
+		insert_service_change(changes, (struct service_change){r, at, false, false});
+		break;
+	case EVENT_GROUP_OBSTACLE:
+		if (link)
+			insert_service_change(
+				changes,
+				(struct service_change){r, at - (int64_t)e->arg[1], true, true});
+		break;
+	case EVENT_GROUP_CLEAR:
+		if (link)
+			insert_service_change(changes,
+					      (struct service_change){r, at, false, false});
+		break;
+	default:
+		if (e->id == EVENT_MONITOR_ERROR && is_involved_monitor_event(s, e))
+			insert_service_change(changes, (struct service_change){r, at, true, true});
+	}
+}
+
+/*
+ * Clients are served while the node's kernel still replies. If the kernel has reported that it
+ * blocked the floating IPs, that marks the outage instead of the last heartbeat (Q6).
+ */
+static const struct event_record *find_fips_blocked_event(const struct timeline_context *s)
+{
+	int64_t at;
+
+	for (size_t i = 0; i < s->source->n; i++) {
+		const struct event_record *r = &s->source->records[i];
+
+		if (r->event.id == EVENT_PROOF && r->event.arg[0] == DOWN_FIPS_BLOCKED &&
+		    r->event.node == s->served->event.origin &&
+		    timeline_clock_convert(&s->clock, r, &at) && at > s->served_us &&
+		    at <= (int64_t)s->anchor->event.at.us)
+			return r;
+	}
+	return NULL;
+}
+
+static void collect_service_changes(const struct timeline_context *s, int64_t end,
+				    struct service_changes *changes)
+{
+	const struct event_record *blocked = find_fips_blocked_event(s);
+	int64_t at;
+
+	if (blocked && timeline_clock_convert(&s->clock, blocked, &at))
+		insert_service_change(changes, (struct service_change){blocked, at, true, false});
+	else if (s->unreachable && s->unreachable->event.node == s->served->event.origin)
+		insert_service_change(
+			changes,
+			(struct service_change){
+				s->unreachable,
+				timeline_last_heartbeat_us(&s->unreachable->event) +
+					(int64_t)timeline_failure_offset_us(&s->unreachable->event),
+				true, false});
+	for (size_t i = 0; i < s->source->n; i++) {
+		const struct event_record *r = &s->source->records[i];
+		uint16_t id = r->event.id;
+
+		if (!is_same_incarnation(r, s->served) ||
+		    !timeline_clock_convert(&s->clock, r, &at) || at <= s->served_us || at >= end)
+			continue;
+		if (id == EVENT_LEASE_EXPIRED || id == EVENT_LEASE_REFUSED)
+			insert_service_change(changes, (struct service_change){r, at, true, false});
+		else if (r->event.group == s->group || id == EVENT_MONITOR_ERROR)
+			add_group_service_change(s, r, at, changes);
+	}
+}
+
+static void find_outage_start(struct timeline_context *s)
+{
+	struct service_changes changes = {.n = 0};
+	const struct service_change *ended = NULL;
+
+	find_last_group_online(s);
+	if (!s->served)
+		return;
+	collect_service_changes(s, s->end ? s->end_us : INT64_MAX, &changes);
+	for (size_t i = 0; i < changes.n; i++) {
+		const struct service_change *m = &changes.mark[i];
+
+		if (m->ended && !ended)
+			ended = m;
+		else if (m->ended ? !m->transient : ended && ended->transient)
+			ended = m->ended ? ended : NULL;
+	}
+	if (!ended)
+		return;
+	s->ended = ended->record;
+	s->ended_us = ended->at_us > s->served_us ? ended->at_us : s->served_us;
+}
+
+/* ---- Causes of downtime that involve the whole cluster ---- */
+
+static bool is_record_between(const struct event_record *r, const struct event_record *served,
+			      const struct event_record *placed)
+{
+	return r->number > served->number && r->number < placed->number;
+}
+
+enum downtime_cause timeline_downtime_cause(const struct timeline_source *source,
+					    const struct event_record *placed)
+{
+	const struct event_record *served = NULL;
+	enum downtime_cause cause = DOWNTIME_ALL_NODES_LOST;
+
+	if (!timeline_is_placement(placed) || placed->event.arg[0] != CAUSE_START)
+		return DOWNTIME_NONE;
+	for (size_t i = 0; i < source->n; i++) {
+		const struct event_record *r = &source->records[i];
+
+		if (r->event.id == EVENT_GROUP_ONLINE && r->event.group == placed->event.group &&
+		    r->number < placed->number && r->event.epoch < placed->event.epoch)
+			served = r;
+	}
+	if (!served)
+		return DOWNTIME_NONE;
+	for (size_t i = 0; i < source->n; i++) {
+		const struct event_record *r = &source->records[i];
+
+		if (!is_record_between(r, served, placed))
+			continue;
+		if (r->event.id == EVENT_NODE_LEAVING && r->event.node == served->event.origin)
+			return DOWNTIME_STOPPED;
+		if (is_same_incarnation(r, served) &&
+		    (r->event.id == EVENT_LEASE_EXPIRED || r->event.id == EVENT_LEASE_REFUSED))
+			cause = DOWNTIME_QUORUM_LOST;
+	}
+	return cause;
+}
+
+/* ---- Ordering the steps ---- */
+
+/* If there are too many steps, those in the middle are dropped. */
+static void append_step(struct timeline *x, const struct event_record *record, int64_t at_us,
+			const char *label)
+{
+	const size_t middle = TIMELINE_STEPS_MAX / 2;
+	struct timeline_step *step;
+
+	if (x->n_steps == TIMELINE_STEPS_MAX) {
+		memmove(&x->steps[middle], &x->steps[middle + 1],
+			(TIMELINE_STEPS_MAX - middle - 1) * sizeof *x->steps);
+		x->n_steps--;
+	}
+	step = &x->steps[x->n_steps++];
+	*step = (struct timeline_step){.record = record, .at_us = at_us};
+	(void)snprintf(step->label, sizeof step->label, "%s", label);
+}
+
+/*
+ * Returns true if one node performed `later` in response to another node's `earlier`
+ * (docs/design/protocol.md, V2 to V5 and G1).
+ */
+static bool is_caused_by(const struct event *later, const struct event *earlier)
+{
+	if (later->epoch != earlier->epoch || later->origin == earlier->origin)
+		return false;
+	switch (later->id) {
+	case EVENT_VIEW_ACCEPTED:
+		return earlier->id == EVENT_VIEW_PROPOSED;
+	/* The coordinator installs the view first, once all have accepted it. */
+	case EVENT_VIEW_INSTALLED:
+		return later->node == later->origin ? earlier->id == EVENT_VIEW_ACCEPTED
+						    : earlier->id == EVENT_VIEW_INSTALLED &&
+							      earlier->node == earlier->origin;
+	case EVENT_GROUP_STARTING:
+		return earlier->id == EVENT_GROUP_PLACED && earlier->group == later->group &&
+		       earlier->node == later->origin;
+	default:
+		return false;
+	}
+}
+
+/*
+ * Moves a step that clock measurement errors have placed before its cause. Returns true if it was
+ * moved.
+ */
+static bool enforce_causal_order(struct timeline *x, size_t i)
+{
+	struct timeline_step *step = &x->steps[i];
+	int64_t at = step->at_us;
+
+	for (size_t k = 0; k < x->n_steps; k++) {
+		const struct timeline_step *other = &x->steps[k];
+		bool same_node = k < i && other->record->event.origin == step->record->event.origin;
+
+		if (same_node && other->at_us > at)
+			at = other->at_us;
+		else if (other->at_us >= at && other->at_us - at < SLACK_US &&
+			 is_caused_by(&step->record->event, &other->record->event))
+			at = other->at_us + 1;
+	}
+	if (at == step->at_us)
+		return false;
+	step->at_us = at;
+	return true;
+}
+
+/*
+ * The steps were added in journal order, which preserves each node's own order. Returns the time of
+ * the first step.
+ */
+static int64_t sort_steps_by_time(struct timeline *x)
+{
+	const int rounds = 8; /* More than the longest chain of causes. */
+	bool changed = true;
+	int64_t first;
+
+	for (int round = 0; round < rounds && changed; round++) {
+		changed = false;
+		for (size_t i = 0; i < x->n_steps; i++)
+			changed |= enforce_causal_order(x, i);
+	}
+	for (size_t i = 1; i < x->n_steps; i++) { /* Stable insertion sort. */
+		struct timeline_step step = x->steps[i];
+		size_t k = i;
+
+		for (; k > 0 && x->steps[k - 1].at_us > step.at_us; k--)
+			x->steps[k] = x->steps[k - 1];
+		x->steps[k] = step;
+	}
+	first = x->n_steps ? x->steps[0].at_us : 0;
+	for (size_t i = 0; i < x->n_steps; i++)
+		x->steps[i].at_us -= first;
+	return first;
+}
+
+/* Time for address announcements after the group is online. */
+#define ANNOUNCE_US ((int64_t)USEC_PER_SEC)
+/* Maximum time from a stop on one node to the placement on another. */
+#define HANDOVER_US ((int64_t)USEC_PER_SEC)
+/* Maximum time from a node's isolation to its stopping. */
+#define ISOLATION_US ((int64_t)(60 * USEC_PER_SEC))
+/* Window around an event that belongs to no failover. */
+#define AROUND_US ((int64_t)(2 * USEC_PER_SEC))
+
+/* Index of the record with that number; source->n if there is none. */
+static size_t find_record_index(const struct timeline_source *source, uint64_t number)
+{
+	size_t i = 0;
+
+	while (i < source->n && source->records[i].number != number)
+		i++;
+	return i;
+}
+
+/* ---- Start and end of the timeline ---- */
+
+/* Returns the latest matching record of the anchor's incarnation, up to the anchor. */
+static const struct event_record *find_match_before_anchor(
+	const struct timeline_context *s,
+	bool (*match)(const struct timeline_context *, const struct event_record *))
+{
+	const struct event_record *best = NULL;
+
+	for (size_t i = 0; i < s->source->n; i++) {
+		const struct event_record *r = &s->source->records[i];
+
+		if (is_same_incarnation(r, s->anchor) &&
+		    r->origin_number <= s->anchor->origin_number && match(s, r))
+			best = r;
+	}
+	return best;
+}
+
+/* Like find_match_before_anchor(), but ignores a record that is too old to be related. */
+static const struct event_record *find_recent_match(const struct timeline_context *s,
+						    bool (*match)(const struct timeline_context *,
+								  const struct event_record *))
+{
+	const struct event_record *r = find_match_before_anchor(s, match);
+
+	return r && ha_time_since(s->anchor->event.at, r->event.at) <= (uint64_t)LOOK_BACK_US
+		       ? r
+		       : NULL;
+}
+
+/* Matches events in which the previous owner became unreachable or reachable. */
+static bool is_reachability_event(const struct timeline_context *s, const struct event_record *r)
+{
+	return (r->event.id == EVENT_NODE_SILENT || r->event.id == EVENT_NODE_HEARD) &&
+	       (s->lost == NODE_NONE || r->event.node == s->lost);
+}
+
+/*
+ * There is no time limit, because the node may have been unreachable for hours before its groups
+ * could be taken over.
+ */
+static const struct event_record *find_unreachable_event(const struct timeline_context *s)
+{
+	const struct event_record *r = find_match_before_anchor(s, is_reachability_event);
+
+	return r && r->event.id == EVENT_NODE_SILENT ? r : NULL;
+}
+
+static bool is_old_owner_leaving(const struct timeline_context *s, const struct event_record *r)
+{
+	return r->event.id == EVENT_NODE_LEAVING && r->event.node == s->lost &&
+	       s->lost != NODE_NONE;
+}
+
+static bool is_other_placement(const struct timeline_context *s, const struct event_record *r)
+{
+	return r->event.group == s->group && r->event.id == EVENT_GROUP_PLACED && r != s->anchor;
+}
+
+/*
+ * Returns when the group was last online or placed before the anchor. Events of the new owner at
+ * about the anchor's time count as later.
+ */
+static int64_t find_previous_activity_us(const struct timeline_context *s, int64_t anchor)
+{
+	int64_t previous = anchor - LOOK_BACK_US, at;
+
+	for (size_t i = 0; i < s->source->n; i++) {
+		const struct event_record *r = &s->source->records[i];
+		int64_t slack = is_same_incarnation(r, s->anchor) ? 0 : SLACK_US;
+
+		if (r->event.group == s->group && r != s->anchor &&
+		    (r->event.id == EVENT_GROUP_ONLINE || r->event.id == EVENT_GROUP_PLACED) &&
+		    timeline_clock_convert(&s->clock, r, &at) && at < anchor - slack &&
+		    at > previous)
+			previous = at;
+	}
+	return previous;
+}
+
+/* These events do not explain a placement, or they recur regularly. */
+static bool is_routine_event(uint16_t id)
+{
+	return id == EVENT_REQUEST_RECEIVED || id == EVENT_REQUEST_ANSWERED ||
+	       id == EVENT_GROUP_OBSTACLE || id == EVENT_GROUP_CLEAR || id == EVENT_FIP_ANNOUNCED ||
+	       id == EVENT_RESOURCE_ONLINE;
+}
+
+/* Returns the time of the group's first significant event after `previous`. */
+static int64_t find_first_change_us(const struct timeline_context *s, int64_t previous,
+				    int64_t anchor)
+{
+	int64_t first = anchor, at;
+
+	for (size_t i = 0; i < s->source->n; i++) {
+		const struct event *e = &s->source->records[i].event;
+
+		if (e->group == s->group && !is_routine_event(e->id) &&
+		    timeline_clock_convert(&s->clock, &s->source->records[i], &at) &&
+		    at > previous && at < first)
+			first = at;
+	}
+	return first;
+}
+
+bool timeline_command_was_rejected(const struct timeline_context *s,
+				   const struct event_record *command)
+{
+	for (size_t i = 0; i < s->source->n; i++) {
+		const struct event_record *r = &s->source->records[i];
+
+		if (r->event.id == EVENT_REQUEST_ANSWERED && is_same_incarnation(r, command) &&
+		    r->event.arg[1] == command->event.arg[1])
+			return r->event.arg[2] != REPLY_ACCEPTED;
+	}
+	return false;
+}
+
+/* Returns the time of the command that caused the placement, or `anchor` if it is unknown. */
+static int64_t find_command_time_us(const struct timeline_context *s, int64_t anchor)
+{
+	int64_t newest = INT64_MIN, at;
+
+	for (size_t i = s->source->n; i-- > 0;) {
+		const struct event_record *r = &s->source->records[i];
+
+		if (r->event.group == s->group && r->event.id == EVENT_REQUEST_RECEIVED &&
+		    timeline_clock_convert(&s->clock, r, &at) && at <= anchor + SLACK_US &&
+		    at > newest && !timeline_command_was_rejected(s, r))
+			newest = at;
+	}
+	return newest > INT64_MIN && newest < anchor ? newest : anchor;
+}
+
+/* The group's next placement starts a new timeline. */
+static int64_t find_next_placement_us(const struct timeline_context *s)
+{
+	int64_t next = INT64_MAX, at;
+
+	for (size_t i = 0; i < s->source->n; i++) {
+		const struct event_record *r = &s->source->records[i];
+
+		if (r->event.group == s->group && r->event.id == EVENT_GROUP_PLACED &&
+		    timeline_record_is_newer(r, s->anchor) &&
+		    timeline_clock_convert(&s->clock, r, &at) &&
+		    at > (int64_t)s->anchor->event.at.us && at < next)
+			next = at;
+	}
+	return next;
+}
+
+static void find_end_event(struct timeline_context *s)
+{
+	int64_t placed = (int64_t)s->anchor->event.at.us, at;
+
+	s->end_us = s->next_us;
+
+	for (size_t i = 0; i < s->source->n; i++) {
+		const struct event_record *r = &s->source->records[i];
+
+		if (r->event.group != s->group || r->event.origin != s->owner ||
+		    (r->event.id != EVENT_GROUP_ONLINE && r->event.id != EVENT_GROUP_FAILED))
+			continue;
+		if (!timeline_clock_convert(&s->clock, r, &at) || at < placed - SLACK_US ||
+		    at >= s->end_us)
+			continue;
+		s->end = r;
+		s->end_us = at;
+	}
+}
+
+/* Unreachability that ended before the service did is unrelated to the outage. */
+static bool became_reachable_again(const struct timeline_context *s,
+				   const struct event_record *unreachable)
+{
+	int64_t at;
+
+	for (size_t i = 0; i < s->source->n; i++) {
+		const struct event_record *r = &s->source->records[i];
+
+		if (r->event.id == EVENT_NODE_HEARD && r->event.node == unreachable->event.node &&
+		    is_same_incarnation(r, unreachable) &&
+		    r->origin_number > unreachable->origin_number &&
+		    timeline_clock_convert(&s->clock, r, &at) && at <= s->ended_us)
+			return true;
+	}
+	return false;
+}
+
+/*
+ * Returns when the previous owner lost contact with its peers, according to its own events. If that
+ * is unknown, returns the start of the outage.
+ */
+static int64_t find_isolation_start_us(const struct timeline_context *s)
+{
+	int64_t first = s->ended_us, at;
+
+	for (size_t i = 0; i < s->source->n; i++) {
+		const struct event_record *r = &s->source->records[i];
+
+		if (r->event.id != EVENT_NODE_SILENT || !is_same_incarnation(r, s->served) ||
+		    !timeline_clock_convert(&s->clock, r, &at) || at > s->ended_us + SLACK_US ||
+		    at < s->ended_us - ISOLATION_US || became_reachable_again(s, r))
+			continue;
+		at -= (int64_t)r->event.arg[0];
+		first = at < first ? at : first;
+	}
+	return first;
+}
+
+/*
+ * Finds the latest report that clients could not reach the group on its previous owner, or that
+ * this node lost its disk.
+ */
+static const struct event_record *find_link_or_disk_loss(const struct timeline_context *s)
+{
+	const struct event_record *cut = NULL;
+	int64_t anchor = (int64_t)s->anchor->event.at.us, at;
+
+	for (size_t i = 0; i < s->source->n; i++) {
+		const struct event_record *r = &s->source->records[i];
+
+		if ((is_client_link_event(r, EVENT_GROUP_OBSTACLE) ||
+		     r->event.id == EVENT_STORAGE_HANDOVER) &&
+		    r->event.group == s->group && r->event.origin == s->lost &&
+		    timeline_clock_convert(&s->clock, r, &at) && at <= anchor + SLACK_US &&
+		    at > anchor - LOOK_BACK_US)
+			cut = r;
+	}
+	return cut;
+}
+
+static int64_t get_loss_start_us(const struct timeline_context *s, const struct event_record *cut)
+{
+	int64_t at = 0;
+
+	(void)timeline_clock_convert(&s->clock, cut, &at);
+	return at - (int64_t)cut->event.arg[1];
+}
+
+/* Used if the timeline does not start with an unreachable node. */
+static int64_t find_timeline_start_us(const struct timeline_context *s, int64_t anchor)
+{
+	const struct event *e = &s->anchor->event;
+	uint64_t cause = e->id == EVENT_GROUP_PLACED ? e->arg[0] : (uint64_t)CAUSE_NONE;
+	const struct event_record *placed = find_recent_match(s, is_other_placement), *leaving;
+	int64_t previous = find_previous_activity_us(s, anchor);
+	int64_t low = placed ? (int64_t)placed->event.at.us : anchor - LOOK_BACK_US;
+	/* Include earlier in-place restarts, although the group was online after each. */
+	int64_t trouble = find_first_monitor_problem(s, low, anchor);
+
+	if (trouble < anchor)
+		return trouble;
+	leaving = find_recent_match(s, is_old_owner_leaving);
+	if (cause == CAUSE_LEAVE && leaving)
+		return (int64_t)leaving->event.at.us;
+	if (cause == CAUSE_ADMIN)
+		return find_command_time_us(s, anchor);
+	if (s->cut)
+		return get_loss_start_us(s, s->cut);
+	if (s->ended && (cause == CAUSE_START || cause == CAUSE_FAILOVER))
+		return find_isolation_start_us(s);
+	/* The cause of a loss may be in events that are not about the group. */
+	return cause == CAUSE_NONE || cause == CAUSE_FAILOVER
+		       ? previous + 1
+		       : find_first_change_us(s, previous, anchor);
+}
+
+static void compute_time_window(struct timeline_context *s)
+{
+	int64_t anchor = (int64_t)s->anchor->event.at.us;
+
+	s->from_us = anchor - AROUND_US;
+	s->to_us = anchor + AROUND_US;
+	if (s->group == UINT16_MAX)
+		return;
+	s->from_us = s->unreachable ? timeline_last_heartbeat_us(&s->unreachable->event)
+				    : find_timeline_start_us(s, anchor);
+	if (s->ended && s->ended_us < s->from_us)
+		s->from_us = s->ended_us;
+	s->to_us = s->end ? s->end_us + ANNOUNCE_US : anchor + LOOK_AHEAD_US;
+	if (s->to_us >= s->next_us)
+		s->to_us = s->next_us - 1;
+}
+
+/*
+ * Finds the node that stopped the group just before its placement elsewhere, as in a move by
+ * command.
+ */
+static uint8_t find_previous_owner(const struct timeline_context *s)
+{
+	int64_t placed = (int64_t)s->anchor->event.at.us, at;
+
+	for (size_t i = s->source->n; i-- > 0;) {
+		const struct event_record *r = &s->source->records[i];
+
+		if (r->event.id == EVENT_GROUP_OFFLINE && r->event.group == s->group &&
+		    r->event.origin != s->owner && timeline_clock_convert(&s->clock, r, &at) &&
+		    at <= placed + SLACK_US && at > placed - HANDOVER_US)
+			return r->event.origin;
+	}
+	return NODE_NONE;
+}
+
+static void analyze_placement(struct timeline_context *s)
+{
+	const struct event *e = &s->anchor->event;
+
+	s->owner = e->node;
+	s->lost = e->arg[1] < NODES_MAX ? (uint8_t)e->arg[1] : NODE_NONE;
+	if (s->lost == NODE_NONE)
+		s->lost = find_previous_owner(s);
+	if (e->arg[0] == CAUSE_FAILOVER)
+		s->unreachable = find_unreachable_event(s);
+	if (s->unreachable)
+		s->lost = s->unreachable->event.node;
+	if (e->arg[0] == CAUSE_LINK)
+		s->cut = find_link_or_disk_loss(s);
+	find_end_event(s);
+}
+
+/* The group stays on the same node. */
+static void analyze_restart(struct timeline_context *s)
+{
+	s->owner = s->lost = s->anchor->event.origin;
+	find_end_event(s);
+}
+
+/* The group stayed on its node until clients could reach it again. */
+static void analyze_link_outage(struct timeline_context *s)
+{
+	s->owner = s->lost = s->anchor->event.origin;
+	s->cut = s->end = s->ended = s->anchor;
+	s->end_us = (int64_t)s->anchor->event.at.us;
+	s->ended_us = get_loss_start_us(s, s->cut);
+}
+
+/* The group was unassigned or never assigned. The previous placement identifies its last owner. */
+static void analyze_blocked_group(struct timeline_context *s)
+{
+	const struct event_record *placed = find_recent_match(s, is_other_placement);
+
+	if (placed && placed->event.node != NODE_NONE)
+		s->lost = placed->event.node;
+	else if (placed && placed->event.arg[1] < NODES_MAX)
+		s->lost = (uint8_t)placed->event.arg[1];
+	if (s->lost != NODE_NONE)
+		s->unreachable = find_unreachable_event(s);
+	s->end = s->anchor;
+	s->end_us = (int64_t)s->anchor->event.at.us;
+}
+
+/*
+ * Detects that the new owner's gateway was unreachable when the addresses were announced, and
+ * replied only after the end.
+ */
+static void find_gateway_recovery(struct timeline_context *s)
+{
+	int64_t at;
+
+	if (!s->end || s->owner == NODE_NONE || s->end->event.id == EVENT_GROUP_FAILED)
+		return;
+	for (size_t i = 0; i < s->source->n; i++) {
+		const struct event_record *r = &s->source->records[i];
+
+		if (r->event.id == EVENT_GATEWAY_RECOVERED && r->event.origin == s->owner &&
+		    timeline_clock_convert(&s->clock, r, &at) && at > s->end_us &&
+		    at < s->next_us && at - (int64_t)r->event.arg[0] <= s->end_us + ANNOUNCE_US) {
+			s->gateway = r;
+			s->gateway_us = at;
+			return;
+		}
+	}
+}
+
+static void analyze_anchor(struct timeline_context *s)
+{
+	const struct event *e = &s->anchor->event;
+
+	s->group = UINT16_MAX;
+	s->lost = s->owner = NODE_NONE;
+	timeline_clock_init(s->source, s->anchor, &s->clock);
+	bool link = timeline_find_link_recovery(s->source, s->anchor) == s->anchor;
+	if (e->id == EVENT_GROUP_PLACED || timeline_is_restart_event(e) || link ||
+	    is_group_still_blocked(s->source, s->anchor)) {
+		s->group = e->group;
+		s->next_us = find_next_placement_us(s);
+		if (e->id == EVENT_GROUP_PLACED)
+			analyze_placement(s);
+		else if (timeline_is_restart_event(e))
+			analyze_restart(s);
+		else if (link)
+			analyze_link_outage(s);
+		else
+			analyze_blocked_group(s);
+		if (!link) {
+			find_involved_monitors(s);
+			find_outage_start(s);
+		}
+		find_gateway_recovery(s);
+	}
+	compute_time_window(s);
+}
+
+/* ---- Collecting the steps ---- */
+
+/* Excludes the events of unrelated groups and nodes. */
+static bool belongs_to_timeline(const struct timeline_context *s, const struct event *e)
+{
+	bool seen = e->origin == s->anchor->event.origin;
+
+	if (s->group == UINT16_MAX)
+		return seen;
+	if (e->group == s->group && (e->id == EVENT_GROUP_OBSTACLE || e->id == EVENT_GROUP_CLEAR))
+		return e->node == s->lost || s->anchor->event.id == EVENT_GROUP_BLOCKED;
+	if (e->group != UINT16_MAX)
+		return e->group == s->group;
+	switch (timeline_lookup_event(e->id)->scope) {
+	case SCOPE_ANCHOR:
+		return seen;
+	case SCOPE_ANCHOR_ABOUT_LOST:
+		return seen && e->node == s->lost;
+	case SCOPE_ABOUT_LOST:
+		return e->node == s->lost && s->lost != NODE_NONE;
+	case SCOPE_NEW_OWNER:
+		return seen || e->origin == s->owner;
+	case SCOPE_BOTH_OWNERS:
+		return seen || e->origin == s->owner || e->origin == s->lost;
+	case SCOPE_ALWAYS:
+		return true;
+	case SCOPE_GROUP:
+	case SCOPE_MONITOR:
+	default:
+		return is_involved_monitor_event(s, e);
+	}
+}
+
+static void collect_timeline_steps(const struct timeline_context *s, struct timeline *x)
+{
+	char label[TIMELINE_TEXT_SIZE / 2];
+	int64_t at;
+
+	if (s->unreachable || s->cut) {
+		const char *name = event_resolve_object_name(s->source->names, NAMED_NODE, s->lost);
+
+		(void)snprintf(label, sizeof label, "last %s %s",
+			       s->unreachable				    ? "heartbeat from"
+			       : s->cut->event.id == EVENT_STORAGE_HANDOVER ? "reply of the disk to"
+									    : "link of clients to",
+			       name ? name : "?");
+		append_step(x, s->unreachable ? s->unreachable : s->cut,
+			    s->unreachable ? timeline_last_heartbeat_us(&s->unreachable->event)
+					   : get_loss_start_us(s, s->cut),
+			    label);
+	}
+	for (size_t i = 0; i < s->source->n; i++) {
+		const struct event_record *r = &s->source->records[i];
+
+		if (!belongs_to_timeline(s, &r->event) ||
+		    !timeline_clock_convert(&s->clock, r, &at))
+			continue;
+		if (at < s->from_us || at > s->to_us)
+			continue;
+		/* After the end, only address announcements are included. */
+		if (s->end && at > s->end_us && r != s->end && r->event.id != EVENT_FIP_ANNOUNCED)
+			continue;
+		timeline_format_step_label(s, &r->event, label);
+		append_step(x, r, at, label);
+	}
+	if (s->gateway) {
+		timeline_format_step_label(s, &s->gateway->event, label);
+		append_step(x, s->gateway, s->gateway_us, label);
+	}
+}
+
+/* Returns true for events that show that the group no longer serves clients. */
+static bool is_service_loss_event(const struct timeline_context *s, const struct event *e)
+{
+	/* belongs_to_timeline() has already checked that the monitor is involved. */
+	if (e->id == EVENT_MONITOR_ERROR)
+		return true;
+	return e->group == s->group &&
+	       (e->id == EVENT_GROUP_STOPPING || e->id == EVENT_GROUP_OFFLINE ||
+		e->id == EVENT_GROUP_FAILED || e->id == EVENT_RESOURCE_LOST);
+}
+
+static void compute_outage_bounds(const struct timeline_context *s, int64_t first,
+				  struct timeline *x)
+{
+	x->down_us =
+		s->unreachable ? (int64_t)timeline_failure_offset_us(&s->unreachable->event) : -1;
+	if (s->ended)
+		x->down_us = s->ended_us > first ? s->ended_us - first : 0;
+	x->up_us = -1;
+	for (size_t i = 0; i < x->n_steps; i++) {
+		const struct event_record *r = x->steps[i].record;
+
+		if (x->down_us < 0 && is_service_loss_event(s, &r->event))
+			x->down_us = x->steps[i].at_us;
+		if (s->end && r == s->end &&
+		    (r->event.id == EVENT_GROUP_ONLINE || r->event.id == EVENT_GROUP_CLEAR))
+			x->up_us = x->steps[i].at_us;
+		if (r == s->gateway)
+			x->up_us = x->steps[i].at_us;
+	}
+	if (x->up_us < x->down_us && s->group == UINT16_MAX)
+		x->down_us = -1;
+}
+
+/* `anchor` was selected by find_anchor_for_event() or rank_anchor_candidate(). */
+static void build_timeline_for_anchor(const struct timeline_source *source,
+				      const struct event_record *anchor, struct timeline *ret)
+{
+	struct timeline_context ctx = {.source = source, .anchor = anchor};
+	int64_t first;
+
+	memset(ret, 0, sizeof *ret);
+	analyze_anchor(&ctx);
+	collect_timeline_steps(&ctx, ret);
+	first = sort_steps_by_time(ret);
+	compute_outage_bounds(&ctx, first, ret);
+	timeline_build_summary(&ctx, ret);
+	timeline_format_title(&ctx, ret);
+}
+
+int timeline_build(const struct timeline_source *source, const struct timeline_query *query,
+		   struct timeline *ret)
+{
+	const struct event_record *anchor;
+	size_t at;
+
+	if (query->number) {
+		at = find_record_index(source, query->number);
+		anchor =
+			at < source->n ? find_anchor_for_event(source, &source->records[at]) : NULL;
+	} else {
+		anchor = find_latest_failover(source, query->group);
+	}
+	if (!anchor)
+		return -ENOENT;
+	build_timeline_for_anchor(source, anchor, ret);
+	return 0;
+}
+
+/* ---- The list of timelines ---- */
+
+/* Returns true if the interruption was intended, as with a command or a node that stops. */
+static bool is_planned_interruption(const struct timeline_source *source,
+				    const struct event_record *anchor)
+{
+	uint64_t cause = anchor->event.arg[0];
+
+	if (timeline_downtime_cause(source, anchor) != DOWNTIME_NONE)
+		return timeline_downtime_cause(source, anchor) == DOWNTIME_STOPPED;
+	return timeline_is_placement(anchor) &&
+	       (cause == CAUSE_ADMIN || cause == CAUSE_LEAVE || cause == CAUSE_FAILBACK ||
+		cause == CAUSE_COLOCATION);
+}
+
+static uint64_t get_start_wall_us(const struct timeline *x, const struct event_record *anchor)
+{
+	/* Search backwards, because the first step may use the same record. */
+	for (size_t i = x->n_steps; i-- > 0;)
+		if (x->steps[i].record == anchor &&
+		    (uint64_t)x->steps[i].at_us < anchor->local_wall_us)
+			return anchor->local_wall_us - (uint64_t)x->steps[i].at_us;
+	return anchor->local_wall_us;
+}
+
+static void copy_object_name(const struct timeline_source *source, enum event_name_kind kind,
+			     uint16_t index, char ret[NAME_SIZE])
+{
+	const char *name = event_resolve_object_name(source->names, kind, index);
+
+	(void)snprintf(ret, NAME_SIZE, "%s", name ? name : "?");
+}
+
+static void fill_timeline_summary(const struct timeline_source *source,
+				  const struct event_record *anchor, const struct timeline *x,
+				  struct timeline_summary *row)
+{
+	bool known = x->down_us >= 0 && x->up_us >= x->down_us;
+
+	*row = (struct timeline_summary){.number = anchor->number,
+					 .wall_us = anchor->wall_us,
+					 .began_wall_us = get_start_wall_us(x, anchor),
+					 .took_us = x->up_us,
+					 .outage_us = known ? x->up_us - x->down_us : -1,
+					 .planned = is_planned_interruption(source, anchor)};
+	copy_object_name(source, NAMED_NODE, anchor->event.origin, row->origin);
+	copy_object_name(source, NAMED_GROUP, anchor->event.group, row->group);
+	(void)snprintf(row->title, sizeof row->title, "%s", x->title);
+}
+
+size_t timeline_list_recent(const struct timeline_source *source,
+			    struct timeline_summary rows[TIMELINE_SUMMARIES_MAX])
+{
+	struct timeline *x = malloc(sizeof *x);
+	size_t n = 0;
+
+	for (size_t i = source->n; x && i-- > 0 && n < TIMELINE_SUMMARIES_MAX;) {
+		const struct event_record *anchor = &source->records[i];
+
+		if (rank_anchor_candidate(source, anchor) < 2)
+			continue;
+		build_timeline_for_anchor(source, anchor, x);
+		fill_timeline_summary(source, anchor, x, &rows[n++]);
+	}
+	free(x);
+	return n;
+}
+
+/* ---- Fence operations in progress ---- */
+
+static void record_fence_failure(const struct event_record *r, struct timeline_fence_state *ret)
+{
+	const struct event *e = &r->event;
+	char time[DURATION_STRLEN];
+
+	ret->failed_wall_us = r->local_wall_us;
+	(void)snprintf(ret->failed, sizeof ret->failed, "level %llu, attempt %llu, after %s%s%s",
+		       (unsigned long long)e->arg[0], (unsigned long long)e->arg[1],
+		       format_time_span(time, e->arg[2]), e->text[0] ? ": " : "", e->text);
+}
+
+void timeline_get_fence_state(const struct timeline_source *source, uint8_t node,
+			      struct timeline_fence_state *ret)
+{
+	memset(ret, 0, sizeof *ret);
+	for (size_t i = 0; i < source->n; i++) {
+		const struct event_record *r = &source->records[i];
+
+		if (r->event.node != node)
+			continue;
+		switch (r->event.id) {
+		case EVENT_FENCE_ORDERED:
+		case EVENT_FENCE_DELAYED:
+		case EVENT_FENCE_STARTED:
+			if (!ret->since_wall_us)
+				ret->since_wall_us = r->local_wall_us;
+			break;
+		case EVENT_FENCE_FAILED:
+			record_fence_failure(r, ret);
+			break;
+		case EVENT_FENCE_CONFIRMED:
+		case EVENT_FENCE_CANCELLED:
+		case EVENT_FENCE_BY_PERSON:
+			memset(ret, 0, sizeof *ret);
+			break;
+		default:
+			break;
+		}
+	}
+}

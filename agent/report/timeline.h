@@ -1,0 +1,95 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_AGENT_REPORT_TIMELINE_H
+#define HF_AGENT_REPORT_TIMELINE_H
+
+/*
+ * Reconstructs the timeline of a failover from the event records of all nodes, as a pure function.
+ * Wall clocks do not determine the order. Each node's events keep the order of its journal, and
+ * events of different nodes are ordered by epoch, by causality, and by when this node received
+ * them.
+ */
+
+#include "include/store.h"
+
+#define TIMELINE_STEPS_MAX    96
+#define TIMELINE_EVIDENCE_MAX 6 /* Maximum number of lines in the summary. */
+#define TIMELINE_TEXT_SIZE    256
+
+/* All available records, in ascending order of number. */
+struct timeline_source {
+	/* Translated by event_names_remap_indexes(), so that an index means the same in all. */
+	const struct event_record *records;
+	/* The same records with their original indexes and names. */
+	const struct event_record *originals;
+	size_t n;
+	const struct event_names *names; /* Names for the indexes in `records`. */
+};
+
+/* Returns the record as its origin node reported it. */
+static inline const struct event_record *timeline_original_record(
+	const struct timeline_source *source, const struct event_record *record)
+{
+	return source->originals + (record - source->records);
+}
+
+struct timeline_query {
+	uint16_t group;	 /* UINT16_MAX selects any group. */
+	uint64_t number; /* Selects the timeline around this record; 0 selects the last failover. */
+};
+
+struct timeline_step {
+	const struct event_record *record;
+	int64_t at_us; /* since the first step */
+	char label[TIMELINE_TEXT_SIZE / 2];
+};
+
+struct timeline {
+	char title[TIMELINE_TEXT_SIZE];
+	size_t n_steps;
+	struct timeline_step steps[TIMELINE_STEPS_MAX];
+	size_t n_evidence; /* The most important steps, as sentences. */
+	/* The extra entry tells where the group has been placed since. */
+	char evidence[TIMELINE_EVIDENCE_MAX + 1][TIMELINE_TEXT_SIZE];
+	/*
+	 * Start and end of the outage, relative to the first step; -1 if it did not happen or is
+	 * unknown.
+	 */
+	int64_t down_us, up_us;
+};
+
+/*
+ * Builds a timeline, whose steps point into `records`. Returns -ENOENT if there is no such event or
+ * no failover.
+ */
+_must_check_ int timeline_build(const struct timeline_source *source,
+				const struct timeline_query *query, struct timeline *ret);
+
+#define TIMELINE_SUMMARIES_MAX 100
+
+/* One entry in the list of timelines. */
+struct timeline_summary {
+	uint64_t number;	/* The record number that selects this timeline in a query. */
+	uint64_t wall_us;	/* Together with `origin`, identifies the timeline on all nodes. */
+	uint64_t began_wall_us; /* by the clock of this node */
+	int64_t took_us;	/* Time until the group was online; -1 if it did not come online. */
+	int64_t outage_us;	/* -1: not known */
+	bool planned;		/* The interruption was intended rather than caused by a failure. */
+	char origin[NAME_SIZE], group[NAME_SIZE];
+	char title[TIMELINE_TEXT_SIZE];
+};
+/*
+ * Lists the latest failovers, moves and in-place restarts, newest first, and returns their number.
+ */
+size_t timeline_list_recent(const struct timeline_source *source,
+			    struct timeline_summary rows[TIMELINE_SUMMARIES_MAX]);
+
+/* An unfinished fence operation. Times are by this node's clock. */
+struct timeline_fence_state {
+	uint64_t since_wall_us; /* 0 if the records contain no such operation. */
+	uint64_t failed_wall_us;
+	char failed[TIMELINE_TEXT_SIZE]; /* The latest failure, or empty. */
+};
+void timeline_get_fence_state(const struct timeline_source *source, uint8_t node,
+			      struct timeline_fence_state *ret);
+
+#endif

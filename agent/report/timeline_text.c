@@ -1,0 +1,429 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/* The text of a timeline: its title, the labels of its steps, and its summary. */
+#include "agent/report/timeline_internal.h"
+
+#include "agent/report/event_names.h"
+#include "lib/util/parse.h"
+
+#include <stdio.h>
+#include <string.h>
+
+/* ---- Events that can appear in a timeline, and their labels ---- */
+
+static const struct timeline_event_info events[] = {
+	{EVENT_NODE_SILENT, "node unreachable", SCOPE_ANCHOR_ABOUT_LOST, true},
+	{EVENT_NODE_LATE, "heartbeats late", SCOPE_ANCHOR_ABOUT_LOST, false},
+	{EVENT_NODE_STALLED, "holdfastd not responding, the node runs", SCOPE_ANCHOR_ABOUT_LOST,
+	 true},
+	{EVENT_NODE_RESUMED, "holdfastd responds again", SCOPE_ANCHOR_ABOUT_LOST, false},
+	{EVENT_NODE_STALL_EXPIRED, "stall_timeout over, counts as failed", SCOPE_ANCHOR_ABOUT_LOST,
+	 true},
+	{EVENT_KERNEL_DOWN, "kernel support does not respond", SCOPE_ANCHOR_ABOUT_LOST, false},
+	{EVENT_NODE_RESTARTED, "holdfastd restarted", SCOPE_ANCHOR_ABOUT_LOST, false},
+	{EVENT_LINK_DOWN, "link down", SCOPE_ANCHOR_ABOUT_LOST, false},
+	{EVENT_PROOF, "groups can be taken over", SCOPE_ANCHOR_ABOUT_LOST, true},
+	{EVENT_WAITING_FOR_PROOF, "groups cannot be taken over yet", SCOPE_ANCHOR_ABOUT_LOST,
+	 false},
+
+	{EVENT_NODE_LEAVING, "node is stopping", SCOPE_ABOUT_LOST, true},
+	{EVENT_NODE_LEFT, "node stopped cleanly", SCOPE_ABOUT_LOST, true},
+	{EVENT_NODE_POWER, "node shuts down or reboots", SCOPE_ABOUT_LOST, false},
+	{EVENT_REQUEST_RECEIVED, "command received", SCOPE_ABOUT_LOST, true},
+	{EVENT_FINAL_ACTION, "final action", SCOPE_ABOUT_LOST, true},
+	{EVENT_FINAL_SUPPRESSED, "final action not taken", SCOPE_ABOUT_LOST, false},
+	{EVENT_FINAL_IMPOSSIBLE, "final action not possible", SCOPE_ABOUT_LOST, false},
+	{EVENT_POWER_ACTION, "node is switched off or rebooted", SCOPE_ABOUT_LOST, false},
+	{EVENT_FENCE_ORDERED, "fencing ordered", SCOPE_ABOUT_LOST, true},
+	{EVENT_FENCE_DELAYED, "fencing delayed, so that two nodes do not fence each other",
+	 SCOPE_ABOUT_LOST, false},
+	{EVENT_FENCE_STARTED, "fencing devices told to cut the power", SCOPE_ABOUT_LOST, false},
+	{EVENT_FENCE_CONFIRMED, "confirmed off", SCOPE_ABOUT_LOST, true},
+	{EVENT_FENCE_FAILED, "fencing attempt failed", SCOPE_ABOUT_LOST, true},
+	{EVENT_FENCE_EXHAUSTED, "no fencing device confirmed power off", SCOPE_ABOUT_LOST, true},
+	{EVENT_FENCE_CANCELLED, "fencing ended", SCOPE_ABOUT_LOST, false},
+	{EVENT_FENCE_BY_PERSON, "confirmed off by an administrator", SCOPE_ABOUT_LOST, true},
+	{EVENT_VOTES_WAIVED, "remaining half has quorum", SCOPE_ABOUT_LOST, false},
+
+	{EVENT_VIEW_PROPOSED, "new membership proposed", SCOPE_ANCHOR, false},
+	{EVENT_CLUSTER_SUSPENDED, "maintenance mode began", SCOPE_ANCHOR, true},
+	{EVENT_CLUSTER_RESUMED, "maintenance mode ended", SCOPE_ANCHOR, false},
+	{EVENT_RATIO_SET, "timeouts multiplied", SCOPE_ANCHOR, false},
+	{EVENT_RATIO_ENDED, "timeouts as configured again", SCOPE_ANCHOR, false},
+	{EVENT_VIEW_ACCEPTED, "new membership accepted", SCOPE_NEW_OWNER, false},
+	{EVENT_VIEW_INSTALLED, "new membership in force", SCOPE_NEW_OWNER, false},
+	{EVENT_VIEW_LOST, "no longer a member", SCOPE_BOTH_OWNERS, false},
+	{EVENT_LEASE_EXPIRED, "quorum lost", SCOPE_BOTH_OWNERS, false},
+	{EVENT_LEASE_REFUSED, "stops its groups", SCOPE_BOTH_OWNERS, false},
+	{EVENT_LEASE_KEPT, "holdfastd was paused, its groups kept running", SCOPE_BOTH_OWNERS,
+	 true},
+	{EVENT_DISK_HELD, "vote of the quorum disk won", SCOPE_NEW_OWNER, true},
+	{EVENT_DISK_HOLD_LOST, "vote of the quorum disk lost", SCOPE_BOTH_OWNERS, true},
+	{EVENT_DISK_LOST, "quorum disk not usable", SCOPE_BOTH_OWNERS, false},
+	{EVENT_DISK_SEEN, "node cut off, writes to the quorum disk", SCOPE_ANCHOR_ABOUT_LOST, true},
+	{EVENT_DISK_UNSEEN, "node no longer writes to the quorum disk", SCOPE_ANCHOR_ABOUT_LOST,
+	 false},
+	{EVENT_DISK_ORDERED, "node told through the quorum disk to restart", SCOPE_ABOUT_LOST,
+	 true},
+	{EVENT_DISK_ORDER, "node obeys an order on the quorum disk", SCOPE_ABOUT_LOST, false},
+	{EVENT_ETCD_LOST, "etcd not responding", SCOPE_BOTH_OWNERS, true},
+	{EVENT_SITE_BY_WORD, "active by the word of the other site", SCOPE_BOTH_OWNERS, true},
+	{EVENT_SITE_LEASE_LOST, "not confirmed as the active site", SCOPE_BOTH_OWNERS, true},
+	{EVENT_AGENT_STALLED, "holdfastd got no CPU time", SCOPE_ALWAYS, false},
+	{EVENT_AGENT_STOPPED, "cluster service stopped", SCOPE_ALWAYS, false},
+
+	{EVENT_GROUP_PLACED, "group assigned to a node", SCOPE_GROUP, true},
+	{EVENT_GROUP_STARTING, "group starting", SCOPE_GROUP, false},
+	{EVENT_GROUP_ONLINE, "group online", SCOPE_GROUP, true},
+	{EVENT_GROUP_FAILED, "group failed", SCOPE_GROUP, true},
+	{EVENT_GROUP_STOPPING, "group stopping", SCOPE_GROUP, false},
+	{EVENT_GROUP_OFFLINE, "group stopped", SCOPE_GROUP, true},
+	{EVENT_GROUP_NO_TARGET, "no node can run the group", SCOPE_GROUP, true},
+	{EVENT_GROUP_CONFLICT, "group runs on more than one node", SCOPE_GROUP, true},
+	{EVENT_GROUP_FAILOVER_LIMIT, "failover_limit reached", SCOPE_GROUP, true},
+	{EVENT_GROUP_OBSTACLE, "group cannot run there", SCOPE_GROUP, true},
+	{EVENT_GROUP_CLEAR, "group can run there again", SCOPE_GROUP, false},
+	{EVENT_STORAGE_HANDOVER, "no path to the disk, another node has one", SCOPE_GROUP, true},
+	{EVENT_STORAGE_WAIT, "no path to the disk, waiting", SCOPE_GROUP, false},
+	{EVENT_DISK_IN_USE, "disk in use by others", SCOPE_GROUP, false},
+	{EVENT_DISK_FREE, "disk no longer in use by others", SCOPE_GROUP, false},
+	{EVENT_REQUEST_ANSWERED, "command answered", SCOPE_GROUP, false},
+	{EVENT_GROUP_BLOCKED, "group not started", SCOPE_GROUP, true},
+	{EVENT_GROUP_RETRY_WAIT, "group failed, will be tried again", SCOPE_GROUP, true},
+	{EVENT_GROUP_RETRY, "group tried again", SCOPE_GROUP, true},
+	{EVENT_GROUP_WAITING, "waiting for another group", SCOPE_GROUP, false},
+	{EVENT_GROUP_WAIT_TIMEOUT, "other group not ready in time", SCOPE_GROUP, false},
+	{EVENT_GROUP_RESTARTING, "group restarting", SCOPE_GROUP, false},
+	{EVENT_RESOURCE_STARTING, "resource starting", SCOPE_GROUP, false},
+	{EVENT_RESOURCE_ONLINE, "resource online", SCOPE_GROUP, false},
+	{EVENT_RESOURCE_LOST, "resource stopped by itself", SCOPE_GROUP, true},
+	{EVENT_RESOURCE_STOPPING, "resource stopping", SCOPE_GROUP, false},
+	{EVENT_RESOURCE_OFFLINE, "resource stopped", SCOPE_GROUP, false},
+	{EVENT_RESOURCE_STOP_FAILED, "resource did not stop", SCOPE_GROUP, true},
+	{EVENT_RESOURCE_TIMEOUT, "resource took too long", SCOPE_GROUP, true},
+	{EVENT_RESOURCE_RETRY, "resource tried again", SCOPE_GROUP, false},
+	{EVENT_RESOURCE_START_FAILED, "resource did not start", SCOPE_GROUP, true},
+	{EVENT_RESOURCE_RESTARTING, "resource restarting", SCOPE_GROUP, false},
+	{EVENT_INSTANCE_STARTED, "resource runs, not promoted yet", SCOPE_GROUP, false},
+	{EVENT_INSTANCE_FAILED, "resource failed on one of its nodes", SCOPE_GROUP, false},
+	{EVENT_FIP_ANNOUNCED, "floating IP announced", SCOPE_GROUP, false},
+	{EVENT_GATEWAY_RECOVERED, "gateway answers, announced again", SCOPE_GROUP, true},
+
+	{EVENT_MONITOR_NORMAL, "monitor normal", SCOPE_MONITOR, false},
+	{EVENT_MONITOR_CAUTION, "check failed", SCOPE_MONITOR, false},
+	{EVENT_MONITOR_ERROR, "monitor reports an error", SCOPE_MONITOR, true},
+	{EVENT_MONITOR_STARTED, "monitor started", SCOPE_MONITOR, false},
+	{EVENT_MONITOR_STOPPED, "monitor stopped", SCOPE_MONITOR, false},
+	{EVENT_MONITOR_FAILING, "test failure of monitor", SCOPE_MONITOR, true},
+	{EVENT_MONITOR_RESTART, "restart by monitor", SCOPE_MONITOR, true},
+	{EVENT_MONITOR_FAILOVER, "failover by monitor", SCOPE_MONITOR, true},
+};
+
+const struct timeline_event_info *timeline_lookup_event(uint16_t id)
+{
+	static const struct timeline_event_info none = {0, NULL, SCOPE_MONITOR, false};
+
+	for (size_t i = 0; i < sizeof events / sizeof *events; i++)
+		if (events[i].id == id)
+			return &events[i];
+	return &none;
+}
+
+static const char *get_event_label(const struct event *e)
+{
+	const char *label = timeline_lookup_event(e->id)->label;
+
+	if (label)
+		return label;
+	return event_lookup_info(e->id) ? event_lookup_info(e->id)->name : "event";
+}
+
+/* Appends the monitor's name for monitor events. */
+void timeline_format_step_label(const struct timeline_context *ctx, const struct event *event,
+				char label[TIMELINE_TEXT_SIZE / 2])
+{
+	bool monitor = event->id >= EVENT_MONITOR_NORMAL && event->id <= EVENT_MONITOR_FORGOT;
+	const char *name = monitor ? event_resolve_object_name(ctx->source->names, NAMED_MONITOR,
+							       event->arg[0])
+				   : NULL;
+
+	(void)snprintf(label, TIMELINE_TEXT_SIZE / 2, "%s%s%s", get_event_label(event),
+		       name ? ": " : "", name ? name : "");
+}
+
+/* ---- The summary ---- */
+
+static bool is_summary_event(const struct timeline_context *s, const struct event_record *r)
+{
+	const struct event *e = &r->event;
+
+	return timeline_lookup_event(e->id)->evidence &&
+	       (e->id != EVENT_GROUP_PLACED || e->node != NODE_NONE) &&
+	       (e->id != EVENT_REQUEST_RECEIVED || !timeline_command_was_rejected(s, r));
+}
+
+/* Drops the lines that others imply, then those in the middle. Returns the number left. */
+static size_t shorten_summary(const struct timeline_step *lines[TIMELINE_STEPS_MAX], size_t n)
+{
+	static const uint16_t optional[] = {EVENT_GROUP_OFFLINE, EVENT_GROUP_PLACED, EVENT_PROOF,
+					    EVENT_FENCE_ORDERED};
+	size_t half = TIMELINE_EVIDENCE_MAX / 2;
+
+	for (size_t k = 0; k < sizeof optional / sizeof *optional; k++) {
+		size_t left = 0;
+
+		if (n <= TIMELINE_EVIDENCE_MAX)
+			return n;
+		for (size_t i = 0; i < n; i++)
+			if (lines[i]->record->event.id != optional[k])
+				lines[left++] = lines[i];
+		n = left;
+	}
+	if (n <= TIMELINE_EVIDENCE_MAX)
+		return n;
+	for (size_t i = 0; i < half; i++)
+		lines[half + i] = lines[n - half + i];
+	return TIMELINE_EVIDENCE_MAX;
+}
+
+#define MESSAGE_SIZE (TIMELINE_TEXT_SIZE - DURATION_STRLEN - 8)
+
+static char *format_record_message(const struct timeline_context *s,
+				   const struct event_record *record, char message[MESSAGE_SIZE])
+{
+	const struct event_record *original = timeline_original_record(s->source, record);
+	const struct event_names names = event_names_from_record(original);
+
+	return event_format_message(&original->event, &names, message, MESSAGE_SIZE);
+}
+
+/* The same message from several nodes is shown only once. */
+static bool is_duplicate_message(const struct timeline_context *s,
+				 const struct timeline_step *const *lines, size_t n,
+				 const struct event_record *record)
+{
+	char message[MESSAGE_SIZE], other[MESSAGE_SIZE];
+
+	(void)format_record_message(s, record, message);
+	for (size_t i = 0; i < n; i++)
+		if (lines[i]->record->event.id == record->event.id &&
+		    lines[i]->record->event.origin != record->event.origin &&
+		    strcmp(format_record_message(s, lines[i]->record, other), message) == 0)
+			return true;
+	return false;
+}
+
+static void add_summary_line(const struct timeline_context *s, const struct event_record *record,
+			     int64_t at_us, struct timeline *x)
+{
+	char message[MESSAGE_SIZE], time[DURATION_STRLEN];
+
+	(void)format_record_message(s, record, message);
+	(void)snprintf(x->evidence[x->n_evidence++], TIMELINE_TEXT_SIZE, "after %s, %s",
+		       format_time_span(time, (uint64_t)at_us), message);
+}
+
+/* Adds the group's latest placement since the anchor, as it may have moved back. */
+static void add_later_placement(const struct timeline_context *s, struct timeline *x)
+{
+	const struct event_record *later = s->anchor;
+	int64_t at, first = 0;
+
+	for (size_t i = 0; i < s->source->n; i++) {
+		const struct event_record *r = &s->source->records[i];
+
+		if (r->event.group == s->group && timeline_is_placement(r) &&
+		    timeline_record_is_newer(r, later))
+			later = r;
+	}
+	for (size_t i = 0; i < x->n_steps; i++)
+		if (x->steps[i].record == s->anchor)
+			first = (int64_t)s->anchor->event.at.us - x->steps[i].at_us;
+	if (later != s->anchor && timeline_clock_convert(&s->clock, later, &at) && at > first)
+		add_summary_line(s, later, at - first, x);
+}
+
+void timeline_build_summary(const struct timeline_context *s, struct timeline *x)
+{
+	const struct timeline_step *lines[TIMELINE_STEPS_MAX] = {NULL};
+	size_t n = 0;
+
+	/*
+	 * Skip the "last heartbeat" step, which shares its record with the step that reports the
+	 * loss.
+	 */
+	for (size_t i = s->unreachable || s->cut ? 1 : 0; i < x->n_steps; i++)
+		if (is_summary_event(s, x->steps[i].record) &&
+		    !is_duplicate_message(s, lines, n, x->steps[i].record))
+			lines[n++] = &x->steps[i];
+	n = shorten_summary(lines, n);
+	for (size_t i = 0; i < n && lines[i]; i++)
+		add_summary_line(s, lines[i]->record, lines[i]->at_us, x);
+	if (s->group != UINT16_MAX)
+		add_later_placement(s, x);
+}
+
+/* ---- The title ---- */
+
+/* `from` is the node that the group left, or NULL. */
+static void describe_placement_cause(const struct event *e, const char *from, const char **ret_verb,
+				     char reason[TIMELINE_TEXT_SIZE / 4])
+{
+	static const struct {
+		const char *verb, *why;
+	} texts[CAUSE_COUNT_] = {
+		[CAUSE_NONE] = {"moved", ""},
+		[CAUSE_START] = {"moved", ""},
+		[CAUSE_ADMIN] = {"moved", ": by command"},
+		[CAUSE_FAILOVER] = {"failed over", " was unreachable"},
+		[CAUSE_FAILURE] = {"failed over", ": it failed there"},
+		[CAUSE_LEAVE] = {"moved", " was stopped"},
+		[CAUSE_CONFLICT] = {"moved", ": it ran on more than one node"},
+		[CAUSE_MONITOR] = {"failed over", ": a monitor reported an error"},
+		[CAUSE_FAILBACK] = {"moved", ": failback"},
+		[CAUSE_RESTART] = {"moved", ": restart"},
+		[CAUSE_GATE] = {"moved", ": a gate monitor reported an error"},
+		[CAUSE_COLOCATION] = {"moved", ": it shares its node with another group"},
+		[CAUSE_LINK] = {"failed over", ": clients could not reach it there"},
+		[CAUSE_SITE] = {"moved", ": this site became the active one"},
+		[CAUSE_CONFIG_CHANGE] = {"moved", ": its configuration was changed"},
+	};
+	uint64_t cause = e->arg[0] < CAUSE_COUNT_ ? e->arg[0] : CAUSE_NONE;
+	bool of_node = *texts[cause].why == ' ';
+
+	*ret_verb = from ? texts[cause].verb : "started";
+	(void)snprintf(reason, TIMELINE_TEXT_SIZE / 4, "%s%s%s", of_node ? ": " : "",
+		       of_node ? (from ? from : "its node") : "", texts[cause].why);
+}
+
+/*
+ * Formats the time from the first step to the end, such as " in 380 ms", or "" if there is no end.
+ */
+static const char *format_failover_duration(const struct timeline_context *s,
+					    const struct timeline *x,
+					    char took[DURATION_STRLEN + 24])
+{
+	bool online = s->end && s->end->event.id == EVENT_GROUP_ONLINE;
+	char time[DURATION_STRLEN];
+	int64_t end = 0;
+
+	took[0] = '\0';
+	for (size_t i = 0; i < x->n_steps; i++)
+		if (x->steps[i].record == s->end)
+			end = x->steps[i].at_us;
+	if (s->end)
+		(void)snprintf(took, DURATION_STRLEN + 24, "%s%s",
+			       online ? " in " : ", where it failed after ",
+			       format_time_span(time, (uint64_t)end));
+	return took;
+}
+
+static void format_restart_title(const struct timeline_context *s, const char *group,
+				 const char *took, struct timeline *x)
+{
+	const struct event_names *names = s->source->names;
+	const struct event *e = &s->anchor->event;
+	const char *node = event_resolve_object_name(names, NAMED_NODE, s->owner);
+	const char *monitor = event_resolve_object_name(names, NAMED_MONITOR, e->arg[0]);
+
+	(void)snprintf(x->title, sizeof x->title,
+		       "group %s was restarted on %s%s: monitor %s reported an error", group,
+		       node ? node : "?", took, monitor ? monitor : "?");
+}
+
+/* The group ran on no node and was started again. */
+static void format_downtime_title(enum downtime_cause reason, const char *group, struct timeline *x)
+{
+	static const char *const texts[] = {
+		[DOWNTIME_NONE] = "",
+		[DOWNTIME_QUORUM_LOST] = "quorum was lost",
+		[DOWNTIME_STOPPED] = "the cluster service was stopped",
+		[DOWNTIME_ALL_NODES_LOST] = "holdfastd did not run on any node",
+	};
+	bool known = x->down_us >= 0 && x->up_us >= x->down_us;
+	char time[DURATION_STRLEN];
+
+	(void)snprintf(x->title, sizeof x->title, "group %s was down%s%s: %s", group,
+		       known ? " for " : "",
+		       known ? format_time_span(time, (uint64_t)(x->up_us - x->down_us)) : "",
+		       texts[reason]);
+}
+
+/*
+ * The group stayed in place. Only the carrier loss and the gateway's unreachability are known, and
+ * a switch may start forwarding much later.
+ */
+static void format_link_outage_title(const struct timeline_context *s, const char *group,
+				     const char *node, struct timeline *x)
+{
+	uint64_t us = s->anchor->event.arg[1];
+	char time[DURATION_STRLEN];
+
+	if (s->gateway)
+		us += (uint64_t)(s->gateway_us - s->end_us);
+	(void)snprintf(x->title, sizeof x->title,
+		       "clients could not reach group %s on %s for %s %s", group, node ? node : "?",
+		       s->gateway ? "about" : "at least", format_time_span(time, us));
+}
+
+/* Appended to a title whose time ends when the group was online. */
+static void add_gateway_to_title(const struct timeline_context *s, struct timeline *x)
+{
+	size_t n = strlen(x->title);
+	char time[DURATION_STRLEN];
+
+	if (s->gateway)
+		(void)snprintf(x->title + n, sizeof x->title - n, "; the gateway answered %s later",
+			       format_time_span(time, (uint64_t)(s->gateway_us - s->end_us)));
+}
+
+void timeline_format_title(const struct timeline_context *s, struct timeline *x)
+{
+	const struct event_names *names = s->source->names;
+	const struct event *e = &s->anchor->event;
+	const char *group, *from, *to, *verb;
+	char took[DURATION_STRLEN + 24], reason[TIMELINE_TEXT_SIZE / 4];
+
+	if (s->group == UINT16_MAX) {
+		(void)snprintf(x->title, sizeof x->title, "around event %llu (%s)",
+			       (unsigned long long)s->anchor->number, get_event_label(e));
+		return;
+	}
+	group = event_resolve_object_name(names, NAMED_GROUP, s->group);
+	group = group ? group : "?";
+	from = event_resolve_object_name(names, NAMED_NODE, s->lost);
+	to = event_resolve_object_name(names, NAMED_NODE, s->owner);
+	(void)format_failover_duration(s, x, took);
+	if (timeline_is_restart_event(e)) {
+		format_restart_title(s, group, took, x);
+		return;
+	}
+	if (timeline_find_link_recovery(s->source, s->anchor) == s->anchor) {
+		format_link_outage_title(s, group, to, x);
+		return;
+	}
+	if (timeline_downtime_cause(s->source, s->anchor) != DOWNTIME_NONE) {
+		format_downtime_title(timeline_downtime_cause(s->source, s->anchor), group, x);
+		return;
+	}
+	if (e->id == EVENT_GROUP_BLOCKED) {
+		(void)snprintf(x->title, sizeof x->title, "group %s is not started: %s%s%s", group,
+			       group_block_description((enum group_block)e->arg[0]),
+			       from ? ". Before, it ran on " : "", from ? from : "");
+		return;
+	}
+	describe_placement_cause(e, from, &verb, reason);
+	for (size_t i = 0; i < x->n_steps && from; i++)
+		if (x->steps[i].record->event.id == EVENT_NODE_STALL_EXPIRED)
+			(void)snprintf(reason, sizeof reason, ": holdfastd on %s did not respond",
+				       from);
+	if (s->cut && s->cut->event.id == EVENT_STORAGE_HANDOVER)
+		(void)snprintf(reason, sizeof reason, ": its node had no path to its disk");
+	if (from && s->lost == s->owner) { /* No other node could run the group in the meantime. */
+		verb = "started again";
+		from = NULL;
+	}
+	(void)snprintf(x->title, sizeof x->title, "group %s %s%s%s %s %s%s%s", group, verb,
+		       from ? " from " : "", from ? from : "", from ? "to" : "on",
+		       to ? to : "no node", took, reason);
+	add_gateway_to_title(s, x);
+}

@@ -1,0 +1,32 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_AGENT_RESOURCE_ENV_H
+#define HF_AGENT_RESOURCE_ENV_H
+
+/*
+ * Builds vectors of strings: environments ("NAME=value") and argument lists. exec_env_new() creates
+ * the variables common to all programs.
+ */
+
+#include "include/resource.h"
+
+#define EXEC_PATH "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
+
+struct env_builder {
+	char **env;
+	size_t n;
+	bool failed;
+};
+/* Takes ownership of the vector `base`, which may be NULL. */
+struct env_builder env_builder_init(char **base);
+void env_add(struct env_builder *b, const char *format, ...) __attribute__((format(printf, 2, 3)));
+/*
+ * Returns the NULL-terminated vector, to be freed with exec_env_free(). If any step failed, frees
+ * it and returns NULL.
+ */
+char **env_builder_finish(struct env_builder *b);
+
+/* Return the values of CLP_EVENT and CLP_FACTOR. Exported for tests. */
+const char *exec_env_clp_event(uint8_t cause);
+const char *exec_env_clp_factor(const struct exec_context *context);
+
+#endif

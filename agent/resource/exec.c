@@ -1,0 +1,114 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Driver for resources that are started and stopped by configured commands. */
+#include "agent/resource/env.h"
+#include "agent/resource/types.h"
+
+struct exec_priv {
+	char **start, **stop;
+	char **promote, **demote; /* both or none */
+	char *user;		  /* NULL: root */
+	bool watch_processes;
+};
+
+/* clang-format off */
+static const struct config_key keys[] = {
+	{KEY("start", command), PRIV_AT(exec_priv, start), AUX_AT(exec_priv, user),
+	 .min = 1, .max = CONFIG_ARGV_MAX,
+	 .required = true, .help = "program that starts the resource, with arguments"},
+	{KEY("stop", command), PRIV_AT(exec_priv, stop), AUX_AT(exec_priv, user),
+	 .min = 1, .max = CONFIG_ARGV_MAX,
+	 .required = true, .help = "program that stops the resource, with arguments"},
+	RESOURCE_EVERYWHERE,
+	{KEY("promote", command), PRIV_AT(exec_priv, promote), AUX_AT(exec_priv, user),
+	 .min = 1, .max = CONFIG_ARGV_MAX},
+	{KEY("demote", command), PRIV_AT(exec_priv, demote), AUX_AT(exec_priv, user),
+	 .min = 1, .max = CONFIG_ARGV_MAX},
+	{KEY("user", account), PRIV_AT(exec_priv, user)},
+	{KEY("watch_processes", bool), PRIV_AT(exec_priv, watch_processes), .live = true,
+	 .default_value = "true"},
+	RESOURCE_VERIFY_STOP,
+	RESOURCE_TIMEOUT_KEYS(MS(100), HOURS(24), "30m"),
+	{.name = NULL},
+};
+/* clang-format on */
+
+static bool get_required_program(const struct resource_config *r, unsigned int i,
+				 char ret[static RESOURCE_PREREQ_SIZE])
+{
+	const struct exec_priv *priv = r->priv;
+	char *const *const argv[] = {priv->start, priv->stop, priv->promote, priv->demote};
+
+	if (i >= (priv->promote && priv->demote ? 4 : 2))
+		return false;
+	(void)snprintf(ret, RESOURCE_PREREQ_SIZE, "program %s", argv[i][0]);
+	return true;
+}
+
+static void check_exec_config(const struct config *config, uint16_t index,
+			      struct config_report *report)
+{
+	const struct resource_config *r = &config->resources[index];
+	const struct exec_priv *priv = r->priv;
+
+	if (!priv->promote != !priv->demote)
+		config_error(report, CONFIG_RESOURCE, r, "%s is missing: set both or neither",
+			     priv->promote ? "demote" : "promote");
+	else if (priv->promote && !r->everywhere)
+		config_error(report, CONFIG_RESOURCE, r,
+			     "promote is for a resource that runs on all nodes. Set everywhere = "
+			     "true, or remove promote and demote");
+}
+
+static bool is_promotable(const struct resource_config *resource)
+{
+	return ((const struct exec_priv *)resource->priv)->promote;
+}
+
+/* ---- operations ---- */
+
+static int run_configured_command(const struct resource_command *cmd)
+{
+	const struct exec_priv *priv = cmd->priv;
+	struct exec_context context = cmd->context;
+	char *const *const argv[] = {priv->start, priv->stop, priv->promote, priv->demote};
+	struct proc_program program = {.argv = argv[2 * cmd->role_change + cmd->stop],
+				       .user = priv->user};
+	char **env;
+	int r;
+
+	context.user = priv->user;
+	program.env = env = exec_env_new(&context);
+	r = resources_run_program(cmd, &program);
+	(void)exec_env_free(env);
+	return r;
+}
+
+static bool watches_processes(const struct resource_config *resource)
+{
+	return ((const struct exec_priv *)resource->priv)->watch_processes;
+}
+
+static void add_footprint_options(const struct resource_config *resource, const void *,
+				  struct env_builder *options)
+{
+	const struct exec_priv *priv = resource->priv;
+	char *const *command = priv->promote ? priv->promote : priv->start;
+
+	env_add(options, "script=%s", command[0]);
+	for (char *const *arg = command + 1; *arg; arg++)
+		env_add(options, "word=%s", *arg);
+}
+
+const struct resource_type resource_exec = {
+	.name = "exec",
+	.keys = keys,
+	.priv_size = sizeof(struct exec_priv),
+	.check = check_exec_config,
+	.get_prerequisite = get_required_program,
+	.is_promotable = is_promotable,
+	.start_stop = run_configured_command,
+	.error_prefix = {"cannot start a process", "cannot start a process"},
+	.kill = resources_kill_program,
+	.watches_processes = watches_processes,
+	.footprint = add_footprint_options,
+};

@@ -1,0 +1,228 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/* The checks of `holdfast config check` that depend on this machine. They may block. */
+#include "include/ipc/disk.h"
+#include "agent/resource/disk.h"
+#include "agent/resource/disk_timeout.h"
+#include "agent/resource/env.h"
+#include "agent/resource/ocf.h"
+#include "agent/resource/types.h"
+#include "lib/util/file.h"
+#include "lib/util/program.h"
+
+#include <dirent.h>
+
+#define TEST_US		     (10 * USEC_PER_SEC)
+#define CONNECTIONS_CHECK_US (5 * USEC_PER_SEC)
+#define FILE_MAX	     ((size_t)1 << 20)
+/* Advised start_retries: each takes 0.5 s or more, and `ping-int` of DRBD is 10 s by default. */
+#define RETRIES 20
+
+/* ---- disks ---- */
+
+/* Runs holdfast-disk and frees `argv`. Returns true, with the reason, if it reports a failure. */
+static bool run_disk_test_failed(char **argv, char ret_errmsg[static PROC_TEXT_SIZE])
+{
+	char printed[1024];
+	struct proc_output output = {.data = printed, .size = sizeof printed};
+	struct proc_program program = {
+		.argv = argv, .timeout_us = TEST_US, .dies_with_parent = true};
+	struct proc_watch watch = {.result.outcome = PROC_NOT_RUN};
+
+	if (argv) {
+		proc_watch_start(&watch, &program, &output);
+		proc_watch_wait(&watch);
+	}
+	(void)exec_env_free(argv);
+	proc_find_failure_reason(printed, output.n, DISK_REASON, ret_errmsg);
+	return watch.result.outcome == PROC_EXITED && watch.result.code == DISK_FAILED;
+}
+
+/* Tests whether the disks can be reserved, before a failover needs that. */
+static void test_reservation(const struct config *config, const struct resource_config *r,
+			     struct config_report *report)
+{
+	char errmsg[PROC_TEXT_SIZE];
+
+	if (run_disk_test_failed(disk_build_argv(r, "test", config, NULL), errmsg))
+		config_warning(report, CONFIG_RESOURCE, r, "reservation: %s", errmsg);
+}
+
+/* This is here because holdfast-disk also handles the quorum disk. */
+void resource_check_quorum_disk(const struct config *config, bool must_be_there,
+				struct config_report *report)
+{
+	const struct quorum_disk_config *disk = &config->quorum_disk;
+	char path[PATH_MAX], errmsg[PROC_TEXT_SIZE];
+	struct env_builder b;
+
+	/* config_check_quorum_device() reports a missing device. */
+	if (!disk->device || (!must_be_there && access(disk->device, R_OK) < 0) ||
+	    program_find_executable(DISK_PROGRAM, path) < 0)
+		return;
+	b = env_builder_init(NULL);
+	env_add(&b, "%s", path);
+	env_add(&b, "compare");
+	env_add(&b, "device=%s", disk->device);
+	env_add(&b, "cluster=%s", config->cluster_name);
+	env_add(&b, "id=%s", disk->id);
+	if (run_disk_test_failed(env_builder_finish(&b), errmsg))
+		config_report_warning(report, disk->line, "quorum_disk: %s", errmsg);
+}
+
+/*
+ * A file system can be unmounted only after its I/O has completed or timed out. Warns if that can
+ * take longer than stop_timeout.
+ */
+static void check_disk_io_timeout(const struct resource_config *r, struct config_report *report)
+{
+	static const char kind[] = "device ";
+	const struct disk_priv *priv = r->priv;
+	unsigned int stop_s = (unsigned int)(r->stop_timeout_us / USEC_PER_SEC);
+	char file[RESOURCE_PREREQ_SIZE], path[PATH_MAX], time[24] = "for ever";
+	struct disk_io_timeout timeout;
+
+	if (!realpath(r->type->get_prerequisite(r, 0, file) ? file + strlen(kind) : priv->device,
+		      path))
+		return; /* the disk is not attached to this machine */
+	disk_find_io_timeout("/sys", strrchr(path, '/') + 1, &timeout);
+	if (timeout.longest_s <= stop_s)
+		return;
+	if (timeout.longest_s != DISK_TIMEOUT_INFINITE)
+		(void)snprintf(time, sizeof time, "for %u s", (unsigned int)timeout.longest_s);
+	config_warning(report, CONFIG_RESOURCE, r,
+		       "if this node loses the disk, reads and writes wait %s, longer than "
+		       "stop_timeout (%u s). The group could not stop here, and no other node "
+		       "would start it. Raise stop_timeout, or limit the wait: echo %u >%s",
+		       time, stop_s, stop_s / 2 / timeout.tries + 1, timeout.setting);
+}
+
+static void inspect_disks(const struct config *config, struct config_report *report)
+{
+	for (uint16_t i = 0; i < config->n_resources; i++) {
+		const struct resource_config *r = &config->resources[i];
+
+		/* other nodes do not wait for the stop of a file system on a volume (U10) */
+		if (r->type != &resource_disk || disk_is_on_volume(r->priv))
+			continue;
+		check_disk_io_timeout(r, report);
+		if (resource_uses_reservation(r) && geteuid() == 0)
+			test_reservation(config, r, report);
+	}
+}
+
+/* ---- connections ---- */
+
+/* Whether a failover would lose the connections, and why. */
+static bool is_conntrack_sync_broken(char ret_errmsg[static PROC_TEXT_SIZE])
+{
+	char path[PATH_MAX];
+	char *argv[] = {path, "check", NULL};
+	const struct proc_program program = {
+		.argv = argv, .timeout_us = CONNECTIONS_CHECK_US, .dies_with_parent = true};
+	struct proc_output output = {.data = ret_errmsg, .size = PROC_TEXT_SIZE - 1};
+	struct proc_watch watch;
+
+	if (program_find_executable(CONNECTIONS_PROGRAM, path) < 0)
+		return false;
+	proc_watch_start(&watch, &program, &output);
+	proc_watch_wait(&watch);
+	ret_errmsg[output.n] = '\0';
+	ret_errmsg[strcspn(ret_errmsg, "\n")] = '\0';
+	return watch.result.outcome == PROC_EXITED && watch.result.code != 0;
+}
+
+/*
+ * Checks only this node, once. The monitor described in the manual page checks all nodes
+ * continuously.
+ */
+static void inspect_connections(const struct config *config, struct config_report *report)
+{
+	char errmsg[PROC_TEXT_SIZE];
+
+	for (uint16_t i = 0; i < config->n_resources; i++)
+		if (config->resources[i].type == &resource_connections &&
+		    is_conntrack_sync_broken(errmsg))
+			config_warning(report, CONFIG_RESOURCE, &config->resources[i],
+				       "a failover from or to this node would cut all connections: "
+				       "%s",
+				       errmsg);
+}
+
+/* ---- DRBD resources that were set up for Pacemaker and are started by a command ---- */
+
+/* Whether this file mentions crm-fence-peer outside a comment. */
+static bool file_calls_crm_fence_peer(const char *path)
+{
+	_cleanup_free_ char *text = NULL;
+	mode_t mode;
+	size_t n;
+
+	if (file_load(path, FILE_MAX, &text, &n, &mode) < 0)
+		return false;
+	for (const char *at = text; (at = strstr(at, "crm-fence-peer")); at++) {
+		const char *line = at;
+
+		while (line > text && line[-1] != '\n')
+			line--;
+		if (!memchr(line, '#', (size_t)(at - line)))
+			return true;
+	}
+	return false;
+}
+
+static bool runs_drbdadm(const struct resource_config *r)
+{
+	const char suffix[] = "/drbdadm";
+	char need[RESOURCE_PREREQ_SIZE];
+	size_t n;
+
+	if (r->type != &resource_exec || !resource_exec.get_prerequisite(r, 0, need))
+		return false;
+	n = strlen(need);
+	return n >= sizeof suffix && strcmp(need + n - (sizeof suffix - 1), suffix) == 0;
+}
+
+void resource_check_drbd_config(const struct config *config, const char *directory,
+				struct config_report *report)
+{
+	struct dirent **files = NULL;
+	char path[512], found[512] = "";
+	int n = scandir(directory, &files, NULL, alphasort);
+
+	for (int i = 0; i < n; i++) {
+		(void)snprintf(path, sizeof path, "%.200s/%.250s", directory, files[i]->d_name);
+		free(files[i]);
+		if (!found[0] && file_calls_crm_fence_peer(path))
+			(void)snprintf(found, sizeof found, "%s", path);
+	}
+	free(files);
+	for (uint16_t i = 0; i < config->n_resources; i++) {
+		const struct resource_config *r = &config->resources[i];
+
+		if (!runs_drbdadm(r))
+			continue;
+		if (r->start_retries < RETRIES)
+			config_report_warning(
+				report, r->line,
+				"resource \"%s\": DRBD may notice only after 10 s that the other "
+				"node has failed, and refuses to start until then. Add "
+				"start_retries = %d",
+				r->name, RETRIES);
+		if (found[0])
+			config_report_warning(
+				report, r->line,
+				"resource \"%s\": DRBD calls crm-fence-peer when a node is lost "
+				"(%.200s), which fails without Pacemaker. Then DRBD stops all "
+				"writes, and no failover works. Use holdfast-fence-peer instead: "
+				"man holdfast-from-pacemaker. Or use a volume of Holdfast",
+				r->name, found);
+	}
+}
+
+void resource_check_on_machine(const struct config *config, struct config_report *report)
+{
+	resource_check_drbd_config(config, "/etc/drbd.d", report);
+	ocf_check_agents(config, report);
+	inspect_disks(config, report);
+	inspect_connections(config, report);
+}

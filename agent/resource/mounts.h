@@ -1,0 +1,22 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_AGENT_RESOURCE_MOUNTS_H
+#define HF_AGENT_RESOURCE_MOUNTS_H
+
+#include "include/event.h"
+#include "lib/util/cleanup.h"
+
+#include <stdbool.h>
+#include <sys/types.h>
+
+/*
+ * Whether the process can write to a file system that other machines may also have mounted. If so,
+ * `ret` describes it.
+ */
+bool mounts_find_writable_shared(pid_t process, char ret[static EVENT_TEXT_SIZE]);
+/*
+ * The same test for one line of /proc/PID/mountinfo, which is modified in place. *ret_where may be
+ * set to NULL.
+ */
+bool mounts_line_is_shared(char *line, const char **ret_where, const char **ret_type);
+
+#endif

@@ -1,0 +1,100 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_AGENT_RESOURCE_OCF_H
+#define HF_AGENT_RESOURCE_OCF_H
+
+/*
+ * Resources of type ocf: programs that implement the OCF Resource Agent API 1.1. An agent takes one
+ * action as its argument and parameters as OCF_RESKEY_name variables, and reports the outcome in
+ * its exit code. It is run like any other program (include/proc.h).
+ */
+
+#include "include/config.h"
+#include "include/ipc/ocf.h"
+#include "include/resource.h"
+
+#define OCF_ROOT      "/usr/lib/ocf"
+#define OCF_AGENT_DIR OCF_ROOT "/resource.d"
+#define OCF_PATH_SIZE 256
+
+enum ocf_exit {
+	OCF_SUCCESS = 0,
+	OCF_ERR_GENERIC = 1,
+	OCF_ERR_ARGS = 2,
+	OCF_ERR_UNIMPLEMENTED = 3,
+	OCF_ERR_PERM = 4,
+	OCF_ERR_INSTALLED = 5,
+	OCF_ERR_CONFIGURED = 6,
+	OCF_NOT_RUNNING = 7,
+	OCF_RUNNING_PROMOTED = 8,
+	OCF_DEGRADED = 190,
+	OCF_DEGRADED_PROMOTED = 191
+};
+
+/*
+ * Builds the path of the agent "provider:name", which may have the prefix "ocf:". Returns -EINVAL
+ * if the name is malformed or too long.
+ */
+_must_check_ int ocf_agent_path(const char *agent, char ret[static OCF_PATH_SIZE]);
+
+struct ocf_priv {
+	char *agent;	   /* "heartbeat:IPaddr2" */
+	char **parameters; /* "name=value" */
+	char **secrets;	   /* "name=file": the value is the first line of the file */
+	/* For clones only. */
+	bool promotable;
+	uint64_t monitor_interval_us;
+};
+
+/*
+ * Builds the environment for one action by appending to `base`, of which it takes ownership.
+ * `check` describes a recurring monitor. It is NULL for other actions and for a probe, which agents
+ * treat differently. Returns a vector to be freed with exec_env_free(), or NULL if memory is short.
+ */
+char **ocf_env_new(const struct resource_config *resource, uint64_t timeout_us,
+		   const struct resource_check *check, char **base);
+/*
+ * Returns the resource's secrets in the format of struct proc_program. Allocated and freed like the
+ * environment.
+ */
+char **ocf_secrets_new(const struct resource_config *resource);
+
+/* The value of a parameter, which belongs to the configuration; NULL: it is not set. */
+const char *ocf_get_parameter(const struct resource_config *resource, const char *name);
+
+/* One action of an agent, ready to be run. */
+struct ocf_action {
+	char path[OCF_PATH_SIZE], name[16];
+	char *argv[3], **env, **secrets;
+	struct proc_program program;
+};
+/*
+ * Takes ownership of `env`, from ocf_env_new(). Returns 0 or -errno. Call ocf_action_free() even
+ * after a failure.
+ */
+_must_check_ int ocf_action_init(struct ocf_action *action, const struct resource_config *resource,
+				 const char *action_name, char **env);
+void ocf_action_free(struct ocf_action *action);
+
+/* Describes the exit code of an action. Returns NULL if the standard does not define it. */
+const char *ocf_exit_to_string(int code);
+
+/* Describes the exit of an agent. The result may point into `buf` or `end`. */
+const char *ocf_describe_exit(const struct proc_result *end, char buf[static EVENT_TEXT_SIZE]);
+
+/* A known fault of an agent of the provider "heartbeat". */
+struct ocf_fault {
+	const char *agent;
+	const char *versions; /* of resource-agents, in which it was seen */
+	/* Whether the configuration is exposed to it; NULL: every resource with this agent is. */
+	bool (*applies)(const struct config *config, const struct resource_config *resource);
+	const char *effect, *advice;
+};
+/* Ends with an entry whose agent is NULL. */
+extern const struct ocf_fault ocf_faults[];
+/* The check() operation of the type: adds a warning for each fault that applies. */
+void ocf_check_faults(const struct config *config, uint16_t index, struct config_report *report);
+
+/* Part of resource_check_on_machine(). */
+void ocf_check_agents(const struct config *config, struct config_report *report);
+
+#endif

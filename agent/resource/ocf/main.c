@@ -1,0 +1,198 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * holdfast-ocf has three kinds of callers: holdfastd (include/ipc/ocf.h), resource agents, which
+ * call it by the names of Pacemaker's tools, and administrators.
+ */
+#include "agent/resource/ocf/ocf.h"
+
+#include "include/varlink.h"
+#include "lib/util/file.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include <sysexits.h>
+
+/* ---- commands for administrators: holdfast-ocf(8) ---- */
+
+#define USAGE                                                                                  \
+	"Usage: holdfast-ocf [--socket PATH] COMMAND\n"                                        \
+	"  show RESOURCE                        show the values that its agent keeps\n"        \
+	"  promote RESOURCE --accept-data-loss  allow its promotion on this node, though its " \
+	"data may be old\n"                                                                    \
+	"  unban RESOURCE                       let it run on this node again\n"
+
+static int show_attributes(struct ocf *o)
+{
+	int r = attr_sync_gather(o);
+	_cleanup_free_ char *text = NULL;
+	_cleanup_json_ json_t *sorted = NULL;
+	const char *key;
+	json_t *entry;
+
+	if (r < 0 && r != -ESTALE)
+		return r;
+	text = attrs_to_string(json_object_get(o->values, "values"));
+	sorted = text ? json_loads(text, 0, NULL) : NULL;
+	json_object_foreach (sorted, key, entry)
+		if (json_is_string(json_array_get(entry, 2)))
+			(void)printf("%s = %s\n", key, json_string_value(json_array_get(entry, 2)));
+	return r;
+}
+
+/* Records that the administrator allows the promotion of this node in the present view (G78). */
+static int record_admin_override(struct ocf *o, const void *)
+{
+	json_int_t epoch = ocf_view_epoch(OCF_CONTEXT(o));
+	char text[24];
+
+	if (*ocf_promoted_node(OCF_CONTEXT(o)))
+		return ocf_set_error(o, -EBUSY, "it is promoted on %s. Stop its group first",
+				     ocf_promoted_node(OCF_CONTEXT(o)));
+	(void)snprintf(text, sizeof text, "%" JSON_INTEGER_FORMAT, epoch);
+	attrs_set(o->values, PERMANENT_ATTR(o->self, ATTR_OVERRIDE), text, epoch);
+	return 0;
+}
+
+static int force_promotion(struct ocf *o)
+{
+	int r = attr_sync_force_replicate(o, record_admin_override, NULL);
+
+	if (r >= 0)
+		(void)printf("resource %s may be promoted on %s now. If its group has failed "
+			     "meanwhile: holdfast group start %s\n",
+			     o->resource, o->self,
+			     field_get_string(ocf_group_status(OCF_CONTEXT(o)), "name"));
+	return r;
+}
+
+static int unban_local_node(struct ocf *o)
+{
+	return attr_sync_replicate(
+		o, attr_change_set,
+		&(struct attr_setting){{LIFETIME_FOREVER, o->self, ATTR_BANNED}, NULL});
+}
+
+static int run_admin_command(struct ocf *o, int (*command)(struct ocf *o))
+{
+	_cleanup_free_ char *self = NULL;
+
+	if (geteuid() != 0)
+		return ocf_set_error(o, -EPERM, "only root can do this");
+	ocf_refresh_status(o);
+	if (!o->status)
+		return ocf_set_error(o, -EIO, "holdfastd does not answer at %s", o->socket);
+	if (!field_equals(field_find_by_name(o->status, "resources", o->resource), "type", "ocf"))
+		return ocf_set_error(o, -ENOENT, "there is no such resource of type ocf");
+	o->self = self = strdup(field_get_string(o->status, "self"));
+	if (!self)
+		return ocf_set_error(o, -ENOMEM, "no memory");
+	if (command != show_attributes &&
+	    !string_array_contains(field_get_array(ocf_group_status(OCF_CONTEXT(o)), "servers"),
+				   self))
+		return ocf_set_error(o, -EINVAL, "its group does not run on %s", self);
+	o->promotable = true;
+	return command(o);
+}
+
+static int parse_and_run_admin_command(struct ocf *o, int argc, char **argv)
+{
+	int (*command)(struct ocf * o) = NULL;
+
+	if (argc == 2 && strcmp(argv[1], "--help") == 0)
+		return fputs(USAGE, stdout) < 0;
+	if (argc > 2 && strcmp(argv[1], "--socket") == 0) {
+		o->socket = argv[2];
+		argc -= 2;
+		argv += 2;
+	}
+	if (argc == 3)
+		command = strcmp(argv[1], "show") == 0	  ? show_attributes
+			  : strcmp(argv[1], "unban") == 0 ? unban_local_node
+							  : NULL;
+	if (argc == 4 && strcmp(argv[1], "promote") == 0 &&
+	    strcmp(argv[3], "--accept-data-loss") == 0)
+		command = force_promotion;
+	if (!command) {
+		(void)fputs(USAGE, stderr);
+		return EX_USAGE;
+	}
+	o->resource = argv[2];
+	o->state_directory = NULL;
+	if (run_admin_command(o, command) >= 0)
+		return EXIT_SUCCESS;
+	(void)fprintf(stderr, "holdfast-ocf: resource %s: %s\n", o->resource, o->errmsg);
+	return EXIT_FAILURE;
+}
+
+/* ---- entry point ---- */
+
+static json_t *split_at_spaces(const char *text)
+{
+	json_t *words = json_array();
+
+	while (text && *text) {
+		size_t n = strcspn(text, " ");
+
+		if (n)
+			(void)json_array_append_new(words, json_stringn(text, n));
+		text += n + (text[n] == ' ');
+	}
+	return words;
+}
+
+static int merge_attrs_from_stdin(struct ocf *o)
+{
+	_cleanup_free_ char *text = NULL, *all = NULL;
+	_cleanup_json_ json_t *received = NULL;
+	size_t n;
+
+	if (file_read_all(STDIN_FILENO, OCF_VALUES_MAX + 1, &text, &n) >= 0)
+		received = attrs_parse(text, n);
+	if (!received || attr_sync_update_local(o, attr_change_merge, received) < 0) {
+		(void)fprintf(stderr, "%s\n",
+			      received ? o->errmsg : "these are no values of an agent");
+		return EXIT_FAILURE;
+	}
+	all = attrs_to_string(o->values);
+	return !all || file_write_all(STDOUT_FILENO, all, strlen(all)) < 0;
+}
+
+static int dispatch_invocation(struct ocf *o, int argc, char **argv)
+{
+	const char *slash = strrchr(argv[0], '/'), *name = slash ? slash + 1 : argv[0];
+	bool keeps = o->resource && o->state_directory && o->run_directory;
+	int code;
+
+	if (strcmp(name, OCF_ROLES_PROGRAM) != 0) {
+		code = keeps && o->self ? ocf_run_pacemaker_tool(o, name, argc, argv) : -1;
+		if (code < 0)
+			(void)fprintf(stderr, "%s: only for agents that Holdfast runs\n", name);
+		return code < 0 ? EX_USAGE : code;
+	}
+	if (keeps && argc == 2 && strcmp(argv[1], "--keep") == 0)
+		return merge_attrs_from_stdin(o);
+	if (!keeps || !o->self || argc != 4 || strcmp(argv[1], "--step") != 0)
+		return parse_and_run_admin_command(o, argc, argv);
+	o->agent = argv[3];
+	return ocf_run_step(o, argv[2]);
+}
+
+int main(int argc, char **argv)
+{
+	const char *socket = getenv(OCF_ENV_SOCKET), *promotable = getenv(OCF_ENV_PROMOTABLE);
+	struct ocf o = {.resource = getenv(OCF_ENV_RESOURCE),
+			.socket = socket ? socket : VARLINK_SOCKET_PATH,
+			.state_directory = getenv(OCF_ENV_STATE),
+			.run_directory = getenv(OCF_ENV_RUN),
+			.self = getenv(OCF_ENV_NODE),
+			.promotable = promotable && strcmp(promotable, "true") == 0,
+			.nodes = split_at_spaces(getenv(OCF_ENV_NODES))};
+	int code = argc > 0 ? dispatch_invocation(&o, argc, argv) : EX_USAGE;
+
+	json_decref(o.status);
+	json_decref(o.values);
+	json_decref(o.nodes);
+	json_decref(o.step_state);
+	return code;
+}

@@ -1,0 +1,210 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#include "agent/resource/ocf/promotion.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#define SCORE_MAX 1000000 /* the value of INFINITY */
+
+/* ---- the status ---- */
+
+static const json_t *get_resource_status(const struct ocf_context *s)
+{
+	return field_find_by_name(s->status, "resources", s->resource);
+}
+
+json_int_t ocf_view_epoch(const struct ocf_context *s)
+{
+	return field_get_bool(s->status, "lease_valid")
+		       ? field_get_int(field_get_object(s->status, "view"), "epoch")
+		       : 0;
+}
+
+bool ocf_is_member(const struct ocf_context *s, const char *node)
+{
+	return string_array_contains(
+		field_get_array(field_get_object(s->status, "view"), "members"), node);
+}
+
+const json_t *ocf_group_status(const struct ocf_context *s)
+{
+	return field_find_by_name(s->status, "groups",
+				  field_get_string(get_resource_status(s), "group"));
+}
+
+const char *ocf_promoted_node(const struct ocf_context *s)
+{
+	return field_equals(get_resource_status(s), "status", "Online")
+		       ? field_get_string(get_resource_status(s), "current")
+		       : "";
+}
+
+bool ocf_is_demoting(const struct ocf_context *s, const char *node)
+{
+	return field_equals(get_resource_status(s), "status", "Offline Pending") &&
+	       field_equals(get_resource_status(s), "current", node);
+}
+
+bool ocf_is_instance_active(const struct ocf_context *s, const char *node)
+{
+	const json_t *entry = get_resource_status(s);
+	bool has_group = field_equals(entry, "current", node) &&
+			 (field_equals(entry, "status", "Online") ||
+			  field_equals(entry, "status", "Online Pending") ||
+			  field_equals(entry, "status", "Offline Pending"));
+
+	return ocf_is_member(s, node) &&
+	       (has_group || string_array_contains(field_get_array(entry, "standby"), node));
+}
+
+/* ---- are the attributes current? (G72) ---- */
+
+/*
+ * Whether the node has not restarted since the last view with current attributes, and no other view
+ * can have come between. The next epoch does not show that under arbiter quorum: both nodes can
+ * then form a view with that epoch.
+ */
+static bool has_no_intervening_view(const struct ocf_context *s, const json_t *server)
+{
+	const json_t *known = field_get_object(s->values, "known");
+	json_int_t step = ocf_view_epoch(s) - field_get_int(known, "epoch");
+	const json_t *disk = json_object_get(s->status, "disk_epoch");
+	bool by_disk =
+		json_is_integer(disk) && json_integer_value(disk) <= field_get_int(known, "epoch");
+
+	return (step == 0 || (step == 1 && !field_get_bool(s->status, "alone")) || by_disk) &&
+	       field_get_int(field_get_object(known, "lives"), field_get_string(server, "name")) ==
+		       field_get_int(server, "incarnation");
+}
+
+bool ocf_attrs_are_current(const struct ocf_context *s, const json_t *informed)
+{
+	const json_t *incarnations =
+			     field_get_object(field_get_object(s->values, "known"), "lives"),
+		     *server;
+	json_int_t votes = 0, total = 0;
+	bool all = true, last = true, direct = false, any = false;
+
+	field_each (server, s->status, "servers") {
+		const char *name = field_get_string(server, "name");
+		bool member = ocf_is_member(s, name),
+		     knows = member && string_array_contains(informed, name);
+		bool was_there = json_object_get(incarnations, name);
+
+		total += field_get_int(server, "votes");
+		votes += knows ? field_get_int(server, "votes") : 0;
+		all &= member;
+		any |= was_there;
+		last &= knows || !was_there;
+		direct |= knows && was_there && has_no_intervening_view(s, server);
+	}
+	return ocf_view_epoch(s) && (all || 2 * votes > total || (any && last) || direct);
+}
+
+bool ocf_attrs_still_current(const struct ocf_context *s)
+{
+	const json_t *known = field_get_object(s->values, "known"), *server;
+	bool same = ocf_view_epoch(s) && ocf_view_epoch(s) == field_get_int(known, "epoch");
+
+	/* Two partitions may have used the same epoch, so compare the members too. */
+	field_each (server, s->status, "servers") {
+		const char *name = field_get_string(server, "name");
+
+		same &= field_get_int(field_get_object(known, "lives"), name) ==
+			(ocf_is_member(s, name) ? field_get_int(server, "incarnation") : 0);
+	}
+	return same;
+}
+
+/* ---- which node may be promoted? (G76, G77) ---- */
+
+/* Returns false if the node has no score. A value that is not a number counts as 0. */
+static bool get_promotion_score(const struct ocf_context *s, const char *node, long *ret)
+{
+	char name[ATTR_NAME_MAX];
+	const char *text;
+
+	(void)snprintf(name, sizeof name, SCORE_PREFIX "%s", s->resource);
+	text = attrs_get(s->values, TRANSIENT_ATTR(node, name));
+	if (!text)
+		text = attrs_get(s->values, PERMANENT_ATTR(node, name));
+	if (!text)
+		return false;
+	*ret = strcasecmp(text + (*text == '+'), "INFINITY") == 0 ? SCORE_MAX
+								  : strtol(text, NULL, 10);
+	return true;
+}
+
+bool ocf_has_admin_override(const struct ocf_context *s, const char *node)
+{
+	const char *override = attrs_get(s->values, PERMANENT_ATTR(node, ATTR_OVERRIDE));
+
+	return override && ocf_view_epoch(s) && strtoll(override, NULL, 10) == ocf_view_epoch(s);
+}
+
+enum promotability ocf_check_promotability(const struct ocf_context *s, const char *node)
+{
+	long score = 0;
+
+	if (attrs_get(s->values, PERMANENT_ATTR(node, ATTR_BANNED)))
+		return UNPROMOTABLE_BANNED;
+	if (!attrs_get(s->values, PERMANENT_ATTR(node, ATTR_UP)))
+		return UNPROMOTABLE_STOPPED;
+	if (ocf_has_admin_override(s, node))
+		return PROMOTABLE;
+	if (attrs_get(s->values, PERMANENT_ATTR(node, ATTR_BEHIND)))
+		return UNPROMOTABLE_BEHIND;
+	if (!get_promotion_score(s, node, &score))
+		return UNPROMOTABLE_NO_SCORE;
+	return score > 0 ? PROMOTABLE : UNPROMOTABLE_LOW_SCORE;
+}
+
+static bool has_unmet_prerequisite(const struct ocf_context *s, const char *node)
+{
+	const json_t *obstacle;
+
+	field_each (obstacle, ocf_group_status(s), "obstacles")
+		if (field_equals(obstacle, "server", node) &&
+		    (field_equals(obstacle, "what", "missing") ||
+		     field_equals(obstacle, "what", "gate")))
+			return true;
+	return false;
+}
+
+/* Only nodes that the scheduler could choose count. Waiting for any other node would never end. */
+static bool is_promotion_candidate(const struct ocf_context *s, const char *node,
+				   bool include_blocked)
+{
+	const json_t *server = field_find_by_name(s->status, "servers", node);
+
+	return ocf_is_instance_active(s, node) && field_equals(server, "mode", "online") &&
+	       !field_get_bool(server, "unfit") &&
+	       !string_array_contains(field_get_array(ocf_group_status(s), "failed_on"), node) &&
+	       (include_blocked || !has_unmet_prerequisite(s, node)) &&
+	       ocf_check_promotability(s, node) == PROMOTABLE;
+}
+
+const char *ocf_find_better_candidate(const struct ocf_context *s, const char *node, bool failed,
+				      bool include_blocked)
+{
+	const char *best = NULL;
+	const json_t *name;
+	long best_score = 0;
+
+	if (ocf_has_admin_override(s, node))
+		return NULL;
+	if (!failed)
+		(void)get_promotion_score(s, node, &best_score);
+	field_each (name, ocf_group_status(s), "servers") {
+		const char *other = json_string_value(name);
+		long score = 0;
+
+		if (other && strcmp(other, node) != 0 &&
+		    is_promotion_candidate(s, other, include_blocked) &&
+		    get_promotion_score(s, other, &score) && score > best_score) {
+			best = other;
+			best_score = score;
+		}
+	}
+	return best;
+}

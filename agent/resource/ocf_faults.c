@@ -1,0 +1,163 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * Known faults of OCF resource agents. This is the only such table: `holdfast config check` prints
+ * its warnings, the importer recognizes them by their first words, and a test compares
+ * docs/resource-agents.md with it.
+ *
+ * The installed version is not consulted. The agents do not report it reliably, it may differ
+ * between the nodes, and no version is known to be free of these faults.
+ */
+#include "agent/resource/ocf.h"
+
+#include "agent/resource/disk.h"
+#include "agent/resource/types.h"
+
+#include <string.h>
+
+static bool has_mount_option(const struct resource_config *resource, const char *option)
+{
+	const char *at = ocf_get_parameter(resource, "options");
+
+	for (; at && *at; at += strspn(at, ", ")) {
+		size_t n = strcspn(at, ", ");
+
+		if (n == strlen(option) && strncmp(at, option, n) == 0)
+			return true;
+		at += n;
+	}
+	return false;
+}
+
+static bool uses_heartbeat_agent(const struct resource_config *resource, const char *name)
+{
+	const char *agent = resource->type == &resource_ocf
+				    ? ((const struct ocf_priv *)resource->priv)->agent
+				    : NULL;
+
+	return agent && strncmp(agent, "heartbeat:", 10) == 0 && strcmp(agent + 10, name) == 0;
+}
+
+static const char *get_configured_device(const struct resource_config *resource)
+{
+	if (resource->type == &resource_disk)
+		return ((const struct disk_priv *)resource->priv)->device;
+	return uses_heartbeat_agent(resource, "Filesystem") ? ocf_get_parameter(resource, "device")
+							    : NULL;
+}
+
+/* ---- conditions ---- */
+
+static bool is_read_only_bind(const struct config *, const struct resource_config *resource)
+{
+	return has_mount_option(resource, "bind") && has_mount_option(resource, "ro");
+}
+
+static bool is_block_mount(const struct config *, const struct resource_config *resource)
+{
+	static const char *const prefixes[] = {"/dev/",	    "UUID=",	  "LABEL=",
+					       "PARTUUID=", "PARTLABEL=", "-U",
+					       "-L",	    "--uuid",	  "--label"};
+	const char *device = get_configured_device(resource);
+
+	for (size_t i = 0; device && i < sizeof prefixes / sizeof *prefixes; i++)
+		if (strncmp(device, prefixes[i], strlen(prefixes[i])) == 0)
+			return !has_mount_option(resource, "bind");
+	return false;
+}
+
+static bool is_prefix_of_other_device(const struct config *config,
+				      const struct resource_config *resource)
+{
+	const char *device = get_configured_device(resource);
+
+	for (uint16_t i = 0; is_block_mount(config, resource) && i < config->n_resources; i++) {
+		const char *other = get_configured_device(&config->resources[i]);
+
+		if (other && strncmp(other, device, strlen(device)) == 0 && other[strlen(device)])
+			return true;
+	}
+	return false;
+}
+
+static bool shares_squid_port(const struct config *config, const struct resource_config *resource)
+{
+	const char *port = ocf_get_parameter(resource, "squid_port");
+
+	for (uint16_t i = 0; port && i < config->n_resources; i++) {
+		const struct resource_config *other = &config->resources[i];
+		const char *other_port = uses_heartbeat_agent(other, "Squid")
+						 ? ocf_get_parameter(other, "squid_port")
+						 : NULL;
+
+		if (other != resource && other_port && strcmp(other_port, port) == 0)
+			return true;
+	}
+	return false;
+}
+
+/* The other instance need not be a resource, so it cannot be part of the condition. */
+static bool is_default_postfix(const struct config *, const struct resource_config *resource)
+{
+	const char *directory = ocf_get_parameter(resource, "config_dir");
+
+	return !directory || !*directory || strcmp(directory, "/etc/postfix") == 0 ||
+	       strcmp(directory, "/etc/postfix/") == 0;
+}
+
+/* ---- the table ---- */
+
+#define TESTED_VERSIONS "4.12.0, 4.16.0"
+#define USE_DISK	"Use type = \"disk\""
+
+const struct ocf_fault ocf_faults[] = {
+	{"Filesystem", TESTED_VERSIONS, is_block_mount,
+	 "depending on the other mounts of the node, it overlooks its own mount and does not "
+	 "unmount it. Holdfast then fails the stop, and the group cannot move",
+	 USE_DISK},
+	{"Filesystem", TESTED_VERSIONS, is_prefix_of_other_device,
+	 "its stop also unmounts every device whose name begins with the name of this one, such as "
+	 "sdb10 for sdb1",
+	 USE_DISK},
+	{"Filesystem", TESTED_VERSIONS, is_read_only_bind,
+	 "with the options bind and ro, it makes the whole source file system read-only, and that "
+	 "remains after the stop",
+	 "Use a systemd mount unit"},
+	{"IPsrcaddr", TESTED_VERSIONS, NULL,
+	 "it rewrites the routes of the node, which are lost if the address expires. In 4.12.0 its "
+	 "start also fails if the gateway has the flag onlink",
+	 "Set source = true in the floating IP instead"},
+	{"iface-vlan", TESTED_VERSIONS, NULL,
+	 "its stop fails whenever its monitor does, for example without carrier, so no other node "
+	 "takes the group over",
+	 "Create the VLAN in the network configuration of every node"},
+	{"Squid", TESTED_VERSIONS, shares_squid_port,
+	 "it finds its server by port number, so it can kill another Squid that uses the same port "
+	 "on another address",
+	 "Use type = \"systemd\" with one unit for each instance"},
+	{"Squid", "4.16.0", NULL,
+	 "with the defaults of Debian 13, it misjudges whether its server is running",
+	 "Use type = \"systemd\" with unit = \"squid.service\""},
+	{"named", "4.16.0", NULL,
+	 "with the defaults of Debian 13, its monitor fails although the server is healthy",
+	 "Use type = \"systemd\" with unit = \"named.service\""},
+	{"postfix", TESTED_VERSIONS, is_default_postfix,
+	 "for the default instance, its commands apply to all instances of the node, so its stop "
+	 "can stop another instance or leave its own running",
+	 "Use type = \"systemd\" with the unit of the instance"},
+	{"rsyncd", TESTED_VERSIONS, NULL,
+	 "after a crash of the server or the node, the stale PID file makes every start fail",
+	 "Use type = \"systemd\" with unit = \"rsync.service\""},
+	{.agent = NULL},
+};
+
+void ocf_check_faults(const struct config *config, uint16_t index, struct config_report *report)
+{
+	const struct resource_config *resource = &config->resources[index];
+
+	for (const struct ocf_fault *fault = ocf_faults; fault->agent; fault++)
+		if (uses_heartbeat_agent(resource, fault->agent) &&
+		    (!fault->applies || fault->applies(config, resource)))
+			config_warning(report, CONFIG_RESOURCE, resource,
+				       "known fault of agent %s (resource-agents %s): %s. %s",
+				       fault->agent, fault->versions, fault->effect, fault->advice);
+}

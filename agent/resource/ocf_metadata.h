@@ -1,0 +1,42 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_AGENT_RESOURCE_OCF_METADATA_H
+#define HF_AGENT_RESOURCE_OCF_METADATA_H
+
+/*
+ * The metadata of an OCF agent: its parameters, and the timeouts and intervals of its actions.
+ * Reading it can be slow, so only processes that may block do so.
+ */
+
+#include "include/resource.h"
+
+#define OCF_PARAMETERS_MAX 256
+#define OCF_NAME_SIZE	   64
+#define OCF_METADATA_MAX   (512U * 1024)
+
+struct ocf_parameter {
+	char name[OCF_NAME_SIZE];
+	bool required; /* required and without a default */
+};
+
+struct ocf_metadata {
+	uint16_t n_parameters;
+	struct ocf_parameter parameters[OCF_PARAMETERS_MAX];
+	uint32_t start_s, stop_s; /* advised timeouts; 0: not specified */
+	uint8_t n_checks;
+	struct resource_check checks[RESOURCE_CHECKS_MAX]; /* the quickest first */
+	bool by_role; /* all its monitor actions have a role, so it is meant for clones */
+	bool promotes;
+	bool validates; /* it implements validate-all */
+};
+
+/* Parses the metadata; pure. Returns 0, or -EBADMSG or -ENOMEM with a message in `errmsg`. */
+_must_check_ int ocf_metadata_parse(const char *xml, size_t n, struct ocf_metadata *ret,
+				    char errmsg[static EVENT_TEXT_SIZE]);
+/*
+ * Runs the meta-data action of the agent at `path` and waits for it. Returns 0, or -errno with a
+ * message in `errmsg`.
+ */
+_must_check_ int ocf_metadata_read(const char *path, struct ocf_metadata *ret,
+				   char errmsg[static EVENT_TEXT_SIZE]);
+
+#endif

@@ -1,0 +1,455 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#include "agent/resource/postgres/jobs.h"
+
+#include "lib/util/clock.h"
+#include "lib/util/file.h"
+#include "lib/util/log.h"
+
+#include <ctype.h>
+#include <errno.h>
+#include <signal.h>
+#include <stdarg.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/pidfd.h>
+
+#define VERSION_MIN 15 /* needed for pg_rewind --config-file and the role pg_checkpoint */
+#define COMPARE_US  (30 * USEC_PER_SEC)
+#define UNIT_US	    (10 * USEC_PER_SEC) /* for systemd to finish with a server that has exited */
+
+/* The arguments of the job. Each child process has its own copy. */
+static struct {
+	enum pg_job_kind kind;
+	const struct pg_instance *instance;
+	const struct postgres_directive *directive;
+	const struct pg_probe *probe;
+	struct pg_job_result *result;
+	bool starved;
+} task;
+
+/*
+ * Sets the error message and returns EXIT_FAILURE. Of a message from libpq it keeps the end of the
+ * first line, where the reason is.
+ */
+__attribute__((format(printf, 2, 3))) static int fail_job(const char *reason, const char *format,
+							  ...)
+{
+	char *errmsg = task.result->errmsg;
+	int n, length = (int)strcspn(reason, "\n"), space;
+	va_list ap;
+
+	va_start(ap, format);
+	n = vsnprintf(errmsg, POSTGRES_TEXT_SIZE, format, ap);
+	va_end(ap);
+	space = POSTGRES_TEXT_SIZE - 3 - n;
+	for (const char *at; (at = memmem(reason, (size_t)length, ": ", 2)) && length > space;) {
+		length -= (int)(at + 2 - reason);
+		reason = at + 2;
+	}
+	if (length && space > 0)
+		(void)snprintf(errmsg + n, (size_t)space + 3, ": %.*s", length, reason);
+	return EXIT_FAILURE;
+}
+
+/* Returns NULL on failure. Results are never freed, because the process exits soon. */
+static PGresult *exec_sql(PGconn *conn, const char *text)
+{
+	PGresult *result = PQexec(conn, text);
+	ExecStatusType status = PQresultStatus(result);
+
+	return status == PGRES_COMMAND_OK || (status == PGRES_TUPLES_OK && PQntuples(result) == 1)
+		       ? result
+		       : NULL;
+}
+
+static uint64_t get_u64_column(const PGresult *result, int column)
+{
+	return strtoull(PQgetvalue(result, 0, column), NULL, 10);
+}
+
+/* ---- jobs on the local server ---- */
+
+/*
+ * If a systemd unit ran the previous server, its stop command would hit the one that we start next.
+ */
+static void wait_for_old_unit(const char *cgroup)
+{
+	ha_time end = ha_time_add(clock_boottime(), UNIT_US);
+	const char *line = strstr(cgroup, "0::/");
+	char path[PATH_MAX];
+
+	if (!line || !strstr(line, "/postgresql"))
+		return;
+	(void)snprintf(path, sizeof path, "/sys/fs/cgroup%.*s", (int)strcspn(line + 3, "\n"),
+		       line + 3);
+	while (access(path, F_OK) == 0 && ha_time_before(clock_boottime(), end))
+		(void)poll(NULL, 0, 20);
+}
+
+static int stop_unmanaged_server(void)
+{
+	_cleanup_free_ char *cgroup = NULL;
+	char path[PATH_MAX];
+	pid_t pid = pg_server_find_postmaster(task.instance, path);
+	struct pollfd end = {.fd = pid ? pidfd_open(pid, 0) : -1, .events = POLLIN};
+	size_t n;
+
+	if (end.fd < 0)
+		return EXIT_SUCCESS;
+	(void)snprintf(path, sizeof path, "/proc/%d/cgroup", (int)pid);
+	if (file_load(path, PATH_MAX, &cgroup, &n, NULL) < 0)
+		cgroup = NULL;
+	if (pidfd_send_signal(end.fd, SIGINT, NULL, 0) < 0 || poll(&end, 1, -1) < 0)
+		return fail_job(strerror(errno), "cannot stop the PostgreSQL that runs already");
+	wait_for_old_unit(cgroup ? cgroup : "");
+	return EXIT_SUCCESS;
+}
+
+static int promote_local_server(PGconn *conn)
+{
+	return exec_sql(conn, "SELECT pg_promote(false)")
+		       ? EXIT_SUCCESS
+		       : fail_job(PQerrorMessage(conn), "not promoted");
+}
+
+/*
+ * The role may read all data files, like any standby. The server only sees a verifier of the
+ * secret.
+ */
+static int create_replication_role(PGconn *conn)
+{
+	const char *verifier =
+		PQencryptPasswordConn(conn, task.directive->secret, SERVER_ROLE, "scram-sha-256");
+	_cleanup_free_ char *text = NULL;
+
+	if (!verifier ||
+	    asprintf(&text,
+		     "SET synchronous_commit = local; SET client_min_messages = error; "
+		     "DO $$ BEGIN CREATE ROLE " SERVER_ROLE "; "
+		     "EXCEPTION WHEN duplicate_object THEN NULL; END $$; "
+		     "ALTER ROLE " SERVER_ROLE " LOGIN REPLICATION PASSWORD '%s'; "
+		     "GRANT pg_checkpoint TO " SERVER_ROLE "; "
+		     "GRANT CONNECT ON DATABASE postgres TO " SERVER_ROLE "; "
+		     "GRANT EXECUTE ON FUNCTION pg_ls_dir(text, boolean, boolean), "
+		     "pg_stat_file(text, boolean), pg_read_binary_file(text), "
+		     "pg_read_binary_file(text, bigint, bigint, boolean), pg_control_system(), "
+		     "pg_switch_wal() TO " SERVER_ROLE,
+		     verifier) < 0 ||
+	    !exec_sql(conn, text))
+		return fail_job(PQerrorMessage(conn), "cannot create the role " SERVER_ROLE);
+	return EXIT_SUCCESS;
+}
+
+/*
+ * Whether commits wait depends on a flag that only the checkpointer sets, when it reloads the
+ * settings. pg_stat_replication may show "sync" long before that. Once a new session has the
+ * setting, all processes have been signalled, and the checkpointer reads it before its second
+ * checkpoint.
+ */
+static int confirm_sync_commit_active(PGconn *conn)
+{
+	const PGresult *result = exec_sql(conn, "SHOW synchronous_standby_names");
+	char names[NAME_SIZE + 32];
+
+	pg_server_format_standby_names(task.directive->peer, names);
+	if (!result || strcmp(PQgetvalue(result, 0, 0), names) != 0)
+		return fail_job("", "synchronous_standby_names is not as Holdfast has set it");
+	for (int i = 0; i < 2; i++)
+		if (!exec_sql(conn, "CHECKPOINT"))
+			return fail_job(PQerrorMessage(conn), "no checkpoint");
+	return EXIT_SUCCESS;
+}
+
+static int run_on_local_server(int (*work)(PGconn *conn))
+{
+	PGconn *conn = prober_connect(task.instance, PQconnectdbParams);
+	int status = PQstatus(conn) == CONNECTION_OK
+			     ? work(conn)
+			     : fail_job(PQerrorMessage(conn), "cannot connect to PostgreSQL");
+
+	PQfinish(conn);
+	return status;
+}
+
+/* ---- comparing the replicas (U24) ---- */
+
+enum sync_action pg_job_choose_sync_action(const struct replica_comparison *c)
+{
+	bool same = c->timeline == c->primary_timeline;
+
+	if (c->empty || c->state == DATA_COPYING)
+		return SYNC_BASEBACKUP;
+	if (c->state == DATA_FOREIGN || c->state == DATA_AHEAD || c->newly_chosen)
+		return SYNC_RENAME_AND_BASEBACKUP;
+	if (c->state == DATA_FORKED) /* the primary may have used the same timeline number */
+		return SYNC_BASEBACKUP;
+	if (!c->probe.at_end)
+		return same || c->state != DATA_CONSISTENT ? SYNC_STREAM : SYNC_UNDECIDED;
+	if (!same && !c->fork)
+		return SYNC_RENAME_AND_BASEBACKUP;
+	if (!same && c->probe.local_lsn > c->fork)
+		return SYNC_REWIND;
+	return c->probe.local_lsn < c->primary_oldest_lsn ? SYNC_BASEBACKUP : SYNC_STREAM;
+}
+
+/* Uses a replication connection, because clients may have taken all regular ones. */
+static PGconn *connect_to_peer(const char *address)
+{
+	char conninfo[PATH_MAX];
+
+	pg_server_format_conninfo(task.instance, address, conninfo, sizeof conninfo - 64);
+	(void)snprintf(conninfo + strlen(conninfo), 64, " replication=database");
+	return PQconnectdb(conninfo);
+}
+
+/*
+ * The name of a WAL segment consists of the timeline, the upper half of its position, and its
+ * number within that half.
+ */
+static bool query_primary_timeline(PGconn *conn, struct replica_comparison *c)
+{
+	const PGresult *result = exec_sql(
+		conn,
+		"SELECT ('x' || left(t, 8))::bit(32)::bigint, "
+		"('x' || left(s, 8))::bit(32)::bigint * 4294967296 + "
+		"('x' || right(s, 8))::bit(32)::bigint * "
+		"pg_size_bytes(current_setting('wal_segment_size')), "
+		"encode(pg_read_binary_file('pg_wal/' || left(t, 8) || '.history'), 'escape') "
+		"FROM pg_walfile_name(pg_current_wal_lsn()) t, "
+		"(SELECT min(right(f, 16) COLLATE \"C\") s FROM pg_ls_dir('pg_wal', false, "
+		"false) f WHERE f ~ '^[0-9A-F]{24}$') o");
+
+	if (!result)
+		return false;
+	c->primary_timeline = (uint32_t)get_u64_column(result, 0);
+	c->primary_oldest_lsn = get_u64_column(result, 1);
+	c->fork = pgdata_find_timeline_end(PQgetvalue(result, 0, 2), c->timeline);
+	c->primary_timeline_start = pgdata_find_timeline_end(PQgetvalue(result, 0, 2), DATA_PARENT);
+	return true;
+}
+
+/*
+ * If a standby's WAL ends in the middle of a record, it requests the rest from a position that the
+ * primary may not reach for days. It abandons the record only after seeing other data there, so
+ * make the primary switch to a new segment.
+ */
+static int skip_partial_wal_record(PGconn *conn, const struct replica_comparison *c)
+{
+	if (!task.starved || !c->probe.at_end || c->probe.local_lsn > c->primary_timeline_start ||
+	    (exec_sql(conn, "SELECT pg_switch_wal()") &&
+	     exec_sql(conn, "SELECT pg_current_xact_id()")))
+		return EXIT_SUCCESS;
+	return fail_job(PQerrorMessage(conn), "no new segment of the log on %s",
+			task.directive->peer);
+}
+
+static int compare_over_connection(PGconn *conn)
+{
+	const struct pgdata *data = &task.instance->data;
+	const PGresult *result =
+		exec_sql(conn, "SELECT pg_is_in_recovery(), system_identifier, "
+			       "current_setting('server_version_num')::int / 10000, "
+			       "current_setting('holdfast.copy') = 'whole' "
+			       "FROM pg_control_system()");
+	bool related = result && get_u64_column(result, 1) == pgdata_system_identifier(data);
+	struct replica_comparison c = {
+		.state = related || data->record.state == DATA_COPYING ? data->record.state
+								       : DATA_FOREIGN,
+		.empty = pgdata_is_empty(data),
+		.newly_chosen =
+			task.directive->chosen && task.directive->chosen != data->record.chosen,
+		.timeline = pgdata_newest_timeline(data),
+		.probe = *task.probe};
+
+	if (result && *PQgetvalue(result, 0, 0) == 't') {
+		if (*PQgetvalue(result, 0, 3) == 't' &&
+		    (c.state == DATA_CONSISTENT || c.state == DATA_FORKED))
+			task.result->action = SYNC_EQUAL;
+		return EXIT_SUCCESS;
+	}
+	if (!result || !query_primary_timeline(conn, &c))
+		return fail_job(PQerrorMessage(conn), "cannot ask the server on %s",
+				task.directive->peer);
+	if (!related && c.state == DATA_FOREIGN && pgdata_has_user_databases(data))
+		return fail_job("",
+				"its data directory has other databases. Stop their server, and "
+				"move the directory away");
+	task.result->version = (unsigned int)get_u64_column(result, 2);
+	task.result->action = pg_job_choose_sync_action(&c);
+	return task.result->action == SYNC_STREAM ? skip_partial_wal_record(conn, &c)
+						  : EXIT_SUCCESS;
+}
+
+static int compare_with_peer(void)
+{
+	int status = EXIT_FAILURE;
+
+	*task.result = (struct pg_job_result){.chosen = task.directive->chosen};
+	for (size_t i = 0; i < LINKS_MAX && task.directive->peer_addresses[i][0]; i++) {
+		PGconn *conn = connect_to_peer(task.directive->peer_addresses[i]);
+		bool connected = PQstatus(conn) == CONNECTION_OK;
+
+		memcpy(task.result->address, task.directive->peer_addresses[i],
+		       sizeof task.result->address);
+		status = connected ? compare_over_connection(conn)
+				   : fail_job(PQerrorMessage(conn), "no connection to %s port %u",
+					      task.directive->peer, task.instance->port);
+		PQfinish(conn);
+		if (connected)
+			break;
+	}
+	return status;
+}
+
+/* ---- resynchronization ---- */
+
+static int exec_pg_program(const char *name, const char *const args[], size_t n)
+{
+	char path[PATH_MAX];
+	const char *argv[12] = {path};
+
+	memcpy(argv + 1, args, n * sizeof *args);
+	if (task.result->version < VERSION_MIN ||
+	    pg_server_find_program(task.result->version, name, path) < 0)
+		return fail_job("", "%s of PostgreSQL %u is not installed, or older than %d", name,
+				task.result->version, VERSION_MIN);
+	(void)execv(path, (char **)(uintptr_t)argv);
+	return fail_job(strerror(errno), "cannot run %s", name);
+}
+
+/* pg_rewind takes the primary's timeline from its newest checkpoint. */
+static int run_pg_rewind(void)
+{
+	char source[PATH_MAX], file[PATH_MAX];
+	const char *const args[] = {"--target-pgdata", task.instance->data.path,
+				    "--source-server", source,
+				    "--config-file",   file,
+				    "--progress"};
+	PGconn *conn = connect_to_peer(task.result->address);
+
+	if (!exec_sql(conn, "CHECKPOINT"))
+		return fail_job(PQerrorMessage(conn), "no checkpoint on %s", task.directive->peer);
+	PQfinish(conn);
+	pg_server_format_conninfo(task.instance, task.result->address, source, sizeof source);
+	(void)snprintf(file, sizeof file, "%s/postgresql.conf", task.instance->runtime_dir);
+	return exec_pg_program("pg_rewind", args, sizeof args / sizeof *args);
+}
+
+/*
+ * pg_basebackup streams under another application name, so that commits do not count it as the
+ * standby.
+ */
+static int run_pg_basebackup(void)
+{
+	char source[PATH_MAX];
+	const char *const args[] = {"--pgdata",	     task.instance->data.path, "--dbname",
+				    source,	     "--checkpoint=fast",      "--progress",
+				    "--no-password", "--no-manifest",	       "--label",
+				    DATA_LABEL};
+	int r = pgdata_remove_contents(&task.instance->data);
+
+	if (r < 0)
+		return fail_job(strerror(-r), "cannot empty its data directory");
+	pg_server_format_conninfo(task.instance, task.result->address, source, sizeof source - 64);
+	(void)snprintf(source + strlen(source), 64, " application_name=pg_basebackup");
+	return exec_pg_program("pg_basebackup", args, sizeof args / sizeof *args);
+}
+
+/* ---- the child process ---- */
+
+static int run_job_in_child(int, char **)
+{
+	switch (task.kind) {
+	case JOB_STOP_UNMANAGED:
+		return stop_unmanaged_server();
+	case JOB_PROMOTE:
+		return run_on_local_server(promote_local_server);
+	case JOB_CREATE_ROLE:
+		return run_on_local_server(create_replication_role);
+	case JOB_CONFIRM_SYNC:
+		return run_on_local_server(confirm_sync_commit_active);
+	case JOB_COMPARE:
+		return compare_with_peer();
+	case JOB_REWIND:
+		return run_pg_rewind();
+	case JOB_BASEBACKUP:
+		return run_pg_basebackup();
+	case JOB_NONE:
+	default:
+		return EXIT_FAILURE;
+	}
+}
+
+int pg_job_init(struct pg_job *job)
+{
+	*job = (struct pg_job){.process = {.pidfd = -1, .output = -1, .deadline = HA_TIME_NEVER},
+			       .result = mmap(NULL, sizeof *job->result, PROT_READ | PROT_WRITE,
+					      MAP_SHARED | MAP_ANONYMOUS, -1, 0)};
+	job->output = (struct proc_output){.data = job->printed, .size = sizeof job->printed - 1};
+	return job->result == MAP_FAILED ? -errno : 0;
+}
+
+void pg_job_start(struct pg_job *job, enum pg_job_kind kind, const struct pg_instance *instance,
+		  const struct postgres_directive *directive, const struct pg_probe *probe)
+{
+	char *argv[] = {(char *)POSTGRES_PROGRAM, NULL};
+
+	task.kind = job->kind = kind;
+	task.instance = instance;
+	task.directive = directive;
+	task.probe = probe;
+	task.result = job->result;
+	task.starved = job->starved;
+	job->result->errmsg[0] = '\0';
+	proc_watch_start(&job->process,
+			 &(struct proc_program){.name = "pg-job",
+						.argv = argv,
+						.entry = run_job_in_child,
+						.timeout_us = kind == JOB_COMPARE ? COMPARE_US : 0,
+						.dies_with_parent = true},
+			 &job->output);
+}
+
+enum pg_job_kind pg_job_poll(struct pg_job *job, bool *ret_ok)
+{
+	enum pg_job_kind kind = job->kind;
+	char *errmsg = job->result->errmsg;
+
+	proc_watch_process_events(&job->process);
+	job->printed[job->output.n] = '\0';
+	if (!kind || job->process.pid > 0)
+		return JOB_NONE;
+	job->kind = JOB_NONE;
+	*ret_ok = proc_succeeded(&job->process.result);
+	if (!*ret_ok && job->output.n)
+		log_warning("%s", job->printed);
+	if (!*ret_ok && !*errmsg)
+		proc_find_failure_reason(job->printed, job->output.n,
+					 kind == JOB_BASEBACKUP ? "pg_basebackup: error: "
+								: "pg_rewind: error: ",
+					 errmsg);
+	if (!*ret_ok && !*errmsg)
+		memcpy(errmsg, job->process.result.text, POSTGRES_TEXT_SIZE);
+	return kind;
+}
+
+void pg_job_cancel(struct pg_job *job)
+{
+	proc_watch_kill(&job->process);
+	proc_watch_wait(&job->process);
+	job->kind = JOB_NONE;
+}
+
+/* Both programs print "1234/5678 kB (21%)". */
+uint8_t pg_job_percent_done(const struct pg_job *job)
+{
+	const char *at = job->kind == JOB_BASEBACKUP || job->kind == JOB_REWIND
+				 ? memrchr(job->printed, '%', job->output.n)
+				 : NULL;
+	unsigned long percent;
+
+	while (at && at > job->printed && isdigit((unsigned char)at[-1]))
+		at--;
+	percent = at ? strtoul(at, NULL, 10) : 0;
+	return (uint8_t)(percent < 100 ? percent : 99);
+}

@@ -1,0 +1,74 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_AGENT_RESOURCE_POSTGRES_JOBS_H
+#define HF_AGENT_RESOURCE_POSTGRES_JOBS_H
+
+/*
+ * Work that may be slow or hang. Each job is sequential code that runs in a forked child of the
+ * supervisor, and can be killed at any moment. No job writes the state file of the data directory.
+ */
+
+#include "agent/resource/postgres/prober.h"
+
+enum pg_job_kind {
+	JOB_NONE,
+	JOB_STOP_UNMANAGED, /* stops a server that was started on these data outside Holdfast */
+	JOB_PROMOTE,	    /* promotes the local standby */
+	JOB_CREATE_ROLE,    /* creates the role with which the peer connects to this primary */
+	JOB_CONFIRM_SYNC,   /* ends once every commit waits for the standby (U22) */
+	JOB_COMPARE,	    /* compares this replica with the peer's (U24) */
+	JOB_REWIND,
+	JOB_BASEBACKUP,
+};
+
+/* How this replica has to be brought up to date. */
+enum sync_action {
+	SYNC_UNDECIDED,
+	SYNC_EQUAL,		    /* both are standbys, and neither is ahead */
+	SYNC_STREAM,		    /* only stream the primary's WAL */
+	SYNC_REWIND,		    /* first discard the writes that it never acknowledged */
+	SYNC_BASEBACKUP,	    /* copy everything again */
+	SYNC_RENAME_AND_BASEBACKUP, /* likewise, but keep the old data under another name */
+};
+
+struct pg_job_result {
+	enum sync_action action;
+	char address[INET6_ADDRSTRLEN];	 /* at which the peer replied */
+	unsigned int version;		 /* the peer's major version */
+	uint32_t chosen;		 /* from the directive in force at the comparison */
+	char errmsg[POSTGRES_TEXT_SIZE]; /* set if the job failed */
+};
+
+/* The input of pg_job_choose_sync_action(): the state of the primary and of the local replica. */
+struct replica_comparison {
+	enum pgdata_state state;
+	bool empty, newly_chosen;
+	uint32_t timeline, primary_timeline;
+	uint64_t primary_oldest_lsn;	 /* the oldest WAL that the primary still has */
+	uint64_t primary_timeline_start; /* where the primary's timeline began */
+	uint64_t fork; /* where the primary left our timeline; 0: it never was on it */
+	struct pg_probe probe;
+};
+enum sync_action pg_job_choose_sync_action(const struct replica_comparison *c);
+
+struct pg_job {
+	enum pg_job_kind kind;
+	struct proc_watch process;
+	struct pg_job_result *result; /* shared with the child; persists for the next job */
+	bool starved; /* input for JOB_COMPARE: an attempt to stream received nothing */
+	/* private */
+	struct proc_output output;
+	char printed[512];
+};
+
+_must_check_ int pg_job_init(struct pg_job *job);
+/* Forks the job, which thereby gets its own copy of the arguments. */
+void pg_job_start(struct pg_job *job, enum pg_job_kind kind, const struct pg_instance *instance,
+		  const struct postgres_directive *directive, const struct pg_probe *probe);
+/* Returns the kind of a job that has just ended, with its success in *ret_ok, or JOB_NONE. */
+enum pg_job_kind pg_job_poll(struct pg_job *job, bool *ret_ok);
+/* Kills the job and waits for it to exit. */
+void pg_job_cancel(struct pg_job *job);
+/* Returns the progress of a base backup or rewind. */
+uint8_t pg_job_percent_done(const struct pg_job *job);
+
+#endif

@@ -1,0 +1,302 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#include "agent/resource/postgres/pgdata.h"
+
+#include "lib/util/file.h"
+#include "lib/util/hash.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <ftw.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <time.h>
+
+#define STATE_FILE_FORMAT "%s.holdfast"
+#define STATE_FILE_SIZE	  128 /* fits into one sector, so writes are atomic */
+#define CONTROL_FILE	  "global/pg_control"
+#define STANDBY_SIGNAL	  "standby.signal"
+#define BACKUP_LABEL	  "backup_label"
+#define INITDB_DATABASES  3 /* template0, template1 and postgres */
+
+static const char *const state_names[DATA_STATE_COUNT_] = {
+	"foreign", "copying", "rewound", "copied", "whole", "forked", "ahead"};
+
+static char *format_data_path(const struct pgdata *data, const char *name,
+			      char ret[static PATH_MAX])
+{
+	(void)snprintf(ret, PATH_MAX, "%s/%s", data->path, name);
+	return ret;
+}
+
+/* The result is NUL-terminated, and empty if the file cannot be read. */
+static void read_file_prefix(const char *path, char *ret, size_t size)
+{
+	_cleanup_close_ int fd = open(path, O_RDONLY | O_CLOEXEC);
+
+	memset(ret, 0, size);
+	if (fd >= 0 && file_read(fd, ret, size - 1) < 0)
+		memset(ret, 0, size);
+}
+
+/* ---- the state file ---- */
+
+int pgdata_parse_record(const char *text, struct pgdata_record *ret)
+{
+	struct pgdata_record record = {0};
+	char state_name[16];
+
+	/* NOLINTNEXTLINE(cert-err34-c): a wrong number names other data */
+	if (sscanf(text,
+		   "%15s id=%" SCNu32 " other=%" SCNu32 " chosen=%" SCNu32 " inode=%" SCNu64
+		   " born=%" SCNu64,
+		   state_name, &record.id, &record.peer, &record.chosen, &record.inode,
+		   &record.birth_time_s) != 6)
+		return -EINVAL;
+	while (record.state < DATA_STATE_COUNT_ &&
+	       strcmp(state_names[record.state], state_name) != 0)
+		record.state++;
+	if (record.state == DATA_STATE_COUNT_)
+		return -EINVAL;
+	*ret = record;
+	return 0;
+}
+
+static void fill_record_identity(const struct pgdata *data, struct pgdata_record *ret)
+{
+	char path[PATH_MAX];
+	struct statx st = {0};
+
+	(void)statx(AT_FDCWD, format_data_path(data, CONTROL_FILE, path), 0,
+		    STATX_INO | STATX_BTIME, &st);
+	ret->id = data->id;
+	ret->peer = data->peer;
+	ret->inode = st.stx_ino;
+	ret->birth_time_s = st.stx_mask & STATX_BTIME ? (uint64_t)st.stx_btime.tv_sec : 0;
+}
+
+static void mark_ahead_if_peer_changed(struct pgdata *data)
+{
+	if (data->peer && data->record.peer != data->peer && data->record.state >= DATA_CONSISTENT)
+		data->record.state = DATA_AHEAD;
+}
+
+/*
+ * pg_basebackup writes the label first and the control file last. pg_rewind keeps the control file.
+ */
+static bool has_our_backup_label(const struct pgdata *data)
+{
+	char path[PATH_MAX], text[512];
+
+	read_file_prefix(format_data_path(data, BACKUP_LABEL, path), text, sizeof text);
+	return strstr(text, "\nLABEL: " DATA_LABEL "\n");
+}
+
+void pgdata_load_state(struct pgdata *data)
+{
+	char path[PATH_MAX], text[STATE_FILE_SIZE + 1];
+	struct pgdata_record *record = &data->record, real;
+
+	(void)snprintf(path, sizeof path, STATE_FILE_FORMAT, data->path);
+	read_file_prefix(path, text, sizeof text);
+	fill_record_identity(data, &real);
+	if (pgdata_parse_record(text, record) < 0 || record->id != data->id)
+		*record = (struct pgdata_record){0};
+	if (record->state == DATA_COPYING && (!real.inode || has_our_backup_label(data)))
+		return;
+	if (record->inode != real.inode || record->birth_time_s != real.birth_time_s)
+		record->state = DATA_FOREIGN;
+	/* It was promoted outside Holdfast. */
+	if (record->state == DATA_CONSISTENT &&
+	    access(format_data_path(data, STANDBY_SIGNAL, path), F_OK) < 0)
+		record->state = DATA_FOREIGN;
+	/*
+	 * A backup was restored over it, file by file. Data that an administrator has chosen are in
+	 * state DATA_AHEAD, and exempt.
+	 */
+	if ((record->state == DATA_CONSISTENT || record->state == DATA_FORKED) &&
+	    access(format_data_path(data, BACKUP_LABEL, path), F_OK) == 0)
+		record->state = DATA_FOREIGN;
+	mark_ahead_if_peer_changed(data);
+}
+
+bool pgdata_is_replaced(const struct pgdata *data)
+{
+	char path[PATH_MAX];
+	struct stat st;
+
+	if (data->record.state < DATA_CONSISTENT)
+		return false;
+	return stat(format_data_path(data, CONTROL_FILE, path), &st) < 0
+		       ? errno == ENOENT
+		       : st.st_ino != data->record.inode;
+}
+
+void pgdata_set_peer(struct pgdata *data, const char *peer)
+{
+	data->peer = crc32c(0, peer, strlen(peer));
+	mark_ahead_if_peer_changed(data);
+}
+
+int pgdata_save_state(struct pgdata *data, enum pgdata_state state)
+{
+	char path[PATH_MAX], text[STATE_FILE_SIZE];
+	struct pgdata_record record = {.state = state, .chosen = data->record.chosen};
+	_cleanup_close_ int fd = -1;
+	int n, r;
+
+	fill_record_identity(data, &record);
+	n = snprintf(text, sizeof text,
+		     "%s id=%" PRIu32 " other=%" PRIu32 " chosen=%" PRIu32 " inode=%" PRIu64
+		     " born=%" PRIu64,
+		     state_names[state], record.id, record.peer, record.chosen, record.inode,
+		     record.birth_time_s);
+	memset(text + n, ' ', sizeof text - (size_t)n);
+	text[sizeof text - 1] = '\n';
+	(void)snprintf(path, sizeof path, STATE_FILE_FORMAT, data->path);
+	fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+	r = fd < 0 ? -errno : file_write_all(fd, text, sizeof text);
+	if (r >= 0 && fdatasync(fd) < 0)
+		r = -errno;
+	if (r >= 0 && data->record.state == DATA_FOREIGN) /* the file may be new */
+		r = file_sync_parent_dir(path);
+	if (r >= 0)
+		data->record = record;
+	return r;
+}
+
+/* ---- queries ---- */
+
+unsigned int pgdata_major_version(const struct pgdata *data)
+{
+	char path[PATH_MAX], text[8];
+
+	read_file_prefix(format_data_path(data, "PG_VERSION", path), text, sizeof text);
+	return (unsigned int)strtoul(text, NULL, 10);
+}
+
+/* The control file begins with the system identifier, in the byte order of the machine. */
+uint64_t pgdata_system_identifier(const struct pgdata *data)
+{
+	char path[PATH_MAX], start[sizeof(uint64_t) + 1];
+	uint64_t identity;
+
+	read_file_prefix(format_data_path(data, CONTROL_FILE, path), start, sizeof start);
+	memcpy(&identity, start, sizeof identity);
+	return identity;
+}
+
+/*
+ * Counts the files whose name is a number followed by `suffix`, and raises *ret_max to the greatest
+ * number.
+ */
+static unsigned int count_numbered_files(const struct pgdata *data, const char *directory,
+					 const char *suffix, uint32_t *ret_max)
+{
+	char path[PATH_MAX], *end;
+	DIR *dir = opendir(format_data_path(data, directory, path));
+	const struct dirent *entry;
+	unsigned int n = 0;
+
+	while (dir && (entry = readdir(dir))) {
+		uint32_t number = (uint32_t)strtoul(entry->d_name, &end, 16);
+
+		if (end == entry->d_name || strcmp(end, suffix) != 0)
+			continue;
+		n++;
+		*ret_max = number > *ret_max ? number : *ret_max;
+	}
+	if (dir)
+		(void)closedir(dir);
+	return n;
+}
+
+bool pgdata_is_empty(const struct pgdata *data)
+{
+	DIR *dir = opendir(data->path);
+	const struct dirent *entry;
+	bool empty = true;
+
+	if (!dir)
+		return errno == ENOENT;
+	while (empty && (entry = readdir(dir)))
+		empty = strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0 ||
+			strcmp(entry->d_name, "lost+found") == 0;
+	(void)closedir(dir);
+	return empty;
+}
+
+bool pgdata_has_user_databases(const struct pgdata *data)
+{
+	uint32_t most = 0;
+
+	return count_numbered_files(data, "base", "", &most) > INITDB_DATABASES;
+}
+
+uint32_t pgdata_newest_timeline(const struct pgdata *data)
+{
+	uint32_t newest = 1; /* timeline 1 has no history file */
+
+	(void)count_numbered_files(data, "pg_wal", ".history", &newest);
+	return newest;
+}
+
+/* A history file has one line for each ancestor: its number, the switch point, and the reason. */
+uint64_t pgdata_find_timeline_end(const char *history, uint32_t timeline)
+{
+	uint64_t end = 0;
+
+	for (const char *line = history; *line; line += strcspn(line, "\n")) {
+		uint32_t number, high, low;
+
+		line += strspn(line, "\n");
+		/* NOLINTNEXTLINE(cert-err34-c): the server has written it */
+		if (sscanf(line, "%" SCNu32 " %" SCNx32 "/%" SCNx32, &number, &high, &low) == 3 &&
+		    (number == timeline || timeline == DATA_PARENT))
+			end = (uint64_t)high << 32 | low;
+	}
+	return end;
+}
+
+/* ---- changes ---- */
+
+int pgdata_create_standby_signal(const struct pgdata *data)
+{
+	char path[PATH_MAX];
+	_cleanup_close_ int fd = -1;
+
+	if (access(format_data_path(data, STANDBY_SIGNAL, path), F_OK) == 0)
+		return 0;
+	fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+	return fd < 0 ? -errno : file_sync_parent_dir(path);
+}
+
+int pgdata_rename_aside(const struct pgdata *data, char ret[static PATH_MAX])
+{
+	time_t now = time(NULL);
+	char when[32] = "";
+	struct tm tm;
+
+	if (gmtime_r(&now, &tm))
+		(void)strftime(when, sizeof when, "%Y%m%dT%H%M%SZ", &tm);
+	(void)snprintf(ret, PATH_MAX, "%s.kept-%s", data->path, when);
+	if (renameat2(AT_FDCWD, data->path, AT_FDCWD, ret, RENAME_NOREPLACE) < 0)
+		return -errno;
+	return file_sync_parent_dir(ret);
+}
+
+static int remove_tree_entry(const char *path, const struct stat *, int, struct FTW *where)
+{
+	return where->level == 0 || remove(path) == 0 ? 0 : errno;
+}
+
+int pgdata_remove_contents(const struct pgdata *data)
+{
+	char path[PATH_MAX];
+	int r = nftw(format_data_path(data, ".", path), remove_tree_entry, 16,
+		     FTW_DEPTH | FTW_PHYS);
+
+	return r >= 0 ? -r : errno == ENOENT ? 0 : -errno;
+}

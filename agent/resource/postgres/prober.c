@@ -1,0 +1,184 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#include "agent/resource/postgres/prober.h"
+
+#include "lib/util/clock.h"
+
+#include <string.h>
+
+#define REFUSED_US USEC_PER_SEC
+
+/*
+ * The standby has requested the rest of a record and received nothing. Newer servers then wait in
+ * the state "streaming".
+ */
+#define SQL_RECEIVER_STARVED \
+	"(receive_start_lsn > pg_last_wal_replay_lsn() AND flushed_lsn <= receive_start_lsn)"
+
+/*
+ * The query tests for the end of replay before it reads the replay position, so that the position
+ * is final.
+ */
+static const char probe_query[] =
+	"SELECT EXISTS (SELECT FROM pg_stat_activity WHERE backend_type = 'startup' "
+	"AND wait_event = 'RecoveryRetrieveRetryInterval') "
+	"OR EXISTS (SELECT FROM pg_stat_wal_receiver WHERE " SQL_RECEIVER_STARVED "), r, "
+	"CASE WHEN r THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_flush_lsn() END - '0/0', "
+	"CASE WHEN r THEN (SELECT greatest(latest_end_lsn, flushed_lsn) FROM pg_stat_wal_receiver "
+	"WHERE status = 'streaming' AND NOT " SQL_RECEIVER_STARVED ") "
+	"ELSE (SELECT max(flush_lsn) FROM pg_stat_replication "
+	"WHERE usename = '" SERVER_ROLE "' AND application_name = 'holdfast-' || $1 "
+	"AND state = 'streaming') END - '0/0', "
+	"current_setting('synchronous_standby_names') = $2, "
+	"current_setting('synchronous_commit') IN ('on', 'remote_apply'), "
+	"CASE WHEN r THEN pg_is_wal_replay_paused() END FROM pg_is_in_recovery() r";
+enum { AT_END, STANDBY, OWN, THEIRS, WAITS, DURABLE, PAUSED, COLUMNS };
+
+/* These override any defaults that the administrator has set for all sessions. */
+static const char options[] =
+	"-c search_path=pg_catalog -c log_statement=none -c log_min_duration_statement=-1 "
+	"-c statement_timeout=0 -c default_transaction_read_only=off "
+	"-c default_transaction_isolation=read\\ committed";
+
+PGconn *prober_connect(const struct pg_instance *instance,
+		       PGconn *(*start)(const char *const *, const char *const *, int))
+{
+	static const char *const keys[] = {"host",    "port", "dbname", "user", "application_name",
+					   "options", NULL};
+	char sockets[PATH_MAX], port[8];
+	const char *const values[] = {sockets,	      port,	  "postgres",
+				      instance->user, "holdfast", options};
+
+	(void)snprintf(port, sizeof port, "%u", instance->port);
+	return pg_server_find_postmaster(instance, sockets) && sockets[0] ? start(keys, values, 0)
+									  : NULL;
+}
+
+static void close_connection(struct prober *prober)
+{
+	PQfinish(prober->conn);
+	prober->conn = NULL;
+	prober->pending_since = HA_TIME_NEVER;
+	prober->wait = (struct pollfd){.fd = -1};
+}
+
+static void clear_refusal(struct prober *prober)
+{
+	prober->refused_since = HA_TIME_ZERO;
+	prober->refusal[0] = '\0';
+}
+
+/*
+ * Records why a ready server rejects connections, so that a promotion can fail with that reason
+ * (U23a).
+ */
+static void record_refusal(struct prober *prober)
+{
+	const char *text = PQerrorMessage(prober->conn), *fatal = strstr(text, "FATAL:  ");
+
+	text = fatal ? fatal + strlen("FATAL:  ") : text;
+	if (!prober->refused_since.us)
+		prober->refused_since = clock_boottime();
+	if (ha_time_since(clock_boottime(), prober->refused_since) >= REFUSED_US)
+		(void)snprintf(prober->refusal, sizeof prober->refusal,
+			       "PostgreSQL takes no connections: %.*s", (int)strcspn(text, "\n"),
+			       text);
+	/* the encoding is unknown, and it may be truncated */
+	for (char *at = prober->refusal; *at; at++)
+		*at = (char)(*at & 0x80 ? '?' : *at);
+}
+
+void prober_reset(struct prober *prober)
+{
+	close_connection(prober);
+	clear_refusal(prober);
+	prober->last = (struct pg_probe){0};
+	prober->due = HA_TIME_ZERO;
+}
+
+static void set_poll_events(struct prober *prober, short events)
+{
+	prober->wait = (struct pollfd){.fd = PQsocket(prober->conn), .events = events};
+}
+
+static bool send_probe_query(struct prober *prober, const char *peer)
+{
+	char names[NAME_SIZE + 32];
+	const char *const values[] = {peer, names};
+
+	pg_server_format_standby_names(peer, names);
+	prober->pending_since = clock_boottime();
+	set_poll_events(prober, POLLIN);
+	return PQsendQueryParams(prober->conn, probe_query, 2, NULL, values, NULL, NULL, 0);
+}
+
+static bool begin_probe(struct prober *prober, const struct pg_instance *instance, const char *peer)
+{
+	if (prober->conn)
+		return send_probe_query(prober, peer);
+	prober->conn = prober_connect(instance, PQconnectStartParams);
+	prober->connecting = true;
+	prober->pending_since = clock_boottime();
+	set_poll_events(prober, POLLOUT);
+	return prober->conn && PQstatus(prober->conn) != CONNECTION_BAD;
+}
+
+static bool continue_connecting(struct prober *prober, const char *peer)
+{
+	PostgresPollingStatusType status = PQconnectPoll(prober->conn);
+
+	set_poll_events(prober, status == PGRES_POLLING_WRITING ? POLLOUT : POLLIN);
+	prober->connecting = status != PGRES_POLLING_OK;
+	return prober->connecting ? status != PGRES_POLLING_FAILED : send_probe_query(prober, peer);
+}
+
+static bool get_bool_column(const PGresult *result, int column)
+{
+	return *PQgetvalue(result, 0, column) == 't';
+}
+
+static bool read_probe_result(struct prober *prober)
+{
+	if (!PQconsumeInput(prober->conn))
+		return false;
+	while (!PQisBusy(prober->conn)) {
+		PGresult *result = PQgetResult(prober->conn);
+
+		if (!result) {
+			prober->pending_since = HA_TIME_NEVER;
+			prober->wait.fd = -1;
+			break;
+		}
+		if (PQntuples(result) == 1 && PQnfields(result) == COLUMNS)
+			prober->last = (struct pg_probe){
+				.sent_at = prober->pending_since,
+				.standby = get_bool_column(result, STANDBY),
+				.at_end = get_bool_column(result, AT_END),
+				.paused = get_bool_column(result, PAUSED),
+				.sync_commit = get_bool_column(result, WAITS),
+				.durable = get_bool_column(result, DURABLE),
+				.local_lsn = strtoull(PQgetvalue(result, 0, OWN), NULL, 10),
+				.peer_lsn = strtoull(PQgetvalue(result, 0, THEIRS), NULL, 10)};
+		PQclear(result);
+	}
+	return true;
+}
+
+void prober_advance(struct prober *prober, const struct pg_instance *instance, const char *peer,
+		    uint64_t pause_us)
+{
+	bool idle = prober->pending_since.us == HA_TIME_NEVER.us, ok;
+
+	prober->due = ha_time_min(prober->due, ha_time_add(clock_boottime(), pause_us));
+	if (idle ? !ha_time_reached(prober->due, clock_boottime()) : poll(&prober->wait, 1, 0) <= 0)
+		return;
+	ok = idle		  ? begin_probe(prober, instance, peer)
+	     : prober->connecting ? continue_connecting(prober, peer)
+				  : read_probe_result(prober);
+	if (!prober->connecting)
+		clear_refusal(prober);
+	else if (!ok && prober->conn && pg_server_is_ready(instance))
+		record_refusal(prober);
+	if (!ok)
+		close_connection(prober);
+	prober->due = ha_time_add(clock_boottime(), pause_us);
+}

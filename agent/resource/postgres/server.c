@@ -1,0 +1,473 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#include "agent/resource/postgres/server.h"
+
+#include "lib/util/clock.h"
+#include "lib/util/file.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <string.h>
+#include <sys/prctl.h>
+#include <sys/stat.h>
+
+#define FILE_MAX	  (16 << 20)
+#define HELPER_TIMEOUT_US (20 * USEC_PER_SEC)
+#define EDIT_S		  2 /* an in-place edit is assumed to be complete by then */
+/*
+ * Delay from a fast shutdown to an immediate one, which loses no acknowledged commit, and from that
+ * to SIGKILL.
+ */
+#define ESCALATE_US (5 * USEC_PER_SEC)
+#define BLOCK_BEGIN "# Holdfast writes the next lines\n"
+#define BLOCK_END   "# End of the lines of Holdfast\n"
+
+/* ---- locating programs and files ---- */
+
+int pg_server_find_program(unsigned int version, const char *name, char ret[static PATH_MAX])
+{
+	(void)snprintf(ret, PATH_MAX, "/usr/lib/postgresql/%u/bin/%s", version, name);
+	if (access(ret, X_OK) < 0)
+		(void)snprintf(ret, PATH_MAX, "/usr/pgsql-%u/bin/%s", version, name);
+	if (access(ret, X_OK) < 0 && access("/usr/bin/postgres", X_OK) == 0)
+		(void)snprintf(ret, PATH_MAX, "/usr/bin/%s", name);
+	return access(ret, X_OK) < 0 ? -ENOENT : 0;
+}
+
+/* Debian keeps postgresql.conf outside the data directory, by version and cluster name. */
+static void find_admin_config_file(const struct pg_instance *instance, char ret[static PATH_MAX])
+{
+	(void)snprintf(ret, PATH_MAX, "/etc/postgresql/%u%s/postgresql.conf",
+		       pgdata_major_version(&instance->data), strrchr(instance->data.path, '/'));
+	if (instance->config_file)
+		(void)snprintf(ret, PATH_MAX, "%s", instance->config_file);
+	else if (access(ret, F_OK) < 0)
+		(void)snprintf(ret, PATH_MAX, "%s/postgresql.conf", instance->data.path);
+}
+
+pid_t pg_server_find_postmaster(const struct pg_instance *instance,
+				char ret_sockets[static PATH_MAX])
+{
+	_cleanup_free_ char *text = NULL;
+	char path[PATH_MAX], *line;
+	struct stat here, there;
+	size_t n;
+	pid_t pid;
+
+	ret_sockets[0] = '\0';
+	(void)snprintf(path, sizeof path, "%s/postmaster.pid", instance->data.path);
+	if (file_load(path, PATH_MAX, &text, &n, NULL) < 0)
+		return 0;
+	pid = (pid_t)strtol(text, NULL, 10);
+	(void)snprintf(path, sizeof path, "/proc/%d/cwd", (int)pid);
+	if (pid <= 0 || stat(path, &there) < 0 || stat(instance->data.path, &here) < 0 ||
+	    here.st_dev != there.st_dev || here.st_ino != there.st_ino)
+		return 0; /* the PID has been reused */
+	line = text;
+	for (int i = 0; i < 4 && line; i++) /* skip PID, data directory, start time and port */
+		(void)strsep(&line, "\n");
+	if (line)
+		(void)snprintf(ret_sockets, PATH_MAX, "%.*s", (int)strcspn(line, "\n"), line);
+	return pid;
+}
+
+bool pg_server_is_ready(const struct pg_instance *instance)
+{
+	_cleanup_free_ char *text = NULL;
+	char path[PATH_MAX];
+	size_t n;
+
+	(void)snprintf(path, sizeof path, "%s/postmaster.pid", instance->data.path);
+	return file_load(path, PATH_MAX, &text, &n, NULL) >= 0 && strstr(text, "\nready");
+}
+
+/* ---- our settings ---- */
+
+/* With ANY, commits do not wait for a stale connection that has died unnoticed. */
+void pg_server_format_standby_names(const char *peer, char ret[static NAME_SIZE + 32])
+{
+	(void)snprintf(ret, NAME_SIZE + 32, "ANY 1 (\"holdfast-%s\")", peer);
+}
+
+/*
+ * Any local user can listen on the port while the server is down. Without channel binding, libpq
+ * would accept such an impostor as the primary if it asked for no password, or reveal the password
+ * if it did.
+ */
+void pg_server_format_conninfo(const struct pg_instance *instance, const char *address, char *ret,
+			       size_t size)
+{
+	(void)snprintf(
+		ret, size,
+		"host=%s port=%u dbname=postgres user=" SERVER_ROLE " passfile=%s/secret "
+		"application_name=holdfast-%s connect_timeout=2 tcp_user_timeout=10000 "
+		"keepalives_idle=5 keepalives_interval=1 sslmode=require channel_binding=require",
+		address, instance->port, instance->runtime_dir, instance->node);
+}
+
+/*
+ * The administrator's file is included in the middle: it can override the settings before it, but
+ * not those after it.
+ */
+static char *build_postgresql_conf(const struct pg_server *server,
+				   const struct pg_instance *instance,
+				   const struct postgres_directive *directive,
+				   const struct server_settings *settings)
+{
+	char admin_config[PATH_MAX], names[NAME_SIZE + 32] = "", source[PATH_MAX] = "", *text;
+	enum pgdata_state state = instance->data.record.state;
+	char ssl[PATH_MAX + 128] = "";
+
+	find_admin_config_file(instance, admin_config);
+	if (server->own_certificate)
+		(void)snprintf(ssl, sizeof ssl,
+			       "ssl = on\nssl_cert_file = '%s/server.crt'\n"
+			       "ssl_key_file = '%s/server.key'\n",
+			       instance->runtime_dir, instance->runtime_dir);
+	if (settings->sync_commit)
+		pg_server_format_standby_names(directive->peer, names);
+	if (settings->source)
+		pg_server_format_conninfo(instance, settings->source, source, sizeof source);
+	if (asprintf(&text,
+		     "wal_keep_size = 1GB\nwal_sender_timeout = 10s\nwal_receiver_timeout = 10s\n"
+		     "wal_receiver_status_interval = 1s\ninclude '%s'\n"
+		     "synchronous_standby_names = '%s'\nprimary_conninfo = '%s'\n"
+		     "holdfast.copy = '%s'\n%s",
+		     admin_config, names, source,
+		     state == DATA_CONSISTENT || state == DATA_FORKED ? "whole" : "other", ssl) < 0)
+		return NULL;
+	return text;
+}
+
+static int write_runtime_file(const struct pg_instance *instance, const char *name,
+			      const char *text)
+{
+	char path[PATH_MAX], next[PATH_MAX];
+	_cleanup_close_ int fd = -1;
+	int r;
+
+	(void)snprintf(path, sizeof path, "%s/%s", instance->runtime_dir, name);
+	(void)snprintf(next, sizeof next, "%s/%s.new", instance->runtime_dir, name);
+	fd = open(next, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+	r = fd < 0 ? -errno : file_write_all(fd, text, strlen(text));
+	return r >= 0 && rename(next, path) < 0 ? -errno : r;
+}
+
+static void signal_config_reload(const struct pg_server *server)
+{
+	if (server->process.pid > 0)
+		(void)kill(server->process.pid, SIGHUP);
+}
+
+int pg_server_write_config(struct pg_server *server, const struct pg_instance *instance,
+			   const struct postgres_directive *directive,
+			   const struct server_settings *settings)
+{
+	_cleanup_free_ char *text = build_postgresql_conf(server, instance, directive, settings);
+	int r;
+
+	if (!text)
+		return -ENOMEM;
+	if (server->settings && strcmp(server->settings, text) == 0)
+		return 0;
+	r = write_runtime_file(instance, "postgresql.conf", text);
+	if (r < 0)
+		return r;
+	free(server->settings);
+	server->settings = TAKE_PTR(text);
+	signal_config_reload(server);
+	return 0;
+}
+
+int pg_server_write_passfile(const struct pg_instance *instance,
+			     const struct postgres_directive *directive)
+{
+	char line[64 + POSTGRES_SECRET_SIZE];
+
+	(void)snprintf(line, sizeof line, "*:*:*:" SERVER_ROLE ":%s\n", directive->secret);
+	return write_runtime_file(instance, "secret", line);
+}
+
+/* ---- the server process ---- */
+
+struct command {
+	char program[PATH_MAX], file[PATH_MAX + 16], port[16];
+	char *argv[24];
+};
+
+/*
+ * Neither a file nor ALTER SYSTEM can override options on the command line. With `query_setting`,
+ * the command only prints that setting.
+ */
+static void build_postgres_command(const struct pg_instance *instance, const char *query_setting,
+				   struct command *ret)
+{
+	const char *const argv[] = {ret->program,
+				    "-D",
+				    instance->data.path,
+				    ret->file,
+				    ret->port,
+				    "--listen_addresses=*",
+				    "--hot_standby=on",
+				    "--wal_log_hints=on",
+				    "--full_page_writes=on",
+				    "--restart_after_crash=off",
+				    "--recovery_target_timeline=latest",
+				    "--recovery_target=", /* a restore may leave these set */
+				    "--recovery_target_lsn=",
+				    "--recovery_target_name=",
+				    "--recovery_target_time=",
+				    "--recovery_target_xid=",
+				    "--primary_slot_name=",
+				    query_setting ? "-C" : NULL,
+				    query_setting,
+				    NULL};
+
+	if (pg_server_find_program(pgdata_major_version(&instance->data), "postgres",
+				   ret->program) < 0)
+		(void)snprintf(ret->program, sizeof ret->program, "/usr/bin/postgres");
+	(void)snprintf(ret->file, sizeof ret->file, "--config_file=%s/postgresql.conf",
+		       instance->runtime_dir);
+	(void)snprintf(ret->port, sizeof ret->port, "--port=%u", instance->port);
+	memcpy(ret->argv, argv, sizeof argv);
+}
+
+/*
+ * Reads a setting from the administrator's configuration. The result is "" if that file is invalid,
+ * which the server reports when it starts.
+ */
+static void query_admin_setting(const struct pg_instance *instance, const char *name,
+				char ret[static PATH_MAX])
+{
+	struct proc_output output = {.data = ret, .size = PATH_MAX - 1, .discard_stderr = true};
+	char admin_config[PATH_MAX];
+	struct command command;
+	struct proc_watch watch;
+
+	build_postgres_command(instance, name, &command);
+	find_admin_config_file(instance, admin_config);
+	(void)snprintf(command.file, sizeof command.file, "--config_file=%s", admin_config);
+	proc_watch_start(
+		&watch,
+		&(struct proc_program){.argv = command.argv, .timeout_us = HELPER_TIMEOUT_US},
+		&output);
+	proc_watch_wait(&watch);
+	ret[proc_succeeded(&watch.result) ? output.n : 0] = '\0';
+	ret[strcspn(ret, "\n")] = '\0';
+}
+
+/* The certificate is never verified: channel binding only requires that one exists. */
+int pg_server_ensure_certificate(struct pg_server *server, const struct pg_instance *instance)
+{
+	char ssl[PATH_MAX], key[PATH_MAX], certificate[PATH_MAX];
+	const char *const argv[] = {"openssl",
+				    "req",
+				    "-x509",
+				    "-newkey",
+				    "ec",
+				    "-pkeyopt",
+				    "ec_paramgen_curve:P-256",
+				    "-nodes",
+				    "-subj",
+				    "/CN=holdfast",
+				    "-days",
+				    "3650",
+				    "-keyout",
+				    key,
+				    "-out",
+				    certificate,
+				    NULL};
+	struct proc_output output = {.data = ssl, .size = sizeof ssl};
+
+	query_admin_setting(instance, "ssl", ssl);
+	server->own_certificate = strcmp(ssl, "off") == 0;
+	(void)snprintf(key, sizeof key, "%s/server.key", instance->runtime_dir);
+	(void)snprintf(certificate, sizeof certificate, "%s/server.crt", instance->runtime_dir);
+	if (!server->own_certificate || access(certificate, F_OK) == 0)
+		return 0;
+	return proc_run_command(&(struct proc_program){.argv = (char **)(uintptr_t)argv,
+						       .timeout_us = HELPER_TIMEOUT_US},
+				&output) == 0
+		       ? 0
+		       : -ENOPKG;
+}
+
+/* The server must not run unsupervised, so it gets SIGQUIT when the supervisor exits. */
+static int exec_postmaster(int, char **argv)
+{
+	(void)prctl(PR_SET_PDEATHSIG, SIGQUIT);
+	/* its children reset their OOM score */
+	(void)setenv("PG_OOM_ADJUST_FILE", "/proc/self/oom_score_adj", 1);
+	(void)execv(argv[0], argv);
+	perror(argv[0]);
+	return EXIT_FAILURE;
+}
+
+void pg_server_start(struct pg_server *server, const struct pg_instance *instance)
+{
+	struct command command;
+
+	build_postgres_command(instance, NULL, &command);
+	server->escalate_at = HA_TIME_NEVER;
+	server->signal = 0;
+	proc_watch_start(&server->process,
+			 &(struct proc_program){.name = "postgres",
+						.argv = command.argv,
+						.entry = exec_postmaster,
+						.dies_with_parent = true},
+			 NULL);
+}
+
+static void send_shutdown_signal(struct pg_server *server, int signal)
+{
+	(void)kill(server->process.pid, signal);
+	server->signal = signal;
+	server->escalate_at = ha_time_add(clock_boottime(), ESCALATE_US);
+}
+
+void pg_server_stop(struct pg_server *server, bool urgent)
+{
+	if (server->process.pid > 0 && (!server->signal || (urgent && server->signal == SIGINT)))
+		send_shutdown_signal(server, urgent ? SIGQUIT : SIGINT);
+}
+
+bool pg_server_poll_exit(struct pg_server *server)
+{
+	if (server->process.pid <= 0)
+		return false;
+	if (ha_time_reached(server->escalate_at, clock_boottime()))
+		send_shutdown_signal(server, server->signal == SIGINT ? SIGQUIT : SIGKILL);
+	proc_watch_process_events(&server->process);
+	return server->process.pid <= 0;
+}
+
+/* ---- the administrator's files ---- */
+
+char *pg_server_replace_hba_block(const char *text, const char *lines)
+{
+	const char *begin = strstr(text, BLOCK_BEGIN),
+		   *end = begin ? strstr(begin, BLOCK_END) : NULL;
+	char *ret;
+
+	if (asprintf(&ret, BLOCK_BEGIN "%s" BLOCK_END "%.*s%s", lines,
+		     end ? (int)(begin - text) : 0, text, end ? end + strlen(BLOCK_END) : text) < 0)
+		return NULL;
+	return ret;
+}
+
+static void print_hba_host_lines(FILE *out, const char addresses[LINKS_MAX][INET6_ADDRSTRLEN])
+{
+	for (size_t i = 0; i < LINKS_MAX && addresses[i][0]; i++)
+		(void)fprintf(out,
+			      "hostssl replication,postgres " SERVER_ROLE " %s/%d scram-sha-256\n",
+			      addresses[i], strchr(addresses[i], ':') ? 128 : 32);
+}
+
+static int compare_addresses(const void *a, const void *b)
+{
+	return strcmp(a, b);
+}
+
+/*
+ * Adds entries for both nodes, because pg_hba.conf may be copied with the data. Their order is
+ * fixed.
+ */
+static char *add_hba_entries(const struct pg_instance *instance,
+			     const struct postgres_directive *directive, const char *text)
+{
+	struct postgres_directive sorted = *directive;
+	_cleanup_free_ char *lines = NULL;
+	size_t size, n = 0;
+	FILE *out = open_memstream(&lines, &size);
+
+	if (!out)
+		return NULL;
+	while (n < LINKS_MAX && sorted.peer_addresses[n][0])
+		n++;
+	qsort(sorted.peer_addresses, n, sizeof *sorted.peer_addresses, compare_addresses);
+	(void)fprintf(out, "local postgres \"%s\" peer\n", instance->user);
+	print_hba_host_lines(out, sorted.peer_addresses);
+	print_hba_host_lines(out, sorted.local_addresses);
+	return fclose(out) == 0 ? pg_server_replace_hba_block(text, lines) : NULL;
+}
+
+/* ALTER SYSTEM writes the name of a setting at the start of each line. */
+static char *drop_managed_settings(const struct pg_instance *, const struct postgres_directive *,
+				   const char *text)
+{
+	char *ret = calloc(1, strlen(text) + 1);
+
+	for (size_t n; ret && *text; text += n) {
+		n = strcspn(text, "\n");
+		n += text[n] == '\n';
+		if (strncmp(text, "synchronous_standby_names", 25) != 0 &&
+		    strncmp(text, "primary_conninfo", 16) != 0)
+			(void)strncat(ret, text, n);
+	}
+	return ret;
+}
+
+/* Sets start.conf to "manual". Otherwise Debian would start its own server at the next boot. */
+static char *disable_autostart(const struct pg_instance *, const struct postgres_directive *,
+			       const char *text)
+{
+	bool automatic = strncmp(text, "auto", 4) == 0 || strstr(text, "\nauto");
+
+	return strdup(automatic ? "# Holdfast starts this server\nmanual\n" : text);
+}
+
+/* Returns 1 if the file was changed, 0 if not, or -errno. A missing file is not created. */
+static int rewrite_config_file(const char *path, const struct pg_instance *instance,
+			       const struct postgres_directive *directive,
+			       char *(*change)(const struct pg_instance *,
+					       const struct postgres_directive *, const char *))
+{
+	_cleanup_free_ char *text = NULL, *next = NULL, *real = realpath(path, NULL);
+	size_t n;
+	int r = real ? file_load(real, FILE_MAX, &text, &n, NULL) : -errno;
+
+	if (r < 0 || !text)
+		return r == -ENOENT ? 0 : r;
+	next = n < FILE_MAX ? change(instance, directive, text) : NULL;
+	if (!next)
+		return -ENOMEM;
+	if (strcmp(text, next) == 0)
+		return 0;
+	r = file_write_atomic(real, next, strlen(next), NULL);
+	return r < 0 ? r : 1;
+}
+
+static time_t get_file_ctime(const char *path)
+{
+	struct stat st;
+
+	return stat(path, &st) < 0 ? 0 : st.st_ctime;
+}
+
+bool pg_server_hba_was_edited(const struct pg_server *server)
+{
+	time_t at = get_file_ctime(server->hba);
+
+	return at != server->hba_at && llabs(time(NULL) - at) >= EDIT_S;
+}
+
+int pg_server_adjust_admin_files(struct pg_server *server, const struct pg_instance *instance,
+				 const struct postgres_directive *directive)
+{
+	char path[PATH_MAX], start[PATH_MAX + 16];
+	int hba, auto_conf, autostart;
+
+	query_admin_setting(instance, "hba_file", server->hba);
+	hba = rewrite_config_file(server->hba, instance, directive, add_hba_entries);
+	server->hba_at = get_file_ctime(server->hba);
+	server->hba_at -= server->hba_at >= time(NULL); /* it may change again within this second */
+	(void)snprintf(path, sizeof path, "%s/postgresql.auto.conf", instance->data.path);
+	auto_conf = rewrite_config_file(path, instance, directive, drop_managed_settings);
+	find_admin_config_file(instance, path);
+	(void)snprintf(start, sizeof start, "%.*s/start.conf", (int)(strrchr(path, '/') - path),
+		       path);
+	autostart = rewrite_config_file(start, instance, directive, disable_autostart);
+	if (hba > 0 || auto_conf > 0)
+		signal_config_reload(server);
+	return hba < 0 ? hba : auto_conf < 0 ? auto_conf : autostart < 0 ? autostart : 0;
+}

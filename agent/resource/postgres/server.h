@@ -1,0 +1,101 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_AGENT_RESOURCE_POSTGRES_SERVER_H
+#define HF_AGENT_RESOURCE_POSTGRES_SERVER_H
+
+/* The PostgreSQL server of one replica: its programs, its configuration and its process. */
+
+#include "include/ipc/postgres.h"
+#include "include/proc.h"
+#include "agent/resource/postgres/pgdata.h"
+
+#define SERVER_ROLE "holdfast" /* the role with which one replica connects to the other */
+
+/* The configuration of the local instance. The strings are valid for the life of the process. */
+struct pg_instance {
+	const char *name, *node, *user;
+	const char *config_file; /* NULL: the default location */
+	/* below the run directory, for the files that we generate */
+	char runtime_dir[PATH_MAX / 2];
+	uint16_t port;
+	struct pgdata data;
+};
+
+/* The settings that change while the server runs. */
+struct server_settings {
+	bool sync_commit;   /* commits wait for the standby */
+	const char *source; /* address of the primary to stream from; NULL: none */
+};
+
+struct pg_server {
+	struct proc_watch process;
+	/* when a stopping server gets a stronger signal; NEVER: not stopping */
+	ha_time escalate_at;
+	int signal; /* the last signal sent */
+	bool own_certificate;
+	char *settings;	    /* the configuration text last written */
+	char hba[PATH_MAX]; /* path of pg_hba.conf */
+	time_t hba_at;	    /* its last change time */
+};
+
+/* Finds a PostgreSQL program of the given major version. Returns 0 or -ENOENT. */
+_must_check_ int pg_server_find_program(unsigned int version, const char *name,
+					char ret[static PATH_MAX]);
+/* The value of synchronous_standby_names that makes commits wait. */
+void pg_server_format_standby_names(const char *peer, char ret[static NAME_SIZE + 32]);
+/*
+ * Formats the libpq connection string for the server at `address`. It does not contain the secret.
+ */
+void pg_server_format_conninfo(const struct pg_instance *instance, const char *address, char *ret,
+			       size_t size);
+
+/*
+ * Writes the settings and, if they have changed, makes a running server reload them. Returns 0 or
+ * -errno.
+ */
+_must_check_ int pg_server_write_config(struct pg_server *server,
+					const struct pg_instance *instance,
+					const struct postgres_directive *directive,
+					const struct server_settings *settings);
+/* Writes the password file for libpq. Returns 0 or -errno. */
+_must_check_ int pg_server_write_passfile(const struct pg_instance *instance,
+					  const struct postgres_directive *directive);
+/*
+ * Admits the peer in pg_hba.conf, and removes from the administrator's files any settings that
+ * would override ours. Returns 0 or -errno.
+ */
+_must_check_ int pg_server_adjust_admin_files(struct pg_server *server,
+					      const struct pg_instance *instance,
+					      const struct postgres_directive *directive);
+/*
+ * Whether pg_hba.conf has changed since pg_server_adjust_admin_files(), for example by a
+ * configuration management tool, and has then been stable for a moment.
+ */
+bool pg_server_hba_was_edited(const struct pg_server *server);
+/*
+ * Returns an allocated copy of pg_hba.conf that begins with `lines`, in place of our previous
+ * block. Returns NULL if memory is short.
+ */
+char *pg_server_replace_hba_block(const char *text, const char *lines);
+
+/*
+ * Called before a start: creates a certificate unless the administrator has set up TLS. Returns 0
+ * or -errno.
+ */
+_must_check_ int pg_server_ensure_certificate(struct pg_server *server,
+					      const struct pg_instance *instance);
+/* Starts the server as a standby. A failure to start looks like any other exit. */
+void pg_server_start(struct pg_server *server, const struct pg_instance *instance);
+/* Begins a shutdown. If `urgent`, it skips the checkpoint and does not wait for the standby. */
+void pg_server_stop(struct pg_server *server, bool urgent);
+/* Escalates a slow shutdown. Returns true if the server has just exited. */
+bool pg_server_poll_exit(struct pg_server *server);
+/*
+ * Returns the PID of any server running on these data, including one that we did not start, or 0.
+ * `ret_sockets` receives its socket directory, or "" while it has none.
+ */
+pid_t pg_server_find_postmaster(const struct pg_instance *instance,
+				char ret_sockets[static PATH_MAX]);
+/* Whether the server reports that its recovery has advanced far enough to accept connections. */
+bool pg_server_is_ready(const struct pg_instance *instance);
+
+#endif

@@ -1,0 +1,761 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * The supervisor of one PostgreSQL server. Each iteration observes the current state and takes the
+ * next step towards the desired one. It never waits for the network or the server; jobs do that.
+ *
+ *   no usable data --copy--> standby --promote--> promoting --> primary
+ *         ^                  |  ^  ^                               |
+ *         +---rewind, copy---+  |  +------ demote (a restart) -----+
+ *                               +-- restarted after it has exited
+ */
+#include "agent/resource/postgres/supervisor.h"
+
+#include "agent/resource/postgres/jobs.h"
+#include "agent/resource/postgres/primary.h"
+#include "lib/util/clock.h"
+#include "lib/util/log.h"
+
+#include <errno.h>
+#include <string.h>
+#include <sys/prctl.h>
+#include <sys/socket.h>
+#include <sys/wait.h>
+
+#define CLIENTS_MAX  4
+#define FAST_POLL_US (10 * USEC_PER_MSEC) /* poll interval while a change is expected */
+#define SLOW_POLL_US (100 * USEC_PER_MSEC)
+/* how long after one change the next is expected */
+#define FAST_POLL_WINDOW_US (3 * USEC_PER_SEC)
+/* a server that does not reply for this long is hung */
+#define HUNG_SERVER_US	(30 * USEC_PER_SEC)
+#define STREAM_US	(3 * USEC_PER_SEC)    /* time allowed for a standby to begin streaming */
+#define STEADY_US	(300 * USEC_PER_MSEC) /* even a rejected stream exists for a moment */
+#define REPORT_AFTER_US (5 * USEC_PER_SEC)    /* shorter failures are not reported as a problem */
+#define PAUSE_MAX_US	(60 * USEC_PER_SEC)
+
+enum supervisor_command { COMMAND_NONE, COMMAND_PROMOTE, COMMAND_DEMOTE, COMMAND_STOP };
+enum role { ROLE_STANDBY, ROLE_PROMOTING, ROLE_PRIMARY };
+
+/* Backoff state of an action that is being retried. */
+struct retry {
+	ha_time at, since; /* the next attempt; the first failure, or ZERO */
+	char errmsg[POSTGRES_TEXT_SIZE];
+};
+
+struct supervisor {
+	struct pg_instance *instance;
+	struct pgdata *data;
+	struct pg_server server;
+	struct prober prober;
+	struct pg_job job;
+	enum role role;
+	bool exiting;
+	ha_time changed_at; /* when its role, or that of the peer, last changed */
+
+	int listener, clients[CLIENTS_MAX];
+	int daemon_client, command_client; /* indexes into `clients`; -1: none */
+	struct postgres_directive directive;
+	struct postgres_report report;
+	bool has_directive, reported, prepared;
+	enum supervisor_command command;
+	bool standalone, force, urgent; /* flags of the command */
+
+	struct retry starts, jobs, files;
+	/* Standby only. */
+	char source[INET6_ADDRSTRLEN]; /* address that it streams from; "": none */
+	ha_time streamed_at;	       /* when it was last told to stream, or seen streaming */
+	ha_time no_stream_at;	       /* when it was last seen without a stream */
+	enum sync_action repair;       /* to be done once the server has exited */
+	bool replicas_equal;	       /* the last comparison yielded SYNC_EQUAL */
+	/* Primary only. */
+	struct primary_state primary;
+	bool has_role;
+};
+
+/* ---- failures ---- */
+
+static void schedule_retry(struct retry *retry, const char *errmsg)
+{
+	ha_time now = clock_boottime();
+	uint64_t pause_us;
+
+	if (!retry->since.us)
+		retry->since = now;
+	pause_us = FAST_POLL_US + ha_time_since(now, retry->since) / 4;
+	retry->at = ha_time_add(now, pause_us < PAUSE_MAX_US ? pause_us : PAUSE_MAX_US);
+	if (*errmsg && strcmp(retry->errmsg, errmsg) != 0)
+		log_warning("%s", errmsg);
+	(void)snprintf(retry->errmsg, sizeof retry->errmsg, "%s", errmsg);
+}
+
+static bool retry_is_due(const struct retry *retry)
+{
+	return ha_time_reached(retry->at, clock_boottime());
+}
+
+static bool is_failure_persistent(const struct retry *retry)
+{
+	return retry->errmsg[0] && ha_time_since(clock_boottime(), retry->since) >= REPORT_AFTER_US;
+}
+
+/* Returns true if `r` is not an error. Otherwise records the failure and schedules a retry. */
+static bool check_write_result(struct supervisor *k, int r, const char *target)
+{
+	char errmsg[POSTGRES_TEXT_SIZE];
+
+	if (r >= 0)
+		return true;
+	(void)snprintf(errmsg, sizeof errmsg, "cannot write %s: %s", target, strerror(-r));
+	schedule_retry(&k->files, errmsg);
+	return false;
+}
+
+static bool save_data_state(struct supervisor *k, enum pgdata_state state)
+{
+	return (k->data->record.state == state && k->data->record.peer == k->data->peer) ||
+	       check_write_result(k, pgdata_save_state(k->data, state),
+				  "a note beside its data directory");
+}
+
+static void reply_to_command(struct supervisor *k, const char *failed)
+{
+	if (k->command_client >= 0)
+		(void)postgres_send_message(k->clients[k->command_client],
+					    json_pack("{s:s}", "failed", failed));
+	k->command_client = -1;
+	k->command = COMMAND_NONE;
+}
+
+/* ---- the server ---- */
+
+static bool is_server_running(const struct supervisor *k)
+{
+	return k->server.process.pid > 0;
+}
+
+static bool is_data_consistent(const struct supervisor *k)
+{
+	return k->data->record.state >= DATA_CONSISTENT;
+}
+
+static void start_job_if_idle(struct supervisor *k, enum pg_job_kind kind)
+{
+	if (!k->job.kind && retry_is_due(&k->jobs))
+		pg_job_start(&k->job, kind, k->instance, &k->directive, &k->prober.last);
+}
+
+/*
+ * A standby is also configured for synchronous commit, so that it acknowledges nothing alone even
+ * if it is promoted outside Holdfast.
+ */
+static bool write_server_config(struct supervisor *k)
+{
+	const struct server_settings settings = {.sync_commit = k->role != ROLE_PRIMARY ||
+								k->primary.sync_commit,
+						 .source = k->source[0] ? k->source : NULL};
+
+	if (!check_write_result(
+		    k, pg_server_write_config(&k->server, k->instance, &k->directive, &settings),
+		    "to the run directory"))
+		return false;
+	if ((!k->prepared || pg_server_hba_was_edited(&k->server)) && retry_is_due(&k->files))
+		k->prepared = check_write_result(
+			k, pg_server_adjust_admin_files(&k->server, k->instance, &k->directive),
+			"pg_hba.conf, start.conf or postgresql.auto.conf");
+	return true;
+}
+
+/* Returns false while a server that was started outside Holdfast is running on these data. */
+static bool ensure_no_unmanaged_server(struct supervisor *k)
+{
+	char sockets[PATH_MAX];
+
+	if (pg_server_find_postmaster(k->instance, sockets))
+		start_job_if_idle(k, JOB_STOP_UNMANAGED);
+	return k->job.kind != JOB_STOP_UNMANAGED &&
+	       !pg_server_find_postmaster(k->instance, sockets);
+}
+
+static void start_server_if_due(struct supervisor *k)
+{
+	if (is_server_running(k) || !retry_is_due(&k->starts) || !retry_is_due(&k->files) ||
+	    !ensure_no_unmanaged_server(k))
+		return;
+	pgdata_load_state(k->data); /* an administrator may have replaced the data */
+	if (k->data->record.state < DATA_REWOUND ||
+	    !check_write_result(k, pgdata_create_standby_signal(k->data),
+				"to its data directory") ||
+	    !check_write_result(k, pg_server_ensure_certificate(&k->server, k->instance),
+				"a certificate with openssl") ||
+	    !write_server_config(k))
+		return;
+	prober_reset(&k->prober);
+	k->changed_at = clock_boottime();
+	pg_server_start(&k->server, k->instance);
+	if (!is_server_running(k))
+		schedule_retry(&k->starts, k->server.process.result.text);
+}
+
+/* Processes that the server has left would keep the next one from starting. */
+static void kill_remaining_children(struct supervisor *k)
+{
+	pg_job_cancel(&k->job);
+	proc_kill_tree(getpid());
+	while (waitpid(-1, NULL, 0) > 0)
+		;
+}
+
+static void on_server_exit(struct supervisor *k)
+{
+	bool requested = k->server.signal, answered = k->prober.last.sent_at.us;
+	char errmsg[POSTGRES_TEXT_SIZE];
+
+	kill_remaining_children(k);
+	prober_reset(&k->prober);
+	k->source[0] = '\0';
+	k->replicas_equal = false;
+	if (k->role != ROLE_STANDBY)
+		(void)check_write_result(k, pgdata_create_standby_signal(k->data),
+					 "to its data directory");
+	/* this is how holdfastd notices */
+	k->exiting |= k->role == ROLE_PRIMARY && k->command != COMMAND_DEMOTE;
+	(void)snprintf(errmsg, sizeof errmsg,
+		       "PostgreSQL has ended. Why: journalctl -t holdfast-%s", k->instance->name);
+	if (k->command == COMMAND_PROMOTE && (!requested || k->role == ROLE_PROMOTING))
+		reply_to_command(k, errmsg);
+	k->role = ROLE_STANDBY;
+	if (requested)
+		return;
+	schedule_retry(&k->starts, errmsg);
+	if (k->data->record.state == DATA_REWOUND && !answered)
+		(void)save_data_state(k, DATA_COPYING); /* fall back to a base backup */
+}
+
+static void poll_server(struct supervisor *k)
+{
+	ha_time now = clock_boottime();
+	bool poll_fast = k->command || ha_time_since(now, k->changed_at) < FAST_POLL_WINDOW_US;
+
+	if (pg_server_poll_exit(&k->server))
+		on_server_exit(k);
+	if (!is_server_running(k) || k->server.signal)
+		return;
+	/* The server would acknowledge writes to files that have been deleted. */
+	if (pgdata_is_replaced(k->data)) {
+		log_err("its data were removed or replaced while PostgreSQL ran, which is stopped");
+		pgdata_load_state(k->data);
+		pg_server_stop(&k->server, true);
+		return;
+	}
+	prober_advance(&k->prober, k->instance, k->directive.peer,
+		       poll_fast ? FAST_POLL_US : SLOW_POLL_US);
+	if (k->prober.last.sent_at.us && ha_time_since(now, k->changed_at) >= REPORT_AFTER_US)
+		k->starts = (struct retry){0};
+	if (k->prober.last.sent_at.us &&
+	    ha_time_since(now, k->prober.pending_since) >= HUNG_SERVER_US) {
+		log_err("PostgreSQL has not answered for 30 s, and is stopped");
+		pg_server_stop(&k->server, true);
+	}
+}
+
+/* ---- standby (U23 to U25) ---- */
+
+static void set_stream_source(struct supervisor *k, const char *address)
+{
+	(void)snprintf(k->source, sizeof k->source, "%s", address);
+	k->streamed_at = clock_boottime();
+}
+
+/* A replica may be overwritten only if the cluster does not rely on it (U25). */
+static bool may_overwrite_replica(const struct supervisor *k)
+{
+	return k->directive.follow && k->directive.chosen == k->job.result->chosen &&
+	       (k->directive.stale || !is_data_consistent(k));
+}
+
+static void on_compare_done(struct supervisor *k)
+{
+	enum sync_action action = k->job.result->action;
+
+	k->replicas_equal = action == SYNC_EQUAL;
+	if (action == SYNC_STREAM && k->directive.follow &&
+	    k->directive.chosen == k->job.result->chosen)
+		set_stream_source(k, k->job.result->address);
+	else if (action > SYNC_STREAM && may_overwrite_replica(k))
+		k->repair = action;
+	if (!k->repair)
+		schedule_retry(&k->jobs, action == SYNC_STREAM ? k->jobs.errmsg : "");
+}
+
+static void start_resync(struct supervisor *k)
+{
+	enum sync_action action = k->repair;
+	enum pgdata_state state = k->data->record.state;
+	char kept[PATH_MAX];
+
+	pg_server_stop(&k->server, false);
+	if (may_overwrite_replica(k) &&
+	    (is_server_running(k) || !ensure_no_unmanaged_server(k) || !retry_is_due(&k->jobs)))
+		return;
+	k->repair = SYNC_UNDECIDED;
+	pgdata_load_state(k->data);
+	if (!may_overwrite_replica(k) || k->data->record.state != state)
+		return;
+	if (action == SYNC_RENAME_AND_BASEBACKUP) {
+		if (!check_write_result(k, pgdata_rename_aside(k->data, kept),
+					"beside its data directory")) {
+			schedule_retry(&k->jobs, k->files.errmsg);
+			return;
+		}
+		log_warning("the former data are kept in %s", kept);
+	}
+	k->data->record.chosen = k->directive.chosen;
+	if (!check_write_result(k, pgdata_save_state(k->data, DATA_COPYING),
+				"a note beside its data directory"))
+		return;
+	log_notice("%s from %s", action == SYNC_REWIND ? "pg_rewind" : "a new copy",
+		   k->directive.peer);
+	k->prepared = false;
+	start_job_if_idle(k, action == SYNC_REWIND ? JOB_REWIND : JOB_BASEBACKUP);
+}
+
+static void on_resync_done(struct supervisor *k, enum pg_job_kind kind)
+{
+	if (check_write_result(k, pgdata_create_standby_signal(k->data), "to its data directory") &&
+	    save_data_state(k, kind == JOB_REWIND ? DATA_REWOUND : DATA_COPIED) &&
+	    k->directive.follow)
+		set_stream_source(k, k->job.result->address);
+	k->starts = (struct retry){0};
+}
+
+/*
+ * When the stream ends, the replicas are compared again before it resumes, because the primary may
+ * have other data by then.
+ */
+static void check_wal_stream(struct supervisor *k)
+{
+	const struct pg_probe *probe = &k->prober.last;
+
+	if (!probe->peer_lsn) {
+		k->no_stream_at = clock_boottime();
+	} else if (ha_time_before(k->streamed_at, probe->sent_at) &&
+		   ha_time_since(probe->sent_at, k->no_stream_at) >= STEADY_US) {
+		k->streamed_at = probe->sent_at;
+		k->jobs = (struct retry){0};
+		k->job.starved = false;
+	}
+	if (!k->directive.follow)
+		k->source[0] = '\0';
+	if (!k->source[0] || !probe->at_end || probe->peer_lsn ||
+	    ha_time_since(probe->sent_at, k->streamed_at) <
+		    (k->jobs.since.us ? STREAM_US : SLOW_POLL_US))
+		return;
+	k->source[0] = '\0';
+	k->job.starved = ha_time_since(probe->sent_at, k->streamed_at) >= STREAM_US;
+	schedule_retry(&k->jobs, "it gets no log from the primary. Why: its journal");
+}
+
+static void advance_standby(struct supervisor *k)
+{
+	const struct pg_probe *probe = &k->prober.last;
+
+	if (k->repair) {
+		start_resync(k);
+		return;
+	}
+	if (k->job.kind == JOB_REWIND || k->job.kind == JOB_BASEBACKUP) {
+		if (!k->directive.peer_is_member)
+			pg_job_cancel(&k->job); /* it would wait for a dead node */
+		return;
+	}
+	if (probe->sent_at.us && !probe->standby) {
+		log_err("somebody else has promoted this standby. It is stopped, and copied anew");
+		(void)save_data_state(k, DATA_FOREIGN);
+		pg_server_stop(&k->server, true);
+		return;
+	}
+	if (k->data->record.state >= DATA_REWOUND)
+		start_server_if_due(k);
+	/* it accepts connections, so it is consistent */
+	if (probe->sent_at.us && !is_data_consistent(k))
+		(void)save_data_state(k, DATA_CONSISTENT);
+	check_wal_stream(k);
+	k->replicas_equal &= k->directive.newest_unknown;
+	if (k->job.kind || k->source[0] || k->replicas_equal || !retry_is_due(&k->jobs) ||
+	    !(k->directive.follow || k->directive.newest_unknown) ||
+	    (is_data_consistent(k) && is_server_running(k) && !probe->sent_at.us))
+		return;
+	if (!is_server_running(k))
+		pgdata_load_state(k->data);
+	start_job_if_idle(k, JOB_COMPARE);
+}
+
+/* ---- primary (U21, U22) ---- */
+
+/* With the administrator's confirmation (`force`), data of unknown origin become the database. */
+static void adopt_foreign_data(struct supervisor *k)
+{
+	if (k->data->record.state != DATA_FOREIGN || !k->force || !pgdata_major_version(k->data))
+		reply_to_command(k, "the copy on this node is not complete");
+	else if (ensure_no_unmanaged_server(k) && !save_data_state(k, DATA_AHEAD))
+		reply_to_command(k, k->files.errmsg);
+}
+
+static void advance_promotion(struct supervisor *k)
+{
+	const struct pg_probe *probe = &k->prober.last;
+	bool ahead = k->data->record.state == DATA_AHEAD;
+
+	if (!is_data_consistent(k)) {
+		adopt_foreign_data(k);
+		return;
+	}
+	start_server_if_due(k);
+	if (!probe->sent_at.us) {
+		if (k->prober.refusal[0]) /* it is ready but rejects connections (U23a) */
+			reply_to_command(k, k->prober.refusal);
+		return;
+	}
+	if (k->role == ROLE_STANDBY) {
+		if (!save_data_state(k, ahead ? DATA_AHEAD : DATA_FORKED)) {
+			reply_to_command(k, k->files.errmsg);
+			return;
+		}
+		k->role = ROLE_PROMOTING;
+		start_job_if_idle(k, JOB_PROMOTE);
+	}
+	if (probe->standby)
+		return;
+	k->role = ROLE_PRIMARY;
+	k->changed_at = clock_boottime();
+	k->has_role = false;
+	primary_init(&k->primary, !k->standalone && !ahead, probe->sent_at);
+	reply_to_command(k, "");
+}
+
+static void advance_primary(struct supervisor *k)
+{
+	const struct pg_probe *probe = &k->prober.last;
+	struct primary_state *p = &k->primary;
+	bool waited = p->sync_commit;
+
+	primary_update_sync_state(
+		p, &(struct primary_input){.probed_at = probe->sent_at,
+					   .local_lsn = probe->local_lsn,
+					   .standby_lsn = probe->peer_lsn,
+					   .sync_configured = probe->sync_commit && probe->durable,
+					   .peer_is_member = k->directive.peer_is_member,
+					   .timeout_us = k->directive.timeout_ms * USEC_PER_MSEC});
+	if (k->job.kind == JOB_CONFIRM_SYNC && (!p->sync_commit || !probe->sync_commit))
+		pg_job_cancel(&k->job);
+	if (p->sync_commit != waited)
+		k->changed_at = clock_boottime();
+	if (probe->sync_commit != p->sync_commit &&
+	    ha_time_since(clock_boottime(), k->changed_at) >= REPORT_AFTER_US) {
+		k->prepared = false; /* ALTER SYSTEM may have overridden our setting */
+		k->changed_at = clock_boottime();
+	}
+	if (check_write_result(k, pgdata_create_standby_signal(k->data), "to its data directory") &&
+	    p->in_sync && p->standby_on_timeline)
+		(void)save_data_state(k, DATA_CONSISTENT);
+	if (!k->has_role)
+		start_job_if_idle(k, JOB_CREATE_ROLE);
+	else if (primary_needs_sync_confirmation(p) && probe->sync_commit && probe->durable)
+		start_job_if_idle(k, JOB_CONFIRM_SYNC);
+}
+
+/* ---- one iteration ---- */
+
+static void on_job_ended(struct supervisor *k, enum pg_job_kind kind, bool ok)
+{
+	if (!ok) {
+		schedule_retry(&k->jobs, k->job.result->errmsg);
+		if (kind == JOB_PROMOTE && k->role == ROLE_PROMOTING)
+			reply_to_command(k, k->job.result->errmsg);
+		return;
+	}
+	if (kind == JOB_COMPARE)
+		on_compare_done(k);
+	else if (kind == JOB_REWIND || kind == JOB_BASEBACKUP)
+		on_resync_done(k, kind);
+	else
+		k->jobs = (struct retry){0};
+	if (kind == JOB_CONFIRM_SYNC)
+		primary_set_sync_confirmed(&k->primary, clock_boottime());
+	k->has_role |= kind == JOB_CREATE_ROLE;
+}
+
+/* During shutdown, a primary keeps reporting the last state of its standby, which remains true. */
+static void advance_demote_or_stop(struct supervisor *k)
+{
+	bool stays = k->command == COMMAND_DEMOTE && k->role == ROLE_STANDBY;
+
+	if (!stays)
+		pg_server_stop(&k->server, k->urgent || k->role == ROLE_PROMOTING);
+	if (!stays && is_server_running(k))
+		return;
+	k->exiting |= k->command == COMMAND_STOP;
+	reply_to_command(k, "");
+}
+
+static void advance_state_machine(struct supervisor *k)
+{
+	enum pg_job_kind ended;
+	bool ok = false;
+
+	if (k->files.since.us && ha_time_since(clock_boottime(), k->files.at) > REPORT_AFTER_US)
+		k->files = (struct retry){0};
+	poll_server(k);
+	ended = pg_job_poll(&k->job, &ok);
+	if (ended)
+		on_job_ended(k, ended, ok);
+	if (k->command == COMMAND_DEMOTE || k->command == COMMAND_STOP)
+		advance_demote_or_stop(k);
+	if (k->exiting || !k->has_directive || (is_server_running(k) && k->server.signal))
+		return;
+	if (k->role == ROLE_PRIMARY)
+		advance_primary(k);
+	else if (k->command == COMMAND_PROMOTE)
+		advance_promotion(k);
+	else if (k->role == ROLE_PROMOTING) /* the promotion was cancelled */
+		pg_server_stop(&k->server, true);
+	else
+		advance_standby(k);
+	if (is_server_running(k))
+		(void)write_server_config(k);
+}
+
+/* ---- reports to holdfastd ---- */
+
+static uint8_t get_replica_state(const struct supervisor *k)
+{
+	if (k->data->record.state == DATA_FOREIGN)
+		return pgdata_major_version(k->data) ? REPLICA_OUTDATED : REPLICA_NONE;
+	if (!is_data_consistent(k))
+		return REPLICA_PARTIAL;
+	return is_failure_persistent(&k->starts) && !k->prober.last.sent_at.us ? REPLICA_FAILED
+									       : REPLICA_CONSISTENT;
+}
+
+static const char *get_problem_text(const struct supervisor *k)
+{
+	const struct retry *const retries[] = {&k->files, &k->starts, &k->jobs};
+	const struct pg_probe *probe = &k->prober.last;
+
+	for (size_t i = 0; i < sizeof retries / sizeof(struct retry *); i++)
+		if (is_failure_persistent(retries[i]) &&
+		    !(retries[i] == &k->starts && probe->sent_at.us))
+			return retries[i]->errmsg;
+	if (k->prober.refusal[0])
+		return k->prober.refusal;
+	if (probe->sent_at.us && !probe->durable)
+		return "commits would not wait for a standby. Set synchronous_commit = on";
+	return probe->paused ? "it does not replay the log. Is max_connections or the like lower "
+			       "than on the primary?"
+			     : "";
+}
+
+static void send_report_if_changed(struct supervisor *k)
+{
+	const struct pg_probe *probe = &k->prober.last;
+	const struct postgres_report *last = &k->report;
+	bool promoted = k->role == ROLE_PRIMARY, ahead = k->data->record.state == DATA_AHEAD;
+	uint64_t first = promoted ? probe->local_lsn : probe->peer_lsn,
+		 second = probe->local_lsn + probe->peer_lsn - first;
+	struct postgres_report r = {.replica_state = get_replica_state(k),
+				    .percent = pg_job_percent_done(&k->job),
+				    .promoted = promoted,
+				    .in_sync = promoted ? k->primary.in_sync && !ahead
+							: k->replicas_equal && !k->command,
+				    .frozen = promoted && primary_is_frozen(&k->primary),
+				    .ahead = ahead,
+				    .behind_bytes = !probe->peer_lsn ? -1
+						    : first > second ? (int64_t)(first - second)
+								     : 0};
+	bool changed = r.promoted != last->promoted || r.in_sync != last->in_sync ||
+		       r.frozen != last->frozen || r.ahead != last->ahead ||
+		       strcmp(last->peer, k->directive.peer) != 0;
+
+	r.change = last->change + changed;
+	memcpy(r.peer, k->directive.peer, sizeof r.peer);
+	for (const char *at = get_problem_text(k), *start = at; *at; at++)
+		r.problem[at - start] = (char)(*at & 0x80 ? '?' : *at);
+	if (k->reported && !changed && r.replica_state == last->replica_state &&
+	    r.percent == last->percent && r.behind_bytes == last->behind_bytes &&
+	    strcmp(r.problem, last->problem) == 0)
+		return;
+	k->report = r;
+	k->reported =
+		k->daemon_client >= 0 && postgres_send_message(k->clients[k->daemon_client],
+							       postgres_report_to_json(&r)) >= 0;
+}
+
+/* ---- directives and commands ---- */
+
+/*
+ * Stores a new directive from holdfastd, and resets the state that depends on the fields that have
+ * changed.
+ */
+static void apply_directive(struct supervisor *k, const struct postgres_directive *directive)
+{
+	const struct postgres_directive last = k->directive;
+	bool secret_changed = strcmp(last.secret, directive->secret) != 0;
+	bool peer_changed = strcmp(last.peer, directive->peer) != 0;
+
+	k->directive = *directive;
+	k->has_directive = true;
+	if (secret_changed &&
+	    check_write_result(k, pg_server_write_passfile(k->instance, directive),
+			       "to the run directory"))
+		k->has_role = false;
+	if (memcmp(last.peer_addresses, directive->peer_addresses, sizeof last.peer_addresses) !=
+		    0 ||
+	    memcmp(last.local_addresses, directive->local_addresses, sizeof last.local_addresses) !=
+		    0)
+		k->prepared = false;
+	if (peer_changed || (directive->chosen && directive->chosen != last.chosen))
+		k->source[0] = '\0';
+	if (peer_changed) {
+		pgdata_set_peer(k->data, directive->peer);
+		primary_reset_standby(&k->primary);
+		k->prober.last.peer_lsn = 0;
+	}
+	if (last.follow != directive->follow || last.peer_is_member != directive->peer_is_member ||
+	    last.stale != directive->stale) {
+		k->changed_at = clock_boottime();
+		k->jobs = (struct retry){0};
+	}
+}
+
+/*
+ * Lets commits complete without the standby, if the cluster has allowed that for the state that we
+ * last reported. DATA_AHEAD is written to disk first, so that even after a crash this replica is
+ * known to have commits that the standby may lack (U4).
+ */
+static void allow_async_commits(struct supervisor *k)
+{
+	if (k->role == ROLE_PRIMARY && !k->server.signal && k->directive.allow_async &&
+	    k->directive.change == k->report.change && primary_may_go_async(&k->primary) &&
+	    save_data_state(k, DATA_AHEAD)) {
+		primary_switch_to_async(&k->primary);
+		k->directive.allow_async = false;
+		k->changed_at = clock_boottime();
+	}
+}
+
+static void accept_command(struct supervisor *k, int client, const json_t *json)
+{
+	const char *name = json_string_value(json_object_get(json, "order"));
+
+	reply_to_command(k, "another order has taken its place");
+	k->command_client = client;
+	k->command = strcmp(name, "promote") == 0  ? COMMAND_PROMOTE
+		     : strcmp(name, "demote") == 0 ? COMMAND_DEMOTE
+						   : COMMAND_STOP;
+	k->standalone = json_is_true(json_object_get(json, "alone"));
+	k->force = json_is_true(json_object_get(json, "force"));
+	k->urgent = json_is_true(json_object_get(json, "urgent"));
+	if (k->command != COMMAND_PROMOTE)
+		return;
+	if (k->role == ROLE_PRIMARY) {
+		reply_to_command(k, k->server.signal ? "PostgreSQL is shutting down" : "");
+		return;
+	}
+	if (is_data_consistent(k) || k->force)
+		pg_job_cancel(&k->job);
+	k->repair = SYNC_UNDECIDED;
+	k->source[0] = '\0';
+	k->replicas_equal = false;
+	k->jobs = (struct retry){0};
+	k->starts.at = HA_TIME_ZERO;
+}
+
+/*
+ * Without holdfastd the supervisor continues in its current state, but begins nothing that needs a
+ * directive.
+ */
+static void drop_client(struct supervisor *k, int client)
+{
+	(void)close(TAKE_FD(k->clients[client]));
+	if (client == k->daemon_client) {
+		k->daemon_client = -1;
+		k->directive.stale = k->directive.newest_unknown = k->directive.allow_async = false;
+		k->directive.follow &= k->source[0] != '\0';
+	}
+	if (client == k->command_client) {
+		k->command_client = -1;
+		k->command = k->command == COMMAND_PROMOTE ? COMMAND_NONE : k->command;
+	}
+}
+
+static void read_client_messages(struct supervisor *k, int client)
+{
+	struct postgres_directive directive;
+	json_t *json;
+	int r;
+
+	while ((r = postgres_receive_message(k->clients[client], &json)) >= 0) {
+		if (json_is_string(json_object_get(json, "order"))) {
+			accept_command(k, client, json);
+		} else if (postgres_directive_from_json(json, &directive) >= 0) {
+			k->reported &= k->daemon_client == client;
+			k->daemon_client = client;
+			apply_directive(k, &directive);
+		}
+		json_decref(json);
+	}
+	if (r != -EAGAIN)
+		drop_client(k, client);
+}
+
+static void wait_and_serve_clients(struct supervisor *k)
+{
+	bool busy = k->command || k->repair ||
+		    ha_time_since(clock_boottime(), k->changed_at) < FAST_POLL_WINDOW_US;
+	struct pollfd fds[CLIENTS_MAX + 5] = {
+		[CLIENTS_MAX] = {.fd = k->listener, .events = POLLIN},
+		{.fd = is_server_running(k) ? k->server.process.pidfd : -1, .events = POLLIN},
+		{.fd = k->job.process.pidfd, .events = POLLIN},
+		{.fd = k->job.process.output, .events = POLLIN},
+		k->prober.wait};
+
+	if (k->server.signal)
+		fds[CLIENTS_MAX + 4].fd = -1;
+	for (int i = 0; i < CLIENTS_MAX; i++)
+		fds[i] = (struct pollfd){.fd = k->clients[i], .events = POLLIN};
+	(void)poll(fds, sizeof fds / sizeof *fds,
+		   (int)((busy ? FAST_POLL_US : SLOW_POLL_US) / USEC_PER_MSEC));
+	for (int i = 0; i < CLIENTS_MAX; i++) {
+		if (k->clients[i] < 0 && fds[CLIENTS_MAX].revents)
+			k->clients[i] = accept4(k->listener, NULL, NULL, SOCK_CLOEXEC);
+		if (k->clients[i] >= 0)
+			read_client_messages(k, i);
+	}
+}
+
+int pg_supervisor_main(struct pg_instance *instance, int listener)
+{
+	struct supervisor k = {.instance = instance,
+			       .data = &instance->data,
+			       .listener = listener,
+			       .clients = {-1, -1, -1, -1},
+			       .daemon_client = -1,
+			       .command_client = -1,
+			       /* so that no directive for a previous supervisor matches */
+			       .report.change = (uint32_t)(clock_boottime().us / USEC_PER_MSEC)};
+
+	if (pg_job_init(&k.job) < 0 || prctl(PR_SET_CHILD_SUBREAPER, 1) < 0)
+		return EXIT_FAILURE;
+	prober_reset(&k.prober);
+	pgdata_load_state(k.data);
+	while (!k.exiting) {
+		wait_and_serve_clients(&k);
+		allow_async_commits(&k);
+		advance_state_machine(&k);
+		if (k.has_directive)
+			send_report_if_changed(&k);
+	}
+	kill_remaining_children(&k);
+	free(k.server.settings);
+	return EXIT_SUCCESS;
+}

@@ -1,0 +1,22 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_AGENT_RESOURCE_POSTGRES_SUPERVISOR_H
+#define HF_AGENT_RESOURCE_POSTGRES_SUPERVISOR_H
+
+/*
+ * The supervisor runs the server of one replica, as the server's user.
+ *
+ * On its socket, holdfastd sends directives and receives reports (include/ipc/postgres.h).
+ * `holdfast-postgres` sends one command, {"order": "promote", "demote" or "stop"} with the flags
+ * "alone", "force" and "urgent". The reply is {"failed": REASON}, where the reason is "" on
+ * success.
+ */
+
+#include "agent/resource/postgres/server.h"
+
+/*
+ * Runs the supervisor. Returns its exit status after a stop command, or after a promoted server has
+ * exited.
+ */
+int pg_supervisor_main(struct pg_instance *instance, int listener);
+
+#endif

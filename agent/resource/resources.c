@@ -1,0 +1,825 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * The type-independent handling of resources: operations, run markers and results.
+ *
+ * resources_action() receives an action from the core and calls the start_stop() operation of the
+ * driver. The driver's result arrives in handle_driver_result(), immediately or later, and is
+ * posted to the core.
+ */
+#include "agent/resource/run_marker.h"
+#include "agent/resource/internal.h"
+#include "agent/resource/unmanaged.h"
+#include "lib/util/log.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+#define PROBE_TIMEOUT_US (20 * USEC_PER_SEC)
+#define PROBE_CGROUP	 "/look" /* suffix of the resource's cgroup */
+#define ROLE_CGROUP	 "/role"
+
+const struct resource_context *resources_get_context(const struct resources *r)
+{
+	return &r->ctx;
+}
+
+void *resources_get_driver_state(const struct resources *r, const struct resource_type *type)
+{
+	return find_driver_state(r, type);
+}
+
+uint16_t resources_index_to_number(const struct resources *r, uint16_t index)
+{
+	return r->runs[index].number;
+}
+
+bool *resources_get_orphans(struct resources *r)
+{
+	return r->orphans;
+}
+
+static uint16_t number_to_index(const struct resources *r, uint16_t number)
+{
+	for (uint16_t i = 0; i < r->ctx.config->n_resources; i++)
+		if (r->runs[i].number == number)
+			return i;
+	return UINT16_MAX; /* a reload has removed the resource */
+}
+
+/* ---- events for the core ---- */
+
+void resources_post_result(struct resources *r, uint32_t operation, uint8_t result,
+			   const char *text)
+{
+	r->ctx.post(
+		&(struct core_event){
+			.type = CORE_EVENT_RESOURCE_DONE,
+			.resource_done = {.operation = operation, .result = result, .text = text}},
+		r->ctx.userdata);
+}
+
+void resources_post_lost(struct resources *r, uint16_t index, const char *text)
+{
+	r->ctx.post(&(struct core_event){.type = CORE_EVENT_RESOURCE_LOST,
+					 .resource_lost = {.resource = index, .text = text}},
+		    r->ctx.userdata);
+}
+
+static void handle_resource_lost(struct resources *r, uint16_t index, const char *text)
+{
+	if (verify_defer_loss(r, index, text))
+		return;
+	if (resources_config_at(r, index)->everywhere)
+		clones_on_instance_failed(r, index, text);
+	else
+		resources_post_lost(r, index, text);
+}
+
+void resources_post_found(struct resources *r, uint16_t index, enum unmanaged_state state,
+			  const char *text)
+{
+	r->ctx.post(&(struct core_event){.type = CORE_EVENT_UNMANAGED,
+					 .unmanaged = {index, (uint8_t)state, text}},
+		    r->ctx.userdata);
+}
+
+static uint8_t *get_monitor_trust(struct resources *r, uint16_t index)
+{
+	return &r->monitor_trust[r->runs[index].number];
+}
+
+bool resources_monitor_is_blind(const struct resources *r, uint16_t index)
+{
+	return r->monitor_trust[r->runs[index].number] == MONITOR_ALWAYS_RUNNING;
+}
+
+/*
+ * A monitor that never reports "not running" would hide every crash of its service (G22a). Returns
+ * true if this result was only a test of the monitor, which the core must not act on.
+ */
+static bool update_monitor_trust(struct resources *r, uint16_t index, uint8_t result)
+{
+	const struct resource_config *config = resources_config_at(r, index);
+	uint8_t *trust = get_monitor_trust(r, index);
+
+	if (*trust == MONITOR_UNDER_TEST) {
+		*trust = result == RESOURCE_RESULT_OK ? MONITOR_ALWAYS_RUNNING : MONITOR_TRUSTED;
+		if (*trust == MONITOR_ALWAYS_RUNNING)
+			r->ctx.log_event(EVENT_MONITOR_BLIND, index, "", r->ctx.userdata);
+		return true;
+	}
+	if (result == RESOURCE_RESULT_FAILED)
+		*trust = MONITOR_TRUSTED;
+	else if (result == RESOURCE_RESULT_OK && *trust == MONITOR_TRUSTED &&
+		 config->type->untrusted_probe && !config->everywhere &&
+		 !run_marker_exists(r->marker_dir_fd, config->name))
+		*trust = MONITOR_SUSPECT;
+	return false;
+}
+
+static void start_probe(struct resources *r, uint16_t index, bool background);
+
+static void test_monitor_after_stop(struct resources *r, uint16_t index)
+{
+	if (*get_monitor_trust(r, index) != MONITOR_SUSPECT || r->runs[index].operation)
+		return;
+	start_probe(r, index, true);
+	*get_monitor_trust(r, index) =
+		r->runs[index].operation ? MONITOR_UNDER_TEST : MONITOR_TRUSTED;
+}
+
+/*
+ * A resource that is not running is reported both as lost and as not found. The core knows which of
+ * the two is a change.
+ */
+static void handle_probe_result(struct resources *r, uint16_t index, uint8_t result,
+				const char *text)
+{
+	if (update_monitor_trust(r, index, result))
+		return;
+	if (result == RESOURCE_RESULT_FAILED)
+		handle_resource_lost(r, index, text);
+	else if (resources_config_at(r, index)->everywhere)
+		clones_on_probe_done(r, index);
+	if (resources_config_at(r, index)->everywhere ||
+	    (r->runs[index].background && !unmanaged_record_probe(r->unmanaged, index, result)))
+		return;
+	resources_post_found(r, index,
+			     result == RESOURCE_RESULT_OK ? UNMANAGED_RUNNING
+			     : result == UNMANAGED_IN_USE ? UNMANAGED_DISK_IN_USE
+							  : UNMANAGED_NONE,
+			     text);
+}
+
+void resources_report_lost(struct resources *r, uint16_t number, const char *text)
+{
+	uint16_t index = number_to_index(r, number);
+
+	if (index != UINT16_MAX)
+		handle_resource_lost(r, index, text);
+}
+
+void resources_log_event(struct resources *r, uint16_t number, enum event_id id, const char *text)
+{
+	uint16_t index = number_to_index(r, number);
+
+	if (index != UINT16_MAX)
+		r->ctx.log_event(id, index, text, r->ctx.userdata);
+}
+
+/* Clears the run marker and the orphan flag after a successful stop. */
+static void record_resource_stopped(struct resources *r, uint16_t index)
+{
+	const struct resource_config *config = resources_config_at(r, index);
+	int k = config->type->is_address ? 0 : run_marker_remove(r->marker_dir_fd, config->name);
+
+	if (k < 0) /* only costs an unnecessary stop after a crash */
+		log_warning(
+			"cannot remove the note that %s runs from the run directory: %s, ignoring",
+			config->name, strerror(-k));
+	if (r->orphans[index])
+		r->ctx.log_event(EVENT_CLEANED_LEFTOVER, index, "", r->ctx.userdata);
+	r->orphans[index] = false;
+}
+
+/*
+ * Returns the index of the resource with this pending operation, or UINT16_MAX if the operation has
+ * been superseded.
+ */
+static uint16_t find_index_by_operation(const struct resources *r, uint32_t operation)
+{
+	for (uint16_t i = 0; i < r->ctx.config->n_resources; i++)
+		if (r->runs[i].operation == operation)
+			return i;
+	return UINT16_MAX;
+}
+
+/* A failed stop counts as done if the remains can never harm the next owner (U10, E13). */
+static bool is_failed_stop_harmless(const struct resources *r, uint16_t index, uint8_t result)
+{
+	return r->runs[index].stop && result != RESOURCE_RESULT_OK &&
+	       !resources_config_at(r, index)->everywhere &&
+	       resource_is_self_fencing(resources_config_at(r, index)) &&
+	       !resource_uses_reservation(resources_config_at(r, index));
+}
+
+static void complete_operation(struct resources *r, uint32_t operation, uint8_t result,
+			       const char *text)
+{
+	uint16_t index = find_index_by_operation(r, operation);
+	char left[EVENT_TEXT_SIZE];
+
+	if (index != UINT16_MAX) {
+		r->runs[index].operation = 0;
+		if (operation & OPERATION_PROBE)
+			handle_probe_result(r, index, result, text);
+		if (is_failed_stop_harmless(r, index, result)) {
+			(void)snprintf(left, sizeof left,
+				       "not completely, which harms no other node: %.60s",
+				       text ? text : "");
+			text = left;
+			result = RESOURCE_RESULT_OK;
+		}
+		if (r->runs[index].stop && result == RESOURCE_RESULT_OK)
+			record_resource_stopped(r, index);
+	}
+	if (!(operation & (OPERATION_PROBE | OPERATION_INSTANCE)))
+		resources_post_result(r, operation, result, text);
+	else if (operation & OPERATION_INSTANCE && index != UINT16_MAX)
+		clones_on_step_done(r, index, result, text);
+	if (index != UINT16_MAX && r->runs[index].stop && result == RESOURCE_RESULT_OK)
+		test_monitor_after_stop(r, index);
+}
+
+/* Completes the operation, unless the driver's result has to be verified first. */
+static void handle_driver_result(struct resources *r, uint32_t operation, uint8_t result,
+				 const char *text)
+{
+	uint16_t index = find_index_by_operation(r, operation);
+	int k = index == UINT16_MAX ? 0 : verify_driver_result(r, index, result, text);
+	char errmsg[EVENT_TEXT_SIZE];
+
+	if (k == 0)
+		complete_operation(r, operation, result, text);
+	if (k >= 0)
+		return;
+	(void)snprintf(errmsg, sizeof errmsg, "the stop cannot be verified: %s", strerror(-k));
+	complete_operation(r, operation, RESOURCE_RESULT_FAILED, errmsg);
+}
+
+void resources_report_outcome(struct resources *r, uint16_t number, bool ok, const char *text)
+{
+	uint16_t index = number_to_index(r, number);
+
+	if (index != UINT16_MAX && r->runs[index].operation)
+		handle_driver_result(r, r->runs[index].operation,
+				     ok ? RESOURCE_RESULT_OK : RESOURCE_RESULT_FAILED, text);
+	else if (index != UINT16_MAX && !ok)
+		handle_resource_lost(r, index, text);
+}
+
+/* ---- operations ---- */
+
+struct resource_command resources_make_command(struct resources *r, uint16_t index,
+					       uint32_t operation)
+{
+	const struct resource_config *config = resources_config_at(r, index);
+
+	return (struct resource_command){
+		.resources = r,
+		.config = config,
+		.priv = config->priv,
+		.state = resources_get_driver_state(r, config->type),
+		.operation = operation,
+		.number = r->runs[index].number,
+		.orphan = r->orphans[index],
+		.pending = r->runs[index].operation == operation,
+		.context = {.group = r->ctx.config->groups[config->group].name,
+			    .resource = config->name},
+	};
+}
+
+static void fail_operation(struct resources *r, uint32_t operation, const char *prefix, int error)
+{
+	char text[EVENT_TEXT_SIZE];
+
+	(void)snprintf(text, sizeof text, "%s: %s", prefix, strerror(-error));
+	handle_driver_result(r, operation, RESOURCE_RESULT_FAILED, text);
+}
+
+static void call_driver_start_stop(struct resources *r, const struct resource_command *cmd)
+{
+	const struct resource_type *type = cmd->config->type;
+	int k = type->start_stop(cmd);
+
+	if (k < 0)
+		fail_operation(r, cmd->operation, type->error_prefix[cmd->stop], k);
+	else if (k == RESOURCE_DONE)
+		handle_driver_result(r, cmd->operation, RESOURCE_RESULT_OK, NULL);
+}
+
+/* Calls the driver for a start that has waited for verify_before_start(). */
+static void resume_deferred_start(struct resources *r, uint16_t index,
+				  const struct resource_command *saved)
+{
+	struct resource_command cmd = resources_make_command(r, index, saved->operation);
+	struct exec_context context = saved->context;
+
+	context.group = cmd.context.group;
+	context.resource = cmd.context.resource;
+	cmd.context = context;
+	cmd.role_change = saved->role_change;
+	cmd.exclusive = saved->exclusive;
+	call_driver_start_stop(r, &cmd);
+}
+
+static void on_verify_job_done(uint32_t job, const struct proc_result *end, void *userdata)
+{
+	_cleanup_free_ struct verification *v = NULL;
+	struct resources *r = userdata;
+	uint16_t index;
+
+	/*
+	 * The lease may have expired while this process was stalled. Let the core run first, so
+	 * that it can cancel the start before the driver is called.
+	 */
+	r->ctx.process_events(r->ctx.userdata);
+	v = verify_collect_job(r, job, end);
+	index = v ? find_index_by_operation(r, v->operation) : UINT16_MAX;
+	if (index == UINT16_MAX)
+		return;
+	if (v->stage == STAGE_BEFORE && !v->aborted)
+		resume_deferred_start(r, index, &v->cmd);
+	else
+		complete_operation(r, v->operation, v->result, v->text);
+	if (v->lost)
+		handle_resource_lost(r, index, v->lost_text);
+	r->ctx.process_events(r->ctx.userdata);
+}
+
+void resources_begin_operation(struct resources *r, struct resource_command *cmd, uint16_t index)
+{
+	const struct resource_type *type = cmd->config->type;
+	int k = 0;
+
+	if (*get_monitor_trust(r, index) == MONITOR_UNDER_TEST ||
+	    (*get_monitor_trust(r, index) == MONITOR_SUSPECT && !cmd->stop))
+		*get_monitor_trust(r, index) = MONITOR_TRUSTED;
+	/* This also drops a start without a result, because the core has replaced its operation. */
+	verify_cancel_job(r, cmd->number);
+	r->runs[index] =
+		(struct driver_run){.operation = cmd->operation,
+				    .watch_job = cmd->role_change ? r->runs[index].watch_job : 0,
+				    .stop = cmd->stop && !cmd->role_change,
+				    .role_change = cmd->role_change,
+				    .demote = cmd->stop && cmd->role_change,
+				    .urgent = cmd->context.urgent,
+				    .number = cmd->number};
+	if (!type->is_address) /* only programs need this, and there may be many addresses */
+		r->ctx.describe(index, &cmd->context, r->ctx.userdata);
+	/*
+	 * Without the run marker, the next daemon would not know that the resource must be stopped.
+	 */
+	if (!cmd->stop && !cmd->role_change && !type->is_address)
+		k = run_marker_create(r->marker_dir_fd, cmd->config->name);
+	if (k < 0) {
+		fail_operation(r, cmd->operation,
+			       "cannot write a note that it runs to the run directory", k);
+		return;
+	}
+	if (!verify_before_start(r, index, cmd))
+		call_driver_start_stop(r, cmd);
+}
+
+void resources_abort_operation(struct resources *r, uint16_t index, uint32_t operation)
+{
+	struct resource_command cmd = resources_make_command(r, index, operation);
+	const struct resource_type *type = cmd.config->type;
+
+	if (!verify_abort_job(r, index, operation) && type->kill(&cmd) == RESOURCE_DONE)
+		handle_driver_result(r, operation, RESOURCE_RESULT_TIMEOUT, type->timeout_text);
+}
+
+void resources_execute_action(struct resources *r, const struct core_action *action)
+{
+	uint16_t index = action->resource.resource;
+	struct resource_command cmd = resources_make_command(r, index, action->resource.operation);
+
+	cmd.stop = action->type == CORE_ACTION_RESOURCE_STOP;
+	cmd.exclusive = action->resource.exclusive;
+	cmd.context.stop = cmd.stop;
+	cmd.context.cause = action->resource.cause;
+	cmd.context.urgent = action->resource.urgent;
+	cmd.context.standalone = action->resource.standalone;
+	cmd.context.force = action->resource.force;
+	for (size_t i = 0; action->type != CORE_ACTION_RESOURCE_START && r->ctx.types[i]; i++)
+		if (r->ctx.types[i]->stop_begins)
+			r->ctx.types[i]->stop_begins(r->states[i]);
+	if (cmd.config->everywhere)
+		clones_execute_action(r, action);
+	else if (action->type != CORE_ACTION_RESOURCE_KILL)
+		resources_begin_operation(r, &cmd, index);
+	else
+		resources_abort_operation(r, index, cmd.operation);
+}
+
+void resources_abort_stop(struct resources *r, uint16_t index)
+{
+	const struct driver_run *run = &r->runs[index];
+
+	if (run->operation && (run->stop || run->role_change))
+		resources_abort_operation(r, index, run->operation);
+}
+
+void resources_stop_all_fips(struct resources *r)
+{
+	for (uint16_t i = 0; i < r->ctx.config->n_resources; i++) {
+		struct resource_command cmd = resources_make_command(r, i, 0);
+
+		cmd.stop = true;
+		if (cmd.config->type->is_address && cmd.config->type->start_stop(&cmd) < 0)
+			log_err("cannot remove the floating IP of %s", cmd.config->name);
+	}
+}
+
+/* `services` is NULL if it is unknown which clone instances are promoted. */
+static bool group_may_be_running(const struct config *config, uint16_t group, int marker_dir_fd,
+				 const struct resources *services)
+{
+	for (uint16_t i = 0; i < config->n_resources; i++) {
+		const struct resource_config *resource = &config->resources[i];
+
+		if (resource->group != group || resource->type->is_address ||
+		    resource_is_plain_clone(resource))
+			continue;
+		if (resource->everywhere && services
+			    ? services->clones[services->runs[i].number].instance.promoted
+			    : run_marker_exists(marker_dir_fd, resource->name))
+			return true;
+	}
+	return false;
+}
+
+bool resources_fip_may_be_served(const struct resources *r, int family, const void *ip)
+{
+	const struct config *config = r->ctx.config;
+
+	for (uint16_t i = 0; i < config->n_resources; i++) {
+		const struct net_fip_config *fip = config->resources[i].fip;
+
+		if (fip && fip->family == family &&
+		    memcmp(&fip->address, ip, family == AF_INET ? 4 : 16) == 0)
+			return group_may_be_running(config, config->resources[i].group,
+						    r->marker_dir_fd, r);
+	}
+	return false;
+}
+
+bool resources_orphans_may_serve(const struct config *config)
+{
+	_cleanup_close_ int marker_dir_fd = run_marker_open_dir(config->run_directory);
+
+	for (uint16_t i = 0; marker_dir_fd >= 0 && i < config->n_resources; i++)
+		if (config->resources[i].fip &&
+		    group_may_be_running(config, config->resources[i].group, marker_dir_fd, NULL))
+			return true;
+	return false;
+}
+
+/* ---- watching processes ---- */
+
+static bool watches_processes(const struct resource_config *config)
+{
+	return config->type->watches_processes && config->type->watches_processes(config);
+}
+
+static void start_process_watch(struct resources *r, uint16_t index);
+
+static void on_last_process_exit(uint32_t job, const struct proc_result *end, void *userdata)
+{
+	struct resources *r = userdata;
+	uint16_t i = 0;
+
+	while (i < r->ctx.config->n_resources && r->runs[i].watch_job != job)
+		i++;
+	if (i == r->ctx.config->n_resources || !watches_processes(resources_config_at(r, i)))
+		return; /* it was stopped, or is no longer watched */
+	r->runs[i].watch_job = 0;
+	if (end->outcome != PROC_EXITED) { /* the watching job itself has died */
+		start_process_watch(r, i);
+		return;
+	}
+	if (end->left_processes) {
+		/*
+		 * Reset the marker to "no processes", so that the next daemon does not watch them
+		 * either.
+		 */
+		if (run_marker_create(r->marker_dir_fd, resources_config_at(r, i)->name) < 0)
+			log_warning("cannot note in the run directory that %s is not watched",
+				    resources_config_at(r, i)->name);
+		resources_log_event(
+			r, r->runs[i].number, EVENT_RESOURCE_CHECK,
+			"its processes are in another cgroup now, as those of su(1) are");
+		return;
+	}
+	handle_resource_lost(r, i, "its last process has ended");
+	r->ctx.process_events(r->ctx.userdata);
+}
+
+static void start_process_watch(struct resources *r, uint16_t index)
+{
+	const char *name = resources_config_at(r, index)->name;
+	int k = proc_job_watch_cgroup(r->ctx.jobs, name, on_last_process_exit, r);
+
+	if (k < 0)
+		log_warning("cannot watch the processes of %s: %s, ignoring", name, strerror(-k));
+	r->runs[index].watch_job = k < 0 ? 0 : (uint32_t)k;
+}
+
+/*
+ * Begins to watch the processes that a successful start has left. Returns the text of the result.
+ */
+static const char *watch_started_processes(struct resources *r, uint16_t index,
+					   const struct proc_result *end)
+{
+	const struct resource_config *config = resources_config_at(r, index);
+	int k;
+
+	if (!watches_processes(config) || proc_jobs_check_cgroups(r->ctx.jobs) < 0)
+		return end->text;
+	if (!end->left_processes)
+		return "not watched, because its start program left no process running";
+	k = run_marker_set_processes(r->marker_dir_fd, config->name);
+	if (k < 0)
+		log_warning("cannot note in the run directory that %s has processes: %s, ignoring",
+			    config->name, strerror(-k));
+	start_process_watch(r, index);
+	return "";
+}
+
+/* ---- probes ---- */
+
+static void start_probe(struct resources *r, uint16_t index, bool background)
+{
+	uint32_t operation = OPERATION_PROBE | r->runs[index].number;
+	struct resource_command cmd = resources_make_command(r, index, operation);
+	int k;
+
+	if (r->runs[index].operation ||
+	    (cmd.config->everywhere &&
+	     (cmd.config->type->reconcile || !r->clones[cmd.number].instance.up)))
+		return; /* the state is known once the operation or reconciliation ends */
+	if (!r->runs[index].watch_job &&
+	    run_marker_has_processes(r->marker_dir_fd, cmd.config->name))
+		start_process_watch(r, index);
+	if (!cmd.config->type->probe)
+		return;
+	r->runs[index] = (struct driver_run){.operation = operation,
+					     .watch_job = r->runs[index].watch_job,
+					     .background = background,
+					     .number = cmd.number};
+	cmd.exclusive = true;
+	cmd.context.cause = CAUSE_RESTART;
+	r->ctx.describe(index, &cmd.context, r->ctx.userdata);
+	if (!background)
+		resources_post_found(r, index, UNMANAGED_PROBING, NULL);
+	k = cmd.config->type->probe(&cmd);
+	if (k == 0)
+		return;
+	log_warning("cannot ask whether %s runs: %s, ignoring", cmd.config->name, strerror(-k));
+	r->runs[index].operation = 0;
+	if (!background)
+		resources_post_found(r, index, UNMANAGED_NONE, NULL);
+}
+
+void resources_probe(struct resources *r, uint16_t index)
+{
+	start_probe(r, index, resources_config_at(r, index)->everywhere);
+}
+
+void resources_probe_in_background(struct resources *r, uint16_t index)
+{
+	if (!run_marker_exists(r->marker_dir_fd, resources_config_at(r, index)->name))
+		start_probe(r, index, true);
+}
+
+void resources_on_external_change(struct resources *r, uint16_t index)
+{
+	if (!run_marker_exists(r->marker_dir_fd, resources_config_at(r, index)->name))
+		resources_probe(r, index);
+}
+
+/* ---- results ---- */
+
+void resources_report_result(struct resources *r, uint32_t operation, uint8_t result,
+			     const char *text)
+{
+	handle_driver_result(r, operation, result, text);
+	r->ctx.process_events(r->ctx.userdata);
+}
+
+uint8_t resource_result_from_exit(const struct proc_result *end)
+{
+	if (end->aborted)
+		return RESOURCE_RESULT_TIMEOUT;
+	return proc_succeeded(end) ? RESOURCE_RESULT_OK : RESOURCE_RESULT_FAILED;
+}
+
+static const char *describe_program_exit(const struct resources *r, uint16_t index,
+					 const struct proc_result *end,
+					 char buf[static EVENT_TEXT_SIZE])
+{
+	const struct resource_config *config = resources_config_at(r, index);
+
+	if (proc_succeeded(end) && r->runs[index].stop && end->left_processes)
+		return "processes that its stop program left running were ended";
+	if (end->aborted && end->outcome != PROC_STUCK) {
+		(void)snprintf(buf, EVENT_TEXT_SIZE,
+			       "its program was aborted. Output: journalctl -t holdfast-%s",
+			       config->name);
+		return buf;
+	}
+	return config->type->describe_exit ? config->type->describe_exit(end, buf) : end->text;
+}
+
+/* The exit of a program whose operation has been superseded is ignored. */
+static void on_program_exit(uint32_t job, const struct proc_result *end, void *userdata)
+{
+	struct resources *r = userdata;
+	uint8_t result = resource_result_from_exit(end);
+	char buf[EVENT_TEXT_SIZE];
+
+	for (uint16_t i = 0; i < r->ctx.config->n_resources; i++) {
+		const struct driver_run *run = &r->runs[i];
+		bool is_probe = run->operation & OPERATION_PROBE;
+		bool started = !is_probe && !run->stop && !run->role_change && proc_succeeded(end);
+		const char *text;
+
+		if (run->job != job || !run->operation)
+			continue;
+		r->runs[i].job = 0;
+		if ((run->operation & OPERATION_RECONCILE) == OPERATION_RECONCILE) {
+			clones_on_reconcile_done(r, i, end, describe_program_exit(r, i, end, buf));
+			return;
+		}
+		if (is_probe)
+			result = unmanaged_probe_result(resources_config_at(r, i)->type, end);
+		text = started ? watch_started_processes(r, i, end)
+			       : describe_program_exit(r, i, end, buf);
+		resources_report_result(r, run->operation, result, text);
+		return;
+	}
+}
+
+int resources_run_program(const struct resource_command *cmd, struct proc_program *program)
+{
+	struct resources *r = cmd->resources;
+	char part[NAME_SIZE + sizeof PROBE_CGROUP];
+	int k = proc_jobs_check_cgroups(r->ctx.jobs);
+
+	if (k < 0 && !r->logged_no_cgroups) {
+		r->logged_no_cgroups = true;
+		resources_log_event(r, cmd->number, EVENT_NO_CGROUPS, strerror(-k));
+	}
+	program->name = program->cgroup = cmd->config->name;
+	program->kill_remaining = cmd->stop;
+	program->tracked = cmd->config->type->footprint && !(cmd->operation & OPERATION_PROBE);
+	program->dies_with_parent = true;
+	if (cmd->operation & OPERATION_PROBE) {
+		/* The core enforces timeouts only for its own operations. */
+		program->timeout_us = PROBE_TIMEOUT_US;
+		/* A separate cgroup allows killing a hung probe without killing the service. */
+		(void)snprintf(part, sizeof part, "%s" PROBE_CGROUP, cmd->config->name);
+		program->cgroup = part;
+	}
+	if (cmd->operation & OPERATION_INSTANCE)
+		program->timeout_us =
+			cmd->stop ? cmd->config->stop_timeout_us : cmd->config->start_timeout_us;
+	if (cmd->role_change) {
+		(void)snprintf(part, sizeof part, "%s" ROLE_CGROUP, cmd->config->name);
+		program->cgroup = part;
+	}
+	k = program->env ? proc_job_start(r->ctx.jobs, program, on_program_exit, r) : -ENOMEM;
+	if (k > 0)
+		r->runs[number_to_index(r, cmd->number)].job = (uint32_t)k;
+	return k < 0 ? k : 0;
+}
+
+int resources_kill_program(const struct resource_command *cmd)
+{
+	struct resources *r = cmd->resources;
+
+	if (cmd->pending)
+		proc_job_abort(r->ctx.jobs, r->runs[number_to_index(r, cmd->number)].job);
+	return 0;
+}
+
+void resources_dispatch_events(struct resources *r)
+{
+	for (size_t i = 0; r->ctx.types[i]; i++)
+		if (r->ctx.types[i]->dispatch)
+			r->ctx.types[i]->dispatch(r);
+}
+
+/* ---- reload: a resource keeps its state, possibly under another index ---- */
+
+/*
+ * Returns the index of the resource in `config` with the same name, type and group name as resource
+ * `index` of `other`, or UINT16_MAX.
+ */
+static uint16_t find_matching_resource(const struct config *config, const struct config *other,
+				       uint16_t index)
+{
+	const struct resource_config *like = &other->resources[index];
+	const char *group = other->groups[like->group].name;
+
+	for (uint16_t i = 0; i < config->n_resources; i++) {
+		const struct resource_config *r = &config->resources[i];
+
+		if (r->type == like->type && strcmp(r->name, like->name) == 0 &&
+		    strcmp(config->groups[r->group].name, group) == 0)
+			return i;
+	}
+	return UINT16_MAX;
+}
+
+void resources_reload(struct resources *r, const struct config *config)
+{
+	struct driver_run runs[RESOURCES_MAX] = {{0}};
+	bool orphans[RESOURCES_MAX] = {false}, used[RESOURCES_MAX] = {false};
+	bool is_new[RESOURCES_MAX] = {false};
+	uint16_t next = 0;
+
+	for (uint16_t i = 0; i < config->n_resources; i++) {
+		uint16_t from = find_matching_resource(r->ctx.config, config, i);
+
+		is_new[i] = from == UINT16_MAX;
+		if (is_new[i])
+			continue;
+		runs[i] = r->runs[from];
+		orphans[i] = r->orphans[from];
+		used[runs[i].number] = true;
+	}
+	for (uint16_t i = 0; i < config->n_resources; i++) {
+		while (is_new[i] && used[next]) /* a free number always exists */
+			next++;
+		if (!is_new[i])
+			continue;
+		r->clones[next] = (struct clone_state){0};
+		verify_cancel_job(r, next);
+		r->monitor_trust[next] = MONITOR_TRUSTED;
+		runs[i].number = next++;
+	}
+	memcpy(r->runs, runs, sizeof r->runs);
+	memcpy(r->orphans, orphans, sizeof r->orphans);
+	r->ctx.config = config;
+	unmanaged_reload(r->unmanaged);
+	for (uint16_t i = 0; i < config->n_resources; i++) {
+		struct resource_command cmd = resources_make_command(r, i, 0);
+
+		if (!is_new[i] && cmd.config->type->reload)
+			cmd.config->type->reload(&cmd);
+	}
+}
+
+/* ---- life cycle ---- */
+
+void resources_find_orphans(struct resources *r)
+{
+	for (uint16_t i = 0; i < r->ctx.config->n_resources; i++) {
+		const struct resource_config *config = resources_config_at(r, i);
+
+		if (config->everywhere) /* the core manages only the promotion of a clone */
+			r->orphans[i] = r->clones[r->runs[i].number].instance.promoted;
+		else if (!config->type->is_address)
+			r->orphans[i] = run_marker_exists(r->marker_dir_fd, config->name);
+	}
+}
+
+int resources_new(const struct resource_context *ctx, const char *run_directory,
+		  struct resources **ret)
+{
+	struct resources *r = calloc(1, sizeof *r);
+	int k;
+
+	if (!r)
+		return -ENOMEM;
+	r->ctx = *ctx;
+	r->on_verified = on_verify_job_done;
+	for (uint16_t i = 0; i < RESOURCES_MAX; i++)
+		r->runs[i].number = i;
+	k = r->marker_dir_fd = run_marker_open_dir(run_directory);
+	if (k >= 0)
+		clones_restore_state(r);
+	for (size_t i = 0; k >= 0 && r->ctx.types[i]; i++) {
+		assert(i < RESOURCE_TYPES_MAX);
+		if (r->ctx.types[i]->init)
+			k = r->ctx.types[i]->init(r, &r->states[i]);
+	}
+	if (k >= 0)
+		k = unmanaged_scan_new(r, &r->unmanaged);
+	if (k < 0) {
+		(void)resources_free(r);
+		return k;
+	}
+	*ret = r;
+	return 0;
+}
+
+struct resources *resources_free(struct resources *r)
+{
+	if (!r)
+		return NULL;
+	r->unmanaged = unmanaged_scan_free(r->unmanaged);
+	for (uint16_t i = 0; i < RESOURCES_MAX; i++)
+		free(r->verifications[i]);
+	for (size_t i = 0; r->ctx.types[i]; i++)
+		if (r->states[i])
+			r->ctx.types[i]->destroy(r->states[i]);
+	if (r->marker_dir_fd >= 0)
+		(void)close(r->marker_dir_fd);
+	free(r);
+	return NULL;
+}

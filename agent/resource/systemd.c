@@ -1,0 +1,577 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * Starts, stops and probes systemd units. An operation goes through these steps:
+ *
+ *   1. Isolated units only: reject socket activation, and reload systemd if it
+ *      does not know the BPF program yet.
+ *   2. Call StartUnit or StopUnit, which returns the path of a job.
+ *   3. Wait for the signal JobRemoved.
+ *   4. Query ActiveState, and report the result.
+ *
+ * An error or a lost connection at any step fails the operation.
+ */
+#include "agent/resource/systemd_internal.h"
+
+#include "agent/resource/types.h"
+#include "include/core.h"
+#include "lib/util/clock.h"
+#include "lib/util/log.h"
+
+#include <errno.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define NO_SUCH_UNIT	 MANAGER_NAME ".NoSuchUnit"
+#define CALL_TIMEOUT_US	 25000000ULL /* for one call; the core limits the duration of a job */
+#define MAX_UNIT_IN_HINT 32	     /* a longer name would be truncated in the suggested command */
+#define OPERATIONS_MAX	 (2 * RESOURCES_MAX)
+#define FILTER_RETRY_US	 (100 * USEC_PER_MSEC)
+#define FILTER_RETRIES	 30
+
+static void query_active_state(struct unit_operation *op);
+
+static void operation_free(struct unit_operation *op)
+{
+	struct unit_operation **at = &op->systemd->operations;
+
+	while (*at != op)
+		at = &(*at)->next;
+	*at = op->next;
+	op->systemd->n_operations--;
+	sd_bus_slot_unref(op->call);
+	sd_event_source_disable_unref(op->retry_timer);
+	free(op->program);
+	free(op->unit);
+	free(op);
+}
+
+static void complete_operation(struct unit_operation *op, uint8_t result, const char *text)
+{
+	struct systemd_config config = op->systemd->config;
+	uint32_t number = op->number;
+
+	operation_free(op);
+	config.done(number, result, text, config.userdata);
+}
+
+void systemd_fail_operation(struct unit_operation *op, const char *format, ...)
+{
+	char text[EVENT_TEXT_SIZE];
+	va_list ap;
+
+	va_start(ap, format);
+	(void)vsnprintf(text, sizeof text, format, ap);
+	va_end(ap);
+	complete_operation(op, RESOURCE_RESULT_FAILED, text);
+}
+
+/* ---- the connection ---- */
+
+static void close_bus(struct systemd *systemd)
+{
+	systemd->disconnect_source = sd_event_source_disable_unref(systemd->disconnect_source);
+	if (systemd->bus)
+		(void)sd_bus_detach_event(systemd->bus); /* it is closed next anyway */
+	systemd->bus = sd_bus_close_unref(systemd->bus);
+}
+
+static int handle_connection_lost(sd_event_source *source, void *userdata)
+{
+	struct systemd *systemd = userdata;
+
+	(void)source;
+	log_warning("the connection to systemd is lost");
+	close_bus(systemd);
+	/*
+	 * The callbacks may start new operations on a new connection. Fail only the existing ones.
+	 */
+	for (size_t n = systemd->n_operations; n && systemd->operations; n--) {
+		struct unit_operation *op = systemd->operations;
+
+		while (op->next)
+			op = op->next;
+		systemd_fail_operation(op, "%s: the connection to systemd was lost", op->unit);
+	}
+	systemd_schedule_reconnect(systemd);
+	return 0;
+}
+
+/* The bus must not be closed from one of its own handlers. */
+static int on_disconnected(sd_bus_message *m, void *userdata, sd_bus_error *error)
+{
+	struct systemd *systemd = userdata;
+
+	(void)m;
+	(void)error;
+	if (!systemd->disconnect_source &&
+	    sd_event_add_defer(systemd->config.event, &systemd->disconnect_source,
+			       handle_connection_lost, systemd) < 0)
+		log_err("no memory to notice that the connection to systemd is lost");
+	return 0;
+}
+
+static void handle_job_result(struct unit_operation *op, const char *result)
+{
+	(void)snprintf(op->result, sizeof op->result, "%s", result);
+	query_active_state(op);
+}
+
+static int on_job_removed(sd_bus_message *m, void *userdata, sd_bus_error *error)
+{
+	struct systemd *systemd = userdata;
+	const char *job, *unit, *result;
+	bool ours = false;
+	uint32_t id;
+
+	(void)error;
+	if (sd_bus_message_read(m, "uoss", &id, &job, &unit, &result) < 0) {
+		log_warning("systemd sent a JobRemoved signal that cannot be read, ignoring");
+		return 0;
+	}
+	for (struct unit_operation *op = systemd->operations; op; op = op->next) {
+		ours = ours || strcmp(op->unit, unit) == 0;
+		if (!op->result[0] && op->job[0] && strcmp(op->job, job) == 0) {
+			handle_job_result(op, result);
+			return 0;
+		}
+		if (!op->job[0] && strcmp(op->unit, unit) == 0) {
+			(void)snprintf(op->early_job, sizeof op->early_job, "%s", job);
+			(void)snprintf(op->early_result, sizeof op->early_result, "%s", result);
+		}
+	}
+	if (!ours && systemd->config.changed)
+		systemd->config.changed(unit, systemd->config.userdata);
+	return 0;
+}
+
+int systemd_log_reply_error(sd_bus_message *m, void *userdata, sd_bus_error *error)
+{
+	const sd_bus_error *e = sd_bus_message_get_error(m);
+
+	(void)userdata;
+	(void)error;
+	if (e)
+		log_warning("systemd does not send signals: %s", e->message ? e->message : e->name);
+	return 0;
+}
+
+static int subscribe_to_manager(struct systemd *systemd, sd_bus *bus)
+{
+	int r;
+
+	r = sd_bus_attach_event(bus, systemd->config.event, (int)systemd->config.priority);
+	if (r >= 0)
+		r = sd_bus_match_signal_async(bus, NULL, "org.freedesktop.DBus.Local", NULL,
+					      "org.freedesktop.DBus.Local", "Disconnected",
+					      on_disconnected, NULL, systemd);
+	if (r >= 0)
+		r = sd_bus_match_signal_async(bus, NULL, MANAGER_NAME, MANAGER_PATH,
+					      MANAGER_INTERFACE, "JobRemoved", on_job_removed,
+					      systemd_log_reply_error, systemd);
+	if (r >= 0)
+		r = sd_bus_call_method_async(bus, NULL, MANAGER_NAME, MANAGER_PATH,
+					     MANAGER_INTERFACE, "Subscribe",
+					     systemd_log_reply_error, NULL, NULL);
+	return r;
+}
+
+int systemd_connect(struct systemd *systemd)
+{
+	sd_bus *bus = NULL;
+	int r;
+
+	if (systemd->bus && !systemd->disconnect_source)
+		return 0;
+	if (systemd->disconnect_source)
+		return -ENOTCONN; /* its operations must be failed first */
+	r = sd_bus_open_system(&bus);
+	if (r < 0)
+		return r;
+	(void)sd_bus_set_method_call_timeout(bus, CALL_TIMEOUT_US); /* fails only on a bad bus */
+	r = subscribe_to_manager(systemd, bus);
+	if (r < 0) {
+		sd_bus_detach_event(bus);
+		sd_bus_close_unref(bus);
+		return r;
+	}
+	systemd->bus = bus;
+	return 0;
+}
+
+/* ---- operations ---- */
+
+bool systemd_is_stopped(const char *state)
+{
+	return strcmp(state, "inactive") == 0 || strcmp(state, "failed") == 0;
+}
+
+/* A unit that reloads its configuration still serves. */
+bool systemd_is_running(const char *state)
+{
+	return strcmp(state, "active") == 0 || strcmp(state, "reloading") == 0 ||
+	       strcmp(state, "refreshing") == 0;
+}
+
+const char *systemd_read_string_reply(sd_bus_message *m)
+{
+	const char *state;
+
+	return sd_bus_message_get_error(m) || sd_bus_message_enter_container(m, 'v', "s") < 0 ||
+			       sd_bus_message_read(m, "s", &state) < 0
+		       ? NULL
+		       : state;
+}
+
+static void confirm_unit_started(struct unit_operation *op);
+
+static int on_isolation_retry(sd_event_source *, uint64_t, void *userdata)
+{
+	struct unit_operation *op = userdata;
+
+	op->retry_timer = sd_event_source_disable_unref(op->retry_timer);
+	confirm_unit_started(op);
+	return 0;
+}
+
+/*
+ * systemd starts a unit even if it could not attach the BPF program, so verify that (K18). It also
+ * reports a unit as active before the new process has moved itself into the cgroup, so retry for a
+ * while.
+ */
+static int on_main_pid_reply(sd_bus_message *m, void *userdata, sd_bus_error *)
+{
+	struct unit_operation *op = userdata;
+	const struct systemd_config *config = &op->systemd->config;
+	uint32_t process = systemd_read_main_pid(m);
+	char errmsg[EVENT_TEXT_SIZE] = "it has no main process";
+
+	op->call = sd_bus_slot_unref(op->call);
+	if (process && config->is_isolated(process, errmsg, config->userdata))
+		complete_operation(op, RESOURCE_RESULT_OK, NULL);
+	else if (op->filter_checks++ == FILTER_RETRIES ||
+		 sd_event_add_time_relative(config->event, &op->retry_timer, CLOCK_BOOTTIME,
+					    FILTER_RETRY_US, USEC_PER_MSEC, on_isolation_retry,
+					    op) < 0)
+		systemd_fail_operation(op, "cannot be isolated: %s", errmsg);
+	return 0;
+}
+
+static int on_cgroup_reply(sd_bus_message *m, void *userdata, sd_bus_error *)
+{
+	struct unit_operation *op = userdata;
+	struct systemd *systemd = op->systemd;
+	const char *cgroup = systemd_read_string_reply(m);
+
+	op->call = sd_bus_slot_unref(op->call);
+	systemd->remaining_cgroup = cgroup && cgroup[0] == '/' ? cgroup : NULL;
+	if (op->probe_only)
+		systemd_fail_operation(op, "%s is %s", op->unit,
+				       op->failed ? "failed" : "inactive");
+	else if (!cgroup)
+		systemd_fail_operation(op, "%s: systemd does not say whether processes remain",
+				       op->unit);
+	else
+		complete_operation(op, RESOURCE_RESULT_OK, NULL);
+	systemd->remaining_cgroup = NULL;
+	return 0;
+}
+
+const char *systemd_remaining_cgroup(const struct systemd *systemd)
+{
+	return systemd->remaining_cgroup;
+}
+
+/* Rule G35: with KillMode=process or none, or when SIGKILL has no effect, a service is inactive or
+ * failed although processes remain. Other types of units have no long-running processes. */
+static void query_remaining_cgroup(struct unit_operation *op, const char *state)
+{
+	const struct systemd_call call = {&op->call, on_cgroup_reply, op};
+	const char *suffix = strrchr(op->unit, '.');
+
+	op->failed = strcmp(state, "failed") == 0;
+	if (!suffix || strcmp(suffix, ".service") == 0) {
+		if (systemd_get_property(op->systemd, op->unit, SERVICE_INTERFACE, "ControlGroup",
+					 &call) < 0)
+			systemd_fail_operation(op, "%s: cannot ask systemd for its cgroup",
+					       op->unit);
+	} else if (op->probe_only) {
+		systemd_fail_operation(op, "%s is %s", op->unit, state);
+	} else {
+		complete_operation(op, RESOURCE_RESULT_OK, NULL);
+	}
+}
+
+/* Reports success, after checking the isolation of the main process if that is required. */
+static void confirm_unit_started(struct unit_operation *op)
+{
+	const struct systemd_call call = {&op->call, on_main_pid_reply, op};
+
+	if (!op->program)
+		complete_operation(op, RESOURCE_RESULT_OK, NULL);
+	else if (systemd_get_main_pid(op->systemd, op->unit, &call) < 0)
+		systemd_fail_operation(op, "cannot be isolated: systemd does not answer");
+}
+
+static int on_active_state_reply(sd_bus_message *m, void *userdata, sd_bus_error *error)
+{
+	struct unit_operation *op = userdata;
+	const sd_bus_error *e = sd_bus_message_get_error(m);
+	const char *state = systemd_read_string_reply(m);
+	char help[EVENT_TEXT_SIZE];
+
+	(void)error;
+	op->call = sd_bus_slot_unref(op->call);
+	if (e && op->probe_only) {
+		complete_operation(op, RESOURCE_RESULT_UNCONFIRMED, NULL);
+		return 0;
+	}
+	if (e) {
+		systemd_fail_operation(op, "%s: %s", op->unit, e->message ? e->message : e->name);
+		return 0;
+	}
+	if (!state) {
+		systemd_fail_operation(op, "%s: systemd's answer cannot be read", op->unit);
+		return 0;
+	}
+	(void)snprintf(help, sizeof help, "systemctl disable %.40s keeps it from starting at boot",
+		       op->unit);
+	if (op->probe_only && !systemd_is_stopped(state))
+		complete_operation(op, RESOURCE_RESULT_OK, help);
+	else if ((op->probe_only || op->stop) && systemd_is_stopped(state))
+		query_remaining_cgroup(op, state);
+	else if (!op->stop && systemd_is_running(state))
+		confirm_unit_started(op);
+	else if (op->program && strcmp(state, "failed") == 0)
+		systemd_fail_operation(
+			op, "%.28s has failed: see its journal. Isolation denies it packet sockets",
+			op->unit);
+	else if (strcmp(state, "failed") == 0 && strlen(op->unit) <= MAX_UNIT_IN_HINT)
+		systemd_fail_operation(op, "%s has failed: journalctl -u %s", op->unit, op->unit);
+	else
+		systemd_fail_operation(op, "%s is %s, its job: %s", op->unit, state, op->result);
+	return 0;
+}
+
+int systemd_get_property(struct systemd *systemd, const char *unit, const char *interface,
+			 const char *property, const struct systemd_call *call)
+{
+	_cleanup_free_ char *path = NULL;
+	int r = sd_bus_path_encode(UNIT_PREFIX, unit, &path);
+
+	return r < 0 ? r
+		     : sd_bus_call_method_async(systemd->bus, call->slot, MANAGER_NAME, path,
+						"org.freedesktop.DBus.Properties", "Get",
+						call->on_reply, call->userdata, "ss", interface,
+						property);
+}
+
+/* The state of the unit decides the result, not the result of the job. */
+static void query_active_state(struct unit_operation *op)
+{
+	const struct systemd_call call = {&op->call, on_active_state_reply, op};
+	int r = systemd_get_property(op->systemd, op->unit, UNIT_INTERFACE, "ActiveState", &call);
+
+	if (r < 0)
+		systemd_fail_operation(op, "%s: cannot ask for its state: %s", op->unit,
+				       strerror(-r));
+}
+
+static int on_job_queued(sd_bus_message *m, void *userdata, sd_bus_error *error)
+{
+	struct unit_operation *op = userdata;
+	const sd_bus_error *e = sd_bus_message_get_error(m);
+	const char *job;
+
+	(void)error;
+	op->call = sd_bus_slot_unref(op->call);
+	if (e && op->stop && sd_bus_error_has_name(e, NO_SUCH_UNIT)) {
+		complete_operation(op, RESOURCE_RESULT_OK,
+				   "systemd does not know the unit, so it is not running");
+		return 0;
+	}
+	if (e) {
+		systemd_fail_operation(op, "%s: %s", op->unit, e->message ? e->message : e->name);
+		return 0;
+	}
+	if (sd_bus_message_read(m, "o", &job) < 0 || strlen(job) >= sizeof op->job) {
+		systemd_fail_operation(op, "%s: systemd's answer cannot be read", op->unit);
+		return 0;
+	}
+	(void)snprintf(op->job, sizeof op->job, "%s", job);
+	if (strcmp(op->early_job, op->job) == 0)
+		handle_job_result(op, op->early_result);
+	return 0;
+}
+
+/* Connects if necessary, and allocates an operation that is not linked into the list yet. */
+static int operation_new(struct systemd *systemd, uint32_t number, const char *unit,
+			 struct unit_operation **ret)
+{
+	struct unit_operation *op;
+	int r;
+
+	if (systemd->n_operations >= OPERATIONS_MAX)
+		return -EAGAIN;
+	r = systemd_connect(systemd);
+	if (r < 0)
+		return r;
+	op = calloc(1, sizeof *op);
+	if (!op)
+		return -ENOMEM;
+	*op = (struct unit_operation){.systemd = systemd, .number = number, .unit = strdup(unit)};
+	if (!op->unit) {
+		free(op);
+		return -ENOMEM;
+	}
+	*ret = op;
+	return 0;
+}
+
+static void link_operation(struct unit_operation *op)
+{
+	op->next = op->systemd->operations;
+	op->systemd->operations = op;
+	op->systemd->n_operations++;
+}
+
+/*
+ * systemd refuses to start a unit that has just failed several times, even after the cause was
+ * fixed. Keep that limit only for a restart right after a failure, so that the group fails over.
+ */
+static void reset_failed_unit(struct systemd *systemd, const char *unit)
+{
+	if (strcmp(systemd->lost_unit, unit) == 0 &&
+	    ha_time_since(clock_boottime(), systemd->lost_at) < USEC_PER_SEC)
+		return;
+	/* Ignore the reply: the unit may not be loaded yet. */
+	if (sd_bus_call_method_async(systemd->bus, NULL, MANAGER_NAME, MANAGER_PATH,
+				     MANAGER_INTERFACE, "ResetFailedUnit", NULL, NULL, "s",
+				     unit) < 0)
+		log_warning("cannot reset the failures of %s, ignoring", unit);
+}
+
+static int send_start_stop_call(struct unit_operation *op)
+{
+	return sd_bus_call_method_async(op->systemd->bus, &op->call, MANAGER_NAME, MANAGER_PATH,
+					MANAGER_INTERFACE, op->stop ? "StopUnit" : "StartUnit",
+					on_job_queued, op, "ss", op->unit, "replace");
+}
+
+void systemd_continue_operation(struct unit_operation *op)
+{
+	if (op->probe_only)
+		query_active_state(op);
+	else if (send_start_stop_call(op) < 0)
+		systemd_fail_operation(op, "%s: cannot ask systemd to start it", op->unit);
+}
+
+static int link_or_free_operation(struct unit_operation *op, int r)
+{
+	if (r >= 0) {
+		link_operation(op);
+		return 0;
+	}
+	free(op->program);
+	free(op->unit);
+	free(op);
+	return r;
+}
+
+int systemd_start_stop_isolated(struct systemd *systemd, uint32_t operation, const char *unit,
+				bool stop, const char *program)
+{
+	struct unit_operation *op;
+	int r = operation_new(systemd, operation, unit, &op);
+
+	if (r < 0)
+		return r;
+	op->stop = stop;
+	if (!stop)
+		reset_failed_unit(systemd, unit);
+	return link_or_free_operation(op, program && !stop ? systemd_prepare_isolation(op, program)
+							   : send_start_stop_call(op));
+}
+
+int systemd_start_stop_unit(struct systemd *systemd, uint32_t operation, const char *unit,
+			    bool stop)
+{
+	return systemd_start_stop_isolated(systemd, operation, unit, stop, NULL);
+}
+
+int systemd_probe_isolated_unit(struct systemd *systemd, uint32_t operation, const char *unit,
+				const char *program)
+{
+	struct unit_operation *op;
+	int r = operation_new(systemd, operation, unit, &op);
+
+	if (r < 0)
+		return r;
+	op->probe_only = true;
+	return link_or_free_operation(op, systemd_prepare_isolation(op, program));
+}
+
+int systemd_probe_unit(struct systemd *systemd, uint32_t operation, const char *unit)
+{
+	struct unit_operation *op;
+	int r = operation_new(systemd, operation, unit, &op);
+
+	if (r < 0)
+		return r;
+	op->probe_only = true;
+	link_operation(op);
+	query_active_state(op);
+	return 0;
+}
+
+void systemd_cancel_operation(struct systemd *systemd, uint32_t operation)
+{
+	struct unit_operation *op = systemd->operations;
+	char text[EVENT_TEXT_SIZE];
+
+	while (op && op->number != operation)
+		op = op->next;
+	if (!op)
+		return;
+	if (op->job[0] && !op->result[0] && systemd->bus &&
+	    sd_bus_call_method_async(systemd->bus, NULL, MANAGER_NAME, op->job, MANAGER_NAME ".Job",
+				     "Cancel", systemd_log_reply_error, NULL, NULL) < 0)
+		log_warning("cannot cancel the job of %s, ignoring", op->unit);
+	(void)snprintf(text, sizeof text, "%.60s: its job did not end in time", op->unit);
+	complete_operation(op, RESOURCE_RESULT_TIMEOUT, text);
+}
+
+bool systemd_has_pending_operation(const struct systemd *systemd, const char *unit)
+{
+	for (const struct unit_operation *op = systemd->operations; op; op = op->next)
+		if (strcmp(op->unit, unit) == 0)
+			return true;
+	return false;
+}
+
+/* ---- life cycle ---- */
+
+int systemd_new(const struct systemd_config *config, struct systemd **ret)
+{
+	struct systemd *systemd = calloc(1, sizeof *systemd);
+
+	if (!systemd)
+		return -ENOMEM;
+	systemd->config = *config;
+	*ret = systemd;
+	return 0;
+}
+
+struct systemd *systemd_free(struct systemd *systemd)
+{
+	if (!systemd)
+		return NULL;
+	while (systemd->operations)
+		/* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): operation_free() unlinks it */
+		operation_free(systemd->operations);
+	systemd_unwatch_all(systemd);
+	close_bus(systemd);
+	free(systemd);
+	return NULL;
+}

@@ -1,0 +1,104 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_AGENT_RESOURCE_SYSTEMD_INTERNAL_H
+#define HF_AGENT_RESOURCE_SYSTEMD_INTERNAL_H
+
+/*
+ * Shared by agent/resource/systemd.c, which starts and stops units, agent/resource/systemd_isolate.c, which
+ * isolates them, and agent/resource/systemd_watch.c, which detects their failure.
+ */
+
+#include "agent/resource/systemd.h"
+#include "lib/util/time.h"
+
+#include <systemd/sd-bus.h>
+
+#define MANAGER_NAME	  "org.freedesktop.systemd1"
+#define MANAGER_PATH	  "/org/freedesktop/systemd1"
+#define MANAGER_INTERFACE MANAGER_NAME ".Manager"
+#define UNIT_INTERFACE	  MANAGER_NAME ".Unit"
+#define SERVICE_INTERFACE MANAGER_NAME ".Service"
+#define UNIT_PREFIX	  MANAGER_PATH "/unit"
+
+struct unit_watch;
+
+#define PATH_SIZE   128 /* ".../job/4294967295" needs far less */
+#define RESULT_SIZE 32
+
+struct unit_operation {
+	struct unit_operation *next;
+	struct systemd *systemd;
+	sd_bus_slot *call; /* the method call in progress */
+	uint32_t number;
+	bool stop;
+	bool probe_only; /* only query the state; there is no job */
+	bool failed;	 /* the stopped unit is "failed" rather than "inactive" */
+	char *unit;
+	char *program;		      /* path of the BPF lease filter to attach (K18); NULL: none */
+	sd_event_source *retry_timer; /* runs while the filter is not attached yet */
+	unsigned int filter_checks;
+	bool reloaded;			/* systemd has read the drop-in that attaches the filter */
+	bool rewritten;			/* systemd may have an older version of the drop-in */
+	char job[PATH_SIZE];		/* object path; "": not known yet */
+	char early_job[PATH_SIZE];	/* a job of this unit that ended before the reply arrived */
+	char early_result[RESULT_SIZE]; /* the result of that job */
+	char result[RESULT_SIZE];	/* of the job; "": it has not ended */
+};
+
+struct systemd {
+	struct systemd_config config;
+	sd_bus *bus; /* NULL: not connected */
+	/* defers closing the bus until its handlers have returned */
+	sd_event_source *disconnect_source;
+	struct unit_operation *operations;
+	size_t n_operations;
+	struct unit_watch *watches;
+	sd_event_source *reconnect_timer; /* resumes the watches on a new connection */
+	char lost_unit[256];		  /* the unit that failed last, and when */
+	ha_time lost_at;
+	const char *remaining_cgroup; /* see systemd_remaining_cgroup() */
+};
+
+_must_check_ int systemd_connect(struct systemd *systemd);
+struct systemd_call {
+	sd_bus_slot **slot;
+	sd_bus_message_handler_t on_reply;
+	void *userdata;
+};
+
+/* Requests a property of a unit asynchronously. Returns -errno if the request was not sent. */
+int systemd_get_property(struct systemd *systemd, const char *unit, const char *interface,
+			 const char *property, const struct systemd_call *call);
+/*
+ * Requests the main PID of a unit; systemd_read_main_pid() parses the reply (K18). Returns -errno
+ * on failure.
+ */
+int systemd_get_main_pid(struct systemd *systemd, const char *unit,
+			 const struct systemd_call *call);
+/* Returns the PID, or 0 if the unit has no main process or the reply is an error. */
+uint32_t systemd_read_main_pid(sd_bus_message *m);
+/*
+ * Configures systemd to attach the BPF program to the unit's cgroup. The operation then continues
+ * or fails asynchronously. Returns -errno if it could not begin.
+ */
+int systemd_prepare_isolation(struct unit_operation *op, const char *program);
+void systemd_continue_operation(struct unit_operation *op);
+/* Reports the operation as failed, and frees `op`. */
+void systemd_fail_operation(struct unit_operation *op, const char *format, ...)
+	__attribute__((format(printf, 2, 3)));
+/*
+ * Returns the string in a property reply, valid as long as the message is. Returns NULL if the
+ * reply is an error or malformed.
+ */
+const char *systemd_read_string_reply(sd_bus_message *m);
+/* Classify an ActiveState. Any other state is a transition. */
+bool systemd_is_stopped(const char *state);
+bool systemd_is_running(const char *state);
+/* Handler for replies that carry no data. It only logs errors. */
+int systemd_log_reply_error(sd_bus_message *m, void *userdata, sd_bus_error *error);
+/* Whether one of our operations on this unit is in progress. */
+bool systemd_has_pending_operation(const struct systemd *systemd, const char *unit);
+/* Schedules a reconnection, after which all watches are resumed. */
+void systemd_schedule_reconnect(struct systemd *systemd);
+void systemd_unwatch_all(struct systemd *systemd);
+
+#endif

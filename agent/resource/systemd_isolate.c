@@ -1,0 +1,172 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Configures systemd to attach the BPF lease filter to an isolated unit (docs/design/kernel.md, K18). */
+#include "agent/resource/systemd_internal.h"
+#include "lib/util/file.h"
+
+#include <errno.h>
+#include <limits.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#define DROP_IN	 "50-holdfast.conf"
+#define FILE_MAX 4096
+/* The cgroup program sees IP sockets only. These families reach other machines without one. */
+#define UNFILTERED_FAMILIES \
+	"AF_PACKET AF_XDP AF_LLC AF_TIPC AF_RDS AF_SMC AF_IB AF_VSOCK AF_CAN AF_PPPOX AF_BLUETOOTH"
+
+int systemd_get_main_pid(struct systemd *systemd, const char *unit, const struct systemd_call *call)
+{
+	return systemd_get_property(systemd, unit, SERVICE_INTERFACE, "MainPID", call);
+}
+
+static int get_egress_filter_path(struct systemd *systemd, const char *unit,
+				  const struct systemd_call *call)
+{
+	return systemd_get_property(systemd, unit, SERVICE_INTERFACE, "IPEgressFilterPath", call);
+}
+
+uint32_t systemd_read_main_pid(sd_bus_message *m)
+{
+	uint32_t pid = 0;
+
+	return sd_bus_message_get_error(m) || sd_bus_message_read(m, "v", "u", &pid) < 0 ? 0 : pid;
+}
+
+static bool read_triggering_socket(sd_bus_message *m, char ret[static EVENT_TEXT_SIZE])
+{
+	static const char end[] = ".socket";
+	const char *by;
+
+	ret[0] = '\0';
+	if (sd_bus_message_get_error(m) || sd_bus_message_enter_container(m, 'v', "as") < 0 ||
+	    sd_bus_message_enter_container(m, 'a', "s") < 0)
+		return false;
+	while (sd_bus_message_read(m, "s", &by) > 0) {
+		size_t n = strlen(by);
+
+		if (n >= strlen(end) && strcmp(by + n - strlen(end), end) == 0)
+			(void)snprintf(ret, EVENT_TEXT_SIZE, "%.*s", EVENT_TEXT_SIZE - 1, by);
+	}
+	return true;
+}
+
+static bool reply_lists_filter(sd_bus_message *m, const char *program)
+{
+	const char *path;
+
+	if (sd_bus_message_get_error(m) || sd_bus_message_enter_container(m, 'v', "as") < 0 ||
+	    sd_bus_message_enter_container(m, 'a', "s") < 0)
+		return false;
+	while (sd_bus_message_read(m, "s", &path) > 0)
+		if (strcmp(path, program) == 0)
+			return true;
+	return false;
+}
+
+/* Returns 1 if the file has changed, 0 if it has not, or -errno. */
+static int write_filter_drop_in(const struct systemd *systemd, const char *unit,
+				const char *program)
+{
+	_cleanup_free_ char *old_text = NULL;
+	char directory[PATH_MAX], path[PATH_MAX + sizeof DROP_IN], text[2 * PATH_MAX + 300];
+	mode_t mode;
+	size_t size;
+	int n = snprintf(directory, sizeof directory, "%s/%s.d", systemd->config.directory, unit);
+
+	if (n < 0 || (size_t)n >= sizeof directory)
+		return -ENAMETOOLONG;
+	if (mkdir(directory, 0755) < 0 && errno != EEXIST)
+		return -errno;
+	(void)snprintf(path, sizeof path, "%s/" DROP_IN, directory);
+	n = snprintf(text, sizeof text,
+		     "# By holdfastd, for isolate_on_quorum_loss\n[Service]\n"
+		     "IPIngressFilterPath=%s\nIPEgressFilterPath=%s\n"
+		     "RestrictAddressFamilies=~" UNFILTERED_FAMILIES "\n",
+		     program, program);
+	if (n < 0 || (size_t)n >= sizeof text)
+		return -ENAMETOOLONG;
+	if (file_load(path, FILE_MAX, &old_text, &size, &mode) >= 0 && strcmp(old_text, text) == 0)
+		return 0;
+	n = file_write_atomic(path, text, (size_t)n, NULL);
+	return n < 0 ? n : 1;
+}
+
+static int request_daemon_reload(struct systemd *systemd, const struct systemd_call *call)
+{
+	return sd_bus_call_method_async(systemd->bus, call->slot, MANAGER_NAME, MANAGER_PATH,
+					MANAGER_INTERFACE, "Reload", call->on_reply, call->userdata,
+					NULL);
+}
+
+/* ---- before a start or a probe ---- */
+
+static int on_daemon_reloaded(sd_bus_message *, void *userdata, sd_bus_error *);
+
+static int on_filter_path_reply(sd_bus_message *m, void *userdata, sd_bus_error *)
+{
+	struct unit_operation *op = userdata;
+	const struct systemd_call call = {&op->call, on_daemon_reloaded, op};
+	bool reloaded = op->reloaded,
+	     known = reply_lists_filter(m, op->program) && (reloaded || !op->rewritten);
+
+	op->call = sd_bus_slot_unref(op->call);
+	op->reloaded = true;
+	if (known || (reloaded && op->probe_only)) /* a probe continues even without the filter */
+		systemd_continue_operation(op);
+	else if (reloaded)
+		systemd_fail_operation(
+			op, "cannot be isolated: a file of its unit has other IP filters");
+	else if (request_daemon_reload(op->systemd, &call) < 0)
+		systemd_fail_operation(op, "cannot be isolated: systemd does not answer");
+	return 0;
+}
+
+static int query_filter_path(struct unit_operation *op)
+{
+	const struct systemd_call call = {&op->call, on_filter_path_reply, op};
+
+	return get_egress_filter_path(op->systemd, op->unit, &call);
+}
+
+static int on_daemon_reloaded(sd_bus_message *, void *userdata, sd_bus_error *)
+{
+	struct unit_operation *op = userdata;
+
+	op->call = sd_bus_slot_unref(op->call);
+	if (query_filter_path(op) < 0)
+		systemd_fail_operation(op, "cannot be isolated: systemd does not answer");
+	return 0;
+}
+
+/*
+ * With socket activation, the sockets would belong to the socket unit, which has no lease filter.
+ */
+static int on_triggered_by_reply(sd_bus_message *m, void *userdata, sd_bus_error *)
+{
+	struct unit_operation *op = userdata;
+	char by[EVENT_TEXT_SIZE];
+
+	op->call = sd_bus_slot_unref(op->call);
+	if (!read_triggering_socket(m, by))
+		systemd_fail_operation(op, "%s: systemd does not say how it is started", op->unit);
+	else if (by[0])
+		systemd_fail_operation(op, "cannot be isolated: its sockets are those of %s", by);
+	else if (query_filter_path(op) < 0)
+		systemd_fail_operation(op, "cannot be isolated: systemd does not answer");
+	return 0;
+}
+
+int systemd_prepare_isolation(struct unit_operation *op, const char *program)
+{
+	const struct systemd_call call = {&op->call, on_triggered_by_reply, op};
+	int r = write_filter_drop_in(op->systemd, op->unit, program);
+
+	op->rewritten = r > 0;
+	op->program = strdup(program);
+	if (r < 0 || !op->program)
+		return r < 0 ? r : -ENOMEM;
+	return op->probe_only ? query_filter_path(op)
+			      : systemd_get_property(op->systemd, op->unit, UNIT_INTERFACE,
+						     "TriggeredBy", &call);
+}

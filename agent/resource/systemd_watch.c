@@ -1,0 +1,294 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Watches running units, and reports those that stop without a request from Holdfast. */
+#include "agent/resource/systemd_internal.h"
+
+#include "include/core.h"
+#include "lib/util/clock.h"
+#include "lib/util/log.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+struct unit_watch {
+	struct unit_watch *next;
+	struct systemd *systemd;
+	uint16_t number;
+	char *unit;
+	sd_bus_slot *signals, *call, *substate_call;
+	sd_event_source *timer; /* queries the state again shortly after the unit has stopped */
+	/* needed because systemd sends no signal between restarts */
+	sd_event_source *restart_loop_timer;
+	/* periodic check of the lease filter (K18); NULL: not isolated */
+	sd_event_source *isolation_timer;
+	sd_bus_slot *main_pid_call;
+	bool isolation_lost;		      /* the previous check found it not isolated */
+	ha_time active_since, restarts_since; /* HA_TIME_NEVER: not active; not restarted */
+};
+
+/*
+ * A unit that has stopped is queried again after this time, because `systemctl restart` stops it
+ * first.
+ */
+#define RESTART_US (500 * USEC_PER_MSEC)
+/*
+ * systemd restarts some units forever. A unit counts as lost if it keeps restarting for this long
+ * without once staying active for this long.
+ */
+#define RESTART_LOOP_US	     (20 * USEC_PER_SEC)
+#define ISOLATION_CHECK_US   (20 * USEC_PER_SEC)
+#define ISOLATION_RECHECK_US (2 * USEC_PER_SEC) /* tolerates a unit that is just restarting */
+#define RECONNECT_US	     (5 * USEC_PER_SEC) /* delay before the next connection attempt */
+
+static void query_active_state(struct unit_watch *watch);
+
+static int on_restart_grace_expired(sd_event_source *, uint64_t, void *userdata)
+{
+	query_active_state(userdata);
+	return 0;
+}
+
+static int on_restart_loop_timer(sd_event_source *, uint64_t, void *userdata)
+{
+	struct unit_watch *watch = userdata;
+
+	watch->restart_loop_timer = sd_event_source_disable_unref(watch->restart_loop_timer);
+	query_active_state(watch);
+	return 0;
+}
+
+static void report_unit_lost(struct unit_watch *watch, const char *how)
+{
+	char text[EVENT_TEXT_SIZE];
+
+	watch->restarts_since = HA_TIME_NEVER;
+	watch->systemd->lost_at = clock_boottime();
+	(void)snprintf(watch->systemd->lost_unit, sizeof watch->systemd->lost_unit, "%s",
+		       watch->unit);
+	(void)snprintf(text, sizeof text, "%.70s is %s", watch->unit, how);
+	watch->systemd->config.lost(watch->unit, text, watch->systemd->config.userdata);
+}
+
+/* Only SubState shows that the unit has failed: a database that recovers is "activating" too. */
+static int on_substate_reply(sd_bus_message *m, void *userdata, sd_bus_error *)
+{
+	struct unit_watch *watch = userdata;
+	const char *state = systemd_read_string_reply(m);
+	ha_time now = clock_boottime();
+
+	watch->substate_call = sd_bus_slot_unref(watch->substate_call);
+	if (!state || strncmp(state, "auto-restart", strlen("auto-restart")) != 0 ||
+	    systemd_has_pending_operation(watch->systemd, watch->unit))
+		return 0;
+	watch->restarts_since = ha_time_min(watch->restarts_since, now);
+	if (ha_time_since(now, watch->restarts_since) >= RESTART_LOOP_US)
+		report_unit_lost(watch, "restarted by systemd again and again");
+	else if (!watch->restart_loop_timer)
+		(void)sd_event_add_time(watch->systemd->config.event, &watch->restart_loop_timer,
+					CLOCK_BOOTTIME, watch->restarts_since.us + RESTART_LOOP_US,
+					USEC_PER_MSEC, on_restart_loop_timer, watch);
+	return 0;
+}
+
+static void detect_restart_loop(struct unit_watch *watch, const char *state)
+{
+	const struct systemd_call call = {&watch->substate_call, on_substate_reply, watch};
+	ha_time now = clock_boottime();
+
+	if (systemd_is_running(state)) {
+		watch->active_since = ha_time_min(watch->active_since, now);
+		return;
+	}
+	if (ha_time_since(now, watch->active_since) >= RESTART_LOOP_US)
+		watch->restarts_since = HA_TIME_NEVER;
+	watch->active_since = HA_TIME_NEVER;
+	if (!watch->substate_call && strcmp(state, "activating") == 0)
+		(void)systemd_get_property(watch->systemd, watch->unit, UNIT_INTERFACE, "SubState",
+					   &call);
+}
+
+static int on_active_state_reply(sd_bus_message *m, void *userdata, sd_bus_error *)
+{
+	struct unit_watch *watch = userdata;
+	struct systemd *systemd = watch->systemd;
+	const char *state = systemd_read_string_reply(m);
+
+	watch->call = sd_bus_slot_unref(watch->call);
+	/*
+	 * An error reply does not mean that the unit has stopped. The next signal triggers another
+	 * query.
+	 */
+	if (!state || !systemd_is_stopped(state) ||
+	    systemd_has_pending_operation(systemd, watch->unit)) {
+		watch->timer = sd_event_source_disable_unref(watch->timer);
+		if (state)
+			detect_restart_loop(watch, state);
+		return 0;
+	}
+	if (!watch->timer && sd_event_add_time_relative(systemd->config.event, &watch->timer,
+							CLOCK_BOOTTIME, RESTART_US, USEC_PER_MSEC,
+							on_restart_grace_expired, watch) >= 0)
+		return 0;
+	watch->timer = sd_event_source_disable_unref(watch->timer);
+	report_unit_lost(watch, state);
+	return 0;
+}
+
+static void query_active_state(struct unit_watch *watch)
+{
+	const struct systemd_call call = {&watch->call, on_active_state_reply, watch};
+
+	if (!watch->call && watch->systemd->bus)
+		(void)systemd_get_property(watch->systemd, watch->unit, UNIT_INTERFACE,
+					   "ActiveState", &call);
+}
+
+static int on_properties_changed(sd_bus_message *, void *userdata, sd_bus_error *)
+{
+	struct unit_watch *watch = userdata;
+
+	if (!watch->timer) /* otherwise the timer queries it soon */
+		query_active_state(watch);
+	return 0;
+}
+
+/* ---- isolated units ---- */
+
+/*
+ * An administrator may have restarted the unit without the BPF program, or mounted shared storage.
+ */
+static int on_main_pid_reply(sd_bus_message *m, void *userdata, sd_bus_error *)
+{
+	struct unit_watch *watch = userdata;
+	const struct systemd_config *config = &watch->systemd->config;
+	uint32_t process = systemd_read_main_pid(m);
+	char errmsg[EVENT_TEXT_SIZE] = "", text[EVENT_TEXT_SIZE];
+
+	watch->main_pid_call = sd_bus_slot_unref(watch->main_pid_call);
+	/* A unit that is stopping or restarting is handled by the watch on its state. */
+	if (!process || systemd_has_pending_operation(watch->systemd, watch->unit) ||
+	    config->is_isolated(process, errmsg, config->userdata)) {
+		watch->isolation_lost = false;
+		return 0;
+	}
+	watch->isolation_lost = !watch->isolation_lost;
+	if (watch->isolation_lost)
+		return sd_event_source_set_time_relative(watch->isolation_timer,
+							 ISOLATION_RECHECK_US);
+	(void)snprintf(text, sizeof text, "not isolated: %.80s", errmsg);
+	config->lost(watch->unit, text, config->userdata);
+	return 0;
+}
+
+static int on_isolation_timer(sd_event_source *source, uint64_t, void *userdata)
+{
+	struct unit_watch *watch = userdata;
+	const struct systemd_call call = {&watch->main_pid_call, on_main_pid_reply, watch};
+	int r = sd_event_source_set_time_relative(source, ISOLATION_CHECK_US);
+
+	if (!watch->main_pid_call && watch->systemd->bus)
+		/* retried on the next tick */
+		(void)systemd_get_main_pid(watch->systemd, watch->unit, &call);
+	return r < 0 ? r : sd_event_source_set_enabled(source, SD_EVENT_ONESHOT);
+}
+
+void systemd_watch_isolation(struct systemd *systemd, uint16_t number)
+{
+	struct unit_watch *watch = systemd->watches;
+
+	while (watch && watch->number != number)
+		watch = watch->next;
+	if (watch && !watch->isolation_timer &&
+	    sd_event_add_time_relative(systemd->config.event, &watch->isolation_timer,
+				       CLOCK_BOOTTIME, ISOLATION_CHECK_US, USEC_PER_SEC,
+				       on_isolation_timer, watch) < 0)
+		log_err("no memory to watch whether %s is isolated", watch->unit);
+}
+
+static int subscribe_to_unit(struct unit_watch *watch)
+{
+	_cleanup_free_ char *path = NULL;
+	int r = sd_bus_path_encode(UNIT_PREFIX, watch->unit, &path);
+
+	watch->signals = sd_bus_slot_unref(watch->signals);
+	watch->call = sd_bus_slot_unref(watch->call);
+	watch->substate_call = sd_bus_slot_unref(watch->substate_call);
+	watch->main_pid_call = sd_bus_slot_unref(watch->main_pid_call);
+	if (r >= 0)
+		r = sd_bus_match_signal_async(watch->systemd->bus, &watch->signals, MANAGER_NAME,
+					      path, "org.freedesktop.DBus.Properties",
+					      "PropertiesChanged", on_properties_changed,
+					      systemd_log_reply_error, watch);
+	if (r >= 0)
+		query_active_state(watch); /* signals sent before the subscription were missed */
+	return r;
+}
+
+static int on_reconnect_timer(sd_event_source *, uint64_t, void *userdata)
+{
+	struct systemd *systemd = userdata;
+	int r = systemd_connect(systemd);
+
+	systemd->reconnect_timer = sd_event_source_disable_unref(systemd->reconnect_timer);
+	for (struct unit_watch *watch = systemd->watches; r >= 0 && watch; watch = watch->next)
+		r = subscribe_to_unit(watch);
+	if (r < 0)
+		systemd_schedule_reconnect(systemd);
+	return 0;
+}
+
+void systemd_schedule_reconnect(struct systemd *systemd)
+{
+	if (systemd->watches && !systemd->reconnect_timer &&
+	    sd_event_add_time_relative(systemd->config.event, &systemd->reconnect_timer,
+				       CLOCK_BOOTTIME, RECONNECT_US, USEC_PER_MSEC,
+				       on_reconnect_timer, systemd) < 0)
+		log_err("no memory to watch the units of systemd");
+}
+
+void systemd_unwatch_unit(struct systemd *systemd, uint16_t number)
+{
+	struct unit_watch **at = &systemd->watches, *watch;
+
+	while (*at && (*at)->number != number)
+		at = &(*at)->next;
+	watch = *at;
+	if (!watch)
+		return;
+	*at = watch->next;
+	sd_bus_slot_unref(watch->signals);
+	sd_bus_slot_unref(watch->call);
+	sd_bus_slot_unref(watch->substate_call);
+	sd_bus_slot_unref(watch->main_pid_call);
+	sd_event_source_disable_unref(watch->isolation_timer);
+	sd_event_source_disable_unref(watch->timer);
+	sd_event_source_disable_unref(watch->restart_loop_timer);
+	free(watch->unit);
+	free(watch);
+}
+
+void systemd_unwatch_all(struct systemd *systemd)
+{
+	while (systemd->watches)
+		systemd_unwatch_unit(systemd, systemd->watches->number);
+	systemd->reconnect_timer = sd_event_source_disable_unref(systemd->reconnect_timer);
+}
+
+void systemd_watch_unit(struct systemd *systemd, uint16_t number, const char *unit)
+{
+	struct unit_watch *watch = calloc(1, sizeof *watch);
+
+	systemd_unwatch_unit(systemd, number);
+	if (!watch || !(watch->unit = strdup(unit))) {
+		log_err("no memory to watch %s", unit);
+		free(watch);
+		return;
+	}
+	watch->systemd = systemd;
+	watch->number = number;
+	watch->active_since = watch->restarts_since = HA_TIME_NEVER;
+	watch->next = systemd->watches;
+	systemd->watches = watch;
+	if (systemd_connect(systemd) < 0 || subscribe_to_unit(watch) < 0)
+		systemd_schedule_reconnect(systemd);
+}

@@ -1,0 +1,7 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#include "agent/resource/types.h"
+
+const struct resource_type *const resource_types[] = {
+	&resource_fip,	  &resource_exec,	 &resource_systemd,  &resource_ocf, &resource_disk,
+	&resource_volume, &resource_connections, &resource_postgres, NULL,
+};

@@ -1,0 +1,74 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_AGENT_RESOURCE_TYPES_H
+#define HF_AGENT_RESOURCE_TYPES_H
+
+/* The interface that the resource layer offers to drivers. */
+
+#include "include/resource.h"
+
+/* The drivers. agent/resource/types.c has the table of them. */
+extern const struct resource_type resource_fip, resource_exec, resource_systemd, resource_ocf,
+	resource_disk, resource_volume, resource_connections, resource_postgres;
+
+#define CONNECTIONS_PROGRAM "holdfast-connections"
+
+const struct resource_context *resources_get_context(const struct resources *resources);
+
+/*
+ * Return the per-type state created by init(), and the number of a resource, which is stable across
+ * reloads.
+ */
+void *resources_get_driver_state(const struct resources *resources,
+				 const struct resource_type *type);
+uint16_t resources_index_to_number(const struct resources *resources, uint16_t index);
+
+/*
+ * Reports the outcome of the pending operation of resource `number`. If no operation is pending, a
+ * failure means that the resource is lost.
+ */
+void resources_report_outcome(struct resources *resources, uint16_t number, bool ok,
+			      const char *text);
+void resources_report_lost(struct resources *resources, uint16_t number, const char *text);
+/*
+ * Call this when a resource was started or stopped outside Holdfast. It is ignored for a resource
+ * that the daemon has started, which is watched by other means.
+ */
+void resources_on_external_change(struct resources *resources, uint16_t index);
+/*
+ * Like resources_probe(), for a resource that should not run here. The core does not wait for the
+ * result.
+ */
+void resources_probe_in_background(struct resources *resources, uint16_t index);
+void resources_log_event(struct resources *resources, uint16_t number, enum event_id id,
+			 const char *text);
+
+/*
+ * Helpers for start_stop() and evaluate_probe(), for programs with the exit codes of
+ * include/ipc/disk.h. `argv` is freed; NULL means that the program is missing.
+ */
+_must_check_ int resources_run_storage_helper(const struct resource_command *cmd, char **argv);
+enum resource_probe_result resources_parse_storage_exit(const struct proc_result *end);
+
+/*
+ * Builds the argument vector of holdfast-volume, to be freed with exec_env_free(). `context` is
+ * NULL for a health check. Returns NULL if the program is missing or memory is short.
+ */
+char **volume_build_argv(const struct resource_config *r, const char *action,
+			 const struct config *config, const struct exec_context *context);
+
+/*
+ * Warns about resources that run drbdadm, for example if the DRBD configuration in `directory`
+ * needs Pacemaker.
+ */
+void resource_check_drbd_config(const struct config *config, const char *directory,
+				struct config_report *report);
+
+/*
+ * Helpers for start_stop() and kill(), for types that run programs. The caller fills in argv, env,
+ * user and secrets of `program`. An env of NULL yields -ENOMEM.
+ */
+_must_check_ int resources_run_program(const struct resource_command *cmd,
+				       struct proc_program *program);
+int resources_kill_program(const struct resource_command *cmd);
+
+#endif

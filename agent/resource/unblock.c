@@ -1,0 +1,181 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#include "agent/resource/unblock.h"
+
+#include "include/ipc/disk.h"
+#include "agent/resource/disk.h"
+#include "agent/resource/internal.h"
+#include "lib/util/clock.h"
+#include "lib/util/log.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+
+#define FIRST_US    (300 * USEC_PER_MSEC) /* most stops finish by then, without needing a process */
+#define CYCLE_US    USEC_PER_SEC
+#define ACCURACY_US (50 * USEC_PER_MSEC)
+#define RETRY_US    (10 * USEC_PER_SEC) /* after multipathd failed to restore a setting */
+#define LIMIT_US    (60 * USEC_PER_SEC)
+
+struct task {
+	uint32_t job; /* 0: none runs */
+	bool restores, failing;
+	ha_time retry_at;
+};
+
+struct unblock {
+	struct resources *resources;
+	sd_event_source *timer;
+	struct task tasks[RESOURCES_MAX]; /* by the number of the resource */
+};
+
+static void schedule_cycle(struct unblock *u, uint64_t us)
+{
+	if (sd_event_source_get_enabled(u->timer, NULL) > 0)
+		return;
+	(void)sd_event_source_set_time_relative(u->timer, us);
+	(void)sd_event_source_set_enabled(u->timer, SD_EVENT_ONESHOT);
+}
+
+static void on_queueing_job_done(uint32_t job, const struct proc_result *end, void *userdata)
+{
+	struct unblock *u = userdata;
+
+	for (uint16_t number = 0; number < RESOURCES_MAX; number++) {
+		struct task *task = &u->tasks[number];
+		bool failed = !proc_succeeded(end);
+
+		if (task->job != job)
+			continue;
+		if (failed && !task->failing)
+			resources_log_event(u->resources, number, EVENT_QUEUEING_FAILED, end->text);
+		else if (!failed && end->has_reason)
+			resources_log_event(u->resources, number,
+					    task->restores ? EVENT_QUEUEING_RESTORED
+							   : EVENT_QUEUEING_DISABLED,
+					    end->text);
+		if (failed && task->restores)
+			task->retry_at = ha_time_add(clock_boottime(), RETRY_US);
+		task->failing = failed;
+		task->job = 0;
+	}
+}
+
+static void start_queueing_job(struct unblock *u, const struct resource_config *disk,
+			       struct task *task, bool restores)
+{
+	const struct resource_context *ctx = resources_get_context(u->resources);
+	char **argv = disk_build_argv(disk, restores ? "requeue" : "unblock", ctx->config, NULL);
+	/* It runs outside the resource's cgroup, which the stop empties. */
+	const struct proc_program program = {.name = disk->name,
+					     .argv = argv,
+					     .reason_prefix = DISK_REASON,
+					     .reason_on_success = true,
+					     .timeout_us = LIMIT_US,
+					     .dies_with_parent = true};
+	int r = argv ? proc_job_start(ctx->jobs, &program, on_queueing_job_done, u) : -ENOENT;
+
+	(void)exec_env_free(argv);
+	if (r < 0 && !task->failing)
+		log_warning("cannot run " DISK_PROGRAM " for the queued I/O of %s: %s, retrying",
+			    disk->name, strerror(-r));
+	task->failing |= r < 0;
+	task->job = r < 0 ? 0 : (uint32_t)r;
+	task->restores = restores;
+}
+
+static bool has_maps_to_restore(const struct config *config, const struct resource_config *disk)
+{
+	char path[PATH_MAX];
+	struct stat st;
+
+	(void)snprintf(path, sizeof path, DISK_MOUNT_RECORD_FORMAT DISK_QUEUEING_SUFFIX,
+		       config->run_directory, disk->name);
+	return stat(path, &st) == 0 && st.st_size > 0;
+}
+
+/* The disk can become due to stop while a service already hangs in its own stop. No operation
+ * begins then, so nothing would call unblock_schedule_check(). */
+static bool has_stop_in_progress(const struct resources *r, uint16_t group)
+{
+	for (uint16_t i = 0; i < r->ctx.config->n_resources; i++)
+		if (resources_config_at(r, i)->group == group && r->runs[i].operation &&
+		    (r->runs[i].stop || r->runs[i].demote))
+			return true;
+	return false;
+}
+
+/* Returns whether the disk needs another cycle. */
+static bool update_disk_queueing(struct unblock *u, uint16_t index)
+{
+	const struct resource_context *ctx = resources_get_context(u->resources);
+	const struct resource_config *disk = &ctx->config->resources[index];
+	struct task *task = &u->tasks[resources_index_to_number(u->resources, index)];
+	struct exec_context context = {0};
+
+	if (disk->type != &resource_disk || disk_is_on_volume(disk->priv))
+		return false;
+	if (task->job)
+		return true;
+	ctx->describe(index, &context, ctx->userdata);
+	if (!context.must_stop && !has_maps_to_restore(ctx->config, disk))
+		return has_stop_in_progress(u->resources, disk->group);
+	if (context.must_stop || ha_time_reached(task->retry_at, clock_boottime()))
+		start_queueing_job(u, disk, task, !context.must_stop);
+	return true;
+}
+
+static int on_cycle_timer(sd_event_source *, uint64_t, void *userdata)
+{
+	struct unblock *u = userdata;
+	bool again = false;
+
+	for (uint16_t i = 0; i < resources_get_context(u->resources)->config->n_resources; i++)
+		again |= update_disk_queueing(u, i);
+	if (again)
+		schedule_cycle(u, CYCLE_US);
+	return 0;
+}
+
+void unblock_schedule_check(void *state)
+{
+	struct unblock *u = state;
+	const struct config *config = resources_get_context(u->resources)->config;
+
+	for (uint16_t i = 0; i < config->n_resources; i++)
+		if (config->resources[i].type == &resource_disk) {
+			schedule_cycle(u, FIRST_US);
+			return;
+		}
+}
+
+/* The first cycle continues the work of the previous daemon. */
+int unblock_begin(struct resources *resources, void **ret_state)
+{
+	const struct resource_context *ctx = resources_get_context(resources);
+	struct unblock *u = calloc(1, sizeof *u);
+	int r;
+
+	if (!u)
+		return -ENOMEM;
+	u->resources = resources;
+	r = sd_event_add_time_relative(ctx->event, &u->timer, CLOCK_BOOTTIME, FIRST_US, ACCURACY_US,
+				       on_cycle_timer, u);
+	if (r >= 0)
+		r = sd_event_source_set_priority(u->timer, ctx->priority);
+	if (r < 0) {
+		unblock_end(u);
+		return r;
+	}
+	*ret_state = u;
+	return 0;
+}
+
+void unblock_end(void *state)
+{
+	struct unblock *u = state;
+
+	(void)sd_event_source_disable_unref(u->timer);
+	free(u);
+}

@@ -1,0 +1,252 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Driver for resources of type systemd. */
+#include "agent/resource/env.h"
+#include "agent/resource/mounts.h"
+#include "agent/resource/systemd.h"
+#include "agent/resource/types.h"
+
+#include <stdio.h>
+#include <string.h>
+#include <sys/xattr.h>
+
+#define DESCRIPTORS_INSPECTED 128
+
+struct unit_priv {
+	char *unit;    /* "nginx.service" */
+	bool isolated; /* its traffic is blocked when the lease expires (K18) */
+};
+
+/* clang-format off */
+static const struct config_key keys[] = {
+	{KEY("unit", unit), PRIV_AT(unit_priv, unit), .required = true,
+	 .help = "name of the unit, such as nginx.service"},
+	{KEY("isolate_on_quorum_loss", bool), PRIV_AT(unit_priv, isolated), .default_value = "false"},
+	RESOURCE_EVERYWHERE,
+	RESOURCE_VERIFY_STOP,
+	RESOURCE_TIMEOUT_KEYS(SECONDS(1), HOURS(24), "90s"),
+	{.name = NULL},
+};
+/* clang-format on */
+
+static bool is_isolated(const struct resource_config *r)
+{
+	return ((const struct unit_priv *)r->priv)->isolated;
+}
+
+static bool is_service_unit(const char *unit)
+{
+	const char *end = strrchr(unit, '.');
+
+	return !end || strcmp(end, ".service") == 0;
+}
+
+static void check_unit_config(const struct config *config, uint16_t index,
+			      struct config_report *report)
+{
+	const struct resource_config *r = &config->resources[index];
+	const char *unit = ((const struct unit_priv *)r->priv)->unit;
+
+	if (strcmp(unit, "holdfast.service") == 0)
+		config_error(
+			report, CONFIG_RESOURCE, r,
+			"unit \"holdfast.service\" is Holdfast itself, which systemd starts on "
+			"each node. Remove this resource");
+	if (is_isolated(r) && config->kernel_support == KERNEL_SUPPORT_OFF)
+		config_error(
+			report, CONFIG_RESOURCE, r,
+			"isolate_on_quorum_loss is done by the kernel. Remove kernel_support = "
+			"\"off\"");
+	if (is_isolated(r) && r->everywhere)
+		config_error(report, CONFIG_RESOURCE, r,
+			     "isolate_on_quorum_loss would cut off a unit that runs on all nodes "
+			     "anyway. Remove one of the two");
+	if (is_isolated(r) && !is_service_unit(unit))
+		config_error(report, CONFIG_RESOURCE, r,
+			     "isolate_on_quorum_loss is for services: unit \"%.100s\" has no "
+			     "processes of its own",
+			     unit);
+	for (uint16_t k = 0; k < index; k++) {
+		const struct resource_config *other = &config->resources[k];
+
+		if (other->type == r->type &&
+		    strcmp(((const struct unit_priv *)other->priv)->unit, unit) == 0)
+			config_error(report, CONFIG_RESOURCE, r,
+				     "unit \"%.100s\" is already started and stopped by resource "
+				     "\"%s\"",
+				     unit, other->name);
+	}
+}
+
+static bool get_required_unit(const struct resource_config *r, unsigned int i,
+			      char ret[static RESOURCE_PREREQ_SIZE])
+{
+	(void)snprintf(ret, RESOURCE_PREREQ_SIZE, "unit %s",
+		       ((const struct unit_priv *)r->priv)->unit);
+	return i == 0;
+}
+
+static void on_operation_done(uint32_t operation, uint8_t result, const char *text, void *userdata)
+{
+	resources_report_result(userdata, operation, result, text);
+}
+
+/* Returns the resource index, or UINT16_MAX if no resource has this unit. */
+static uint16_t find_resource_by_unit(const struct resources *resources, const char *unit)
+{
+	const struct config *config = resources_get_context(resources)->config;
+
+	for (uint16_t i = 0; i < config->n_resources; i++)
+		if (config->resources[i].type == &resource_systemd &&
+		    strcmp(((const struct unit_priv *)config->resources[i].priv)->unit, unit) == 0)
+			return i;
+	return UINT16_MAX;
+}
+
+static void on_unit_lost(const char *unit, const char *text, void *userdata)
+{
+	const struct resource_context *ctx = resources_get_context(userdata);
+	uint16_t index = find_resource_by_unit(userdata, unit);
+
+	if (index == UINT16_MAX)
+		return;
+	resources_report_lost(userdata, resources_index_to_number(userdata, index), text);
+	ctx->process_events(ctx->userdata);
+}
+
+static void on_unit_changed(const char *unit, void *userdata)
+{
+	uint16_t index = find_resource_by_unit(userdata, unit);
+
+	if (index != UINT16_MAX)
+		resources_on_external_change(userdata, index);
+}
+
+/*
+ * RestrictAddressFamilies= does not apply to a command with the prefix "+", another drop-in can
+ * override it, and the unit may have been started without it. Servers open such sockets early, and
+ * the daemon must not spend long here, so only the first descriptors are inspected.
+ */
+static bool has_packet_socket(pid_t process, char errmsg[static EVENT_TEXT_SIZE])
+{
+	for (int fd = 0; fd < DESCRIPTORS_INSPECTED; fd++) {
+		char path[48], target[8], protocol[32] = "";
+
+		(void)snprintf(path, sizeof path, "/proc/%d/fd/%d", (int)process, fd);
+		/* getxattr() on anything but a socket could wait for a disk */
+		if (readlink(path, target, sizeof target) != sizeof target ||
+		    memcmp(target, "socket:[", sizeof target) != 0 ||
+		    getxattr(path, "system.sockprotoname", protocol, sizeof protocol - 1) < 0 ||
+		    (strcmp(protocol, "PACKET") != 0 && strcmp(protocol, "XDP") != 0))
+			continue;
+		(void)snprintf(errmsg, EVENT_TEXT_SIZE,
+			       "it has a socket of family AF_%.6s, which bypasses the lease filter",
+			       protocol);
+		return true;
+	}
+	return false;
+}
+
+static bool is_process_isolated(uint32_t process, char errmsg[static EVENT_TEXT_SIZE],
+				void *userdata)
+{
+	const struct resource_context *ctx = resources_get_context(userdata);
+
+	return ctx->is_filter_attached((pid_t)process, errmsg, ctx->userdata) &&
+	       !mounts_find_writable_shared((pid_t)process, errmsg) &&
+	       !has_packet_socket((pid_t)process, errmsg);
+}
+
+static int init_systemd_driver(struct resources *resources, void **ret_state)
+{
+	const struct resource_context *ctx = resources_get_context(resources);
+	const struct systemd_config config = {.directory = SYSTEMD_RUNTIME_DIR,
+					      .event = ctx->event,
+					      .priority = ctx->priority,
+					      .done = on_operation_done,
+					      .lost = on_unit_lost,
+					      .is_isolated = is_process_isolated,
+					      .changed = on_unit_changed,
+					      .userdata = resources};
+
+	return systemd_new(&config, (struct systemd **)ret_state);
+}
+
+static void destroy_systemd_driver(void *state)
+{
+	(void)systemd_free(state);
+}
+
+static void update_unit_watch(const struct resource_command *cmd)
+{
+	const struct unit_priv *priv = cmd->priv;
+
+	if (cmd->stop) {
+		systemd_unwatch_unit(cmd->state, cmd->number);
+		return;
+	}
+	systemd_watch_unit(cmd->state, cmd->number, priv->unit);
+	if (priv->isolated)
+		systemd_watch_isolation(cmd->state, cmd->number);
+}
+
+static int start_stop_unit(const struct resource_command *cmd)
+{
+	const struct resource_context *ctx = resources_get_context(cmd->resources);
+	const struct unit_priv *priv = cmd->priv;
+	char program[PATH_MAX] = "", errmsg[EVENT_TEXT_SIZE] = "", text[EVENT_TEXT_SIZE];
+
+	if (priv->isolated && !cmd->stop &&
+	    ctx->get_lease_filter(program, errmsg, ctx->userdata) < 0) {
+		(void)snprintf(text, sizeof text, "cannot be isolated: %.70s", errmsg);
+		resources_report_outcome(cmd->resources, cmd->number, false, text);
+		return 0;
+	}
+	update_unit_watch(cmd);
+	return systemd_start_stop_isolated(cmd->state, cmd->operation, priv->unit, cmd->stop,
+					   priv->isolated ? program : NULL);
+}
+
+static int cancel_unit_job(const struct resource_command *cmd)
+{
+	systemd_cancel_operation(cmd->state, cmd->operation);
+	return 0;
+}
+
+static int probe_unit(const struct resource_command *cmd)
+{
+	const struct resource_context *ctx = resources_get_context(cmd->resources);
+	char program[PATH_MAX] = "", errmsg[EVENT_TEXT_SIZE] = "";
+	const struct unit_priv *priv = cmd->priv;
+
+	update_unit_watch(cmd);
+	/* Configure the lease filter in systemd now, so that this does not delay a later start. */
+	if (priv->isolated && ctx->get_lease_filter(program, errmsg, ctx->userdata) >= 0)
+		return systemd_probe_isolated_unit(cmd->state, cmd->operation, priv->unit, program);
+	return systemd_probe_unit(cmd->state, cmd->operation, priv->unit);
+}
+
+static void add_footprint_options(const struct resource_config *, const void *state,
+				  struct env_builder *options)
+{
+	const char *cgroup = state ? systemd_remaining_cgroup(state) : NULL;
+
+	env_add(options, "sessions=true");
+	if (cgroup)
+		env_add(options, "cgroup=%s", cgroup);
+}
+
+const struct resource_type resource_systemd = {
+	.name = "systemd",
+	.keys = keys,
+	.priv_size = sizeof(struct unit_priv),
+	.check = check_unit_config,
+	.is_isolated = is_isolated,
+	.get_prerequisite = get_required_unit,
+	.init = init_systemd_driver,
+	.destroy = destroy_systemd_driver,
+	.start_stop = start_stop_unit,
+	.error_prefix = {"cannot reach systemd", "cannot reach systemd"},
+	.kill = cancel_unit_job,
+	.probe = probe_unit,
+	.footprint = add_footprint_options,
+};

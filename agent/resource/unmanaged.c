@@ -1,0 +1,241 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#include "agent/resource/unmanaged.h"
+
+#include "include/core.h"
+#include "include/ipc/disk.h"
+#include "agent/resource/types.h"
+#include "lib/util/program.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define POLL_CYCLE_US	(60 * USEC_PER_SEC)
+#define MIN_POLL_GAP_US USEC_PER_SEC
+#define ACCURACY_US	USEC_PER_SEC
+#define SETTLE_US	(200 * USEC_PER_MSEC)
+#define DOUBLINGS	10
+
+struct unmanaged_scan {
+	struct resources *resources;
+	sd_event_source *mount_timer, *poll_timer;
+	bool watching_mounts;	      /* the job that waits for a change of mounts is running */
+	char mounted[PROC_TEXT_SIZE]; /* hash of the mounts at the last change */
+	uint16_t next;		      /* index of the next resource to poll */
+	uint32_t cycles;
+	uint8_t found_running[RESOURCES_MAX]; /* how often each resource was found running */
+};
+
+uint8_t unmanaged_probe_result(const struct resource_type *type, const struct proc_result *end)
+{
+	static const uint8_t results[] = {[RESOURCE_PROBE_UNKNOWN] = RESOURCE_RESULT_UNCONFIRMED,
+					  [RESOURCE_PROBE_RUNNING] = RESOURCE_RESULT_OK,
+					  [RESOURCE_PROBE_STOPPED] = RESOURCE_RESULT_FAILED,
+					  [RESOURCE_PROBE_IN_USE] = UNMANAGED_IN_USE};
+
+	/* A program that could not run or was killed has not confirmed a stop. */
+	if (end->outcome != PROC_EXITED)
+		return RESOURCE_RESULT_UNCONFIRMED;
+	return type->evaluate_probe ? results[type->evaluate_probe(end)]
+				    : resource_result_from_exit(end);
+}
+
+static uint16_t count_resources(const struct unmanaged_scan *o)
+{
+	return resources_get_context(o->resources)->config->n_resources;
+}
+
+static const struct resource_config *get_resource_config(const struct unmanaged_scan *o,
+							 uint16_t index)
+{
+	return &resources_get_context(o->resources)->config->resources[index];
+}
+
+static bool is_node_in_group(const struct unmanaged_scan *o, uint16_t index)
+{
+	const struct resource_context *ctx = resources_get_context(o->resources);
+	struct exec_context context = {0};
+
+	ctx->describe(index, &context, ctx->userdata);
+	return context.priority > 0;
+}
+
+static bool probe_if_applicable(struct unmanaged_scan *o, uint16_t index)
+{
+	const struct resource_config *r = get_resource_config(o, index);
+
+	if (!is_node_in_group(o, index) &&
+	    !(r->type->can_probe_anywhere && r->type->can_probe_anywhere(r)))
+		return false;
+	resources_probe_in_background(o->resources, index);
+	return true;
+}
+
+/* ---- when mounts change ---- */
+
+static void start_mount_watcher(struct unmanaged_scan *o);
+
+static int on_mounts_settled(sd_event_source *, uint64_t, void *userdata)
+{
+	struct unmanaged_scan *o = userdata;
+
+	for (uint16_t i = 0; i < count_resources(o); i++)
+		if (get_resource_config(o, i)->type->probe_on_mount_change)
+			(void)probe_if_applicable(o, i);
+	start_mount_watcher(o);
+	return 0;
+}
+
+/* Mounts change in bursts, so wait for them to settle. */
+static void schedule_disk_probes(struct unmanaged_scan *o)
+{
+	if (!o->mount_timer)
+		return;
+	(void)sd_event_source_set_time_relative(o->mount_timer, SETTLE_US);
+	(void)sd_event_source_set_enabled(o->mount_timer, SD_EVENT_ONESHOT);
+}
+
+static void on_mounts_changed(uint32_t, const struct proc_result *end, void *userdata)
+{
+	struct unmanaged_scan *o = userdata;
+
+	o->watching_mounts = false;
+	if (!proc_succeeded(end))
+		return; /* the next poll cycle restarts the watcher */
+	(void)snprintf(o->mounted, sizeof o->mounted, "%s", end->text);
+	schedule_disk_probes(o);
+}
+
+static bool has_mount_resources(const struct unmanaged_scan *o)
+{
+	for (uint16_t i = 0; i < count_resources(o); i++)
+		if (get_resource_config(o, i)->type->probe_on_mount_change)
+			return true;
+	return false;
+}
+
+/*
+ * A separate process waits for the change. The kernel signals it only once, to the first poll. In
+ * the daemon that would be the event loop's, which cannot identify the source.
+ */
+static void start_mount_watcher(struct unmanaged_scan *o)
+{
+	const struct resource_context *ctx = resources_get_context(o->resources);
+	char path[PATH_MAX];
+	char *const argv[] = {path, (char[]){"changes"}, o->mounted, NULL};
+	const struct proc_program program = {.name = "mounts",
+					     .argv = argv,
+					     .reason_prefix = DISK_REASON,
+					     .reason_on_success = true,
+					     .dies_with_parent = true};
+
+	if (o->watching_mounts || !has_mount_resources(o) ||
+	    program_find_executable(DISK_PROGRAM, path) < 0)
+		return;
+	o->watching_mounts = proc_job_start(ctx->jobs, &program, on_mounts_changed, o) >= 0;
+}
+
+/* ---- periodic polling ---- */
+
+/*
+ * A resource agent that reports "running" on every node would cause a stop in every cycle, so its
+ * probes back off exponentially.
+ */
+static bool is_probe_due(const struct unmanaged_scan *o, uint16_t index)
+{
+	return get_resource_config(o, index)->type->needs_polling &&
+	       o->cycles % (1U << o->found_running[index]) == 0;
+}
+
+/* Probes one resource at a time, to keep the load low. */
+static int on_poll_timer(sd_event_source *source, uint64_t, void *userdata)
+{
+	struct unmanaged_scan *o = userdata;
+	uint16_t n = count_resources(o);
+	bool probed = false;
+
+	while (!probed && o->next < n) {
+		probed = is_probe_due(o, o->next) && probe_if_applicable(o, o->next);
+		o->next++;
+	}
+	if (o->next >= n) {
+		o->next = 0;
+		o->cycles++;
+		start_mount_watcher(o);
+	}
+	(void)sd_event_source_set_time_relative(source, n && POLL_CYCLE_US / n > MIN_POLL_GAP_US
+								? POLL_CYCLE_US / n
+								: MIN_POLL_GAP_US);
+	(void)sd_event_source_set_enabled(source, SD_EVENT_ONESHOT);
+	return 0;
+}
+
+bool unmanaged_record_probe(struct unmanaged_scan *o, uint16_t index, uint8_t result)
+{
+	if (result == RESOURCE_RESULT_OK &&
+	    !get_resource_config(o, index)->type->probe_on_mount_change &&
+	    o->found_running[index] < DOUBLINGS)
+		o->found_running[index]++;
+	return result != RESOURCE_RESULT_UNCONFIRMED;
+}
+
+/* ---- life cycle ---- */
+
+void unmanaged_reload(struct unmanaged_scan *o)
+{
+	memset(o->found_running, 0, sizeof o->found_running);
+	o->next = 0;
+	schedule_disk_probes(o);
+}
+
+static bool has_polled_type(const struct unmanaged_scan *o)
+{
+	const struct resource_type *const *type = resources_get_context(o->resources)->types;
+
+	while (*type && !(*type)->needs_polling)
+		type++;
+	return *type;
+}
+
+static int create_timers(struct unmanaged_scan *o)
+{
+	const struct resource_context *ctx = resources_get_context(o->resources);
+	int r = sd_event_add_time_relative(ctx->event, &o->mount_timer, CLOCK_BOOTTIME, SETTLE_US,
+					   0, on_mounts_settled, o);
+
+	if (r >= 0)
+		r = sd_event_add_time_relative(ctx->event, &o->poll_timer, CLOCK_BOOTTIME,
+					       POLL_CYCLE_US, ACCURACY_US, on_poll_timer, o);
+	if (r >= 0)
+		r = sd_event_source_set_priority(o->mount_timer, ctx->priority);
+	return r >= 0 ? sd_event_source_set_priority(o->poll_timer, ctx->priority) : r;
+}
+
+int unmanaged_scan_new(struct resources *resources, struct unmanaged_scan **ret)
+{
+	struct unmanaged_scan *o = calloc(1, sizeof *o);
+	int r;
+
+	if (!o)
+		return -ENOMEM;
+	o->resources = resources;
+	(void)snprintf(o->mounted, sizeof o->mounted, "unknown");
+	r = has_polled_type(o) ? create_timers(o) : 0;
+	if (r < 0) {
+		(void)unmanaged_scan_free(o);
+		return r;
+	}
+	*ret = o;
+	return 0;
+}
+
+struct unmanaged_scan *unmanaged_scan_free(struct unmanaged_scan *o)
+{
+	if (!o)
+		return NULL;
+	(void)sd_event_source_disable_unref(o->mount_timer);
+	(void)sd_event_source_disable_unref(o->poll_timer);
+	free(o);
+	return NULL;
+}

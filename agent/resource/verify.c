@@ -1,0 +1,273 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * The jobs that compare what a driver reports with the kernel (rules G33 to G35). Each is a stage
+ * of the operation that it belongs to, and falls within the time limit of that operation:
+ *
+ *   start:  before, driver, after (if the driver succeeded)
+ *   stop:   driver, verify (if the driver succeeded)
+ *   probe:  driver, probe (unless the driver found the resource running)
+ */
+#include "agent/resource/env.h"
+#include "agent/resource/footprint.h"
+#include "agent/resource/run_marker.h"
+#include "agent/resource/internal.h"
+#include "lib/util/log.h"
+
+#include <arpa/inet.h>
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#define OBSERVE_US (5 * USEC_PER_SEC)
+#define VERIFY_US  (20 * USEC_PER_SEC)
+#define WINDOW_US  (60 * USEC_PER_SEC) /* beyond the timeouts, for the restart of holdfastd */
+
+static struct verification **get_verification_slot(struct resources *r, uint16_t index)
+{
+	return &r->verifications[r->runs[index].number];
+}
+
+/* ---- arguments ---- */
+
+static const char *get_configured_mount_point(const struct resource_config *config)
+{
+	for (const struct config_key *key = config->type->keys; key->name; key++)
+		if (strcmp(key->name, "mount_point") == 0)
+			return *(char *const *)((const char *)config->priv + key->offset);
+	return NULL;
+}
+
+static bool is_declaring_option(const char *option)
+{
+	return strncmp(option, "mount=", 6) == 0 || strncmp(option, "address=", 8) == 0 ||
+	       strncmp(option, "cgroup=", 7) == 0;
+}
+
+/* Prints the mount points and addresses that `config` declares, one per line. */
+static void print_declared_items(const struct resource_config *config, FILE *out)
+{
+	const char *point = get_configured_mount_point(config);
+	struct env_builder b = env_builder_init(NULL);
+	char text[INET6_ADDRSTRLEN];
+	char **options;
+
+	if (point)
+		(void)fprintf(out, "%s\n", point);
+	if (config->fip && inet_ntop(config->fip->family, &config->fip->address, text, sizeof text))
+		(void)fprintf(out, "%s\n", text);
+	if (config->type->footprint)
+		config->type->footprint(config, NULL, &b);
+	options = env_builder_finish(&b);
+	for (char **at = options; at && *at; at++)
+		if (is_declaring_option(*at))
+			(void)fprintf(out, "%s\n", strchr(*at, '=') + 1);
+	(void)exec_env_free(options);
+}
+
+static void add_other_resources_option(const struct config *config, uint16_t index,
+				       struct env_builder *b)
+{
+	_cleanup_free_ char *text = NULL;
+	size_t size;
+	FILE *out = open_memstream(&text, &size);
+
+	for (uint16_t i = 0; out && i < config->n_resources; i++)
+		if (i != index)
+			print_declared_items(&config->resources[i], out);
+	if (out && fclose(out) == 0)
+		env_add(b, "others=%s", text);
+	else
+		b->failed = true;
+}
+
+/* Returns NULL on -ENOMEM. *ret_declares: the resource has a declared footprint. */
+static char **build_footprint_argv(struct resources *r, uint16_t index, enum verify_stage stage,
+				   bool *ret_declares)
+{
+	static const char *const actions[] = {"before", "after", "verify", "probe", "forget"};
+	const struct config *config = r->ctx.config;
+	const struct resource_config *resource = resources_config_at(r, index);
+	struct env_builder b = env_builder_init(NULL);
+	size_t first;
+
+	env_add(&b, "%s", actions[stage]);
+	env_add(&b, "%s", config->run_directory);
+	env_add(&b, "%s", resource->name);
+	env_add(&b, "%s", config->groups[resource->group].name);
+	first = b.n;
+	/* A demoted instance keeps running, so its declared items may remain. */
+	if (stage != STAGE_VERIFY || !r->runs[index].role_change)
+		resource->type->footprint(resource, find_driver_state(r, resource->type), &b);
+	for (size_t i = first; !b.failed && i < b.n; i++)
+		*ret_declares |= is_declaring_option(b.env[i]);
+	env_add(&b, "window=%" PRIu64,
+		resource->start_timeout_us + resource->stop_timeout_us + (uint64_t)WINDOW_US);
+	if (r->runs[index].urgent)
+		env_add(&b, "urgent=true");
+	if (stage == STAGE_VERIFY)
+		add_other_resources_option(config, index, &b);
+	return env_builder_finish(&b);
+}
+
+/* ---- the end of a stage ---- */
+
+/* A stop that cannot be verified has failed. */
+static void evaluate_stop_verification(struct verification *v, const struct proc_result *end)
+{
+	bool present =
+		end->outcome == PROC_EXITED && end->code == FOOTPRINT_PRESENT && end->has_reason;
+
+	if (end->outcome != PROC_EXITED || end->code != 0)
+		v->result = end->aborted ? RESOURCE_RESULT_TIMEOUT : RESOURCE_RESULT_FAILED;
+	if (present || (v->result == RESOURCE_RESULT_OK && end->has_reason))
+		(void)snprintf(v->text, sizeof v->text, "%s", end->text);
+	else if (v->result != RESOURCE_RESULT_OK)
+		(void)snprintf(v->text, sizeof v->text, "the stop cannot be verified: %.60s",
+			       end->aborted ? "the check did not finish in time" : end->text);
+}
+
+static void evaluate_stage_result(const struct resource_config *config, struct verification *v,
+				  const struct proc_result *end)
+{
+	if (v->stage == STAGE_VERIFY) {
+		evaluate_stop_verification(v, end);
+	} else if (v->stage == STAGE_PROBE && end->outcome == PROC_EXITED &&
+		   end->code == FOOTPRINT_PRESENT) {
+		v->result = RESOURCE_RESULT_OK;
+		(void)snprintf(v->text, sizeof v->text, "%s", end->text);
+	} else if (v->stage == STAGE_BEFORE && v->aborted) {
+		v->result = RESOURCE_RESULT_TIMEOUT;
+		(void)snprintf(v->text, sizeof v->text, "it was cancelled before it began");
+	} else if (v->stage == STAGE_AFTER && proc_succeeded(end) && end->has_reason) {
+		(void)snprintf(v->text, sizeof v->text, "%s", end->text);
+		log_warning("resource %s: %s", config->name, end->text);
+	} else if (!proc_succeeded(end) && !v->aborted) {
+		log_warning("cannot inspect the mounts and addresses of resource %s: %s",
+			    config->name, end->text);
+	}
+}
+
+struct verification *verify_collect_job(struct resources *r, uint32_t job,
+					const struct proc_result *end)
+{
+	for (uint16_t i = 0; i < r->ctx.config->n_resources; i++) {
+		struct verification **slot = get_verification_slot(r, i);
+
+		if (!*slot || (*slot)->job != job)
+			continue;
+		evaluate_stage_result(resources_config_at(r, i), *slot, end);
+		return TAKE_PTR(*slot);
+	}
+	return NULL;
+}
+
+/* ---- the beginning of a stage ---- */
+
+/* Returns 1 if the job runs, 0 if there is nothing to do, or -errno. */
+static int start_stage_job(struct resources *r, uint16_t index, const struct verification *initial)
+{
+	_cleanup_free_ struct verification *v = malloc(sizeof *v);
+	bool declares = false;
+	char **argv = build_footprint_argv(r, index, initial->stage, &declares);
+	const struct proc_program program = {
+		.name = "verify",
+		.argv = argv,
+		.entry = footprint_main,
+		.reason_prefix = FOOTPRINT_REASON,
+		.reason_on_success = true,
+		.timeout_us = initial->stage == STAGE_VERIFY ? VERIFY_US : OBSERVE_US,
+		.dies_with_parent = true};
+	int k = v && argv ? 0 : -ENOMEM;
+
+	if (k == 0 && (initial->stage != STAGE_PROBE || declares))
+		k = proc_job_start(r->ctx.jobs, &program, r->on_verified, r);
+	(void)exec_env_free(argv);
+	if (k <= 0)
+		return k;
+	*v = *initial;
+	v->job = (uint32_t)k;
+	v->operation = r->runs[index].operation;
+	verify_cancel_job(r, r->runs[index].number);
+	*get_verification_slot(r, index) = TAKE_PTR(v);
+	return 1;
+}
+
+/*
+ * The instances of a clone run on all nodes and cannot conflict. Only the effects of a promotion
+ * can.
+ */
+static bool needs_footprint_record(const struct resources *r, uint16_t index)
+{
+	const struct resource_config *config = resources_config_at(r, index);
+
+	return config->type->footprint && (!config->everywhere || r->runs[index].role_change);
+}
+
+bool verify_before_start(struct resources *r, uint16_t index, const struct resource_command *cmd)
+{
+	const struct verification v = {.stage = STAGE_BEFORE, .cmd = *cmd};
+
+	return !cmd->stop && needs_footprint_record(r, index) && start_stage_job(r, index, &v) > 0;
+}
+
+int verify_driver_result(struct resources *r, uint16_t index, uint8_t result, const char *text)
+{
+	const struct resource_config *config = resources_config_at(r, index);
+	const struct driver_run *run = &r->runs[index];
+	struct verification v = {.result = result};
+	int k;
+
+	if (!config->type->footprint)
+		return 0;
+	(void)snprintf(v.text, sizeof v.text, "%s", text ? text : "");
+	if (run->operation & OPERATION_PROBE) {
+		/*
+		 * For a resource that we have started, "not running" is a failure and a stop
+		 * follows, so no check is needed.
+		 */
+		v.stage = STAGE_PROBE;
+		return result != RESOURCE_RESULT_OK && config->verify_stop && !config->everywhere &&
+		       !run_marker_exists(r->marker_dir_fd, config->name) &&
+		       start_stage_job(r, index, &v) > 0;
+	}
+	if (result != RESOURCE_RESULT_OK)
+		return 0;
+	if (!run->stop && !run->demote) {
+		v.stage = STAGE_AFTER;
+		return needs_footprint_record(r, index) && start_stage_job(r, index, &v) > 0;
+	}
+	v.stage = config->verify_stop ? STAGE_VERIFY : STAGE_FORGET;
+	k = start_stage_job(r, index, &v);
+	return k < 0 && !config->verify_stop ? 0 : k;
+}
+
+bool verify_abort_job(struct resources *r, uint16_t index, uint32_t operation)
+{
+	struct verification *v = *get_verification_slot(r, index);
+
+	if (!v || v->operation != operation)
+		return false;
+	v->aborted = true;
+	proc_job_abort(r->ctx.jobs, v->job);
+	return true;
+}
+
+bool verify_defer_loss(struct resources *r, uint16_t index, const char *text)
+{
+	struct verification *v = *get_verification_slot(r, index);
+
+	if (!v || v->stage != STAGE_AFTER)
+		return false;
+	v->lost = true;
+	(void)snprintf(v->lost_text, sizeof v->lost_text, "%s", text ? text : "");
+	return true;
+}
+
+void verify_cancel_job(struct resources *r, uint16_t number)
+{
+	_cleanup_free_ struct verification *v = TAKE_PTR(r->verifications[number]);
+
+	if (v)
+		proc_job_abort(r->ctx.jobs, v->job);
+}

@@ -1,0 +1,51 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_AGENT_SITE_ETCD_CLIENT_H
+#define HF_AGENT_SITE_ETCD_CLIENT_H
+
+/*
+ * Supervises the process that asks etcd which site is active (include/ipc/etcd.h). It runs if etcd is
+ * configured and another site is paired.
+ */
+
+#include "agent/daemon/context.h"
+#include "include/ipc/etcd.h"
+
+struct etcd_client_process;
+struct site_client;
+
+_must_check_ int etcd_client_process_new(struct daemon_context *ctx,
+					 const struct site_client *sites,
+					 struct etcd_client_process **ret);
+struct etcd_client_process *etcd_client_process_free(struct etcd_client_process *link);
+/* Call this after the configuration or the cluster key has changed. */
+void etcd_client_reload(struct etcd_client_process *link);
+ha_time etcd_client_deadline(const struct etcd_client_process *link);
+void etcd_client_run_timers(struct etcd_client_process *link, ha_time now);
+
+/*
+ * Tests etcd with one read-only cycle. It blocks, so it runs in holdfast-work (agent/worker/file_jobs.c).
+ */
+bool etcd_is_reachable(const struct config *config, char errmsg[static ETCD_TEXT_SIZE]);
+/*
+ * The caller sets `writer` and `secret` in `settings`. This fills in the rest, sends it and wipes
+ * it. Returns 0 or -errno.
+ */
+_must_check_ int etcd_send_settings(int fd, const struct config *config,
+				    struct etcd_settings *settings);
+
+/* Executes CORE_ACTION_SITE. */
+void etcd_client_start_cycle(struct etcd_client_process *link, const struct core_action *action);
+
+/* Returns the last reply. Its `text` describes the problem, or is "". */
+const struct etcd_reply *etcd_client_last_reply(const struct etcd_client_process *link);
+
+/*
+ * etcd_client_set_failover_off() disables or enables automatic failover at both sites (Z8). It
+ * calls `done` once, with `problem` NULL on success. Returns -EBUSY if such a change is in
+ * progress, or -ENOTCONN if the process is not running.
+ */
+typedef void etcd_client_done_fn(void *userdata, const char *problem);
+_must_check_ int etcd_client_set_failover_off(struct etcd_client_process *link, bool off,
+					      etcd_client_done_fn *done, void *userdata);
+
+#endif

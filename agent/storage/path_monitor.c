@@ -1,0 +1,376 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#include "agent/storage/path_monitor.h"
+
+#include "include/resource.h"
+#include "lib/util/clock.h"
+#include "lib/util/log.h"
+#include "lib/util/program.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/socket.h>
+
+#define STALE_US (15 * USEC_PER_SEC) /* an older report is discarded */
+
+/* ---- the process ---- */
+
+static int on_helper_starting(void *userdata)
+{
+	(void)userdata;
+	return 0;
+}
+
+static bool on_path_report(void *userdata)
+{
+	static char text[DISK_PATHS_REPORT_SIZE + 1];
+	struct path_monitor *s = userdata;
+	ssize_t n = recv(s->process.fd, text, sizeof text - 1, MSG_DONTWAIT);
+
+	if (n <= 0)
+		return n < 0 && (errno == EAGAIN || errno == EINTR);
+	if (!s->configured) /* resource indexes have changed */
+		return true;
+	text[n] = '\0';
+	path_report_parse(text, &s->report);
+	s->current = true;
+	s->report_at = *s->check_at = clock_boottime();
+	return true;
+}
+
+static void on_helper_exited(void *userdata, uint64_t pause_us, const char *errmsg)
+{
+	(void)userdata;
+	(void)pause_us;
+	log_debug("the check of the paths to shared disks has ended: %s", errmsg);
+}
+
+void path_monitor_init(struct path_monitor *s, struct daemon_context *ctx, ha_time *check_at)
+{
+	s->ctx = ctx;
+	s->check_at = check_at;
+	s->process = (struct supervised_helper){.ctx = ctx,
+						.name = "paths",
+						.pause_first_us = 100 * USEC_PER_MSEC,
+						.pause_max_us = 5 * USEC_PER_SEC,
+						.userdata = s,
+						.on_starting = on_helper_starting,
+						.on_message = on_path_report,
+						.on_exited = on_helper_exited,
+						.fd = -1};
+}
+
+void path_monitor_destroy(struct path_monitor *s)
+{
+	if (s->ctx)
+		supervise_close_socket(&s->process);
+	s->argv = exec_env_free(s->argv);
+}
+
+void path_monitor_reload(struct path_monitor *s)
+{
+	s->configured = false;
+}
+
+static bool append_disk_argument(char **argv, size_t *n, unsigned int number, const char *flags,
+				 const char *device)
+{
+	if (asprintf(&argv[*n], "%u:%s:%s", number, flags, device) < 0) {
+		argv[*n] = NULL;
+		return false;
+	}
+	++*n;
+	return true;
+}
+
+/* Returns 0 or -ENOMEM. *ret is NULL if this node has no shared disks. */
+static int build_helper_argv(const struct daemon_context *ctx, char ***ret)
+{
+	static const char *const flags[2][2] = {{"", "r"}, {"l", "lr"}};
+	const struct config *config = ctx->config;
+	char **argv = calloc(config->n_resources + 4U, sizeof *argv);
+	char program[PATH_MAX] = "";
+	struct shared_disk disk;
+	size_t n = 2;
+	bool ok;
+
+	if (program_find_executable(DISK_PROGRAM, program) < 0)
+		program[0] = '\0';
+	ok = argv && (argv[0] = strdup(program)) && (argv[1] = strdup("paths"));
+	for (uint16_t i = 0; ok && i < config->n_resources; i++) {
+		const struct resource_config *r = &config->resources[i];
+		const struct group_config *group = &config->groups[r->group];
+
+		if (memchr(group->nodes, ctx->self, group->n_nodes) && r->type->shared_disk &&
+		    r->type->shared_disk(r, &disk))
+			ok = append_disk_argument(argv, &n, i, flags[disk.lvm][disk.reservation],
+						  disk.device);
+	}
+	if (ok && config->quorum_disk.device)
+		ok = append_disk_argument(argv, &n, STORAGE_QUORUM_TARGET, "",
+					  config->quorum_disk.device);
+	*ret = ok && n > 2 ? argv : exec_env_free(argv);
+	return ok ? 0 : -ENOMEM;
+}
+
+static bool argv_equal(char *const *a, char *const *b)
+{
+	for (; a && b && *a && *b; a++, b++)
+		if (strcmp(*a, *b) != 0)
+			return false;
+	return a && b ? *a == *b : a == b;
+}
+
+static void reconfigure_helper(struct path_monitor *s, ha_time now)
+{
+	char **argv;
+
+	if (build_helper_argv(s->ctx, &argv) < 0)
+		return;
+	s->configured = true;
+	if (argv_equal(argv, s->argv)) {
+		(void)exec_env_free(argv);
+		return;
+	}
+	path_monitor_destroy(s);
+	s->process.argv = s->argv = argv;
+	memset(&s->report, 0, sizeof s->report);
+	memset(s->used_since, 0, sizeof s->used_since);
+	s->current = false;
+	s->report_at = now;
+}
+
+/*
+ * Returns true if the process has not reported for too long. The state of the paths is then
+ * unknown.
+ */
+static bool supervise_helper(struct path_monitor *s, ha_time now)
+{
+	bool stale = ha_time_since(now, s->report_at) >= STALE_US;
+
+	if (!s->argv)
+		return false;
+	supervise_start_if_due(&s->process, now);
+	if (stale && ha_time_since(now, s->ended_at) >= STALE_US) {
+		s->ended_at = now;
+		s->current = false;
+		memset(&s->report, 0, sizeof s->report);
+		supervise_terminate_helper(&s->process);
+	}
+	return stale;
+}
+
+/* ---- groups ---- */
+
+static bool is_resource_active_here(const struct path_monitor *s, uint16_t resource)
+{
+	return core_get_resource_state(s->ctx->core, resource, s->ctx->self) != RESOURCE_OFFLINE;
+}
+
+/* A dependency may provide the disk, for example by an iSCSI login. */
+static bool is_disk_expected(const struct path_monitor *s, uint16_t resource)
+{
+	return s->ctx->config->resources[resource].n_deps == 0 ||
+	       is_resource_active_here(s, resource);
+}
+
+const char *path_monitor_resource_blocker(const struct path_monitor *s, uint16_t resource,
+					  bool here)
+{
+	const struct storage_target *target = &s->report.targets[resource];
+
+	if (!s->configured || !is_disk_expected(s, resource))
+		return NULL;
+	if (here)
+		return target->access && is_resource_active_here(s, resource) ? target->no_path
+									      : NULL;
+	if (*target->no_path)
+		return target->no_path;
+	return target->blocked ? target->problem : NULL;
+}
+
+/*
+ * Tells the core when a group loses or regains access to its disks, and pauses its checks meanwhile
+ * (E21).
+ */
+static void report_group_storage_access(struct path_monitor *s, uint16_t group, ha_time now)
+{
+	struct core_event event = {.type = CORE_EVENT_STORAGE, .storage = {.group = group}};
+	const struct config *config = s->ctx->config;
+	struct core_group_info info;
+
+	core_get_group_info(s->ctx->core, group, now, &info);
+	for (uint16_t i = 0; i < config->n_resources; i++) {
+		const struct storage_target *target = &s->report.targets[i];
+		uint64_t used_us;
+
+		if (config->resources[i].group != group)
+			continue;
+		if (!is_resource_active_here(s, i))
+			s->used_since[i] = HA_TIME_ZERO;
+		else if (!s->used_since[i].us)
+			s->used_since[i] = now;
+		if (!target->access || !is_resource_active_here(s, i) ||
+		    event.storage.access == STORAGE_LOST)
+			continue;
+		used_us = ha_time_since(now, s->used_since[i]);
+		event.storage.access = target->access;
+		event.storage.silent_us = target->silent_us < used_us ? target->silent_us : used_us;
+	}
+	if (event.storage.access != info.storage_access)
+		s->ctx->post_event(s->ctx, &event);
+	s->pause_changed |= s->paused[group] != (event.storage.access != STORAGE_AVAILABLE);
+	s->paused[group] = event.storage.access != STORAGE_AVAILABLE;
+}
+
+/* ---- events of this node ---- */
+
+static struct disk_paths *find_disk(struct disk_paths *disks, size_t n, uint32_t id)
+{
+	for (size_t i = 0; i < n; i++)
+		if (disks[i].total && disks[i].id == id)
+			return &disks[i];
+	return NULL;
+}
+
+static void log_disk_paths(struct path_monitor *s, const struct disk_paths *disk)
+{
+	struct event event = context_make_event(
+		s->ctx, disk->working < disk->total ? EVENT_DISK_PATHS_FAILED : EVENT_DISK_PATHS);
+
+	event.arg[0] = disk->working;
+	event.arg[1] = disk->total;
+	event.arg[2] = disk->id;
+	(void)snprintf(event.text, sizeof event.text, "%s", disk->name);
+	s->ctx->log_event(s->ctx, &event);
+}
+
+static void log_changed_disk_paths(struct path_monitor *s)
+{
+	struct disk_paths *now = s->report.disks;
+
+	for (size_t i = 0; i < DISK_PATHS_DISKS_MAX && s->announced[i].total; i++) {
+		struct disk_paths gone = s->announced[i];
+
+		gone.working = gone.total = 0;
+		if (!find_disk(now, DISK_PATHS_DISKS_MAX, gone.id))
+			log_disk_paths(s, &gone);
+	}
+	for (size_t i = 0; i < DISK_PATHS_DISKS_MAX && now[i].total; i++) {
+		const struct disk_paths *was =
+			find_disk(s->announced, DISK_PATHS_DISKS_MAX, now[i].id);
+
+		if (!was || was->working != now[i].working || was->total != now[i].total)
+			log_disk_paths(s, &now[i]);
+	}
+	memcpy(s->announced, now, sizeof s->announced);
+}
+
+/* Returns the first problem that is not already shown as an unmet prerequisite of a group. */
+static const char *find_unreported_problem(const struct path_monitor *s)
+{
+	for (uint16_t i = 0; i < s->ctx->config->n_resources; i++) {
+		const struct storage_target *target = &s->report.targets[i];
+		bool online =
+			core_get_resource_state(s->ctx->core, i, s->ctx->self) == RESOURCE_ONLINE;
+
+		if (*target->problem && (online || s->ctx->config->resources[i].n_deps == 0) &&
+		    (!target->blocked || is_resource_active_here(s, i)))
+			return target->problem;
+	}
+	return s->report.targets[STORAGE_QUORUM_TARGET].problem;
+}
+
+static void log_storage_problem_change(struct path_monitor *s, const char *problem)
+{
+	if (strcmp(problem, s->announced_problem) == 0)
+		return;
+	context_log_event(s->ctx, *problem ? EVENT_STORAGE_PROBLEM : EVENT_STORAGE_RESTORED, 0, 0,
+			  *problem ? problem : s->announced_problem);
+	(void)snprintf(s->announced_problem, sizeof s->announced_problem, "%s", problem);
+}
+
+void path_monitor_update(struct path_monitor *s, ha_time now)
+{
+	bool stale;
+
+	if (!s->configured)
+		reconfigure_helper(s, now);
+	if (!s->configured)
+		return;
+	stale = supervise_helper(s, now);
+	if (s->argv && !s->current && !stale) /* until the first report, the last state stands */
+		return;
+	if (!stale)
+		log_changed_disk_paths(s);
+	log_storage_problem_change(s, stale ? "the paths to its disks are unknown: " DISK_PROGRAM
+					      " does not respond"
+					    : find_unreported_problem(s));
+	for (uint16_t g = 0; g < s->ctx->config->n_groups; g++)
+		report_group_storage_access(s, g, now);
+}
+
+/* Each run of the daemon, and each `server start`, announces the node's paths from the start. */
+static bool event_resets_paths(const struct event *event)
+{
+	return event->id == EVENT_AGENT_STARTED || event->id == EVENT_AGENT_RESUMED;
+}
+
+void path_monitor_on_local_event(struct path_monitor *s, const struct event *event)
+{
+	if (!event_resets_paths(event))
+		return;
+	memset(s->announced, 0, sizeof s->announced);
+	s->announced_problem[0] = '\0';
+}
+
+/* ---- events of all nodes ---- */
+
+/*
+ * Returns an unused entry. A disk with failed paths may replace a healthy one. Returns NULL if none
+ * is left.
+ */
+static struct disk_paths *find_free_disk_slot(struct node_storage *node, bool failed)
+{
+	struct disk_paths *healthy = NULL;
+
+	for (struct disk_paths *d = node->disks; d < node->disks + NODE_DISKS_MAX; d++) {
+		if (!d->total)
+			return d;
+		if (d->working == d->total)
+			healthy = d;
+	}
+	return failed ? healthy : NULL;
+}
+
+static void apply_disk_paths_event(struct node_storage *node, const struct event *event)
+{
+	struct disk_paths *disk = find_disk(node->disks, NODE_DISKS_MAX, (uint32_t)event->arg[2]);
+
+	if (!disk)
+		disk = find_free_disk_slot(node, event->id == EVENT_DISK_PATHS_FAILED);
+	if (!disk)
+		return;
+	*disk = (struct disk_paths){.id = (uint32_t)event->arg[2],
+				    .working = (uint8_t)event->arg[0],
+				    .total = (uint8_t)event->arg[1]};
+	(void)snprintf(disk->name, sizeof disk->name, "%.*s", DISK_PATHS_NAME_SIZE - 1,
+		       event->text);
+}
+
+void path_monitor_apply_event(struct path_monitor *s, const struct event *event)
+{
+	struct node_storage *node;
+
+	if (event->origin >= NODES_MAX)
+		return;
+	node = &s->nodes[event->origin];
+	if (event_resets_paths(event))
+		memset(node, 0, sizeof *node);
+	else if (event->id == EVENT_DISK_PATHS || event->id == EVENT_DISK_PATHS_FAILED)
+		apply_disk_paths_event(node, event);
+	else if (event->id == EVENT_STORAGE_PROBLEM)
+		memcpy(node->problem, event->text, sizeof node->problem);
+	else if (event->id == EVENT_STORAGE_RESTORED)
+		node->problem[0] = '\0';
+}

@@ -1,0 +1,56 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_AGENT_STORAGE_PATH_MONITOR_H
+#define HF_AGENT_STORAGE_PATH_MONITOR_H
+
+/*
+ * Monitors the paths from this node to its shared disks (docs/storage-paths.md). `holdfast-disk
+ * paths` checks them. This module turns its reports into unmet prerequisites, input for the core,
+ * and events that tell all nodes the path counts. Nothing here blocks.
+ */
+
+#include "agent/storage/path_report.h"
+#include "agent/daemon/supervise.h"
+#include "include/ipc/status_shm.h"
+
+struct path_monitor {
+	struct daemon_context *ctx;
+	ha_time *check_at; /* set to request a call of path_monitor_update() */
+	struct supervised_helper process;
+	char **argv;	   /* allocated; NULL: this node has no shared disks */
+	bool configured;   /* `argv` matches the configuration */
+	bool current;	   /* `report` is from the process that runs now */
+	ha_time report_at; /* of the last report, or when the process was first started */
+	ha_time ended_at;  /* when the process was last terminated for not reporting */
+	struct storage_report report;
+	ha_time used_since[RESOURCES_MAX]; /* ZERO: the resource is offline here */
+
+	bool paused[GROUPS_MAX]; /* the group has lost a disk here (rule E21) */
+	bool pause_changed;	 /* cleared by the caller */
+
+	/* The state that this node's events have announced in its current incarnation. */
+	struct disk_paths announced[DISK_PATHS_DISKS_MAX];
+	char announced_problem[EVENT_TEXT_SIZE];
+
+	struct node_storage nodes[NODES_MAX]; /* according to the events of all nodes */
+};
+
+/* `storage` must be zeroed. Borrows `host` and `check_at`. */
+void path_monitor_init(struct path_monitor *storage, struct daemon_context *ctx, ha_time *check_at);
+void path_monitor_destroy(struct path_monitor *storage);
+/* Call this before the configuration changes. */
+void path_monitor_reload(struct path_monitor *storage);
+/* Call this at least once per second. Supervises the process and reports changes. */
+void path_monitor_update(struct path_monitor *storage, ha_time now);
+/*
+ * Returns why the resource cannot start here, or cannot keep running if its group is `here`;
+ * otherwise NULL. The text is valid until the next report.
+ */
+const char *path_monitor_resource_blocker(const struct path_monitor *storage, uint16_t resource,
+					  bool here);
+
+/* Called with each event of this node. */
+void path_monitor_on_local_event(struct path_monitor *storage, const struct event *event);
+/* Called with the events of all nodes, in their order. */
+void path_monitor_apply_event(struct path_monitor *storage, const struct event *event);
+
+#endif

@@ -1,0 +1,385 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#include "agent/storage/postgres_client.h"
+
+#include "include/ipc/proxy.h"
+#include "lib/util/address.h"
+#include "lib/util/clock.h"
+#include "lib/util/digest.h"
+#include "lib/util/hash.h"
+#include "lib/util/hex.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/epoll.h>
+
+#define CONNECT_US (20 * USEC_PER_MSEC)
+
+/* The fields of the directive that change at run time. */
+struct directive_state {
+	uint32_t chosen, change;
+	uint8_t working_links; /* one bit per link */
+	bool peer_present, follow, stale, maybe_stale, standalone;
+	uint8_t padding[2];
+};
+
+struct pg_replica {
+	struct databases *client;
+	uint32_t id; /* 0: the slot is free */
+	int fd;	     /* socket to its supervisor; -1: none */
+	sd_event_source *source;
+	ha_time connect_at;
+	struct postgres_report report;	    /* REPLICA_UNKNOWN: no report yet */
+	struct replica_directive directive; /* from the core */
+	struct directive_state last_sent;
+	bool needs_resend; /* the whole directive must be sent again */
+};
+
+struct databases {
+	struct daemon_context *ctx;
+	struct proxy_secret secret;
+	struct pg_replica replicas[VOLUMES_MAX];
+};
+
+/* ---- lookups ---- */
+
+static const uint8_t *database_nodes(const struct config *config,
+				     const struct database_config *database)
+{
+	return config->groups[config->resources[database->resource].group].nodes;
+}
+
+static bool has_local_replica(const struct daemon_context *ctx,
+			      const struct database_config *database)
+{
+	return memchr(database_nodes(ctx->config, database), ctx->self, VOLUME_REPLICAS);
+}
+
+/* The database must have a replica on this node. */
+static uint8_t other_replica_node(const struct daemon_context *ctx,
+				  const struct database_config *database)
+{
+	const uint8_t *nodes = database_nodes(ctx->config, database);
+
+	return nodes[nodes[0] == ctx->self];
+}
+
+/* Returns NULL if the database was removed or no longer has a replica here. */
+static const struct database_config *find_database_config(const struct pg_replica *replica)
+{
+	const struct daemon_context *ctx = replica->client->ctx;
+
+	for (uint8_t i = 0; i < ctx->config->n_databases; i++)
+		if (ctx->config->databases[i].id == replica->id &&
+		    has_local_replica(ctx, &ctx->config->databases[i]))
+			return &ctx->config->databases[i];
+	return NULL;
+}
+
+static struct pg_replica *find_replica_by_id(const struct databases *d, uint32_t id)
+{
+	for (size_t i = 0; i < VOLUMES_MAX; i++)
+		if (d->replicas[i].id == id)
+			return (struct pg_replica *)(uintptr_t)&d->replicas[i];
+	return NULL;
+}
+
+/* ---- from the supervisor ---- */
+
+/*
+ * Each directive is reported as executed at once, because there is no link that must be cut first
+ * (U21).
+ */
+static void post_replica_state(const struct pg_replica *replica)
+{
+	const struct database_config *database = find_database_config(replica);
+	const struct postgres_report *r = &replica->report;
+	struct daemon_context *ctx = replica->client->ctx;
+	uint8_t other = other_replica_node(ctx, database);
+	bool in_sync = r->in_sync && strcmp(r->peer, ctx->config->nodes[other].name) == 0;
+
+	ctx->post_event(ctx, &(struct core_event){
+				     .type = CORE_EVENT_VOLUME,
+				     .volume = {.volume = config_database_volume_index(ctx->config,
+										       database),
+						.state = r->replica_state,
+						.percent = r->percent,
+						.frozen = r->frozen,
+						.ahead = r->ahead,
+						.site_may_use = true,
+						.seq = r->change,
+						.applied_directive = replica->directive.number,
+						.in_sync = in_sync ? node_bit(other) : 0,
+						.promoted = r->promoted ? node_bit(ctx->self) : 0,
+						.wall_s = clock_wall_us() / USEC_PER_SEC}});
+}
+
+static void handle_supervisor_report(struct pg_replica *replica,
+				     const struct postgres_report *report)
+{
+	struct postgres_report last = replica->report;
+	struct daemon_context *ctx = replica->client->ctx;
+	struct event event = context_make_event(ctx, *report->problem ? EVENT_DATABASE_PROBLEM
+								      : EVENT_DATABASE_WORKS);
+
+	replica->report = *report;
+	if (last.replica_state != report->replica_state || last.change != report->change ||
+	    last.percent != report->percent || last.promoted != report->promoted ||
+	    last.in_sync != report->in_sync)
+		post_replica_state(replica);
+	if (strcmp(last.problem, report->problem) == 0)
+		return;
+	event.resource = find_database_config(replica)->resource;
+	event.group = ctx->config->resources[event.resource].group;
+	(void)snprintf(event.text, sizeof event.text, "%s", report->problem);
+	ctx->log_event(ctx, &event);
+}
+
+static void disconnect_supervisor(struct pg_replica *replica)
+{
+	replica->source = sd_event_source_disable_unref(replica->source);
+	if (replica->fd >= 0)
+		(void)close(TAKE_FD(replica->fd));
+}
+
+/* If the supervisor exits, its server has stopped too, but the state of its data is unchanged. */
+static int on_supervisor_message(sd_event_source *, int, uint32_t, void *userdata)
+{
+	struct pg_replica *replica = userdata;
+	struct postgres_report report = replica->report;
+	json_t *json = NULL;
+	int r = postgres_receive_message(replica->fd, &json);
+
+	if (r == -EAGAIN)
+		return 0;
+	if (r < 0 || postgres_report_from_json(json, &report) < 0) {
+		disconnect_supervisor(replica);
+		report.promoted = report.in_sync = report.frozen = false;
+		report.behind_bytes = -1;
+	}
+	json_decref(json);
+	handle_supervisor_report(replica, &report);
+	replica->client->ctx->run_iteration(replica->client->ctx);
+	return 0;
+}
+
+/* ---- to the supervisor ---- */
+
+static struct directive_state compute_directive_state(const struct pg_replica *replica,
+						      const struct database_config *database,
+						      ha_time now)
+{
+	const struct daemon_context *ctx = replica->client->ctx;
+	uint8_t other = other_replica_node(ctx, database);
+	struct core_volume_info info;
+	struct core_self_info self;
+	const struct request_id *by = &info.desired.request;
+	bool known;
+
+	core_get_self_info(ctx->core, now, &self);
+	core_get_volume_info(ctx->core, config_database_volume_index(ctx->config, database), &info);
+	known = self.view.epoch && info.desired.version.epoch == self.view.epoch &&
+		!info.maybe_stale;
+	if (!known) /* keep the current state, and overwrite no data */
+		return (struct directive_state){
+			.working_links = replica->last_sent.working_links,
+			.chosen = replica->last_sent.chosen,
+			.peer_present = !self.view.epoch || node_mask_has(self.view.members, other),
+			.follow = replica->last_sent.follow && !info.maybe_stale &&
+				  replica->report.behind_bytes >= 0,
+			.maybe_stale = self.view.epoch && info.maybe_stale &&
+				       node_mask_has(self.view.members, other)};
+	return (struct directive_state){
+		.working_links = core_get_working_links(ctx->core, ctx->self, other) &
+				 core_get_working_links(ctx->core, other, ctx->self),
+		.peer_present = node_mask_has(self.view.members, other),
+		.follow =
+			node_mask_has(self.view.members, other) && info.desired.last_owner == other,
+		.stale = !node_mask_has(info.desired.up_to_date, ctx->self),
+		.chosen = by->number ? 1U | (uint32_t)hash64_u64(hash64_u64(by->node, by->number),
+								 by->incarnation)
+				     : 0,
+		.standalone = replica->directive.resume_io,
+		.change = replica->directive.resume_io ? replica->directive.report_seq : 0};
+}
+
+/* Working links come first, and among them those that clients do not use (U9b). */
+static void fill_replication_addresses(const struct daemon_context *ctx, uint8_t other,
+				       uint8_t working_links, struct postgres_directive *ret)
+{
+	const struct config *config = ctx->config;
+	uint8_t links[LINKS_MAX], n = 0;
+	uint8_t all =
+		config_rank_replica_links(config, &(struct volume_config){.nodes = {other}}, links);
+
+	for (int works = 1; works >= 0; works--)
+		for (uint8_t i = 0; i < all; i++)
+			if ((working_links >> links[i] & 1) == works)
+				address_format(&config->nodes[other].link[links[i]],
+					       ret->peer_addresses[n++]);
+	for (uint8_t i = 0; i < config->n_links; i++)
+		address_format(&config->nodes[ctx->self].link[i], ret->local_addresses[i]);
+}
+
+static void send_directive(struct pg_replica *replica, const struct database_config *database,
+			   const struct directive_state *state)
+{
+	const struct databases *d = replica->client;
+	uint8_t other = other_replica_node(d->ctx, database), digest[DIGEST_BYTES];
+	struct postgres_directive directive = {
+		.timeout_ms = (uint32_t)(database->timeout_us / USEC_PER_MSEC),
+		.peer_is_member = state->peer_present,
+		.follow = state->follow,
+		.stale = state->stale,
+		.chosen = state->chosen,
+		.newest_unknown = state->maybe_stale,
+		.allow_async = state->standalone,
+		.change = state->change};
+
+	memcpy(directive.peer, d->ctx->config->nodes[other].name, sizeof directive.peer);
+	fill_replication_addresses(d->ctx, other, state->working_links, &directive);
+	digest_hmac(d->secret.bytes, sizeof d->secret.bytes, &replica->id, sizeof replica->id,
+		    digest);
+	hex_encode(digest, POSTGRES_SECRET_SIZE / 2, directive.secret);
+	replica->needs_resend =
+		postgres_send_message(replica->fd, postgres_directive_to_json(&directive)) < 0;
+	replica->last_sent = *state;
+	explicit_bzero(directive.secret, sizeof directive.secret);
+}
+
+static void connect_to_supervisor(struct pg_replica *replica,
+				  const struct database_config *database, ha_time now)
+{
+	const struct daemon_context *ctx = replica->client->ctx;
+	int fd;
+
+	if (ha_time_since(now, replica->connect_at) < CONNECT_US)
+		return;
+	replica->connect_at = now;
+	fd = postgres_connect_supervisor(ctx->config->run_directory,
+					 ctx->config->resources[database->resource].name);
+	replica->fd = fd < 0 ? -1 : fd;
+	replica->needs_resend = true;
+	if (fd >= 0 && (sd_event_add_io(ctx->event, &replica->source, fd, EPOLLIN,
+					on_supervisor_message, replica) < 0 ||
+			sd_event_source_set_priority(replica->source, AGENT_PRIORITY_STORE) < 0))
+		disconnect_supervisor(replica);
+}
+
+/*
+ * Administrators restore backups while the group is stopped, so the data is unknown until the next
+ * supervisor reports.
+ */
+static void reset_stopped_replica_state(struct pg_replica *replica,
+					const struct database_config *database, ha_time now)
+{
+	const struct daemon_context *ctx = replica->client->ctx;
+	struct core_volume_info volume;
+	struct core_group_info group;
+
+	core_get_group_info(ctx->core, ctx->config->resources[database->resource].group, now,
+			    &group);
+	core_get_volume_info(ctx->core, config_database_volume_index(ctx->config, database),
+			     &volume);
+	if (group.desired.target_state != TARGET_OFFLINE ||
+	    !node_mask_has(volume.up_to_date, ctx->self))
+		return;
+	replica->report.replica_state = REPLICA_UNKNOWN;
+	post_replica_state(replica);
+}
+
+void databases_update_supervisors(struct databases *d, ha_time now)
+{
+	for (size_t i = 0; d->ctx->config->n_databases && d->ctx->core && i < VOLUMES_MAX; i++) {
+		struct pg_replica *replica = &d->replicas[i];
+		const struct database_config *database =
+			replica->id ? find_database_config(replica) : NULL;
+		struct directive_state state;
+
+		if (database && replica->fd < 0)
+			connect_to_supervisor(replica, database, now);
+		if (database && replica->fd < 0 &&
+		    replica->report.replica_state == REPLICA_CONSISTENT)
+			reset_stopped_replica_state(replica, database, now);
+		if (!database || replica->fd < 0)
+			continue;
+		state = compute_directive_state(replica, database, now);
+		if (replica->needs_resend || memcmp(&state, &replica->last_sent, sizeof state) != 0)
+			send_directive(replica, database, &state);
+	}
+}
+
+void databases_apply_directive(struct databases *d, const struct core_action *action)
+{
+	const struct config *config = d->ctx->config;
+	struct pg_replica *replica = find_replica_by_id(
+		d, config->databases[action->volume.volume - config->n_volumes].id);
+
+	if (!replica)
+		return;
+	replica->directive = action->volume;
+	if (replica->report.replica_state != REPLICA_UNKNOWN)
+		post_replica_state(replica);
+}
+
+/* ---- life cycle ---- */
+
+void databases_reload(struct databases *d)
+{
+	const struct config *config = d->ctx->config;
+
+	for (size_t i = 0; i < VOLUMES_MAX; i++) {
+		struct pg_replica *replica = &d->replicas[i];
+
+		replica->needs_resend = true;
+		if (replica->id && find_database_config(replica))
+			continue;
+		disconnect_supervisor(replica);
+		*replica = (struct pg_replica){.client = d, .fd = -1};
+	}
+	for (uint8_t i = 0; i < config->n_databases; i++)
+		if (has_local_replica(d->ctx, &config->databases[i]) &&
+		    !find_replica_by_id(d, config->databases[i].id))
+			find_replica_by_id(d, 0)->id = config->databases[i].id;
+}
+
+void databases_set_keys(struct databases *d, const struct hb_keys *keys)
+{
+	char purpose[NAME_SIZE + 16];
+
+	(void)snprintf(purpose, sizeof purpose, "databases of %s", d->ctx->config->cluster_name);
+	proxy_derive_secret(keys->key[0], keys->id[0], purpose, &d->secret);
+	databases_reload(d);
+}
+
+int databases_new(struct daemon_context *ctx, const struct hb_keys *keys, struct databases **ret)
+{
+	struct databases *d = calloc(1, sizeof *d);
+
+	if (!d)
+		return -ENOMEM;
+	d->ctx = ctx;
+	for (size_t i = 0; i < VOLUMES_MAX; i++)
+		d->replicas[i].fd = -1;
+	databases_set_keys(d, keys);
+	*ret = d;
+	return 0;
+}
+
+struct databases *databases_free(struct databases *d)
+{
+	for (size_t i = 0; d && i < VOLUMES_MAX; i++)
+		disconnect_supervisor(&d->replicas[i]);
+	if (d)
+		explicit_bzero(d, sizeof *d);
+	free(d);
+	return NULL;
+}
+
+const struct postgres_report *databases_get_report(const struct databases *d, uint32_t id)
+{
+	const struct pg_replica *replica = find_replica_by_id(d, id);
+
+	return replica && replica->report.replica_state != REPLICA_UNKNOWN ? &replica->report
+									   : NULL;
+}

@@ -1,0 +1,29 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_AGENT_STORAGE_QDISK_CLIENT_H
+#define HF_AGENT_STORAGE_QDISK_CLIENT_H
+
+/*
+ * The daemon's side of the quorum disk (docs/design/disk.md). `holdfast-disk quorum` does the I/O that the
+ * core requests, and may hang in it indefinitely. Nothing here waits for it; the core is told what
+ * it has read, or that it has exited.
+ */
+
+#include "agent/daemon/context.h"
+
+/* Without a quorum disk the client is NULL, and all functions below do nothing. */
+struct qdisk_client;
+_must_check_ int qdisk_client_new(struct daemon_context *ctx, struct qdisk_client **ret);
+struct qdisk_client *qdisk_client_free(struct qdisk_client *link);
+
+/* Records the state that has just been written to this node's local disk. */
+void qdisk_client_set_local_state(struct qdisk_client *link, const struct durable_state *state);
+/* Executes CORE_ACTION_DISK. */
+void qdisk_client_start_cycle(struct qdisk_client *link, const struct core_action *action);
+
+ha_time qdisk_client_deadline(const struct qdisk_client *link);
+void qdisk_client_start_if_due(struct qdisk_client *link, ha_time now);
+
+/* Returns why the last I/O cycle failed, or "". */
+const char *qdisk_client_last_error(const struct qdisk_client *link);
+
+#endif

@@ -1,0 +1,32 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_AGENT_STORAGE_REPLICA_LINKS_H
+#define HF_AGENT_STORAGE_REPLICA_LINKS_H
+
+/*
+ * Keeps the selected replication link of each local volume, and collects the input for
+ * agent/storage/link_select.h.
+ */
+
+#include "agent/daemon/context.h"
+#include "agent/storage/link_select.h"
+#include "include/ipc/volume.h"
+
+struct replica_links {
+	struct {
+		uint32_t id;	  /* 0: the slot is free */
+		bool may_connect; /* from struct replica_directive */
+		struct link_selection choice;
+	} volume[VOLUMES_MAX];
+	ha_time checked_at;
+};
+
+/* Returns the selected link of volume `id`, 0-based. */
+uint8_t replica_links_get(struct replica_links *links, const struct daemon_context *ctx,
+			  uint32_t id);
+void replica_links_allow_connect(struct replica_links *links, const struct daemon_context *ctx,
+				 uint32_t id, bool may_connect);
+/* `report` is that of the local replica, or NULL. Returns true if the link has changed. */
+bool replica_links_select(struct replica_links *links, const struct daemon_context *ctx,
+			  uint8_t index, const struct volume_report *report);
+
+#endif

@@ -1,0 +1,69 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_AGENT_STORAGE_VOLUME_CLIENT_H
+#define HF_AGENT_STORAGE_VOLUME_CLIENT_H
+
+/*
+ * The daemon's side of the local replicas of volumes (docs/design/volumes.md). The helper `holdfast-volume
+ * watch` manages them. It receives the settings and the core's directives, and reports DRBD's state
+ * for the core and the status. Nothing here waits for it.
+ */
+
+#include "agent/daemon/context.h"
+#include "include/hb.h"
+#include "include/ipc/volume.h"
+
+struct volumes;
+_must_check_ int volumes_new(struct daemon_context *ctx, const struct hb_keys *keys,
+			     struct volumes **ret);
+/*
+ * `left`: the node has left gracefully. This then waits briefly until the other replicas know that
+ * this one disconnects.
+ */
+struct volumes *volumes_free(struct volumes *volumes, bool left);
+/* Call this after the key file was reloaded. */
+void volumes_set_keys(struct volumes *volumes, const struct hb_keys *keys);
+/* Call this after a configuration change. */
+void volumes_reload(struct volumes *volumes);
+
+/* Executes CORE_ACTION_VOLUME. */
+void volumes_apply_directive(struct volumes *volumes, const struct core_action *action);
+
+/*
+ * Sets the site replication of a local volume. Call this repeatedly; only changes are sent.
+ * `wanted`: services at this site should use the volume.
+ */
+void volumes_set_pair_state(struct volumes *volumes, const struct volume_pair *pair, bool wanted);
+/*
+ * Returns the state of the local end of the volume's pair, on the node that has it promoted, or
+ * NULL if unknown.
+ */
+const struct volume_pair_report *volumes_get_pair_report(struct volumes *volumes, uint32_t id);
+
+/* Returns true if the volume is promoted here and its snapshot `back` has been restored (U14a). */
+bool volumes_is_snapshot_restored(struct volumes *volumes, uint32_t id);
+
+/* Returns the last report on the local replica of volume `id`, or NULL. */
+const struct volume_report *volumes_get_report(const struct volumes *volumes, uint32_t id);
+/* Returns snapshot `i` of the local replica of volume `id`, or NULL if `i` is out of range. */
+const struct volume_snapshot *volumes_get_snapshot(const struct volumes *volumes, uint32_t id,
+						   size_t i);
+/* Returns why the helper is not running, or "". */
+const char *volumes_helper_error(const struct volumes *volumes);
+
+/* `problem` is the error message if `ok` is false. */
+typedef void volumes_done_fn(void *userdata, bool good, const char *problem);
+/*
+ * Sends a command for the local replica, filling in its kind and number. On -errno it was not sent,
+ * and `done` is not called.
+ */
+_must_check_ int volumes_send_command(struct volumes *volumes, const struct volume_command *command,
+				      volumes_done_fn *done, void *userdata);
+/* Cancels the callbacks with `userdata`. */
+void volumes_cancel_callbacks(struct volumes *volumes, const void *userdata);
+
+/* Call this when a link to another node went down or came back. */
+void volumes_links_changed(struct volumes *volumes, ha_time now);
+ha_time volumes_deadline(const struct volumes *volumes);
+void volumes_run_timers(struct volumes *volumes, ha_time now);
+
+#endif

@@ -1,0 +1,58 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * Entry point of holdfast-work, a fork server. holdfastd starts it once, and it forks for each job
+ * in the table below.
+ */
+#include "agent/daemon/worker_client.h"
+#include "agent/worker/worker.h"
+#include "include/ipc/monitor.h"
+#include "lib/util/log.h"
+
+#include <link.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/prctl.h>
+#include <sysexits.h>
+
+static const struct {
+	const char *name;
+	int (*run)(int argc, char **argv);
+} jobs[] = {{"monitor", monitor_process_main}, {"files", file_jobs_main}};
+
+static int dispatch_job(int argc, char **argv)
+{
+	for (size_t i = 0; i < sizeof jobs / sizeof *jobs; i++)
+		if (strcmp(argv[0], jobs[i].name) == 0)
+			return jobs[i].run(argc, argv);
+	return EX_USAGE;
+}
+
+/*
+ * A monitor must be able to report the loss of the disk that holds this program, so no page of the
+ * program may need to be read then. The daemon locks the libraries in memory
+ * (agent/node/realtime.c).
+ */
+static int mlock_executable(struct dl_phdr_info *program, size_t, void *)
+{
+	for (const ElfW(Phdr) *part = program->dlpi_phdr;
+	     part < program->dlpi_phdr + program->dlpi_phnum; part++)
+		if (part->p_type == PT_LOAD) /* if locking is not permitted, the daemon warns */
+			(void)mlock((void *)(program->dlpi_addr + part->p_vaddr), part->p_filesz);
+	return 1; /* stop here: the remaining objects are libraries */
+}
+
+int main(int argc, char **argv)
+{
+	log_set_name(WORKER_PROGRAM);
+	if (argc < 2 || strcmp(argv[1], work_form) != 0) {
+		log_err(WORKER_PROGRAM " works only for the holdfastd of its own version. After an "
+				       "upgrade: holdfastd --hand-over");
+		return EX_USAGE;
+	}
+	if (argc > 2)
+		log_set_level(LOG_LEVEL_DEBUG);
+	/* otherwise the process is named after a file descriptor */
+	(void)prctl(PR_SET_NAME, WORKER_PROGRAM);
+	(void)dl_iterate_phdr(mlock_executable, NULL);
+	proc_run_fork_server(dispatch_job);
+}

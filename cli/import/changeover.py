@@ -1,0 +1,332 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""`holdfast changeover`: the cutover from the old cluster on this node to Holdfast, and back.
+
+The command keeps no state. It derives its progress from where the groups run. See
+docs/design/cutover.md.
+"""
+import fcntl
+import json
+import os
+import re
+import subprocess
+import sys
+import threading
+import time
+
+import command
+import here
+import listen
+from oldcluster import (
+    Keepalived,
+    Pacemaker,
+    CutoverAborted,
+    unwrap_value,
+    format_manual_cutover_steps,
+)
+from owners import OwnershipTracker, format_duration
+from repair import validate_and_repair
+from target import UNTIL_CUTOVER, ImportReport, ImportRejected, Commented, mask_control_chars
+
+EXIT_DONE, EXIT_NOT_DONE, EXIT_DENIED = 0, 1, 77
+TIMEOUT_S = 60  # the time for either cluster to start or stop a group
+# Allows one cutover at a time, including steps that continue after the command was killed.
+LOCK_FILE = '/run/holdfast-changeover.lock'
+
+
+class HoldfastCli:
+    """Controls Holdfast through the holdfast command."""
+
+    def __init__(self, socket):
+        directory = os.path.dirname(os.path.abspath(sys.argv[0]))
+        program = next(
+            (
+                path
+                for path in (f'{directory}/holdfast', f'{directory}/../../bin/holdfast')
+                if os.path.exists(path)
+            ),
+            'holdfast',
+        )
+        self.command = [program, '--socket', socket]
+
+    def run(self, *words):
+        return subprocess.run(
+            [*self.command, *words],
+            stdin=subprocess.DEVNULL,
+            capture_output=True,
+            text=True,
+            check=False,
+        )
+
+    def groups(self):
+        result = self.run('status', '--json')
+        try:
+            return {group['name']: group for group in json.loads(result.stdout)['groups']}
+        except (ValueError, KeyError):
+            raise CutoverAborted(
+                result.stderr.strip().removeprefix('holdfast: ') or 'holdfastd does not answer'
+            ) from None
+
+    def run_group_command(self, *words):
+        """Runs a `holdfast group` command and waits until it has finished."""
+        result = self.run('group', *words, '--wait', f'--timeout={TIMEOUT_S}')
+        if result.returncode:
+            raise CutoverAborted(
+                f"'holdfast group {' '.join(words)}' failed: "
+                f"{(result.stderr.strip() or result.stdout.strip()).splitlines()[-1:]}"
+            )
+
+    def run_remote_script(self, node, name):
+        """Runs a script on another node and returns its exit status."""
+        result = self.run('--host', node, 'script', 'run', name, '--json')
+        try:
+            return json.loads(result.stdout)['exit_code']
+        except (ValueError, KeyError):
+            raise CutoverAborted(
+                f'node {node} does not run the script {name}: {result.stderr.strip()}. To put it '
+                'there, on that node: '
+                'install -D -t /etc/holdfast/scripts /usr/share/holdfast/import/scripts/*'
+            ) from None
+
+
+class OutageMeter(threading.Thread):
+    """Measures for how long each address has no owner, or two, during the cutover."""
+
+    def __init__(self, addresses):
+        super().__init__(daemon=True)
+        self.owners = [OwnershipTracker(address, lambda *_: None) for address in addresses]
+        self.listener, self.ended = listen.Listener(self.owners, {}), False
+
+    def run(self):
+        while not self.ended:
+            self.listener.process_events()
+
+    def stop_and_report(self):
+        self.ended = True
+        self.join()
+        now = time.monotonic()
+        for one in self.owners:
+            one.finish(now)
+        return [
+            {
+                'address': one.address,
+                'measured': one.address not in self.listener.unseen,
+                'nobody': round(max([seconds for _, seconds, *_ in one.changes], default=0), 3),
+                'two': round(max([seconds for _, seconds, *_ in one.both], default=0), 3),
+            }
+            for one in self.owners
+        ]
+
+
+class Changeover:
+    def __init__(self, socket, names, lock):
+        # The maintenance flags that a cutover has set in Pacemaker are removed before the import.
+        notes = ImportReport()
+        loaded = [
+            (path, re.sub(rb'<nvpair [^>]*name="maintenance"[^>]*/>', b'', data))
+            for path, data in command.load_local_cluster_config()
+        ]
+        try:
+            source = command.select_converter(loaded, notes, True)
+            config = source.convert()
+        except ImportRejected as error:
+            raise command.Failed(
+                command.EXIT_ERRORS,
+                error.file or loaded[0][0],
+                mask_control_chars(error.text),
+                error.line,
+            ) from None
+        validate_and_repair(
+            os.path.join(os.path.dirname(os.path.abspath(sys.argv[0])), 'holdfast-tool'),
+            source,
+            config,
+        )
+        self.holdfast, kinds = HoldfastCli(socket), {
+            'Keepalived': Keepalived,
+            'Pacemaker': Pacemaker,
+        }
+        groups = {unwrap_value(group['name']): group for group in config['groups']}
+        if type(source).__name__ not in kinds:
+            raise CutoverAborted(
+                format_manual_cutover_steps(
+                    {
+                        name: group
+                        for name, group in groups.items()
+                        if not self.is_autostart_blocked(group)
+                    }
+                    or groups
+                )
+            )
+        unknown = [name for name in names if name not in groups]
+        if unknown:
+            raise CutoverAborted(
+                f'the old cluster has no group {unknown[0]}. It has: {", ".join(groups)}'
+            )
+        known = self.holdfast.groups()
+        missing = [name for name in names or groups if name not in known]
+        if missing:
+            raise CutoverAborted(
+                f'Holdfast has no group {missing[0]}. First import this cluster: holdfast import '
+                '--stopped'
+            )
+        # A group that was imported incompletely is only started if the user names it.
+        self.groups = {
+            name: group
+            for name, group in groups.items()
+            if (name in names if names else not self.is_autostart_blocked(group))
+        }
+        if not self.groups:
+            raise CutoverAborted(
+                'something is missing in every group, so name those that are meant'
+            )
+        self.old = kinds[type(source).__name__](
+            self.holdfast, source, self.groups, len(self.groups) < len(groups), lock
+        )
+        self.addresses = list(
+            dict.fromkeys(
+                unwrap_value(resource['address']).partition('/')[0]
+                for group in self.groups.values()
+                for resource in group['resources']
+                if resource['type'] == 'fip'
+            )
+        )
+
+    @staticmethod
+    def is_autostart_blocked(group):
+        held = group.get('autostart')
+        return isinstance(held, Commented) and held.comment != UNTIL_CUTOVER
+
+    def locate_groups(self):
+        """Returns {group: (manager, node)}, where manager is 'holdfast', 'old', 'both' or 'nobody'."""
+        known, state = self.holdfast.groups(), {}
+        for name in self.groups:
+            ours = known[name]['current']
+            theirs = self.old.locate_group(name, ours)
+            state[name] = (
+                ('both' if theirs else 'holdfast') if ours else 'old' if theirs else 'nobody'
+            ), ours or theirs
+        return state
+
+    def print_group_locations(self, state):
+        words = {
+            'both': f'Holdfast and {self.old.title} have it',
+            'holdfast': 'Holdfast has it',
+            'old': f'{self.old.title} has it',
+            'nobody': 'it does not run',
+        }
+        for name, (manager, node) in state.items():
+            print(f'group {name}: {words[manager]}{f" on {node}" if node else ""}', flush=True)
+
+    def run(self, back, dry_run, yes, in_json):
+        state, found, wanted = self.locate_groups(), [], 'old' if back else 'holdfast'
+        if not in_json:
+            self.print_group_locations(state)
+        if all(manager == wanted for manager, _ in state.values()) and self.old.is_cutover_complete(
+            back
+        ):
+            return self.print_result(state, found, wanted, in_json, back)
+        steps = self.old.describe_steps(back, state)
+        if not in_json:
+            print('\n'.join(['What will be done:', *(f'  {step}' for step in steps)]), flush=True)
+        if dry_run:
+            return self.print_result(state, found, wanted, in_json, back, steps)
+        self.ask_confirmation(yes)
+        meter = OutageMeter(self.addresses)
+        meter.start()
+        try:
+            (self.old.roll_back_cutover if back else self.old.cut_over)(state)
+            time.sleep(1)  # let the measurement observe the after-effects
+        finally:
+            found = meter.stop_and_report()
+        return self.print_result(self.locate_groups(), found, wanted, in_json, back)
+
+    @staticmethod
+    def ask_confirmation(yes):
+        if not yes and not sys.stdin.isatty():
+            raise command.Failed(
+                command.EXIT_USAGE,
+                'holdfast',
+                "this was not confirmed. To do it without a terminal: --yes",
+            )
+        if not yes:
+            print('Go on? [y/N] ', end='', file=sys.stderr, flush=True)
+            if sys.stdin.readline()[:1] not in ('y', 'Y'):
+                raise CutoverAborted('nothing was changed')
+
+    def print_result(self, state, found, wanted, in_json, back, steps=None):
+        done = all(manager == wanted for manager, _ in state.values())
+        if in_json:
+            print(
+                json.dumps(
+                    {
+                        'schema': 1,
+                        'cluster': self.old.title,
+                        'done': done,
+                        'steps': steps or [],
+                        'groups': [
+                            {'group': name, 'by': manager, 'node': node}
+                            for name, (manager, node) in state.items()
+                        ],
+                        'addresses': found,
+                    },
+                    indent=2,
+                    ensure_ascii=False,
+                )
+            )
+            return EXIT_DONE if done or steps else EXIT_NOT_DONE
+        if steps:
+            return EXIT_DONE
+        for one in found:
+            print(
+                f'{one["address"]}: '
+                + (
+                    'not measured, because this node has no other address there'
+                    if not one['measured']
+                    else f'without an owner for {format_duration(one["nobody"])}'
+                    if one['nobody']
+                    else 'always had an owner'
+                )
+                + (f', with two for {format_duration(one["two"])}' if one['two'] else '')
+            )
+        if found:
+            self.print_group_locations(state)
+        if done:
+            print(self.old.closing_message(back))
+        return EXIT_DONE if done else EXIT_NOT_DONE
+
+
+def main(argv):
+    """holdfast(8) passes these arguments:
+    --socket PATH [--back] [--dry-run] [--yes] [--json] [--] [GROUP...]
+    """
+    options, socket = set(), ''
+    while argv and argv[0].startswith('--'):
+        option = argv.pop(0)
+        if option == '--socket' and argv:
+            socket = argv.pop(0)
+        elif option == '--':
+            break
+        else:
+            options.add(option)
+    if os.geteuid():
+        return command.report_fatal_error(
+            command.Failed(EXIT_DENIED, here.local_host_name(), 'only root can change over'),
+            '--json' in options,
+        )
+    try:
+        lock = os.open(LOCK_FILE, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600)
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        return Changeover(socket, argv, lock).run(
+            '--back' in options, '--dry-run' in options, '--yes' in options, '--json' in options
+        )
+    except command.Failed as error:
+        return command.report_fatal_error(error, '--json' in options)
+    except CutoverAborted as error:
+        if '--json' in options:
+            print(
+                json.dumps(
+                    {'schema': 1, 'error': {'name': 'NotChangedOver', 'message': str(error)}},
+                    indent=2,
+                )
+            )
+        print(f'holdfast: {error}', file=sys.stderr)
+        return EXIT_NOT_DONE

@@ -1,0 +1,289 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * `holdfast may reboot` checks whether a node can go down now. The coordinator grants the reboot
+ * lock to one node at a time (O6). This command additionally uses the simulator to check that no
+ * service would stop.
+ */
+#include "cli/call.h"
+#include "cli/text.h"
+#include "cli/tool.h"
+#include "include/status.h"
+#include "lib/util/clock.h"
+
+#include <errno.h>
+#include <stdarg.h>
+#include <string.h>
+#include <unistd.h>
+
+#define TIMEOUT_US (300 * USEC_PER_SEC)
+
+struct reboot_check {
+	struct cli *cli;
+	const char *node;
+	bool holds_lock; /* The node holds the reboot lock. */
+	json_t *reasons;
+	ha_time deadline;
+};
+
+static void __attribute__((format(printf, 2, 3)))
+add_blocking_reason(struct reboot_check *m, const char *format, ...)
+{
+	char text[512];
+	va_list args;
+
+	va_start(args, format);
+	(void)vsnprintf(text, sizeof text, format, args);
+	va_end(args);
+	(void)json_array_append_new(m->reasons, status_string_to_json(text));
+}
+
+/* ---- Checks ---- */
+
+/* Blocks the reboot if another node holds the lock and has not returned yet. */
+static void check_reboot_lock_free(struct reboot_check *m, const json_t *status)
+{
+	const json_t *server;
+
+	field_each (server, status, "servers") {
+		const char *name = field_get_string(server, "name");
+
+		if (strcmp(name, m->node) != 0 && field_get_bool(server, "permit"))
+			add_blocking_reason(
+				m,
+				"node %s was stopped first and is not back. If it does not come "
+				"back: holdfast may reboot %s --release",
+				name, name);
+	}
+}
+
+/* A node with slow heartbeats can neither take over groups nor renew the leases of others (L21). */
+static void check_heartbeat_delays(struct reboot_check *m, const json_t *status)
+{
+	const json_t *server;
+
+	field_each (server, status, "servers")
+		if (!field_equals(server, "name", m->node) &&
+		    field_get_int(server, "lease_delay_us") > 0)
+			add_blocking_reason(m, "the heartbeats of node %s are too slow for a lease",
+					    field_get_string(server, "name"));
+}
+
+/* A group that is starting or stopping might need this node. */
+static void check_no_group_pending(struct reboot_check *m, const json_t *status)
+{
+	const json_t *group;
+
+	field_each (group, status, "groups")
+		if (strstr(field_get_string(group, "status"), "Pending"))
+			add_blocking_reason(m, "group %s is starting or stopping",
+					    field_get_string(group, "name"));
+}
+
+/* The simulation assumes a perfect network, so it cannot detect an unreliable connection. */
+static void check_target_reaches_arbiter(struct reboot_check *m, const json_t *status,
+					 const json_t *group)
+{
+	const char *name = field_get_string(group, "after");
+	const json_t *from = field_find_by_name(status, "servers", m->node);
+	const json_t *to = field_find_by_name(status, "servers", name);
+
+	if (field_equals(from, "arbiter", "good") &&
+	    (field_equals(to, "arbiter", "unstable") || field_equals(to, "arbiter", "lost")))
+		add_blocking_reason(
+			m, "group %s would move to %s, which does not reach the arbiter reliably",
+			field_get_string(group, "name"), name);
+}
+
+static void check_simulated_stop(struct reboot_check *m, const json_t *status)
+{
+	_cleanup_json_ json_t *prediction = tool_simulate_fault(m->cli, "leave", m->node);
+	const json_t *group;
+
+	field_each (group, prediction, "groups") {
+		bool moves = field_equals(group, "before", m->node);
+
+		if (*field_get_string(group, "before") &&
+		    (!*field_get_string(group, "after") ||
+		     (moves && field_get_bool(group, "unreachable"))))
+			add_blocking_reason(m, "%s", field_get_string(group, "text"));
+		else if (moves)
+			check_target_reaches_arbiter(m, status, group);
+	}
+}
+
+static void evaluate_reboot_safety(struct reboot_check *m)
+{
+	_cleanup_json_ json_t *status = NULL;
+	const json_t *server;
+
+	json_array_clear(m->reasons);
+	call_select_member(m->cli, m->cli->err);
+	status = call_get_status(m->cli);
+	server = field_find_by_name(status, "servers", m->node);
+	if (!server)
+		cli_fail_exit(m->cli, CLI_FAILED, "NoSuchServer",
+			      "there is no node '%s'. To list them: holdfast server list", m->node);
+	m->holds_lock = field_get_bool(server, "permit") && field_equals(server, "mode", "stopped");
+	if (m->holds_lock)
+		return;
+	if (field_get_bool(server, "permit")) {
+		add_blocking_reason(
+			m, "node %s is still stopping, or not well again since it was stopped",
+			m->node);
+		return;
+	}
+	check_reboot_lock_free(m, status);
+	check_heartbeat_delays(m, status);
+	if (!field_get_bool(status, "quorate"))
+		add_blocking_reason(m, "node %s has no quorum", field_get_string(status, "self"));
+	else if (field_equals(status, "mode", "suspended"))
+		add_blocking_reason(
+			m, "groups do not move in maintenance mode. To end it: holdfast cluster "
+			   "resume");
+	else
+		check_no_group_pending(m, status);
+	if (!json_array_size(m->reasons))
+		check_simulated_stop(m, status);
+}
+
+/* ---- Acquiring the lock ---- */
+
+/*
+ * A rejection is recorded as a blocking reason, since it may be gone at the next attempt. Returns
+ * true if the request may have taken effect.
+ */
+static bool send_reboot_lock_request(struct reboot_check *m, const char *method, uint64_t wait_us)
+{
+	_cleanup_client_ struct varlink_client *client = call_connect_agent(m->cli);
+	_cleanup_json_ json_t *reply = NULL;
+	int r;
+
+	if (!client)
+		return false;
+	r = varlink_client_call(
+		client, method,
+		json_pack("{s:s, s:b, s:b}", "server", m->node, "permit", 1, "wait", wait_us > 0),
+		wait_us ?: TIMEOUT_US, &reply);
+	if (r == -EREMOTEIO &&
+	    strcmp(varlink_client_error(client), VARLINK_INTERFACE "Refused") == 0)
+		add_blocking_reason(
+			m, "%s",
+			field_get_string(varlink_client_error_parameters(client), "message"));
+	else if (r < 0)
+		(void)call_report_error(m->cli, client, r);
+	else if (field_get_bool(reply, "failed"))
+		add_blocking_reason(m, "%s", field_get_string(reply, "progress"));
+	return r != -EREMOTEIO;
+}
+
+static size_t count_groups_not_back_online(const json_t *before, const json_t *now)
+{
+	const json_t *group;
+	size_t n = 0;
+
+	field_each (group, before, "groups")
+		n += field_equals(group, "status", "Online") &&
+		     !field_equals(
+			     field_find_by_name(now, "groups", field_get_string(group, "name")),
+			     "status", "Online");
+	return n;
+}
+
+/*
+ * Waits until the node's groups run elsewhere before allowing the reboot. If they do not, the node
+ * is started again.
+ */
+static void acquire_lock_and_drain(struct reboot_check *m)
+{
+	ha_time now = clock_boottime(),
+		until = ha_time_max(ha_time_add(now, TIMEOUT_US), m->deadline);
+	struct cli *cli = m->cli;
+	_cleanup_json_ json_t *before = call_get_status(cli);
+	bool moved = false, requested;
+
+	cli->keep_going = true; /* No error may leave the node stopped. */
+	requested = send_reboot_lock_request(m, "ServerStop", ha_time_since(until, now));
+	while (requested && !cli->failure && !json_array_size(m->reasons) && !moved &&
+	       !ha_time_reached(until, clock_boottime())) {
+		_cleanup_json_ json_t *status = NULL;
+
+		call_select_member(cli, cli->err);
+		status = call_get_status(cli);
+		moved = status && count_groups_not_back_online(before, status) == 0;
+		if (!moved)
+			(void)usleep(100000);
+	}
+	if (requested && !moved) {
+		(void)send_reboot_lock_request(m, "ServerStart", 0);
+		cli_fail_exit(
+			cli, CLI_FAILED, "NotMoved",
+			"a group of node %s did not stop, or did not start on another node, so "
+			"the node was started again. For the reason: holdfast status",
+			m->node);
+	}
+	if (cli->failure)
+		cli_flush_and_exit(cli, cli->failure);
+	cli->keep_going = false;
+	m->holds_lock = moved;
+}
+
+/* ---- the command ---- */
+
+static enum cli_exit print_reboot_decision(struct reboot_check *m)
+{
+	bool may = json_array_size(m->reasons) == 0;
+
+	if (m->cli->json) {
+		cli_print_json(m->cli,
+			       json_pack("{s:s, s:b, s:b, s:O}", "server", m->node, "may", may,
+					 "permit", m->holds_lock, "reasons", m->reasons));
+		return may ? CLI_OK : CLI_FAILED;
+	}
+	text_printf(m->cli->out,
+		    m->holds_lock ? "node %s has the permit and may reboot\n"
+		    : may	  ? "node %s may reboot\n"
+				  : "node %s has to stay:\n",
+		    m->node);
+	for (size_t i = 0; i < json_array_size(m->reasons); i++)
+		text_printf(m->cli->out, "  %s\n",
+			    json_string_value(json_array_get(m->reasons, i)));
+	return may ? CLI_OK : CLI_FAILED;
+}
+
+/* With --wait, repeats the check until the node may reboot. */
+static enum cli_exit check_until_allowed(struct reboot_check *m, const struct cli_args *args)
+{
+	for (bool reported = false;; reported = true) {
+		evaluate_reboot_safety(m);
+		if (!json_array_size(m->reasons) && cli_has_option(args, "take") && !m->holds_lock)
+			acquire_lock_and_drain(m);
+		if (!json_array_size(m->reasons) || !cli_has_option(args, "wait") ||
+		    ha_time_reached(m->deadline, clock_boottime()))
+			return print_reboot_decision(m);
+		if (!reported)
+			text_printf(cli_progress_stream(m->cli), "%s\n",
+				    json_string_value(json_array_get(m->reasons, 0)));
+		fflush(cli_progress_stream(m->cli));
+		(void)sleep(1);
+	}
+}
+
+enum cli_exit cli_may_reboot(struct cli *cli, const struct cli_args *args)
+{
+	struct reboot_check m = {.cli = cli, .reasons = json_array()};
+
+	m.deadline = ha_time_add(clock_boottime(),
+				 cli_option_duration_us(cli, args, "timeout", TIMEOUT_US));
+	m.node = args->arg[0] ? args->arg[0] : field_get_string(call_get_status(cli), "self");
+	if (!cli_has_option(args, "release"))
+		return check_until_allowed(&m, args);
+	call_select_member(cli, cli->err);
+	(void)send_reboot_lock_request(&m, "ServerStart", 0);
+	if (json_array_size(m.reasons))
+		cli_fail_exit(cli, CLI_FAILED, "Refused", "refused: %s",
+			      json_string_value(json_array_get(m.reasons, 0)));
+	if (cli->json)
+		return cli_print_json(cli, json_pack("{s:s, s:b}", "server", m.node, "permit", 0));
+	text_printf(cli->out, "node %s has no permit any more\n", m.node);
+	return CLI_OK;
+}

@@ -1,0 +1,506 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * `holdfast setup` prompts for the settings, waits for the other machines, tests the links and
+ * BMCs, and has all machines write the same files. Nothing is changed before that last step.
+ */
+#include "cli/setup/internal.h"
+
+#include "include/config.h"
+#include "include/hb.h"
+#include "lib/util/address.h"
+#include "lib/util/echo.h"
+#include "lib/util/file.h"
+#include "lib/util/log.h"
+#include "lib/util/parse.h"
+#include "lib/util/errmsg.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/random.h>
+#include <sysexits.h>
+
+#define CALL_US	       (30 * USEC_PER_SEC)
+#define CLOCK_LIMIT_US (5 * (int64_t)USEC_PER_SEC)
+/* Close to the combined ping rate of both nodes with PLAN_FAST_DETECTION. */
+#define FAST_PING_MS	   24
+#define FAST_REPLY_PERCENT 95
+
+struct setup_state {
+	const struct setup_options *options;
+	struct cluster_plan plan;
+	struct varlink_client *client[NODES_MAX]; /* Indexed by node; NULL for the local one. */
+	uint64_t node_count;			  /* Number of nodes that the cluster will have. */
+	char gateway[INET6_ADDRSTRLEN], interface[IF_NAMESIZE];
+	char errmsg[SETUP_ERRMSG_SIZE];
+};
+
+/* ---- Prompts ---- */
+
+static int parse_cluster_name(struct cluster_plan *plan, const char *answer,
+			      char errmsg[SETUP_ERRMSG_SIZE])
+{
+	if (parse_object_name(answer) < 0)
+		return set_errmsg(
+			errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
+			"\"%.100s\" is not a name: 1 to 31 of the characters A-Z a-z 0-9 _ - .",
+			answer);
+	memcpy(plan->cluster, answer, strlen(answer) + 1);
+	return 0;
+}
+
+static int parse_floating_ip(struct cluster_plan *plan, const char *answer,
+			     char errmsg[SETUP_ERRMSG_SIZE])
+{
+	int r = 0;
+
+	if (!*answer)
+		return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
+				  "no free address was found for clients. Name one, or none: --ip "
+				  "ADDRESS, --ip none");
+	if (strcmp(answer, "none") == 0)
+		answer = "";
+	else
+		r = network_check_address_free(answer, errmsg);
+	if (r >= 0)
+		(void)snprintf(plan->address, sizeof plan->address, "%s", answer);
+	return r;
+}
+
+static int parse_and_test_arbiter(struct cluster_plan *plan, const char *answer,
+				  char errmsg[SETUP_ERRMSG_SIZE])
+{
+	struct sockaddr_storage to;
+	unsigned int percent;
+
+	if (!*answer)
+		return set_errmsg(
+			errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
+			"no gateway answers ping. Name another address outside both nodes that "
+			"always does (--arbiter ADDRESS), or the BMC of this machine (--bmc "
+			"ADDRESS)");
+	plan->fence = strcmp(answer, "bmc") == 0;
+	plan->arbiter[0] = '\0';
+	if (plan->fence)
+		return 0;
+	if (address_parse(answer, &to) < 0)
+		return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
+				  "\"%.100s\" is neither an address nor bmc", answer);
+	for (uint8_t i = 0; i < plan->node[0].n_addresses; i++)
+		if (strcmp(plan->node[0].address[i].text, answer) == 0)
+			return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
+					  "%s is an address of this machine. The arbiter must be "
+					  "outside both nodes",
+					  answer);
+	percent = echo_measure_reply_rate(&to, FAST_PING_MS);
+	if (percent == 0)
+		return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
+				  "%s does not answer ping. The arbiter must do that always",
+				  answer);
+	plan->arbiter_is_fast = percent >= FAST_REPLY_PERCENT;
+	(void)snprintf(plan->arbiter, sizeof plan->arbiter, "%s", answer);
+	return 0;
+}
+
+/* Returns the address on the gateway's interface, or else the first address. */
+static const struct machine_address *get_advertised_address(const struct setup_state *setup)
+{
+	const struct machine *self = &setup->plan.node[0];
+
+	for (uint8_t i = 0; i < self->n_addresses; i++)
+		if (strcmp(self->address[i].interface, setup->interface) == 0)
+			return &self->address[i];
+	return &self->address[0];
+}
+
+static int prompt_cluster_name(struct setup_state *setup)
+{
+	struct setup_prompt q = {"cluster", "Name of the cluster", NULL, "", parse_cluster_name};
+
+	(void)snprintf(q.default_answer, sizeof q.default_answer, "%.23s-cluster",
+		       setup->plan.node[0].name);
+	return prompt_until_valid(setup->options, &q, &setup->plan, setup->errmsg);
+}
+
+static int prompt_floating_ip(struct setup_state *setup)
+{
+	struct setup_prompt q = {"ip", "Floating IP for clients, or none", NULL, "",
+				 parse_floating_ip};
+
+	if (!setup_get_option(setup->options, "ip") &&
+	    network_find_free_address(get_advertised_address(setup), q.default_answer) < 0)
+		q.default_answer[0] = '\0';
+	return prompt_until_valid(setup->options, &q, &setup->plan, setup->errmsg);
+}
+
+/* Asks for the tiebreaker, which lets one of two nodes continue when they lose contact. */
+static int prompt_arbiter(struct setup_state *setup)
+{
+	const char *bmc = setup_get_option(setup->options, "bmc") ? "bmc" : NULL;
+	struct setup_prompt q = {
+		"arbiter",
+		"Arbiter: an address outside both nodes that always answers ping, or "
+		"bmc to switch nodes off by their BMC",
+		bmc, "", parse_and_test_arbiter};
+	struct sockaddr_storage gateway;
+
+	if (setup->node_count > 2) { /* With more than two nodes, the majority continues. */
+		setup->plan.fence = bmc;
+		return 0;
+	}
+	if (!bmc && !setup_get_option(setup->options, "arbiter") && *setup->gateway &&
+	    address_parse(setup->gateway, &gateway) >= 0 && echo_is_reachable(&gateway))
+		(void)snprintf(q.default_answer, sizeof q.default_answer, "%s", setup->gateway);
+	return prompt_until_valid(setup->options, &q, &setup->plan, setup->errmsg);
+}
+
+static int prompt_cluster_settings(struct setup_state *setup)
+{
+	const char *nodes = setup_get_option(setup->options, "nodes");
+	int r;
+
+	setup->node_count = 2;
+	if (nodes && parse_u64(nodes, 2, NODES_MAX, &setup->node_count) < 0)
+		return set_errmsg(setup->errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
+				  "--nodes: a cluster has 2 to %d nodes", NODES_MAX);
+	r = prompt_cluster_name(setup);
+	if (r >= 0)
+		r = prompt_floating_ip(setup);
+	if (r >= 0)
+		r = prompt_arbiter(setup);
+	if (r >= 0 && setup->plan.fence)
+		r = bmc_prompt_settings(setup->options, &setup->plan.node[0].bmc, setup->errmsg);
+	return r;
+}
+
+/* ---- the other machines ---- */
+
+static int call_joined_node(struct setup_state *setup, uint8_t node, const char *method,
+			    json_t *parameters, json_t **ret)
+{
+	int r = join_call_machine(setup->client[node], method, parameters, ret);
+
+	return r < 0 ? join_format_call_error(setup->client[node], setup->plan.node[node].name, r,
+					      setup->errmsg)
+		     : 0;
+}
+
+static int check_node_name_unique(struct setup_state *setup, const struct machine *machine)
+{
+	const struct cluster_plan *plan = &setup->plan;
+
+	for (uint8_t n = 0; n < plan->n_nodes; n++)
+		if (strcmp(plan->node[n].name, machine->name) == 0)
+			return set_errmsg(
+				setup->errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
+				"there is a node %s already. Give the machine at %s another "
+				"name: hostnamectl set-hostname NAME",
+				machine->name, machine->remote_address);
+	return 0;
+}
+
+static void warn_about_clock_skew(const struct machine *machine)
+{
+	int64_t ahead_us = machine->ahead_us;
+	char text[DURATION_STRLEN];
+
+	if (ahead_us > -CLOCK_LIMIT_US && ahead_us < CLOCK_LIMIT_US)
+		return;
+	format_time_span(text, (uint64_t)(ahead_us < 0 ? -(ahead_us + 1) : ahead_us));
+	log_warning(
+		"the clock of %s is %s %s that of this machine. The cluster works all the same, "
+		"but its events have wrong times. On both: timedatectl set-ntp true",
+		machine->name, text, ahead_us < 0 ? "behind" : "ahead of");
+}
+
+/* Takes ownership of the joiner's connection. If it is rejected, the reason is in setup->errmsg. */
+static int admit_joiner(struct setup_state *setup, struct join_connection *joiner)
+{
+	const struct cluster_plan *plan = &setup->plan;
+	struct machine *machine = &setup->plan.node[plan->n_nodes];
+	json_t *parameters =
+		json_pack("{s:s, s:b}", "cluster", plan->cluster, "fence", plan->fence);
+	int r = join_fetch_machine_info(joiner, parameters, &plan->node[0], machine, setup->errmsg);
+
+	if (r >= 0)
+		r = check_node_name_unique(setup, machine);
+	if (r >= 0) {
+		warn_about_clock_skew(machine);
+		setup->client[setup->plan.n_nodes++] = TAKE_PTR(joiner->client);
+		(void)printf("%s has joined from %s\n", machine->name, machine->remote_address);
+	} else {
+		join_reject_machine(joiner->client, setup->errmsg);
+		joiner->client = varlink_client_free(joiner->client);
+	}
+	return r;
+}
+
+/* A rejected machine only uses up its code; setup continues. */
+static int invite_next_node(struct setup_state *setup)
+{
+	struct join_connection joiner = {0};
+	int r = join_invite_machine(
+		setup->node_count == 2 ? "the other node" : "one of the other nodes",
+		get_advertised_address(setup)->text, SETUP_PORT, &joiner, setup->errmsg);
+
+	if (r >= 0 && admit_joiner(setup, &joiner) < 0)
+		log_err("%s", setup->errmsg);
+	return r;
+}
+
+/* ---- tests ---- */
+
+/* Both sides send at the same time. */
+static int probe_node_links(struct setup_state *setup, uint8_t node,
+			    struct link_probe probe[LINKS_MAX])
+{
+	json_t *links = json_array(), *reply = NULL;
+	uint64_t cookie = 0;
+	int r;
+
+	(void)!getrandom(&cookie, sizeof cookie, 0);
+	cookie >>= 1; /* JSON integers are signed. */
+	for (uint8_t k = 0; k < setup->plan.n_links; k++) {
+		probe[k] = (struct link_probe){0};
+		(void)snprintf(probe[k].local, sizeof probe[k].local, "%s",
+			       plan_get_link_address(&setup->plan, 0, k));
+		(void)snprintf(probe[k].remote, sizeof probe[k].remote, "%s",
+			       plan_get_link_address(&setup->plan, node, k));
+		(void)json_array_append_new(links, json_pack("{s:s, s:s}", "here", probe[k].remote,
+							     "there", probe[k].local));
+	}
+	r = varlink_client_call_more(
+		setup->client[node], SETUP_INTERFACE "Probe",
+		json_pack("{s:I, s:o}", "cookie", (json_int_t)cookie, "links", links));
+	if (r >= 0) {
+		network_probe_links(probe, setup->plan.n_links, cookie);
+		r = varlink_client_next_reply(setup->client[node], CALL_US, &reply);
+	}
+	for (uint8_t k = 0; r >= 0 && k < setup->plan.n_links; k++)
+		probe[k].reachable =
+			probe[k].reachable &&
+			json_is_true(json_array_get(json_object_get(reply, "heard"), k));
+	json_decref(reply);
+	return r < 0 ? join_format_call_error(setup->client[node], setup->plan.node[node].name, r,
+					      setup->errmsg)
+		     : 0;
+}
+
+/* Drops the links on which heartbeats do not pass. Fails if none would remain. */
+static int test_heartbeat_links(struct setup_state *setup, uint8_t node)
+{
+	struct cluster_plan *plan = &setup->plan;
+	struct link_probe probe[LINKS_MAX];
+	int r = probe_node_links(setup, node, probe);
+
+	for (uint8_t k = plan->n_links; r >= 0 && k-- > 0;) {
+		(void)printf("network %s - %s: %s\n", probe[k].local, probe[k].remote,
+			     probe[k].reachable ? "works" : "no heartbeats pass");
+		if (probe[k].reachable)
+			continue;
+		if (plan->n_links == 1)
+			return set_errmsg(
+				setup->errmsg, SETUP_ERRMSG_SIZE, -EHOSTUNREACH,
+				"no heartbeats pass between %s and %s. Let UDP port %d pass "
+				"through the firewalls of both machines, then run this again",
+				probe[k].local, probe[k].remote, SETUP_HEARTBEAT_PORT);
+		plan_drop_link(plan, k);
+	}
+	return r;
+}
+
+/* A BMC is tested from another machine, since that machine will have to fence it. */
+static int run_bmc_step_from_peer(struct setup_state *setup, uint8_t node, bmc_step_fn *step,
+				  const char *method)
+{
+	struct bmc *bmc = &setup->plan.node[node].bmc;
+	json_t *reply = NULL;
+	int r;
+
+	if (node > 0)
+		return step(bmc, setup->errmsg);
+	r = call_joined_node(setup, 1, method, json_pack("{s:o}", "bmc", bmc_to_json(bmc)), &reply);
+	if (r >= 0 && bmc_from_json(json_object_get(reply, "bmc"), bmc) < 0)
+		r = set_errmsg(setup->errmsg, SETUP_ERRMSG_SIZE, -EBADMSG,
+			       "the answer of %s cannot be read", setup->plan.node[1].name);
+	json_decref(reply);
+	return r;
+}
+
+static int test_node_bmc(struct setup_state *setup, uint8_t node)
+{
+	const struct machine *machine = &setup->plan.node[node];
+	int r = run_bmc_step_from_peer(setup, node, bmc_detect_protocol,
+				       SETUP_INTERFACE "DetectBmc");
+
+	if (r >= 0)
+		r = bmc_confirm_certificate(setup->options, &machine->bmc, machine->name,
+					    setup->errmsg);
+	if (r >= 0)
+		r = run_bmc_step_from_peer(setup, node, bmc_test_access, SETUP_INTERFACE "TestBmc");
+	if (r >= 0)
+		(void)printf("BMC of %s: answers (%s)\n", machine->name,
+			     bmc_is_redfish(&machine->bmc) ? "Redfish" : "IPMI");
+	return r;
+}
+
+static int test_links_and_bmcs(struct setup_state *setup)
+{
+	struct cluster_plan *plan = &setup->plan;
+	int r = plan_choose_links(plan);
+
+	if (r < 0)
+		return set_errmsg(
+			setup->errmsg, SETUP_ERRMSG_SIZE, r,
+			"these machines have no network in common that all of them are in");
+	if (plan->skipped[0])
+		(void)printf("%s\n", plan->skipped);
+	for (uint8_t n = 1; n < plan->n_nodes && r >= 0; n++)
+		r = test_heartbeat_links(setup, n);
+	for (uint8_t n = 0; plan->fence && n < plan->n_nodes && r >= 0; n++)
+		r = test_node_bmc(setup, n);
+	return r;
+}
+
+/* ---- files ---- */
+
+static int generate_cluster_key(json_t *files, char errmsg[SETUP_ERRMSG_SIZE])
+{
+	static const char path[] = SETUP_DIRECTORY "/" SETUP_KEY ".setup";
+	_cleanup_free_ char *text = NULL;
+	char error[HB_ERROR_SIZE] = "";
+	size_t n = 0;
+	int r;
+
+	(void)unlink(path); /* Left over from an interrupted run. */
+	r = hb_keys_generate(path, false, error);
+	if (r >= 0)
+		r = file_load(path, 4096, &text, &n, &(mode_t){0});
+	(void)unlink(path);
+	if (r < 0)
+		return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, r, "cannot make a key: %s",
+				  *error ? error : strerror(-r));
+	return json_object_set_new(files, SETUP_KEY, json_string(text));
+}
+
+static int generate_config_file(const struct cluster_plan *plan, json_t *files,
+				char errmsg[SETUP_ERRMSG_SIZE])
+{
+	_cleanup_free_ struct config_report *report = calloc(1, sizeof *report);
+	_cleanup_free_ char *text = plan_format_config(plan);
+	struct config *config = NULL;
+	int r = report && text ? config_load_text(SETUP_CONFIG, text, &config, report) : -ENOMEM;
+
+	(void)config_free(config);
+	if (r < 0 && report)
+		config_report_write(report, SETUP_CONFIG, stderr);
+	if (r < 0)
+		return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, r,
+				  "the configuration of the new cluster has errors: see above");
+	return json_object_set_new(files, SETUP_CONFIG, json_string(text));
+}
+
+/* Every node gets all passwords, because it may have to fence any other node. */
+static void add_bmc_password_files(const struct cluster_plan *plan, json_t *files)
+{
+	char name[32], line[SETUP_ANSWER_SIZE + 1];
+
+	for (uint8_t n = 0; plan->fence && n < plan->n_nodes; n++) {
+		(void)snprintf(name, sizeof name, "bmc%u.secret", n + 1U);
+		(void)snprintf(line, sizeof line, "%s\n", plan->node[n].bmc.password);
+		(void)json_object_set_new(files, name, json_string(line));
+	}
+}
+
+/*
+ * The other machines write first, because they undo their files if the connection closes before
+ * they are told to start.
+ */
+static int write_files_on_all_nodes(struct setup_state *setup)
+{
+	json_t *files = json_object(), *reply = NULL;
+	int r = generate_cluster_key(files, setup->errmsg);
+
+	if (r >= 0)
+		r = generate_config_file(&setup->plan, files, setup->errmsg);
+	add_bmc_password_files(&setup->plan, files);
+	for (uint8_t n = 1; n < setup->plan.n_nodes && r >= 0; n++) {
+		r = call_joined_node(setup, n, SETUP_INTERFACE "Write",
+				     json_pack("{s:O}", "files", files), &reply);
+		json_decref(reply);
+		reply = NULL;
+	}
+	if (r >= 0)
+		r = install_files(files, setup->errmsg);
+	json_decref(files);
+	return r;
+}
+
+/*
+ * The cluster now exists, so a failure is not rolled back but must be repaired on the affected
+ * node.
+ */
+static int start_all_nodes(struct setup_state *setup)
+{
+	int r = 0;
+
+	(void)printf("key and configuration are written on all nodes\n");
+	for (uint8_t n = 1; n < setup->plan.n_nodes; n++) {
+		json_t *reply = NULL;
+
+		if (call_joined_node(setup, n, SETUP_INTERFACE "Start", NULL, &reply) < 0) {
+			r = -EIO;
+			log_err("%s. If " SETUP_DIRECTORY "/" SETUP_CONFIG
+				" is missing there, copy it "
+				"and " SETUP_DIRECTORY "/" SETUP_KEY
+				" from this machine. Then, there: "
+				"systemctl enable --now holdfast",
+				setup->errmsg);
+		}
+		json_decref(reply);
+	}
+	setup->errmsg[0] = '\0';
+	return install_start_service(setup->errmsg) < 0 ? -EIO : r;
+}
+
+/* ---- The command ---- */
+
+static int create_cluster(struct setup_state *setup)
+{
+	int r = machine_inspect_local(true, &setup->plan.node[0], setup->errmsg);
+
+	if (r < 0)
+		return r;
+	setup->plan.n_nodes = 1;
+	machine_find_gateway(setup->gateway, setup->interface);
+	r = prompt_cluster_settings(setup);
+	if (r >= 0)
+		install_firewall_service(setup->options);
+	while (r >= 0 && setup->plan.n_nodes < setup->node_count)
+		r = invite_next_node(setup);
+	if (r >= 0)
+		r = test_links_and_bmcs(setup);
+	if (r >= 0)
+		r = write_files_on_all_nodes(setup);
+	for (uint8_t n = 1; r < 0 && n < setup->plan.n_nodes; n++)
+		join_reject_machine(setup->client[n], setup->errmsg);
+	return r < 0 ? r : start_all_nodes(setup);
+}
+
+int setup_main(const struct setup_options *options)
+{
+	struct setup_state *setup = calloc(1, sizeof *setup);
+	int r;
+
+	if (!setup)
+		return EX_OSERR;
+	setup->options = options;
+	r = create_cluster(setup);
+	if (r < 0 && setup->errmsg[0])
+		log_err("%s", setup->errmsg);
+	for (uint8_t n = 1; n < NODES_MAX; n++)
+		(void)varlink_client_free(setup->client[n]);
+	explicit_bzero(setup, sizeof *setup);
+	free(setup);
+	return r == -EPERM ? EX_NOPERM : r == -ETIMEDOUT ? 124 : r < 0 ? EXIT_FAILURE : EX_OK;
+}

@@ -1,0 +1,142 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Writes the files and starts the service once all machines have agreed. */
+#include "cli/setup/internal.h"
+
+#include "include/proc.h"
+#include "lib/util/file.h"
+#include "lib/util/log.h"
+#include "lib/util/errmsg.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#define PROGRAM_US	 (90 * USEC_PER_SEC)
+#define INSTALL_NAME_MAX 48
+
+/* ---- files ---- */
+
+bool install_is_allowed_file(const char *name)
+{
+	size_t n =
+		strspn(name, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-.");
+
+	return strcmp(name, SETUP_KEY) == 0 || strcmp(name, SETUP_CONFIG) == 0 ||
+	       (*name != '.' && !name[n] && n > strlen(SETUP_SECRET) && n < INSTALL_NAME_MAX &&
+		strcmp(name + n - strlen(SETUP_SECRET), SETUP_SECRET) == 0);
+}
+
+static int install_one_file(const char *name, const char *text, char errmsg[SETUP_ERRMSG_SIZE])
+{
+	char path[64];
+	int r;
+
+	if (!install_is_allowed_file(name) || !text)
+		return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
+				  "the other machine sent an invalid file");
+	(void)snprintf(path, sizeof path, SETUP_DIRECTORY "/%s", name);
+	r = file_replace_with_backup(path, text, strlen(text));
+	/* The configuration holds no passwords, so any user may read it to prepare a change. */
+	if (r >= 0 && chmod(path, strcmp(name, SETUP_CONFIG) == 0 ? 0644 : 0600) < 0)
+		r = -errno;
+	return r < 0 ? set_errmsg(errmsg, SETUP_ERRMSG_SIZE, r, "cannot write %s: %s", path,
+				  strerror(-r))
+		     : 0;
+}
+
+static void restore_previous_file(const char *name)
+{
+	char path[64], previous[80];
+
+	(void)snprintf(path, sizeof path, SETUP_DIRECTORY "/%s", name);
+	(void)snprintf(previous, sizeof previous, "%s.previous", path);
+	if (install_is_allowed_file(name) && rename(previous, path) < 0)
+		(void)unlink(path);
+}
+
+void install_undo_files(const json_t *files)
+{
+	json_t *all = (json_t *)files; /* The iterator does not modify the object. */
+
+	for (void *i = json_object_iter(all); i; i = json_object_iter_next(all, i))
+		restore_previous_file(json_object_iter_key(i));
+}
+
+int install_files(const json_t *files, char errmsg[SETUP_ERRMSG_SIZE])
+{
+	json_t *all = (json_t *)files, *done = json_object();
+	int r = 0;
+
+	if (mkdir(SETUP_DIRECTORY, 0755) < 0 && errno != EEXIST)
+		r = set_errmsg(errmsg, SETUP_ERRMSG_SIZE, -errno,
+			       "cannot make " SETUP_DIRECTORY ": %s", strerror(errno));
+	for (void *i = json_object_iter(all); i && r >= 0; i = json_object_iter_next(all, i)) {
+		const char *name = json_object_iter_key(i);
+		json_t *text = json_object_iter_value(i);
+
+		r = install_one_file(name, json_string_value(text), errmsg);
+		if (r >= 0)
+			(void)json_object_set(done, name, text);
+	}
+	if (r < 0)
+		install_undo_files(done);
+	json_decref(done);
+	return r;
+}
+
+/* ---- System commands ---- */
+
+/* Stores one line of the command's output in `captured`. */
+static int run_system_command(char *const argv[], char captured[SETUP_ERRMSG_SIZE])
+{
+	struct proc_program program = {.name = argv[0], .argv = argv, .timeout_us = PROGRAM_US};
+	struct proc_output output = {.data = captured, .size = SETUP_ERRMSG_SIZE / 2};
+	int r = proc_run_command(&program, &output);
+
+	captured[output.n] = '\0';
+	captured[strcspn(captured, "\n")] = '\0';
+	return r;
+}
+
+#define RUN(said, ...) run_system_command((char *[]){__VA_ARGS__, NULL}, said)
+
+void install_firewall_service(const struct setup_options *options)
+{
+	char captured[SETUP_ERRMSG_SIZE] = "", line[SETUP_ANSWER_SIZE] = "";
+
+	if (RUN(captured, "firewall-cmd", "--state") != 0 ||
+	    RUN(captured, "firewall-cmd", "--quiet", "--query-service=holdfast") == 0)
+		return;
+	if (options->interactive &&
+	    prompt_read_line(
+		    "Let the nodes reach each other through firewalld (service holdfast)? [Y/n]",
+		    false, line) >= 0 &&
+	    (line[0] == 'n' || line[0] == 'N'))
+		return;
+	if (RUN(captured, "firewall-cmd", "--quiet", "--permanent", "--add-service=holdfast") ==
+		    0 &&
+	    RUN(captured, "firewall-cmd", "--quiet", "--reload") == 0)
+		(void)printf("firewalld lets Holdfast pass: service holdfast\n");
+	else
+		log_warning("firewalld does not take the service holdfast: %s. Let UDP port %d and "
+			    "TCP port %d pass",
+			    captured, SETUP_HEARTBEAT_PORT, SETUP_PORT);
+}
+
+int install_start_service(char errmsg[SETUP_ERRMSG_SIZE])
+{
+	char captured[SETUP_ERRMSG_SIZE] = "";
+	int r;
+
+	if (access("/run/systemd/system", F_OK) < 0) {
+		(void)printf("systemd does not run here. Start holdfastd on this machine\n");
+		return 0;
+	}
+	r = RUN(captured, "systemctl", "enable", "--quiet", "--now", "holdfast");
+	if (r == 0)
+		return 0;
+	return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, -EIO,
+			  "holdfastd did not start: %.300s. For the reason: journalctl -u holdfast",
+			  *captured ? captured : "systemctl failed");
+}

@@ -1,0 +1,265 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_CLI_SETUP_INTERNAL_H
+#define HF_CLI_SETUP_INTERNAL_H
+
+/*
+ * Creates a cluster from machines that are not in one. `holdfast setup` on the first machine
+ * prompts the user and makes the decisions. `holdfast join` on each other machine executes its
+ * requests. See docs/design/channel.md, Joining.
+ */
+
+#include "include/ipc/proxy.h"
+#include "include/cluster.h"
+#include "include/varlink.h"
+#include "lib/util/cleanup.h"
+#include "lib/util/time.h"
+
+#include <net/if.h>
+#include <netinet/in.h>
+
+#define SETUP_DIRECTORY "/etc/holdfast"
+#define SETUP_CONFIG	"holdfast.conf"
+#define SETUP_NEXT	"holdfast.conf.next" /* The configuration with one more node. */
+#define SETUP_SECRET	".secret"	     /* Suffix of password files. */
+#define SETUP_KEY	"key"
+/* TCP. This is the proxy's port, which firewalls must allow anyway. */
+#define SETUP_PORT 7411
+/* TCP. Used instead where a running cluster occupies SETUP_PORT. */
+#define SETUP_PORT_RUNNING   7413
+#define SETUP_HEARTBEAT_PORT 7410 /* UDP */
+#define SETUP_CODE_US	     (600 * USEC_PER_SEC)
+#define SETUP_ERRMSG_SIZE    640 /* Size of an error message buffer. */
+#define SETUP_ANSWER_SIZE    256
+
+/* ---- The join code that the user types; pure functions ---- */
+
+/* A code has 60 bits and is written like "k7qm-x2vd-9ahr". */
+#define CODE_SIZE 15
+void join_code_format(uint64_t random, char ret[CODE_SIZE]);
+/*
+ * Normalizes a typed code, accepting capital letters, missing dashes and l for 1. Returns 0 or
+ * -EINVAL.
+ */
+_must_check_ int join_code_parse(const char *text, char ret[CODE_SIZE]);
+/*
+ * Derives the key. This is deliberately slow, so that an attacker cannot try all codes while one is
+ * valid.
+ */
+void join_code_derive_key(const char code[CODE_SIZE], uint8_t ret[PROXY_SECRET_BYTES]);
+
+/* ---- prompt.c ---- */
+
+struct setup_options {
+	char *const *argv; /* NULL-terminated list of "name=value". */
+	bool interactive;  /* Prompts can be answered on standard input. */
+};
+/* Returns NULL if the option was not given. */
+const char *setup_get_option(const struct setup_options *options, const char *name);
+
+struct cluster_plan;
+struct setup_prompt {
+	const char *option, *text;
+	const char *preset; /* Answer to use if the option is absent; NULL to prompt. */
+	char default_answer[SETUP_ANSWER_SIZE];
+	/* Validates and stores the answer. Returns -EINVAL with a message if it is invalid. */
+	int (*parse)(struct cluster_plan *plan, const char *answer, char why[SETUP_ERRMSG_SIZE]);
+};
+/*
+ * Takes the answer from the option, the user or the default, and prompts again while it is invalid.
+ * Returns 0, or -errno with a message in `errmsg`.
+ */
+_must_check_ int prompt_until_valid(const struct setup_options *options,
+				    const struct setup_prompt *prompt, struct cluster_plan *plan,
+				    char errmsg[SETUP_ERRMSG_SIZE]);
+/*
+ * Reads a line from the terminal, without echo if `hidden` is set. Returns -ENODATA at end of
+ * input.
+ */
+_must_check_ int prompt_read_line(const char *text, bool hidden, char ret[SETUP_ANSWER_SIZE]);
+
+/* ---- Description of a machine ---- */
+
+#define ADDRESSES_MAX 16
+struct machine_address {
+	char text[INET6_ADDRSTRLEN];
+	uint8_t prefix;
+	char interface[IF_NAMESIZE];
+	/* Bit i is set if address i uses the same device, like a bond and its VLAN. */
+	uint16_t shares;
+};
+
+struct bmc {
+	char ip[64]; /* Empty if there is no BMC. */
+	char username[64], password[SETUP_ANSWER_SIZE];
+	char flags[32];	  /* Workarounds that the BMC needs. */
+	char protocol[8]; /* "redfish", "ipmi", or "" until it is detected */
+	/*
+	 * Redfish only; empty if unset. The fingerprint is set only if bmc_detect_protocol()
+	 * fetched the pin.
+	 */
+	char system[256], pin[64], fingerprint[100];
+};
+
+struct machine {
+	char name[NAME_SIZE];
+	uint8_t n_addresses;
+	struct machine_address address[ADDRESSES_MAX];
+	struct bmc bmc;
+	/* For a joined machine: its own end of the connection, and the end on the first machine. */
+	char remote_address[INET6_ADDRSTRLEN], local_address[INET6_ADDRSTRLEN];
+	int64_t ahead_us;	 /* How far its clock is ahead of ours. */
+	uint8_t link[LINKS_MAX]; /* Index of its address on each link. */
+};
+
+/*
+ * Describes the local machine. With `require_unconfigured`, it must not be in a cluster. Returns 0,
+ * or -errno with a message.
+ */
+_must_check_ int machine_inspect_local(bool require_unconfigured, struct machine *ret,
+				       char errmsg[SETUP_ERRMSG_SIZE]);
+/* Finds the default gateway and its interface. Both are empty if there is none. */
+void machine_find_gateway(char ret[INET6_ADDRSTRLEN], char ret_interface[IF_NAMESIZE]);
+bool machine_has_address(const struct machine *machine, const char *address);
+json_t *machine_to_json(const struct machine *machine);
+_must_check_ int machine_from_json(const json_t *json, struct machine *ret);
+
+/* ---- The BMC, which can power off a machine ---- */
+
+/* Reads the BMC's settings from options or prompts. Returns 0, or -errno with a message. */
+_must_check_ int bmc_prompt_settings(const struct setup_options *options, struct bmc *ret,
+				     char errmsg[SETUP_ERRMSG_SIZE]);
+/*
+ * Detects the protocol unless it was given: Redfish if the BMC offers it, otherwise IPMI. Also
+ * fetches the pin of a Redfish BMC unless it was given. Sends no credentials. Returns 0, or -EIO
+ * with a message.
+ */
+_must_check_ int bmc_detect_protocol(struct bmc *bmc, char errmsg[SETUP_ERRMSG_SIZE]);
+/*
+ * Shows a certificate that bmc_detect_protocol() has fetched, and asks whether to trust it. Returns
+ * -ECANCELED if the user declines.
+ */
+_must_check_ int bmc_confirm_certificate(const struct setup_options *options, const struct bmc *bmc,
+					 const char *node, char errmsg[SETUP_ERRMSG_SIZE]);
+/*
+ * Tests that the BMC can be used from this machine, and determines the workarounds that it needs.
+ */
+_must_check_ int bmc_test_access(struct bmc *bmc, char errmsg[SETUP_ERRMSG_SIZE]);
+/* bmc_detect_protocol() or bmc_test_access() */
+typedef int bmc_step_fn(struct bmc *bmc, char why[SETUP_ERRMSG_SIZE]);
+bool bmc_is_redfish(const struct bmc *bmc);
+const char *bmc_fence_agent_name(const struct bmc *bmc);
+json_t *bmc_to_json(const struct bmc *bmc);
+_must_check_ int bmc_from_json(const json_t *json, struct bmc *ret);
+
+/* ---- network.c: floating IPs ---- */
+
+/*
+ * Finds an unused address in the same network and formats it with its prefix. Returns 0 or -ENOENT.
+ */
+_must_check_ int network_find_free_address(const struct machine_address *local,
+					   char ret[SETUP_ANSWER_SIZE]);
+/*
+ * Checks an address such as "10.0.0.100/24"; the prefix is optional. Returns -EINVAL if it is
+ * malformed or in use.
+ */
+_must_check_ int network_check_address_free(const char *address, char errmsg[SETUP_ERRMSG_SIZE]);
+
+/* ---- The planned cluster; pure functions ---- */
+
+struct cluster_plan {
+	char cluster[NAME_SIZE];
+	char address[SETUP_ANSWER_SIZE]; /* the floating IP; "": none */
+	char arbiter[INET6_ADDRSTRLEN];	 /* "": none */
+	bool arbiter_is_fast; /* The arbiter replies fast enough for a short detection time. */
+	bool fence;	      /* Nodes are fenced through their BMCs. */
+	uint8_t n_nodes, n_links;
+	char skipped
+		/* Reason why a common network is not used as a link; empty if all are used. */
+		[SETUP_ANSWER_SIZE];
+	struct machine node[NODES_MAX]; /* the first one is this machine */
+};
+/*
+ * Chooses as links the networks that all nodes share, each on a separate interface. Returns -ENOENT
+ * if there is none.
+ */
+_must_check_ int plan_choose_links(struct cluster_plan *plan);
+void plan_drop_link(struct cluster_plan *plan, uint8_t link);
+const char *plan_get_link_address(const struct cluster_plan *plan, uint8_t node, uint8_t link);
+bool plan_is_same_network(const struct machine_address *a, const struct machine_address *b);
+/* The detection time for floating IPs if the arbiter is fast enough. */
+/* With this value, a two-node cluster recovers within 430 ms (A9). */
+#define PLAN_FAST_DETECTION "240ms"
+/* Returns the text of holdfast.conf, which the caller frees, or NULL if out of memory. */
+char *plan_format_config(const struct cluster_plan *plan);
+
+/* ---- Testing the heartbeat links before the cluster exists ---- */
+
+struct link_probe {
+	char local[INET6_ADDRSTRLEN], remote[INET6_ADDRSTRLEN];
+	bool reachable;
+};
+#define PROBE_US (5 * USEC_PER_SEC)
+/* Sends and receives probes on all links at once. The other machine must do the same. */
+void network_probe_links(struct link_probe *probe, uint8_t n, uint64_t cookie);
+
+/* ---- TLS in an unprivileged process ---- */
+
+/*
+ * tunnel_spawn() starts the tunnel process and returns our end of its socket, or -errno. The first
+ * line is "ok" or "error ID MESSAGE", followed by the peer's data. `tcp` is an accepted connection
+ * that is not yet authenticated, or -1 to connect to `to`.
+ */
+int tunnel_main(void);
+_must_check_ int tunnel_spawn(int tcp, const struct sockaddr_storage *to,
+			      const uint8_t key[PROXY_SECRET_BYTES], pid_t *ret_pid);
+
+/* ---- Accepting joining machines and calling them ---- */
+
+struct join_connection {
+	struct varlink_client *client;
+	char remote_address[INET6_ADDRSTRLEN], local_address[INET6_ADDRSTRLEN];
+};
+
+/* Prints the join command to be run on `target`, and waits for that machine. */
+_must_check_ int join_invite_machine(const char *target, const char *address, uint16_t port,
+				     struct join_connection *ret, char errmsg[SETUP_ERRMSG_SIZE]);
+_must_check_ int join_call_machine(struct varlink_client *client, const char *method,
+				   json_t *parameters, json_t **ret);
+/* Formats the result `r` of a failed call to machine `name` into `errmsg`, and returns `r`. */
+int join_format_call_error(const struct varlink_client *client, const char *name, int r,
+			   char errmsg[SETUP_ERRMSG_SIZE]);
+void join_reject_machine(struct varlink_client *client, const char *errmsg);
+/*
+ * Has a joining machine describe itself, and runs the checks that apply to every joiner. Takes
+ * ownership of `parameters`, which are passed to Describe.
+ */
+_must_check_ int join_fetch_machine_info(const struct join_connection *joiner, json_t *parameters,
+					 const struct machine *self, struct machine *ret,
+					 char errmsg[SETUP_ERRMSG_SIZE]);
+
+/* ---- install.c ---- */
+
+/*
+ * Returns true for the file names that another machine may write here: the key, the configuration
+ * and passwords.
+ */
+bool install_is_allowed_file(const char *name);
+/*
+ * Writes the files to /etc/holdfast, either all or none. Previous versions are kept next to them.
+ */
+_must_check_ int install_files(const json_t *files, char errmsg[SETUP_ERRMSG_SIZE]);
+void install_undo_files(const json_t *files);
+/* Enables the firewalld service for Holdfast if firewalld is running. */
+void install_firewall_service(const struct setup_options *options);
+/* Enables and starts holdfastd. Returns 0, or -errno with a message. */
+_must_check_ int install_start_service(char errmsg[SETUP_ERRMSG_SIZE]);
+
+/* ---- The commands; each returns the exit code ---- */
+
+#define SETUP_INTERFACE "io.holdfast.Join."
+int setup_main(const struct setup_options *options);
+int join_main(const struct setup_options *options);
+int node_replace_main(const struct setup_options *options);
+int node_add_main(const struct setup_options *options);
+
+#endif

@@ -1,0 +1,198 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#include "cli/setup/internal.h"
+
+#include <arpa/inet.h>
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+/* ---- links ---- */
+
+bool plan_is_same_network(const struct machine_address *a, const struct machine_address *b)
+{
+	int family = strchr(a->text, ':') ? AF_INET6 : AF_INET;
+	uint8_t x[16], y[16];
+	unsigned int full_bytes = a->prefix / 8, rest = a->prefix % 8;
+
+	if (inet_pton(family, a->text, x) != 1 || inet_pton(family, b->text, y) != 1 ||
+	    memcmp(x, y, full_bytes) != 0)
+		return false;
+	return rest == 0 || (x[full_bytes] ^ y[full_bytes]) >> (8 - rest) == 0;
+}
+
+/*
+ * An identical address on both machines is skipped, because it belongs to a host-local network for
+ * containers or virtual machines.
+ */
+static int find_address_on_network(const struct machine *machine,
+				   const struct machine_address *first)
+{
+	bool joined_here = strcmp(first->text, machine->local_address) == 0;
+
+	for (uint8_t i = 0; i < machine->n_addresses; i++) {
+		const struct machine_address *a = &machine->address[i];
+
+		if (joined_here
+			    ? strcmp(a->text, machine->remote_address) == 0
+			    : strcmp(a->text, first->text) != 0 && plan_is_same_network(first, a))
+			return i;
+	}
+	return -ENOENT;
+}
+
+/* Two addresses of one interface fail together. */
+static bool has_link_on_interface(const struct cluster_plan *plan, const struct machine *machine,
+				  int address)
+{
+	for (uint8_t k = 0; k < plan->n_links; k++)
+		if (strcmp(machine->address[machine->link[k]].interface,
+			   machine->address[address].interface) == 0)
+			return true;
+	return false;
+}
+
+/*
+ * Two interfaces on one device also fail together. This is not obvious, so it is reported to the
+ * administrator.
+ */
+static bool shares_device_with_link(struct cluster_plan *plan, const struct machine *machine,
+				    int address)
+{
+	const struct machine_address *candidate = &machine->address[address];
+
+	for (uint8_t k = 0; k < plan->n_links; k++) {
+		if (!(candidate->shares & 1U << machine->link[k]))
+			continue;
+		(void)snprintf(plan->skipped, sizeof plan->skipped,
+			       "%s of %s is not used for heartbeats: it depends on the same device "
+			       "as %s, so both would fail together",
+			       candidate->interface, machine->name,
+			       machine->address[machine->link[k]].interface);
+		return true;
+	}
+	return false;
+}
+
+static void try_add_link(struct cluster_plan *plan, uint8_t address)
+{
+	int found[NODES_MAX] = {address};
+
+	for (uint8_t n = 0; n < plan->n_nodes; n++) {
+		if (n > 0)
+			found[n] = find_address_on_network(&plan->node[n],
+							   &plan->node[0].address[address]);
+		if (found[n] < 0 || has_link_on_interface(plan, &plan->node[n], found[n]))
+			return;
+	}
+	for (uint8_t n = 0; n < plan->n_nodes; n++)
+		if (shares_device_with_link(plan, &plan->node[n], found[n]))
+			return;
+	for (uint8_t n = 0; n < plan->n_nodes; n++)
+		plan->node[n].link[plan->n_links] = (uint8_t)found[n];
+	plan->n_links++;
+}
+
+int plan_choose_links(struct cluster_plan *plan)
+{
+	const struct machine *first = &plan->node[0];
+
+	plan->n_links = 0;
+	plan->skipped[0] = '\0';
+	/* Start with the address through which the others joined, since it is known to work. */
+	for (int pass = 0; pass < 2; pass++)
+		for (uint8_t i = 0; i < first->n_addresses && plan->n_links < LINKS_MAX; i++)
+			if (pass ||
+			    strcmp(first->address[i].text, plan->node[1].local_address) == 0)
+				try_add_link(plan, i);
+	return plan->n_links ? 0 : -ENOENT;
+}
+
+void plan_drop_link(struct cluster_plan *plan, uint8_t link)
+{
+	plan->n_links--;
+	for (uint8_t n = 0; n < plan->n_nodes; n++)
+		memmove(&plan->node[n].link[link], &plan->node[n].link[link + 1],
+			plan->n_links - link);
+}
+
+const char *plan_get_link_address(const struct cluster_plan *plan, uint8_t node, uint8_t link)
+{
+	return plan->node[node].address[plan->node[node].link[link]].text;
+}
+
+/* ---- the file ---- */
+
+static void print_fence_devices(const struct cluster_plan *plan, FILE *out)
+{
+	(void)fputs("fencing = {\n"
+		    "\tpriority_delay = \"5s\";\n"
+		    "\tdevices = (\n",
+		    out);
+	for (uint8_t n = 0; n < plan->n_nodes; n++) {
+		const struct bmc *bmc = &plan->node[n].bmc;
+
+		(void)fprintf(out,
+			      "\t\t{ name = \"bmc%u\"; agent = \"%s\";\n"
+			      "\t\t  parameters = { ip = \"%s\"; username = \"%s\";",
+			      n + 1U, bmc_fence_agent_name(bmc), bmc->ip, bmc->username);
+		if (*bmc->flags)
+			(void)fprintf(out, " workaround_flags = \"%s\";", bmc->flags);
+		if (*bmc->system)
+			(void)fprintf(out, "\n\t\t    systems_uri = \"%s\";", bmc->system);
+		if (*bmc->pin)
+			(void)fprintf(out, "\n\t\t    ssl_pin = \"%s\";", bmc->pin);
+		(void)fprintf(out,
+			      " };\n\t\t  secrets = { password = \"" SETUP_DIRECTORY
+			      "/bmc%u.secret\"; }; }%s\n",
+			      n + 1U, n + 1 < plan->n_nodes ? "," : "");
+	}
+	(void)fputs("\t);\n};\n", out);
+}
+
+static void print_node_entries(const struct cluster_plan *plan, FILE *out)
+{
+	(void)fputs("nodes = (\n", out);
+	for (uint8_t n = 0; n < plan->n_nodes; n++) {
+		(void)fprintf(out, "\t{ name = \"%s\"; links = [", plan->node[n].name);
+		for (uint8_t k = 0; k < plan->n_links; k++)
+			(void)fprintf(out, "%s \"%s\"", k ? "," : "",
+				      plan_get_link_address(plan, n, k));
+		(void)fputs(" ];", out);
+		if (plan->fence)
+			(void)fprintf(out, " fence = ( { devices = \"bmc%u\"; } );", n + 1U);
+		(void)fprintf(out, " }%s\n", n + 1 < plan->n_nodes ? "," : "");
+	}
+	(void)fputs(");\n", out);
+}
+
+char *plan_format_config(const struct cluster_plan *plan)
+{
+	char *text = NULL;
+	size_t n = 0;
+	FILE *out = open_memstream(&text, &n);
+
+	if (!out)
+		return NULL;
+	(void)fprintf(
+		out,
+		"# Written by holdfast setup. All keys: holdfast.conf(5). To change it, edit a "
+		"copy and run\n# holdfast config apply COPY\n"
+		"cluster = { name = \"%s\";",
+		plan->cluster);
+	if (*plan->arbiter)
+		(void)fprintf(out, " arbiter = \"%s\";%s", plan->arbiter,
+			      plan->arbiter_is_fast ? " detection_time = \"" PLAN_FAST_DETECTION
+						      "\";"
+						    : "");
+	(void)fputs(plan->fence ? " takeover = \"fence\"; };\n" : " };\n", out);
+	if (plan->fence)
+		print_fence_devices(plan, out);
+	print_node_entries(plan, out);
+	if (*plan->address)
+		(void)fprintf(out,
+			      "groups = (\n\t{ name = \"main\"; resources = (\n"
+			      "\t\t{ type = \"fip\"; name = \"main-ip\"; address = \"%s\"; }\n"
+			      "\t); }\n);\n",
+			      plan->address);
+	return fclose(out) == 0 ? text : NULL;
+}

@@ -1,0 +1,612 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Runs the cores of all nodes on one virtual clock. */
+#include "cli/simulate/simulate.h"
+#include "cli/tool/tools.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <sys/queue.h>
+
+/* Heartbeat intervals before time 0, so that all nodes reach each other. */
+#define WARMUP_HEARTBEATS 6
+/*
+ * The arbiter is silent for the first of these; otherwise two nodes would split before their first
+ * contact.
+ */
+#define CONNECT_HEARTBEATS 3
+#define QUIET_ROUNDS	   20 /* The simulation ends after this many timeouts without an event. */
+
+/* An event that will be delivered to a core. */
+struct scheduled_event {
+	TAILQ_ENTRY(scheduled_event) link;
+	uint64_t at;
+	struct core_event event;
+	uint8_t node; /* The target node or, for a heartbeat, its sender. */
+	/* For a fence action, the node that is then off; NODE_NONE for a power-on. */
+	uint8_t target;
+	uint64_t round; /* Generation of the monitor command; results of older ones are ignored. */
+	bool states;	/* For a quorum disk round: also deliver the other nodes' stored states. */
+	struct heartbeat vector;
+	struct heartbeat_records *rows; /* Storage for the heartbeat's records, or NULL. */
+};
+
+struct sim_node {
+	struct core *core; /* NULL: down */
+	uint64_t round[MONITORS_MAX];
+};
+
+struct simulator {
+	const struct config *config;
+	const struct simulate_scenario *scenario;
+	struct simulate_result *result;
+	ha_time now, zero;
+	ha_time connected_at; /* Time by which all running nodes reach each other. */
+	bool faults_active;   /* time 0 has passed */
+	node_mask arbiter_lost;
+	uint64_t last_event_us;
+	TAILQ_HEAD(entries, scheduled_event) entries; /* Sorted by time, then by insertion order. */
+	size_t lines_capacity;
+	struct core_actions *actions;
+	struct durable_state *durable;
+	struct sim_node nodes[NODES_MAX];
+	struct { /* The quorum disk, which always works and is reachable from every node. */
+		struct qdisk_heartbeat beats[NODES_MAX];
+		struct qdisk_poison_pill orders[NODES_MAX];
+		struct durable_state *states[NODES_MAX]; /* NULL: none was written */
+	} disk;
+};
+
+static struct scheduled_event *schedule_event(struct simulator *w, uint8_t node,
+					      const struct core_event *event, uint64_t delay_us)
+{
+	struct scheduled_event *e = check_alloc(calloc(1, sizeof *e)),
+			       *before = TAILQ_LAST(&w->entries, entries);
+
+	e->node = node;
+	e->event = *event;
+	e->at = w->now.us + delay_us;
+	while (before && before->at > e->at)
+		before = TAILQ_PREV(before, entries, link);
+	if (before)
+		TAILQ_INSERT_AFTER(&w->entries, before, e, link);
+	else
+		TAILQ_INSERT_HEAD(&w->entries, e, link);
+	return e;
+}
+
+static void free_scheduled_event(struct scheduled_event *e)
+{
+	free(e->rows);
+	free(e);
+}
+
+/* ---- Heartbeats ---- */
+
+static const void *copy_records(void *to, const void *rows, size_t bytes)
+{
+	return bytes ? memcpy(to, rows, bytes) : to;
+}
+
+static void send_heartbeat(struct simulator *w, uint8_t from)
+{
+	static const struct core_event event = {.type = CORE_EVENT_HEARTBEAT};
+	const struct heartbeat *v = core_build_heartbeat(w->nodes[from].core, w->now);
+	struct scheduled_event *e = schedule_event(w, from, &event, w->scenario->times.network_us);
+
+	e->vector = *v;
+	e->rows = check_alloc(malloc(sizeof *e->rows));
+#define COPY(name, n) e->vector.name = copy_records(e->rows->name, v->name, v->n * sizeof *v->name)
+	COPY(desired_groups, n_groups);
+	COPY(observed_groups, n_groups);
+	COPY(observed_resources, n_resources);
+	COPY(desired_nodes, n_nodes);
+	COPY(desired_monitors, n_monitors);
+	COPY(observed_monitors, n_monitors);
+	COPY(fences, n_fences);
+#undef COPY
+}
+
+static bool can_receive_from(const struct simulator *w, uint8_t node, uint8_t from)
+{
+	return w->nodes[node].core && node != from &&
+	       !(w->faults_active && node_mask_has(w->scenario->cut[node], from));
+}
+
+/* ---- Simulated drivers ---- */
+
+/*
+ * The arbiter replies to the nodes that reach it in the real cluster, unless the scenario isolates
+ * them.
+ */
+static void simulate_arbiter_ping(struct simulator *w, uint8_t node, uint32_t operation)
+{
+	const struct core_event event = {.type = CORE_EVENT_ARBITER,
+					 .arbiter = {.asked = w->now, .operation = operation}};
+
+	if (config_pings_arbiter(w->config) && ha_time_reached(w->connected_at, w->now) &&
+	    !node_mask_has(w->arbiter_lost, node) &&
+	    !(w->faults_active && node_mask_has(w->scenario->cut_off, node)))
+		(void)schedule_event(w, node, &event, w->scenario->times.network_us);
+}
+
+static bool is_group_running_on(const struct simulator *w, uint8_t node, uint16_t group)
+{
+	struct core_group_info info;
+
+	if (!w->nodes[node].core)
+		return false;
+	core_get_group_info(w->nodes[node].core, group, w->now, &info);
+	return info.state == GROUP_ONLINE && info.current == node;
+}
+
+/* A node that is not isolated replies for the addresses of the groups that it runs. */
+static void simulate_address_probe(struct simulator *w, uint8_t node, const struct core_action *a)
+{
+	struct core_event event = {
+		.type = CORE_EVENT_ADDRESS_PROBED,
+		.asked = {a->address_probe.operation, ADDRESS_PROBE_NO_REPLY, NULL}};
+	node_mask isolated = w->faults_active ? w->scenario->cut_off : 0;
+
+	for (uint8_t n = 0; !a->address_probe.listen && n < w->config->n_nodes; n++)
+		if (n != node && !node_mask_has(isolated, n) && !node_mask_has(isolated, node) &&
+		    is_group_running_on(w, n, a->address_probe.group))
+			event.asked.result = ADDRESS_PROBE_REPLIED;
+	(void)schedule_event(w, node, &event, a->address_probe.wait_us);
+}
+
+static void simulate_qdisk_write(struct simulator *w, uint8_t node, const struct core_action *a)
+{
+	const struct core_event done = {.type = CORE_EVENT_DISK,
+					.disk = {.round = a->disk.round, .slots = w->disk.beats}};
+	struct durable_state **state = &w->disk.states[node];
+
+	if (a->disk.state) {
+		*state = *state ? *state : check_alloc(malloc(sizeof **state));
+		core_get_durable_state(w->nodes[node].core, *state);
+	}
+	if (a->disk.command_to < NODES_MAX)
+		w->disk.orders[a->disk.command_to] = a->disk.command;
+	if (a->disk.write)
+		w->disk.beats[node] = a->disk.beat;
+	schedule_event(w, node, &done, w->scenario->times.disk_us)->states = a->disk.read_records;
+}
+
+static bool is_monitor_failing(const struct simulator *w, uint8_t node, uint16_t monitor)
+{
+	const struct simulate_scenario *q = w->scenario;
+
+	for (uint8_t i = 0; w->faults_active && i < q->n_fails; i++)
+		if (q->fail[i].monitor == monitor && q->fail[i].node == node)
+			return true;
+	return false;
+}
+
+/* A started monitor reports its result after the time that the real one would need. */
+static void schedule_monitor_result(struct simulator *w, uint8_t node, uint16_t monitor)
+{
+	const struct monitor_config *m = &w->config->monitors[monitor];
+	const struct core_event event = {.type = CORE_EVENT_MONITOR, .monitor.monitor = monitor};
+	uint64_t failing = m->first_wait_us + m->retries * m->interval_us;
+
+	if (!is_monitor_failing(w, node, monitor))
+		failing = 0;
+	schedule_event(w, node, &event, failing)->round = w->nodes[node].round[monitor];
+}
+
+static uint64_t get_resource_op_time_us(const struct simulator *w, uint16_t resource)
+{
+	return w->config->resources[resource].fip ? w->scenario->times.address_us
+						  : w->scenario->times.program_us;
+}
+
+static void record_event(struct simulator *w, const struct event *event)
+{
+	struct simulate_result *a = w->result;
+
+	w->last_event_us = w->now.us;
+	if (!w->faults_active)
+		return;
+	if (a->n == w->lines_capacity) {
+		w->lines_capacity = w->lines_capacity ? 2 * w->lines_capacity : 128;
+		a->lines = check_alloc(reallocarray(a->lines, w->lines_capacity, sizeof *a->lines));
+	}
+	a->lines[a->n++] = (struct simulate_line){ha_time_since(w->now, w->zero), *event};
+}
+
+static void power_off_node(struct simulator *w, uint8_t node)
+{
+	w->nodes[node].core = core_free(w->nodes[node].core);
+}
+
+static void simulate_state_write(struct simulator *w, uint8_t node)
+{
+	struct core_event done = {.type = CORE_EVENT_PERSISTED};
+
+	core_get_durable_state(w->nodes[node].core, w->durable);
+	done.persisted.generation = w->durable->generation;
+	(void)schedule_event(w, node, &done, w->scenario->times.disk_us);
+}
+
+/*
+ * Returns false if the action powers off the node, in which case its remaining actions are dropped.
+ */
+static bool execute_core_action(struct simulator *w, uint8_t node, const struct core_action *a)
+{
+	const struct simulate_times *times = &w->scenario->times;
+	struct core_event done;
+
+	switch (a->type) {
+	case CORE_ACTION_SEND:
+		send_heartbeat(w, node);
+		simulate_arbiter_ping(w, node, 0);
+		break;
+	case CORE_ACTION_PING:
+		simulate_arbiter_ping(w, node, a->ping.operation);
+		break;
+	case CORE_ACTION_PERSIST:
+		simulate_state_write(w, node);
+		break;
+	case CORE_ACTION_RESOURCE_START:
+	case CORE_ACTION_RESOURCE_STOP:
+		done = (struct core_event){
+			.type = CORE_EVENT_RESOURCE_DONE,
+			.resource_done = {a->resource.operation, RESOURCE_RESULT_OK, NULL}};
+		(void)schedule_event(w, node, &done,
+				     get_resource_op_time_us(w, a->resource.resource));
+		break;
+	case CORE_ACTION_EVENT:
+		record_event(w, &a->event);
+		break;
+	case CORE_ACTION_SCRIPT:
+		done = (struct core_event){.type = CORE_EVENT_SCRIPT_DONE,
+					   .script_done = {a->script.operation, true, NULL}};
+		(void)schedule_event(w, node, &done, times->program_us);
+		break;
+	case CORE_ACTION_MONITOR:
+		w->nodes[node].round[a->monitor.monitor]++;
+		if (a->monitor.run)
+			schedule_monitor_result(w, node, a->monitor.monitor);
+		break;
+	case CORE_ACTION_POWER:
+		if (a->power.action == FINAL_SHUTDOWN || a->power.action == FINAL_REBOOT ||
+		    a->power.action == FINAL_PANIC)
+			return false;
+		break;
+	/* Every device works. A node that is powered on again does not rejoin. */
+	case CORE_ACTION_FENCE:
+		if (a->fence.command == FENCE_COMMAND_ON_IF_OFF)
+			break;
+		done = (struct core_event){
+			.type = CORE_EVENT_FENCE_DONE,
+			.fence_done = {a->fence.operation, RESOURCE_RESULT_OK, NULL}};
+		schedule_event(w, node, &done, times->fence_us)->target =
+			a->fence.command == FENCE_COMMAND_OFF ? a->fence.target
+							      : (uint8_t)NODE_NONE;
+		break;
+	case CORE_ACTION_PROBE_ADDRESS:
+		simulate_address_probe(w, node, a);
+		break;
+	case CORE_ACTION_DISK:
+		simulate_qdisk_write(w, node, a);
+		break;
+	case CORE_ACTION_RESOURCE_KILL: /* Nothing hangs in the simulation. */
+	case CORE_ACTION_FENCE_CANCEL:
+	case CORE_ACTION_LEASE:
+	case CORE_ACTION_DELEGATE:
+	case CORE_ACTION_REPLY:
+	case CORE_ACTION_LEFT:
+	case CORE_ACTION_RATIO:
+	case CORE_ACTION_CONFIG:
+	case CORE_ACTION_VOLUME:
+	case CORE_ACTION_SITE:
+	case CORE_ACTION_PROBE:
+	case CORE_ACTION_TYPE_COUNT_:
+	default:
+		break;
+	}
+	return true;
+}
+
+static void feed_event_to_core(struct simulator *w, uint8_t node, const struct core_event *event)
+{
+	if (!w->nodes[node].core)
+		return;
+	core_step(w->nodes[node].core, event, w->now, w->actions);
+	for (size_t i = 0; i < w->actions->n; i++) {
+		if (execute_core_action(w, node, &w->actions->action[i]))
+			continue;
+		power_off_node(w, node);
+		return;
+	}
+}
+
+static void deliver_monitor_result(struct simulator *w, struct scheduled_event *e)
+{
+	uint16_t monitor = e->event.monitor.monitor;
+	const struct monitor_config *m = &w->config->monitors[monitor];
+	const uint64_t *round = &w->nodes[e->node].round[monitor];
+	bool bad = is_monitor_failing(w, e->node, monitor);
+
+	if (e->round != *round)
+		return;
+	e->event.monitor.status = bad ? MONITOR_ERROR : MONITOR_NORMAL;
+	e->event.monitor.text = bad ? "as asked for" : NULL;
+	feed_event_to_core(w, e->node, &e->event);
+	if (bad && w->nodes[e->node].core && e->round == *round) /* The monitor keeps failing. */
+		schedule_event(w, e->node, &e->event, (m->retries + 1) * m->interval_us)->round =
+			*round;
+}
+
+static void deliver_heartbeat(struct simulator *w, struct scheduled_event *e)
+{
+	e->event.heartbeat.heartbeat = &e->vector;
+	for (uint8_t n = 0; n < w->config->n_nodes; n++)
+		for (uint8_t k = 0; k < w->config->n_links && can_receive_from(w, n, e->node);
+		     k++) {
+			e->event.heartbeat.link = k;
+			feed_event_to_core(w, n, &e->event);
+		}
+}
+
+static void deliver_qdisk_read(struct simulator *w, struct scheduled_event *e)
+{
+	struct core_event rows = {.type = CORE_EVENT_DISK_RECORDS};
+
+	for (uint8_t n = 0; n < w->config->n_nodes && e->states; n++) {
+		rows.disk_records.state = w->disk.states[n];
+		if (n != e->node && w->disk.states[n])
+			feed_event_to_core(w, e->node, &rows);
+	}
+	e->event.disk.poison_pill = w->disk.orders[e->node];
+	feed_event_to_core(w, e->node, &e->event);
+}
+
+static void dispatch_scheduled_event(struct simulator *w, struct scheduled_event *e)
+{
+	if (e->event.type == CORE_EVENT_HEARTBEAT) {
+		deliver_heartbeat(w, e);
+	} else if (e->event.type == CORE_EVENT_MONITOR) {
+		deliver_monitor_result(w, e);
+	} else if (e->event.type == CORE_EVENT_DISK) {
+		deliver_qdisk_read(w, e);
+	} else {
+		/* The fence action takes effect only if its executor is still running. */
+		if (e->event.type == CORE_EVENT_FENCE_DONE && w->nodes[e->node].core &&
+		    e->target != NODE_NONE)
+			power_off_node(w, e->target);
+		feed_event_to_core(w, e->node, &e->event);
+	}
+}
+
+/* ---- time ---- */
+
+static uint8_t find_next_core_deadline(const struct simulator *w, ha_time *ret_at)
+{
+	uint8_t best = NODE_NONE;
+
+	*ret_at = HA_TIME_NEVER;
+	for (uint8_t n = 0; n < w->config->n_nodes; n++) {
+		ha_time at;
+
+		if (!w->nodes[n].core)
+			continue;
+		at = core_next_deadline(w->nodes[n].core);
+		if (best == NODE_NONE || at.us < ret_at->us) {
+			best = n;
+			*ret_at = at;
+		}
+	}
+	return best;
+}
+
+/* Processes one event or timer that is due by `until`. Returns false if there is none. */
+static bool process_next_event(struct simulator *w, ha_time until)
+{
+	static const struct core_event tick = {.type = CORE_EVENT_TICK};
+	ha_time at;
+	uint8_t node = find_next_core_deadline(w, &at);
+	struct scheduled_event *e = TAILQ_FIRST(&w->entries);
+
+	/* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): TAILQ_REMOVE() updates the head */
+	if (e && e->at <= at.us) {
+		if (e->at > until.us)
+			return false;
+		TAILQ_REMOVE(&w->entries, e, link);
+		w->now = ha_time_max(w->now, (ha_time){e->at});
+		dispatch_scheduled_event(w, e);
+		free_scheduled_event(e);
+		return true;
+	}
+	if (node == NODE_NONE || at.us > until.us)
+		return false;
+	w->now = ha_time_max(w->now, at);
+	feed_event_to_core(w, node, &tick);
+	return true;
+}
+
+static void advance_clock_until(struct simulator *w, ha_time until)
+{
+	while (process_next_event(w, until))
+		;
+	w->now = ha_time_max(w->now, until);
+}
+
+/* Returns the node that reports the group as online on itself, or NODE_NONE. */
+static uint8_t find_group_node(const struct simulator *w, uint16_t group)
+{
+	for (uint8_t n = 0; n < w->config->n_nodes; n++)
+		if (is_group_running_on(w, n, group))
+			return n;
+	return NODE_NONE;
+}
+
+static void update_group_outages(struct simulator *w)
+{
+	struct simulate_result *a = w->result;
+
+	for (uint16_t g = 0; g < w->config->n_groups; g++) {
+		a->after[g] = find_group_node(w, g);
+		if (a->after[g] == NODE_NONE)
+			a->outage_us[g] = UINT64_MAX;
+		else if (a->outage_us[g] == UINT64_MAX)
+			a->outage_us[g] = ha_time_since(w->now, w->zero);
+	}
+}
+
+/* If there is no alternative, a group may end up on a node that clients cannot reach (G16, A24). */
+static void mark_unreachable_groups(struct simulator *w)
+{
+	struct simulate_result *a = w->result;
+	struct core_group_info info;
+
+	for (uint16_t g = 0; g < w->config->n_groups; g++) {
+		if (a->after[g] == NODE_NONE || !w->nodes[a->after[g]].core)
+			continue;
+		core_get_group_info(w->nodes[a->after[g]].core, g, w->now, &info);
+		a->unreachable[g] = info.unmet_prereq[a->after[g]] == PREREQ_NO_LINK;
+		if (a->unreachable[g])
+			a->outage_us[g] = UINT64_MAX;
+	}
+}
+
+/* Any running node accepts the commands and forwards them. */
+static void submit_group_commands(struct simulator *w)
+{
+	const struct simulate_scenario *q = w->scenario;
+	uint8_t node = 0;
+
+	while (node < w->config->n_nodes && !w->nodes[node].core)
+		node++;
+	for (uint8_t i = 0; i < q->n_commands && node < w->config->n_nodes; i++) {
+		const struct core_event request = {.type = CORE_EVENT_REQUEST,
+						   .request = {.kind = q->command[i].kind,
+							       .target = q->command[i].node,
+							       .group = q->command[i].group}};
+
+		feed_event_to_core(w, node, &request);
+	}
+}
+
+static void inject_scenario_faults(struct simulator *w)
+{
+	static const struct core_event leave = {.type = CORE_EVENT_LEAVE};
+	const struct simulate_scenario *q = w->scenario;
+	unsigned int n;
+
+	for (uint16_t g = 0; g < w->config->n_groups; g++)
+		w->result->before[g] = find_group_node(w, g);
+	w->zero = w->now;
+	w->faults_active = true;
+	w->last_event_us = w->now.us;
+	node_mask_for_each (n, q->down)
+		power_off_node(w, (uint8_t)n);
+	node_mask_for_each (n, q->leave)
+		feed_event_to_core(w, (uint8_t)n, &leave);
+	for (uint8_t i = 0; i < q->n_fails; i++)
+		if (q->fail[i].node < NODES_MAX)
+			schedule_monitor_result(w, q->fail[i].node, q->fail[i].monitor);
+	submit_group_commands(w);
+	update_group_outages(w);
+}
+
+static uint64_t get_settle_time_us(const struct simulator *w)
+{
+	uint64_t us = QUIET_ROUNDS * w->config->timing.timeout_us;
+
+	for (uint16_t m = 0; m < w->config->n_monitors; m++) {
+		const struct monitor_config *c = &w->config->monitors[m];
+		uint64_t round = c->first_wait_us + (c->retries + 1U) * c->interval_us;
+
+		for (uint8_t i = 0; i < w->scenario->n_fails; i++)
+			if (w->scenario->fail[i].monitor == m && us < 2 * round)
+				us = 2 * round;
+	}
+	return us;
+}
+
+static void run_until_stable(struct simulator *w)
+{
+	ha_time end = ha_time_add(w->zero, w->scenario->horizon_us);
+	uint64_t quiet = get_settle_time_us(w);
+
+	for (;;) {
+		ha_time until = ha_time_add((ha_time){w->last_event_us}, quiet);
+
+		w->result->settled = until.us <= end.us;
+		if (!process_next_event(w, ha_time_min(until, end)))
+			break;
+		update_group_outages(w);
+	}
+	w->result->end_us = ha_time_since(w->now, w->zero);
+}
+
+/* ---- life cycle ---- */
+
+static int create_node_cores(struct simulator *w, const struct core_sim_state *seed)
+{
+	struct core_config *core = check_alloc(calloc(1, sizeof *core));
+	int r = 0;
+
+	for (uint8_t n = 0; r >= 0 && n < w->config->n_nodes; n++) {
+		if (!node_mask_has(seed->up, n))
+			continue;
+		config_to_core(w->config, n, core);
+		core->offload_interval_us = 0;
+		for (uint8_t k = 0; k < core->n_nodes; k++)
+			core->nodes[k].unverified_levels = 0; /* every device works here */
+		core->n_volumes = 0; /* The simulation does not know which replicas are in sync. */
+		r = core_new_from_sim_state(core, seed, w->now, &w->nodes[n].core);
+	}
+	free(core);
+	return r;
+}
+
+static void simulator_free(struct simulator *w)
+{
+	struct scheduled_event *e;
+
+	while ((e = TAILQ_FIRST(&w->entries))) {
+		TAILQ_REMOVE(&w->entries, e, link);
+		free_scheduled_event(e);
+	}
+	for (uint8_t n = 0; n < NODES_MAX; n++) {
+		w->nodes[n].core = core_free(w->nodes[n].core);
+		free(w->disk.states[n]);
+	}
+	free(w->actions);
+	free(w->durable);
+	free(w);
+}
+
+int simulate_run_scenario(const struct config *config, const struct core_sim_state *seed,
+			  const struct simulate_scenario *scenario, struct simulate_result *ret)
+{
+	struct simulator *w = check_alloc(calloc(1, sizeof *w));
+	int r;
+
+	*w = (struct simulator){.config = config,
+				.scenario = scenario,
+				.result = ret,
+				.arbiter_lost = seed->arbiter_lost,
+				.now = {USEC_PER_SEC * 3600},
+				.actions = check_alloc(calloc(1, sizeof *w->actions)),
+				.durable = check_alloc(calloc(1, sizeof *w->durable))};
+	w->connected_at = w->now;
+	if (node_mask_count(seed->up) > 1)
+		w->connected_at =
+			ha_time_add(w->now, CONNECT_HEARTBEATS * config->timing.interval_us);
+	TAILQ_INIT(&w->entries);
+	*ret = (struct simulate_result){0};
+	r = create_node_cores(w, seed);
+	if (r >= 0) {
+		advance_clock_until(
+			w, ha_time_add(w->now, WARMUP_HEARTBEATS * config->timing.interval_us));
+		inject_scenario_faults(w);
+		run_until_stable(w);
+		mark_unreachable_groups(w);
+		for (uint8_t n = 0; n < config->n_nodes; n++)
+			ret->up |= w->nodes[n].core ? node_bit(n) : 0;
+	}
+	simulator_free(w);
+	return r;
+}

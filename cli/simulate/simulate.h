@@ -1,0 +1,87 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_CLI_SIMULATE_SIMULATE_H
+#define HF_CLI_SIMULATE_SIMULATE_H
+
+/*
+ * `holdfast simulate` runs the cores of all nodes on a virtual clock and a perfect network,
+ * starting from the current status, and prints their events. Nothing outside this process is
+ * affected. Network, disk, program and address operations take assumed times (struct
+ * simulate_times), so the order of the decisions is more reliable than their timing.
+ */
+
+#include "include/config.h"
+
+#include <jansson.h>
+
+struct simulate_times {
+	uint64_t network_us; /* one way */
+	uint64_t disk_us;    /* one write of the state */
+	uint64_t address_us; /* start or stop of a floating IP */
+	uint64_t program_us; /* Start or stop of a program, an OCF agent or a unit. */
+	uint64_t fence_us;   /* Time until one fencing level is confirmed. */
+};
+
+#define SIMULATE_FAILS_MAX    16
+#define SIMULATE_COMMANDS_MAX 16
+
+/* The faults and commands to simulate. */
+struct simulate_scenario {
+	struct simulate_times times;
+	uint64_t horizon_us; /* Maximum simulated time. */
+	node_mask down;	     /* Nodes that lose power at time 0. */
+	/* Bit b of cut[a] is set if node a no longer receives from node b. */
+	node_mask cut[NODES_MAX];
+	node_mask cut_off; /* Nodes that are isolated from everything, including arbiters. */
+	node_mask leave;   /* Nodes that are told to leave gracefully. */
+	uint8_t n_fails;
+	struct {
+		uint16_t monitor;
+		uint8_t node;
+	} fail[SIMULATE_FAILS_MAX]; /* Monitors that fail permanently on a node. */
+	uint8_t n_commands;
+	struct {
+		uint8_t kind; /* REQUEST_GROUP_START, _STOP or _MOVE */
+		uint8_t node; /* NODE_NONE: the best one */
+		uint16_t group;
+	} command[SIMULATE_COMMANDS_MAX]; /* commands given at time 0 */
+};
+
+/* One event of one node. `at_us` counts from time 0. */
+struct simulate_line {
+	uint64_t at_us;
+	struct event event;
+};
+
+struct simulate_result {
+	size_t n;
+	struct simulate_line *lines; /* Owned by the caller. */
+	bool settled;		     /* The cluster became stable before the time limit. */
+	uint64_t end_us;
+	/* Node on which each group is online, or NODE_NONE. */
+	uint8_t before[GROUPS_MAX], after[GROUPS_MAX];
+	/*
+	 * Time from the start until the group was online again: 0 if it never went down, UINT64_MAX
+	 * if it did not recover.
+	 */
+	uint64_t outage_us[GROUPS_MAX];
+	bool unreachable[GROUPS_MAX]; /* online on `after`, but clients cannot reach that node */
+	node_mask up;		      /* Nodes that are up at the end. */
+};
+
+/*
+ * Runs the scenario. Returns -EINVAL if the core rejects the configuration. The caller frees
+ * ret->lines.
+ */
+_must_check_ int simulate_run_scenario(const struct config *config,
+				       const struct core_sim_state *seed,
+				       const struct simulate_scenario *scenario,
+				       struct simulate_result *ret);
+
+/*
+ * Converts a status reply into a seed for core_new_from_sim_state(). Returns NULL on success, or an
+ * error message.
+ */
+_must_check_ const char *simulate_load_status(const struct config *config, const json_t *status,
+					      struct core_sim_state *ret);
+
+#endif

@@ -1,0 +1,235 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Edits the configuration text for `node remove`, `volume create` and `postgres create`. */
+#include "include/config_replicas.h"
+#include "cli/tool/tools.h"
+
+#include <jansson.h>
+#include <string.h>
+#include <sysexits.h>
+
+#define ERRMSG_SIZE 600
+
+/* Verifies that the textual edit has changed no other node. */
+static bool are_other_nodes_unchanged(const struct config *from, const struct config *to,
+				      const char *name)
+{
+	for (uint8_t n = 0; n < from->n_nodes; n++)
+		if (n >= to->n_nodes || strcmp(from->nodes[n].name, to->nodes[n].name) != 0 ||
+		    to->nodes[n].removed !=
+			    (from->nodes[n].removed || strcmp(from->nodes[n].name, name) == 0))
+			return false;
+	return to->n_nodes == from->n_nodes;
+}
+
+static int parse_config_text(const char *text, struct config **ret, char errmsg[ERRMSG_SIZE])
+{
+	_cleanup_free_ struct config_report *report = check_alloc(calloc(1, sizeof *report));
+	int r = config_load_text("", text, ret, report);
+
+	for (size_t i = report->n; r < 0 && i > 0; i--)
+		if (!report->problem[i - 1].warning)
+			(void)snprintf(errmsg, ERRMSG_SIZE, "%s", report->problem[i - 1].text);
+	return r;
+}
+
+static bool has_replica_on_node(const struct volume_config *volume, int node)
+{
+	return node >= 0 && memchr(volume->nodes, node, volume->n_nodes);
+}
+
+/* Returns the first unpurged volume that has a replica on the node, or NULL. */
+static const struct volume_config *find_volume_on_node(const struct config *config,
+						       const char *name)
+{
+	int n = config_find_node(config, name);
+
+	for (uint8_t i = 0; i < config->n_volumes; i++)
+		if (has_replica_on_node(&config->volumes[i], n) && !config->volumes[i].purged_s)
+			return &config->volumes[i];
+	return NULL;
+}
+
+/*
+ * Tells the user how to move the node's replica elsewhere, or how to get a node that can hold it.
+ */
+static void format_replica_advice(const struct config *config, const struct volume_config *volume,
+				  const char *name, char errmsg[ERRMSG_SIZE])
+{
+	const char *to = NULL;
+
+	for (uint8_t n = 0; !to && n < config->n_nodes; n++)
+		if (!config->nodes[n].witness && !config->nodes[n].removed &&
+		    config_get_replica_role(config, volume, n) == CONFIG_REPLICA_NONE)
+			to = config->nodes[n].name;
+	if (to)
+		(void)snprintf(errmsg, ERRMSG_SIZE,
+			       "%s has a copy of volume %s. Move that first, while everything "
+			       "runs: holdfast volume move %s %s %s --wait",
+			       name, volume->name, volume->name, name, to);
+	else
+		(void)snprintf(
+			errmsg, ERRMSG_SIZE,
+			"%s has a copy of volume %s, and no other node can have it. Add one: "
+			"holdfast node add. To let another machine take the place of %s: switch "
+			"%s off, then holdfast node replace %s. Or remove the volume with all its "
+			"data: holdfast volume delete %s --purge",
+			name, volume->name, name, name, name, volume->name);
+}
+
+/*
+ * Returns the text as it will be once the agents have dropped the node's purged volumes, and
+ * appends their IDs to `ids`.
+ */
+static char *drop_purged_volumes(const char *text, const struct config *config, const char *name,
+				 json_t *ids)
+{
+	_cleanup_free_ struct config *copy = check_alloc(malloc(sizeof *copy));
+	_cleanup_free_ char *managed = NULL;
+	int n = config_find_node(config, name);
+
+	/* This is a shallow copy, so only the struct itself is freed. */
+	memcpy(copy, config, sizeof *copy);
+	copy->n_volumes = 0;
+	for (uint8_t i = 0; i < config->n_volumes; i++)
+		if (has_replica_on_node(&config->volumes[i], n) && config->volumes[i].purged_s)
+			(void)json_array_append_new(ids, json_integer(config->volumes[i].id));
+		else
+			copy->volumes[copy->n_volumes++] = config->volumes[i];
+	if (copy->n_volumes == config->n_volumes)
+		return check_alloc(strdup(text));
+	managed = check_alloc(config_print_managed(copy));
+	return check_alloc(config_replace_managed_part(text, managed));
+}
+
+/* Returns the new text, or NULL with a message in `errmsg`. */
+static char *remove_node_from_config(const char *text, const char *name, json_t *reply,
+				     char errmsg[ERRMSG_SIZE])
+{
+	_cleanup_free_ char *rest = NULL, *next = NULL;
+	json_t *purged = check_alloc(json_array());
+	struct config *from = NULL, *to = NULL;
+	const struct volume_config *volume = NULL;
+	char problem[ERRMSG_SIZE] = "";
+	bool ok = false;
+
+	if (parse_config_text(text, &from, problem) >= 0) {
+		volume = find_volume_on_node(from, name);
+		rest = drop_purged_volumes(text, from, name, purged);
+		next = config_text_remove_node(rest, name);
+	}
+	(void)json_object_set_new(reply, "purged", purged);
+	if (volume)
+		format_replica_advice(from, volume, name, errmsg);
+	else if (!from || (next && parse_config_text(next, &to, problem) < 0))
+		(void)snprintf(errmsg, ERRMSG_SIZE,
+			       "without %s the configuration has an error: %.500s", name, problem);
+	else if (!next || !are_other_nodes_unchanged(from, to, name))
+		(void)snprintf(
+			errmsg, ERRMSG_SIZE,
+			"the entry of %s is not found in the configuration. In a copy of it, "
+			"replace that entry by { name = \"%s\"; removed = true; } and apply it: "
+			"holdfast config apply COPY",
+			name, name);
+	else
+		ok = true;
+	(void)config_free(from);
+	(void)config_free(to);
+	return ok ? TAKE_PTR(next) : NULL;
+}
+
+/* ---- Volume storage ---- */
+
+/*
+ * Inserts "vg0" or "vg0/pool" as the storage before the agent-managed section. Returns "" if no
+ * change is needed, or if this cluster cannot have volumes, which the agent will report.
+ */
+static char *set_volume_storage(const char *text, const char *location, json_t *,
+				char errmsg[ERRMSG_SIZE])
+{
+	_cleanup_free_ char *managed = config_replace_managed_part("", text), *next = NULL;
+	int n = managed ? (int)(strlen(text) - strlen(managed)) : 0;
+	int group = (int)strcspn(location, "/");
+	const char *pool = location[group] ? location + group + 1 : "";
+	struct config *from = NULL, *to = NULL;
+	bool same, needs;
+
+	if (!managed || parse_config_text(text, &from, errmsg) < 0)
+		return NULL;
+	needs = !from->storage.volume_group && !config_has_arbiter(from);
+	same = !from->storage.volume_group ||
+	       ((int)strlen(from->storage.volume_group) == group &&
+		strncmp(from->storage.volume_group, location, (size_t)group) == 0 &&
+		(!*pool ||
+		 (from->storage.thin_pool && strcmp(from->storage.thin_pool, pool) == 0)));
+	if (!same)
+		(void)snprintf(errmsg, ERRMSG_SIZE,
+			       "the configuration has volume group \"%s\" for volumes. To change "
+			       "storage, edit a copy of it: holdfast config apply COPY",
+			       from->storage.volume_group);
+	(void)config_free(from);
+	if (!same || !needs)
+		return same ? strdup("") : NULL;
+	if (asprintf(&next, "%.*s%sstorage = { volume_group = \"%.*s\";%s%s%s };\n%s", n, text,
+		     n && text[n - 1] != '\n' ? "\n" : "", group, location,
+		     *pool ? " thin_pool = \"" : "", pool, *pool ? "\";" : "", managed) < 0)
+		next = NULL;
+	if (!next || parse_config_text(next, &to, errmsg) < 0)
+		return NULL;
+	(void)config_free(to);
+	return TAKE_PTR(next);
+}
+
+/* ---- Adding a group ---- */
+
+static char *add_group_to_config(const char *text, const char *group, json_t *,
+				 char errmsg[ERRMSG_SIZE])
+{
+	_cleanup_free_ char *next = check_alloc(config_text_add_group(text, group));
+	struct config *to = NULL;
+
+	if (parse_config_text(next, &to, errmsg) < 0)
+		return NULL;
+	(void)config_free(to);
+	return TAKE_PTR(next);
+}
+
+/* ---- the command line ---- */
+
+/* `make` may add fields to the reply. */
+static int run_config_edit(int argc, const char *key, const char *error,
+			   char *(*make)(const char *text, const char *value, json_t *reply,
+					 char errmsg[ERRMSG_SIZE]))
+{
+	json_t *input = argc == 1 ? json_loadf(stdin, 0, NULL) : NULL, *reply;
+	const char *text = json_string_value(json_object_get(input, "text"));
+	const char *value = json_string_value(json_object_get(input, key));
+	char errmsg[ERRMSG_SIZE] = "";
+	int r;
+
+	if (!text || !value)
+		return EX_USAGE;
+	reply = check_alloc(json_object());
+	_cleanup_free_ char *next = make(text, value, reply, errmsg);
+	(void)json_object_set_new(reply, next ? "text" : "error",
+				  next ? json_string(next)
+				       : json_pack("{s:s, s:s}", "name", error, "message", errmsg));
+	r = json_dumpf(reply, stdout, JSON_ENSURE_ASCII);
+	json_decref(reply);
+	json_decref(input);
+	return r < 0 || fflush(stdout) != 0 ? EX_IOERR : EX_OK;
+}
+
+int edit_remove_node_main(int argc, char **)
+{
+	return run_config_edit(argc, "node", "NotRemoved", remove_node_from_config);
+}
+
+int edit_set_storage_main(int argc, char **)
+{
+	return run_config_edit(argc, "storage", "NotChanged", set_volume_storage);
+}
+
+int edit_add_group_main(int argc, char **)
+{
+	return run_config_edit(argc, "group", "NotChanged", add_group_to_config);
+}

@@ -1,0 +1,364 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * `lvchange -ay` leaves the table of an active volume as it is. `lvchange --refresh` reloads it,
+ * but thin pools, snapshots, caches and RAID keep their own metadata in the kernel across a reload.
+ * So mappings that were active while another node had the volume are removed. dmsetup does that,
+ * because the volume group's metadata may no longer describe them.
+ */
+#include "disk/fs/logical_volume.h"
+
+#include "disk/scsi/backing.h"
+#include "disk/fs/mount.h"
+#include "disk/fs/refresh.h"
+#include "disk/scsi/sysfs.h"
+#include "lib/util/errmsg.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <sys/file.h>
+#include <time.h>
+
+#define DEVICES_FILE  "/etc/lvm/devices/system.devices"
+#define NEW_LUN_TRIES 10 /* multipathd creates the map after udev has finished */
+#define NEW_LUN_NS    500000000L
+
+static int run_command(const char *const argv[])
+{
+	return run_system_program((char *const *)(uintptr_t)argv);
+}
+
+/* Replicated volumes are hidden from LVM, since their writes may wait. If the command fails that
+ * way, the volume group may be on one of them. */
+bool lv_run_lvchange(const char *volume, const char *option)
+{
+	return run_command((const char *[]){"lvchange", option, volume, "--config",
+					    lvm_config_argument(), NULL}) == 0 ||
+	       run_command((const char *[]){"lvchange", option, volume, NULL}) == 0;
+}
+
+int lv_find_disks(const char *volume, struct disk_list *ret, char errmsg[static DISK_ERRMSG_SIZE])
+{
+	const struct timespec pause = {.tv_nsec = NEW_LUN_NS};
+	char error[DISK_ERRMSG_SIZE], group[LVM_GROUP_SIZE];
+	int r, tries = 0;
+
+	ret->n = 0;
+	r = disk_list_add_volume_group(ret, volume, error);
+	if (r < 0 && refresh_scan_for_luns())
+		tries = NEW_LUN_TRIES;
+	for (int i = 0; r < 0 && i < tries; i++) {
+		if (i > 0)
+			(void)nanosleep(&pause, NULL);
+		ret->n = 0;
+		r = disk_list_add_volume_group(ret, volume, error);
+	}
+	lvm_volume_group_name(volume, group);
+	if (r >= 0 && tries)
+		(void)fprintf(stderr, DISK_REASON "found a new LUN of volume group %.48s\n", group);
+	if (r >= 0)
+		return 0;
+	if (r != -ENODEV && r != -EIO)
+		return set_errmsg(errmsg, DISK_ERRMSG_SIZE, r, "%s", error);
+	return set_errmsg(errmsg, DISK_ERRMSG_SIZE, r, "%.56s; check %s", error,
+			  access(DEVICES_FILE, F_OK) == 0 ? "LUN mapping and lvmdevices"
+							  : "LUN mapping and multipath -ll");
+}
+
+int lv_lock_volume_group(const char *volume, const char *beside)
+{
+	const char *slash = strrchr(beside, '/');
+	char group[LVM_GROUP_SIZE], path[PATH_MAX];
+	int fd;
+
+	if (!slash)
+		return -1;
+	lvm_volume_group_name(volume, group);
+	(void)snprintf(path, sizeof path, "%.*s/lvm-%s.lock", (int)(slash - beside), beside, group);
+	fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+	while (fd >= 0 && flock(fd, LOCK_EX) < 0 && errno == EINTR)
+		;
+	return fd;
+}
+
+/* ---- mappings ---- */
+
+/* Appends a part of a mapping's name, in which LVM doubles each hyphen. */
+static void append_escaped_name(char name[static SYSFS_TEXT_SIZE], const char *part)
+{
+	size_t n = strlen(name);
+
+	for (; *part && n + 3 < SYSFS_TEXT_SIZE; part++) {
+		name[n++] = *part;
+		if (*part == '-')
+			name[n++] = '-';
+	}
+	name[n] = '\0';
+}
+
+/* The name of the mapping of volume `name` in the same group as `volume`. */
+static void format_mapping_name(const char *volume, const char *name,
+				char ret[static SYSFS_TEXT_SIZE])
+{
+	char group[LVM_GROUP_SIZE];
+
+	lvm_volume_group_name(volume, group);
+	ret[0] = '\0';
+	append_escaped_name(ret, group);
+	memcpy(ret + strlen(ret), "-", 2);
+	append_escaped_name(ret, name);
+}
+
+/* Finds an LVM mapping by its name; links in /dev may be missing or stale. */
+static bool find_mapping_by_name(const char *wanted, char ret[static DISK_NAME_SIZE])
+{
+	_cleanup_list_ struct sysfs_list all = sysfs_list_directory("", "");
+	char label[SYSFS_TEXT_SIZE];
+
+	for (int i = 0; i < all.n; i++) {
+		const char *name = all.entry[i]->d_name;
+
+		if (strcmp(sysfs_display_name(name, label), wanted) == 0 &&
+		    sysfs_dm_uuid_has_prefix(name, "LVM-"))
+			return snprintf(ret, DISK_NAME_SIZE, "%s", name) < DISK_NAME_SIZE;
+	}
+	return false;
+}
+
+static bool find_volume_mapping(const char *volume, char ret[static DISK_NAME_SIZE])
+{
+	const char *slash = strrchr(volume, '/'), *name = slash ? slash + 1 : volume;
+	char mapping[SYSFS_TEXT_SIZE];
+
+	if (strncmp(volume, "/dev/mapper/", strlen("/dev/mapper/")) == 0)
+		return find_mapping_by_name(name, ret);
+	format_mapping_name(volume, name, mapping);
+	return find_mapping_by_name(mapping, ret);
+}
+
+enum layer { LAYER_POOL, LAYER_PVMOVE };
+
+/* The active mappings of this kind in the volume's group. LVM reserves both kinds of name. */
+static void find_shared_layers(const char *volume, enum layer kind, struct disk_list *ret)
+{
+	_cleanup_list_ struct sysfs_list all = sysfs_list_directory("", "");
+	char prefix[SYSFS_TEXT_SIZE], label[SYSFS_TEXT_SIZE];
+
+	format_mapping_name(volume, kind == LAYER_PVMOVE ? "pvmove" : "", prefix);
+	ret->n = 0;
+	for (int i = 0; i < all.n; i++) {
+		const char *name = all.entry[i]->d_name;
+
+		if (strncmp(sysfs_display_name(name, label), prefix, strlen(prefix)) != 0 ||
+		    label[strlen(prefix)] == '-' || !sysfs_dm_uuid_has_prefix(name, "LVM-"))
+			continue;
+		if (kind == LAYER_PVMOVE || strstr(label, "_tdata"))
+			(void)disk_list_add(ret, name);
+	}
+}
+
+bool lv_group_has_shared_layer(const char *volume)
+{
+	struct disk_list pools, moves;
+
+	find_shared_layers(volume, LAYER_POOL, &pools);
+	find_shared_layers(volume, LAYER_PVMOVE, &moves);
+	return pools.n + moves.n > 0;
+}
+
+/* Removes a mapping and all mappings above it. Adds the LVM mappings below them to `rest`. */
+static int remove_mapping_and_holders(const char *name, struct disk_list *rest,
+				      char errmsg[static DISK_ERRMSG_SIZE])
+{
+	_cleanup_list_ struct sysfs_list above = sysfs_list_directory(name, "holders"),
+					 below = sysfs_list_directory(name, "slaves");
+	char label[SYSFS_TEXT_SIZE];
+	int n = 0;
+
+	if (!*sysfs_read_text(name, "dm/name", label))
+		return 0; /* already removed, as a holder of another one */
+	if (!sysfs_dm_uuid_has_prefix(name, "LVM-"))
+		return set_errmsg(errmsg, DISK_ERRMSG_SIZE, -EBUSY,
+				  "cannot refresh the logical volume: %.40s is mapped on it",
+				  label);
+	for (int i = 0; i < above.n; i++) {
+		int r = remove_mapping_and_holders(above.entry[i]->d_name, rest, errmsg);
+
+		if (r < 0)
+			return r;
+		n += r;
+	}
+	for (int i = 0; i < below.n; i++)
+		if (sysfs_dm_uuid_has_prefix(below.entry[i]->d_name, "LVM-"))
+			(void)disk_list_add(rest, below.entry[i]->d_name);
+	if (run_command((const char *[]){"dmsetup", "remove", "--retry", label, NULL}) != 0)
+		return set_errmsg(
+			errmsg, DISK_ERRMSG_SIZE, -EBUSY,
+			"cannot remove the old LVM mapping %.32s: is it open in a program?", label);
+	return n + 1;
+}
+
+/* Removes the mappings in `rest` and all LVM mappings connected to them. A mapping that is in use
+ * stays: it belongs to a volume that this node has mounted, so it is current. */
+static int remove_unused_mappings(struct disk_list *rest, char errmsg[static DISK_ERRMSG_SIZE])
+{
+	char name[DISK_NAME_SIZE];
+	int n = 0;
+
+	while (rest->n > 0) {
+		int r;
+
+		memcpy(name, rest->name[--rest->n], sizeof name);
+		r = !sysfs_dm_uuid_has_prefix(name, "LVM-") || disk_is_in_use(name)
+			    ? 0
+			    : remove_mapping_and_holders(name, rest, errmsg);
+		if (r < 0)
+			return r;
+		n += r;
+	}
+	return n;
+}
+
+/* Adds the volume's thin pool if it is active, which it can be while the volume is not. */
+static int add_thin_pool_mapping(const char *volume, struct disk_list *mappings,
+				 char errmsg[static DISK_ERRMSG_SIZE])
+{
+	const char *argv[] = {"lvs",	  "--noheadings",	 "-o", "pool_lv", volume,
+			      "--config", lvm_config_argument(), NULL};
+	char printed[SYSFS_TEXT_SIZE], data[SYSFS_TEXT_SIZE], mapping[SYSFS_TEXT_SIZE], *pool;
+	struct proc_output output = {
+		.inherit_stderr = true, .data = printed, .size = sizeof printed - 1};
+	const struct proc_program program = {.argv = (char *const *)(uintptr_t)argv};
+	char name[DISK_NAME_SIZE];
+
+	if (proc_run_command(&program, &output) != 0) {
+		argv[5] = NULL; /* as in lv_run_lvchange() */
+		output.n = 0;
+		if (proc_run_command(&program, &output) != 0)
+			return set_errmsg(errmsg, DISK_ERRMSG_SIZE, -EIO,
+					  "cannot find the thin pool of %.48s: lvs failed", volume);
+	}
+	printed[output.n] = '\0';
+	pool = printed + strspn(printed, " ");
+	pool[strcspn(pool, " \n")] = '\0';
+	(void)snprintf(data, sizeof data, "%.128s_tdata", pool);
+	format_mapping_name(volume, data, mapping);
+	if (find_mapping_by_name(mapping, name))
+		(void)disk_list_add(mappings, name);
+	return 0;
+}
+
+int lv_remove_mappings(const char *volume, char errmsg[static DISK_ERRMSG_SIZE])
+{
+	struct disk_list mappings, pools;
+	char name[DISK_NAME_SIZE];
+	int r;
+
+	find_shared_layers(volume, LAYER_PVMOVE, &mappings);
+	find_shared_layers(volume, LAYER_POOL, &pools);
+	r = pools.n > 0 ? add_thin_pool_mapping(volume, &mappings, errmsg) : 0;
+	if (find_volume_mapping(volume, name))
+		(void)disk_list_add(&mappings, name);
+	return r < 0 ? r : remove_unused_mappings(&mappings, errmsg);
+}
+
+int lv_remove_shared_layers(const char *volume, char errmsg[static DISK_ERRMSG_SIZE])
+{
+	struct disk_list mappings, pools;
+
+	find_shared_layers(volume, LAYER_PVMOVE, &mappings);
+	find_shared_layers(volume, LAYER_POOL, &pools);
+	for (size_t i = 0; i < pools.n; i++)
+		(void)disk_list_add(&mappings, pools.name[i]);
+	return remove_unused_mappings(&mappings, errmsg);
+}
+
+/* ---- activation ---- */
+
+/* A table cannot be loaded while a physical volume is missing, or smaller here than LVM expects. */
+static int lvchange_with_rescan(const char *volume, const char *option,
+				char errmsg[static DISK_ERRMSG_SIZE])
+{
+	struct disk_list disks;
+	int r;
+
+	if (lv_run_lvchange(volume, option))
+		return 0;
+	r = lv_find_disks(volume, &disks, errmsg);
+	if (r >= 0)
+		r = refresh_sizes_and_partitions(&disks, errmsg);
+	if (r < 0 || lv_run_lvchange(volume, option))
+		return r;
+	return set_errmsg(errmsg, DISK_ERRMSG_SIZE, -EIO,
+			  "cannot %s the logical volume: \"lvchange %s\" failed; see the journal",
+			  option[1] == 'a' ? "activate" : "refresh", option);
+}
+
+/* A volume that was renamed on another node is active here under its previous name. */
+static bool was_mapping_active(const struct sysfs_list *before, const char *volume)
+{
+	char name[DISK_NAME_SIZE];
+
+	if (!find_volume_mapping(volume, name))
+		return false;
+	for (int i = 0; i < before->n; i++)
+		if (strcmp(before->entry[i]->d_name, name) == 0)
+			return true;
+	return false;
+}
+
+int lv_activate(const char *volume, char errmsg[static DISK_ERRMSG_SIZE])
+{
+	_cleanup_list_ struct sysfs_list before = {0};
+	int r = lv_remove_mappings(volume, errmsg);
+
+	if (r < 0)
+		return r;
+	before = sysfs_list_directory("", "");
+	r = lvchange_with_rescan(volume, "-ay", errmsg);
+	if (r < 0 || !was_mapping_active(&before, volume))
+		return r;
+	r = lv_remove_mappings(volume, errmsg);
+	return r <= 0 ? r : lvchange_with_rescan(volume, "-ay", errmsg);
+}
+
+static bool has_lvm_layer_below(const char *name)
+{
+	_cleanup_list_ struct sysfs_list below = sysfs_list_directory(name, "slaves");
+
+	for (int i = 0; i < below.n; i++)
+		if (sysfs_dm_uuid_has_prefix(below.entry[i]->d_name, "LVM-"))
+			return true;
+	return false;
+}
+
+static int reload_lvs_recursively(const char *name, char errmsg[static DISK_ERRMSG_SIZE])
+{
+	_cleanup_list_ struct sysfs_list below = sysfs_list_directory(name, "slaves");
+	char mapping[SYSFS_TEXT_SIZE], volume[PATH_MAX];
+	int r, n = 0;
+
+	if (!*sysfs_read_text(name, "dm/name", mapping))
+		return 0; /* a disk, or DRBD, whose backing volume is local */
+	if (sysfs_dm_uuid_has_prefix(name, "LVM-")) {
+		(void)snprintf(volume, sizeof volume, "/dev/mapper/%s", mapping);
+		/* A plain volume is not removed: after a failure the resource would lack its
+		 * device, and nothing would activate it again. */
+		r = has_lvm_layer_below(name) ? lv_activate(volume, errmsg)
+					      : lvchange_with_rescan(volume, "--refresh", errmsg);
+		return r < 0 ? r : 1;
+	}
+	for (int i = 0; i < below.n; i++) {
+		r = reload_lvs_recursively(below.entry[i]->d_name, errmsg);
+		if (r < 0)
+			return r;
+		n += r;
+	}
+	return n;
+}
+
+int lv_reload_backing_volumes(const char *device, char errmsg[static DISK_ERRMSG_SIZE])
+{
+	char name[DISK_NAME_SIZE];
+
+	return sysfs_kernel_name(device, name) ? reload_lvs_recursively(name, errmsg) : 0;
+}

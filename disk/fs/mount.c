@@ -1,0 +1,1103 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#include "disk/fs/mount.h"
+
+#include "disk/scsi/backing.h"
+#include "disk/fs/logical_volume.h"
+#include "disk/scsi/queueing.h"
+#include "disk/fs/refresh.h"
+#include "disk/scsi/reserved_set.h"
+#include "disk/scsi/scsi.h"
+#include "disk/scsi/sysfs.h"
+#include "lib/util/cleanup.h"
+#include "lib/util/file.h"
+#include "lib/util/hash.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <libmount/libmount.h>
+#include <linux/fs.h>
+#include <poll.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/ioctl.h>
+#include <sys/mount.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+#include <sys/sysmacros.h>
+#include <unistd.h>
+
+/* ---- block devices: whether they are in use, and whether they respond ---- */
+
+#define BLOCK	      4096
+#define FREE_TRIES    5
+#define FREE_PAUSE_US 50000
+
+/*
+ * Returns -EBUSY if the device is mounted, or opened exclusively by a container or another program.
+ */
+static int try_exclusive_open_and_flush(const char *device)
+{
+	_cleanup_close_ int fd = open(device, O_RDONLY | O_EXCL | O_CLOEXEC);
+
+	if (fd < 0)
+		return -errno;
+	/* This node's cache may be older than what another node has written. */
+	return ioctl(fd, BLKFLSBUF, 0) < 0 ? -errno : 0;
+}
+
+/*
+ * Like try_exclusive_open_and_flush(), but retries, because another process that runs the same test
+ * holds the device for a moment.
+ */
+static int wait_until_device_free(const char *device)
+{
+	int r = try_exclusive_open_and_flush(device);
+
+	for (int i = 0; r == -EBUSY && i < FREE_TRIES; i++) {
+		(void)usleep(FREE_PAUSE_US);
+		r = try_exclusive_open_and_flush(device);
+	}
+	return r;
+}
+
+/* Reads a block, bypassing the page cache. Returns 0 or -errno. */
+static int read_first_block(const char *device)
+{
+	static uint8_t block[BLOCK] __attribute__((aligned(BLOCK)));
+	_cleanup_close_ int fd = open(device, O_RDONLY | O_DIRECT | O_CLOEXEC);
+	ssize_t n = fd < 0 ? -1 : pread(fd, block, BLOCK, 0);
+
+	return n == BLOCK ? 0 : n < 0 ? -errno : -EIO;
+}
+
+/* ---- mount points, including those that another mount hides ---- */
+
+/* Creates the directory and its parents. Returns 0 or -errno. */
+static int create_mount_point(const char *path)
+{
+	char part[PATH_MAX];
+
+	for (size_t i = 1; i <= strlen(path) && i < sizeof part; i++) {
+		if (path[i] != '/' && path[i] != '\0')
+			continue;
+		(void)snprintf(part, sizeof part, "%.*s", (int)i, path);
+		if (mkdir(part, 0755) < 0 && errno != EEXIST)
+			return -errno;
+	}
+	return 0;
+}
+
+/* Whether mount `id` at `path` is covered by another mount. */
+static bool is_mount_point_hidden(const char *path, int id)
+{
+	struct statx st;
+
+	if (statx(AT_FDCWD, path, AT_STATX_DONT_SYNC | AT_NO_AUTOMOUNT, STATX_MNT_ID, &st) < 0)
+		return errno == ENOENT || errno == ENOTDIR;
+	return st.stx_mask & STATX_MNT_ID && st.stx_mnt_id != (uint64_t)id;
+}
+
+/* XFS shuts down after a failed log write. The mount options stay, but stat(2) fails. */
+static bool point_is_shut_down(const char *path)
+{
+	struct statx st;
+
+	return statx(AT_FDCWD, path, AT_STATX_DONT_SYNC | AT_NO_AUTOMOUNT, STATX_TYPE, &st) < 0 &&
+	       errno == EIO;
+}
+
+/*
+ * Builds a path to a hidden mount point, which is valid while the returned descriptor is open.
+ * `around` is the mount point of its parent mount. Returns -errno on failure.
+ *
+ * No path leads to a directory that is covered by a mount. But a non-recursive clone of the parent
+ * mount exposes the directory and yields its file handle, which can be opened without a path.
+ */
+static int open_hidden_mount_point(const char *around, const char *path, char ret[static PATH_MAX])
+{
+	_cleanup_close_ int root = open(around, O_RDONLY | O_DIRECTORY | O_CLOEXEC), copy = -1;
+	const char *name = strrchr(path, '/') + 1;
+	size_t n = strcmp(around, "/") == 0 ? 0 : strlen(around);
+	_cleanup_free_ struct file_handle *handle = malloc(sizeof *handle + MAX_HANDLE_SZ);
+	char directory[PATH_MAX];
+	int fd, id;
+
+	if (root < 0 || !handle || strncmp(path, around, n) != 0 || path[n] != '/')
+		return -EINVAL;
+	copy = (int)syscall(SYS_open_tree, root, "",
+			    AT_EMPTY_PATH | OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC);
+	(void)snprintf(directory, sizeof directory, ".%.*s", (int)(name - path - 1 - (ptrdiff_t)n),
+		       path + n);
+	handle->handle_bytes = MAX_HANDLE_SZ;
+	if (copy < 0 || name_to_handle_at(copy, directory, handle, &id, 0) < 0)
+		return -errno;
+	fd = open_by_handle_at(root, handle, O_PATH | O_DIRECTORY | O_CLOEXEC);
+	if (fd < 0)
+		return -errno;
+	(void)snprintf(ret, PATH_MAX, "/proc/self/fd/%d/%.200s", fd, name);
+	return fd;
+}
+
+/* ---- the mount record in the run directory, which outlasts the links to the device ---- */
+
+#define RECORD_MAX 8192
+#define BOOT_ID	   "/proc/sys/kernel/random/boot_id"
+
+/* Describes what this node has mounted. Valid until the next reboot. */
+struct mount_record {
+	char *text; /* allocated; NULL: there is no record */
+	const char *device;
+	struct scsi_pr_node node; /* as in struct mount_spec, without `fenced` */
+};
+
+/* Returns an allocated string, which is empty if the kernel provides no boot ID. */
+static char *read_boot_id(void)
+{
+	char *text = NULL;
+	mode_t mode;
+	size_t n;
+
+	if (file_load(BOOT_ID, RECORD_MAX, &text, &n, &mode) < 0)
+		return strdup("");
+	text[strcspn(text, "\n")] = '\0';
+	return text;
+}
+
+static void mount_record_free(const struct mount_record *record)
+{
+	free(record->text);
+}
+
+static void mount_record_read(const char *path, struct mount_record *ret)
+{
+	_cleanup_free_ char *boot = read_boot_id();
+	const char *written;
+	char *rest;
+	mode_t mode;
+	size_t n;
+
+	*ret = (struct mount_record){0};
+	if (!*path || file_load(path, RECORD_MAX, &ret->text, &n, &mode) < 0)
+		return;
+	rest = ret->text;
+	written = strsep(&rest, "\n");
+	ret->device = strsep(&rest, "\n");
+	ret->node.cluster = strsep(&rest, "\n");
+	ret->node.name = strsep(&rest, "\n");
+	ret->node.nodes = strsep(&rest, "\n");
+	if (ret->node.nodes && boot && strcmp(written, boot) == 0)
+		return;
+	mount_record_free(ret); /* it is from before a reboot */
+	*ret = (struct mount_record){0};
+}
+
+/* Returns 0 or -errno. */
+static int mount_record_write(const char *path, const char *device, const struct scsi_pr_node *node)
+{
+	_cleanup_free_ char *boot = read_boot_id(), *text = NULL;
+	int n;
+
+	if (!*path)
+		return 0;
+	n = boot ? asprintf(&text, "%s\n%s\n%s\n%s\n%s\n", boot, device, node->cluster, node->name,
+			    node->nodes)
+		 : -1;
+	if (n < 0) {
+		text = NULL; /* undefined after a failure */
+		return -ENOMEM;
+	}
+	return file_write_atomic(path, text, (size_t)n, NULL);
+}
+
+/* The state of one operation. */
+struct mount_op {
+	const struct mount_spec *spec;
+	struct libmnt_cache *cache;
+	struct libmnt_table *mounts; /* as last read */
+	char *device;		     /* `spec->device`, resolved; NULL: it does not exist */
+	struct mount_record record;
+	bool mounted_by_us; /* we have mounted it, and not released it since */
+	bool urgent;	    /* kill its users at once */
+	bool no_path; /* stop: a map has no path, so LVM and SCSI commands would fail or hang */
+	struct disk_list disks;
+	char *errmsg;
+};
+
+#define set_errmsg(w, ...) ((void)snprintf((w)->errmsg, MOUNT_ERRMSG_SIZE, __VA_ARGS__))
+
+static void mount_op_free(struct mount_op *w)
+{
+	mnt_unref_table(w->mounts);
+	mnt_unref_cache(w->cache);
+	mount_record_free(&w->record);
+	free(w->device);
+}
+
+static bool reload_mount_table(struct mount_op *w)
+{
+	mnt_unref_table(w->mounts);
+	w->mounts = mnt_new_table();
+	return w->mounts && mnt_table_set_cache(w->mounts, w->cache) == 0 &&
+	       mnt_table_parse_file(w->mounts, "/proc/self/mountinfo") == 0;
+}
+
+/* The record is written before mounting, so that a stop always knows about the mount. */
+static bool save_mount_record(struct mount_op *w)
+{
+	int r = mount_record_write(w->spec->record_path, w->device, &w->spec->node);
+
+	if (r < 0)
+		set_errmsg(w, "cannot write %.40s: %.32s", w->spec->record_path, strerror(-r));
+	return r >= 0;
+}
+
+/*
+ * While the device is mounted, its link or tag may resolve to another device or to none, because
+ * udev removes links when a path fails. The record therefore takes precedence as long as its device
+ * is in use.
+ */
+static bool is_recorded_device_in_use(const struct mount_op *w)
+{
+	const char *device = w->record.device;
+
+	return device && (mnt_table_find_source(w->mounts, device, MNT_ITER_BACKWARD) ||
+			  try_exclusive_open_and_flush(device) == -EBUSY);
+}
+
+static bool load_mounts_and_device(struct mount_op *w)
+{
+	const char *found;
+
+	w->cache = mnt_new_cache();
+	if (!w->cache || !reload_mount_table(w)) {
+		set_errmsg(w, "cannot read the list of mounts");
+		return false;
+	}
+	mount_record_free(&w->record);
+	mount_record_read(w->spec->record_path, &w->record);
+	w->mounted_by_us = is_recorded_device_in_use(w);
+	found = w->mounted_by_us ? w->record.device : mnt_resolve_spec(w->spec->device, w->cache);
+	w->device = found ? strdup(found) : NULL;
+	return !found || w->device;
+}
+
+static bool is_mount_of_our_device(const struct mount_op *w, struct libmnt_fs *fs)
+{
+	return fs && w->device && mnt_fs_match_source(fs, w->device, w->cache);
+}
+
+/* Returns the newest mount of our device at any mount point, or NULL. */
+static struct libmnt_fs *find_mount_of_our_device(const struct mount_op *w)
+{
+	return w->device ? mnt_table_find_source(w->mounts, w->device, MNT_ITER_BACKWARD) : NULL;
+}
+
+static struct libmnt_fs *find_mount_at_target(const struct mount_op *w)
+{
+	return mnt_table_find_target(w->mounts, w->spec->mount_point, MNT_ITER_BACKWARD);
+}
+
+/* Whether another file system covers our mount point. */
+static bool is_our_mount_hidden(const struct mount_op *w)
+{
+	struct libmnt_fs *existing = find_mount_at_target(w);
+
+	return is_mount_of_our_device(w, existing) &&
+	       is_mount_point_hidden(w->spec->mount_point, mnt_fs_get_id(existing));
+}
+
+static bool has_mount_option(const char *options, const char *name)
+{
+	char *value;
+	size_t n;
+
+	return options && mnt_optstr_get_option(options, name, &value, &n) == 0;
+}
+
+/* ---- the backing disks (docs/design/disk.md, Reservations) ---- */
+
+/*
+ * Finds the disks below the device or, with `lvm`, those of its volume group, which need not be
+ * active.
+ */
+static bool find_backing_disks(struct mount_op *w)
+{
+	const char *device = w->spec->device;
+
+	w->disks.n = 0;
+	/* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): mount_op_free() frees w->device */
+	return (w->spec->lvm ? disk_list_add_volume_group(&w->disks, device, w->errmsg)
+			     : disk_list_add_backing(&w->disks, w->device, w->errmsg)) >= 0;
+}
+
+/* The quorum disk must not be on a disk that is reserved for one node (rule E10). */
+static bool shares_quorum_disk(struct mount_op *w)
+{
+	struct disk_list quorum = {0};
+	char errmsg[MOUNT_ERRMSG_SIZE];
+	const char *same;
+
+	if (!*w->spec->quorum || disk_list_add_backing(&quorum, w->spec->quorum, errmsg) < 0)
+		return false; /* it is not attached here, so it cannot be one of these disks */
+	same = disk_list_find_common(&w->disks, &quorum);
+	if (same)
+		set_errmsg(w,
+			   "the quorum disk is on the same disk (%s), and all nodes write to that",
+			   same);
+	return same;
+}
+
+/* Reserves the disks for this node, if the resource wants that (rule E3). */
+static bool reserve_backing_disks(struct mount_op *w)
+{
+	if (!*w->spec->node.cluster)
+		return true;
+	if (w->device) /* flush now: failed writes must not succeed later */
+		(void)try_exclusive_open_and_flush(w->device);
+	if (w->device && btrfs_is_multi_device(w->device)) {
+		set_errmsg(w,
+			   "btrfs has several devices, and reservation needs to know all. Use LVM");
+		return false;
+	}
+	return (w->spec->lvm ? lv_find_disks(w->spec->device, &w->disks, w->errmsg) >= 0
+			     : find_backing_disks(w)) &&
+	       !shares_quorum_disk(w) &&
+	       scsi_pr_acquire(&w->disks, &w->spec->node, w->errmsg) == SCSI_PR_OK;
+}
+
+static struct reserved_set make_reserved_set(const struct mount_op *w,
+					     const struct scsi_pr_node *node)
+{
+	return (struct reserved_set){.record_path = w->spec->record_path,
+				     .device = w->device,
+				     .volume = w->spec->lvm ? w->spec->device : NULL,
+				     .node = node};
+}
+
+/*
+ * Checks that the disks of the mount are still reserved for this node (E6). With `update`, the
+ * reservations follow changes of the volume group (E34).
+ */
+static enum scsi_pr_result check_reservations(struct mount_op *w, bool update)
+{
+	const struct reserved_set set = make_reserved_set(w, &w->record.node);
+
+	if (!w->record.node.cluster || !*w->record.node.cluster)
+		return SCSI_PR_OK;
+	/* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): mount_op_free() frees w->device */
+	return reserved_set_check(&set, update, w->errmsg);
+}
+
+static enum scsi_pr_result check_reservations_readonly(struct mount_op *w)
+{
+	return check_reservations(w, false);
+}
+
+/*
+ * The reservation is kept while a previous owner may have writes queued, which the disk would
+ * otherwise accept (E8).
+ */
+static void release_backing_disks(struct mount_op *w)
+{
+	const char *unconfirmed = w->spec->unconfirmed;
+
+	if (!*w->spec->node.cluster || (!w->spec->lvm && !w->device))
+		return;
+	if (unconfirmed && *unconfirmed)
+		set_errmsg(w, "its reservation is kept, because %.32s may still write to it",
+			   unconfirmed);
+	else if (w->no_path)
+		set_errmsg(
+			w,
+			"its reservation is left to the next owner: a multipath map has no path");
+	else if (find_backing_disks(w))
+		(void)scsi_pr_release(&w->disks, &w->spec->node, w->errmsg);
+}
+
+/* ---- start ---- */
+
+static bool is_backed_by_drbd(const char *name)
+{
+	_cleanup_list_ struct sysfs_list below = sysfs_list_directory(name, "slaves");
+	bool found = strncmp(name, "drbd", strlen("drbd")) == 0;
+
+	for (int i = 0; !found && i < below.n; i++)
+		found = is_backed_by_drbd(below.entry[i]->d_name);
+	return found;
+}
+
+static bool is_device_replicated(const char *device)
+{
+	char name[DISK_NAME_SIZE];
+
+	return sysfs_kernel_name(device, name) && is_backed_by_drbd(name);
+}
+
+static bool resolve_device_again(struct mount_op *w)
+{
+	free(w->device);
+	w->device = NULL;
+	mnt_unref_cache(w->cache); /* it caches the targets of links */
+	if (!load_mounts_and_device(w))
+		return false;
+	if (w->device && access(w->device, F_OK) == 0)
+		return true;
+	set_errmsg(w, "there is no device %.64s", w->spec->device);
+	return false;
+}
+
+/*
+ * Old mappings are removed before the disks are reserved, because a thin pool or a RAID volume may
+ * write its stale metadata when it is removed. Activation may write too (E31).
+ */
+static bool prepare_logical_volume(struct mount_op *w)
+{
+	const char *volume = w->spec->device;
+	int dropped = lv_remove_mappings(volume, w->errmsg);
+
+	/* The thin pool cannot be looked up while this node lacks a disk of the group. */
+	if (dropped == -EIO && lv_find_disks(volume, &w->disks, w->errmsg) >= 0)
+		dropped = lv_remove_mappings(volume, w->errmsg);
+	w->disks.n = 0;
+	if (dropped > 0)
+		(void)fprintf(stderr, DISK_REASON "the logical volume was already active and has "
+						  "been reloaded; turn off autoactivation\n");
+	return dropped >= 0 && reserve_backing_disks(w) &&
+	       refresh_sizes_and_partitions(&w->disks, w->errmsg) >= 0 &&
+	       lv_activate(volume, w->errmsg) >= 0 && resolve_device_again(w);
+}
+
+/*
+ * The device may be a logical volume although Holdfast does not activate it. Only its current table
+ * shows which disks to reserve, and their previous owner can change it until they are reserved
+ * (E31).
+ */
+static bool prepare_device(struct mount_op *w)
+{
+	int volumes;
+
+	if (!resolve_device_again(w))
+		return false;
+	volumes = find_mount_of_our_device(w) ? 0 : lv_reload_backing_volumes(w->device, w->errmsg);
+	if (volumes < 0 || (volumes > 0 && !resolve_device_again(w)) || !reserve_backing_disks(w))
+		return false;
+	return volumes == 0 || w->disks.n == 0 ||
+	       (lv_reload_backing_volumes(w->device, w->errmsg) >= 0 && resolve_device_again(w));
+}
+
+/*
+ * Refreshes the disks that the file system will really use, and checks that they accept writes
+ * (E30, E33).
+ */
+static bool verify_backing_disks(struct mount_op *w)
+{
+	const struct reserved_set set = make_reserved_set(w, &w->spec->node);
+	const bool reserved = w->disks.n > 0, refreshed = reserved && w->spec->lvm;
+	char ignored[MOUNT_ERRMSG_SIZE] = "", label[SYSFS_TEXT_SIZE];
+	struct disk_list below = {0};
+
+	if (disk_list_add_backing(&below, w->device, reserved ? w->errmsg : ignored) < 0)
+		return !reserved;
+	for (size_t i = 0; reserved && i < below.n; i++)
+		if (!disk_list_contains(&w->disks, below.name[i])) {
+			set_errmsg(w, "the volume moved to %.32s during the start; start it again",
+				   sysfs_display_name(below.name[i], label));
+			return false;
+		}
+	if (reserved && reserved_set_save(&set, &w->disks, w->errmsg) < 0)
+		return false;
+	if (is_device_replicated(w->device))
+		return true; /* the disks below are local */
+	if (!refreshed && refresh_sizes_and_partitions(&below, w->errmsg) < 0)
+		return false;
+	for (size_t i = 0; i < below.n && !has_mount_option(w->spec->options, "ro"); i++)
+		if (scsi_check_writable(below.name[i], w->errmsg) < 0)
+			return false;
+	return true;
+}
+
+static bool detect_filesystem_type(struct mount_op *w, char **ret)
+{
+	int ambiguous = 0;
+
+	if (*w->spec->filesystem) {
+		*ret = strdup(w->spec->filesystem);
+		return *ret != NULL;
+	}
+	*ret = mnt_get_fstype(w->device, &ambiguous, NULL);
+	if (!*ret)
+		set_errmsg(w, "%.48s has %s file system", w->device,
+			   ambiguous ? "more than one" : "no");
+	return *ret != NULL;
+}
+
+/* Of the exit codes of fsck(8), 1 means "repaired", and 2 concerns only the root file system. */
+static bool run_fsck_if_needed(struct mount_op *w, const char *filesystem)
+{
+	char program[32];
+	char *argv[] = {program, (char[]){"-a"}, w->device, NULL};
+	int code;
+
+	if (!w->spec->check || !ext_needs_fsck(w->device))
+		return true;
+	(void)snprintf(program, sizeof program, "fsck.%.24s", filesystem);
+	code = run_system_program(argv);
+	if (code == -ENOENT || (code >= 0 && (code & ~3) == 0))
+		return true;
+	set_errmsg(w, "%.32s needs a check by hand: %.24s ended with %d", w->device, program, code);
+	return false;
+}
+
+static enum mount_result mount_filesystem(struct mount_op *w, const char *filesystem)
+{
+	const struct mount_spec *v = w->spec;
+	struct libmnt_context *context = mnt_new_context();
+	char text[MOUNT_ERRMSG_SIZE] = "";
+	int r = -ENOMEM;
+
+	if (context && mnt_context_set_source(context, w->device) == 0 &&
+	    mnt_context_set_target(context, v->mount_point) == 0 &&
+	    mnt_context_set_fstype(context, filesystem) == 0 &&
+	    mnt_context_set_options(context, *v->options ? v->options : NULL) == 0 &&
+	    /*
+	     * Otherwise libmount would mount a write-protected disk read-only, and the service
+	     * would start.
+	     */
+	    mnt_context_enable_rwonly_mount(context, !has_mount_option(v->options, "ro")) == 0) {
+		r = mnt_context_mount(context);
+		r = mnt_context_get_excode(context, r, text, sizeof text);
+	}
+	mnt_free_context(context);
+	if (r != 0)
+		set_errmsg(w, "cannot mount it: %.70s", *text ? text : strerror(ENOMEM));
+	return r == 0 ? MOUNT_DONE : MOUNT_FAILED;
+}
+
+/* The kernel may list a btrfs with several devices under any one of them. */
+static bool record_kernel_source_name(struct mount_op *w)
+{
+	struct libmnt_fs *existing = reload_mount_table(w) ? find_mount_at_target(w) : NULL;
+	const char *source = existing ? mnt_fs_get_source(existing) : NULL;
+
+	if (!source || is_mount_of_our_device(w, existing))
+		return true;
+	free(w->device);
+	w->device = strdup(source);
+	return w->device && save_mount_record(w);
+}
+
+static enum mount_result fsck_and_mount(struct mount_op *w)
+{
+	_cleanup_free_ char *filesystem = NULL;
+	int r = wait_until_device_free(w->device);
+
+	if (r < 0) {
+		set_errmsg(w,
+			   r == -EBUSY ? "%.40s is in use by another program or container"
+				       : "%.40s cannot be opened",
+			   w->device);
+		return MOUNT_FAILED;
+	}
+	if (!detect_filesystem_type(w, &filesystem))
+		return MOUNT_FAILED;
+	if (strcmp(filesystem, "ext4") == 0 &&
+	    ext_clear_mmp_if_safe(w->device, w->disks.n ? NULL : w->spec->node.fenced) < 0)
+		(void)fprintf(stderr,
+			      "%s may be mounted elsewhere: mounting takes up to a minute\n",
+			      w->device);
+	if (!run_fsck_if_needed(w, filesystem) || !save_mount_record(w) ||
+	    mount_filesystem(w, filesystem) != MOUNT_DONE)
+		return MOUNT_FAILED;
+	return record_kernel_source_name(w) ? MOUNT_DONE : MOUNT_FAILED;
+}
+
+static enum mount_result prepare_storage_and_mount(struct mount_op *w)
+{
+	const struct mount_spec *v = w->spec;
+	_cleanup_close_ int lock = v->lvm ? lv_lock_volume_group(v->device, v->record_path) : -1;
+	struct libmnt_fs *existing;
+	int r;
+
+	if (!(v->lvm ? prepare_logical_volume(w) : prepare_device(w)))
+		return MOUNT_FAILED;
+	if (lock >= 0 && !lv_group_has_shared_layer(v->device))
+		(void)flock(lock, LOCK_UN); /* fsck may take a long time */
+	/* A partition that was updated may have another device number. */
+	if (!verify_backing_disks(w) || !resolve_device_again(w))
+		return MOUNT_FAILED;
+	existing = find_mount_at_target(w);
+	if (is_mount_of_our_device(w, existing))
+		return save_mount_record(w) ? MOUNT_DONE : MOUNT_FAILED;
+	if (existing) {
+		set_errmsg(w, "%.32s is already mounted on it", mnt_fs_get_source(existing));
+		return MOUNT_FAILED;
+	}
+	existing = find_mount_of_our_device(w);
+	if (existing) {
+		set_errmsg(w, "it is already mounted on %.64s", mnt_fs_get_target(existing));
+		return MOUNT_FAILED;
+	}
+	r = create_mount_point(w->spec->mount_point);
+	if (r < 0) {
+		set_errmsg(w, "cannot make its mount point: %.48s", strerror(-r));
+		return MOUNT_FAILED;
+	}
+	return fsck_and_mount(w);
+}
+
+static bool has_gone_read_only(const struct mount_spec *spec, struct libmnt_fs *fs);
+
+/* Our mount is still there, and the kernel has given its file system up after I/O errors. */
+static bool has_failed(const struct mount_spec *spec)
+{
+	char ignored[MOUNT_ERRMSG_SIZE];
+	_cleanup_(mount_op_free) struct mount_op w = {.spec = spec, .errmsg = ignored};
+
+	return load_mounts_and_device(&w) && w.mounted_by_us &&
+	       is_mount_of_our_device(&w, find_mount_at_target(&w)) &&
+	       (has_gone_read_only(spec, find_mount_at_target(&w)) ||
+		point_is_shut_down(spec->mount_point));
+}
+
+/*
+ * Whether an existing mount is unusable. An earlier stop may have left it, and since then another
+ * node has had the disk (E6) or its I/O was failed (E14). Or another mount hides it (G31).
+ */
+static bool is_stale_mount(const struct mount_spec *spec, char errmsg[static MOUNT_ERRMSG_SIZE])
+{
+	_cleanup_(mount_op_free) struct mount_op w = {.spec = spec, .errmsg = errmsg};
+
+	return has_failed(spec) ||
+	       (load_mounts_and_device(&w) &&
+		((w.mounted_by_us && check_reservations_readonly(&w) == SCSI_PR_TAKEN) ||
+		 is_our_mount_hidden(&w)));
+}
+
+enum mount_result mount_start(const struct mount_spec *spec, char errmsg[static MOUNT_ERRMSG_SIZE])
+{
+	_cleanup_(mount_op_free) struct mount_op w = {.spec = spec, .errmsg = errmsg};
+	enum mount_result result;
+
+	if (is_stale_mount(spec, errmsg) && mount_stop(spec, errmsg) != MOUNT_DONE &&
+	    has_failed(spec))
+		return MOUNT_FAILED;
+	errmsg[0] = '\0';
+	/* If this fails, so does writing the note, which reports it. */
+	(void)!queueing_create_journal(spec->record_path);
+	result = prepare_storage_and_mount(&w);
+	/* Another start or stop on the same disk may have run concurrently. */
+	if (result == MOUNT_DONE && w.disks.n &&
+	    scsi_pr_check_held(&w.disks, &spec->node, errmsg) != SCSI_PR_OK)
+		return MOUNT_FAILED;
+	return result;
+}
+
+/* ---- stop ---- */
+
+static void report_killed_users(struct mount_op *w, const struct proc_users *users)
+{
+	if (users->names[0])
+		set_errmsg(w, "ended %.56s%s, which still used it", users->names,
+			   users->n > 2 ? " and others" : "");
+}
+
+/*
+ * Whether `fs` is another file system that is also mounted elsewhere, such as /dev or /proc in a
+ * chroot, or a directory from another disk. Its users are unrelated to our file system.
+ */
+static bool is_foreign_bind_mount(const struct mount_op *w, struct libmnt_fs *fs)
+{
+	struct libmnt_iter *i = mnt_new_iter(MNT_ITER_FORWARD);
+	struct libmnt_fs *other;
+	bool found = false;
+
+	while (i && !found && mnt_table_next_fs(w->mounts, i, &other) == 0)
+		found = other != fs && mnt_fs_get_devno(other) == mnt_fs_get_devno(fs);
+	mnt_free_iter(i);
+	return found && !is_mount_of_our_device(w, fs);
+}
+
+/* Returns a path to this mount, even if another mount hides it (G31). */
+static const char *find_path_to_mount(const struct mount_op *w, struct libmnt_fs *fs,
+				      char buf[static PATH_MAX], int *ret_fd)
+{
+	struct libmnt_iter *i = mnt_new_iter(MNT_ITER_FORWARD);
+	const char *target = mnt_fs_get_target(fs);
+	struct libmnt_fs *around;
+
+	while (i && is_mount_point_hidden(target, mnt_fs_get_id(fs)) && *ret_fd < 0 &&
+	       mnt_table_next_fs(w->mounts, i, &around) == 0)
+		if (mnt_fs_get_id(around) == mnt_fs_get_parent_id(fs))
+			*ret_fd = open_hidden_mount_point(mnt_fs_get_target(around), target, buf);
+	mnt_free_iter(i);
+	return *ret_fd < 0 ? target : buf;
+}
+
+/*
+ * Terminates the users of the mount, because the stop has a timeout and a file system that stays
+ * mounted is worse. Returns true once it is no longer mounted there.
+ */
+static bool unmount_killing_users(struct mount_op *w, struct libmnt_fs *fs)
+{
+	char path[PATH_MAX];
+	_cleanup_close_ int fd = -1;
+	const char *target = find_path_to_mount(w, fs, path, &fd);
+	const int how = UMOUNT_NOFOLLOW | (is_foreign_bind_mount(w, fs) ? MNT_DETACH : 0);
+	struct proc_users users = {.urgent = w->urgent};
+	struct statx st;
+
+	while (umount2(target, how) < 0) {
+		if (errno == EINVAL || errno == ENOENT)
+			break; /* another process has unmounted it */
+		if (errno == EBUSY && statx(AT_FDCWD, target, AT_STATX_DONT_SYNC | AT_NO_AUTOMOUNT,
+					    STATX_TYPE, &st) == 0) {
+			/* just unmounted: this is the directory below, whose users must survive */
+			if (st.stx_attributes_mask & ~st.stx_attributes & STATX_ATTR_MOUNT_ROOT)
+				break;
+			users.device = makedev(st.stx_dev_major, st.stx_dev_minor);
+		} else if (errno == EIO && is_mount_of_our_device(w, fs)) {
+			/* see point_is_shut_down() */
+			users.device = mnt_fs_get_devno(fs);
+		} else {
+			set_errmsg(w, "cannot unmount %.40s: %.32s", target, strerror(errno));
+			return false;
+		}
+		if (!proc_evict_device_users(&users)) {
+			set_errmsg(w, "%.40s is used by the kernel (NFS, a loop device, swap)",
+				   target);
+			return false;
+		}
+	}
+	report_killed_users(w, &users);
+	return true;
+}
+
+/*
+ * Containers may still have the device mounted in their own namespaces, and processes may have
+ * files open after a lazy unmount. They are terminated only if Holdfast has mounted the device.
+ */
+static bool kill_remaining_device_users(struct mount_op *w)
+{
+	struct proc_users users = {.urgent = w->urgent, .kind = PROC_USERS_OF_MOUNTS};
+	struct proc_users lazy = {.urgent = w->urgent, .kind = PROC_USERS_OF_FILES};
+	bool has_mounts = w->mounted_by_us, has_files = has_mounts;
+	struct stat st;
+
+	if (!w->device || stat(w->device, &st) < 0)
+		return true;
+	users.device = lazy.device = st.st_rdev;
+	while (try_exclusive_open_and_flush(w->device) == -EBUSY) {
+		has_mounts = has_mounts && proc_evict_device_users(&users);
+		has_files = has_files && proc_evict_device_users(&lazy);
+		if (!has_mounts && !has_files) {
+			set_errmsg(w, "%.40s is still in use by %s", w->device,
+				   w->mounted_by_us ? "the kernel" : "others");
+			return false;
+		}
+	}
+	report_killed_users(w, &lazy);
+	report_killed_users(w, &users);
+	return true;
+}
+
+/* Mounts within or on top of `top` must be removed first. */
+static struct libmnt_fs *find_next_mount_to_remove(const struct mount_op *w, struct libmnt_fs *top)
+{
+	struct libmnt_iter *i = mnt_new_iter(MNT_ITER_BACKWARD);
+	struct libmnt_fs *fs, *found = top;
+	size_t n = strlen(mnt_fs_get_target(top));
+
+	while (i && mnt_table_next_fs(w->mounts, i, &fs) == 0) {
+		const char *target = mnt_fs_get_target(fs);
+
+		if (strncmp(target, mnt_fs_get_target(top), n) == 0 &&
+		    (target[n] == '/' || target[n] == '\0')) {
+			found = fs;
+			break;
+		}
+	}
+	mnt_free_iter(i);
+	return found;
+}
+
+/*
+ * A mount that others have made elsewhere is left alone: with a wrong device name, it could be this
+ * node's root file system. The stop then fails, because the device is not free.
+ */
+static bool unmount_all_of_device(struct mount_op *w)
+{
+	struct libmnt_fs *top, *fs;
+	int last = -1;
+
+	while ((top = find_mount_of_our_device(w))) {
+		if (!w->mounted_by_us &&
+		    !mnt_fs_match_target(top, w->spec->mount_point, w->cache)) {
+			set_errmsg(w, "it is mounted on %.40s, but not by Holdfast",
+				   mnt_fs_get_target(top));
+			return false;
+		}
+		fs = find_next_mount_to_remove(w, top);
+		if (mnt_fs_get_id(fs) == last) { /* its path leads to another mount */
+			set_errmsg(w, "another mount hides %.64s", mnt_fs_get_target(fs));
+			return false;
+		}
+		last = mnt_fs_get_id(fs);
+		if (!unmount_killing_users(w, fs) || !reload_mount_table(w))
+			return false;
+	}
+	return true;
+}
+
+/* Rule E31: lvchange can leave a thin pool or a pvmove active, and both write on their own. */
+static bool remove_shared_lvm_layers(struct mount_op *w)
+{
+	_cleanup_close_ int lock = -1;
+
+	if (!lv_group_has_shared_layer(w->spec->device))
+		return true;
+	lock = lv_lock_volume_group(w->spec->device, w->spec->record_path);
+	return (w->no_path ? lv_remove_shared_layers : lv_remove_mappings)(w->spec->device,
+									   w->errmsg) >= 0;
+}
+
+/*
+ * LVM cannot find a volume that has lost its disk, and other nodes are waiting, so fall back to the
+ * device mapper.
+ */
+static bool deactivate_logical_volume(struct mount_op *w)
+{
+	if (!w->spec->lvm)
+		return true;
+	if ((!w->no_path && lv_run_lvchange(w->spec->device, "-an")) || !w->device ||
+	    dm_volume_remove(w->device) >= 0)
+		return remove_shared_lvm_layers(w);
+	set_errmsg(w, "cannot deactivate the logical volume");
+	return false;
+}
+
+/* The disks on which this resource can have I/O queued. An LVM command writes to all disks of a
+ * reserved volume group, not only to those below the file system. */
+static struct disk_list disks_in_use(const struct mount_op *w)
+{
+	struct disk_list disks = {0};
+	char ignored[MOUNT_ERRMSG_SIZE];
+
+	if (w->device && disk_list_add_backing(&disks, w->device, ignored) < 0)
+		disks.n = 0;
+	if (w->record.node.cluster && *w->record.node.cluster)
+		reserved_set_add_to(w->spec->record_path, &disks);
+	return disks;
+}
+
+static bool is_blocked_by_pathless_map(const struct mount_op *w)
+{
+	const struct disk_list disks = disks_in_use(w);
+
+	return queueing_would_block_lvm(&disks);
+}
+
+/* Rule E14. The unmount does not wait for the writes of an LVM command, or of a thin pool. */
+static bool fail_queued_io(struct mount_op *w)
+{
+	const struct disk_list disks = disks_in_use(w);
+	char errmsg[MOUNT_ERRMSG_SIZE];
+
+	if (queueing_disable(w->spec->record_path, &disks, errmsg) >= 0)
+		return true;
+	set_errmsg(w, "%s", errmsg);
+	return false;
+}
+
+/* Rule E13: MOUNT_DONE means that this node has no write left for the disk, in any cache or queue.
+ * The kernel releases the device only when all I/O of the file system has completed or failed. */
+static enum mount_result unmount_and_release(struct mount_op *w)
+{
+	char ignored[MOUNT_ERRMSG_SIZE];
+
+	if (!load_mounts_and_device(w))
+		return MOUNT_FAILED;
+	/*
+	 * If the disk was taken, its users read stale data from memory and their writes are lost,
+	 * so kill them at once.
+	 */
+	w->urgent = w->spec->urgent || (w->mounted_by_us && !is_blocked_by_pathless_map(w) &&
+					check_reservations_readonly(w) == SCSI_PR_TAKEN);
+	if (!unmount_all_of_device(w) || !kill_remaining_device_users(w))
+		return MOUNT_FAILED;
+	w->no_path = is_blocked_by_pathless_map(w);
+	if ((w->no_path && !fail_queued_io(w)) || !deactivate_logical_volume(w))
+		return MOUNT_FAILED;
+	(void)unlink(w->spec->record_path); /* ENOENT if it was not mounted */
+	release_backing_disks(w);
+	/* The daemon may exit right after this stop. If it stays, it retries after a failure. */
+	(void)queueing_restore(w->spec->record_path, true, ignored);
+	return MOUNT_DONE;
+}
+
+enum mount_result mount_fail_queued_io(const struct mount_spec *spec,
+				       char errmsg[static MOUNT_ERRMSG_SIZE])
+{
+	_cleanup_(mount_op_free) struct mount_op w = {.spec = spec, .errmsg = errmsg};
+
+	errmsg[0] = '\0';
+	/* not load_mounts_and_device(), which opens and flushes the device */
+	mount_record_read(spec->record_path, &w.record);
+	if (w.record.device)
+		/* an older version may have mounted it */
+		(void)!queueing_create_journal(spec->record_path);
+	w.device = w.record.device ? strdup(w.record.device) : mnt_resolve_spec(spec->device, NULL);
+	w.disks = disks_in_use(&w);
+	return queueing_disable(spec->record_path, &w.disks, errmsg) < 0 ? MOUNT_FAILED
+									 : MOUNT_DONE;
+}
+
+enum mount_result mount_stop(const struct mount_spec *spec, char errmsg[static MOUNT_ERRMSG_SIZE])
+{
+	_cleanup_(mount_op_free) struct mount_op w = {.spec = spec, .errmsg = errmsg};
+
+	errmsg[0] = '\0';
+	return unmount_and_release(&w);
+}
+
+/* ---- probes and health checks ---- */
+
+enum mount_result mount_probe(const struct mount_spec *spec, char errmsg[static MOUNT_ERRMSG_SIZE])
+{
+	_cleanup_(mount_op_free) struct mount_op w = {.spec = spec, .errmsg = errmsg};
+	struct libmnt_fs *fs;
+
+	errmsg[0] = '\0';
+	if (!load_mounts_and_device(&w))
+		return MOUNT_FAILED;
+	fs = find_mount_of_our_device(&w);
+	if (!fs)
+		return MOUNT_GONE;
+	if (!spec->non_hosting &&
+	    (w.mounted_by_us || is_mount_of_our_device(&w, find_mount_at_target(&w))))
+		return MOUNT_DONE;
+	set_errmsg(&w, "umount %.80s", mnt_fs_get_target(fs));
+	return MOUNT_IN_USE;
+}
+
+/*
+ * ext4 and others become read-only after a disk error. Since Linux 6.15 they still show the option
+ * "rw".
+ */
+static bool has_gone_read_only(const struct mount_spec *spec, struct libmnt_fs *fs)
+{
+	const char *options = mnt_fs_get_fs_options(fs);
+
+	return has_mount_option(options, "emergency_ro") || has_mount_option(options, "shutdown") ||
+	       (has_mount_option(options, "ro") && !has_mount_option(spec->options, "ro"));
+}
+
+/* Reads from the device itself, not from the cache. */
+static bool check_device_readable(struct mount_op *w)
+{
+	int r = read_first_block(w->device);
+
+	if (r < 0)
+		set_errmsg(w, "%.40s cannot be read: %.32s", w->device, strerror(-r));
+	return r >= 0;
+}
+
+enum mount_result mount_check_health(const struct mount_spec *spec, bool read,
+				     char errmsg[static MOUNT_ERRMSG_SIZE])
+{
+	_cleanup_(mount_op_free) struct mount_op w = {.spec = spec, .errmsg = errmsg};
+	enum scsi_pr_result ours;
+	struct libmnt_fs *fs;
+
+	errmsg[0] = '\0';
+	if (!load_mounts_and_device(&w))
+		return MOUNT_FAILED;
+	fs = find_mount_at_target(&w);
+	if (fs && (!w.device || access(w.device, F_OK) < 0)) { /* perhaps only its link has gone */
+		free(w.device);
+		w.device = strdup(mnt_fs_get_source(fs));
+	}
+	if (!fs || !is_mount_of_our_device(&w, fs)) {
+		set_errmsg(&w, "it is not mounted");
+		return MOUNT_GONE;
+	}
+	if (is_our_mount_hidden(&w)) {
+		set_errmsg(&w, "another mount hides it");
+		return MOUNT_GONE;
+	}
+	ours = check_reservations(&w, true);
+	if (ours != SCSI_PR_OK)
+		return ours == SCSI_PR_TAKEN ? MOUNT_GONE : MOUNT_FAILED;
+	if (has_gone_read_only(spec, fs)) {
+		set_errmsg(&w, "it has become read-only, as after an error of the disk");
+		return MOUNT_GONE;
+	}
+	if (point_is_shut_down(spec->mount_point)) {
+		set_errmsg(&w, "the file system has shut down, as after an error of the disk");
+		return MOUNT_GONE;
+	}
+	return read && !check_device_readable(&w) ? MOUNT_GONE : MOUNT_DONE;
+}
+
+enum mount_result mount_test_reservation(const struct mount_spec *spec,
+					 char errmsg[static MOUNT_ERRMSG_SIZE])
+{
+	_cleanup_(mount_op_free) struct mount_op w = {.spec = spec, .errmsg = errmsg};
+
+	errmsg[0] = '\0';
+	if (!load_mounts_and_device(&w) || (!spec->lvm && !w.device) || !find_backing_disks(&w)) {
+		errmsg[0] = '\0';
+		return MOUNT_GONE;
+	}
+	return scsi_pr_test_support(&w.disks, errmsg) == SCSI_PR_OK ? MOUNT_DONE : MOUNT_FAILED;
+}
+
+/* ---- waiting for a change of mounts ---- */
+
+#define MOUNTS "/proc/self/mountinfo"
+
+/* Hashes the lines whose source is a device. Returns 0 or -errno. */
+static int hash_block_device_mounts(FILE *f, uint64_t *ret)
+{
+	_cleanup_free_ char *line = NULL;
+	size_t size = 0;
+	ssize_t n;
+
+	*ret = 0;
+	rewind(f);
+	while ((n = getline(&line, &size, f)) > 0) {
+		const char *end = strstr(line, " - "), *source = end ? strchr(end + 3, ' ') : NULL;
+
+		if (source && strncmp(source, " /dev/", 6) == 0)
+			*ret = hash64(*ret, line, (size_t)n);
+	}
+	return ferror(f) ? -EIO : 0;
+}
+
+int mount_wait_for_change(const char *old_hash)
+{
+	FILE *f = fopen(MOUNTS, "re");
+	char now[20] = "";
+	uint64_t hash;
+	int r = f ? 0 : -errno;
+
+	while (r >= 0) {
+		struct pollfd change = {.fd = fileno(f), .events = POLLPRI};
+
+		r = hash_block_device_mounts(f, &hash);
+		(void)snprintf(now, sizeof now, "%016" PRIx64, hash);
+		if (r < 0 || strcmp(now, old_hash) != 0)
+			break;
+		if (poll(&change, 1, -1) < 0 &&
+		    errno != EINTR) /* also reports changes since the read */
+			r = -errno;
+	}
+	if (f)
+		(void)fclose(f);
+	if (r >= 0)
+		(void)fprintf(stderr, DISK_REASON "%s\n", now);
+	return r;
+}

@@ -1,0 +1,23 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_DISK_FS_REFRESH_H
+#define HF_DISK_FS_REFRESH_H
+
+/*
+ * Refreshes what this node's kernel has cached about shared disks (docs/storage-changes.md). Each
+ * call may block as long as a disk does.
+ */
+
+#include "include/scsi_pr.h"
+
+/*
+ * Brings the size and the partitions of each disk up to date (E30). Returns 0, or -errno and
+ * `errmsg` if something is known to be stale and cannot be updated.
+ */
+_must_check_ int refresh_sizes_and_partitions(const struct disk_list *disks,
+					      char errmsg[static DISK_ERRMSG_SIZE]);
+
+/* Rule E32: scans the iSCSI, Fibre Channel and SAS adapters for new LUNs, and waits for udev.
+ * Returns whether a block device appeared. */
+bool refresh_scan_for_luns(void);
+
+#endif

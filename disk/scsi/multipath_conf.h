@@ -1,0 +1,43 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_DISK_SCSI_MULTIPATH_CONF_H
+#define HF_DISK_SCSI_MULTIPATH_CONF_H
+
+/* Parsers for the output of multipath-tools. They do no I/O and accept any NUL-terminated text. */
+
+#include <stdbool.h>
+
+enum multipath_key {
+	MULTIPATH_KEY_NONE,
+	MULTIPATH_KEY_FILE,  /* "reservation_key file", which reservations need (rule E9) */
+	MULTIPATH_KEY_FIXED, /* a constant key */
+};
+
+struct multipath_settings {
+	enum multipath_key key;
+	bool key_is_per_map; /* set in the section "multipaths", which overrides "defaults" */
+	unsigned int polling_interval_s; /* at least 1 */
+};
+
+/*
+ * Finds the settings of the map `wwid` in the output of `multipath -t` (the files) or of
+ * `multipathd show config` (the running daemon). Returns false if the text has no complete section
+ * "defaults", which means that it is an error message; `ret` then has the built-in defaults.
+ */
+bool multipath_conf_parse(const char *text, const char *wwid, struct multipath_settings *ret);
+
+/* The format for `multipathd show maps raw format` that multipath_queueing_parse() expects. */
+#define MULTIPATH_MAPS_FORMAT "%d|%Q"
+
+enum multipath_queueing {
+	MULTIPATH_MAP_UNKNOWN,	 /* the map is not listed */
+	MULTIPATH_QUEUE_NEVER,	 /* no_path_retry fail, or its retries are used up */
+	MULTIPATH_QUEUE_LIMITED, /* no_path_retry N */
+	MULTIPATH_QUEUE_FOREVER, /* no_path_retry queue */
+};
+
+/* What the map `device` ("dm-3") does with I/O when it has no path. `ret_checks` is the N of
+ * no_path_retry; it is 0 if there is none, or while the map counts down. */
+enum multipath_queueing multipath_queueing_parse(const char *text, const char *device,
+						 unsigned int *ret_checks);
+
+#endif

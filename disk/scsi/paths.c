@@ -1,0 +1,342 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * The main loop of `holdfast-disk paths`. It reads only sysfs and the device mapper, so it keeps
+ * reporting while disks hang. Threads probe the paths (path_probe.c), and child processes run the
+ * tools that can block on a disk (takeover.c).
+ */
+#include "disk/scsi/paths.h"
+#include "disk/scsi/backing.h"
+#include "disk/scsi/sysfs.h"
+
+#include "include/ipc/disk.h"
+#include "lib/util/clock.h"
+#include "lib/util/parse.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <inttypes.h>
+#include <limits.h>
+#include <poll.h>
+#include <stdio.h>
+#include <sys/mman.h>
+#include <sys/socket.h>
+#include <sys/wait.h>
+
+#define REPORT_MS	 1000
+#define INSPECT_US	 (30 * USEC_PER_SEC)
+#define INSPECT_SOON_US	 (5 * USEC_PER_SEC) /* while something is wrong */
+#define INSPECT_LIMIT_US (120 * USEC_PER_SEC)
+/* multipathd may be absent for this long, as during a restart */
+#define RESTART_US (3 * USEC_PER_SEC)
+#define LABEL_SIZE 40
+
+struct target {
+	uint64_t number;
+	const char *device;
+	bool lvm, reservation;
+	struct disk_list below; /* the disks below the device, when it last existed */
+	bool watched;		/* one of them had paths */
+	ha_time answered;	/* when all of them last had a working path */
+
+	struct takeover_needs takeover; /* of the last inspection */
+	struct takeover_needs *result;	/* shared with the child process */
+	pid_t inspector;		/* 0: none is running */
+	ha_time inspected;		/* when the last one began; ZERO: another one is due */
+	bool has_problem;
+};
+
+/* The combined path state of a set of disks. */
+struct summary {
+	/* disks with paths; without a working one; without a prompt one */
+	unsigned int n, lost, silent;
+	bool multipath;
+	bool answering;		/* every lost disk has a path that answers */
+	ha_time answered;	/* of the first lost disk */
+	char label[LABEL_SIZE]; /* of the first lost disk, or else of the first silent one */
+};
+
+struct report {
+	FILE *out;
+	ha_time now;
+	bool multipathd_stopped;
+	uint32_t listed[DISK_PATHS_DISKS_MAX];
+	size_t n_listed;
+};
+
+/* ---- disks ---- */
+
+static void report_disk_once(struct report *report, const char *disk, const char *label,
+			     const struct path_count *count)
+{
+	unsigned int total = count->total ?: 1; /* a map can outlive all of its paths */
+	char wwid[SYSFS_TEXT_SIZE];
+	uint32_t id;
+
+	if (!*sysfs_read_text(disk, "dm/uuid", wwid) &&
+	    !*sysfs_read_text(disk, "device/wwid", wwid))
+		(void)snprintf(wwid, sizeof wwid, "%s", disk);
+	id = crc32c(0, wwid, strlen(wwid));
+	for (size_t i = 0; i < report->n_listed; i++)
+		if (report->listed[i] == id)
+			return;
+	if (report->n_listed == DISK_PATHS_DISKS_MAX)
+		return;
+	report->listed[report->n_listed++] = id;
+	(void)fprintf(report->out, "disk %" PRIu32 " %u %u %s\n", id, count->working, total, label);
+}
+
+static void summarize_disk_paths(struct report *report, const struct disk_list *disks,
+				 struct summary *ret)
+{
+	*ret = (struct summary){.answering = true};
+	for (size_t i = 0; i < disks->n; i++) {
+		struct path_count count;
+		char label[LABEL_SIZE], text[SYSFS_TEXT_SIZE];
+
+		if (!paths_probe_and_count(disks->name[i], report->now, &count))
+			continue;
+		(void)snprintf(label, sizeof label, "%.39s",
+			       sysfs_display_name(disks->name[i], text));
+		report_disk_once(report, disks->name[i], label, &count);
+		if (!ret->lost && (!count.working || (!count.prompt && !ret->silent))) {
+			memcpy(ret->label, label, sizeof label);
+			ret->answered = count.answered;
+		}
+		ret->n++;
+		ret->lost += !count.working;
+		ret->silent += !count.prompt;
+		ret->answering &= count.working || count.answering;
+		ret->multipath |= disk_is_multipath(disks->name[i]);
+	}
+}
+
+/* ---- inspections ---- */
+
+static void finish_inspection(struct target *t)
+{
+	int status;
+
+	if (!t->inspector || waitpid(t->inspector, &status, WNOHANG) != t->inspector)
+		return;
+	t->inspector = 0;
+	if (!WIFEXITED(status) || WEXITSTATUS(status) != 0)
+		return;
+	/* LVM does not find a volume group on disks without paths, which must still be watched. */
+	if (*t->result->lvm_problem && t->result->group.n < t->takeover.group.n)
+		t->result->group = t->takeover.group;
+	t->takeover = *t->result;
+}
+
+/*
+ * A hung inspection is not killed: its LVM command could not exit, and such commands would pile up.
+ */
+static bool start_inspection(struct target *t, ha_time now, int fd)
+{
+	uint64_t interval_us = t->has_problem ? INSPECT_SOON_US : INSPECT_US;
+	pid_t pid;
+
+	if (t->inspector || !(t->lvm || (t->reservation && t->watched)) ||
+	    (t->inspected.us && ha_time_since(now, t->inspected) < interval_us))
+		return false;
+	t->inspected = now;
+	pid = fork();
+	if (pid == 0) {
+		(void)dup2(STDERR_FILENO, fd); /* the daemon must see the end of its socket */
+		(void)close_range(STDERR_FILENO + 1, UINT_MAX, 0); /* paths that are being probed */
+		takeover_check_prerequisites(t->device, t->lvm, t->reservation, t->result);
+		_exit(0);
+	}
+	t->inspector = pid > 0 ? pid : 0;
+	return true;
+}
+
+/* Changes when a disk or map appears or disappears. */
+static uint32_t hash_disk_names(void)
+{
+	DIR *all = opendir(SYSFS_BLOCK);
+	const struct dirent *entry;
+	uint32_t sum = 0;
+
+	while (all && (entry = readdir(all)))
+		if (strncmp(entry->d_name, "loop", 4) != 0)
+			sum += crc32c(0, entry->d_name, strlen(entry->d_name));
+	if (all)
+		(void)closedir(all);
+	return sum;
+}
+
+/* ---- targets ---- */
+
+/* udev removes the links to a disk whose paths have failed, so the last known disks stay in force.
+ * A logical volume without a device is merely inactive. Returns whether the device exists. */
+static bool update_backing_disks(struct target *t)
+{
+	struct disk_list below = {0};
+	char errmsg[DISK_ERRMSG_SIZE];
+	bool found = disk_list_add_backing(&below, t->device, errmsg) >= 0;
+
+	if (found || t->lvm) {
+		t->below = below;
+		t->watched = false;
+	}
+	return found;
+}
+
+static void report_lost_disk(struct report *report, const struct target *t, const struct summary *s)
+{
+	/* A path that answers without being in use does not end the outage. */
+	ha_time since = s->answered.us ? ha_time_min(s->answered, t->answered) : t->answered;
+
+	(void)fprintf(report->out, "%s %" PRIu64 " %" PRIu64 " disk %s has no working path\n",
+		      s->lost && s->answering ? "recovering" : "lost", t->number,
+		      ha_time_since(report->now, since) / (uint64_t)USEC_PER_MSEC, s->label);
+}
+
+/* Returns whether there is a problem. */
+static bool report_takeover_problem(struct report *report, const struct target *t, bool exists,
+				    bool multipath)
+{
+	const char *kind = t->reservation ? "blocked" : "warning", *text = "";
+
+	if (multipath && report->multipathd_stopped) {
+		text = "multipathd is not running. Run: systemctl start multipathd";
+	} else if (*t->takeover.problem) {
+		text = t->takeover.problem;
+	} else if (*t->takeover.lvm_problem && (t->reservation || !exists)) {
+		kind = "warning"; /* a start scans for missing disks (rule E32), and may succeed */
+		text = t->takeover.lvm_problem;
+	} else if (t->inspector && ha_time_since(report->now, t->inspected) >= INSPECT_LIMIT_US) {
+		kind = "warning";
+		text = "an LVM command hangs. Check: multipath -ll";
+	}
+	if (*text)
+		(void)fprintf(report->out, "%s %" PRIu64 " %s\n", kind, t->number, text);
+	return *text;
+}
+
+/* Returns whether the disks that the device itself needs have a path. */
+static bool report_target(struct report *report, struct target *t)
+{
+	bool exists = update_backing_disks(t);
+	struct summary below, group;
+	const struct summary *lost = NULL;
+
+	summarize_disk_paths(report, &t->below, &below);
+	summarize_disk_paths(report, &t->takeover.group, &group);
+	if (t->watched && !below.n) { /* the kernel has removed the disk */
+		(void)snprintf(below.label, sizeof below.label, "%s", t->below.name[0]);
+		lost = &below;
+	} else if (below.lost) {
+		lost = &below;
+	} else if (!exists && group.n && group.lost == group.n) {
+		lost = &group;
+	}
+	t->watched |= below.n > 0;
+	if (lost)
+		report_lost_disk(report, t, lost);
+	else
+		t->answered = report->now;
+	/* A start reserves every disk of the volume group, even one that is unused. */
+	if (below.silent || (group.silent && (t->reservation || group.silent == group.n)))
+		(void)fprintf(report->out, "silent %" PRIu64 " no path to disk %s answers\n",
+			      t->number, below.silent ? below.label : group.label);
+	t->has_problem =
+		report_takeover_problem(report, t, exists, below.multipath || group.multipath) ||
+		group.lost;
+	return !below.lost;
+}
+
+static bool parse_target(char *text, struct target *ret)
+{
+	const char *number = strsep(&text, ":"), *flags = strsep(&text, ":");
+
+	if (!text || parse_u64(number, 0, UINT16_MAX, &ret->number) < 0)
+		return false;
+	ret->device = text;
+	ret->lvm = strchr(flags, 'l');
+	ret->reservation = strchr(flags, 'r');
+	ret->answered = clock_boottime();
+	return true;
+}
+
+/* ---- the loop ---- */
+
+struct path_watch {
+	struct target *targets;
+	size_t n;
+	size_t next;		 /* the first target to consider for an inspection */
+	uint32_t disk_names;	 /* hash_disk_names() */
+	ha_time multipathd_seen; /* when it was last seen running */
+	int fd;
+};
+
+static void check_all_targets(struct path_watch *w, struct report *report)
+{
+	uint32_t disk_names = hash_disk_names();
+	size_t first = w->next;
+	bool started = false;
+
+	if (multipathd_is_running())
+		w->multipathd_seen = report->now;
+	report->multipathd_stopped = ha_time_since(report->now, w->multipathd_seen) >= RESTART_US;
+	for (size_t k = 0; k < w->n; k++) {
+		struct target *t = &w->targets[(first + k) % w->n];
+
+		finish_inspection(t);
+		if (disk_names != w->disk_names && !t->inspector)
+			t->inspected = HA_TIME_ZERO;
+		/* LVM would hang on a lost disk, and hold its lock against the stop. */
+		if (report_target(report, t) && !started &&
+		    start_inspection(t, report->now, w->fd)) {
+			started = true;
+			w->next = first + k + 1;
+		}
+	}
+	w->disk_names = disk_names;
+	paths_prune_unseen(report->now);
+}
+
+static int run_report_loop(struct path_watch *w)
+{
+	static char text[DISK_PATHS_REPORT_SIZE];
+	struct pollfd daemon = {.fd = w->fd, .events = POLLIN};
+
+	do {
+		struct report report = {.out = fmemopen(text, sizeof text, "w"),
+					.now = clock_boottime()};
+
+		if (!report.out)
+			return DISK_FAILED;
+		(void)fputc('\n', report.out); /* an empty message would look like EOF */
+		check_all_targets(w, &report);
+		(void)fclose(report.out);
+		if (send(w->fd, text, strnlen(text, sizeof text), MSG_DONTWAIT | MSG_NOSIGNAL) <
+			    0 &&
+		    errno != EAGAIN)
+			break;
+	} while (poll(&daemon, 1, REPORT_MS) <= 0);
+	return 0;
+}
+
+int paths_run_monitor(char **targets, int fd)
+{
+	struct path_watch w = {.fd = fd, .multipathd_seen = clock_boottime()};
+	_cleanup_free_ struct target *all = NULL;
+	struct takeover_needs *results;
+
+	while (targets[w.n])
+		w.n++;
+	if (w.n == 0)
+		return -1;
+	w.targets = all = calloc(w.n, sizeof *all);
+	results = mmap(NULL, w.n * sizeof *results, PROT_READ | PROT_WRITE,
+		       MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+	if (!all || results == MAP_FAILED)
+		return DISK_FAILED;
+	for (size_t i = 0; i < w.n; i++) {
+		all[i].result = &results[i];
+		if (!parse_target(targets[i], &all[i]))
+			return -1;
+	}
+	return run_report_loop(&w);
+}

@@ -1,0 +1,52 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_DISK_SCSI_PATHS_H
+#define HF_DISK_SCSI_PATHS_H
+
+/*
+ * `holdfast-disk paths` periodically checks the paths to shared disks, and the other prerequisites
+ * of a takeover (docs/storage-paths.md, E20 and E24). include/ipc/disk.h describes the protocol.
+ */
+
+#include "include/scsi_pr.h"
+#include "lib/util/time.h"
+
+/* Reports on the NULL-terminated `targets` to the socket `fd` until its peer closes it. Returns an
+ * exit status, or -1 if a target is malformed. */
+int paths_run_monitor(char **targets, int fd);
+
+/* ---- path_probe.c ---- */
+
+struct path_count {
+	unsigned int total;   /* paths that the kernel knows */
+	unsigned int working; /* those that can carry I/O */
+	bool prompt;	      /* a working path has answered a recent probe */
+	bool answering;	      /* any path has answered, even one that the map does not use */
+	ha_time answered;     /* when the disk last answered */
+};
+
+/*
+ * Counts the paths of the multipath map or SCSI disk with the kernel name `disk`, and starts the
+ * next probe on each. Never waits for a device. Returns false for any other device, such as a
+ * virtio disk, and for one that does not exist.
+ */
+bool paths_probe_and_count(const char *disk, ha_time now, struct path_count *ret);
+/* Forgets the paths that paths_probe_and_count() has not seen at `now`. */
+void paths_prune_unseen(ha_time now);
+/* Whether the reply to TEST UNIT READY shows that the path leads to a usable disk. */
+bool path_reply_is_good(unsigned int status, const uint8_t *sense, size_t n);
+
+/* ---- takeover.c ---- */
+
+struct takeover_needs {
+	struct disk_list group;		    /* the disks of the volume group; none without LVM */
+	char lvm_problem[DISK_ERRMSG_SIZE]; /* why `group` is incomplete; or "" */
+	char problem[DISK_ERRMSG_SIZE];	    /* why the disks cannot be reserved; or "" */
+};
+
+/* Runs LVM and multipath-tools, so it can wait as long as a disk does. Changes nothing. */
+void takeover_check_prerequisites(const char *device, bool lvm, bool reservation,
+				  struct takeover_needs *ret);
+/* Does not connect to multipathd, because systemd would then start it. */
+bool multipathd_is_running(void);
+
+#endif

@@ -1,0 +1,64 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_DISK_SCSI_QUEUEING_H
+#define HF_DISK_SCSI_QUEUEING_H
+
+/*
+ * Fails the I/O that dm-multipath queues on a map without a working path, and restores the
+ * administrator's setting afterwards (docs/disk-stop.md, E14 and E15).
+ *
+ * A journal in the run directory lists the maps whose queueing is off, one kernel name per line.
+ * Its path is that of the resource's mount record plus DISK_QUEUEING_SUFFIX. It exists from the
+ * beginning of a start to the end of a complete stop, and a lock on it serializes these functions
+ * across processes. With an empty `record_path` they do nothing.
+ */
+
+#include "include/scsi_pr.h"
+
+/* Creates the journal if it is missing. Returns -errno. */
+_must_check_ int queueing_create_journal(const char *record_path);
+
+/*
+ * Turns queueing off on each map of `disks` that has no working path. Does nothing without a
+ * journal. Returns the number of maps that this call added to the journal, and `text` names the
+ * last one; or -errno, and `text` has the reason.
+ */
+_must_check_ int queueing_disable(const char *record_path, const struct disk_list *disks,
+				  char text[static DISK_ERRMSG_SIZE]);
+
+/*
+ * Restores the configured setting of the maps in the journal, and empties it; with `end`, removes
+ * it. Returns the number of maps, and `text` names the last one; or -errno, `text` has the reason,
+ * and the journal stays for another attempt.
+ */
+int queueing_restore(const char *record_path, bool end, char text[static DISK_ERRMSG_SIZE]);
+
+/* Whether a map of `disks` has no working path, or any map of this node holds I/O for lack of one.
+ * LVM commands read all maps, and would then fail or hang. */
+bool queueing_would_block_lvm(const struct disk_list *disks);
+
+/* ---- dm_map.c: the kernel's view, which needs neither multipathd nor a working path ---- */
+
+struct dm_map {
+	char alias[128]; /* its name in /dev/mapper */
+	unsigned int working_paths;
+	bool queueing; /* queue_if_no_path is in force */
+};
+
+/*
+ * Reads the map with the kernel name `name`. Returns -ENXIO if that is not, or no longer, a
+ * multipath map, or another -errno.
+ */
+_must_check_ int dm_map_read(const char *name, struct dm_map *ret);
+/* Lists the kernel names of this node's multipath maps; stops at the first nonzero result of
+ * `each`, and returns it. */
+int dm_map_for_each(int (*each)(const char *name));
+/* The number of paths that the status line of a multipath target shows as active. */
+unsigned int dm_map_count_working_paths(const char *status);
+
+/*
+ * Removes the logical volume `device` from the device mapper without reading LVM metadata, with
+ * the internal volumes below it that nothing else uses. Returns -errno if one of them remains.
+ */
+_must_check_ int dm_volume_remove(const char *device);
+
+#endif

@@ -1,0 +1,304 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * The public device of a volume is a device-mapper device on top of DRBD (U1). It keeps its name,
+ * and can be taken away from a process that does not close it.
+ */
+#include "disk/volume/volume.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <glob.h>
+#include <inttypes.h>
+#include <linux/fs.h>
+#include <poll.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/ioctl.h>
+#include <sys/stat.h>
+#include <time.h>
+
+#define MAPPER	  "/dev/mapper/"
+#define SYS_BLOCK "/sys/class/block/"
+#define SECTOR	  512
+/*
+ * Retries before the users of a busy device are terminated, because udev briefly opens each new
+ * device.
+ */
+#define BUSY_PAUSE_NS  20000000L
+#define BUSY_TRIES     10
+#define SUSPEND_MAX_MS 2000
+
+void dm_device_path(const struct volume *v, char ret[static DM_PATH_SIZE])
+{
+	(void)snprintf(ret, DM_PATH_SIZE, MAPPER "%s", v->dm_name);
+}
+
+bool dm_device_exists(const struct volume *v)
+{
+	char path[DM_PATH_SIZE];
+	struct stat st;
+
+	dm_device_path(v, path);
+	return stat(path, &st) == 0;
+}
+
+#define LINK_SIZE (sizeof VOLUME_DEVICES + NAME_SIZE)
+
+/* The path that is used in the configuration. */
+static void format_public_link_path(const struct volume *v, char ret[static LINK_SIZE])
+{
+	(void)snprintf(ret, LINK_SIZE, VOLUME_DEVICES "%s", v->name);
+}
+
+bool dm_device_is_published(const struct volume *v)
+{
+	char link[LINK_SIZE];
+	struct stat st;
+
+	format_public_link_path(v, link);
+	return lstat(link, &st) == 0;
+}
+
+static bool create_public_link(struct volume_op *w)
+{
+	char link[LINK_SIZE], path[DM_PATH_SIZE];
+
+	dm_device_path(w->v, path);
+	format_public_link_path(w->v, link);
+	for (char *slash = strchr(link + strlen("/dev/"), '/'); slash;
+	     slash = strchr(slash + 1, '/')) {
+		*slash = '\0';
+		/* errors other than EEXIST show when the link is created */
+		(void)mkdir(link, 0755);
+		*slash = '/';
+	}
+	(void)unlink(link);
+	return symlink(path, link) == 0 ||
+	       volume_op_fail(w, "cannot make %.48s: %.32s", link, strerror(errno));
+}
+
+static void remove_public_link(const struct volume *v)
+{
+	char link[LINK_SIZE];
+
+	format_public_link_path(v, link);
+	(void)unlink(link);
+}
+
+/* DRBD's device may be smaller while the peer has not been enlarged yet. */
+static void format_linear_table(const struct volume *v, uint64_t capacity_kib, char ret[static 80])
+{
+	uint64_t bytes = v->size;
+
+	if (capacity_kib && capacity_kib * 1024 < bytes)
+		bytes = capacity_kib * 1024;
+	(void)snprintf(ret, 80, "0 %" PRIu64 " linear %s 0", bytes / SECTOR, v->device);
+}
+
+/* The table has the form "0 SECTORS linear 147:7207 0". */
+static bool maps_to_this_drbd_device(struct volume_op *w)
+{
+	char device[16];
+
+	(void)snprintf(device, sizeof device, ":%s ", w->v->minor);
+	return volume_op_run_tool(w, TOOL_TIMEOUT_US, ARGV("dmsetup", "table", w->v->dm_name)) ==
+		       0 &&
+	       strstr(w->output, device);
+}
+
+/* The users of the device only notice that their writes pause for a moment. */
+static bool reload_dm_table(struct volume_op *w, const char *error_prefix, const char *table)
+{
+	return RUN_TOOL(w, error_prefix, "dmsetup", "load", w->v->dm_name, "--table", table) &&
+	       RUN_TOOL(w, error_prefix, "dmsetup", "resume", "--noudevsync", w->v->dm_name);
+}
+
+/* Whether a sysfs file such as "/sys/class/block/dm-3/dm/name" contains `name`. */
+static bool sysfs_name_matches(const char *file, const char *name)
+{
+	_cleanup_close_ int fd = open(file, O_RDONLY | O_CLOEXEC);
+	char text[128] = "";
+
+	if (fd < 0 || read(fd, text, sizeof text - 1) < 0)
+		return false;
+	text[strcspn(text, "\n")] = '\0';
+	return strcmp(text, name) == 0;
+}
+
+/*
+ * Creates the link in /dev/mapper. udev would do so only after it has probed this device and
+ * DRBD's.
+ */
+static bool create_mapper_link(struct volume_op *w)
+{
+	char path[DM_PATH_SIZE], node[80] = "";
+	glob_t found;
+
+	dm_device_path(w->v, path);
+	if (dm_device_exists(w->v))
+		return true;
+	if (glob(SYS_BLOCK "dm-*/dm/name", 0, NULL, &found) == 0)
+		for (size_t i = 0; i < found.gl_pathc && !*node; i++)
+			if (sysfs_name_matches(found.gl_pathv[i], w->v->dm_name)) {
+				const char *name = found.gl_pathv[i] + strlen(SYS_BLOCK);
+
+				(void)snprintf(node, sizeof node, "../%.*s",
+					       (int)strcspn(name, "/"), name);
+			}
+	globfree(&found);
+	if (*node && symlink(node, path) < 0 && errno != EEXIST) /* udev may have been faster */
+		return volume_op_fail(w, "cannot make %.48s: %.32s", path, strerror(errno));
+	return dm_device_exists(w->v) || volume_op_fail(w, "its device has no name");
+}
+
+/* Does not wait for udev, which can take seconds on a busy machine. */
+static bool create_dm_device(struct volume_op *w, const char *error_prefix, const char *table)
+{
+	return RUN_TOOL(w, error_prefix, "dmsetup", "create", w->v->dm_name, "--noudevsync",
+			"--table", table) &&
+	       create_mapper_link(w);
+}
+
+bool dm_device_map(struct volume_op *w, uint64_t capacity_kib)
+{
+	static const char error_prefix[] = "cannot make its device";
+	char table[80];
+
+	format_linear_table(w->v, capacity_kib, table);
+	return dm_device_exists(w->v)
+		       ? maps_to_this_drbd_device(w) || reload_dm_table(w, error_prefix, table)
+		       : create_dm_device(w, error_prefix, table);
+}
+
+bool dm_device_map_and_publish(struct volume_op *w, uint64_t capacity_kib)
+{
+	return dm_device_map(w, capacity_kib) && create_public_link(w);
+}
+
+static bool has_full_size(const struct volume *v)
+{
+	_cleanup_close_ int fd = -1;
+	uint64_t bytes = 0;
+	char path[DM_PATH_SIZE];
+
+	dm_device_path(v, path);
+	fd = open(path, O_RDONLY | O_CLOEXEC);
+	return fd >= 0 && ioctl(fd, BLKGETSIZE64, &bytes) == 0 && bytes >= v->size;
+}
+
+bool dm_device_grow(struct volume_op *w)
+{
+	char table[80];
+
+	format_linear_table(w->v, 0, table);
+	return !dm_device_exists(w->v) || has_full_size(w->v) ||
+	       reload_dm_table(w, "cannot enlarge its device", table);
+}
+
+/*
+ * The marker file exists while writes are suspended, and is locked by the process that suspended
+ * them.
+ */
+static int lock_suspend_marker(const struct volume *v, int flags, char ret_path[static PATH_MAX])
+{
+	int fd;
+
+	(void)snprintf(ret_path, PATH_MAX, "%s/%s.hold", v->directory, v->id);
+	fd = open(ret_path, flags | O_RDWR | O_CLOEXEC, 0600);
+	if (fd >= 0 && flock(fd, LOCK_EX | LOCK_NB) < 0)
+		(void)close(TAKE_FD(fd));
+	return fd;
+}
+
+void dm_device_resume_if_abandoned(struct volume_op *w)
+{
+	char path[PATH_MAX];
+	_cleanup_close_ int fd = lock_suspend_marker(w->v, 0, path);
+
+	if (fd >= 0 && (!dm_device_exists(w->v) ||
+			RUN_TOOL(w, "writes stay held", "dmsetup", "resume", w->v->dm_name)))
+		(void)unlink(path);
+}
+
+/* The parent reads our output, and closes our standard input when all snapshots are done. */
+int dm_device_suspend_for_snapshot(struct volume_op *w)
+{
+	struct pollfd input = {.fd = STDIN_FILENO, .events = POLLIN};
+	char path[PATH_MAX];
+	_cleanup_close_ int fd = lock_suspend_marker(w->v, O_CREAT, path);
+	bool suspended =
+		     fd >= 0 &&
+		     RUN_TOOL(w, "writes cannot be held", "dmsetup", "suspend", w->v->dm_name) &&
+		     site_flush_writes(w),
+	     released = false;
+
+	if (suspended && printf("held\n") > 0 && fflush(stdout) == 0)
+		released = poll(&input, 1, SUSPEND_MAX_MS) > 0;
+	if (fd >= 0 && !dm_device_exists(w->v)) {
+		(void)unlink(path);
+		(void)volume_op_fail(w, "it was stopped or moved meanwhile");
+		return DISK_FAILED;
+	}
+	if (fd < 0 || !RUN_TOOL(w, "writes stay held", "dmsetup", "resume", w->v->dm_name))
+		return DISK_FAILED;
+	(void)unlink(path);
+	if (suspended && !released)
+		(void)volume_op_fail(w, "it took longer than writes may wait");
+	return released ? 0 : DISK_FAILED;
+}
+
+/*
+ * Processes that still have the device open get I/O errors from now on, and can never write to the
+ * volume after a later start.
+ */
+static bool fence_off_busy_device(struct volume_op *w)
+{
+	static const char error_prefix[] = "its device is in use, and cannot be removed";
+	char name[80];
+
+	(void)snprintf(name, sizeof name, "%s-lost-%d", w->v->dm_name, (int)getpid());
+	return RUN_TOOL(w, error_prefix, "dmsetup", "wipe_table", "--noflush", "--nolockfs",
+			w->v->dm_name) &&
+	       RUN_TOOL(w, error_prefix, "dmsetup", "rename", w->v->dm_name, name);
+}
+
+bool dm_device_retry_killing_users(struct volume_op *w, const char *path, bool urgent,
+				   bool (*act)(struct volume_op *w))
+{
+	const struct timespec pause = {.tv_nsec = BUSY_PAUSE_NS};
+	struct proc_users users = {.kind = PROC_USERS_OF_DEVICE, .urgent = urgent};
+	struct stat st;
+
+	for (int tries = 0; !act(w); tries++) {
+		if (stat(path, &st) < 0)
+			return false;
+		users.device = st.st_rdev;
+		if (tries < BUSY_TRIES)
+			(void)nanosleep(&pause, NULL);
+		else if (!proc_evict_device_users(&users))
+			return false;
+	}
+	if (users.names[0])
+		(void)snprintf(w->killed_text, sizeof w->killed_text,
+			       "ended %s%s, which still used it", users.names,
+			       users.n > 2 ? " and others" : "");
+	return true;
+}
+
+static bool remove_dm_device(struct volume_op *w)
+{
+	return !dm_device_exists(w->v) ||
+	       RUN_TOOL(w, "cannot remove its device", "dmsetup", "remove", w->v->dm_name);
+}
+
+bool dm_device_remove(struct volume_op *w, bool urgent)
+{
+	char path[DM_PATH_SIZE];
+
+	dm_device_path(w->v, path);
+	remove_public_link(w->v);
+	/* A removal whose command timed out may have completed afterwards. */
+	return dm_device_retry_killing_users(w, path, urgent, remove_dm_device) ||
+	       !dm_device_exists(w->v) || fence_off_busy_device(w);
+}

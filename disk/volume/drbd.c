@@ -1,0 +1,585 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * Controls DRBD 8.4 and 9 with drbdsetup and drbdmeta, using the commands that drbdadm would run.
+ * DRBD 9 identifies objects by resource and peer, and 8.4 by device and address.
+ */
+#include "disk/volume/drbd_helper.h"
+#include "disk/volume/volume.h"
+
+#include "lib/util/file.h"
+#include "lib/util/parse.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <time.h>
+
+#define VERSION_FILE  "/sys/module/drbd/version"
+#define PROC_DRBD     "/proc/drbd"
+#define PROC_DRBD_MAX (1U << 20)
+#define NO_METADATA   1 /* exit status of drbdmeta; 255 in some versions */
+
+#define POLL_NS	   20000000L
+#define POLL_TRIES 250 /* polls while waiting for a state */
+/*
+ * The first row is for the link within the cluster, which is lost after ping-int plus ping-timeout,
+ * 2.5 s (U16). The second is for the link between sites, where writes never time out: holdfast-site
+ * accepts the data at once, and detects a slow link itself (Y3).
+ */
+static const char *const timing[][5] = {
+	{"--timeout=15", "--ping-int=2", "--ping-timeout=5", "--connect-int=3", "--ko-count=7"},
+	{"--timeout=25", "--ping-int=5", "--ping-timeout=30", "--connect-int=3", "--ko-count=0"}};
+#define TIMING_OF(v)                                                                \
+	timing[(v)->is_site_resource][0], timing[(v)->is_site_resource][1],         \
+		timing[(v)->is_site_resource][2], timing[(v)->is_site_resource][3], \
+		timing[(v)->is_site_resource][4]
+/*
+ * A resync gets at least 20 MiB/s even under application load, and at most 1 GiB/s, with 1 MiB in
+ * flight. At the default of 250 KiB/s, 100 GB would stay without redundancy for days. Rates are in
+ * KiB/s, and the fill target is in sectors.
+ */
+#define RESYNC "--c-min-rate=20480", "--c-max-rate=1048576"
+#define FILL   "--c-fill-target=2048"
+/* More data are in flight between sites, where a round trip takes longer. */
+#define SITE_FILL "--c-fill-target=8192"
+
+/* Returns the first digit of the version as a character, or 0 if it is unknown. */
+static char read_major_version(void)
+{
+	_cleanup_close_ int fd = open(VERSION_FILE, O_RDONLY | O_CLOEXEC);
+	char first;
+
+	return fd >= 0 && read(fd, &first, 1) == 1 ? first : 0;
+}
+
+static bool is_drbd_9(void)
+{
+	return read_major_version() == '9';
+}
+
+bool drbd_is_version_84(void)
+{
+	return read_major_version() == '8';
+}
+
+/* The node IDs of DRBD 9. */
+static const char *local_node_id(const struct volume *v)
+{
+	return *v->first == '1' ? "0" : "1";
+}
+
+static const char *peer_node_id(const struct volume *v)
+{
+	return *v->first == '1' ? "1" : "0";
+}
+
+static const char *protocol_option(const struct volume *v, bool force_sync)
+{
+	return v->is_site_resource && *v->sync != '1' && !force_sync ? "--protocol=A"
+								     : "--protocol=C";
+}
+
+/* Between sites, DRBD does not decide which side may continue. */
+static const char *fencing_option(const struct volume *v)
+{
+	return v->is_site_resource ? "--fencing=dont-care" : "--fencing=resource-and-stonith";
+}
+
+/* ---- queries ---- */
+
+/* The resource to query, and where to store its state. */
+struct state_query {
+	uint32_t id;
+	bool site;
+	struct drbd_state *state;
+};
+
+static struct drbd_state *match_queried_resource(uint32_t id, bool site, void *userdata)
+{
+	const struct state_query *query = userdata;
+
+	return id == query->id && site == query->site ? query->state : NULL;
+}
+
+bool drbd_query_state(struct volume_op *w, struct drbd_state *ret)
+{
+	struct state_query query = {.state = ret};
+	char *rest = w->output, *line;
+	bool known = false;
+	int r;
+
+	query.id = drbd_parse_resource_name(w->v->resource, &query.site);
+	*ret = (struct drbd_state){.peer_disk = DRBD_DISK_UNKNOWN};
+	r = volume_op_run_tool(
+		w, TOOL_TIMEOUT_US,
+		ARGV("drbdsetup", "events2", "--now", "--statistics", w->v->resource));
+	while ((line = strsep(&rest, "\n")))
+		known |= drbd_apply_event_line(line, match_queried_resource, &query) ==
+			 DRBD_EVENT_INITIAL_DONE;
+	if (r == 0 && known)
+		return true;
+	return volume_op_fail(w, r == -ENOENT ? "drbdsetup is not installed"
+					      : "DRBD does not tell its state");
+}
+
+static uint64_t read_device_size_kib(const struct volume *v)
+{
+	_cleanup_free_ char *text = NULL;
+	char path[64];
+	uint64_t sectors;
+	mode_t mode;
+	size_t n;
+
+	(void)snprintf(path, sizeof path, "/sys/class/block/drbd%s/size", v->minor);
+	if (file_load(path, sizeof path, &text, &n, &mode) < 0)
+		return 0;
+	text[strcspn(text, "\n")] = '\0';
+	return parse_u64(text, 0, UINT64_MAX, &sectors) < 0 ? 0 : sectors / 2;
+}
+
+/* DRBD 8.4 shows the state in /proc/drbd, which saves running a program during a start. */
+bool drbd_query_state_fast(struct volume_op *w, struct drbd_state *ret)
+{
+	_cleanup_free_ char *text = NULL;
+	mode_t mode;
+	size_t n;
+
+	if (file_load(PROC_DRBD, PROC_DRBD_MAX, &text, &n, &mode) < 0 ||
+	    !drbd_parse_proc_entry(text, w->v->minor, ret))
+		return drbd_query_state(w, ret);
+	ret->size_kib = read_device_size_kib(w->v);
+	return ret->size_kib || drbd_query_state(w, ret);
+}
+
+/* Returns "CURRENT:BITMAP:HISTORY:...", where zeros mean none, or "" if the query fails. */
+static const char *read_generation_uuids(struct volume_op *w)
+{
+	const struct volume *v = w->v;
+	int r = is_drbd_9() ? volume_op_run_tool(w, TOOL_TIMEOUT_US,
+						 ARGV("drbdsetup", "get-gi", v->resource,
+						      peer_node_id(v), "0"))
+			    : volume_op_run_tool(w, TOOL_TIMEOUT_US,
+						 ARGV("drbdsetup", "get-gi", v->minor));
+
+	return r == 0 ? w->output : "";
+}
+
+bool drbd_is_ahead(struct volume_op *w, const struct drbd_state *d, bool *ret)
+{
+	const char *bitmap;
+
+	*ret = false;
+	if (!d->up || d->disk < DRBD_INCONSISTENT)
+		return true; /* without a disk there are no UUIDs */
+	bitmap = strchr(read_generation_uuids(w), ':');
+	if (!bitmap)
+		return volume_op_fail(w, "DRBD does not tell whether it was written alone");
+	*ret = bitmap[1 + strspn(bitmap + 1, "0")] != ':';
+	return true;
+}
+
+bool drbd_has_fresh_metadata(struct volume_op *w)
+{
+	const char *uuids = read_generation_uuids(w);
+
+	return strncmp(uuids + strspn(uuids, "0"), "4:", 2) == 0;
+}
+
+/* ---- up and down ---- */
+
+/* DRBD 9: the peer gets its secret later, in drbd_connect(). */
+static bool create_peer_and_path(struct volume_op *w)
+{
+	const struct volume *v = w->v;
+	char name[48];
+
+	(void)snprintf(name, sizeof name, "--_name=%s", v->peer);
+	return RUN_TOOL(w, "cannot prepare its connection", "drbdsetup", "new-peer", v->resource,
+			peer_node_id(v), name, protocol_option(v, false), fencing_option(v),
+			"--cram-hmac-alg=sha256", TIMING_OF(v)) &&
+	       RUN_TOOL(w, "cannot prepare its connection", "drbdsetup", "new-path", v->resource,
+			peer_node_id(v), v->here, v->there);
+}
+
+static bool create_resource(struct volume_op *w)
+{
+	static const char error_prefix[] = "cannot prepare DRBD";
+	const struct volume *v = w->v;
+
+	if (!is_drbd_9())
+		return RUN_TOOL(w, error_prefix, "drbdsetup", "new-resource", v->resource) &&
+		       RUN_TOOL(w, error_prefix, "drbdsetup", "new-minor", v->resource, v->minor,
+				"0");
+	return RUN_TOOL(w, error_prefix, "drbdsetup", "new-resource", v->resource, local_node_id(v),
+			"--auto-promote=no") &&
+	       RUN_TOOL(w, error_prefix, "drbdsetup", "new-minor", v->resource, v->minor, "0") &&
+	       create_peer_and_path(w);
+}
+
+bool drbd_create_metadata(struct volume_op *w)
+{
+	const struct volume *v = w->v;
+
+	return RUN_TOOL(w, "cannot prepare the copy", "drbdmeta", "--force", v->minor,
+			is_drbd_9() ? "v09" : "v08", v->backing, "internal", "create-md",
+			is_drbd_9() ? "1" : NULL);
+}
+
+/* The first 16 hexadecimal digits of the pair's UUID. */
+static void format_pair_uuid_prefix(const struct volume *v, char ret[static 17])
+{
+	size_t n = 0;
+
+	for (const char *c = v->pair; *c && n < 16; c++)
+		if (*c != '-')
+			ret[n++] = *c;
+	ret[n] = '\0';
+}
+
+int drbd_check_pair_metadata(struct volume_op *w)
+{
+	const struct volume *v = w->v;
+	char mark[17];
+	int r = volume_op_run_tool(w, TOOL_TIMEOUT_US,
+				   ARGV("drbdmeta", v->minor, is_drbd_9() ? "v09" : "v08",
+					v->backing, "internal", "read-dev-uuid"));
+
+	format_pair_uuid_prefix(v, mark);
+	if (r == 0)
+		return strncasecmp(w->output, mark, strlen(mark)) == 0;
+	if (r == NO_METADATA || r == 255)
+		return 0;
+	(void)volume_op_fail(w, "cannot read DRBD's record of the other site");
+	return -1;
+}
+
+bool drbd_tag_metadata_with_pair(struct volume_op *w)
+{
+	const struct volume *v = w->v;
+	char mark[17];
+
+	format_pair_uuid_prefix(v, mark);
+	return RUN_TOOL(w, "cannot prepare the copy", "drbdmeta", "--force", v->minor,
+			is_drbd_9() ? "v09" : "v08", v->backing, "internal", "write-dev-uuid",
+			mark);
+}
+
+/*
+ * Before attaching, moves the metadata if the disk was resized, and applies the activity log left
+ * by a crash.
+ */
+static bool attach_backing_disk(struct volume_op *w)
+{
+	static const char error_prefix[] = "cannot use the disk of the copy";
+	const struct volume *v = w->v;
+	const char *format = is_drbd_9() ? "v09" : "v08";
+
+	/*
+	 * A reinstalled system does not know the previous size of the disk, and this command then
+	 * fails without output. The next command fails if the metadata are in the wrong place.
+	 */
+	if (!RUN_TOOL(w, error_prefix, "drbdmeta", v->minor, format, v->backing, "internal",
+		      "check-resize") &&
+	    w->output[0] != '\0')
+		return false;
+	w->errmsg[0] = '\0';
+	if (!RUN_TOOL(w, error_prefix, "drbdmeta", v->minor, format, v->backing, "internal",
+		      "apply-al"))
+		return false;
+	if (is_drbd_9())
+		return RUN_TOOL(w, error_prefix, "drbdsetup", "attach", v->minor, v->backing,
+				v->backing, "internal", "--on-io-error=detach");
+	return RUN_TOOL(w, error_prefix, "drbdsetup", "attach", v->minor, v->backing, v->backing,
+			"internal", "--on-io-error=detach", fencing_option(v), RESYNC,
+			v->is_site_resource ? SITE_FILL : FILL);
+}
+
+bool drbd_bring_up(struct volume_op *w)
+{
+	struct drbd_state d;
+
+	if (!drbd_query_state(w, &d))
+		return false;
+	if (d.up && d.disk != DRBD_DISKLESS)
+		return true;
+	if (d.promoted && (d.link != DRBD_CONNECTED || d.peer_disk != DRBD_UP_TO_DATE))
+		return volume_op_fail(w,
+				      "its disk has failed, and the other copy is not connected");
+	if (d.promoted)
+		return attach_backing_disk(w);
+	if (d.up && !drbd_take_down(w))
+		return false;
+	if (create_resource(w) && attach_backing_disk(w))
+		return true;
+	/* Do not leave the resource half configured. This keeps the error message. */
+	(void)volume_op_run_tool(w, TOOL_TIMEOUT_US, ARGV("drbdsetup", "down", w->v->resource));
+	return false;
+}
+
+bool drbd_take_down(struct volume_op *w)
+{
+	return RUN_TOOL(w, "cannot take DRBD down", "drbdsetup", "down", w->v->resource);
+}
+
+/* Any helper but ours would abort every resync, and prevent every promotion (U9). */
+static bool install_usermode_helper(struct volume_op *w)
+{
+	int r = drbd_helper_install(w->v->directory);
+
+	return r >= 0 ||
+	       volume_op_fail(w, "cannot set the program that DRBD asks: %.32s", strerror(-r));
+}
+
+/* ---- the connection ---- */
+
+static bool query_current_addresses(struct volume_op *w, struct drbd_path *ret)
+{
+	if (!RUN_TOOL(w, "DRBD does not tell its addresses", "drbdsetup", "show", w->v->resource))
+		return false;
+	drbd_parse_show_addresses(w->output, ret);
+	return true;
+}
+
+static bool has_configured_addresses(const struct volume *v, const struct drbd_path *path)
+{
+	return strcmp(path->local, v->here) == 0 && strcmp(path->remote, v->there) == 0;
+}
+
+/* DRBD 9 keeps the secret and the addresses of a peer even while it is disconnected. */
+static bool update_peer_settings(struct volume_op *w)
+{
+	static const char error_prefix[] = "cannot change the addresses of its connection";
+	const struct volume *v = w->v;
+	struct drbd_path path;
+	char secret[96];
+
+	if (!query_current_addresses(w, &path))
+		return false;
+	(void)snprintf(secret, sizeof secret, DRBD_SECRET "%s", v->secret);
+	if (strcmp(path.secret, v->secret) != 0 &&
+	    !RUN_TOOL(w, error_prefix, "drbdsetup", "net-options", v->resource, peer_node_id(v),
+		      secret))
+		return false;
+	if (has_configured_addresses(v, &path))
+		return true;
+	return (!*path.local || RUN_TOOL(w, error_prefix, "drbdsetup", "del-path", v->resource,
+					 peer_node_id(v), path.local, path.remote)) &&
+	       RUN_TOOL(w, error_prefix, "drbdsetup", "new-path", v->resource, peer_node_id(v),
+			v->here, v->there);
+}
+
+bool drbd_connect(struct volume_op *w, bool discard)
+{
+	static const char error_prefix[] = "cannot connect to the other copy";
+	const struct volume *v = w->v;
+	const char *more = discard ? "--discard-my-data" : NULL;
+	char secret[96];
+
+	if (!install_usermode_helper(w))
+		return false;
+	if (is_drbd_9())
+		return update_peer_settings(w) && RUN_TOOL(w, error_prefix, "drbdsetup", "connect",
+							   v->resource, peer_node_id(v), more);
+	(void)snprintf(secret, sizeof secret, DRBD_SECRET "%s", v->secret);
+	return RUN_TOOL(w, error_prefix, "drbdsetup", "connect", v->resource, v->here, v->there,
+			protocol_option(v, false), "--cram-hmac-alg=sha256", secret, TIMING_OF(v),
+			more);
+}
+
+static bool run_disconnect(struct volume_op *w, const char *here, const char *there, bool force)
+{
+	static const char error_prefix[] = "cannot cut the connection to the other copy";
+	const struct volume *v = w->v;
+	const char *more = force ? "--force" : NULL;
+
+	return is_drbd_9()
+		       ? RUN_TOOL(w, error_prefix, "drbdsetup", "disconnect", v->resource,
+				  peer_node_id(v), more)
+		       : RUN_TOOL(w, error_prefix, "drbdsetup", "disconnect", here, there, more);
+}
+
+/*
+ * A failed disconnect is ignored if there is no connection. A connection with other addresses than
+ * the configured ones is closed by the addresses that DRBD reports.
+ */
+bool drbd_disconnect(struct volume_op *w, bool force)
+{
+	struct volume_op after = *w;
+	struct drbd_path path;
+	struct drbd_state d;
+
+	if (run_disconnect(w, w->v->here, w->v->there, force))
+		return true;
+	if (drbd_query_state(&after, &d) && d.link == DRBD_STANDALONE)
+		return true;
+	return query_current_addresses(&after, &path) && *path.local &&
+	       !has_configured_addresses(w->v, &path) &&
+	       run_disconnect(w, path.local, path.remote, force);
+}
+
+bool drbd_disconnect_if_readdressed(struct volume_op *w)
+{
+	struct drbd_path path;
+
+	return query_current_addresses(w, &path) &&
+	       (has_configured_addresses(w->v, &path) || drbd_disconnect(w, true));
+}
+
+/* ---- roles and suspended I/O ---- */
+
+bool drbd_promote(struct volume_op *w, bool force)
+{
+	const struct volume *v = w->v;
+
+	return install_usermode_helper(w) &&
+	       RUN_TOOL(w, "cannot be promoted", "drbdsetup", "primary",
+			is_drbd_9() ? v->resource : v->minor, force ? "--force" : NULL);
+}
+
+bool drbd_demote(struct volume_op *w)
+{
+	const struct volume *v = w->v;
+
+	return RUN_TOOL(w, "cannot be given up", "drbdsetup", "secondary",
+			is_drbd_9() ? v->resource : v->minor);
+}
+
+bool drbd_resume_io(struct volume_op *w)
+{
+	return RUN_TOOL(w, "writes still wait", "drbdsetup", "resume-io", w->v->minor);
+}
+
+static bool is_diskless(const struct drbd_state *d)
+{
+	return d->disk == DRBD_DISKLESS;
+}
+
+static bool has_no_pending_disk_io(const struct drbd_state *d)
+{
+	return d->idle || is_diskless(d);
+}
+
+static bool wait_for_drbd_state(struct volume_op *w, bool (*condition)(const struct drbd_state *d),
+				const char *timeout_text)
+{
+	const struct timespec pause = {.tv_nsec = POLL_NS};
+	struct drbd_state d;
+
+	for (int i = 0; i < POLL_TRIES; i++) {
+		if (!drbd_query_state(w, &d))
+			return false;
+		if (condition(&d))
+			return true;
+		(void)nanosleep(&pause, NULL);
+	}
+	return volume_op_fail(w, "%s", timeout_text);
+}
+
+/*
+ * The disk must be idle first, because a completion after the detach crashes the kernel. It must be
+ * detached before writes resume, or DRBD would record on it that it has continued standalone.
+ */
+bool drbd_detach_and_resume_io(struct volume_op *w)
+{
+	return wait_for_drbd_state(w, has_no_pending_disk_io,
+				   "its disk does not answer: reboot this node") &&
+	       RUN_TOOL(w, "cannot give up its disk", "drbdsetup", "detach", w->v->minor,
+			"--force") &&
+	       wait_for_drbd_state(w, is_diskless, "DRBD cannot detach its disk") &&
+	       drbd_resume_io(w);
+}
+
+/* ---- between sites ---- */
+
+static bool is_disconnected(const struct drbd_state *d)
+{
+	return d->link != DRBD_CONNECTED;
+}
+
+bool drbd_wait_disconnected(struct volume_op *w)
+{
+	return wait_for_drbd_state(w, is_disconnected, "it is still connected to the other site");
+}
+
+bool drbd_set_protocol(struct volume_op *w, bool force_sync)
+{
+	static const char error_prefix[] = "cannot set whether writes wait for the other site";
+	const struct volume *v = w->v;
+
+	if (is_drbd_9())
+		return RUN_TOOL(w, error_prefix, "drbdsetup", "net-options", v->resource,
+				peer_node_id(v), protocol_option(v, force_sync));
+	return RUN_TOOL(w, error_prefix, "drbdsetup", "net-options", v->here, v->there,
+			protocol_option(v, force_sync));
+}
+
+bool drbd_set_fencing_policy(struct volume_op *w)
+{
+	static const char error_prefix[] = "cannot set whether writes wait for the other site";
+	const struct volume *v = w->v;
+	const char *policy =
+		*v->wait == '1' ? "--fencing=resource-and-stonith" : "--fencing=dont-care";
+
+	if (is_drbd_9())
+		return RUN_TOOL(w, error_prefix, "drbdsetup", "net-options", v->resource,
+				peer_node_id(v), policy);
+	return RUN_TOOL(w, error_prefix, "drbdsetup", "disk-options", v->minor, policy);
+}
+
+static bool is_connected(const struct drbd_state *d)
+{
+	return d->link == DRBD_CONNECTED && d->resync != RESYNC_OFF;
+}
+
+bool drbd_wait_connected(struct volume_op *w)
+{
+	return wait_for_drbd_state(
+		w, is_connected, "the other site cannot be reached, and writes are to wait for it");
+}
+
+/*
+ * Rewrites the first block synchronously. DRBD makes the other site complete all earlier writes
+ * before that one (Y3b).
+ */
+bool drbd_flush_to_remote_site(struct volume_op *w)
+{
+	bool changes = *w->v->sync != '1';
+	char from[40], to[40];
+
+	(void)snprintf(from, sizeof from, "if=%s", w->v->device);
+	(void)snprintf(to, sizeof to, "of=%s", w->v->device);
+	return (!changes || drbd_set_protocol(w, true)) &&
+	       RUN_TOOL(w, "the other site does not have all writes yet", "dd", from, to, "bs=4096",
+			"count=1", "iflag=direct", "oflag=direct,dsync", "conv=notrunc",
+			"status=none") &&
+	       (!changes || drbd_set_protocol(w, false));
+}
+
+/* ---- initial state and size ---- */
+
+bool drbd_skip_initial_sync(struct volume_op *w)
+{
+	return RUN_TOOL(w, "cannot begin with two empty copies", "drbdsetup", "new-current-uuid",
+			w->v->minor, "--clear-bitmap");
+}
+
+bool drbd_invalidate_peer(struct volume_op *w)
+{
+	return RUN_TOOL(w, "cannot begin to copy to the other node", "drbdsetup",
+			"invalidate-remote", w->v->minor);
+}
+
+bool drbd_new_current_uuid(struct volume_op *w)
+{
+	return RUN_TOOL(w, "cannot note that the other copy is old", "drbdsetup",
+			"new-current-uuid", w->v->minor);
+}
+
+/* The added space holds no data on either side, so it is not synchronized. */
+bool drbd_resize(struct volume_op *w)
+{
+	return RUN_TOOL(w, "cannot be enlarged", "drbdsetup", "resize", w->v->minor,
+			"--assume-clean") &&
+	       RUN_TOOL(w, "cannot be enlarged", "drbdsetup", "check-resize", w->v->minor);
+}

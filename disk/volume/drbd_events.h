@@ -1,0 +1,94 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_DISK_VOLUME_DRBD_EVENTS_H
+#define HF_DISK_VOLUME_DRBD_EVENTS_H
+
+/*
+ * Parses the output of `drbdsetup events2` for DRBD 8.4 and 9, which is the full state followed by
+ * each change. Resources that are not Holdfast's are ignored. Pure.
+ */
+
+#include <stdbool.h>
+#include <stdint.h>
+
+/* DRBD's disk states, from worst to best. */
+enum drbd_disk_state {
+	DRBD_DISKLESS,
+	DRBD_DISK_TRANSIENT, /* Attaching, Detaching or Negotiating */
+	DRBD_DISK_FAILED,
+	DRBD_INCONSISTENT,
+	DRBD_OUTDATED,
+	DRBD_DISK_UNKNOWN, /* of the peer, while not connected */
+	DRBD_CONSISTENT,   /* has not met the peer since it was attached */
+	DRBD_UP_TO_DATE,
+};
+
+enum drbd_link_state {
+	DRBD_STANDALONE, /* not even trying to connect */
+	DRBD_CONNECTING,
+	DRBD_CONNECTED,
+};
+
+enum drbd_resync_state {
+	RESYNC_OFF,
+	RESYNC_ESTABLISHED,
+	RESYNC_TARGET,
+	RESYNC_SOURCE,
+	RESYNC_OTHER
+};
+
+/* The state of one resource on this node. All zeros: it does not exist. */
+struct drbd_state {
+	bool up;
+	bool promoted, peer_promoted; /* Primary here; Primary on the peer, as far as is known */
+	bool frozen;		      /* I/O is suspended until the peer's fate is known */
+	bool split; /* split brain: both sides were written, and will not connect */
+	bool idle;  /* no requests are pending on the disk; needs --statistics */
+	enum drbd_disk_state disk, peer_disk;
+	enum drbd_link_state link;
+	enum drbd_resync_state resync;
+	uint64_t behind_kib; /* out of sync; needs --statistics */
+	uint64_t size_kib;   /* of the device; needs --statistics */
+};
+
+enum drbd_event_result {
+	DRBD_EVENT_IGNORED,
+	DRBD_EVENT_CHANGE,	 /* of the resource that `find` returned last */
+	DRBD_EVENT_INITIAL_DONE, /* the initial state is complete */
+	DRBD_EVENT_LOST,	 /* events were lost; the state must be read again */
+};
+
+/*
+ * Returns the volume ID of the resource "hf-ID" or the inter-site resource "hf-ID-site", or 0 for
+ * any other name.
+ */
+uint32_t drbd_parse_resource_name(const char *name, bool *ret_site);
+
+/*
+ * Applies one line, which is modified in place. `find` returns the state to update for a resource,
+ * or NULL to ignore it.
+ */
+enum drbd_event_result drbd_apply_event_line(char *line,
+					     struct drbd_state *(*find)(uint32_t id, bool site,
+									void *userdata),
+					     void *userdata);
+
+/*
+ * The addresses that DRBD currently uses for a connection. The configuration may have changed
+ * since, and DRBD 8.4 needs the current addresses to disconnect.
+ */
+#define DRBD_TOKEN_SIZE 72
+struct drbd_path {
+	/* "ipv4:10.0.0.1:7507"; "": not set */
+	char local[DRBD_TOKEN_SIZE], remote[DRBD_TOKEN_SIZE];
+	char secret[DRBD_TOKEN_SIZE];
+};
+/* Parses the output of `drbdsetup show` for one resource. The text is modified in place. */
+void drbd_parse_show_addresses(char *text, struct drbd_path *ret);
+
+/*
+ * Parses the entry of a device in /proc/drbd, which only DRBD 8.4 has. It lacks the size and the
+ * resync progress. Returns false if there is no entry.
+ */
+bool drbd_parse_proc_entry(const char *text, const char *minor, struct drbd_state *ret);
+
+#endif

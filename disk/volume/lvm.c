@@ -1,0 +1,369 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/* The logical volumes of a replica: "hf-7", and its snapshots "hf-7.NAME" if it is thin. */
+#include "disk/volume/volume.h"
+
+#include "lib/util/parse.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+/* The replica is not fully created yet, so its contents may be overwritten. */
+#define TAG_UNFINISHED "holdfast_making"
+/* Followed by the number of the move for which the replica got new metadata. */
+#define TAG_MOVED "holdfast_moved_"
+/*
+ * One tag for each size in bytes that the volume has had. The inter-site metadata may be at any of
+ * them.
+ */
+#define TAG_SIZE	"holdfast_size_"
+#define LVM_EXIT_FAILED 5 /* for a missing volume, and for any other failure */
+#define SECTOR		512
+
+uint64_t volume_size_with_metadata(uint64_t bytes)
+{
+	uint64_t sectors = bytes / SECTOR, total = sectors;
+
+	/* The size of the metadata depends on the total size, which includes them. */
+	for (int i = 0; i < 3; i++)
+		total = sectors + (total + (1 << 18) - 1) / (1 << 18) * 8 + 72;
+	return total * SECTOR;
+}
+
+/* Formats GROUP/hf-7, or the path of one of its snapshots. */
+static void format_lv_path(const struct volume *v, const char *snapshot, char ret[static 192])
+{
+	(void)snprintf(ret, 192, "%s/%s%s%s", v->group, v->resource, *snapshot ? "." : "",
+		       snapshot);
+}
+
+struct lv_info {
+	bool exists, unfinished;
+	bool predates_move; /* left from before the move that brings a replica here */
+	uint64_t bytes;
+	size_t n_sizes;
+	uint64_t sizes[LVM_SIZES];
+};
+
+/* `tags` is a comma-separated list. */
+static void parse_size_tags(char *tags, struct lv_info *lv)
+{
+	char *tag;
+
+	while ((tag = strsep(&tags, ",")) && lv->n_sizes < LVM_SIZES)
+		lv->n_sizes += strncmp(tag, TAG_SIZE, strlen(TAG_SIZE)) == 0 &&
+			       parse_u64(tag + strlen(TAG_SIZE), 1, UINT64_MAX / 2,
+					 &lv->sizes[lv->n_sizes]) >= 0;
+}
+
+static bool has_tag(const char *tags, const char *begin, const char *end)
+{
+	char tag[64];
+	size_t n = (size_t)snprintf(tag, sizeof tag, "%s%s", begin, end);
+
+	for (const char *at = tags; (at = strstr(at, tag)); at += n)
+		if (at[n] == ',' || at[n] == '\0')
+			return true;
+	return false;
+}
+
+static bool is_output_empty(const struct volume_op *w)
+{
+	return w->output[strspn(w->output, " \n")] == '\0';
+}
+
+/*
+ * `name` is that of a snapshot, or "" for the replica itself. With --select, lvs distinguishes a
+ * missing volume from an unreadable volume group; with a name it would fail in the same way for
+ * both.
+ */
+static bool query_logical_volume(struct volume_op *w, const char *name, struct lv_info *ret)
+{
+	char select[96], tags[2048] = "";
+	int r;
+
+	*ret = (struct lv_info){0};
+	(void)snprintf(select, sizeof select, "lv_name=\"%s%s%s\"", w->v->resource,
+		       *name ? "." : "", name);
+	r = volume_op_run_tool(w, TOOL_LONG_TIMEOUT_US,
+			       ARGV("lvs", "--noheadings", "--nosuffix", "--units", "b",
+				    "--separator", " ", "--options", "lv_size,lv_tags", "--select",
+				    select, w->v->group));
+	if (r == 0 && is_output_empty(w))
+		return true;
+	/* NOLINTNEXTLINE(cert-err34-c) */
+	if (r != 0 || sscanf(w->output, " %" SCNu64 " %2047s", &ret->bytes, tags) < 1)
+		return volume_op_fail(
+			w, r < 0 ? "lvs does not answer" : "cannot look at the volume group %.40s",
+			w->v->group);
+	ret->exists = true;
+	ret->unfinished = strstr(tags, TAG_UNFINISHED) != NULL;
+	ret->predates_move =
+		strcmp(w->v->moved, "0") != 0 && !has_tag(tags, TAG_MOVED, w->v->moved);
+	parse_size_tags(tags, ret);
+	return true;
+}
+
+static bool query_replica_lv(struct volume_op *w, struct lv_info *ret)
+{
+	return query_logical_volume(w, "", ret);
+}
+
+bool lvm_get_size_history(struct volume_op *w, uint64_t ret[static LVM_SIZES], size_t *ret_n)
+{
+	struct lv_info lv;
+
+	if (!query_replica_lv(w, &lv))
+		return false;
+	memcpy(ret, lv.sizes, sizeof lv.sizes);
+	*ret_n = lv.n_sizes;
+	return true;
+}
+
+static bool has_size_tag(const struct lv_info *lv, uint64_t size)
+{
+	for (size_t i = 0; i < lv->n_sizes; i++)
+		if (lv->sizes[i] == size)
+			return true;
+	return false;
+}
+
+/* ---- the replica ---- */
+
+static bool create_replica_lv(struct volume_op *w, const char *size)
+{
+	static const char error_prefix[] = "cannot make the copy";
+	const struct volume *v = w->v;
+
+	if (*v->pool)
+		return RUN_TOOL(w, error_prefix, "lvcreate", "--yes", "--wipesignatures", "y",
+				"--addtag", TAG_UNFINISHED, "--virtualsize", size, "--thinpool",
+				v->pool, "--name", v->resource, v->group);
+	return RUN_TOOL(w, error_prefix, "lvcreate", "--yes", "--wipesignatures", "y", "--addtag",
+			TAG_UNFINISHED, "--size", size, "--name", v->resource, v->group);
+}
+
+/*
+ * An old replica must not keep its metadata. DRBD would misjudge what it lacks, because the owner's
+ * bitmap has meanwhile tracked another replica (U17).
+ */
+bool lvm_invalidate_old_replica(struct volume_op *w, bool *ret)
+{
+	char path[192];
+	struct lv_info lv;
+
+	format_lv_path(w->v, "", path);
+	if (!query_replica_lv(w, &lv))
+		return false;
+	*ret = lv.exists && (lv.predates_move || lv.unfinished);
+	return !*ret || lv.unfinished ||
+	       RUN_TOOL(w, "cannot prepare the copy", "lvchange", "--addtag", TAG_UNFINISHED, path);
+}
+
+/* Also tags the replica with its first size, and with the move that it belongs to. */
+static bool tag_replica_finished(struct volume_op *w, const char *path, const char *size)
+{
+	static const char error_prefix[] = "cannot make the copy";
+	char moved[64];
+
+	(void)snprintf(moved, sizeof moved, TAG_MOVED "%s", w->v->moved);
+	if (strcmp(w->v->moved, "0") == 0)
+		return RUN_TOOL(w, error_prefix, "lvchange", "--deltag", TAG_UNFINISHED, "--addtag",
+				size, path);
+	return RUN_TOOL(w, error_prefix, "lvchange", "--deltag", TAG_UNFINISHED, "--addtag", size,
+			"--addtag", moved, path);
+}
+
+bool lvm_ensure_replica(struct volume_op *w)
+{
+	static const char error_prefix[] = "cannot make the copy";
+	/* two layers of DRBD: within the cluster, and between sites */
+	uint64_t bytes = volume_size_with_metadata(volume_size_with_metadata(w->v->size));
+	char size[32], path[192], tag[48];
+	struct lv_info lv;
+
+	(void)snprintf(size, sizeof size, "%" PRIu64 "b", bytes);
+	format_lv_path(w->v, "", path);
+	if (!query_replica_lv(w, &lv) || (!lv.exists && !create_replica_lv(w, size)))
+		return false;
+	if (lv.exists &&
+	    !RUN_TOOL(w, "cannot activate the copy", "lvchange", "--activate", "y", path))
+		return false;
+	(void)snprintf(tag, sizeof tag, TAG_SIZE "%" PRIu64, w->v->size);
+	if ((!lv.exists || lv.unfinished) &&
+	    (!drbd_create_metadata(w) || !tag_replica_finished(w, path, tag)))
+		return false;
+	if (lv.exists && !has_size_tag(&lv, w->v->size) &&
+	    !RUN_TOOL(w, error_prefix, "lvchange", "--addtag", tag, path))
+		return false;
+	return !lv.exists || lv.bytes >= bytes ||
+	       RUN_TOOL(w, "cannot enlarge the copy", "lvextend", "--size", size, path);
+}
+
+/* ---- snapshots ---- */
+
+bool lvm_create_snapshot(struct volume_op *w, const char *name)
+{
+	char path[192], snapshot[NAME_SIZE + 20], tag[48];
+
+	if (!*w->v->pool)
+		return volume_op_fail(w, "it is not thin, so it has no snapshots");
+	format_lv_path(w->v, "", path);
+	(void)snprintf(snapshot, sizeof snapshot, "%s.%s", w->v->resource, name);
+	(void)snprintf(tag, sizeof tag, TAG_SIZE "%" PRIu64, w->v->size);
+	return RUN_TOOL(w, "cannot make the snapshot", "lvcreate", "--yes", "--snapshot",
+			"--addtag", tag, "--name", snapshot, path);
+}
+
+bool lvm_get_snapshot_size(struct volume_op *w, const char *name, uint64_t *ret)
+{
+	struct lv_info lv;
+
+	if (!query_logical_volume(w, name, &lv))
+		return false;
+	*ret = lv.n_sizes ? lv.sizes[0] : 0;
+	return lv.exists || volume_op_fail(w, "snapshot %s is not on this node", name);
+}
+
+bool lvm_activate_snapshot(struct volume_op *w, const char *name, char ret[static LVM_PATH])
+{
+	char path[192];
+
+	format_lv_path(w->v, name, path);
+	(void)snprintf(ret, LVM_PATH, "/dev/%s", path);
+	return RUN_TOOL(w, "cannot read the snapshot", "lvchange", "--activate", "y",
+			"--ignoreactivationskip", path);
+}
+
+/* Whether LVM works but does not know the volume group, so that no replica can exist in it. */
+static bool is_volume_group_missing(struct volume_op *w)
+{
+	char select[VOLUME_LVM_SIZE + 16];
+
+	(void)snprintf(select, sizeof select, "vg_name=\"%s\"", w->v->group);
+	return volume_op_run_tool(w, TOOL_LONG_TIMEOUT_US,
+				  ARGV("vgs", "--noheadings", "--select", select)) == 0 &&
+	       is_output_empty(w);
+}
+
+/*
+ * LVM exits with the same status whether the volume is missing or in use. A `name` of "" means the
+ * replica itself.
+ */
+bool lvm_remove_snapshot(struct volume_op *w, const char *name)
+{
+	char path[192];
+	struct lv_info left;
+	int r;
+
+	format_lv_path(w->v, name, path);
+	r = volume_op_run_tool(w, TOOL_LONG_TIMEOUT_US, ARGV("lvremove", "--yes", path));
+	if (r == 0 ||
+	    (r == LVM_EXIT_FAILED &&
+	     (query_logical_volume(w, name, &left) ? !left.exists : is_volume_group_missing(w))))
+		return true;
+	return volume_op_fail(w, "cannot remove %.60s: is it in use?", path);
+}
+
+struct snapshot {
+	char name[NAME_SIZE + 20], tags[256];
+	uint64_t time_s;
+};
+
+/* Calls `act` for each snapshot, and stops at the first failure. */
+static bool for_each_snapshot(struct volume_op *w,
+			      bool (*act)(struct volume_op *w, const struct snapshot *s))
+{
+	char select[64], listing[sizeof w->output], *rest = listing, *line;
+	size_t skip = strlen(w->v->resource) + 1;
+
+	(void)snprintf(select, sizeof select, "origin=%s", w->v->resource);
+	if (!RUN_TOOL(w, "cannot list snapshots", "lvs", "--noheadings", "--separator", " ",
+		      "--options", "lv_name,lv_time,lv_tags", "--select", select, w->v->group))
+		return false;
+	memcpy(listing, w->output, sizeof listing);
+	while ((line = strsep(&rest, "\n"))) {
+		struct snapshot s = {.tags = ""};
+
+		/* NOLINTNEXTLINE(cert-err34-c) */
+		if (sscanf(line, " %51s %" SCNu64 " %255s", s.name, &s.time_s, s.tags) < 2 ||
+		    strlen(s.name) <= skip)
+			continue;
+		memmove(s.name, s.name + skip, strlen(s.name + skip) + 1);
+		if (!act(w, &s))
+			return false;
+	}
+	return true;
+}
+
+static bool print_snapshot_line(struct volume_op *, const struct snapshot *s)
+{
+	char tags[sizeof s->tags];
+	struct lv_info lv = {0};
+
+	memcpy(tags, s->tags, sizeof tags);
+	parse_size_tags(tags, &lv);
+	return printf("snapshot %s %" PRIu64 " %" PRIu64 "\n", s->name, s->time_s, lv.sizes[0]) > 0;
+}
+
+bool lvm_print_snapshots(struct volume_op *w)
+{
+	return !*w->v->pool || for_each_snapshot(w, print_snapshot_line);
+}
+
+static bool remove_listed_snapshot(struct volume_op *w, const struct snapshot *s)
+{
+	return lvm_remove_snapshot(w, s->name);
+}
+
+bool lvm_remove_replica(struct volume_op *w)
+{
+	return (!*w->v->pool || for_each_snapshot(w, remove_listed_snapshot)) &&
+	       lvm_remove_snapshot(w, "");
+}
+
+bool lvm_get_free_space(struct volume_op *w, uint64_t *ret_bytes, uint64_t *ret_free)
+{
+	const struct volume *v = w->v;
+	double percent = 0;
+	char path[160];
+
+	(void)snprintf(path, sizeof path, "%s/%s", v->group, v->pool);
+	if (!*v->pool)
+		return volume_op_run_tool(w, TOOL_LONG_TIMEOUT_US,
+					  ARGV("vgs", "--noheadings", "--nosuffix", "--units", "b",
+					       "--separator", " ", "--options", "vg_size,vg_free",
+					       v->group)) == 0 &&
+		       /* NOLINTNEXTLINE(cert-err34-c) */
+		       sscanf(w->output, " %" SCNu64 " %" SCNu64, ret_bytes, ret_free) == 2;
+	if (volume_op_run_tool(w, TOOL_LONG_TIMEOUT_US,
+			       ARGV("lvs", "--noheadings", "--nosuffix", "--units", "b",
+				    "--separator", " ", "--options", "lv_size,data_percent",
+				    path)) != 0 ||
+	    /* NOLINTNEXTLINE(cert-err34-c) */
+	    sscanf(w->output, " %" SCNu64 " %lf", ret_bytes, &percent) != 2)
+		return false;
+	*ret_free = (uint64_t)((double)*ret_bytes * (100 - percent) / 100);
+	return true;
+}
+
+/* A thin volume always fits, because it allocates space only when it is written. */
+bool lvm_has_space_to_grow(struct volume_op *w, uint64_t bytes)
+{
+	uint64_t needed = volume_size_with_metadata(volume_size_with_metadata(bytes)), all, left;
+	char more[SIZE_STRLEN], rest[SIZE_STRLEN];
+	struct lv_info lv;
+
+	if (!query_replica_lv(w, &lv))
+		return false;
+	if (!lv.exists)
+		return volume_op_fail(w, "its copy is not there");
+	if (*w->v->pool || lv.bytes >= needed)
+		return true;
+	if (!lvm_get_free_space(w, &all, &left))
+		return volume_op_fail(w, "cannot look at the volume group %.40s", w->v->group);
+	return needed - lv.bytes <= left ||
+	       volume_op_fail(w, "volume group %.40s has %s left, and %s more are needed",
+			      w->v->group, format_size(rest, left),
+			      format_size(more, needed - lv.bytes));
+}

@@ -1,0 +1,414 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * holdfast-volume does everything for a replicated volume that may block, with one action for each
+ * process:
+ *
+ *   watch                    runs continuously and chooses the steps (watch.c)
+ *   make, connect, ...       executes one such step (this file)
+ *   hold                     suspends writes for a snapshot (dm_device.c)
+ *   start, stop, find, look  operations of a resource of type volume (start.c)
+ *   keep, keep-site          for holdfast-drbd, before a replica is overwritten
+ *
+ * Steps print their results for `watch`: the lines "state AHEAD LEFT" and
+ * "site AHEAD LEFT", one line for each snapshot, "room BYTES FREE", and
+ * "sizes KIB SITE_KIB".
+ */
+#include "disk/volume/plan.h"
+#include "disk/volume/volume.h"
+
+#include "lib/util/log.h"
+#include "lib/util/parse.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <time.h>
+
+#define EXIT_USAGE 64
+/* A start waits this long for holdfastd to send the volume's site replication settings. */
+#define PAIR_WAIT_NS	20000000L
+#define PAIR_WAIT_TRIES 1000
+
+static const char usage[] =
+	"Usage: holdfast-volume start|stop|find|look id=ID name=NAME folder=FOLDER NAME=VALUE...\n"
+	"Puts a replicated volume in use on this node, gives it up with all that uses it, or\n"
+	"tells whether it is in use here (exit status 0) or not (7).\n"
+	"Names: alone, force (start without the other copy), urgent (stop at once).\n"
+	"holdfastd runs it for resources of type volume: see holdfast.conf(5).\n"
+	"\n"
+	"       holdfast-volume watch folder=FOLDER\n"
+	"Works on all volumes for holdfastd, which is at its standard input.\n";
+
+/* ---- steps in the life cycle of a replica ---- */
+
+static bool print_replication_state(struct volume_op *w)
+{
+	struct drbd_state d, site;
+	bool ahead, site_ahead;
+
+	dm_device_resume_if_abandoned(w);
+	return drbd_query_state(w, &d) && drbd_is_ahead(w, &d, &ahead) &&
+	       printf("state %d %" PRIu64 "\n", ahead, d.behind_kib) > 0 &&
+	       site_query_drbd(w, &site, &site_ahead) &&
+	       printf("site %d %" PRIu64 "\n", site_ahead, site.behind_kib) > 0;
+}
+
+static bool print_space_and_snapshots(struct volume_op *w)
+{
+	uint64_t bytes, left;
+
+	if (lvm_get_free_space(w, &bytes, &left))
+		(void)printf("room %" PRIu64 " %" PRIu64 "\n", bytes, left);
+	else if (w->timed_out)
+		return volume_op_fail(w, "LVM does not answer");
+	return lvm_print_snapshots(w);
+}
+
+/* DRBD must release an old replica before it gets new metadata. */
+static bool discard_replica_before_move(struct volume_op *w)
+{
+	struct drbd_state d;
+	bool recreate;
+
+	if (strcmp(w->v->moved, "0") == 0)
+		return true;
+	if (!lvm_invalidate_old_replica(w, &recreate) || !drbd_query_state(w, &d))
+		return false;
+	if (recreate && d.promoted)
+		return volume_op_fail(w, "its former copy is in use here");
+	return !recreate || !d.up || drbd_take_down(w);
+}
+
+static bool create_and_attach_replica(struct volume_op *w)
+{
+	return discard_replica_before_move(w) && lvm_ensure_replica(w) && drbd_bring_up(w);
+}
+
+static bool connect_to_peer(struct volume_op *w)
+{
+	return drbd_connect(w, false);
+}
+
+static bool force_disconnect(struct volume_op *w)
+{
+	return drbd_disconnect(w, true);
+}
+
+static bool disconnect_gracefully(struct volume_op *w)
+{
+	return drbd_disconnect(w, false);
+}
+
+/* Whether DRBD has marked blocks as written only here, or would not replicate the next write. */
+static bool has_unreplicated_writes(const struct drbd_state *d)
+{
+	return d->disk == DRBD_UP_TO_DATE && !d->peer_promoted &&
+	       (d->behind_kib || (d->promoted && d->peer_disk == DRBD_INCONSISTENT));
+}
+
+/*
+ * If connected, copies everything to the peer. Otherwise starts a new data generation, so that DRBD
+ * copies the marked blocks at the next connection (U11c). The step queries the state itself,
+ * because events report the two disks separately.
+ */
+static bool force_missed_resync(struct volume_op *w)
+{
+	struct drbd_state d;
+	bool ahead;
+
+	if (!drbd_is_version_84())
+		return true;
+	if (!drbd_query_state(w, &d))
+		return false;
+	if (!plan_is_resync_stuck(&d) && !has_unreplicated_writes(&d))
+		return true;
+	if (d.link == DRBD_CONNECTED && d.resync != RESYNC_OFF)
+		return d.resync != RESYNC_ESTABLISHED || drbd_invalidate_peer(w);
+	return drbd_is_ahead(w, &d, &ahead) &&
+	       (ahead || (drbd_disconnect(w, true) && drbd_new_current_uuid(w)));
+}
+
+static bool enlarge_all_layers(struct volume_op *w)
+{
+	uint64_t needed = volume_size_with_metadata(w->v->size);
+	struct drbd_state d;
+
+	if (!lvm_ensure_replica(w) || !drbd_query_state(w, &d))
+		return false;
+	if (!d.promoted)
+		return true; /* the promoted node resizes DRBD */
+	if (d.size_kib * 1024 < needed && d.link != DRBD_CONNECTED)
+		return volume_op_fail(w, "it is enlarged when the other copy is connected");
+	if (d.size_kib * 1024 < needed && (!drbd_resize(w) || !drbd_query_state(w, &d)))
+		return false;
+	return d.size_kib * 1024 >= needed
+		       ? site_grow_resource(w)
+		       : volume_op_fail(w, "the other copy is not enlarged yet");
+}
+
+/* DRBD 8.4 has no event for a new size. */
+static bool enlarge_and_print_sizes(struct volume_op *w)
+{
+	struct drbd_state d, site;
+	bool ahead;
+
+	return enlarge_all_layers(w) && drbd_query_state(w, &d) &&
+	       site_query_drbd(w, &site, &ahead) &&
+	       printf("sizes %" PRIu64 " %" PRIu64 "\n", d.size_kib, site.size_kib) > 0;
+}
+
+static bool purge_replica(struct volume_op *w)
+{
+	if (!lvm_remove_replica(w))
+		return false;
+	volume_remove_run_files(w->v);
+	return true;
+}
+
+/* ---- steps for site replication ---- */
+
+static bool configure_site_if_promoted(struct volume_op *w)
+{
+	struct drbd_state d;
+
+	return drbd_query_state(w, &d) && (!d.promoted || site_apply_pair_settings(w, &d));
+}
+
+static bool remove_site_snapshot(struct volume_op *w)
+{
+	return lvm_remove_snapshot(w, SITE_SNAPSHOT);
+}
+
+/* ---- steps requested by commands ---- */
+
+static bool check_space_for_size(struct volume_op *w, const char *name)
+{
+	uint64_t bytes;
+
+	return parse_u64(name, 1, UINT64_MAX / 2, &bytes) < 0 ? volume_op_fail(w, "no such size")
+							      : lvm_has_space_to_grow(w, bytes);
+}
+
+static bool check_snapshot_usable(struct volume_op *w, const char *name)
+{
+	uint64_t bytes;
+
+	return lvm_get_snapshot_size(w, name, &bytes) &&
+	       (bytes ||
+		volume_op_fail(w, "it is not known how large the volume was at snapshot %s", name));
+}
+
+/* The data that will be overwritten are first saved as a snapshot. */
+static bool discard_local_data(struct volume_op *w, const char *name)
+{
+	struct drbd_state d;
+
+	if ((!lvm_create_snapshot(w, name) && !w->force) || !drbd_query_state(w, &d))
+		return false;
+	if (d.promoted)
+		return volume_op_fail(w, "it is in use here");
+	return (d.link == DRBD_STANDALONE || drbd_disconnect(w, true)) && drbd_connect(w, true);
+}
+
+/* ---- all steps ---- */
+
+/* Which locks a step takes against other processes; see volume_op_lock(). */
+enum locks {
+	LOCKS_BOTH,
+	LOCKS_NONE,	     /* it only queries, or only touches the logical volume */
+	LOCKS_UNFREEZE,	     /* it resumes or aborts suspended writes (U9c) */
+	LOCKS_UNFREEZE_SITE, /* the same, for writes that wait for the other site */
+};
+
+static const struct {
+	bool (*run)(struct volume_op *w);
+	bool (*run_named)(struct volume_op *w,
+			  /* alternative to `run`; usually takes a snapshot name */
+			  const char *name);
+	enum locks locks;
+} steps[STEP_COUNT_] = {
+	[STEP_QUERY] = {.run = print_replication_state},
+	[STEP_LIST] = {.run = print_space_and_snapshots, .locks = LOCKS_NONE},
+	[STEP_UP] = {.run = create_and_attach_replica},
+	[STEP_FINISH_STOP] = {.run = volume_finish_abandoned_stop},
+	[STEP_DOWN] = {.run = drbd_take_down},
+	[STEP_REMOVE] = {.run = purge_replica},
+	[STEP_GROW] = {.run = enlarge_and_print_sizes},
+	[STEP_SKIP_INITIAL_SYNC] = {.run = drbd_skip_initial_sync},
+	[STEP_RESYNC] = {.run = force_missed_resync},
+	[STEP_CONNECT] = {.run = connect_to_peer},
+	[STEP_READDRESS] = {.run = drbd_disconnect_if_readdressed},
+	[STEP_FORCE_DISCONNECT] = {.run = force_disconnect, .locks = LOCKS_UNFREEZE},
+	[STEP_DISCONNECT] = {.run = disconnect_gracefully},
+	[STEP_RESUME_IO] = {.run = drbd_resume_io, .locks = LOCKS_UNFREEZE},
+	[STEP_SITE_CONFIGURE] = {.run = configure_site_if_promoted},
+	[STEP_SITE_CONNECT] = {.run = site_connect_resource, .locks = LOCKS_UNFREEZE_SITE},
+	[STEP_SITE_DISCONNECT] = {.run = site_disconnect_resource, .locks = LOCKS_UNFREEZE_SITE},
+	[STEP_SITE_DROP_SNAPSHOT] = {.run = remove_site_snapshot},
+	[STEP_SITE_RESTORE] = {.run = site_restore_snapshot, .locks = LOCKS_NONE},
+	[STEP_ROLL_BACK] = {.run_named = snapshot_roll_back_volume, .locks = LOCKS_NONE},
+	[STEP_SNAPSHOT] = {.run_named = lvm_create_snapshot, .locks = LOCKS_NONE},
+	[STEP_REMOVE_SNAPSHOT] = {.run_named = lvm_remove_snapshot, .locks = LOCKS_NONE},
+	[STEP_DISCARD] = {.run_named = discard_local_data},
+	[STEP_ABORT_IO] = {.run = volume_abort_blocked_writes, .locks = LOCKS_UNFREEZE},
+	[STEP_CHECK_SPACE] = {.run_named = check_space_for_size},
+	[STEP_MOUNT] = {.run_named = snapshot_mount_readonly, .locks = LOCKS_NONE},
+	[STEP_CHECK_SNAPSHOT] = {.run_named = check_snapshot_usable, .locks = LOCKS_NONE},
+};
+
+static bool run_step_with_locks(struct volume_op *w, enum replica_step step, const char *name)
+{
+	w->unfreezes = steps[step].locks == LOCKS_UNFREEZE;
+	w->unfreezes_site = steps[step].locks == LOCKS_UNFREEZE_SITE;
+	if (steps[step].locks != LOCKS_NONE && !volume_op_lock(w, TOOL_LONG_TIMEOUT_US))
+		return false;
+	return steps[step].run ? steps[step].run(w) : steps[step].run_named(w, name);
+}
+
+/* ---- the command line ---- */
+
+struct arguments {
+	const char *id, *name, *directory, *snapshot, *path;
+	struct start_stop_options options;
+};
+
+static bool parse_argument(const char *arg, struct arguments *a)
+{
+	const struct {
+		const char *name;
+		const char **text;
+		bool *flag;
+	} all[] = {
+		{"id=", &a->id, NULL},
+		{"name=", &a->name, NULL},
+		{"folder=", &a->directory, NULL},
+		{"snapshot=", &a->snapshot, NULL},
+		{"path=", &a->path, NULL},
+		{"alone=", NULL, &a->options.standalone},
+		{"force=", NULL, &a->options.force},
+		{"urgent=", NULL, &a->options.urgent},
+	};
+
+	for (size_t i = 0; i < sizeof all / sizeof *all; i++) {
+		size_t n = strlen(all[i].name);
+
+		if (strncmp(arg, all[i].name, n) != 0)
+			continue;
+		if (all[i].text)
+			*all[i].text = arg + n;
+		else
+			*all[i].flag = strcmp(arg + n, "true") == 0;
+		return true;
+	}
+	(void)fprintf(stderr, "holdfast-volume: unknown argument \"%s\"\n", arg);
+	return false;
+}
+
+/*
+ * Returns the exit status, or -1 for an unknown action. Actions that take no lock here never wait
+ * for another process.
+ */
+static int dispatch_action(struct volume_op *w, const char *action, const struct arguments *a)
+{
+	if (strcmp(action, "start") == 0)
+		return volume_op_lock(w, TOOL_LONG_TIMEOUT_US) ? sim_volume_promote(w, &a->options)
+							       : DISK_FAILED;
+	if (strcmp(action, "stop") == 0) {
+		volume_unblock_before_stop(w);
+		return volume_op_lock(w, TOOL_LONG_TIMEOUT_US) ? sim_volume_demote(w, &a->options)
+							       : DISK_FAILED;
+	}
+	if (strcmp(action, "find") == 0)
+		return volume_probe_in_use(w);
+	if (strcmp(action, "look") == 0)
+		return volume_check_health(w);
+	if (strcmp(action, "hold") == 0)
+		return dm_device_suspend_for_snapshot(w);
+	/* fails if an older snapshot exists, which is the better one */
+	if (strcmp(action, "keep") == 0)
+		return lvm_create_snapshot(w, CONSISTENT_SNAPSHOT) ? 0 : DISK_FAILED;
+	if (strcmp(action, "keep-site") == 0)
+		return site_snapshot_before_resync(w) ? 0 : DISK_FAILED;
+	for (enum replica_step step = STEP_QUERY; step < STEP_COUNT_; step++)
+		if (strcmp(action, replica_step_to_string(step)) == 0)
+			return run_step_with_locks(w, step, a->snapshot) ? 0 : DISK_FAILED;
+	return -1;
+}
+
+/*
+ * A start waits for the site replication settings, because another site may be using the volume
+ * (Y5).
+ */
+static int load_volume_settings(const char *action, const struct arguments *a, struct volume *ret)
+{
+	const struct timespec pause = {.tv_nsec = PAIR_WAIT_NS};
+	int r = volume_read_settings(a->directory, a->id, a->name, ret);
+
+	for (int i = 0;
+	     i < PAIR_WAIT_TRIES && r == 0 && *ret->told != '1' && strcmp(action, "start") == 0;
+	     i++) {
+		(void)nanosleep(&pause, NULL);
+		r = volume_read_settings(a->directory, a->id, a->name, ret);
+	}
+	return r;
+}
+
+/* /lib/drbd contains the internal programs of drbd-utils, such as drbdsetup-84. */
+static void add_drbd_dir_to_path(void)
+{
+	const char *path = getenv("PATH");
+	char more[PATH_MAX];
+
+	if (path && snprintf(more, sizeof more, "%s:/lib/drbd", path) < (int)sizeof more)
+		(void)setenv("PATH", more, 1); /* on ENOMEM, the commands are merely slower */
+}
+
+static int run_volume_action(const char *action, const struct arguments *a)
+{
+	struct volume volume;
+	struct volume_op w = {.v = &volume,
+			      .lock = -1,
+			      .io_lock = -1,
+			      .force = a->options.force,
+			      .path = a->path};
+	int r = load_volume_settings(action, a, &volume);
+
+	add_drbd_dir_to_path();
+	if (r < 0 && r != -ENOENT) {
+		(void)fprintf(stderr, DISK_REASON "cannot read %.40s: %s\n", a->directory,
+			      strerror(-r));
+		return DISK_FAILED;
+	}
+	r = dispatch_action(&w, action, a);
+	if (r == 0 ? *w.killed_text : *w.errmsg)
+		(void)fprintf(stderr, DISK_REASON "%s\n", r == 0 ? w.killed_text : w.errmsg);
+	volume_op_unlock(&w);
+	return r;
+}
+
+int main(int argc, char **argv)
+{
+	struct arguments a = {.name = "", .snapshot = ""};
+	int r = -1;
+
+	log_set_name("holdfast-volume");
+	if (argc > 1 && strcmp(argv[1], "--help") == 0) {
+		(void)fputs(usage, stdout);
+		return fflush(stdout) == 0 ? 0 : 1;
+	}
+	for (int i = 2; i < argc; i++)
+		if (!parse_argument(argv[i], &a))
+			return EXIT_USAGE;
+	if (argc > 1 && a.directory) {
+		(void)mkdir(a.directory, 0700); /* errors other than EEXIST show when it is used */
+		if (strcmp(argv[1], "watch") == 0)
+			r = volume_run_watcher(a.directory, STDIN_FILENO) < 0 ? DISK_FAILED : 0;
+		else if (a.id)
+			r = run_volume_action(argv[1], &a);
+	}
+	if (r < 0)
+		(void)fputs(usage, stderr);
+	return r < 0 ? EXIT_USAGE : r;
+}

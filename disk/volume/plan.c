@@ -1,0 +1,380 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#include "disk/volume/plan.h"
+
+#include <string.h>
+
+const char *replica_step_to_string(enum replica_step step)
+{
+	static const char *const names[STEP_COUNT_] = {
+		[STEP_NONE] = "none",
+		[STEP_LIST] = "list",
+		[STEP_QUERY] = "ask",
+		[STEP_UP] = "make",
+		[STEP_DOWN] = "down",
+		[STEP_REMOVE] = "remove",
+		[STEP_GROW] = "grow",
+		[STEP_SKIP_INITIAL_SYNC] = "declare",
+		[STEP_CONNECT] = "connect",
+		[STEP_FORCE_DISCONNECT] = "cut",
+		[STEP_DISCONNECT] = "leave",
+		[STEP_RESUME_IO] = "go-on",
+		[STEP_SNAPSHOT] = "snapshot",
+		[STEP_REMOVE_SNAPSHOT] = "unsnap",
+		[STEP_DISCARD] = "discard",
+		[STEP_ABORT_IO] = "let-go",
+		[STEP_SITE_CONFIGURE] = "arrange",
+		[STEP_SITE_CONNECT] = "join",
+		[STEP_SITE_DISCONNECT] = "part",
+		[STEP_SITE_DROP_SNAPSHOT] = "unkeep",
+		[STEP_SITE_RESTORE] = "restore",
+		[STEP_FINISH_STOP] = "give-up",
+		[STEP_READDRESS] = "renew",
+		[STEP_CHECK_SPACE] = "fit",
+		[STEP_ROLL_BACK] = "back",
+		[STEP_MOUNT] = "mount",
+		[STEP_CHECK_SNAPSHOT] = "check",
+		[STEP_RESYNC] = "resync",
+	};
+
+	return step < STEP_COUNT_ ? names[step] : "?";
+}
+
+/* ---- choosing the next step ---- */
+
+/*
+ * Completes a stop that failed. Other nodes have not waited for it (U10), and nothing else retries
+ * it.
+ */
+static enum replica_step plan_finish_stop(const struct replica *c)
+{
+	return c->listed && c->stop_abandoned && c->drbd.promoted ? STEP_FINISH_STOP : STEP_NONE;
+}
+
+/*
+ * The volume is no longer used, or this node is leaving. A promoted replica must be stopped first.
+ */
+static enum replica_step plan_teardown(const struct replica *c)
+{
+	if (c->needs_resync) /* this process may exit soon, so DRBD must record it */
+		return STEP_RESYNC;
+	if (c->drbd.promoted)
+		return plan_finish_stop(c);
+	if (c->drbd.up)
+		return STEP_DOWN;
+	return c->listed && c->settings.target_state == VOLUME_PURGED && !c->removed ? STEP_REMOVE
+										     : STEP_NONE;
+}
+
+/* The directive must respond to the current state, and not to an older one (U4). */
+static bool may_resume_standalone(const struct replica *c)
+{
+	return c->drbd.promoted && c->drbd.frozen && c->directive.allow_standalone &&
+	       c->directive.change == c->change;
+}
+
+/*
+ * Disconnect first. Otherwise the peer could return and be lost again before the kernel gets the
+ * command to continue without it.
+ */
+static enum replica_step plan_resume_io(const struct replica *c)
+{
+	return c->drbd.link == DRBD_STANDALONE ? STEP_RESUME_IO : STEP_FORCE_DISCONNECT;
+}
+
+/* Closes a connection that the directive does not allow. A promotion may be waiting for that. */
+static enum replica_step plan_disconnect(const struct replica *c)
+{
+	if (!c->directive.number || c->directive.link || c->drbd.link == DRBD_STANDALONE)
+		return STEP_NONE;
+	/* In a graceful disconnect, a promoted replica would mark its peer as outdated. */
+	return c->directive.leaving && !c->drbd.promoted ? STEP_DISCONNECT : STEP_FORCE_DISCONNECT;
+}
+
+bool plan_is_resync_stuck(const struct drbd_state *d)
+{
+	return d->link == DRBD_CONNECTED && d->resync == RESYNC_ESTABLISHED &&
+	       d->disk == DRBD_UP_TO_DATE && d->peer_disk == DRBD_INCONSISTENT && !d->peer_promoted;
+}
+
+static enum replica_step plan_connection_step(const struct replica *c)
+{
+	const struct drbd_state *d = &c->drbd;
+
+	if (!c->directive.number)
+		return STEP_NONE;
+	if (plan_is_resync_stuck(d) && !c->peer_removed)
+		return STEP_RESYNC;
+	/* The promoted side marks the removed replica as outdated, so that no write blocks. */
+	if (c->peer_removed && d->promoted && d->link == DRBD_CONNECTED)
+		return STEP_DISCONNECT;
+	if (c->addresses_changed && d->link != DRBD_STANDALONE)
+		return STEP_READDRESS;
+	if (c->directive.link && d->link == DRBD_STANDALONE && !d->split)
+		return STEP_CONNECT;
+	if (c->directive.never_used && d->link == DRBD_CONNECTED &&
+	    d->resync == RESYNC_ESTABLISHED && d->disk == DRBD_INCONSISTENT &&
+	    d->peer_disk == DRBD_INCONSISTENT &&
+	    strcmp(c->settings.replica[0].name, c->settings.replica[1].name) < 0)
+		return STEP_SKIP_INITIAL_SYNC;
+	return STEP_NONE;
+}
+
+static bool needs_drbd_resize(const struct drbd_state *d, uint64_t bytes)
+{
+	return d->link == DRBD_CONNECTED && d->resync == RESYNC_ESTABLISHED && d->size_kib &&
+	       d->size_kib * 1024 < bytes;
+}
+
+static bool is_replica_too_small(const struct replica *c)
+{
+	return c->settings.bytes > c->capacity ||
+	       (c->drbd.promoted && (needs_drbd_resize(&c->drbd, c->settings.bytes) ||
+				     needs_drbd_resize(&c->pair.drbd, c->settings.bytes)));
+}
+
+/* A promoted replica that has lost its disk may reattach it only while the peer can update it. */
+static bool may_attach_disk(const struct drbd_state *d)
+{
+	return !d->promoted || (d->link == DRBD_CONNECTED && d->peer_disk == DRBD_UP_TO_DATE);
+}
+
+static enum replica_step plan_maintenance_step(const struct replica *c)
+{
+	const struct drbd_state *d = &c->drbd;
+	enum replica_step step;
+
+	if (!d->up || (d->disk == DRBD_DISKLESS && may_attach_disk(d)))
+		return STEP_UP;
+	step = plan_connection_step(c);
+	if (step != STEP_NONE)
+		return step;
+	if (d->promoted && d->frozen) /* a directive to resume is imminent, and LVM is slow (U9c) */
+		return STEP_NONE;
+	if (!c->snapshots_listed) /* first, so that a hung LVM blocks the step that can be killed */
+		return STEP_LIST;
+	if (is_replica_too_small(c))
+		return STEP_GROW;
+	return c->has_consistent_snapshot && d->resync == RESYNC_ESTABLISHED &&
+			       d->disk == DRBD_UP_TO_DATE
+		       ? STEP_REMOVE_SNAPSHOT
+		       : STEP_NONE;
+}
+
+/*
+ * The local data may be from a replica before the move, and are then worthless (U17). A promoted
+ * replica is never in that state.
+ */
+static bool needs_new_metadata(const struct replica *c)
+{
+	return c->settings.target_state == VOLUME_IN_USE && c->settings.moved &&
+	       c->settings.moved != c->created_for_move && !c->drbd.promoted;
+}
+
+enum replica_step plan_next_replica_step(const struct replica *replica)
+{
+	if (!replica->ever_queried)
+		return STEP_QUERY;
+	if (!replica->listed || replica->settings.target_state != VOLUME_IN_USE)
+		return plan_teardown(replica);
+	if (needs_new_metadata(replica))
+		return STEP_UP;
+	if (may_resume_standalone(replica))
+		return plan_resume_io(replica);
+	if (plan_disconnect(replica) != STEP_NONE)
+		return plan_disconnect(replica);
+	if (plan_finish_stop(replica) != STEP_NONE)
+		return plan_finish_stop(replica);
+	if (replica->needs_resync)
+		return STEP_RESYNC;
+	return replica->queried ? plan_maintenance_step(replica) : STEP_QUERY;
+}
+
+static bool is_peer_in_sync(const struct drbd_state *d)
+{
+	return d->link == DRBD_CONNECTED && d->resync == RESYNC_ESTABLISHED &&
+	       d->peer_disk == DRBD_UP_TO_DATE;
+}
+
+/*
+ * The sites also connect after a split brain, until one discards its data. DRBD accepts that option
+ * only when it begins to connect, and not while promoted, so an earlier attempt is ended first.
+ */
+static enum replica_step plan_site_link_step(const struct site_replication *p)
+{
+	const struct drbd_state *d = &p->drbd;
+
+	if (!p->desired.link)
+		return d->link != DRBD_STANDALONE ? STEP_SITE_DISCONNECT : STEP_NONE;
+	if (d->link == DRBD_CONNECTED)
+		return STEP_NONE;
+	if (d->link == DRBD_STANDALONE)
+		return p->desired.discard && d->promoted ? STEP_NONE : STEP_SITE_CONNECT;
+	return p->desired.discard && !p->discarding ? STEP_SITE_DISCONNECT : STEP_NONE;
+}
+
+enum replica_step plan_next_site_step(const struct replica *replica)
+{
+	const struct site_replication *p = &replica->pair;
+	const struct drbd_state *d = &p->drbd;
+	enum replica_step step;
+
+	if (!p->desired.kind || !replica->drbd.promoted || replica->drbd.frozen || p->restoring)
+		return STEP_NONE;
+	if (p->desired.serves && d->up && !d->promoted && d->disk == DRBD_INCONSISTENT &&
+	    d->link != DRBD_CONNECTED && p->snapshot_wall_us)
+		return STEP_SITE_RESTORE;
+	/*
+	 * Replication is paused. STEP_SITE_CONFIGURE would wait for a program that hangs in the
+	 * blocked writes (U9c).
+	 */
+	if (d->frozen && !p->desired.wait && !p->desired.link)
+		return STEP_SITE_DISCONNECT;
+	if (!p->configured)
+		return STEP_SITE_CONFIGURE;
+	if (*p->desired.rollback && strcmp(p->rolled_back_to, p->desired.rollback) != 0)
+		return STEP_ROLL_BACK;
+	if (!d->up)
+		return STEP_NONE;
+	step = plan_site_link_step(p);
+	if (step != STEP_NONE)
+		return step;
+	if (!p->queried)
+		return STEP_QUERY;
+	return p->snapshot_wall_us && is_peer_in_sync(d) && d->disk == DRBD_UP_TO_DATE
+		       ? STEP_SITE_DROP_SNAPSHOT
+		       : STEP_NONE;
+}
+
+/*
+ * A directive does not count as executed while a step runs, because that step may be for an older
+ * one.
+ */
+static bool is_directive_executed(const struct replica *c)
+{
+	return !c->busy && !may_resume_standalone(c) &&
+	       (c->directive.link || c->drbd.link == DRBD_STANDALONE);
+}
+
+/* ---- reports ---- */
+
+static uint8_t derive_replica_state(const struct replica *c)
+{
+	const struct drbd_state *d = &c->drbd;
+
+	if (needs_new_metadata(c))
+		return REPLICA_UNKNOWN;
+	switch (d->disk) {
+	case DRBD_DISKLESS:
+		if (c->settings.target_state != VOLUME_IN_USE && !c->removed)
+			return REPLICA_OUTDATED; /* it exists, but cannot be used */
+		return d->up ? REPLICA_FAILED : REPLICA_NONE;
+	case DRBD_DISK_FAILED:
+		return REPLICA_FAILED;
+	case DRBD_INCONSISTENT:
+		return REPLICA_PARTIAL;
+	case DRBD_OUTDATED:
+		return REPLICA_OUTDATED;
+	case DRBD_CONSISTENT:
+	case DRBD_UP_TO_DATE:
+		return d->split ? REPLICA_SPLIT_BRAIN : REPLICA_CONSISTENT;
+	case DRBD_DISK_TRANSIENT:
+	case DRBD_DISK_UNKNOWN:
+	default:
+		return c->reported_state; /* a transient state; keep the last one */
+	}
+}
+
+static uint8_t resync_percent(const struct drbd_state *d, uint64_t total_kib)
+{
+	uint64_t left = d->behind_kib;
+
+	if (d->resync != RESYNC_TARGET && d->resync != RESYNC_SOURCE)
+		return 100;
+	return left < total_kib ? (uint8_t)(100 - left * 100 / total_kib) : 0;
+}
+
+/* DRBD's devices are larger than the volume, because LVM rounds sizes up. */
+static uint64_t usable_volume_size(const struct replica *c)
+{
+	uint64_t device = (c->pair.drbd.up ? &c->pair.drbd : &c->drbd)->size_kib * 1024;
+
+	if (!c->pair.drbd.up && !c->drbd.promoted)
+		return c->capacity;
+	return device < c->capacity ? device : c->capacity;
+}
+
+void plan_build_replica_report(const struct replica *replica, struct volume_report *ret)
+{
+	const struct drbd_state *d = &replica->drbd;
+
+	*ret = (struct volume_report){
+		.kind = VOLUME_MESSAGE_REPORT,
+		.id = replica->settings.id,
+		.replica_state = derive_replica_state(replica),
+		.directive = is_directive_executed(replica) ? replica->directive.number
+							    : replica->executed_directive,
+		.promoted = d->promoted,
+		.peer_promoted = d->peer_promoted && !replica->peer_removed,
+		.frozen = d->frozen,
+		.ahead = replica->ahead &&
+			 !(d->link == DRBD_CONNECTED && d->resync == RESYNC_ESTABLISHED),
+		.connected = d->link == DRBD_CONNECTED && d->resync != RESYNC_OFF &&
+			     !replica->peer_removed,
+		.in_sync = is_peer_in_sync(d) && !replica->peer_removed && !replica->needs_resync,
+		.percent = resync_percent(d, replica->resync_total_kib),
+		.behind_bytes = d->behind_kib * 1024,
+		.bytes = usable_volume_size(replica),
+	};
+}
+
+/*
+ * Repeats the last report until the settings are applied, so that holdfastd never sees half a
+ * change.
+ */
+bool plan_build_site_report(const struct replica *replica, struct volume_pair_report *ret)
+{
+	const struct site_replication *p = &replica->pair;
+	const struct drbd_state *d = &p->drbd;
+
+	if (!p->desired.kind)
+		return false;
+	if (replica->drbd.promoted && !p->configured && p->last_report.kind) {
+		memcpy(ret, &p->last_report, sizeof *ret);
+		return true;
+	}
+	memset(ret, 0, sizeof *ret); /* it is compared with memcmp() */
+	ret->kind = VOLUME_MESSAGE_PAIR_REPORT;
+	ret->id = replica->settings.id;
+	ret->percent = 100;
+	ret->rolled_back = replica->drbd.promoted && *p->desired.rollback &&
+			   strcmp(p->rolled_back_to, p->desired.rollback) == 0;
+	if (!replica->drbd.promoted || !d->up || !p->configured)
+		return true;
+	ret->up = true;
+	ret->serves = d->promoted;
+	ret->connected = d->link == DRBD_CONNECTED && d->resync != RESYNC_OFF;
+	ret->in_sync = is_peer_in_sync(d) && d->disk == DRBD_UP_TO_DATE;
+	/* A promoted side may write at any time. */
+	ret->ahead = !ret->in_sync && (d->promoted || p->ahead);
+	ret->written = !ret->in_sync && p->ahead_known && p->ahead;
+	ret->consistent = d->disk >= DRBD_OUTDATED;
+	ret->consistent_wall_us = ret->consistent ? 0 : p->snapshot_wall_us;
+	ret->split = d->split;
+	ret->frozen = d->frozen;
+	ret->percent = resync_percent(d, p->resync_total_kib);
+	ret->behind_bytes = d->behind_kib * 1024;
+	return d->promoted || p->ahead_known;
+}
+
+enum report_change plan_compare_reports(const struct volume_report *a,
+					const struct volume_report *b)
+{
+	if (a->replica_state != b->replica_state || a->promoted != b->promoted ||
+	    a->peer_promoted != b->peer_promoted || a->frozen != b->frozen ||
+	    a->ahead != b->ahead || a->connected != b->connected || a->in_sync != b->in_sync)
+		return REPORT_STATE_CHANGED;
+	return a->directive != b->directive || a->percent != b->percent || a->bytes != b->bytes ||
+			       a->pool_free != b->pool_free || strcmp(a->problem, b->problem) != 0
+		       ? REPORT_PROGRESS
+		       : REPORT_UNCHANGED;
+}

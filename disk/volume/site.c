@@ -1,0 +1,480 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * The DRBD resource between two sites, on the node where the volume is promoted (Y3 to Y9):
+ *
+ *   /dev/drbd7207  <-  holdfast-+7  <-  /dev/drbd7463  <-  holdfast-db
+ *   within cluster     dm-linear        between sites      the public device
+ *
+ * The dm-linear layer is needed because DRBD opens its backing device exclusively,
+ * while the device mapper shares it. Its size is exactly that of the volume plus the
+ * metadata, so the metadata stay in place when the replicas grow.
+ */
+#include "disk/volume/plan.h"
+#include "disk/volume/volume.h"
+
+#include "lib/util/log.h"
+
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/file.h>
+#include <time.h>
+#include <unistd.h>
+
+#define MAPPER	   "/dev/mapper/"
+#define SECTOR	   512
+#define RESTORE_US (7 * 24 * 3600 * USEC_PER_SEC)
+
+static bool is_flag_set(const char *flag)
+{
+	return *flag == '1';
+}
+
+/* Calls `act` with the inter-site resource as the current volume. */
+static bool run_on_site_resource(struct volume_op *w, const struct volume *site,
+				 bool (*act)(struct volume_op *w))
+{
+	const struct volume *v = w->v;
+	bool done;
+
+	w->v = site;
+	done = act(w);
+	w->v = v;
+	return done;
+}
+
+static bool query_site_resource(struct volume_op *w, const struct volume *site,
+				struct drbd_state *ret)
+{
+	const struct volume *v = w->v;
+	bool known;
+
+	w->v = site;
+	known = drbd_query_state(w, ret);
+	w->v = v;
+	return known;
+}
+
+/* Returns false if the inter-site resource does not exist on this node. */
+static bool find_site_resource(const struct volume *v, struct volume *ret)
+{
+	volume_make_site_resource(v, ret);
+	return access(ret->backing, F_OK) == 0;
+}
+
+static bool query_site_state_and_ahead(struct volume_op *w, const struct volume *site,
+				       struct drbd_state *ret, bool *ret_ahead)
+{
+	const struct volume *v = w->v;
+	bool known;
+
+	w->v = site;
+	known = drbd_query_state(w, ret) && drbd_is_ahead(w, ret, ret_ahead);
+	w->v = v;
+	return known;
+}
+
+bool site_query_drbd(struct volume_op *w, struct drbd_state *ret, bool *ret_ahead)
+{
+	struct volume site;
+
+	*ret = (struct drbd_state){0};
+	*ret_ahead = false;
+	return !find_site_resource(w->v, &site) ||
+	       query_site_state_and_ahead(w, &site, ret, ret_ahead);
+}
+
+/* ---- the backing device ---- */
+
+/* Sizes the mapping for a volume of `bytes`. Only a new device has to wait for udev. */
+static bool map_site_backing_device(struct volume_op *w, const struct volume *site, uint64_t bytes)
+{
+	static const char error_prefix[] = "cannot prepare the copy for another site";
+	const char *name = site->backing + strlen(MAPPER);
+	char table[80];
+
+	(void)snprintf(table, sizeof table, "0 %" PRIu64 " linear %s 0",
+		       volume_size_with_metadata(bytes) / SECTOR, w->v->device);
+	if (access(site->backing, F_OK) < 0)
+		return RUN_TOOL(w, error_prefix, "dmsetup", "create", name, "--table", table);
+	return RUN_TOOL(w, error_prefix, "dmsetup", "load", name, "--table", table) &&
+	       RUN_TOOL(w, error_prefix, "dmsetup", "resume", "--noudevsync", name);
+}
+
+static int check_site_metadata(struct volume_op *w, const struct volume *site)
+{
+	const struct volume *v = w->v;
+	int found;
+
+	w->v = site;
+	found = drbd_check_pair_metadata(w);
+	w->v = v;
+	return found;
+}
+
+/*
+ * The metadata follow the size that the volume had when they were written, so try all earlier sizes
+ * too. `capacity` is that of the replicas. Returns the result of drbd_check_pair_metadata().
+ */
+static int search_site_metadata(struct volume_op *w, const struct volume *site, uint64_t capacity)
+{
+	uint64_t sizes[LVM_SIZES + 1] = {w->v->size};
+	size_t n = 1, more = 0;
+
+	for (size_t i = 0; i < n; i++) {
+		int found = 0;
+
+		if (volume_size_with_metadata(sizes[i]) <= capacity)
+			found = map_site_backing_device(w, site, sizes[i])
+					? check_site_metadata(w, site)
+					: -1;
+		if (found != 0)
+			return found;
+		if (i == 0 && !lvm_get_size_history(w, sizes + 1, &more))
+			return -1;
+		n = 1 + more;
+	}
+	return 0;
+}
+
+/* For a new pair. All data will have to be copied. */
+static bool create_site_metadata(struct volume_op *w, const struct volume *site)
+{
+	return map_site_backing_device(w, site, w->v->size) &&
+	       run_on_site_resource(w, site, drbd_create_metadata) &&
+	       run_on_site_resource(w, site, drbd_tag_metadata_with_pair);
+}
+
+int site_lock_for_restore(struct volume_op *w)
+{
+	char path[PATH_MAX];
+	_cleanup_close_ int fd = -1;
+
+	(void)snprintf(path, sizeof path, "%s/%s.restore", w->v->directory, w->v->id);
+	fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+	if (fd >= 0 && flock(fd, LOCK_EX | LOCK_NB) == 0)
+		return TAKE_FD(fd);
+	(void)volume_op_fail(w, "older data are being written into it");
+	return -1;
+}
+
+static bool bring_up_site_resource(struct volume_op *w, const struct volume *site,
+				   uint64_t capacity)
+{
+	_cleanup_close_ int lock = site_lock_for_restore(w);
+	int found = lock < 0 ? -1 : search_site_metadata(w, site, capacity),
+	    r = volume_record_pair_uuid(w->v);
+
+	if (r < 0)
+		return volume_op_fail(w, "cannot write to %.40s: %.32s", w->v->directory,
+				      strerror(-r));
+	return found >= 0 && (found > 0 || create_site_metadata(w, site)) &&
+	       run_on_site_resource(w, site, drbd_bring_up);
+}
+
+/* ---- source and target roles ---- */
+
+/*
+ * `primary --force` is safe here, because the daemons have established that this site's data are
+ * authoritative.
+ */
+static bool promote_site_resource(struct volume_op *w, const struct drbd_state *d)
+{
+	bool is_new = d->disk == DRBD_INCONSISTENT && drbd_has_fresh_metadata(w);
+
+	if (d->disk == DRBD_INCONSISTENT && !is_new)
+		return volume_op_fail(w, "only a part of the other site's data is here");
+	return drbd_promote(w, is_new || d->disk == DRBD_OUTDATED);
+}
+
+/* If writes must wait for the other site, connect to it before the promotion (Y9). */
+static bool connect_before_promotion(struct volume_op *w, const struct drbd_state *d)
+{
+	return !is_flag_set(w->v->wait) || d->promoted || d->link == DRBD_CONNECTED ||
+	       ((d->link != DRBD_STANDALONE || drbd_connect(w, false)) && drbd_wait_connected(w));
+}
+
+static bool become_source_site(struct volume_op *w)
+{
+	struct drbd_state d;
+
+	if (!drbd_query_state(w, &d) || !connect_before_promotion(w, &d) ||
+	    (!d.promoted && !promote_site_resource(w, &d)) || !drbd_set_fencing_policy(w) ||
+	    !drbd_query_state(w, &d) || !dm_device_map_and_publish(w, d.size_kib))
+		return false;
+	return (!d.frozen || is_flag_set(w->v->wait) || drbd_resume_io(w)) &&
+	       (d.link == DRBD_STANDALONE || drbd_set_protocol(w, false));
+}
+
+/*
+ * Demotes this end once the other site has all writes. If disconnected, DRBD records the missing
+ * ones.
+ */
+static bool flush_and_demote(struct volume_op *w)
+{
+	struct drbd_state d;
+
+	return drbd_query_state(w, &d) &&
+	       (!d.promoted ||
+		((d.link != DRBD_CONNECTED || drbd_flush_to_remote_site(w)) &&
+		 dm_device_retry_killing_users(w, w->v->device, false, drbd_demote)));
+}
+
+/* The writes that the other site lacks are copied when the volume is next in use. */
+static bool demote_without_flush(struct volume_op *w)
+{
+	struct drbd_state d;
+
+	return drbd_query_state(w, &d) &&
+	       (!d.promoted || dm_device_retry_killing_users(w, w->v->device, true, drbd_demote));
+}
+
+/*
+ * The public device is first remapped directly onto the replicas, so that its users are not
+ * disturbed.
+ */
+static bool dissolve_pair(struct volume_op *w, const struct drbd_state *lower, bool serves)
+{
+	return (!serves || dm_device_map_and_publish(w, lower->size_kib)) &&
+	       site_remove_resource(w, false);
+}
+
+bool site_apply_pair_settings(struct volume_op *w, const struct drbd_state *lower)
+{
+	bool serves = is_flag_set(w->v->serves) || !is_flag_set(w->v->told);
+	struct volume site;
+	struct drbd_state d;
+
+	volume_make_site_resource(w->v, &site);
+	if (!serves && !dm_device_remove(w, false))
+		return false;
+	if (!*w->v->pair)
+		return dissolve_pair(w, lower, serves);
+	/* One pair has ended and another begun, and the resource still belongs to the first. */
+	if (find_site_resource(w->v, &site) && !volume_pair_uuid_matches(w->v) &&
+	    !dissolve_pair(w, lower, serves))
+		return false;
+	if (!query_site_resource(w, &site, &d) ||
+	    ((!d.up || d.disk == DRBD_DISKLESS) &&
+	     !bring_up_site_resource(w, &site, lower->size_kib * 1024)))
+		return false;
+	return run_on_site_resource(w, &site, serves ? become_source_site : flush_and_demote);
+}
+
+bool site_needs_no_setup(const struct volume *v)
+{
+	struct volume site;
+
+	return !*v->pair && is_flag_set(v->serves) && dm_device_exists(v) &&
+	       dm_device_is_published(v) && !find_site_resource(v, &site);
+}
+
+static bool remove_site_backing_device(struct volume_op *w)
+{
+	return RUN_TOOL(w, "cannot stop its copying to another site", "dmsetup", "remove",
+			w->v->backing + strlen(MAPPER));
+}
+
+static bool take_down_site_resource(struct volume_op *w)
+{
+	struct drbd_state d;
+
+	/* udev may have it open */
+	return drbd_query_state(w, &d) && (!d.up || drbd_take_down(w)) &&
+	       dm_device_retry_killing_users(w, w->v->backing, false, remove_site_backing_device);
+}
+
+bool site_remove_resource(struct volume_op *w, bool urgent)
+{
+	struct volume site;
+
+	return !find_site_resource(w->v, &site) ||
+	       (((!urgent && run_on_site_resource(w, &site, flush_and_demote)) ||
+		 run_on_site_resource(w, &site, demote_without_flush)) &&
+		run_on_site_resource(w, &site, take_down_site_resource));
+}
+
+/* ---- the connection ---- */
+
+static bool connect_keeping_data(struct volume_op *w)
+{
+	return drbd_connect(w, false);
+}
+
+static bool connect_discarding_data(struct volume_op *w)
+{
+	return drbd_connect(w, true);
+}
+
+/*
+ * Saves data that the other site never had and will overwrite. The name contains the first digits
+ * of DRBD's generation UUID, so that repeated attempts create only one snapshot.
+ */
+static void snapshot_diverged_data(struct volume_op *w, const char *uuids)
+{
+	time_t now = time(NULL);
+	char day[16], name[NAME_SIZE];
+	struct tm tm;
+
+	(void)strftime(day, sizeof day, "%Y%m%d", localtime_r(&now, &tm));
+	(void)snprintf(name, sizeof name, "lost-%s-%.6s", day, uuids);
+	if (*w->v->pool && !lvm_create_snapshot(w, name))
+		log_warning("volume %s: %s", w->v->name, w->errmsg);
+}
+
+bool site_connect_resource(struct volume_op *w)
+{
+	struct volume site;
+	char uuids[8];
+	struct drbd_state d;
+	bool lost, discard;
+
+	if (!site_query_drbd(w, &d, &lost))
+		return false;
+	(void)snprintf(uuids, sizeof uuids, "%.7s",
+		       w->output); /* DRBD's, read by site_query_drbd() */
+	if (!d.up || d.link != DRBD_STANDALONE)
+		return true;
+	volume_make_site_resource(w->v, &site);
+	/*
+	 * Discard even if this side is no longer ahead, as after an interrupted attempt. Otherwise
+	 * the sites would find the same split brain again.
+	 */
+	discard = is_flag_set(w->v->discard) && !d.promoted;
+	if (discard && lost)
+		snapshot_diverged_data(w, uuids);
+	return run_on_site_resource(w, &site,
+				    discard ? connect_discarding_data : connect_keeping_data);
+}
+
+/* Writes must not wait for a site that is deliberately disconnected. */
+static bool disconnect_and_resume_io(struct volume_op *w)
+{
+	struct drbd_state d;
+
+	return drbd_disconnect(w, false) && drbd_query_state(w, &d) &&
+	       (!d.frozen || drbd_resume_io(w));
+}
+
+bool site_disconnect_resource(struct volume_op *w)
+{
+	struct volume site;
+
+	return !find_site_resource(w->v, &site) ||
+	       run_on_site_resource(w, &site, disconnect_and_resume_io);
+}
+
+bool site_flush_writes(struct volume_op *w)
+{
+	struct volume site;
+	struct drbd_state d;
+
+	return !find_site_resource(w->v, &site) ||
+	       (query_site_resource(w, &site, &d) &&
+		(!d.promoted || d.link != DRBD_CONNECTED ||
+		 run_on_site_resource(w, &site, drbd_flush_to_remote_site)));
+}
+
+bool site_wait_disconnected(struct volume_op *w)
+{
+	struct volume site;
+
+	return !find_site_resource(w->v, &site) ||
+	       run_on_site_resource(w, &site, drbd_wait_disconnected);
+}
+
+bool site_abort_blocked_writes(struct volume_op *w)
+{
+	struct volume site;
+	struct drbd_state d;
+
+	return !find_site_resource(w->v, &site) ||
+	       (query_site_resource(w, &site, &d) &&
+		(!d.frozen ||
+		 (volume_kill_users(w) && run_on_site_resource(w, &site, drbd_resume_io))));
+}
+
+/*
+ * DRBD detects no split brain if the source of a resync was disconnected before it learned of the
+ * end, and kept writing. The only sign is then that this side is ahead.
+ */
+bool site_snapshot_before_resync(struct volume_op *w)
+{
+	struct volume site;
+	struct drbd_state d;
+	bool lost;
+
+	volume_make_site_resource(w->v, &site);
+	if (!*w->v->pool)
+		return true;
+	if (!query_site_state_and_ahead(w, &site, &d, &lost))
+		return false;
+	if (lost)
+		snapshot_diverged_data(w, w->output);
+	return d.disk < DRBD_OUTDATED || lvm_create_snapshot(w, SITE_SNAPSHOT);
+}
+
+bool site_is_inconsistent(struct volume_op *w)
+{
+	struct volume site;
+	struct drbd_state d;
+
+	return find_site_resource(w->v, &site) && query_site_resource(w, &site, &d) && d.up &&
+	       !d.promoted && d.disk == DRBD_INCONSISTENT;
+}
+
+/*
+ * Copies from the beginning to the end, where the metadata are. Until those are restored, they mark
+ * the data as inconsistent, so an interrupted restore starts again.
+ */
+bool site_restore_snapshot(struct volume_op *w)
+{
+	_cleanup_close_ int lock = -1;
+	char from[LVM_PATH], in[LVM_PATH + 4], out[40], count[40];
+	struct volume site;
+	struct drbd_state d;
+
+	if (!site_is_inconsistent(w))
+		return true;
+	volume_make_site_resource(w->v, &site);
+	if (!drbd_query_state(w, &d) || !lvm_activate_snapshot(w, SITE_SNAPSHOT, from) ||
+	    !run_on_site_resource(w, &site, drbd_take_down))
+		return false;
+	lock = site_lock_for_restore(w);
+	(void)snprintf(in, sizeof in, "if=%s", from);
+	(void)snprintf(out, sizeof out, "of=%s", w->v->device);
+	(void)snprintf(count, sizeof count, "count=%" PRIu64, d.size_kib * 1024);
+	return lock >= 0 &&
+	       (volume_op_run_tool(w, RESTORE_US,
+				   ARGV("dd", out, in, count, "bs=1M", "iflag=direct,count_bytes",
+					"oflag=direct", "conv=notrunc", "status=none")) == 0 ||
+		volume_op_fail(w, "cannot restore the last whole state: %.60s", w->output));
+}
+
+/* ---- size ---- */
+
+bool site_grow_resource(struct volume_op *w)
+{
+	struct volume site;
+	struct drbd_state d = {0};
+
+	if (find_site_resource(w->v, &site) && !query_site_resource(w, &site, &d))
+		return false;
+	if (!d.up)
+		return dm_device_grow(w);
+	if (d.size_kib * 1024 < w->v->size) {
+		/* The metadata must move, which DRBD does only while the sites are in sync. */
+		if (d.link != DRBD_CONNECTED || d.resync != RESYNC_ESTABLISHED)
+			return volume_op_fail(w,
+					      "it is enlarged when its data are the same at both "
+					      "sites");
+		if (!map_site_backing_device(w, &site, w->v->size) ||
+		    !run_on_site_resource(w, &site, drbd_resize) ||
+		    !query_site_resource(w, &site, &d))
+			return false;
+	}
+	if (d.size_kib * 1024 < w->v->size)
+		return volume_op_fail(w, "the volume of the other site is not enlarged yet");
+	return !d.promoted || run_on_site_resource(w, &site, dm_device_grow);
+}

@@ -1,0 +1,154 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Mounts a snapshot for reading, and rolls a volume back to a snapshot (U14a). */
+#include "disk/volume/volume.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#define CHUNK_SIZE (4 << 20)
+#define UNIT	   (64 << 10) /* unit of comparison; unchanged units use no space in the pool */
+#define ALIGN	   4096
+
+/* ---- mounting ---- */
+
+/* A mount would hide the contents of the directory. */
+static bool is_empty_directory(const char *path)
+{
+	DIR *directory = opendir(path);
+	const struct dirent *entry;
+	int n = 0;
+
+	if (!directory)
+		return false;
+	while ((entry = readdir(directory)))
+		n += strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0;
+	(void)closedir(directory);
+	return n == 0;
+}
+
+/* XFS refuses to mount a file system whose UUID is already mounted, so it needs "nouuid". */
+static bool is_xfs(const char *device)
+{
+	_cleanup_close_ int fd = open(device, O_RDONLY | O_CLOEXEC);
+	char magic[4];
+
+	return fd >= 0 && pread(fd, magic, sizeof magic, 0) == sizeof magic &&
+	       memcmp(magic, "XFSB", sizeof magic) == 0;
+}
+
+bool snapshot_mount_readonly(struct volume_op *w, const char *name)
+{
+	char device[LVM_PATH];
+	uint64_t bytes;
+
+	if (!w->path || w->path[0] != '/' || !is_empty_directory(w->path))
+		return volume_op_fail(w, "%.80s is no empty folder of this node", w->path ?: "?");
+	return lvm_get_snapshot_size(w, name, &bytes) && lvm_activate_snapshot(w, name, device) &&
+	       RUN_TOOL(w, "cannot mount the snapshot", "mount", "-o",
+			is_xfs(device) ? "ro,nosuid,nodev,nouuid" : "ro,nosuid,nodev", device,
+			w->path);
+}
+
+/* ---- rolling back ---- */
+
+/*
+ * Bypasses the page cache, so as not to evict the service's data. In-memory file systems do not
+ * support O_DIRECT.
+ */
+static int open_direct(const char *path, int flags)
+{
+	int fd = open(path, flags | O_CLOEXEC | O_DIRECT);
+
+	return fd < 0 && errno == EINVAL ? open(path, flags | O_CLOEXEC) : fd;
+}
+
+/* Reads all `n` bytes. Returns 0 or -errno. */
+static int read_chunk(int fd, char *data, size_t n, uint64_t at)
+{
+	for (size_t done = 0; done < n;) {
+		ssize_t r = pread(fd, data + done, n - done, (off_t)(at + done));
+
+		if (r < 0 && errno == EINTR)
+			continue;
+		if (r <= 0)
+			return r < 0 ? -errno : -EIO;
+		done += (size_t)r;
+	}
+	return 0;
+}
+
+static int write_changed_blocks(int fd, const char *old, const char *current, size_t n, uint64_t at)
+{
+	for (size_t i = 0; i < n; i += UNIT) {
+		size_t size = n - i < UNIT ? n - i : UNIT;
+		ssize_t r;
+
+		if (memcmp(old + i, current + i, size) == 0)
+			continue;
+		r = pwrite(fd, old + i, size, (off_t)(at + i));
+		if (r != (ssize_t)size)
+			return r < 0 ? -errno : -EIO;
+	}
+	return 0;
+}
+
+static int copy_changed_blocks(int from, int to, uint64_t bytes)
+{
+	_cleanup_free_ char *old = aligned_alloc(ALIGN, CHUNK_SIZE),
+			    *current = aligned_alloc(ALIGN, CHUNK_SIZE);
+	int r = old && current ? 0 : -ENOMEM;
+
+	for (uint64_t at = 0; r >= 0 && at < bytes; at += CHUNK_SIZE) {
+		size_t n = bytes - at < CHUNK_SIZE ? (size_t)(bytes - at) : CHUNK_SIZE;
+
+		r = read_chunk(from, old, n, at);
+		if (r >= 0)
+			r = read_chunk(to, current, n, at);
+		if (r >= 0)
+			r = write_changed_blocks(to, old, current, n, at);
+	}
+	return r >= 0 && fsync(to) < 0 ? -errno : r;
+}
+
+static bool write_snapshot_to_volume(struct volume_op *w, const char *from, uint64_t bytes)
+{
+	_cleanup_close_ int in = open_direct(from, O_RDONLY), out = -1;
+	char to[DM_PATH_SIZE];
+	int r;
+
+	dm_device_path(w->v, to);
+	out = open_direct(to, O_RDWR);
+	r = in < 0 || out < 0 ? -errno : copy_changed_blocks(in, out, bytes);
+	return r >= 0 ||
+	       volume_op_fail(w, "cannot write the data of the snapshot: %s", strerror(-r));
+}
+
+/*
+ * Writes through DRBD, so that the other replica receives the data like any other write. A second
+ * attempt skips the blocks that are already written. The public device link is created here at the
+ * end, because the cluster starts the users as soon as the configuration shows the rollback as
+ * done.
+ */
+bool snapshot_roll_back_volume(struct volume_op *w, const char *name)
+{
+	_cleanup_close_ int lock = site_lock_for_restore(w);
+	char from[LVM_PATH];
+	uint64_t bytes;
+	struct drbd_state d;
+
+	if (lock < 0 || !drbd_query_state_fast(w, &d))
+		return false;
+	if (d.promoted && strcmp(name, VOLUME_ROLLBACK_NONE) == 0)
+		return dm_device_map_and_publish(w, d.size_kib);
+	if (!lvm_get_snapshot_size(w, name, &bytes))
+		return false;
+	if (!d.promoted || !bytes || bytes > w->v->size)
+		return volume_op_fail(w, d.promoted ? "it is not known how large it was"
+						    : "it is not in use here");
+	return lvm_activate_snapshot(w, name, from) && dm_device_map(w, d.size_kib) &&
+	       write_snapshot_to_volume(w, from, bytes) && dm_device_map_and_publish(w, d.size_kib);
+}

@@ -1,0 +1,167 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Starts, stops and checks a volume on this node (U6, U7). */
+#include "disk/volume/drbd_helper.h"
+#include "disk/volume/plan.h"
+#include "disk/volume/volume.h"
+
+#include <string.h>
+
+/* ---- start ---- */
+
+/* Checks that the conditions under which the cluster made its decision still hold. */
+static bool check_promotion_preconditions(struct volume_op *w, const struct drbd_state *d,
+					  const struct start_stop_options *options)
+{
+	if (!d->up)
+		return volume_op_fail(w, "its copy here is not ready");
+	if (options->standalone)
+		return d->link == DRBD_STANDALONE ||
+		       volume_op_fail(w, "the other copy may be connected");
+	if (d->link != DRBD_CONNECTED || d->resync == RESYNC_OFF || d->disk != DRBD_UP_TO_DATE)
+		return volume_op_fail(w, "the other copy has gone, or this one is not complete");
+	return !d->peer_promoted || volume_op_fail(w, "it is still in use on the other node");
+}
+
+/* Writes must not be withheld from a peer that believes that it is up to date (U11c). */
+static bool restart_stuck_resync(struct volume_op *w, const struct drbd_state *d)
+{
+	return !plan_is_resync_stuck(d) || !drbd_is_version_84() || drbd_invalidate_peer(w);
+}
+
+static bool promote_replica(struct volume_op *w, const struct start_stop_options *options)
+{
+	_cleanup_close_ int standalone_lock =
+		options->standalone ? drbd_helper_lock_standalone(w->v->directory, w->v->id) : -1;
+
+	if (options->standalone && standalone_lock < 0)
+		return volume_op_fail(w, "cannot tell the kernel about the other copy: %.32s",
+				      strerror(-standalone_lock));
+	return drbd_promote(w, options->force);
+}
+
+int sim_volume_promote(struct volume_op *w, const struct start_stop_options *options)
+{
+	struct drbd_state d;
+
+	volume_set_stop_marker(w->v, false);
+	if (*w->v->told != '1')
+		(void)volume_op_fail(w, "it is not known whether another site has it in use");
+	if (*w->v->told != '1' || !drbd_query_state_fast(w, &d))
+		return DISK_FAILED;
+	if (!d.promoted && (!check_promotion_preconditions(w, &d, options) ||
+			    !restart_stuck_resync(w, &d) || !promote_replica(w, options)))
+		return DISK_FAILED;
+	/*
+	 * The start also fails if only the device cannot be created, and the volume is then stopped
+	 * before another node may have it. The exception is inconsistent data from another site,
+	 * which get their device once they are consistent again.
+	 */
+	return site_apply_pair_settings(w, &d) || site_is_inconsistent(w) ? 0 : DISK_FAILED;
+}
+
+/* ---- stop ---- */
+
+/*
+ * The blocked writes complete successfully here, although they are not replicated. Their processes
+ * are therefore killed first, and the other site must be disconnected (U7, Y3c).
+ */
+bool volume_abort_blocked_writes(struct volume_op *w)
+{
+	struct drbd_state d;
+
+	return drbd_query_state(w, &d) &&
+	       (!d.frozen || (volume_kill_users(w) && site_wait_disconnected(w) &&
+			      drbd_detach_and_resume_io(w)));
+}
+
+void volume_unblock_before_stop(struct volume_op *w)
+{
+	struct drbd_state d;
+
+	w->unfreezes_site = true;
+	/*
+	 * Blocked I/O within the cluster is ended first, by VOLUME_ABORT_IO. Any failure here
+	 * recurs in the stop.
+	 */
+	if (volume_op_lock(w, TOOL_LONG_TIMEOUT_US) && w->io_lock < 0 && drbd_query_state(w, &d) &&
+	    !d.frozen)
+		(void)site_abort_blocked_writes(w);
+	volume_op_unlock(w);
+	w->unfreezes_site = false;
+	w->errmsg[0] = '\0';
+}
+
+static int remove_devices_and_demote(struct volume_op *w, const struct start_stop_options *options)
+{
+	bool urgent = options->urgent;
+	struct drbd_state d;
+
+	if (!drbd_query_state(w, &d))
+		return DISK_FAILED;
+	urgent |= d.frozen;
+	if ((d.frozen && !volume_abort_blocked_writes(w)) || !site_abort_blocked_writes(w) ||
+	    !dm_device_remove(w, urgent) || !site_remove_resource(w, urgent) ||
+	    (d.promoted && !dm_device_retry_killing_users(w, w->v->device, urgent, drbd_demote)))
+		return DISK_FAILED;
+	if (!drbd_query_state(w, &d))
+		return DISK_FAILED;
+	if (d.promoted || dm_device_exists(w->v))
+		(void)volume_op_fail(w, "it is still in use");
+	return d.promoted || dm_device_exists(w->v) ? DISK_FAILED : 0;
+}
+
+int sim_volume_demote(struct volume_op *w, const struct start_stop_options *options)
+{
+	int r;
+
+	volume_set_stop_marker(w->v, true);
+	r = remove_devices_and_demote(w, options);
+	if (r == 0)
+		volume_set_stop_marker(w->v, false);
+	return r;
+}
+
+bool volume_finish_abandoned_stop(struct volume_op *w)
+{
+	return !volume_has_stop_marker(w->v) ||
+	       sim_volume_demote(w, &(struct start_stop_options){.urgent = true}) == 0;
+}
+
+/* ---- probe and health check ---- */
+
+int volume_probe_in_use(struct volume_op *w)
+{
+	struct drbd_state d;
+
+	if (!drbd_query_state(w, &d))
+		return DISK_FAILED;
+	return d.promoted || dm_device_exists(w->v) ? 0 : DISK_GONE;
+}
+
+/* A volume needs no public device while another site uses it, or during a rollback. */
+static bool is_public_device_missing(const struct volume *v)
+{
+	bool passive = *v->pair || (*v->told == '1' && *v->serves == '0');
+
+	return !dm_device_exists(v) && (!passive || dm_device_is_published(v));
+}
+
+int volume_check_health(struct volume_op *w)
+{
+	struct drbd_state d;
+
+	dm_device_resume_if_abandoned(w);
+	if (!drbd_query_state_fast(w, &d))
+		return DISK_FAILED;
+	if (!d.promoted)
+		(void)volume_op_fail(w, "somebody has given it up");
+	else if (is_public_device_missing(w->v))
+		(void)volume_op_fail(w, "somebody has removed its device");
+	else if (d.disk < DRBD_CONSISTENT &&
+		 (d.link != DRBD_CONNECTED || d.peer_disk != DRBD_UP_TO_DATE))
+		(void)volume_op_fail(w,
+				     "this copy is not whole, and the other one is not connected");
+	else
+		return 0;
+	return DISK_GONE;
+}

@@ -1,0 +1,119 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Finds and kills the users of a volume whose writes are blocked (U7). */
+#include "disk/volume/volume.h"
+
+#include <fcntl.h>
+#include <glob.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/sysmacros.h>
+
+/* Enough to find and kill all users. Those that are blocked in a write exit only when it ends. */
+#define KILL_ROUNDS 12
+
+#define TARGETS "/sys/kernel/config/target/core/*/*/udev_path"
+#define EXPORTS "/proc/fs/nfsd/exports"
+#define MOUNTS	"/proc/self/mountinfo"
+
+/* Whether another device, such as a logical volume, is built on it. */
+static bool has_stacked_devices(dev_t device)
+{
+	char pattern[64];
+	glob_t found;
+	bool any;
+
+	(void)snprintf(pattern, sizeof pattern, "/sys/dev/block/%u:%u/holders/*", major(device),
+		       minor(device));
+	any = glob(pattern, 0, NULL, &found) == 0;
+	globfree(&found);
+	return any;
+}
+
+/* Whether a line of a file begins with a path that leads to the device. */
+static bool file_lists_device(const char *file, dev_t device)
+{
+	_cleanup_free_ char *line = NULL;
+	FILE *lines = fopen(file, "re");
+	bool found = false;
+	size_t size = 0;
+	struct stat st;
+
+	while (lines && !found && getline(&line, &size, lines) > 0) {
+		line[strcspn(line, " \t\n")] = '\0';
+		found = stat(line, &st) == 0 && S_ISBLK(st.st_mode) && st.st_rdev == device;
+	}
+	if (lines)
+		(void)fclose(lines);
+	return found;
+}
+
+/* Whether an iSCSI or Fibre Channel target in the kernel uses it. */
+static bool is_exported_as_scsi_target(dev_t device)
+{
+	bool found = false;
+	glob_t targets;
+
+	if (glob(TARGETS, 0, NULL, &targets) == 0)
+		for (size_t i = 0; !found && i < targets.gl_pathc; i++)
+			found = file_lists_device(targets.gl_pathv[i], device);
+	globfree(&targets);
+	return found;
+}
+
+/* Whether a directory at or below `path` is exported. */
+static bool is_exported_by_nfs(const char *path)
+{
+	_cleanup_free_ char *line = NULL;
+	FILE *exports = fopen(EXPORTS, "re");
+	size_t size = 0, n = strlen(path);
+	bool found = false;
+
+	while (exports && !found && getline(&line, &size, exports) > 0)
+		found = strncmp(line, path, n) == 0 && strchr("/ \t", line[n]);
+	if (exports)
+		(void)fclose(exports);
+	return found;
+}
+
+static bool has_nfs_exported_mount(dev_t device)
+{
+	_cleanup_free_ char *line = NULL;
+	FILE *mounts = fopen(MOUNTS, "re");
+	bool found = false;
+	size_t size = 0;
+
+	while (mounts && !found && getline(&line, &size, mounts) > 0) {
+		unsigned int a, b;
+		char path[1024];
+
+		/* NOLINTNEXTLINE(cert-err34-c) */
+		found = sscanf(line, "%*s %*s %u:%u %*s %1023s", &a, &b, path) == 3 &&
+			makedev(a, b) == device && is_exported_by_nfs(path);
+	}
+	if (mounts)
+		(void)fclose(mounts);
+	return found;
+}
+
+bool volume_kill_users(struct volume_op *w)
+{
+	struct proc_users users[] = {{.kind = PROC_USERS_OF_DEVICE, .urgent = true},
+				     {.kind = PROC_USERS_OF_FILES, .urgent = true}};
+	char path[DM_PATH_SIZE];
+	struct stat st;
+
+	dm_device_path(w->v, path);
+	if (stat(path, &st) < 0)
+		return true;
+	if (has_stacked_devices(st.st_rdev) || is_exported_as_scsi_target(st.st_rdev) ||
+	    has_nfs_exported_mount(st.st_rdev))
+		return volume_op_fail(w,
+				      "its writes wait, and the kernel uses it (NFS, iSCSI, LVM): "
+				      "reboot this node");
+	users[0].device = users[1].device = st.st_rdev;
+	for (size_t i = 0; i < sizeof users / sizeof *users; i++)
+		for (int k = 0; k < KILL_ROUNDS && proc_evict_device_users(&users[i]); k++)
+			continue;
+	return true;
+}

@@ -1,0 +1,462 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * Support for the processes that work on one volume:
+ *
+ *   - Its settings file in the run directory, which `holdfast-volume watch` writes.
+ *     Only root can read it, because it contains the secret of the link.
+ *   - The files next to it: the pair's UUID, the stop marker, and the locks.
+ *   - Running the tools of LVM, DRBD and the device mapper, with locks and timeouts.
+ */
+#include "disk/volume/volume.h"
+
+#include "include/lvm.h"
+#include "lib/util/clock.h"
+#include "lib/util/file.h"
+#include "lib/util/parse.h"
+#include "disk/volume/drbd_helper.h"
+
+#include <arpa/inet.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <time.h>
+#include <unistd.h>
+
+#define SETTINGS_FILE_MAX 4096
+#define TRY_NS		  20000000L
+#define ARGUMENTS	  30
+
+/* ---- the settings file ---- */
+
+#define SETTINGS_FIELD(member)                                                               \
+	{                                                                                    \
+#member, offsetof(struct volume, member), sizeof((struct volume *)0)->member \
+	}
+static const struct {
+	const char *key;
+	size_t offset, size;
+} settings_fields[] = {
+	SETTINGS_FIELD(id),	 SETTINGS_FIELD(name),	     SETTINGS_FIELD(bytes),
+	SETTINGS_FIELD(group),	 SETTINGS_FIELD(pool),	     SETTINGS_FIELD(here),
+	SETTINGS_FIELD(there),	 SETTINGS_FIELD(peer),	     SETTINGS_FIELD(secret),
+	SETTINGS_FIELD(first),	 SETTINGS_FIELD(told),	     SETTINGS_FIELD(pair),
+	SETTINGS_FIELD(serves),	 SETTINGS_FIELD(sync),	     SETTINGS_FIELD(wait),
+	SETTINGS_FIELD(discard), SETTINGS_FIELD(site_first), SETTINGS_FIELD(site_secret),
+	SETTINGS_FIELD(moved),	 SETTINGS_FIELD(link)};
+#define N_SETTINGS_FIELDS (sizeof settings_fields / sizeof *settings_fields)
+
+static void format_drbd_address(const struct sockaddr_storage *address, unsigned int port,
+				char ret[static ADDRESS_SIZE])
+{
+	char text[INET6_ADDRSTRLEN] = "";
+
+	if (address->ss_family == AF_INET6) {
+		(void)inet_ntop(AF_INET6, &((const struct sockaddr_in6 *)address)->sin6_addr, text,
+				sizeof text);
+		(void)snprintf(ret, ADDRESS_SIZE, "ipv6:[%s]:%u", text, port);
+	} else {
+		(void)inet_ntop(AF_INET, &((const struct sockaddr_in *)address)->sin_addr, text,
+				sizeof text);
+		(void)snprintf(ret, ADDRESS_SIZE, "ipv4:%s:%u", text, port);
+	}
+}
+
+/* Fills in the names and paths that follow from the volume's id, name and group. */
+static void derive_device_names(struct volume *v, const char *directory)
+{
+	uint64_t id;
+
+	if (parse_u64(v->id, 1, UINT32_MAX, &id) < 0)
+		id = 0; /* matches no resource */
+	if (parse_u64(v->bytes, 0, UINT64_MAX / 2, &v->size) < 0)
+		v->size = 0;
+	(void)snprintf(v->directory, sizeof v->directory, "%s", directory);
+	(void)snprintf(v->resource, sizeof v->resource, "hf-%" PRIu64, id);
+	(void)snprintf(v->minor, sizeof v->minor, "%" PRIu64,
+		       VOLUME_MINOR_BASE + id % VOLUME_PORTS);
+	(void)snprintf(v->device, sizeof v->device, "/dev/drbd%s", v->minor);
+	(void)snprintf(v->backing, sizeof v->backing, "/dev/%s/%s", v->group, v->resource);
+	(void)snprintf(v->dm_name, sizeof v->dm_name, "holdfast-%s", v->name);
+}
+
+static void copy_pair_settings(const struct volume_pair *p, struct volume *v)
+{
+	const struct {
+		char *flag;
+		bool set;
+	} flags[] = {{v->told, p->kind != 0}, {v->serves, p->serves},	{v->sync, p->sync},
+		     {v->wait, p->wait},      {v->discard, p->discard}, {v->site_first, p->first}};
+
+	for (size_t i = 0; i < sizeof flags / sizeof *flags; i++)
+		flags[i].flag[0] = flags[i].set ? '1' : '0';
+	(void)snprintf(v->pair, sizeof v->pair, "%s", p->uuid);
+	(void)snprintf(v->site_secret, sizeof v->site_secret, "%s", p->secret);
+}
+
+void volume_make_site_resource(const struct volume *v, struct volume *ret)
+{
+	struct sockaddr_in loopback = {.sin_family = AF_INET};
+	uint64_t id;
+
+	*ret = *v;
+	if (parse_u64(v->id, 1, UINT32_MAX, &id) < 0)
+		id = 0;
+	ret->is_site_resource = true;
+	(void)snprintf(ret->resource, sizeof ret->resource, "hf-%" PRIu64 "-site", id);
+	(void)snprintf(ret->minor, sizeof ret->minor, "%" PRIu64,
+		       VOLUME_MINOR_BASE + VOLUME_PORTS + id % VOLUME_PORTS);
+	(void)snprintf(ret->device, sizeof ret->device, "/dev/drbd%s", ret->minor);
+	/* Names chosen by users cannot begin with '+'. */
+	(void)snprintf(ret->backing, sizeof ret->backing, "/dev/mapper/holdfast-+%" PRIu64, id);
+	loopback.sin_addr.s_addr = htonl(VOLUME_LOOPBACK + (uint32_t)(id % VOLUME_PORTS));
+	format_drbd_address((const struct sockaddr_storage *)&loopback, VOLUME_SITE_PORT,
+			    ret->here);
+	format_drbd_address((const struct sockaddr_storage *)&loopback, VOLUME_PROXY_PORT,
+			    ret->there);
+	(void)snprintf(ret->peer, sizeof ret->peer, "site");
+	memcpy(ret->secret, v->site_secret, sizeof ret->secret);
+	memcpy(ret->first, v->site_first, sizeof ret->first);
+}
+
+void volume_init_from_settings(const struct volume_settings *s, const struct volume_pair *pair,
+			       const char *directory, struct volume *ret)
+{
+	unsigned int port = VOLUME_PORT + s->id % VOLUME_PORTS;
+
+	*ret = (struct volume){.moved = "0", .first = "0"};
+	(void)snprintf(ret->id, sizeof ret->id, "%" PRIu32, s->id);
+	(void)snprintf(ret->name, sizeof ret->name, "%s", s->name);
+	(void)snprintf(ret->bytes, sizeof ret->bytes, "%" PRIu64, s->bytes);
+	(void)snprintf(ret->group, sizeof ret->group, "%s", s->group);
+	(void)snprintf(ret->pool, sizeof ret->pool, "%s", s->pool);
+	(void)snprintf(ret->peer, sizeof ret->peer, "%s", s->replica[1].name);
+	(void)snprintf(ret->secret, sizeof ret->secret, "%s", s->secret);
+	format_drbd_address(&s->replica[0].address, port, ret->here);
+	format_drbd_address(&s->replica[1].address, port, ret->there);
+	(void)snprintf(ret->moved, sizeof ret->moved, "%" PRIu64, s->moved);
+	ret->first[0] = s->first ? '1' : '0';
+	(void)snprintf(ret->link, sizeof ret->link, "%u", s->link);
+	copy_pair_settings(pair, ret);
+	derive_device_names(ret, directory);
+}
+
+static void format_volume_file_path(const struct volume *v, const char *ending,
+				    char ret[static PATH_MAX])
+{
+	(void)snprintf(ret, PATH_MAX, "%s/%s%s", v->directory, v->id, ending);
+}
+
+int volume_write_settings(const struct volume *v)
+{
+	char text[SETTINGS_FILE_MAX], path[PATH_MAX];
+	size_t n = 0;
+
+	for (size_t i = 0; i < N_SETTINGS_FIELDS; i++)
+		n += (size_t)snprintf(text + n, sizeof text - n, "%s=%s\n", settings_fields[i].key,
+				      (const char *)v + settings_fields[i].offset);
+	format_volume_file_path(v, VOLUME_SETTINGS_SUFFIX, path);
+	return file_write_atomic(path, text, n, NULL);
+}
+
+static void parse_settings_line(struct volume *v, char *line)
+{
+	char *value = strchr(line, '=');
+
+	if (!value)
+		return;
+	*value++ = '\0';
+	for (size_t i = 0; i < N_SETTINGS_FIELDS; i++)
+		if (strcmp(line, settings_fields[i].key) == 0)
+			(void)snprintf((char *)v + settings_fields[i].offset,
+				       settings_fields[i].size, "%s", value);
+}
+
+int volume_read_settings(const char *directory, const char *id, const char *name,
+			 struct volume *ret)
+{
+	_cleanup_free_ char *text = NULL;
+	char path[PATH_MAX], *rest, *line;
+	mode_t mode;
+	size_t n;
+	int r;
+
+	*ret = (struct volume){.moved = "0", .first = "0"};
+	(void)snprintf(ret->id, sizeof ret->id, "%s", id);
+	(void)snprintf(ret->name, sizeof ret->name, "%s", name);
+	derive_device_names(ret, directory);
+	format_volume_file_path(ret, VOLUME_SETTINGS_SUFFIX, path);
+	r = file_load(path, SETTINGS_FILE_MAX, &text, &n, &mode);
+	if (r < 0)
+		return r;
+	for (rest = text; (line = strsep(&rest, "\n"));)
+		parse_settings_line(ret, line);
+	derive_device_names(ret, directory);
+	return 0;
+}
+
+/* ---- which pair the inter-site resource belongs to ---- */
+
+int volume_record_pair_uuid(const struct volume *v)
+{
+	char path[PATH_MAX];
+
+	format_volume_file_path(v, ".pair", path);
+	return file_write_atomic(path, v->pair, strlen(v->pair), NULL);
+}
+
+bool volume_pair_uuid_matches(const struct volume *v)
+{
+	_cleanup_free_ char *text = NULL;
+	char path[PATH_MAX];
+	mode_t mode;
+	size_t n;
+
+	format_volume_file_path(v, ".pair", path);
+	/* Without the file, an earlier version of Holdfast has created the resource. */
+	return file_load(path, sizeof v->pair, &text, &n, &mode) < 0 || strcmp(text, v->pair) == 0;
+}
+
+/* ---- the stop marker ---- */
+
+void volume_set_stop_marker(const struct volume *v, bool stopping)
+{
+	char path[PATH_MAX];
+	int fd;
+
+	format_volume_file_path(v, ".stop", path);
+	if (!stopping) {
+		(void)unlink(path);
+		return;
+	}
+	fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+	if (fd >= 0) /* without the marker, a failed stop is not completed later */
+		(void)close(fd);
+}
+
+bool volume_has_stop_marker(const struct volume *v)
+{
+	char path[PATH_MAX];
+
+	format_volume_file_path(v, ".stop", path);
+	return access(path, F_OK) == 0;
+}
+
+bool volume_is_stop_abandoned(const char *directory, uint32_t id)
+{
+	struct volume v = {0};
+	struct volume_op w = {.v = &v, .lock = -1, .io_lock = -1};
+	bool left;
+
+	(void)snprintf(v.id, sizeof v.id, "%" PRIu32, id);
+	(void)snprintf(v.directory, sizeof v.directory, "%s", directory);
+	left = volume_has_stop_marker(&v) && volume_op_lock(&w, 0);
+	volume_op_unlock(&w);
+	return left;
+}
+
+void volume_remove_run_files(const struct volume *v)
+{
+	static const char *const endings[] = {".stop", ".pair", VOLUME_SETTINGS_SUFFIX, ".io-lock",
+					      ".lock"};
+	char path[PATH_MAX];
+
+	for (size_t i = 0; i < sizeof endings / sizeof *endings; i++) {
+		format_volume_file_path(v, endings[i], path);
+		(void)unlink(path);
+	}
+}
+
+/* ---- failures and locks ---- */
+
+bool volume_op_fail(struct volume_op *w, const char *format, ...)
+{
+	va_list args;
+
+	va_start(args, format);
+	(void)vsnprintf(w->errmsg, sizeof w->errmsg, format, args);
+	va_end(args);
+	return false;
+}
+
+static bool acquire_lock_file(struct volume_op *w, const char *kind, ha_time until, int *ret)
+{
+	const struct timespec pause = {.tv_nsec = TRY_NS};
+	_cleanup_close_ int fd = -1;
+	char path[PATH_MAX];
+
+	(void)snprintf(path, sizeof path, "%s/%s.%s", w->v->directory, w->v->id, kind);
+	fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+	if (fd < 0)
+		return volume_op_fail(w, "cannot open %.48s: %.32s", path, strerror(errno));
+	while (flock(fd, LOCK_EX | LOCK_NB) < 0) {
+		if (ha_time_reached(until, clock_boottime()))
+			return volume_op_fail(w, "an earlier command for it hangs in the kernel");
+		(void)nanosleep(&pause, NULL);
+	}
+	*ret = TAKE_FD(fd);
+	return true;
+}
+
+/*
+ * Takes io-lock first. A process that waits for it must not hold the other lock, which is needed to
+ * unblock the writes.
+ */
+bool volume_op_lock(struct volume_op *w, uint64_t limit_us)
+{
+	ha_time until = ha_time_add(clock_boottime(), limit_us);
+
+	if ((!w->unfreezes && !w->unfreezes_site &&
+	     !acquire_lock_file(w, "io-lock", until, &w->io_lock)) ||
+	    !acquire_lock_file(w, "lock", until, &w->lock)) {
+		volume_op_unlock(w);
+		return false;
+	}
+	if (w->unfreezes_site && !acquire_lock_file(w, "io-lock", HA_TIME_ZERO, &w->io_lock))
+		w->errmsg[0] = '\0';
+	return true;
+}
+
+void volume_op_unlock(struct volume_op *w)
+{
+	if (w->lock >= 0)
+		(void)close(w->lock);
+	if (w->io_lock >= 0)
+		(void)close(w->io_lock);
+	w->lock = w->io_lock = -1;
+}
+
+/* ---- tools ---- */
+
+static bool is_lvm_tool(const char *program)
+{
+	return strncmp(program, "lv", 2) == 0 || strncmp(program, "vg", 2) == 0;
+}
+
+/* Built only once, because this process runs a single step. */
+static const char *get_lvm_config_argument(void)
+{
+	static const char times[] = "report{time_format=\"%s\"} ";
+	static char config[sizeof times + LVM_FILTER_SIZE];
+
+	if (!*config)
+		lvm_build_filter_config(LVM_HIDE_ALL, stpcpy(config, times));
+	return config;
+}
+
+static bool is_read_only_tool(const char *program)
+{
+	return strcmp(program, "lvs") == 0 || strcmp(program, "vgs") == 0;
+}
+
+/*
+ * Returns the lock that a tool gets as standard input, and thus holds for as long as it hangs in
+ * the kernel, or 0 for none (U9c).
+ */
+static int select_lock_for_tool(const struct volume_op *w, const char *program)
+{
+	bool on_top = w->v->is_site_resource || strcmp(program, "dd") == 0 ||
+		      strcmp(program, "dmsetup") == 0;
+
+	if (is_read_only_tool(program) || w->lock < 0)
+		return 0;
+	if (!on_top || w->unfreezes)
+		return w->lock;
+	return w->io_lock < 0 ? 0 : w->io_lock;
+}
+
+/*
+ * With the 8.4 module, drbdsetup of drbd-utils 9 merely runs drbdsetup-84, which doubles the time.
+ */
+static const char *resolve_tool_name(const char *name)
+{
+	static const char old[] = "drbdsetup-84";
+	char path[PATH_MAX];
+
+	return strcmp(name, "drbdsetup") == 0 && drbd_is_version_84() &&
+			       proc_find_in_path(old, path)
+		       ? old
+		       : name;
+}
+
+static bool has_secret_argument(const char *const argv[])
+{
+	size_t i = 1;
+
+	while (argv[i] && strncmp(argv[i], DRBD_SECRET, strlen(DRBD_SECRET)) != 0)
+		i++;
+	return argv[i];
+}
+
+int volume_op_run_tool(struct volume_op *w, uint64_t limit_us, const char *const argv[])
+{
+	const char *args[ARGUMENTS + 3] = {resolve_tool_name(argv[0])};
+	size_t n = 1;
+	const struct proc_program program = {.argv = (char *const *)(uintptr_t)args,
+					     /* Every user can read the arguments of a program. */
+					     .entry = has_secret_argument(argv) ? drbd_netlink_main
+										: NULL,
+					     .name = "drbd",
+					     .input = select_lock_for_tool(w, argv[0]),
+					     .timeout_us = limit_us};
+	/*
+	 * LVM prints many warnings, for example about our filter if it has a devices file. They
+	 * must not be parsed as output.
+	 */
+	struct proc_output output = {.discard_stderr = is_read_only_tool(argv[0]),
+				     .data = w->output,
+				     .size = sizeof w->output - 1};
+	int r;
+
+	for (; n < ARGUMENTS && argv[n]; n++)
+		args[n] = argv[n];
+	if (is_lvm_tool(argv[0])) {
+		args[n++] = "--config";
+		args[n++] = get_lvm_config_argument();
+	}
+	args[n] = NULL;
+	r = proc_run_command(&program, &output);
+	w->output[output.n] = '\0';
+	w->timed_out = r == -ETIME;
+	return r;
+}
+
+/*
+ * Returns the first line or, for a line like "7207: State change failed: (-2) Need access to
+ * UpToDate data", the text after the error number.
+ */
+static const char *extract_tool_error(char *output)
+{
+	char *line = output + strspn(output, " \t\n"), *number;
+
+	line[strcspn(line, "\n")] = '\0';
+	number = strstr(line, ") ");
+	return number ? number + 2 : line;
+}
+
+/* LVM waits for its locks. DRBD's metadata are 32 MiB for each TiB, and are written all at once. */
+static bool is_slow_tool(const char *program)
+{
+	return is_lvm_tool(program) || strcmp(program, "drbdmeta") == 0;
+}
+
+bool volume_op_run_checked(struct volume_op *w, const char *error_prefix, const char *const argv[])
+{
+	int r = volume_op_run_tool(
+		w, is_slow_tool(argv[0]) ? TOOL_LONG_TIMEOUT_US : TOOL_TIMEOUT_US, argv);
+
+	if (r == 0)
+		return true;
+	if (r == -ENOENT)
+		return volume_op_fail(w, "%s is not installed", argv[0]);
+	if (r == -ETIME)
+		return volume_op_fail(w, "%s: %s hangs", error_prefix, argv[0]);
+	if (is_read_only_tool(argv[0]))
+		return volume_op_fail(w, "%s: %s fails", error_prefix, argv[0]);
+	return volume_op_fail(w, "%s: %.60s", error_prefix, extract_tool_error(w->output));
+}

@@ -1,0 +1,1258 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * `holdfast-volume watch` manages the replicas on this node for as long as holdfastd runs. For each
+ * volume it repeats this cycle:
+ *
+ *   1. holdfastd sends the desired state and directives, and DRBD the actual state.
+ *   2. plan.c chooses the next step. A command, such as a snapshot, is also a step.
+ *   3. A child process executes it (main.c), so a hung step blocks only its volume.
+ *   4. The result is applied, and changes are reported to holdfastd. A failed step
+ *      is retried with exponential backoff.
+ *
+ * The sections from "messages from holdfastd" on follow this order. The loop is last.
+ */
+#include "disk/volume/plan.h"
+#include "disk/volume/volume.h"
+
+#include "lib/util/backoff.h"
+#include "lib/util/clock.h"
+#include "lib/util/log.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <poll.h>
+#include <stdio.h>
+#include <string.h>
+
+/* Space for the current volumes, and for previous ones that are still being taken down. */
+#define SLOTS_MAX	(2 * VOLUMES_MAX)
+#define EVENTS_PAUSE_US USEC_PER_SEC
+#define LINE_SIZE	1024
+#define SUSPENDS_MAX	8 /* volumes suspended at the same time */
+#define OUTPUT_SIZE	8192
+
+#define STEP_LIMIT_US  (300 * USEC_PER_SEC) /* each tool has a shorter timeout */
+#define PAUSE_FIRST_US USEC_PER_SEC
+#define PAUSE_MAX_US   (60 * USEC_PER_SEC)
+/* a disk that works for this long counts as healthy */
+#define DISK_STABLE_US	 (300 * USEC_PER_SEC)
+#define SETTLE_US	 (200 * USEC_PER_MSEC)
+#define LIST_INTERVAL_US (300 * USEC_PER_SEC) /* maximum age of the reported free space */
+#define PROGRESS_US	 (2 * USEC_PER_SEC)
+#define STOP_CHECK_US	 (5 * USEC_PER_SEC) /* maximum delay in noticing a failed stop */
+#define START_US	 (3 * USEC_PER_SEC) /* delay of STEP_SITE_CONFIGURE after a promotion */
+
+/* The reason for rejecting a command while writes are blocked (U9c). */
+#define WRITES_WAIT "writes to it wait just now: try again"
+
+/*
+ * A step that failed or has just run is not repeated before `retry_at`. Other steps are not
+ * affected.
+ */
+struct retry {
+	enum replica_step step;
+	ha_time retry_at;
+	uint64_t pause_us;
+};
+
+/* The progress of a resync. */
+struct progress {
+	ha_time at;
+	uint64_t kib; /* remaining at that time */
+	uint64_t left_us;
+};
+
+/* The state of one volume, and the work in progress for it. */
+struct volume_state {
+	struct replica replica;
+	const char *directory; /* VOLUME_RUN_SUBDIR below the run directory */
+	int daemon_fd;	       /* the socket to holdfastd */
+
+	struct volume_report last_report;
+	enum replica_step running_step;
+	bool preempted; /* that step was killed for one that writes or a takeover wait for */
+	/*
+	 * DRBD has reported a change of the link to the peer, or to the other site, since the step
+	 * began.
+	 */
+	bool link_changed, site_link_changed;
+	uint64_t creating_for_move; /* settings.moved when the newest STEP_UP began */
+	struct proc_watch child;
+	struct proc_output output;
+	char printed[OUTPUT_SIZE];
+	/* runs STEP_SITE_RESTORE or STEP_ROLL_BACK, in parallel to other steps */
+	struct proc_watch restorer;
+	char restored[NAME_SIZE]; /* the snapshot of STEP_ROLL_BACK; "" for STEP_SITE_RESTORE */
+	bool pair_changed;	  /* replica.pair.desired has changed since the step began */
+	/* for the steps of plan_next_replica_step() and plan_next_site_step() */
+	struct retry retry, pair_retry;
+	ha_time up_at; /* end of the last STEP_UP */
+	char problem[PROC_TEXT_SIZE], pair_problem[PROC_TEXT_SIZE];
+	struct volume_command command;	     /* number 0: none */
+	struct volume_command pending_abort; /* a VOLUME_ABORT_IO that runs next; number 0: none */
+	bool runs_command;		     /* the running step executes `command` */
+	ha_time queried_at;		     /* end of the last STEP_QUERY */
+	struct progress progress, pair_progress;
+	ha_time listed_at;	 /* end of the last STEP_LIST */
+	ha_time stop_checked_at; /* last check for an abandoned stop */
+	uint64_t pool_bytes, pool_free;
+};
+
+/* A process that suspends the writes of one volume for a snapshot. */
+struct io_suspend {
+	uint32_t id; /* of the volume */
+	struct proc_watch child;
+	struct proc_output output;
+	char printed[256];
+	int resume_fd;		 /* pipe to the child, closed to resume writes; -1: none */
+	uint32_t suspend_number; /* numbers of the commands that await a reply; 0: none */
+	uint32_t resume_number;
+};
+
+struct volume_watcher {
+	int daemon_fd;
+	const char *directory;
+	struct volume_state *volumes[SLOTS_MAX];
+	struct proc_watch events; /* drbdsetup events2 */
+	struct proc_output output;
+	char line[LINE_SIZE]; /* the incomplete current line */
+	size_t filled;
+	bool has_settings;	    /* holdfastd has listed all volumes */
+	bool has_drbd_state;	    /* DRBD's initial state is complete */
+	bool mixed;		    /* changes arrived before that, so it may be partly stale */
+	struct volume_state *found; /* the volume that the current line is about */
+	bool site;		    /* the line is about its inter-site resource */
+	struct drbd_state before;   /* the state before that line */
+	ha_time events_at;
+	struct io_suspend suspends[SUSPENDS_MAX];
+	bool leaving; /* reply once all volumes are down */
+};
+
+static struct volume_state *find_volume_state(const struct volume_watcher *w, uint32_t id)
+{
+	for (size_t i = 0; i < SLOTS_MAX; i++)
+		if (w->volumes[i] && w->volumes[i]->replica.settings.id == id)
+			return w->volumes[i];
+	return NULL;
+}
+
+static struct volume_state *find_or_add_volume_state(struct volume_watcher *w, uint32_t id)
+{
+	struct volume_state *v = find_volume_state(w, id);
+
+	for (size_t i = 0; !v && i < SLOTS_MAX; i++) {
+		if (w->volumes[i])
+			continue;
+		v = w->volumes[i] = calloc(1, sizeof *v);
+		if (!v)
+			return NULL;
+		v->replica.settings.id = id;
+		v->directory = w->directory;
+		v->daemon_fd = w->daemon_fd;
+		return v;
+	}
+	return v;
+}
+
+static bool is_resyncing(const struct drbd_state *d)
+{
+	return d->resync == RESYNC_TARGET || d->resync == RESYNC_SOURCE;
+}
+
+/* Promoted and connected, but the peer gets no writes because no resync has begun (U11c). */
+static bool is_withholding_writes(const struct drbd_state *d)
+{
+	return d->promoted && d->disk == DRBD_UP_TO_DATE && d->peer_disk == DRBD_INCONSISTENT &&
+	       d->link == DRBD_CONNECTED &&
+	       (d->resync == RESYNC_ESTABLISHED || d->resync == RESYNC_OTHER);
+}
+
+/* ---- messages to holdfastd ---- */
+
+static void send_to_daemon(int daemon_fd, const void *message, size_t n)
+{
+	/* holdfastd reads promptly. If it has exited, the main loop notices that. */
+	if (send(daemon_fd, message, n, MSG_NOSIGNAL) < 0 && errno != EPIPE)
+		log_err("cannot tell holdfastd of volumes: %m");
+}
+
+static void reply_to_command(int daemon_fd, uint32_t number, const char *problem)
+{
+	struct volume_done done = {.kind = VOLUME_MESSAGE_DONE, .number = number, .ok = !*problem};
+
+	(void)snprintf(done.problem, sizeof done.problem, "%s", problem);
+	send_to_daemon(daemon_fd, &done, sizeof done);
+}
+
+/* Based on the clock, so that no number of an earlier process is reused. */
+static uint32_t next_change_number(const struct replica *c)
+{
+	uint32_t now = (uint32_t)(clock_boottime().us / USEC_PER_MSEC);
+
+	return now > c->change ? now : c->change + 1;
+}
+
+static void report_replica_if_changed(struct volume_state *v)
+{
+	struct replica *c = &v->replica;
+	struct volume_report report;
+	enum report_change difference;
+
+	if (!c->ever_queried || c->ahead_unknown)
+		return;
+	plan_build_replica_report(c, &report);
+	report.left_us = report.percent < 100 ? v->progress.left_us : 0;
+	report.pool_bytes = v->pool_bytes;
+	report.pool_free = v->pool_free;
+	(void)snprintf(report.problem, sizeof report.problem, "%s", v->problem);
+	difference = v->last_report.kind ? plan_compare_reports(&v->last_report, &report)
+					 : REPORT_STATE_CHANGED;
+	if (difference == REPORT_UNCHANGED)
+		return;
+	report.change = difference == REPORT_STATE_CHANGED ? next_change_number(c) : c->change;
+	c->change = report.change;
+	c->executed_directive = report.directive;
+	c->reported_state = report.replica_state;
+	v->last_report = report;
+	send_to_daemon(v->daemon_fd, &report, sizeof report);
+}
+
+static void report_site_if_changed(struct volume_state *v)
+{
+	struct site_replication *p = &v->replica.pair;
+	struct volume_pair_report report;
+
+	if (!plan_build_site_report(&v->replica, &report))
+		return;
+	report.left_us = report.percent < 100 ? v->pair_progress.left_us : 0;
+	(void)snprintf(report.problem, sizeof report.problem, "%s", v->pair_problem);
+	/* NOLINTNEXTLINE(bugprone-suspicious-memory-comparison): it is cleared as a whole */
+	if (p->last_report.kind && memcmp(&p->last_report, &report, sizeof report) == 0)
+		return;
+	memcpy(&p->last_report, &report, sizeof report);
+	send_to_daemon(v->daemon_fd, &report, sizeof report);
+}
+
+/* The state of the volume is unknown, because DRBD does not work on this node. */
+static void report_drbd_unavailable(struct volume_state *v, const char *problem)
+{
+	struct volume_report unknown = {.kind = VOLUME_MESSAGE_REPORT,
+					.id = v->replica.settings.id,
+					.replica_state = REPLICA_UNKNOWN};
+
+	if (strcmp(v->problem, problem) == 0)
+		return;
+	(void)snprintf(v->problem, sizeof v->problem, "%s", problem);
+	(void)snprintf(unknown.problem, sizeof unknown.problem, "%s", problem);
+	send_to_daemon(v->daemon_fd, &unknown, sizeof unknown);
+}
+
+static void send_snapshot_list(struct volume_state *v)
+{
+	struct volume_snapshot all[VOLUME_SNAPSHOTS_MAX];
+	uint8_t n = 0;
+
+	v->replica.has_consistent_snapshot = false;
+	v->replica.pair.snapshot_wall_us = 0;
+	for (const char *line = v->printed; line && n < VOLUME_SNAPSHOTS_MAX;
+	     line = strchr(line, '\n')) {
+		uint64_t time_s;
+
+		line += *line == '\n';
+		all[n] = (struct volume_snapshot){.kind = VOLUME_MESSAGE_SNAPSHOT,
+						  .id = v->replica.settings.id};
+		/* NOLINTNEXTLINE(cert-err34-c) */
+		if (sscanf(line, "snapshot %31s %" SCNu64 " %" SCNu64, all[n].name, &time_s,
+			   &all[n].bytes) != 3)
+			continue;
+		if (strcmp(all[n].name, CONSISTENT_SNAPSHOT) == 0)
+			v->replica.has_consistent_snapshot = true;
+		else if (strcmp(all[n].name, SITE_SNAPSHOT) == 0)
+			v->replica.pair.snapshot_wall_us = time_s * USEC_PER_SEC;
+		else
+			all[n++].created_wall_us = time_s * USEC_PER_SEC;
+	}
+	if (n == 0)
+		all[0] = (struct volume_snapshot){.kind = VOLUME_MESSAGE_SNAPSHOT,
+						  .id = v->replica.settings.id};
+	for (uint8_t i = 0; i < n || i == 0; i++) {
+		all[i].index = i;
+		all[i].n = n;
+		send_to_daemon(v->daemon_fd, &all[i], sizeof all[i]);
+	}
+}
+
+/* ---- retries ---- */
+
+static bool is_site_step(enum replica_step step)
+{
+	return step == STEP_SITE_CONFIGURE || step == STEP_SITE_CONNECT ||
+	       step == STEP_SITE_DISCONNECT || step == STEP_SITE_DROP_SNAPSHOT ||
+	       step == STEP_SITE_RESTORE || step == STEP_ROLL_BACK;
+}
+
+static struct retry *get_retry_for_step(struct volume_state *v, enum replica_step step)
+{
+	return is_site_step(step) ? &v->pair_retry : &v->retry;
+}
+
+static void back_off_step(struct volume_state *v, enum replica_step step)
+{
+	struct retry *r = get_retry_for_step(v, step);
+
+	r->pause_us = backoff_next_us(r->pause_us, PAUSE_FIRST_US, PAUSE_MAX_US);
+	r->step = step;
+	r->retry_at = ha_time_add(clock_boottime(), r->pause_us);
+}
+
+static void reset_backoff(struct retry *r)
+{
+	*r = (struct retry){0};
+}
+
+/*
+ * Clears an expired backoff even if its step is not next. Otherwise next_volume_deadline() would
+ * stay in the past.
+ */
+static void expire_backoff(struct retry *r)
+{
+	if (ha_time_reached(r->retry_at, clock_boottime()))
+		r->step = STEP_NONE;
+}
+
+/* Returns the step, or STEP_NONE while it is backed off. */
+static enum replica_step step_unless_backed_off(struct volume_state *v, enum replica_step step)
+{
+	return step == get_retry_for_step(v, step)->step ? STEP_NONE : step;
+}
+
+/*
+ * Records the end of STEP_UP. Returns true if the previous one ended less than DISK_STABLE_US ago.
+ */
+static bool record_up_and_check_flapping(struct volume_state *v)
+{
+	ha_time before = v->up_at;
+
+	v->up_at = clock_boottime();
+	return ha_time_since(v->up_at, before) < DISK_STABLE_US;
+}
+
+/* A successful step is not repeated at once, because DRBD has yet to report its effect. */
+static void delay_step_repeat(struct volume_state *v, enum replica_step step)
+{
+	*get_retry_for_step(v, step) =
+		(struct retry){.step = step, .retry_at = ha_time_add(clock_boottime(), SETTLE_US)};
+}
+
+/* ---- simultaneous snapshots (U14) ---- */
+
+/* Closes the child's input, which makes it resume the writes. */
+static void release_suspend(struct io_suspend *h)
+{
+	if (h->resume_fd >= 0)
+		(void)close(h->resume_fd);
+	h->resume_fd = -1;
+}
+
+/* Returns NULL if the volume is not suspended. */
+static struct io_suspend *find_volume_suspend(struct volume_watcher *w, uint32_t id)
+{
+	for (size_t i = 0; i < SUSPENDS_MAX; i++)
+		if (w->suspends[i].child.pid > 0 && w->suspends[i].id == id)
+			return &w->suspends[i];
+	return NULL;
+}
+
+static struct io_suspend *find_free_suspend_slot(struct volume_watcher *w)
+{
+	for (size_t i = 0; i < SUSPENDS_MAX; i++)
+		if (w->suspends[i].child.pid <= 0)
+			return &w->suspends[i];
+	return NULL;
+}
+
+static void start_suspend_process(struct volume_watcher *w, const struct volume_command *cmd,
+				  const char *name)
+{
+	struct io_suspend *h = find_volume_suspend(w, cmd->id) ? NULL : find_free_suspend_slot(w);
+	char id[24], named[NAME_SIZE + 8], directory[PATH_MAX];
+	char *argv[] = {(char[]){"/proc/self/exe"}, (char[]){"hold"}, id, named, directory, NULL};
+	struct proc_program program = {.argv = argv, .env = environ};
+	int fds[2];
+
+	if (!h || pipe2(fds, O_CLOEXEC) < 0) {
+		reply_to_command(w->daemon_fd, cmd->number,
+				 "busy with another snapshot: try again");
+		return;
+	}
+	(void)snprintf(id, sizeof id, "id=%u", cmd->id);
+	(void)snprintf(named, sizeof named, "name=%s", name);
+	(void)snprintf(directory, sizeof directory, "folder=%s", w->directory);
+	program.input = fds[0];
+	h->id = cmd->id;
+	h->resume_fd = fds[1];
+	h->suspend_number = cmd->number;
+	h->output = (struct proc_output){.data = h->printed, .size = sizeof h->printed - 1};
+	proc_watch_start(&h->child, &program, &h->output);
+	(void)close(fds[0]);
+}
+
+static void poll_suspend_process(const struct volume_watcher *w, struct io_suspend *h)
+{
+	char errmsg[PROC_TEXT_SIZE];
+
+	if (h->child.pid <= 0)
+		return;
+	proc_watch_process_events(&h->child);
+	h->printed[h->output.n] = '\0';
+	if (h->suspend_number && strstr(h->printed, "held\n")) {
+		reply_to_command(w->daemon_fd, h->suspend_number, "");
+		h->suspend_number = 0;
+	}
+	if (h->child.pid > 0)
+		return;
+	release_suspend(h);
+	proc_find_failure_reason(h->printed, h->output.n, DISK_REASON, errmsg);
+	if (!proc_succeeded(&h->child.result) && !*errmsg)
+		(void)snprintf(errmsg, sizeof errmsg, "%s", h->child.result.text);
+	if (h->suspend_number || h->resume_number)
+		reply_to_command(w->daemon_fd,
+				 h->suspend_number ? h->suspend_number : h->resume_number, errmsg);
+	h->suspend_number = h->resume_number = 0;
+}
+
+/* ---- messages from holdfastd ---- */
+
+union message {
+	uint8_t kind;
+	struct volume_settings settings;
+	struct volume_directive clearance;
+	struct volume_command order;
+	struct volume_pair pair;
+};
+
+static void save_volume_settings(const struct volume_state *v)
+{
+	struct volume described;
+	int r;
+
+	volume_init_from_settings(&v->replica.settings, &v->replica.pair.desired, v->directory,
+				  &described);
+	r = volume_write_settings(&described);
+	if (r < 0)
+		log_err("cannot write to %s: %s", v->directory, strerror(-r));
+}
+
+static void apply_volume_settings(struct volume_state *v, const struct volume_settings *settings)
+{
+	/*
+	 * The first settings also count as a change of addresses, because an earlier process may
+	 * have connected.
+	 */
+	for (size_t i = 0; i < 2; i++)
+		v->replica.addresses_changed |= memcmp(&v->replica.settings.replica[i].address,
+						       &settings->replica[i].address,
+						       sizeof settings->replica[i].address) != 0;
+	v->replica.peer_removed |=
+		*v->replica.settings.replica[1].name && v->replica.drbd.link != DRBD_STANDALONE &&
+		strcmp(v->replica.settings.replica[1].name, settings->replica[1].name) != 0;
+	v->replica.settings = *settings;
+	v->replica.listed = v->replica.in_new_list = true;
+	reset_backoff(&v->retry);
+	save_volume_settings(v);
+}
+
+/* Only the end of the list shows which volumes are no longer in it. */
+static void finish_settings_list(struct volume_watcher *w)
+{
+	w->has_settings = true;
+	for (size_t i = 0; i < SLOTS_MAX; i++)
+		if (w->volumes[i]) {
+			w->volumes[i]->replica.listed = w->volumes[i]->replica.in_new_list;
+			w->volumes[i]->replica.in_new_list = false;
+		}
+}
+
+static void on_settings_message(struct volume_watcher *w, const struct volume_settings *s)
+{
+	struct volume_state *v = s->n ? find_or_add_volume_state(w, s->id) : NULL;
+
+	w->leaving = s->n == 0;
+	if (v)
+		apply_volume_settings(v, s);
+	else if (s->n)
+		log_err("volume %s: too many volumes are still being taken down", s->name);
+	if (s->index + 1 >= s->n)
+		finish_settings_list(w);
+}
+
+static void on_directive_message(struct volume_state *v, const struct volume_directive *directive)
+{
+	if (directive->link && !v->replica.directive.link && v->retry.step == STEP_CONNECT)
+		reset_backoff(&v->retry);
+	v->replica.directive = *directive;
+}
+
+static void on_pair_message(struct volume_state *v, const struct volume_pair *pair)
+{
+	struct site_replication *p = &v->replica.pair;
+	bool same = p->desired.kind && p->desired.serves == pair->serves &&
+		    p->desired.sync == pair->sync && p->desired.wait == pair->wait &&
+		    strcmp(p->desired.uuid, pair->uuid) == 0 &&
+		    strcmp(p->desired.rollback, pair->rollback) == 0;
+
+	if (*pair->uuid && strcmp(p->desired.uuid, pair->uuid) != 0)
+		p->last_report.kind = 0; /* that report was about another pair */
+	if (pair->link && !p->desired.link)
+		/* holdfastd knows of the split brain, and wants to connect */
+		p->drbd.split = false;
+	if (!*pair->rollback)
+		p->rolled_back_to[0] = '\0';
+	p->desired = *pair;
+	p->configured &= same;
+	v->pair_changed |= !same;
+	reset_backoff(&v->pair_retry);
+	save_volume_settings(v);
+}
+
+/* The reply to a command is a struct volume_done. */
+static void queue_volume_command(struct volume_state *v, const struct volume_command *cmd)
+{
+	if (cmd->type == VOLUME_KEEP) {
+		v->replica.drbd.split = false;
+		reset_backoff(&v->retry);
+		reply_to_command(v->daemon_fd, cmd->number, "");
+	} else if (cmd->type == VOLUME_ABORT_IO && v->command.number && !v->pending_abort.number) {
+		/* keep it, because holdfastd does not repeat this command */
+		v->pending_abort = *cmd;
+	} else if (v->command.number) {
+		reply_to_command(v->daemon_fd, cmd->number, "busy with it: try again");
+	} else {
+		v->command = *cmd;
+	}
+}
+
+static void on_resume_command(struct volume_watcher *w, const struct volume_command *cmd)
+{
+	struct io_suspend *h = find_volume_suspend(w, cmd->id);
+
+	if (!h) {
+		reply_to_command(w->daemon_fd, cmd->number, "it took longer than writes may wait");
+		return;
+	}
+	h->resume_number = cmd->number;
+	release_suspend(h);
+}
+
+static void on_command_message(struct volume_watcher *w, const struct volume_command *cmd)
+{
+	struct volume_state *v = find_volume_state(w, cmd->id);
+
+	if (cmd->type == VOLUME_RESUME_IO) {
+		on_resume_command(w, cmd);
+	} else if (!v || cmd->type > VOLUME_CHECK_SNAPSHOT) {
+		reply_to_command(w->daemon_fd, cmd->number, "there is no such volume here");
+	} else if (cmd->type == VOLUME_SUSPEND_IO &&
+		   (v->replica.drbd.frozen || v->replica.pair.drbd.frozen)) {
+		/*
+		 * dmsetup would hang in the blocked writes, and leave the device suspended
+		 * afterwards.
+		 */
+		reply_to_command(w->daemon_fd, cmd->number, WRITES_WAIT);
+	} else if (cmd->type == VOLUME_SUSPEND_IO) {
+		start_suspend_process(w, cmd, v->replica.settings.name);
+	} else {
+		queue_volume_command(v, cmd);
+	}
+}
+
+/* Returns false if holdfastd has exited. */
+static bool receive_daemon_message(struct volume_watcher *w)
+{
+	union message m;
+	ssize_t n = recv(w->daemon_fd, &m, sizeof m, MSG_DONTWAIT);
+	struct volume_state *v;
+
+	if (n < 0)
+		return errno == EAGAIN || errno == EINTR;
+	if (n == sizeof m.settings && m.kind == VOLUME_MESSAGE_SETTINGS)
+		on_settings_message(w, &m.settings);
+	else if (n == sizeof m.order && m.kind == VOLUME_MESSAGE_COMMAND)
+		on_command_message(w, &m.order);
+	else if (n == sizeof m.clearance && m.kind == VOLUME_MESSAGE_DIRECTIVE &&
+		 (v = find_volume_state(w, m.clearance.id)))
+		on_directive_message(v, &m.clearance);
+	else if (n == sizeof m.pair && m.kind == VOLUME_MESSAGE_PAIR &&
+		 (v = find_volume_state(w, m.pair.id)))
+		on_pair_message(v, &m.pair);
+	return n > 0;
+}
+
+/* ---- events from DRBD ---- */
+
+/*
+ * Called when DRBD has reported a change, which is already applied to v->replica.drbd. Adjusts the
+ * backoffs, and invalidates the state that a step has to query again.
+ */
+static void on_drbd_state_change(struct volume_state *v, const struct drbd_state *before)
+{
+	struct replica *c = &v->replica;
+	const struct drbd_state *d = &c->drbd;
+
+	if (d->link != before->link)
+		v->link_changed = true;
+	c->peer_removed &= d->link != DRBD_STANDALONE;
+	/*
+	 * Writes may be reaching only this replica, and no DRBD state shows that after the next
+	 * connection. A resync makes up for them (U11c).
+	 */
+	c->needs_resync |= is_withholding_writes(d) && drbd_is_version_84();
+	c->needs_resync &= d->up && !is_resyncing(d);
+	if (!d->promoted) /* its next user may write, so a rollback would have to be repeated */
+		c->pair.rolled_back_to[0] = '\0';
+	/* Just promoted and not paired: the running start creates the device itself. */
+	if (d->promoted && !before->promoted && !*c->pair.desired.uuid)
+		v->pair_retry = (struct retry){.step = STEP_SITE_CONFIGURE,
+					       .retry_at = ha_time_add(clock_boottime(), START_US)};
+	/* Once connected, STEP_CONNECT need not wait after the next disconnect. */
+	if (d->link == DRBD_CONNECTED && d->resync != RESYNC_OFF && v->retry.step == STEP_CONNECT)
+		reset_backoff(&v->retry);
+	if (is_resyncing(d) && d->resync != before->resync) {
+		c->resync_total_kib = d->behind_kib;
+		v->progress = (struct progress){0};
+	}
+	/*
+	 * The resync is complete: the UUIDs have changed, and CONSISTENT_SNAPSHOT may have to be
+	 * removed.
+	 */
+	if (d->resync == RESYNC_ESTABLISHED && before->resync == RESYNC_TARGET)
+		c->queried = c->snapshots_listed = false;
+	if (d->resync == RESYNC_ESTABLISHED)
+		c->ahead = false;
+	if (d->link == DRBD_CONNECTED && d->resync != RESYNC_OFF)
+		c->was_in_sync = d->resync == RESYNC_ESTABLISHED && d->disk == DRBD_UP_TO_DATE &&
+				 d->peer_disk == DRBD_UP_TO_DATE;
+	/*
+	 * Demoted or attached while disconnected: this replica may have been written standalone.
+	 * Only its UUIDs show that, so it is not reported until STEP_QUERY has read them.
+	 */
+	if (!d->promoted && d->link != DRBD_CONNECTED &&
+	    (before->promoted ||
+	     (before->disk < DRBD_INCONSISTENT && d->disk >= DRBD_INCONSISTENT)))
+		c->ahead_unknown = true;
+	c->ahead_unknown &= d->up; /* a resource that is down cannot be queried */
+	/*
+	 * STEP_QUERY is due for a disconnected replica that was just demoted, lost its peer while
+	 * they were not in sync, or changed its disk state. It is not due after merely losing a
+	 * peer that was in sync: the replica has not continued standalone, and a takeover must not
+	 * wait for the step.
+	 */
+	if (!d->promoted && d->link != DRBD_CONNECTED &&
+	    (before->promoted || (before->link == DRBD_CONNECTED && !c->was_in_sync) ||
+	     before->disk != d->disk))
+		c->queried = false;
+}
+
+/* Like on_drbd_state_change(), for the inter-site resource. */
+static void on_site_drbd_state_change(struct volume_state *v, const struct drbd_state *before)
+{
+	struct site_replication *p = &v->replica.pair;
+	const struct drbd_state *d = &p->drbd;
+
+	if (d->link != before->link)
+		v->site_link_changed = true;
+	if (d->link == DRBD_CONNECTED && d->resync != RESYNC_OFF &&
+	    v->pair_retry.step == STEP_SITE_CONNECT)
+		reset_backoff(&v->pair_retry);
+	if (is_resyncing(d) && d->resync != before->resync) {
+		p->resync_total_kib = d->behind_kib;
+		v->pair_progress = (struct progress){0};
+		/* the helper has added a snapshot */
+		v->replica.snapshots_listed &= d->resync != RESYNC_TARGET;
+	}
+	if (d->promoted != before->promoted || d->resync != before->resync ||
+	    d->disk != before->disk)
+		p->queried = p->ahead_known = false;
+}
+
+static struct drbd_state *select_event_target(uint32_t id, bool site, void *userdata)
+{
+	struct volume_watcher *w = userdata;
+	struct drbd_state *state;
+
+	w->found = find_or_add_volume_state(w, id);
+	if (!w->found)
+		return NULL;
+	w->site = site;
+	state = site ? &w->found->replica.pair.drbd : &w->found->replica.drbd;
+	w->before = *state;
+	return state;
+}
+
+/* The new reader prints the full state again. */
+static void restart_event_reader(struct volume_watcher *w, uint64_t pause_us)
+{
+	proc_watch_kill(&w->events);
+	w->events_at = ha_time_add(clock_boottime(), pause_us);
+	w->has_drbd_state = false;
+}
+
+static void handle_event_line(struct volume_watcher *w, char *line)
+{
+	bool first = strncmp(line, "exists ", 7) == 0;
+	enum drbd_event_result result = drbd_apply_event_line(line, select_event_target, w);
+
+	if (result == DRBD_EVENT_CHANGE) {
+		w->mixed |= !first && !w->has_drbd_state;
+		if (w->site)
+			on_site_drbd_state_change(w->found, &w->before);
+		else
+			on_drbd_state_change(w->found, &w->before);
+	} else if (result == DRBD_EVENT_LOST || (result == DRBD_EVENT_INITIAL_DONE && w->mixed)) {
+		restart_event_reader(w, 0);
+	} else if (result == DRBD_EVENT_INITIAL_DONE) {
+		w->has_drbd_state = true;
+	}
+}
+
+static void on_event_reader_output(const char *data, size_t n, void *userdata)
+{
+	struct volume_watcher *w = userdata;
+
+	for (size_t i = 0; i < n; i++) {
+		if (data[i] != '\n') {
+			if (w->filled < LINE_SIZE - 1)
+				w->line[w->filled++] = data[i];
+			continue;
+		}
+		w->line[w->filled] = '\0';
+		w->filled = 0;
+		handle_event_line(w, w->line);
+	}
+}
+
+static void report_all_unavailable(struct volume_watcher *w, const char *problem)
+{
+	for (size_t i = 0; i < SLOTS_MAX; i++)
+		if (w->volumes[i])
+			report_drbd_unavailable(w->volumes[i], problem);
+}
+
+static void start_event_reader(struct volume_watcher *w)
+{
+	char path[PATH_MAX];
+	char *argv[] = {path, (char[]){"events2"}, (char[]){"--statistics"}, NULL};
+	const struct proc_program program = {.argv = argv,
+					     .env = environ,
+					     .shares_process_group = true,
+					     .dies_with_parent = true};
+
+	w->events_at = ha_time_add(clock_boottime(), EVENTS_PAUSE_US);
+	if (!proc_find_in_path("drbdsetup", path)) {
+		report_all_unavailable(w,
+				       "DRBD is not installed on this node (package drbd-utils)");
+		return;
+	}
+	for (size_t i = 0; i < SLOTS_MAX; i++)
+		if (w->volumes[i])
+			w->volumes[i]->replica.drbd = w->volumes[i]->replica.pair.drbd =
+				(struct drbd_state){.peer_disk = DRBD_DISK_UNKNOWN};
+	w->filled = 0;
+	w->mixed = false;
+	w->output = (struct proc_output){
+		.inherit_stderr = true, .on_data = on_event_reader_output, .userdata = w};
+	proc_watch_start(&w->events, &program, &w->output);
+}
+
+static void poll_event_reader(struct volume_watcher *w)
+{
+	if (w->events.pid > 0) {
+		proc_watch_process_events(&w->events);
+		if (w->events.pid > 0)
+			return;
+		if (!w->has_drbd_state && !w->events.result.aborted)
+			report_all_unavailable(w,
+					       "DRBD does not answer on this node: modprobe drbd");
+		restart_event_reader(w, w->events.result.aborted ? 0 : EVENTS_PAUSE_US);
+	} else if (ha_time_reached(w->events_at, clock_boottime())) {
+		start_event_reader(w);
+	}
+}
+
+/* ---- starting a step ---- */
+
+static const char *snapshot_name_for_step(const struct volume_state *v, enum replica_step step)
+{
+	if (step == STEP_ROLL_BACK)
+		return v->restored;
+	return v->runs_command ? v->command.name : CONSISTENT_SNAPSHOT;
+}
+
+static void spawn_step_process(const struct volume_state *v, enum replica_step step,
+			       struct proc_watch *child, struct proc_output *output)
+{
+	const struct volume_settings *s = &v->replica.settings;
+	char id[24], name[NAME_SIZE + 8], directory[PATH_MAX], snapshot[NAME_SIZE + 16];
+	char path[VOLUME_PATH_SIZE + 8];
+	char force[] = "force=true";
+	char *argv[] = {(char[]){"/proc/self/exe"},
+			(char *)(uintptr_t)replica_step_to_string(step),
+			id,
+			name,
+			directory,
+			snapshot,
+			path,
+			v->runs_command && v->command.force ? force : NULL,
+			NULL};
+	const struct proc_program program = {
+		.argv = argv,
+		.env = environ,
+		.timeout_us =
+			step == STEP_SITE_RESTORE || step == STEP_ROLL_BACK ? 0 : STEP_LIMIT_US,
+		.shares_process_group = true,
+		.dies_with_parent = true};
+
+	(void)snprintf(id, sizeof id, "id=%" PRIu32, s->id);
+	(void)snprintf(name, sizeof name, "name=%s", s->name);
+	(void)snprintf(directory, sizeof directory, "folder=%s", v->directory);
+	(void)snprintf(snapshot, sizeof snapshot, "snapshot=%s", snapshot_name_for_step(v, step));
+	(void)snprintf(path, sizeof path, "path=%s", v->runs_command ? v->command.path : "");
+	proc_watch_start(child, &program, output);
+}
+
+static void begin_step(struct volume_state *v, enum replica_step step)
+{
+	if (step == STEP_SITE_RESTORE || step == STEP_ROLL_BACK) {
+		(void)snprintf(v->pair_problem, sizeof v->pair_problem,
+			       "its last whole state is being restored");
+		(void)snprintf(v->restored, sizeof v->restored, "%s",
+			       step == STEP_ROLL_BACK ? v->replica.pair.desired.rollback : "");
+		v->replica.pair.restoring = true;
+		spawn_step_process(v, step, &v->restorer, NULL);
+		return;
+	}
+	v->running_step = step;
+	v->replica.busy = step != STEP_LIST;
+	v->link_changed = v->site_link_changed = v->pair_changed = v->preempted = false;
+	if (step == STEP_UP)
+		v->creating_for_move = v->replica.settings.moved;
+	if (step == STEP_QUERY)
+		/* cleared again if the state changes meanwhile */
+		v->replica.queried = v->replica.pair.queried = true;
+	if (step == STEP_READDRESS || step == STEP_CONNECT)
+		/* set again if new addresses arrive meanwhile */
+		v->replica.addresses_changed = false;
+	if (step == STEP_SITE_CONNECT)
+		v->replica.pair.discarding = v->replica.pair.desired.discard;
+	v->output = (struct proc_output){.data = v->printed, .size = sizeof v->printed - 1};
+	spawn_step_process(v, step, &v->child, &v->output);
+}
+
+static enum replica_step step_for_command(const struct volume_state *v)
+{
+	static const enum replica_step steps[] = {[VOLUME_SNAPSHOT] = STEP_SNAPSHOT,
+						  [VOLUME_SNAPSHOT_REMOVE] = STEP_REMOVE_SNAPSHOT,
+						  [VOLUME_DISCARD] = STEP_DISCARD,
+						  [VOLUME_ABORT_IO] = STEP_ABORT_IO,
+						  [VOLUME_CHECK_SPACE] = STEP_CHECK_SPACE,
+						  [VOLUME_MOUNT] = STEP_MOUNT,
+						  [VOLUME_CHECK_SNAPSHOT] = STEP_CHECK_SNAPSHOT};
+
+	return v->command.number ? steps[v->command.type] : STEP_NONE;
+}
+
+/* DRBD reports the progress of a resync only on request, so STEP_QUERY is repeated. */
+static bool needs_progress_query(const struct volume_state *v)
+{
+	return v->retry.step != STEP_QUERY &&
+	       (is_resyncing(&v->replica.drbd) || is_resyncing(&v->replica.pair.drbd));
+}
+
+/* No process is started for STEP_SITE_CONFIGURE if there is nothing to set up. */
+static enum replica_step next_site_step(struct volume_state *v)
+{
+	enum replica_step step = step_unless_backed_off(v, plan_next_site_step(&v->replica));
+	struct volume described;
+
+	if (step != STEP_SITE_CONFIGURE)
+		return step;
+	volume_init_from_settings(&v->replica.settings, &v->replica.pair.desired, v->directory,
+				  &described);
+	v->replica.pair.configured = site_needs_no_setup(&described);
+	return v->replica.pair.configured
+		       ? step_unless_backed_off(v, plan_next_site_step(&v->replica))
+		       : step;
+}
+
+/* No event reports a stop that failed or was killed, so its marker file is polled. */
+static void check_for_abandoned_stop(struct volume_state *v, ha_time now)
+{
+	if (ha_time_since(now, v->stop_checked_at) < STOP_CHECK_US)
+		return;
+	v->stop_checked_at = now;
+	v->replica.stop_abandoned = v->replica.drbd.promoted &&
+				    volume_is_stop_abandoned(v->directory, v->replica.settings.id);
+}
+
+/* Blocked writes or a takeover are waiting for this step. */
+static bool is_urgent_step(enum replica_step step)
+{
+	return step == STEP_RESUME_IO || step == STEP_FORCE_DISCONNECT;
+}
+
+/* Returns the step that releases writes waiting for the other site, if one is due. */
+static enum replica_step site_unfreeze_step(struct volume_state *v)
+{
+	enum replica_step step = step_unless_backed_off(v, plan_next_site_step(&v->replica));
+
+	return v->replica.ever_queried && v->replica.pair.drbd.frozen &&
+			       (step == STEP_SITE_DISCONNECT || step == STEP_SITE_CONNECT)
+		       ? step
+		       : STEP_NONE;
+}
+
+/*
+ * Kills a query that may hang ahead of a step that cannot wait (U9c). STEP_LIST makes LVM read all
+ * disks of the machine, any of which may hang. STEP_QUERY waits for the I/O lock, which a tool that
+ * hangs in blocked writes may hold.
+ */
+static void preempt_blocking_query(struct volume_state *v)
+{
+	bool stops = step_for_command(v) == STEP_ABORT_IO || v->pending_abort.number;
+	bool frozen = v->replica.drbd.frozen || v->replica.pair.drbd.frozen;
+	enum replica_step next = step_unless_backed_off(v, plan_next_replica_step(&v->replica));
+	bool unfreezes = stops || is_urgent_step(next) || site_unfreeze_step(v) != STEP_NONE;
+
+	if (v->preempted ||
+	    !((v->running_step == STEP_LIST && (unfreezes || next == STEP_RESYNC)) ||
+	      (v->running_step == STEP_QUERY && unfreezes && frozen)))
+		return;
+	v->preempted = true;
+	proc_watch_kill(&v->child);
+}
+
+/*
+ * Returns the step of the command that may begin now. While writes are blocked, that is only the
+ * command that ends them. The removal of a snapshot waits, and all others are rejected (U9c).
+ */
+static enum replica_step next_command_step(struct volume_state *v)
+{
+	bool frozen = v->replica.drbd.promoted && v->replica.drbd.frozen;
+	enum replica_step step = step_for_command(v);
+
+	if (step != STEP_NONE && (v->pending_abort.number || (frozen && step != STEP_ABORT_IO &&
+							      step != STEP_REMOVE_SNAPSHOT))) {
+		reply_to_command(v->daemon_fd, v->command.number, WRITES_WAIT);
+		v->command.number = 0;
+	}
+	if (v->pending_abort.number) {
+		v->command = v->pending_abort;
+		v->pending_abort.number = 0;
+	}
+	return frozen && step_for_command(v) == STEP_REMOVE_SNAPSHOT ? STEP_NONE
+								     : step_for_command(v);
+}
+
+static void begin_next_step(struct volume_state *v)
+{
+	ha_time now = clock_boottime();
+	enum replica_step step;
+
+	check_for_abandoned_stop(v, now);
+	step = plan_next_replica_step(&v->replica);
+	expire_backoff(&v->retry);
+	expire_backoff(&v->pair_retry);
+	v->runs_command = !is_urgent_step(step) && next_command_step(v) != STEP_NONE;
+	step = v->runs_command ? step_for_command(v) : step_unless_backed_off(v, step);
+	if ((step == STEP_QUERY || step == STEP_LIST) && site_unfreeze_step(v) != STEP_NONE)
+		step = site_unfreeze_step(v);
+	if (step == STEP_NONE)
+		step = next_site_step(v);
+	if (step == STEP_NONE && needs_progress_query(v) &&
+	    ha_time_since(now, v->queried_at) >= PROGRESS_US)
+		step = STEP_QUERY;
+	if (ha_time_since(now, v->listed_at) >= LIST_INTERVAL_US)
+		v->replica.snapshots_listed = false;
+	if (step != STEP_NONE)
+		begin_step(v, step);
+}
+
+/* ---- the end of a step ---- */
+
+/*
+ * Records the remaining data of a resync, and estimates the time from the rate since the last
+ * query.
+ */
+static void update_resync_progress(struct progress *p, uint64_t left_kib, struct drbd_state *d,
+				   uint64_t *total_kib)
+{
+	ha_time now = clock_boottime();
+
+	if (p->kib > left_kib)
+		p->left_us = left_kib * ha_time_since(now, p->at) / (p->kib - left_kib);
+	d->behind_kib = left_kib;
+	if (left_kib > *total_kib)
+		*total_kib = left_kib;
+	p->kib = left_kib;
+	p->at = now;
+}
+
+static void parse_query_output(struct volume_state *v)
+{
+	const char *site = strstr(v->printed, "site ");
+	struct site_replication *p = &v->replica.pair;
+	uint64_t left_kib;
+	int ahead;
+
+	/* NOLINTNEXTLINE(cert-err34-c) */
+	if (sscanf(v->printed, "state %d %" SCNu64, &ahead, &left_kib) != 2)
+		return;
+	v->replica.ahead = ahead;
+	v->replica.ever_queried = true;
+	/* stays set if the state has changed meanwhile */
+	v->replica.ahead_unknown &= !v->replica.queried;
+	v->queried_at = clock_boottime();
+	update_resync_progress(&v->progress, left_kib, &v->replica.drbd,
+			       &v->replica.resync_total_kib);
+	/* NOLINTNEXTLINE(cert-err34-c) */
+	if (!site || sscanf(site, "site %d %" SCNu64, &ahead, &left_kib) != 2)
+		return;
+	p->ahead = ahead;
+	p->ahead_known = p->queried; /* false if the state has changed meanwhile */
+	update_resync_progress(&v->pair_progress, left_kib, &p->drbd, &p->resync_total_kib);
+}
+
+static void parse_list_output(struct volume_state *v)
+{
+	/* NOLINTNEXTLINE(cert-err34-c) */
+	(void)sscanf(v->printed, "room %" SCNu64 " %" SCNu64, &v->pool_bytes, &v->pool_free);
+	send_snapshot_list(v);
+	v->replica.snapshots_listed = true;
+	v->listed_at = clock_boottime();
+}
+
+static void apply_step_success(struct volume_state *v, enum replica_step step)
+{
+	struct replica *c = &v->replica;
+
+	if (step == STEP_QUERY)
+		parse_query_output(v);
+	if (step == STEP_LIST)
+		parse_list_output(v);
+	if (step == STEP_GROW) /* NOLINTNEXTLINE(cert-err34-c) */
+		(void)sscanf(v->printed, "sizes %" SCNu64 " %" SCNu64, &c->drbd.size_kib,
+			     &c->pair.drbd.size_kib);
+	if (step == STEP_UP || step == STEP_GROW)
+		c->capacity = c->settings.bytes;
+	if (step == STEP_UP)
+		c->created_for_move = v->creating_for_move;
+	if (step == STEP_REMOVE)
+		c->removed = true;
+	if (step == STEP_FINISH_STOP)
+		c->stop_abandoned = false;
+	/* DRBD's event may arrive later. Until then, assume that it is connecting. */
+	if (step == STEP_CONNECT && !v->link_changed)
+		c->drbd.link = DRBD_CONNECTING;
+	if (step == STEP_SITE_CONNECT && !v->site_link_changed && c->pair.drbd.up)
+		c->pair.drbd.link = DRBD_CONNECTING;
+	/*
+	 * The step may have changed the UUIDs. It is repeated if the state has changed since it
+	 * ran.
+	 */
+	if (step == STEP_RESYNC && c->needs_resync && !v->link_changed &&
+	    !is_withholding_writes(&c->drbd))
+		c->needs_resync = c->queried = false;
+	if (step == STEP_SITE_CONFIGURE)
+		c->pair.configured = !v->pair_changed;
+	if (step == STEP_SNAPSHOT || step == STEP_REMOVE_SNAPSHOT || step == STEP_DISCARD ||
+	    step == STEP_SITE_DROP_SNAPSHOT)
+		c->snapshots_listed = false;
+}
+
+static void on_step_exit(struct volume_state *v)
+{
+	enum replica_step step = v->running_step;
+	bool ok = proc_succeeded(&v->child.result);
+	char errmsg[PROC_TEXT_SIZE], *problem = is_site_step(step) ? v->pair_problem : v->problem;
+
+	v->printed[v->output.n] = '\0';
+	proc_find_failure_reason(v->printed, v->output.n, DISK_REASON, errmsg);
+	if (!ok && !*errmsg)
+		(void)snprintf(errmsg, sizeof errmsg, "%s", v->child.result.text);
+	v->running_step = STEP_NONE;
+	v->replica.busy = false;
+	if (step == STEP_QUERY && (v->preempted || !ok))
+		v->replica.queried = v->replica.pair.queried = false;
+	if (v->preempted) /* killed by preempt_blocking_query(); not a failure, and planned again */
+		return;
+	if (ok)
+		apply_step_success(v, step);
+	else if (step == STEP_READDRESS)
+		v->replica.addresses_changed = true;
+	if (v->runs_command) {
+		reply_to_command(v->daemon_fd, v->command.number, ok ? "" : errmsg);
+		v->command.number = 0;
+		v->runs_command = false;
+		return;
+	}
+	if (!ok && strcmp(problem, errmsg) != 0)
+		log_warning("volume %s: %s", v->replica.settings.name, errmsg);
+	if (!ok || (step != STEP_QUERY && step != STEP_LIST))
+		(void)snprintf(problem, sizeof v->problem, "%s", ok ? "" : errmsg);
+	/*
+	 * Also back off after these steps: the peer may reject the connection or the disk fail
+	 * again, which shows only later.
+	 */
+	if (!ok || step == STEP_CONNECT || step == STEP_SITE_CONNECT || step == STEP_RESYNC ||
+	    (step == STEP_UP && record_up_and_check_flapping(v)))
+		back_off_step(v, step);
+	else if (step != STEP_QUERY)
+		delay_step_repeat(v, step);
+}
+
+static void poll_restore_process(struct volume_state *v)
+{
+	struct site_replication *p = &v->replica.pair;
+
+	if (!p->restoring)
+		return;
+	proc_watch_process_events(&v->restorer);
+	if (v->restorer.pid > 0)
+		return;
+	p->restoring = false;
+	p->configured &= *v->restored != '\0';
+	if (proc_succeeded(&v->restorer.result)) {
+		memcpy(p->rolled_back_to, v->restored, sizeof p->rolled_back_to);
+		return;
+	}
+	(void)snprintf(v->pair_problem, sizeof v->pair_problem, "%s: %.50s",
+		       *v->restored ? "cannot restore its snapshot"
+				    : "cannot go back to its last complete copy",
+		       v->restorer.result.text);
+	back_off_step(v, *v->restored ? STEP_ROLL_BACK : STEP_SITE_RESTORE);
+}
+
+/* ---- the loop ---- */
+
+/*
+ * Collects the results of the volume's processes, reports changes, and begins the next step.
+ * `known`: the initial state from DRBD and holdfastd is complete.
+ */
+static void advance_volume(struct volume_state *v, bool known)
+{
+	poll_restore_process(v);
+	if (v->running_step != STEP_NONE) {
+		proc_watch_process_events(&v->child);
+		if (v->child.pid <= 0)
+			on_step_exit(v);
+	}
+	if (!known)
+		return;
+	report_replica_if_changed(v);
+	report_site_if_changed(v);
+	preempt_blocking_query(v);
+	if (v->running_step == STEP_NONE)
+		begin_next_step(v);
+}
+
+/* Returns the latest time at which advance_volume() must run. */
+static ha_time next_volume_deadline(const struct volume_state *v, bool known)
+{
+	ha_time due = v->replica.pair.restoring ? v->restorer.deadline : HA_TIME_NEVER;
+
+	if (v->running_step != STEP_NONE)
+		return ha_time_min(due, v->child.deadline);
+	if (known && v->retry.step != STEP_NONE)
+		due = v->retry.retry_at;
+	if (known && v->pair_retry.step != STEP_NONE)
+		due = ha_time_min(due, v->pair_retry.retry_at);
+	if (known && v->replica.drbd.promoted)
+		due = ha_time_min(due, ha_time_add(v->stop_checked_at, STOP_CHECK_US));
+	if (known && needs_progress_query(v))
+		due = ha_time_min(due, ha_time_add(v->queried_at, PROGRESS_US));
+	return due;
+}
+
+/* Whether the volume is no longer listed, and no work remains for it. */
+static bool is_volume_finished(const struct volume_state *v)
+{
+	return !v->replica.listed && v->running_step == STEP_NONE && !v->replica.pair.restoring &&
+	       plan_next_replica_step(&v->replica) == STEP_NONE;
+}
+
+static void free_unlisted_volumes(struct volume_watcher *w)
+{
+	bool busy = false;
+
+	for (size_t i = 0; i < SLOTS_MAX; i++) {
+		struct volume_state *v = w->volumes[i];
+
+		if (!v || v->replica.listed)
+			continue;
+		if (!is_volume_finished(v))
+			busy = true;
+		else if (!v->replica.drbd.up) {
+			free(v);
+			w->volumes[i] = NULL;
+		}
+	}
+	if (w->leaving && !busy) {
+		reply_to_command(w->daemon_fd, 0, "");
+		w->leaving = false;
+	}
+}
+
+static void wait_for_events(const struct volume_watcher *w)
+{
+	struct pollfd fds[3 + 2 * SUSPENDS_MAX + 4 * SLOTS_MAX];
+	ha_time due = w->events.pid > 0 ? w->events.deadline : w->events_at;
+	nfds_t n = 0;
+
+	fds[n++] = (struct pollfd){.fd = w->daemon_fd, .events = POLLIN};
+	fds[n++] = (struct pollfd){.fd = w->events.pidfd, .events = POLLIN};
+	fds[n++] = (struct pollfd){.fd = w->events.output, .events = POLLIN};
+	for (size_t i = 0; i < SUSPENDS_MAX; i++) {
+		fds[n++] = (struct pollfd){.fd = w->suspends[i].child.pidfd, .events = POLLIN};
+		fds[n++] = (struct pollfd){.fd = w->suspends[i].child.output, .events = POLLIN};
+	}
+	for (size_t i = 0; i < SLOTS_MAX; i++) {
+		const struct volume_state *v = w->volumes[i];
+
+		if (!v)
+			continue;
+		due = ha_time_min(due,
+				  next_volume_deadline(v, w->has_drbd_state && w->has_settings));
+		if (v->replica.pair.restoring) {
+			fds[n++] = (struct pollfd){.fd = v->restorer.pidfd, .events = POLLIN};
+			fds[n++] = (struct pollfd){.fd = v->restorer.output, .events = POLLIN};
+		}
+		if (v->running_step == STEP_NONE)
+			continue;
+		fds[n++] = (struct pollfd){.fd = v->child.pidfd, .events = POLLIN};
+		fds[n++] = (struct pollfd){.fd = v->child.output, .events = POLLIN};
+	}
+	(void)poll(fds, n, ha_time_poll_timeout_ms(due, clock_boottime()));
+}
+
+int volume_run_watcher(const char *directory, int daemon_fd)
+{
+	static struct volume_watcher w = {.events = {.pidfd = -1, .output = -1}};
+
+	for (size_t i = 0; i < SUSPENDS_MAX; i++)
+		w.suspends[i] =
+			(struct io_suspend){.resume_fd = -1, .child = {.pidfd = -1, .output = -1}};
+	w.daemon_fd = daemon_fd;
+	w.directory = directory;
+	while (receive_daemon_message(&w)) {
+		poll_event_reader(&w);
+		for (size_t i = 0; i < SUSPENDS_MAX; i++)
+			poll_suspend_process(&w, &w.suspends[i]);
+		for (size_t i = 0; i < SLOTS_MAX; i++)
+			if (w.volumes[i])
+				advance_volume(w.volumes[i], w.has_drbd_state && w.has_settings);
+		free_unlisted_volumes(&w);
+		wait_for_events(&w);
+	}
+	return 0;
+}

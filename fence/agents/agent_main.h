@@ -1,0 +1,184 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_FENCE_AGENTS_AGENT_MAIN_H
+#define HF_FENCE_AGENTS_AGENT_MAIN_H
+
+/*
+ * The framework of our fence agents, which implements the ClusterLabs fence agent interface
+ * (FenceAgentAPI.md). A driver consists of a parameter table and two functions, each of which opens
+ * a session, does one thing and closes it. The framework does the rest: input, validation,
+ * metadata, the sequence of commands and readings, the deadline and the exit code.
+ */
+
+#include "lib/util/cleanup.h"
+#include "lib/util/time.h"
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+
+enum fence_exit {
+	FENCE_EXIT_OK = 0,
+	FENCE_EXIT_FAILED = 1,
+	FENCE_EXIT_STATUS_OFF = 2, /* only for `status` */
+};
+
+enum fence_power {
+	FENCE_POWER_UNKNOWN, /* not read; must never be treated as off */
+	FENCE_POWER_ON,
+	FENCE_POWER_OFF,
+};
+
+/* Zero means "not confirmed", so that is the default. */
+enum fence_confirmation {
+	FENCE_NOT_CONFIRMED = 0,
+	FENCE_CONFIRMED_OFF = 1,
+};
+
+enum fence_action {
+	FENCE_ACTION_NONE,
+	FENCE_ACTION_METADATA,
+	FENCE_ACTION_VALIDATE,
+	FENCE_ACTION_STATUS,
+	FENCE_ACTION_MONITOR,
+	FENCE_ACTION_LIST,
+	FENCE_ACTION_OFF,
+	FENCE_ACTION_ON,
+	FENCE_ACTION_REBOOT,
+	FENCE_ACTION_RESET,
+	FENCE_ACTION_CYCLE,
+	FENCE_ACTION_DIAG,
+	FENCE_ACTION_SOFT,
+	FENCE_ACTION_IDENTIFY,
+	FENCE_ACTION_CERTIFICATE,
+	FENCE_ACTION_COUNT
+};
+#define FENCE_ACTION_BIT(a) (1U << (a))
+/* The actions that every driver supports. */
+#define FENCE_ACTIONS_ALWAYS                                                                 \
+	(FENCE_ACTION_BIT(FENCE_ACTION_METADATA) | FENCE_ACTION_BIT(FENCE_ACTION_VALIDATE) | \
+	 FENCE_ACTION_BIT(FENCE_ACTION_MONITOR))
+
+/* A command to a device. */
+enum fence_power_command {
+	FENCE_CMD_OFF,
+	FENCE_CMD_ON,
+	FENCE_CMD_RESET,
+	FENCE_CMD_CYCLE,
+	FENCE_CMD_DIAG,
+	FENCE_CMD_SOFT,
+};
+
+#define FENCE_ERROR_SIZE 384
+struct fence_error {
+	char text[FENCE_ERROR_SIZE]; /* one sentence, no secrets, no newline */
+	bool final;		     /* retrying cannot help, as with a wrong password */
+};
+/* Fills in `error`, and returns -EIO. */
+int fence_set_error(struct fence_error *error, bool final, const char *format, ...)
+	__attribute__((format(printf, 3, 4)));
+
+enum fence_kind {
+	FENCE_KIND_STRING,
+	FENCE_KIND_BOOLEAN,
+	FENCE_KIND_INTEGER,
+	FENCE_KIND_SECOND, /* seconds, up to three decimals */
+	FENCE_KIND_SELECT,
+};
+
+struct fence_param {
+	const char *name;
+	const char *old_name; /* its obsolete name in fence-agents; NULL: none */
+	char letter;	      /* short option; 0: none */
+	enum fence_kind kind;
+	bool secret; /* not allowed on the command line; has NAME_file, and is wiped */
+	const char *default_value; /* NULL: none */
+	const char *options;	   /* of FENCE_KIND_SELECT: "a|b|c" */
+	uint64_t min, max;	   /* of FENCE_KIND_INTEGER */
+	const char *text;
+};
+
+struct fence_args;
+
+/*
+ * These return the value that was passed, or else the default. The name must be in the driver's
+ * table.
+ */
+/* NULL: no value and no default */
+const char *fence_args_get_string(const struct fence_args *args, const char *name);
+/* false if the default applies */
+bool fence_args_is_set(const struct fence_args *args, const char *name);
+bool fence_args_get_bool(const struct fence_args *args, const char *name);
+uint64_t fence_args_get_integer(const struct fence_args *args, const char *name);
+/* index into its options */
+unsigned int fence_args_get_choice(const struct fence_args *args, const char *name);
+uint64_t fence_args_get_duration_us(const struct fence_args *args, const char *name);
+enum fence_action fence_args_get_action(const struct fence_args *args);
+
+/* An action that prints lines to `out`. It gives up at `until`. */
+typedef int fence_query_fn(void *device, ha_time until, FILE *out, struct fence_error *error);
+
+struct fence_driver {
+	const char *name;
+	const char *short_text;
+	const char *long_text;
+	/* In addition to the common parameters. One with the same name replaces a common one. */
+	const struct fence_param *params;
+	size_t n_params;
+	unsigned int actions; /* FENCE_ACTION_BIT() of the actions besides FENCE_ACTIONS_ALWAYS */
+	/* of the driver's state, which is zeroed at first and wiped at the end */
+	size_t device_size;
+	/*
+	 * Validates the parameters together, and stores the settings in `device`. Does no device
+	 * I/O.
+	 */
+	int (*check)(const struct fence_args *args, void *device, struct fence_error *error);
+	/*
+	 * Each call of this and the next function uses a new session, and gives up at `until`.
+	 * `read` sets *ret_power only to a state that the device has reported; a missing reply is
+	 * an error.
+	 */
+	int (*read)(void *device, ha_time until, enum fence_power *ret_power,
+		    struct fence_error *error);
+	/* Returns 1 if switching on is unnecessary, regardless of any reading. */
+	int (*send_command)(void *device, enum fence_power_command order, ha_time until,
+			    struct fence_error *error);
+	/*
+	 * The driver cuts a node off from storage, and that node runs `on` itself when it returns.
+	 */
+	bool isolates;
+	/* May be NULL. `list` prints NAME,ALIAS lines to `out`. */
+	fence_query_fn *list;
+	/*
+	 * Required with FENCE_ACTION_IDENTIFY. Prints the lines uuid=TEXT, serial=TEXT and
+	 * name=TEXT as the device reports them, and omits those that it does not have.
+	 */
+	fence_query_fn *identify;
+	/* Required with FENCE_ACTION_CERTIFICATE. */
+	fence_query_fn *certificate;
+	/* If NULL, `monitor` reads the power state. */
+	int (*monitor)(void *device, ha_time until, struct fence_error *error);
+	/*
+	 * Replaces the sequence of commands and readings, for devices that cannot be read back. May
+	 * be NULL.
+	 */
+	enum fence_confirmation (*off)(void *device, ha_time until, struct fence_error *error);
+	/*
+	 * May be NULL. True if the device reported "powering off" before its present "off". Such a
+	 * device does not announce off early, so the second reading needs no pause by default.
+	 */
+	bool (*saw_transition)(const void *device);
+	/* May be NULL. Releases what the device holds; called last, also if `check` failed. */
+	void (*close)(void *device);
+};
+
+/* Each is defined in the file of that name. */
+extern const struct fence_driver fence_ipmi_driver, fence_modbus_driver, fence_redfish_driver,
+	fence_scsi_driver, fence_script_driver;
+
+/* Runs the whole agent. Returns its exit code. */
+int fence_agent_main(const struct fence_driver *driver, int argc, char **argv);
+
+#define FENCE_LENGTH(table) (sizeof(table) / sizeof((table)[0]))
+
+#endif

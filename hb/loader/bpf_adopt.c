@@ -1,0 +1,251 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * Adopts the BPF maps of a previous agent (rule K10). Nothing is pinned: we find the programs that
+ * are still attached to the interfaces, and the maps through those programs.
+ */
+#include "hb/loader/bpf_load.h"
+#include "lib/util/clock.h"
+
+#include <bpf/bpf.h>
+#include <errno.h>
+#include <string.h>
+#include <sys/mman.h>
+
+#define PROGRAM_MAPS_MAX 16
+
+/* The maps of one attached program. */
+struct maps {
+	int state_fd, addresses_fd;
+	__u32 state_id;
+	bool usable; /* The state map has a layout that we can write. */
+};
+
+struct search {
+	struct inherited_maps *inherited;
+	__u32 adopted_id; /* ID of the state map that we reuse; 0 if there is none yet. */
+	uint64_t keep;
+};
+
+uint64_t hb_bpf_map_abi(void)
+{
+	return (uint64_t)KERNEL_ABI << 32 | sizeof(struct kernel_state);
+}
+
+static void close_maps(struct maps *maps)
+{
+	cleanup_closep(&maps->state_fd);
+	cleanup_closep(&maps->addresses_fd);
+}
+
+void loader_close_inherited_maps(struct inherited_maps *inherited)
+{
+	cleanup_closep(&inherited->state_fd);
+	cleanup_closep(&inherited->addresses_fd);
+	inherited->state_fd = inherited->addresses_fd = -1;
+}
+
+static int classify_program_map(__u32 id, struct maps *maps)
+{
+	_cleanup_close_ int fd = bpf_map_get_fd_by_id(id);
+	struct bpf_map_info info = {};
+	__u32 size = sizeof info;
+
+	if (fd < 0 || bpf_obj_get_info_by_fd(fd, &info, &size) < 0)
+		return -errno;
+	if (strcmp(info.name, KERNEL_STATE_NAME) == 0 && maps->state_fd < 0) {
+		maps->usable = info.type == BPF_MAP_TYPE_ARRAY && info.max_entries == 1 &&
+			       info.map_flags & BPF_F_MMAPABLE &&
+			       info.value_size == sizeof(struct kernel_state);
+		maps->state_id = info.id;
+		maps->state_fd = TAKE_FD(fd);
+	} else if (strcmp(info.name, KERNEL_ADDRESS_NAME) == 0 && maps->addresses_fd < 0 &&
+		   info.type == BPF_MAP_TYPE_HASH && info.key_size == 16 && info.value_size == 4) {
+		maps->addresses_fd = TAKE_FD(fd);
+	}
+	return 0;
+}
+
+static int open_program_maps(__u32 program, struct maps *ret)
+{
+	_cleanup_close_ int fd = bpf_prog_get_fd_by_id(program);
+	__u32 ids[PROGRAM_MAPS_MAX] = {};
+	struct bpf_prog_info info = {.nr_map_ids = PROGRAM_MAPS_MAX, .map_ids = (uintptr_t)ids};
+	__u32 size = sizeof info;
+
+	*ret = (struct maps){.state_fd = -1, .addresses_fd = -1};
+	if (fd < 0 || bpf_obj_get_info_by_fd(fd, &info, &size) < 0)
+		return -errno;
+	for (__u32 i = 0; i < info.nr_map_ids && i < PROGRAM_MAPS_MAX; i++) {
+		int r = classify_program_map(ids[i], ret);
+
+		if (r < 0)
+			return r;
+	}
+	return 0;
+}
+
+__u32 loader_get_state_map_id(__u32 program)
+{
+	struct maps maps;
+	int r = open_program_maps(program, &maps);
+
+	close_maps(&maps);
+	return r < 0 || !maps.usable ? 0 : maps.state_id;
+}
+
+/* Only the first set of maps can keep its lease, because the others are discarded (rule K16). */
+static bool can_keep_lease(const struct search *search, const struct kernel_state *s)
+{
+	return search->keep && search->adopted_id == 0 && s->incarnation == search->keep &&
+	       lease_is_valid_at(s, clock_boottime().us);
+}
+
+/* Returns NULL if the map has a different layout or cannot be mapped. */
+static struct kernel_state *mmap_inherited_state(int fd)
+{
+	struct kernel_state *s = mmap(NULL, sizeof *s, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
+
+	if (s == MAP_FAILED)
+		return NULL;
+	if (s->abi == KERNEL_ABI && s->bytes == sizeof *s)
+		return s;
+	(void)munmap(s, sizeof *s);
+	return NULL;
+}
+
+/* Returns false if the map has a different layout. */
+static bool reset_or_keep_state(const struct search *search, int fd)
+{
+	struct kernel_state *s = mmap_inherited_state(fd);
+
+	if (!s)
+		return false;
+	if (can_keep_lease(search, s))
+		search->inherited->kept = true;
+	else
+		lease_reset_state(s);
+	(void)munmap(s, sizeof *s);
+	return true;
+}
+
+static void copy_protected_addresses(int from_fd, int to_fd)
+{
+	uint8_t key[16], *last = NULL;
+	const __u32 one = 1;
+
+	/* The loop is bounded, because a concurrent deletion restarts the iteration. */
+	for (unsigned int i = 0; i < 2 * KERNEL_ADDRESSES_MAX; i++) {
+		if (bpf_map_get_next_key(from_fd, last, key) < 0)
+			return;
+		last = key;
+		(void)bpf_map_update_elem(to_fd, key, &one, BPF_ANY);
+	}
+}
+
+static void adopt_or_merge_maps(struct search *search, struct maps *maps)
+{
+	struct inherited_maps *inherited = search->inherited;
+	bool reset = maps->usable && maps->addresses_fd >= 0 &&
+		     reset_or_keep_state(search, maps->state_fd);
+
+	if (reset && search->adopted_id == 0) {
+		search->adopted_id = maps->state_id;
+		/* Merge addresses found earlier next to state maps of another layout. */
+		if (inherited->addresses_fd >= 0)
+			copy_protected_addresses(inherited->addresses_fd, maps->addresses_fd);
+		cleanup_closep(&inherited->addresses_fd);
+		inherited->state_fd = TAKE_FD(maps->state_fd);
+		inherited->addresses_fd = TAKE_FD(maps->addresses_fd);
+		return;
+	}
+	inherited->others = true;
+	if (inherited->addresses_fd >= 0 && maps->addresses_fd >= 0)
+		copy_protected_addresses(maps->addresses_fd, inherited->addresses_fd);
+	else if (maps->addresses_fd >= 0)
+		inherited->addresses_fd = TAKE_FD(maps->addresses_fd);
+}
+
+static int adopt_maps_at_hook(const struct iface_hook *hook, void *arg, char error[HB_ERROR_SIZE])
+{
+	struct search *search = arg;
+	int id = loader_get_hook_program_id(hook), r;
+	struct maps maps;
+
+	if (id == 0 || id == -EEXIST)
+		return 0;
+	r = id < 0 ? id : open_program_maps((__u32)id, &maps);
+	if (r >= 0 && (search->adopted_id == 0 || maps.state_id != search->adopted_id))
+		adopt_or_merge_maps(search, &maps);
+	if (id > 0)
+		close_maps(&maps);
+	return r < 0 ? loader_format_error(error, r,
+					   "cannot look at the maps of a former holdfastd")
+		     : 0;
+}
+
+int loader_adopt_maps(uint64_t keep, struct inherited_maps *ret, char error[HB_ERROR_SIZE])
+{
+	struct search search = {.inherited = ret, .keep = keep};
+	int r;
+
+	*ret = (struct inherited_maps){.state_fd = -1, .addresses_fd = -1};
+	r = loader_for_each_hook(adopt_maps_at_hook, &search, error);
+	return r < 0 ? r : 0;
+}
+
+/* Probes are then answered with the information that this node has no lease (rule K16). */
+static void end_lease_in_map(int fd)
+{
+	struct kernel_state *s = mmap_inherited_state(fd);
+
+	if (!s)
+		return;
+	if (lease_unpack_time(LEASE_READ(s->lease)))
+		lease_publish(s, lease_unpack_generation(LEASE_READ(s->lease)) + 1, 0, 0, 0);
+	(void)munmap(s, sizeof *s);
+}
+
+static int clear_maps_at_hook(const struct iface_hook *hook, void *addresses_too,
+			      char error[HB_ERROR_SIZE])
+{
+	int id = loader_get_hook_program_id(hook), r;
+	unsigned int max_deletes = *(const bool *)addresses_too ? KERNEL_ADDRESSES_MAX : 0;
+	struct maps maps;
+	uint8_t key[16];
+
+	if (id == 0 || id == -EEXIST)
+		return 0;
+	r = id < 0 ? id : open_program_maps((__u32)id, &maps);
+	if (r >= 0 && maps.usable)
+		end_lease_in_map(maps.state_fd);
+	/* The hint bits may stay set; they only cost a lookup. */
+	for (unsigned int i = 0; r >= 0 && i < max_deletes && maps.addresses_fd >= 0; i++) {
+		if (bpf_map_get_next_key(maps.addresses_fd, NULL, key) < 0)
+			break;
+		if (bpf_map_delete_elem(maps.addresses_fd, key) < 0)
+			r = -errno;
+	}
+	if (id > 0)
+		close_maps(&maps);
+	return r < 0 ? loader_format_error(error, r, "cannot change the maps of a former holdfastd")
+		     : 0;
+}
+
+static int clear_attached_maps(bool addresses_too, char error[HB_ERROR_SIZE])
+{
+	int r;
+
+	loader_reset_libbpf_log();
+	r = loader_for_each_hook(clear_maps_at_hook, &addresses_too, error);
+	return r < 0 ? r : 0;
+}
+
+int hb_bpf_clear_lease_and_fips(char error[HB_ERROR_SIZE])
+{
+	return clear_attached_maps(true, error);
+}
+
+int hb_bpf_end_lease(char error[HB_ERROR_SIZE])
+{
+	return clear_attached_maps(false, error);
+}

@@ -1,0 +1,98 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_CONFIG_CLIENT_H
+#define HF_CONFIG_CLIENT_H
+
+/*
+ * Client side of the transaction that changes the cluster configuration (docs/design/operations.md, C1 to
+ * C7). Every node validates the new text, groups whose resources change are stopped, and then
+ * either all nodes apply it or none does. Both `holdfast config apply` and the manager's jobs use
+ * this code. It blocks and prints nothing. If the caller is killed midway, no group is left
+ * stopped.
+ */
+
+#include "include/varlink.h"
+
+#include <signal.h>
+
+#define CONFIG_TXN_NODES_MAX   32
+#define CONFIG_TXN_ERRMSG_SIZE (VARLINK_HOST_ERROR_SIZE + 256)
+
+/* The agent of one participating node. */
+struct txn_participant {
+	char name[64];
+	bool self;	 /* This is the node that the client contacts first. */
+	bool in_cluster; /* The first node reports it as present, so it must be reached. */
+	/* NULL if the node is unreachable; `error` has the reason. */
+	struct varlink_client *client;
+	bool reserved;	  /* The node is reserved for the configuration sent on this connection. */
+	json_t *state;	  /* the reply of ConfigState */
+	bool applied;	  /* The node runs the new configuration. */
+	json_t *prepared; /* the reply of ConfigPrepare */
+	int result;	  /* Result of the call that failed. */
+	bool failed;	  /* The failure blocks the transaction. */
+	char error[VARLINK_HOST_ERROR_SIZE + 64];
+};
+
+/*
+ * Zero-initialize everything except the caller's input. The transaction owns the JSON values and
+ * connections in it.
+ */
+struct transaction {
+	/* Input from the caller. */
+	/* The agent to contact first; `host` is NULL for the local one. */
+	const char *socket, *host;
+	json_t *status; /* That agent's status, including servers and groups; ownership is taken. */
+	const char *text; /* UTF-8 */
+	/*
+	 * If set, `text` is only the agent-managed part, derived from the configuration with this
+	 * hash. If NULL, `text` is a complete file.
+	 */
+	const char *base;
+	bool leave_running;		   /* Removed resources do not have to be stopped. */
+	volatile sig_atomic_t interrupted; /* May be set by a signal handler. */
+
+	/* Set by config_txn_prepare(). */
+	size_t n;
+	struct txn_participant nodes[CONFIG_TXN_NODES_MAX];
+	char id[17], hash[17];
+	/* Array of {server, line, warning, text}, without duplicates across nodes. */
+	json_t *problems;
+	json_t *affected; /* Groups whose resources change. */
+	json_t *running;  /* Affected groups that are not stopped. */
+	json_t *restart;  /* Reasons why the whole cluster must be stopped for this change. */
+
+	/* Set by config_txn_commit(). */
+	bool commit_sent; /* The cluster was told to apply the configuration. */
+	/* The agents were restarted, because the cluster was stopped for the change. */
+	bool restarted;
+
+	/* Set after a failure. */
+	bool permanent_error; /* A retry would be rejected in the same way. */
+	const char *error_id; /* Stable error name, or NULL if a call on `client` failed. */
+	struct varlink_client *client; /* Connection of the failed call; may be NULL. */
+	char errmsg[CONFIG_TXN_ERRMSG_SIZE];
+};
+
+/* On failure, these functions return -errno and fill in the failure fields. */
+
+/*
+ * Has every reachable node validate and store the text. The nodes accept no other text until
+ * config_txn_cleanup().
+ */
+_must_check_ int config_txn_prepare(struct transaction *t);
+/* Returns true if all nodes already use this configuration. */
+bool config_txn_is_noop(const struct transaction *t);
+/* Fails if the change requires a stopped cluster and the cluster is running. */
+_must_check_ int config_txn_check_restart(struct transaction *t);
+/* Applies the configuration and waits until all participants use it. */
+_must_check_ int config_txn_commit(struct transaction *t);
+/* Has the nodes discard an uncommitted text, and frees the transaction's contents. */
+void config_txn_cleanup(struct transaction *t);
+
+/*
+ * Returns how many bytes of `text` fit in one message, given that JSON escaping expands a byte to
+ * as many as six.
+ */
+size_t config_txn_chunk_length(const char *text, size_t n);
+
+#endif

@@ -1,0 +1,32 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_CONFIG_REPLICAS_H
+#define HF_CONFIG_REPLICAS_H
+
+/*
+ * State of a volume replica that moves from the node `from` to the node `to` (docs/design/volumes.md, rule
+ * U17). `moved_s` is the start time of the latest move, and also identifies it.
+ */
+
+#include "include/config.h"
+
+enum config_replica_role {
+	CONFIG_REPLICA_NONE,
+	CONFIG_REPLICA_ACTIVE,
+	CONFIG_REPLICA_INCOMING, /* Being created; not yet part of the replication. */
+	/* No longer part of the replication, but kept until the new replica is in sync. */
+	CONFIG_REPLICA_OUTGOING,
+};
+enum config_replica_role config_get_replica_role(const struct config *config,
+						 const struct volume_config *volume, uint8_t node);
+
+/* The phases of a replica move. */
+enum config_move_phase {
+	CONFIG_MOVE_NONE,
+	CONFIG_MOVE_CREATING, /* The new replica is being created. */
+	CONFIG_MOVE_SYNCING,  /* Data is being copied to it. */
+	CONFIG_MOVE_REMOVING, /* The old replica is being removed. */
+};
+enum config_move_phase config_get_move_phase(const struct config *config,
+					     const struct volume_config *volume);
+
+#endif

@@ -1,0 +1,31 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_CONFIG_VALUES_H
+#define HF_CONFIG_VALUES_H
+
+/*
+ * Loading of a configuration in holdfastd, after another process has validated the text
+ * (agent/daemon/worker_client.h, docs/decisions/024-once.md). All other programs use config_load().
+ */
+
+#include "include/config.h"
+
+/*
+ * Like config_load_text(), for text which that function has already accepted. Only individual
+ * values are checked.
+ */
+_must_check_ int config_load_validated_text(const char *text, struct config **ret,
+					    struct config_report *report);
+
+/*
+ * Serializes a report for holdfastd: one line "w LINE TEXT" per warning and "e LINE TEXT" per
+ * error. The caller frees the result; NULL if out of memory.
+ */
+char *config_report_to_lines(const struct config_report *report);
+/* Adds the problems from the output of config_report_to_lines(). */
+void config_report_add_lines(struct config_report *report, const char *lines);
+/* config_report_first_error() formats only the first error, as "line 7: ...", and returns `ret`. */
+#define CONFIG_BRIEF_SIZE 200
+const char *config_report_first_error(const struct config_report *report,
+				      char ret[CONFIG_BRIEF_SIZE]);
+
+#endif

@@ -1,0 +1,265 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_HB_BPF_H
+#define HF_HB_BPF_H
+
+/*
+ * The BPF datapath (docs/design/kernel.md): the tc programs that answer probes and enforce the lease on
+ * floating IPs, the map that they share with the agent, and the codec for probes. A struct hb_bpf
+ * serves the network namespace of the thread that called hb_bpf_new(). Only three functions block:
+ * hb_bpf_new() for some tenths of a second in the verifier, and hb_bpf_attach_all() and
+ * hb_bpf_detach_all() for some milliseconds.
+ */
+
+#include "include/hb.h"
+
+struct hb_bpf;
+
+struct hb_bpf_config {
+	uint64_t cluster_id;
+	uint8_t self, n_nodes, n_links;
+	uint16_t port;
+	uint32_t votes[NODES_MAX];
+	struct sockaddr_storage address[NODES_MAX][LINKS_MAX]; /* as in struct hb_udp_config */
+	const struct hb_keys *keys;			       /* Used only during the call. */
+	/*
+	 * For a hot restart: the incarnation whose lease continues, and that lease's number; 0 for
+	 * none (rule K16).
+	 */
+	uint64_t resume_incarnation, resume_number;
+};
+
+/*
+ * Loads the programs. The maps of programs that a previous agent left attached are adopted and
+ * first reset: no lease, no delegations, no replies (rule K10). The core's first `now` must be
+ * taken after this call. It attaches to no new interface, but immediately replaces programs that
+ * use other maps, such as those of another layout. Needs CAP_NET_ADMIN, CAP_BPF and CAP_PERFMON,
+ * and CAP_SYS_ADMIN to adopt maps.
+ *
+ * On failure, `error` names the failed step and its likely cause, and our programs are detached if
+ * possible. Errors include -EPERM (no CAP_BPF, or lockdown), -ENOSYS or -EOPNOTSUPP (no BPF or
+ * clsact), -EINVAL (rejected by the verifier) and -ENOMEM.
+ *
+ * With resume_incarnation, maps in which that incarnation has a valid lease are adopted unchanged.
+ * -ESTALE means that there are none, and that all other maps were reset. After that or any other
+ * failure, call it again without resume_incarnation.
+ */
+_must_check_ int hb_bpf_new(const struct hb_bpf_config *config, struct hb_bpf **ret,
+			    char error[HB_ERROR_SIZE]);
+/*
+ * Identifies the layout of the maps in this build. A lease can continue only in maps of the same
+ * layout.
+ */
+uint64_t hb_bpf_map_abi(void);
+/*
+ * Frees the resources of this process and returns NULL. Programs and maps stay attached and active.
+ */
+struct hb_bpf *hb_bpf_free(struct hb_bpf *kernel);
+
+/*
+ * Attaches the programs to every interface of the namespace except loopback and ports of bridges,
+ * bonds and switches. Programs of another version are replaced atomically. Call it at start-up.
+ * Returns the number of interfaces that have the programs, or -errno with a message if any
+ * interface failed; the others are still attached.
+ */
+_must_check_ int hb_bpf_attach_all(struct hb_bpf *kernel, char error[HB_ERROR_SIZE]);
+/*
+ * Like hb_bpf_attach_all(), but checks only new and changed interfaces, plus a few others in
+ * rotation. Returns the number of interfaces that needed attaching, or -errno if the interfaces
+ * could not be listed.
+ */
+_must_check_ int hb_bpf_recheck_interfaces(struct hb_bpf *kernel, char error[HB_ERROR_SIZE]);
+/* Returns a descriptor that is readable when interfaces or their tc configuration have changed. */
+int hb_bpf_notification_fd(const struct hb_bpf *kernel);
+/* Reads the pending notifications. Returns true if any interface needs checking. */
+bool hb_bpf_read_iface_changes(struct hb_bpf *kernel);
+/* Makes the next hb_bpf_recheck_interfaces() check this interface. */
+void hb_bpf_mark_iface_changed(struct hb_bpf *kernel, int index);
+
+/* From now on hb_bpf_recheck_interfaces() leaves a new container port alone for a while (K13a). */
+struct hb_bpf_deferral {
+	uint64_t us;
+	/* Interface indexes. The caller keeps the array valid until the next call. */
+	const int *except;
+	unsigned int n_except;
+};
+void hb_bpf_defer_container_ports(struct hb_bpf *kernel, const struct hb_bpf_deferral *deferral);
+/* The descriptors that a forked child needs for the functions above. `kernel` owns them. */
+#define HB_BPF_ATTACH_FDS 5
+void hb_bpf_get_attach_fds(const struct hb_bpf *kernel, int ret[HB_BPF_ATTACH_FDS]);
+
+/* Writes the indexes of at most `max` interfaces that carry both programs. Returns how many. */
+unsigned int hb_bpf_list_attached(const struct hb_bpf *kernel, int *ret, unsigned int max);
+/* Returns the number of interfaces that had both programs at the last check. */
+unsigned int hb_bpf_count_attached(const struct hb_bpf *kernel);
+
+#define HB_PROBLEM_SIZE 160
+struct hb_bpf_problem {
+	int index;
+	char interface[16];
+	int error;		    /* -errno if leases are not enforced on it, otherwise 0. */
+	bool moved_first;	    /* Our program was moved ahead of foreign filters again. */
+	char text[HB_PROBLEM_SIZE]; /* Describes `error`, starting with the interface name. */
+};
+/*
+ * Gets the nth interface, counted from 0, on which leases are not enforced. Returns 1, or 0 if
+ * there are no more.
+ */
+_must_check_ int hb_bpf_get_attach_problem(const struct hb_bpf *kernel, unsigned int nth,
+					   struct hb_bpf_problem *ret);
+/*
+ * Gets the next unreported change in the state of an interface. Returns 1, or 0 if there is none.
+ */
+_must_check_ int hb_bpf_next_attach_change(struct hb_bpf *kernel, struct hb_bpf_problem *ret);
+/*
+ * Detaches the programs of all clusters from the interfaces of this namespace. This is done on
+ * uninstall, and when an agent starts without BPF, to revoke its predecessor's delegations (K10);
+ * the core's first `now` must be taken afterwards. Returns the number of interfaces checked, or
+ * -errno. Needs no struct hb_bpf.
+ */
+_must_check_ int hb_bpf_detach_all(char error[HB_ERROR_SIZE]);
+
+/*
+ * Clears the lease and the protected addresses in the attached programs, which otherwise keep
+ * running. Call it after an agent has exited and its floating IPs have been removed. Needs no
+ * struct hb_bpf.
+ */
+_must_check_ int hb_bpf_clear_lease_and_fips(char error[HB_ERROR_SIZE]);
+/*
+ * Like hb_bpf_clear_lease_and_fips(), but the addresses stay filtered, because services of their
+ * groups may still run.
+ */
+_must_check_ int hb_bpf_end_lease(char error[HB_ERROR_SIZE]);
+
+/* Sets the agent's new incarnation, and starts answering probes with it. */
+void hb_bpf_set_incarnation(struct hb_bpf *kernel, uint64_t incarnation);
+/* Replaces the keys for probes, as during a key rotation. */
+void hb_bpf_set_keys(struct hb_bpf *kernel, const struct hb_keys *keys);
+/* Records that a heartbeat was sent. */
+void hb_bpf_record_heartbeat(struct hb_bpf *kernel, uint64_t sequence, ha_time now);
+
+/*
+ * Implements CORE_ACTION_LEASE: stores the lease as the agent sees it (rule K2). An `until` of
+ * HA_TIME_ZERO means no lease.
+ */
+void hb_bpf_set_lease(struct hb_bpf *kernel, uint64_t number, ha_time until, uint64_t epoch,
+		      uint64_t installed);
+/*
+ * Implements CORE_ACTION_DELEGATE (rules K8, K9). For each node without a delegation,
+ * `ret_granted_at` is the time of the kernel's last grant to it.
+ */
+void hb_bpf_delegate_grants(struct hb_bpf *kernel, const struct delegation *delegation,
+			    ha_time ret_granted_at[NODES_MAX]);
+
+struct hb_bpf_lease {
+	uint64_t number;	  /* The lease that this describes. */
+	bool valid;		  /* Valid at this moment, by rule K3. */
+	ha_time until[NODES_MAX]; /* Expiry of each peer's grant; may be in the past. */
+	uint64_t refused_epoch;	  /* 0: not refused */
+	uint8_t refused_by;
+};
+/* Read the kernel's view of the lease (rule K7) from shared memory, without a system call. */
+bool hb_bpf_is_lease_refused(const struct hb_bpf *kernel); /* True if refused_epoch would be set. */
+void hb_bpf_read_lease(const struct hb_bpf *kernel, ha_time now, struct hb_bpf_lease *ret);
+
+/*
+ * Returns a descriptor that is readable from the moment a prober's probe is overdue (rule K21)
+ * until hb_bpf_ack_wakeup() is called. Returns -1 if this kernel has no BPF timers.
+ */
+int hb_bpf_wakeup_fd(const struct hb_bpf *kernel);
+void hb_bpf_ack_wakeup(struct hb_bpf *kernel);
+/*
+ * Returns when a probe from the node last armed the timer, or HA_TIME_ZERO. Costs one system call.
+ */
+ha_time hb_bpf_timer_armed_at(const struct hb_bpf *kernel, uint8_t node);
+
+/*
+ * Subjects a floating IP to the lease filter (rule K12). `ip` has 4 or 16 bytes in network order.
+ * Idempotent. Returns 0, -ENOSPC beyond NET_FIPS_MAX addresses, or another -errno.
+ */
+_must_check_ int hb_bpf_protect_address(struct hb_bpf *kernel, int family, const void *ip);
+void hb_bpf_unprotect_address(struct hb_bpf *kernel, int family, const void *ip);
+/*
+ * Suppresses ARP and ND for an address that another program has put on this node (rule K17). It
+ * stays muted until it is protected or unmuted; hb_bpf_unprotect_address() does not affect it.
+ * Errors are as above. To unmute all addresses, pass NULL as `ip`.
+ */
+_must_check_ int hb_bpf_mute_address(struct hb_bpf *kernel, int family, const void *ip);
+void hb_bpf_unmute_address(struct hb_bpf *kernel, int family, const void *ip);
+/* The address has left its interface, but stays protected until it is pruned. */
+void hb_bpf_retire_address(struct hb_bpf *kernel, int family, const void *ip);
+/*
+ * Unprotects the retired addresses, and those that only a previous agent protected. Call it after
+ * these addresses have been removed from their interfaces. Returns their number.
+ */
+unsigned int hb_bpf_prune_addresses(struct hb_bpf *kernel);
+/*
+ * Like hb_bpf_prune_addresses(), but keeps the addresses for which `keep` returns true. Returns the
+ * number kept.
+ */
+unsigned int hb_bpf_prune_addresses_except(struct hb_bpf *kernel,
+					   bool (*keep)(int family, const void *ip, void *userdata),
+					   void *userdata);
+
+/*
+ * Pins the lease filter for systemd units at `path` in a BPF file system, replacing any previous
+ * one. systemd attaches it from there to the cgroup of a unit (rule K18).
+ */
+_must_check_ int hb_bpf_pin_unit_filter(struct hb_bpf *kernel, const char *path,
+					char error[HB_ERROR_SIZE]);
+/*
+ * Returns 1 if the unit filter is attached to this cgroup in both directions and uses this node's
+ * lease, 0 if not, or -errno.
+ */
+_must_check_ int hb_bpf_is_cgroup_filtered(const struct hb_bpf *kernel, int cgroup_fd);
+/*
+ * Lets all traffic of units pass until the next agent starts, so that the administrator can run
+ * them. Call it when the agent exits after stopping everything.
+ */
+void hb_bpf_release_units(struct hb_bpf *kernel);
+
+/* ---- codec of probes: pure ---- */
+
+struct hb_probe_keys {
+	uint8_t n, sign;
+	uint32_t id[HB_KEYS_MAX];
+	uint64_t key[HB_KEYS_MAX][2];
+};
+void hb_probe_keys_derive(const struct hb_keys *keys, struct hb_probe_keys *ret);
+
+#define HB_PROBE_BYTES 120
+struct hb_probe_route {
+	uint64_t cluster_id;
+	uint8_t from, to; /* The prober and the responder. */
+	uint8_t link;
+};
+void hb_probe_encode(const struct hb_probe_route *route, const struct bpf_probe_request *probe,
+		     const struct hb_probe_keys *keys, uint8_t out[HB_PROBE_BYTES]);
+/* Returns true if the datagram starts with the magic number of probes. */
+bool hb_is_probe_datagram(const uint8_t *data, size_t n);
+/*
+ * Authenticates and decodes the reply to a probe that was sent by `route`. *ret is set only if the
+ * result is HB_OK.
+ */
+enum hb_drop_reason hb_probe_decode_reply(const struct hb_datagram *datagram,
+					  const struct hb_probe_route *route,
+					  const struct hb_probe_keys *keys,
+					  struct bpf_probe_reply *ret);
+
+/* ---- for the status ---- */
+
+/*
+ * Returns the name of a counter (enum kernel_count in hb/bpf/layout.h), or NULL past the last one.
+ */
+const char *hb_bpf_counter_name(unsigned int count);
+uint64_t hb_bpf_read_counter(const struct hb_bpf *kernel, unsigned int count);
+/* Size and verifier statistics of a loaded program, for tests and `--json`. */
+struct hb_bpf_program_info {
+	char name[32];
+	uint32_t id, instructions, jited_bytes, verified;
+	uint64_t load_us; /* Time to load all programs together. */
+};
+_must_check_ int hb_bpf_get_program_info(const struct hb_bpf *kernel, unsigned int index,
+					 /* Returns -ENOENT past the last program. */
+					 struct hb_bpf_program_info *ret);
+
+#endif

@@ -1,0 +1,50 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_IPC_DISK_H
+#define HF_IPC_DISK_H
+
+/*
+ * The interface between the disk driver (agent/resource/disk.c) and holdfast-disk, which mounts the file
+ * systems.
+ */
+
+#define DISK_PROGRAM "holdfast-disk"
+/* Prefix of the line on standard error that is shown to the administrator. */
+#define DISK_REASON "reason: "
+/* Path of the mount record, formatted from the run directory and the resource name. */
+#define DISK_MOUNT_RECORD_FORMAT "%s/mounted-%s"
+/* Suffix to that path for the list of multipath maps whose queueing is turned off (E15). */
+#define DISK_QUEUEING_SUFFIX ":queueing"
+/* Exit statuses. */
+#define DISK_FAILED 1
+#define DISK_GONE   7 /* not mounted, or no longer usable */
+#define DISK_IN_USE 8 /* used by others, on another mount point */
+
+/* `holdfast-disk audit` prints one line for each finding: one of these, a space, and the text. */
+enum disk_finding {
+	DISK_FINDING_ADVICE = 'a',    /* the disk works, but handles some failure badly */
+	DISK_FINDING_UNKNOWN = '?',   /* a tool did not respond */
+	DISK_FINDING_NOT_READY = 'n', /* a start would fail until the node is repaired */
+	DISK_FINDING_MISSING = 'm',   /* the device does not exist */
+	DISK_FINDING_UNUSABLE = 'u',  /* the device exists, but a start can never succeed */
+};
+
+/*
+ * `holdfast-disk paths TARGET...` checks the paths to shared disks (docs/storage-paths.md, E20). A
+ * TARGET is NUMBER:FLAGS:DEVICE, with the flags l (logical volume) and r (reservation). Once a
+ * second it sends a report to its standard input, a SOCK_SEQPACKET, with these lines:
+ *
+ *   disk ID WORKING TOTAL NAME           the paths to one disk
+ *   lost NUMBER MILLISECONDS TEXT        a disk of the target has no working path, and
+ *                                        last responded that long ago
+ *   recovering NUMBER MILLISECONDS TEXT  the same, but a path that is not in use yet
+ *                                        responds
+ *   silent NUMBER TEXT                   no path responds promptly; a start would wait
+ *   blocked NUMBER TEXT                  a start would fail for another reason
+ *   warning NUMBER TEXT                  a problem that does not prevent a start
+ *
+ * The receiver ignores unknown lines, because an upgrade replaces this program first.
+ */
+#define DISK_PATHS_REPORT_SIZE 65536
+#define DISK_PATHS_DISKS_MAX   256
+
+#endif

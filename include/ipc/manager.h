@@ -1,0 +1,107 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_IPC_MANAGER_H
+#define HF_IPC_MANAGER_H
+
+/*
+ * The messages between holdfastd and holdfast-manager (docs/design/manager.md). Both are of the same
+ * build, so each message is a plain struct in one SOCK_SEQPACKET datagram.
+ *
+ * On its standard input, the manager first receives the descriptors of enum manager_memory, and
+ * then the requests: a struct manager_request, followed by the parameters as JSON. Each request
+ * carries its own control socket and, if a client waits for a reply, the client's connection.
+ */
+
+#include "include/event.h"
+#include "include/ipc/site.h"
+
+#define MANAGER_PROGRAM "holdfast-manager"
+
+/* One-byte messages that the manager sends on that socket. */
+enum manager_notification {
+	MANAGER_READY = 'r',
+	/* for the status fast path; `refreshes` in struct shm_seqlock signals completion */
+	MANAGER_WANTS_REFRESH = 'b',
+};
+
+enum manager_memory {
+	MANAGER_SHM_STATUS, /* struct board */
+	MANAGER_SHM_CORE,   /* the core begins at MANAGER_CORE_OFFSET */
+	MANAGER_SHM_EVENTS, /* for event_ring_open() */
+	MANAGER_SHM_COUNT
+};
+#define MANAGER_CORE_OFFSET 4096
+
+/* Requests wait in separate queues, so that one class cannot delay the others. */
+enum request_queue {
+	QUEUE_ADMIN,	     /* short queries of administrators, which `config apply` needs */
+	QUEUE_SHORT,	     /* short queries of other users */
+	QUEUE_LONG,	     /* events, timelines, settings */
+	QUEUE_JOB,	     /* jobs and commands, until they move to another queue */
+	QUEUE_CONFIG_CHANGE, /* configuration changes, one at a time */
+	QUEUE_VOLUME_STEPS,  /* steps on the replicas of a volume, one job at a time */
+	QUEUE_CYCLE,	     /* the periodic cycle for automatic work */
+	QUEUE_PEER_CHECK,    /* the check that commands reach the peers */
+	QUEUE_WAITING,	     /* waiting for the cluster or the client, without a time limit */
+	QUEUE_COUNT_
+};
+
+/* A command for the core, and its result. */
+struct command {
+	struct request;
+	uint8_t code;	/* enum reply_code */
+	uint8_t from;	/* the node that ran its group before */
+	bool wait;	/* the client waits for its completion */
+	bool submitted; /* the core has seen it; otherwise holdfastd rejected it directly */
+};
+
+struct manager_request {
+	char method[32]; /* such as "GetStatus"; lower-case names are internal */
+	uint8_t queue;
+	bool internal; /* from holdfastd itself, not from a client */
+	bool more;     /* the client accepts multiple replies */
+	bool oneway;   /* the client wants no reply */
+	bool admin;    /* the client may change the configuration, and thus see all of it */
+	uint8_t from;  /* the client's node */
+	uint32_t uid;
+	uint32_t id;		/* the volume or site of an internal job */
+	struct command command; /* for the method "command" */
+	uint64_t config_number; /* of the configuration that the command's indexes refer to */
+};
+
+/*
+ * Messages that a request's process sends on its control socket. The process exits when the socket
+ * closes, and vice versa.
+ */
+enum manager_msg_kind {
+	MANAGER_MSG_ACCEPTED,	  /* the process is working on the request */
+	MANAGER_MSG_REPLY_BEGINS, /* from now on, the client may have received part of the reply */
+	MANAGER_MSG_REPLY_ENDS,	  /* the reply is complete */
+	/* `text` is for `systemctl status`; `number` is 0 if the cluster is healthy */
+	MANAGER_MSG_HEALTH,
+	MANAGER_MSG_VOLUME_GROWN, /* volume `id` now has `number` bytes */
+	MANAGER_MSG_PEER_CHECK,	  /* `text` says why commands cannot reach node `id`, or is "" */
+	/* last message: holdfastd continues the call, using `number` or `key` */
+	MANAGER_MSG_VALIDATED,
+	/*
+	 * holdfastd replies to the following with a uint64_t, after updating the status snapshot.
+	 */
+	MANAGER_MSG_REFRESH,
+	MANAGER_MSG_ENTER_QUEUE, /* the reply comes when the request may run in queue `number` */
+	/*
+	 * kind `job`, object `text` and `id`, target value `number`; the reply is the job's number
+	 */
+	MANAGER_MSG_JOB_BEGINS,
+	MANAGER_MSG_JOB_ENDS, /* job `number`; `text` says why it failed, or is "" */
+};
+
+struct manager_msg {
+	uint8_t kind; /* enum manager_msg_kind */
+	uint8_t job;  /* enum job_kind */
+	int32_t pid;
+	uint32_t id;
+	uint64_t number;
+	char text[256];
+	struct site_key key;
+};
+
+#endif

@@ -1,0 +1,105 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_IPC_MONITOR_H
+#define HF_IPC_MONITOR_H
+
+/*
+ * The daemon's interface to the monitors. Commands go to a separate process ("holdfast-monitor", a
+ * job of holdfast-work), which returns results and statistics. Nothing here waits for that process.
+ * If it dies, it is restarted with the same commands, and the last results stay in force meanwhile.
+ */
+
+#include "include/config.h"
+#include "include/event.h"
+#include "include/proc.h"
+
+#include <systemd/sd-event.h>
+
+/*
+ * Checks are numbered: first the configured monitors, then one for each resource. The latter is the
+ * built-in check of a type with `has_monitor`.
+ */
+#define MONITOR_CHECKS_MAX (MONITORS_MAX + RESOURCES_MAX)
+static inline uint16_t monitor_count_checks(const struct config *config)
+{
+	return (uint16_t)(config->n_monitors + config->n_resources);
+}
+static inline uint16_t monitor_index_of_resource(const struct config *config, uint16_t resource)
+{
+	return (uint16_t)(config->n_monitors + resource);
+}
+
+/* Statistics of one monitor since the monitor process started. */
+struct monitor_stats {
+	uint64_t checks, failures, timeouts;
+	uint64_t late;	/* checks that began late because the process was busy */
+	uint64_t stuck; /* processes abandoned because they could not be killed */
+	uint64_t late_max_us;
+	uint64_t last_us, min_us, mean_us, max_us;
+	uint64_t p99_us;      /* over the last few thousand checks; up to 1/8 too high */
+	ha_time last_good_at; /* time of the last successful check; ZERO: none */
+};
+
+struct monitors;
+
+struct monitors_config {
+	sd_event *event;
+	int64_t priority;	/* of the event sources */
+	struct proc_jobs *jobs; /* of a fork server that maps "monitor" to monitor_process_main() */
+	/*
+	 * The configuration, and the text from which the process parses it. Both are borrowed and
+	 * must stay valid.
+	 */
+	const struct config *config;
+	const char *text;
+	/*
+	 * Reports a result. `status` is NORMAL, CAUTION or ERROR of enum monitor_status; ERROR is
+	 * repeated after each further series of retries. At most MONITOR_RESULTS_MAX results
+	 * precede a call of on_batch_end().
+	 */
+	void (*on_result)(uint16_t monitor, uint8_t status, const char *text, void *userdata);
+	void (*on_batch_end)(void *userdata);
+	/*
+	 * Called when the process has died or hung, so that the daemon can log it. The next one
+	 * starts after `again_us`. No checks run meanwhile.
+	 */
+	void (*on_process_died)(const char *text, uint64_t again_us, void *userdata);
+	void *userdata;
+};
+
+#define MONITOR_RESULTS_MAX 64
+
+/* Starts the process; on_process_died() reports a failure of that. Returns 0 or -ENOMEM. */
+_must_check_ int monitor_new(const struct monitors_config *config, struct monitors **ret);
+/*
+ * Stops the process gracefully, which may take a moment longer. No result follows. The event loop
+ * must not run again until `jobs` is freed.
+ */
+struct monitors *monitor_free(struct monitors *monitors);
+/*
+ * Replaces the process with one for a new configuration. Monitors of the same name keep their
+ * commands. Both configurations must be valid during the call. On -ENOMEM nothing has changed.
+ */
+_must_check_ int monitor_reconfigure(struct monitors *monitors, const struct config *config,
+				     const char *text);
+
+/* Execute CORE_ACTION_MONITOR and CORE_ACTION_RATIO. */
+void monitor_set_running(struct monitors *monitors, uint16_t monitor, bool run, bool failing);
+void monitor_set_timeout_ratio(struct monitors *monitors, uint16_t ratio);
+
+/* Returns the statistics of one monitor, which are at most a few seconds old. */
+void monitor_get_stats(const struct monitors *monitors, uint16_t monitor,
+		       struct monitor_stats *ret);
+/* Requests current statistics, which arrive shortly. */
+void monitor_stats_refresh(struct monitors *monitors);
+
+ha_time monitor_deadline(const struct monitors *monitors);
+void monitor_run_timers(struct monitors *monitors, ha_time now);
+
+/* ---- In the monitor process ---- */
+
+/* Reads the configuration from standard input, and calls monitor_run_event_loop(). */
+int monitor_process_main(int argc, char **argv);
+/* Runs the checks as commanded on standard output, a SOCK_SEQPACKET. Returns only on failure. */
+int monitor_run_event_loop(const struct config *config);
+
+#endif

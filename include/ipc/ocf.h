@@ -1,0 +1,43 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_IPC_OCF_H
+#define HF_IPC_OCF_H
+
+/*
+ * The interface between holdfastd and holdfast-ocf, which runs OCF agents as clones
+ * (docs/design/clones.md).
+ *
+ *   holdfast-ocf --step start|stop|promote|demote|tend|tend-stopped AGENT
+ *   holdfast-ocf --keep
+ *
+ * --keep merges the attributes on standard input into those of this node, and prints
+ * them all. Both forms get the variables below. A step also gets those of its agent.
+ */
+
+#define OCF_ROLES_PROGRAM "holdfast-ocf"
+
+#define OCF_ENV_RESOURCE "OCF_RESOURCE_INSTANCE"
+#define OCF_ENV_STATE	 "HOLDFAST_STATE_DIRECTORY"
+#define OCF_ENV_RUN	 "HOLDFAST_RUN_DIRECTORY"
+/* For --step only. */
+#define OCF_ENV_SOCKET	   "HOLDFAST_SOCKET"
+#define OCF_ENV_NODE	   "OCF_RESKEY_CRM_meta_on_node"
+#define OCF_ENV_NODES	   "HOLDFAST_NODES" /* the nodes of the group, separated by spaces */
+#define OCF_ENV_PROMOTABLE "OCF_RESKEY_CRM_meta_promotable"
+#define OCF_ENV_MONITOR	   "HOLDFAST_MONITOR_MS"
+/* the reason that the last reconciliation returned */
+#define OCF_ENV_WAIT_REASON "HOLDFAST_WAITS"
+
+/* Prefix of the line on standard error that gives the reason for a failure. */
+#define OCF_REASON "ocf-exit-reason:"
+
+#define OCF_VALUES_MAX (30U * 1024) /* bytes for each resource; fits into one RPC after quoting */
+
+/* Exit statuses of a reconciliation (G48). Any other status means that the instance has failed. */
+enum reconcile_result {
+	RECONCILE_READY = 0,
+	RECONCILE_NO_PROMOTION = 100,
+	RECONCILE_NO_START, /* neither start nor promotion is allowed */
+	RECONCILE_UNKNOWN,  /* inconclusive; the previous result stands */
+};
+
+#endif

@@ -1,0 +1,94 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_IPC_POSTGRES_H
+#define HF_IPC_POSTGRES_H
+
+/*
+ * The interface between holdfastd, the postgres resource driver and `holdfast-postgres`, which runs
+ * PostgreSQL with a synchronous standby (docs/design/postgres.md). The core treats the database like a
+ * volume: it decides which replica is used, and when writes may continue without the other one.
+ *
+ * On each of the two nodes a supervisor process runs the server. It outlives holdfastd, which may
+ * come back as another version. Each message on its SOCK_SEQPACKET socket is therefore a JSON
+ * object, with the contents of one of the structs below.
+ */
+
+#include "include/cluster.h"
+
+#include <jansson.h>
+#include <netinet/in.h>
+
+#define POSTGRES_PROGRAM "holdfast-postgres"
+/*
+ * Below the run directory. It contains the socket NAME.sock, for root only, and a directory NAME
+ * owned by the server's user.
+ */
+#define POSTGRES_DIRECTORY    "postgres"
+#define POSTGRES_MESSAGE_SIZE 2048
+#define POSTGRES_TEXT_SIZE    96 /* the same as for an event */
+#define POSTGRES_SECRET_SIZE  33
+
+/* What the replica may do now. holdfastd sends it after connecting, and after each change. */
+struct postgres_directive {
+	char peer[NAME_SIZE]; /* the node that has the other replica */
+	/* The addresses of the peer, best first, and of this node. Unused entries are "". */
+	char peer_addresses[LINKS_MAX][INET6_ADDRSTRLEN],
+		local_addresses[LINKS_MAX][INET6_ADDRSTRLEN];
+	/* hexadecimal; authenticates the replicas to each other */
+	char secret[POSTGRES_SECRET_SIZE];
+	uint32_t timeout_ms; /* how long writes wait for a hung standby */
+	bool peer_is_member; /* the peer is a member of the cluster */
+	bool follow;	     /* the database was last assigned to the peer (U23) */
+	bool stale;	     /* the replica record does not list this replica as current (U3) */
+	/* number of the command by which an administrator chose the data (U12); 0: none */
+	uint32_t chosen;
+	bool newest_unknown; /* the cluster does not know which replica is the newest (U11) */
+	/*
+	 * Writes need not wait for the other replica. Valid only if `change` matches the newest
+	 * report (U4).
+	 */
+	bool allow_async;
+	uint32_t change;
+};
+
+/*
+ * The state of the replica. The supervisor sends it after the first directive, and after each
+ * change.
+ */
+struct postgres_report {
+	char peer[NAME_SIZE];  /* the node that `in_sync` refers to */
+	uint8_t replica_state; /* enum replica_state */
+	uint8_t percent;       /* progress of a resync; otherwise 0 */
+	uint32_t change;       /* changes whenever `peer` or one of the next four fields does */
+	bool promoted;
+	bool in_sync;	      /* the other replica has, and will have, every acknowledged commit */
+	bool frozen;	      /* commits are blocked */
+	bool ahead;	      /* this replica may have acknowledged commits that the other lacks */
+	int64_t behind_bytes; /* WAL that the standby lacks; -1: unknown */
+	char problem[POSTGRES_TEXT_SIZE]; /* for the administrator; "": none */
+};
+
+/*
+ * Implemented in agent/resource/postgres/protocol.c. The encoders return a new object, or NULL if memory is short. The
+ * decoders return -EINVAL for an invalid message.
+ */
+json_t *postgres_directive_to_json(const struct postgres_directive *clearance);
+int postgres_directive_from_json(const json_t *json, struct postgres_directive *ret);
+json_t *postgres_report_to_json(const struct postgres_report *report);
+int postgres_report_from_json(const json_t *json, struct postgres_report *ret);
+
+/* Sends a message without blocking, and takes ownership of `json`. Returns -errno on failure. */
+int postgres_send_message(int fd, json_t *json);
+/*
+ * Receives one message, which the caller owns. Returns -EAGAIN if none is available yet, or another
+ * -errno if none will come.
+ */
+int postgres_receive_message(int fd, json_t **ret);
+/* Connects to the supervisor of this database. Returns a non-blocking descriptor or -errno. */
+int postgres_connect_supervisor(const char *run_directory, const char *name);
+/*
+ * Creates the listening socket of the supervisor, replacing that of a previous one. Returns a
+ * descriptor or -errno.
+ */
+int postgres_listen_for_agent(const char *run_directory, const char *name);
+
+#endif

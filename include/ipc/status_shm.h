@@ -1,0 +1,246 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_IPC_STATUS_SHM_H
+#define HF_IPC_STATUS_SHM_H
+
+/*
+ * The status snapshot: the state of holdfastd outside its core, in shared memory that the manager
+ * reads (docs/design/manager.md). holdfastd updates it before each request (agent/api/status_shm.c), and the
+ * request's process copies it (agent/manager/state_copy.c). It contains no pointers. Each array is valid only up
+ * to the number of configured objects or its n_* field; the unused part takes no physical memory.
+ */
+
+#include "include/varlink.h"
+#include "include/ipc/etcd.h"
+#include "include/fence.h"
+#include "include/hb_bpf.h"
+#include "include/ipc/monitor.h"
+#include "include/site_pairs.h"
+#include "include/ipc/volume.h"
+
+#include <netinet/in.h>
+
+#define STATUS_SHM_TEXT_SIZE 512
+
+/* ---- this node ---- */
+
+struct shm_counters {
+	uint8_t n;
+	struct {
+		char name[24];
+		uint64_t value;
+	} entries[32];
+};
+
+struct shm_bpf {
+	bool on, refused, lease_valid;
+	char reason[HB_ERROR_SIZE];
+	unsigned int interfaces;
+	uint8_t n_programs, n_problems;
+	struct hb_bpf_program_info programs[8];
+	struct hb_bpf_problem problems[32];
+	struct shm_counters counts;
+	bool enforces[GROUPS_MAX]; /* the lease filter covers all floating IPs of the group */
+};
+
+struct shm_watchdog {
+	bool armed, expiring, nowayout;
+	uint64_t timeout_us;
+	char device[STATUS_SHM_TEXT_SIZE], identity[64], error[EVENT_TEXT_SIZE]; /* "": none */
+};
+
+enum arbiter_state {
+	ARBITER_UNKNOWN, /* the first probe is still outstanding */
+	ARBITER_REACHABLE,
+	ARBITER_UNREACHABLE,
+};
+
+struct arbiter_info {
+	char address[INET6_ADDRSTRLEN];
+	enum arbiter_state state;
+	bool is_local; /* the address belongs to this node */
+	uint64_t since_wall_us;
+	uint64_t rtt_us; /* of the latest reply */
+	uint64_t n_probes, n_replies;
+	unsigned int percent; /* share of the recent periodic probes that were answered */
+};
+
+/* ---- other nodes ---- */
+
+/*
+ * The problems that a node has reported about its network, indexed by enum network_problem; "":
+ * none.
+ */
+struct network_problems {
+	char text[NETWORK_PROBLEM_COUNT_][EVENT_TEXT_SIZE];
+};
+
+/* How far the fencing of a node is verified, according to all reachable nodes. */
+struct fence_summary {
+	uint8_t verification;	     /* enum fence_verification */
+	char fault[FENCE_TEXT];	     /* why a level is not trusted; "": no fault was observed */
+	char on_failure[FENCE_TEXT]; /* why this node could not power it on again, or "" */
+};
+
+/* A node's report about its paths to shared disks (docs/storage-paths.md, E20). */
+#define NODE_DISKS_MAX 32 /* beyond this number, disks with failed paths are preferred */
+struct node_storage {
+	struct disk_paths disks[NODE_DISKS_MAX];
+	char problem[EVENT_TEXT_SIZE]; /* "": none */
+};
+
+struct shm_node {
+	/* why commands cannot reach the node; "": they can */
+	char command_error[STATUS_SHM_TEXT_SIZE];
+	bool off_disk;		       /* a member that has not written to the quorum disk */
+	uint64_t fence_failed_wall_us; /* when the latest power-off failed; 0: it did not */
+	char fence_failure[FENCE_TEXT];
+	struct fence_summary fence;
+	struct hb_link_stats links[LINKS_MAX]; /* as of `links_at` */
+	struct network_problems network;
+	struct node_storage storage;
+};
+
+enum fence_device_state { FENCE_DEVICE_UNKNOWN, FENCE_DEVICE_NORMAL, FENCE_DEVICE_ERROR };
+
+/* A fence device (and plug, if any) in one level of a target, with the result of its last check. */
+struct fence_device {
+	uint8_t target, level;
+	char target_name[NAME_SIZE], device[NAME_SIZE], plug[NAME_SIZE];
+	enum fence_device_state state;
+	uint8_t verification; /* enum fence_verification */
+	uint64_t checked_wall_us, took_us;
+	char text[FENCE_TEXT];
+	uint64_t last_off_us, longest_off_us;
+};
+
+/* ---- data from events ---- */
+
+/*
+ * struct prereq_message holds a node's last message about an unmet prerequisite of a group. With
+ * node NODE_NONE, it holds why the group last failed to start or stop on any node.
+ */
+#define PREREQ_MESSAGES_MAX 64 /* beyond this number, only the kind is shown */
+struct prereq_message {
+	uint16_t group;
+	uint8_t node;
+	char text[EVENT_TEXT_SIZE]; /* "": the slot is free */
+};
+
+/*
+ * struct replica_problem holds why a replica of a volume or database does not work, as reported by
+ * its node.
+ */
+#define REPLICA_PROBLEMS_MAX (VOLUMES_MAX * VOLUME_REPLICAS)
+struct replica_problem {
+	uint32_t id; /* of the volume; 0: none */
+	uint8_t node;
+	char text[EVENT_TEXT_SIZE];
+};
+
+struct shm_monitor {
+	struct monitor_stats stats;
+	uint64_t wall_us; /* of its last result on this node; 0: none yet */
+	char text[EVENT_TEXT_SIZE];
+};
+
+/* A job is an operation that continues after its client has disconnected (docs/design/volumes.md, H1). */
+#define JOBS_MAX 256 /* only the newest are kept */
+enum job_state { JOB_RUNNING, JOB_SUCCEEDED, JOB_FAILED, JOB_STATE_COUNT_ };
+struct job {
+	/* number of its first event * NODES_MAX + index of the node that started it */
+	uint64_t number;
+	uint8_t kind;	/* enum job_kind */
+	uint8_t state;	/* enum job_state */
+	uint32_t id;	/* of the volume or site */
+	uint64_t value; /* target value, such as a size */
+	uint64_t uid;
+	uint64_t incarnation; /* of the node that started it */
+	bool reached;	      /* an event has reported that the target value was reached */
+	bool process_running; /* the local process that started it is still running */
+	char from[NAME_SIZE]; /* the requester's node */
+	char object[EVENT_TEXT_SIZE];
+	char message[EVENT_TEXT_SIZE]; /* why it has failed */
+	uint64_t began_wall_us, ended_wall_us;
+};
+
+/* ---- volumes ---- */
+
+struct shm_pair {
+	uint8_t state;	      /* enum pair_state */
+	bool consistent;      /* the local data is consistent, or can be made so */
+	bool paused_remotely; /* as reported by the node that has the volume at the other site */
+	uint64_t newest_term; /* newest known term of the other site */
+	uint64_t since_us, complete_us;	  /* wall clock; 0: unknown */
+	struct volume_pair_report report; /* `up` is false if this node does not have the volume */
+};
+
+struct shm_volume {
+	struct volume_report report; /* of the local replica; id 0: no report */
+	uint64_t deleted_us;	     /* how long this daemon has seen the volume as deleted */
+	/* how long creating a replica that is moving here has been failing */
+	uint64_t create_failed_us;
+	struct shm_pair pair;
+	uint8_t n_snapshots;
+	struct volume_snapshot snapshots[VOLUME_SNAPSHOTS_MAX];
+};
+
+/* ---- the complete snapshot ---- */
+
+/*
+ * Sequence counters and other fields that change while holdfastd runs. A counter is odd while its
+ * memory is being written. A copy is valid if the counter was even before and is unchanged
+ * afterwards.
+ */
+struct shm_seqlock {
+	uint64_t status_seq, core_seq;
+	ha_time iteration_at;	   /* the core's state is valid for this time */
+	ha_time next_iteration_at; /* and stays valid until this time, unless input arrives */
+	uint64_t config_number;	   /* of the configuration that the core uses */
+	uint64_t event_count;	   /* incremented for each event */
+	uint64_t refreshes;	   /* incremented after each refresh for MANAGER_WANTS_REFRESH */
+	/* the status fast path needs no refresh before this time; ZERO: invalidated */
+	ha_time valid_until;
+};
+
+struct status_shm {
+	struct shm_seqlock seqlock;
+	uint64_t core_size; /* sizeof the core in this build of holdfastd */
+	struct varlink_groups groups;
+
+	/* When the rest was written, and the seqlock fields at that time. */
+	ha_time at, links_at;
+	uint64_t wall_us, config_number, event_count;
+
+	uint8_t self;
+	bool realtime, memory_locked;
+	bool changing; /* a local job is changing the configuration */
+	uint64_t late_us_max, events_lost;
+	/* of the configuration; pending_hash 0: none is pending */
+	uint64_t applied_wall_us, pending_hash;
+	char config_problem[STATUS_SHM_TEXT_SIZE], disk_problem[STATUS_SHM_TEXT_SIZE];
+	struct shm_counters dropped; /* dropped heartbeat datagrams */
+	struct shm_bpf bpf;
+	struct shm_watchdog watchdog;
+	struct etcd_reply etcd;
+	uint32_t failovers[GROUPS_MAX]; /* as seen by this daemon */
+	/* when the built-in check last found the resource running; ZERO: never */
+	ha_time check_passed_at[RESOURCES_MAX];
+	bool blind_monitors[RESOURCES_MAX];   /* see resources_monitor_is_blind() */
+	int64_t database_behind[VOLUMES_MAX]; /* replication lag in bytes; -1: unknown */
+	struct prereq_message prereq_messages[PREREQ_MESSAGES_MAX];
+	struct replica_problem replica_problems[REPLICA_PROBLEMS_MAX];
+	size_t n_arbiters, n_warnings, n_devices, n_jobs;
+	struct arbiter_info arbiters[CONFIG_ARBITERS_MAX];
+
+	/* Large arrays. */
+	struct shm_node nodes[NODES_MAX];
+	struct shm_monitor monitors[MONITORS_MAX];
+	struct shm_volume volumes[VOLUMES_MAX];
+	struct remote_site_state sites[SITES_MAX];
+	char warnings[66][STATUS_SHM_TEXT_SIZE];
+	struct fence_device devices[NODES_MAX * FENCE_LEVELS_MAX * FENCE_LEVEL_DEVICES_MAX];
+	struct job jobs[JOBS_MAX];	/* newest first */
+	char text[2 * CONFIG_FILE_MAX]; /* of the configuration */
+};
+
+#endif

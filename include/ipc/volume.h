@@ -1,0 +1,299 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_IPC_VOLUME_H
+#define HF_IPC_VOLUME_H
+
+/*
+ * The interface between holdfastd, the volume driver (agent/resource/volume.c) and `holdfast-volume`, for
+ * the replicated volumes of one node (docs/design/volumes.md). The core makes the decisions, and
+ * holdfast-volume does everything that may hang.
+ */
+
+#include "include/cluster.h"
+
+#include <stdbool.h>
+#include <stdint.h>
+#include <sys/socket.h>
+
+#define VOLUME_PROGRAM "holdfast-volume"
+/* Where a volume is in use, its device is this directory plus its name. */
+#define VOLUME_DEVICES "/dev/holdfast/volume/"
+/*
+ * Below the run directory: the files that `holdfast-volume watch` writes for the other invocations.
+ */
+#define VOLUME_RUN_SUBDIR "volumes"
+/* In that directory, the settings file of a volume is its ID plus this suffix. */
+#define VOLUME_SETTINGS_SUFFIX ".volume"
+
+/*
+ * `holdfast-volume start, stop, find, look` use the exit statuses and the reason prefix of
+ * include/ipc/disk.h.
+ */
+
+/*
+ * DRBD listens on this port plus the volume ID modulo VOLUME_PORTS. No two volumes have IDs with
+ * the same remainder.
+ */
+#define VOLUME_PORT  7500
+#define VOLUME_PORTS 256
+
+/*
+ * The DRBD resource between sites uses the loopback address VOLUME_LOOPBACK plus the volume ID
+ * modulo VOLUME_PORTS (Y3). DRBD listens there, and connects there to `holdfast-site`, which
+ * proxies its connections. The ports are below 1024, so that only root can get between the two.
+ */
+#define VOLUME_LOOPBACK	  0x7f484600U /* 127.72.70.0 */
+#define VOLUME_SITE_PORT  290
+#define VOLUME_PROXY_PORT 291
+
+#define VOLUME_LVM_SIZE	    64
+#define VOLUME_PAIR_SIZE    37 /* a UUID as text */
+#define VOLUME_PROBLEM_SIZE 160
+
+/*
+ * ---- Messages between holdfastd and `holdfast-volume watch` ----
+ *
+ * They pass over a SOCK_SEQPACKET, which is the program's standard input. Both sides are the same
+ * build, on one machine. Each message begins with its kind. Volumes are identified by ID, because
+ * their indexes change with the configuration.
+ */
+enum volume_message {
+	/* To holdfast-volume. */
+	VOLUME_MESSAGE_SETTINGS,
+	VOLUME_MESSAGE_DIRECTIVE,
+	VOLUME_MESSAGE_COMMAND,
+	VOLUME_MESSAGE_PAIR,
+	/* To holdfastd. */
+	VOLUME_MESSAGE_REPORT,
+	VOLUME_MESSAGE_SNAPSHOT,
+	VOLUME_MESSAGE_DONE,
+	VOLUME_MESSAGE_PAIR_REPORT,
+};
+
+enum volume_target_state {
+	VOLUME_IN_USE,
+	VOLUME_KEPT,   /* deleted: the replica is kept, but not used */
+	VOLUME_PURGED, /* remove the replica and its snapshots, then report REPLICA_NONE */
+};
+
+/*
+ * One message for each volume with a replica on this node. The whole list is sent at the start and
+ * after each change. A volume that is not in the list is taken down, but never removed.
+ *
+ * A message with n = 0 means that there are no volumes; it is also sent when holdfastd shuts down
+ * gracefully. Its reply is a struct volume_done with number 0, once all volumes have disconnected
+ * gracefully.
+ */
+struct volume_settings {
+	uint8_t kind; /* enum volume_message, as in all messages */
+	uint8_t index, n;
+	uint8_t target_state; /* enum volume_target_state */
+	uint32_t id;
+	uint64_t bytes;
+	char name[NAME_SIZE];
+	char group[VOLUME_LVM_SIZE]; /* LVM volume group on this node */
+	char pool[VOLUME_LVM_SIZE];  /* thin pool; "": not thin, so no snapshots */
+	struct {
+		char name[NAME_SIZE];
+		struct sockaddr_storage address; /* the port is ignored */
+	} replica[2];				 /* [0]: this node */
+	char secret[VOLUME_LVM_SIZE];		 /* of the replication link; letters and digits */
+	/*
+	 * Nonzero if the replica was moved to this node. It gets new metadata once for each such
+	 * number, regardless of what an earlier replica has left (U17).
+	 */
+	uint64_t moved;
+	bool first; /* set on exactly one of the two nodes */
+	/*
+	 * Number of the link whose addresses are used, from 1. holdfast-volume saves it for the
+	 * next daemon, as a line such as "link=2" in the settings file (U9b).
+	 */
+	uint8_t link;
+};
+
+/*
+ * The replication of a volume to another site (Y3 to Y9). One message is sent for each local
+ * replica, paired or not, after the settings and again after each change. Until the first one it is
+ * unknown whether the volume may be used here, so its start waits.
+ */
+struct volume_pair {
+	uint8_t kind;
+	/*
+	 * The volume is in use at this site, and has its device here. When this becomes false, the
+	 * remaining users of the device are terminated, and the other site receives all writes.
+	 */
+	bool serves;
+	uint32_t id;
+	/*
+	 * Identifies the pair; "" if there is none. If it changes, all data are copied again from
+	 * the site where the volume is in use.
+	 */
+	char uuid[VOLUME_PAIR_SIZE];
+	bool first; /* set only at the site that created the key of the two sites */
+	bool link;  /* connect to the other site */
+	bool sync;  /* each write waits for the other site (protocol C) */
+	bool wait;  /* writes wait while the link is down (Y9) */
+	/*
+	 * An administrator has allowed overwriting the local data, although they were written
+	 * without the other site. They are kept as a snapshot if possible.
+	 */
+	bool discard;
+	char secret[VOLUME_LVM_SIZE]; /* shared by both sites; letters and digits */
+	/*
+	 * For an unpaired volume: the snapshot to roll back to on the node where it is promoted, or
+	 * "" (U14a). The device is not available meanwhile.
+	 */
+	char rollback[NAME_SIZE];
+};
+
+/*
+ * A value of `rollback` that names no snapshot. The data stay, but the users of the volume start
+ * only once it has its device, as after the end of a pair.
+ */
+#define VOLUME_ROLLBACK_NONE "+now"
+
+/*
+ * The state of the replication between the sites. The node where the volume is promoted sends it
+ * once everything is known, and again after each change.
+ */
+struct volume_pair_report {
+	uint8_t kind;
+	bool up; /* the inter-site resource exists here; if not, ignore the rest */
+	uint32_t id;
+	bool serves;	/* it has its device, or may still be written to */
+	bool connected; /* to the other site */
+	/*
+	 * Connected and identical. If this site does not serve the volume, the other site has every
+	 * write on its disk.
+	 */
+	bool in_sync;
+	bool ahead;	  /* it was or may have been written here since it was last in sync */
+	bool written;	  /* DRBD's generation UUIDs confirm such writes */
+	bool consistent;  /* not partially overwritten by a resync */
+	bool split;	  /* split brain: both sides were written, and do not connect */
+	bool frozen;	  /* writes wait for the other site */
+	bool rolled_back; /* volume_pair.rollback is complete; valid even without `up` */
+	uint8_t percent;  /* progress of a resync in either direction; otherwise 100 */
+	uint64_t behind_bytes, left_us; /* as in struct volume_report */
+	/* if inconsistent: time of the snapshot of the last consistent state; 0: none */
+	uint64_t consistent_wall_us;
+	char problem[VOLUME_PROBLEM_SIZE];
+};
+
+/*
+ * What DRBD may do until the next directive; from CORE_ACTION_VOLUME (struct replica_directive).
+ * DRBD does not connect before the first one. Every directive is acknowledged in a report, even if
+ * it requires no action, unless a newer one has arrived.
+ */
+struct volume_directive {
+	uint8_t kind;
+	uint32_t id;
+	uint32_t number;
+	uint32_t change; /* of the report that it responds to */
+	/*
+	 * Writes need not wait for the other replica. Void if there is a newer report, or a change
+	 * to report (U4).
+	 */
+	bool allow_standalone;
+	bool link;    /* may connect to the other replica; otherwise disconnect */
+	bool leaving; /* disconnect gracefully, because this node is leaving (U16) */
+	/*
+	 * The cluster has no record that the volume was ever used (U11b). Two empty replicas then
+	 * count as consistent; otherwise their data are lost.
+	 */
+	bool never_used;
+};
+
+/*
+ * The full state of a replica, for struct replica_report. It is sent once the state is known, and
+ * after each change.
+ */
+struct volume_report {
+	uint8_t kind;
+	/*
+	 * enum replica_state, according to the local metadata. If UNKNOWN, only `problem` is valid
+	 * and the core is not informed.
+	 */
+	uint8_t replica_state;
+	uint32_t id;
+	uint32_t change;    /* new for each change of the replicas' state; not for mere progress */
+	uint32_t directive; /* number of the newest directive that was executed; 0: none */
+	bool promoted;	    /* on this node */
+	bool peer_promoted; /* the other replica is promoted, as far as is known */
+	bool frozen;	    /* writes are blocked */
+	bool ahead;	    /* its generation UUIDs show writes without the other replica (U8) */
+	bool connected;
+	bool in_sync;	       /* connected, and the other replica has everything */
+	uint8_t percent;       /* progress of a resync in either direction; otherwise 100 */
+	uint64_t behind_bytes; /* remaining data of the resync */
+	uint64_t left_us;      /* estimated remaining time; 0: unknown */
+	uint64_t bytes; /* size of the device; where not in use, the size that fits; 0: unknown */
+	uint64_t pool_bytes, pool_free;	   /* of the volume group or thin pool; 0: unknown */
+	char problem[VOLUME_PROBLEM_SIZE]; /* for the administrator; "": none */
+};
+
+enum volume_command_type {
+	/*
+	 * To snapshot all replicas at the same moment, send VOLUME_SUSPEND_IO to the node that uses
+	 * the volume, if any; then VOLUME_SNAPSHOT to all nodes; then VOLUME_RESUME_IO to the first
+	 * one (U14). A suspension ends by itself after 2 s. VOLUME_RESUME_IO then fails, because
+	 * the snapshots may differ.
+	 */
+	VOLUME_SUSPEND_IO,
+	VOLUME_SNAPSHOT,
+	VOLUME_RESUME_IO,
+	VOLUME_SNAPSHOT_REMOVE,
+	/*
+	 * To resolve a split brain, send VOLUME_DISCARD to the replica to be overwritten, which is
+	 * first saved as snapshot `name`, and VOLUME_KEEP to the other one (U13).
+	 */
+	VOLUME_DISCARD,
+	VOLUME_KEEP,
+	/*
+	 * Ends writes that are blocked and will get no directive, because this node has lost the
+	 * group or its lease. The users of the volume cannot be stopped before that (U7).
+	 */
+	VOLUME_ABORT_IO,
+	/*
+	 * Checks that the local replica has space for the number of bytes in `name`. Changes
+	 * nothing.
+	 */
+	VOLUME_CHECK_SPACE,
+	/* Mounts a snapshot read-only on the local directory `path`. */
+	VOLUME_MOUNT,
+	/* Checks that the local replica has this snapshot, and that it is usable. */
+	VOLUME_CHECK_SNAPSHOT,
+};
+#define VOLUME_PATH_SIZE 128
+
+struct volume_command {
+	uint8_t kind;
+	uint8_t type; /* enum volume_command_type */
+	uint32_t id;
+	uint32_t number;      /* echoed in the reply; above 0 */
+	bool force;	      /* VOLUME_DISCARD: even if there is no space for the snapshot */
+	char name[NAME_SIZE]; /* of a snapshot; for VOLUME_CHECK_SPACE, a number */
+	char path[VOLUME_PATH_SIZE];
+};
+
+struct volume_done {
+	uint8_t kind;
+	uint32_t number;
+	bool ok;
+	char problem[VOLUME_PROBLEM_SIZE]; /* the reason for a failure */
+};
+
+/*
+ * One message for each snapshot of a replica. The whole list is sent after each change; n = 0 means
+ * that there are none.
+ */
+struct volume_snapshot {
+	uint8_t kind;
+	uint8_t index, n;
+	uint32_t id;
+	char name[NAME_SIZE];
+	uint64_t created_wall_us;
+	uint64_t bytes; /* size of the volume at that time */
+};
+#define VOLUME_SNAPSHOTS_MAX 32 /* for each replica */
+
+#endif

@@ -1,0 +1,148 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_RECORD_CODEC_H
+#define HF_RECORD_CODEC_H
+
+/*
+ * Serialization of desired-state records, shared by heartbeats (docs/design/wire.md), the state file
+ * (docs/design/disk-formats.md) and traces. These functions define only the layout. The caller checks
+ * value ranges, because it knows the number of nodes and resources.
+ */
+
+#include "include/cluster.h"
+#include "lib/util/codec.h"
+
+static inline void codec_record_version(struct codec *c, struct record_version *v)
+{
+	codec_u64(c, &v->epoch);
+	codec_u32(c, &v->counter);
+}
+
+static inline void codec_request_id(struct codec *c, struct request_id *id)
+{
+	codec_u64(c, &id->incarnation);
+	codec_u32(c, &id->number);
+	codec_u8(c, &id->node);
+}
+
+/*
+ * Returns true if the record uses fields that older formats lack: those for sites and membership
+ * changes.
+ */
+static inline bool cluster_needs_site_format(const struct cluster_desired *record)
+{
+	return record->site || record->site_term || record->changes_members ||
+	       record->changes_takeover;
+}
+
+/* `sites` selects the format that has the site fields. */
+static inline void codec_cluster_record(struct codec *c, struct cluster_desired *record, bool sites)
+{
+	uint8_t modes = (uint8_t)(record->site << 4 | record->changes_members << 3 |
+				  record->changes_takeover << 2 | record->mode);
+
+	codec_record_version(c, &record->version);
+	codec_request_id(c, &record->request);
+	codec_u8(c, &modes);
+	if (c->is_reader) {
+		record->mode = modes & 3;
+		record->changes_takeover = modes >> 2 & 1;
+		record->changes_members = modes >> 3 & 1;
+		record->site = modes >> 4;
+	}
+	codec_u16(c, &record->ratio);
+	codec_u64(c, &record->config_generation);
+	codec_u64(c, &record->config_hash);
+	codec_validate(
+		c, sites || !(record->site || record->changes_members || record->changes_takeover));
+	if (sites)
+		codec_u32(c, &record->site_term);
+	else if (c->is_reader)
+		record->site_term = 0;
+}
+
+/* Returns the length of `stopped` in bytes, without trailing zeros. */
+static inline uint8_t stopped_bitmap_length(const struct group_desired *record)
+{
+	uint64_t bits;
+	size_t n = sizeof record->stopped;
+
+	for (; n > 0; n -= sizeof bits) {
+		memcpy(&bits, record->stopped + n - sizeof bits, sizeof bits);
+		if (bits)
+			break;
+	}
+	while (n > 0 && !record->stopped[n - 1])
+		n--;
+	return (uint8_t)n;
+}
+
+/*
+ * Encodes `stopped` without trailing zero bytes, so that each state has exactly one encoding.
+ * Returns the minimum number of resources that the bitmap implies.
+ */
+static inline unsigned int codec_stopped_bitmap(struct codec *c, struct group_desired *record)
+{
+	uint8_t n = c->is_reader ? 0 : stopped_bitmap_length(record);
+	unsigned int last;
+
+	codec_u8(c, &n);
+	if (c->is_reader)
+		memset(record->stopped, 0, sizeof record->stopped);
+	codec_validate(c, n <= sizeof record->stopped);
+	if (n == 0 || n > sizeof record->stopped)
+		return 0;
+	codec_bytes(c, record->stopped, n);
+	last = record->stopped[n - 1];
+	codec_validate(c, last > 0);
+	return last ? 8U * n + 24U - (unsigned int)__builtin_clz(last) : 0;
+}
+
+/* Returns the result of codec_stopped_bitmap(). */
+static inline unsigned int codec_group_record(struct codec *c, struct group_desired *record)
+{
+	uint8_t target_state = (uint8_t)(record->target_state | record->paused << 1);
+
+	codec_record_version(c, &record->version);
+	codec_request_id(c, &record->request);
+	codec_u8(c, &target_state);
+	if (c->is_reader) {
+		record->paused = target_state == (TARGET_ONLINE | 1 << 1);
+		record->target_state = record->paused ? (uint8_t)TARGET_ONLINE : target_state;
+	}
+	codec_u8(c, &record->owner);
+	codec_u8(c, &record->target);
+	codec_u8(c, &record->cause);
+	codec_u8(c, &record->attempt);
+	codec_u8(c, &record->failovers);
+	return codec_stopped_bitmap(c, record);
+}
+
+static inline void codec_node_record(struct codec *c, struct node_desired *record)
+{
+	codec_record_version(c, &record->version);
+	codec_request_id(c, &record->request);
+	codec_u64(c, &record->incarnation);
+	codec_u8(c, &record->target_state);
+	codec_u8(c, &record->power);
+}
+
+static inline void codec_monitor_record(struct codec *c, struct monitor_desired *record)
+{
+	codec_record_version(c, &record->version);
+	codec_request_id(c, &record->request);
+	codec_u32(c, &record->suspended);
+	codec_u32(c, &record->failing);
+}
+
+static inline void codec_volume_record(struct codec *c, struct volume_desired *record)
+{
+	codec_record_version(c, &record->version);
+	codec_request_id(c, &record->request);
+	codec_u32(c, &record->up_to_date);
+	codec_u8(c, &record->last_owner);
+	codec_u64(c, &record->report_seq);
+	codec_u64(c, &record->lost_s);
+	codec_bool(c, &record->force);
+}
+
+#endif

@@ -1,0 +1,362 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Determines what it takes to replace one configuration with another. */
+#include "lib/config/change.h"
+#include "include/config_tiebreakers.h"
+#include "include/ipc/volume.h"
+#include "lib/util/parse.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <string.h>
+#include <unistd.h>
+
+/* ---- the values of one object ---- */
+
+int config_collect_values(const struct config *config, enum config_section section,
+			  const void *object, enum key_filter filter, struct key_values *ret)
+{
+	struct config_printer printer = {.config = config,
+					 .out = open_memstream(&ret->text, &ret->size)};
+	const struct config_key *key = NULL;
+
+	if (!printer.out)
+		return -ENOMEM;
+	while ((key = config_key_next(section, object, key))) {
+		if (!key->type || key->local || (key->live && filter == KEYS_NOT_LIVE) ||
+		    (!key->needs_restart && filter == KEYS_NEED_RESTART))
+			continue;
+		(void)fputs(key->name, printer.out);
+		(void)fputc('\0', printer.out);
+		config_print_key(&printer, key, object, -1);
+		(void)fputc('\0', printer.out);
+	}
+	return fclose(printer.out) == 0 ? 0 : -ENOMEM;
+}
+
+const char *config_find_value(const struct key_values *values, const char *key)
+{
+	for_each_value(name, values) if (strcmp(name, key) == 0) return next_string(name);
+	return "";
+}
+
+/* ---- objects ---- */
+
+bool config_get_item(const struct config *c, enum config_section section, size_t i,
+		     struct config_item *ret)
+{
+	const struct resource_config *resource = &c->resources[i < RESOURCES_MAX ? i : 0];
+
+	*ret = (struct config_item){.name = ""};
+	if (section != CONFIG_LEVEL)
+		ret->object = config_get_object(c, section, i);
+	for (uint8_t n = 0; section == CONFIG_LEVEL && !ret->object && n < c->n_nodes; n++) {
+		ret->object = config_get_object(&c->nodes[n], section, i);
+		ret->owner = c->nodes[n].name;
+		i -= c->nodes[n].n_fence_levels;
+	}
+	if (ret->object && config_section_is_list(section))
+		ret->name = ret->object;
+	if (ret->object && section == CONFIG_RESOURCE)
+		ret->owner = c->groups[resource->group].name;
+	return ret->object;
+}
+
+bool config_find_item(const struct config *config, enum config_section section,
+		      const struct config_item *like, struct config_item *ret)
+{
+	for (size_t i = 0; config_get_item(config, section, i, ret); i++)
+		if (strcmp(ret->name, like->name) == 0 &&
+		    (!like->owner || strcmp(ret->owner, like->owner) == 0))
+			return true;
+	return false;
+}
+
+bool config_has_same_order(const struct config *from, const struct config *to,
+			   enum config_section section)
+{
+	struct config_item a, b;
+	size_t i = 0;
+
+	while (config_get_item(from, section, i, &a) && config_get_item(to, section, i, &b) &&
+	       strcmp(a.name, b.name) == 0)
+		i++;
+	return !config_get_item(from, section, i, &a) && !config_get_item(to, section, i, &b);
+}
+
+/* ---- tiebreakers ---- */
+
+static bool strings_equal(const char *a, const char *b)
+{
+	return a && b ? strcmp(a, b) == 0 : a == b;
+}
+
+static bool string_lists_equal(char *const *a, char *const *b)
+{
+	for (; a && b && *a && *b; a++, b++)
+		if (strcmp(*a, *b) != 0)
+			return false;
+	return !(a && *a) && !(b && *b);
+}
+
+/*
+ * Compares all connection settings, because a wrong certificate is as harmful as a wrong address.
+ */
+static bool etcd_settings_equal(const struct local_site_config *a,
+				const struct local_site_config *b)
+{
+	return string_lists_equal(a->etcd, b->etcd) && strings_equal(a->etcd_ca, b->etcd_ca) &&
+	       strings_equal(a->etcd_certificate, b->etcd_certificate) &&
+	       strings_equal(a->etcd_key, b->etcd_key) &&
+	       strings_equal(a->etcd_user, b->etcd_user) &&
+	       strings_equal(a->etcd_password_file, b->etcd_password_file);
+}
+
+unsigned int config_changed_tiebreakers(const struct config *from, const struct config *to)
+{
+	bool arbiter =
+		config_has_arbiter(to) &&
+		(!config_has_arbiter(from) || !string_lists_equal(from->arbiters, to->arbiters));
+	bool etcd = to->site.etcd && !etcd_settings_equal(&from->site, &to->site);
+	bool disk =
+		config_has_quorum_disk(to) && strcmp(from->quorum_disk.id, to->quorum_disk.id) != 0;
+
+	return (arbiter ? TIEBREAKER_ARBITER : 0U) | (etcd ? TIEBREAKER_ETCD : 0U) |
+	       (disk ? TIEBREAKER_DISK : 0U);
+}
+
+/* ---- resources that must stop ---- */
+
+/*
+ * These keys say how a resource is operated, not which object it is. A broken stop program can thus
+ * be corrected.
+ */
+static bool is_method_key(const char *key)
+{
+	static const char *const keys[] = {"depends", "start",	 "stop",  "user",
+					   "secrets", "promote", "demote"};
+
+	for (size_t i = 0; i < sizeof keys / sizeof *keys; i++)
+		if (strcmp(key, keys[i]) == 0)
+			return true;
+	return false;
+}
+
+/*
+ * If the unit, file system or address changed, stopping the new one would not stop the one that was
+ * started (C4).
+ */
+static bool is_different_resource(const struct key_values *from, const struct key_values *to)
+{
+	for_each_value(name, from) if (!is_method_key(name) &&
+				       strcmp(next_string(name), config_find_value(to, name)) !=
+					       0) return true;
+	return false;
+}
+
+enum config_resource_change config_classify_change(const struct config *from,
+						   const struct config *to, uint16_t resource)
+{
+	_cleanup_values_ struct key_values a = {0}, b = {0};
+	struct config_item items[2];
+
+	if (!config_get_item(from, CONFIG_RESOURCE, resource, &items[0]) ||
+	    !config_find_item(to, CONFIG_RESOURCE, &items[0], &items[1]))
+		return CONFIG_RESOURCE_REMOVED;
+	/* If we run out of memory, assume that it changed. */
+	if (config_collect_values(from, CONFIG_RESOURCE, items[0].object, KEYS_NOT_LIVE, &a) < 0 ||
+	    config_collect_values(to, CONFIG_RESOURCE, items[1].object, KEYS_NOT_LIVE, &b) < 0)
+		return CONFIG_RESOURCE_CHANGED;
+	if (a.size == b.size && memcmp(a.text, b.text, a.size) == 0)
+		return CONFIG_RESOURCE_UNCHANGED;
+	return is_different_resource(&a, &b) ? CONFIG_RESOURCE_REMOVED : CONFIG_RESOURCE_CHANGED;
+}
+
+void config_find_affected_groups(const struct config *from, const struct config *to,
+				 uint8_t ret[GROUPS_MAX / 8])
+{
+	memset(ret, 0, GROUPS_MAX / 8);
+	for (uint16_t i = 0; i < from->n_resources; i++) {
+		uint16_t g = from->resources[i].group;
+
+		if (config_classify_change(from, to, i) != CONFIG_RESOURCE_UNCHANGED)
+			ret[g / 8] |= (uint8_t)(1U << g % 8);
+	}
+}
+
+/* ---- changes that need a restart ---- */
+
+static int print_restart_key_changes(const struct config *from, const struct config *to,
+				     enum config_section section, size_t i, FILE *out)
+{
+	const void *a = config_get_object(from, section, i), *b = config_get_object(to, section, i);
+	_cleanup_values_ struct key_values old = {0}, new = {0};
+
+	if (config_collect_values(from, section, a, KEYS_NEED_RESTART, &old) < 0 ||
+	    config_collect_values(to, section, b, KEYS_NEED_RESTART, &new) < 0)
+		return -ENOMEM;
+	for_each_value(name, &old) if (strcmp(next_string(name), config_find_value(&new, name)) !=
+				       0)(void)
+		fprintf(out, "%s of %s%s%s\n", name, config_section_to_string(section),
+			section == CONFIG_NODE ? " " : "",
+			section == CONFIG_NODE ? (const char *)a : "");
+	return 0;
+}
+
+/* Existing nodes must keep their IDs; new nodes are appended (docs/design/protocol.md, J1). */
+static bool are_node_ids_preserved(const struct config *from, const struct config *to)
+{
+	for (uint8_t n = 0; n < from->n_nodes; n++)
+		if (n >= to->n_nodes || strcmp(from->nodes[n].name, to->nodes[n].name) != 0)
+			return false;
+	return true;
+}
+
+char *config_list_restart_reasons(const struct config *from, const struct config *to,
+				  bool hot_restart)
+{
+	bool same = hot_restart ? are_node_ids_preserved(from, to)
+				: config_has_same_order(from, to, CONFIG_NODE);
+	bool takeover = from->takeover != to->takeover;
+	char *text = NULL;
+	size_t size;
+	FILE *out = open_memstream(&text, &size);
+	int r;
+
+	if (!out)
+		return NULL;
+	r = print_restart_key_changes(from, to, CONFIG_CLUSTER, 0, out);
+	if (takeover && !hot_restart)
+		(void)fputs("takeover of cluster\n", out);
+	if (strcmp(from->quorum_disk.id, to->quorum_disk.id) != 0)
+		(void)fputs("id of quorum_disk\n", out);
+	else if (!hot_restart && !takeover &&
+		 config_fencing_breaks_tie(from) != config_fencing_breaks_tie(to))
+		(void)fputs(
+			"fencing of equal halves: a node now has fencing devices, or has none\n",
+			out);
+	/*
+	 * Where lease expiry does not confirm that a node is down, no node waits for a watchdog
+	 * (docs/design/protocol.md, J9).
+	 */
+	if (!takeover && (config_relies_on_watchdogs(from) != config_relies_on_watchdogs(to) ||
+			  (config_relies_on_watchdogs(to) &&
+			   from->timing.lease_margin_us != to->timing.lease_margin_us)))
+		(void)fputs("lease_margin, which depends on the watchdogs\n", out);
+	for (uint8_t n = 0; r >= 0 && same && n < from->n_nodes; n++) {
+		if (config_storage_fence_levels(from, n) != config_storage_fence_levels(to, n))
+			(void)fprintf(out, "fence of node %s: which levels cut off storage alone\n",
+				      to->nodes[n].name);
+		if (!hot_restart)
+			r = print_restart_key_changes(from, to, CONFIG_NODE, n, out);
+	}
+	if (!same)
+		(void)fputs("names or order of the nodes\n", out);
+	if (r >= 0)
+		r = print_restart_key_changes(from, to, CONFIG_AGENT, 0, out);
+	if (fclose(out) == 0 && r >= 0)
+		return text;
+	free(text);
+	return NULL;
+}
+
+/* ---- location of volume replicas ---- */
+
+/* The LVM volume group may simply have been renamed. */
+static bool exists_in_volume_group(const struct volume_config *volume, const char *group)
+{
+	char path[sizeof "/dev//hf-" + VOLUME_LVM_SIZE + 12];
+
+	(void)snprintf(path, sizeof path, "/dev/%s/hf-%" PRIu32, group, volume->id);
+	return access(path, F_OK) == 0;
+}
+
+void config_check_storage_change(const struct config *from, const struct config *to, uint8_t node,
+				 struct config_report *report)
+{
+	const char *was = from->storage.volume_group, *is = to->storage.volume_group;
+
+	if (!was || !is || strcmp(was, is) == 0)
+		return;
+	for (uint8_t i = 0; i < from->n_volumes; i++) {
+		const struct volume_config *volume = &from->volumes[i];
+
+		if ((node != NODE_NONE && !memchr(volume->nodes, node, volume->n_nodes)) ||
+		    exists_in_volume_group(volume, is))
+			continue;
+		config_report_error(
+			report, to->storage.line,
+			"storage: volume_group = \"%s\" would hide the data of volume "
+			"\"%s\", which are in volume group \"%s\". Keep that one; it can "
+			"change when no volume is left",
+			is, volume->name, was);
+		return;
+	}
+}
+
+/* ---- node-local settings ---- */
+
+void config_check_local_watchdog(const struct config *config, const struct config *local,
+				 struct config_report *report)
+{
+	uint64_t min_margin = config_watchdog_margin_us(config, &local->watchdog);
+	char is[DURATION_STRLEN], must[DURATION_STRLEN];
+
+	if (config->timing.lease_margin_us < min_margin)
+		config_report_error(
+			report, config_cluster_key_line(config, "lease_margin"),
+			"cluster: lease_margin = \"%s\" must be at least \"%s\" for the watchdog "
+			"that this node has in its own file",
+			format_duration(is, config->timing.lease_margin_us),
+			format_duration(must, min_margin));
+	else if (!local->watchdog.device && config_relies_on_watchdogs(config))
+		config_report_error(
+			report, 0,
+			"groups need a watchdog, but this node has none. Set watchdog in agent in "
+			"the file of this node, restart holdfastd, and try again");
+}
+
+static int copy_local_field(const struct config_key *key, struct config *config,
+			    const struct config *local)
+{
+	char **mine = config_get_field(key, config);
+	char *const *theirs = config_get_field(key, (struct config *)(uintptr_t)local);
+	char *copy;
+
+	if (!key->type->free) { /* A number, which is not allocated. */
+		bool same = memcmp(mine, theirs, key->type->width) == 0;
+
+		memcpy(mine, theirs, key->type->width);
+		return !same;
+	}
+	if (*mine && *theirs ? strcmp(*mine, *theirs) == 0 : *mine == *theirs)
+		return 0;
+	copy = *theirs ? strdup(*theirs) : NULL;
+	if (*theirs && !copy)
+		return -ENOMEM;
+	free(*mine);
+	*mine = copy;
+	return 1;
+}
+
+int config_keep_local_settings(struct config *config, const struct config *local)
+{
+	static const enum config_section sections[] = {CONFIG_AGENT, CONFIG_WATCHDOG,
+						       CONFIG_QUORUM_DISK};
+	/*
+	 * The ID of the quorum disk is cluster-wide. Its device path is local, and is kept only if
+	 * the ID is unchanged.
+	 */
+	bool same_disk = strcmp(config->quorum_disk.id, local->quorum_disk.id) == 0;
+	int changed = 0;
+
+	for (size_t i = 0; i < sizeof sections / sizeof *sections - !same_disk; i++)
+		for (const struct config_key *key = config_section_keys[sections[i]]; key->name;
+		     key++) {
+			int r = key->local ? copy_local_field(key, config, local) : 0;
+
+			if (r < 0)
+				return r;
+			changed |= r;
+		}
+	return changed;
+}

@@ -1,0 +1,709 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * Validation across values: names and addresses must be unique, a majority must be possible, and
+ * every takeover needs a mechanism that guarantees that the lost node has stopped (protocol.md Q1).
+ */
+#include "lib/config/internal.h"
+#include "include/config_tiebreakers.h"
+
+#include "include/resource.h"
+#include "lib/util/address.h"
+#include "lib/util/conftext.h"
+#include "lib/util/parse.h"
+
+#include <arpa/inet.h>
+#include <errno.h>
+#include <inttypes.h>
+#include <string.h>
+
+/* ---- constraints between groups: ordering (rule G13) and exclusions (rule G11) ---- */
+
+/* ---- colocation ---- */
+
+/*
+ * Marks `group` and, transitively, all groups that must be online on the same node before it can
+ * start.
+ */
+static void collect_colocated_groups(const struct config *config, uint16_t group,
+				     bool colocated[GROUPS_MAX])
+{
+	uint16_t stack[GROUPS_MAX] = {group}, n = 1;
+
+	colocated[group] = true;
+	while (n > 0) {
+		const struct group_config *at = &config->groups[stack[--n]];
+
+		for (uint8_t k = 0; at->start_same_node && k < at->n_start_after; k++) {
+			if (colocated[at->start_after[k]])
+				continue;
+			colocated[at->start_after[k]] = true;
+			stack[n++] = at->start_after[k];
+		}
+	}
+}
+
+static void check_colocation_has_node(const struct config *config, uint16_t group,
+				      const bool colocated[GROUPS_MAX],
+				      struct config_report *report)
+{
+	const struct group_config *at = &config->groups[group];
+	node_mask common = group_node_mask(at);
+
+	for (uint16_t i = 0; i < config->n_groups && common; i++) {
+		if (!colocated[i])
+			continue;
+		common &= group_node_mask(&config->groups[i]);
+		if (!common)
+			config_error(report, CONFIG_GROUP, at,
+				     "can never start, because no node can run this group and all "
+				     "groups that it waits for (\"%s\" has no node in common). "
+				     "Change nodes, or remove start_after_same_node",
+				     config->groups[i].name);
+	}
+}
+
+static void check_colocation_vs_exclusions(const struct config *config, uint16_t group,
+					   const bool colocated[GROUPS_MAX],
+					   struct config_report *report)
+{
+	const char *name = config->groups[group].name;
+
+	for (uint8_t x = 0; x < config->n_exclusions; x++) {
+		const struct exclusion_config *exclusion = &config->exclusions[x];
+		const char *first = NULL, *second = NULL;
+
+		for (uint16_t i = 0; exclusion->absolute && i < config->n_groups && !second; i++) {
+			if (!colocated[i] || !exclusion_has_group(exclusion, i))
+				continue;
+			if (first)
+				second = config->groups[i].name;
+			else
+				first = config->groups[i].name;
+		}
+		if (second)
+			config_error(report, CONFIG_EXCLUSION, exclusion,
+				     "groups \"%s\" and \"%s\" must be on different nodes, so "
+				     "group \"%s\" can never start on the same node as both. "
+				     "Change the exclusion, or remove start_after_same_node",
+				     first, second, name);
+	}
+}
+
+static void check_group_colocation(const struct config *config, uint16_t i,
+				   struct config_report *report)
+{
+	const struct group_config *group = &config->groups[i];
+	bool colocated[GROUPS_MAX] = {false};
+
+	if (!group->start_same_node || group->n_start_after == 0)
+		return;
+	collect_colocated_groups(config, i, colocated);
+	check_colocation_has_node(config, i, colocated, report);
+	check_colocation_vs_exclusions(config, i, colocated, report);
+}
+
+/*
+ * Clone instances also start on nodes where nothing else of the group runs, so a clone may depend
+ * only on clones (rule G40).
+ */
+static void check_clone_dependencies(const struct config *config, uint16_t i,
+				     struct config_report *report)
+{
+	const struct resource_config *r = &config->resources[i];
+
+	for (uint8_t d = 0; r->everywhere && d < r->n_deps; d++) {
+		const struct resource_config *other = &config->resources[r->deps[d]];
+
+		if (!other->everywhere)
+			config_error(report, CONFIG_RESOURCE, r,
+				     "it runs on all nodes, but depends on resource \"%s\", which "
+				     "runs on one. Remove everywhere or the dependency",
+				     other->name);
+	}
+}
+
+static void check_ordering_constraints(const struct config *config, struct config_report *report)
+{
+	for (uint16_t i = 0; i < config->n_resources; i++)
+		check_clone_dependencies(config, i, report);
+	(void)config_check_cycle(config, CONFIG_GROUP, "start_after", report);
+	(void)config_check_cycle(config, CONFIG_GROUP, "stop_after", report);
+	for (uint16_t i = 0; i < config->n_groups; i++)
+		check_group_colocation(config, i, report);
+}
+
+/* ---- monitors ---- */
+
+static void check_monitor_nodes(const struct config *config, const struct monitor_config *monitor,
+				struct config_report *report)
+{
+	uint16_t index = config_get_monitor_group(config, monitor);
+	unsigned int node;
+
+	if (index == UINT16_MAX)
+		return;
+	node_mask_for_each (node, monitor->nodes) {
+		if (node_mask_has(group_node_mask(&config->groups[index]), node))
+			continue;
+		config_error(report, CONFIG_MONITOR, monitor,
+			     "node \"%s\" cannot run group \"%s\", which is monitored. Remove the "
+			     "node from nodes of the monitor, or add it to nodes of the group",
+			     config->nodes[node].name, config->groups[index].name);
+	}
+}
+
+/* ---- recovery steps ---- */
+
+static void check_monitor_final_action(const struct monitor_config *monitor,
+				       struct config_report *report)
+{
+	bool object = monitor->recovery == RECOVER_RESOURCE || monitor->recovery == RECOVER_GROUP;
+
+	if (monitor->final == FINAL_STOP_RESOURCE && monitor->recovery != RECOVER_RESOURCE)
+		config_error(report, CONFIG_MONITOR, monitor,
+			     "final_action = \"stop-resource\" has no resource to stop. Set "
+			     "recovery to a resource");
+	if (monitor->final == FINAL_STOP_GROUP && !object)
+		config_error(report, CONFIG_MONITOR, monitor,
+			     "final_action = \"stop-group\" has no group to stop. Set recovery to "
+			     "a group or resource");
+}
+
+/*
+ * A monitor that controls placement must also work on nodes where its group does not run (rules M8,
+ * M9).
+ */
+static void check_monitor_gate(const struct monitor_config *monitor, struct config_report *report)
+{
+	if (monitor->gate && (monitor->timing || monitor->type == MONITOR_FIP))
+		config_error(report, CONFIG_MONITOR, monitor,
+			     "gate needs a check that also works where the group does not "
+			     "run. %s",
+			     monitor->timing ? "Remove timing = \"active\""
+					     : "A floating IP is only where it runs");
+}
+
+/* ---- monitor targets ---- */
+
+static bool strings_set_and_equal(const char *a, const char *b)
+{
+	return a && b && strcmp(a, b) == 0;
+}
+
+static void check_monitor_watchdog(const struct config *config, uint16_t index,
+				   struct config_report *report)
+{
+	const struct monitor_config *monitor = &config->monitors[index];
+
+	/* The watchdog is fed once per interval, after a successful check. */
+	if (monitor->watchdog && monitor->timeout_us < monitor->interval_us + USEC_PER_SEC)
+		config_error(report, CONFIG_MONITOR, monitor,
+			     "watchdog = \"%.100s\" could reset a healthy node. Set timeout at "
+			     "least 1 s longer than interval",
+			     monitor->watchdog);
+	if (monitor->watchdog && strings_set_and_equal(config->watchdog.device, monitor->watchdog))
+		config_error(report, CONFIG_MONITOR, monitor,
+			     "watchdog = \"%.100s\" is already used by holdfastd (watchdog in "
+			     "agent)",
+			     monitor->watchdog);
+	for (uint16_t i = 0; i < index; i++) {
+		const struct monitor_config *other = &config->monitors[i];
+
+		if ((other->nodes & monitor->nodes) &&
+		    strings_set_and_equal(other->watchdog, monitor->watchdog))
+			config_error(report, CONFIG_MONITOR, monitor,
+				     "watchdog = \"%.100s\" is already used by monitor \"%s\" on "
+				     "the same node",
+				     monitor->watchdog, other->name);
+	}
+}
+
+static void check_monitor_settings(const struct config *config, uint16_t i,
+				   struct config_report *report)
+{
+	const struct monitor_config *monitor = &config->monitors[i];
+
+	check_monitor_nodes(config, monitor, report);
+	check_monitor_final_action(monitor, report);
+	check_monitor_gate(monitor, report);
+	check_monitor_watchdog(config, i, report);
+	if (monitor->http_status > 0 && monitor->http_status < 100)
+		config_error(report, CONFIG_MONITOR, monitor,
+			     "status = %u is not an HTTP status. Use 100 to 599, or 0 for any "
+			     "below 400",
+			     monitor->http_status);
+}
+
+static void check_all_monitors(const struct config *config, struct config_report *report)
+{
+	for (uint16_t i = 0; i < config->n_monitors; i++)
+		check_monitor_settings(config, i, report);
+}
+
+/* ---- quorum disk (docs/design/disk.md) ---- */
+
+bool config_is_even_split_possible(const struct config *config)
+{
+	bool sum[NODES_MAX * 100 + 1] = {true};
+	uint32_t total = 0;
+
+	for (uint8_t i = 0; i < config->n_nodes; i++) {
+		uint32_t votes = config->nodes[i].votes;
+
+		for (uint32_t s = total + 1; votes && s-- > 0;)
+			if (sum[s])
+				sum[s + votes] = true;
+		total += votes;
+	}
+	return total && total % 2 == 0 && sum[total / 2];
+}
+
+static void check_qdisk_votes(const struct config *config, struct config_report *report)
+{
+	unsigned int line = config->quorum_disk.line;
+	uint32_t votes = 0, voters = 0;
+
+	for (uint8_t i = 0; i < config->n_nodes; i++) {
+		votes += config->nodes[i].votes;
+		voters += config->nodes[i].votes > 0;
+	}
+	if (config_is_even_split_possible(config) || votes == 0)
+		return;
+	if (voters == 2)
+		config_report_error(
+			report, line,
+			"quorum_disk: both nodes need the same number of votes, or one of them can "
+			"never run groups alone. Remove votes");
+	else
+		config_report_warning(
+			report, line,
+			"quorum_disk: the votes of the nodes cannot be split into equal halves, so "
+			"the disk has nothing to decide. It only shows which nodes run");
+}
+
+static void check_quorum_disk(const struct config *config, struct config_report *report)
+{
+	const struct quorum_disk_config *disk = &config->quorum_disk;
+	char is[DURATION_STRLEN], must[DURATION_STRLEN];
+
+	if (!config_has_quorum_disk(config))
+		return;
+	check_qdisk_votes(config, report);
+	if (disk->timeout_us < config->timing.timeout_us)
+		config_report_error(report, disk->line,
+				    "quorum_disk: timeout = \"%s\" must be at least \"%s\", the "
+				    "timeout of heartbeats",
+				    format_duration(is, disk->timeout_us),
+				    format_duration(must, config->timing.timeout_us));
+}
+
+/* ---- arbiter (protocol.md, rule A1) ---- */
+
+/*
+ * With more than two nodes or with fencing, the arbiter has no vote and only guides placement (rule
+ * A23).
+ */
+static void check_arbiter_applicable(const struct config *config, struct config_report *report)
+{
+	unsigned int line = config_cluster_key_line(config, "arbiter");
+
+	if (config_has_arbiter(config))
+		return;
+	if (config_has_quorum_disk(config))
+		config_report_error(report, line,
+				    "cluster: arbiter cannot be used together with a quorum disk, "
+				    "which decides alone. Remove arbiter or quorum_disk");
+	else if (config_count_nodes(config) < 2)
+		config_report_warning(report, line,
+				      "cluster: arbiter has no effect with one node. Remove it");
+	else if (config_count_nodes(config) == 2 && config->takeover == TAKEOVER_LEASE)
+		config_report_error(report, line,
+				    "cluster: arbiter needs two nodes that can both run groups and "
+				    "have the same number of votes. Remove witness and votes");
+}
+
+/*
+ * Describes why the address cannot be an arbiter, or returns NULL if it can. The text, followed by
+ * *name, completes a sentence.
+ */
+static const char *arbiter_address_problem(const struct config *config, const char *address,
+					   const char **name)
+{
+	char text[INET6_ADDRSTRLEN];
+
+	*name = "";
+	if (strncmp(address, "127.", 4) == 0 || strcmp(address, "::1") == 0)
+		return "a loopback address, which every node answers itself";
+	for (uint8_t n = 0; n < config->n_nodes; n++)
+		for (uint8_t k = 0; k < config->nodes[n].n_links; k++) {
+			*name = config->nodes[n].name;
+			if (strcmp(config_format_link(&config->nodes[n].link[k], text), address) ==
+			    0)
+				return "an address of node ";
+		}
+	for (uint16_t i = 0; i < config->n_resources; i++) {
+		const struct net_fip_config *fip = config->resources[i].fip;
+
+		*name = config->resources[i].name;
+		if (fip && inet_ntop(fip->family, &fip->address, text, sizeof text) &&
+		    strcmp(text, address) == 0)
+			return "the floating IP ";
+	}
+	return NULL;
+}
+
+/* Rule A20: the ping rate has a fixed limit, so a short timeout leaves room for few pings. */
+static void check_arbiter_ping_rate(const struct config *config, struct config_report *report)
+{
+	if (!config_has_arbiter(config) || config->timing.timeout_us >= 3 * ARBITER_PING_GAP_US)
+		return;
+	config_report_warning(
+		report, config_cluster_key_line(config, "arbiter"),
+		"cluster: the arbiter is pinged at most every 40 ms. With a detection "
+		"time below 120 ms, one lost ping can stop the groups of a node that "
+		"runs alone. Set detection_time = \"240ms\" or longer");
+}
+
+/*
+ * Checks the arbiter addresses and whether this cluster can use an arbiter. The groups must have
+ * been parsed.
+ */
+static void check_arbiter(const struct config *config, struct config_report *report)
+{
+	if (!config->arbiters)
+		return;
+	check_arbiter_applicable(config, report);
+	check_arbiter_ping_rate(config, report);
+	for (char *const *a = config->arbiters; *a; a++) {
+		const char *name, *fault = arbiter_address_problem(config, *a, &name);
+
+		if (fault)
+			config_report_error(report, config_cluster_key_line(config, "arbiter"),
+					    "cluster: arbiter = \"%s\" is %s%s. It must be outside "
+					    "both nodes and always answer, such as the gateway",
+					    *a, fault, name);
+	}
+}
+
+static void check_unique_names(const struct config *config, enum config_section section,
+			       struct config_report *report)
+{
+	const char *name, *other;
+
+	for (size_t i = 0; (name = config_get_object(config, section, i)); i++)
+		for (size_t n = 0; n < i; n++) {
+			other = config_get_object(config, section, n);
+			if (strcmp(name, other) == 0)
+				config_error(report, section, name,
+					     "the %s in line %u has the same name",
+					     config_section_to_string(section),
+					     config_get_line(section, other));
+		}
+}
+
+/* ---- nodes ---- */
+
+/*
+ * Returns an earlier node that has the same address, or `node` itself if an earlier link has it, or
+ * NULL.
+ */
+static const struct node_config *find_duplicate_link(const struct config *config,
+						     const struct node_config *node, uint8_t link)
+{
+	for (const struct node_config *other = config->nodes; other <= node; other++) {
+		uint8_t n = other == node ? link : other->n_links;
+
+		for (uint8_t k = 0; k < n; k++)
+			if (address_equal(&other->link[k], &node->link[link]))
+				return other;
+	}
+	return NULL;
+}
+
+static void check_node_links(const struct config *config, const struct node_config *node,
+			     struct config_report *report)
+{
+	const struct node_config *first = config_get_present_node(config, 0);
+	char text[INET6_ADDRSTRLEN];
+
+	if (node->n_links != first->n_links)
+		config_error(report, CONFIG_NODE, node,
+			     "the number of addresses in links is %u, but node \"%s\" has %u. "
+			     "Every node needs one address for each link",
+			     node->n_links, first->name, first->n_links);
+	if (node->n_links == 0 && config_count_nodes(config) > 1)
+		config_error(report, CONFIG_NODE, node,
+			     "links has no address, so other nodes cannot reach this node");
+	for (uint8_t k = 0; k < node->n_links; k++) {
+		const struct node_config *duplicate = find_duplicate_link(config, node, k);
+
+		if (duplicate)
+			config_error(report, CONFIG_NODE, node,
+				     "address %s in links is already used by node \"%s\"",
+				     config_format_link(&node->link[k], text), duplicate->name);
+		if (k < first->n_links && node->link[k].ss_family != first->link[k].ss_family)
+			config_error(report, CONFIG_NODE, node,
+				     "address %s of link %u does not match that of node \"%s\". "
+				     "All addresses of a link must be IPv4, or all IPv6",
+				     config_format_link(&node->link[k], text), k + 1U, first->name);
+	}
+}
+
+static void check_node_settings(const struct config *config, const struct node_config *node,
+				struct config_report *report)
+{
+	if (node->removed) {
+		if (node->n_links || node->n_fence_levels)
+			config_error(report, CONFIG_NODE, node,
+				     "it was removed, so only its name is used. Remove links and "
+				     "fence; or, if it is to come back, removed = true");
+		return;
+	}
+	check_node_links(config, node, report);
+	if (node->witness && node->votes == 0)
+		config_error(report, CONFIG_NODE, node,
+			     "a witness without a vote does nothing. Set votes = 1, or remove the "
+			     "node");
+}
+
+struct votes {
+	uint32_t total, max;
+	uint8_t voters, hosts;
+	const struct node_config *biggest;
+};
+
+static struct votes count_votes(const struct config *config)
+{
+	struct votes votes = {.total = 0};
+
+	for (uint8_t i = 0; i < config->n_nodes; i++) {
+		const struct node_config *node = &config->nodes[i];
+
+		votes.total += node->votes;
+		votes.voters = (uint8_t)(votes.voters + (node->votes > 0));
+		votes.hosts = (uint8_t)(votes.hosts + !node->witness);
+		if (node->votes > votes.max) {
+			votes.max = node->votes;
+			votes.biggest = node;
+		}
+	}
+	return votes;
+}
+
+/* Returns true if one half can continue after an even split. */
+static bool has_even_split_tiebreaker(const struct config *config)
+{
+	return config_fencing_breaks_tie(config) || config_has_quorum_disk(config);
+}
+
+static void check_quorum_votes(const struct config *config, struct config_report *report)
+{
+	struct votes votes = count_votes(config);
+	unsigned int line = config->nodes[0].line;
+
+	if (votes.hosts == 0)
+		config_report_error(
+			report, line,
+			"nodes: all nodes are witnesses, so no node can run groups. Remove witness "
+			"= true from one or more nodes");
+	if (votes.total == 0)
+		config_report_error(
+			report, line,
+			"nodes: no node has a vote, so the cluster can never have quorum. Set "
+			"votes = 1 for one or more nodes");
+	if (votes.total == 0 || config_count_nodes(config) == 1)
+		return;
+	if (config->arbiters && config->takeover == TAKEOVER_LEASE &&
+	    config_count_nodes(config) == 2)
+		return; /* check_arbiter() reports any problem. */
+	if (votes.voters == 2 && config->takeover == TAKEOVER_FENCE &&
+	    config_relies_on_leases(config) && !has_even_split_tiebreaker(config))
+		config_report_error(
+			report, line,
+			"nodes: two nodes have no majority when the connection between them fails, "
+			"and devices that cut off storage cannot decide which one continues. Add a "
+			"third node (witness = true if it runs no groups) or a quorum_disk, or "
+			"remove the levels with such devices alone");
+	else if (votes.voters == 2 && !has_even_split_tiebreaker(config))
+		config_report_error(
+			report, line,
+			"nodes: two nodes have no majority when the connection between them fails. "
+			"For floating IPs, set arbiter in cluster to an address outside both that "
+			"always answers, such as the gateway. Else use a shared disk "
+			"(quorum_disk), add a third node (witness = true if it runs no groups), or "
+			"configure fencing for both and set takeover = \"fence\"");
+	else if (votes.voters > 2 && votes.max * 2 > votes.total)
+		config_report_warning(
+			report, votes.biggest->line,
+			"node \"%s\": this node alone has a majority (%" PRIu32 " of %" PRIu32
+			" votes). If it fails, all other nodes stop their groups. Set votes lower",
+			votes.biggest->name, votes.max, votes.total);
+	else if (votes.total % 2 == 0 && !has_even_split_tiebreaker(config))
+		config_report_warning(
+			report, line,
+			"nodes: %" PRIu32
+			" votes can be split into equal halves, and then both halves stop their "
+			"groups. Add a witness with one vote, or a quorum_disk",
+			votes.total);
+}
+
+static void check_all_nodes(const struct config *config, struct config_report *report)
+{
+	for (uint8_t i = 0; i < config->n_nodes; i++)
+		check_node_settings(config, &config->nodes[i], report);
+	if (config->n_nodes > 0)
+		check_quorum_votes(config, report);
+}
+
+/* ---- groups and resources ---- */
+
+static void check_lease_enforcement(const struct config *config, uint16_t i,
+				    struct config_report *report)
+{
+	const struct group_config *group = &config->groups[i];
+	struct config_unenforced found = config_find_unenforced(config, i);
+	const char *subject = found.addresses && found.programs ? "its addresses and programs"
+			      : found.addresses			? "its addresses"
+								: "its programs";
+	const char *when = "holdfastd hangs or is killed";
+	const char *remedy =
+		config->takeover == TAKEOVER_FENCE
+			? "Fence its nodes with devices that cut power, or configure a "
+			  "watchdog on every node"
+			: "Set takeover = \"fence\" with fencing devices, or configure a "
+			  "watchdog on every node";
+
+	if (!found.addresses && !found.programs)
+		return;
+	/* The other nodes do not wait for programs to stop on a node that has lost its lease. */
+	if (found.programs)
+		when = "a node loses its network and they stop slowly, or if holdfastd hangs";
+	if (found.programs && config_has_arbiter(config)) {
+		when = "the nodes cannot reach each other";
+		remedy = "Set takeover = \"fence\" with fencing devices, or use a quorum_disk "
+			 "instead of the arbiter, with a watchdog on every node";
+	}
+	if (!found.programs && config->takeover == TAKEOVER_LEASE)
+		remedy = "Remove kernel_support = \"off\", set takeover = \"fence\" with fencing "
+			 "devices, or configure a watchdog on every node";
+	if (group->accept_split_brain_risk)
+		config_warning(report, CONFIG_GROUP, group,
+			       "%s could be active on two nodes at once if %s. This risk is "
+			       "accepted (accept_split_brain_risk = true)",
+			       subject, when);
+	else
+		config_error(report, CONFIG_GROUP, group,
+			     "%s could be active on two nodes at once if %s. %s. To accept the "
+			     "risk: accept_split_brain_risk = true",
+			     subject, when, remedy);
+}
+
+/*
+ * The exposed process of the API server has the operate permission, which must not lead to root
+ * access.
+ */
+static void check_access_groups(const struct config *config, struct config_report *report)
+{
+	static const char *const keys[VARLINK_ACCESS_ADMIN] = {
+		[VARLINK_ACCESS_VIEW] = "view_group", [VARLINK_ACCESS_OPERATE] = "operate_group"};
+	const char *admin = config->access_group[VARLINK_ACCESS_ADMIN];
+
+	for (size_t i = VARLINK_ACCESS_VIEW; admin && i < VARLINK_ACCESS_ADMIN; i++)
+		if (config->access_group[i] && strcmp(config->access_group[i], admin) == 0)
+			config_report_error(
+				report, 0,
+				"agent: admin_group = \"%s\" is also %s, whose members could then "
+				"become root. Use another group, or remove admin_group",
+				admin, keys[i]);
+}
+
+/* ---- entry points ---- */
+
+void config_check_each_field(const struct config *config, enum config_section section,
+			     config_field_check *check, struct config_report *report)
+{
+	const void *object;
+
+	for (size_t i = 0; (object = config_get_object(config, section, i)); i++)
+		for (const struct config_key *key = NULL;
+		     (key = config_key_next(section, object, key));) {
+			struct config_slot slot = config_make_slot(config, section, key, object);
+
+			if (key->type)
+				check(&slot, report);
+		}
+}
+
+static void run_type_check(const struct config_slot *slot, struct config_report *report)
+{
+	if (slot->key->type->check)
+		slot->key->type->check(slot, report);
+}
+
+static void check_parsed_parts(const struct config *config, unsigned int parts,
+			       struct config_report *report)
+{
+	if (parts & CHECK_CLUSTER) {
+		config_check_timing(config, report);
+		config_check_watchdog(config, report);
+		check_access_groups(config, report);
+	}
+	if (parts & CHECK_NODES) {
+		check_unique_names(config, CONFIG_NODE, report);
+		check_unique_names(config, CONFIG_DEVICE, report);
+		config_check_each_field(config, CONFIG_DEVICE, run_type_check, report);
+		config_check_each_field(config, CONFIG_CLUSTER, run_type_check, report);
+		check_all_nodes(config, report);
+		check_quorum_disk(config, report);
+	}
+	if (parts & CHECK_MONITORS) {
+		check_unique_names(config, CONFIG_MONITOR, report);
+		config_check_each_field(config, CONFIG_MONITOR, run_type_check, report);
+		check_all_monitors(config, report);
+	}
+	if ((parts & CHECK_NODES) && (parts & CHECK_GROUPS)) {
+		config_check_fencing(config, report);
+		check_arbiter(config, report);
+		config_check_volumes(config, report);
+		config_check_sites(config, report);
+	}
+	if (!(parts & CHECK_GROUPS))
+		return;
+	check_unique_names(config, CONFIG_GROUP, report);
+	check_unique_names(config, CONFIG_RESOURCE, report);
+	check_unique_names(config, CONFIG_EXCLUSION, report);
+	check_unique_names(config, CONFIG_VOLUME, report);
+	for (uint16_t i = 0; i < config->n_groups; i++)
+		check_lease_enforcement(config, i, report);
+	config_check_each_field(config, CONFIG_RESOURCE, run_type_check, report);
+	for (uint16_t i = 0; i < config->n_resources; i++)
+		if (config->resources[i].type->check)
+			config->resources[i].type->check(config, i, report);
+	config_check_mounts(config, report);
+	check_ordering_constraints(config, report);
+}
+
+static void check_and_add_warnings(const struct config *config, unsigned int parts,
+				   struct config_report *report)
+{
+	check_parsed_parts(config, parts, report);
+	config_add_warnings(config, parts, report);
+}
+
+void config_validate(const struct config *config, struct config_report *report)
+{
+	check_and_add_warnings(config, CHECK_ALL, report);
+}
+
+int config_load_text(const char *name, const char *text, struct config **ret,
+		     struct config_report *report)
+{
+	static const struct config_checker checker = {config_suggest_key, check_and_add_warnings};
+	struct conftext_problem problem;
+
+	memset(report, 0, sizeof *report);
+	if (conftext_precheck(name, text, CONFIG_FILE_MAX, &problem) >= 0)
+		return config_build_from_text(text, &checker, ret, report);
+	config_report_error(report, problem.line, "%s", problem.errmsg);
+	return -EINVAL;
+}

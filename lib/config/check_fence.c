@@ -1,0 +1,277 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * Checks that the configured fencing can confirm that a node is down, as failover requires
+ * (docs/design/fencing.md).
+ */
+#include "lib/config/internal.h"
+
+#include <string.h>
+
+/* Returns true if the node can run a group that could fail over to another node. */
+static bool node_has_failover_groups(const struct config *config, uint8_t node)
+{
+	for (uint16_t g = 0; g < config->n_groups; g++)
+		for (uint8_t k = 0; k < config->groups[g].n_nodes; k++)
+			if (config->groups[g].nodes[k] == node && config->groups[g].n_nodes > 1)
+				return true;
+	return false;
+}
+
+/* ---- devices ---- */
+
+/*
+ * The metadata of these agents does not reveal that they only cut the network. Any value of
+ * network_fencing enables it, even "0".
+ */
+static void check_device_cuts_power(const struct fence_device_config *device,
+				    struct config_report *report)
+{
+	if (config_fence_agent_is(device, "fence_aws_vpc_net"))
+		config_error(report, CONFIG_DEVICE, device,
+			     "fence_aws_vpc_net cuts off only the network, which never proves that "
+			     "a node is off. Use fence_aws");
+	else if (config_fence_agent_is(device, "fence_azure_arm") &&
+		 (config_get_fence_parameter(device, "network_fencing") ||
+		  config_get_fence_parameter(device, "network-fencing")))
+		config_error(report, CONFIG_DEVICE, device,
+			     "network_fencing cuts off only the network, which never proves that a "
+			     "node is off. Without that key fence_azure_arm switches the power");
+}
+
+/*
+ * With the wrong cluster name, SCSI fencing would not find the node's reservation key and would cut
+ * off nothing.
+ */
+static void check_scsi_cluster_name(const struct config *config,
+				    const struct fence_device_config *device,
+				    struct config_report *report)
+{
+	const char *name = config_get_fence_parameter(device, "cluster");
+
+	if (config_fence_agent_is(device, "fence_holdfast_scsi") && name &&
+	    strcmp(name, config->cluster_name) != 0)
+		config_error(report, CONFIG_DEVICE, device,
+			     "parameter cluster must be \"%s\", the name of this cluster",
+			     config->cluster_name);
+}
+
+/* Without one of these keys, fence_pve takes the name of the target for the Proxmox host. */
+static void check_proxmox_host_set(const struct fence_device_config *device,
+				   struct config_report *report)
+{
+	static const char *const keys[] = {"pve_node",	    "pve-node", "pve_node_auto",
+					   "pve-node-auto", "nodename", "node_name"};
+
+	if (!config_fence_agent_is(device, "fence_pve"))
+		return;
+	for (size_t i = 0; i < sizeof keys / sizeof *keys; i++)
+		if (config_get_fence_parameter(device, keys[i]))
+			return;
+	config_error(report, CONFIG_DEVICE, device,
+		     "fence_pve must know the Proxmox host that runs the virtual machine. Set the "
+		     "parameter pve_node, or pve_node_auto = \"1\"");
+}
+
+static void check_fence_device(const struct config *config, uint8_t i, struct config_report *report)
+{
+	const struct fence_device_config *device = &config->fencing.devices[i];
+
+	check_device_cuts_power(device, report);
+	check_proxmox_host_set(device, report);
+	check_scsi_cluster_name(config, device, report);
+}
+
+/* ---- levels ---- */
+
+/* The machine or outlet that one device of a level acts on. */
+struct target {
+	const struct fence_device_config *device;
+	const char *plug, *address, *port; /* NULL if not set. */
+};
+
+static const char *first_set_parameter(const struct fence_device_config *device,
+				       const char *const *names)
+{
+	const char *value = NULL;
+
+	for (size_t i = 0; !value && names[i]; i++)
+		value = config_get_fence_parameter(device, names[i]);
+	return value;
+}
+
+static struct target resolve_outlet_target(const struct fence_outlet *outlet)
+{
+	/* `port` is the old name of `plug`; the network port is called `ipport`. */
+	static const char *const plugs[] = {"plug", "port", NULL},
+				 *const addresses[] = {"ip", "ipaddr", NULL},
+				 *const ports[] = {"ipport", NULL};
+	const struct fence_device_config *device = outlet->device;
+
+	return (struct target){
+		.device = device,
+		.plug = outlet->plug[0] ? outlet->plug : first_set_parameter(device, plugs),
+		.address = first_set_parameter(device, addresses),
+		.port = first_set_parameter(device, ports),
+	};
+}
+
+static bool strings_equal(const char *a, const char *b)
+{
+	return strcmp(a ? a : "", b ? b : "") == 0;
+}
+
+/* "/redfish/v1/Systems/1/" and "/redfish/v1/Systems/1" are the same. */
+static bool paths_equal(const char *a, const char *b)
+{
+	size_t n = strlen(a), k = strlen(b);
+
+	n -= n > 0 && a[n - 1] == '/';
+	k -= k > 0 && b[k - 1] == '/';
+	return n == k && strncmp(a, b, n) == 0;
+}
+
+/*
+ * Returns true if both devices select a machine behind their address, and the selections differ. If
+ * only one selects a machine, the other agent's default could be the same machine.
+ */
+static bool selects_different_machines(const struct target *a, const struct target *b)
+{
+	static const char *const selectors[][3] = {
+		{"systems_uri", "systems-uri"}, /* Redfish */
+		{"target"},			/* bridged IPMI */
+		{"uuid"},			/* hypervisors */
+		{"managed"},			/* fence_lpar */
+		{"switch"},			/* chained PDUs */
+		{"unit"},			/* Modbus */
+	};
+
+	for (size_t i = 0; i < sizeof selectors / sizeof *selectors; i++) {
+		const char *x = first_set_parameter(a->device, selectors[i]);
+		const char *y = first_set_parameter(b->device, selectors[i]);
+
+		if (x && y && !paths_equal(x, y))
+			return true;
+	}
+	return false;
+}
+
+/* Returns true if an action on one target certainly affects the other. */
+static bool is_same_fence_target(const struct target *a, const struct target *b)
+{
+	if (!strings_equal(a->plug, b->plug))
+		return false;
+	if (a->plug && a->device == b->device)
+		return true;
+	return a->address && b->address && strcmp(a->address, b->address) == 0 &&
+	       strings_equal(a->port, b->port) &&
+	       strings_equal(a->device->agent, b->device->agent) &&
+	       !selects_different_machines(a, b);
+}
+
+struct node_target {
+	const struct node_config *node;
+	const struct fence_level_config *level;
+	struct target target;
+};
+
+static void check_target_not_shared(const struct node_target *a, const struct node_target *b,
+				    struct config_report *report)
+{
+	const struct fence_device_config *da = a->target.device, *db = b->target.device;
+
+	if (da == db && config_fence_agent_is(da, "fence_holdfast_ipmi"))
+		config_report_error(
+			report, b->level->line,
+			"node \"%s\": device \"%s\" is also used for node \"%s\", but a BMC "
+			"switches only one node. Configure a device for each node",
+			b->node->name, db->name, a->node->name);
+	else if (is_same_fence_target(&a->target, &b->target) && a->target.plug)
+		config_report_error(
+			report, b->level->line,
+			"node \"%s\": plug \"%.60s\" of device \"%s\" is also used for node "
+			"\"%s\". Fencing one node would switch off both",
+			b->node->name, b->target.plug, db->name, a->node->name);
+	else if (is_same_fence_target(&a->target, &b->target))
+		config_report_error(
+			report, b->level->line,
+			"node \"%s\": device \"%s\" has the same address (%.60s) as device \"%s\" "
+			"of node \"%s\", so fencing could switch off the wrong node. Correct the "
+			"address, or give each node its own %s",
+			b->node->name, db->name, b->target.address, da->name, a->node->name,
+			db->agent && strstr(db->agent, "redfish") ? "device with a systems_uri"
+								  : "plug");
+}
+
+static void check_levels_disjoint(const struct config *config, const struct node_target *a,
+				  const struct node_target *b, struct config_report *report)
+{
+	struct fence_outlet of_a[FENCE_LEVEL_DEVICES_MAX], of_b[FENCE_LEVEL_DEVICES_MAX];
+	uint8_t n_a = config_list_fence_outlets(config, a->level, of_a);
+	uint8_t n_b = config_list_fence_outlets(config, b->level, of_b);
+
+	for (uint8_t i = 0; i < n_a; i++)
+		for (uint8_t k = 0; k < n_b; k++) {
+			struct node_target x = *a, y = *b;
+
+			x.target = resolve_outlet_target(&of_a[i]);
+			y.target = resolve_outlet_target(&of_b[k]);
+			check_target_not_shared(&x, &y, report);
+		}
+}
+
+static void check_nodes_fenced_separately(const struct config *config, const struct node_config *a,
+					  const struct node_config *b, struct config_report *report)
+{
+	for (uint8_t i = 0; i < a->n_fence_levels; i++)
+		for (uint8_t k = 0; k < b->n_fence_levels; k++)
+			check_levels_disjoint(
+				config, &(struct node_target){a, &a->fence[i], {NULL}},
+				&(struct node_target){b, &b->fence[k], {NULL}}, report);
+}
+
+static void check_outlet_limits(const struct config *config, const struct node_config *node,
+				struct config_report *report)
+{
+	struct fence_outlet outlets[FENCE_LEVEL_DEVICES_MAX];
+
+	for (uint8_t l = 0; l < node->n_fence_levels; l++)
+		if (node->fence[l].n_devices &&
+		    config_list_fence_outlets(config, &node->fence[l], outlets) == 0)
+			config_report_error(report, node->fence[l].line,
+					    "node \"%s\": a level has at most %d outlets, and each "
+					    "entry in a list of plugs has 1 to %d bytes",
+					    node->name, FENCE_LEVEL_DEVICES_MAX, FENCE_PLUG_MAX);
+}
+
+/* ---- entry point ---- */
+
+/*
+ * With takeover = "fence", a node without a fencing level would block failover until an
+ * administrator intervenes.
+ */
+static void check_nodes_have_fencing(const struct config *config, struct config_report *report)
+{
+	for (uint8_t i = 0; i < config->n_nodes; i++) {
+		const struct node_config *node = &config->nodes[i];
+
+		if (node->n_fence_levels > 0 || !node_has_failover_groups(config, i))
+			continue;
+		config_error(report, CONFIG_NODE, node,
+			     "without a fencing device, the groups of this node could never fail "
+			     "over (takeover = \"fence\"). Set fence for this node");
+	}
+}
+
+void config_check_fencing(const struct config *config, struct config_report *report)
+{
+	for (uint8_t i = 0; i < config->fencing.n_devices; i++)
+		check_fence_device(config, i, report);
+	for (uint8_t n = 0; n < config->n_nodes; n++)
+		check_outlet_limits(config, &config->nodes[n], report);
+	for (uint8_t a = 0; a < config->n_nodes; a++)
+		for (uint8_t b = (uint8_t)(a + 1); b < config->n_nodes; b++)
+			check_nodes_fenced_separately(config, &config->nodes[a], &config->nodes[b],
+						      report);
+	if (config->takeover == TAKEOVER_FENCE)
+		check_nodes_have_fencing(config, report);
+}

@@ -1,0 +1,340 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * Checks a configuration against the local machine, which involves accessing files and pinging the
+ * arbiters. Also loads configuration files.
+ */
+#include "lib/config/internal.h"
+
+#include "include/config_tiebreakers.h"
+#include "lib/util/address.h"
+#include "lib/util/echo.h"
+#include "lib/util/secret.h"
+
+#include <errno.h>
+#include <ifaddrs.h>
+#include <limits.h>
+#include <linux/bpf.h>
+#include <net/if.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+/* ---- the kernel ---- */
+
+/*
+ * Tests whether BPF programs can be loaded at all, using a minimal one that is never attached.
+ * Returns 0 or -errno.
+ */
+static int try_load_bpf_program(void)
+{
+	const struct bpf_insn program[] = {
+		{.code = BPF_ALU64 | BPF_MOV | BPF_K, .dst_reg = BPF_REG_0, .imm = 0},
+		{.code = BPF_JMP | BPF_EXIT},
+	};
+	union bpf_attr attr = {
+		.prog_type = BPF_PROG_TYPE_SCHED_CLS,
+		.insn_cnt = sizeof program / sizeof *program,
+		.insns = (uintptr_t)program,
+		.license = (uintptr_t) "GPL",
+	};
+	long fd;
+
+	if (geteuid() != 0)
+		/* Unprivileged users are always refused, which says nothing about the agent. */
+		return 0;
+	fd = syscall(SYS_bpf, BPF_PROG_LOAD, &attr, sizeof attr);
+	if (fd < 0)
+		return -errno;
+	(void)close((int)fd);
+	return 0;
+}
+
+static void check_bpf_available(const struct config *config, struct config_report *report)
+{
+	bool needed = false;
+	int r;
+
+	for (uint16_t g = 0; g < config->n_groups; g++)
+		needed |= config_group_needs_bpf(config, g);
+	r = needed ? try_load_bpf_program() : 0;
+	if (r < 0)
+		config_report_warning(
+			report, config_cluster_key_line(config, "kernel_support"),
+			"cluster: this machine refuses BPF programs (%s). If it is a node, its "
+			"floating IPs could be active on two nodes at once if holdfastd hangs. "
+			"Allow BPF programs, or configure a watchdog",
+			strerror(-r));
+}
+
+void config_check_quorum_device(const struct config *config, struct config_report *report)
+{
+	if (config_has_quorum_disk(config) && access(config->quorum_disk.device, F_OK) < 0)
+		config_report_warning(
+			report, config->quorum_disk.line,
+			"quorum_disk: device = \"%.150s\" cannot be used on this machine: %s. "
+			"Connect the disk. One that is connected, and was prepared on another "
+			"node, gets its name when holdfastd starts",
+			config->quorum_disk.device, strerror(errno));
+}
+
+/* ---- reachability of the arbiters; these checks block ---- */
+
+/* Together with a running holdfastd, the node sends fewer than 50 pings a second (rule A20). */
+#define CHECK_PING_GAP_MS 70
+
+static bool is_local_address(const struct sockaddr_storage *to)
+{
+	struct ifaddrs *all = NULL;
+	bool found = false;
+
+	if (getifaddrs(&all) < 0)
+		return false;
+	for (const struct ifaddrs *i = all; i && !found; i = i->ifa_next)
+		found = i->ifa_addr && address_equal(i->ifa_addr, to);
+	freeifaddrs(all);
+	return found;
+}
+
+void config_ping_arbiters(const struct config *config, bool must_answer,
+			  struct config_report *report)
+{
+	bool any = false;
+
+	for (char *const *a = config->arbiters; config_has_arbiter(config) && *a; a++) {
+		struct sockaddr_storage to;
+		unsigned int percent;
+
+		if (address_parse(*a, &to) < 0)
+			continue; /* Parsing has already validated the address. */
+		percent =
+			is_local_address(&to) ? 0 : echo_measure_reply_rate(&to, CHECK_PING_GAP_MS);
+		any |= percent > 0;
+		if (is_local_address(&to))
+			config_report_warning(
+				report, 0,
+				"cluster: arbiter = \"%s\" is an address of this machine. "
+				"If this machine is a node, name an address outside both nodes",
+				*a);
+		else if (percent == 0)
+			config_report_warning(
+				report, 0,
+				"cluster: arbiter = \"%s\" does not answer this machine. "
+				"If this machine is a node, its groups stop when it loses "
+				"the other node. Test it: ping %s",
+				*a, *a);
+		else if (percent < ECHO_GOOD_PERCENT)
+			config_report_warning(
+				report, 0,
+				"cluster: arbiter = \"%s\" answers only %u %% of pings. Add a "
+				"second address outside both nodes, such as a switch or a name "
+				"server",
+				*a, percent);
+	}
+	if (must_answer && config_has_arbiter(config) && !any)
+		config_report_error(report, config_cluster_key_line(config, "arbiter"),
+				    "cluster: no arbiter answers the pings of this node, so "
+				    "its groups would stop when the other node fails. Correct "
+				    "the address in arbiter");
+}
+
+/* If this machine lacks the interface, assume that it supports neighbour discovery on the nodes. */
+static bool can_probe_fip(const struct ifaddrs *all, const struct net_fip_config *fip)
+{
+	for (const struct ifaddrs *i = all; i; i = i->ifa_next)
+		if (strcmp(i->ifa_name, fip->interface) == 0)
+			return !(i->ifa_flags & (IFF_LOOPBACK | IFF_NOARP | IFF_POINTOPOINT));
+	return true;
+}
+
+void config_check_fips_probeable(const struct config *config, struct config_report *report)
+{
+	struct ifaddrs *all;
+
+	if (!config_has_arbiter(config) || getifaddrs(&all) < 0)
+		return;
+	for (uint16_t g = 0; g < config->n_groups; g++) {
+		const struct resource_config *last = NULL;
+		bool any = false;
+
+		for (uint16_t i = 0; i < config->n_resources; i++) {
+			if (config->resources[i].group != g || !config->resources[i].fip)
+				continue;
+			last = &config->resources[i];
+			any |= can_probe_fip(all, last->fip);
+		}
+		if (last && !any)
+			config_report_error(
+				report, last->line,
+				"group \"%s\": none of its floating IPs can be probed, because "
+				"interface %s uses neither ARP nor neighbour discovery. With an "
+				"arbiter, the group would never fail over. Add a floating IP on an "
+				"Ethernet interface, or use a witness, a quorum disk or fencing",
+				config->groups[g].name, last->fip->interface);
+	}
+	freeifaddrs(all);
+}
+
+/* ---- files named in the configuration ---- */
+
+/* The key's related field, if any, names the user that runs the command; the default is root. */
+static void check_command_executable(const struct config_slot *slot, struct config_report *report)
+{
+	char *const *argv = *(char ***)slot->field;
+	const char *user = slot->key->aux_offset ? *(char **)config_get_aux_field(slot) : NULL;
+	char real[PATH_MAX], errmsg[SECRET_ERRMSG_SIZE];
+
+	if (argv && access(argv[0], X_OK) < 0)
+		config_warning(report, slot->section, slot->object,
+			       "%s = \"%.200s\" cannot be executed on this machine: %s",
+			       slot->key->name, argv[0], strerror(errno));
+	else if (argv && !user && secret_check_path_perms(argv[0], false, real, errmsg) == -EINVAL)
+		config_warning(report, slot->section, slot->object, "%s runs as root, but %.300s",
+			       slot->key->name, errmsg);
+}
+
+static void check_secret_file(const struct config_slot *slot, const char *path,
+			      struct config_report *report)
+{
+	const char *section_name = config_section_to_string(slot->section);
+	struct stat st;
+
+	if (stat(path, &st) < 0)
+		config_warning(report, slot->section, slot->object,
+			       "cannot read the secret %.200s: %s. This machine cannot use the %s",
+			       path, strerror(errno), section_name);
+	else if (!S_ISREG(st.st_mode))
+		config_warning(report, slot->section, slot->object,
+			       "the secret %.200s is not a regular file", path);
+	else if (st.st_uid != 0 || (st.st_mode & (S_IRWXG | S_IRWXO)))
+		config_warning(
+			report, slot->section, slot->object,
+			"the secret %.200s is not used, because other users can read or change "
+			"this file. Set its owner to root and its mode to 0600",
+			path);
+}
+
+static void check_secret_files(const struct config_slot *slot, struct config_report *report)
+{
+	char *const *secrets = *(char ***)slot->field;
+
+	for (size_t i = 0; secrets && secrets[i]; i++)
+		check_secret_file(slot, strchr(secrets[i], '=') + 1, report);
+}
+
+static bool is_fence_agent_installed(const char *agent)
+{
+	static const char *const dirs[] = {"/usr/libexec/holdfast", "/usr/sbin"};
+	char path[PATH_MAX];
+
+	if (agent[0] == '/')
+		return access(agent, X_OK) == 0;
+	for (size_t i = 0; i < sizeof dirs / sizeof *dirs; i++) {
+		(void)snprintf(path, sizeof path, "%s/%s", dirs[i], agent);
+		if (access(path, X_OK) == 0)
+			return true;
+	}
+	return false;
+}
+
+static void check_fence_agent_installed(const struct config_slot *slot,
+					struct config_report *report)
+{
+	static const char ours[] = "fence_holdfast_";
+	const char *agent = *(char **)slot->field;
+
+	if (!is_fence_agent_installed(agent))
+		config_warning(report, slot->section, slot->object,
+			       "agent = \"%.100s\" cannot be executed on this machine%s", agent,
+			       agent[0] == '/' ? ""
+			       : strncmp(agent, ours, sizeof ours - 1) == 0
+				       ? ". Install the package holdfast"
+				       : ". Many fence agents are in the package fence-agents");
+}
+
+static void check_field_on_machine(const struct config_slot *slot, struct config_report *report)
+{
+	const struct config_type *type = slot->key->type;
+
+	if (type == &config_type_command)
+		check_command_executable(slot, report);
+	else if (type == &config_type_secrets || type == &config_type_fence_secrets)
+		check_secret_files(slot, report);
+	else if (type == &config_type_fence_agent)
+		check_fence_agent_installed(slot, report);
+	else if (type->check_local)
+		type->check_local(slot, report);
+}
+
+/*
+ * This is only a warning, because no service depends on these scripts. They are rejected when they
+ * are run.
+ */
+static void check_script_dir_perms(const struct config *config, struct config_report *report)
+{
+	char errmsg[SECRET_ERRMSG_SIZE];
+
+	if (secret_check_dir_perms(config->script_directory, errmsg) == -EINVAL)
+		config_report_warning(
+			report, 0, "script_directory: %s. No script can be run from there", errmsg);
+}
+
+/* ---- entry points ---- */
+
+void config_check_local_machine(const struct config *config, mode_t mode,
+				struct config_report *report)
+{
+	if (mode & (S_IWGRP | S_IWOTH))
+		config_report_warning(
+			report, 0,
+			"other users can change this file, which names programs that run as root. "
+			"Remove their right with chmod go-w");
+	if (config->power_command)
+		config_report_warning(
+			report, 0,
+			"agent: power_command = \"%.200s\" is run instead of power off and reboot, "
+			"so the node keeps running. Remove power_command, which is only for tests",
+			config->power_command);
+	check_bpf_available(config, report);
+	check_script_dir_perms(config, report);
+	if (config->watchdog.device && access(config->watchdog.device, F_OK) < 0)
+		config_report_warning(
+			report, config->watchdog.line,
+			"watchdog: device = \"%.200s\" cannot be used: %s. Load the driver of the "
+			"watchdog, or softdog if the machine has none",
+			config->watchdog.device, strerror(errno));
+	for (enum config_section s = CONFIG_CLUSTER; s < CONFIG_SECTION_COUNT_; s++)
+		config_check_each_field(config, s, check_field_on_machine, report);
+	config_report_sort(report);
+}
+
+static int load_and_check_file(const char *path, bool wait, struct config **ret,
+			       struct config_report *report, char **ret_text)
+{
+	_cleanup_free_ char *text = NULL;
+	mode_t mode = 0;
+	int r;
+
+	memset(report, 0, sizeof *report);
+	r = (wait ? config_text_load_input : config_text_load)(path, &text, &mode, report);
+	if (r >= 0)
+		r = config_load_text(path, text, ret, report);
+	if (r < 0)
+		return r;
+	config_check_local_machine(*ret, mode, report);
+	*ret_text = TAKE_PTR(text);
+	return 0;
+}
+
+int config_load_with_text(const char *path, struct config **ret, struct config_report *report,
+			  char **ret_text)
+{
+	return load_and_check_file(path, true, ret, report, ret_text);
+}
+
+int config_load(const char *path, struct config **ret, struct config_report *report)
+{
+	_cleanup_free_ char *text = NULL;
+
+	return load_and_check_file(path, false, ret, report, &text);
+}

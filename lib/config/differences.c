@@ -1,0 +1,119 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Describes the differences between two configurations as text. */
+#include "lib/config/change.h"
+
+#include <errno.h>
+
+struct report {
+	FILE *out;
+	size_t n, dropped;
+};
+
+/* Starts a line about an object. Returns false if the line limit has been reached. */
+static bool start_difference_line(struct report *report, enum config_section section,
+				  const struct config_item *item)
+{
+	if (report->n == CONFIG_DIFFERENCES_MAX) {
+		report->dropped++;
+		return false;
+	}
+	report->n++;
+	(void)fprintf(report->out, "%s%s%s", config_section_to_string(section),
+		      *item->name ? " " : "", item->name);
+	if (item->owner)
+		(void)fprintf(report->out, " of %s %s", section == CONFIG_LEVEL ? "node" : "group",
+			      item->owner);
+	return true;
+}
+
+static int print_item_differences(const struct config *from, const struct config *to,
+				  enum config_section section, const struct config_item items[2],
+				  struct report *report)
+{
+	_cleanup_values_ struct key_values a = {0}, b = {0};
+
+	if (config_collect_values(from, section, items[0].object, KEYS_ALL, &a) < 0 ||
+	    config_collect_values(to, section, items[1].object, KEYS_ALL, &b) < 0)
+		return -ENOMEM;
+	for_each_value(name, &a)
+	{
+		const char *old = next_string(name), *new = config_find_value(&b, name);
+
+		if (!*old || strcmp(old, new) == 0 ||
+		    !start_difference_line(report, section, &items[0]))
+			continue;
+		(void)fprintf(report->out, ": %s: %s%s%s\n", name, old, *new ? " -> " : " removed",
+			      new);
+	}
+	for_each_value(name, &b) if (*next_string(name) && !*config_find_value(&a, name) &&
+				     start_difference_line(report, section, &items[1]))(void)
+		fprintf(report->out, ": %s: %s added\n", name, next_string(name));
+	return 0;
+}
+
+static int print_added_item(const struct config *to, enum config_section section,
+			    const struct config_item *item, struct report *report)
+{
+	_cleanup_values_ struct key_values values = {0};
+	const char *separator = ": ";
+
+	if (config_collect_values(to, section, item->object, KEYS_ALL, &values) < 0)
+		return -ENOMEM;
+	if (!start_difference_line(report, section, item))
+		return 0;
+	(void)fputs(" added", report->out);
+	for_each_value(name, &values)
+	{
+		if (strcmp(name, "name") == 0 || !*next_string(name))
+			continue;
+		(void)fprintf(report->out, "%s%s = %s", separator, name, next_string(name));
+		separator = "; ";
+	}
+	(void)fputc('\n', report->out);
+	return 0;
+}
+
+static int print_section_differences(const struct config *from, const struct config *to,
+				     enum config_section section, struct report *report)
+{
+	struct config_item items[2];
+	int r = 0;
+
+	for (size_t i = 0; r >= 0 && config_get_item(from, section, i, &items[0]); i++)
+		if (config_find_item(to, section, &items[0], &items[1]))
+			r = print_item_differences(from, to, section, items, report);
+		else if (start_difference_line(report, section, &items[0]))
+			(void)fputs(" removed\n", report->out);
+	for (size_t i = 0; r >= 0 && config_get_item(to, section, i, &items[1]); i++)
+		if (!config_find_item(from, section, &items[1], &items[0]))
+			r = print_added_item(to, section, &items[1], report);
+	return r;
+}
+
+char *config_format_differences(const struct config *from, const struct config *to)
+{
+	struct report report = {0};
+	char *text = NULL;
+	size_t size;
+	int r = 0;
+
+	report.out = open_memstream(&text, &size);
+	if (!report.out)
+		return NULL;
+	for (enum config_section s = CONFIG_CLUSTER; r >= 0 && s < CONFIG_SECTION_COUNT_; s++)
+		r = print_section_differences(from, to, s, &report);
+	/*
+	 * The same objects in a different order have different indexes, and thus a different hash.
+	 */
+	if (report.n == 0 && from->hash != to->hash)
+		for (enum config_section s = CONFIG_CLUSTER; s < CONFIG_SECTION_COUNT_; s++)
+			if (!config_has_same_order(from, to, s))
+				(void)fprintf(report.out, "%ss are in another order\n",
+					      config_section_to_string(s));
+	if (report.dropped)
+		(void)fprintf(report.out, "and %zu differences more\n", report.dropped);
+	if (fclose(report.out) == 0 && r >= 0)
+		return text;
+	free(text);
+	return NULL;
+}

@@ -1,0 +1,440 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * Computes and prints the failover times that result from a configuration when a node is lost
+ * (protocol.md D3, V3, Q1).
+ */
+#include "lib/config/internal.h"
+#include "include/pair.h"
+#include "include/resource.h"
+#include "lib/util/parse.h"
+
+#include <inttypes.h>
+#include <string.h>
+#include <sys/param.h>
+
+/* A changed heartbeat is sent immediately, so a view change takes a few one-way trips on a LAN. */
+#define VIEW_TYPICAL_US (2 * USEC_PER_MSEC)
+
+/*
+ * `after` counts from the last heartbeat received, which was sent up to one interval before the
+ * failure.
+ */
+static struct config_span span_after_last_heartbeat(uint64_t after, uint64_t interval)
+{
+	return (struct config_span){
+		.best_us = after > interval ? after - interval : 0,
+		.typical_us = after > interval / 2 ? after - interval / 2 : 0,
+		.worst_us = after,
+	};
+}
+
+/* A BMC or PDU needs a few seconds. The status shows how long the last fencing took. */
+#define FENCE_BEST_US	 (1 * USEC_PER_SEC)
+#define FENCE_TYPICAL_US (5 * USEC_PER_SEC)
+
+/* Uses the node that takes longest to fence (rules X7 and X10). */
+static void compute_fence_times(const struct config *config, struct config_failover_times *times)
+{
+	bool tie = config_fencing_breaks_tie(config) && config_is_even_split_possible(config);
+	uint64_t tries = config->fencing.retries + 1U, first = 0, last = 0, before = 0, delay = 0;
+	struct config_span *fenced = &times->fenced;
+
+	for (uint8_t i = 0; i < config->n_nodes; i++) {
+		uint64_t all = 0, others = 0;
+
+		for (uint8_t l = 0; l < config->nodes[i].n_fence_levels; l++) {
+			others = all;
+			all += tries * config_fence_level_timeout_us(config, i, l);
+		}
+		before = MAX(before, others);
+		first = MAX(first, tries * config_fence_level_timeout_us(config, i, 0));
+		last = MAX(last, all);
+		delay = MAX(delay, config->nodes[i].fence_delay_us);
+	}
+	*fenced = times->view;
+	fenced->best_us += first < FENCE_BEST_US ? first : FENCE_BEST_US;
+	fenced->typical_us += first < FENCE_TYPICAL_US ? first : FENCE_TYPICAL_US;
+	if (tie) {
+		/* The lost node is usually the one that runs more groups. */
+		fenced->typical_us += config->fencing.priority_us;
+		fenced->worst_us += config->fencing.priority_us + delay;
+	}
+	times->last_level = *fenced;
+	/* A level that does not respond uses up its whole timeout. */
+	times->last_level.typical_us += before;
+	times->last_level.worst_us += last;
+	fenced->worst_us += first;
+}
+
+/*
+ * Acquiring the disk lock takes two I/O cycles, and may first have to wait for one. Each can take
+ * as long as the interval between cycles.
+ */
+#define ROUND_TYPICAL_US    (10 * USEC_PER_MSEC)
+#define CLAIM_ROUNDS	    3
+#define LOCK_TIMEOUT_ROUNDS 5
+
+/* Returns true if losing one node can leave exactly half of the votes, so that the disk decides. */
+static bool qdisk_breaks_tie(const struct config *config)
+{
+	uint32_t total = 0, most = 0;
+
+	for (uint8_t i = 0; i < config->n_nodes; i++) {
+		total += config->nodes[i].votes;
+		most = config->nodes[i].votes > most ? config->nodes[i].votes : most;
+	}
+	return config_has_quorum_disk(config) && 2 * most == total;
+}
+
+/*
+ * The node that did not run the groups waits briefly before it claims the disk (docs/design/disk.md,
+ * B10a).
+ */
+static void compute_qdisk_times(const struct config *config, struct config_failover_times *times)
+{
+	const struct timing_config *t = &config->timing;
+	uint64_t hold = config->quorum_disk.timeout_us,
+		 claim = hold * CLAIM_ROUNDS / LOCK_TIMEOUT_ROUNDS;
+
+	times->view.typical_us += 2 * t->interval_us + 2 * ROUND_TYPICAL_US;
+	times->view.worst_us += 2 * t->interval_us + claim;
+	/* B6, 1 */
+	times->disk_lock_wait_us = hold + hold * t->drift_ppm / 1000000 + t->lease_margin_us;
+	times->solo_start_us =
+		MAX(t->startup_wait_us, times->disk_lock_wait_us + t->timeout_us + claim) +
+		t->interval_us;
+}
+
+static bool all_groups_have_fip(const struct config *config)
+{
+	for (uint16_t g = 0; g < config->n_groups; g++) {
+		bool found = false;
+
+		for (uint16_t i = 0; i < config->n_resources; i++)
+			found |= config->resources[i].group == g && config->resources[i].fip;
+		if (!found)
+			return false;
+	}
+	return true;
+}
+
+/* Rules A5, A6: `rounds` probe rounds, of which the last one is the claim, and at least a lease. */
+static uint64_t probe_duration_us(const struct timing_config *t, uint64_t lease, uint64_t rounds)
+{
+	uint64_t round = pair_probe_interval_us(t->timeout_us), claim = MAX(round, t->interval_us);
+	uint64_t before = lease > claim ? (lease - claim + round - 1) / round : 0;
+
+	return MAX(rounds - 1, before) * round + claim;
+}
+
+/*
+ * Probing starts with the first overdue heartbeat (rule A9). In the worst case only the other node
+ * notices the loss, and reports it one timeout later.
+ */
+static void compute_arbiter_times(const struct config *config, uint64_t lease,
+				  struct config_failover_times *times)
+{
+	const struct timing_config *t = &config->timing;
+	uint64_t probing = probe_duration_us(t, lease, PAIR_ROUNDS_CLEAN);
+	uint64_t sweep = MAX(PAIR_ROUNDS_CLEAN, PAIR_ROUNDS_A_GROUP * config->n_groups);
+	uint64_t noticed = all_groups_have_fip(config) ? 0 : t->timeout_us; /* rule A5 */
+
+	times->lease.best_us = noticed + probing + t->interval_us / 4;
+	times->lease.typical_us = noticed + probing + t->interval_us * 3 / 4;
+	times->lease.worst_us = t->timeout_us + probing + 2 * t->interval_us;
+	times->solo_start_us = t->startup_wait_us + t->timeout_us +
+			       probe_duration_us(t, lease, sweep) + 3 * t->interval_us;
+}
+
+void config_compute_failover_times(const struct config *config, struct config_failover_times *ret)
+{
+	const struct timing_config *t = &config->timing;
+	uint64_t lease = t->lease_us + t->lease_us * t->drift_ppm / 1000000 + t->lease_margin_us;
+	struct config_failover_times times = {0};
+
+	times.detection = span_after_last_heartbeat(t->timeout_us, t->interval_us);
+	/* The previous check may have run just before the timeout. */
+	times.detection.worst_us += t->interval_us;
+	times.view = times.detection;
+	times.view.typical_us += VIEW_TYPICAL_US;
+	/* The proposal and the acceptance are each lost once. */
+	times.view.worst_us += 2 * t->interval_us;
+	if (qdisk_breaks_tie(config))
+		compute_qdisk_times(config, &times);
+	times.lease = span_after_last_heartbeat(lease, t->interval_us);
+	if (config_has_arbiter(config))
+		compute_arbiter_times(config, lease, &times);
+	times.takeover.best_us = MAX(times.view.best_us, times.lease.best_us);
+	times.takeover.typical_us = MAX(times.view.typical_us, times.lease.typical_us);
+	/* The assignment to the new owner is lost once. */
+	times.takeover.worst_us = MAX(times.view.worst_us, times.lease.worst_us) + t->interval_us;
+	if (config->takeover == TAKEOVER_FENCE) {
+		compute_fence_times(config, &times);
+		times.takeover = times.fenced;
+		times.takeover.worst_us = times.last_level.worst_us + t->interval_us;
+	}
+	*ret = times;
+}
+
+uint64_t config_group_max_start_us(const struct config *config, uint16_t group, bool *ret_programs)
+{
+	uint64_t end[RESOURCES_MAX] = {0}, last = 0; /* dependencies have lower indexes */
+
+	*ret_programs = false;
+	for (uint16_t i = 0; i < config->n_resources; i++) {
+		const struct resource_config *resource = &config->resources[i];
+
+		if (resource->group != group)
+			continue;
+		for (uint8_t k = 0; k < resource->n_deps; k++)
+			end[i] = MAX(end[i], end[resource->deps[k]]);
+		end[i] += resource->start_timeout_us * (resource->start_retries + 1U);
+		last = MAX(last, end[i]);
+		*ret_programs |= !resource_starts_quickly(resource);
+	}
+	return last;
+}
+
+/* Prints milliseconds with one decimal: "1261.2". */
+static void print_ms(uint64_t us, FILE *out)
+{
+	uint64_t tenths = (us + 50) / 100;
+
+	(void)fprintf(out, " %9" PRIu64 ".%" PRIu64, tenths / 10, tenths % 10);
+}
+
+static void print_span_columns(const char *label, const struct config_span *span, FILE *out)
+{
+	(void)fprintf(out, "  %-46s", label);
+	print_ms(span->best_us, out);
+	print_ms(span->typical_us, out);
+	print_ms(span->worst_us, out);
+}
+
+static void print_span_line(const char *label, const struct config_span *span, FILE *out)
+{
+	print_span_columns(label, span, out);
+	(void)fputc('\n', out);
+}
+
+static void print_node_failure_times(const struct config *config,
+				     const struct config_failover_times *times, FILE *out)
+{
+	char label[80], text[DURATION_STRLEN];
+
+	(void)fprintf(out, "%-48s %11s %11s %11s\n", "A node fails: ms after the failure", "best",
+		      "typical", "worst");
+	(void)snprintf(label, sizeof label, "other nodes notice it (timeout %s)",
+		       format_duration(text, config->timing.timeout_us));
+	print_span_line(label, &times->detection, out);
+	print_span_line("they have formed a cluster without it", &times->view, out);
+	if (config->takeover == TAKEOVER_FENCE) {
+		print_span_line("its first fencing level has confirmed it off", &times->fenced,
+				out);
+		print_span_line("or its last level, if all others fail", &times->last_level, out);
+	} else {
+		print_span_line(config_has_arbiter(config)
+					? "probes for its IPs have gone unanswered"
+					: "its lease has expired",
+				&times->lease, out);
+	}
+	print_span_line("its groups start on other nodes", &times->takeover, out);
+	if (config->takeover == TAKEOVER_FENCE)
+		(void)fprintf(
+			out,
+			"  best and typical assume common devices; the groups stay down while no "
+			"level works\n");
+}
+
+static void print_group_downtime(const struct config *config, uint16_t i,
+				 const struct config_failover_times *times, FILE *out)
+{
+	const struct group_config *group = &config->groups[i];
+	char text[DURATION_STRLEN];
+	bool programs;
+	uint64_t limit = config_group_max_start_us(config, i, &programs);
+
+	if (group->n_nodes < 2) {
+		(void)fprintf(out, "  %-46s no other node can run this group\n", group->name);
+		return;
+	}
+	print_span_columns(group->name, &times->takeover, out);
+	if (programs)
+		(void)fprintf(out, "  + start of its programs, at most %s",
+			      format_duration(text, limit));
+	(void)fputc('\n', out);
+}
+
+static void print_group_names(const struct config *config, const uint16_t *groups, uint8_t n,
+			      FILE *out)
+{
+	for (uint8_t k = 0; k < n; k++)
+		(void)fprintf(out, "%s %s", k ? "," : "", config->groups[groups[k]].name);
+}
+
+/* Waits for other groups add to these times, because rule G13 also applies to failovers. */
+static void print_start_waits(const struct config *config, FILE *out)
+{
+	const struct group_config *group;
+	char text[DURATION_STRLEN];
+
+	for (size_t i = 0; (group = config_get_object(config, CONFIG_GROUP, i)); i++) {
+		if (group->n_start_after == 0)
+			continue;
+		(void)fprintf(out, "  %s starts when these groups are online%s:", group->name,
+			      group->start_same_node ? " on the same node" : "");
+		print_group_names(config, group->start_after, group->n_start_after, out);
+		(void)fprintf(out, "; after %s the start %s\n",
+			      format_duration(text, group->start_wait_us),
+			      group->start_wait_continue ? "continues without them"
+							 : "is cancelled");
+	}
+}
+
+static void print_stop_waits(const struct config *config, FILE *out)
+{
+	const struct group_config *group;
+	char text[DURATION_STRLEN];
+
+	for (size_t i = 0; (group = config_get_object(config, CONFIG_GROUP, i)); i++) {
+		if (group->n_stop_after == 0)
+			continue;
+		(void)fprintf(out, "  %s stops after these groups, if they stop too:", group->name);
+		print_group_names(config, group->stop_after, group->n_stop_after, out);
+		(void)fprintf(out, "; after %s it stops anyway\n",
+			      format_duration(text, group->stop_wait_us));
+	}
+}
+
+static void print_arbiter_times(const struct config *config, FILE *out)
+{
+	struct config_failover_times times;
+	char text[DURATION_STRLEN];
+
+	config_compute_failover_times(config, &times);
+	(void)fprintf(
+		out,
+		"  a node that starts alone runs the groups within %s, if an arbiter answers\n"
+		"  if the network lets both nodes reach an arbiter, but not each other at all, "
+		"both run them\n",
+		format_time_span(text, times.solo_start_us));
+}
+
+static void print_qdisk_times(const struct config *config, FILE *out)
+{
+	struct config_failover_times times;
+	char text[DURATION_STRLEN];
+
+	config_compute_failover_times(config, &times);
+	if (!times.disk_lock_wait_us || config->takeover == TAKEOVER_FENCE)
+		return;
+	(void)fprintf(out,
+		      "  a node that starts alone runs the groups within %s, if it can use the "
+		      "quorum disk\n",
+		      format_time_span(text, times.solo_start_us));
+	(void)fprintf(
+		out,
+		"  if a node fails while it runs alone with the quorum disk, its groups start "
+		"%s later\n",
+		format_time_span(text, times.disk_lock_wait_us));
+}
+
+static void print_site_times(const struct config *config, FILE *out)
+{
+	const struct local_site_config *site = &config->site;
+	char a[DURATION_STRLEN], b[DURATION_STRLEN];
+
+	if (!site->address || !site->etcd)
+		return;
+	(void)fprintf(out,
+		      "  this site stays active for %s after etcd and the other site have last "
+		      "answered; another one can follow after %s\n",
+		      format_duration(a, site->lease_us),
+		      format_time_span(b, config_site_takeover_wait_us(config)));
+	if (!site->failover_manual)
+		(void)fprintf(
+			out,
+			"  if a site is lost, the groups of the active site start at the other "
+			"one within %s\n",
+			format_time_span(a, site->failover_after_us + site->lease_us));
+}
+
+static void print_other_timeouts(const struct config *config, FILE *out)
+{
+	const struct timing_config *t = &config->timing;
+	char a[DURATION_STRLEN], b[DURATION_STRLEN];
+	uint32_t check_ms = 0;
+
+	for (uint16_t i = 0; i < config->n_resources; i++)
+		if (config->resources[i].fip && config->resources[i].fip->check_ms > check_ms)
+			check_ms = config->resources[i].fip->check_ms;
+	(void)fprintf(out, "Other times\n");
+	(void)fprintf(out, "  a heartbeat is sent every %s, and is reported as late after %s\n",
+		      format_duration(a, t->interval_us),
+		      format_duration(b, t->timeout_us * t->late_percent / 100));
+	(void)fprintf(out,
+		      "  a lease lasts %s; clocks may differ by %" PRIu32 " ppm; lease_margin %s\n",
+		      format_duration(a, t->lease_us), t->drift_ppm,
+		      format_duration(b, t->lease_margin_us));
+	if (config->kernel_support != KERNEL_SUPPORT_OFF)
+		(void)fprintf(out,
+			      "  if holdfastd is killed or hangs, groups keep running for %s, then "
+			      "fail over\n",
+			      format_duration(a, t->stall_timeout_us));
+	if (config->watchdog.device)
+		(void)fprintf(
+			out, "  if holdfastd is not back within %s, the watchdog resets the node\n",
+			format_duration(a, config->watchdog.timeout_us));
+	(void)fprintf(out, "  when the cluster starts, it waits up to %s for missing nodes\n",
+		      format_duration(a, t->startup_wait_us));
+	if (config_has_arbiter(config))
+		print_arbiter_times(config, out);
+	print_qdisk_times(config, out);
+	print_site_times(config, out);
+	if (check_ms)
+		(void)fprintf(
+			out,
+			"  the search for duplicate addresses delays other starts of a floating IP "
+			"by "
+			"%" PRIu32 " ms\n",
+			check_ms);
+	print_start_waits(config, out);
+	print_stop_waits(config, out);
+	(void)fprintf(out, "  a command succeeds or fails within %s\n",
+		      format_duration(a, t->request_timeout_us));
+	(void)fprintf(out, "  a node that fails %" PRIu32 " times within %s is quarantined for %s",
+		      t->flap_limit, format_duration(a, t->flap_window_us),
+		      format_duration(b, t->quarantine_us));
+	(void)fprintf(out, ", then twice as long each time, up to %s\n",
+		      format_duration(a, t->quarantine_max_us));
+}
+
+char *config_format_failover_times(const struct config *config)
+{
+	struct config_failover_times times;
+	char text[DURATION_STRLEN];
+	char *ret = NULL;
+	size_t size;
+	FILE *out = open_memstream(&ret, &size);
+
+	if (!out)
+		return NULL;
+	config_compute_failover_times(config, &times);
+	(void)fprintf(out, "Failover times of cluster \"%s\" with detection_time = \"%s\"\n\n",
+		      config->cluster_name, format_duration(text, config->timing.detection_us));
+	if (config_count_nodes(config) > 1)
+		print_node_failure_times(config, &times, out);
+	else
+		(void)fprintf(out, "One node: no failover is possible.\n");
+	if (config->n_groups)
+		(void)fprintf(out, "\nGroups: ms without service when their node fails\n");
+	for (uint16_t i = 0; i < config->n_groups; i++)
+		print_group_downtime(config, i, &times, out);
+	(void)fputc('\n', out);
+	print_other_timeouts(config, out);
+	if (fclose(out) != 0) {
+		free(ret);
+		return NULL;
+	}
+	return ret;
+}

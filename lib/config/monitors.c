@@ -1,0 +1,105 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/* The names and configuration keys of the monitor types. */
+#include "lib/config/internal.h"
+
+/* clang-format off */
+static const struct config_key fip_keys[] = {
+	{KEY("resource", watched), .required = true,
+	 .help = "resource of type fip that is checked"},
+	{KEY("check_link", bool), AT(monitor_config, check_link), .default_value = "true"},
+	{.name = NULL},
+};
+
+static const struct config_key ping_keys[] = {
+	{KEY("addresses", addresses), AT(monitor_config, addresses), .min = 1,
+	 .max = CONFIG_ADDRESSES_MAX, .required = true,
+	 .help = "addresses to ping; one must answer"},
+	{.name = NULL},
+};
+
+static const struct config_key link_keys[] = {
+	{KEY("interface", interface), AT(monitor_config, interface), .required = true,
+	 .help = "interface that must have a link"},
+	{.name = NULL},
+};
+
+static const struct config_key script_keys[] = {
+	{KEY("command", command), AT(monitor_config, command), AUX_AT(monitor_config, user),
+	 .min = 1, .max = CONFIG_ARGV_MAX,
+	 .required = true,
+	 .help = "program that checks, with arguments; exit code 0 means healthy"},
+	{KEY("user", account), AT(monitor_config, user)},
+	{.name = NULL},
+};
+
+static const struct config_key pid_keys[] = {
+	{KEY("pid_file", path), AT(monitor_config, pid_file), .required = true,
+	 .help = "file with the PID of a process that must run"},
+	{.name = NULL},
+};
+
+static const struct config_key process_keys[] = {
+	{KEY("process", process), AT(monitor_config, process), .required = true,
+	 .help = "name of the program, or its full path"},
+	{KEY("minimum", number32), AT(monitor_config, minimum), .min = 1, .max = 100000,
+	 .default_value = "1"},
+	{.name = NULL},
+};
+
+static const struct config_key userspace_keys[] = {
+	{KEY("watchdog", path), AT(monitor_config, watchdog)},
+	{.name = NULL},
+};
+
+static const struct config_key systemd_keys[] = {
+	{KEY("unit", unit_watched), AT(monitor_config, unit), .required = true,
+	 .help = "unit that must be active, such as nginx.service"},
+	{.name = NULL},
+};
+
+static const struct config_key tcp_keys[] = {
+	{KEY("address", address), AT(monitor_config, address), .required = true,
+	 .help = "IP address that must accept connections"},
+	{KEY("port", number16), AT(monitor_config, port), .min = 1, .max = 65535, .required = true,
+	 .help = "TCP port"},
+	{.name = NULL},
+};
+
+static const struct config_key http_keys[] = {
+	{KEY("url", url), AT(monitor_config, url), .required = true,
+	 .help = "page to request, such as http://10.0.0.9:8080/health"},
+	{KEY("status", number16), AT(monitor_config, http_status), .max = 599, .default_value = "0"},
+	{.name = NULL},
+};
+
+static const struct config_key disk_keys[] = {
+	{KEY("path", path), AT(monitor_config, path), .required = true,
+	 .help = "mount point, file or block device"},
+	{KEY("method", method), AT(monitor_config, method), .default_value = "space"},
+	{KEY("limit", percent8), AT(monitor_config, limit_percent), .min = 1, .max = 100,
+	 .default_value = "90%"},
+	{.name = NULL},
+};
+/* clang-format on */
+
+/* For services that do not respond at once when they have started. */
+#define FIRST_WAIT SECONDS(10)
+
+const struct config_monitor_type config_monitor_types[MONITOR_TYPE_COUNT_ + 1] = {
+	[MONITOR_FIP] = {"fip", fip_keys},
+	[MONITOR_PING] = {"ping", ping_keys},
+	[MONITOR_LINK] = {"link", link_keys},
+	[MONITOR_SCRIPT] = {"script", script_keys, FIRST_WAIT},
+	[MONITOR_PID] = {"pid", pid_keys, FIRST_WAIT},
+	[MONITOR_PROCESS] = {"process", process_keys, FIRST_WAIT},
+	[MONITOR_USERSPACE] = {"userspace", userspace_keys},
+	[MONITOR_SYSTEMD] = {"systemd", systemd_keys},
+	[MONITOR_TCP] = {"tcp", tcp_keys, FIRST_WAIT},
+	[MONITOR_HTTP] = {"http", http_keys, FIRST_WAIT},
+	[MONITOR_DISK] = {"disk", disk_keys},
+};
+
+const char *config_monitor_type_to_string(enum monitor_type type)
+{
+	return type < MONITOR_TYPE_COUNT_ ? config_monitor_types[type].name : "?";
+}

@@ -1,0 +1,287 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * Properties derived from a configuration: which mechanism stops the resources of a lost node, and
+ * how long that takes.
+ */
+#include "lib/config/internal.h"
+#include "include/resource.h"
+
+/* ---- even splits ---- */
+
+bool config_has_quorum_disk(const struct config *config)
+{
+	return config->quorum_disk.device;
+}
+
+/* The conditions under which an arbiter has a vote (protocol.md, rule A1). */
+bool config_has_arbiter(const struct config *config)
+{
+	const struct node_config *a = config_get_present_node(config, 0),
+				 *b = config_get_present_node(config, 1);
+
+	return config->arbiters && !config_has_quorum_disk(config) &&
+	       config->takeover == TAKEOVER_LEASE && config_count_nodes(config) == 2 &&
+	       !a->witness && !b->witness && a->votes > 0 && a->votes == b->votes;
+}
+
+bool config_pings_arbiter(const struct config *config)
+{
+	return config->arbiters && !config_has_quorum_disk(config) &&
+	       config_count_nodes(config) > 1;
+}
+
+uint8_t config_storage_fence_levels(const struct config *config, uint8_t node)
+{
+	uint8_t levels = 0;
+
+	for (uint8_t l = 0; l < config->nodes[node].n_fence_levels; l++) {
+		const struct fence_level_config *level = &config->nodes[node].fence[l];
+		bool power = false;
+
+		for (uint8_t i = 0; i < level->n_devices; i++)
+			power |= config->fencing.devices[level->devices[i].device].cuts ==
+				 FENCE_CUTS_POWER;
+		if (!power)
+			levels |= (uint8_t)(1U << l);
+	}
+	return levels;
+}
+
+bool config_relies_on_leases(const struct config *config)
+{
+	bool leases = config->takeover == TAKEOVER_LEASE;
+
+	for (uint8_t i = 0; i < config->n_nodes; i++)
+		leases |= config_storage_fence_levels(config, i) != 0;
+	for (uint16_t g = 0; g < config->n_groups; g++)
+		leases |= config_group_needs_site_lease(config, g);
+	return leases;
+}
+
+/* Like config_relies_on_leases(), for one group. */
+static bool group_relies_on_leases(const struct config *config, uint16_t group)
+{
+	const struct group_config *g = &config->groups[group];
+	bool leases = config->takeover == TAKEOVER_LEASE;
+
+	for (uint8_t i = 0; i < g->n_nodes; i++)
+		leases |= config_storage_fence_levels(config, g->nodes[i]) != 0;
+	return (leases && g->n_nodes > 1) || config_group_needs_site_lease(config, group);
+}
+
+bool config_fencing_breaks_tie(const struct config *config)
+{
+	if (config->takeover != TAKEOVER_FENCE || config_has_quorum_disk(config))
+		return false;
+	for (uint8_t i = 0; i < config->n_nodes; i++)
+		if (!config->nodes[i].removed &&
+		    (!config->nodes[i].votes || config->nodes[i].n_fence_levels == 0 ||
+		     config_storage_fence_levels(config, i)))
+			return false; /* rules X8, X13 */
+	return true;
+}
+
+uint64_t config_fence_level_timeout_us(const struct config *config, uint8_t node, uint8_t level)
+{
+	struct fence_outlet outlets[FENCE_LEVEL_DEVICES_MAX];
+	uint64_t longest = 0;
+	uint8_t n;
+
+	if (node >= config->n_nodes || level >= config->nodes[node].n_fence_levels)
+		return 0;
+	n = config_list_fence_outlets(config, &config->nodes[node].fence[level], outlets);
+	for (uint8_t i = 0; i < n; i++) {
+		uint64_t us = 0;
+
+		for (uint8_t k = 0; k < n; k++)
+			if (outlets[k].device == outlets[i].device)
+				us += outlets[k].device->timeout_us;
+		if (us > longest)
+			longest = us;
+	}
+	return longest;
+}
+
+/* ---- resources that only the agent or a watchdog stops ---- */
+
+/*
+ * Returns true if the kernel cuts this resource off when the lease expires (rule K18). That is not
+ * enough if two nodes can hold a lease at once (A5), or if the group must stop while the node's
+ * lease continues (Z3).
+ */
+static bool is_cut_off_at_lease_expiry(const struct config *config,
+				       const struct resource_config *resource)
+{
+	return resource_is_isolated(resource) && config->kernel_support != KERNEL_SUPPORT_OFF &&
+	       !config_has_arbiter(config) &&
+	       !config_group_needs_site_lease(config, resource->group);
+}
+
+/* Finds the unenforced resources of a group, assuming that no node has a watchdog. */
+static struct config_unenforced unenforced_without_watchdog(const struct config *config,
+							    uint16_t group)
+{
+	struct config_unenforced found = {false, false};
+
+	if (!group_relies_on_leases(config, group))
+		return found;
+	for (uint16_t i = 0; i < config->n_resources; i++) {
+		const struct resource_config *resource = &config->resources[i];
+
+		if (resource->group != group || resource_is_self_fencing(resource) ||
+		    is_cut_off_at_lease_expiry(config, resource))
+			continue;
+		if (!resource->fip)
+			found.programs = true;
+		else if (config->kernel_support == KERNEL_SUPPORT_OFF)
+			/* Otherwise the BPF filter drops their packets (K3). */
+			found.addresses = true;
+	}
+	return found;
+}
+
+/* ---- watchdogs ---- */
+
+bool config_waits_for_watchdogs(const struct config *config)
+{
+	bool isolated = false;
+
+	if (!config_relies_on_leases(config))
+		return false;
+	for (uint16_t i = 0; i < config->n_resources; i++)
+		isolated |= resource_is_isolated(&config->resources[i]);
+	for (uint16_t g = 0; isolated && g < config->n_groups; g++) {
+		struct config_unenforced found = unenforced_without_watchdog(config, g);
+
+		/*
+		 * This holds even if the administrator has accepted the risk: with a watchdog there
+		 * is none.
+		 */
+		if (found.addresses || found.programs)
+			return true;
+	}
+	return !isolated; /* The watchdog takes addresses down where BPF cannot (K15). */
+}
+
+/*
+ * A node that held a lease when it last fed its watchdog must be reset before the other nodes stop
+ * waiting for that lease (rule W3). The watchdog's clock can drift too.
+ */
+uint64_t config_watchdog_margin_us(const struct config *config,
+				   const struct watchdog_config *watchdog)
+{
+	/*
+	 * Twice the timeout: the kernel grants one more period when the last descriptor is closed
+	 * without the magic character, as when the agent is killed and systemd holds no copy.
+	 */
+	uint64_t us = 2 * watchdog->timeout_us;
+
+	if (!watchdog->device || !config_waits_for_watchdogs(config))
+		return 0;
+	return us + us / 1000000 * config->timing.drift_ppm;
+}
+
+bool config_watchdog_enforces(const struct config *config)
+{
+	uint64_t min_margin = config_watchdog_margin_us(config, &config->watchdog);
+
+	return min_margin && config->timing.lease_margin_us >= min_margin;
+}
+
+struct config_unenforced config_find_unenforced(const struct config *config, uint16_t group)
+{
+	struct config_unenforced found = unenforced_without_watchdog(config, group);
+
+	/*
+	 * The watchdog resets the node before any takeover (W3), which also removes its addresses.
+	 * With an arbiter, however, both nodes may continue on their own, so programs can run twice
+	 * without any node hanging (A1).
+	 */
+	if (config_watchdog_enforces(config))
+		found = (struct config_unenforced){.programs = found.programs &&
+							       config_has_arbiter(config)};
+	return found;
+}
+
+bool config_is_group_unenforced(const struct config *config, uint16_t group)
+{
+	struct config_unenforced found = config_find_unenforced(config, group);
+
+	return found.addresses || found.programs;
+}
+
+bool config_group_needs_watchdog(const struct config *config, uint16_t group)
+{
+	struct config_unenforced found = unenforced_without_watchdog(config, group);
+
+	return config->watchdog.device && !config->groups[group].accept_split_brain_risk &&
+	       (found.addresses || found.programs);
+}
+
+bool config_relies_on_watchdogs(const struct config *config)
+{
+	for (uint16_t i = 0; i < config->n_groups; i++) {
+		struct config_unenforced found = unenforced_without_watchdog(config, i);
+
+		if ((found.addresses || found.programs) &&
+		    !config->groups[i].accept_split_brain_risk)
+			return true;
+	}
+	return false;
+}
+
+bool config_group_needs_bpf(const struct config *config, uint16_t group)
+{
+	if (!group_relies_on_leases(config, group) || config->kernel_support == KERNEL_SUPPORT_OFF)
+		return false;
+	for (uint16_t i = 0; i < config->n_resources; i++)
+		if (config->resources[i].group == group && config->resources[i].fip)
+			return true;
+	return false;
+}
+
+/* ---- two sites, of which one is active (docs/design/sites.md) ---- */
+
+const struct site_config *config_get_paired_site(const struct config *config)
+{
+	for (uint8_t i = 0; i < config->n_sites; i++)
+		if (config->sites[i].cluster_uuid && config->managed.uuid)
+			return &config->sites[i];
+	return NULL;
+}
+
+bool config_group_needs_site_lease(const struct config *config, uint16_t group)
+{
+	return config->groups[group].site && config->site.etcd;
+}
+
+uint64_t config_site_margin_us(const struct config *config)
+{
+	uint64_t watchdog = 2 * config->watchdog.timeout_us,
+		 margin = config->timing.lease_margin_us;
+
+	return config->watchdog.device && watchdog > margin ? watchdog : margin;
+}
+
+/* The same calculation as in agent/core/site/site_role.c, with a timeout multiplier of 1. */
+uint64_t config_site_takeover_wait_us(const struct config *config)
+{
+	const struct timing_config *t = &config->timing;
+	uint64_t both = config->site.lease_us + t->lease_us;
+
+	return both + both / 1000000 * t->drift_ppm + config_site_margin_us(config) +
+	       t->lease_margin_us + t->stall_timeout_us;
+}
+
+/* ---- monitors ---- */
+
+uint16_t config_get_monitor_group(const struct config *config, const struct monitor_config *m)
+{
+	if (m->active_resource != UINT16_MAX)
+		return config->resources[m->active_resource].group;
+	if (m->active_group != UINT16_MAX)
+		return m->active_group;
+	if (m->recovery == RECOVER_RESOURCE)
+		return config->resources[m->target].group;
+	return m->recovery == RECOVER_GROUP ? m->target : UINT16_MAX;
+}

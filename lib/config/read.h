@@ -1,0 +1,35 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_LIB_CONFIG_READ_H
+#define HF_LIB_CONFIG_READ_H
+
+/*
+ * Reads the text of a file and the values of its keys. Shared by lib/config/parse.c and lib/config/plain.c.
+ */
+
+#include "lib/config/internal.h"
+
+#include <libconfig.h>
+
+/*
+ * Parses text that has passed conftext_precheck(). Returns 0 and *ret, which the caller frees with
+ * config_destroy(), or -EINVAL with the reason in `report`.
+ */
+_must_check_ int config_read_tree(const char *text, config_t *ret, struct config_report *report);
+/* Parses a setting into the slot's field. `label` names the object in error messages. */
+void config_read_value(const struct config_slot *slot, const char *label,
+		       const config_setting_t *setting, struct config_report *report);
+/* Parses the key's default value into the slot's field. */
+void config_read_default(const struct config_slot *slot, struct config_report *report);
+/*
+ * Checks the length of a list, and returns the number of elements to read, at most the key's
+ * maximum.
+ */
+int config_check_list_length(const struct config_key *key, const char *label,
+			     const config_setting_t *list, struct config_report *report);
+/*
+ * Adds to the parsed tree a group named after each volume that no resource represents. Such a group
+ * is never written to the file, so it appears and disappears with its volume.
+ */
+void config_add_implicit_groups(config_setting_t *root);
+
+#endif

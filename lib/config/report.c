@@ -1,0 +1,99 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Collects the errors and warnings found in a configuration. */
+#include "lib/config/internal.h"
+#include "include/config_values.h"
+#include "lib/util/log.h"
+
+#include <errno.h>
+#include <stdarg.h>
+#include <string.h>
+
+/* A message may quote the file, and only printable ASCII may reach a terminal or JSON. */
+static void replace_non_ascii(char *text)
+{
+	for (; *text; text++)
+		if (*text < ' ' || *text > '~')
+			*text = '?';
+}
+
+void config_report_add(struct config_report *report, bool warning, unsigned int line,
+		       const char *format, ...)
+{
+	struct config_problem *problem;
+	va_list args;
+
+	if (!warning)
+		report->errors++;
+	if (report->n == CONFIG_PROBLEMS_MAX) {
+		report->truncated = true;
+		return;
+	}
+	problem = &report->problem[report->n++];
+	problem->warning = warning;
+	problem->line = line;
+	va_start(args, format);
+	(void)vsnprintf(problem->text, sizeof problem->text, format, args);
+	va_end(args);
+	replace_non_ascii(problem->text);
+}
+
+void config_report_add_lines(struct config_report *report, const char *lines)
+{
+	for (const char *end; (end = strchr(lines, '\n')); lines = end + 1) {
+		char *text;
+		unsigned long line = strtoul(lines + 1, &text, 10);
+
+		if (text < end)
+			config_report_add(report, *lines == 'w', (unsigned int)line, "%.*s",
+					  (int)(end - text - 1), text + 1);
+	}
+}
+
+void config_report_sort(struct config_report *report)
+{
+	for (size_t i = 1; i < report->n; i++) {
+		struct config_problem moving = report->problem[i];
+		size_t to = i;
+
+		for (; to > 0 && report->problem[to - 1].line > moving.line; to--)
+			report->problem[to] = report->problem[to - 1];
+		report->problem[to] = moving;
+	}
+}
+
+const char *config_report_first_error(const struct config_report *report,
+				      char ret[CONFIG_BRIEF_SIZE])
+{
+	const struct config_problem *p = report->problem, *end = p + report->n;
+
+	while (p < end && p->warning)
+		p++;
+	if (p < end)
+		(void)snprintf(ret, CONFIG_BRIEF_SIZE, "line %u: %.150s", p->line, p->text);
+	else
+		(void)snprintf(ret, CONFIG_BRIEF_SIZE, "it cannot be used here");
+	return ret;
+}
+
+void config_report_log(const struct config_report *report, const char *name)
+{
+	for (size_t i = 0; i < report->n; i++) {
+		const struct config_problem *p = &report->problem[i];
+		enum log_level level = p->warning ? LOG_LEVEL_WARNING : LOG_LEVEL_ERR;
+
+		if (p->line)
+			log_at_level(level, "%s:%u: %s", name, p->line, p->text);
+		else
+			log_at_level(level, "%s: %s", name, p->text);
+	}
+}
+
+int config_set_errmsg(struct config_errmsg *errmsg, const char *format, ...)
+{
+	va_list args;
+
+	va_start(args, format);
+	(void)vsnprintf(errmsg->text, sizeof errmsg->text, format, args);
+	va_end(args);
+	return -EINVAL;
+}

@@ -1,0 +1,195 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * Value types for agent parameters and secrets. A secret is always stored in its own file, never in
+ * the configuration.
+ */
+#include "lib/config/internal.h"
+
+#include <errno.h>
+#include <string.h>
+
+#define NAME_LEN_MAX  63
+#define VALUE_LEN_MAX 1023
+
+/*
+ * Certain substrings and suffixes mark a name as secret, unless it ends in a suffix such as
+ * "_file", which only says where the secret is stored.
+ */
+bool config_is_secret_name(const char *name, size_t n)
+{
+	static const char *const parts[] = {"passw",	 "passphrase", "passcode", "secret",
+					    "community", "token",      "apikey",   "credential"};
+	static const char *const ends[] = {"_key", "-key", "_kg", "-kg", "k_g"};
+	static const char *const files[] = {"_file", "_script", "_path",
+					    "-file", "-script", "-path"};
+	/* Large enough for a whole line, which callers also pass. */
+	char text[CONFIG_TEXT_MAX + 1];
+
+	(void)snprintf(text, sizeof text, "%.*s", (int)(n < sizeof text ? n : sizeof text - 1),
+		       name);
+	n = strlen(text);
+	for (size_t i = 0; i < sizeof files / sizeof *files; i++)
+		if (n > strlen(files[i]) && strcasecmp(text + n - strlen(files[i]), files[i]) == 0)
+			return false;
+	for (size_t i = 0; i < sizeof ends / sizeof *ends; i++)
+		if (n >= strlen(ends[i]) && strcasecmp(text + n - strlen(ends[i]), ends[i]) == 0)
+			return true;
+	for (size_t i = 0; i < sizeof parts / sizeof *parts; i++)
+		if (strcasestr(text, parts[i]))
+			return true;
+	return false;
+}
+
+bool config_contains_secret(const char *text)
+{
+	static const char name_chars[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
+					 "0123456789_-";
+	const char *url = strstr(text, "://");
+
+	for (const char *s = text; (s = strchr(s, '=')); s++) {
+		size_t n = 0;
+
+		while (s - n > text && strchr(name_chars, s[-(ptrdiff_t)n - 1]))
+			n++;
+		if (n > 0 && s[1] && config_is_secret_name(s - n, n))
+			return true;
+	}
+	/* user:password@host */
+	return url && memchr(url + 3, '@', strcspn(url + 3, "/"));
+}
+
+/*
+ * Fence agents have stricter rules: Holdfast sets some of their parameters, and values are shorter.
+ */
+static bool is_fence_agent_key(const struct config_slot *slot)
+{
+	return slot->key->type == &config_type_fence_parameters ||
+	       slot->key->type == &config_type_fence_secrets;
+}
+
+/* Validates the name in "name=value". Returns its length or -EINVAL. */
+static int parse_parameter_name(const struct config_slot *slot, const char *text,
+				struct config_errmsg *errmsg)
+{
+	/* Holdfast passes these itself with every fence action. */
+	static const char *const ours[] = {"action", "option", "nodename"};
+	static const char allowed[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
+				      "0123456789_-";
+	size_t n = strcspn(text, "=");
+
+	if (n == 0 || n > NAME_LEN_MAX || strspn(text, allowed) != n)
+		return config_set_errmsg(
+			errmsg,
+			"parameter name \"%.*s\" must have 1 to %d of the characters A-Z a-z 0-9 "
+			"_ -",
+			n < 40 ? (int)n : 40, text, NAME_LEN_MAX);
+	for (size_t i = 0; is_fence_agent_key(slot) && i < sizeof ours / sizeof *ours; i++)
+		if (strlen(ours[i]) == n && strncmp(ours[i], text, n) == 0)
+			return config_set_errmsg(errmsg,
+						 "\"%s\" is set by Holdfast. Remove this parameter",
+						 ours[i]);
+	return (int)n;
+}
+
+/* `text` is "name=value". */
+static int parse_parameter(const struct config_slot *slot, const char *text,
+			   struct config_errmsg *errmsg)
+{
+	int n = parse_parameter_name(slot, text, errmsg);
+	bool named = n >= 0 && config_is_secret_name(text, (size_t)n);
+
+	if (n < 0)
+		return n;
+	if (named || config_contains_secret(text + n + 1))
+		return config_set_errmsg(
+			errmsg,
+			"\"%.*s\" %s a secret, which must not be in this file. Write the "
+			"value into a file that only root can read (mode 0600), and set secrets = "
+			"{ %.*s = \"/etc/holdfast/...\"; }",
+			n, text, named ? "is" : "has", n, text);
+	if (is_fence_agent_key(slot) && strlen(text + n + 1) > VALUE_LEN_MAX)
+		return config_set_errmsg(errmsg, "the value of \"%.*s\" is longer than %d bytes", n,
+					 text, VALUE_LEN_MAX);
+	return config_append_string(slot, text);
+}
+
+static int parse_secret_path(const struct config_slot *slot, const char *text,
+			     struct config_errmsg *errmsg)
+{
+	int n = parse_parameter_name(slot, text, errmsg);
+
+	if (n < 0)
+		return n;
+	if (text[n + 1] != '/')
+		return config_set_errmsg(
+			errmsg,
+			"\"%.*s\" must be the full path of a file that only root can read, with "
+			"the secret in its first line. The secret itself must not be in this file",
+			n, text);
+	if (strlen(text + n + 1) > VALUE_LEN_MAX)
+		return config_set_errmsg(errmsg, "the path of \"%.*s\" is longer than %d bytes", n,
+					 text, VALUE_LEN_MAX);
+	return config_append_string(slot, text);
+}
+
+/* Hides all parameters of resource agents, because we cannot know which of them are secret. */
+static void print_name_value_group(struct config_slot *slot)
+{
+	char *const *entries = *(char *const *const *)slot->field;
+	bool hide = slot->hide_secrets && slot->key->type == &config_type_parameters;
+
+	if (!entries)
+		return;
+	config_put_unquoted(slot, "{ ");
+	for (size_t i = 0; entries[i]; i++) {
+		int n = (int)strcspn(entries[i], "=");
+
+		config_put_unquoted(slot, "%.*s = ", n, entries[i]);
+		config_print_quoted(hide ? CONFIG_HIDDEN : entries[i] + n + 1, slot->out);
+		config_put_unquoted(slot, "; ");
+	}
+	config_put_unquoted(slot, "}");
+}
+
+/* ---- checks ---- */
+
+static bool has_parameter_named(char *const *entries, const char *entry)
+{
+	size_t n = strcspn(entry, "=");
+
+	for (size_t i = 0; entries && entries[i]; i++)
+		if (strncmp(entries[i], entry, n + 1) == 0)
+			return true;
+	return false;
+}
+
+/* The related field of `secrets` is `parameters`. */
+static void check_secrets_not_duplicated(const struct config_slot *slot,
+					 struct config_report *report)
+{
+	char *const *entries = *(char ***)slot->field;
+
+	for (size_t i = 0; entries && entries[i]; i++)
+		if (has_parameter_named(*(char ***)config_get_aux_field(slot), entries[i]))
+			config_error(
+				report, slot->section, slot->object,
+				"\"%.*s\" is in both parameters and secrets. Remove one of them",
+				(int)strcspn(entries[i], "="), entries[i]);
+}
+
+/* ---- types ---- */
+
+#define NAMED                                                                 \
+	.kinds = KIND_GROUP, .hidden = true, .print = print_name_value_group, \
+	.free = config_free_string_list
+#define PARAMETERS                                                                          \
+	.expect = "parameters by name, such as { ip = \"10.0.0.11\"; username = \"ha\"; }", \
+	.parse = parse_parameter, NAMED
+#define SECRETS                                                                            \
+	.expect = "names of files, such as { password = \"/etc/holdfast/bmc1.secret\"; }", \
+	.parse = parse_secret_path, .check = check_secrets_not_duplicated, NAMED
+
+const struct config_type config_type_parameters = {PARAMETERS, .any_text = true};
+const struct config_type config_type_fence_parameters = {PARAMETERS};
+const struct config_type config_type_secrets = {SECRETS};
+const struct config_type config_type_fence_secrets = {SECRETS};

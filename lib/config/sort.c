@@ -1,0 +1,292 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Dependencies between objects: detects cycles, and sorts resources into start order. */
+#include "lib/config/internal.h"
+
+#include "include/resource.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* ---- cycles ---- */
+
+struct graph {
+	const struct config *config;
+	enum config_section section;
+	const struct config_key *key;  /* The key that lists an object's dependencies. */
+	bool remaining[RESOURCES_MAX]; /* The object is in a cycle or depends on one. */
+};
+
+/* Returns the first dependency of object `i` that is still in the graph, or UINT16_MAX. */
+static uint16_t first_remaining_dependency(const struct graph *graph, uint16_t i)
+{
+	const char *object = config_get_object(graph->config, graph->section, i);
+	const uint16_t *waits = (const void *)(object + graph->key->offset);
+	uint8_t n = *(const uint8_t *)(object + graph->key->aux_offset);
+
+	for (uint8_t k = 0; k < n; k++)
+		if (graph->remaining[waits[k]])
+			return waits[k];
+	return UINT16_MAX;
+}
+
+/* Repeatedly removes objects that have no remaining dependency, and returns the number left. */
+static uint16_t remove_acyclic_objects(struct graph *graph)
+{
+	uint16_t n = 0, left;
+	bool again = true;
+
+	while (config_get_object(graph->config, graph->section, n))
+		graph->remaining[n++] = true;
+	for (left = n; again;) {
+		again = false;
+		for (uint16_t i = 0; i < n; i++)
+			if (graph->remaining[i] &&
+			    first_remaining_dependency(graph, i) == UINT16_MAX) {
+				graph->remaining[i] = false;
+				left--;
+				again = true;
+			}
+	}
+	return left;
+}
+
+bool config_check_cycle(const struct config *config, enum config_section section, const char *key,
+			struct config_report *report)
+{
+	struct graph graph = {config, section, config_key_find(section, config, key), {false}};
+	uint16_t left = remove_acyclic_objects(&graph), start = 0, at;
+	char path[200] = "";
+	int n = 0;
+
+	if (left == 0)
+		return false;
+	while (!graph.remaining[start])
+		start++;
+	while (left-- > 0)
+		/* After this many steps we are certainly inside the cycle. */
+		start = first_remaining_dependency(&graph, start);
+	at = start;
+	do {
+		n += snprintf(path + n, sizeof path - (size_t)n, "%s -> ",
+			      (const char *)config_get_object(config, section, at));
+		at = first_remaining_dependency(&graph, at);
+	} while (at != start && n < (int)(sizeof path - NAME_SIZE - 8));
+	config_error(
+		report, section, config_get_object(config, section, start),
+		"%s makes %ss wait for each other in a circle (%s%s). Remove one of these waits",
+		key, config_section_to_string(section), path,
+		at == start ? (const char *)config_get_object(config, section, start) : "...");
+	return true;
+}
+
+/* ---- order ---- */
+
+struct sequence {
+	uint16_t n;
+	uint16_t old[RESOURCES_MAX]; /* Maps new indexes to old ones. */
+	uint16_t new[RESOURCES_MAX]; /* Maps old indexes to new ones. */
+	bool placed[RESOURCES_MAX];
+};
+
+static bool are_dependencies_placed(const struct resource_config *resource,
+				    const struct sequence *sequence)
+{
+	for (uint8_t i = 0; i < resource->n_deps; i++)
+		if (!sequence->placed[resource->deps[i]])
+			return false;
+	return true;
+}
+
+/*
+ * Places the first resource of the group whose dependencies are all placed. Always taking the first
+ * one preserves the order of the file wherever the dependencies allow.
+ */
+static bool place_next_resource(const struct config *config, uint16_t group,
+				struct sequence *sequence)
+{
+	for (uint16_t i = 0; i < config->n_resources; i++) {
+		const struct resource_config *resource = &config->resources[i];
+
+		if (resource->group != group || sequence->placed[i] ||
+		    !are_dependencies_placed(resource, sequence))
+			continue;
+		sequence->placed[i] = true;
+		sequence->new[i] = sequence->n;
+		sequence->old[sequence->n++] = i;
+		return true;
+	}
+	return false;
+}
+
+static void sort_dependency_indexes(struct resource_config *resource)
+{
+	for (uint8_t i = 1; i < resource->n_deps; i++) {
+		uint16_t moving = resource->deps[i];
+		uint8_t to = i;
+
+		for (; to > 0 && resource->deps[to - 1] > moving; to--)
+			resource->deps[to] = resource->deps[to - 1];
+		resource->deps[to] = moving;
+	}
+}
+
+void config_sort_resources(struct config *config, struct config_report *report)
+{
+	_cleanup_free_ struct resource_config *sorted = NULL;
+	struct sequence sequence = {.n = 0};
+
+	if (config->n_resources == 0 ||
+	    config_check_cycle(config, CONFIG_RESOURCE, "depends", report))
+		return;
+	for (uint16_t group = 0; group < config->n_groups; group++)
+		while (place_next_resource(config, group, &sequence))
+			;
+	sorted = calloc(sequence.n + 1U, sizeof *sorted);
+	if (!sorted) {
+		config_report_error(report, 0, "out of memory");
+		return;
+	}
+	for (uint16_t i = 0; i < sequence.n; i++) {
+		sorted[i] = config->resources[sequence.old[i]];
+		for (uint8_t k = 0; k < sorted[i].n_deps; k++)
+			sorted[i].deps[k] = sequence.new[sorted[i].deps[k]];
+		sort_dependency_indexes(&sorted[i]);
+	}
+	memcpy(config->resources, sorted, sequence.n * sizeof *sorted);
+}
+
+/* ---- nested mounts ---- */
+
+/*
+ * A file system must be mounted before, and unmounted after, the mounts and programs inside it.
+ * Otherwise the inner mount is hidden and data goes to the wrong disk. Within a group, this order
+ * is derived from the paths; between groups it must be configured (lib/config/check_mounts.c, rule
+ * G31).
+ */
+
+void config_free_mounts(struct config_mounts **m)
+{
+	for (size_t i = 0; *m && i < RESOURCES_MAX; i++)
+		free((*m)->path[i]);
+	free(*m);
+}
+
+static const char *get_resource_string(const struct resource_config *r, const char *name)
+{
+	const struct config_key *key = config_key_find(CONFIG_RESOURCE, r, name);
+
+	return key ? *(char **)config_get_field(key, (void *)(uintptr_t)r) : NULL;
+}
+
+const char *config_get_mount_point(const struct resource_config *resource)
+{
+	return get_resource_string(resource, "mount_point");
+}
+
+/*
+ * Converts a unit name such as "srv-my\x2ddb.mount" to /srv/my-db. The caller frees the result.
+ * Returns NULL for other unit types.
+ */
+static char *mount_unit_to_path(const char *unit)
+{
+	size_t n = strlen(unit), suffix = strlen(".mount"), to = 0;
+	char *path;
+
+	if (n <= suffix || strcmp(unit + n - suffix, ".mount") != 0 || !(path = malloc(n + 2)))
+		return NULL;
+	path[to++] = '/';
+	for (size_t i = unit[0] == '-'; i < n - suffix; i++) {
+		if (unit[i] == '\\' && i + 3 < n - suffix) {
+			path[to++] = (char)strtoul((char[]){unit[i + 2], unit[i + 3], 0}, NULL, 16);
+			i += 3;
+		} else {
+			path[to++] = unit[i] == '-' ? '/' : unit[i];
+		}
+	}
+	path[to] = '\0';
+	return path;
+}
+
+struct config_mounts *config_collect_mounts(const struct config *config)
+{
+	struct config_mounts *m = calloc(1, sizeof *m);
+
+	for (uint16_t i = 0; m && i < config->n_resources; i++) {
+		const struct resource_config *r = &config->resources[i];
+		const char *point = get_resource_string(r, "mount_point"),
+			   *unit = get_resource_string(r, "unit");
+
+		m->path[i] = point ? strdup(point) : unit ? mount_unit_to_path(unit) : NULL;
+	}
+	return m;
+}
+
+bool config_path_is_inside(const char *path, const char *outer)
+{
+	size_t n = strcmp(outer, "/") == 0 ? 0 : strlen(outer);
+
+	return strncmp(path, outer, n) == 0 && path[n] == '/' && path[n + 1];
+}
+
+static bool resource_depends_on(const struct resource_config *r, uint16_t other)
+{
+	for (uint8_t k = 0; k < r->n_deps; k++)
+		if (r->deps[k] == other)
+			return true;
+	return false;
+}
+
+/* Returns the innermost mount in the resource's group that contains `path`, or UINT16_MAX. */
+static uint16_t find_enclosing_mount(const struct config *config, const struct config_mounts *m,
+				     uint16_t index, const char *path)
+{
+	uint16_t found = UINT16_MAX;
+
+	for (uint16_t i = 0; i < config->n_resources; i++)
+		if (i != index && m->path[i] &&
+		    config->resources[i].group == config->resources[index].group &&
+		    config_path_is_inside(path, m->path[i]) &&
+		    (found == UINT16_MAX || config_path_is_inside(m->path[i], m->path[found])))
+			found = i;
+	return found;
+}
+
+static void add_mount_dependency(struct config *config, const struct config_mounts *m,
+				 uint16_t index, const char *path, struct config_report *report)
+{
+	uint16_t enclosing = find_enclosing_mount(config, m, index, path);
+	struct resource_config *r = &config->resources[index];
+
+	if (enclosing == UINT16_MAX || resource_depends_on(r, enclosing))
+		return;
+	if (resource_depends_on(&config->resources[enclosing], index))
+		config_error(report, CONFIG_RESOURCE, r,
+			     "%.100s is on the file system of resource \"%s\", which must be "
+			     "mounted first. Remove \"%s\" from its depends",
+			     path, config->resources[enclosing].name, r->name);
+	else if (r->n_deps == DEPS_MAX)
+		config_error(report, CONFIG_RESOURCE, r,
+			     "depends has no room for \"%s\", on whose file system %.100s is",
+			     config->resources[enclosing].name, path);
+	else
+		r->deps[r->n_deps++] = enclosing;
+}
+
+void config_add_mount_dependencies(struct config *config, struct config_report *report)
+{
+	_cleanup_(config_free_mounts) struct config_mounts *m = config_collect_mounts(config);
+	static const char program[] = "program ";
+	char need[RESOURCE_PREREQ_SIZE];
+
+	for (uint16_t i = 0; m && i < config->n_resources; i++) {
+		const struct resource_config *r = &config->resources[i];
+
+		if (m->path[i])
+			add_mount_dependency(config, m, i, m->path[i], report);
+		for (unsigned int k = 0;
+		     r->type->get_prerequisite && r->type->get_prerequisite(r, k, need); k++)
+			if (strncmp(need, program, strlen(program)) == 0)
+				add_mount_dependency(config, m, i, need + strlen(program), report);
+	}
+}

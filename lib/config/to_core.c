@@ -1,0 +1,249 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * Converts a configuration into the form that the core uses, and computes the hashes by which nodes
+ * compare configurations.
+ */
+#include "lib/config/internal.h"
+#include "include/resource.h"
+#include "lib/util/hash.h"
+
+#include <errno.h>
+#include <string.h>
+
+#define OFFLOAD_US		(250 * USEC_PER_MSEC)
+#define OFFLOAD_INTERVAL_MAX_US (20 * USEC_PER_MSEC)
+
+/* ---- hashes ---- */
+
+static uint64_t hash_text(uint64_t hash, const char *text)
+{
+	return hash64(hash, text, strlen(text) + 1);
+}
+
+/*
+ * Hashes the settings that define votes, down confirmation and heartbeats. Nodes that differ in
+ * them must not form a view (rule C3).
+ */
+static uint64_t compute_safety_hash(const struct config *config)
+{
+	uint64_t hash = hash_text(HASH64_INIT, config->cluster_name);
+
+	hash = hash64_u64(hash, config->port);
+	hash = hash64_u64(hash, config->takeover);
+	hash = hash64_u64(hash, config_fencing_breaks_tie(config));
+	/*
+	 * With two different disks, both halves could win the vote. The lock's timeout is stored on
+	 * the disk, so it need not be hashed.
+	 */
+	hash = hash_text(hash, config->quorum_disk.id);
+	/* Each node must wait longer than the watchdog of any other node takes (rule W3). */
+	hash = hash64_u64(hash,
+			  config_relies_on_watchdogs(config) ? config->timing.lease_margin_us : 0);
+	hash = hash64_u64(hash, config->n_links);
+	hash = hash64_u64(hash, config->n_nodes);
+	for (uint8_t i = 0; i < config->n_nodes; i++) {
+		hash = hash_text(hash, config->nodes[i].name);
+		hash = hash64_u64(hash, config->nodes[i].votes);
+		hash = hash64_u64(hash, config->nodes[i].witness);
+		hash = hash64_u64(hash, config_storage_fence_levels(config, i));
+	}
+	return hash;
+}
+
+/* Hashes the order of objects, which gives the indexes on the wire their meaning (rule C3). */
+static uint64_t compute_objects_hash(const struct config *config)
+{
+	uint64_t hash = hash64_u64(HASH64_INIT, config->n_groups);
+
+	for (uint16_t i = 0; i < config->n_groups; i++)
+		hash = hash_text(hash, config->groups[i].name);
+	hash = hash64_u64(hash, config->n_resources);
+	for (uint16_t i = 0; i < config->n_resources; i++) {
+		hash = hash_text(hash, config->resources[i].name);
+		hash = hash64_u64(hash, config->resources[i].group);
+	}
+	hash = hash64_u64(hash, config->n_monitors);
+	for (uint16_t i = 0; i < config->n_monitors; i++)
+		hash = hash_text(hash, config->monitors[i].name);
+	for (uint8_t i = 0; i < config->n_volumes; i++) {
+		hash = hash_text(hash, config->volumes[i].name);
+		/* Distinguishes a new volume that reuses the name. */
+		hash = hash64_u64(hash, config->volumes[i].id);
+	}
+	for (uint8_t i = 0; i < config->n_databases; i++)
+		hash = hash64_u64(hash, config->databases[i].id);
+	return hash;
+}
+
+/*
+ * Keys with default values are omitted, so a later version that adds a key computes the same hash
+ * as long as that key is not set.
+ */
+int config_compute_hashes(struct config *config)
+{
+	struct config_printer printer = {
+		.config = config, .shared_only = true, .omit_defaults = true};
+	_cleanup_free_ char *text = config_print_with_options(&printer, CONFIG_FILE, config);
+
+	if (!text)
+		return -ENOMEM;
+	config->hash = hash64(HASH64_INIT, text, strlen(text));
+	config->safety_hash = compute_safety_hash(config);
+	config->objects_hash = compute_objects_hash(config);
+	return 0;
+}
+
+/* ---- for core_new() ---- */
+
+static void fencing_to_core(const struct config *config, struct core_config *ret)
+{
+	const struct fencing_config *fencing = &config->fencing;
+
+	ret->fence_tie = config_fencing_breaks_tie(config);
+	ret->fence_reboot = !fencing->off;
+	ret->fence_retries = fencing->retries;
+	ret->fence_retry_wait_us = fencing->retry_wait_us;
+	ret->fence_priority_us = fencing->priority_us;
+	ret->quorum_loss = config->quorum_loss;
+	for (uint8_t i = 0; i < config->n_nodes; i++) {
+		const struct node_config *node = &config->nodes[i];
+
+		ret->nodes[i].fence_delay_us = node->fence_delay_us;
+		ret->nodes[i].n_fence_levels = node->n_fence_levels;
+		ret->nodes[i].unverified_levels = (uint8_t)((1U << node->n_fence_levels) - 1);
+		ret->nodes[i].storage_levels = config_storage_fence_levels(config, i);
+		for (uint8_t l = 0; l < node->n_fence_levels; l++)
+			ret->nodes[i].fence_timeout_us[l] =
+				config_fence_level_timeout_us(config, i, l);
+	}
+}
+
+static void monitor_to_core(const struct config *config, const struct monitor_config *monitor,
+			    struct core_monitor_config *ret)
+{
+	memcpy(ret, monitor, sizeof *ret);
+	ret->gated_group = config_get_monitor_group(config, monitor);
+	/* Nodes do not run their checks simultaneously. */
+	ret->lag_us = monitor->interval_us + USEC_PER_SEC;
+	/* A monitor that controls placement triggers no recovery (rules M8, M9). */
+	if (ret->gate) {
+		ret->recovery = RECOVER_NOTHING;
+		ret->final = FINAL_NONE;
+	}
+	ret->scripts = (uint8_t)((monitor->before_restart ? 1 << RECOVERY_RESTART : 0) |
+				 (monitor->before_failover ? 1 << RECOVERY_FAILOVER : 0) |
+				 (monitor->before_final ? 1 << RECOVERY_FINAL : 0));
+}
+
+/* Each configuration object starts with the struct that the core uses. */
+static void objects_to_core(const struct config *config, struct core_config *ret)
+{
+	ret->n_groups = config->n_groups;
+	ret->n_resources = config->n_resources;
+	ret->n_monitors = config->n_monitors;
+	ret->n_exclusions = config->n_exclusions;
+	for (uint16_t i = 0; i < config->n_groups; i++)
+		memcpy(&ret->groups[i], &config->groups[i], sizeof ret->groups[i]);
+	for (uint16_t i = 0; i < config->n_resources; i++) {
+		memcpy(&ret->resources[i], &config->resources[i], sizeof ret->resources[i]);
+		ret->resources[i].address = config->resources[i].fip;
+		ret->resources[i].reset_if_blocking =
+			resource_uses_reservation(&config->resources[i]) &&
+			config->watchdog.device && config->resources[i].stop_final == FINAL_NONE;
+	}
+	for (uint16_t i = 0; i < config->n_monitors; i++)
+		monitor_to_core(config, &config->monitors[i], &ret->monitors[i]);
+	for (uint8_t i = 0; i < config->n_exclusions; i++) {
+		ret->exclusions[i].absolute = config->exclusions[i].absolute;
+		memcpy(ret->exclusions[i].groups, config->exclusions[i].groups,
+		       sizeof ret->exclusions[i].groups);
+	}
+}
+
+static void volumes_to_core(const struct config *config, struct core_config *ret)
+{
+	ret->n_volumes = config->n_volumes;
+	for (uint8_t i = 0; i < config->n_volumes; i++) {
+		const struct volume_config *volume = &config->volumes[i];
+
+		memcpy(ret->volumes[i].name, volume->name, sizeof ret->volumes[i].name);
+		for (uint8_t k = 0; k < volume->n_nodes; k++)
+			ret->volumes[i].replica_nodes |= node_bit(volume->nodes[k]);
+		ret->volumes[i].resource = config_get_volume_resource(config, i);
+		ret->volumes[i].paired =
+			volume->target || volume->back || config_get_volume_pair(config, i);
+		ret->volumes[i].id = volume->id;
+	}
+	for (uint8_t i = 0; i < config->n_databases; i++) {
+		const struct database_config *database = &config->databases[i];
+		const struct resource_config *r = &config->resources[database->resource];
+		const uint8_t *nodes = config->groups[r->group].nodes;
+		struct core_volume_config *volume = &ret->volumes[ret->n_volumes++];
+
+		*volume = (struct core_volume_config){.replica_nodes = node_bit(nodes[0]) |
+								       node_bit(nodes[1]),
+						      .resource = database->resource,
+						      .database = true,
+						      .id = database->id};
+		memcpy(volume->name, r->name, sizeof volume->name);
+	}
+}
+
+static void site_to_core(const struct config *config, struct core_config *ret)
+{
+	const struct site_config *other = config_get_paired_site(config);
+	const struct local_site_config *site = &config->site;
+
+	if (!other || !site->address)
+		return;
+	ret->site = true;
+	ret->site_odd = strcmp(config->managed.uuid, other->cluster_uuid) > 0;
+	ret->site_wait_us = site->start_wait_us;
+	if (!site->etcd)
+		return;
+	ret->site_lease_us = site->lease_us;
+	ret->site_margin_us = config_site_margin_us(config);
+	ret->site_failover_us = site->failover_after_us;
+}
+
+/*
+ * Returns 0 if heartbeat offload is not worthwhile because heartbeats are infrequent
+ * (docs/design/kernel.md, K19). An agent that hangs while idle is detected later by this period, so it
+ * must be small compared with stall_timeout.
+ */
+static uint64_t compute_offload_period_us(const struct core_config *core)
+{
+	uint64_t us =
+		core->stall_timeout_us / 4 < OFFLOAD_US ? core->stall_timeout_us / 4 : OFFLOAD_US;
+
+	return core->interval_us <= OFFLOAD_INTERVAL_MAX_US && us >= 2 * core->timeout_us ? us : 0;
+}
+
+void config_to_core(const struct config *config, uint8_t self, struct core_config *ret)
+{
+	memset(ret, 0, sizeof *ret);
+	memcpy(ret, &config->timing, sizeof(struct core_timing));
+	ret->n_nodes = config->n_nodes;
+	ret->self = self;
+	ret->n_links = config->n_links;
+	ret->takeover = (uint8_t)config->takeover;
+	ret->arbiter = config_has_arbiter(config);
+	ret->pings_arbiter = config_pings_arbiter(config);
+	if (config_has_quorum_disk(config))
+		ret->disk_timeout_us = config->quorum_disk.timeout_us;
+	ret->probes = config->kernel_support != KERNEL_SUPPORT_OFF;
+	ret->offload_interval_us = compute_offload_period_us(ret);
+	ret->config_hash = config->hash;
+	ret->safety_hash = config->safety_hash;
+	ret->objects_hash = config->objects_hash;
+	for (uint8_t i = 0; i < config->n_nodes; i++) {
+		memcpy(ret->nodes[i].name, config->nodes[i].name, sizeof ret->nodes[i].name);
+		ret->nodes[i].votes = config->nodes[i].votes;
+		ret->nodes[i].hosts = !config->nodes[i].witness;
+		ret->nodes[i].removed = config->nodes[i].removed;
+	}
+	fencing_to_core(config, ret);
+	objects_to_core(config, ret);
+	volumes_to_core(config, ret);
+	site_to_core(config, ret);
+}

@@ -1,0 +1,96 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#include "lib/net/filter.h"
+
+#include <assert.h>
+#include <netinet/in.h>
+
+/*
+ * A jump spans at most 255 instructions, so each block of comparisons has its own accept
+ * instruction.
+ */
+#define BLOCK_SIZE 200
+#define ACCEPT	   0xffff
+
+#define ARP_SENDER_AT	 14
+#define ARP_TARGET_AT	 24
+#define IPV6_NEXT_AT	 6
+#define IPV6_NEXT_ICMP	 58
+#define IPV6_SOURCE_AT	 8
+#define ND_TYPE_AT	 40
+#define ND_SOLICITATION	 135
+#define ND_ADVERTISEMENT 136
+#define ND_TARGET_TAIL	 (40 + 8 + 12)
+
+static void emit_instruction(struct filter *f, struct sock_filter instruction)
+{
+	assert(f->n < FILTER_SIZE);
+	f->code[f->n++] = instruction;
+}
+
+static void emit_jump_if_equal(struct filter *f, uint32_t value, uint8_t if_equal,
+			       uint8_t otherwise)
+{
+	emit_instruction(f, (struct sock_filter)BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, value, if_equal,
+							 otherwise));
+}
+
+static void emit_load(struct filter *f, uint16_t width, uint32_t at)
+{
+	emit_instruction(f, (struct sock_filter)BPF_STMT((uint16_t)(BPF_LD | BPF_ABS | width), at));
+}
+
+static void emit_return(struct filter *f, uint32_t bytes)
+{
+	emit_instruction(f, (struct sock_filter)BPF_STMT(BPF_RET | BPF_K, bytes));
+}
+
+/* Compares the accumulator with all of `tails`. */
+static void emit_address_comparisons(struct filter *f, const uint32_t *tails, size_t n)
+{
+	while (n > 0) {
+		size_t block = n < BLOCK_SIZE ? n : BLOCK_SIZE;
+
+		for (size_t i = 0; i < block; i++)
+			emit_jump_if_equal(f, tails[i], (uint8_t)(block - i), 0);
+		emit_instruction(f, (struct sock_filter)BPF_STMT(BPF_JMP | BPF_JA, 1));
+		emit_return(f, ACCEPT);
+		tails += block;
+		n -= block;
+	}
+}
+
+/* Accepts solicitations only from ::, which are probes. All others come from clients. */
+static void emit_nd_prologue(struct filter *f)
+{
+	const uint8_t source_size = 4 * 3; /* Length of the loop below, in instructions. */
+
+	emit_load(f, BPF_B, IPV6_NEXT_AT);
+	emit_jump_if_equal(f, IPV6_NEXT_ICMP, 1, 0);
+	emit_return(f, 0);
+	emit_load(f, BPF_B, ND_TYPE_AT);
+	emit_jump_if_equal(f, ND_ADVERTISEMENT, (uint8_t)(2 + source_size), 0);
+	emit_jump_if_equal(f, ND_SOLICITATION, 1, 0);
+	emit_return(f, 0);
+	for (uint32_t word = 0; word < 4; word++) {
+		emit_load(f, BPF_W, IPV6_SOURCE_AT + 4 * word);
+		emit_jump_if_equal(f, 0, 1, 0);
+		emit_return(f, 0);
+	}
+	emit_load(f, BPF_W, ND_TARGET_TAIL);
+}
+
+void filter_build_arp_nd(struct filter *ret, int family, const uint32_t *tails, size_t n)
+{
+	assert(n <= FILTER_ADDRESSES_MAX);
+	ret->n = 0;
+	if (n > 0 && family == AF_INET) {
+		emit_load(ret, BPF_W, ARP_SENDER_AT);
+		/* Without a sender address it is a probe, so match its target. */
+		emit_jump_if_equal(ret, 0, 0, 1);
+		emit_load(ret, BPF_W, ARP_TARGET_AT);
+	} else if (n > 0) {
+		emit_nd_prologue(ret);
+	}
+	emit_address_comparisons(ret, tails, n);
+	emit_return(ret, 0);
+}

@@ -1,0 +1,33 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_LIB_NET_FILTER_H
+#define HF_LIB_NET_FILTER_H
+
+/*
+ * Builds classic BPF socket filters that accept only messages which claim or probe one of our
+ * addresses. Ordinary ARP and ND traffic, including clients that resolve our addresses, then does
+ * not wake the agent. The filters compare only the last 32 bits of an address; the receiver
+ * compares all of it. Pure.
+ */
+
+#include "include/net.h"
+
+#include <linux/filter.h>
+#include <stddef.h>
+
+#define FILTER_ADDRESSES_MAX (NET_FIPS_MAX + NET_GATEWAYS_MAX)
+/* One comparison per address, two instructions per block, and a fixed overhead. */
+#define FILTER_SIZE (FILTER_ADDRESSES_MAX + 2 * (FILTER_ADDRESSES_MAX / 200 + 1) + 32)
+
+struct filter {
+	struct sock_filter code[FILTER_SIZE];
+	unsigned short n;
+};
+
+/*
+ * Builds a filter for ARP (AF_INET) or for neighbour solicitations and advertisements (AF_INET6).
+ * `tails` are the last 32 bits (net_ip_last_32_bits()) of at most FILTER_ADDRESSES_MAX addresses.
+ * With no address, the filter rejects everything.
+ */
+void filter_build_arp_nd(struct filter *ret, int family, const uint32_t *tails, size_t n);
+
+#endif

@@ -1,0 +1,945 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * The life cycle of one floating IP on this node; lib/net/internal.h lists its states.
+ *
+ * 1. Choosing its interface and prefix.
+ * 2. Stopping: it is removed synchronously, and the removal is verified.
+ * 3. Starting: unless the core knows that the address is free, we probe for another host
+ *    that has it. Then the address is queued.
+ * 4. Adding: after the agent's step, all queued addresses are added and announced.
+ * 5. Maintenance: the address stays on its interface, or is marked absent because of the
+ *    interface, the subnet or a program that removes it. It is restored as soon as the
+ *    cause is gone (rule G26).
+ * 6. Claims: other hosts that use the address are detected.
+ *
+ * Results are reported as events (events.c). netlink.c talks to the kernel.
+ */
+#include "lib/net/internal.h"
+#include "lib/util/backoff.h"
+
+#include <errno.h>
+#include <linux/if_addr.h>
+#include <net/if.h>
+#include <stdio.h>
+
+#define REFRESH_MAX_S	86400
+#define CHECK_MAX_MS	60000
+#define BATCH_WINDOW_US USEC_PER_MSEC
+#define CLAIMS_MAX	64 /* Per dispatch; the rest waits for the next one. */
+/* Removal attempts; a link can have the same address with several prefixes. */
+#define ROUNDS_MAX 8
+
+/* ---- 1. choosing the interface ---- */
+
+/* Returns the prefix length for a floating IP on its chosen link (rule G27, lib/net/address_order.c). */
+uint8_t fip_choose_prefix(const struct net_table *t, const struct fip *f)
+{
+	const struct net_address *own =
+		table_find_subnet_address(t, f->address.link, &f->address.ip);
+	const uint8_t bits = net_ip_bits(f->address.ip.family), configured = f->config.prefix;
+
+	/*
+	 * A different prefix length would create a separate subnet with its own route. A /32
+	 * creates no route.
+	 */
+	if (own && (!configured || (f->address.ip.family == AF_INET && configured != bits)))
+		return own->prefix;
+	if (configured)
+		return configured;
+	return f->address.prefix ? f->address.prefix : bits;
+}
+
+/* The link that has the subnet of the floating IP; `current` is preferred. */
+static struct net_link *find_link_by_subnet(const struct net *net, const struct fip *f,
+					    const struct net_link *current)
+{
+	const struct net_address *subnet = NULL;
+
+	if (current && current->flags & IFF_UP)
+		subnet = table_find_subnet_address(&net->table, current->index, &f->address.ip);
+	if (!subnet)
+		subnet = table_find_subnet_address(&net->table, 0, &f->address.ip);
+	return subnet ? table_find_link(&net->table, subnet->link) : NULL;
+}
+
+/*
+ * An interface that became a port of a bridge or bond has no addresses, so the floating IP follows
+ * its subnet. An interface that was only renamed, or lost its own addresses, keeps the floating IP.
+ */
+static int find_target_link(const struct net *net, const struct fip *f, struct net_link **ret_link,
+			    char ret_text[NET_TEXT_SIZE])
+{
+	struct net_link *current = table_find_link(&net->table, f->address.link);
+	const char *configured = f->config.interface;
+	struct net_link *named =
+		configured[0] ? table_find_link_by_name(&net->table, configured) : NULL;
+	bool port = named && named->port;
+	char ip[NET_IP_STRLEN];
+
+	net_ip_format(ip, &f->address.ip);
+	if (!configured[0] && f->address.ip.family == AF_INET6 &&
+	    net_ip_is_link_local(&f->address.ip)) {
+		snprintf(ret_text, NET_TEXT_SIZE,
+			 "%s: a link-local address needs the key interface", ip);
+		return -EINVAL;
+	}
+	if (current && current->port)
+		current = NULL;
+	*ret_link = named;
+	if (!configured[0] || port)
+		*ret_link = find_link_by_subnet(net, f, current);
+	if (!*ret_link)
+		*ret_link = current;
+	if (*ret_link)
+		return 0;
+	if (port)
+		snprintf(ret_text, NET_TEXT_SIZE, "%s: %.*s is a port now", ip, FIP_NAME_SIZE - 1,
+			 configured);
+	else if (configured[0])
+		snprintf(ret_text, NET_TEXT_SIZE, "%s: there is no interface %.*s", ip,
+			 FIP_NAME_SIZE - 1, configured);
+	else
+		snprintf(ret_text, NET_TEXT_SIZE, "%s: no active interface is in its subnet", ip);
+	return -ENODEV;
+}
+
+/*
+ * Prefers the name used in the configuration, so that the administrator recognizes it in messages.
+ */
+static void set_link_display_name(const struct net *net, struct fip *f, const struct net_link *link)
+{
+	const char *configured = f->config.interface;
+	bool fits = strlen(configured) < sizeof(f->name) &&
+		    link == table_find_link_by_name(&net->table, configured);
+
+	snprintf(f->name, sizeof(f->name), "%.*s", FIP_NAME_SIZE - 1,
+		 fits ? configured : link->name);
+}
+
+int fip_choose_link(const struct net *net, struct fip *f, char ret_text[NET_TEXT_SIZE])
+{
+	struct net_link *link;
+	char ip[NET_IP_STRLEN];
+	int r = find_target_link(net, f, &link, ret_text);
+
+	if (r < 0)
+		return r;
+	set_link_display_name(net, f, link);
+	if (!(link->flags & IFF_UP)) {
+		snprintf(ret_text, NET_TEXT_SIZE, "%s: interface %s is down",
+			 net_ip_format(ip, &f->address.ip), f->name);
+		return -ENETDOWN;
+	}
+	f->address.link = link->index;
+	f->address.prefix = fip_choose_prefix(&net->table, f);
+	return 0;
+}
+
+bool fip_is_ignored_on_link(const struct net *net, const struct net_fip_config *config,
+			    const struct net_link *link)
+{
+	struct fip f = {.config = *config,
+			.address = {.ip = net_ip_from(config->family, &config->address)}};
+	char text[NET_TEXT_SIZE];
+
+	return link && net_link_is_noarp(link) &&
+	       (fip_choose_link(net, &f, text) < 0 || f.address.link != link->index);
+}
+
+/* ---- 2. stopping: verified removal that does not affect other addresses ---- */
+
+/*
+ * Without promote_secondaries, removing a primary address also removes the other addresses of its
+ * subnet. Ours can be primary, for example after the node's own address was removed and added
+ * again. Promotion is therefore enabled during the removal.
+ */
+int fip_remove_address_entry(struct net *net, const struct net_address *entry, bool current)
+{
+	bool promote = entry->ip.family == AF_INET && entry->prefix < 32 &&
+		       (!current || table_has_secondaries(&net->table, entry));
+	struct saved_routes routes;
+	struct net_link link;
+	int r;
+
+	if (promote)
+		promote = netlink_link_get(&net->netlink, entry->link, &link) >= 0 &&
+			  !link.promote &&
+			  netlink_link_set_promote(&net->netlink, entry->link, true) >= 0;
+	foreign_routes_save(net, &entry->ip, &routes);
+	r = netlink_address_delete(&net->netlink, entry);
+	foreign_routes_restore(net, &routes);
+	if (promote) {
+		int restored = netlink_link_set_promote(&net->netlink, entry->link, false);
+
+		/* If it stays enabled, more addresses survive, which is harmless. */
+		(void)restored;
+	}
+	return r;
+}
+
+struct search {
+	const struct net_ip *ip;
+	int link;
+	bool found;
+	struct net_address entry;
+};
+
+static int match_dumped_address(const struct nlmsghdr *message, void *arg)
+{
+	struct search *search = arg;
+	struct net_address entry;
+
+	if (!message) {
+		search->found = false;
+		return 0;
+	}
+	if (netlink_parse_address(message, &entry) >= 0 && entry.link == search->link &&
+	    net_ip_equal(&entry.ip, search->ip)) {
+		search->found = true;
+		search->entry = entry;
+	}
+	return 0;
+}
+
+static void drop_address_from_table(struct net *net, int link, const struct net_ip *ip)
+{
+	const struct net_address *entry;
+
+	while ((entry = table_find_address(&net->table, link, ip))) {
+		struct net_address copy = *entry;
+
+		table_drop_address(&net->table, &copy);
+		net->addresses_changed = true;
+	}
+}
+
+int fip_remove_address_verified(struct net *net, int link, const struct net_ip *ip)
+{
+	struct search search = {.ip = ip, .link = link};
+	bool current = net_drain_notifications(net);
+	const struct net_address *known = table_find_address(&net->table, link, ip);
+	int r;
+
+	if (known) /* This saves one dump. The dump below verifies the result. */
+		(void)fip_remove_address_entry(net, known, current);
+	for (int i = 0; i < ROUNDS_MAX; i++) {
+		r = netlink_dump_addresses(&net->netlink, ip->family, link, match_dumped_address,
+					   &search);
+		if (r < 0 && r != -ENODEV)
+			return r;
+		if (r == -ENODEV || !search.found) {
+			drop_address_from_table(net, link, ip);
+			return 0;
+		}
+		r = fip_remove_address_entry(net, &search.entry, current);
+		if (r < 0 && r != -EADDRNOTAVAIL && r != -ENODEV)
+			return r;
+	}
+	return -EBUSY;
+}
+
+/* For a floating IP that is stopped before it was added. */
+static void remove_from_add_queue(struct net *net, const struct fip *f)
+{
+	size_t kept = 0, n = net->n_adding;
+
+	for (size_t i = 0; i < n; i++)
+		if (&net->fips[net->adding[i]] != f)
+			net->adding[kept++] = net->adding[i];
+	net->n_adding = kept;
+}
+
+int net_fip_stop(struct net *net, uint16_t fip)
+{
+	const unsigned int restored = net->routes_restored;
+	struct fip *f;
+	int r;
+
+	if (fip >= NET_FIPS_MAX)
+		return -EINVAL;
+	f = &net->fips[fip];
+	net_cancel_fip_events(net, fip);
+	fip_query_finish(net, f, NET_QUERY_UNCONFIRMED, "");
+	if (f->state == FIP_ADDING)
+		remove_from_add_queue(net, f);
+	f->state = FIP_STOPPING; /* Never restore it from now on, even if the removal fails. */
+	f->dirty = false;
+	net->filters_stale = true;
+	routes_remove_all(net, f);
+	/* The link is 0 if the address is absent or no interface was ever chosen. */
+	r = f->address.link ? fip_remove_address_verified(net, f->address.link, &f->address.ip) : 0;
+	if (r < 0)
+		return r;
+	if (net->routes_restored != restored && net_event_queue_has_space(net)) {
+		snprintf(net_queue_event(net, f, NET_EVENT_ROUTE_RESTORED, 0), NET_TEXT_SIZE,
+			 "restored %u of the node's routes, which had this address as their source",
+			 net->routes_restored - restored);
+		net->unfinished = true; /* Make the caller fetch the event. */
+	}
+	*f = (struct fip){.state = FIP_IDLE};
+	return 0;
+}
+
+/* ---- 3. start ---- */
+
+static void set_fip_state(struct net *net, struct fip *f, enum fip_state state)
+{
+	f->state = state;
+	f->probes_left = 0;
+	f->announce_at = HA_TIME_NEVER;
+	net->filters_stale = true;
+}
+
+static void fail_fip_start(struct net *net, struct fip *f, int error, const char *text)
+{
+	set_fip_state(net, f, FIP_IDLE);
+	f->address.link = 0; /* Nothing was assigned, so a stop has nothing to remove. */
+	snprintf(net_queue_event(net, f, NET_EVENT_FAILED, error), NET_TEXT_SIZE, "%s", text);
+}
+
+/* The address is ready, and waits for net_add_pending_fips(). */
+static void enqueue_for_adding(struct net *net, struct fip *f)
+{
+	set_fip_state(net, f, FIP_ADDING);
+	net->adding[net->n_adding++] = (uint16_t)(f - net->fips);
+}
+
+/* Removes the same address from other links of this node. */
+static int remove_from_other_links(struct net *net, const struct fip *f,
+				   char ret_text[NET_TEXT_SIZE])
+{
+	const struct net_address *entry;
+	const struct net_link *link;
+	char ip[NET_IP_STRLEN];
+	int r = 0;
+
+	if (net_ip_is_link_local(&f->address.ip) && f->address.ip.family == AF_INET6)
+		return 0; /* each link may have the same link-local address */
+	while (r >= 0 &&
+	       (entry = table_find_on_other_link(&net->table, f->address.link, &f->address.ip))) {
+		struct net_address copy = *entry;
+
+		link = table_find_link(&net->table, copy.link);
+		net_ip_format(ip, &copy.ip);
+		if (copy.proto != NET_ADDRESS_PROTO && table_is_sole_address(&net->table, &copy)) {
+			snprintf(ret_text, NET_TEXT_SIZE, "%s is already on %s of this node", ip,
+				 link ? link->name : "another interface");
+			return -EADDRINUSE;
+		}
+		r = fip_remove_address_verified(net, copy.link, &copy.ip);
+		snprintf(ret_text, NET_TEXT_SIZE, "%s cannot be removed from %s", ip,
+			 link ? link->name : "another interface");
+	}
+	return r;
+}
+
+static bool can_probe_on_link(const struct net *net, const struct fip *f)
+{
+	const struct net_link *link = table_find_link(&net->table, f->address.link);
+
+	return link && net_link_is_running(link) && net_link_uses_arp(link);
+}
+
+/*
+ * When many addresses start together, only the first drains the netlink socket. Later messages
+ * concern only the other addresses of the batch.
+ */
+static void drain_netlink_once_per_batch(struct net *net, ha_time now)
+{
+	if (ha_time_since(now, net->started_at) >= BATCH_WINDOW_US)
+		(void)net_drain_notifications(net);
+	net->started_at = now;
+}
+
+static void begin_fip_start(struct net *net, struct fip *f, bool known_free, ha_time now)
+{
+	char text[NET_TEXT_SIZE] = "";
+	int chosen, r;
+
+	drain_netlink_once_per_batch(net, now);
+	chosen = fip_choose_link(net, f, text);
+	r = chosen == -EINVAL ? chosen : remove_from_other_links(net, f, text);
+	if (r < 0) {
+		fail_fip_start(net, f, r, text);
+		return;
+	}
+	if (chosen < 0 || known_free || !f->config.check_ms || !can_probe_on_link(net, f)) {
+		enqueue_for_adding(net, f);
+		return;
+	}
+	set_fip_state(net, f, FIP_CHECKING);
+	r = net_update_socket_filters(net); /* Update the filters before replies can arrive. */
+	if (r < 0) {
+		snprintf(text, sizeof(text), "listening on %s: %s", f->name, strerrordesc_np(-r));
+		fail_fip_start(net, f, r, text);
+		return;
+	}
+	f->check_end = ha_time_add(now, f->config.check_ms * USEC_PER_MSEC);
+	dad_restart_probes(f, now);
+	dad_send_due_probe(net, f, now);
+}
+
+int fip_check_config(const struct net_fip_config *config, struct net_ip *ret_ip)
+{
+	if (config->family != AF_INET && config->family != AF_INET6)
+		return -EAFNOSUPPORT;
+	*ret_ip = net_ip_from(config->family, &config->address);
+	if (!net_ip_is_host(ret_ip) || config->prefix > net_ip_bits(config->family) ||
+	    !memchr(config->interface, '\0', sizeof(config->interface)) ||
+	    config->check_ms > CHECK_MAX_MS || config->refresh_s > REFRESH_MAX_S)
+		return -EINVAL;
+	return 0;
+}
+
+static bool is_used_by_other_fip(const struct net *net, const struct net_ip *ip, uint16_t except)
+{
+	for (size_t i = 0; i < net->fips_used; i++) {
+		const struct fip *f = &net->fips[i];
+
+		if (i != except && f->state != FIP_IDLE && net_ip_equal(&f->address.ip, ip))
+			return true;
+	}
+	return false;
+}
+
+int fip_check_start(const struct net *net, uint16_t fip, const struct net_fip_config *config,
+		    struct net_ip *ret_ip)
+{
+	int r = fip_check_config(config, ret_ip);
+
+	if (r < 0)
+		return r;
+	if (is_used_by_other_fip(net, ret_ip, fip))
+		return -EADDRINUSE;
+	return net_event_queue_has_space(net) ? 0 : -EBUSY;
+}
+
+int net_fip_start(struct net *net, uint16_t fip, const struct net_fip_config *config,
+		  bool known_free, ha_time now)
+{
+	struct net_ip ip;
+	struct fip *f;
+	int r;
+
+	if (fip >= NET_FIPS_MAX)
+		return -EINVAL;
+	f = &net->fips[fip];
+	if (f->state == FIP_CHECKING || f->state == FIP_ADDING || f->state == FIP_HELD)
+		return -EALREADY;
+	r = fip_check_start(net, fip, config, &ip);
+	if (r < 0)
+		return r;
+	fip_query_finish(net, f, NET_QUERY_UNCONFIRMED, "");
+	if (f->state == FIP_STOPPING) {
+		r = net_fip_stop(net, fip);
+		if (r < 0)
+			return r;
+	}
+	r = routes_copy_from_config(net, f, config);
+	if (r < 0)
+		return r;
+	if (fip >= net->fips_used)
+		net->fips_used = fip + 1U;
+	*f = (struct fip){.config = *config,
+			  .address = {.ip = ip,
+				      .subnet = ip,
+				      .proto = NET_ADDRESS_PROTO,
+				      .lifetime_s = config->lifetime_s}};
+	begin_fip_start(net, f, known_free, now);
+	return 0;
+}
+
+/* ---- 4. adding ---- */
+
+/* `again_at` is the time of the next attempt; HA_TIME_ZERO means as soon as anything changes. */
+static void mark_fip_absent(struct fip *f, int error, const char *text, ha_time again_at)
+{
+	f->absent_error = error;
+	f->running = false; /* This causes an announcement when the address returns. */
+	f->readd_at = again_at;
+	snprintf(f->absent_reason, sizeof(f->absent_reason), "%s", text);
+}
+
+/*
+ * Returns 1 if an interface was chosen, 0 if the address is absent for now, or -errno if there can
+ * never be an interface.
+ */
+static int choose_link_or_mark_absent(struct net *net, struct fip *f)
+{
+	char text[NET_TEXT_SIZE];
+	int r = fip_choose_link(net, f, text);
+
+	if (r >= 0)
+		return 1;
+	f->address.link = 0;
+	mark_fip_absent(f, r, text, HA_TIME_ZERO);
+	return r == -EINVAL ? r : 0;
+}
+
+static bool address_is_usable(const struct net_address *entry)
+{
+	return !(entry->flags & (IFA_F_TENTATIVE | IFA_F_DADFAILED));
+}
+
+/* Takes over an address that is already on the link, left by a crash or added manually. */
+static int adopt_existing_address(struct net *net, const struct fip *f)
+{
+	const struct net_address *entry;
+	int r;
+
+	entry = table_find_address(&net->table, f->address.link, &f->address.ip);
+	if (f->address.ip.family == AF_INET || (entry && address_is_usable(entry)))
+		return netlink_address_add(&net->netlink, &f->address, true);
+	r = fip_remove_address_verified(net, f->address.link, &f->address.ip);
+	return r < 0 ? r : netlink_address_add(&net->netlink, &f->address, false);
+}
+
+/* Updates the table without waiting for the kernel's notification, which only adds the flags. */
+static void record_address_added(struct net *net, struct fip *f, ha_time now)
+{
+	const struct net_link *link = table_find_link(&net->table, f->address.link);
+
+	if (table_put_address(&net->table, &f->address) < 0)
+		net->table_stale = true;
+	net->addresses_changed = true;
+	routes_schedule_reinstall(f);
+	f->absent_error = 0;
+	f->readd_at = HA_TIME_ZERO;
+	f->renewed_at = f->added_at = now;
+	f->running = net_link_is_running(link);
+	memcpy(f->mac, link->mac, sizeof(f->mac));
+	announce_new_address(f, now);
+	dad_restart_probes(f, now); /* Keep probing, to detect a duplicate that appears late. */
+}
+
+/* `r` is the kernel's reply to the request that added the address. */
+static int handle_add_result(struct net *net, struct fip *f, int r, ha_time now)
+{
+	if (r == -EEXIST)
+		r = adopt_existing_address(net, f);
+	if (r >= 0)
+		record_address_added(net, f, now);
+	else if (fip_remove_address_verified(net, f->address.link, &f->address.ip) >=
+		 0) /* After a timeout the address may have been added anyway. */
+		f->address.link = 0;
+	return r;
+}
+
+/* Adds a batch of addresses. The guard is called first, so that no address is ever unguarded. */
+static void add_address_batch(struct net *net, struct fip *const *fips, size_t n, int *ret,
+			      ha_time now)
+{
+	const struct net_address *addresses[NETLINK_BATCH_MAX] = {NULL};
+	struct net_guard_request guarded[NETLINK_BATCH_MAX];
+	int answers[NETLINK_BATCH_MAX];
+	size_t n_requests = 0, n_results = 0;
+
+	for (size_t i = 0; i < n; i++)
+		guarded[i] = (struct net_guard_request){.config = &fips[i]->config,
+							.link = fips[i]->address.link};
+	if (net->guard)
+		net->guard(guarded, n, net->guard_userdata);
+	for (size_t i = 0; i < n; i++) {
+		ret[i] = guarded[i].result;
+		fips[i]->address.lifetime_s = ret[i] > 0 ? 0 : fips[i]->config.lifetime_s;
+		if (ret[i] >= 0)
+			addresses[n_requests++] = &fips[i]->address;
+	}
+	netlink_address_add_batch(&net->netlink, addresses, n_requests, answers);
+	for (size_t i = 0; i < n; i++)
+		if (ret[i] >= 0)
+			ret[i] = handle_add_result(net, fips[i], answers[n_results++], now);
+}
+
+/* Adds the routes of an address that was added with result `r`; if they fail, removes it again. */
+static int add_routes_or_roll_back(struct net *net, struct fip *f, int r)
+{
+	char ip[NET_IP_STRLEN];
+
+	if (r < 0) {
+		snprintf(f->absent_reason, sizeof(f->absent_reason),
+			 "%s: cannot be added to %s: %s", net_ip_format(ip, &f->address.ip),
+			 f->name, strerrordesc_np(-r));
+		return r;
+	}
+	r = routes_install_all(net, f, f->absent_reason);
+	if (r < 0 && fip_remove_address_verified(net, f->address.link, &f->address.ip) >= 0)
+		f->address.link = 0;
+	return r;
+}
+
+/*
+ * Queues the event that ends a start. Unless `r` is negative, we now hold the address, even if it
+ * is absent.
+ */
+static void report_start_result(struct net *net, struct fip *f, int r, ha_time now)
+{
+	char ip[NET_IP_STRLEN];
+	int left = f->address.link;
+
+	if (r < 0) {
+		fail_fip_start(net, f, r, f->absent_reason);
+		f->address.link = left; /* A later stop must still remove it. */
+		return;
+	}
+	if (f->absent_error) {
+		snprintf(net_queue_event(net, f, NET_EVENT_STARTED, 0), NET_TEXT_SIZE, "%s",
+			 f->absent_reason);
+		return;
+	}
+	snprintf(net_queue_event(net, f, NET_EVENT_STARTED, 0), NET_TEXT_SIZE, "%s/%u added to %s",
+		 net_ip_format(ip, &f->address.ip), f->address.prefix, f->name);
+	announce_queue_due(net, f, now);
+}
+
+/* Adds up to NETLINK_BATCH_MAX queued addresses. */
+bool net_add_pending_fips(struct net *net, ha_time now)
+{
+	size_t n = net->n_adding < NETLINK_BATCH_MAX ? net->n_adding : NETLINK_BATCH_MAX, k = 0;
+	struct fip *placed[NETLINK_BATCH_MAX];
+	int results[NETLINK_BATCH_MAX];
+
+	if (n == 0)
+		return false;
+	for (size_t i = 0; i < n; i++) {
+		struct fip *f = &net->fips[net->adding[i]];
+		int r;
+
+		set_fip_state(net, f, FIP_HELD);
+		r = choose_link_or_mark_absent(net, f);
+		if (r > 0)
+			placed[k++] = f;
+		else
+			report_start_result(net, f, r, now);
+	}
+	if (k > 0)
+		add_address_batch(net, placed, k, results, now);
+	for (size_t i = 0; i < k; i++)
+		results[i] = add_routes_or_roll_back(net, placed[i], results[i]);
+	for (size_t i = 0; i < k; i++)
+		report_start_result(net, placed[i], results[i], now);
+	announce_flush(net);
+	net->n_adding -= n;
+	memmove(net->adding, net->adding + n, net->n_adding * sizeof(net->adding[0]));
+	return net->n_adding > 0;
+}
+
+/* ---- 5. maintenance ---- */
+
+/*
+ * A removal this soon after the address was added comes from the same command or from a loop, so
+ * the address is restored with exponential backoff.
+ */
+#define REPEAT_REMOVAL_US (100 * USEC_PER_MSEC)
+#define BACKOFF_MIN_US	  (10 * USEC_PER_MSEC)
+#define BACKOFF_MAX_US	  (60 * USEC_PER_SEC)
+/*
+ * Maximum backoff after the kernel refused the address. NetworkManager disables IPv6 for some
+ * hundred milliseconds.
+ */
+#define REFUSED_BACKOFF_MAX_US USEC_PER_SEC
+/* After this many removals, each within QUIET_US of the last, further ones are not reported. */
+#define REMOVALS_REPORTED 5
+#define QUIET_US	  (60 * USEC_PER_SEC)
+
+/*
+ * Adds the address on the link chosen in `to`. The guard is called first, so that the address is
+ * never unguarded.
+ */
+static int add_guarded_address(struct net *net, struct fip *f, const struct fip *to, ha_time now)
+{
+	struct net_guard_request one = {.config = &f->config, .link = to->address.link};
+
+	if (net->guard)
+		net->guard(&one, 1, net->guard_userdata);
+	if (one.result < 0)
+		return one.result;
+	f->address = to->address;
+	f->address.lifetime_s = one.result > 0 ? 0 : f->config.lifetime_s;
+	memcpy(f->name, to->name, sizeof(f->name));
+	return handle_add_result(net, f, netlink_address_add(&net->netlink, &f->address, false),
+				 now);
+}
+
+/* Another program removed the address. Decides when to restore it and whether to report that. */
+static void record_external_removal(struct fip *f, ha_time now)
+{
+	uint64_t assigned_us = ha_time_since(now, f->added_at);
+	bool same = f->removals > 0 && assigned_us < REPEAT_REMOVAL_US;
+	char ip[NET_IP_STRLEN], text[NET_TEXT_SIZE];
+
+	if (assigned_us >= QUIET_US)
+		f->removals = 0;
+	f->removals += !same;
+	f->backoff_us = same ? backoff_next_us(f->backoff_us, BACKOFF_MIN_US, BACKOFF_MAX_US) : 0;
+	f->suppress_event = same || f->removals > REMOVALS_REPORTED;
+	snprintf(text, sizeof(text), "%s: another program keeps removing it from %s",
+		 net_ip_format(ip, &f->address.ip), f->name);
+	mark_fip_absent(f, -EADDRNOTAVAIL, text, ha_time_add(now, f->backoff_us));
+}
+
+static void report_fip_restored(struct net *net, struct fip *f, int was_away)
+{
+	bool removed = was_away == -EADDRNOTAVAIL;
+	char ip[NET_IP_STRLEN];
+
+	if (removed && f->suppress_event) {
+		f->announced = true; /* the announcement gets no event either */
+		return;
+	}
+	snprintf(net_queue_event(net, f, NET_EVENT_REPAIRED, 0), NET_TEXT_SIZE, "%s %s %s%s",
+		 net_ip_format(ip, &f->address.ip), removed ? "was removed from" : "is back on",
+		 f->name, removed && f->removals == REMOVALS_REPORTED ? " again and again" : "");
+}
+
+/*
+ * Removes the address from an interface that is no longer the right one. The removal is verified
+ * before the address is added elsewhere.
+ */
+static bool remove_from_old_link(struct net *net, struct fip *f, ha_time now)
+{
+	char ip[NET_IP_STRLEN], text[NET_TEXT_SIZE];
+	int r;
+
+	routes_remove_all(net, f);
+	r = fip_remove_address_verified(net, f->address.link, &f->address.ip);
+	if (r >= 0) {
+		f->address.link = 0;
+		f->absent_error = -ENODEV; /* Do not count this as a removal by another program. */
+		f->readd_at = HA_TIME_ZERO;
+		return true;
+	}
+	snprintf(text, sizeof(text), "%s cannot be removed from %s: %s",
+		 net_ip_format(ip, &f->address.ip), f->name, strerrordesc_np(-r));
+	mark_fip_absent(f, r, text, ha_time_add(now, REFUSED_BACKOFF_MAX_US));
+	return false;
+}
+
+/*
+ * Queries the kernel, because it reports lost IPv6 addresses before it reports that the link went
+ * down.
+ */
+static bool is_link_going_down(struct net *net, int index)
+{
+	struct net_link link;
+	int r = netlink_link_get(&net->netlink, index, &link);
+
+	return r == -ENODEV || (r >= 0 && !(link.flags & IFF_UP));
+}
+
+static bool restore_missing_address(struct net *net, struct fip *f, const struct fip *to,
+				    ha_time now)
+{
+	char ip[NET_IP_STRLEN], text[NET_TEXT_SIZE];
+	int r, away;
+
+	if (is_link_going_down(net, to->address.link)) { /* The notification has not arrived yet. */
+		snprintf(text, sizeof(text), "%s: interface %s is down",
+			 net_ip_format(ip, &f->address.ip), to->name);
+		mark_fip_absent(f, -ENETDOWN, text, HA_TIME_ZERO);
+		return false;
+	}
+	if (!f->absent_error)
+		record_external_removal(f, now);
+	if (!ha_time_reached(f->readd_at, now))
+		return false;
+	away = f->absent_error;
+	r = add_guarded_address(net, f, to, now);
+	if (r >= 0) {
+		report_fip_restored(net, f, away);
+		return true;
+	}
+	snprintf(text, sizeof(text), "%s: cannot be added to %s: %s",
+		 net_ip_format(ip, &f->address.ip), to->name, strerrordesc_np(-r));
+	f->backoff_us = backoff_next_us(away == r ? f->backoff_us : 0, BACKOFF_MIN_US,
+					REFUSED_BACKOFF_MAX_US);
+	mark_fip_absent(f, r, text, ha_time_add(now, f->backoff_us));
+	return false;
+}
+
+/* Moves or restores the address as needed. Returns true if it is now on the right interface. */
+static bool reconcile_fip_address(struct net *net, struct fip *f, ha_time now)
+{
+	const struct net_link *link = table_find_link(&net->table, f->address.link);
+	char text[NET_TEXT_SIZE];
+	struct fip to = *f;
+	int r = fip_choose_link(net, &to, text);
+	bool wrong = !link || link->port || (r >= 0 && to.address.link != link->index);
+
+	if (f->address.link && wrong && !remove_from_old_link(net, f, now))
+		return false;
+	if (r < 0) {
+		mark_fip_absent(f, r, text, HA_TIME_ZERO);
+		return false;
+	}
+	if (f->address.link && table_find_address(&net->table, f->address.link, &f->address.ip)) {
+		f->absent_error = 0;
+		return true;
+	}
+	return restore_missing_address(net, f, &to, now);
+}
+
+static void maintain_held_fip(struct net *net, struct fip *f, ha_time now)
+{
+	const struct net_link *link;
+	bool running;
+
+	if (!reconcile_fip_address(net, f, now))
+		return;
+	link = table_find_link(&net->table, f->address.link);
+	running = net_link_is_running(link);
+	if (running && (!f->running || memcmp(f->mac, link->mac, sizeof(f->mac)) != 0)) {
+		/* While the link was down, anything may have changed on the network. */
+		memcpy(f->mac, link->mac, sizeof(f->mac));
+		announce_restart_series(f, now);
+		dad_restart_probes(f, now);
+	}
+	f->running = running;
+	routes_repair_if_due(net, f, now);
+	announce_queue_due(net, f, now);
+	dad_send_due_probe(net, f, now);
+	remote_dup_probe_and_defend(net, f, link, now);
+}
+
+void fip_run_state_machine(struct net *net, struct fip *f, ha_time now)
+{
+	f->dirty = false;
+	fip_query_advance(net, f, now);
+	switch (f->state) {
+	case FIP_CHECKING:
+		if (ha_time_reached(f->check_end, now) || !can_probe_on_link(net, f))
+			enqueue_for_adding(net, f);
+		else
+			dad_send_due_probe(net, f, now);
+		return;
+	case FIP_HELD:
+		maintain_held_fip(net, f, now);
+		return;
+	case FIP_IDLE:
+	case FIP_ADDING:
+	case FIP_STOPPING:
+		return;
+	}
+}
+
+/* Returns true if the guard confirms that the kernel still enforces the lease for this address. */
+static bool is_lease_enforced_by_guard(const struct net *net, const struct fip *f)
+{
+	struct net_guard_request one = {.config = &f->config, .link = f->address.link};
+
+	if (!f->address.lifetime_s && net->guard)
+		net->guard(&one, 1, net->guard_userdata);
+	return one.result > 0;
+}
+
+/* A failed renewal shows up later, as the loss of the address when its lifetime ends. */
+void fip_renew_lifetime(struct net *net, struct fip *f, ha_time now)
+{
+	uint64_t third_us = f->config.lifetime_s * USEC_PER_SEC / 3;
+
+	if (f->state != FIP_HELD || !f->config.lifetime_s ||
+	    ha_time_since(now, f->renewed_at) < third_us ||
+	    !table_find_address(&net->table, f->address.link, &f->address.ip))
+		return; /* A missing address is restored and reported elsewhere. */
+	if (is_lease_enforced_by_guard(net, f)) {
+		f->renewed_at = now;
+		return;
+	}
+	f->address.lifetime_s = f->config.lifetime_s;
+	if (netlink_address_add(&net->netlink, &f->address, true) >= 0)
+		f->renewed_at = now;
+}
+
+static ha_time fip_state_deadline(const struct fip *f)
+{
+	ha_time at = HA_TIME_NEVER;
+
+	if (f->state != FIP_CHECKING && f->state != FIP_HELD)
+		return HA_TIME_NEVER;
+	if (f->dirty)
+		return HA_TIME_ZERO;
+	if (f->probes_left > 0)
+		at = ha_time_min(at, f->probe_at);
+	if (f->state == FIP_CHECKING)
+		return ha_time_min(at, f->check_end);
+	if (f->absent_error) /* Any other change that could restore it sets `dirty`. */
+		return f->readd_at.us ? f->readd_at : HA_TIME_NEVER;
+	if (f->remote_dup.interval_us)
+		at = ha_time_min(at, f->remote_dup.at);
+	if (f->routes_due)
+		at = ha_time_min(at, f->routes_at);
+	if (f->config.source)
+		at = ha_time_min(at, f->source_at);
+	return ha_time_min(at, f->announce_at);
+}
+
+ha_time fip_deadline(const struct fip *f)
+{
+	return ha_time_min(fip_state_deadline(f), fip_query_deadline(f));
+}
+
+/* ---- 6. claims of other hosts ---- */
+
+static void handle_address_claim(struct net *net, struct fip *f, const struct packet_claim *claim,
+				 ha_time now)
+{
+	const struct net_link *link = table_find_link(&net->table, f->address.link);
+	char ip[NET_IP_STRLEN], mac[NET_MAC_STRLEN], text[NET_TEXT_SIZE];
+	bool is_new = false;
+
+	if (f->state == FIP_HELD && !claim->probe)
+		is_new = remote_dup_record_claim(f, claim, now);
+	if (f->query.active) { /* The caller of the query decides how to react. */
+		fip_query_handle_claim(net, f, claim);
+		return;
+	}
+	net_ip_format(ip, &f->address.ip);
+	net_mac_format(mac, claim->mac);
+	if (f->state == FIP_CHECKING) {
+		snprintf(text, sizeof(text),
+			 claim->probe ? "%s is also probed on %s by %s"
+				      : "%s is in use on %s by %s",
+			 ip, f->name, mac);
+		fail_fip_start(net, f, -EADDRINUSE, text);
+		return;
+	}
+	if (f->state != FIP_HELD || claim->probe || !ha_time_reached(f->quiet_until, now))
+		return;
+	f->quiet_until = ha_time_add(now, DEFEND_INTERVAL_US);
+	if (link && announce_send_now(net, f, link) < 0)
+		/* The defence is important, so retry as soon as possible. */
+		announce_restart_series(f, now);
+	if (!is_new)
+		return;
+	f->remote_dup.reported = true;
+	snprintf(net_queue_event(net, f, NET_EVENT_CONFLICT, -EADDRINUSE), NET_TEXT_SIZE,
+		 "%s is also claimed on %s by %s", ip, f->name, mac);
+}
+
+static void dispatch_claim(struct net *net, const struct packet_claim *claim, int link, ha_time now)
+{
+	if (table_is_local_mac(&net->table, claim->mac))
+		return; /* It came from another of our interfaces on the same network. */
+	if (gateway_handle_reply(net, claim, link, now))
+		announce_restart_on_link(net, link, now);
+	for (size_t i = 0; i < net->fips_used; i++) {
+		struct fip *f = &net->fips[i];
+
+		if (f->address.link == link && net_ip_equal(&f->address.ip, &claim->ip))
+			handle_address_claim(net, f, claim, now);
+	}
+}
+
+bool fip_receive_claims(struct net *net, struct sock *s, ha_time now)
+{
+	for (int i = 0; i < CLAIMS_MAX && net_event_queue_has_space(net); i++) {
+		struct packet_claim claim;
+		int link;
+
+		if (sock_receive_claim(s, &claim, &link) == 0)
+			return true;
+		if (link > 0)
+			dispatch_claim(net, &claim, link, now);
+	}
+	return false;
+}

@@ -1,0 +1,208 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * Local duplicates: floating IPs on this node that net_fip_start() did not add (rule G24). They
+ * were left by a previous agent or added by other programs.
+ */
+#include "lib/net/internal.h"
+
+#include <linux/if_addr.h>
+#include <stdio.h>
+
+/* ---- left by a previous agent ---- */
+
+/* The only address of an interface that the configuration does not name may be the node's own,
+ * configured by mistake (rule G24). */
+static bool may_be_orphan(const struct net *net, const struct net_table *now,
+			  const struct net_address *entry, const struct net_fip_config *config)
+{
+	const struct net_link *link = table_find_link(&net->table, entry->link);
+
+	return !fip_is_ignored_on_link(net, config, link) &&
+	       (!table_is_sole_address(now, entry) ||
+		link == table_find_link_by_name(&net->table, config->interface));
+}
+
+static bool is_configured_orphan(const struct net *net, const struct net_table *now,
+				 const struct net_address *entry, const struct net_fip_config *list,
+				 size_t n)
+{
+	for (size_t i = 0; i < n; i++) {
+		struct net_ip ip;
+
+		if (list[i].family != entry->ip.family)
+			continue;
+		ip = net_ip_from(list[i].family, &list[i].address);
+		if (net_ip_equal(&ip, &entry->ip))
+			return may_be_orphan(net, now, entry, &list[i]);
+	}
+	return false;
+}
+
+static bool belongs_to_active_fip(const struct net *net, const struct net_address *entry)
+{
+	for (size_t i = 0; i < net->fips_used; i++) {
+		const struct fip *f = &net->fips[i];
+
+		if ((f->state == FIP_ADDING || f->state == FIP_HELD) &&
+		    f->address.link == entry->link && net_ip_equal(&f->address.ip, &entry->ip))
+			return true;
+	}
+	return false;
+}
+
+bool net_kernel_has_ifa_proto(struct net *net)
+{
+	_cleanup_(table_free_entries) struct net_table now = {0};
+
+	if (net_dump_addresses_to_table(net, &now) < 0)
+		return false;
+	for (size_t i = 0; i < now.n_addresses; i++)
+		/* If supported, the kernel sets it at least on the loopback address. */
+		if (now.addresses[i].proto)
+			return true;
+	return false;
+}
+
+int net_remove_orphans(struct net *net, const struct net_fip_config *list, size_t n)
+{
+	_cleanup_(table_free_entries) struct net_table now = {0};
+	int removed = 0, failed = routes_remove_orphans(net), r;
+
+	r = net_dump_addresses_to_table(net, &now);
+	if (r < 0)
+		return r;
+	for (size_t i = 0; i < now.n_addresses; i++) {
+		const struct net_address *entry = &now.addresses[i];
+
+		if (entry->proto != NET_ADDRESS_PROTO &&
+		    !is_configured_orphan(net, &now, entry, list, n))
+			continue;
+		if (belongs_to_active_fip(net, entry))
+			continue;
+		r = fip_remove_address_verified(net, entry->link, &entry->ip);
+		if (r < 0)
+			failed = r; /* Still remove the others. */
+		else
+			removed++;
+	}
+	return failed < 0 ? failed : removed;
+}
+
+/* ---- added by other programs ---- */
+
+/*
+ * After this many removals within the window, the address is left alone: an endless fight between
+ * two programs is pointless.
+ */
+#define REMOVAL_WINDOW_US (3600 * USEC_PER_SEC)
+#define REMOVAL_LIMIT	  5
+
+static bool is_started_fip(const struct net *net, const struct net_ip *ip)
+{
+	for (size_t i = 0; i < net->fips_used; i++)
+		if (net->fips[i].state != FIP_IDLE && net_ip_equal(&net->fips[i].address.ip, ip))
+			return true;
+	return false;
+}
+
+static enum net_local_dup classify_local_dup(const struct net *net, const struct net_address *entry,
+					     const struct net_fip_config *config)
+{
+	const struct net_link *link = table_find_link(&net->table, entry->link);
+	const struct net_link *configured = table_find_link_by_name(&net->table, config->interface);
+
+	if (!link || entry->flags & (IFA_F_TENTATIVE | IFA_F_DADFAILED))
+		return NET_LOCAL_DUP_NONE; /* it is not in use */
+	if (link == configured)
+		return NET_LOCAL_DUP_REMOVABLE;
+	if (entry->ip.family == AF_INET6 && net_ip_is_link_local(&entry->ip))
+		return NET_LOCAL_DUP_NONE; /* each link may have the same link-local address */
+	if (fip_is_ignored_on_link(net, config, link))
+		return NET_LOCAL_DUP_NOARP;
+	return table_is_sole_address(&net->table, entry) ? NET_LOCAL_DUP_SOLE_ADDRESS
+							 : NET_LOCAL_DUP_REMOVABLE;
+}
+
+/* Returns the most severe case among all interfaces. */
+static enum net_local_dup find_worst_local_dup(const struct net *net,
+					       const struct net_fip_config *config,
+					       const struct net_address **ret)
+{
+	const struct net_ip ip = net_ip_from(config->family, &config->address);
+	enum net_local_dup worst = NET_LOCAL_DUP_NONE;
+
+	for (size_t i = 0; i < net->table.n_addresses; i++) {
+		const struct net_address *entry = &net->table.addresses[i];
+		enum net_local_dup dup = net_ip_equal(&entry->ip, &ip)
+						 ? classify_local_dup(net, entry, config)
+						 : NET_LOCAL_DUP_NONE;
+
+		if (dup <= worst)
+			continue;
+		worst = dup;
+		*ret = entry;
+	}
+	return worst;
+}
+
+static unsigned int count_recent_removals(const struct net *net, const struct net_ip *ip,
+					  ha_time now)
+{
+	unsigned int n = 0;
+
+	for (size_t i = 0; i < REMOVALS_MAX && i < net->n_removals; i++)
+		n += net_ip_equal(&net->removals[i].ip, ip) &&
+		     ha_time_since(now, net->removals[i].at) < REMOVAL_WINDOW_US;
+	return n;
+}
+
+bool net_is_address_contended(const struct net *net, const struct net_fip_config *config,
+			      ha_time now)
+{
+	const struct net_ip ip = net_ip_from(config->family, &config->address);
+
+	if (count_recent_removals(net, &ip, now) == 0)
+		return false;
+	for (size_t i = 0; i < net->table.n_addresses; i++) {
+		const struct net_address *entry = &net->table.addresses[i];
+
+		if (net_ip_equal(&entry->ip, &ip) &&
+		    classify_local_dup(net, entry, config) == NET_LOCAL_DUP_NOARP)
+			return false;
+	}
+	return true;
+}
+
+enum net_local_dup net_find_local_dup(const struct net *net, const struct net_fip_config *config,
+				      ha_time now, char ret_interface[NET_IFNAME_MAX])
+{
+	const struct net_address *entry = NULL;
+	enum net_local_dup dup = find_worst_local_dup(net, config, &entry);
+
+	if (dup == NET_LOCAL_DUP_NONE)
+		return NET_LOCAL_DUP_NONE;
+	if (dup != NET_LOCAL_DUP_NOARP && is_started_fip(net, &entry->ip))
+		return NET_LOCAL_DUP_NONE;
+	snprintf(ret_interface, NET_IFNAME_MAX, "%s",
+		 table_find_link(&net->table, entry->link)->name);
+	return dup == NET_LOCAL_DUP_REMOVABLE &&
+			       count_recent_removals(net, &entry->ip, now) >= REMOVAL_LIMIT
+		       ? NET_LOCAL_DUP_RECURRING
+		       : dup;
+}
+
+int net_remove_local_dup(struct net *net, const struct net_fip_config *config, ha_time now)
+{
+	const struct net_address *entry = NULL;
+
+	(void)net_drain_notifications(net); /* An address may have been added just now. */
+	while (find_worst_local_dup(net, config, &entry) == NET_LOCAL_DUP_REMOVABLE) {
+		struct removal removal = {.ip = entry->ip, .at = now};
+		int r = fip_remove_address_verified(net, entry->link, &removal.ip);
+
+		if (r < 0)
+			return r;
+		net->removals[net->n_removals++ % REMOVALS_MAX] = removal;
+	}
+	return 0;
+}

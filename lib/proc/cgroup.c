@@ -1,0 +1,484 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#include "lib/proc/cgroup.h"
+
+#include "include/proc.h"
+#include "lib/util/clock.h"
+#include "lib/util/file.h"
+#include "lib/util/log.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <linux/sched.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/pidfd.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+
+#define LINE_SIZE (2 * PATH_MAX)
+/* Symbolic link in the run directory that points to the base directory. */
+#define HOME_LINK "cgroups"
+#define MOVED_MAX 64 /* Processes moved per round. */
+
+/* ---- locating cgroups ---- */
+
+/* Finds the mount point of the cgroup2 hierarchy and the cgroup that is mounted there. */
+static bool find_cgroup2_mount(char point[static PATH_MAX], char top[static PATH_MAX])
+{
+	FILE *mounts = fopen("/proc/self/mountinfo", "re");
+	char line[LINE_SIZE];
+	bool found = false;
+
+	while (mounts && !found && fgets(line, sizeof line, mounts))
+		found = strstr(line, " - cgroup2 ") &&
+			sscanf(line, "%*s %*s %*s %4095s %4095s", top, point) == 2;
+	if (mounts)
+		(void)fclose(mounts);
+	return found;
+}
+
+/* `process` is a PID or "self". */
+static bool read_process_cgroup(const char *process, char path[static PATH_MAX])
+{
+	char line[LINE_SIZE];
+	FILE *cgroups;
+	bool found = false;
+
+	(void)snprintf(line, sizeof line, "/proc/%s/cgroup", process);
+	cgroups = fopen(line, "re");
+	while (cgroups && !found && fgets(line, sizeof line, cgroups))
+		found = sscanf(line, "0::%4095[^\n]", path) == 1;
+	if (cgroups)
+		(void)fclose(cgroups);
+	return found;
+}
+
+bool cgroup_get_process_path(pid_t pid, char ret[static PATH_MAX])
+{
+	char process[16];
+
+	(void)snprintf(process, sizeof process, "%d", (int)pid);
+	return read_process_cgroup(process, ret);
+}
+
+/* Opens a cgroup by its path as /proc shows it. */
+static int open_cgroup_by_path(const char *cgroup_path)
+{
+	char point[PATH_MAX], top[PATH_MAX], path[LINE_SIZE];
+	size_t n;
+	int fd;
+
+	if (!find_cgroup2_mount(point, top))
+		return -EOPNOTSUPP;
+	n = strcmp(top, "/") == 0 ? 0 : strlen(top);
+	if (strncmp(cgroup_path, top, n) != 0) /* The cgroup is outside the mounted subtree. */
+		return -EXDEV;
+	(void)snprintf(path, sizeof path, "%s%s", point, cgroup_path + n);
+	fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	return fd < 0 ? -errno : fd;
+}
+
+static int open_process_cgroup(const char *process)
+{
+	char cgroup_path[PATH_MAX];
+
+	return read_process_cgroup(process, cgroup_path) ? open_cgroup_by_path(cgroup_path)
+							 : -EOPNOTSUPP;
+}
+
+int proc_open_cgroup(pid_t process)
+{
+	char number[16];
+
+	(void)snprintf(number, sizeof number, "%d", (int)process);
+	return open_process_cgroup(number);
+}
+
+static int create_and_open_dir(int at, const char *name)
+{
+	int fd;
+
+	if (mkdirat(at, name, 0755) < 0 && errno != EEXIST)
+		return -errno;
+	fd = openat(at, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+	return fd < 0 ? -errno : fd;
+}
+
+/*
+ * Seccomp filters cannot inspect the arguments of clone3() and therefore often block it, as in
+ * containers and in units with RestrictNamespaces=. Where it is allowed, a call without arguments
+ * fails with EINVAL.
+ */
+static bool is_clone3_allowed(void)
+{
+	return syscall(SYS_clone3, NULL, 0) >= 0 || errno == EINVAL;
+}
+
+/* Stores "" if the path cannot be determined. */
+static void get_fd_path(int dir_fd, char ret[static PATH_MAX])
+{
+	char link[32];
+	ssize_t n;
+
+	(void)snprintf(link, sizeof link, "/proc/self/fd/%d", dir_fd);
+	n = readlink(link, ret, PATH_MAX - 1);
+	ret[n > 0 ? n : 0] = '\0';
+}
+
+static void adopt_previous_cgroups(int home, const char *run_directory);
+
+int cgroup_open_base_dir(const char *run_directory)
+{
+	_cleanup_close_ int cgroup_path = open_process_cgroup("self"), home = -1;
+	char name[CGROUP_NAME_SIZE];
+	struct stat st;
+
+	if (cgroup_path < 0)
+		return cgroup_path;
+	if (!is_clone3_allowed())
+		return -errno;
+	if (stat(run_directory, &st) < 0)
+		return -errno;
+	(void)snprintf(name, sizeof name, "resources-%lx-%lx", (unsigned long)st.st_dev,
+		       (unsigned long)st.st_ino);
+	home = create_and_open_dir(cgroup_path, name);
+	/* The file is missing before Linux 5.14. */
+	if (home >= 0 && faccessat(home, "cgroup.kill", W_OK, 0) < 0)
+		return -EOPNOTSUPP;
+	if (home < 0)
+		return home;
+	adopt_previous_cgroups(home, run_directory);
+	return TAKE_FD(home);
+}
+
+void cgroup_close_base_dir(int home)
+{
+	char path[PATH_MAX];
+
+	if (home < 0)
+		return;
+	get_fd_path(home, path);
+	(void)rmdir(path); /* Fails with EBUSY or ENOTEMPTY if it is still in use. */
+	(void)close(home);
+}
+
+/* ---- operations on one cgroup ---- */
+
+static int open_cgroup_file(int home, const char *name, const char *file, int flags)
+{
+	char path[NAME_MAX + 32];
+	int fd;
+
+	(void)snprintf(path, sizeof path, "%s/%s", name, file);
+	fd = openat(home, path, flags | O_CLOEXEC);
+	return fd < 0 ? -errno : fd;
+}
+
+static int create_cgroup(int home, const char *name)
+{
+	char parent_name[CGROUP_NAME_SIZE];
+	size_t n = strcspn(name, "/");
+
+	(void)snprintf(parent_name, sizeof parent_name, "%.*s", (int)n, name);
+	if (name[n] && mkdirat(home, parent_name, 0755) < 0 && errno != EEXIST)
+		return -errno;
+	return create_and_open_dir(home, name);
+}
+
+pid_t cgroup_fork(int home, const char *name)
+{
+	_cleanup_close_ int fd = create_cgroup(home, name);
+	struct clone_args args = {.flags = CLONE_INTO_CGROUP, .exit_signal = SIGCHLD};
+	long pid;
+
+	if (fd < 0)
+		return fd;
+	args.cgroup = (unsigned int)fd;
+	/*
+	 * Fork directly into the cgroup, because moving a running process takes the kernel 10 ms.
+	 * The C library has no wrapper for clone3(); the raw call is safe in a single-threaded
+	 * process.
+	 */
+	pid = syscall(SYS_clone3, &args, sizeof args);
+	return pid < 0 ? -errno : (pid_t)pid;
+}
+
+int cgroup_open_events(int home, const char *name)
+{
+	return open_cgroup_file(home, name, "cgroup.events", O_RDONLY);
+}
+
+bool cgroup_is_populated(int events)
+{
+	char text[128];
+	ssize_t n = pread(events, text, sizeof text - 1, 0);
+
+	text[n > 0 ? n : 0] = '\0'; /* The read fails once the cgroup has been removed. */
+	return strstr(text, "populated 1") != NULL;
+}
+
+void cgroup_kill(int home, const char *name)
+{
+	_cleanup_close_ int fd = open_cgroup_file(home, name, "cgroup.kill", O_WRONLY);
+
+	if (fd >= 0 && write(fd, "1", 1) < 0)
+		log_warning("cannot end the processes of %s: %s", name, strerror(errno));
+}
+
+static FILE *open_cgroup_procs(int home, const char *name)
+{
+	int fd = open_cgroup_file(home, name, "cgroup.procs", O_RDONLY);
+	FILE *processes = fd < 0 ? NULL : fdopen(fd, "r");
+
+	if (!processes)
+		cleanup_closep(&fd);
+	return processes;
+}
+
+unsigned int cgroup_list_pids(int home, const char *name, pid_t *ret, unsigned int n)
+{
+	FILE *processes = open_cgroup_procs(home, name);
+	unsigned int k = 0;
+
+	while (processes && k < n &&
+	       fscanf(processes, "%d", &ret[k]) == 1) /* NOLINT(cert-err34-c) */
+		k++;
+	if (processes)
+		(void)fclose(processes);
+	return k;
+}
+
+void cgroup_for_each_process(int home, const char *name, void (*visit)(pid_t pid, void *userdata),
+			     void *userdata)
+{
+	FILE *processes = open_cgroup_procs(home, name);
+	int fd = open_cgroup_file(home, name, ".", O_RDONLY | O_DIRECTORY), pid;
+	DIR *children = fd < 0 ? NULL : fdopendir(fd);
+	const struct dirent *entry;
+
+	while (processes && fscanf(processes, "%d", &pid) == 1) /* NOLINT(cert-err34-c) */
+		if (pid > 0) /* 0 stands for a process in another PID namespace. */
+			visit(pid, userdata);
+	if (processes)
+		(void)fclose(processes);
+	while (children && (entry = readdir(children)))
+		if (entry->d_type == DT_DIR && entry->d_name[0] != '.')
+			cgroup_for_each_process(fd, entry->d_name, visit, userdata);
+	if (children)
+		(void)closedir(children);
+	else
+		cleanup_closep(&fd);
+}
+
+bool cgroup_move_process(int home, const char *name, pid_t pid)
+{
+	_cleanup_close_ int fd = open_cgroup_file(home, name, "cgroup.procs", O_WRONLY);
+
+	return fd >= 0 && dprintf(fd, "%d", (int)pid) > 0;
+}
+
+bool cgroup_process_has_left(const char *name, pid_t pid)
+{
+	char path[PATH_MAX];
+	size_t n = strlen(name), length;
+
+	if (!cgroup_get_process_path(pid, path))
+		return false;
+	length = strlen(path);
+	return length < n || strcmp(path + length - n, name) != 0;
+}
+
+/* A listed PID may have been reused since, so membership is checked once a pidfd is held. */
+static bool signal_member(const char *name, pid_t pid, int number)
+{
+	_cleanup_close_ int pidfd = pidfd_open(pid, 0);
+
+	/* We are out of descriptors; the process must not be counted as gone. */
+	if (pidfd < 0 && errno != ESRCH)
+		return kill(pid, number) == 0;
+	return pidfd >= 0 && !cgroup_process_has_left(name, pid) &&
+	       pidfd_send_signal(pidfd, number, NULL, 0) == 0;
+}
+
+unsigned int cgroup_signal(int home, const char *name, int number)
+{
+	FILE *processes = open_cgroup_procs(home, name);
+	unsigned int n = 0;
+	int pid;
+
+	if (!processes)
+		return 0;
+	while (fscanf(processes, "%d", &pid) == 1) /* NOLINT(cert-err34-c) */
+		/* 0 stands for a process in another PID namespace. */
+		n += pid > 0 && signal_member(name, pid, number);
+	(void)fclose(processes);
+	return n;
+}
+
+void cgroup_remove(int home, const char *name)
+{
+	char parent_name[CGROUP_NAME_SIZE];
+	size_t n = strcspn(name, "/");
+
+	/* A cgroup that is still in use stays (EBUSY or ENOTEMPTY). */
+	(void)unlinkat(home, name, AT_REMOVEDIR);
+	(void)snprintf(parent_name, sizeof parent_name, "%.*s", (int)n, name);
+	if (name[n])
+		(void)unlinkat(home, parent_name, AT_REMOVEDIR);
+}
+
+/* ---- the cgroup of a systemd unit ---- */
+
+static void remember_first_pid(pid_t pid, void *userdata)
+{
+	pid_t *first = userdata;
+
+	if (!*first)
+		*first = pid;
+}
+
+static bool is_path_within_cgroup(const char *path, const char *cgroup)
+{
+	size_t n = strcmp(cgroup, "/") == 0 ? 0 : strlen(cgroup);
+
+	return strncmp(path, cgroup, n) == 0 && (path[n] == '/' || path[n] == '\0');
+}
+
+/* A process that is missed here is killed with the cgroup after the grace period. */
+static void terminate_member(pid_t pid, void *cgroup)
+{
+	_cleanup_close_ int pidfd = pidfd_open(pid, 0);
+	char path[PATH_MAX];
+
+	if (pidfd < 0 || !cgroup_get_process_path(pid, path) ||
+	    !is_path_within_cgroup(path, *(const char **)cgroup))
+		return;
+	(void)pidfd_send_signal(pidfd, SIGTERM, NULL, 0);
+	(void)pidfd_send_signal(pidfd, SIGCONT, NULL, 0);
+}
+
+static bool wait_until_empty(int events, uint64_t limit_us)
+{
+	ha_time until = ha_time_add(clock_boottime(), limit_us);
+	struct pollfd change = {.fd = events, .events = POLLPRI};
+
+	while (cgroup_is_populated(events)) {
+		if (ha_time_reached(until, clock_boottime()))
+			return false;
+		(void)poll(&change, 1, ha_time_poll_timeout_ms(until, clock_boottime()));
+	}
+	return true;
+}
+
+/* A cgroup that contains the caller also contains holdfastd, so it cannot belong to a resource. */
+static bool contains_self(const char *path)
+{
+	char cgroup_path[PATH_MAX];
+
+	return !read_process_cgroup("self", cgroup_path) ||
+	       is_path_within_cgroup(cgroup_path, path);
+}
+
+int cgroup_open_by_path(const char *path)
+{
+	return contains_self(path) ? -EINVAL : open_cgroup_by_path(path);
+}
+
+bool proc_cgroup_is_populated(const char *path, char ret_process[static PROC_NAME_SIZE])
+{
+	_cleanup_close_ int cgroup = cgroup_open_by_path(path);
+	_cleanup_close_ int events = cgroup < 0 ? cgroup : cgroup_open_events(cgroup, ".");
+	char file[32], name[16] = "a process";
+	pid_t first = 0;
+
+	if (events < 0 || !cgroup_is_populated(events))
+		return false;
+	cgroup_for_each_process(cgroup, ".", remember_first_pid, &first);
+	(void)snprintf(file, sizeof file, "/proc/%d/comm", (int)first);
+	(void)file_read_line(file, name, sizeof name);
+	(void)snprintf(ret_process, PROC_NAME_SIZE, "%s (PID %d)", name, (int)first);
+	return true;
+}
+
+void proc_cgroup_terminate(const char *path, uint64_t grace_us)
+{
+	_cleanup_close_ int cgroup = cgroup_open_by_path(path);
+	_cleanup_close_ int events = cgroup < 0 ? cgroup : cgroup_open_events(cgroup, ".");
+
+	if (events < 0)
+		return;
+	cgroup_for_each_process(cgroup, ".", terminate_member, &path);
+	if (wait_until_empty(events, grace_us))
+		return;
+	cgroup_kill(cgroup, ".");
+	(void)wait_until_empty(events, PROC_KILL_GRACE_US);
+}
+
+/* ---- adopting the cgroups of a previous agent ---- */
+
+/*
+ * Moves the processes of a cgroup into our cgroup of the same name. Processes forked meanwhile are
+ * caught in the next round.
+ */
+static void migrate_cgroup(int home, int from, const char *name)
+{
+	_cleanup_close_ int dir_fd = create_cgroup(home, name);
+	_cleanup_close_ int to = open_cgroup_file(home, name, "cgroup.procs", O_WRONLY);
+	pid_t processes[MOVED_MAX];
+	unsigned int moved;
+
+	do {
+		unsigned int n = cgroup_list_pids(from, name, processes, MOVED_MAX);
+
+		moved = 0;
+		/* Skip 0 (a process in another PID namespace): writing 0 would move ourselves. */
+		for (unsigned int i = 0; i < n; i++)
+			moved += processes[i] > 0 && dprintf(to, "%d", processes[i]) > 0;
+	} while (moved > 0);
+	cgroup_remove(from, name);
+}
+
+/* Compares inode numbers only, because the two may have been opened through different mounts. */
+static bool is_same_cgroup(int a, int b)
+{
+	struct stat st[2];
+
+	return fstat(a, &st[0]) == 0 && fstat(b, &st[1]) == 0 && st[0].st_ino == st[1].st_ino;
+}
+
+static void migrate_all_cgroups(int home, DIR *old_dir)
+{
+	const struct dirent *entry;
+	char path[PATH_MAX];
+
+	while ((entry = readdir(old_dir)))
+		if (entry->d_type == DT_DIR && entry->d_name[0] != '.')
+			migrate_cgroup(home, dirfd(old_dir), entry->d_name);
+	get_fd_path(dirfd(old_dir), path);
+	(void)rmdir(path);
+}
+
+/*
+ * A previous agent that was started differently, for example by hand instead of by systemd, had its
+ * base directory below another cgroup. Move its processes into ours.
+ */
+static void adopt_previous_cgroups(int home, const char *run_directory)
+{
+	char link[LINE_SIZE], path[PATH_MAX];
+	DIR *old_dir;
+
+	(void)snprintf(link, sizeof link, "%s/" HOME_LINK, run_directory);
+	old_dir = opendir(link);
+	if (old_dir && !is_same_cgroup(dirfd(old_dir), home))
+		migrate_all_cgroups(home, old_dir);
+	if (old_dir)
+		(void)closedir(old_dir);
+	get_fd_path(home, path);
+	(void)unlink(link);
+	if (symlink(path, link) < 0)
+		log_warning("cannot create %s: %s, ignoring", link, strerror(errno));
+}

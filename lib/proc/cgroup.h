@@ -1,0 +1,69 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_LIB_PROC_CGROUP_H
+#define HF_LIB_PROC_CGROUP_H
+
+/*
+ * Cgroups (v2) that track all processes a program starts, regardless of session or parent. They are
+ * created in a base directory (`home`) below the cgroup of this process, outlive this process, and
+ * need no controller. A name is "NAME", or "NAME/PART" for a child cgroup.
+ */
+
+#include "lib/util/cleanup.h"
+
+#include <limits.h>
+#include <stdbool.h>
+#include <sys/types.h>
+
+#define CGROUP_NAME_SIZE 80
+
+/*
+ * Opens the base directory, creating it if necessary. Its name is unique to the run directory.
+ * Processes left by a previous agent are moved into it, wherever that agent was started. Returns
+ * the descriptor, or -errno if cgroups cannot be used.
+ */
+_must_check_ int cgroup_open_base_dir(const char *run_directory);
+/* Closes the base directory, and removes it if it is empty. */
+void cgroup_close_base_dir(int home);
+
+/*
+ * Forks a process into the cgroup, creating the cgroup if necessary. Returns like fork(), but
+ * -errno on failure.
+ */
+_must_check_ pid_t cgroup_fork(int home, const char *name);
+/*
+ * Opens cgroup.events, to be polled for POLLPRI; cgroup_is_populated() clears the event. Returns
+ * -errno if the cgroup does not exist.
+ */
+_must_check_ int cgroup_open_events(int home, const char *name);
+/* Returns true if the cgroup contains a process. `events` comes from cgroup_open_events(). */
+bool cgroup_is_populated(int events);
+/*
+ * Signals the processes in the cgroup, excluding child cgroups, and returns their number. Signal 0
+ * only counts them.
+ */
+unsigned int cgroup_signal(int home, const char *name, int number);
+/* Stores up to `n` PIDs of the cgroup and returns their number. */
+unsigned int cgroup_list_pids(int home, const char *name, pid_t *ret, unsigned int n);
+/* Calls `visit` for each process in the cgroup and in the cgroups below it. */
+void cgroup_for_each_process(int home, const char *name, void (*visit)(pid_t pid, void *userdata),
+			     void *userdata);
+/* Opens a cgroup by its path, as for proc_cgroup_is_populated(). -errno. */
+_must_check_ int cgroup_open_by_path(const char *path);
+/* Moves a process into the cgroup. Returns false if the kernel refuses. */
+bool cgroup_move_process(int home, const char *name, pid_t pid);
+/* The cgroup of a process, as /proc shows it. Returns false if the process is gone. */
+bool cgroup_get_process_path(pid_t pid, char ret[static PATH_MAX]);
+/*
+ * Returns true if the process is now in a different cgroup. An exiting process does not count as
+ * having left.
+ */
+bool cgroup_process_has_left(const char *name, pid_t pid);
+/*
+ * Atomically sends SIGKILL to the cgroup and its child cgroups, so that no process can escape by
+ * forking.
+ */
+void cgroup_kill(int home, const char *name);
+/* Removes the cgroup if it is empty. */
+void cgroup_remove(int home, const char *name);
+
+#endif

@@ -1,0 +1,172 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Finds the processes that use a block device by scanning /proc, and terminates them. */
+#include "include/proc.h"
+
+#include "lib/util/file.h"
+#include "lib/util/parse.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <linux/magic.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/pidfd.h>
+#include <sys/stat.h>
+#include <sys/statfs.h>
+#include <sys/sysmacros.h>
+#include <time.h>
+
+#define PATH_SIZE	32
+#define ROUND_NS	50000000L
+#define TERM_ROUNDS	100 /* Rounds between SIGTERM and SIGKILL. */
+#define KILL_ROUNDS	10  /* Rounds between two scans for remaining processes. */
+#define EMPTY_SCANS_MAX 3   /* Killed processes can take a while to release the device. */
+
+/* XFS fails stat(2) once it has shut down after I/O errors. Its file system ID is the device. */
+static bool is_on_failed_xfs(int dir, const char *name, dev_t device)
+{
+	_cleanup_close_ int fd = openat(dir, name, O_PATH | O_CLOEXEC);
+	struct statfs fs;
+	uint32_t id[2];
+
+	if (fd < 0 || fstatfs(fd, &fs) < 0 || fs.f_type != XFS_SUPER_MAGIC)
+		return false;
+	memcpy(id, &fs.f_fsid, sizeof id);
+	return id[0] == device;
+}
+
+/* Uses cached attributes only, because the file may be on a network file system that hangs. */
+static bool is_file_on_device(int dir, const char *name, const struct proc_users *users)
+{
+	struct statx st;
+
+	if (statx(dir, name, AT_STATX_DONT_SYNC | AT_NO_AUTOMOUNT, STATX_TYPE, &st) < 0)
+		return errno == EIO && users->kind != PROC_USERS_OF_DEVICE &&
+		       is_on_failed_xfs(dir, name, users->device);
+	if (users->kind == PROC_USERS_OF_DEVICE)
+		return S_ISBLK(st.stx_mode) &&
+		       makedev(st.stx_rdev_major, st.stx_rdev_minor) == users->device;
+	return makedev(st.stx_dev_major, st.stx_dev_minor) == users->device;
+}
+
+/* Builds the path /proc/PID/NAME and returns `ret`. */
+static const char *format_proc_path(pid_t pid, const char *name, char ret[static PATH_SIZE])
+{
+	(void)snprintf(ret, PATH_SIZE, "/proc/%d/%s", (int)pid, name);
+	return ret;
+}
+
+static bool has_open_file_on_device(const char *path, const struct proc_users *users)
+{
+	DIR *dir = opendir(path);
+	const struct dirent *entry;
+	bool found = false;
+
+	while (dir && !found && (entry = readdir(dir)))
+		found = entry->d_name[0] != '.' &&
+			is_file_on_device(dirfd(dir), entry->d_name, users);
+	if (dir)
+		(void)closedir(dir);
+	return found;
+}
+
+/*
+ * Returns true if a line of the file contains `number`, the device number in that file's notation.
+ */
+static bool file_mentions_device(const char *path, const char *number)
+{
+	FILE *file = fopen(path, "re");
+	char line[PATH_MAX + 128];
+	bool found = false;
+
+	while (file && !found && fgets(line, sizeof line, file))
+		found = strstr(line, number) != NULL;
+	if (file)
+		(void)fclose(file);
+	return found;
+}
+
+static bool process_uses_device(pid_t pid, const struct proc_users *users)
+{
+	bool mounts = users->kind == PROC_USERS_OF_MOUNTS;
+	char path[PATH_SIZE], number[24];
+
+	(void)snprintf(number, sizeof number, mounts ? " %u:%u " : " %02x:%02x ",
+		       major(users->device), minor(users->device));
+	if (mounts)
+		return file_mentions_device(format_proc_path(pid, "mountinfo", path), number);
+	/* Files that are mapped but no longer open, such as libraries. */
+	return is_file_on_device(AT_FDCWD, format_proc_path(pid, "cwd", path), users) ||
+	       is_file_on_device(AT_FDCWD, format_proc_path(pid, "root", path), users) ||
+	       is_file_on_device(AT_FDCWD, format_proc_path(pid, "exe", path), users) ||
+	       has_open_file_on_device(format_proc_path(pid, "fd", path), users) ||
+	       file_mentions_device(format_proc_path(pid, "maps", path), number);
+}
+
+static void append_process_name(pid_t pid, const char *number, char names[static PROC_USERS_SIZE])
+{
+	char path[PATH_SIZE], name[32] = "";
+	size_t n = strlen(names);
+
+	(void)file_read_line(format_proc_path(pid, "comm", path), name, sizeof name);
+	if (n + strlen(name) + strlen(number) + sizeof ", ()" < PROC_USERS_SIZE)
+		(void)snprintf(names + n, PROC_USERS_SIZE - n, "%s%s (%s)", n ? ", " : "", name,
+			       number);
+}
+
+/* The process may have exited since it was found, and another may have its PID. So the check is
+ * repeated once a pidfd identifies the process. */
+static void signal_device_user(pid_t pid, const struct proc_users *users, int signal)
+{
+	_cleanup_close_ int pidfd = pidfd_open(pid, 0);
+
+	if (pidfd >= 0 && process_uses_device(pid, users))
+		(void)pidfd_send_signal(pidfd, signal, NULL, 0); /* -ESRCH: it has exited */
+}
+
+/* Returns the number of processes found. Their names are appended to `names` unless it is NULL. */
+static int signal_all_device_users(const struct proc_users *users, int signal, char *names)
+{
+	DIR *all = opendir("/proc");
+	const struct dirent *entry;
+	int n = 0;
+
+	while (all && (entry = readdir(all))) {
+		uint64_t pid;
+
+		/* Never signal init or ourselves. */
+		if (parse_u64(entry->d_name, 2, INT_MAX, &pid) < 0 || (pid_t)pid == getpid() ||
+		    !process_uses_device((pid_t)pid, users))
+			continue;
+		n++;
+		if (names)
+			append_process_name((pid_t)pid, entry->d_name, names);
+		signal_device_user((pid_t)pid, users, signal);
+	}
+	if (all)
+		(void)closedir(all);
+	return n;
+}
+
+bool proc_evict_device_users(struct proc_users *users)
+{
+	const struct timespec pause = {.tv_nsec = ROUND_NS};
+	bool kills = users->urgent || users->round >= TERM_ROUNDS;
+	int n = -1;
+
+	if (users->round == 0 || (kills && users->round % KILL_ROUNDS == 0))
+		n = signal_all_device_users(users, kills ? SIGKILL : SIGTERM,
+					    users->round == 0 ? users->names : NULL);
+	if (n > users->n)
+		users->n = n;
+	users->empty_scans = n > 0 ? 0 : users->empty_scans + (n == 0);
+	if (kills && users->empty_scans == EMPTY_SCANS_MAX)
+		return false;
+	users->round++;
+	/* If a signal interrupts the sleep, the next round just starts early. */
+	(void)nanosleep(&pause, NULL);
+	return true;
+}

@@ -1,0 +1,536 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#include "lib/proc/helper.h"
+
+#include "lib/proc/cgroup.h"
+#include "lib/proc/program.h"
+#include "lib/proc/reaper.h"
+#include "lib/util/file.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/epoll.h>
+#include <sys/mman.h>
+#include <sys/pidfd.h>
+#include <sys/signalfd.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/wait.h>
+#include <syslog.h>
+#include <systemd/sd-journal.h>
+
+#define MEMBERS_MAX    8
+#define STDERR_MAX     (256 * 1024) /* Bytes of standard error that are kept; the rest is lost. */
+#define STDERR_POLL_MS 50	    /* Interval at which that limit is enforced. */
+
+/* A process that was in a cgroup when it began to be watched. */
+struct member {
+	pid_t pid;
+	int fd; /* A pidfd, which shows whether the PID still refers to this process. */
+};
+
+/*
+ * The helper's state of a job: a program and then the processes left in its cgroup, or only a
+ * watched cgroup.
+ */
+struct process {
+	struct process *next;
+	uint32_t job;
+	pid_t pid; /* Also the process group; 0 once the program has exited. */
+	int failure_fd;
+	bool aborted; /* We signalled it, so its whole process group must be killed. */
+	bool dies_with_agent, kill_remaining, reason_on_success;
+	char cgroup[CGROUP_NAME_SIZE]; /* "": none */
+	int events;		       /* The cgroup.events file of the cgroup. */
+	struct member members[MEMBERS_MAX];
+	unsigned int n_members;
+	char *name, *reason_prefix; /* Set only if standard error is captured. */
+	int stderr_fd;		    /* Captured standard error; -1 if it is not captured. */
+	struct proc_result result;
+};
+
+struct helper {
+	int socket, signals;
+	int cgroups;	  /* The base directory; negative if cgroups are unavailable. */
+	int cgroup_epoll; /* An epoll descriptor for the cgroups that we are waiting on. */
+	/* Set in a fork server; NULL if jobs execute programs. */
+	int (*job_main)(int argc, char **argv);
+	struct process *processes;
+	char command[PROC_COMMAND_MAX];
+};
+
+static void send_report(const struct helper *h, const struct proc_report *report)
+{
+	ssize_t n;
+
+	do
+		n = send(h->socket, report, sizeof *report, MSG_NOSIGNAL);
+	while (n < 0 && errno == EINTR);
+	/* Any other error means that the agent is gone, which the main loop sees as EOF. */
+}
+
+static void report_job_result(const struct helper *h, const struct process *p, bool more)
+{
+	send_report(h, &(struct proc_report){.job = p->job, .more = more, .result = p->result});
+}
+
+/* ---- capturing standard error, which may contain the reason for a failure ---- */
+
+/*
+ * Captures standard error in a memfd. With a pipe, a daemon that the program leaves behind could
+ * block or get SIGPIPE. The file cannot be given its final size in advance, because gawk sets
+ * O_APPEND for all processes that share it. If we are out of memory, standard error goes to the
+ * journal.
+ */
+static void capture_stderr(struct process *p, const struct proc_program *program)
+{
+	_cleanup_close_ int fd = memfd_create("standard-error", MFD_CLOEXEC | MFD_ALLOW_SEALING);
+
+	p->reason_on_success = program->reason_on_success;
+	p->name = strdup(program->name);
+	p->reason_prefix = strdup(program->reason_prefix);
+	if (p->name && p->reason_prefix && fd >= 0 && fcntl(fd, F_SETFL, O_APPEND) >= 0)
+		p->stderr_fd = TAKE_FD(fd);
+}
+
+/* Seals the file against growth once it is full, or on the `last` call. */
+static void cap_stderr_file(int fd, bool last)
+{
+	struct stat st;
+	bool full = fstat(fd, &st) < 0 || st.st_size > STDERR_MAX;
+
+	if (full || last)
+		(void)fcntl(fd, F_ADD_SEALS, F_SEAL_GROW);
+	if (full && ftruncate(fd, STDERR_MAX) < 0)
+		return; /* The memory is freed when the last writer closes the file. */
+}
+
+/* Connects to the journal, which can be slow. Falls back to the agent's standard error. */
+static int open_journal_stream(const char *name)
+{
+	char identifier[64];
+	int fd;
+
+	(void)snprintf(identifier, sizeof identifier, "holdfast-%s", name);
+	fd = sd_journal_stream_fd(identifier, LOG_INFO, 1);
+	return fd < 0 ? STDERR_FILENO : fd;
+}
+
+/* Writes from a grandchild, so that we never have to wait for the journal. */
+static void forward_to_journal(const char *name, const char *text, size_t n)
+{
+	pid_t pid = fork();
+
+	if (pid > 0)
+		(void)waitpid(pid, NULL, 0);
+	if (pid != 0)
+		return;
+	if (fork() == 0 && file_write_all(open_journal_stream(name), text, n) < 0)
+		_exit(1);
+	_exit(0);
+}
+
+/*
+ * After the program has exited, extracts the reason from its standard error and forwards the text
+ * to the journal.
+ */
+static void collect_stderr(struct process *p)
+{
+	_cleanup_free_ char *text = malloc(STDERR_MAX);
+	char reason[PROC_TEXT_SIZE];
+	ssize_t n;
+
+	cap_stderr_file(p->stderr_fd, true);
+	n = text ? pread(p->stderr_fd, text, STDERR_MAX, 0) : 0;
+	if (n <= 0)
+		return;
+	proc_find_failure_reason(text, (size_t)n, p->reason_prefix, reason);
+	forward_to_journal(p->name, text, (size_t)n);
+	p->result.has_reason = reason[0] && p->result.outcome == PROC_EXITED &&
+			       (p->result.code != 0 || p->reason_on_success);
+	if (p->result.has_reason)
+		memcpy(p->result.text, reason, sizeof reason);
+}
+
+/* ---- commands ---- */
+
+/* Output goes to the journal or to the agent's standard error, unless it is redirected. */
+static _Noreturn void exec_job_program(const struct proc_program *program, pid_t parent,
+				       int stderr_fd, int failure_fd)
+{
+	int journal = program->entry ? STDERR_FILENO : open_journal_stream(program->name);
+
+	program_exec(program, parent,
+		     (int[3]){program->input > 0 ? program->input : -1,
+			      program->output > 0 ? program->output : journal,
+			      stderr_fd >= 0 ? stderr_fd : journal},
+		     failure_fd);
+}
+
+static void process_free(const struct helper *h, struct process *p)
+{
+	if (p->cgroup[0])
+		cgroup_remove(h->cgroups, p->cgroup);
+	/*
+	 * Remove it explicitly: a newly forked child may hold a copy, which would keep it in the
+	 * epoll set.
+	 */
+	if (p->events >= 0)
+		(void)epoll_ctl(h->cgroup_epoll, EPOLL_CTL_DEL, p->events, NULL);
+	for (unsigned int i = 0; i < p->n_members; i++)
+		cleanup_closep(&p->members[i].fd);
+	cleanup_closep(&p->events);
+	cleanup_closep(&p->failure_fd);
+	cleanup_closep(&p->stderr_fd);
+	free(p->name);
+	free(p->reason_prefix);
+	free(p);
+}
+
+static int fork_job_program(struct helper *h, struct process *p, const struct proc_program *program)
+{
+	_cleanup_close_ int write_fd = -1;
+	pid_t parent = getpid();
+	int fds[2];
+
+	if (pipe2(fds, O_CLOEXEC | O_NONBLOCK) < 0)
+		return -errno;
+	p->failure_fd = fds[0];
+	write_fd = fds[1];
+	p->dies_with_agent = program->dies_with_parent;
+	p->kill_remaining = program->kill_remaining;
+	if (program->reason_prefix)
+		capture_stderr(p, program);
+	p->pid = p->cgroup[0] ? cgroup_fork(h->cgroups, p->cgroup) : fork();
+	if (p->pid < 0)
+		return p->cgroup[0] ? p->pid : -errno;
+	if (p->pid > 0)
+		return 1;
+	if (program->tracked && p->cgroup[0])
+		parent = reaper_interpose(parent, program->dies_with_parent, write_fd);
+	exec_job_program(program, parent, p->stderr_fd, write_fd);
+}
+
+/*
+ * Arranges for the job to complete when its cgroup becomes empty. Returns false if it is empty
+ * already.
+ */
+static bool watch_cgroup_until_empty(struct helper *h, struct process *p)
+{
+	struct epoll_event ready = {.events = EPOLLPRI};
+
+	p->events = cgroup_open_events(h->cgroups, p->cgroup);
+	return p->events >= 0 && cgroup_is_populated(p->events) &&
+	       epoll_ctl(h->cgroup_epoll, EPOLL_CTL_ADD, p->events, &ready) >= 0;
+}
+
+static void record_cgroup_members(const struct helper *h, struct process *p)
+{
+	pid_t pids[MEMBERS_MAX];
+	unsigned int n = cgroup_list_pids(h->cgroups, p->cgroup, pids, MEMBERS_MAX);
+
+	for (unsigned int i = 0; i < n; i++) {
+		int fd = pids[i] > 0 ? pidfd_open(pids[i], 0) : -1;
+
+		if (fd >= 0)
+			p->members[p->n_members++] = (struct member){pids[i], fd};
+	}
+}
+
+/* The cgroup is empty, but not all of its processes have ended: they have moved to another cgroup,
+ * and have no reaper because it was killed or because an older version started them. */
+static bool has_escaped_member(const struct process *p)
+{
+	for (unsigned int i = 0; i < p->n_members; i++) {
+		struct pollfd ended = {.fd = p->members[i].fd, .events = POLLIN};
+
+		if (cgroup_process_has_left(p->cgroup, p->members[i].pid) &&
+		    poll(&ended, 1, 0) == 0)
+			return true;
+	}
+	return false;
+}
+
+/* Returns 0 if the cgroup is already empty and the job is complete, otherwise 1. */
+static int start_cgroup_watch(struct helper *h, struct process *p)
+{
+	p->result.outcome = PROC_EXITED;
+	if (!watch_cgroup_until_empty(h, p)) {
+		report_job_result(h, p, false);
+		return 0;
+	}
+	record_cgroup_members(h, p);
+	return 1;
+}
+
+static int start_job(struct helper *h, uint32_t job, const struct proc_program *program)
+{
+	struct process *p = malloc(sizeof *p);
+	int r;
+
+	if (!p)
+		return -ENOMEM;
+	*p = (struct process){
+		.next = h->processes, .job = job, .failure_fd = -1, .events = -1, .stderr_fd = -1};
+	if (h->cgroups >= 0)
+		(void)snprintf(p->cgroup, sizeof p->cgroup, "%s", program->cgroup);
+	r = program->argv[0] ? fork_job_program(h, p, program) : start_cgroup_watch(h, p);
+	if (r > 0)
+		h->processes = p;
+	else
+		process_free(h, p);
+	return r;
+}
+
+/* Returns false if the list is too long or a string is not terminated. */
+static bool parse_string_list(char **at, const char *end, size_t n,
+			      char *ret[static PROC_STRINGS_MAX + 1])
+{
+	if (n > PROC_STRINGS_MAX)
+		return false;
+	for (size_t i = 0; i < n; i++) {
+		char *nul = memchr(*at, '\0', (size_t)(end - *at));
+
+		if (!nul)
+			return false;
+		ret[i] = *at;
+		*at = nul + 1;
+	}
+	ret[n] = NULL;
+	return true;
+}
+
+static int handle_start_command(struct helper *h, const struct proc_command *command, char *at,
+				const char *end, const struct passed_fds *passed)
+{
+	static char *lists[COMMAND_LISTS][PROC_STRINGS_MAX + 1];
+	char *const *params = lists[COMMAND_PARAMS];
+	struct proc_program program = {.argv = lists[COMMAND_ARGV],
+				       .env = lists[COMMAND_ENV],
+				       .secrets = lists[COMMAND_SECRETS],
+				       .entry = h->job_main ? h->job_main : command->entry,
+				       .kill_remaining = command->kill_remaining,
+				       .tracked = command->tracked,
+				       .reason_on_success = command->reason_on_success,
+				       .dies_with_parent = command->dies_with_agent};
+	unsigned int n = 0;
+
+	for (int i = 0; i < COMMAND_LISTS; i++)
+		if (command->n[COMMAND_PARAMS] != PARAM_COUNT ||
+		    !parse_string_list(&at, end, command->n[i], lists[i]))
+			return -EBADMSG;
+	program.name = params[PARAM_NAME];
+	program.cgroup = params[PARAM_CGROUP];
+	program.user = *params[PARAM_USER] ? params[PARAM_USER] : NULL;
+	program.reason_prefix = *params[PARAM_REASON_PREFIX] ? params[PARAM_REASON_PREFIX] : NULL;
+	if (command->has_input && n < passed->n)
+		program.input = passed->fd[n++];
+	if (command->has_output && n < passed->n)
+		program.output = passed->fd[n++];
+	return start_job(h, command->job, &program);
+}
+
+static void handle_signal_command(struct helper *h, const struct proc_command *command)
+{
+	for (struct process *p = h->processes; p; p = p->next) {
+		if (p->job != command->job)
+			continue;
+		p->aborted = true;
+		if (!p->cgroup[0]) {
+			(void)program_signal_group(p->pid, command->signal);
+			continue;
+		}
+		(void)reaper_reclaim_escaped(h->cgroups, p->cgroup, command->signal);
+		if (command->signal == SIGKILL)
+			cgroup_kill(h->cgroups, p->cgroup);
+		else
+			(void)cgroup_signal(h->cgroups, p->cgroup, command->signal);
+	}
+}
+
+/* Returns false if the agent is gone. */
+static bool receive_command(struct helper *h)
+{
+	struct passed_fds passed;
+	ssize_t n =
+		file_receive_with_fds(h->socket, h->command, sizeof h->command, MSG_TRUNC, &passed);
+	struct proc_command command;
+	int r = 0;
+
+	if (n < 0)
+		return errno == EINTR || errno == EAGAIN;
+	if (n == 0)
+		return false;
+	if ((size_t)n < sizeof command)
+		return true;
+	memcpy(&command, h->command, sizeof command);
+	if ((size_t)n > sizeof h->command)
+		r = -EMSGSIZE;
+	else if (command.signal)
+		handle_signal_command(h, &command);
+	else
+		r = handle_start_command(h, &command, h->command + sizeof command, h->command + n,
+					 &passed);
+	if (r < 0) {
+		struct proc_report unstarted = {.job = command.job};
+
+		(void)snprintf(unstarted.result.text, sizeof unstarted.result.text,
+			       "cannot create a process: %s", strerror(-r));
+		send_report(h, &unstarted);
+	}
+	for (unsigned int i = 0; i < passed.n; i++)
+		(void)close(passed.fd[i]); /* The program has its own copy. */
+	return true;
+}
+
+/* ---- job completion ---- */
+
+/* Returns true if the job must still wait for processes in its cgroup. */
+static bool on_program_exit(struct helper *h, struct process *p, const siginfo_t *si)
+{
+	siginfo_t reaped;
+	bool more = false;
+
+	/* The program is still a zombie, so its PID cannot name another process group yet. */
+	if (p->aborted)
+		/* Fails with ESRCH if the group has no other member. */
+		(void)kill(-p->pid, SIGKILL);
+	(void)waitid(P_PID, (id_t)p->pid, &reaped, WEXITED | WNOHANG);
+	p->pid = 0;
+	program_decode_exit(si, p->failure_fd, &p->result);
+	if (p->stderr_fd >= 0)
+		collect_stderr(p);
+	if (p->cgroup[0] && p->kill_remaining && proc_succeeded(&p->result))
+		p->result.left_processes = reaper_reclaim_escaped(h->cgroups, p->cgroup, 0) > 0;
+	else if (p->cgroup[0])
+		p->result.left_processes = cgroup_signal(h->cgroups, p->cgroup, 0) > 0;
+	if (p->aborted || (p->kill_remaining && proc_succeeded(&p->result)))
+		more = p->cgroup[0] && watch_cgroup_until_empty(h, p);
+	report_job_result(h, p, more);
+	return more;
+}
+
+/* Returns true if the job is complete and its result has been sent. */
+static bool poll_job_finished(struct helper *h, struct process *p)
+{
+	siginfo_t si = {0};
+
+	if (p->pid == 0) {
+		if (cgroup_is_populated(p->events))
+			return false;
+		p->result.left_processes |= has_escaped_member(p);
+		report_job_result(h, p, false);
+		return true;
+	}
+	return waitid(P_PID, (id_t)p->pid, &si, WEXITED | WNOHANG | WNOWAIT) >= 0 &&
+	       si.si_pid == p->pid && !on_program_exit(h, p, &si);
+}
+
+/* One signal or epoll event can stand for many exits, so check every job. */
+static void reap_finished_jobs(struct helper *h)
+{
+	struct signalfd_siginfo ignored;
+	struct process **at = &h->processes;
+
+	while (read(h->signals, &ignored, sizeof ignored) > 0)
+		;
+	while (*at) {
+		struct process *p = *at;
+
+		if (!poll_job_finished(h, p)) {
+			at = &p->next;
+			continue;
+		}
+		*at = p->next;
+		process_free(h, p);
+	}
+}
+
+/* ---- main loop ---- */
+
+/*
+ * Called when the agent is gone. The next agent reverses interrupted starts and stops. A program
+ * that is still running could undo that, and a service could then run on two nodes.
+ */
+static void kill_pending_operations(const struct helper *h)
+{
+	for (const struct process *p = h->processes; p; p = p->next)
+		if (p->dies_with_agent && p->pid > 0)
+			(void)program_signal_group(p->pid, SIGKILL);
+}
+
+/* Returns the timeout for the next poll(), in milliseconds. */
+static int cap_all_stderr_files(const struct helper *h, bool last)
+{
+	int wait_ms = -1;
+
+	for (const struct process *p = h->processes; p; p = p->next)
+		if (p->stderr_fd >= 0 && p->pid > 0) {
+			cap_stderr_file(p->stderr_fd, last);
+			wait_ms = STDERR_POLL_MS;
+		}
+	return wait_ms;
+}
+
+static _Noreturn void run_helper_loop(struct helper *h)
+{
+	struct pollfd fds[] = {{.fd = h->socket, .events = POLLIN},
+			       {.fd = h->signals, .events = POLLIN},
+			       {.fd = h->cgroup_epoll, .events = POLLIN}};
+
+	for (;;) {
+		if (poll(fds, 3, cap_all_stderr_files(h, false)) < 0 && errno != EINTR)
+			_exit(1);
+		if (fds[1].revents || fds[2].revents)
+			reap_finished_jobs(h);
+		if (fds[0].revents && !receive_command(h)) {
+			kill_pending_operations(h);
+			(void)cap_all_stderr_files(h, true);
+			/* All other programs keep running until they exit by themselves. */
+			_exit(0);
+		}
+	}
+}
+
+static _Noreturn void init_and_run_helper(int socket, int cgroups,
+					  int (*job_main)(int argc, char **argv))
+{
+	static struct helper helper;
+	sigset_t set;
+
+	(void)sigemptyset(&set);
+	(void)sigaddset(&set, SIGCHLD);
+	(void)sigprocmask(SIG_SETMASK, &set, NULL);
+	helper.socket = socket;
+	helper.cgroups = cgroups;
+	helper.job_main = job_main;
+	helper.signals = signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
+	helper.cgroup_epoll = epoll_create1(EPOLL_CLOEXEC);
+	if (helper.signals < 0 || helper.cgroup_epoll < 0)
+		_exit(1);
+	run_helper_loop(&helper);
+}
+
+void proc_run_fork_server(int (*job_main)(int argc, char **argv))
+{
+	init_and_run_helper(STDIN_FILENO, -EOPNOTSUPP, job_main);
+}
+
+static _Noreturn void exec_helper_main(int socket, void *cgroups)
+{
+	init_and_run_helper(socket, *(const int *)cgroups, NULL);
+}
+
+pid_t proc_helper_start(int cgroups, int *ret_fd)
+{
+	const struct proc_child child = {.name = "holdfast-exec",
+					 .run = exec_helper_main,
+					 .userdata = &cgroups,
+					 .keep_fds = {cgroups < 0 ? 0 : cgroups},
+					 .ignore_signals = true};
+
+	return proc_fork_helper(&child, ret_fd);
+}

@@ -1,0 +1,348 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#include "lib/proc/reaper.h"
+
+#include "lib/proc/cgroup.h"
+#include "lib/proc/program.h"
+#include "lib/util/file.h"
+#include "lib/util/parse.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/pidfd.h>
+#include <sys/prctl.h>
+#include <sys/wait.h>
+
+#define EXIT_NOT_RUN   127
+#define ANCESTORS_MAX  1000
+#define RECLAIM_ROUNDS 4 /* a process may fork while it is being moved */
+
+/* ---- the proxy and the reaper ---- */
+
+/* The message that the reaper sends to the proxy when the program has exited. */
+struct outcome {
+	int status;	  /* The status from wait(2). */
+	bool descendants; /* Descendants are still running, so the reaper keeps running too. */
+};
+
+static _Noreturn void exit_with_fork_error(int failure_fd)
+{
+	(void)dprintf(failure_fd, "cannot create a process: %s", strerror(errno));
+	_exit(EXIT_NOT_RUN);
+}
+
+/*
+ * Leaves only `fd` open, as descriptor 0, so that no process waits for EOF on a pipe that we hold.
+ */
+static void close_fds_except_one(int fd)
+{
+	if (dup2(fd, 0) < 0 || close_range(1, ~0U, 0) < 0)
+		_exit(EXIT_NOT_RUN);
+}
+
+static _Noreturn void run_proxy(pid_t reaper, int fd)
+{
+	struct outcome outcome;
+	sigset_t none;
+
+	close_fds_except_one(fd);
+	if (read(0, &outcome, sizeof outcome) != sizeof outcome)
+		outcome = (struct outcome){.status = W_EXITCODE(0, SIGKILL)};
+	if (!outcome.descendants)
+		(void)waitpid(reaper, NULL, 0);
+	if (WIFEXITED(outcome.status))
+		_exit(WEXITSTATUS(outcome.status));
+	(void)prctl(PR_SET_DUMPABLE, 0); /* the program has dumped its own core */
+	(void)signal(WTERMSIG(outcome.status), SIG_DFL);
+	(void)kill(getpid(), WTERMSIG(outcome.status));
+	(void)sigfillset(&none);
+	(void)sigdelset(&none, WTERMSIG(outcome.status));
+	(void)sigprocmask(SIG_SETMASK, &none, NULL);
+	_exit(128 + WTERMSIG(outcome.status));
+}
+
+/* Reaps orphans until the program has ended, and returns its status. */
+static int wait_for_program(pid_t program, pid_t proxy)
+{
+	bool aborted = false;
+	sigset_t signals;
+	int status = 0;
+
+	(void)sigemptyset(&signals);
+	(void)sigaddset(&signals, SIGCHLD);
+	(void)sigaddset(&signals, SIGTERM);
+	(void)prctl(PR_SET_PDEATHSIG, SIGCHLD);
+	for (;;) {
+		siginfo_t child = {0};
+
+		if (getppid() != proxy)
+			(void)program_signal_group(program, SIGKILL);
+		if (waitid(P_ALL, 0, &child, WEXITED | WNOHANG | WNOWAIT | __WALL) < 0)
+			_exit(EXIT_NOT_RUN);
+		if (child.si_pid == program)
+			break;
+		if (child.si_pid)
+			(void)waitpid(child.si_pid, NULL, __WALL);
+		else
+			aborted |= sigwaitinfo(&signals, NULL) == SIGTERM;
+	}
+	/* The program is still a zombie, so its ID cannot name another process group yet. */
+	if (aborted)
+		(void)kill(-program, SIGKILL);
+	(void)waitpid(program, &status, 0);
+	return status;
+}
+
+static _Noreturn void run_reaper(pid_t program, pid_t proxy, int fd)
+{
+	struct outcome outcome = {0};
+	pid_t reaped;
+
+	close_fds_except_one(fd);
+	outcome.status = wait_for_program(program, proxy);
+	while ((reaped = waitpid(-1, NULL, WNOHANG | __WALL)) > 0)
+		;
+	outcome.descendants = reaped == 0;
+	if (write(0, &outcome, sizeof outcome) < 0)
+		errno = 0; /* the proxy was killed; the descendants still need tracking */
+	(void)close(0);
+	while (waitpid(-1, NULL, __WALL) > 0 || errno == EINTR)
+		;
+	_exit(0);
+}
+
+pid_t reaper_interpose(pid_t parent, bool ends_with_parent, int failure_fd)
+{
+	pid_t proxy = getpid(), reaper, program;
+	sigset_t all;
+	int fds[2];
+
+	(void)sigfillset(&all);
+	(void)sigprocmask(SIG_SETMASK, &all, NULL);
+	(void)prctl(PR_SET_NAME, REAPER_NAME);
+	if (ends_with_parent && (prctl(PR_SET_PDEATHSIG, SIGKILL) < 0 || getppid() != parent))
+		_exit(EXIT_NOT_RUN);
+	if (setsid() < 0 || chdir("/") < 0 || pipe2(fds, O_CLOEXEC) < 0)
+		exit_with_fork_error(failure_fd);
+	reaper = fork();
+	if (reaper < 0)
+		exit_with_fork_error(failure_fd);
+	if (reaper > 0)
+		run_proxy(reaper, fds[0]);
+	reaper = getpid();
+	if (setsid() < 0 || prctl(PR_SET_CHILD_SUBREAPER, 1) < 0)
+		exit_with_fork_error(failure_fd);
+	program = fork();
+	if (program < 0)
+		exit_with_fork_error(failure_fd);
+	if (program > 0)
+		run_reaper(program, proxy, fds[1]);
+	return reaper;
+}
+
+/* ---- finding the descendants ---- */
+
+enum relation { UNKNOWN, MEMBER, ESCAPED, SHARED, UNRELATED };
+
+struct task {
+	pid_t pid, parent;
+	uint8_t relation;
+	bool reaper;
+	bool dns; /* see is_shared_podman_helper() */
+};
+
+/* All processes of the machine, sorted by ID. */
+struct tasks {
+	struct task *list;
+	size_t n, size;
+};
+
+static void free_task_list(const struct tasks *tasks)
+{
+	free(tasks->list);
+}
+
+/* Unlike stat and cmdline, status takes no lock that a process can hold while its disk hangs. */
+static bool read_task_status(pid_t pid, struct task *ret)
+{
+	char path[32], text[2048];
+	_cleanup_close_ int fd = -1;
+	const char *parent;
+	ssize_t n;
+
+	(void)snprintf(path, sizeof path, "/proc/%d/status", (int)pid);
+	fd = open(path, O_RDONLY | O_CLOEXEC);
+	n = fd < 0 ? -1 : read(fd, text, sizeof text - 1);
+	text[n > 0 ? n : 0] = '\0';
+	parent = strstr(text, "\nPPid:\t");
+	if (!parent || (strstr(text, "\nState:\tZ") && strstr(text, "\nThreads:\t1\n")))
+		return false;
+	*ret = (struct task){.pid = pid,
+			     .parent = (pid_t)strtol(parent + strlen("\nPPid:\t"), NULL, 10),
+			     .reaper = strstr(text, "Name:\t" REAPER_NAME "\n") == text,
+			     .dns = strstr(text, "Name:\taardvark-dns\n") == text};
+	return true;
+}
+
+static int compare_tasks(const void *a, const void *b)
+{
+	return ((const struct task *)a)->pid - ((const struct task *)b)->pid;
+}
+
+static bool read_all_tasks(struct tasks *tasks)
+{
+	DIR *proc = opendir("/proc");
+	const struct dirent *entry;
+	bool complete = proc;
+
+	while (complete && (entry = readdir(proc))) {
+		struct task *more;
+		uint64_t pid;
+
+		if (parse_u64(entry->d_name, 1, INT_MAX, &pid) < 0)
+			continue;
+		if (tasks->n == tasks->size) {
+			more = reallocarray(tasks->list, 2 * tasks->size + 256, sizeof *more);
+			complete = more;
+			if (!more)
+				break;
+			tasks->list = more;
+			tasks->size = 2 * tasks->size + 256;
+		}
+		tasks->n += read_task_status((pid_t)pid, &tasks->list[tasks->n]);
+	}
+	if (proc)
+		(void)closedir(proc);
+	if (!complete || tasks->n == 0)
+		return false;
+	qsort(tasks->list, tasks->n, sizeof *tasks->list, compare_tasks);
+	return true;
+}
+
+static struct task *find_task(const struct tasks *tasks, pid_t pid)
+{
+	const struct task key = {.pid = pid};
+
+	return bsearch(&key, tasks->list, tasks->n, sizeof key, compare_tasks);
+}
+
+static void mark_cgroup_member(pid_t pid, void *userdata)
+{
+	struct task *task = find_task(userdata, pid);
+
+	if (task)
+		task->relation = MEMBER;
+}
+
+/* Podman starts these helpers with the first container and moves them to scopes of their own,
+ * because all containers of the machine or of a user depend on them. */
+static bool is_shared_podman_helper(const struct task *task)
+{
+	char path[PATH_MAX];
+
+	return task->dns || (cgroup_get_process_path(task->pid, path) &&
+			     (strstr(path, "/podman-pause-") || strstr(path, "/rootless-netns-")));
+}
+
+/* Propagates the relation from parents to children, until nothing changes. */
+static void find_descendants(const struct tasks *tasks)
+{
+	for (bool changed = true; changed;) {
+		changed = false;
+		for (struct task *task = tasks->list; task < tasks->list + tasks->n; task++) {
+			const struct task *parent;
+
+			if (task->relation != UNKNOWN)
+				continue;
+			parent = find_task(tasks, task->parent);
+			task->relation = parent ? parent->relation : UNRELATED;
+			if (task->relation == MEMBER || task->relation == ESCAPED)
+				task->relation = is_shared_podman_helper(task) ? SHARED : ESCAPED;
+			changed |= task->relation != UNKNOWN;
+		}
+	}
+}
+
+struct reclaim_counts {
+	unsigned int owned, moved, shared;
+};
+
+/* The scan takes long enough for an ID to be reused, so the ancestry is checked again once a pidfd
+ * is held. Returns whether the process was moved. */
+static bool reclaim_task(int home, const char *name, const struct tasks *tasks, pid_t pid,
+			 int signal)
+{
+	_cleanup_close_ int pidfd = pidfd_open(pid, 0);
+	const struct task *parent;
+	struct task now;
+	bool moved;
+
+	parent = read_task_status(pid, &now) ? find_task(tasks, now.parent) : NULL;
+	if (!parent || (parent->relation != MEMBER && parent->relation != ESCAPED))
+		return false;
+	moved = cgroup_move_process(home, name, pid);
+	/* logind may move a process again before the cgroup is killed */
+	if (!moved || signal == SIGKILL)
+		(void)(pidfd < 0 ? kill(pid, signal) : pidfd_send_signal(pidfd, signal, NULL, 0));
+	return moved;
+}
+
+static struct reclaim_counts reclaim_escaped_once(int home, const char *name, int signal)
+{
+	_cleanup_(free_task_list) struct tasks tasks = {0};
+	struct reclaim_counts counts = {0};
+
+	if (!read_all_tasks(&tasks))
+		/* The cgroup is known to be populated, so assume one process. */
+		return (struct reclaim_counts){.owned = 1};
+	cgroup_for_each_process(home, name, mark_cgroup_member, &tasks);
+	find_descendants(&tasks);
+	for (const struct task *task = tasks.list; task < tasks.list + tasks.n; task++) {
+		counts.owned += task->relation == MEMBER && !task->reaper;
+		counts.shared += task->relation == SHARED;
+		if (task->relation != ESCAPED)
+			continue;
+		counts.owned++;
+		counts.moved += reclaim_task(home, name, &tasks, task->pid, signal);
+	}
+	return counts;
+}
+
+unsigned int reaper_reclaim_escaped(int home, const char *name, int signal)
+{
+	_cleanup_close_ int events = cgroup_open_events(home, name);
+	struct reclaim_counts counts;
+	int rounds = 0;
+
+	if (events < 0 || !cgroup_is_populated(events))
+		return 0;
+	do
+		counts = reclaim_escaped_once(home, name, signal);
+	while (counts.moved > 0 && ++rounds < RECLAIM_ROUNDS);
+	if (counts.owned == 0 && counts.shared > 0)
+		cgroup_kill(home, name); /* the reapers would wait for the shared helpers */
+	return counts.owned;
+}
+
+static void check_pid_untracked(pid_t pid, void *found)
+{
+	struct task task;
+
+	for (int depth = 0; depth < ANCESTORS_MAX && pid > 1; depth++, pid = task.parent)
+		if (!read_task_status(pid, &task) || task.reaper || task.dns)
+			return;
+	*(bool *)found = true;
+}
+
+bool proc_cgroup_has_untracked(const char *path)
+{
+	_cleanup_close_ int cgroup = cgroup_open_by_path(path);
+	bool found = false;
+
+	if (cgroup >= 0)
+		cgroup_for_each_process(cgroup, ".", check_pid_untracked, &found);
+	return found;
+}

@@ -1,0 +1,247 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/* System calls on the state directory, and the lock on it. */
+#include "lib/store/internal.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <time.h>
+#include <unistd.h>
+
+/* The real system calls of the store. */
+
+static int io_open_regular_file(void *userdata, const char *name, int flags)
+{
+	int fd = openat(*(const int *)userdata, name, flags | O_CLOEXEC | O_NOFOLLOW, 0600);
+	struct stat st;
+
+	if (fd < 0)
+		return -errno;
+	if (fstat(fd, &st) < 0 || !S_ISREG(st.st_mode)) {
+		(void)close(fd);
+		return -EINVAL;
+	}
+	return fd;
+}
+
+static ssize_t io_pread(void *, int fd, void *buf, size_t n, uint64_t offset)
+{
+	ssize_t r = pread(fd, buf, n, (off_t)offset);
+
+	return r < 0 ? -errno : r;
+}
+
+static ssize_t io_pwrite(void *, int fd, const void *buf, size_t n, uint64_t offset)
+{
+	ssize_t r = pwrite(fd, buf, n, (off_t)offset);
+
+	return r < 0 ? -errno : r;
+}
+
+static int io_sync(void *, int fd)
+{
+	return fdatasync(fd) < 0 ? -errno : 0;
+}
+
+static int io_get_file_size(void *, int fd, uint64_t *ret_bytes)
+{
+	struct stat st;
+
+	if (fstat(fd, &st) < 0)
+		return -errno;
+	*ret_bytes = (uint64_t)st.st_size;
+	return 0;
+}
+
+static int io_rename(void *userdata, const char *from, const char *to)
+{
+	int directory = *(const int *)userdata;
+
+	return renameat(directory, from, directory, to) < 0 ? -errno : 0;
+}
+
+static int io_link(void *userdata, const char *from, const char *to)
+{
+	int directory = *(const int *)userdata;
+
+	return linkat(directory, from, directory, to, 0) < 0 ? -errno : 0;
+}
+
+static int io_sync_directory(void *userdata)
+{
+	return fsync(*(const int *)userdata) < 0 ? -errno : 0;
+}
+
+static void io_close(void *, int fd)
+{
+	(void)close(fd); /* Errors are irrelevant, because all important data has been synced. */
+}
+
+void store_io_init(struct store_io *io, const int *directory_fd)
+{
+	*io = (struct store_io){
+		.open = io_open_regular_file,
+		.pread = io_pread,
+		.pwrite = io_pwrite,
+		.sync = io_sync,
+		.size = io_get_file_size,
+		.rename = io_rename,
+		.link = io_link,
+		.sync_directory = io_sync_directory,
+		.close = io_close,
+		.userdata = (void *)directory_fd,
+	};
+}
+
+void store_file_close(const struct store_file *file)
+{
+	if (file->fd >= 0)
+		file->io->close(file->io->userdata, file->fd);
+}
+
+struct io_range {
+	int fd;
+	void *data;
+	size_t n;
+	uint64_t offset;
+};
+
+/* Reads or writes the whole range. */
+static int transfer_full_range(const struct store_io *io, const struct io_range *range, bool writes)
+{
+	uint8_t *p = range->data;
+
+	for (size_t done = 0; done < range->n;) {
+		size_t left = range->n - done;
+		uint64_t at = range->offset + done;
+		ssize_t r = writes ? io->pwrite(io->userdata, range->fd, p + done, left, at)
+				   : io->pread(io->userdata, range->fd, p + done, left, at);
+
+		if (r == 0)
+			return -EIO;
+		if (r < 0 && r != -EINTR)
+			return (int)r;
+		done += r > 0 ? (size_t)r : 0;
+	}
+	return 0;
+}
+
+int store_io_read(const struct store_io *io, int fd, void *buf, size_t n, uint64_t offset)
+{
+	return transfer_full_range(io, &(struct io_range){fd, buf, n, offset}, false);
+}
+
+int store_io_write(const struct store_io *io, int fd, const void *buf, size_t n, uint64_t offset)
+{
+	return transfer_full_range(io, &(struct io_range){fd, codec_unconst(buf), n, offset}, true);
+}
+
+int store_io_commit_rename(const struct store_io *io, int fd, const char *from, const char *to)
+{
+	int r = io->sync(io->userdata, fd);
+
+	if (r >= 0)
+		r = io->rename(io->userdata, from, to);
+	return r < 0 ? r : io->sync_directory(io->userdata);
+}
+
+/* ---- the lock ---- */
+
+/*
+ * The lock prevents two agents from using one state directory. The agent and the store process
+ * share it, so it outlasts a killed agent until the last write has finished. Only the flock
+ * matters; the text in the file is informational.
+ */
+
+#define WAIT_STEP_NS (20 * 1000 * 1000)
+#define WAIT_STEPS   250 /* 5 s */
+
+/*
+ * The lock file has one line, "agent %10d store %10d". Its length is fixed, so the file never needs
+ * truncating.
+ */
+#define AGENT_PID_OFFSET 6
+#define STORE_PID_OFFSET 23
+
+struct holder {
+	int64_t agent, store; /* process ids; 0: not known */
+};
+
+static struct holder read_lock_holder(int fd)
+{
+	struct holder holder = {0};
+	char text[64];
+	ssize_t n = pread(fd, text, sizeof text - 1, 0);
+
+	if (n > STORE_PID_OFFSET) {
+		text[n] = '\0';
+		/* 0 if it is not a number. */
+		holder.agent = strtol(text + AGENT_PID_OFFSET, NULL, 10);
+		holder.store = strtol(text + STORE_PID_OFFSET, NULL, 10);
+	}
+	return holder;
+}
+
+static bool is_process_alive(int64_t pid)
+{
+	return pid > 0 && pid <= INT32_MAX && (kill((pid_t)pid, 0) == 0 || errno == EPERM);
+}
+
+static int format_lock_busy_error(const struct holder *holder, const char *name,
+				  char error[STORE_ERROR_SIZE])
+{
+	if (is_process_alive(holder->agent) || holder->store == 0)
+		return store_error(error, -EBUSY,
+				   "another holdfastd (process %" PRId64
+				   ") runs on this node and locks '%s'",
+				   holder->agent, name);
+	return store_error(error, -EBUSY,
+			   "the disk hangs: holdfastd (process %" PRId64 ") has ended, but its "
+			   "process %" PRId64 " still waits for the disk and locks '%s'",
+			   holder->agent, holder->store, name);
+}
+
+int store_lock_directory(int directory_fd, const char *name, int *ret_fd,
+			 char error[STORE_ERROR_SIZE])
+{
+	_cleanup_close_ int fd =
+		openat(directory_fd, name, O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
+	struct holder holder;
+	int r;
+
+	if (fd < 0)
+		return store_error(error, -errno, "cannot open the lock file '%s': %s", name,
+				   strerror(errno));
+	for (int step = 0; flock(fd, LOCK_EX | LOCK_NB) < 0; step++) {
+		const struct timespec pause = {.tv_nsec = WAIT_STEP_NS};
+
+		r = -errno;
+		if (r != -EWOULDBLOCK && r != -EINTR)
+			return store_error(error, r, "cannot lock '%s': %s", name, strerror(-r));
+		/* A store process whose agent died ends by itself, after its last write. */
+		holder = read_lock_holder(fd);
+		if (step == WAIT_STEPS || is_process_alive(holder.agent))
+			return format_lock_busy_error(&holder, name, error);
+		(void)nanosleep(&pause, NULL);
+	}
+	*ret_fd = TAKE_FD(fd);
+	return 0;
+}
+
+void store_write_lock_holder(int lock_fd, pid_t agent, pid_t child)
+{
+	char text[64];
+	int n = snprintf(text, sizeof text, "agent %10d store %10d\n", (int)agent, (int)child);
+
+	/*
+	 * A failure, such as a full disk, only makes the error message of a second agent less
+	 * precise.
+	 */
+	if (n > 0 && pwrite(lock_fd, text, (size_t)n, 0) < 0)
+		return;
+}

@@ -1,0 +1,27 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#include "lib/store/internal.h"
+
+#include "include/proc.h"
+
+static void store_child_entry(int fd, void *userdata)
+{
+	struct store_child child = *(const struct store_child *)userdata;
+
+	child.socket = fd;
+	store_child_main_loop(&child);
+}
+
+/*
+ * This has its own file so that tests can replace it at link time, and run the store in their own
+ * process.
+ */
+pid_t store_spawn_child(const struct store_child *child, int *ret_fd)
+{
+	return proc_fork_helper(
+		&(struct proc_child){.name = "holdfast-store",
+				     .run = store_child_entry,
+				     .userdata = (void *)(uintptr_t)child,
+				     .keep_fds = {child->lock_fd, child->directory_fd},
+				     .ignore_signals = true},
+		ret_fd);
+}

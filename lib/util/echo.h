@@ -1,0 +1,69 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_LIB_UTIL_ECHO_H
+#define HF_LIB_UTIL_ECHO_H
+
+/* ICMP echo requests and replies for IPv4 and IPv6. The packet functions are pure. */
+
+#include "lib/util/cleanup.h"
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <sys/socket.h>
+
+#define ECHO_SIZE 24
+
+struct echo {
+	uint16_t id; /* A ping socket substitutes its own ID. */
+	uint16_t sequence;
+	uint64_t cookie; /* Random value that the reply repeats; only the target can know it. */
+	/*
+	 * For echo_send_request(): the previous request was answered, so the kernel need not verify
+	 * the neighbour entry of the next hop (MSG_CONFIRM).
+	 */
+	bool confirm;
+};
+/* Builds an echo request. For IPv6 the kernel adds the checksum. */
+void echo_build_request(const struct echo *echo, bool v6, uint8_t ret[ECHO_SIZE]);
+/*
+ * Parses a reply to one of our requests. Set `ip_header` if the data starts with an IP header, as
+ * it does on a raw IPv4 socket. Returns -EBADMSG for any other packet.
+ */
+_must_check_ int echo_parse_reply(const uint8_t *data, size_t n, bool v6, bool ip_header,
+				  struct echo *ret);
+
+/* A raw socket, or a ping socket if the process lacks the privilege for a raw one. */
+struct echo_socket {
+	int fd; /* -1: not open */
+	bool raw, v6;
+};
+/* Opens a non-blocking socket. On failure returns -errno and sets ret->fd to -1. */
+_must_check_ int echo_open_socket(bool v6, struct echo_socket *ret);
+/* Sends an echo request without blocking. Returns 0 or -errno. */
+_must_check_ int echo_send_request(const struct echo_socket *s, const struct sockaddr_storage *to,
+				   const struct echo *echo);
+/*
+ * Reads one packet without blocking. Returns 1 for an echo reply (which may be meant for another
+ * process on this machine), 0 for anything else, and -EAGAIN if no packet is pending.
+ */
+_must_check_ int echo_receive_reply(const struct echo_socket *s, struct sockaddr_storage *ret_from,
+				    struct echo *ret);
+
+/*
+ * Pings a host up to three times, blocking for at most 1.2 s. Returns true if it replies, and also
+ * if this process cannot send pings.
+ */
+bool echo_is_reachable(const struct sockaddr_storage *to);
+
+/*
+ * A host that answers a smaller share of pings, because of rate limits or load, is an unreliable
+ * arbiter.
+ */
+#define ECHO_GOOD_PERCENT 80
+/*
+ * Sends 20 pings, one every `every_ms`, and returns the percentage that was answered. Returns 100
+ * if this process cannot send pings.
+ */
+unsigned int echo_measure_reply_rate(const struct sockaddr_storage *to, unsigned int every_ms);
+
+#endif

@@ -1,0 +1,52 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_LIB_UTIL_SECRET_H
+#define HF_LIB_UTIL_SECRET_H
+
+/* Support for processes that hold passwords: no core dumps, wiped memory and root-only files. */
+
+#include "lib/util/cleanup.h"
+
+#include <limits.h>
+#include <stdbool.h>
+#include <stddef.h>
+
+/*
+ * Disables core dumps for this process and its children, prevents users other than root from
+ * inspecting it, and makes free() overwrite memory.
+ */
+void secret_harden_process(void);
+
+/*
+ * Memory that is locked, excluded from core dumps, not shared with children, and wiped when it is
+ * released.
+ */
+struct secret_arena {
+	char *data;
+	size_t size;
+	size_t used;
+};
+_must_check_ int secret_arena_open(struct secret_arena *arena, size_t size);
+void secret_arena_close(struct secret_arena *arena);
+
+/*
+ * Verifies that only root can modify `path`: the file and all parent directories must belong to
+ * root and not be writable by others. With `secret`, the file must not be readable by others
+ * either. Returns 0 and the resolved path. Otherwise returns -EINVAL, or the -errno of a failed
+ * lookup, and a message that includes the command to fix the problem.
+ */
+#define SECRET_ERRMSG_SIZE 640
+_must_check_ int secret_check_path_perms(const char *path, bool secret, char ret_path[PATH_MAX],
+					 char errmsg[SECRET_ERRMSG_SIZE]);
+
+/* Like secret_check_path_perms(), but for a directory. */
+_must_check_ int secret_check_dir_perms(const char *path, char errmsg[SECRET_ERRMSG_SIZE]);
+
+/*
+ * Reads the first line of a file that only root can read and modify. `value` retains no other part
+ * of the file and is wiped on failure. Fails like secret_check_path_perms().
+ */
+#define SECRET_SIZE 514 /* 512 bytes, a newline and a NUL. */
+_must_check_ int secret_read_file(const char *path, char value[SECRET_SIZE],
+				  char errmsg[SECRET_ERRMSG_SIZE]);
+
+#endif

@@ -1,0 +1,72 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_LIB_UTIL_WATCHDOG_H
+#define HF_LIB_UTIL_WATCHDOG_H
+
+/* Access to a watchdog device, used by the agent itself and by the "userspace" monitor. */
+
+#include "lib/util/cleanup.h"
+
+#include <stdbool.h>
+#include <stdint.h>
+#include <sys/types.h>
+
+#define WATCHDOG_IDENTITY_SIZE 33 /* For the name that the driver reports. */
+#define WATCHDOG_ERRMSG_SIZE   96
+
+/* The system calls, as a table so that tests can substitute a fake device. */
+struct watchdog_io {
+	int (*open)(const char *path, int flags);
+	int (*ioctl)(int fd, unsigned long request, void *argument);
+	ssize_t (*write)(int fd, const void *data, size_t n);
+	int (*close)(int fd);
+	/* Opens the named sysfs attribute of the device. Returns -1 if there is none. */
+	int (*attribute)(int fd, const char *name, int flags);
+};
+extern const struct watchdog_io watchdog_io_kernel;
+
+struct watchdog {
+	const struct watchdog_io *io;
+	int fd;
+	unsigned int requested_s; /* The timeout that we asked for. */
+	unsigned int timeout_s; /* The effective timeout; a device may accept only a shorter one. */
+	uint32_t options;	/* WDIOF_... */
+	bool has_magic_close;	/* The driver supports the magic close character. */
+	bool nowayout; /* The driver ignores magic close, so the device cannot be stopped. */
+	char identity[WATCHDOG_IDENTITY_SIZE];
+};
+
+/*
+ * watchdog_open() opens the device, which starts it, then sets its timeout and reads it back. A
+ * timeout that is already correct is not set again, because setting it feeds the watchdog. The
+ * device is closed again if its timeout is below `min_s` (it would reset the node between two
+ * successful checks) or above `max_s` (0: no limit). Returns -EBUSY if another process has it open,
+ * or another -errno, with a message in `error`.
+ */
+struct watchdog_times {
+	unsigned int timeout_s, min_s, max_s;
+};
+_must_check_ int watchdog_open(const struct watchdog_io *io, const char *path,
+			       struct watchdog_times times, struct watchdog *ret,
+			       char error[WATCHDOG_ERRMSG_SIZE]);
+/*
+ * Adopts an open, running watchdog without changing it. Returns -ENOTTY if `fd` is not a watchdog,
+ * and leaves `fd` open.
+ */
+_must_check_ int watchdog_adopt(const struct watchdog_io *io, int fd, struct watchdog *ret);
+/* Sets the timeout unless it is the one last requested. Returns 0 or -errno. */
+_must_check_ int watchdog_set_timeout(struct watchdog *watchdog, unsigned int timeout_s);
+_must_check_ int watchdog_feed(struct watchdog *watchdog);
+/*
+ * Returns the seconds until the device resets the node, or -errno if the driver cannot report them.
+ */
+_must_check_ int watchdog_time_left(const struct watchdog *watchdog);
+/* Stops the watchdog and closes it. */
+void watchdog_close(struct watchdog *watchdog);
+
+/*
+ * Scans all processes for one that has the device open, and formats it as "NAME (pid N)". Returns
+ * false if none is visible.
+ */
+bool watchdog_find_holder(const char *path, char *ret, size_t size);
+
+#endif

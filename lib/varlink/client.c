@@ -1,0 +1,461 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/* The blocking client: one connection, one call at a time. */
+#include "lib/varlink/internal.h"
+#include "lib/util/clock.h"
+
+#include <errno.h>
+#include <poll.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <sys/time.h>
+
+#define CONNECT_TIMEOUT_S	 5 /* A running agent accepts at once, unless its backlog is full. */
+#define SEND_TIMEOUT_US		 10000000ULL
+#define HOST_TIMEOUT_US		 120000000ULL /* The proxy times out earlier and reports the reason. */
+#define STATUS_SOCKET_TIMEOUT_US 500000ULL
+#define REPLY_MAX		 (VARLINK_QUEUE_MAX + 4096)
+
+struct varlink_client {
+	int fd;
+	int broken; /* -errno that ended the connection */
+	bool more;  /* replies of a call with "more" are still to come */
+	struct varlink_buffer in;
+	size_t scanned;
+	char *error;
+	json_t *error_parameters;
+};
+
+static int connect_unix_socket(const struct sockaddr_un *address, int *ret)
+{
+	const struct timeval timeout = {.tv_sec = CONNECT_TIMEOUT_S};
+	_cleanup_close_ int fd = -1;
+
+	fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+	if (fd < 0)
+		return -errno;
+	if (setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof(timeout)) < 0)
+		return -errno;
+	while (connect(fd, (const struct sockaddr *)address, sizeof(*address)) < 0) {
+		if (errno != EINTR)
+			return errno == EAGAIN ? -ETIMEDOUT : -errno;
+	}
+	*ret = TAKE_FD(fd);
+	return 0;
+}
+
+struct varlink_client *varlink_client_free(struct varlink_client *client)
+{
+	if (!client)
+		return NULL;
+	cleanup_closep(&client->fd);
+	varlink_buffer_free(&client->in);
+	free(client->error);
+	json_decref(client->error_parameters);
+	free(client);
+	return NULL;
+}
+
+const char *varlink_client_error(const struct varlink_client *client)
+{
+	return client->error;
+}
+
+const json_t *varlink_client_error_parameters(const struct varlink_client *client)
+{
+	return client->error_parameters;
+}
+
+static ha_time deadline_after(uint64_t timeout_us)
+{
+	return ha_time_add(clock_boottime(), timeout_us);
+}
+
+/* Returns 0 when the descriptor is ready, or -ETIMEDOUT. */
+static int wait_fd_ready(int fd, short events, ha_time deadline)
+{
+	struct pollfd p = {.fd = fd, .events = events};
+
+	for (;;) {
+		ha_time now = clock_boottime();
+		uint64_t us = ha_time_since(deadline, now);
+		const struct timespec ts = {.tv_sec = (time_t)(us / USEC_PER_SEC),
+					    .tv_nsec = (long)(us % USEC_PER_SEC) * 1000};
+		bool forever = deadline.us == HA_TIME_NEVER.us;
+		int r = ppoll(&p, 1, forever ? NULL : &ts, NULL);
+
+		if (r > 0)
+			return 0;
+		if (r == 0)
+			return -ETIMEDOUT;
+		if (errno != EINTR)
+			return -errno;
+	}
+}
+
+/*
+ * EPIPE is not an error here: the agent may have sent an error reply before closing, and the reader
+ * will see either that reply or the end of the stream.
+ */
+static int send_all(struct varlink_client *client, const char *data, size_t n)
+{
+	ha_time deadline = deadline_after(SEND_TIMEOUT_US);
+
+	while (n > 0) {
+		ssize_t sent = send(client->fd, data, n, MSG_DONTWAIT | MSG_NOSIGNAL);
+		int r;
+
+		if (sent >= 0) {
+			data += sent;
+			n -= (size_t)sent;
+			continue;
+		}
+		if (errno == EPIPE || errno == ECONNRESET)
+			return 0;
+		if (errno == EINTR)
+			continue;
+		if (errno != EAGAIN)
+			return -errno;
+		r = wait_fd_ready(client->fd, POLLOUT, deadline);
+		if (r < 0)
+			return r;
+	}
+	return 0;
+}
+
+static int send_call(struct varlink_client *client, const char *method, json_t *parameters,
+		     bool more)
+{
+	_cleanup_json_ json_t *message = NULL;
+	_cleanup_free_ char *text = NULL;
+	size_t n;
+	int r;
+
+	if (!parameters)
+		parameters = json_object();
+	message = json_pack("{s:s+, s:o}", "method", strchr(method, '.') ? "" : VARLINK_INTERFACE,
+			    method, "parameters", parameters);
+	if (client->broken)
+		return client->broken;
+	if (client->more)
+		return -EBUSY;
+	if (!message || (more && json_object_set_new(message, "more", json_true()) < 0))
+		return -ENOMEM;
+	text = json_dumps(message, JSON_COMPACT);
+	if (!text)
+		return -ENOMEM;
+	n = strlen(text) + 1;
+	if (n > VARLINK_MESSAGE_MAX)
+		return -EMSGSIZE;
+	r = send_all(client, text, n);
+	if (r < 0)
+		client->broken = r;
+	return r;
+}
+
+static int receive_bytes(struct varlink_client *client, ha_time deadline)
+{
+	char buf[16384];
+	ssize_t n;
+	int r;
+
+	r = wait_fd_ready(client->fd, POLLIN, deadline);
+	if (r < 0)
+		return r;
+	n = recv(client->fd, buf, sizeof(buf), MSG_DONTWAIT);
+	if (n < 0)
+		return errno == EAGAIN || errno == EINTR ? 0 : -errno;
+	if (n == 0)
+		return -ECONNRESET;
+	r = varlink_buffer_append(&client->in, buf, (size_t)n, REPLY_MAX);
+	return r == -ENOBUFS ? -EBADMSG : r;
+}
+
+static int receive_message(struct varlink_client *client, ha_time deadline, json_t **ret)
+{
+	json_t *message;
+	size_t n;
+	int r;
+
+	while ((n = varlink_buffer_find_message(&client->in, &client->scanned)) == 0) {
+		r = receive_bytes(client, deadline);
+		if (r < 0)
+			return r;
+	}
+	message =
+		json_loadb(client->in.data + client->in.start, n - 1, JSON_REJECT_DUPLICATES, NULL);
+	varlink_buffer_consume(&client->in, n);
+	client->scanned = 0;
+	if (!json_is_object(message)) {
+		json_decref(message);
+		return -EBADMSG;
+	}
+	*ret = message;
+	return 0;
+}
+
+static int save_error_reply(struct varlink_client *client, const char *name, json_t *parameters)
+{
+	char *copy = strdup(name);
+
+	if (!copy)
+		return -ENOMEM;
+	free(client->error);
+	json_decref(client->error_parameters);
+	client->error = copy;
+	client->error_parameters =
+		json_is_object(parameters) ? json_incref(parameters) : json_object();
+	return -EREMOTEIO;
+}
+
+/* Returns 1 if more replies follow, 0 for the last reply, or -errno. */
+static int receive_reply(struct varlink_client *client, ha_time deadline, json_t **ret)
+{
+	_cleanup_json_ json_t *message = NULL;
+	json_t *parameters;
+	const json_t *error;
+	int r;
+
+	if (client->broken)
+		return client->broken;
+	r = receive_message(client, deadline, &message);
+	if (r == -ETIMEDOUT && client->more)
+		return r;
+	if (r < 0) {
+		/*
+		 * After a timeout, a late reply would be mistaken for the reply to the next call.
+		 */
+		client->broken = r;
+		return r;
+	}
+	parameters = json_object_get(message, "parameters");
+	error = json_object_get(message, "error");
+	if (json_is_string(error))
+		return save_error_reply(client, json_string_value(error), parameters);
+	if (error || (parameters && !json_is_object(parameters))) {
+		client->broken = -EBADMSG;
+		return -EBADMSG;
+	}
+	*ret = parameters ? json_incref(parameters) : json_object();
+	if (!*ret)
+		return -ENOMEM;
+	return json_is_true(json_object_get(message, "continues")) ? 1 : 0;
+}
+
+/* ---- Connections to other nodes ---- */
+
+/* Reads the proxy's result line: "ok" or "error ID MESSAGE". */
+static int receive_line(struct varlink_client *client, ha_time deadline, char *line, size_t size)
+{
+	size_t n;
+
+	for (;;) {
+		const char *start = client->in.data ? client->in.data + client->in.start : "";
+		const char *end = memchr(start, '\n', varlink_buffer_length(&client->in));
+		int r;
+
+		n = end ? (size_t)(end - start) : varlink_buffer_length(&client->in);
+		if (n >= size)
+			return -EBADMSG;
+		if (end) {
+			memcpy(line, start, n);
+			break;
+		}
+		r = receive_bytes(client, deadline);
+		if (r < 0)
+			return r;
+	}
+	line[n] = '\0';
+	varlink_buffer_consume(&client->in, n + 1);
+	return 0;
+}
+
+/* Returns -EREMOTEIO or -ENXIO, with a message in `error`, if the proxy cannot reach the node. */
+static int receive_proxy_result(struct varlink_client *client, ha_time deadline,
+				char error[VARLINK_HOST_ERROR_SIZE])
+{
+	char line[VARLINK_HOST_ERROR_SIZE], error_id[32];
+	int r = receive_line(client, deadline, line, sizeof line), n = 0;
+
+	if (r < 0 || strcmp(line, "ok") == 0)
+		return r;
+	if (sscanf(line, "error %31s %n", error_id, &n) != 1)
+		return -EBADMSG;
+	(void)snprintf(error, VARLINK_HOST_ERROR_SIZE, "%s", line + n);
+	return strcmp(error_id, "no-such-node") == 0 ? -ENXIO : -EREMOTEIO;
+}
+
+/* Tells the proxy which node to connect to. */
+static int send_proxy_target(struct varlink_client *client, const char *node)
+{
+	char line[VARLINK_HOST_ERROR_SIZE];
+
+	if (strpbrk(node, "\r\n"))
+		return -EINVAL;
+	if (snprintf(line, sizeof line, "%s\n", node) >= (int)sizeof line)
+		return -ENAMETOOLONG;
+	return send_all(client, line, strlen(line));
+}
+
+static int open_client(const struct sockaddr_un *address, struct varlink_client **ret)
+{
+	struct varlink_client *client = calloc(1, sizeof(*client));
+	int r;
+
+	if (!client)
+		return -ENOMEM;
+	client->fd = -1;
+	r = connect_unix_socket(address, &client->fd);
+	if (r >= 0)
+		*ret = client;
+	else
+		(void)varlink_client_free(client);
+	return r;
+}
+
+int varlink_client_connect(const char *path, struct varlink_client **ret)
+{
+	struct sockaddr_un address;
+	int r = varlink_make_address(path, &address);
+
+	return r < 0 ? r : open_client(&address, ret);
+}
+
+int varlink_client_start_connect(const char *path, const char *node, struct varlink_client **ret)
+{
+	struct varlink_client *client = NULL;
+	struct sockaddr_un address;
+	int r = varlink_proxy_address(path, &address);
+
+	if (r >= 0)
+		r = open_client(&address, &client);
+	if (r >= 0)
+		r = send_proxy_target(client, node);
+	if (r >= 0)
+		*ret = client;
+	else
+		(void)varlink_client_free(client);
+	return r;
+}
+
+int varlink_client_fd(const struct varlink_client *client)
+{
+	return client->fd;
+}
+
+int varlink_client_finish_connect(struct varlink_client *client, uint64_t timeout_us,
+				  char error[VARLINK_HOST_ERROR_SIZE])
+{
+	return receive_proxy_result(client, deadline_after(timeout_us), error);
+}
+
+int varlink_client_connect_host(const char *path, const char *node,
+				char error[VARLINK_HOST_ERROR_SIZE], struct varlink_client **ret)
+{
+	struct varlink_client *client = NULL;
+	int r = varlink_client_start_connect(path, node, &client);
+
+	if (r >= 0)
+		r = varlink_client_finish_connect(client, HOST_TIMEOUT_US, error);
+	if (r >= 0)
+		*ret = client;
+	else
+		(void)varlink_client_free(client);
+	return r;
+}
+
+int varlink_client_from_fd(int fd, uint64_t timeout_us, char error[VARLINK_HOST_ERROR_SIZE],
+			   struct varlink_client **ret)
+{
+	struct varlink_client *client = calloc(1, sizeof *client);
+	int r;
+
+	if (!client) {
+		(void)close(fd);
+		return -ENOMEM;
+	}
+	client->fd = fd;
+	r = varlink_client_finish_connect(client, timeout_us, error);
+	if (r >= 0)
+		*ret = client;
+	else
+		(void)varlink_client_free(client);
+	return r;
+}
+
+/* ---- calls ---- */
+
+int varlink_client_call(struct varlink_client *client, const char *method, json_t *parameters,
+			uint64_t timeout_us, json_t **ret_parameters)
+{
+	json_t *reply = NULL;
+	int r;
+
+	r = send_call(client, method, parameters, false);
+	if (r < 0)
+		return r;
+	r = receive_reply(client, deadline_after(timeout_us), &reply);
+	if (r < 0)
+		return r;
+	if (r > 0) { /* more replies than were asked for */
+		json_decref(reply);
+		client->broken = -EBADMSG;
+		return -EBADMSG;
+	}
+	*ret_parameters = reply;
+	return 0;
+}
+
+/*
+ * If other users can write to the directory, any of them could have created the status socket.
+ * Check that its peer is the owner of the agent's socket.
+ */
+static bool is_peer_socket_owner(int fd, const char *path)
+{
+	struct ucred peer;
+	struct stat st;
+
+	return getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &(socklen_t){sizeof peer}) == 0 &&
+	       stat(path, &st) == 0 && st.st_uid == peer.uid;
+}
+
+json_t *varlink_read_cached_status(const char *path)
+{
+	struct varlink_client *client = calloc(1, sizeof *client);
+	struct sockaddr_un address;
+	json_t *reply = NULL;
+
+	if (!client)
+		return NULL;
+	client->fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+	if (client->fd >= 0 && varlink_status_address(path, &address) >= 0 &&
+	    connect(client->fd, (const struct sockaddr *)&address, sizeof address) == 0 &&
+	    is_peer_socket_owner(client->fd, path))
+		(void)receive_reply(client, deadline_after(STATUS_SOCKET_TIMEOUT_US), &reply);
+	(void)varlink_client_free(client);
+	return reply;
+}
+
+int varlink_client_call_more(struct varlink_client *client, const char *method, json_t *parameters)
+{
+	int r;
+
+	r = send_call(client, method, parameters, true);
+	if (r < 0)
+		return r;
+	client->more = true;
+	return 0;
+}
+
+int varlink_client_next_reply(struct varlink_client *client, uint64_t timeout_us,
+			      json_t **ret_parameters)
+{
+	int r;
+
+	if (!client->more)
+		return 0;
+	r = receive_reply(client, deadline_after(timeout_us), ret_parameters);
+	if (r <= 0 && r != -ETIMEDOUT)
+		client->more = false;
+	return r < 0 ? r : 1;
+}

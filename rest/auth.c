@@ -1,0 +1,542 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * Authenticates clients and determines their permissions (docs/design/rest.md, Rights). The privileged
+ * parent queries PAM. This file limits those queries with a cache, with lockouts, and by sharing
+ * one query among connections.
+ */
+#include "rest/gateway.h"
+#include "lib/util/address.h"
+#include "lib/util/clock.h"
+#include "lib/util/log.h"
+#include "lib/util/utf8.h"
+
+#include <errno.h>
+#include <gnutls/crypto.h>
+#include <gnutls/gnutls.h>
+#include <string.h>
+#include <strings.h>
+#include <sys/epoll.h>
+#include <sys/socket.h>
+
+#define HEADER_MAX 1200 /* Fits the longest name and password in base64. */
+/* Delay between a failed login and the next check for the same source. */
+#define SLOW_DOWN_US	USEC_PER_SEC
+#define REPLY_MARGIN_US (5 * USEC_PER_SEC) /* Added to the parent's own timeout. */
+#define HMAC_KEY_SIZE	32
+#define RENEW_PART	4 /* A cached login is refreshed in the last quarter of its lifetime. */
+
+struct pending_login {
+	struct pending_login *next;
+	struct login_digest digest;
+	struct client_source source;
+	uint64_t user; /* Hash of source and user name; see rest/login_cache.h. */
+	/*
+	 * The user has logged in from this source before, and so has priority over unknown clients.
+	 */
+	bool trusted;
+	struct login_request request;
+	bool sent, abandoned;	 /* `abandoned` means that a waiting client has disconnected. */
+	ha_time until;		 /* Deadline once the request has been sent. */
+	struct request *waiting; /* The waiting requests; NULL when refreshing a cached login. */
+};
+
+struct authenticator {
+	struct gateway *gateway;
+	gnutls_hmac_hd_t hmac;
+	sd_event_source *reply_source;
+	struct pending_login *pending; /* the oldest first */
+	uint32_t last_id;
+	struct login_cache cache;
+	struct lockout lockout;
+	uint8_t token_key[TOKEN_KEY_SIZE];
+};
+
+/* ---- Parsing the Authorization header ---- */
+
+struct credentials {
+	/* The decoded name and password; wiped and freed by wipe_credentials(). */
+	gnutls_datum_t text;
+	const char *user, *password;
+};
+
+static void wipe_credentials(struct credentials *c)
+{
+	if (c->text.data)
+		explicit_bzero(c->text.data, c->text.size);
+	gnutls_free(c->text.data);
+}
+
+/* Decodes Basic credentials or a browser's Bearer token. */
+static bool decode_auth_header(const struct authenticator *auth, const char *header,
+			       gnutls_datum_t *ret)
+{
+	gnutls_datum_t base64;
+
+	if (strncasecmp(header, "Bearer ", 7) == 0)
+		return token_decrypt(auth->token_key, header + 7 + strspn(header + 7, " "),
+				     clock_wall_us() / USEC_PER_SEC, ret) >= 0;
+	if (strncasecmp(header, "Basic ", 6) != 0)
+		return false;
+	header += 6 + strspn(header + 6, " ");
+	base64 = (gnutls_datum_t){(unsigned char *)header, (unsigned int)strlen(header)};
+	return base64.size > 0 && gnutls_base64_decode2(&base64, ret) >= 0;
+}
+
+/*
+ * The name cannot contain a colon (RFC 7617, 2). Returns false if the header has no usable
+ * credentials.
+ */
+static bool parse_credentials(const struct authenticator *auth, const char *header,
+			      struct credentials *c)
+{
+	unsigned char *colon;
+
+	if (!header || strlen(header) > HEADER_MAX || !decode_auth_header(auth, header, &c->text))
+		return false;
+	colon = memchr(c->text.data, ':', c->text.size);
+	if (!colon || memchr(c->text.data, '\0', c->text.size))
+		return false;
+	c->user = (const char *)c->text.data;
+	c->password = (const char *)colon + 1;
+	return true;
+}
+
+static size_t user_name_length(const struct credentials *c)
+{
+	return (size_t)(c->password - c->user) - 1;
+}
+
+static size_t password_length(const struct credentials *c)
+{
+	return c->text.size - user_name_length(c) - 1;
+}
+
+static bool fits_login_request(const struct credentials *c)
+{
+	struct login_request q;
+
+	return user_name_length(c) > 0 && user_name_length(c) < sizeof q.user &&
+	       password_length(c) < sizeof q.password;
+}
+
+void auth_use_session_token(struct request *r, const char *login, const char *user)
+{
+	if (asprintf(&r->authorization, "Bearer %s", login) < 0)
+		r->authorization = NULL; /* The request is then treated as having no token. */
+	(void)snprintf(r->user, sizeof r->user, "%s", user);
+}
+
+static const char *get_authorization(const struct request *r)
+{
+	return r->authorization ? r->authorization
+				: request_header(r, MHD_HTTP_HEADER_AUTHORIZATION);
+}
+
+char *auth_format_user_name(const struct request *r, char user[AUTH_USER_SIZE])
+{
+	struct credentials c = {0};
+	size_t n = 0;
+
+	if (*r->user) {
+		(void)snprintf(user, AUTH_USER_SIZE, "%s", r->user);
+		return user;
+	}
+	if (parse_credentials(r->gateway->auth, get_authorization(r), &c))
+		while (n < user_name_length(&c) && n < AUTH_USER_SIZE - 1) {
+			user[n] = utf8_printable_length(c.user + n, 1) ? c.user[n] : '?';
+			n++;
+		}
+	user[n] = '\0';
+	wipe_credentials(&c);
+	return user;
+}
+
+int auth_create_token(const struct request *r, uint64_t until_s, char ret[TOKEN_TEXT_SIZE])
+{
+	const struct authenticator *auth = r->gateway->auth;
+	struct credentials c = {0};
+	int e = parse_credentials(auth, get_authorization(r), &c)
+			? token_encrypt(auth->token_key, c.text.data, c.text.size, until_s, ret)
+			: -EINVAL;
+
+	wipe_credentials(&c);
+	return e;
+}
+
+/* ---- digests ---- */
+
+static void compute_source_hmac(struct authenticator *auth, const struct client_source *source,
+				const void *text, size_t n, struct login_digest *ret)
+{
+	(void)gnutls_hmac(auth->hmac, source, sizeof *source);
+	(void)gnutls_hmac(auth->hmac, text, n);
+	gnutls_hmac_output(auth->hmac, ret->byte); /* This also resets the HMAC state. */
+}
+
+static uint64_t compute_user_hash(struct authenticator *auth, const struct client_source *source,
+				  const struct credentials *c)
+{
+	struct login_digest d;
+	uint64_t user;
+
+	compute_source_hmac(auth, source, c->user, user_name_length(c), &d);
+	memcpy(&user, d.byte, sizeof user);
+	return user;
+}
+
+/* ---- Pending login checks ---- */
+
+static void free_pending_login(struct authenticator *auth, struct pending_login *q)
+{
+	struct pending_login **at = &auth->pending;
+
+	while (*at != q)
+		at = &(*at)->next;
+	*at = q->next;
+	explicit_bzero(&q->request, sizeof q->request);
+	free(q);
+}
+
+/*
+ * Limits the checks to as many as the parent runs at once, to one per source, and delays them after
+ * a failure. This slows down password guessing without delaying other clients. One slot is reserved
+ * for users that have logged in before.
+ */
+static bool may_start_login_check(const struct authenticator *auth,
+				  const struct pending_login *pending, ha_time now)
+{
+	ha_time last = lockout_last_failure(&auth->lockout, &pending->source);
+	unsigned int n = 0;
+
+	for (const struct pending_login *q = auth->pending; q; q = q->next) {
+		if (q->sent && client_source_equal(&q->source, &pending->source) &&
+		    !pending->trusted)
+			return false;
+		n += q->sent;
+	}
+	if (pending->trusted)
+		return n < PRIVSEP_LOGINS_MAX;
+	return n < PRIVSEP_LOGINS_MAX - 1 &&
+	       (last.us == 0 || ha_time_reached(ha_time_add(last, SLOW_DOWN_US), now));
+}
+
+/* Delivers the result and wakes the waiting requests. */
+static void complete_pending_login(struct authenticator *auth, struct pending_login *q,
+				   uint32_t bits)
+{
+	for (struct request *r = q->waiting; r; r = r->next) {
+		if (bits & LOGIN_UNKNOWN)
+			(void)failure_set(&r->failure, FAILURE_PROCESSING,
+					  "this node cannot check passwords now");
+		else if (bits & LOGIN_PASSWORD_OK)
+			r->login = bits;
+		r->login_pending = false;
+	}
+	gateway_cond_broadcast();
+	free_pending_login(auth, q);
+}
+
+static void send_pending_logins(struct authenticator *auth, ha_time now)
+{
+	struct pending_login *next;
+
+	for (struct pending_login *q = auth->pending; q; q = next) {
+		next = q->next;
+		if (q->sent)
+			continue;
+		/*
+		 * Recheck the lockout, so that parallel guesses gain nothing over sequential ones.
+		 */
+		if (lockout_is_active(&auth->lockout, &q->source, q->user, now)) {
+			complete_pending_login(auth, q, 0);
+			continue;
+		}
+		if (!may_start_login_check(auth, q, now))
+			continue;
+		if (send(auth->gateway->parent_fd, &q->request, sizeof q->request,
+			 MSG_DONTWAIT | MSG_NOSIGNAL) < 0)
+			return; /* the next tick tries again */
+		q->sent = true;
+		q->until = ha_time_add(now, PRIVSEP_LOGIN_US + REPLY_MARGIN_US);
+		explicit_bzero(q->request.password, sizeof q->request.password);
+	}
+}
+
+/*
+ * If the user does not exist, for example because the directory service is down, no password was
+ * guessed. The source is still slowed down, but the failure is counted separately because the user
+ * may come back.
+ */
+static void record_failed_login(struct authenticator *auth, const struct pending_login *q,
+				uint32_t bits, ha_time now)
+{
+	uint64_t counted = bits & LOGIN_NO_USER ? ~q->user : q->user;
+	char user[AUTH_USER_SIZE] = "?";
+	uint32_t guess;
+
+	memcpy(&guess, q->digest.byte, sizeof guess);
+	auth->gateway->counters.logins_failed++;
+	if (!lockout_record_failure(&auth->lockout, &q->source, counted, guess, now) ||
+	    counted != q->user)
+		return;
+	login_cache_remove_user(&auth->cache, q->user);
+	if (q->waiting)
+		(void)auth_format_user_name(q->waiting, user);
+	log_warning("user '%s' from %s is locked out for %llu s: %u wrong passwords", user,
+		    q->request.source, (unsigned long long)(auth->lockout.time_us / USEC_PER_SEC),
+		    auth->lockout.failures);
+}
+
+static void handle_login_result(struct authenticator *auth, struct pending_login *q, uint32_t bits)
+{
+	ha_time now = clock_boottime();
+
+	if (bits & LOGIN_UNKNOWN) {
+		log_warning("PAM could not check a login");
+	} else if (bits & LOGIN_PASSWORD_OK) {
+		lockout_clear(&auth->lockout, &q->source, q->user);
+		login_cache_add(
+			&auth->cache,
+			&(struct login_cache_entry){
+				.digest = q->digest,
+				.user = q->user,
+				.bits = bits,
+				.until = ha_time_add(now, auth->gateway->config->login_cache_us)});
+	} else if (!q->waiting && !q->abandoned) {
+		/* A refresh of a previously valid login is not a guess. */
+		login_cache_remove_user(&auth->cache, q->user);
+	} else {
+		record_failed_login(auth, q, bits, now);
+	}
+	complete_pending_login(auth, q, bits);
+}
+
+static int on_login_reply(sd_event_source *source, int fd, uint32_t, void *userdata)
+{
+	struct authenticator *auth = userdata;
+	struct login_reply a;
+	struct pending_login *q = auth->pending;
+	ssize_t n = recv(fd, &a, sizeof a, MSG_DONTWAIT);
+
+	if (n < 0 && (errno == EAGAIN || errno == EINTR))
+		return 0;
+	/* Without the parent, no client can log in and no process would stop this one. */
+	if (n <= 0) {
+		log_err("holdfast-rest has ended");
+		return sd_event_exit(sd_event_source_get_event(source), 1);
+	}
+	while (q && (!q->sent || q->request.id != a.id))
+		q = q->next;
+	if (n == sizeof a && q)
+		handle_login_result(auth, q, a.bits);
+	send_pending_logins(auth, clock_boottime());
+	return 0;
+}
+
+void auth_expire_pending(struct authenticator *auth, ha_time now)
+{
+	struct pending_login *next;
+
+	for (struct pending_login *q = auth->pending; q; q = next) {
+		next = q->next;
+		if (q->sent && ha_time_reached(q->until, now))
+			handle_login_result(auth, q, LOGIN_UNKNOWN);
+	}
+	send_pending_logins(auth, now);
+}
+
+void auth_cancel_connection(struct authenticator *auth, const struct connection *c)
+{
+	for (struct pending_login *q = auth->pending; q; q = q->next)
+		for (struct request **at = &q->waiting; *at; at = &(*at)->next) {
+			struct request *r = *at;
+
+			if (r->connection != c)
+				continue;
+			*at = r->next;
+			q->abandoned = true; /* The attempt still counts as a guess. */
+			(void)failure_set(&r->failure, FAILURE_FULL, "too many logins are waiting");
+			r->login_pending = false;
+			gateway_cond_broadcast();
+			return;
+		}
+}
+
+/* ---- requests ---- */
+
+static struct pending_login *find_pending_login(const struct authenticator *auth,
+						const struct login_digest *d)
+{
+	struct pending_login *q = auth->pending;
+
+	while (q && memcmp(&q->digest, d, sizeof *d) != 0)
+		q = q->next;
+	return q;
+}
+
+static struct pending_login *add_pending_login(struct authenticator *auth, const struct request *r,
+					       const struct credentials *c,
+					       const struct login_digest *d, uint64_t user)
+{
+	struct pending_login *q = calloc(1, sizeof *q), **last = &auth->pending;
+
+	if (!q)
+		return NULL;
+	q->digest = *d;
+	q->source = client_source_from_address(&r->connection->address);
+	q->user = user;
+	q->trusted = login_cache_has_user(&auth->cache, user);
+	memcpy(q->request.user, c->user, user_name_length(c));
+	memcpy(q->request.password, c->password, password_length(c));
+	address_format_unmapped(&r->connection->address, q->request.source);
+	q->request.id = ++auth->last_id ? auth->last_id : ++auth->last_id; /* ID 0 is reserved. */
+	while (*last && (!q->trusted || (*last)->trusted))
+		last = &(*last)->next;
+	q->next = *last;
+	*last = q;
+	return q;
+}
+
+/*
+ * Logins from one source are checked sequentially, and each waiting one occupies a connection that
+ * others could use.
+ */
+static bool has_too_many_pending(const struct authenticator *auth,
+				 const struct client_source *source)
+{
+	unsigned int n = 0;
+
+	for (const struct pending_login *q = auth->pending; q; q = q->next)
+		n += q->waiting && client_source_equal(&q->source, source);
+	return 2 * n > auth->gateway->config->connections;
+}
+
+/*
+ * Called on a cache miss. Makes the request wait for the parent's reply, unless the check is bound
+ * to fail.
+ */
+static void queue_login_check(struct authenticator *auth, struct request *r,
+			      const struct login_digest *d, const struct credentials *c)
+{
+	struct client_source source = client_source_from_address(&r->connection->address);
+	uint64_t user = compute_user_hash(auth, &source, c);
+	struct pending_login *q = find_pending_login(auth, d);
+
+	if (r->connection->closing) { /* A closing connection would never be cancelled again. */
+		(void)failure_set(&r->failure, FAILURE_FULL, "too many logins are waiting");
+		return;
+	}
+	if (!fits_login_request(c) ||
+	    lockout_is_active(&auth->lockout, &source, user, clock_boottime()))
+		return;
+	if (!q && has_too_many_pending(auth, &source)) {
+		(void)failure_set(&r->failure, FAILURE_FULL,
+				  "too many logins from your address are waiting");
+		return;
+	}
+	if (!q)
+		q = add_pending_login(auth, r, c, d, user);
+	if (!q)
+		return;
+	r->next = q->waiting;
+	q->waiting = r;
+	r->login_pending = true;
+	send_pending_logins(auth, clock_boottime());
+}
+
+/*
+ * Queries PAM again while the entry is still valid, so that a polling client never waits for PAM.
+ */
+static void refresh_cached_login(struct authenticator *auth, const struct request *r,
+				 const struct credentials *c, struct login_cache_entry *e,
+				 ha_time now)
+{
+	uint64_t part_us = auth->gateway->config->login_cache_us / RENEW_PART;
+
+	if (e->renewing || !ha_time_reached(e->until, ha_time_add(now, part_us)))
+		return;
+	e->renewing = true;
+	if (add_pending_login(auth, r, c, &e->digest, e->user))
+		send_pending_logins(auth, now);
+}
+
+static uint32_t lookup_cached_login(struct authenticator *auth, const struct request *r,
+				    const struct credentials *c, const struct login_digest *d)
+{
+	ha_time now = clock_boottime();
+	struct login_cache_entry *e = login_cache_find(&auth->cache, d, now);
+	uint32_t bits = e ? e->bits : 0;
+
+	if (e)
+		refresh_cached_login(auth, r, c, e, now);
+	return bits;
+}
+
+bool auth_authenticate_request(struct authenticator *auth, struct request *r)
+{
+	struct client_source source = client_source_from_address(&r->connection->address);
+	struct credentials c = {0};
+	struct login_digest d;
+
+	if (parse_credentials(auth, get_authorization(r), &c)) {
+		compute_source_hmac(auth, &source, c.text.data, c.text.size, &d);
+		r->login = lookup_cached_login(auth, r, &c, &d);
+		if (!r->login)
+			queue_login_check(auth, r, &d, &c);
+	}
+	wipe_credentials(&c);
+	while (r->login_pending)
+		gateway_cond_wait();
+	if (!r->login && r->failure.kind == FAILURE_NONE)
+		(void)failure_set(&r->failure, FAILURE_LOGIN, "%s", "");
+	return r->login;
+}
+
+/* ---- Creation and cleanup ---- */
+
+int auth_new(struct gateway *g, const uint8_t *token_key, struct authenticator **ret)
+{
+	struct authenticator *auth = calloc(1, sizeof *auth);
+	uint8_t key[HMAC_KEY_SIZE];
+	int r;
+
+	if (!auth)
+		return -ENOMEM;
+	auth->gateway = g;
+	auth->lockout.failures = g->config->lockout_failures;
+	auth->lockout.time_us = g->config->lockout_time_us;
+	if (token_key)
+		memcpy(auth->token_key, token_key, TOKEN_KEY_SIZE);
+	r = token_key ? 0 : token_derive_key("", auth->token_key);
+	if (r >= 0)
+		r = gnutls_rnd(GNUTLS_RND_KEY, key, sizeof key);
+	if (r >= 0)
+		r = gnutls_hmac_init(&auth->hmac, GNUTLS_MAC_SHA256, key, sizeof key);
+	explicit_bzero(key, sizeof key);
+	if (r < 0) {
+		log_err("cannot make a key: %s", gnutls_strerror(r));
+		r = -EIO;
+	}
+	if (r >= 0)
+		r = sd_event_add_io(g->event, &auth->reply_source, g->parent_fd, EPOLLIN,
+				    on_login_reply, auth);
+	if (r < 0) {
+		(void)auth_free(auth);
+		return r;
+	}
+	*ret = auth;
+	return 0;
+}
+
+struct authenticator *auth_free(struct authenticator *auth)
+{
+	if (!auth)
+		return NULL;
+	sd_event_source_disable_unref(auth->reply_source);
+	while (auth->pending) /* No request waits any more, but cache refreshes may be pending. */
+		free_pending_login(auth, auth->pending);
+	if (auth->hmac)
+		gnutls_hmac_deinit(auth->hmac, NULL);
+	free(auth);
+	return NULL;
+}

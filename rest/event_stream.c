@@ -1,0 +1,282 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * GET requests that need their own call to the agent: explanations, past events, and live events as
+ * server-sent events (WHATWG HTML, 9.2).
+ */
+#include "include/status.h"
+#include "rest/gateway.h"
+#include "lib/util/clock.h"
+#include "lib/util/parse.h"
+
+#include <errno.h>
+#include <poll.h>
+#include <stdio.h>
+#include <string.h>
+
+#define CALL_TIMEOUT_US (10 * USEC_PER_SEC)
+/* After this idle time, a comment is sent to test the connection. */
+#define KEEPALIVE_US (10 * USEC_PER_SEC)
+#define RECONNECT_MS 1000
+#define BLOCK	     4096
+#define NUMBER_MAX   (INT64_MAX / 2)
+
+/* ---- Live events ---- */
+
+struct stream {
+	const struct gateway *gateway;
+	struct connection *connection;
+	struct varlink_client *client; /* NULL while reconnecting to the agent. */
+	json_t *parameters; /* Parameters for resubscribing after the last event received. */
+	char *text;	    /* to be sent: text[at..n) */
+	size_t at, n;
+	bool only_new; /* The first event predates the request, so only its ID is sent. */
+	/* The poll(2) events that show a hangup. A half-closed client may still read. */
+	short closed;
+	ha_time sent_at;
+};
+
+/*
+ * Events have no type, so that they all reach a client's default listener. An ID without data is
+ * not an event, but the client sends it when it reconnects and so misses nothing, even if it has
+ * seen no event yet.
+ */
+static void write_sse_event(struct stream *s, const json_t *event, FILE *out)
+{
+	json_t *number = json_object_get(event, "number");
+
+	(void)fprintf(out, "id: %" JSON_INTEGER_FORMAT "\n", json_integer_value(number));
+	if (!s->only_new) {
+		(void)fputs("data: ", out);
+		(void)json_dumpf(event, out, JSON_COMPACT);
+		(void)fputs("\n", out);
+	}
+	(void)fputs("\n", out);
+	s->only_new = false;
+	(void)json_object_set(s->parameters, "since", number);
+}
+
+/* Call only when the previous output has been sent. */
+static void prepare_stream_output(struct stream *s, const char *head, const json_t *events)
+{
+	FILE *out;
+	json_t *event;
+
+	free(TAKE_PTR(s->text));
+	s->at = s->n = 0;
+	out = open_memstream(&s->text, &s->n);
+	if (out)
+		(void)fputs(head, out);
+	for (size_t i = 0; out && (event = json_array_get(events, i)); i++)
+		write_sse_event(s, event, out);
+	if (!out || fclose(out) != 0) {
+		s->n = 0;
+		/* The client will reconnect with the ID of its last event. */
+		s->connection->closing = true;
+	}
+}
+
+/* Called without the lock. */
+static int subscribe_to_events(struct stream *s, struct failure *f)
+{
+	int r = rest_connect_agent(s->gateway, "", &s->client, f);
+
+	if (r >= 0 &&
+	    varlink_client_call_more(s->client, "GetEvents", json_copy(s->parameters)) < 0)
+		s->client = varlink_client_free(s->client);
+	return r;
+}
+
+/*
+ * A client that has closed its end may still be reading, so the caller sends it a comment. If the
+ * client is gone, that resets the connection, and the next write lets libmicrohttpd notice.
+ */
+static bool has_hangup_changed(struct stream *s)
+{
+	struct pollfd end = {.fd = s->connection->fd, .events = POLLRDHUP};
+	short previous = s->closed;
+
+	(void)poll(&end, 1, 0);
+	s->closed = end.revents;
+	return s->closed != previous;
+}
+
+/*
+ * Waits briefly for events. If the agent restarts, the stream stays open while we reconnect,
+ * because a browser gives up for good if its own reconnection fails.
+ */
+static void poll_agent_events(struct stream *s)
+{
+	struct failure ignored;
+	char comment[512] = "";
+	json_t *reply = NULL;
+	int r = -ETIMEDOUT;
+
+	gateway_unlock();
+	if (!s->client) {
+		(void)poll(NULL, 0, RECONNECT_MS);
+		(void)subscribe_to_events(s, &ignored);
+	}
+	if (s->client)
+		r = varlink_client_next_reply(s->client, TICK_US, &reply);
+	gateway_lock();
+	if (r == -EREMOTEIO) /* Pass the error on as a comment, for debugging. */
+		(void)snprintf(
+			comment, sizeof comment, ": %s\n\n",
+			field_get_string(varlink_client_error_parameters(s->client), "message"));
+	if (reply || *comment)
+		prepare_stream_output(s, comment, json_object_get(reply, "events"));
+	if (!reply && r != -ETIMEDOUT)
+		s->client = varlink_client_free(s->client);
+	else if (ha_time_since(clock_boottime(), s->sent_at) > KEEPALIVE_US ||
+		 has_hangup_changed(s))
+		prepare_stream_output(s, ":\n\n", NULL);
+	json_decref(reply);
+}
+
+/*
+ * MHD_ContentReaderCallback. libmicrohttpd holds a lock on the response here, but only this thread
+ * uses that response.
+ */
+static ssize_t read_event_stream(void *cls, uint64_t, char *buffer, size_t max)
+{
+	struct stream *s = cls;
+	size_t n;
+
+	gateway_lock();
+	s->connection->deadline = HA_TIME_NEVER;
+	while (s->at == s->n && !s->gateway->draining && !s->connection->closing)
+		poll_agent_events(s);
+	gateway_unlock();
+	n = s->n - s->at < max ? s->n - s->at : max;
+	if (n == 0)
+		return MHD_CONTENT_READER_END_OF_STREAM;
+	memcpy(buffer, s->text + s->at, n);
+	s->at += n;
+	s->sent_at = clock_boottime();
+	return (ssize_t)n;
+}
+
+static void stream_free(void *cls)
+{
+	struct stream *s = cls;
+
+	(void)varlink_client_free(s->client);
+	json_decref(s->parameters);
+	free(s->text);
+	free(s);
+}
+
+/* Returns NULL if no slot is available for this user. */
+static struct stream_slot *claim_stream_slot(struct gateway *g, const char *user)
+{
+	struct stream_slot *free = NULL;
+	unsigned int user_streams = 0;
+
+	for (struct stream_slot *p = g->streams; p < g->streams + STREAMS_MAX; p++) {
+		if (!p->used)
+			free = p;
+		else
+			user_streams += strcmp(p->user, user) == 0;
+	}
+	if (!free || user_streams >= STREAMS_PER_USER)
+		return NULL;
+	free->used = true;
+	(void)snprintf(free->user, sizeof free->user, "%s", user);
+	return free;
+}
+
+static struct MHD_Response *start_event_stream(struct request *r, json_t *parameters)
+{
+	struct gateway *g = r->gateway;
+	struct MHD_Response *response;
+	char user[AUTH_USER_SIZE];
+	struct stream *s;
+	int e;
+
+	r->stream = claim_stream_slot(g, auth_format_user_name(r, user));
+	s = r->stream ? calloc(1, sizeof *s) : NULL;
+	if (!s) {
+		(void)failure_set(&r->failure, FAILURE_FULL,
+				  "%d streams are open, or %d of this user", STREAMS_MAX,
+				  STREAMS_PER_USER);
+		return NULL;
+	}
+	*s = (struct stream){.gateway = g,
+			     .connection = r->connection,
+			     .parameters = json_incref(parameters),
+			     .only_new = !json_object_get(parameters, "since") &&
+					 !json_object_get(parameters, "limit"),
+			     .sent_at = clock_boottime()};
+	if (s->only_new)
+		(void)json_object_set_new(parameters, "limit", json_integer(1));
+	prepare_stream_output(s, "retry: 1000\n\n", NULL);
+	gateway_unlock();
+	e = subscribe_to_events(s, &r->failure);
+	gateway_lock();
+	response = e < 0 ? NULL
+			 : MHD_create_response_from_callback(MHD_SIZE_UNKNOWN, BLOCK,
+							     read_event_stream, s, stream_free);
+	if (!response) {
+		stream_free(s);
+		return NULL;
+	}
+	(void)MHD_add_response_header(response, MHD_HTTP_HEADER_CONTENT_TYPE, "text/event-stream");
+	(void)MHD_add_response_header(response, MHD_HTTP_HEADER_CACHE_CONTROL, "no-store");
+	/*
+	 * The stream ends when this process drains, and the client must not reuse the connection.
+	 */
+	(void)MHD_add_response_header(response, MHD_HTTP_HEADER_CONNECTION, "close");
+	return response;
+}
+
+/* ---- Query parameters ---- */
+
+static void parse_number_parameter(struct request *r, const char *name, const char *text,
+				   json_t *parameters)
+{
+	uint64_t value;
+
+	if (text && parse_u64(text, 0, NUMBER_MAX, &value) < 0)
+		(void)failure_set(&r->failure, FAILURE_URL, "%s: \"%s\" is no number", name, text);
+	else if (text)
+		(void)json_object_set_new(parameters, name, json_integer((json_int_t)value));
+}
+
+/* route_accepts_parameter() has already rejected parameters that the endpoint does not accept. */
+static void parse_query_parameters(struct request *r, const char *last, json_t *parameters)
+{
+	const char *group = request_query(r, "group");
+
+	/* Invalid UTF-8 must fail, because omitting the name would select all groups. */
+	if (group && json_object_set_new(parameters, "group", json_string(group)) < 0)
+		(void)failure_set(&r->failure, FAILURE_URL, "there is no group \"%s\"", group);
+	parse_number_parameter(r, "since", last ? last : request_query(r, "since"), parameters);
+	parse_number_parameter(r, "limit", request_query(r, "limit"), parameters);
+	parse_number_parameter(r, "number", request_query(r, "number"), parameters);
+}
+
+struct MHD_Response *rest_get_events_or_explain(struct request *r)
+{
+	const char *accept = request_header(r, MHD_HTTP_HEADER_ACCEPT);
+	const char *last = request_header(r, "Last-Event-ID");
+	enum endpoint endpoint = r->route.endpoint;
+	bool events = endpoint == ENDPOINT_EVENTS;
+	bool follows = events && accept && strstr(accept, "text/event-stream");
+	struct operate_call call = {.method = events ? "GetEvents" : "Explain",
+				    .parameters = json_object(),
+				    .timeout_us = CALL_TIMEOUT_US};
+	struct MHD_Response *stream = NULL;
+
+	parse_query_parameters(r, follows ? last : NULL, call.parameters);
+	/* Event numbers refer to the local journal. */
+	if (!events && !json_object_get(call.parameters, "number"))
+		status_cache_get_member(r->gateway, call.server);
+	if (follows && r->failure.kind == FAILURE_NONE) {
+		(void)json_object_set_new(call.parameters, "follow", json_true());
+		stream = start_event_stream(r, call.parameters);
+	} else if (r->failure.kind == FAILURE_NONE) {
+		r->result = rest_query_agent(r->gateway, &call, &r->failure);
+	}
+	json_decref(call.parameters);
+	return stream;
+}

@@ -1,0 +1,330 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#include "rest/get_reply.h"
+
+#include "include/status.h"
+#include "lib/util/time.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include <time.h>
+
+/* The request being served, and the first required field that the status lacks. */
+struct reply_builder {
+	const struct route *route;
+	unsigned int version;
+	const json_t *status;
+	const char *missing_field;
+};
+
+static void cleanup_json(json_t **json)
+{
+	json_decref(*json);
+}
+
+/* ---- reading the status ---- */
+
+static json_t *require_field(struct reply_builder *s, const json_t *object, const char *key,
+			     json_type type)
+{
+	json_t *value = json_object_get(object, key);
+
+	if (value && json_typeof(value) == type)
+		return value;
+	if (!s->missing_field)
+		s->missing_field = key;
+	return NULL;
+}
+
+static const char *require_string(struct reply_builder *s, const json_t *object, const char *key)
+{
+	const char *value = json_string_value(require_field(s, object, key, JSON_STRING));
+
+	return value ? value : "";
+}
+
+static json_int_t require_integer(struct reply_builder *s, const json_t *object, const char *key)
+{
+	return json_integer_value(require_field(s, object, key, JSON_INTEGER));
+}
+
+/* Clients expect the literal string "None". */
+static const char *get_current_node(struct reply_builder *s, const json_t *object)
+{
+	return json_is_null(json_object_get(object, "current"))
+		       ? "None"
+		       : require_string(s, object, "current");
+}
+
+/* ---- Replies of the individual endpoints ---- */
+
+static json_t *build_cluster_reply(struct reply_builder *s, const json_t *status)
+{
+	return json_pack("{s:s, s:s}", "name", require_string(s, status, "cluster"), "status",
+			 require_string(s, status, "status"));
+}
+
+static json_t *build_ratio_reply(struct reply_builder *s, const json_t *status)
+{
+	return json_pack("{s:I}", "toratio", require_integer(s, status, "ratio"));
+}
+
+static json_t *build_resource_names(struct reply_builder *s, const json_t *group)
+{
+	json_t *rows = json_array(), *name;
+
+	(void)require_field(s, group, "resources", JSON_ARRAY);
+	field_each (name, group, "resources") {
+		if (!json_is_string(name) && !s->missing_field)
+			s->missing_field = "resources";
+		(void)json_array_append_new(rows, json_pack("{s:O}", "name", name));
+	}
+	return rows;
+}
+
+/* Maps node names to the monitor's status, for the nodes that the status lists explicitly. */
+static json_t *index_monitor_status(struct reply_builder *s, const json_t *monitor)
+{
+	json_t *by_name = json_object();
+	const json_t *on;
+
+	(void)require_field(s, monitor, "servers", JSON_ARRAY);
+	field_each (on, monitor, "servers")
+		(void)json_object_set(by_name, require_string(s, on, "server"),
+				      require_field(s, on, "status", JSON_STRING));
+	return by_name;
+}
+
+/* The strings are shared rather than copied, since there may be 512 monitors on 32 nodes. */
+static json_t *build_node_status_entry(json_t *name, json_t *status)
+{
+	json_t *row = json_object();
+
+	(void)json_object_set_nocheck(row, "name", name);
+	(void)json_object_set_nocheck(row, "status", status);
+	return row;
+}
+
+/*
+ * The agent omits the nodes that have the common status, but clients of this API expect all nodes.
+ */
+static json_t *build_monitor_node_list(struct reply_builder *s, const json_t *monitor)
+{
+	_cleanup_(cleanup_json) json_t *by_node = index_monitor_status(s, monitor);
+	json_t *elsewhere = require_field(s, monitor, "elsewhere", JSON_STRING);
+	bool all = json_is_null(json_object_get(monitor, "nodes"));
+	const json_t *nodes = all ? require_field(s, s->status, "servers", JSON_ARRAY)
+				  : require_field(s, monitor, "nodes", JSON_ARRAY);
+	json_t *rows = json_array();
+
+	for (size_t i = 0; i < json_array_size(nodes); i++) {
+		json_t *name = json_array_get(nodes, i), *status;
+
+		if (all && !json_is_true(json_object_get(name, "hosts")))
+			continue;
+		if (all)
+			name = json_object_get(name, "name");
+		if (!json_is_string(name)) {
+			s->missing_field = "nodes";
+			break;
+		}
+		status = json_object_get(by_node, json_string_value(name));
+		(void)json_array_append_new(
+			rows, build_node_status_entry(name, status ? status : elsewhere));
+	}
+	return rows;
+}
+
+/* Clients of this API know the types of monitors by the names that CLUSTERPRO has for them. */
+static const char *to_clusterpro_monitor_type(const char *type)
+{
+	static const struct {
+		const char *ours, *theirs;
+	} types[] = {{"fip", "fipw"},	     {"ping", "ipw"},	      {"link", "miiw"},
+		     {"script", "genw"},     {"pid", "pidw"},	      {"process", "psw"},
+		     {"userspace", "userw"}, {"systemd", "systemdw"}, {"tcp", "tcpw"},
+		     {"http", "httpw"},	     {"disk", "diskw"}};
+
+	for (size_t i = 0; i < sizeof types / sizeof *types; i++)
+		if (strcmp(types[i].ours, type) == 0)
+			return types[i].theirs;
+	return type;
+}
+
+static json_t *build_field_value(struct reply_builder *s, const struct status_field *field,
+				 const json_t *source)
+{
+	bool monitor = s->route->endpoint == ENDPOINT_MONITORS;
+
+	if (field->type == STATUS_JSON)
+		return monitor ? build_monitor_node_list(s, source)
+			       : build_resource_names(s, source);
+	if (field->none && json_is_null(json_object_get(source, field->name)))
+		return json_string(field->none);
+	if (monitor && strcmp(field->name, "type") == 0)
+		return json_string(
+			to_clusterpro_monitor_type(require_string(s, source, field->name)));
+	return json_incref(require_field(s, source, field->name, JSON_STRING));
+}
+
+/*
+ * Includes the fields that the status table lists for this API version. Name and type come first,
+ * as in the API guide.
+ */
+static json_t *build_object_fields(struct reply_builder *s, const struct status_field *fields,
+				   const json_t *source)
+{
+	json_t *row = json_pack("{s:n, s:n}", "name", "type");
+
+	for (const struct status_field *f = fields; f->name; f++)
+		if (f->rest && f->rest <= s->version + 1)
+			(void)json_object_set_new(row, f->name, build_field_value(s, f, source));
+	if (json_is_null(json_object_get(row, "type")))
+		(void)json_object_del(row, "type");
+	return row;
+}
+
+static json_t *build_group_uptime(struct reply_builder *s, const json_t *object)
+{
+	json_int_t up_us = require_integer(s, object, "uptime_us");
+	json_int_t up = up_us > 0 ? up_us / (json_int_t)USEC_PER_SEC : 0;
+
+	return json_pack("{s:s, s:s, s:{s:I, s:I, s:I, s:I}}", "name",
+			 require_string(s, object, "name"), "current", get_current_node(s, object),
+			 "uptime", "days", up / 86400, "hours", up / 3600 % 24, "minutes",
+			 up / 60 % 60, "seconds", up % 60);
+}
+
+/* Formats local time, as in "2023-07-17T01:19:03+09:00". */
+static json_t *build_applied_date(struct reply_builder *s, const json_t *status)
+{
+	const char *key = "config_applied_wall_us";
+	time_t seconds = (time_t)(require_integer(s, status, key) / (json_int_t)USEC_PER_SEC);
+	char date[32] = "", offset[8] = "", both[48];
+	struct tm tm;
+
+	if (seconds <= 0 || !localtime_r(&seconds, &tm) ||
+	    strftime(date, sizeof date, "%Y-%m-%dT%H:%M:%S", &tm) == 0 ||
+	    strftime(offset, sizeof offset, "%z", &tm) != strlen("+0900"))
+		s->missing_field = key;
+	(void)snprintf(both, sizeof both, "%s%.3s:%s", date, offset, offset + 3);
+	return json_pack("{s:s}", "last-applied-date", both);
+}
+
+/* ---- the reply ---- */
+
+static const struct shape {
+	const char *key; /* Key in the reply. */
+	/* Object type if the reply is an array; NULL if it describes the whole cluster. */
+	const char *object;
+	json_t *(*value)(struct reply_builder *s, const json_t *source);
+	const struct status_field *fields; /* Used if there is no `value` function. */
+	bool blank;			   /* A failed request includes a blank version. */
+} shapes[ENDPOINT_COUNT_] = {
+	[ENDPOINT_CLUSTER] = {"cluster", NULL, build_cluster_reply, NULL, true},
+	[ENDPOINT_RATIO] = {"cluster", NULL, build_ratio_reply, NULL, true},
+	[ENDPOINT_SERVERS] = {"servers", "server", NULL, fields_of_server, true},
+	[ENDPOINT_GROUPS] = {"groups", "group", NULL, fields_of_group, true},
+	[ENDPOINT_RESOURCES] = {"resources", "resource", NULL, fields_of_resource, true},
+	[ENDPOINT_MONITORS] = {"monitors", "monitor", NULL, fields_of_monitor, true},
+	[ENDPOINT_UPTIMES] = {"groups", "group", build_group_uptime, NULL, false},
+	[ENDPOINT_APPLIED] = {"config", NULL, build_applied_date, NULL, false},
+};
+
+static json_t *build_selected_object(struct reply_builder *s, const struct shape *shape,
+				     const json_t *source)
+{
+	if (s->route->select == SELECT_NAME)
+		return json_pack("{s:s}", "name", require_string(s, source, "name"));
+	if (s->route->select == SELECT_RESOURCES)
+		return json_pack("{s:o}", "resources", build_resource_names(s, source));
+	return shape->fields ? build_object_fields(s, shape->fields, source)
+			     : shape->value(s, source);
+}
+
+/* Returns all objects, or only the requested one. The array is empty if that does not exist. */
+static json_t *build_object_list(struct reply_builder *s, const struct shape *shape)
+{
+	const char *wanted = s->route->name;
+	json_t *array = json_array();
+	const json_t *source;
+
+	(void)require_field(s, s->status, shape->key, JSON_ARRAY);
+	field_each (source, s->status, shape->key)
+		if (!*wanted || strcmp(require_string(s, source, "name"), wanted) == 0)
+			(void)json_array_append_new(array, build_selected_object(s, shape, source));
+	return array;
+}
+
+static json_t *build_reply_body(struct reply_builder *s, const struct shape *shape)
+{
+	return shape->object ? build_object_list(s, shape) : shape->value(s, s->status);
+}
+
+static json_t *build_success_result(void)
+{
+	const struct failure none = {.kind = FAILURE_NONE};
+
+	return failure_to_result_json(&none, false);
+}
+
+/* A node that cannot run services must not appear healthy. */
+static int build_health_reply(const json_t *status, json_t **ret, struct failure *f)
+{
+	if (!json_is_true(json_object_get(status, "quorate")))
+		return failure_set(f, FAILURE_PROCESSING, "this node has no quorum");
+	if (!json_is_true(json_object_get(status, "lease_valid")))
+		return failure_set(f, FAILURE_PROCESSING, "this node may not run groups");
+	*ret = json_pack("{s:o, s:s}", "result", build_success_result(), "status", "ok");
+	return *ret ? 0 : -ENOMEM;
+}
+
+int rest_build_get_reply(const struct route *route, unsigned int version, const json_t *status,
+			 json_t **ret, struct failure *f)
+{
+	struct reply_builder s = {.route = route, .version = version, .status = status};
+	const struct shape *shape = &shapes[route->endpoint];
+	_cleanup_(cleanup_json) json_t *value = NULL;
+	json_t *reply;
+
+	if (route->endpoint == ENDPOINT_HEALTH)
+		return build_health_reply(status, ret, f);
+	value = build_reply_body(&s, shape);
+	if (s.missing_field)
+		return failure_set(f, FAILURE_ANALYZING,
+				   "the status of holdfastd has no valid \"%s\"", s.missing_field);
+	if (value && *route->name && json_array_size(value) == 0)
+		return failure_set(f, FAILURE_URL, "there is no %s \"%s\"",
+				   strcmp(shape->object, "server") == 0 ? "node" : shape->object,
+				   route->name);
+	reply = json_pack("{s:o, s:O}", "result", build_success_result(), shape->key, value);
+	if (!reply)
+		return -ENOMEM;
+	*ret = reply;
+	return 0;
+}
+
+/*
+ * Runs a dummy status with one unnamed object through the normal code, so that the keys always
+ * match.
+ */
+json_t *rest_build_blank_reply(const struct route *route, unsigned int version)
+{
+	struct route all = *route;
+	struct reply_builder s = {.route = &all, .version = version};
+	_cleanup_(cleanup_json) json_t *nothing =
+		json_pack("{s:s, s:s, s:s, s:s, s:s, s:[], s:[], s:[], s:s}", "name", "", "type",
+			  "", "status", "", "current", "", "group", "", "resources", "nodes",
+			  "servers", "elsewhere", "");
+	_cleanup_(cleanup_json) json_t *status = NULL;
+	const struct shape *shape = &shapes[route->endpoint];
+
+	if (!shape->blank)
+		return json_object();
+	all.name[0] = '\0';
+	status = json_pack("{s:s, s:s, s:i}", "cluster", "", "status", "", "ratio", 0);
+	if (shape->object)
+		(void)json_object_set_new(status, shape->key, json_pack("[O]", nothing));
+	s.status = status;
+	return json_pack("{s:o}", shape->key, build_reply_body(&s, shape));
+}

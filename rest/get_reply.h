@@ -1,0 +1,27 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_REST_GET_REPLY_H
+#define HF_REST_GET_REPLY_H
+
+/*
+ * Builds the replies to GET requests from the agent's status, in the formats of chapters 3.1 to 3.5
+ * and 3.12 of the CLUSTERPRO API guide. Pure functions.
+ */
+
+#include "rest/route.h"
+
+/*
+ * Builds the complete reply, including "result", for ENDPOINT_CLUSTER to ENDPOINT_APPLIED and for
+ * ENDPOINT_HEALTH. `status` is the `status` object of io.holdfast.Agent.GetStatus. Returns -ENOMEM,
+ * or -EINVAL with *f set: FAILURE_URL if the object does not exist, FAILURE_ANALYZING if the status
+ * is incomplete, or FAILURE_PROCESSING if the health check fails.
+ */
+_must_check_ int rest_build_get_reply(const struct route *route, unsigned int version,
+				      const json_t *status, json_t **ret, struct failure *f);
+/*
+ * Returns the blank objects that the API guide puts next to "result" in a failed GET, such as
+ * {"cluster": {"name": "", "status": ""}}. The object is empty for endpoints that have none, and
+ * NULL if out of memory.
+ */
+_must_check_ json_t *rest_build_blank_reply(const struct route *route, unsigned int version);
+
+#endif

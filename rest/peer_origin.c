@@ -1,0 +1,95 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#include "rest/peer_origin.h"
+
+#include "include/status.h"
+
+#include <ctype.h>
+#include <stdio.h>
+#include <string.h>
+#include <strings.h>
+
+#define HOST_MAX 253
+
+/*
+ * Finds the name or address, which a port may follow. Returns its length, or 0 if it is not valid
+ * in a URL.
+ */
+static size_t parse_host_header(const char *host, const char **ret_name)
+{
+	bool bracket = *host == '[';
+	size_t n = strspn(host + bracket,
+			  bracket ? "0123456789abcdefABCDEF:."
+				  : "0123456789"
+				    "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ-_.");
+	const char *end = host + bracket + n;
+
+	if (n == 0 || n > HOST_MAX || (bracket && *end++ != ']'))
+		return 0;
+	if (*end && (*end != ':' || end[1 + strspn(end + 1, "0123456789")]))
+		return 0;
+	*ret_name = host + bracket;
+	return n;
+}
+
+static bool equals_ignoring_case(const char *text, const char *part, size_t n)
+{
+	return strlen(text) == n && strncasecmp(text, part, n) == 0;
+}
+
+/* The address of `node` on the link on which this node has the address name[0..n). */
+static const char *find_peer_address(const json_t *status, const char *node, const char *name,
+				     size_t n)
+{
+	const json_t *server = field_find_by_name(status, "servers", node), *link;
+
+	field_each (link, server, "links")
+		if (equals_ignoring_case(field_get_string(link, "address"), name, n))
+			return field_get_string(link, "peer_address");
+	return "";
+}
+
+bool peer_origin_build_url(const json_t *status, const char *scheme, const char *host,
+			   const char *node, char ret[PEER_URL_SIZE])
+{
+	const char *self = field_get_string(status, "self"), *name = "", *other;
+	size_t n = parse_host_header(host, &name), n_self = strlen(self), domain = n;
+	const char *port;
+	int size;
+
+	if (n == 0 || n_self == 0)
+		return false;
+	port = name + n + (*host == '[');
+	if (n >= n_self && strncasecmp(name, self, n_self) == 0 &&
+	    (n == n_self || name[n_self] == '.')) {
+		other = node;
+		domain = n_self;
+	} else {
+		other = find_peer_address(status, node, name, n);
+	}
+	if (!*other)
+		return false;
+	size = snprintf(ret, PEER_URL_SIZE, "%s://%s%s%s%.*s%s", scheme,
+			strchr(other, ':') ? "[" : "", other, strchr(other, ':') ? "]" : "",
+			(int)(n - domain), name + domain, port);
+	for (char *c = ret; *c; c++) /* Browsers send the origin in lower case. */
+		*c = (char)tolower((unsigned char)*c);
+	return size < PEER_URL_SIZE;
+}
+
+enum origin_kind peer_origin_classify(const json_t *status, const char *scheme, const char *host,
+				      const char *origin)
+{
+	const char *from = strstr(origin, "://");
+	const json_t *server;
+	char url[PEER_URL_SIZE];
+
+	/* Ignore the scheme, which a TLS-terminating proxy changes. */
+	if (from && strcasecmp(from + strlen("://"), host) == 0)
+		return ORIGIN_SELF;
+	field_each (server, status, "servers")
+		if (peer_origin_build_url(status, scheme, host, field_get_string(server, "name"),
+					  url) &&
+		    strcasecmp(url, origin) == 0)
+			return ORIGIN_PEER;
+	return ORIGIN_FOREIGN;
+}

@@ -1,0 +1,826 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/* The privileged parent: starts, replaces and restarts gateways, and checks logins for them. */
+#include "rest/settings.h"
+
+#include "include/proc.h"
+#include "rest/privsep_internal.h"
+#include "rest/login.h"
+#include "lib/util/address.h"
+#include "lib/util/backoff.h"
+#include "lib/util/capability.h"
+#include "lib/util/clock.h"
+#include "lib/util/secret.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <gnutls/crypto.h>
+#include <grp.h>
+#include <linux/capability.h>
+#include <signal.h>
+#include <string.h>
+#include <sys/epoll.h>
+#include <sys/prctl.h>
+#include <sys/random.h>
+#include <sys/resource.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+#include <sys/wait.h>
+#include <sysexits.h>
+#include <systemd/sd-daemon.h>
+
+/* ---- Common setup of child processes ---- */
+
+static int redirect_stdio_to_null(void)
+{
+	_cleanup_close_ int fd = open("/dev/null", O_RDWR | O_CLOEXEC);
+
+	if (fd < 0 || dup2(fd, STDIN_FILENO) < 0 || dup2(fd, STDOUT_FILENO) < 0)
+		return -errno;
+	return 0;
+}
+
+/* Sets the priority, standard streams and environment. Returns 0 or -errno. */
+static int init_child_process(int niceness)
+{
+	(void)setpriority(PRIO_PROCESS, 0, niceness);
+	(void)unsetenv("NOTIFY_SOCKET"); /* Only the parent reports to the service manager. */
+	return redirect_stdio_to_null();
+}
+
+/* ---- Dropping privileges ---- */
+
+/* Verifies the drop by trying to regain root. */
+static int verify_privileges_dropped(const struct settings *s)
+{
+	struct __user_cap_header_struct header = {.version = _LINUX_CAPABILITY_VERSION_3};
+	struct __user_cap_data_struct has[_LINUX_CAPABILITY_U32S_3] = {0};
+	uid_t uid[3];
+	gid_t gid[3];
+
+	if (setresuid(0, 0, 0) >= 0 || setresgid(0, 0, 0) >= 0 || setgroups(0, NULL) >= 0)
+		return -ENOTRECOVERABLE;
+	if (getresuid(&uid[0], &uid[1], &uid[2]) < 0 || getresgid(&gid[0], &gid[1], &gid[2]) < 0 ||
+	    syscall(SYS_capget, &header, has) < 0)
+		return -errno;
+	for (int i = 0; i < 3; i++)
+		if (uid[i] != s->uid || gid[i] != s->gid)
+			return -ENOTRECOVERABLE;
+	for (int i = 0; i < _LINUX_CAPABILITY_U32S_3; i++)
+		if (has[i].effective || has[i].permitted || has[i].inheritable)
+			return -ENOTRECOVERABLE;
+	return 0;
+}
+
+/*
+ * Drops root and all capabilities irreversibly. If this returns -errno, the process may still be
+ * privileged.
+ */
+static int drop_privileges(pid_t parent, const struct settings *s)
+{
+	const struct rlimit no_core = {0};
+	int r = capability_limit_bounding_set(0);
+
+	if (r < 0)
+		return r;
+	if (setgroups((size_t)s->n_groups, s->groups) < 0 ||
+	    setresgid(s->gid, s->gid, s->gid) < 0 || setresuid(s->uid, s->uid, s->uid) < 0)
+		return -errno;
+	r = capability_drop_except(0);
+	if (r < 0)
+		return r;
+	if (prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) < 0 || prctl(PR_SET_DUMPABLE, 0) < 0 ||
+	    setrlimit(RLIMIT_CORE, &no_core) < 0 || chdir("/") < 0)
+		return -errno;
+	(void)umask(077);
+	/*
+	 * Changing the user clears the parent-death signal, so set it again. An orphaned gateway
+	 * could not log in any client and would keep the port from its successor.
+	 */
+	if (prctl(PR_SET_PDEATHSIG, SIGKILL) < 0)
+		return -errno;
+	return getppid() == parent ? verify_privileges_dropped(s) : -ESRCH;
+}
+
+/* ---- Login checks, each in its own process ---- */
+
+/*
+ * Normal priority, so that an administrator can still log in to an overloaded node. Password
+ * guessing is limited by count and rate instead (docs/design/rest.md, Rights).
+ */
+#define LOGIN_NICENESS 0
+/*
+ * Limits data rather than address space, which some runtimes reserve generously. A PAM module that
+ * needs more is broken and would endanger the agent on this machine.
+ */
+#define MEMORY_MAX (512UL * 1024 * 1024)
+
+#if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
+#define MEMORY_IS_SHADOWED 1
+#elif defined(__has_feature)
+#if __has_feature(address_sanitizer)
+#define MEMORY_IS_SHADOWED 1
+#endif
+#endif
+#ifndef MEMORY_IS_SHADOWED
+#define MEMORY_IS_SHADOWED 0
+#endif
+
+static struct login *find_free_login_slot(struct privsep *k)
+{
+	for (size_t i = 0; i < PRIVSEP_LOGINS_MAX; i++)
+		if (k->logins[i].pid == 0)
+			return &k->logins[i];
+	return NULL;
+}
+
+static bool has_free_login_slot(const struct privsep *k)
+{
+	for (size_t i = 0; i < PRIVSEP_LOGINS_MAX; i++)
+		if (k->logins[i].pid == 0)
+			return true;
+	return false;
+}
+
+static void update_gateway_polling(struct gateway_process *g);
+
+static void update_all_gateway_polling(struct privsep *k)
+{
+	for (struct gateway_process *g = k->gateways; g; g = g->next)
+		update_gateway_polling(g);
+}
+
+static void send_login_reply(const struct gateway_process *g, uint32_t id, uint32_t bits)
+{
+	const struct login_reply result = {id, bits};
+
+	if (g && send(g->fd, &result, sizeof result, MSG_DONTWAIT | MSG_NOSIGNAL) < 0)
+		log_warning("an answer to gateway %d is lost: %s", (int)g->pid, strerror(errno));
+}
+
+static void release_login_slot(struct login *login)
+{
+	sd_event_source_disable_unref(login->child);
+	sd_event_source_disable_unref(login->deadline);
+	*login = (struct login){0};
+}
+
+/* ---- Lockout ---- */
+
+static void compute_lockout_hashes(struct login *login, const struct login_request *q)
+{
+	struct privsep *k = login->parent;
+	struct sockaddr_storage address;
+	char text[sizeof q->source + sizeof q->user + sizeof q->password];
+	uint8_t digest[LOCKOUT_KEY_SIZE] = {0};
+	int n;
+
+	(void)!address_parse(q->source, &address); /* The address has already been validated. */
+	login->source = client_source_from_address(&address);
+	n = snprintf(text, sizeof text, "%s%c%s", q->user, 0, q->password);
+	(void)gnutls_hmac_fast(GNUTLS_MAC_SHA256, k->lockout_key, sizeof k->lockout_key, q->user,
+			       strlen(q->user), digest);
+	memcpy(&login->user, digest, sizeof login->user);
+	(void)gnutls_hmac_fast(GNUTLS_MAC_SHA256, k->lockout_key, sizeof k->lockout_key, text,
+			       (size_t)n, digest);
+	memcpy(&login->guess, digest, sizeof login->guess);
+	explicit_bzero(text, sizeof text);
+}
+
+static bool is_locked_out(struct privsep *k, const struct login *login)
+{
+	const struct rest_config *config = k->settings->config;
+
+	k->lockout.failures = config->lockout_failures;
+	k->lockout.time_us = config->lockout_time_us;
+	return lockout_is_active(&k->lockout, &login->source, login->user, clock_boottime());
+}
+
+static int on_login_process_exit(sd_event_source *, const siginfo_t *info, void *userdata)
+{
+	struct login *login = userdata;
+	struct privsep *k = login->parent;
+	uint32_t bits = LOGIN_UNKNOWN;
+
+	if (info->si_code == CLD_EXITED)
+		bits = login_from_exit_status(info->si_status);
+	else if (!login->timed_out)
+		log_warning("the process that checks a login was ended by signal %d (%s)",
+			    info->si_status, strsignal(info->si_status));
+	if (bits == 0)
+		(void)lockout_record_failure(&k->lockout, &login->source, login->user, login->guess,
+					     clock_boottime());
+	send_login_reply(login->gateway, login->id, bits);
+	release_login_slot(login);
+	update_all_gateway_polling(k);
+	return 0;
+}
+
+static int on_login_timeout(sd_event_source *, uint64_t, void *userdata)
+{
+	struct login *login = userdata;
+
+	login->timed_out = true;
+	log_warning("PAM (service \"%s\") has not answered for %u s: is a module of it waiting for "
+		    "a server?",
+		    login->parent->settings->config->pam_service,
+		    (unsigned int)(login->parent->options->login_us / USEC_PER_SEC));
+	/* Kill the whole tree, because a pam_exec script runs in its own session. */
+	proc_kill_tree(login->pid);
+	return 0;
+}
+
+struct login_fork {
+	const struct privsep *keeper;
+	struct login_request *question;
+};
+
+/* The result is returned as the exit status. */
+static void run_login_process(int fd, void *userdata)
+{
+	const struct login_fork *args = userdata;
+	const struct rlimit memory = {MEMORY_MAX, MEMORY_MAX};
+	uint32_t bits = LOGIN_UNKNOWN;
+	int r = init_child_process(LOGIN_NICENESS);
+
+	(void)close(fd);
+	secret_harden_process();
+	if (r >= 0 && !MEMORY_IS_SHADOWED && setrlimit(RLIMIT_DATA, &memory) < 0)
+		r = -errno;
+	if (r >= 0)
+		bits = login_check_password(args->keeper->settings->config, args->question);
+	else
+		log_err("cannot check a login: %s", strerror(-r));
+	explicit_bzero(args->question, sizeof *args->question);
+	_exit(login_to_exit_status(bits));
+}
+
+static int arm_oneshot_timer(struct privsep *k, sd_event_source **source, uint64_t us,
+			     sd_event_time_handler_t handler, void *userdata);
+
+static int spawn_login_process(struct login *login, struct login_request *request)
+{
+	struct privsep *k = login->parent;
+	struct login_fork args = {k, request};
+	int fd, r;
+	pid_t pid = proc_fork_helper(&(struct proc_child){.name = "rest-login",
+							  .run = run_login_process,
+							  .userdata = &args,
+							  .reset_attributes = true,
+							  .dies_with_parent = true},
+				     &fd);
+
+	if (pid < 0)
+		return pid;
+	(void)close(fd);
+	login->pid = pid;
+	r = sd_event_add_child(k->event, &login->child, pid, WEXITED, on_login_process_exit, login);
+	if (r >= 0)
+		r = arm_oneshot_timer(k, &login->deadline, k->options->login_us, on_login_timeout,
+				      login);
+	if (r < 0) {
+		proc_kill_tree(login->pid);
+		(void)waitpid(pid, NULL, 0);
+	}
+	return r;
+}
+
+/* The gateway is exposed to the network and may be compromised, so its requests are validated. */
+static bool is_valid_login_request(const struct login_request *q)
+{
+	return q->id != 0 && memchr(q->user, '\0', sizeof q->user) && *q->user &&
+	       memchr(q->password, '\0', sizeof q->password) &&
+	       memchr(q->source, '\0', sizeof q->source) &&
+	       address_parse(q->source, &(struct sockaddr_storage){0}) >= 0;
+}
+
+void privsep_start_login_check(struct gateway_process *g, struct login_request *request)
+{
+	struct privsep *k = g->parent;
+	struct login *login = find_free_login_slot(k);
+	unsigned int suppressed;
+	int r;
+
+	if (!is_valid_login_request(request) || !login) {
+		if (log_ratelimit(&k->malformed, clock_boottime().us, &suppressed))
+			log_warning("gateway %d sent an invalid request, which is ignored",
+				    (int)g->pid);
+		return;
+	}
+	*login = (struct login){.parent = k, .gateway = g, .id = request->id};
+	compute_lockout_hashes(login, request);
+	if (is_locked_out(k, login)) { /* Reply as for a wrong password. */
+		send_login_reply(g, login->id, 0);
+		release_login_slot(login);
+		return;
+	}
+	r = spawn_login_process(login, request);
+	if (r < 0) {
+		log_err("cannot check a login: %s", strerror(-r));
+		send_login_reply(g, login->id, LOGIN_UNKNOWN);
+		release_login_slot(login);
+	}
+	update_all_gateway_polling(k);
+}
+
+void privsep_detach_logins(struct privsep *k, const struct gateway_process *g)
+{
+	for (size_t i = 0; i < PRIVSEP_LOGINS_MAX; i++)
+		if (k->logins[i].gateway == g)
+			k->logins[i].gateway = NULL;
+}
+
+static void kill_login_processes(struct privsep *k)
+{
+	for (size_t i = 0; i < PRIVSEP_LOGINS_MAX; i++) {
+		struct login *login = &k->logins[i];
+
+		if (login->pid == 0)
+			continue;
+		proc_kill_tree(login->pid);
+		sd_event_source_disable_unref(TAKE_PTR(login->child));
+		(void)waitpid(login->pid, NULL, 0);
+		release_login_slot(login);
+	}
+}
+
+/* ---- Gateway processes ---- */
+
+#define GATEWAY_NICENESS 5 /* Never compete with heartbeats for the CPU. */
+/* Descriptors needed besides one per client, mainly for connections to the agent. */
+#define EXTRA_FDS 128
+
+/* ---- in the child ---- */
+
+static int set_descriptor_limit(uint32_t connections)
+{
+	const struct rlimit files = {connections + EXTRA_FDS, connections + EXTRA_FDS};
+
+	return setrlimit(RLIMIT_NOFILE, &files) < 0 ? -errno : 0;
+}
+
+struct gateway_fork {
+	const struct privsep *keeper;
+	const struct settings *settings;
+	pid_t parent;
+};
+
+static void run_gateway_process(int fd, void *userdata)
+{
+	const struct gateway_fork *args = userdata;
+	const struct settings *s = args->settings;
+	struct gateway_params start = {.config = s->config,
+				       .parent_fd = fd,
+				       .certificate = s->certificate.certificate,
+				       .key = s->certificate.key,
+				       .token_key = s->token_key};
+	int r = init_child_process(GATEWAY_NICENESS);
+
+	memcpy(start.listen_fd, s->listen_fd, sizeof start.listen_fd);
+	(void)signal(SIGPIPE, SIG_IGN);
+	if (r >= 0 && fcntl(fd, F_SETFL, O_NONBLOCK) < 0)
+		r = -errno;
+	if (r >= 0)
+		r = set_descriptor_limit(s->config->connections);
+	if (r >= 0)
+		r = drop_privileges(args->parent, s);
+	if (r < 0) {
+		log_err("the gateway cannot give up its rights: %s", strerror(-r));
+		_exit(EXIT_FAILURE);
+	}
+	_exit(args->keeper->options->gateway(&start));
+}
+
+/* ---- Messages from a gateway ---- */
+
+static void handle_gateway_ready(struct gateway_process *g);
+
+static int on_gateway_message(sd_event_source *source, int fd, uint32_t, void *userdata)
+{
+	struct gateway_process *g = userdata;
+	struct login_request message;
+	ssize_t n = recv(fd, &message, sizeof message, MSG_DONTWAIT | MSG_TRUNC);
+
+	if (n < 0 && (errno == EAGAIN || errno == EINTR))
+		return 0;
+	if (n <= 0) { /* The gateway is exiting. */
+		g->requests = sd_event_source_disable_unref(source);
+		return 0;
+	}
+	if (n == sizeof(struct login_reply) && message.id == 0) {
+		/* Otherwise it has been told to stop in the meantime. */
+		if (g->state == GATEWAY_STARTING)
+			handle_gateway_ready(g);
+		return 0;
+	}
+	if (n != sizeof message)
+		message.id = 0; /* Makes the request invalid. */
+	privsep_start_login_check(g, &message);
+	explicit_bzero(&message, sizeof message);
+	return 0;
+}
+
+/*
+ * Login requests are read only while a login slot is free. A starting gateway is always polled, for
+ * its ready message.
+ */
+static void update_gateway_polling(struct gateway_process *g)
+{
+	bool on = g->state == GATEWAY_STARTING || has_free_login_slot(g->parent);
+
+	if (g->requests)
+		(void)sd_event_source_set_enabled(g->requests, on ? SD_EVENT_ON : SD_EVENT_OFF);
+}
+
+/* ---- Life cycle of a gateway ---- */
+
+static void free_gateway_process(struct gateway_process *g)
+{
+	struct gateway_process **link = &g->parent->gateways;
+
+	while (*link && *link != g)
+		link = &(*link)->next;
+	if (*link)
+		*link = g->next;
+	privsep_detach_logins(g->parent, g);
+	sd_event_source_disable_unref(g->requests);
+	sd_event_source_disable_unref(g->child);
+	sd_event_source_disable_unref(g->deadline);
+	if (g->fd >= 0)
+		(void)close(g->fd);
+	free(g);
+}
+
+/* `code` is the gateway's exit status, or 128 plus the signal number. */
+static void handle_gateway_exit(struct privsep *k, const struct gateway_process *was, int code);
+
+static int on_gateway_exit(sd_event_source *, const siginfo_t *info, void *userdata)
+{
+	struct gateway_process *g = userdata;
+	struct privsep *k = g->parent;
+	const struct gateway_process was = *g;
+	bool exited = info->si_code == CLD_EXITED;
+
+	free_gateway_process(g);
+	handle_gateway_exit(k, &was, exited ? info->si_status : 128 + info->si_status);
+	return 0;
+}
+
+static int on_gateway_timeout(sd_event_source *, uint64_t, void *userdata)
+{
+	const struct gateway_process *g = userdata;
+
+	log_warning("gateway %d %s in time: it is killed", (int)g->pid,
+		    g->state == GATEWAY_STARTING ? "was not ready" : "did not end");
+	(void)kill(g->pid, SIGKILL);
+	return 0;
+}
+
+/* Asks the gateway to stop, and kills it after drain_us. */
+static void stop_gateway(struct gateway_process *g)
+{
+	if (g->state == GATEWAY_ENDING)
+		return;
+	g->state = GATEWAY_ENDING;
+	(void)kill(g->pid, SIGTERM);
+	if (arm_oneshot_timer(g->parent, &g->deadline, g->parent->options->drain_us,
+			      on_gateway_timeout, g) < 0)
+		(void)kill(g->pid, SIGKILL);
+}
+
+static int watch_gateway_process(struct gateway_process *g)
+{
+	struct privsep *k = g->parent;
+	int r = sd_event_add_io(k->event, &g->requests, g->fd, EPOLLIN, on_gateway_message, g);
+
+	if (r >= 0)
+		r = sd_event_add_child(k->event, &g->child, g->pid, WEXITED, on_gateway_exit, g);
+	if (r >= 0)
+		r = arm_oneshot_timer(k, &g->deadline, k->options->ready_us, on_gateway_timeout, g);
+	return r;
+}
+
+static int spawn_gateway(struct privsep *k, const struct settings *settings)
+{
+	struct gateway_process *g = calloc(1, sizeof *g);
+	struct gateway_fork args = {k, settings, getpid()};
+	struct proc_child child = {.name = "rest-gateway",
+				   .run = run_gateway_process,
+				   .userdata = &args,
+				   .reset_attributes = true,
+				   .dies_with_parent = true};
+	int r;
+
+	if (!g)
+		return -ENOMEM;
+	*g = (struct gateway_process){.parent = k, .next = k->gateways, .fd = -1};
+	g->successor = settings == k->successor;
+	g->started = clock_boottime();
+	k->gateways = g;
+	for (size_t i = 0; i < REST_PORTS; i++)
+		child.keep_fds[i] = settings->listen_fd[i];
+	r = g->pid = proc_fork_helper(&child, &g->fd);
+	if (r >= 0)
+		r = watch_gateway_process(g);
+	if (r >= 0)
+		return 0;
+	if (g->pid > 0) {
+		(void)kill(g->pid, SIGKILL);
+		sd_event_source_disable_unref(TAKE_PTR(g->child));
+		(void)waitpid(g->pid, NULL, 0);
+	}
+	free_gateway_process(g);
+	return r;
+}
+
+/* ---- Supervision ---- */
+
+static void start_reload(struct privsep *k);
+static void schedule_gateway_restart(struct privsep *k);
+
+#define DAY_US (24 * 3600 * USEC_PER_SEC)
+
+/* Replaces *source with a new one-shot timer. */
+static int arm_oneshot_timer(struct privsep *k, sd_event_source **source, uint64_t us,
+			     sd_event_time_handler_t handler, void *userdata)
+{
+	*source = sd_event_source_disable_unref(*source);
+	return sd_event_add_time_relative(k->event, source, CLOCK_BOOTTIME, us, USEC_PER_MSEC,
+					  handler, userdata);
+}
+
+static void notify_systemd_ready(const struct privsep *k)
+{
+	const struct rest_config *config = k->settings->config;
+	char name[LISTEN_NAME_SIZE];
+
+	(void)sd_notifyf(0, "READY=1\nSTATUS=Serving %s on %s", config->https ? "https" : "http",
+			 settings_format_endpoint(config, config->port, name));
+}
+
+static bool has_active_gateway(const struct privsep *k)
+{
+	for (const struct gateway_process *g = k->gateways; g; g = g->next)
+		if (g->state != GATEWAY_ENDING)
+			return true;
+	return false;
+}
+
+/* ---- reload ---- */
+
+static void finish_reload(struct privsep *k)
+{
+	k->successor = settings_free(k->successor);
+	notify_systemd_ready(k);
+	if (k->reload)
+		start_reload(k);
+}
+
+static void start_reload(struct privsep *k)
+{
+	int r;
+
+	k->reload = !k->ready || k->successor;
+	if (k->reload || k->stopping)
+		return;
+	(void)sd_notify(0, "RELOADING=1\nSTATUS=Reading the settings");
+	r = settings_load(k->options->config_path, k->settings, &k->successor);
+	if (r >= 0)
+		r = spawn_gateway(k, k->successor);
+	if (r >= 0)
+		return;
+	log_err("cannot reload: the old settings stay in use (%s)", strerror(-r));
+	finish_reload(k);
+}
+
+/* ---- Gateway startup and exit ---- */
+
+static void switch_to_new_gateway(struct privsep *k, struct gateway_process *successor)
+{
+	for (struct gateway_process *g = k->gateways; g; g = g->next)
+		if (g != successor)
+			stop_gateway(g);
+	(void)settings_free(k->settings);
+	k->settings = TAKE_PTR(k->successor);
+	successor->successor = false;
+}
+
+static void handle_gateway_ready(struct gateway_process *g)
+{
+	struct privsep *k = g->parent;
+	char name[LISTEN_NAME_SIZE];
+
+	g->state = GATEWAY_SERVING;
+	g->deadline = sd_event_source_disable_unref(g->deadline);
+	k->restart = sd_event_source_disable_unref(k->restart);
+	if (g->successor)
+		switch_to_new_gateway(k, g);
+	update_gateway_polling(g);
+	log_info("serving %s on %s", k->settings->config->https ? "https" : "http",
+		 settings_format_endpoint(k->settings->config, k->settings->config->port, name));
+	k->ready = true;
+	finish_reload(k);
+}
+
+/* The certificate is checked daily because a gateway may run for months. */
+static int on_certificate_timer(sd_event_source *, uint64_t, void *userdata)
+{
+	struct privsep *k = userdata;
+
+	certificate_check_expiry(k->settings->config, &k->settings->certificate);
+	return arm_oneshot_timer(k, &k->certificate_timer, DAY_US, on_certificate_timer, k);
+}
+
+static int on_restart_timer(sd_event_source *, uint64_t, void *userdata)
+{
+	struct privsep *k = userdata;
+	int r;
+
+	k->restart = sd_event_source_disable_unref(k->restart);
+	r = has_active_gateway(k) ? 0 : spawn_gateway(k, k->settings);
+	if (r < 0) {
+		log_err("cannot start a gateway: %s", strerror(-r));
+		schedule_gateway_restart(k);
+	}
+	return 0;
+}
+
+static void schedule_gateway_restart(struct privsep *k)
+{
+	const struct privsep_options *o = k->options;
+
+	k->backoff_us = backoff_next_us(k->backoff_us, o->backoff_min_us, o->backoff_max_us);
+	(void)sd_notify(0, "STATUS=The gateway has ended and is being restarted");
+	if (arm_oneshot_timer(k, &k->restart, k->backoff_us, on_restart_timer, k) < 0)
+		(void)sd_event_exit(k->event, EXIT_FAILURE);
+}
+
+static void log_gateway_death(const struct gateway_process *was, int code)
+{
+	const char *when = was->state == GATEWAY_STARTING ? " before it was ready" : "";
+
+	if (code > 128)
+		log_err("gateway %d was ended by signal %d (%s)%s", (int)was->pid, code - 128,
+			strsignal(code - 128), when);
+	else
+		log_err("gateway %d has ended with status %d%s", (int)was->pid, code, when);
+}
+
+static void handle_gateway_exit(struct privsep *k, const struct gateway_process *was, int code)
+{
+	if (was->state != GATEWAY_ENDING)
+		log_gateway_death(was, code);
+	if (k->stopping) {
+		if (!k->gateways)
+			(void)sd_event_exit(k->event, EXIT_SUCCESS);
+		return;
+	}
+	if (!k->ready) { /* Exit so that the service manager sees the failed start. */
+		(void)sd_event_exit(k->event, code > 0 && code < 128 ? code : EXIT_FAILURE);
+		return;
+	}
+	if (was->successor) {
+		log_err("cannot reload: the old settings stay in use. To see why: "
+			"holdfast-rest --check");
+		finish_reload(k);
+	}
+	if (ha_time_since(clock_boottime(), was->started) >= k->options->backoff_max_us)
+		k->backoff_us = 0;
+	if (!has_active_gateway(k) && !k->restart)
+		schedule_gateway_restart(k);
+}
+
+/* ---- signals ---- */
+
+static int on_reload_signal(sd_event_source *, const struct signalfd_siginfo *, void *userdata)
+{
+	start_reload(userdata);
+	return 0;
+}
+
+/* A socket keeps listening while any process has it open. The gateway closes its own copy. */
+static void close_listen_sockets(struct settings *settings)
+{
+	for (size_t i = 0; settings && i < REST_PORTS; i++)
+		if (settings->listen_fd[i] >= 0)
+			(void)close(TAKE_FD(settings->listen_fd[i]));
+}
+
+/* A second signal kills the gateways without waiting. */
+static int on_stop_signal(sd_event_source *, const struct signalfd_siginfo *, void *userdata)
+{
+	struct privsep *k = userdata;
+
+	if (!k->stopping)
+		(void)sd_notify(0, "STOPPING=1\nSTATUS=Finishing open requests");
+	for (struct gateway_process *g = k->gateways; g; g = g->next) {
+		if (k->stopping)
+			(void)kill(g->pid, SIGKILL);
+		stop_gateway(g);
+	}
+	k->stopping = true;
+	close_listen_sockets(k->settings);
+	close_listen_sockets(k->successor);
+	k->restart = sd_event_source_disable_unref(k->restart);
+	return k->gateways ? 0 : sd_event_exit(k->event, EXIT_SUCCESS);
+}
+
+static int setup_signal_handlers(struct privsep *k)
+{
+	static const struct {
+		int signal;
+		sd_event_signal_handler_t handler;
+	} handlers[PRIVSEP_SIGNALS] = {
+		{SIGTERM, on_stop_signal}, {SIGINT, on_stop_signal}, {SIGHUP, on_reload_signal}};
+	sigset_t blocked;
+	int r = 0;
+
+	(void)signal(SIGPIPE, SIG_IGN);
+	(void)sigemptyset(&blocked);
+	(void)sigaddset(&blocked, SIGCHLD);
+	for (size_t i = 0; i < PRIVSEP_SIGNALS; i++)
+		(void)sigaddset(&blocked, handlers[i].signal);
+	if (sigprocmask(SIG_BLOCK, &blocked, NULL) < 0)
+		return -errno;
+	for (size_t i = 0; i < PRIVSEP_SIGNALS && r >= 0; i++)
+		r = sd_event_add_signal(k->event, &k->signals[i], handlers[i].signal,
+					handlers[i].handler, k);
+	return r;
+}
+
+/* ---- Main loop ---- */
+
+static int run_event_loop(struct privsep *k)
+{
+	/* Do not use the default event loop, which a forked gateway could otherwise inherit. */
+	int r = sd_event_new(&k->event);
+
+	if (r >= 0)
+		r = setup_signal_handlers(k);
+	if (r >= 0)
+		r = spawn_gateway(k, k->settings);
+	if (r >= 0)
+		r = arm_oneshot_timer(k, &k->certificate_timer, DAY_US, on_certificate_timer, k);
+	if (r >= 0)
+		r = sd_event_loop(k->event);
+	if (r < 0)
+		log_err("ends: %s", strerror(-r));
+	return r < 0 ? EXIT_FAILURE : r;
+}
+
+static void cleanup_privsep(struct privsep *k)
+{
+	/* Gateways remain only after an error. */
+	for (struct gateway_process *g = k->gateways, *next; g; g = next) {
+		next = g->next;
+		(void)kill(g->pid, SIGKILL);
+		sd_event_source_disable_unref(g->requests);
+		sd_event_source_disable_unref(g->child);
+		sd_event_source_disable_unref(g->deadline);
+		(void)waitpid(g->pid, NULL, 0);
+		(void)close(g->fd);
+		free(g);
+	}
+	kill_login_processes(k);
+	for (size_t i = 0; i < PRIVSEP_SIGNALS; i++)
+		sd_event_source_disable_unref(k->signals[i]);
+	sd_event_source_disable_unref(k->restart);
+	sd_event_source_disable_unref(k->certificate_timer);
+	sd_event_unref(k->event);
+	(void)settings_free(k->settings);
+	(void)settings_free(k->successor);
+}
+
+int privsep_run_with_options(const struct privsep_options *options)
+{
+	struct privsep k = {.options = options};
+	int r, code;
+
+	if (geteuid() != 0) {
+		log_err("only root can ask about users and read the key of the certificate");
+		return EX_NOPERM;
+	}
+	if (getrandom(k.lockout_key, sizeof k.lockout_key, 0) != sizeof k.lockout_key)
+		return EX_OSERR;
+	r = settings_load(options->config_path, NULL, &k.settings);
+	if (r < 0)
+		return settings_exit_code(r);
+	code = run_event_loop(&k);
+	cleanup_privsep(&k);
+	return code;
+}
+
+int privsep_main(const char *config_path, int (*gateway)(const struct gateway_params *start))
+{
+	const struct privsep_options options = {
+		.config_path = config_path,
+		.gateway = gateway,
+		.ready_us = 30 * USEC_PER_SEC,
+		.drain_us = 35 * USEC_PER_SEC, /* The gateway itself gives up after 30 s. */
+		.backoff_min_us = USEC_PER_SEC,
+		.backoff_max_us = 60 * USEC_PER_SEC,
+		.login_us = PRIVSEP_LOGIN_US,
+	};
+
+	return privsep_run_with_options(&options);
+}

@@ -1,0 +1,629 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Tests `holdfast changeover` and its rollback with the real keepalived and Pacemaker.
+
+A client sends a request every 10 ms. The command is also killed midway and run again.
+"""
+import contextlib
+import json
+import os
+import re
+import shutil
+import signal
+import sys
+import threading
+import time
+
+import pytest
+
+import loop_device
+from lib import (
+    BIN,
+    PORT,
+    TOP,
+    VIP,
+    Failure,
+    Skipped,
+    build_helper,
+    check,
+    require_dependency,
+    report,
+    sh,
+)
+from test_network_managers import NetworkManagerCluster
+
+pytestmark = [pytest.mark.root, pytest.mark.slow]
+
+MAX_OUTAGE_MS = 1000  # the longest permitted outage in each direction, in ms
+TRIES = 4
+SYSTEMCTL = """#!/bin/sh
+# is-active, enable, disable, start or stop, in this order of arguments: who obeys is the test
+for word; do
+	case $word in
+	is-active) [ -e HERE/active ] || exit 3 ;;
+	enable) : > HERE/enabled ;;
+	disable) rm -f HERE/enabled ;;
+	start) order=start ;;
+	stop) order=stop ;;
+	--now) now=yes ;;
+	esac
+done
+case "$now $*" in yes*enable*) order=start ;; yes*disable*) order=stop ;; esac
+[ -z "$order" ] || { echo $order > HERE/order.new; mv HERE/order.new HERE/order; while [ -e HERE/order ]; do sleep 0.01; done; }
+"""
+
+
+VRRP = """global_defs { router_id NODE }
+vrrp_instance web { interface eth0
+ virtual_router_id 51
+ priority PRIORITY
+ unicast_src_ip OWN
+ unicast_peer { PEER }
+ virtual_ipaddress { ADDRESS/24 }
+}
+"""
+
+
+HOLDER = """mount --make-rprivate /; hostname NODE
+for d in etc usr; do mount -t overlay -o lowerdir=HERE/$d:/var/cache/holdfast-test/pacemaker/$d:/$d none /$d || exit; done
+mount --bind HERE/run /run && mount --bind HERE/lib /var/lib && mount -t tmpfs -o mode=1777 none /dev/shm || exit
+chown -R hacluster:haclient /var/lib/pacemaker
+echo $$ > HERE/holder.new; mv HERE/holder.new HERE/holder; exec sleep infinity"""
+
+COROSYNC = """totem {
+ version: 2
+ cluster_name: web
+ crypto_cipher: none
+ crypto_hash: none
+}
+quorum {
+ provider: corosync_votequorum
+ two_node: 1
+}
+logging {
+ to_syslog: no
+ to_stderr: yes
+}
+nodelist {
+ node {
+  nodeid: 1
+  name: n1
+  ring0_addr: 10.90.0.1
+ }
+ node {
+  nodeid: 2
+  name: n2
+  ring0_addr: 10.90.0.2
+ }
+}
+"""
+
+CIB = """<cib crm_feature_set="3.0.14" validate-with="pacemaker-3.0" epoch="5" num_updates="0" admin_epoch="0"><configuration>
+<crm_config><cluster_property_set id="o"><nvpair id="o1" name="stonith-enabled" value="false"/><nvpair id="o2" name="dc-deadtime" value="2s"/>
+</cluster_property_set></crm_config><nodes/><resources><group id="web">
+<primitive id="ip" class="ocf" provider="heartbeat" type="IPaddr2"><instance_attributes id="i"><nvpair id="i1" name="ip" value="ADDRESS"/>
+<nvpair id="i2" name="cidr_netmask" value="24"/><nvpair id="i3" name="nic" value="eth0"/></instance_attributes>
+<operations><op id="i4" name="monitor" interval="10s"/></operations></primitive>
+<primitive id="data" class="ocf" provider="heartbeat" type="Filesystem"><instance_attributes id="d"><nvpair id="d1" name="device" value="DEVICE"/>
+<nvpair id="d2" name="directory" value="/var/lib/web"/><nvpair id="d3" name="fstype" value="ext4"/></instance_attributes>
+<operations><op id="d4" name="monitor" interval="10s"/></operations></primitive>
+<primitive id="app" class="ocf" provider="heartbeat" type="Dummy"><operations><op id="a1" name="monitor" interval="10s"/></operations></primitive>
+<primitive id="server" class="systemd" type="app"><operations><op id="s1" name="monitor" interval="10s"/></operations></primitive>
+</group></resources><constraints/></configuration><status/></cib>
+"""
+
+
+class Old(NetworkManagerCluster):
+    """A keepalived pair and the Holdfast cluster imported from it. A thread emulates systemd."""
+
+    PRIORITIES = {'n1': '200', 'n2': '100'}
+
+    def __init__(self):
+        super().__init__()
+        self.names, self.unit, self.ended = ['n1', 'n2'], {}, False
+        self.kill_when = None  # while this condition holds, systemctl does not return
+
+    def unit_directory(self, node):
+        return f'{self.dir}/{node}/unit'
+
+    def own_mounts(self, node):
+        return (
+            f'mount -t overlay -o lowerdir={self.unit_directory(node)}/usr:/usr none /usr || exit;'
+        )
+
+    def set_up(self):
+        shutil.copytree(f'{TOP}/cli/import/scripts', f'{self.dir}/scripts')
+        self.make_net()
+        for node, peer in (('n1', 'n2'), ('n2', 'n1')):
+            os.makedirs(f'{self.unit_directory(node)}/etc')
+            os.makedirs(f'{self.unit_directory(node)}/usr/bin')
+            with open(f'{self.unit_directory(node)}/usr/bin/systemctl', 'w', encoding='ascii') as f:
+                f.write(SYSTEMCTL.replace('HERE', self.unit_directory(node)))
+            os.chmod(f'{self.unit_directory(node)}/usr/bin/systemctl', 0o755)
+            text = (
+                VRRP.replace('NODE', node)
+                .replace('PRIORITY', self.PRIORITIES[node])
+                .replace('ADDRESS', VIP)
+            )
+            text = text.replace('OWN', self.address(node, 0)).replace('PEER', self.address(peer, 0))
+            self.write('keepalived.conf', text, node)
+            shutil.copy(
+                f'{self.here(node)}/run/keepalived.conf', f'{self.unit_directory(node)}/etc'
+            )
+            self.start_unit(node)
+            self.start_responder(node)
+        threading.Thread(target=self.serve_systemctl, daemon=True).start()
+        self.wait(
+            'keepalived', lambda: VIP in self.addresses('n1') and VIP not in self.addresses('n2')
+        )
+
+    def imported(self):
+        files = [f'{self.unit_directory(node)}/etc/keepalived.conf' for node in self.names]
+        return sh(f'{BIN}/holdfast', 'import', '--stopped', *files, check=False).stdout.replace(
+            '192.0.2.254', '10.90.0.254'
+        )
+
+    def install_holdfast(self):
+        """Imports and completes the configuration and starts Holdfast on all nodes, as the manual
+        describes. This must not affect the service.
+        """
+        text = self.imported()
+        sh(f'{BIN}/holdfast', 'keygen', f'{self.dir}/key')
+        for node in self.names:
+            self.write_config(
+                node,
+                f"""{text}
+agent = {{ key_file = "{self.dir}/key"; state_directory = "{self.dir}/{node}/state"; run_directory = "{self.dir}/{node}/run";
+  socket = "{self.socket(node)}"; script_directory = "{self.dir}/scripts"; }};""",
+            )
+            self.start(node)
+        for node in self.names:
+            self.wait_members(node, self.names)
+
+    def start_unit(self, node):
+        self.unit[node] = self.daemon(
+            'keepalived', '-P', '-n', '-l', '-D', '-f', '/run/keepalived.conf', node=node
+        )
+        open(f'{self.unit_directory(node)}/active', 'w', encoding='ascii').close()
+
+    def serve_systemctl(self):
+        while not self.ended:
+            time.sleep(0.005)
+            for node in self.names:
+                path = f'{self.unit_directory(node)}/order'
+                if not os.path.exists(path):
+                    continue
+                with open(path, encoding='ascii') as f:
+                    command = f.read().strip()
+                active = os.path.exists(f'{self.unit_directory(node)}/active')
+                if command == 'start' and not active:
+                    self.start_unit(node)
+                elif command == 'stop' and active:
+                    self.end(self.unit[node])
+                    os.unlink(f'{self.unit_directory(node)}/active')
+                while not self.ended and (moment := self.kill_when) and moment():
+                    time.sleep(0.005)
+                os.unlink(path)
+
+    def tail(self):
+        super().tail()
+        for name in ('n1.changeover', 'n1.beside', 'n1.keepalived', 'n2.keepalived'):
+            if os.path.exists(f'{self.dir}/{name}'):
+                with open(f'{self.dir}/{name}', encoding='utf-8', errors='replace') as f:
+                    print(f'--- {name}\n' + ''.join(f.readlines()[-25:]), file=sys.stderr)
+
+    def close(self):
+        self.ended = True
+        super().close()
+
+    def active(self):
+        return [
+            node for node in self.names if os.path.exists(f'{self.unit_directory(node)}/active')
+        ]
+
+    def begin(self, node, *options):
+        """Starts a holdfast command as root on a node."""
+        mounts = (
+            f'mount --bind {self.unit_directory(node)}/etc /etc/keepalived && hostname {node} && '
+            f'mount --bind {self.unit_directory(node)}/usr/bin/systemctl /usr/bin/systemctl && '
+            'exec "$@"'
+        )
+        return self.spawn(
+            node,
+            self.inside(
+                'sh',
+                '-c',
+                mounts,
+                'sh',
+                f'{BIN}/holdfast',
+                '--socket',
+                self.socket(node),
+                *options,
+                node=node,
+            ),
+            f'{node}.changeover',
+        )
+
+    def change(self, *options, kill_when=None):
+        """Runs the cutover and returns its JSON output. If `kill_when` is given, a first run is
+        killed when that condition holds.
+        """
+        if kill_when:
+            self.kill_when = kill_when
+            process = self.begin('n1', 'changeover', '--yes', *options)
+            self.wait('the moment to kill it', kill_when)
+            process.kill()
+            process.wait()
+            self.kill_when = None
+        path = f'{self.dir}/n1.changeover'
+        open(path, 'w', encoding='ascii').close()
+        code = self.begin('n1', 'changeover', '--yes', '--json', *options).wait(180)
+        with open(path, encoding='utf-8') as f:
+            output = f.read()
+        check(code == 0, f'changeover {options} ended with {code}: {output}')
+        return json.loads(output)
+
+
+class OldPacemaker(Old):
+    """Pacemaker and Corosync on two nodes, each in a mount namespace that Holdfast shares.
+
+    The group has an address, a file system, an OCF resource, and a systemd unit that answers the
+    client. units.c emulates systemd.
+    """
+
+    DISK = '/var/lib/web'
+
+    def __init__(self):
+        super().__init__()
+        self.loop, self.duplicates = None, []
+
+    def put(self, node, path, text):
+        path = f'{self.here(node)}/{path}'
+        os.makedirs(os.path.dirname(path), exist_ok=True)
+        with open(path, 'w', encoding='utf-8') as f:
+            f.write(text)
+
+    def enter(self, node, *args):
+        with open(f'{self.here(node)}/holder', encoding='ascii') as f:
+            return ['nsenter', '-t', f.read().strip(), '-m', '-u', '-n', *args]
+
+    def ask(self, node, *args):
+        return sh(*self.enter(node, *args), check=False)
+
+    def prepare(self, node):
+        self.put(node, 'etc/corosync/corosync.conf', COROSYNC)
+        self.put(
+            node,
+            'lib/pacemaker/cib/cib.xml',
+            CIB.replace('ADDRESS', VIP).replace('DEVICE', self.loop),
+        )
+        for directory in (
+            'usr',
+            'lib/web',
+            'etc/corosync/uidgid.d',
+            'run/resource-agents',
+            'lib/corosync',
+            *(f'lib/pacemaker/{d}' for d in ('cores', 'blackbox', 'pengine')),
+        ):
+            os.makedirs(f'{self.here(node)}/{directory}', exist_ok=True)
+        for name, line in (
+            ('passwd', 'hacluster:x:990:990::/:/bin/false\n'),
+            ('group', 'haclient:x:990:\n'),
+        ):
+            with open(f'/etc/{name}', encoding='utf-8') as f:
+                text = f.read()
+            self.put(
+                node, f'etc/{name}', text if line.partition(':')[0] + ':' in text else text + line
+            )
+        self.spawn(
+            node,
+            [
+                'unshare',
+                '-m',
+                '-u',
+                'sh',
+                '-c',
+                HOLDER.replace('NODE', node).replace('HERE', self.here(node)),
+            ],
+            f'{node}.holder',
+        )
+        self.wait('its mounts', lambda: os.path.exists(f'{self.here(node)}/holder'))
+
+    def set_up(self):
+        self.make_net()
+        self.env.update(
+            PCMK_logfacility='none', PCMK_logfile='none', SYSTEMCTL_FORCE_BUS='1'
+        )  # units.c has no private socket
+        sh('truncate', '-s', '16M', f'{self.dir}/disk')
+        sh('mkfs.ext4', '-q', '-F', f'{self.dir}/disk')
+        self.loop = loop_device.attach(f'{self.dir}/disk')
+        units = build_helper('units', '-lsystemd', '-lbpf')
+        for node in self.names:
+            self.prepare(node)
+            self.spawn_on_host(
+                self.enter(
+                    node,
+                    units,
+                    '/run/dbus/system_bus_socket',
+                    '-',
+                    '/sys/fs/bpf',
+                    '/run/systemd',
+                    self.probe,
+                    'respond',
+                    node,
+                    str(PORT),
+                ),
+                f'{node}.units',
+            )
+            self.wait(
+                'its socket',
+                lambda n=node: os.path.exists(f'{self.here(n)}/run/dbus/system_bus_socket'),
+            )
+            self.spawn_on_host(self.enter(node, 'corosync', '-f'), f'{node}.corosync')
+        try:
+            for node in self.names:
+                self.wait(
+                    'Corosync',
+                    lambda n=node: self.ask(n, 'corosync-cfgtool', '-s').returncode == 0,
+                    20,
+                )
+                self.spawn_on_host(self.enter(node, 'pacemakerd', '-f'), f'{node}.pacemaker')
+            self.wait(
+                'Pacemaker',
+                lambda: self.ask('n1', 'crm_resource', '--list').stdout.count('Started') == 4,
+            )
+        except Failure as error:
+            raise Skipped(f'Pacemaker does not start here: {error}') from None
+        threading.Thread(target=self.watch_for_duplicates, daemon=True).start()
+
+    def start(self, node, programs=None):
+        mount = f'mount -t cgroup2 -o {self.cgroups()[1]} cgroup2 /sys/fs/cgroup; exec "$@"'
+        self.agents[node] = self.spawn_on_host(
+            self.enter(
+                node,
+                'sh',
+                '-c',
+                mount,
+                'sh',
+                f'{BIN}/holdfastd',
+                '--config',
+                f'{self.dir}/{node}/conf',
+                '--node',
+                node,
+            ),
+            f'{node}.log',
+        )
+
+    def begin(self, node, *options):
+        return self.spawn_on_host(
+            self.enter(node, f'{BIN}/holdfast', '--socket', self.socket(node), *options),
+            f'{node}.changeover',
+        )
+
+    def imported(self):
+        """Returns the imported configuration. It accepts the risk of split brain, because there is
+        no watchdog and no shared disk.
+        """
+        self.begin('n1', 'import', '--stopped', '--output', f'{self.dir}/new.conf').wait(60)
+        with open(f'{self.dir}/new.conf', encoding='utf-8') as f:
+            text = re.sub(r'(?ms)^(agent|quorum_disk) = {.*?^};', '', f.read())
+        text = text.replace('cluster = {', 'cluster = {\n\tarbiter = [ "10.90.0.254" ];')
+        return text.replace(
+            'autostart = false;', 'autostart = false; accept_split_brain_risk = true;'
+        )
+
+    def mounted(self):
+        """Returns the nodes on which the disk is mounted."""
+        found = []
+        for node in self.names:
+            with open(f'{self.here(node)}/holder', encoding='ascii') as f, open(
+                f'/proc/{f.read().strip()}/mounts', encoding='utf-8'
+            ) as mounts:
+                found += [node] if f' {self.DISK} ' in mounts.read() else []
+        return found
+
+    def served(self):
+        """Returns the nodes on which the unit runs, each with its number of starts."""
+        output = {}
+        for node in self.names:
+            with open(f'{self.dir}/{node}.units', encoding='utf-8') as f:
+                output[node] = f.read().split()
+        return {
+            node: words.count('started')
+            for node, words in output.items()
+            if words[-1:] == ['started']
+        }
+
+    def watch_for_duplicates(self):
+        """Records when the disk or the unit is active on two nodes.
+
+        Two consecutive samples must agree, because the resource can move while one sample is taken.
+        """
+        while not self.ended:
+            with contextlib.suppress(OSError):  # the cluster may be in the middle of its teardown
+                self.duplicates += [
+                    sample.__name__
+                    for sample in (self.mounted, self.served)
+                    if len(sample()) > 1 and len(sample()) > 1
+                ]
+            time.sleep(0.01)
+
+    def close(self):
+        if self.loop:  # the device is released with its last unmount
+            sh('losetup', '-d', self.loop, check=False)
+        super().close()
+
+    def owners(self):
+        """Returns the nodes that run the group, and checks that all its resources agree."""
+        found = [
+            node
+            for node in self.names
+            if os.path.exists(f'{self.here(node)}/run/resource-agents/Dummy-app.state')
+        ]
+        check(
+            found == self.mounted() == list(self.served()),
+            f'the program runs on {found}, the disk is on {self.mounted()}, the unit on '
+            f'{self.served()}',
+        )
+        return found
+
+
+def follow(c, owner):
+    """Checks that `holdfast beside` reports Pacemaker's actions, their reasons, and the actions
+    that Holdfast would have taken.
+    """
+
+    def result():
+        with open(f'{c.dir}/n1.beside', encoding='utf-8') as f:
+            return f.read()
+
+    observer = c.spawn_on_host(c.enter('n1', f'{BIN}/holdfast', 'beside'), 'n1.beside')
+    c.wait(
+        'it to see the group',
+        lambda: f'group web: {owner} has it' in result()
+        and re.search(f'{VIP}: .* has it', result()),
+    )
+    c.ask('n1', 'crm_standby', '-N', owner, '-v', 'on')
+    c.wait(
+        'it to see the failover',
+        lambda: re.search(
+            f'group web: moved from {owner} to .* Reason: {owner} is on standby', result()
+        )
+        and f'{VIP}: moved from ' in result(),
+    )
+    c.ask('n1', 'crm_standby', '-N', owner, '-D')
+    observer.send_signal(signal.SIGINT)
+    check(observer.wait(60) == 1, 'the exit status is not 1')
+    check(
+        re.search(
+            r'group web: it would run on n\d after .* and the time that its programs take', result()
+        ),
+        f'it tells {result()}',
+    )
+
+
+@pytest.mark.serial
+def test_cutover_from_keepalived(use_cluster):
+    """In each direction, the command is killed midway and run again."""
+    require_dependency('daemons')
+    c = use_cluster(Old())
+    c.set_up()
+    watch = c.start_watch()
+    c.wait('the client', lambda: watch.replies())
+    since, outages = watch.now(), []
+    c.install_holdfast()
+    with open(f'{c.dir}/n1.keepalived', encoding='utf-8') as f:
+        check(
+            f.read().count('Entering MASTER') == 1 and c.active() == c.names,
+            'keepalived has lost its address to Holdfast',
+        )
+    for options, moment, active, by in (
+        ((), lambda: c.active() == ['n1'], [], 'holdfast'),
+        (('--back',), lambda: c.active() == ['n1'], c.names, 'old'),
+    ):
+        outages.append(watch.outage_ms(since, watch.now()))
+        since = watch.now()
+        result = c.change(*options, kill_when=moment)
+        check(
+            result['done'] and result['groups'] == [{'group': 'web', 'by': by, 'node': 'n1'}],
+            f'it tells {result}',
+        )
+        check(c.active() == active, f'keepalived runs on {c.active()}')
+        check(
+            result['addresses'][0]['measured'] and not result['addresses'][0]['two'],
+            f'it tells {result}',
+        )
+        check(
+            bool(c.group('n2', 'web')['current']) == (by == 'holdfast'),
+            'Holdfast has the group' if by == 'old' else 'Holdfast has no group',
+        )
+    # Holdfast no longer manages the address, so stopping it must not remove the address.
+    c.signal('n1', signal.SIGTERM)
+    c.agents['n1'].wait(20)
+    c.start('n1')
+    c.wait_members('n1', c.names)
+    outages.append(watch.outage_ms(since, watch.now()))
+    check(max(outages) <= MAX_OUTAGE_MS, f'without service for {outages} ms')
+    check(
+        not watch.overlap_ms(0, watch.now()),
+        f'two had the address for {watch.overlap_ms(0, watch.now())} ms',
+    )
+    report(
+        'without service: beside keepalived {:.0f} ms, to Holdfast {:.0f} ms, back {:.0f} ms'.format(
+            *outages
+        )
+    )
+
+
+@pytest.mark.serial
+def test_cutover_from_pacemaker(use_cluster):
+    """The service keeps running when Holdfast takes over.
+
+    The rollback is killed at the moment when neither cluster manager runs the group.
+    """
+    require_dependency('pacemaker')
+    c = use_cluster(OldPacemaker())
+    c.set_up()
+    watch = c.start_watch()
+    c.wait('the client', lambda: watch.replies())
+    follow(c, c.owners()[0])
+    since, outages = watch.now(), []
+    c.install_holdfast()
+    owner = c.owners()
+    state = os.stat(f'{c.here(owner[0])}/run/resource-agents/Dummy-app.state').st_ctime_ns
+    unit = c.served()
+    result = c.change()
+    check(
+        result['done']
+        and result['groups'] == [{'group': 'web', 'by': 'holdfast', 'node': owner[0]}],
+        f'it tells {result}',
+    )
+    check(
+        c.owners() == owner and c.served() == unit,
+        f'the unit has started anew: {c.served()}, before {unit}',
+    )
+    check(
+        os.stat(f'{c.here(owner[0])}/run/resource-agents/Dummy-app.state').st_ctime_ns == state,
+        'the program has started anew',
+    )
+    outages.append(watch.outage_ms(since, watch.now()))
+    since = watch.now()
+    c.cli('n1', 'group', 'move', 'web', '--wait')
+    check(c.owners() != owner and len(c.owners()) == 1, f'the program runs on {c.owners()}')
+    moved = watch.outage_ms(since, watch.now())
+    since = watch.now()
+    result = c.change('--back', kill_when=lambda: not c.group('n1', 'web')['current'])
+    check(result['done'] and result['groups'][0]['by'] == 'old', f'it tells {result}')
+    check(
+        len(c.owners()) == 1 and not c.group('n1', 'web')['current'],
+        f'the program runs on {c.owners()}',
+    )
+    outages.append(watch.outage_ms(since, watch.now()))
+    # Without assistance, Pacemaker needs 5 s for the rollback.
+    check(
+        outages[0] <= MAX_OUTAGE_MS and outages[1] <= 4 * MAX_OUTAGE_MS,
+        f'without service for {outages} ms',
+    )
+    # Pacemaker's agents are scripts that slow down under load, so only the best of several attempts
+    # must meet the limit.
+    for _ in range(TRIES):
+        if outages[1] > MAX_OUTAGE_MS:
+            check(c.change()['done'], 'Holdfast does not take it again')
+            since = watch.now()
+            check(
+                c.change('--back')['done'] and len(c.owners()) == 1,
+                f'the program runs on {c.owners()}',
+            )
+            outages[1] = watch.outage_ms(since, watch.now())
+    check(outages[1] <= MAX_OUTAGE_MS, f'back: without service for {outages[1]} ms')
+    # Pacemaker must not have taken the group back as the result of a failed monitor.
+    seen = c.ask('n1', 'crm_mon', '-1').stdout
+    check('Failed' not in seen, f'Pacemaker took the way back for a failure: {seen}')
+    check(
+        not watch.overlap_ms(0, watch.now()),
+        f'two had the address for {watch.overlap_ms(0, watch.now())} ms',
+    )
+    check(not c.duplicates, f'two had the disk or the unit: {c.duplicates[:3]}')
+    report(
+        f'without service: to Holdfast {outages[0]:.0f} ms, moved by it {moved:.0f} ms, back '
+        f'{outages[1]:.0f} ms'
+    )

@@ -1,0 +1,102 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_TESTS_SIM_ARBITER_H
+#define HF_TESTS_SIM_ARBITER_H
+
+/*
+ * Two nodes with an arbiter (--two): which node serves an address on the segment, and which reaches
+ * the arbiter. tests/sim/arbiter.c has the model and the invariants, and tests/sim/arbiter_gen.c generates
+ * the schedules.
+ */
+
+#include "include/core.h"
+#include "tests/sim/schedule.h"
+
+#define PAIR_SIZE	     2
+#define ARBITER_GROUPS_MAX   40
+#define ARBITER_GROUPS_USUAL 3
+#define ARBITER_ENDPOINT     PAIR_SIZE /* the arbiter's ID as the end of a path */
+
+enum port_direction { PORT_INBOUND = 1, PORT_OUTBOUND = 2 };
+
+struct world;
+struct node;
+struct sim_event;
+
+/* The state of a daemon that executes CORE_ACTION_PROBE_ADDRESS. */
+struct sim_address_probe {
+	uint32_t operation; /* 0: none is in progress */
+	bool claim;
+	bool unicast;	   /* each probe also goes to the peer's hardware address */
+	bool claimed;	   /* the peer has sent a claim since this probe began */
+	uint8_t remaining; /* probes still to be sent */
+	uint64_t started_at, ends_at;
+};
+
+/* State of one direction of a port, for one fault. */
+struct sim_port_state {
+	uint64_t burst_until, busy_until;
+	unsigned int queued;
+	bool dropping;
+};
+
+struct sim_arbiter {
+	/* from, to: faults that block frames other than heartbeats */
+	uint8_t cut_frames[PAIR_SIZE][PAIR_SIZE];
+	uint8_t cut_arbiter[PAIR_SIZE];
+	struct sim_address_probe address_probe[PAIR_SIZE][ARBITER_GROUPS_MAX];
+	uint64_t both_since[ARBITER_GROUPS_MAX]; /* both serve on one segment; else NEVER */
+	uint64_t excused_us[ARBITER_GROUPS_MAX]; /* the part of that time that rule A8 allows */
+	uint64_t none_since[ARBITER_GROUPS_MAX]; /* no node serves; else NEVER */
+	/* last served while the peer could see that */
+	uint64_t seen_at[ARBITER_GROUPS_MAX][PAIR_SIZE];
+	node_mask serving[ARBITER_GROUPS_MAX]; /* nodes that serve now */
+	uint64_t healed_at;
+	/* the node that must keep the group after a heal */
+	node_mask must_continue[ARBITER_GROUPS_MAX];
+	uint64_t isolated_since[PAIR_SIZE]; /* it reaches neither the peer nor the arbiter */
+	uint64_t arbiter_changed_at, frames_changed_at;
+	uint64_t changed_at; /* last change of any node or of the network */
+	struct sim_port_state port[FAULTS_MAX][2];
+	uint64_t pings_lost[PAIR_SIZE];	 /* one bit per ping, the newest in bit 0 */
+	uint64_t macs_run_id[PAIR_SIZE]; /* the daemon run that was last given its MAC address */
+	uint64_t protected_groups;	 /* bit g: schedule.healthy_node must keep group g */
+	bool protected_groups_set;
+};
+
+/* ---- tests/sim/arbiter.c ---- */
+void sim_arbiter_init(struct world *w);
+/* Call after any change that may affect which node can serve. */
+void sim_arbiter_on_topology_change(struct world *w);
+/* Call when a fault ends. If nothing else is wrong, the current owners must keep their groups. */
+void sim_arbiter_on_fault_end(struct world *w);
+void sim_arbiter_check_stop(struct world *w, const struct node *n, unsigned int resource);
+void sim_arbiter_on_daemon_exit(struct world *w, const struct node *n);
+/* True if both daemons run and the view is stable, so that the arbiter does not matter. */
+bool sim_arbiter_both_nodes_up(const struct world *w);
+/* Pings the arbiter, periodically (`operation` is 0) or as a control ping for the core. */
+void sim_arbiter_send_ping(struct world *w, struct node *n, uint32_t operation);
+void sim_arbiter_on_ping_event(struct world *w, struct node *n, const struct sim_event *e);
+void sim_arbiter_start_probe(struct world *w, struct node *n, const struct core_action *action);
+void sim_arbiter_on_probe_event(struct world *w, struct node *n, const struct sim_event *e);
+/* Replaces the check of I1. Call whenever a resource may have begun or ceased to serve. */
+void sim_arbiter_check_owners(struct world *w);
+void sim_arbiter_check_service(struct world *w);
+/* True if the other node has stopped gracefully and waits for `n` or for an administrator (A12). */
+bool sim_arbiter_is_awaited(const struct world *w, const struct node *n);
+/* Returns the longest time for probe rounds in microseconds (A5), or 0 without an arbiter. */
+uint64_t sim_arbiter_max_probing_us(const struct schedule *s);
+/*
+ * Returns how long, in microseconds, a group may be unserved while a node could serve it
+ * (docs/design/protocol.md, A9).
+ */
+uint64_t sim_arbiter_max_outage_us(const struct schedule *s);
+
+/* ---- tests/sim/arbiter_net.c ---- */
+/* Returns the delay in microseconds that impaired ports add to a packet, or NEVER if it is lost. */
+uint64_t sim_port_transit_us(struct world *w, uint8_t from, uint8_t to);
+bool sim_switch_passes_broadcast(struct world *w);
+
+/* ---- tests/sim/arbiter_gen.c ---- */
+void sim_arbiter_gen_schedule(const struct schedule_options *options, struct schedule *s);
+
+#endif

@@ -1,0 +1,728 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * Simulates monitors, cluster-wide commands, the timeout multiplier and configuration changes
+ * (rules M, O, R and C). They appear in two fifths of the schedules and use a separate random
+ * stream.
+ */
+#include "tests/sim/world.h"
+
+#include <errno.h>
+#include <string.h>
+
+#define OPERATE_STREAM	     5
+#define CONSTRAINT_STREAM    8
+#define PREFER_STREAM	     18
+#define CONFIG_HASH	     1000 /* hash of the first configuration; later ones add an offset */
+#define SCRIPT_HANG_PERMILLE 100
+
+/* ---- schedule generation ---- */
+
+static void gen_monitor_config(struct schedule *s, unsigned int i, struct rng *rng)
+{
+	static const uint8_t finals[] = {FINAL_NONE,	   FINAL_NONE,	       FINAL_NONE,
+					 FINAL_STOP_GROUP, FINAL_STOP_SERVICE, FINAL_REBOOT};
+	struct core_config *c = &s->config;
+	struct core_monitor_config *m = &c->monitors[i];
+
+	(void)snprintf(m->name, NAME_SIZE, "m%u", i);
+	m->nodes = (node_mask)((1ULL << c->n_nodes) - 1);
+	m->active_group = m->active_resource = UINT16_MAX;
+	m->recovery = (uint8_t)rng_below(rng, 4);
+	if (m->recovery == RECOVER_RESOURCE)
+		m->target = (uint16_t)rng_below(rng, c->n_resources);
+	if (m->recovery == RECOVER_GROUP)
+		m->target = (uint16_t)rng_below(rng, c->n_groups);
+	if (m->recovery == RECOVER_RESOURCE && rng_chance(rng, 600))
+		m->active_resource = m->target;
+	if (m->recovery == RECOVER_GROUP && rng_chance(rng, 600))
+		m->active_group = m->target;
+	m->restarts = (uint8_t)rng_below(rng, 3);
+	m->failovers = (uint8_t)(rng_chance(rng, 500) ? FAILOVERS_NODES : rng_below(rng, 3));
+	m->final = finals[rng_below(rng, sizeof(finals))];
+	m->final_alone = rng_chance(rng, 200);
+	m->critical = rng_chance(rng, 200);
+	m->scripts = (uint8_t)(rng_chance(rng, 300) ? rng_below(rng, 8) : 0);
+	m->script_timeout_us = c->timeout_us / 2;
+}
+
+/*
+ * Turns some monitors into location constraints (M8). A separate random stream leaves the rest of
+ * the schedule unchanged.
+ */
+static void gen_location_constraints(struct schedule *s)
+{
+	struct rng rng = rng_make(s->seed, CONSTRAINT_STREAM);
+
+	for (unsigned int i = 0; rng_chance(&rng, 250) && i < s->config.n_monitors; i++) {
+		struct core_monitor_config *m = &s->config.monitors[i];
+
+		m->gate = true;
+		m->gated_group =
+			(uint16_t)(rng_chance(&rng, 300) ? UINT16_MAX
+							 : rng_below(&rng, s->config.n_groups));
+		m->active_group = m->active_resource = UINT16_MAX;
+		m->recovery = RECOVER_NOTHING;
+		m->final = FINAL_NONE;
+	}
+}
+
+/* Turns some constraints into preferences, whose checks always fail on some nodes (M9). */
+static void gen_location_preferences(struct schedule *s)
+{
+	struct rng rng = rng_make(s->seed, PREFER_STREAM);
+	bool any = rng_chance(&rng, 500);
+
+	for (unsigned int i = 0; any && i < s->config.n_monitors; i++) {
+		struct core_monitor_config *m = &s->config.monitors[i];
+
+		if (!m->gate || rng_chance(&rng, 200))
+			continue;
+		m->gate = LOCATION_PREFERRED;
+		m->lag_us = s->config.timeout_us;
+		m->critical = false;
+		s->always_failing[i] = (node_mask)rng_next(&rng) & m->nodes;
+	}
+}
+
+static void gen_cluster_command(const struct schedule *s, struct fault *f, struct rng *rng)
+{
+	static const uint8_t kinds[] = {
+		REQUEST_CLUSTER_SUSPEND, REQUEST_CLUSTER_SUSPEND, REQUEST_CLUSTER_RESUME,
+		REQUEST_CLUSTER_STOP,	 REQUEST_CLUSTER_START,	  REQUEST_CLUSTER_REBOOT,
+		REQUEST_NODE_SHUTDOWN,	 REQUEST_NODE_REBOOT,	  REQUEST_RATIO_SET,
+		REQUEST_RATIO_SET,	 REQUEST_RATIO_SET,	  REQUEST_RATIO_RESET,
+		REQUEST_RATIO_RESET,	 REQUEST_MONITOR_SUSPEND, REQUEST_MONITOR_RESUME,
+		REQUEST_MONITOR_FAIL,	 REQUEST_MONITOR_FAIL,	  REQUEST_MONITOR_UNFAIL,
+	};
+
+	f->type = FAULT_REQUEST;
+	f->kind = kinds[rng_below(rng, sizeof(kinds))];
+	f->target = (uint8_t)rng_below(rng, s->config.n_nodes);
+	f->object = (uint16_t)rng_below(rng, s->config.n_monitors);
+	if (f->kind >= REQUEST_MONITOR_SUSPEND && rng_chance(rng, 300))
+		f->target = NODE_NONE;
+	f->retries = (uint8_t)rng_below(rng, 4);
+	f->value = (uint32_t)rng_range(rng, 2, SIM_RATIO_MAX);
+}
+
+static void gen_operations_fault(const struct schedule *s, struct fault *f, struct rng *rng)
+{
+	uint64_t t = s->config.timeout_us, pick = rng_below(rng, 10);
+
+	*f = (struct fault){.link = LINKS_MAX};
+	f->at_us = rng_range(rng, 2 * t, s->faults_end_us > 3 * t ? s->faults_end_us : 3 * t);
+	f->node = (uint8_t)rng_below(rng, s->config.n_nodes);
+	if (rng_chance(rng, 300))
+		f->node = ROLE_COORDINATOR;
+	f->duration_us = rng_range_log(rng, t / 2, 12 * t);
+	if (pick < 5) {
+		gen_cluster_command(s, f, rng);
+	} else if (pick < 9) {
+		f->type = FAULT_MONITOR;
+		f->value = (uint32_t)rng_below(rng, s->config.n_monitors);
+		if (rng_chance(rng, 600))
+			f->node = (uint8_t)(ROLE_OWNER | rng_below(rng, s->config.n_groups));
+	} else {
+		f->type = FAULT_CONFIG;
+	}
+}
+
+static void insert_fault_sorted(struct schedule *s, const struct fault *f)
+{
+	size_t i = s->n_faults;
+
+	if (i == FAULTS_MAX)
+		return;
+	for (; i > 0 && s->faults[i - 1].at_us > f->at_us; i--)
+		s->faults[i] = s->faults[i - 1];
+	s->faults[i] = *f;
+	s->n_faults++;
+}
+
+void schedule_add_operations(struct schedule *s)
+{
+	struct rng rng = rng_make(s->seed, OPERATE_STREAM);
+	unsigned int n;
+
+	s->config.config_hash = CONFIG_HASH;
+	s->operations = rng_chance(&rng, 400);
+	if (!s->operations)
+		return;
+	s->config.n_monitors = (uint16_t)rng_range(&rng, 1, SIM_MONITORS_MAX);
+	for (unsigned int i = 0; i < s->config.n_monitors; i++)
+		gen_monitor_config(s, i, &rng);
+	gen_location_constraints(s);
+	gen_location_preferences(s);
+	n = (unsigned int)rng_range(&rng, 1, 7);
+	for (unsigned int i = 0; i < n; i++) {
+		struct fault f;
+
+		gen_operations_fault(s, &f, &rng);
+		insert_fault_sorted(s, &f);
+	}
+}
+
+/* ---- monitors ---- */
+
+static uint64_t monitor_cycle_id(const struct node *n, unsigned int monitor)
+{
+	return n->run_id << 32 | n->monitor_cycle[monitor];
+}
+
+static void schedule_monitor_check(struct world *w, struct node *n, unsigned int monitor)
+{
+	uint64_t t = w->s->config.timeout_us;
+
+	world_schedule_event(w, w->now + rng_range(&n->rng, t / 8, t),
+			     (struct sim_event){.type = SIM_EVENT_MONITOR,
+						.node = n->id,
+						.a = monitor,
+						.b = monitor_cycle_id(n, monitor)});
+}
+
+void ops_control_monitor(struct world *w, struct node *n, const struct core_action *action)
+{
+	unsigned int i = action->monitor.monitor;
+
+	if (i >= n->config.n_monitors) {
+		world_report_violation(w, "bound", "n%u orders monitor %u", n->id, i);
+		return;
+	}
+	n->monitor_cycle[i]++;
+	n->monitor_failing = action->monitor.failing ? n->monitor_failing | 1U << i
+						     : n->monitor_failing & ~(1U << i);
+	if (action->monitor.run)
+		schedule_monitor_check(w, n, i);
+}
+
+/*
+ * Reports the result of one check. The next check is scheduled first, because the result may stop
+ * the monitor.
+ */
+void ops_run_monitor_check(struct world *w, struct node *n, unsigned int monitor, uint64_t cycle)
+{
+	struct core_event event = {.type = CORE_EVENT_MONITOR};
+
+	if (!n->core || cycle != monitor_cycle_id(n, monitor))
+		return;
+	schedule_monitor_check(w, n, monitor);
+	if (node_is_stalled(n))
+		return;
+	event.monitor.monitor = (uint16_t)monitor;
+	event.monitor.status = MONITOR_NORMAL;
+	if (n->monitor_broken[monitor] || (n->monitor_failing & 1U << monitor))
+		event.monitor.status = rng_chance(&n->rng, 300) ? MONITOR_CAUTION : MONITOR_ERROR;
+	if (node_mask_has(w->s->always_failing[monitor], n->id))
+		event.monitor.status = MONITOR_ERROR;
+	node_post_event(w, n, &event);
+}
+
+/*
+ * Counts the group's preference monitors that count against `node`. A suspended monitor reports
+ * nothing, and neither does a new one until it has passed once on the group's owner (M3). Such a
+ * monitor is a reason neither to move to the node nor to leave it.
+ */
+static unsigned int count_failing_preferences(const struct world *w, unsigned int group,
+					      unsigned int node, bool is_owner)
+{
+	const struct node *n = &w->node[node];
+	unsigned int sum = 0;
+
+	for (uint16_t i = 0; n->core && i < n->config.n_monitors; i++) {
+		const struct core_monitor_config *m = &n->config.monitors[i];
+		struct core_monitor_info info;
+
+		core_get_monitor_info(n->core, i, &info);
+		if (m->gate == LOCATION_PREFERRED &&
+		    (m->gated_group == UINT16_MAX || m->gated_group == group))
+			sum += is_owner ? info.on[node].status == MONITOR_ERROR
+					: node_mask_has(info.desired.suspended |
+								w->s->always_failing[i],
+							node);
+	}
+	return sum;
+}
+
+/* If the schedule has other placement rules (tests/sim/group_rules_gen.c), any owner is acceptable. */
+bool ops_is_owner_preferred(const struct world *w, unsigned int group,
+			    const struct core_group_info *info, node_mask members)
+{
+	const struct core_group_config *g = &w->s->config.groups[group];
+
+	for (unsigned int i = 0;
+	     !w->s->group_rules && info->desired.owner < w->n_nodes && i < g->n_nodes; i++) {
+		unsigned int n = g->nodes[i];
+
+		if (node_mask_has(members & ~info->failed_on & ~info->banned_on, n) &&
+		    w->s->config.nodes[n].hosts &&
+		    count_failing_preferences(w, group, n, false) <
+			    count_failing_preferences(w, group, info->desired.owner, true))
+			return false;
+	}
+	return true;
+}
+
+void ops_start_recovery_hook(struct world *w, struct node *n, const struct core_action *action)
+{
+	if (rng_chance(&n->rng, SCRIPT_HANG_PERMILLE))
+		return;
+	world_schedule_event(w, w->now + rng_below(&n->rng, w->s->config.timeout_us / 2),
+			     (struct sim_event){.type = SIM_EVENT_SCRIPT,
+						.node = n->id,
+						.a = action->script.operation,
+						.b = n->run_id});
+}
+
+void ops_finish_recovery_hook(struct world *w, struct node *n, uint32_t operation, uint64_t run_id)
+{
+	struct core_event event = {.type = CORE_EVENT_SCRIPT_DONE};
+
+	if (!n->core || n->run_id != run_id)
+		return;
+	event.script_done.operation = operation;
+	event.script_done.ok = rng_chance(&n->rng, 700);
+	node_post_event(w, n, &event);
+}
+
+/* ---- power ---- */
+
+void ops_power_cycle_node(struct world *w, struct node *n)
+{
+	sim_trace(w, n->id, "power: off, and on again later");
+	invariant_on_departure(w, n);
+	node_crash(w, n, false);
+	world_schedule_event(
+		w,
+		w->now + rng_range_log(&n->rng, n->config.timeout_us / 4, n->config.timeout_us * 6),
+		(struct sim_event){.type = SIM_EVENT_BOOT, .node = n->id});
+}
+
+/* ---- configurations ---- */
+
+#define NODE_REMOVED_BIT     40
+#define TAKEOVER_SWAPPED_BIT 41
+
+/*
+ * Every configuration gets a distinct hash, which encodes how it differs from the first one:
+ *   bit 0       the last monitor is removed (in every second configuration)
+ *   bits 1-6    1 + the node with an extra vote, or 0
+ *   bit 7       the spare node is added
+ *   bits 8-39   serial number
+ *   bit 40      the leaving node is removed
+ *   bit 41      the other takeover mode is used
+ */
+static uint64_t encode_variant_hash(uint64_t count, const struct config_variant *v,
+				    bool drop_monitor)
+{
+	return CONFIG_HASH + ((uint64_t)v->takeover_swapped << TAKEOVER_SWAPPED_BIT |
+			      (uint64_t)v->node_removed << NODE_REMOVED_BIT | count << 8 |
+			      (unsigned int)v->with_spare << 7 | v->extra_voter << 1 |
+			      drop_monitor);
+}
+
+static struct config_variant decode_variant_hash(uint64_t hash)
+{
+	hash -= CONFIG_HASH;
+	return (struct config_variant){.extra_voter = (unsigned int)(hash >> 1 & 63),
+				       .with_spare = hash >> 7 & 1,
+				       .node_removed = hash >> NODE_REMOVED_BIT & 1,
+				       .takeover_swapped = hash >> TAKEOVER_SWAPPED_BIT & 1};
+}
+
+static void apply_config_variant(const struct world *w, uint64_t hash, struct core_config *config)
+{
+	const struct config_variant v = decode_variant_hash(hash);
+	bool drop_monitor = (hash - CONFIG_HASH) & 1;
+
+	config->n_monitors = (uint16_t)(w->s->config.n_monitors - drop_monitor);
+	config->config_hash = hash;
+	config->objects_hash = w->s->config.objects_hash + drop_monitor;
+	sim_member_apply_variant(w, config, &v);
+}
+
+/* An administrator applies a configuration only while no other change is in progress (C1). */
+static bool is_config_converged(const struct world *w)
+{
+	struct core_cluster_info info;
+	uint64_t hash = 0;
+
+	for (unsigned int i = 0; i < w->n_nodes; i++) {
+		const struct node *n = &w->node[i];
+
+		if (!n->core || (w->s->has_spare && i + 1 == w->n_nodes) ||
+		    (w->s->removes_node && i == w->s->leaving_node))
+			continue;
+		core_get_cluster_info(n->core, (ha_time){node_local_time(n, w->now)}, &info);
+		if ((hash && hash != n->config.config_hash) ||
+		    (info.desired.config_hash && info.desired.config_hash != n->config.config_hash))
+			return false;
+		hash = n->config.config_hash;
+	}
+	return true;
+}
+
+/* In a two-node cluster, a node with an extra vote would permanently be a majority alone (J2). */
+static bool may_get_extra_vote(const struct world *w, const struct core_config *c,
+			       unsigned int voter)
+{
+	unsigned int n_present = 0;
+
+	for (unsigned int i = 0; i < c->n_nodes; i++)
+		n_present += !c->nodes[i].removed;
+	return n_present > 2 && voter < c->n_nodes && !c->nodes[voter].removed &&
+	       !node_mask_has(w->s->absent, voter);
+}
+
+/* Changes one vote at a time (J2). A cluster with an arbiter would have to be stopped for that. */
+static struct config_variant gen_next_variant(const struct world *w, struct node *n)
+{
+	const struct core_config *c = &w->s->config;
+	struct config_variant to = decode_variant_hash(n->config.config_hash);
+	unsigned int voter = (unsigned int)rng_below(&n->rng, w->n_nodes);
+
+	if (c->arbiter || !is_config_converged(w) || rng_chance(&n->rng, 300))
+		return to;
+	if (w->s->takeover_changes && !w->faults_over && rng_chance(&n->rng, 500))
+		to.takeover_swapped = !to.takeover_swapped;
+	else if (sim_member_can_remove_node(w) && !to.extra_voter && !to.node_removed)
+		to.node_removed = true;
+	else if (w->s->has_spare && !to.with_spare && (w->faults_over || rng_chance(&n->rng, 400)))
+		to.with_spare = true;
+	else if (to.extra_voter || !may_get_extra_vote(w, &n->config, voter))
+		to.extra_voter = 0;
+	else
+		to.extra_voter = voter + 1;
+	return to;
+}
+
+/* Each node validates the change first, because an agreed configuration cannot be rolled back. */
+static int validate_member_change(const struct world *w, const struct node *n, uint64_t hash)
+{
+	static struct core_config config;
+
+	config = n->config;
+	apply_config_variant(w, hash, &config);
+	return config.nodes[n->id].removed ? -EINVAL : core_check_member_change(n->core, &config);
+}
+
+static void report_config_ready(struct world *w, struct node *n, uint64_t hash)
+{
+	struct core_event event = {.type = CORE_EVENT_CONFIG_READY};
+	int r = !n->core || node_is_stalled(n) ? -EAGAIN : validate_member_change(w, n, hash);
+
+	if (r < 0)
+		return;
+	n->pending_config = hash;
+	n->reload_delayed = false;
+	event.config_ready.hash = hash;
+	event.config_ready.changes_members = r > 0;
+	event.config_ready.changes_takeover =
+		decode_variant_hash(hash).takeover_swapped !=
+		decode_variant_hash(n->config.config_hash).takeover_swapped;
+	if (decode_variant_hash(hash).node_removed &&
+	    !decode_variant_hash(n->config.config_hash).node_removed)
+		event.config_ready.removes = node_bit(w->s->leaving_node);
+	node_post_event(w, n, &event);
+}
+
+/* The new machine has been set up, and boots to wait for the others. */
+static void boot_spare_node(struct world *w, uint64_t hash)
+{
+	struct node *spare = &w->node[w->n_nodes - 1];
+
+	w->spare_added = true;
+	apply_config_variant(w, hash, &spare->config);
+	world_schedule_event(w, w->now + rng_below(&spare->rng, 2 * w->s->config.timeout_us),
+			     (struct sim_event){.type = SIM_EVENT_BOOT, .node = spare->id});
+}
+
+/* The node is stopped gracefully before it is removed, unless it is already down. */
+static bool maybe_stop_leaving_node(struct world *w, struct node *n)
+{
+	const struct sim_command cmd = {
+		.node = n->id, .kind = REQUEST_NODE_STOP, .target = w->s->leaving_node};
+
+	if (!w->s->removes_node || w->node_removed || w->faults_over ||
+	    sim_member_can_remove_node(w) || !rng_chance(&n->rng, 500))
+		return false;
+	command_issue(w, &cmd);
+	return true;
+}
+
+/* Sometimes pauses a group for the change (C7). Returns true if the client then disappears. */
+static bool maybe_pause_group(struct world *w, const struct node *n)
+{
+	uint64_t which = w->s->seed + w->n_configs;
+	const struct sim_command cmd = {.node = n->id,
+					.retries = 3,
+					.kind = REQUEST_GROUP_PAUSE,
+					.target = NODE_NONE,
+					.group = (uint16_t)(which % w->s->config.n_groups)};
+
+	if (w->s->member_changes || which % 3)
+		return false;
+	command_issue(w, &cmd);
+	return which % 2;
+}
+
+void ops_propose_new_config(struct world *w, struct node *n)
+{
+	struct config_variant to =
+		w->s->member_changes ? gen_next_variant(w, n) : (struct config_variant){0};
+	uint64_t count = ++w->n_configs;
+	bool grows = to.with_spare && !decode_variant_hash(n->config.config_hash).with_spare;
+	const struct sim_command cmd = {.node = n->id,
+					.retries = w->s->member_changes ? 3 : 0,
+					.kind = REQUEST_CONFIG,
+					.value = encode_variant_hash(count, &to, count & 1)};
+
+	if (w->s->member_changes && maybe_stop_leaving_node(w, n))
+		return;
+	if (grows && !w->spare_added)
+		boot_spare_node(w, cmd.value);
+
+	for (unsigned int i = 0; i < w->n_nodes && !w->violated; i++)
+		report_config_ready(w, &w->node[i], cmd.value);
+	if (!w->violated && !maybe_pause_group(w, n))
+		command_issue(w, &cmd);
+}
+
+static bool is_in_view_of(const struct world *w, const struct node *n, unsigned int node)
+{
+	struct core_self_info self;
+
+	core_get_self_info(n->core, (ha_time){node_local_time(n, w->now)}, &self);
+	return node_mask_has(self.view.members, node);
+}
+
+/*
+ * Executes CORE_ACTION_CONFIG after all other actions of the step. A node that is to be removed may
+ * be running again, but must not be in any view (J8).
+ */
+void ops_apply_config(struct world *w, struct node *n, uint64_t hash)
+{
+	struct core_config config = n->config;
+	struct core *core = NULL;
+	int r;
+
+	if (hash != n->pending_config)
+		world_report_violation(w, "C2", "n%u applies a configuration that it does not have",
+				       n->id);
+	apply_config_variant(w, hash, &config);
+	/*
+	 * Delay the reload, so that much happens while nodes use different configurations. This is
+	 * skipped if a node is being removed: a disk lost before that node has followed could be
+	 * recovered only from that node (P7).
+	 */
+	if (w->s->takeover_changes && !w->s->removes_node && !w->faults_over &&
+	    rng_chance(&n->rng, 850)) {
+		sim_trace(w, n->id, "takes its time to change over");
+		n->reload_delayed = true; /* retried by ops_fetch_missing_configs() */
+		return;
+	}
+	r = core_reconfigure(n->core, &config, &core);
+	if ((r == -EBUSY || (r == -EADDRINUSE && (w->s->takeover_changes ||
+						  !is_in_view_of(w, n, w->s->leaving_node)))) &&
+	    config.safety_hash != n->config.safety_hash) {
+		sim_trace(w, n->id, "cannot change over yet");
+		n->pending_config = 0; /* retried by ops_fetch_missing_configs() */
+		return;
+	}
+	if (r < 0) {
+		world_report_violation(w, "C4", "n%u cannot apply: %s", n->id, strerror(-r));
+		return;
+	}
+	n->core = (core_free(n->core), core);
+	n->config = config;
+	sim_watchdog_arm(w, n); /* the new takeover mode may need the watchdog */
+	w->node_removed |= decode_variant_hash(hash).node_removed;
+	sim_bpf_update_votes(n);
+	n->pending_config = 0;
+	n->tx_state = (struct hb_tx_state){0}; /* the number of objects may have changed */
+	for (unsigned int i = 0; i < SIM_MONITORS_MAX; i++)
+		n->monitor_cycle[i]++; /* a new monitor process starts idle */
+	sim_trace(w, n->id, "applies configuration %llu", (unsigned long long)hash);
+	core_assert_invariants(n->core);
+}
+
+static uint32_t config_serial_from_hash(uint64_t hash)
+{
+	return (uint32_t)((hash - CONFIG_HASH) >> 8);
+}
+
+/* Gives `n` the newest configuration that any running node has. */
+void ops_copy_newest_config(const struct world *w, struct node *n)
+{
+	const struct node *from = NULL;
+
+	for (unsigned int i = 0; w->s->member_changes && i < w->n_nodes; i++) {
+		const struct node *other = &w->node[i];
+
+		if (other == n || !other->core || other->config.n_nodes <= n->id ||
+		    other->config.nodes[n->id].removed)
+			continue;
+		if (!from || config_serial_from_hash(other->config.config_hash) >
+				     config_serial_from_hash(from->config.config_hash))
+			from = other;
+	}
+	if (from)
+		apply_config_variant(w, from->config.config_hash, &n->config);
+}
+
+/* The connection of the client that sent the configuration has closed (C7). */
+static void abandon_pending_config(struct world *w, struct node *n)
+{
+	struct core_event event = {.type = CORE_EVENT_CONFIG_READY,
+				   .config_ready = {.hash = n->pending_config, .abandoned = true}};
+
+	node_post_event(w, n, &event);
+}
+
+/* A node eventually fetches the agreed configuration if it does not have it (C2). */
+void ops_fetch_missing_configs(struct world *w)
+{
+	for (unsigned int i = 0; i < w->n_nodes && !w->violated; i++) {
+		struct node *n = &w->node[i];
+		struct core_cluster_info info;
+
+		if (!n->core || node_is_stalled(n))
+			continue;
+		core_get_cluster_info(n->core, (ha_time){node_local_time(n, w->now)}, &info);
+		if (info.desired.config_hash && info.desired.config_hash != n->config.config_hash &&
+		    (n->pending_config != info.desired.config_hash || n->reload_delayed))
+			report_config_ready(w, n, info.desired.config_hash);
+		else if (n->pending_config && !w->s->member_changes)
+			abandon_pending_config(w, n);
+	}
+}
+
+/* ---- the administrator ---- */
+
+/*
+ * Finds a command that is still in force at the coordinator, and stores the command that undoes it
+ * in *ret.
+ */
+bool ops_find_undo_command(const struct world *w, struct sim_command *ret)
+{
+	uint8_t id = world_find_coordinator(w);
+	struct core_cluster_info info;
+
+	*ret = (struct sim_command){.node = id, .target = NODE_NONE};
+	if (id >= w->n_nodes || !w->node[id].core || node_is_stalled(&w->node[id]))
+		return false;
+	core_get_cluster_info(w->node[id].core, (ha_time){node_local_time(&w->node[id], w->now)},
+			      &info);
+	if (info.desired.mode == CLUSTER_SUSPENDED)
+		ret->kind = REQUEST_CLUSTER_RESUME;
+	else if (info.desired.ratio > 1)
+		ret->kind = REQUEST_RATIO_RESET;
+	for (uint16_t m = 0; !ret->kind && m < w->node[id].config.n_monitors; m++) {
+		struct core_monitor_info monitor;
+
+		core_get_monitor_info(w->node[id].core, m, &monitor);
+		if (!monitor.desired.failing)
+			continue;
+		ret->kind = REQUEST_MONITOR_UNFAIL;
+		ret->object = m;
+	}
+	return ret->kind != REQUEST_NONE;
+}
+
+/* Repeats the request at the node that has the configuration ready until all others have it too. */
+static void propose_adding_spare(struct world *w, struct node *n)
+{
+	const struct sim_command cmd = {
+		.node = n->id, .kind = REQUEST_CONFIG, .value = n->pending_config};
+
+	if (!n->pending_config || !decode_variant_hash(n->pending_config).with_spare ||
+	    !is_config_converged(w)) {
+		ops_propose_new_config(w, n);
+		return;
+	}
+	for (unsigned int i = 0; i < w->n_nodes && !w->violated; i++)
+		if (w->node[i].pending_config != cmd.value)
+			report_config_ready(w, &w->node[i], cmd.value);
+	if (!w->violated)
+		command_issue(w, &cmd);
+}
+
+static bool is_spare_still_outside(const struct world *w)
+{
+	uint8_t id = world_find_coordinator(w);
+
+	return w->s->has_spare && id < w->n_nodes && w->node[id].core &&
+	       !decode_variant_hash(w->node[id].config.config_hash).with_spare;
+}
+
+/*
+ * Returns true if the administrator acted. Commands are undone first, because a simulated monitor
+ * failure that reboots nodes would keep the spare node out.
+ */
+bool ops_admin_repair(struct world *w)
+{
+	struct sim_command cmd;
+
+	if (ops_find_undo_command(w, &cmd)) {
+		command_issue(w, &cmd);
+		return true;
+	}
+	if (!is_spare_still_outside(w))
+		return false;
+	propose_adding_spare(w, &w->node[world_find_coordinator(w)]);
+	return true;
+}
+
+/* ---- invariants ---- */
+
+static bool is_planned_move(uint8_t cause)
+{
+	return cause != CAUSE_START && cause != CAUSE_FAILOVER && cause != CAUSE_FAILURE;
+}
+
+/*
+ * A peer is not declared unreachable before the timeout that it promised (R4). In maintenance mode
+ * no group is placed, except a healthy one that was already moving (O1).
+ */
+void ops_check_logged_event(struct world *w, const struct node *n, const struct event *e)
+{
+	struct core_cluster_info info;
+
+	if (e->id == EVENT_NODE_SILENT && e->node < w->n_nodes &&
+	    e->arg[0] < n->promised_us[e->node])
+		world_report_violation(w, "R4",
+				       "n%u gives up on n%u after %llu us, promised were %llu",
+				       n->id, e->node, (unsigned long long)e->arg[0],
+				       (unsigned long long)n->promised_us[e->node]);
+	/* The same step may have begun or ended maintenance mode. */
+	if (e->id != EVENT_GROUP_PLACED || !n->suspended || is_planned_move((uint8_t)e->arg[0]))
+		return;
+	core_get_cluster_info(n->core, HA_TIME_ZERO, &info);
+	if (info.desired.mode == CLUSTER_SUSPENDED)
+		world_report_violation(w, "O1", "n%u places g%u while suspended", n->id, e->group);
+}
+
+/* Records the mode after a step, which is the mode in which the next step begins. */
+void ops_record_maintenance_mode(struct node *n)
+{
+	struct core_cluster_info info;
+
+	core_get_cluster_info(n->core, HA_TIME_ZERO, &info);
+	n->suspended = info.desired.mode == CLUSTER_SUSPENDED;
+}
+
+/*
+ * A node never grants a longer lease than the maximum recorded on its disk (P4), nor one shorter
+ * than its timeout (R5).
+ */
+void ops_check_heartbeat_lease(struct world *w, const struct node *n,
+			       const struct heartbeat_header *h)
+{
+	if (n->has_state_file && h->lease_us > n->disk.lease_max_us)
+		world_report_violation(w, "P4", "n%u grants %llu us, on disk are %llu", n->id,
+				       (unsigned long long)h->lease_us,
+				       (unsigned long long)n->disk.lease_max_us);
+	if (h->timeout_us > h->lease_us)
+		world_report_violation(w, "R5", "n%u waits for %llu us and grants %llu", n->id,
+				       (unsigned long long)h->timeout_us,
+				       (unsigned long long)h->lease_us);
+}

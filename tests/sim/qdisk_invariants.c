@@ -1,0 +1,271 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * Checks the additional invariants of a cluster with a quorum disk (docs/design/disk.md):
+ *
+ * B5   Two nodes never hold the disk lock against each other.
+ * B3   No node mistakes its own slot for that of another node.
+ * B11  A view with half of the votes never outlives the disk lock of its coordinator, which
+ *      assigns groups on the strength of that lock.
+ *
+ * In schedules in which only links, the disk and whole nodes fail, it also checks:
+ *
+ * I2   Within a bound after any change (B10c), exactly one node serves each group, provided
+ *      that a majority is fully connected, or a half is and one of its nodes reaches the disk.
+ * I3   A node that serves all groups continues without interruption if it has the same kind
+ *      of quorum before and after the change: a majority, or a half plus the disk (B10a).
+ */
+#include "tests/sim/world.h"
+
+#include <string.h>
+
+/* The ways in which a node can have quorum, as bits. */
+enum quorum_kind { BY_MAJORITY = 1, BY_DISK = 2 };
+
+/* ---- the disk lock ---- */
+
+/*
+ * A node that was paused is exempt for a while: its clock stopped, so it still believes in its lock
+ * (L6).
+ */
+static node_mask lock_excluded_nodes(const struct world *w, const struct node *n)
+{
+	const struct core *core = n->core ? n->core : n->saved_core;
+	uint64_t now = node_local_time(n, w->now);
+	struct core_disk_info info;
+
+	if (!core || !n->up || n->paused ||
+	    (n->woke_local &&
+	     now < n->woke_local + 2 * w->s->config.disk_timeout_us * SIM_RATIO_MAX))
+		return 0;
+	core_get_disk_info(core, (ha_time){now}, &info);
+	return info.locked ? info.against : 0;
+}
+
+void sim_qdisk_check_single_holder(struct world *w)
+{
+	node_mask against[SIM_QDISK_NODES];
+
+	for (unsigned int i = 0; i < w->n_nodes; i++)
+		against[i] = lock_excluded_nodes(w, &w->node[i]);
+	for (unsigned int i = 0; i < w->n_nodes; i++)
+		for (unsigned int j = 0; j < i; j++)
+			if (node_mask_has(against[i], j) && node_mask_has(against[j], i))
+				world_report_violation(w, "B5", "n%u and n%u have the hold", j, i);
+}
+
+void sim_qdisk_check_view_has_lock(struct world *w, const struct node *n)
+{
+	ha_time now = {node_local_time(n, w->now)};
+	struct core_self_info self;
+	struct core_cluster_info cluster;
+	struct core_disk_info disk;
+	uint32_t total = 0, votes = 0;
+
+	core_get_self_info(n->core, now, &self);
+	core_get_cluster_info(n->core, now, &cluster);
+	for (unsigned int i = 0; i < n->config.n_nodes; i++) {
+		total += n->config.nodes[i].votes;
+		votes += node_mask_has(self.view.members, i) ? n->config.nodes[i].votes : 0;
+	}
+	/*
+	 * The view may have been a majority under the previous votes; it then ends with its lease
+	 * (J6).
+	 */
+	if (!self.view.epoch || self.view.coordinator != n->id || 2 * votes > total ||
+	    cluster.desired.changes_members)
+		return;
+	core_get_disk_info(n->core, now, &disk);
+	if (!disk.locked)
+		world_report_violation(w, "B11", "n%u has a view of half the votes, and no hold",
+				       n->id);
+}
+
+/* ---- which nodes can serve ---- */
+
+static bool is_node_active(const struct world *w, unsigned int n)
+{
+	return w->node[n].core && !node_is_stalled(&w->node[n]) && !w->node[n].leave_requested;
+}
+
+static bool is_fully_connected(const struct world *w, node_mask set)
+{
+	unsigned int n;
+
+	node_mask_for_each (n, set) {
+		if (!is_node_active(w, n))
+			return false;
+		for (unsigned int m = 0; m < w->n_nodes; m++)
+			if (n != m && node_mask_has(set, m) && w->net.cut[n][m][0])
+				return false;
+	}
+	return true;
+}
+
+static bool any_node_reaches_disk(const struct world *w, node_mask set)
+{
+	unsigned int n;
+
+	node_mask_for_each (n, set) {
+		if (sim_qdisk_is_accessible(w, n))
+			return true;
+	}
+	return false;
+}
+
+/* If the disk works only intermittently, the holder may lose the lock at any time. */
+static bool is_disk_unreliable(const struct world *w)
+{
+	for (unsigned int n = 0; n < w->n_nodes; n++)
+		if (w->qdisk.helper[n].slow || w->qdisk.helper[n].fails)
+			return true;
+	return false;
+}
+
+/*
+ * Returns the kinds of quorum that any connected set containing `required` (one node or none) has.
+ */
+static uint8_t possible_quorum_kinds(const struct world *w, node_mask required)
+{
+	node_mask all = (node_mask)((1ULL << w->n_nodes) - 1);
+	uint8_t found = 0;
+
+	for (node_mask set = 1; set <= all; set++) {
+		unsigned int n = node_mask_count(set);
+
+		if ((required & ~set) || !is_fully_connected(w, set))
+			continue;
+		found |= 2 * n > w->n_nodes ? BY_MAJORITY : 0;
+		found |= 2 * n >= w->n_nodes && any_node_reaches_disk(w, required ? required : set)
+				 ? BY_DISK
+				 : 0;
+	}
+	return found;
+}
+
+static node_mask serving_nodes(const struct world *w)
+{
+	node_mask mask = 0;
+
+	for (unsigned int g = 0; g < w->s->config.n_groups; g++)
+		mask |= w->inv.running[g]; /* each group has one resource */
+	return mask;
+}
+
+bool sim_qdisk_is_needed(const struct world *w)
+{
+	node_mask all = (node_mask)((1ULL << w->n_nodes) - 1);
+
+	return w->s->config.disk_timeout_us &&
+	       (!is_fully_connected(w, all) || w->now < w->changing_until);
+}
+
+void sim_qdisk_on_topology_change(struct world *w)
+{
+	struct sim_qdisk_checker *k = &w->qdisk.checker;
+
+	if (!w->s->qdisk_checks)
+		return;
+	if (w->now != k->changed_at) { /* simultaneous changes count as one */
+		memcpy(k->previous_kinds, k->quorum_kinds, sizeof(k->previous_kinds));
+		k->previously_serving = k->serving;
+		k->serving = 0;
+		k->changed_at = w->now;
+	}
+	for (unsigned int n = 0; n < w->n_nodes; n++)
+		k->quorum_kinds[n] = possible_quorum_kinds(w, node_bit(n));
+}
+
+/* True if a single node served before the change and must keep serving. */
+static bool must_owner_continue(const struct world *w)
+{
+	const struct sim_qdisk_checker *k = &w->qdisk.checker;
+	unsigned int n = k->previously_serving ? node_mask_first(k->previously_serving) : 0;
+
+	return node_mask_count(k->previously_serving) == 1 &&
+	       (k->previous_kinds[n] & k->quorum_kinds[n]);
+}
+
+void sim_qdisk_check_stop(struct world *w, const struct node *n, unsigned int resource)
+{
+	if (w->s->qdisk_checks && must_owner_continue(w) &&
+	    node_mask_has(w->qdisk.checker.previously_serving, n->id))
+		world_report_violation(w, "I3", "n%u gives up %s, and can serve as before", n->id,
+				       w->s->config.resources[resource].name);
+}
+
+static bool any_node_past_startup(const struct world *w)
+{
+	struct core_self_info self;
+
+	for (unsigned int i = 0; i < w->n_nodes; i++) {
+		const struct node *n = &w->node[i];
+
+		if (!n->core)
+			continue;
+		core_get_self_info(n->core, (ha_time){node_local_time(n, w->now)}, &self);
+		if (self.startup_done)
+			return true;
+	}
+	return false;
+}
+
+void sim_qdisk_check_service(struct world *w)
+{
+	struct sim_qdisk_checker *k = &w->qdisk.checker;
+	uint64_t since = w->now - k->changed_at;
+
+	if (!w->s->qdisk_checks || since < sim_qdisk_recovery_bound(w->s) ||
+	    !possible_quorum_kinds(w, 0) ||
+	    (is_disk_unreliable(w) && !(possible_quorum_kinds(w, 0) & BY_MAJORITY)) ||
+	    (!any_node_past_startup(w) &&
+	     since < sim_qdisk_recovery_bound(w->s) + w->s->config.startup_wait_us))
+		return;
+	for (unsigned int g = 0; g < w->s->config.n_groups; g++) {
+		node_mask on = w->inv.running[g];
+
+		if (node_mask_count(on) != 1 || !w->node[node_mask_first(on)].resource[g].online)
+			world_report_violation(w, "I2",
+					       "g%u runs on %#x, %.6f s after the last change", g,
+					       on, (double)since / 1e6);
+		else if (must_owner_continue(w) && on != k->previously_serving)
+			world_report_violation(w, "I3", "g%u has moved from %#x to %#x", g,
+					       k->previously_serving, on);
+	}
+	k->serving = serving_nodes(w);
+}
+
+/* ---- bounds ---- */
+
+static uint64_t grant_expiry_us(const struct core_config *c, uint64_t us)
+{
+	return us + us * c->drift_ppm / 1000000 + c->lease_margin_us + 1;
+}
+
+uint64_t sim_qdisk_extra_recovery_us(const struct schedule *s)
+{
+	const struct core_config *c = &s->config;
+
+	/*
+	 * A holder that has died, colliding claims, and a hung or failed cycle plus the next one.
+	 */
+	return grant_expiry_us(c, c->disk_timeout_us) + 3 * c->disk_timeout_us + 4 * c->timeout_us +
+	       16 * sim_qdisk_max_cycle_us(s);
+}
+
+uint64_t sim_qdisk_recovery_bound(const struct schedule *s)
+{
+	const struct core_config *c = &s->config;
+	uint64_t latency_us = s->delay_us + s->delay_jitter_us + s->step_jitter_us;
+	/* Failure detection, then the claim and the cycles of the half with the lower priority. */
+	uint64_t bound = c->timeout_us + 3 * c->interval_us + 4 * sim_qdisk_max_cycle_us(s);
+
+	/* the previous holder's lock */
+	bound += grant_expiry_us(c, c->disk_timeout_us) + c->disk_timeout_us / 5;
+	bound += 2 * c->timeout_us + 3 * c->interval_us; /* a returning node (V3) */
+	bound += grant_expiry_us(c, c->lease_us) + 8 * latency_us + 4 * s->disk_us;
+	bound += 2 * (s->start_us + s->stop_us);
+	if (s->fencing) /* includes waiting for a node that is stopping, and its reboot */
+		bound += 2 * c->nodes[0].fence_timeout_us[0] + 6 * c->timeout_us +
+			 c->resources[0].stop_timeout_us;
+	return bound;
+}

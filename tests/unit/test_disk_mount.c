@@ -1,0 +1,545 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/* pytest, all cases: root */
+/*
+ * Tests file systems on loop devices: mounting, unmounting while other processes use them, and
+ * takeover from a dead node. Each test has a private mount namespace. Requires root.
+ */
+#include "disk/fs/mount.h"
+
+#include <errno.h>
+#include <sched.h>
+#include <stdarg.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/mount.h>
+#include <sys/wait.h>
+
+#include "scsi_target.h"
+#include "include/lvm.h"
+#include "tests/unit/loop_device.h"
+#include "tests/unit/test.h"
+
+struct fixture {
+	char directory[64], device[64], mount_point[80], state_file[80], errmsg[MOUNT_ERRMSG_SIZE];
+	struct mount_spec spec;
+};
+
+/* Runs a script in the test directory and stores the first line of its output in `ret`. */
+static int run_script(const struct fixture *f, const char *script, char *ret, size_t size)
+{
+	char command[1024];
+	FILE *out;
+
+	snprintf(command, sizeof command, "cd %s && L=%s && M=%s && { %s\n}", f->directory,
+		 f->device, f->mount_point, script);
+	out = popen(command, "r");
+	assert_non_null(out);
+	if (ret && fgets(ret, (int)size, out))
+		ret[strcspn(ret, "\n")] = '\0';
+	return pclose(out);
+}
+
+#define must_run(f, script) assert_int_equal(run_script(f, script, NULL, 0), 0)
+
+static int setup(void **state)
+{
+	struct fixture *f = calloc(1, sizeof *f);
+
+	if (geteuid() != 0) {
+		free(f);
+		skip();
+	}
+	assert_int_equal(unshare(CLONE_NEWNS), 0);
+	assert_int_equal(mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL), 0);
+	strcpy(f->directory, "/var/tmp/hf-disk-XXXXXX");
+	assert_non_null(mkdtemp(f->directory));
+	snprintf(f->mount_point, sizeof f->mount_point, "%s/a/b", f->directory);
+	snprintf(f->state_file, sizeof f->state_file, "%s/note", f->directory);
+	assert_int_equal(
+		run_script(
+			f,
+			"truncate -s 16M img; mkfs.ext4 -q -F -O mmp -E mmp_update_interval=1 img; "
+			"$ATTACH img",
+			f->device, sizeof f->device),
+		0);
+	f->spec =
+		(struct mount_spec){.device = f->device,
+				    .mount_point = f->mount_point,
+				    .filesystem = "",
+				    .options = "noatime",
+				    .record_path = f->state_file,
+				    .quorum = "",
+				    .node = {.cluster = "", .name = "", .nodes = "", .fenced = ""},
+				    .check = true};
+	*state = f;
+	return 0;
+}
+
+static int teardown(void **state)
+{
+	struct fixture *f = *state;
+
+	if (!f)
+		return 0;
+	run_script(f, "umount -R $M 2>&-; losetup -d $L; rm -rf $PWD", NULL, 0);
+	free(f);
+	return 0;
+}
+
+#define start_mount(f) mount_start(&(f)->spec, (f)->errmsg)
+#define stop_mount(f)  mount_stop(&(f)->spec, (f)->errmsg)
+#define probe_mount(f) mount_check_health(&(f)->spec, true, (f)->errmsg)
+
+TEST(mount_and_unmount_are_idempotent, setup, teardown)
+{
+	struct fixture *f = *state;
+
+	assert_int_equal(probe_mount(f), MOUNT_GONE);
+	assert_int_equal(start_mount(f), MOUNT_DONE);
+	assert_string_equal(f->errmsg, "");
+	assert_int_equal(start_mount(f), MOUNT_DONE); /* Starting again is not an error. */
+	assert_int_equal(probe_mount(f), MOUNT_DONE);
+	must_run(f, "grep -q \"$M .*noatime\" /proc/mounts");
+	assert_int_equal(stop_mount(f), MOUNT_DONE);
+	assert_int_equal(probe_mount(f), MOUNT_GONE);
+	assert_int_equal(stop_mount(f), MOUNT_DONE);
+}
+
+/* Starts the shell command `user` in the background and returns its PID. */
+static void start_user_process(const struct fixture *f, const char *user, char pid[static 16])
+{
+	char script[160];
+
+	/* Wait until the shell has been replaced by sleep. */
+	snprintf(script, sizeof script,
+		 "( %s ) & until grep -q ^sleep /proc/$!/comm; do :; done; echo $!", user);
+	assert_int_equal(run_script(f, script, pid, 16), 0);
+}
+
+/*
+ * A stop kills processes that have their working directory, an open file or their executable on the
+ * file system, or that have it mounted in another namespace, as containers do.
+ */
+TEST(stop_kills_processes_using_mount, setup, teardown)
+{
+	static const char *const users[] = {
+		"cd $M && exec sleep 1000 >&- 2>&-",
+		"exec sleep 1000 3>$M/file >&- 2>&-",
+		"cp /bin/sleep $M/sleep && exec $M/sleep 1000 >&- 2>&-",
+		"exec unshare -m --propagation private sleep 1000 >&- 2>&-",
+	};
+	struct fixture *f = *state;
+
+	for (size_t i = 0; i < sizeof users / sizeof *users; i++) {
+		char pid[16] = "";
+
+		assert_int_equal(start_mount(f), MOUNT_DONE);
+		start_user_process(f, users[i], pid);
+		assert_int_equal(stop_mount(f), MOUNT_DONE);
+		assert_non_null(strstr(f->errmsg, "ended sleep ("));
+		assert_non_null(strstr(f->errmsg, pid));
+	}
+}
+
+/*
+ * Another file system is bind-mounted into this one, like /dev into a chroot. Its users must not be
+ * killed.
+ */
+TEST(users_of_bind_mount_are_spared, setup, teardown)
+{
+	struct fixture *f = *state;
+	char pid[2][16], script[80];
+
+	assert_int_equal(start_mount(f), MOUNT_DONE);
+	must_run(f, "mkdir other $M/in && mount -t tmpfs other other && mount --bind other $M/in");
+	start_user_process(f, "cd other && exec sleep 1000 >&- 2>&-", pid[0]);
+	start_user_process(f, "cd $M/in && exec sleep 1000 >&- 2>&-", pid[1]);
+	assert_int_equal(stop_mount(f), MOUNT_DONE);
+	assert_string_equal(f->errmsg, "");
+	snprintf(script, sizeof script, "kill %s %s && umount -l other", pid[0], pid[1]);
+	must_run(f, script);
+}
+
+/*
+ * When a path to the disk fails, udev removes its symlinks while the file system is still being
+ * written to.
+ */
+TEST(device_symlink_may_disappear, setup, teardown)
+{
+	struct fixture *f = *state;
+	char link[80];
+
+	must_run(f, "ln -s $L link");
+	snprintf(link, sizeof link, "%s/link", f->directory);
+	f->spec.device = link;
+	assert_int_equal(start_mount(f), MOUNT_DONE);
+	must_run(f, "rm link");
+	assert_int_equal(probe_mount(f), MOUNT_DONE);
+	f->spec.record_path = ""; /* As in the periodic check of an online resource. */
+	assert_int_equal(probe_mount(f), MOUNT_DONE);
+	f->spec.record_path = f->state_file;
+	assert_int_equal(mount_probe(&f->spec, f->errmsg), MOUNT_DONE);
+	assert_int_equal(stop_mount(f), MOUNT_DONE);
+	must_run(f, "! grep -q $PWD /proc/mounts");
+	assert_int_equal(mount_probe(&f->spec, f->errmsg), MOUNT_GONE);
+
+	/* A file system that Holdfast did not mount there is left alone. */
+	must_run(f, "mount -t tmpfs tmpfs $M");
+	assert_int_equal(start_mount(f), MOUNT_FAILED);
+	assert_int_equal(stop_mount(f), MOUNT_DONE);
+	must_run(f, "umount $M");
+}
+
+TEST(unsafe_mounts_are_rejected, setup, teardown)
+{
+	struct fixture *f = *state;
+	struct mount_spec none = f->spec, other = f->spec;
+
+	none.device = "UUID=00000000-0000-0000-0000-000000000001";
+	assert_int_equal(mount_start(&none, f->errmsg), MOUNT_FAILED);
+	assert_non_null(strstr(f->errmsg, "there is no device UUID="));
+	assert_int_equal(start_mount(f), MOUNT_DONE);
+	other.mount_point = "/mnt";
+	assert_int_equal(mount_start(&other, f->errmsg), MOUNT_FAILED);
+	assert_non_null(strstr(f->errmsg, "already mounted on /var/tmp/hf-disk-"));
+	assert_int_equal(mount_check_health(&other, false, f->errmsg), MOUNT_GONE);
+	assert_int_equal(mount_probe(&other, f->errmsg), MOUNT_DONE);
+	other.record_path = ""; /* As if another program had mounted it. */
+	assert_int_equal(mount_stop(&other, f->errmsg), MOUNT_FAILED);
+	assert_non_null(strstr(f->errmsg, "but not by Holdfast"));
+	assert_int_equal(probe_mount(f), MOUNT_DONE);
+	assert_int_equal(stop_mount(f), MOUNT_DONE);
+	must_run(f, "blockdev --setro $L");
+	assert_int_equal(start_mount(f), MOUNT_FAILED);
+	assert_non_null(strstr(f->errmsg, "write-protected"));
+	must_run(f, "blockdev --setrw $L");
+
+	must_run(f, "mount -t tmpfs tmpfs $M");
+	assert_int_equal(start_mount(f), MOUNT_FAILED);
+	assert_string_equal(f->errmsg, "tmpfs is already mounted on it");
+	assert_int_equal(stop_mount(f), MOUNT_DONE); /* Leaves the foreign tmpfs alone. */
+	must_run(f, "umount $M && wipefs -aq $L");
+	assert_int_equal(start_mount(f), MOUNT_FAILED);
+	assert_non_null(strstr(f->errmsg, "has no file system"));
+}
+
+/* Other file systems are mounted inside it and on top of it. */
+TEST(stop_removes_nested_mounts, setup, teardown)
+{
+	struct fixture *f = *state;
+
+	assert_int_equal(start_mount(f), MOUNT_DONE);
+	must_run(f, "mkdir $M/in && mount -t tmpfs in $M/in && mount -t tmpfs over $M");
+	assert_int_equal(probe_mount(f), MOUNT_GONE);
+	assert_int_equal(stop_mount(f), MOUNT_DONE);
+	assert_int_equal(start_mount(f), MOUNT_DONE);
+	/* As if udev had removed the link. */
+	f->spec.device = "UUID=00000000-0000-0000-0000-000000000001";
+	assert_int_equal(stop_mount(f), MOUNT_DONE);
+	must_run(f, "! grep -q $PWD /proc/mounts");
+
+	f->spec.device = f->device;
+	assert_int_equal(start_mount(f), MOUNT_DONE);
+	must_run(f, "mount -t tmpfs over a");
+	assert_int_equal(stop_mount(f), MOUNT_DONE);
+	must_run(f, "umount a && ! grep -q $PWD /proc/mounts");
+	assert_int_equal(stop_mount(f), MOUNT_DONE);
+}
+
+/* ext4 remounts itself read-only after a disk error and records that it needs a check. */
+TEST(filesystem_errors_are_detected, setup, teardown)
+{
+	struct fixture *f = *state;
+
+	assert_false(ext_needs_fsck(f->device));
+	assert_int_equal(start_mount(f), MOUNT_DONE);
+	must_run(f, "mount -o remount,ro $M");
+	assert_int_equal(probe_mount(f), MOUNT_GONE);
+	assert_non_null(strstr(f->errmsg, "read-only"));
+	assert_int_equal(stop_mount(f), MOUNT_DONE);
+	must_run(f, "tune2fs -O ^mmp $L >&- && debugfs -w -R 'ssv state 3' $L 2>&-");
+	assert_true(ext_needs_fsck(f->device));
+	assert_int_equal(start_mount(f), MOUNT_DONE);
+	assert_false(ext_needs_fsck(f->device));
+	must_run(f, "mount -o remount,errors=remount-ro $M && "
+		    "echo test >/sys/fs/ext4/${L##*/}/trigger_fs_error");
+	assert_int_equal(probe_mount(f), MOUNT_GONE);
+}
+
+/*
+ * Uses the disk image of a node that lost power. The wait for ext4's multi-mount protection is
+ * skipped only if that very node is confirmed off.
+ */
+TEST(mmp_released_only_for_dead_node, setup, teardown)
+{
+	struct fixture *f = *state;
+	char host[80] = "", off[200], dead[64] = "";
+
+	assert_int_equal(start_mount(f), MOUNT_DONE);
+	assert_int_equal(run_script(f, "sync; cp img dead; $ATTACH dead", dead, sizeof dead), 0);
+	assert_int_equal(run_script(f, "uname -n", host, sizeof host), 0);
+	assert_int_equal(stop_mount(f), MOUNT_DONE);
+	assert_int_equal(ext_clear_mmp_if_safe(f->device, ""), 0); /* It was unmounted cleanly. */
+	assert_int_equal(ext_clear_mmp_if_safe(dead, ""), -EBUSY);
+	snprintf(off, sizeof off, "%s1,x%s", host, host);
+	assert_int_equal(ext_clear_mmp_if_safe(dead, off), -EBUSY);
+	snprintf(off, sizeof off, "another,%s", host);
+	assert_int_equal(start_mount(f), MOUNT_DONE);
+	/* The node was off, but has mounted it again. */
+	assert_int_equal(ext_clear_mmp_if_safe(f->device, off), -EBUSY);
+	assert_int_equal(stop_mount(f), MOUNT_DONE);
+	must_run(f, "cp dead dead2");
+	assert_int_equal(ext_clear_mmp_if_safe(dead, off), 0);
+	assert_int_equal(ext_clear_mmp_if_safe(dead, ""), 0); /* It is marked as released now. */
+	must_run(f, "cat dead2 >dead");
+	assert_int_equal(ext_clear_mmp_if_safe(dead, NULL), 0); /* No other node can write to it. */
+	snprintf(off, sizeof off, "losetup -d %s", dead);
+	must_run(f, off);
+}
+
+/*
+ * The disk's reservation decides: a node that has lost it detects that, kills the users of the file
+ * system, and does not take the reservation back.
+ */
+TEST(lost_reservation_is_not_retaken, setup, teardown)
+{
+	struct fixture *f = *state;
+	const uint64_t other = scsi_pr_make_key("c", "n2", 8);
+	struct mount_spec *v = &f->spec;
+	char pid[16];
+
+	target_reset();
+	v->node = (struct scsi_pr_node){
+		.cluster = "c", .name = "n1", .nodes = "n1,n2", .fenced = "", .epoch = 7};
+	assert_int_equal(mount_test_reservation(v, f->errmsg), MOUNT_DONE);
+	assert_int_equal(start_mount(f), MOUNT_DONE);
+	assert_int_equal(target.key[0], scsi_pr_make_key("c", "n1", 7));
+	assert_int_equal(target.holder, 0);
+	v->node.cluster = v->node.name = ""; /* A probe takes these from the state file. */
+	assert_int_equal(probe_mount(f), MOUNT_DONE);
+	start_user_process(f, "trap '' TERM; cd $M && exec sleep 1000 >&- 2>&-", pid);
+
+	target.key[0] = 0;
+	target.key[1] = other;
+	target.holder = 1;
+	assert_int_equal(probe_mount(f), MOUNT_GONE);
+	assert_string_equal(f->errmsg, "n2 has taken the disk");
+	v->node.cluster = "c";
+	v->node.name = "n1";
+	assert_int_equal(stop_mount(f), MOUNT_DONE);
+	assert_non_null(strstr(f->errmsg, "ended sleep ("));
+	assert_int_equal(start_mount(f), MOUNT_FAILED);
+	assert_string_equal(f->errmsg, "n2 has taken the disk");
+	assert_int_equal(target.key[1], other);
+	assert_int_equal(target.holder, 1);
+
+	v->node.epoch = 9;
+	v->quorum = f->device;
+	assert_int_equal(start_mount(f), MOUNT_FAILED);
+	assert_non_null(strstr(f->errmsg, "the quorum disk is on the same disk (loop"));
+	assert_int_equal(target.holder, 1);
+	v->quorum = "/dev/null";
+	assert_int_equal(start_mount(f), MOUNT_DONE);
+	assert_int_equal(target.holder, 0);
+
+	/*
+	 * The reservation is lost again. The next start must first clean up the old mount, and
+	 * fails if it cannot.
+	 */
+	target.key[0] = 0;
+	target.key[1] = other;
+	target.holder = 1;
+	must_run(f, "truncate -s 1M $M/inner && $ATTACH $M/inner >inner.device");
+	assert_int_equal(stop_mount(f), MOUNT_FAILED);
+	assert_int_equal(start_mount(f), MOUNT_FAILED);
+	assert_non_null(strstr(f->errmsg, "is still in use here"));
+	assert_int_equal(target.key[1], other);
+	must_run(f, "losetup -d $(cat inner.device)");
+	assert_int_equal(start_mount(f), MOUNT_DONE);
+	assert_int_equal(target.holder, 0);
+	assert_int_equal(probe_mount(f), MOUNT_DONE);
+	assert_int_equal(stop_mount(f), MOUNT_DONE);
+	assert_int_equal(target.key[0], 0);
+}
+
+/*
+ * The reservation is kept, because an unreachable previous owner may still have writes queued (E8).
+ */
+TEST(reservation_kept_if_owner_unconfirmed, setup, teardown)
+{
+	struct fixture *f = *state;
+
+	target_reset();
+	f->spec.node = (struct scsi_pr_node){
+		.cluster = "c", .name = "n1", .nodes = "n1,n2", .fenced = "", .epoch = 7};
+	assert_int_equal(start_mount(f), MOUNT_DONE);
+	f->spec.unconfirmed = "n2";
+	assert_int_equal(stop_mount(f), MOUNT_DONE);
+	assert_string_equal(f->errmsg, "its reservation is kept, because n2 may still write to it");
+	assert_int_equal(target.key[0], scsi_pr_make_key("c", "n1", 7));
+	assert_int_equal(target.holder, 0);
+	f->spec.unconfirmed = "";
+	assert_int_equal(stop_mount(f), MOUNT_DONE);
+	assert_int_equal(target.key[0], 0);
+}
+
+/* After `umount -l` the file system is in no mount table, but its users can still write to it. */
+TEST(stop_kills_users_after_lazy_unmount, setup, teardown)
+{
+	struct fixture *f = *state;
+	char pid[16];
+
+	assert_int_equal(start_mount(f), MOUNT_DONE);
+	start_user_process(f, "exec sleep 1000 3>$M/file >&- 2>&-", pid);
+	must_run(f, "umount -l $M");
+	assert_int_equal(stop_mount(f), MOUNT_DONE);
+	assert_non_null(strstr(f->errmsg, "ended sleep ("));
+}
+
+/* Failed I/O shuts XFS down (rule E14), and stat(2) then fails for each of its files. */
+TEST(xfs_shutdown, setup, teardown)
+{
+	struct fixture *f = *state;
+	char pid[16];
+
+	if (run_script(f, "grep -qw xfs /proc/filesystems && command -v mkfs.xfs >/dev/null", NULL,
+		       0))
+		skip();
+	must_run(f, "truncate -s 320M img; losetup -c $L; mkfs.xfs -q -f $L");
+	assert_int_equal(start_mount(f), MOUNT_DONE);
+	start_user_process(f, "exec sleep 1000 3>$M/file >&- 2>&-", pid);
+	must_run(f, "xfs_io -x -c shutdown $M");
+	assert_int_equal(mount_check_health(&f->spec, false, f->errmsg), MOUNT_GONE);
+	assert_non_null(strstr(f->errmsg, "has shut down"));
+	assert_int_equal(stop_mount(f), MOUNT_DONE);
+	assert_non_null(strstr(f->errmsg, "ended sleep ("));
+
+	/* a start does not go on with such a mount */
+	assert_int_equal(start_mount(f), MOUNT_DONE);
+	must_run(f, "xfs_io -x -c shutdown $M");
+	assert_int_equal(start_mount(f), MOUNT_DONE);
+	must_run(f, "touch $M/file");
+}
+
+/* A btrfs with several devices is rejected, because not all of them would be reserved. */
+TEST(multi_device_btrfs_is_rejected, setup, teardown)
+{
+	struct fixture *f = *state;
+
+	assert_false(btrfs_is_multi_device(f->device));
+	must_run(
+		f,
+		"wipefs -aq $L; printf _BHRfS_M | dd of=img bs=1 seek=65600 conv=notrunc status=none; "
+		"printf '\\2' | dd of=img bs=1 seek=65672 conv=notrunc status=none");
+	assert_true(btrfs_is_multi_device(f->device));
+	f->spec.node = (struct scsi_pr_node){
+		.cluster = "c", .name = "n1", .nodes = "n1", .fenced = "", .epoch = 7};
+	assert_int_equal(start_mount(f), MOUNT_FAILED);
+	assert_non_null(strstr(f->errmsg, "btrfs has several devices"));
+}
+
+/* A state file from before a reboot does not make a mount count as Holdfast's. */
+TEST(state_file_of_old_boot_is_ignored, setup, teardown)
+{
+	struct fixture *f = *state;
+
+	assert_int_equal(start_mount(f), MOUNT_DONE);
+	f->spec.mount_point = "/mnt";
+	must_run(f, "sed -i 1s/.*/another-boot/ note");
+	assert_int_equal(stop_mount(f), MOUNT_FAILED);
+	assert_non_null(strstr(f->errmsg, "but not by Holdfast"));
+}
+
+/*
+ * A volume group is reserved before it is activated, and a device is reserved through the disks
+ * that back it.
+ */
+TEST(reservation_finds_backing_disks, setup, teardown)
+{
+	struct fixture *f = *state;
+	struct disk_list disks = {0}, group = {0};
+	char path[512];
+
+	assert_int_equal(disk_list_add_backing(&disks, f->device, f->errmsg), 0);
+	assert_int_equal(disks.n, 1);
+	assert_string_equal(disks.name[0], f->device + strlen("/dev/"));
+	assert_true(disk_list_add_backing(&disks, f->directory, f->errmsg) < 0);
+	assert_non_null(strstr(f->errmsg, " is no disk"));
+
+	must_run(f,
+		 "{ echo '#!/bin/sh'; echo \"echo \\$4 \\$5 >>$PWD/asked; echo '  '$L\"; } >vgs && "
+		 "chmod +x vgs");
+	snprintf(path, sizeof path, "%s:%s", f->directory, getenv("PATH"));
+	assert_int_equal(setenv("PATH", path, 1), 0);
+	assert_int_equal(disk_list_add_volume_group(&group, "/dev/my-vg/data", f->errmsg), 0);
+	assert_int_equal(disk_list_add_volume_group(&group, "/dev/mapper/my--vg-da--ta", f->errmsg),
+			 0);
+	assert_int_equal(group.n, 1);
+	assert_string_equal(group.name[0], disks.name[0]);
+	must_run(f, "test \"$(cat asked)\" = \"$(printf 'my-vg --config\\nmy-vg --config')\"");
+}
+
+/* The administrator's filter is preserved. The input is in the format of lvmconfig 2.03.16. */
+TEST(admin_lvm_filter_is_preserved, setup, teardown)
+{
+	static const struct {
+		const char *set, *begin, *end;
+	} rows[] = {
+		{"", "devices{filter=", "holdfast/|\"]}"},
+		{"global_filter=[\"r|x|\"]", "devices{filter=", "holdfast/|\"]}"},
+		{"filter=[\"r|x|\"]", "devices{global_filter=", "holdfast/|\"]}"},
+		{"filter=[\"a|x|\",\"r|.*|\"]\nglobal_filter=\"r|y|\"",
+		 "devices{filter=", "holdfast/|\",\"a|x|\",\"r|.*|\"]}"},
+	};
+	struct fixture *f = *state;
+	char path[512], filter[LVM_FILTER_SIZE];
+
+	must_run(
+		f,
+		"printf '#!/bin/sh\\necho \"$FILTERS\"; exit 5\\n' >lvmconfig; chmod +x lvmconfig");
+	snprintf(path, sizeof path, "%s:%s", f->directory, getenv("PATH"));
+	assert_int_equal(setenv("PATH", path, 1), 0);
+	for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
+		assert_int_equal(setenv("FILTERS", rows[i].set, 1), 0);
+		lvm_build_filter_config(LVM_HIDE_OURS, filter);
+		assert_memory_equal(filter, rows[i].begin, strlen(rows[i].begin));
+		assert_string_equal(filter + strlen(filter) - strlen(rows[i].end), rows[i].end);
+	}
+}
+
+/*
+ * A logical volume appears when it is activated. Scripts imitate LVM, which this machine may lack.
+ */
+TEST(logical_volume_activation, setup, teardown)
+{
+	struct fixture *f = *state;
+	char path[512], volume[80];
+
+	must_run(
+		f,
+		"echo 'case $1 in -ay) ln -s '$L' $2;; *) test ! -e $2.lost && rm -f $2;; esac' >lv");
+	must_run(f, "echo 'echo $4 >>$2.hidden; test \"$4\" -a -e $2.on-volume && exit 5' >first");
+	must_run(f, "{ echo '#!/bin/sh'; cat first lv; } >lvchange");
+	must_run(f,
+		 "printf '#!/bin/sh\\nrm %s/volume\\n' $PWD >dmsetup; chmod +x lvchange dmsetup");
+	snprintf(path, sizeof path, "%s:%s", f->directory, getenv("PATH"));
+	assert_int_equal(setenv("PATH", path, 1), 0);
+	snprintf(volume, sizeof volume, "%s/volume", f->directory);
+	f->spec.device = volume;
+	assert_int_equal(start_mount(f), MOUNT_FAILED);
+	f->spec.lvm = true;
+	assert_int_equal(start_mount(f), MOUNT_DONE);
+	assert_int_equal(probe_mount(f), MOUNT_DONE);
+	assert_int_equal(stop_mount(f), MOUNT_DONE);
+	assert_int_equal(access(volume, F_OK), -1);
+	assert_int_equal(stop_mount(f), MOUNT_DONE);
+	/* LVM never scans replicated volumes, unless the volume group is on one (U9c). */
+	must_run(f, "test -s volume.hidden && ! grep -v /dev/drbd volume.hidden");
+	must_run(f, "touch volume.on-volume");
+	assert_int_equal(start_mount(f), MOUNT_DONE);
+	must_run(f, "touch volume.lost"); /* The disk is lost, so LVM no longer knows the volume. */
+	assert_int_equal(stop_mount(f), MOUNT_DONE);
+	assert_int_equal(access(volume, F_OK), -1);
+	assert_int_equal(stop_mount(f), MOUNT_DONE);
+}

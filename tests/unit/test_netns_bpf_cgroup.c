@@ -1,0 +1,152 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/* pytest, all cases: root */
+/*
+ * Tests the lease filter for systemd units. The program is attached to a cgroup as systemd would
+ * attach it (K18).
+ */
+
+#include "include/proc.h"
+#include "tests/unit/bpf_net_fixture.h"
+
+#include <bpf/bpf.h>
+#include <sys/mount.h>
+
+struct unit {
+	const char *program; /* pin path in the scratch directory, which is a bpffs */
+	int home, cgroup;    /* the original cgroup of this process; the unit's cgroup */
+	const char *name;
+};
+
+static struct unit unit;
+
+static bool join_cgroup(int cgroup)
+{
+	int fd = openat(cgroup, "cgroup.procs", O_WRONLY | O_CLOEXEC);
+	bool joined = fd >= 0 && write(fd, "0", 1) == 1;
+
+	if (fd >= 0)
+		(void)close(fd);
+	return joined;
+}
+
+/* Returns false if no cgroup can be created, as in some containers. */
+static bool set_up_cgroup(void)
+{
+	scratch_new(NULL);
+	unit.home = proc_open_cgroup(getpid());
+	unit.name = format_text("hf-unit-%d", (int)getpid());
+	unit.program = in_scratch("unit");
+	if (unit.home < 0 || mkdirat(unit.home, unit.name, 0755) < 0)
+		return false;
+	unit.cgroup = openat(unit.home, unit.name, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	return unit.cgroup >= 0 && mount("bpf", scratch, "bpf", 0, NULL) == 0 &&
+	       join_cgroup(unit.cgroup) && join_cgroup(unit.home);
+}
+
+static void attach_to_unit(enum bpf_attach_type direction)
+{
+	int fd = bpf_obj_get(unit.program);
+
+	assert_true(fd >= 0);
+	assert_int_equal(bpf_prog_attach(fd, unit.cgroup, direction, BPF_F_ALLOW_MULTI), 0);
+	(void)close(fd);
+}
+
+/* Opens a socket inside the unit's cgroup, on a port other than the agent's. */
+static int open_unit_socket(void)
+{
+	int fd;
+
+	assert_true(join_cgroup(unit.cgroup));
+	fd = socket_at(SOCK_DGRAM, "0.0.0.0", 7777);
+	assert_true(join_cgroup(unit.home));
+	return fd;
+}
+
+static bool packet_arrives(int from, int to, const char *ip, uint16_t port, int ms)
+{
+	char byte = 'x';
+
+	return send_datagram_to(from, ip, port, &byte, 1) && readable(to, ms) &&
+	       recv(to, &byte, 1, 0) == 1;
+}
+
+/*
+ * Checks the unit's outgoing, incoming and loopback traffic. It uses the node's own address, which
+ * the floating IP filter does not cover.
+ */
+static void check_traffic(struct bpf_net_fixture *k, int unit_fd, bool flows)
+{
+	int other = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0), ms = flows ? WAIT_LIMIT_MS : 50;
+
+	assert_int_equal(packet_arrives(unit_fd, k->peer[1][0], "10.0.0.2", KW_PORT, ms), flows);
+	assert_int_equal(packet_arrives(k->peer[1][0], unit_fd, "10.0.0.1", 7777, ms), flows);
+	assert_int_equal(packet_arrives(other, unit_fd, "127.0.0.1", 7777, ms), flows);
+	/* Sockets outside the unit are unaffected. */
+	assert_true(packet_arrives(k->ours[0], k->peer[1][0], "10.0.0.2", KW_PORT, WAIT_LIMIT_MS));
+	(void)close(other);
+}
+
+KERNEL_TEST(unit_traffic_ends_with_the_lease)
+{
+	int unit_fd;
+
+	assert_int_equal(hb_bpf_is_cgroup_filtered(k->kernel, unit.cgroup), 0);
+	for (int i = 0; i < 2; i++) /* as the next agent would repeat it */
+		if (hb_bpf_pin_unit_filter(k->kernel, unit.program, k->error) < 0)
+			fail_msg("%s", k->error);
+	attach_to_unit(BPF_CGROUP_INET_INGRESS);
+	assert_int_equal(hb_bpf_is_cgroup_filtered(k->kernel, unit.cgroup), 0);
+	attach_to_unit(BPF_CGROUP_INET_EGRESS);
+	assert_int_equal(hb_bpf_is_cgroup_filtered(k->kernel, unit.cgroup), 1);
+	assert_int_equal(hb_bpf_is_cgroup_filtered(k->kernel, unit.home), 0);
+	unit_fd = open_unit_socket();
+	check_traffic(k, unit_fd, false);
+	set_lease_duration(k, 2, LONG_US);
+	check_traffic(k, unit_fd, true);
+	hb_bpf_set_lease(k->kernel, 3, HA_TIME_ZERO, 0, 0);
+	check_traffic(k, unit_fd, false);
+	/* The agent hangs, so the lease is not renewed. */
+	hb_bpf_set_lease(k->kernel, 4, in_ms(50), 3, 3);
+	while (packet_arrives(unit_fd, k->peer[1][0], "10.0.0.2", KW_PORT, WAIT_LIMIT_MS))
+		(void)usleep(5000);
+	check_traffic(k, unit_fd, false);
+	hb_bpf_release_units(k->kernel); /* the agent has exited; an administrator takes over */
+	check_traffic(k, unit_fd, true);
+	k->kernel = hb_bpf_free(k->kernel);
+	start_datapath(k, KW_INC + 1);
+	check_traffic(k, unit_fd, false);
+	(void)close(unit_fd);
+}
+
+/* The next agent loads new programs but keeps the maps, so the unit's filter stays valid. */
+KERNEL_TEST(filter_survives_agent_restart)
+{
+	assert_int_equal(hb_bpf_pin_unit_filter(k->kernel, unit.program, k->error), 0);
+	attach_to_unit(BPF_CGROUP_INET_INGRESS);
+	attach_to_unit(BPF_CGROUP_INET_EGRESS);
+	k->kernel = hb_bpf_free(k->kernel);
+	start_datapath(k, KW_INC + 1);
+	assert_int_equal(hb_bpf_is_cgroup_filtered(k->kernel, unit.cgroup), 1);
+	/* It is no longer valid for an agent that had to create new maps. */
+	k->kernel = hb_bpf_free(k->kernel);
+	assert_true(hb_bpf_detach_all(k->error) >= 0);
+	start_datapath(k, KW_INC + 2);
+	assert_int_equal(hb_bpf_is_cgroup_filtered(k->kernel, unit.cgroup), 0);
+}
+
+int main(void)
+{
+	int r = 0;
+
+	if (!bpf_tests_allowed())
+		return 0;
+	if (set_up_cgroup())
+		r = tests_run(NULL, NULL);
+	else
+		fprintf(stderr, "SKIPPED: no cgroups here\n");
+	(void)umount(scratch);
+	(void)rmdir(scratch);
+	(void)unlinkat(unit.home, unit.name, AT_REMOVEDIR);
+	return r;
+}
