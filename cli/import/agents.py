@@ -161,7 +161,8 @@ def contains_secret(value):
 
 
 def convert_parameters(made, owner, options, note):
-    """Converts all options to agent parameters. Secret values are replaced by references to files."""
+    """Converts all options to agent parameters. Secret values are replaced by references to
+    files."""
     parameters, secrets = Settings(), Settings()
     for name in list(options):
         node = options[name]
@@ -395,7 +396,8 @@ MONITOR_OP_REASONS = {
 
 
 def convert_operation_timeouts(made, operations, default, fenced, note):
-    """Converts the start and stop timeouts, and reports on-fail settings that have no equivalent."""
+    """Converts the start and stop timeouts, and reports on-fail settings that have no
+    equivalent."""
     low_start, low_stop, high = TIMEOUT_LIMITS[made['type']]
     for name, low in (('start', low_start), ('stop', low_stop)):
         own = operations.get(name)

@@ -279,9 +279,9 @@ class Observer:
             signal.signal(number, stop)
         self.began = self.listener.began
         if not self.in_json:
+            duration = f' for {format_duration(seconds)}' if seconds else ''
             print(
-                f'following {self.kind} on '
-                f'{here.local_host_name()}{f" for {format_duration(seconds)}" if seconds else ""}. To end: Ctrl-C',
+                f'following {self.kind} on {here.local_host_name()}{duration}. To end: Ctrl-C',
                 flush=True,
             )
             for address in self.listener.unseen:

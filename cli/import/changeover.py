@@ -196,7 +196,8 @@ class Changeover:
         return isinstance(held, Commented) and held.comment != UNTIL_CUTOVER
 
     def locate_groups(self):
-        """Returns {group: (manager, node)}, where manager is 'holdfast', 'old', 'both' or 'nobody'."""
+        """Returns {group: (manager, node)}, where manager is 'holdfast', 'old', 'both' or
+        'nobody'."""
         known, state = self.holdfast.groups(), {}
         for name in self.groups:
             ours = known[name]['current']

@@ -751,7 +751,8 @@ def has_one_promoted(meta):
 
 
 def clone_instance_name(name, node):
-    """Returns the name of a clone instance, shortening `name` so that the node name is not cut off."""
+    """Returns the name of a clone instance, shortening `name` so that the node name is not cut
+    off."""
     return f'{name[:max(NAME_MAX - 1 - len(node), 8)]}-{node}'
 
 

@@ -11,9 +11,8 @@ USE_TCP_REASON = (
     'this type is not supported. To check that the port accepts connections, use type "tcp"'
 )
 UNSUPPORTED_MONITORS = {
-    'pidw': 'the process of a start script cannot be monitored. Use type "pid" with the PID file of '
-    'the program, or type "process" with '
-    'its name',
+    'pidw': 'the process of a start script cannot be monitored. Use type "pid" with the PID file '
+    'of the program, or type "process" with its name',
     'volmgrw': 'this type is not supported. Use type "script" with a program',
     **dict.fromkeys(('mdw', 'mdnw', 'hdw', 'hdnw'), MIRROR_DISK_REASON),
     'arpw': 'the floating IP itself announces its address. See refresh',
@@ -148,9 +147,9 @@ def convert_http_monitor(source, out, node):
     for name in ('requesturi', 'servername', 'https'):
         node.get(f'parameters/{name}')
     port = source.read_number(node, 'parameters/port', 65535, 80) or 80
-    out[
-        'url'
-    ] = f'http://{f"[{host}]" if ":" in host else host}:{port}{"" if (uri or "").startswith("/") else "/"}{uri or ""}'
+    url_host = f'[{host}]' if ':' in host else host
+    slash = '' if (uri or '').startswith('/') else '/'
+    out['url'] = f'http://{url_host}:{port}{slash}{uri or ""}'
     if source.read_number(node, 'parameters/requesttype', 1, 1) == 0:
         source.add_report_entry(node, 'parameters/requesttype', 'Holdfast sends GET, not HEAD')
     return None

@@ -10,7 +10,8 @@ PAIRS_MAX = 10000
 GENERATED_CONSTRAINTS = {
     'cli-ban-': 'a command to move or ban a resource has left this (pcs resource clear)',
     'cli-prefer-': 'a command to move a resource has left this (pcs resource clear)',
-    'drbd-fence-by-handler-': 'DRBD has set this while the data of another node is old, and removes it after the resync',
+    'drbd-fence-by-handler-': 'DRBD has set this while the data of another node is old, and '
+    'removes it after the resync',
 }
 
 

@@ -63,9 +63,10 @@ class CrmMonPoller(threading.Thread):
 
 
 class MoveReason:
-    """The reason why a group has left its node.\\n\\n`ask` is the event to simulate, or None if
-    Holdfast would do the same. `before` holds {group: node} and the online nodes at the last time
-    that the group ran.
+    """The reason why a group has left its node.
+
+    `ask` is the event to simulate, or None if Holdfast would do the same. `before` holds {group:
+    node} and the online nodes at the last time that the group ran.
     """
 
     def __init__(self, text, ask, before, more=''):

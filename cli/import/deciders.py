@@ -44,7 +44,8 @@ class PlaceholderAddresses:
 
 
 def has_movable_services(groups, count):
-    """Returns whether a group that can run on several nodes has resources other than floating IPs."""
+    """Returns whether a group that can run on several nodes has resources other than floating
+    IPs."""
     return any(
         len(group.get('nodes', range(count))) > 1
         and any(resource['type'] != 'fip' for resource in group.get('resources', []))

@@ -70,14 +70,16 @@ def describe_prediction(group, found, last):
         return 'it would stop until an administrator acts'
     programs = any(made['type'] != 'fip' for made in group.made['resources'])
     return f'it would {"stay" if node == last and not seconds else "run"} on {node}' + (
-        f' after {format_duration(seconds)}{" and the time that its programs take" if programs else ""}'
+        f' after {format_duration(seconds)}'
+        f'{" and the time that its programs take" if programs else ""}'
         if seconds
         else ''
     )
 
 
 def predict_holdfast_outcomes(tool, config, followed, names):
-    """Returns a list for each group, with a prediction text or None for each change of its owner."""
+    """Returns a list for each group, with a prediction text or None for each change of its
+    owner."""
     results, texts = {}, []
     for group in followed:
         texts.append([])

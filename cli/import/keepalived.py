@@ -42,7 +42,8 @@ REASONS = {
         'a group returns as soon as the better node is healthy, or by command with failback = '
         '"manual"'
     ),
-    'use_vmac': 'addresses keep the MAC address of the interface. Clients are told by gratuitous ARP',
+    'use_vmac': 'addresses keep the MAC address of the interface. Clients are told by '
+    'gratuitous ARP',
     'vmac_xmit_base': 'addresses keep the MAC address of the interface',
     'use_ipvlan': 'addresses are on the interface itself',
     'virtual_server': (
@@ -419,7 +420,8 @@ class Keepalived:
         return group
 
     def healthy_priority(self, i, instance):
-        """Returns the instance's priority while all checks pass, including their positive weights."""
+        """Returns the instance's priority while all checks pass, including their positive
+        weights."""
         weights = [
             self.resolve_tracked_check(i, line, block.key)[2]
             for key in TRACK_KEYWORDS
@@ -433,7 +435,8 @@ class Keepalived:
         )
 
     def convert_virtual_addresses(self, one):
-        """Returns the floating IPs of an instance. Routes go to the first address of their family."""
+        """Returns the floating IPs of an instance. Routes go to the first address of their
+        family."""
         made, best = [], next(iter(one.values()))
         count = len(best.addresses) + len(best.more)
         for address, prefix, interface, line in best.addresses + best.more:

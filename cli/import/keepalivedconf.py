@@ -127,7 +127,8 @@ class Reader:
             )
 
     def parse_line(self, file, number, text, depth=0):
-        """Parses one logical line. `depth` counts the definitions and repetitions that produced it."""
+        """Parses one logical line. `depth` counts the definitions and repetitions that produced
+        it."""
         self.lines += depth > 0
         if depth > DEPTH_MAX or self.lines > LINES_MAX:
             raise ImportRejected(

@@ -107,7 +107,8 @@ class NetlinkMonitor:
             self.addresses.pop(key, None)
 
     def read_changes(self):
-        """Yields after each change, because an address may be added and removed between two calls."""
+        """Yields after each change, because an address may be added and removed between two
+        calls."""
         try:
             while True:
                 self.process_input(self.sock.recv(65536))

@@ -76,7 +76,8 @@ def run_command(*words):
 
 
 class VrrpAdvertSniffer:
-    """Detects from outgoing VRRP advertisements which virtual routers this node is the master of."""
+    """Detects from outgoing VRRP advertisements which virtual routers this node is the master
+    of."""
 
     def __init__(self):
         accept = (
@@ -200,7 +201,8 @@ class Keepalived:
         return float(text) if re.fullmatch(r'\d+(\.\d+)?', text) else 1
 
     def describe_steps(self, back, state):
-        """Returns a human-readable list of the steps. Raises CutoverAborted if they are impossible."""
+        """Returns a human-readable list of the steps. Raises CutoverAborted if they are
+        impossible."""
         if (
             self.runs
             and not self.runs_here

@@ -45,14 +45,16 @@ NON_POWER_AGENTS = {
 }
 # Agents for controllers that are built into one node, and so cannot fence any other node.
 BMC_AGENTS = re.compile(
-    r'fence_(ipmilan(plus)?|i?drac|imm|ilo(\d\w*|_mp|_ssh)?|redfish|holdfast_(ipmi|redfish)|rsa|rsb|amt(_ws)?)'
+    r'fence_(ipmilan(plus)?|i?drac|imm|ilo(\d\w*|_mp|_ssh)?|redfish|'
+    r'holdfast_(ipmi|redfish)|rsa|rsb|amt(_ws)?)'
 )
 
 # Cluster properties with a specific explanation. The next table lists those that are not reported.
 PROPERTY_REASONS = {
     'no-quorum-policy': 'a node without quorum always stops its groups',
     'placement-strategy': 'groups are not placed by load. Set nodes of each group',
-    'priority-fencing-delay': 'set priority_delay in fencing. It lets the half survive that runs more groups',
+    'priority-fencing-delay': 'set priority_delay in fencing. It lets the half survive '
+    'that runs more groups',
     'start-failure-is-fatal': 'start_retries sets this for each resource',
 }
 IGNORED_PROPERTIES = {
@@ -653,7 +655,8 @@ class Pacemaker:
             'failure-timeout': 'use failure_expiry in cluster',
             'allow-migrate': 'live migration is not supported: it is stopped and started',
             'priority': 'groups have no priorities',
-            'critical': 'if it fails, its whole group moves. To prevent that, give it a group of its own',
+            'critical': 'if it fails, its whole group moves. To prevent that, give it a group of '
+            'its own',
         }
         stack = [cib.conf]
         while stack:

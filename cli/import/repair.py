@@ -36,7 +36,8 @@ START_ORDER_KEYS = ('start_after', 'start_after_same_node', 'start_wait', 'start
 
 
 def run_config_check(tool, text):
-    """Returns the result of `config check` for the text alone, or None if the tool cannot be run."""
+    """Returns the result of `config check` for the text alone, or None if the tool cannot be
+    run."""
     try:
         with tempfile.TemporaryFile() as file:
             file.write(text.encode('utf-8', 'replace'))
@@ -92,7 +93,8 @@ class Repair:
         )
 
     def find_reported_object(self, settings):
-        """Returns the object to name in the report. Parameters are reported under their resource."""
+        """Returns the object to name in the report. Parameters are reported under their
+        resource."""
         group = self.group_of(settings)
         return (
             settings

@@ -89,9 +89,10 @@ def compare_attribute_values(left, right, kind):
 
 
 class RuleResult:
-    """The result of a rule for one node.\\n\\n`holds` is True, False, or None if the result varies.
-    `changes` means that a future date will change it. `attributes` are the node attributes that the
-    rule uses, except for built-in ones.
+    """The result of a rule for one node.
+
+    `holds` is True, False, or None if the result varies. `changes` means that a future date will
+    change it. `attributes` are the node attributes that the rule uses, except for built-in ones.
     """
 
     def __init__(self):

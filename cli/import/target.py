@@ -109,7 +109,8 @@ def sanitize_name(name):
 
 
 class NameMapper:
-    """Maps source names to unique Holdfast names. A hash suffix separates names that would collide."""
+    """Maps source names to unique Holdfast names. A hash suffix separates names that would
+    collide."""
 
     def __init__(self):
         self.of, self.taken = {}, set()

@@ -37,9 +37,10 @@ _must_check_ int fence_unit_find_agent(const char *agent, char ret_path[PATH_MAX
 				       size_t size);
 /*
  * The context for fence_unit_prepare(), which fills in `path`, `kind` and `body` of a unit whose
- * device and plug are set, and adds its secrets. It returns 0, or -errno with a
- * message.\n\n`nodename` is the target node, and `self` is this node. With `inband`, the node uses
- * its own BMC, and the address of the unit is left out.
+ * device and plug are set, and adds its secrets. It returns 0, or -errno with a message.
+ *
+ * `nodename` is the target node, and `self` is this node. With `inband`, the node uses its own BMC,
+ * and the address of the unit is left out.
  */
 struct fence_unit_target {
 	const char *nodename, *self;

@@ -530,7 +530,8 @@ def modify_volume(r, p):
 
 
 def modify_volumes(r, p):
-    """Applies the same change to each volume. No volume is changed if one of them does not exist."""
+    """Applies the same change to each volume. No volume is changed if one of them does not
+    exist."""
     p.require_param('volumeIDs')
     each = [Parameters({**p.given, 'volumeID': v}) for v in p.get('volumeIDs', list, 'an array')]
     for one in each:
@@ -728,7 +729,8 @@ def start_volume_pairing(r, p):
 
 
 def store_pairing_key(r, volume, key):
-    """Stores the key of a deferred pairing in the volume's notes, or removes it if `key` is None."""
+    """Stores the key of a deferred pairing in the volume's notes, or removes it if `key` is
+    None."""
     notes = {**decode_notes(volume), PAIRING_KEY_NOTE: key}
     return run_job_with_empty_result(
         r,
@@ -843,7 +845,8 @@ COMMAND_METHODS = {
 
 
 def get_auth_requirements(r):
-    """Requires only read permission at this point, because the method is named in the request body."""
+    """Requires only read permission at this point, because the method is named in the request
+    body."""
     return {'right': 'read'}
 
 
@@ -870,7 +873,8 @@ def format_log_line(name, given):
 
 
 def make_http_error(status, what):
-    """Builds the response to a request that is not JSON-RPC at all. Clients search for this text."""
+    """Builds the response to a request that is not JSON-RPC at all. Clients search for this
+    text."""
     return {
         'status': status,
         'type': 'text/html',

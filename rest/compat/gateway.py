@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Serves the API server, which forwards the requests of storage clients here (rest/compat_bridge.c).
+"""Serves the API server, which forwards the requests of storage clients here
+(rest/compat_bridge.c).
 
 Each request arrives on its own connection as one line of JSON. Until this program has responded, it
 may call the daemon through the same connection.

@@ -326,7 +326,8 @@ def remove_site(r, uuid):
 
 
 def delete_remote_storage(c):
-    """A mutual deletion starts at the remote site, so that the client can retry here if that fails."""
+    """A mutual deletion starts at the remote site, so that the client can retry here if that
+    fails."""
     site = find_site(c, c.object)
     if c.body.get('isMutualDeletion') is True:
         remote.call_remote_site(c.r, site_endpoint(site), 'SiteRemove', uuid=site['uuid'])
@@ -334,7 +335,8 @@ def delete_remote_storage(c):
 
 
 def register_remote_storage(c):
-    """Starts site pairing here and completes it at the remote site. A failure is rolled back here."""
+    """Starts site pairing here and completes it at the remote site. A failure is rolled back
+    here."""
     storage, address, port = (
         get_str(c.body, 'storageDeviceId'),
         get_str(c.body, 'restServerIp'),

@@ -43,12 +43,12 @@ def first_output_line(*command):
 
 def describe_machine():
     """Returns one line with the date, the hardware and the software versions."""
+    commit = first_output_line('git', '-C', TOP, 'rev-parse', '--short=8', 'HEAD')
     return (
         f'{time.strftime("%-d %B %Y")}; {os.cpu_count()} processors '
         f'({first_match("/proc/cpuinfo", r"^model name.*: (.*)$")}), '
         f'Linux {os.uname().release}, {first_match("/etc/os-release", r"^PRETTY_NAME=.(.*).$")}, '
-        'Holdfast '
-        f'{first_output_line("git", "-C", TOP, "rev-parse", "--short=8", "HEAD") or "of an unknown commit"}'
+        f'Holdfast {commit or "of an unknown commit"}'
     )
 
 
@@ -58,8 +58,9 @@ def write(path, text):
 
 
 def publish(titles, title, text, plot, versions=''):
-    """Replaces the section `title`, or inserts it if it is new.\\n\\n`titles` lists all sections in
-    order. `plot` is (name, SVG text).
+    """Replaces the section `title`, or inserts it if it is new.
+
+    `titles` lists all sections in order. `plot` is (name, SVG text).
     """
     with open(PAGE, encoding='utf-8') as f:
         intro, *sections = re.split(r'^(?=## )', f.read(), flags=re.M)

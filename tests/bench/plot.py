@@ -10,7 +10,8 @@ WIDTH, LEFT, RIGHT = 760, 130, 620
 BAR, ROW, HEAD, GAP = 12, 20, 24, 12  # heights
 COMPETITORS = ('keepalived', 'Node.js', 'fence_redfish')
 STYLE = """
-text { font: 13px system-ui, sans-serif; fill: var(--text); stroke: var(--paper); stroke-width: 4; paint-order: stroke }
+text { font: 13px system-ui, sans-serif; fill: var(--text); stroke: var(--paper); stroke-width: 4; \
+paint-order: stroke }
 .title { font-weight: 600; font-size: 15px }
 .what { font-weight: 600 }
 .goal { stroke: var(--goal); stroke-width: 2 }

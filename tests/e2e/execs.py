@@ -13,7 +13,8 @@ secrets = {}  # secret -> description, for the current test
 
 
 def record_path():
-    """Returns the path of the exec log. Only pytest sessions have one; standalone scripts do not."""
+    """Returns the path of the exec log. Only pytest sessions have one; standalone scripts do
+    not."""
     return os.path.join(os.environ['HOLDFAST_TEST_SESSION'], 'execs')
 
 

@@ -38,7 +38,7 @@ PORT = 7777
 VIP = '10.90.0.200'
 VIP6 = 'fd90::200'
 EXIT_HOT_RESTART = 79
-# The offset of the lock flag in the file `memory`; see the file header in agent/daemon/hot_restart.c.
+# The offset of the lock flag in the file `memory`; see the header in agent/daemon/hot_restart.c.
 STATE_LOCK_OFFSET = 113
 SETTLE_TIME = 0.5  # The observation time, in seconds, for tests that assert that nothing happens.
 WAIT_TIMEOUT = 60  # seconds; the generous default timeout of wait()
@@ -48,7 +48,8 @@ POLL_LAG = float(os.environ.get('E2E_LAG', '0'))
 
 
 SERVICE = """#!/bin/sh
-# NAME start|stop: which node this is, its first address tells. Files say how it is to fail: see order()
+# NAME start|stop: which node this is, its first address tells. Files say how it is to fail: see \
+order()
 node=STEM$(ip -4 -o addr show eth0 | sed -n '1s/.*inet 10[.]NET[.]0[.]\\([0-9]*\\)[/].*/\\1/p')
 echo "$node $2" >> DIR/$1.log
 for bad in DIR/$1.bad-hang-$2 DIR/$1.bad-hang-$2.$node; do [ -e $bad ] && exec sleep 600; done
@@ -107,7 +108,8 @@ def require_dependency(part):
 
 
 def record_states(part):
-    """Checks that every status in a reply is one of STATES, and records it for test_whole_run.py."""
+    """Checks that every status in a reply is one of STATES, and records it for
+    test_whole_run.py."""
     if isinstance(part, list):
         for p in part:
             record_states(p)
@@ -702,7 +704,8 @@ groups = {self.groups or self.default_groups()};
             )
 
     def deafen(self, node, to=None):
-        """Drops the heartbeats that `node` receives from `to`, or from all nodes if `to` is None."""
+        """Drops the heartbeats that `node` receives from `to`, or from all nodes if `to` is
+        None."""
         self.run_in(node, 'nft', 'add', 'table', 'inet', 'deaf')
         self.run_in(
             node,
@@ -799,8 +802,9 @@ groups = {self.groups or self.default_groups()};
         return [f for f in os.listdir(self.dir) if f.endswith('.double')]
 
     def order(self, name, verb, node=None):
-        """Makes an action of the service fail from now on, on one node or on all.\\n\\n'hang-start'
-        makes the start hang indefinitely, and 'slow-start' delays it until repair().
+        """Makes an action of the service fail from now on, on one node or on all.
+
+        'hang-start' makes the start hang indefinitely, and 'slow-start' delays it until repair().
         """
         with open(
             f'{self.dir}/{name}.bad-{verb}' + (f'.{node}' if node else ''), 'w', encoding='ascii'

@@ -23,7 +23,8 @@ import peers  # noqa: E402
 import redfish_emulator  # noqa: E402
 
 MACHINE_SCRIPT = """#!/bin/sh
-# machine 0|1|crash: takes the power of NODE away, or gives it back; crash: it halts, with the power on
+# machine 0|1|crash: takes the power of NODE away, or gives it back; crash: it halts, \
+with the power on
 exec 9>DIR/NODE.lock
 flock 9
 read -r up idle </proc/uptime
@@ -39,7 +40,8 @@ if [ "$1" = 1 ]; then
 fi
 rm -f DIR/NODE.boot
 if [ -e /run/netns/PREFIXNODE ]; then
-	# first what others could notice: the kernel of a dead server does not tell that its agent has ended
+	# first what others could notice: the kernel of a dead server does not tell that its agent has \
+ended
 	for port in PORTS; do echo "link del $port"; done | ip -n PREFIXsw -batch -
 	while pids=$(ip netns pids PREFIXNODE) && [ -n "$pids" ]; do
 		kill -9 $pids
@@ -53,7 +55,8 @@ update_bmc 0
 """
 
 PDU_SCRIPT = """#!/bin/sh
-# strip OUTLET VALUE: what fence_pdu switched; a node has two outlets, and power while one of them is on
+# strip OUTLET VALUE: what fence_pdu switched; a node has two outlets, \
+and power while one of them is on
 node=n$(($1 / 2 + 1))
 echo "$2" >DIR/outlet.$1
 twin=$(cat DIR/outlet.$(($1 ^ 1)) 2>/dev/null || echo 1)
@@ -183,7 +186,8 @@ class PoweredCluster(Cluster):
         )
 
     def redfish(self, node):
-        """Returns the device configuration for the node's Redfish service, which up() then starts."""
+        """Returns the device configuration for the node's Redfish service, which up() then
+        starts."""
         self.with_redfish.add(node)
         pin = redfish_emulator.Certificate(f'{self.dir}/{node}.bmc').pin
         return (

@@ -37,7 +37,8 @@ class Eth0Cluster(Cluster):
 
 
 def test_address_on_loopback_is_kept(use_cluster):
-    """With LVS direct routing, every node has the address on `lo` from the start and must keep it."""
+    """With LVS direct routing, every node has the address on `lo` from the start and must keep
+    it."""
     c = Eth0Cluster(nodes=4, witnesses=('n4',), groups=GROUPS)
     use_cluster(c.up(start=False))
     for n in c.names:

@@ -32,7 +32,8 @@ def client_is_served_by(c, node, limit):
 
 
 def test_router_client_needs_an_announcement(cluster):
-    """Validates the test client: ordinary ARP traffic of the new owner must not update its entry."""
+    """Validates the test client: ordinary ARP traffic of the new owner must not update its
+    entry."""
     c = cluster
     c.wait_stable()
     c.start_watch()
@@ -88,7 +89,8 @@ class DualStack(Cluster):
         return self.ip('c', f'neigh show {address}').stdout
 
     def seed_client(self, address, node):
-        """Adds a neighbour entry that the client does not verify, but updates from an announcement."""
+        """Adds a neighbour entry that the client does not verify, but updates from an
+        announcement."""
         self.ip('c', f'neigh replace {address} lladdr {self.macs[node]} dev eth0 nud stale')
 
 

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests two-node clusters that use their gateway as the arbiter (docs/design/protocol.md, A1 to A9).
+"""Tests two-node clusters that use their gateway as the arbiter (docs/design/protocol.md, A1 to
+A9).
 
 A case names a fault and the affected node, such as `frozen:n1`. Each node runs a group with a
 floating IP. A client on the same switch sends requests to one floating IP, and also to each node
@@ -42,8 +43,10 @@ class Pair(Cluster):
         self.others = self.others + ['g']
         fip = '{{ type = "fip"; name = "ip-{0}"; address = "{1}/24"; check = "100ms"; }}'
         # The tests cause many failovers within minutes, so failover_limit is disabled.
-        self.groups = f'''( {{ name = "web"; failover_limit = 0; resources = ( {fip.format("web", VIPS["web"])} ); }},
-  {{ name = "db"; failover_limit = 0; nodes = [ "n2", "n1" ]; resources = ( {fip.format("db", VIPS["db"])} ); }} )'''
+        self.groups = f'''( {{ name = "web"; failover_limit = 0; \
+resources = ( {fip.format("web", VIPS["web"])} ); }},
+  {{ name = "db"; failover_limit = 0; nodes = [ "n2", "n1" ]; \
+resources = ( {fip.format("db", VIPS["db"])} ); }} )'''
 
     def number(self, name):
         return 253 if name == 'g' else super().number(name)
@@ -106,7 +109,8 @@ type filter hook forward priority 0
         return result['budget']
 
     def whole(self):
-        """Returns a dict that maps each group to its node if the cluster is healthy, or else None."""
+        """Returns a dict that maps each group to its node if the cluster is healthy, or else
+        None."""
         result = [self.status(n) for n in self.names]
         if any(not s or not s.get('view') or len(s['view']['members']) != 2 for s in result):
             return None
@@ -354,7 +358,8 @@ def test_pair_simulation_predicts_failover(use_cluster):
 @pytest.mark.root
 @pytest.mark.slow
 def test_pair_reports_unreachable_arbiter(use_cluster):
-    """The status, an event and `config check` report an unreachable arbiter and suggest a command."""
+    """The status, an event and `config check` report an unreachable arbiter and suggest a
+    command."""
     c = use_cluster(Pair().up())
     c.wait('all to be well', c.whole)
     c.cut('g')

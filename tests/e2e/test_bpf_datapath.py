@@ -232,7 +232,8 @@ def isolate(c, node, isolated=True):
 
 
 def test_isolated_hung_owner_blocks_its_address(use_cluster):
-    """An isolated node with a stopped daemon blocks its floating IP, though clients can reach it."""
+    """An isolated node with a stopped daemon blocks its floating IP, though clients can reach
+    it."""
     c = use_cluster(make_bpf_cluster().up())
     owner, w = wait_datapath_ready(c)
     since = w.now()
@@ -354,7 +355,8 @@ def overload_run(c, seconds):
 @pytest.mark.slow
 @pytest.mark.serial
 def test_overload_causes_no_failover(use_cluster):
-    """Runs 64 busy loops and a memory hog. tests/bench/overload is the longer, comparative version."""
+    """Runs 64 busy loops and a memory hog. tests/bench/overload is the longer, comparative
+    version."""
     c = make_bpf_cluster(stall='5s', extra=OVERLOAD)
     use_cluster(c.up())
     wait_datapath_ready(c)
@@ -753,7 +755,8 @@ def test_ingress_qdisc(use_cluster):
 
 @pytest.mark.slow
 def test_missing_interface(use_cluster):
-    """A standby lacks the interface of a group. This is reported in advance, until it is created."""
+    """A standby lacks the interface of a group. This is reported in advance, until it is
+    created."""
     c = make_bpf_cluster()
     c.groups = (
         c.default_groups()
@@ -804,8 +807,10 @@ def test_missing_program(use_cluster):
     """
     c = make_bpf_cluster()
     program = os.path.join(c.dir, 'app')
-    c.groups = f'''( {{ name = "web"; nodes = [ "n1", "n2" ]; autostart = false; accept_split_brain_risk = true;
-  resources = ( {{ type = "exec"; name = "app"; start = [ "{program}" ]; stop = [ "/bin/true" ]; }} ); }} )'''
+    c.groups = f'''( {{ name = "web"; nodes = [ "n1", "n2" ]; autostart = false; \
+accept_split_brain_risk = true;
+  resources = ( {{ type = "exec"; name = "app"; start = [ "{program}" ]; \
+stop = [ "/bin/true" ]; }} ); }} )'''
     use_cluster(c.up())
     c.wait_members('n3', c.names)
     c.wait('both nodes to miss it', lambda: len(c.group('n3', 'web')['obstacles']) == 2)
@@ -932,7 +937,8 @@ def test_kernel_support_off(use_cluster):
 
 
 def test_attach_helper_is_replaced(use_cluster):
-    """holdfastd delegates attaching to a child process, and replaces that process if it dies (K13)."""
+    """holdfastd delegates attaching to a child process, and replaces that process if it dies
+    (K13)."""
     c = use_cluster(make_bpf_cluster().up())
     owner, w = wait_datapath_ready(c)
     since = w.now()

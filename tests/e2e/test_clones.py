@@ -29,7 +29,8 @@ start)
 promote)
 	for other in $top.n*; do
 		[ -e $other ] && [ $other != $top.$node ] || continue
-		state=$(sed 's/.*) //' /proc/$(cat $other)/stat 2>/dev/null) # what is dead may wait for somebody to notice
+		state=$(sed 's/.*) //' /proc/$(cat $other)/stat 2>/dev/null) # what is dead may wait for \
+somebody to notice
 		case $state in '' | Z* | X*) ;; *) echo "$other and $node" >>DIR/$1.double ;; esac
 	done
 	cp $mine $top.new.$node && mv $top.new.$node $top.$node ;;

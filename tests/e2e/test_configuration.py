@@ -123,7 +123,8 @@ def with_group(text, name='extra', more=''):
         'groups = (',
         f'''groups = ( {{ name = "{name}"; nodes = [ "n2", "n3" ]; {more}
   accept_split_brain_risk = true;
-  resources = ( {{ type = "exec"; name = "{name}-p"; start = [ "/bin/true" ]; stop = [ "/bin/true" ]; }} ); }},''',
+  resources = ( {{ type = "exec"; name = "{name}-p"; start = [ "/bin/true" ]; \
+stop = [ "/bin/true" ]; }} ); }},''',
         1,
     )
 
@@ -152,7 +153,8 @@ def test_apply_keeps_unchanged_groups_running(use_cluster):
     )
     text = (
         with_group(base, 'aaa')
-        + '''monitors = ( { name = "m"; type = "script"; command = [ "/bin/true" ]; interval = "1s"; } );'''
+        + '''monitors = ( { name = "m"; type = "script"; command = [ "/bin/true" ]; \
+interval = "1s"; } );'''
     )
     out = c.apply(text, 'n2')
     check('group aaa added' in out and 'monitor m added' in out, out)

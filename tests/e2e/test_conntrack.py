@@ -67,7 +67,7 @@ with socket.create_server(('', 7)) as s:
 '''
 
 
-# The check keeps a file in /run. /run/lock is read-only, so that the check fails if it writes there.
+# The check keeps a file in /run. /run/lock is read-only, so the check fails if it writes there.
 PRIVATE_RUN_MOUNTS = (
     'mount -t tmpfs tmpfs /run; mkdir /run/lock; mount -t tmpfs -o ro tmpfs /run/lock;'
 )
@@ -82,7 +82,8 @@ class FirewallPair(Cluster):
   {{ type = "connections"; name = "flows"; wait = "{wait}"; }},
   {{ type = "fip"; name = "inside"; address = "{VIP}/24"; depends = "flows"; }},
   {{ type = "fip"; name = "outside"; address = "{OUTSIDE}/24"; depends = "flows"; }} ); }} );
-monitors = ( {{ type = "script"; name = "copying"; interval = "1s"; nodes = [ "n1", "n2" ]; command = [ "{BIN}/holdfast-connections", "check" ]; }} )'''
+monitors = ( {{ type = "script"; name = "copying"; interval = "1s"; nodes = [ "n1", "n2" ]; \
+command = [ "{BIN}/holdfast-connections", "check" ]; }} )'''
 
     def number(self, name):
         return 100 if name == 's' else super().number(name)
@@ -112,7 +113,8 @@ monitors = ( {{ type = "script"; name = "copying"; interval = "1s"; nodes = [ "n
         self.copy(node)
 
     def copy(self, node):
-        """Starts conntrackd with the configuration from the manual page, adapted to this cluster."""
+        """Starts conntrackd with the configuration from the manual page, adapted to this
+        cluster."""
         with open(f'{TOP}/docs/man/holdfast-connections.7', encoding='utf-8') as f:
             text = 'Sync {' + f.read().partition('\nSync {')[2].partition('\n.EE')[0]
         here, there = self.address(node, 0), self.address(other_node(self, node), 0)

@@ -48,7 +48,8 @@ for word; do
 	esac
 done
 case "$now $*" in yes*enable*) order=start ;; yes*disable*) order=stop ;; esac
-[ -z "$order" ] || { echo $order > HERE/order.new; mv HERE/order.new HERE/order; while [ -e HERE/order ]; do sleep 0.01; done; }
+[ -z "$order" ] || { echo $order > HERE/order.new; mv HERE/order.new HERE/order; \
+while [ -e HERE/order ]; do sleep 0.01; done; }
 """
 
 
@@ -64,8 +65,10 @@ vrrp_instance web { interface eth0
 
 
 HOLDER = """mount --make-rprivate /; hostname NODE
-for d in etc usr; do mount -t overlay -o lowerdir=HERE/$d:/var/cache/holdfast-test/pacemaker/$d:/$d none /$d || exit; done
-mount --bind HERE/run /run && mount --bind HERE/lib /var/lib && mount -t tmpfs -o mode=1777 none /dev/shm || exit
+for d in etc usr; do mount -t overlay -o \
+lowerdir=HERE/$d:/var/cache/holdfast-test/pacemaker/$d:/$d none /$d || exit; done
+mount --bind HERE/run /run && mount --bind HERE/lib /var/lib && \
+mount -t tmpfs -o mode=1777 none /dev/shm || exit
 chown -R hacluster:haclient /var/lib/pacemaker
 echo $$ > HERE/holder.new; mv HERE/holder.new HERE/holder; exec sleep infinity"""
 
@@ -97,17 +100,25 @@ nodelist {
 }
 """
 
-CIB = """<cib crm_feature_set="3.0.14" validate-with="pacemaker-3.0" epoch="5" num_updates="0" admin_epoch="0"><configuration>
-<crm_config><cluster_property_set id="o"><nvpair id="o1" name="stonith-enabled" value="false"/><nvpair id="o2" name="dc-deadtime" value="2s"/>
+CIB = """<cib crm_feature_set="3.0.14" validate-with="pacemaker-3.0" epoch="5" num_updates="0" \
+admin_epoch="0"><configuration>
+<crm_config><cluster_property_set id="o"><nvpair id="o1" name="stonith-enabled" value="false"/>\
+<nvpair id="o2" name="dc-deadtime" value="2s"/>
 </cluster_property_set></crm_config><nodes/><resources><group id="web">
-<primitive id="ip" class="ocf" provider="heartbeat" type="IPaddr2"><instance_attributes id="i"><nvpair id="i1" name="ip" value="ADDRESS"/>
-<nvpair id="i2" name="cidr_netmask" value="24"/><nvpair id="i3" name="nic" value="eth0"/></instance_attributes>
+<primitive id="ip" class="ocf" provider="heartbeat" type="IPaddr2"><instance_attributes id="i">\
+<nvpair id="i1" name="ip" value="ADDRESS"/>
+<nvpair id="i2" name="cidr_netmask" value="24"/><nvpair id="i3" name="nic" value="eth0"/>\
+</instance_attributes>
 <operations><op id="i4" name="monitor" interval="10s"/></operations></primitive>
-<primitive id="data" class="ocf" provider="heartbeat" type="Filesystem"><instance_attributes id="d"><nvpair id="d1" name="device" value="DEVICE"/>
-<nvpair id="d2" name="directory" value="/var/lib/web"/><nvpair id="d3" name="fstype" value="ext4"/></instance_attributes>
+<primitive id="data" class="ocf" provider="heartbeat" type="Filesystem">\
+<instance_attributes id="d"><nvpair id="d1" name="device" value="DEVICE"/>
+<nvpair id="d2" name="directory" value="/var/lib/web"/><nvpair id="d3" name="fstype" value="ext4"/>\
+</instance_attributes>
 <operations><op id="d4" name="monitor" interval="10s"/></operations></primitive>
-<primitive id="app" class="ocf" provider="heartbeat" type="Dummy"><operations><op id="a1" name="monitor" interval="10s"/></operations></primitive>
-<primitive id="server" class="systemd" type="app"><operations><op id="s1" name="monitor" interval="10s"/></operations></primitive>
+<primitive id="app" class="ocf" provider="heartbeat" type="Dummy"><operations>\
+<op id="a1" name="monitor" interval="10s"/></operations></primitive>
+<primitive id="server" class="systemd" type="app"><operations>\
+<op id="s1" name="monitor" interval="10s"/></operations></primitive>
 </group></resources><constraints/></configuration><status/></cib>
 """
 
@@ -172,7 +183,8 @@ class Old(NetworkManagerCluster):
             self.write_config(
                 node,
                 f"""{text}
-agent = {{ key_file = "{self.dir}/key"; state_directory = "{self.dir}/{node}/state"; run_directory = "{self.dir}/{node}/run";
+agent = {{ key_file = "{self.dir}/key"; state_directory = "{self.dir}/{node}/state"; \
+run_directory = "{self.dir}/{node}/run";
   socket = "{self.socket(node)}"; script_directory = "{self.dir}/scripts"; }};""",
             )
             self.start(node)
@@ -548,9 +560,8 @@ def test_cutover_from_keepalived(use_cluster):
         f'two had the address for {watch.overlap_ms(0, watch.now())} ms',
     )
     report(
-        'without service: beside keepalived {:.0f} ms, to Holdfast {:.0f} ms, back {:.0f} ms'.format(
-            *outages
-        )
+        'without service: beside keepalived {:.0f} ms, to Holdfast {:.0f} ms, '
+        'back {:.0f} ms'.format(*outages)
     )
 
 

@@ -171,7 +171,8 @@ def test_mount_on_standby_blocks_takeover(use_cluster):
 
 
 class NestedDiskCluster(DiskCluster):
-    """Two nested file systems. The inner one is configured first, and has no explicit dependency."""
+    """Two nested file systems. The inner one is configured first, and has no explicit
+    dependency."""
 
     def make_groups(self, _):
         super().make_groups(_)
@@ -207,7 +208,8 @@ class NestedDiskCluster(DiskCluster):
 
 
 def test_nested_mounts(use_cluster):
-    """The outer file system is mounted first, and the inner one is unmounted even if it is hidden."""
+    """The outer file system is mounted first, and the inner one is unmounted even if it is
+    hidden."""
     c = use_cluster(NestedDiskCluster())
     c.up()
     c.ready('db')

@@ -241,7 +241,8 @@ def compare_report(name, seen, told):
 
 
 def format_diagnosis(c, w, since, node, told):
-    """Formats what the client and the cluster saw, in ms since the fault, for diagnosing a failure."""
+    """Formats what the client and the cluster saw, in ms since the fault, for diagnosing a
+    failure."""
     at = [t for t, source in w.replies(since) if source[0] != '=']
     last, first = max(zip([since, *at], at), key=lambda pair: pair[1] - pair[0])
     lines = [
@@ -326,7 +327,8 @@ def test_timeline_matches_client():
 
 
 def test_returning_node_causes_one_event(cluster):
-    """The return of a gracefully stopped node causes exactly one notable event on the other nodes."""
+    """The return of a gracefully stopped node causes exactly one notable event on the other
+    nodes."""
     c = cluster
     c.wait_stable()
     c.cli('n1', 'server', 'stop', 'n3', '--wait', '--yes')

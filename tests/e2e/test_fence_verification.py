@@ -99,7 +99,8 @@ def test_device_reads_off(use_cluster):
 
 
 def test_swapped_bmcs(use_cluster):
-    """The status names both affected nodes. Corrected settings are verified and pass a power cycle."""
+    """The status names both affected nodes. Corrected settings are verified and pass a power
+    cycle."""
     c = ClusterWithDmi()
     c.devices = {'bmc-n1': c.ipmi('n2'), 'bmc-n2': c.ipmi('n1')}
     use_cluster(c.up())

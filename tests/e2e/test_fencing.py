@@ -432,7 +432,8 @@ def test_fencing_with_fence_ipmilan(use_cluster):
 @pytest.mark.root
 @pytest.mark.slow
 def test_graceful_shutdown_is_not_fenced(use_cluster):
-    """The standby stops gracefully without any lost reply, and later the owner. No node is fenced."""
+    """The standby stops gracefully without any lost reply, and later the owner. No node is
+    fenced."""
     c = use_cluster(PoweredCluster().up())
     owner = wait_fencing_ready(c)
     heir, w = other_node(c, owner), start_served_watch(c)

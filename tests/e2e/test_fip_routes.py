@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests the routes and routing rules that belong to floating IPs (docs/design/operations.md, G25)."""
+"""Tests the routes and routing rules that belong to floating IPs (docs/design/operations.md,
+G25)."""
 import signal
 import subprocess
 
@@ -46,7 +47,8 @@ def test_routes_follow_floating_ip(use_cluster):
     c.groups = f'''( {{ name = "web"; resources = (
   {{ type = "fip"; name = "fip1"; address = "{VIP}/24"; check = "100ms"; rules = "table 100";
      routes = [ "10.91.0.0/16 via {GATEWAY}", "default via {GATEWAY} table 100" ]; }},
-  {{ type = "fip"; name = "fip2"; address = "{VIP6}/64"; check = "100ms"; rules = "table 100"; routes = "default via fd90::254"; }} ); }} )'''
+  {{ type = "fip"; name = "fip2"; address = "{VIP6}/64"; check = "100ms"; rules = "table 100"; \
+routes = "default via fd90::254"; }} ); }} )'''
     use_cluster(c.up())
     owner, w = wait_datapath_ready(c)
     standby = other_node(c, owner)

@@ -46,7 +46,8 @@ def script_monitor(name, command, extra='', timeout='5s'):
 
 
 class ServiceCluster(Cluster):
-    """A cluster with fake services. `make(cluster)` returns the configuration text of each group."""
+    """A cluster with fake services. `make(cluster)` returns the configuration text of each
+    group."""
 
     def __init__(self, make, monitors=None, exclusions=None, power=True, **kw):
         super().__init__(**kw)
@@ -119,7 +120,8 @@ def check_rejected(c, node, *args, code=None, says=''):
 
 
 def test_exclusion_rules(use_cluster):
-    """An absolute exclusion blocks a group whose only node is occupied; a normal one is overridden."""
+    """An absolute exclusion blocks a group whose only node is occupied; a normal one is
+    overridden."""
     rules = [
         '{ name = "apart"; kind = "absolute"; groups = [ "a", "b" ]; }',
         '{ name = "rather"; kind = "normal"; groups = [ "a", "d" ]; }',

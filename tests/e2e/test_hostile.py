@@ -113,7 +113,8 @@ def count_descriptors(pid):
 
 
 def resource_usage(c, nodes=None):
-    """Returns a dict that maps each node to the RSS in kB and the descriptor count of its daemon."""
+    """Returns a dict that maps each node to the RSS in kB and the descriptor count of its
+    daemon."""
     return {
         n: (memory_kb(c.agents[n].pid), count_descriptors(c.agents[n].pid))
         for n in nodes or c.names
@@ -603,7 +604,8 @@ def connect(path):
 
 
 def flood_socket(path, chunk, total):
-    """Sends `total` bytes or until the daemon stops reading. Returns the count and the last reply."""
+    """Sends `total` bytes or until the daemon stops reading. Returns the count and the last
+    reply."""
     n, last = 0, b''
     with connect(path) as k, contextlib.suppress(OSError):
         k.settimeout(0.7)
@@ -641,7 +643,10 @@ def abuse_socket(path):
     for more in (b'', b',"more":true', b',"oneway":true'):
         # the replies are never read
         flood_socket(path, many.replace(b'}', more + b'}') * 500, 2 << 20)
-    follow = b'{"method":"io.holdfast.Agent.GetEvents","parameters":{"follow":true,"since":0},"more":true}\0'
+    follow = (
+        b'{"method":"io.holdfast.Agent.GetEvents",'
+        b'"parameters":{"follow":true,"since":0},"more":true}\0'
+    )
     slow = []
     for _ in range(30):  # event subscribers that never read
         with contextlib.suppress(OSError):
@@ -683,7 +688,8 @@ def abuse_socket(path):
 
 
 def abuse_socket_as(path, uid):
-    """Runs abuse_socket() in a child process as `uid`. Returns its pid and a pipe with the result."""
+    """Runs abuse_socket() in a child process as `uid`. Returns its pid and a pipe with the
+    result."""
     read, write = os.pipe()
     pid = os.fork()
     if pid == 0:
@@ -890,7 +896,8 @@ def check_damage_detected(c, folder, name, what):
 @pytest.mark.root
 @pytest.mark.slow
 def test_reset_state(cluster):
-    """Follows the section "Recovery" of docs/design/disk-formats.md, and also tries the likely mistakes."""
+    """Follows the section "Recovery" of docs/design/disk-formats.md, and also tries the likely
+    mistakes."""
     c = cluster
     c.wait_stable()
     config = f'{c.dir}/n3/conf'
@@ -961,9 +968,11 @@ exit 0
 
 def exec_cluster(nodes='"n1", "n2", "n3"', start_timeout='20s'):
     c = Cluster()
-    c.groups = f"""( {{ name = "web"; nodes = [ {nodes} ]; accept_split_brain_risk = true; resources = (
+    c.groups = f"""( {{ name = "web"; nodes = [ {nodes} ]; accept_split_brain_risk = true; \
+resources = (
   {{ type = "fip"; name = "fip1"; address = "{VIP}/24"; check = "100ms"; }},
-  {{ type = "exec"; name = "app"; depends = [ "fip1" ]; start = [ "{c.dir}/app", "start" ]; stop = [ "{c.dir}/app", "stop" ];
+  {{ type = "exec"; name = "app"; depends = [ "fip1" ]; start = [ "{c.dir}/app", "start" ]; \
+stop = [ "{c.dir}/app", "stop" ];
      start_timeout = "{start_timeout}"; stop_timeout = "20s";
      on_start_failure = "stop-group"; }} ); }} )"""
     set_app_behaviour(c, 'START=true', 'STOP=true')
@@ -1006,9 +1015,11 @@ def test_misbehaving_programs(use_cluster):
     w, before = start_served_watch(c), resource_usage(c)
     epoch, since = view_epochs(c), w.now()
     nice = {  # These starts succeed, regardless of the processes that they leave behind.
-        'floods its output': 'head -c 3000000 /dev/zero | tr "\\\\0" "x"; head -c 200000 /dev/urandom >&2',
+        'floods its output': 'head -c 3000000 /dev/zero | tr "\\\\0" "x"; '
+        'head -c 200000 /dev/urandom >&2',
         'leaves a grandchild with its output': f'(sleep 600 & echo $! >>{c.dir}/pids)',
-        'leaves a daemon of its own session': f'setsid sh -c "echo \\$\\$ >>{c.dir}/pids; exec sleep 600" & sleep 0.2',
+        'leaves a daemon of its own session': f'setsid sh -c "echo \\$\\$ >>{c.dir}/pids; '
+        'exec sleep 600" & sleep 0.2',
         'closes its input and output': 'exec <&- >&- 2>&-',
     }
     for what, start in nice.items():

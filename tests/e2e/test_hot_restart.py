@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests that a new daemon resumes from the state of a killed or upgraded one (docs/design/kernel.md, K16).
+"""Tests that a new daemon resumes from the state of a killed or upgraded one
+(docs/design/kernel.md, K16).
 """
 import os
 import signal
@@ -116,7 +117,8 @@ def test_services_survive_daemon_restart(use_cluster):
     c.make_service()
     hosts = ', '.join(f'"{n}"' for n in c.names)
     c.groups = f'''( {{ name = "web"; nodes = [ {hosts} ]; accept_split_brain_risk = true;
-  resources = ( {{ type = "fip"; name = "fip1"; address = "{VIP}/24"; check = "100ms"; }}, {c.service("app", depends="fip1")} ); }} )'''
+  resources = ( {{ type = "fip"; name = "fip1"; address = "{VIP}/24"; check = "100ms"; }}, \
+{c.service("app", depends="fip1")} ); }} )'''
     use_cluster(c.up())
     owner, w = wait_datapath_ready(c)
     c.wait('the program to run', lambda: c.running('app') == [owner])
@@ -147,7 +149,8 @@ def test_start_program_dies_with_daemon(use_cluster):
     c.make_service()
     hosts = ', '.join(f'"{n}"' for n in c.names)
     c.groups = f'''( {{ name = "web"; nodes = [ {hosts} ]; accept_split_brain_risk = true;
-  resources = ( {{ type = "fip"; name = "fip1"; address = "{VIP}/24"; check = "100ms"; }}, {c.service("app", depends="fip1")} ); }} )'''
+  resources = ( {{ type = "fip"; name = "fip1"; address = "{VIP}/24"; check = "100ms"; }}, \
+{c.service("app", depends="fip1")} ); }} )'''
     use_cluster(c.up())
     owner, _ = wait_datapath_ready(c)
     c.wait_group(owner, 'web', current=[owner])
@@ -174,7 +177,8 @@ def test_resumed_daemon_probes_ocf_resources(use_cluster):
     hosts = ', '.join(f'"{n}"' for n in c.names)
     c.groups = f'''( {{ name = "web"; nodes = [ {hosts} ]; accept_split_brain_risk = true;
   resources = ( {{ type = "fip"; name = "fip1"; address = "{VIP}/24"; check = "100ms"; }},
-    {{ type = "ocf"; name = "dummy"; agent = "heartbeat:Dummy"; depends = [ "fip1" ]; start_retries = 1; parameters = {{ state = "{state}"; }}; }} ); }} )'''
+    {{ type = "ocf"; name = "dummy"; agent = "heartbeat:Dummy"; depends = [ "fip1" ]; \
+start_retries = 1; parameters = {{ state = "{state}"; }}; }} ); }} )'''
     use_cluster(c.up())
     owner, _ = wait_datapath_ready(c)
     # Wait for the start to finish, because touch(1) creates the file before it sets the time.

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests systemd units that eBPF isolates from the network when the lease expires (docs/design/kernel.md,
-K18). units.c emulates systemd.
+"""Tests systemd units that eBPF isolates from the network when the lease expires
+(docs/design/kernel.md, K18). units.c emulates systemd.
 """
 import contextlib
 import os

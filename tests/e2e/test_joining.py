@@ -96,7 +96,8 @@ class SetupMachines(FreshMachines):
             return f.read()
 
     def command(self, but=(), of='setup'):
-        """Waits for a command on n1 to print join instructions. Returns the address and the code."""
+        """Waits for a command on n1 to print join instructions. Returns the address and the
+        code."""
         return self.wait(
             'a code',
             lambda: [

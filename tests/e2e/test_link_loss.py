@@ -18,8 +18,10 @@ def make_link_cluster(nodes='[ "n1", "n2", "n3" ]', patience='300ms'):
     c = Cluster(links=2)
     c.heartbeat = [1]
     c.groups = f'''( {{ name = "web"; nodes = {nodes};
-  resources = ( {{ type = "fip"; name = "fip1"; address = "{VIP}/24"; check = "100ms"; link_timeout = "{patience}"; }},
-    {{ type = "fip"; name = "fip2"; address = "{VIP6}/64"; check = "100ms"; link_timeout = "{patience}"; }} ); }} )'''
+  resources = ( {{ type = "fip"; name = "fip1"; address = "{VIP}/24"; check = "100ms"; \
+link_timeout = "{patience}"; }},
+    {{ type = "fip"; name = "fip2"; address = "{VIP6}/64"; check = "100ms"; \
+link_timeout = "{patience}"; }} ); }} )'''
     return c
 
 
@@ -220,7 +222,8 @@ def test_addresses_flushed(use_cluster):
         run_realtime_shell(c, owner, f'ip addr flush dev eth0; {own_address_commands(c, owner)}')
         wait_reply_ms(c, w, w.now(), 'the address to be restored')
         gaps.append(w.outage_ms(start, w.now()))
-        time.sleep(0.25)  # Removals within 100 ms are attributed to the same command (lib/net/fip.c).
+        # Removals within 100 ms are attributed to the same command (lib/net/fip.c).
+        time.sleep(0.25)
     check(
         c.address_owners() == [owner] and not c.events(owner, 'group-stopping'), 'the group moved'
     )

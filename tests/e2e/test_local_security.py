@@ -23,7 +23,8 @@ s = socket.socket(socket.AF_UNIX)
 s.connect(sys.argv[1])
 replies = s.makefile('rb')
 def ask(method, parameters):
-    s.sendall(json.dumps({'method': 'io.holdfast.Agent.' + method, 'parameters': parameters}).encode() + b'\\0')
+    s.sendall(json.dumps({'method': 'io.holdfast.Agent.' + method, \
+'parameters': parameters}).encode() + b'\\0')
     text = b''
     while text[-1:] != b'\\0':
         text += replies.read(1)
@@ -163,7 +164,8 @@ def test_operator_cannot_pair_sites_by_default(use_cluster):
 
 @pytest.mark.slow
 def test_local_user_cannot_read_secrets(use_cluster):
-    """An unprivileged user cannot read a cluster or volume secret, or write to any file of a node."""
+    """An unprivileged user cannot read a cluster or volume secret, or write to any file of a
+    node."""
     c = use_cluster(VolumeCluster())
     os.chmod(c.dir, 0o755)
     start_cluster(c)

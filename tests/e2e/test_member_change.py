@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests online changes of the nodes, votes, links and takeover mode (docs/design/protocol.md, J1 to J9).
+"""Tests online changes of the nodes, votes, links and takeover mode (docs/design/protocol.md, J1 to
+J9).
 """
 import threading
 
@@ -138,7 +139,8 @@ def test_votes_and_links(use_cluster):
 
 
 def remove_node(c, node, gone):
-    """Removes `gone` with a command on `node`, waits for its daemon to exit, and returns the owner."""
+    """Removes `gone` with a command on `node`, waits for its daemon to exit, and returns the
+    owner."""
     c.cli(node, 'node', 'remove', gone, '--yes')
     c.names = [n for n in c.names if n != gone]
     c.others = [*c.others, gone]  # its namespace still exists and must be cleaned up
@@ -228,7 +230,8 @@ def test_owner_removed(use_cluster):
 
 
 def test_node_with_two_votes_is_removed_in_steps(use_cluster):
-    """A node with too many votes for a single-step removal is not stopped by the rejected command."""
+    """A node with too many votes for a single-step removal is not stopped by the rejected
+    command."""
     c = use_cluster(make_supervised_cluster(4))
     old = c.more_of_node
     c.more_of_node = lambda n: 'votes = 2;' if n == 'n4' else old(n)

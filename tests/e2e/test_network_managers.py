@@ -45,11 +45,15 @@ SET_OWN = 'ip addr add 10.90.0.1/24 dev eth0; ip addr add fd90::1/64 dev eth0 no
 
 # Runs a command as if the packages were installed. /run and /var/lib are private to the node, and
 # /etc and /usr are read-only. /sys is read-only too, so that no daemon waits for udev.
-INSIDE = f"""for d in etc usr; do mount -t overlay -o lowerdir={DAEMONS}/$d:/$d none /$d || exit; done
-mount --bind HERE/run /run && mount --bind HERE/lib /var/lib && mount -o remount,ro,bind /sys && exec "$@" """
+INSIDE = f"""for d in etc usr; do mount -t overlay -o lowerdir={DAEMONS}/$d:/$d none /$d || exit; \
+done
+mount --bind HERE/run /run && mount --bind HERE/lib /var/lib && mount -o remount,ro,bind /sys && \
+exec "$@" """
 
-BUS = """<busconfig><listen>unix:path=/run/dbus/system_bus_socket</listen><auth>EXTERNAL</auth><policy context="default">
-<allow user="*"/><allow own="*"/><allow send_destination="*" eavesdrop="true"/><allow eavesdrop="true"/></policy></busconfig>"""
+BUS = """<busconfig><listen>unix:path=/run/dbus/system_bus_socket</listen><auth>EXTERNAL</auth>\
+<policy context="default">
+<allow user="*"/><allow own="*"/><allow send_destination="*" eavesdrop="true"/>\
+<allow eavesdrop="true"/></policy></busconfig>"""
 
 VRRP = """global_defs { router_id NODE }
 vrrp_instance other { interface eth0

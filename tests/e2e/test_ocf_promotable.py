@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests unmodified OCF agents that promote real database servers (docs/design/clones.md, G71 to G79).
+"""Tests unmodified OCF agents that promote real database servers (docs/design/clones.md, G71 to
+G79).
 
 The results are judged by the data that clients read.
 """

@@ -103,7 +103,8 @@ def test_offload_reconfigured(use_cluster):
 
 @pytest.mark.serial
 def test_offload_without_timers(use_cluster):
-    """Without BPF timers (before Linux 5.15) nothing could wake a daemon, so offload is not used."""
+    """Without BPF timers (before Linux 5.15) nothing could wake a daemon, so offload is not
+    used."""
     c = make_bpf_cluster(detection=DETECTION_TIME)
     c.env['HOLDFAST_NO_TIMERS'] = '1'
     use_cluster(c.up())

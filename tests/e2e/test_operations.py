@@ -410,7 +410,8 @@ def pause_under_ratio(c):
 @pytest.mark.root
 @pytest.mark.slow
 def test_timeout_ratio_applies_and_expires(use_cluster):
-    """The timeout multiplier applies on all nodes, masks a long pause, and expires automatically."""
+    """The timeout multiplier applies on all nodes, masks a long pause, and expires
+    automatically."""
     c = use_cluster(FlagFileCluster(one_group).up())
     with realtime_priority():  # the pause must end before the ratio expires
         pause_under_ratio(c)

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests the evidence that a node of a pair with an arbiter needs for a takeover (docs/design/protocol.md,
-A5 to A13).
+"""Tests the evidence that a node of a pair with an arbiter needs for a takeover
+(docs/design/protocol.md, A5 to A13).
 
 The scenario tests and the simulator cover the decisions. These tests cover the real probes and
 replies.

@@ -1,13 +1,17 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests every set of one-way link cuts among three nodes against the expected outcome.\\n\\nA case
-consists of a mode, an owner and a set of cuts. In `fence:n1:21+31`, takeover is "fence", n1 runs
-the group, and the packets from n2 and n3 to n1 are dropped. Six directions give 63 sets; with three
-owners and two modes, there are 378 cases.\\n\\n`fence:n3:32,12` applies its cuts in two steps, a
-third of the detection time apart, because nodes rarely miss each other's heartbeats at the same
-instant. Cases whose first step leaves two majorities with the owner, and whose second step breaks
-either of them, are excluded: no choice can be right there.\\n\\nTwo nodes are *connected* if neither
-direction between them is cut. A *majority* is a set of two or three nodes that are all connected.
-The expected outcomes are:
+"""Tests every set of one-way link cuts among three nodes against the expected outcome.
+
+A case consists of a mode, an owner and a set of cuts. In `fence:n1:21+31`, takeover is "fence", n1
+runs the group, and the packets from n2 and n3 to n1 are dropped. Six directions give 63 sets; with
+three owners and two modes, there are 378 cases.
+
+`fence:n3:32,12` applies its cuts in two steps, a third of the detection time apart, because nodes
+rarely miss each other's heartbeats at the same instant. Cases whose first step leaves two
+majorities with the owner, and whose second step breaks either of them, are excluded: no choice can
+be right there.
+
+Two nodes are *connected* if neither direction between them is cut. A *majority* is a set of two or
+three nodes that are all connected. The expected outcomes are:
 
 - stays: The owner is in a majority. The group does not move, and clients see no outage.
   Of two majorities, the one with the owner must win.
@@ -400,7 +404,8 @@ def test_owner_that_cannot_receive_fails_over():
 
 
 def test_standby_that_cannot_receive_is_harmless():
-    """A standby stops receiving, first from one node and then from both. The service is unaffected."""
+    """A standby stops receiving, first from one node and then from both. The service is
+    unaffected."""
     report(run_cases('fence', ['n3:32,12', 'n3:31,21', 'n3:12+32'], firewall=True))
 
 
@@ -521,7 +526,8 @@ def shared_clusters():
     or [case_name(*case) for case in itertools.product(MODES, ('n1', 'n2', 'n3'), all_cut_sets())],
 )
 def test_every_partition(shared_clusters, name):
-    """CASES selects other cases, such as fence:n1:21+31. FIREWALL=1 cuts in the nodes' firewalls."""
+    """CASES selects other cases, such as fence:n1:21+31. FIREWALL=1 cuts in the nodes'
+    firewalls."""
     mode, owner, steps = parse_case(name)
     c = (
         shared_clusters.pop(mode, None)

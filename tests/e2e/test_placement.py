@@ -70,7 +70,8 @@ def test_health_check_controls_placement(use_cluster):
 @pytest.mark.root
 @pytest.mark.slow
 def test_preferred_health_check_never_stops_group(use_cluster):
-    """With gate = "prefer", the group runs where the fewest checks fail, and runs even if all fail."""
+    """With gate = "prefer", the group runs where the fewest checks fail, and runs even if all
+    fail."""
 
     def monitors(c):
         return [

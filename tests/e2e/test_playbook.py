@@ -17,7 +17,8 @@ pytestmark = pytest.mark.root
 SYSTEMCTL = '''#!/bin/sh
 # All that the role and the module of Ansible ask for
 case $1 in
-show) [ -e /run/started ] && echo ActiveState=active || echo ActiveState=inactive; echo LoadState=loaded ;;
+show) [ -e /run/started ] && echo ActiveState=active || echo ActiveState=inactive; \
+echo LoadState=loaded ;;
 is-active) [ -e /run/started ] ;;
 is-enabled) [ -e /etc/holdfast/enabled ] ;;
 enable) : >/etc/holdfast/enabled ;;

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests PostgreSQL with a synchronous standby (docs/design/postgres.md), using real servers in Debian's
-layout and clients that track acknowledged rows.
+"""Tests PostgreSQL with a synchronous standby (docs/design/postgres.md), using real servers in
+Debian's layout and clients that track acknowledged rows.
 """
 import contextlib
 import glob
@@ -160,7 +160,8 @@ class Databases(Cluster):
         self.wait_written()
 
     def change(self, old, new, *more):
-        """Applies a text replacement to the current configuration, and returns the previous text."""
+        """Applies a text replacement to the current configuration, and returns the previous
+        text."""
         with open(f'{self.dir}/n1/conf', encoding='utf-8') as f:
             text = f.read()
         with open(f'{self.dir}/next.conf', 'w', encoding='utf-8') as f:
@@ -452,7 +453,8 @@ def test_postgres_stale_replica_waits(use_cluster):
 
 @pytest.mark.slow
 def test_postgres_no_connections(use_cluster):
-    """The primary restarts but accepts no connections, as with a full disk. The standby takes over."""
+    """The primary restarts but accepts no connections, as with a full disk. The standby takes
+    over."""
     c = use_cluster(pair())
     node = c.settle()
     c.add_line(node, 'postgresql.conf', "session_preload_libraries = 'missing'")
@@ -511,7 +513,8 @@ def test_postgres_partial_wal_record(use_cluster):
 
 @pytest.mark.slow
 def test_postgres_recovers_from_interference(use_cluster):
-    """The replicas recover from manual interference, lost WAL, and the loss of the cluster state."""
+    """The replicas recover from manual interference, lost WAL, and the loss of the cluster
+    state."""
     c = use_cluster(Databases())
     c.set_up()
     for node in c.PAIR:  # Simulate clients that use up all connection slots.

@@ -38,7 +38,8 @@ QDISK_TIMEOUT_S = 1  # the timeout of the quorum disk, in seconds
 
 
 class QuorumDiskMixin:
-    """A cluster mixin that adds a quorum disk, which gives one side of an even split an extra vote."""
+    """A cluster mixin that adds a quorum disk, which gives one side of an even split an extra
+    vote."""
 
     def prepare_disk(self):
         """Creates the disk in memory, because a real disk on a busy machine could exceed the
@@ -270,7 +271,8 @@ def test_qdisk_partition(use_cluster):
 @pytest.mark.slow
 @pytest.mark.serial
 def test_qdisk_loss_moves_nothing(use_cluster):
-    """The disk hangs for both nodes. This is reported, no group moves, and no heartbeat is missed."""
+    """The disk hangs for both nodes. This is reported, no group moves, and no heartbeat is
+    missed."""
     c = use_cluster(QdiskWatchdogPair().up())
     owner = c.whole()
     late = {n: c.status(n)['counters']['loop_late_us_max'] for n in c.names}

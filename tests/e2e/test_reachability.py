@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Tests the detection of poor connectivity: the ping rate, dead switch ports and full queues.
 
-These are rules A20 to A24 and L21 of docs/design/protocol.md. tests/stories/connectivity.story checks the
-timing.
+These are rules A20 to A24 and L21 of docs/design/protocol.md. tests/stories/connectivity.story
+checks the timing.
 """
 import json
 import time

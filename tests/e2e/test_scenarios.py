@@ -336,10 +336,12 @@ def test_basic_commands(cluster):
 
 
 def test_exec_group(use_cluster):
-    groups = '''( {{ name = "web"; nodes = [ "n1", "n2", "n3" ]; accept_split_brain_risk = true; resources = (
+    groups = '''( {{ name = "web"; nodes = [ "n1", "n2", "n3" ]; accept_split_brain_risk = true; \
+resources = (
   {{ type = "fip"; name = "fip1"; address = "{vip}/24"; check = "100ms"; }},
   {{ type = "fip"; name = "fip6"; address = "{vip6}/64"; check = "100ms"; }},
-  {{ type = "exec"; name = "app"; depends = [ "fip1" ]; start = [ "{d}/app", "start" ]; stop = [ "{d}/app", "stop" ];
+  {{ type = "exec"; name = "app"; depends = [ "fip1" ]; start = [ "{d}/app", "start" ]; \
+stop = [ "{d}/app", "stop" ];
      start_timeout = "10s"; stop_timeout = "10s"; }} ); }} )'''
     c = Cluster()
     c.groups = groups.format(vip=VIP, vip6=VIP6, d=c.dir)
@@ -374,9 +376,11 @@ def test_exec_group(use_cluster):
 
 
 def test_failing_exec(use_cluster):
-    groups = '''( {{ name = "web"; nodes = [ "n1", "n2", "n3" ]; accept_split_brain_risk = true; resources = (
+    groups = '''( {{ name = "web"; nodes = [ "n1", "n2", "n3" ]; accept_split_brain_risk = true; \
+resources = (
   {{ type = "fip"; name = "fip1"; address = "{vip}/24"; check = "50ms"; }},
-  {{ type = "exec"; name = "app"; depends = [ "fip1" ]; start = [ "{d}/app", "start" ]; stop = [ "{d}/app", "stop" ];
+  {{ type = "exec"; name = "app"; depends = [ "fip1" ]; start = [ "{d}/app", "start" ]; \
+stop = [ "{d}/app", "stop" ];
      start_timeout = "5s"; stop_timeout = "10s"; }} ); }} )'''
     c = Cluster()
     c.groups = groups.format(vip=VIP, d=c.dir)

@@ -16,7 +16,8 @@ pytestmark = pytest.mark.netns
 # timed out. The stop action does nothing.
 DAEMON = """#!/bin/sh
 node=$(ip -4 -o addr show eth0 | sed -n '1s/.*inet 10[.]90[.]0[.]\\([0-9]*\\)[/].*/\\1/p')
-run="setsid sh -c 'echo \\$\\$ > $2/$1.new.n$node; mv $2/$1.new.n$node $2/$1.pid.n$node; exec sleep 1000'"
+run="setsid sh -c 'echo \\$\\$ > $2/$1.new.n$node; mv $2/$1.new.n$node $2/$1.pid.n$node; \
+exec sleep 1000'"
 case $3 in
 start)
 	if [ -e $2/$1.late ]; then setsid sh -c "sleep 2; $run" & sleep 600; fi
@@ -123,7 +124,8 @@ def test_daemonized_processes_are_tracked(use_cluster):
 
 
 NOTIFY = """#!/bin/sh
-echo "$HOLDFAST_GROUP $HOLDFAST_NODE $HOLDFAST_FROM>$HOLDFAST_TO $HOLDFAST_REASON $HOLDFAST_OWNER" >> DIR/told
+echo "$HOLDFAST_GROUP $HOLDFAST_NODE $HOLDFAST_FROM>$HOLDFAST_TO $HOLDFAST_REASON $HOLDFAST_OWNER" \
+>> DIR/told
 [ "$HOLDFAST_NODE" = n2 ] && exit 3
 [ "$HOLDFAST_NODE" = n3 ] && { setsid sleep 600 & sleep 600; }
 exit 0

@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Compares the prediction of `simulate` for a command with its real effect, in random cluster
-states.\\n\\n`make stress-simulate` runs many commands.
+states.
+
+`make stress-simulate` runs many commands.
 """
 import json
 import os
@@ -99,6 +101,5 @@ def test_predictions_match_commands():
     arbiter.
     """
     seed = int(os.environ.get('SEED') or 1)
-    report(
-        f'{check_both_clusters(int(os.environ.get("ORDERS") or 2 * DEFAULT_COMMAND_COUNT) // 2, seed)} orders did what was foretold'
-    )
+    count = int(os.environ.get('ORDERS') or 2 * DEFAULT_COMMAND_COUNT)
+    report(f'{check_both_clusters(count // 2, seed)} commands had the predicted effect')

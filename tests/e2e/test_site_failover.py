@@ -47,9 +47,11 @@ class Site(Cluster):
         super().__init__(
             nodes=2,
             extra=f'arbiter = "10.{self.NET}.0.254"; stall_timeout = "1s";',
-            more=f'''site = {{ address = "10.{self.NET}.0.1"; etcd = [ {urls} ]; {'' if 'lease = ' in more else 'lease = "3s"; '}{more} }};''',
+            more=f'''site = {{ address = "10.{self.NET}.0.1"; etcd = [ {urls} ]; \
+{'' if 'lease = ' in more else 'lease = "3s"; '}{more} }};''',
             groups=f'''( {{ name = "web"; site = "active"; nodes = [ {hosts} ];
-  resources = ( {{ type = "fip"; name = "ip"; address = "{self.vip}/24"; check = "100ms"; }} ); }} )''',
+  resources = ( {{ type = "fip"; name = "ip"; address = "{self.vip}/24"; \
+check = "100ms"; }} ); }} )''',
         )
 
     def has_vip(self):

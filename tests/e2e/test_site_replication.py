@@ -151,7 +151,8 @@ class SitePair:
             '-',
             input=f"""table bridge deaf
 delete table bridge deaf
-table bridge deaf {{ chain dropped {{ type filter hook forward priority 0; {rules if deaf else ''}}}; }}
+table bridge deaf {{ chain dropped {{ type filter hook forward priority 0; \
+{rules if deaf else ''}}}; }}
 """,
         )
 
@@ -303,7 +304,8 @@ def test_site_replication_cut(use_cluster):
 
 
 def test_site_replication_site_lost(use_cluster):
-    """After a site is lost, the other takes over by command. The lost site returns as the replica."""
+    """After a site is lost, the other takes over by command. The lost site returns as the
+    replica."""
     p = use_cluster(SitePair())
     p.pair()
     here, there = p.both
@@ -380,7 +382,8 @@ def add_active_site_service(p):
 
 
 def test_service_runs_only_on_source_site(use_cluster):
-    """Both sites have the same group. Its service runs only on the site where the volume is active."""
+    """Both sites have the same group. Its service runs only on the site where the volume is
+    active."""
     p = use_cluster(SitePair())
     here, there = p.both
     for c in p.both:

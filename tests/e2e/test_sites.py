@@ -83,7 +83,8 @@ def check_rejected(c, node, *args, words):
 
 
 def rotate_key(c):
-    """Rotates the cluster key, waits until the secrets are re-encrypted, and removes the old key."""
+    """Rotates the cluster key, waits until the secrets are re-encrypted, and removes the old
+    key."""
 
     def reload():
         for n in c.names:

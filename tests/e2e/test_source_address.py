@@ -12,7 +12,8 @@ pytestmark = [pytest.mark.root, pytest.mark.slow]
 
 # An alternative name of eth0 that exceeds the length limit of interface names.
 ALT_NAME = 'way-to-the-customers'
-GROUPS = f'''( {{ name = "web"; nodes = [ "n1", "n2", "n3" ]; accept_split_brain_risk = true; resources = (
+GROUPS = f'''( {{ name = "web"; nodes = [ "n1", "n2", "n3" ]; accept_split_brain_risk = true; \
+resources = (
   {{ type = "fip"; name = "fip1"; address = "{VIP}/24"; interface = "{ALT_NAME}"; check = "100ms";
      link_timeout = "30s"; }},
   {{ type = "fip"; name = "fip6"; address = "{VIP6}/64"; interface = "{ALT_NAME}"; check = "100ms";

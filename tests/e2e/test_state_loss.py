@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests nodes whose state directory is empty or restored from a backup (docs/design/protocol.md, P6 and
-P7).
+"""Tests nodes whose state directory is empty or restored from a backup (docs/design/protocol.md, P6
+and P7).
 """
 import os
 import shutil

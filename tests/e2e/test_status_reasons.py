@@ -15,7 +15,8 @@ pytestmark = [pytest.mark.root, pytest.mark.slow]
 
 
 def wait_status_reason(c, node, *parts, code=None):
-    """Waits until one status reason contains all `parts`, and for the exit status `code` if given."""
+    """Waits until one status reason contains all `parts`, and for the exit status `code` if
+    given."""
 
     def so():
         s = c.status(node)

@@ -47,7 +47,8 @@ class Sites(Clients, test_site_replication.SitePair):
         return self
 
     def must(self, name, method, /, **params):
-        """Calls an Element method that must succeed, retrying on xDBVersionMismatch as clients do."""
+        """Calls an Element method that must succeed, retrying on xDBVersionMismatch as clients
+        do."""
 
         def done():
             result = self.call(name, method, params)

@@ -16,7 +16,8 @@ LONG_HISTORY_US = 90 * 86400 * 1000000  # 90 days, in microseconds
 
 
 class LongHistoryProxy:
-    """A proxy for the daemon's socket that pretends that heartbeats have been measured for 90 days."""
+    """A proxy for the daemon's socket that pretends that heartbeats have been measured for 90
+    days."""
 
     def __init__(self, path, agent):
         self.agent, self.server = agent, socket.socket(socket.AF_UNIX)

@@ -302,7 +302,8 @@ def test_full_thin_pool_is_reported(use_cluster):
 
 @pytest.mark.slow
 def test_snapshot_fails_when_daemon_is_killed(use_cluster):
-    """The daemon is killed during a snapshot. Its successor resumes and reports the job as failed."""
+    """The daemon is killed during a snapshot. Its successor resumes and reports the job as
+    failed."""
     c = use_cluster(VolumeCluster())
     start_cluster(c)
     c.cli('n3', 'volume', 'create', 'db', '8M', '--thin', '--wait')
@@ -618,7 +619,8 @@ def test_volume_group_change_is_rejected(use_cluster):
 
 
 def test_first_volume_is_added_online(use_cluster):
-    """One command adds the first volume to a running cluster, without interrupting its floating IP."""
+    """One command adds the first volume to a running cluster, without interrupting its floating
+    IP."""
     c = use_cluster(VolumeCluster(storage=''))
     start_cluster(c)
     c.wait_stable()

@@ -141,7 +141,8 @@ def test_worker_replaced(use_cluster):
 
 
 def test_worker_without_disk(use_cluster):
-    """The file system with the programs fails. Monitors keep running, even in a restarted process."""
+    """The file system with the programs fails. Monitors keep running, even in a restarted
+    process."""
     c = use_cluster(make_monitored_cluster())
     # A manager could not be restarted without the file system, and this test needs one for the
     # monitor results.

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Randomly kills, stops and starves the manager processes of a cluster (docs/design/manager.md).\\n\\n`make
-stress-manager` enables this in every test.
+"""Randomly kills, stops and starves the manager processes of a cluster (docs/design/manager.md).
+
+`make stress-manager` enables this in every test.
 """
 import collections
 import contextlib

@@ -139,8 +139,10 @@ class Bmc:
 
 
 class UdpProxy(threading.Thread):
-    """A UDP proxy for the port `server`. Without a server it never replies.\\n\\n`spoil(datagram, n)`
-    receives the server's nth reply and returns the list of (delay in seconds, datagram) to forward.
+    """A UDP proxy for the port `server`. Without a server it never replies.
+
+    `spoil(datagram, n)` receives the server's nth reply and returns the list of (delay in seconds,
+    datagram) to forward.
     """
 
     def __init__(self, server=None, spoil=None):

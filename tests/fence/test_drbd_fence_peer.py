@@ -17,7 +17,8 @@ HANDLER = f'{TOP}/agent/resource/holdfast-fence-peer'
 FAKE_TOOL = """#!/bin/sh
 # Each order has a file with what it says, and perhaps one with its exit status
 case "$0 $*" in
-*drbdsetup*) what=policy ;; *dstate*) what=disks ;; *script*) what=script ;; *events*) what=events ;; *status*) what=status ;;
+*drbdsetup*) what=policy ;; *dstate*) what=disks ;; *script*) what=script ;; \
+*events*) what=events ;; *status*) what=status ;;
 *"fence off"*) what=off ;; *) what=other ;;
 esac
 echo "$*" >>HERE/orders
@@ -143,7 +144,8 @@ CASES = [
 
 
 def run_handler(files):
-    """Runs the handler. Returns its exit status, and its messages followed by the commands it ran."""
+    """Runs the handler. Returns its exit status, and its messages followed by the commands it
+    ran."""
     with tempfile.TemporaryDirectory() as here:
         for name in ('holdfast', 'drbdadm', 'drbdsetup'):
             with open(f'{here}/{name}', 'w', encoding='utf-8') as file:

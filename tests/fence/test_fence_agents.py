@@ -508,7 +508,8 @@ def test_ipmi_corrupt_replies_never_confirm_off(bmc):
 
 @pytest.mark.slow
 def test_ipmi_in_band(tmp_path):
-    """Controls the local machine. A preloaded library fakes the ioctls of the kernel's IPMI driver."""
+    """Controls the local machine. A preloaded library fakes the ioctls of the kernel's IPMI
+    driver."""
     d = str(tmp_path)
     env = {'LD_PRELOAD': f'{BUILD}/test/fence_ipmi_kernel.so', 'HOLDFAST_TEST_BMC': d}
     params = dict(inband=1, device=d + '/ipmi0', power_timeout=EXPIRING)
@@ -720,7 +721,8 @@ CONVENTIONS = [
     ],
 )
 def test_same_results_as_fence_ipmilan(bmc, power, more):
-    """The same input gives the same exit status and output with fence_ipmilan and with our agent."""
+    """The same input gives the same exit status and output with fence_ipmilan and with our
+    agent."""
     base = dict(
         ip='127.0.0.1', ipport=bmc.port, username='admin', password='secret', lanplus=1, cipher=3
     )
@@ -927,7 +929,8 @@ def test_modbus_connection_refused(pdu):
 
 
 def test_modbus_rejects_corrupt_replies(pdu, start_peer):
-    """Invalid replies never count as off, whereas the valid reply from which they are derived does."""
+    """Invalid replies never count as off, whereas the valid reply from which they are derived
+    does."""
     good = start_peer(peers.TcpResponder, lambda q: q[:4] + bytes((0, 4, q[6], q[7], 1, 0)))
     expect(agent('modbus', action='status', **outlets(pdu, ipport=good.port)), 2)
 

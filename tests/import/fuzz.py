@@ -89,7 +89,8 @@ def mutate(data, rng):
 
 
 def convert(files, judged):
-    """Imports the files. If `judged` is true, also asserts that `config check` accepts the result."""
+    """Imports the files. If `judged` is true, also asserts that `config check` accepts the
+    result."""
     notes = ImportReport()
     try:
         source = command.select_converter(files, notes, False)

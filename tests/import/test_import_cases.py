@@ -59,9 +59,12 @@ def cib(resources, constraints='', status='', nodes='abc', schema='3.9', options
     state = ''.join(
         f'<node_state uname="{n}" crmd="online"/>' for n in nodes if f'uname="{n}"' not in status
     )
-    return f'''<cib validate-with="pacemaker-{schema}"><configuration><crm_config><cluster_property_set id="o">{options}
-</cluster_property_set></crm_config><nodes>{"".join(f'<node id="{n}" uname="{n}"/>' for n in nodes)}</nodes>
-<resources>{resources}</resources><constraints>{constraints}</constraints></configuration><status>{status}{state}</status></cib>'''
+    return f'''<cib validate-with="pacemaker-{schema}"><configuration><crm_config>\
+<cluster_property_set id="o">{options}
+</cluster_property_set></crm_config>\
+<nodes>{"".join(f'<node id="{n}" uname="{n}"/>' for n in nodes)}</nodes>
+<resources>{resources}</resources><constraints>{constraints}</constraints></configuration>\
+<status>{status}{state}</status></cib>'''
 
 
 R1, R2 = dummy('r1'), dummy('r2')

@@ -70,8 +70,10 @@ SCENARIOS = [
 def crm_mon_output(where, node, failures='', role=''):
     places = ''.join(f'<node name="{name}"/>' for name in where)
     return xmltree.parse_xml(
-        f'''<r><nodes><node name="a" {node}/><node name="b" {UP}/></nodes><resources><resource id="db"
-        role="{'Started' if where else 'Stopped'}" {role}>{places}</resource></resources><failures>{failures}</failures></r>'''.encode()
+        f'''<r><nodes><node name="a" {node}/><node name="b" {UP}/></nodes><resources>\
+<resource id="db"
+        role="{'Started' if where else 'Stopped'}" {role}>{places}</resource></resources>\
+<failures>{failures}</failures></r>'''.encode()
     )
 
 

@@ -17,7 +17,8 @@ SCENARIOS = [
     ('stop', ['stop']),
 ]
 FAKE_TOOL = '''#!/bin/sh
-for word; do case $word in stop | --refresh | --wait | --delete-parameter | disk | database | address)
+for word; do case $word in stop | --refresh | --wait | --delete-parameter | disk | database | \
+address)
     word=${word#--} word=${word%-parameter}
     echo "$word" >>HERE/done; [ "$word" != "$FAILS" ]; exit ;; esac; done
 echo n1

@@ -44,10 +44,13 @@ nodelist {
 """
 # The resource group for Pacemaker: floating IP, file system and service.
 GROUP = f"""<group id="db">
-<primitive id="ip" class="ocf" provider="heartbeat" type="IPaddr2"><instance_attributes id="i"><nvpair id="i1" name="ip" value="{ADDRESS}"/>
+<primitive id="ip" class="ocf" provider="heartbeat" type="IPaddr2"><instance_attributes id="i">\
+<nvpair id="i1" name="ip" value="{ADDRESS}"/>
 <nvpair id="i2" name="cidr_netmask" value="24"/></instance_attributes></primitive>
-<primitive id="disk" class="ocf" provider="heartbeat" type="Filesystem"><instance_attributes id="d"><nvpair id="d1" name="device" value="%s"/>
-<nvpair id="d2" name="directory" value="{MOUNT_POINT}"/><nvpair id="d3" name="fstype" value="ext4"/></instance_attributes></primitive>
+<primitive id="disk" class="ocf" provider="heartbeat" type="Filesystem">\
+<instance_attributes id="d"><nvpair id="d1" name="device" value="%s"/>
+<nvpair id="d2" name="directory" value="{MOUNT_POINT}"/>\
+<nvpair id="d3" name="fstype" value="ext4"/></instance_attributes></primitive>
 <primitive id="ledger" class="systemd" type="ledger"/>
 </group>"""
 
@@ -102,9 +105,10 @@ def stop_pacemaker(services):
 
 
 def compare_products(machines, set_up, products):
-    """Measures each product and prints the results.\\n\\n`products` maps each name to its functions
-    (start, is_ready, stop). Pacemaker must be last; RIVAL=no omits it. `machines` are the arguments
-    of `lab up`.
+    """Measures each product and prints the results.
+
+    `products` maps each name to its functions (start, is_ready, stop). Pacemaker must be last;
+    RIVAL=no omits it. `machines` are the arguments of `lab up`.
     """
     if os.environ.get('RIVAL') == 'no':
         products.popitem()

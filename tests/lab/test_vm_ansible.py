@@ -30,11 +30,13 @@ MONITOR = 'holdfast_more=monitors=({type="ping";name="gateway";addresses="10.77.
 TIMES = 'holdfast_detection_time=2s'
 # Restores the parts of a normal installation that the image omits to boot faster. No APT repository
 # is reachable from the VMs.
-PREPARE_MACHINE = """useradd -m -s /bin/bash admin && install -d -o admin ~admin/.ssh && echo '%s' >~admin/.ssh/authorized_keys
+PREPARE_MACHINE = """useradd -m -s /bin/bash admin && install -d -o admin ~admin/.ssh && \
+echo '%s' >~admin/.ssh/authorized_keys
 echo 'admin ALL=(ALL) NOPASSWD: ALL' >/etc/sudoers.d/admin
 rm -f /etc/apt/sources.list /etc/apt/sources.list.d/*
 ip route add default via 10.77.0.254
-systemctl unmask systemd-logind systemd-user-sessions && systemctl start ssh systemd-logind systemd-user-sessions; sync"""
+systemctl unmask systemd-logind systemd-user-sessions && \
+systemctl start ssh systemd-logind systemd-user-sessions; sync"""
 
 
 @pytest.fixture(scope='module', autouse=True)
@@ -73,7 +75,8 @@ def set_up():
 
 
 def run_playbook(book, *variables):
-    """Runs a playbook. Returns the number of changes reported for each machine, in ascending order."""
+    """Runs a playbook. Returns the number of changes reported for each machine, in ascending
+    order."""
     env = dict(
         os.environ,
         ANSIBLE_ROLES_PATH=WORKSTATION + '/usr/share/ansible/roles',
@@ -199,7 +202,8 @@ def test_needrestart_skips_the_daemon():
     agent, other = guest(1, units).split()
     output = guest(
         1,
-        '''file=$(realpath /usr/lib/*/libconfig.so.*[0-9] | head -n 1) && cp $file $file.new && mv $file.new $file
+        '''file=$(realpath /usr/lib/*/libconfig.so.*[0-9] | head -n 1) && cp $file $file.new && \
+mv $file.new $file
         needrestart -l -r a 2>&1''',
     )
     now = guest(1, units).split()

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Verifies the assumptions that docs/design/volumes.md makes about DRBD 8.4 and device-mapper, on two VMs
-without Holdfast.
+"""Verifies the assumptions that docs/design/volumes.md makes about DRBD 8.4 and device-mapper, on
+two VMs without Holdfast.
 
 Each test starts with two identical replicas and performs the same steps as holdfast-volume.
 """
@@ -17,7 +17,8 @@ SECTORS = 120000
 FILES = {
     '/root/volumes.res': """global { usage-count no; }
 common {
-  net { timeout 20; ping-int 3; connect-int 3; after-sb-0pri disconnect; after-sb-1pri disconnect; after-sb-2pri disconnect; }
+  net { timeout 20; ping-int 3; connect-int 3; after-sb-0pri disconnect; after-sb-1pri disconnect; \
+after-sb-2pri disconnect; }
 }
 resource db {
   disk { fencing resource-and-stonith; }
@@ -41,7 +42,8 @@ echo "$*" >>/run/asked
     '/usr/local/sbin/writer': """#!/usr/bin/python3
 # writer FILE: numbers, each in /run/written once it is acknowledged; "error" after one that failed
 import mmap, os, sys, time
-file, block, n = os.open(sys.argv[1], os.O_RDWR | os.O_CREAT | os.O_DIRECT, 0o600), mmap.mmap(-1, 4096), 0
+file, block, n = os.open(sys.argv[1], os.O_RDWR | os.O_CREAT | os.O_DIRECT, 0o600), mmap.mmap(-1, \
+4096), 0
 written = open('/run/written', 'w', buffering=1)
 while True:
     n += 1
@@ -57,14 +59,17 @@ while True:
 # Shell functions for every command: `drbd COMMAND`, `state WORDS` (tests DRBD's status for the
 # words), `await CONDITION` and `written` (the last acknowledged number).
 TOOLS = """export LC_ALL=C
-drbd() { drbdadm -c /root/volumes.res "$@" >/run/said 2>&1 || { local r=$?; cat /run/said >&2; return $r; }; }
+drbd() { drbdadm -c /root/volumes.res "$@" >/run/said 2>&1 || { local r=$?; cat /run/said >&2; \
+return $r; }; }
 state() { drbdsetup status "${2:-db}" --verbose --statistics | grep -q -- "$1"; }
 await() { until "$@"; do sleep 0.1; done; }
 written() { tail -n 1 /run/written; }
 more() { local n=$(written); await eval '[ "$(written)" != "'$n'" ]'; }
 attach() { drbd new-resource $1 && drbd new-minor $1 && drbd attach $1; }
-write_to() { rm -f /run/written; setsid writer "$1" </dev/null >/dev/null 2>&1 & await [ -s /run/written ]; }
-layer() { dmsetup reload top --table "0 %d linear $1 0" && dmsetup suspend top && dmsetup resume top; }
+write_to() { rm -f /run/written; setsid writer "$1" </dev/null >/dev/null 2>&1 & await [ -s \
+/run/written ]; }
+layer() { dmsetup reload top --table "0 %d linear $1 0" && dmsetup suspend top && \
+dmsetup resume top; }
 use() { drbd primary db && dmsetup create top --table "0 %d linear /dev/drbd7207 0"; }
 sum() { dd if=/dev/vg0/db bs=1M count=58 iflag=direct status=none | md5sum; }
 """ % (
@@ -146,7 +151,8 @@ def new_replicas():
 
 
 def test_primary_suspends_io_without_peer():
-    """A primary that loses its peer acknowledges no writes, and resumes when the peer returns (U2)."""
+    """A primary that loses its peer acknowledges no writes, and resumes when the peer returns
+    (U2)."""
     on(1, 'use && write_to /dev/mapper/top')
     cut_replication_link()
     before = on(1, 'written')
@@ -182,8 +188,10 @@ def test_reconnect_acknowledges_pending_writes():
     lab.mend(1, 0)
     on(
         2,
-        '''(drbdsetup events2 db | while read -r line; do case $line in *connection:BrokenPipe* | *connection:NetworkFailure*)
-        drbdsetup disconnect ipv4:10.77.0.2:7507 ipv4:10.77.0.1:7507 --force; break;; esac; done) >/dev/null 2>&1 &
+        '''(drbdsetup events2 db | while read -r line; do case $line in *connection:BrokenPipe* | \
+*connection:NetworkFailure*)
+        drbdsetup disconnect ipv4:10.77.0.2:7507 ipv4:10.77.0.1:7507 --force; break;; esac; \
+done) >/dev/null 2>&1 &
         sleep 0.5; drbd connect db; wait; state disk:UpToDate''',
     )
     on(1, f'[ "$(written)" -gt {before} ] && state suspended:fencing')
@@ -203,7 +211,8 @@ def test_suspended_volume_can_be_stopped():
     cut_replication_link()
     on(
         2,
-        '''echo 4 >/run/answer.fence-peer; drbd disconnect --force db && use && mount /dev/mapper/top /srv && echo mine >/srv/new && sync &&
+        '''echo 4 >/run/answer.fence-peer; drbd disconnect --force db && use && \
+mount /dev/mapper/top /srv && echo mine >/srv/new && sync &&
         drbd connect db''',
     )
     stop_suspended_volume('umount /srv && dmsetup remove top')
@@ -220,7 +229,8 @@ def stop_suspended_volume(how):
     """
     on(
         1,
-        f'''pkill -KILL writer; await state lower-pending:0; drbd detach --force db; await state disk:Diskless; drbd resume-io db
+        f'''pkill -KILL writer; await state lower-pending:0; drbd detach --force db; \
+await state disk:Diskless; drbd resume-io db
         await eval "! pgrep -x writer"; {how} && drbd secondary db && drbd down db && attach db''',
     )
 
@@ -231,12 +241,14 @@ def test_open_device_gives_errors_after_stop():
     """
     on(
         1,
-        '''use && mkfs.ext4 -q /dev/mapper/top && mount /dev/mapper/top /srv && truncate -s 4M /srv/disk && losetup -f /srv/disk
+        '''use && mkfs.ext4 -q /dev/mapper/top && mount /dev/mapper/top /srv && \
+truncate -s 4M /srv/disk && losetup -f /srv/disk
         write_to /srv/numbers''',
     )
     cut_replication_link()
     stop_suspended_volume(
-        f'''! umount /srv 2>/dev/null && umount -l /srv && dmsetup rename top gone && dmsetup reload gone --table "0 {SECTORS} error" &&
+        f'''! umount /srv 2>/dev/null && umount -l /srv && dmsetup rename top gone && \
+dmsetup reload gone --table "0 {SECTORS} error" &&
         dmsetup suspend --noflush --nolockfs gone && dmsetup resume gone'''
     )
     lab.mend(1, 0)
@@ -281,10 +293,13 @@ def test_layer_is_inserted_below_mounted_fs():
     """A second DRBD layer can be inserted below a mounted file system and removed again (U1)."""
     on(
         1,
-        '''use && mkfs.ext4 -q /dev/mapper/top && mount /dev/mapper/top /srv && write_to /srv/numbers
+        '''use && mkfs.ext4 -q /dev/mapper/top && mount /dev/mapper/top /srv && \
+write_to /srv/numbers
         dmsetup create below --table "0 $(blockdev --getsz /dev/drbd7207) linear /dev/drbd7207 0"
-        drbd create-md --force site && attach site && drbd primary --force site && layer /dev/drbd7307 && more && echo new >/srv/new && sync
-        dmsetup deps top | grep -q 7307 && layer /dev/drbd7207 && more && drbd secondary site && drbd down site && dmsetup remove below
+        drbd create-md --force site && attach site && drbd primary --force site && \
+layer /dev/drbd7307 && more && echo new >/srv/new && sync
+        dmsetup deps top | grep -q 7307 && layer /dev/drbd7207 && more && drbd secondary site && \
+drbd down site && dmsetup remove below
         pkill writer; await eval "! pgrep -x writer"; umount /srv && e2fsck -fn /dev/mapper/top''',
     )
     assert_replicas_identical()
@@ -298,15 +313,20 @@ def test_dead_proxy_blocks_no_write():
     for i, (other, own, peer) in calls.items():
         on(
             i,
-            f'''drbd down db; dmsetup create below --table "0 $(blockdev --getsz /dev/vg0/db) linear /dev/vg0/db 0"
-            for way in "{other},bind=127.0.0.1 10.78.0.{peer}:{other + 1000}" "{own + 1000} 127.0.0.1:{own}"; do
-                setsid socat TCP-LISTEN:${{way% *}},reuseaddr,fork TCP:${{way#* }} </dev/null >/dev/null 2>&1 &
+            f'''drbd down db; dmsetup create below --table "0 $(blockdev --getsz /dev/vg0/db) \
+linear /dev/vg0/db 0"
+            for way in "{other},bind=127.0.0.1 10.78.0.{peer}:{other + 1000}" "{own + 1000} \
+127.0.0.1:{own}"; do
+                setsid socat TCP-LISTEN:${{way% *}},reuseaddr,fork TCP:${{way#* }} </dev/null \
+>/dev/null 2>&1 &
             done; drbd create-md --force site && attach site && drbd connect site''',
         )
     on(
         1,
-        '''await state peer-disk:Inconsistent site; drbd new-current-uuid --clear-bitmap site/0; await state peer-disk:UpToDate site
-        drbd primary site; write_to /dev/drbd7307; more; pkill -KILL socat; more; more; pkill writer; await eval "! pgrep -x writer"''',
+        '''await state peer-disk:Inconsistent site; drbd new-current-uuid --clear-bitmap site/0; \
+await state peer-disk:UpToDate site
+        drbd primary site; write_to /dev/drbd7307; more; pkill -KILL socat; more; more; \
+pkill writer; await eval "! pgrep -x writer"''',
     )
     on_both(
         TOOLS
@@ -325,7 +345,8 @@ def replace_backing_table(i, table):
     on(
         i,
         f'''set -- $(dmsetup table vg0-db); [ $3 = delay ] || echo "$4 $5" >/run/disk
-        dmsetup reload vg0-db --table "0 $2 {table.format('$(cat /run/disk)')}" && dmsetup suspend vg0-db && dmsetup resume vg0-db''',
+        dmsetup reload vg0-db --table "0 $2 {table.format('$(cat /run/disk)')}" && \
+dmsetup suspend vg0-db && dmsetup resume vg0-db''',
     )
 
 
@@ -365,9 +386,11 @@ def test_former_replica_needs_new_metadata():
     on_both(TOOLS + 'drbdsetup disk-options 7207 --c-plan-ahead=0 --resync-rate=4M')
     on(
         2,
-        r'''left() { drbdsetup status db --verbose --statistics | sed -n "s/.*out-of-sync:\([0-9]*\).*/\1/p" | head -n 1; }
+        r'''left() { drbdsetup status db --verbose --statistics |
+            sed -n "s/.*out-of-sync:\([0-9]*\).*/\1/p" | head -n 1; }
         drbd connect db; await state replication:SyncTarget; await eval '[ "$(left)" -lt 40000 ]'
-        drbd disconnect --force db; drbd down db; lvremove -q -y vg0/db; lvrename vg0 former db; attach db''',
+        drbd disconnect --force db; drbd down db; lvremove -q -y vg0/db
+        lvrename vg0 former db; attach db''',
     )
     on(
         1,
@@ -396,7 +419,8 @@ def test_hung_command_blocks_other_volumes():
     time.sleep(1)  # let a write reach the suspended disk
     held = on(
         2,
-        '''drbdadm -c /root/volumes.res disconnect --force db >/dev/null 2>&1 & sleep 1; drbdsetup new-resource other >/dev/null 2>&1 & sleep 3
+        '''drbdadm -c /root/volumes.res disconnect --force db >/dev/null 2>&1 & sleep 1; \
+drbdsetup new-resource other >/dev/null 2>&1 & sleep 3
         kill -0 $! 2>/dev/null && echo held; dmsetup resume vg0-db; wait; drbdsetup down other''',
     )
     assert_equal('another command', 'held', held)

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Installs, upgrades and removes the DEB and RPM packages under systemd. See the script `package`."""
+"""Installs, upgrades and removes the DEB and RPM packages under systemd. See the script
+`package`."""
 import subprocess
 
 import pytest

@@ -19,7 +19,8 @@ groups = ();
 # The writer records each number in /share/last after it is on the disk. /share survives a power
 # cut.
 WRITER = f"""set -e; mount {VOLUME} /mnt; rm -f /mnt/numbers
-setsid --fork sh -c 'n=0; while n=$((n + 1)); echo $n >>/mnt/numbers && sync /mnt/numbers; do echo $n >/share/last; done' >/dev/null 2>&1 </dev/null"""
+setsid --fork sh -c 'n=0; while n=$((n + 1)); echo $n >>/mnt/numbers && sync /mnt/numbers; \
+do echo $n >/share/last; done' >/dev/null 2>&1 </dev/null"""
 
 
 def volume(site):
@@ -75,8 +76,10 @@ def set_up():
         for i in nodes:
             guest(
                 i,
-                f"""{SECRET}; vgcreate -q copies $(readlink -f /dev/disk/by-id/virtio-data); systemctl -q enable holdfast
-                cat >/etc/holdfast/holdfast.conf <<'EOF'\n{text}\nEOF\nsync; systemctl start holdfast""",
+                f"""{SECRET}; vgcreate -q copies $(readlink -f /dev/disk/by-id/virtio-data); \
+systemctl -q enable holdfast
+                cat >/etc/holdfast/holdfast.conf <<'EOF'\n{text}\nEOF\nsync; \
+systemctl start holdfast""",
             )
     for site, nodes in SITES.items():
         wait(

@@ -27,7 +27,8 @@ SERVICE = 'holdfast'
 CONFIG = """cluster = { name = "lab"; startup_wait = "3s"; };
 agent = { key_file = "/etc/holdfast/key"; watchdog = { device = "%s"; timeout = "%us"; }; };
 nodes = ( { name = "vm1"; links = [ "10.77.0.1" ]; } );
-groups = ( { name = "g"; nodes = [ "vm1" ]; resources = ( { type = "exec"; name = "r"; start = [ "/bin/true" ]; stop = [ "/bin/true" ]; } ); } );
+groups = ( { name = "g"; nodes = [ "vm1" ]; resources = ( { type = "exec"; name = "r"; \
+start = [ "/bin/true" ]; stop = [ "/bin/true" ]; } ); } );
 """
 HOLD = 'import os,time; f = os.open("%s", 1)\nwhile os.write(f, b"x"): time.sleep(1)'
 
@@ -61,9 +62,10 @@ def wait(condition, limit=30.0):
 
 
 class ResetListener:
-    """Listens to QMP events until the VM is reset or `seconds` have passed.\\n\\n`fired` is the time
-    at which QEMU's own watchdog device fired. On a busy host that can be seconds before the reset
-    is seen.
+    """Listens to QMP events until the VM is reset or `seconds` have passed.
+
+    `fired` is the time at which QEMU's own watchdog device fired. On a busy host that can be
+    seconds before the reset is seen.
     """
 
     def __init__(self, seconds):

@@ -45,14 +45,18 @@ FENCED = REPLICATED + 'groups = ( %(shared)s, %(san)s );'
 RESERVED = """cluster = { name = "check"; detection_time = "2s"; flap_limit = 8; };
 agent = { watchdog = { device = "/dev/watchdog0"; }; };
 %(quorum)s
-nodes = ( { name = "vm1"; links = [ "10.77.0.1", "10.78.0.1" ]; }, { name = "vm2"; links = [ "10.77.0.2", "10.78.0.2" ]; } );
+nodes = ( { name = "vm1"; links = [ "10.77.0.1", "10.78.0.1" ]; }, { name = "vm2"; \
+links = [ "10.77.0.2", "10.78.0.2" ]; } );
 groups = ( %(reserved)s, %(lvm)s );
 """
 GROUP = """{ name = "%(name)s"; resources = ( %(first)s
   { type = "fip"; name = "%(name)s-ip"; address = "%(address)s/24"; },
-  { type = "disk"; name = "%(name)s-disk"; device = "%(device)s"; mount_point = "/srv/%(name)s"; %(more)s },
-  { type = "exec"; name = "%(name)s-ledger"; depends = [ "%(name)s-ip", "%(name)s-disk" ]; stop = [ "/bin/true" ];
-    start = [ "/usr/bin/setsid", "--fork", "/usr/local/sbin/ledger", "/srv/%(name)s", "%(address)s" ]; } ); }"""
+  { type = "disk"; name = "%(name)s-disk"; device = "%(device)s"; mount_point = "/srv/%(name)s"; \
+%(more)s },
+  { type = "exec"; name = "%(name)s-ledger"; depends = [ "%(name)s-ip", "%(name)s-disk" ]; \
+stop = [ "/bin/true" ];
+    start = [ "/usr/bin/setsid", "--fork", "/usr/local/sbin/ledger", "/srv/%(name)s", \
+"%(address)s" ]; } ); }"""
 
 
 def verify(lines, acknowledged):

@@ -155,7 +155,10 @@ def install(nodes=NODES):
     """Installs the package, a shared key and the `ledger` service on `nodes`, without starting
     anything.
     """
-    with tempfile.TemporaryDirectory() as directory, concurrent.futures.ThreadPoolExecutor() as pool:
+    with (
+        tempfile.TemporaryDirectory() as directory,
+        concurrent.futures.ThreadPoolExecutor() as pool,
+    ):
         key = f'{directory}/key'
         subprocess.run(
             [f'{BUILD}/bin/holdfast', 'keygen', key], check=True, stdout=subprocess.DEVNULL

@@ -42,7 +42,8 @@ SECRET = 'umask 077; echo secret >/etc/holdfast/bmc.secret'
 # Replication uses a dedicated link without client traffic.
 STORAGE = 'storage = { volume_group = "copies"; copy_link = 2; };'
 RESOURCES = f"""{{ type = "volume"; name = "volume"; volume = "data"; }},
-  {{ type = "disk"; name = "disk"; device = "{VOLUME}"; mount_point = "%s"; depends = [ "volume" ]; }}"""
+  {{ type = "disk"; name = "disk"; device = "{VOLUME}"; mount_point = "%s"; \
+depends = [ "volume" ]; }}"""
 
 
 def make_volume(cluster, groups, fill):

@@ -46,7 +46,8 @@ def resolve_reference(part):
 
 
 def schema_violation(schema, value):
-    """Describes the most relevant violation of `schema` by `value`, or returns None if it is valid."""
+    """Describes the most relevant violation of `schema` by `value`, or returns None if it is
+    valid."""
     resolver = jsonschema.RefResolver('', document())
     error = jsonschema.exceptions.best_match(
         jsonschema.Draft202012Validator(schema, resolver=resolver).iter_errors(value)
@@ -216,7 +217,8 @@ def find_operation_errors():
 
 
 def faults():
-    """Returns the errors of the document. Structural errors hide those of examples and operations."""
+    """Returns the errors of the document. Structural errors hide those of examples and
+    operations."""
     return [*find_schema_errors(), *find_reference_errors()] or [
         *find_example_errors(),
         *find_operation_errors(),

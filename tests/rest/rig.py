@@ -28,9 +28,15 @@ from test_operations import FlagFileCluster, check, group_config, config_list  #
 PORT = 29009
 V1 = '/api/v1/'
 # hash of "password"
-PASSWORD = '$6$holdfast$v2gLVv90syKCvBuMP7DKe7QAE.xHYBmV9hJ8TaTkf3H04uDkmhyWo83feSxbPNHZ0joKsHatCr0p1An0Q0LeJ0'
+PASSWORD = (
+    '$6$holdfast$'
+    'v2gLVv90syKCvBuMP7DKe7QAE.xHYBmV9hJ8TaTkf3H04uDkmhyWo83feSxbPNHZ0joKsHatCr0p1An0Q0LeJ0'
+)
 ODD_PASSWORD = 'p:ä ß"'  # a password that a careless parser would truncate
-ODD_HASH = '$6$holdfast$sNlH7n2zZSnWBPd0zMG6Ano/j71Vy/jhTYQIDjmoW8.inD88Gjy6VvpACq/gOPhJzMbIamDOQqwSrZD15REZ51'
+ODD_HASH = (
+    '$6$holdfast$'
+    'sNlH7n2zZSnWBPd0zMG6Ano/j71Vy/jhTYQIDjmoW8.inD88Gjy6VvpACq/gOPhJzMbIamDOQqwSrZD15REZ51'
+)
 USERS = {  # name: (group, password hash, day of account expiry)
     'holdfast-rest': ('holdfast', '!', ''),
     'user': ('holdfast', PASSWORD, ''),
@@ -54,12 +60,14 @@ USERS = {  # name: (group, password hash, day of account expiry)
     # users of the recordings, with the passwords local_pass and remote_pass
     'local_user': (
         'holdfast',
-        '$6$holdfast$4nENfGl..ff3MuVMxqNAcE6bupiicaa5XDnD/7XAnrTOcMHaFWPUXcjx9qaSVswRN3Y.FlGnQg6Ktpj1mmFed0',
+        '$6$holdfast$'
+        '4nENfGl..ff3MuVMxqNAcE6bupiicaa5XDnD/7XAnrTOcMHaFWPUXcjx9qaSVswRN3Y.FlGnQg6Ktpj1mmFed0',
         '',
     ),
     'remote_user': (
         'holdfast',
-        '$6$holdfast$77xx2J9Azu8uAihfVhf59gZAh6OHqT6YfHUnpSI7DGF.WbP8kzR0kdSt3kRDsxO0tLQI8dWULBezQ7WzAKcB31',
+        '$6$holdfast$'
+        '77xx2J9Azu8uAihfVhf59gZAh6OHqT6YfHUnpSI7DGF.WbP8kzR0kdSt3kRDsxO0tLQI8dWULBezQ7WzAKcB31',
         '',
     ),
 }
@@ -421,7 +429,8 @@ class Client:
 
 
 class ApiServer:
-    """A `holdfast-rest` process on one node, with its own port, configuration and state directory."""
+    """A `holdfast-rest` process on one node, with its own port, configuration and state
+    directory."""
 
     def __init__(self, rig, node, port, **keys):
         self.rig, self.node, self.port, self.address = rig, node, port, rig.address(node, 0)

@@ -209,7 +209,8 @@ def churn_connections(g, n):
 
 @pytest.mark.slow
 def test_connection_flood_leaks_nothing(r):
-    """During a flood of connections, an established client is served throughout, and nothing leaks."""
+    """During a flood of connections, an established client is served throughout, and nothing
+    leaks."""
     with r.gateway() as g, g.client(look=False) as c:
         expect(c.get('cluster'), 200)
         before, served, worst = g.usage(), 0, 0

@@ -17,7 +17,10 @@ pytestmark = pytest.mark.root
 
 ADDRESS = '192.168.64.9'
 AT = f'"http://{ADDRESS}:8080/tcf'
-BOTH = '[{"status":"active","name":"cluster1","id":"cluster_1"},{"status":"passive","name":"cluster2","id":"cluster_2"}]'
+BOTH = (
+    '[{"status":"active","name":"cluster1","id":"cluster_1"},'
+    '{"status":"passive","name":"cluster2","id":"cluster_2"}]'
+)
 EXAMPLES = [  # command as printed, expected reply, expected status
     (f'curl -X GET --location {AT}/status"', 'active', 200),
     (f'curl -X GET {AT}/is_active"', 'active', 200),

@@ -106,7 +106,8 @@ OPERATE = [
         {'status': 'Normal'},
     ),
     (
-        """curl -u user:password -X POST http://10.0.0.1:29009/api/v1/cluster/toratio/set -d '{ "ratio" : 2, "time" : "3d"}'""",
+        """curl -u user:password -X POST http://10.0.0.1:29009/api/v1/cluster/toratio/set \
+-d '{ "ratio" : 2, "time" : "3d"}'""",
         'cluster/toratio',
         {'toratio': 2},
     ),
@@ -116,12 +117,14 @@ OPERATE = [
         {'toratio': 1},
     ),
     (
-        """curl -u user:password -X POST http://10.0.0.1:29009/api/v1/monitors/fipw1/suspend -d '{ "target" : "server1" }'""",
+        """curl -u user:password -X POST http://10.0.0.1:29009/api/v1/monitors/fipw1/suspend \
+-d '{ "target" : "server1" }'""",
         'monitors/fipw1',
         {'server1': 'Suspend'},
     ),
     (
-        """curl -u user:password -X POST http://10.0.0.1:29009/api/v1/monitors/fipw1/resume -d '{ "target" : "server1" }'""",
+        """curl -u user:password -X POST http://10.0.0.1:29009/api/v1/monitors/fipw1/resume \
+-d '{ "target" : "server1" }'""",
         'monitors/fipw1',
         {'server1': 'Normal'},
     ),
@@ -132,7 +135,8 @@ OPERATE = [
     ),
     ('resources/fip1/stop', 'resources/fip1', {'status': 'Offline'}),
     (
-        """curl -u user:password -X POST http://10.0.0.1:29009/api/v1/resources/fip1/start -d '{ "target" : "server1" }'""",
+        """curl -u user:password -X POST http://10.0.0.1:29009/api/v1/resources/fip1/start \
+-d '{ "target" : "server1" }'""",
         'resources/fip1',
         {'status': 'Online', 'current': 'server1'},
     ),
@@ -143,17 +147,20 @@ OPERATE = [
         {'status': 'Offline', 'current': 'None'},
     ),
     (
-        """curl -u user:password -X POST http://10.0.0.1:29009/api/v1/groups/failover1/start -d '{ "target" : "server1" }'""",
+        """curl -u user:password -X POST http://10.0.0.1:29009/api/v1/groups/failover1/start \
+-d '{ "target" : "server1" }'""",
         'groups/failover1',
         {'status': 'Online', 'current': 'server1'},
     ),
     (
-        """curl -u user:password -X POST http://10.0.0.1:29009/api/v1/groups/stop -d '{ "target" : "server1" }'""",
+        """curl -u user:password -X POST http://10.0.0.1:29009/api/v1/groups/stop \
+-d '{ "target" : "server1" }'""",
         'groups/failover1',
         {'status': 'Offline', 'current': 'None'},
     ),
     (
-        """curl -u user:password -X POST http://10.0.0.1:29009/api/v1/groups/start -d '{ "target" : "server1" }'""",
+        """curl -u user:password -X POST http://10.0.0.1:29009/api/v1/groups/start \
+-d '{ "target" : "server1" }'""",
         'groups/failover1',
         {'status': 'Online', 'current': 'server1'},
     ),
@@ -163,7 +170,8 @@ OPERATE = [
         {'status': 'Online', 'current': 'server2'},
     ),
     (
-        """curl -u user:password -X POST http://10.0.0.1:29009/api/v1/groups/failover1/move -d '{ "target" : "server1" }'""",
+        """curl -u user:password -X POST http://10.0.0.1:29009/api/v1/groups/failover1/move \
+-d '{ "target" : "server1" }'""",
         'groups/failover1',
         {'status': 'Online', 'current': 'server1'},
     ),
@@ -213,7 +221,8 @@ OPERATE = [
     ('cluster/start', 'servers', {'status': 'Online'}),
     (
         'curl -u user:password -X POST http://10.0.0.1:29009/api/v1/scripts/run '
-        r"""-d '{ "script" : "script.bat", "target" : "10.0.0.2", "timeout" : 60, "logdir" : "C:\tmp\script.log" }'""",
+        """-d '{ "script" : "script.bat", "target" : "10.0.0.2", "timeout" : 60, """
+        r""""logdir" : "C:\tmp\script.log" }'""",
         'ran',
         {'script.bat': 'server2'},
     ),

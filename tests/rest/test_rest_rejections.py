@@ -105,7 +105,8 @@ def expect_reason(what, reply, status, word):
 
 
 def test_invalid_requests_are_rejected(r):
-    """Each invalid request gets the documented status and message, and the connection stays usable."""
+    """Each invalid request gets the documented status and message, and the connection stays
+    usable."""
     with r.gateway() as g, g.client() as c:
         for path, status, word in READS:
             expect_reason(f'GET {path}', c.get(path), status, word)

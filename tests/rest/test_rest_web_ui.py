@@ -94,9 +94,8 @@ class Browser:
         self.do(f'await page.locator(".map .pill:not(.ghost)", {{hasText: "{name}"}}).click()')
 
     def log_in(self, gateway, user, password='password'):
-        self.do(
-            f'await page.goto("http{"s" if gateway.tls else ""}://{gateway.address}:{gateway.port}/")'
-        )
+        scheme = 'https' if gateway.tls else 'http'
+        self.do(f'await page.goto("{scheme}://{gateway.address}:{gateway.port}/")')
         self.do(
             f'await page.fill("[name=user]", "{user}"); await page.fill("[name=password]", '
             f'"{password}"); await page.press("[name=password]", "Enter")'
@@ -163,7 +162,8 @@ def process_tree(pid):
 
 @contextlib.contextmanager
 def raised_priority(*pids):
-    """Raises the priority of these processes and their descendants above the machine's other load."""
+    """Raises the priority of these processes and their descendants above the machine's other
+    load."""
     old_priorities = {}
     for pid in (p for top in pids for p in process_tree(top)):
         with contextlib.suppress(OSError):
@@ -302,7 +302,8 @@ def check_database_card(r, b):
             'copies': copies,
             'behind_bytes': 4096,
             'created': True,
-            'message': 'database db has only one complete copy: the copy on server1 cannot be used (old)',
+            'message': 'database db has only one complete copy: the copy on server1 cannot '
+            'be used (old)',
         }
     ]
     body = f'data: {json.dumps({"status": status, "sites": [], "node": "server2"})}\n\n'

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Fakes the daemons of two sites for the tests of the volume APIs.
 
-Each site serves the volume methods of lib/varlink/io.holdfast.Agent.varlink on its own socket, without any
-disk. Jobs complete immediately or, if `slow` is set, at the third poll.
+Each site serves the volume methods of lib/varlink/io.holdfast.Agent.varlink on its own socket,
+without any disk. Jobs complete immediately or, if `slow` is set, at the third poll.
 """
 import contextlib
 import json

@@ -201,7 +201,8 @@ class SplitWithClient(Fault):
 
 
 class IsolatedPorts(Fault):
-    """The node reaches every host except the other nodes. A two-node cluster suffers split brain."""
+    """The node reaches every host except the other nodes. A two-node cluster suffers split
+    brain."""
 
     is_local = False
 

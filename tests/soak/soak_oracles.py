@@ -73,7 +73,8 @@ class Oracles:
     # ---- Oracle: the status is accurate ----
 
     def client_log_end(self):
-        """Returns the time up to which the client has written its log, or 0 if it lags far behind."""
+        """Returns the time up to which the client has written its log, or 0 if it lags far
+        behind."""
         samples = self.watch.questions(self.watch.now() - SECOND)
         return samples[-1][0] if samples else 0
 
@@ -130,7 +131,8 @@ class Oracles:
     # ---- Oracle: at most one owner ----
 
     def check_owners(self, repaired):
-        """Checks that the group never ran twice. `repaired` is the time when the last fault ended."""
+        """Checks that the group never ran twice. `repaired` is the time when the last fault
+        ended."""
         now = self.watch.now()
         periods = [(self.start, now)]
         if self.split_since:

@@ -78,7 +78,8 @@ class Round:
         ]
 
     def prepare(self):
-        """Starts the round from a healthy cluster; otherwise the status oracles would be vacuous."""
+        """Starts the round from a healthy cluster; otherwise the status oracles would be
+        vacuous."""
         rig, owner, watch = self.rig, self.plan.owner, self.rig.watch
         self.oracles = Oracles(rig, watch)
 
@@ -114,7 +115,8 @@ class Round:
                 step.result()
 
     def act_as_operator(self, statuses):
-        """Performs the actions that require an administrator by design. None speeds up a recovery."""
+        """Performs the actions that require an administrator by design. None speeds up a
+        recovery."""
         for node, status in statuses.items():
             if not self.rig.has_power(node):
                 self.oracles.note(f'the operator switches {node} on')

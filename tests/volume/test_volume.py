@@ -839,7 +839,8 @@ def test_new_owner_takes_over_site_replication(sites):
 
 @pytest.mark.slow
 def test_site_lost_during_resync(sites):
-    """If the other site is lost during a resync of this one, the last consistent state is restored."""
+    """If the other site is lost during a resync of this one, the last consistent state is
+    restored."""
     a, b, c, d = sites
     for agent in (a, b):
         agent.pair(uuid=UUID, link=1)
@@ -936,7 +937,8 @@ def test_command_hangs_on_other_site(sites, how):
 @pytest.mark.slow
 @drbd_8_only
 def test_pause_after_command_hung_before_site_loss(sites):
-    """Rule U9c: a pause also ends the wait if the command took the lock before the site was lost."""
+    """Rule U9c: a pause also ends the wait if the command took the lock before the site was
+    lost."""
     a, b, c, d = sites
     for agent in sites:
         agent.pair(uuid=UUID, serves=int(agent in (a, b)), link=1, sync=1, wait=1)
