@@ -202,7 +202,7 @@ class FakeStorage:
         self.program = self.make(
             'volume_program',
             f'{HERE}/kernel.c',
-            f'{build}/obj/volume/main.o',
+            f'{build}/obj/disk/volume/main.o',
             *(f'{build}/lib/lib{x}.a' for x in ('disk-volume', 'proc', 'util')),
             '-lnl-3',
         )

@@ -19,4 +19,4 @@ def test_document_is_valid(checker):
 
 
 def test_wrong_replies_are_detected(checker):
-    assert not list(checker.check_uninterrupted())
+    assert not list(checker.unnoticed())
