@@ -504,8 +504,9 @@ struct core *core_free(struct core *core);
  * there by core_resume_after_restart(), if no function of the core but queries was running when the
  * first one died, and if the kernel has a valid lease. `durable` is what is on disk. The next step
  * is as after a stall, with CORE_EVENT_BPF_STATE first. On failure nothing is changed, and a new
- * core has to be made: -EINVAL: another configuration, or no kernel path; -ESTALE: another life
- * wrote to the disk; -ESHUTDOWN: this node was about to leave, or did not take part yet.
+ * core has to be made: -EINVAL: another configuration, or no BPF datapath; -ESTALE: another
+ * incarnation wrote to the disk; -ESHUTDOWN: this node was about to leave, or did not take part
+ * yet.
  */
 size_t core_state_size(void);
 struct core *core_move_to_memory(struct core *core, void *memory);
@@ -541,9 +542,9 @@ bool core_probe_is_due(const struct core *core, uint8_t node);
 void core_build_probe(struct core *core, uint8_t node, ha_time now, struct bpf_probe_request *ret);
 
 /*
- * The lull (K21). While core_offload_probers() names nodes, CORE_EVENT_BPF_STATE tells of them
- * before each other event. While core_is_offload_idle(), it is to be stepped when the kernel rings,
- * and before it is asked anything.
+ * Heartbeat offload (K21). While core_offload_probers() names nodes, CORE_EVENT_BPF_STATE tells of
+ * them before each other event. While core_is_offload_idle(), it is to be stepped when the kernel
+ * rings, and before it is asked anything.
  */
 node_mask core_offload_probers(const struct core *core);
 bool core_is_offload_idle(const struct core *core);

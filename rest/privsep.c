@@ -231,7 +231,7 @@ static int on_login_timeout(sd_event_source *, uint64_t, void *userdata)
 }
 
 struct login_fork {
-	const struct privsep *keeper;
+	const struct privsep *privsep;
 	struct login_request *question;
 };
 
@@ -248,7 +248,7 @@ static void run_login_process(int fd, void *userdata)
 	if (r >= 0 && !MEMORY_IS_SHADOWED && setrlimit(RLIMIT_DATA, &memory) < 0)
 		r = -errno;
 	if (r >= 0)
-		bits = login_check_password(args->keeper->settings->config, args->question);
+		bits = login_check_password(args->privsep->settings->config, args->question);
 	else
 		log_err("cannot check a login: %s", strerror(-r));
 	explicit_bzero(args->question, sizeof *args->question);
@@ -360,7 +360,7 @@ static int set_descriptor_limit(uint32_t connections)
 }
 
 struct gateway_fork {
-	const struct privsep *keeper;
+	const struct privsep *privsep;
 	const struct settings *settings;
 	pid_t parent;
 };
@@ -388,7 +388,7 @@ static void run_gateway_process(int fd, void *userdata)
 		log_err("the gateway cannot give up its rights: %s", strerror(-r));
 		_exit(EXIT_FAILURE);
 	}
-	_exit(args->keeper->options->gateway(&start));
+	_exit(args->privsep->options->gateway(&start));
 }
 
 /* ---- Messages from a gateway ---- */

@@ -13,14 +13,15 @@ ha_time fence_exec_next_deadline(const struct core *c);
 void fence_exec_log_request(struct core *c, uint8_t target, uint8_t executor,
 			    enum fence_reason reason);
 
-/* ---- agent/core/fence/power_on.c: powering on absent nodes that the surviving `nodes` need (X15) ---- */
+/* ---- agent/core/fence/power_on.c: powering on absent nodes that the surviving `nodes` need (X15)
+ * ---- */
 void power_on_needed_nodes(struct core *c, node_mask nodes);
 
 /* ---- agent/core/fence/fence_plan.c: choosing fence targets and executors ---- */
 void fence_plan_and_execute(struct core *c);
 /*
- * Whether a group that is started anew would wait for a confirmation that no fence device is known
- * to be able to give.
+ * Whether a group that is started from scratch would wait for a confirmation that no fence device
+ * is known to be able to give.
  */
 bool fence_has_unfenceable_node(const struct core *c);
 /* Rule X16: whether this node trusts a level (from 0) of the devices of `target`. */

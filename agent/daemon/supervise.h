@@ -44,11 +44,11 @@ struct supervised_helper {
  * supervise_next_start_time() returns when the process is due to start, and
  * supervise_start_if_due() starts it then.
  */
-ha_time supervise_next_start_time(const struct supervised_helper *companion);
-void supervise_start_if_due(struct supervised_helper *companion, ha_time now);
+ha_time supervise_next_start_time(const struct supervised_helper *helper);
+void supervise_start_if_due(struct supervised_helper *helper, ha_time now);
 /* Closes our end. The program exits, and is restarted unless the daemon exits too. */
-void supervise_close_socket(struct supervised_helper *companion);
+void supervise_close_socket(struct supervised_helper *helper);
 /* Terminates a program that may hang. It is restarted. */
-void supervise_terminate_helper(struct supervised_helper *companion);
+void supervise_terminate_helper(struct supervised_helper *helper);
 
 #endif

@@ -300,11 +300,11 @@ class Observer:
         for one in self.owners:
             one.finish(self.ended)
         self.listener.close()
-        self.foreseen = []
+        self.predictions = []
         if self.groups:
             self.groups.finish(self.ended)
             self.checks.merge_problems(self.groups.problems())
-            self.foreseen = foresight.predict_holdfast_outcomes(
+            self.predictions = foresight.predict_holdfast_outcomes(
                 self.tool, self.config, self.followed, self.groups.names
             )
         self.checks = self.checks.found
@@ -358,7 +358,7 @@ class Observer:
                             for change, reason, text in zip(one.owners.changes, one.reasons, texts)
                         ],
                     }
-                    for one, texts in zip(self.followed, self.foreseen)
+                    for one, texts in zip(self.followed, self.predictions)
                 ],
                 'checks': self.checks,
                 'holdfast': self.expected,
@@ -417,7 +417,7 @@ class Observer:
             )
         predictions = [
             (change[0], one.name, text)
-            for one, texts in zip(self.followed, self.foreseen)
+            for one, texts in zip(self.followed, self.predictions)
             for change, text in zip(one.owners.changes, texts)
             if text
         ]

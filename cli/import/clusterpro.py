@@ -4,7 +4,7 @@ import re
 
 from clpmonitor import MIRROR_DISK_REASON, convert_monitors
 from clptree import AUTO, BOOL, EMPTY_ITEM, NUMBER, SECONDS, walk_tree
-from deciders import PlaceholderAddresses, has_movable_services, add_split_brain_protection
+from tiebreakers import PlaceholderAddresses, has_movable_services, add_split_brain_protection
 from target import (
     COMMENT_MAX,
     DEPENDS_MAX,
@@ -110,7 +110,7 @@ class Clusterpro:
         'Made by `holdfast import` from a configuration of CLUSTERPRO X. Check the',
         'list of settings that were not imported before you use this file.',
     ]
-    mends = True
+    repairs = True
 
     def __init__(self, file, root, notes):
         self.file, self.root, self.notes, self.names = file, root, notes, {}

@@ -200,14 +200,14 @@ class GroupTracker:
 
 
 class PacemakerTracker:
-    """Tracks all groups that were imported from Pacemaker. `teller` returns the event printer for a
+    """Tracks all groups imported from Pacemaker. `reporter` returns the event printer for a
     group.
     """
 
-    def __init__(self, source, teller):
+    def __init__(self, source, reporter):
         self.names = source.names
         self.followed = [
-            GroupTracker(group.made, group.units, teller(f'group {group.made["name"]}'))
+            GroupTracker(group.made, group.units, reporter(f'group {group.made["name"]}'))
             for group in source.groups
             if any(unit.resources for unit in group.units)
         ]

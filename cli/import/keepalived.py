@@ -6,7 +6,7 @@ import os
 import re
 import shlex
 
-from deciders import PlaceholderAddresses
+from tiebreakers import PlaceholderAddresses
 from target import (
     GROUPS_MAX,
     NODES_MAX,
@@ -166,7 +166,7 @@ class Instance:
 
 
 class Keepalived:
-    mends = True
+    repairs = True
     head = [
         'Made by `holdfast import` from the configuration of keepalived. Check the',
         'list of settings that were not imported before you use this file.',

@@ -6,7 +6,7 @@ import re
 import corosync
 from agents import convert_parameters, parse_duration, find_fip_for_ipsrcaddr
 from cib import Cib
-from deciders import PlaceholderAddresses, has_movable_services, add_split_brain_protection
+from tiebreakers import PlaceholderAddresses, has_movable_services, add_split_brain_protection
 from place import form_groups_from_units, resolve_group_ordering, total_node_score
 from rules import INFINITY, compile_name_pattern
 from xmltree import Node
@@ -83,7 +83,7 @@ EQUIVALENT_VALUES = {
 
 
 class Pacemaker:
-    head, mends = OUTPUT_HEADER, True
+    head, repairs = OUTPUT_HEADER, True
 
     def __init__(self, file, root, notes, beside=None, here=None, now=None):
         self.cib = Cib(file, root, notes, now)

@@ -195,7 +195,7 @@ def validate_and_repair(tool, source, config):
     """Returns the writer of the result, and the remaining problems as [(line, "error" or "warning",
     text)]. The problems are None if the result could not be validated.
     """
-    repair = Repair(config, source.report_not_imported) if source.mends else None
+    repair = Repair(config, source.report_not_imported) if source.repairs else None
     for _ in range(REPAIR_ROUNDS_MAX):
         writer = ConfigWriter(source.head, config)
         problems = list_config_problems(tool, writer.text())

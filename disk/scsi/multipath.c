@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Sends reservation commands over all paths of a disk (docs/design/disk.md, E9). It uses mpathpersist,
- * which also informs multipathd, so that a returning path is registered before it is used. This
- * file handles the cases that both of them miss.
+ * Sends reservation commands over all paths of a disk (docs/design/disk.md, E9). It uses
+ * mpathpersist, which also informs multipathd, so that a returning path is registered before it is
+ * used. This file handles the cases that both of them miss.
  */
 #include "disk/scsi/backing.h"
 #include "disk/scsi/scsi.h"
@@ -28,7 +28,7 @@ int multipath_repair_prkeys_file(const char *path)
 	struct flock lock = {.l_type = F_WRLCK}; /* the same lock that multipathd takes */
 	_cleanup_close_ int fd = open(path, O_RDWR | O_CLOEXEC);
 	char block[4096], *zero;
-	int mended = 0;
+	int repaired = 0;
 	ssize_t n;
 
 	if (fd < 0 || fcntl(fd, F_SETLKW, &lock) < 0)
@@ -40,9 +40,9 @@ int multipath_repair_prkeys_file(const char *path)
 			*zero = '\n';
 		if (pwrite(fd, block, (size_t)n, at) != n)
 			return -EIO;
-		mended = 1;
+		repaired = 1;
 	}
-	return fsync(fd) < 0 ? -errno : mended;
+	return fsync(fd) < 0 ? -errno : repaired;
 }
 
 /* The first line of the output has the cause, sometimes after a timestamp and " | ". */

@@ -427,7 +427,7 @@ static void poll_suspend_process(const struct volume_watcher *w, struct io_suspe
 union message {
 	uint8_t kind;
 	struct volume_settings settings;
-	struct volume_directive clearance;
+	struct volume_directive directive;
 	struct volume_command order;
 	struct volume_pair pair;
 };
@@ -580,9 +580,9 @@ static bool receive_daemon_message(struct volume_watcher *w)
 		on_settings_message(w, &m.settings);
 	else if (n == sizeof m.order && m.kind == VOLUME_MESSAGE_COMMAND)
 		on_command_message(w, &m.order);
-	else if (n == sizeof m.clearance && m.kind == VOLUME_MESSAGE_DIRECTIVE &&
-		 (v = find_volume_state(w, m.clearance.id)))
-		on_directive_message(v, &m.clearance);
+	else if (n == sizeof m.directive && m.kind == VOLUME_MESSAGE_DIRECTIVE &&
+		 (v = find_volume_state(w, m.directive.id)))
+		on_directive_message(v, &m.directive);
 	else if (n == sizeof m.pair && m.kind == VOLUME_MESSAGE_PAIR &&
 		 (v = find_volume_state(w, m.pair.id)))
 		on_pair_message(v, &m.pair);

@@ -2,7 +2,7 @@
 /*
  * Simulates an attacker on the LAN who floods the heartbeat port of one node.
  *
- * Usage: flood PORT_IF MAC NODE_IP PEER_IP STRANGER_IP PORT SECONDS KIND...
+ * Usage: flood PORT_IF MAC NODE_IP PEER_IP OUTSIDER_IP PORT SECONDS KIND...
  *
  * The program listens on PORT_IF, the switch port of the node with NODE_IP and MAC, until it
  * has recorded some heartbeats of that node and of its peer PEER_IP, and prints "recorded".

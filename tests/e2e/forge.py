@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Forges eBPF heartbeat probes. The format is implemented from docs/design/kernel.md alone.
 
- forge.py send IF MAC KEY_FILE CLUSTER PORT SELF PEER STRANGER_IP COUNT
+ forge.py send IF MAC KEY_FILE CLUSTER PORT SELF PEER OUTSIDER_IP COUNT
 
 Runs on switch port IF of node number SELF, whose interface has the address MAC. It
 captures genuine probes between SELF and node number PEER, prints "recorded", and waits
@@ -163,7 +163,7 @@ class SwitchPort:
         return self.mac + b'\x02\x00\x00\x00\x00\x99' + b'\x08\x00' + header + ports + payload
 
 
-def bad_probes(seen, key, self_, peer, stranger):
+def bad_probes(seen, key, self_, peer, outsider):
     """Derives invalid probes from a genuine probe and a genuine reply.
 
     Returns a list of (drop counter, source address or None for that of the peer, payload).
@@ -185,7 +185,7 @@ def bad_probes(seen, key, self_, peer, stranger):
         ('size', None, seen['probe'] + bytes(1000)),
         ('size', None, seen['probe'][:60]),
         # the reply would go to a third party
-        ('sender', stranger, changed(stamp=future)),
+        ('sender', outsider, changed(stamp=future)),
         # claims to come from the receiver
         ('sender', None, changed(**{'from': self_}, stamp=future)),
         ('sender', None, changed(**{'from': 31}, stamp=future)),
@@ -214,7 +214,7 @@ def count_probes(interface):
     print(json.dumps(passed))
 
 
-def send_forged_probes(interface, mac, key_file, cluster, port, self_, peer, stranger, times):
+def send_forged_probes(interface, mac, key_file, cluster, port, self_, peer, outsider, times):
     self_, peer = int(self_), int(peer)
     address = {n: bytes((10, 90, 0, n + 1)) for n in (self_, peer)}
     with open(key_file, encoding='ascii') as f:
@@ -241,7 +241,7 @@ def send_forged_probes(interface, mac, key_file, cluster, port, self_, peer, str
                 source and socket.inet_aton(source) or address[peer], address[self_], payload
             ),
         )
-        for counter, source, payload in bad_probes(seen, key, self_, peer, stranger)
+        for counter, source, payload in bad_probes(seen, key, self_, peer, outsider)
     ]
     for _ in range(int(times)):
         for counter, frame in frames:

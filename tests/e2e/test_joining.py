@@ -167,7 +167,7 @@ class SetupMachines(FreshMachines):
             node, ['bash', '-c', f'exec 3<>/dev/tcp/{address}; exec sleep 60'], f'{node}.knock'
         )
 
-        def strangers():
+        def untrusted_processes():
             for pid in filter(str.isdigit, os.listdir('/proc')):
                 with contextlib.suppress(OSError):
                     if (
@@ -178,7 +178,7 @@ class SetupMachines(FreshMachines):
                         yield pid
 
         home = os.stat(f'/proc/{self.responders["n1"].pid}/ns/net').st_ino
-        return self.wait('somebody to speak to a stranger', lambda: list(strangers()))[0]
+        return self.wait('somebody to speak to a stranger', lambda: list(untrusted_processes()))[0]
 
     def is_unconfigured(self):
         return not [

@@ -2,7 +2,7 @@
 """Tests that the Ansible role (holdfast-ansible(7)) creates and changes a cluster, using the
 packaged playbook and Debian's ansible-core.
 
-The machines are namespaces with private files. A fake systemctl starts holdfastd.
+The machines are namespaces with private files. A fake of systemctl runs the daemon.
 """
 import json
 import os

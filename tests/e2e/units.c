@@ -2,10 +2,10 @@
 /*
  * A fake systemd for holdfastd or Pacemaker, with a single unit, app.service.
  *
- * Usage: units SOCKET CGROUP BPF FOLDER PROGRAM...
+ * Usage: units SOCKET CGROUP BPF DIR PROGRAM...
  *
  * Starts and stops PROGRAM in CGROUP ("-" for none), after attaching the BPF programs that
- * the unit's drop-in file names. BPF and FOLDER are the directories that the daemon sees as
+ * the unit's drop-in file names. BPF and DIR are the directories that the daemon sees as
  * /sys/fs/bpf and /run/systemd. Every start and stop is printed.
  */
 #include <bpf/bpf.h>
@@ -224,7 +224,7 @@ int main(int argc, char **argv)
 	sigset_t end;
 
 	if (argc < 6)
-		errx(64, "usage: units SOCKET CGROUP BPF FOLDER PROGRAM...");
+		errx(64, "usage: units SOCKET CGROUP BPF DIR PROGRAM...");
 	cgroup = argv[2];
 	bpf_dir = argv[3];
 	systemd_dir = argv[4];

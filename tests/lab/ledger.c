@@ -3,10 +3,10 @@
  * The service that check-vm and the benchmarks run. It is written in C because the VMs need most of
  * a second to start Python, which would count as downtime.
  *
- * Usage: ledger FOLDER ADDRESS [MS]
+ * Usage: ledger DIR ADDRESS [MS]
  *
- * The service acknowledges each number from a client once it is durable in FOLDER/records.
- * It also increments a counter in its node's block of FOLDER/counts with direct I/O, at least
+ * The service acknowledges each number from a client once it is durable in DIR/records.
+ * It also increments a counter in its node's block of DIR/counts with direct I/O, at least
  * every MS milliseconds (default 50). At start-up it records the counters of all nodes, so a
  * later write by the previous owner shows up as a changed counter. After SIGTERM it keeps
  * running for two seconds, like a database that has work to finish.
@@ -102,7 +102,7 @@ int main(int argc, char **argv)
 	struct pollfd clients = {.events = POLLIN};
 
 	if (argc < 3 || argc > 4 || gethostname(hostname, sizeof hostname) < 0)
-		errx(64, "usage: ledger FOLDER ADDRESS [MS]");
+		errx(64, "usage: ledger DIR ADDRESS [MS]");
 	signal(SIGTERM, on_sigterm);
 	counts_fd = open_data_file(argv[1], "counts", O_RDWR | O_DIRECT | O_DSYNC);
 	records_fd = open_data_file(argv[1], "records", O_WRONLY | O_APPEND);

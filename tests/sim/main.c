@@ -112,8 +112,8 @@ enum {
 	OPTION_ISOLATED,
 	OPTION_EVERYWHERE,
 	OPTION_REACH,
-	OPTION_LULL,
-	OPTION_REGROUP,
+	OPTION_OFFLOAD,
+	OPTION_MEMBER_CHANGE,
 	OPTION_CUTS,
 	OPTION_TWO,
 	OPTION_DISK,
@@ -144,8 +144,8 @@ static const struct option long_options[] = {
 	{"isolated", no_argument, NULL, OPTION_ISOLATED},
 	{"everywhere", no_argument, NULL, OPTION_EVERYWHERE},
 	{"reach", no_argument, NULL, OPTION_REACH},
-	{"lull", no_argument, NULL, OPTION_LULL},
-	{"regroup", no_argument, NULL, OPTION_REGROUP},
+	{"lull", no_argument, NULL, OPTION_OFFLOAD},
+	{"regroup", no_argument, NULL, OPTION_MEMBER_CHANGE},
 	{"cuts", no_argument, NULL, OPTION_CUTS},
 	{"two", no_argument, NULL, OPTION_TWO},
 	{"disk", no_argument, NULL, OPTION_DISK},
@@ -165,14 +165,14 @@ static const struct option long_options[] = {
 
 static bool *flag_for_option(struct options *o, int option)
 {
-	return option == OPTION_ENABLED	     ? &o->schedule.enabled
-	       : option == OPTION_EVERYWHERE ? &o->schedule.clones
-	       : option == OPTION_ISOLATED   ? &o->schedule.isolated
-	       : option == OPTION_REACH	     ? &o->schedule.client_links
-	       : option == OPTION_LULL	     ? &o->schedule.offload
-	       : option == OPTION_LYING	     ? &o->schedule.miswired
-	       : option == OPTION_REGROUP    ? &o->schedule.member_changes
-					     : NULL;
+	return option == OPTION_ENABLED		? &o->schedule.enabled
+	       : option == OPTION_EVERYWHERE	? &o->schedule.clones
+	       : option == OPTION_ISOLATED	? &o->schedule.isolated
+	       : option == OPTION_REACH		? &o->schedule.client_links
+	       : option == OPTION_OFFLOAD	? &o->schedule.offload
+	       : option == OPTION_LYING		? &o->schedule.miswired
+	       : option == OPTION_MEMBER_CHANGE ? &o->schedule.member_changes
+						: NULL;
 }
 
 static int apply_option(struct options *o, int option)

@@ -17,10 +17,10 @@ static const struct request_id later_request = {.incarnation = 9, .number = 6};
 static struct varlink_call call;
 
 FAKE(char *, varlink_call_format_requester)
-(const struct varlink_call *, char giver[VARLINK_REQUESTER_SIZE])
+(const struct varlink_call *, char requester[VARLINK_REQUESTER_SIZE])
 {
-	giver[0] = '\0';
-	return giver;
+	requester[0] = '\0';
+	return requester;
 }
 
 /* ---- fake manager, which replies synchronously in this process ---- */

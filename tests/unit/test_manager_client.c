@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Tests how the agent passes requests to the manager (agent/api/manager_client.c). The tests simulate the
- * manager and its request processes. They check which process may run, and which reply a client
- * gets when a process exits or stops responding.
+ * Tests how the agent passes requests to the manager (agent/api/manager_client.c). The tests
+ * simulate the manager and its request processes. They check which process may run, and which reply
+ * a client gets when a process exits or stops responding.
  */
 #include "tests/unit/api_fakes.h"
 #include "lib/util/file.h"
@@ -183,15 +183,15 @@ static void send_to_agent(const struct process *p, enum manager_msg_kind kind, u
 /* Receives the next request as the manager would, and asserts that it has this `id`. */
 static struct process accept_request(uint32_t id)
 {
-	struct passed_fds parcel;
+	struct passed_fds passed;
 	struct process p = {0};
 
 	assert_true(file_receive_with_fds(program.socket, &p,
 					  sizeof(struct manager_request) + strlen("{}"),
-					  MSG_DONTWAIT, &parcel) > 0);
+					  MSG_DONTWAIT, &passed) > 0);
 	assert_int_equal(p.id, id);
-	p.agent_fd = parcel.fd[0];
-	p.has_client = parcel.n > 1 && close(parcel.fd[1]) == 0;
+	p.agent_fd = passed.fd[0];
+	p.has_client = passed.n > 1 && close(passed.fd[1]) == 0;
 	p.pid = 0;
 	send_to_agent(&p, MANAGER_MSG_ACCEPTED, 0);
 	return p;

@@ -31,7 +31,7 @@ struct pgdata_record {
 	enum pgdata_state state;
 	uint32_t id;	 /* database ID */
 	uint32_t peer;	 /* checksum of the name of the node with the other replica */
-	uint32_t chosen; /* the postgres_clearance.chosen in force when it was copied */
+	uint32_t chosen; /* the postgres_directive.chosen in force when it was copied */
 	uint64_t inode, birth_time_s; /* of the control file; they change if a backup is restored */
 };
 
