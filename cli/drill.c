@@ -97,9 +97,9 @@ static bool check_cluster_healthy(struct drill *d)
 
 	report_step(d, healthy, "the cluster is healthy", field_get_string(health, "text"));
 	if (field_equals(d->before, "mode", "suspended"))
-		report_step(
-			d, false, "maintenance mode is off",
-			"there is no failover in maintenance mode. To end it: holdfast cluster resume");
+		report_step(d, false, "maintenance mode is off",
+			    "there is no failover in maintenance mode. To end it: holdfast cluster "
+			    "resume");
 	if (field_get_int(d->before, "ratio") > 1)
 		report_step(d, false, "timeouts are as configured",
 			    "the times would not be the real ones. To restore them: holdfast "

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * `holdfast node remove` stops the node, then applies a configuration without it (docs/design/protocol.md,
- * J8).
+ * `holdfast node remove` stops the node, then applies a configuration without it
+ * (docs/design/protocol.md, J8).
  */
 #include "cli/call.h"
 #include "cli/change.h"

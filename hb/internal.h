@@ -3,9 +3,9 @@
 #define HF_HB_INTERNAL_H
 
 /*
- * Definitions shared by the files of the wire codec: section types, sizes (docs/design/wire.md) and range
- * checks. One function both encodes and decodes each part (lib/util/codec.h). Checks apply only when
- * decoding; the sender is responsible for the values that it encodes.
+ * Definitions shared by the files of the wire codec: section types, sizes (docs/design/wire.md) and
+ * range checks. One function both encodes and decodes each part (lib/util/codec.h). Checks apply
+ * only when decoding; the sender is responsible for the values that it encodes.
  */
 
 #include "include/hb.h"

@@ -185,7 +185,8 @@ struct monitor_observed {
 };
 
 /*
- * The cluster's record of which replicas of a volume hold the current data (docs/design/volumes.md, U3).
+ * The cluster's record of which replicas of a volume hold the current data (docs/design/volumes.md,
+ * U3).
  */
 struct volume_desired {
 	struct record_version version;
@@ -566,7 +567,8 @@ struct connectivity {
 };
 
 /* The report travels in `age_us` of the sender's own entry, where older versions send 0 and which
- * they never read (docs/design/wire.md). Bits 4 to 7 and 15 are reserved, and ignored on receipt. */
+ * they never read (docs/design/wire.md). Bits 4 to 7 and 15 are reserved, and ignored on
+ * receipt. */
 static inline uint32_t connectivity_pack(struct connectivity report)
 {
 	return (uint32_t)report.delay_ms << 16 | (uint32_t)report.loss_percent << 8 |

@@ -237,8 +237,8 @@ struct volume_config {
 };
 
 /*
- * A resource that replicates its own data (docs/design/postgres.md). The core treats it as an additional
- * volume.
+ * A resource that replicates its own data (docs/design/postgres.md). The core treats it as an
+ * additional volume.
  */
 struct database_config {
 	uint16_t resource;
@@ -333,8 +333,9 @@ struct node_config {
 	uint32_t votes;
 	bool witness;
 	/*
-	 * Only the name and the position, which determines the node ID, remain (docs/design/protocol.md,
-	 * J8). The node is treated like a witness without a vote or an address.
+	 * Only the name and the position, which determines the node ID, remain
+	 * (docs/design/protocol.md, J8). The node is treated like a witness without a vote or an
+	 * address.
 	 */
 	bool removed;
 	uint8_t n_links;
@@ -753,8 +754,8 @@ void config_find_affected_groups(const struct config *from, const struct config 
 				 uint8_t ret[GROUPS_MAX / 8]);
 /*
  * Lists the changes that a running process cannot apply, one per line, or "" if there are none. A
- * `hot_restart` can also change nodes, votes and links (docs/design/protocol.md, J1). The caller frees the
- * result; NULL if out of memory.
+ * `hot_restart` can also change nodes, votes and links (docs/design/protocol.md, J1). The caller
+ * frees the result; NULL if out of memory.
  */
 char *config_list_restart_reasons(const struct config *from, const struct config *to,
 				  bool hot_restart);

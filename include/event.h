@@ -314,8 +314,8 @@ enum site_undo {
 enum event_severity { EVENT_INFO, EVENT_NOTICE, EVENT_WARNING, EVENT_ERROR, EVENT_SEVERITY_COUNT_ };
 
 /*
- * The evidence that an absent node runs nothing, which allows a takeover (docs/design/protocol.md, Q1 to
- * Q6).
+ * The evidence that an absent node runs nothing, which allows a takeover (docs/design/protocol.md,
+ * Q1 to Q6).
  */
 enum down_confirmation {
 	DOWN_UNCONFIRMED, /* the zero value never means safe */
@@ -361,8 +361,8 @@ enum monitor_skip {
 };
 
 /*
- * Jobs, which continue after their requester has disconnected (docs/design/volumes.md, H1). This is the
- * first argument of the EVENT_JOB_* events.
+ * Jobs, which continue after their requester has disconnected (docs/design/volumes.md, H1). This is
+ * the first argument of the EVENT_JOB_* events.
  */
 enum job_kind {
 	JOB_NONE,

@@ -3,9 +3,9 @@
 #define HF_INCLUDE_FENCE_EVIDENCE_H
 
 /*
- * When a level of fence devices may be trusted (docs/design/fencing.md, rules X16 to X19). These functions
- * are pure: the daemon and the simulator collect the readings, and pass the result to the core with
- * CORE_EVENT_FENCE_CHECK.
+ * When a level of fence devices may be trusted (docs/design/fencing.md, rules X16 to X19). These
+ * functions are pure: the daemon and the simulator collect the readings, and pass the result to the
+ * core with CORE_EVENT_FENCE_CHECK.
  */
 
 #include "include/core_config.h"

@@ -3,8 +3,9 @@
 #define HF_HB_H
 
 /*
- * Heartbeats: cluster keys, the wire codec (pure, hb/wire/wire.c), and the UDP transport (hb/udp/udp.c),
- * which sends by unicast over 1 to 8 links. docs/design/wire.md describes the format.
+ * Heartbeats: cluster keys, the wire codec (pure, hb/wire/wire.c), and the UDP transport
+ * (hb/udp/udp.c), which sends by unicast over 1 to 8 links. docs/design/wire.md describes the
+ * format.
  */
 
 #include "include/cluster.h"
@@ -20,7 +21,8 @@
 
 struct hb_keys {
 	uint8_t n;
-	uint8_t sign; /* Index of the signing key. It is 0, except in hb/udp/udp.c during a rotation. */
+	/* Index of the signing key. It is 0, except in hb/udp/udp.c during a rotation. */
+	uint8_t sign;
 	uint32_t id[HB_KEYS_MAX]; /* First 32 bits of the key's SHA-256; sent in each datagram. */
 	uint8_t key[HB_KEYS_MAX][HB_KEY_BYTES];
 };
@@ -142,9 +144,9 @@ size_t hb_wire_encode_heartbeat(const struct heartbeat *v, const struct hb_limit
 				uint8_t out[HB_DATAGRAM_MAX]);
 
 /*
- * Selection of the records that each peer receives with a heartbeat (docs/design/wire.md, Parts). A zeroed
- * struct hb_tx_state means that nothing has been sent yet. Call hb_tx_plan_heartbeat() for each
- * heartbeat, then encode one part for each cursor that hb_tx_next_part() returns.
+ * Selection of the records that each peer receives with a heartbeat (docs/design/wire.md, Parts). A
+ * zeroed struct hb_tx_state means that nothing has been sent yet. Call hb_tx_plan_heartbeat() for
+ * each heartbeat, then encode one part for each cursor that hb_tx_next_part() returns.
  */
 #define HB_TX_REPEAT_COUNT 4 /* A change is repeated in this many periodic heartbeats. */
 struct hb_tx_state {

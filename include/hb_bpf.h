@@ -3,10 +3,10 @@
 #define HF_HB_BPF_H
 
 /*
- * The BPF datapath (docs/design/kernel.md): the tc programs that answer probes and enforce the lease on
- * floating IPs, the map that they share with the agent, and the codec for probes. A struct hb_bpf
- * serves the network namespace of the thread that called hb_bpf_new(). Only three functions block:
- * hb_bpf_new() for some tenths of a second in the verifier, and hb_bpf_attach_all() and
+ * The BPF datapath (docs/design/kernel.md): the tc programs that answer probes and enforce the
+ * lease on floating IPs, the map that they share with the agent, and the codec for probes. A struct
+ * hb_bpf serves the network namespace of the thread that called hb_bpf_new(). Only three functions
+ * block: hb_bpf_new() for some tenths of a second in the verifier, and hb_bpf_attach_all() and
  * hb_bpf_detach_all() for some milliseconds.
  */
 

@@ -3,8 +3,8 @@
 #define HF_INCLUDE_LVM_H
 
 /*
- * LVM helpers for processes that may block (lib/proc/lvm.c). LVM scans every disk that it finds, so a
- * replicated volume with suspended writes would hang it (docs/design/volumes.md, U9c).
+ * LVM helpers for processes that may block (lib/proc/lvm.c). LVM scans every disk that it finds, so
+ * a replicated volume with suspended writes would hang it (docs/design/volumes.md, U9c).
  */
 
 #define LVM_FILTER_SIZE 20480

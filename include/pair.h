@@ -4,8 +4,8 @@
 
 /*
  * How much evidence one of two nodes with an arbiter needs to take a group, and how fast it may
- * collect it (docs/design/protocol.md, rule A5). The core enforces these figures; `config check` derives
- * its predictions from them.
+ * collect it (docs/design/protocol.md, rule A5). The core enforces these figures; `config check`
+ * derives its predictions from them.
  */
 
 #include <stdint.h>

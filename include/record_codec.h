@@ -3,9 +3,9 @@
 #define HF_RECORD_CODEC_H
 
 /*
- * Serialization of desired-state records, shared by heartbeats (docs/design/wire.md), the state file
- * (docs/design/disk-formats.md) and traces. These functions define only the layout. The caller checks
- * value ranges, because it knows the number of nodes and resources.
+ * Serialization of desired-state records, shared by heartbeats (docs/design/wire.md), the state
+ * file (docs/design/disk-formats.md) and traces. These functions define only the layout. The caller
+ * checks value ranges, because it knows the number of nodes and resources.
  */
 
 #include "include/cluster.h"

@@ -6,9 +6,9 @@
  * The resource layer of this node: it executes the core's start and stop operations, keeps run
  * markers, and reports the results.
  *
- * Each resource type has a driver in its own file and an entry in agent/resource/types.c. Its struct
- * resource_type defines how it is configured, validated, started, stopped and probed; no other code
- * knows the type. Code that waits for programs is not part of holdfastd, and is kept in
+ * Each resource type has a driver in its own file and an entry in agent/resource/types.c. Its
+ * struct resource_type defines how it is configured, validated, started, stopped and probed; no
+ * other code knows the type. Code that waits for programs is not part of holdfastd, and is kept in
  * agent/resource/inspect.c and agent/resource/health_checks.c.
  *
  * A resource has an index into the configuration, which a reload may change, and a number, which is
@@ -223,9 +223,9 @@ struct resource_type {
 	bool (*watches_processes)(const struct resource_config *resource);
 	/*
 	 * For types whose results are verified against the kernel (G33 to G35): adds the options of
-	 * agent/resource/footprint.h that describe the resource. `state` is the per-type state while the
-	 * driver is reporting a result, and NULL otherwise. NULL if the driver queries the kernel
-	 * itself.
+	 * agent/resource/footprint.h that describe the resource. `state` is the per-type state
+	 * while the driver is reporting a result, and NULL otherwise. NULL if the driver queries
+	 * the kernel itself.
 	 */
 	void (*footprint)(const struct resource_config *resource, const void *state,
 			  struct env_builder *options);

@@ -3,9 +3,9 @@
 #define HF_SCSI_PR_H
 
 /*
- * SCSI-3 persistent reservations, which make a disk reject writes from other nodes (docs/design/disk.md,
- * E1 to E12). Each call may block for as long as a disk does. On failure, `errmsg` describes the
- * problem.
+ * SCSI-3 persistent reservations, which make a disk reject writes from other nodes
+ * (docs/design/disk.md, E1 to E12). Each call may block for as long as a disk does. On failure,
+ * `errmsg` describes the problem.
  */
 
 #include "lib/util/cleanup.h"

@@ -3,9 +3,9 @@
 #define HF_SITE_PAIRS_H
 
 /*
- * State of other sites and of the volumes paired with theirs (docs/design/volumes.md, rules Y). holdfastd
- * receives and acts on this state, and the manager displays it. Pure functions, implemented in
- * agent/report/site_common.c.
+ * State of other sites and of the volumes paired with theirs (docs/design/volumes.md, rules Y).
+ * holdfastd receives and acts on this state, and the manager displays it. Pure functions,
+ * implemented in agent/report/site_common.c.
  */
 
 #include "include/config.h"

@@ -3,8 +3,8 @@
 #define HF_SITE_ROLE_H
 
 /*
- * Two sites, of which one is active (docs/design/sites.md): the core's inputs from the other site and from
- * etcd, and its status query. Fields that end in _us are microseconds.
+ * Two sites, of which one is active (docs/design/sites.md): the core's inputs from the other site
+ * and from etcd, and its status query. Fields that end in _us are microseconds.
  */
 
 #include "include/cluster.h"

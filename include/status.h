@@ -3,8 +3,8 @@
 #define HF_STATUS_H
 
 /*
- * The schema of the agent's status (lib/varlink/io.holdfast.Agent.varlink), and helpers to encode and read
- * it.
+ * The schema of the agent's status (lib/varlink/io.holdfast.Agent.varlink), and helpers to encode
+ * and read it.
  */
 
 #include "lib/util/cleanup.h"
@@ -111,7 +111,8 @@ bool string_array_contains(const json_t *names, const char *name);
 
 /*
  * Two snapshots with the same name are distinct if their `created_wall_us` differ by more than
- * this. That happens when a node was absent while the first was removed (docs/design/volumes.md, U14b).
+ * this. That happens when a node was absent while the first was removed (docs/design/volumes.md,
+ * U14b).
  */
 #define VOLUME_SNAPSHOT_APART_US (10 * INT64_C(1000000))
 

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
  * All fields of the agent's status, as FIELD(object, type, name, attributes). From this table,
- * include/status.h generates the structs that the agent fills in, and lib/varlink/status.c generates the
- * tables used for JSON, CLI lists, REST replies and metrics. The fields are documented in
- * lib/varlink/io.holdfast.Agent.varlink and displayed in the order given here.
+ * include/status.h generates the structs that the agent fills in, and lib/varlink/status.c
+ * generates the tables used for JSON, CLI lists, REST replies and metrics. The fields are
+ * documented in lib/varlink/io.holdfast.Agent.varlink and displayed in the order given here.
  *
  * .label   label in the configuration list (holdfast status --info)
  * .detail  listed only with --detail

@@ -5,8 +5,8 @@
 /*
  * Persistent storage: the state file (promises and desired state) and the event ring. The agent
  * never writes to disk itself. The child process "holdfast-store", started before the agent becomes
- * real-time, does, so that a hung disk delays promises but not heartbeats. docs/design/disk-formats.md
- * describes both files.
+ * real-time, does, so that a hung disk delays promises but not heartbeats.
+ * docs/design/disk-formats.md describes both files.
  */
 
 #include "include/cluster.h"
@@ -49,8 +49,8 @@ _must_check_ int state_decode_slot(const uint8_t in[STATE_SLOT_BYTES], struct du
 
 /*
  * Input for recovering a damaged or lost state file, supplied by an administrator from the state of
- * the other nodes (docs/design/disk-formats.md, Recovery). No value in the new file is lower than these or
- * than what can still be read from the damaged file, which is kept as "state.damaged-N".
+ * the other nodes (docs/design/disk-formats.md, Recovery). No value in the new file is lower than
+ * these or than what can still be read from the damaged file, which is kept as "state.damaged-N".
  */
 struct state_reset_options {
 	uint64_t epoch; /* The highest epoch in the status of any other node; must not be 0. */

@@ -147,8 +147,8 @@ enum varlink_access varlink_call_access(const struct varlink_call *call);
 /* Returns the node from which the proxy forwards this client, or NULL for a local client. */
 const char *varlink_call_origin(const struct varlink_call *call);
 /*
- * Returns the client's socket so that another process can send the reply (docs/design/manager.md). The
- * socket is non-blocking and remains owned by the server.
+ * Returns the client's socket so that another process can send the reply (docs/design/manager.md).
+ * The socket is non-blocking and remains owned by the server.
  */
 int varlink_call_get_socket(const struct varlink_call *call);
 /*
@@ -279,7 +279,8 @@ _must_check_ int varlink_client_next_reply(struct varlink_client *client, uint64
 
 /*
  * Reads the GetStatus reply from the manager's status socket, without involving the agent
- * (docs/design/manager.md). The reply may be 1 s old, so use it for display only. The caller owns it.
+ * (docs/design/manager.md). The reply may be 1 s old, so use it for display only. The caller owns
+ * it.
  * Returns NULL after at most 0.5 s if it is unavailable; call the agent in that case.
  */
 json_t *varlink_read_cached_status(const char *path);

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Authenticates clients and determines their permissions (docs/design/rest.md, Rights). The privileged
- * parent queries PAM. This file limits those queries with a cache, with lockouts, and by sharing
- * one query among connections.
+ * Authenticates clients and determines their permissions (docs/design/rest.md, Rights). The
+ * privileged parent queries PAM. This file limits those queries with a cache, with lockouts, and by
+ * sharing one query among connections.
  */
 #include "rest/gateway.h"
 #include "lib/util/address.h"

@@ -3,7 +3,8 @@
 #define HF_REST_FAILURE_H
 
 /*
- * Request errors and the result envelope that reports them (docs/design/rest.md, Replies). Pure functions.
+ * Request errors and the result envelope that reports them (docs/design/rest.md, Replies). Pure
+ * functions.
  */
 
 #include "lib/util/cleanup.h"

@@ -10,12 +10,13 @@
 #include <string.h>
 #include <unistd.h>
 
-#define PREFIX		    "/tcf/"
-#define JSON		    "application/json"
-#define TEXT		    "text/plain"
-#define RENEW_US	    (250 * USEC_PER_MSEC)
-#define CALL_TIMEOUT_US	    USEC_PER_SEC
-#define CHANGE_US	    (600 * USEC_PER_SEC) /* Allows for services to stop and start at two sites. */
+#define PREFIX		"/tcf/"
+#define JSON		"application/json"
+#define TEXT		"text/plain"
+#define RENEW_US	(250 * USEC_PER_MSEC)
+#define CALL_TIMEOUT_US USEC_PER_SEC
+/* Allows for services to stop and start at two sites. */
+#define CHANGE_US	    (600 * USEC_PER_SEC)
 #define SETTLE_US	    (3 * USEC_PER_SEC)	 /* Time for this node to learn of a change. */
 #define POLL_US		    (20 * USEC_PER_MSEC) /* Polling interval during that time. */
 #define DATA_LOSS_PARAMETER "accept_data_loss"

@@ -3,8 +3,8 @@
 #define HF_REST_LOGIN_CACHE_H
 
 /*
- * Fixed-size tables of recent logins (docs/design/rest.md, Rights). Successful logins are cached for a few
- * seconds, and failed ones are counted for the lockout. Pure functions.
+ * Fixed-size tables of recent logins (docs/design/rest.md, Rights). Successful logins are cached
+ * for a few seconds, and failed ones are counted for the lockout. Pure functions.
  */
 
 #include "lib/util/time.h"

@@ -273,7 +273,8 @@ static void collect_dropped_datagrams(struct metric_rows *rows, const json_t *st
 #define VALUE(text, meaning) /* The row itself is the value. */ \
 	(const struct status_field[]){METRIC("", text, meaning), {.name = NULL}}
 static const struct section status_sections[] = {
-	{collect_info_labels, VALUE("info", "Always 1; the labels say what runs here."), NULL, NULL},
+	{collect_info_labels, VALUE("info", "Always 1; the labels say what runs here."), NULL,
+	 NULL},
 	{collect_single_object, fields_of_cluster, NULL, NULL},
 	{collect_single_object, fields_of_verdict, "verdict", NULL},
 	{collect_single_object, fields_of_view, "view", NULL},
@@ -284,7 +285,8 @@ static const struct section status_sections[] = {
 		       "Whether a node is the one that runs a group, or is to run it; absent if "
 		       "this node is not in the cluster."),
 	 NULL, NULL},
-	{collect_locally_served, VALUE("group_here", "Whether this node itself serves a group."), NULL, NULL},
+	{collect_locally_served, VALUE("group_here", "Whether this node itself serves a group."),
+	 NULL, NULL},
 	{collect_unmet_prerequisites, VALUE("group_obstacle",
 			  "1 for each problem of a group on a node, such as conflict: another "
 			  "machine uses its floating IP; absent if there is none."),
@@ -307,8 +309,8 @@ static const struct section status_sections[] = {
 	{collect_bpf_counters, VALUE("kernel_events_total", "Counters of kernel support."),
 	 "counters", "event"},
 	{collect_single_object, fields_of_counters, "counters", NULL},
-	{collect_dropped_datagrams, VALUE("refused_datagrams_total", "Heartbeats that were refused."),
-	 "refused", "reason"},
+	{collect_dropped_datagrams,
+	 VALUE("refused_datagrams_total", "Heartbeats that were refused."), "refused", "reason"},
 	{.collect = NULL},
 };
 

@@ -45,8 +45,8 @@ struct operate_plan {
  */
 json_t *operate_required_status(const struct route *route);
 /*
- * Builds the plan. `body` comes from operate_parse_body(). `status`, if needed, is as in get_reply.h and
- * must be newer than the request. Returns -ENOMEM, or -EINVAL with *f set.
+ * Builds the plan. `body` comes from operate_parse_body(). `status`, if needed, is as in
+ * get_reply.h and must be newer than the request. Returns -ENOMEM, or -EINVAL with *f set.
  */
 _must_check_ int operate_build_plan(const struct route *route, const json_t *body,
 				    const json_t *status, struct operate_plan *ret,

@@ -3,8 +3,8 @@
 #define HF_REST_PRIVSEP_H
 
 /*
- * The privileged parent (docs/design/rest.md, Processes). It loads the settings and certificate, opens the
- * listening socket, starts gateways and checks logins.
+ * The privileged parent (docs/design/rest.md, Processes). It loads the settings and certificate,
+ * opens the listening socket, starts gateways and checks logins.
  */
 
 #include "rest/config.h"

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Fetches a configuration that the cluster agreed on while this node was down (docs/design/operations.md,
- * C2). The peers that have it are tried in turn, with exponential backoff.
+ * Fetches a configuration that the cluster agreed on while this node was down
+ * (docs/design/operations.md, C2). The peers that have it are tried in turn, with exponential
+ * backoff.
  */
 #include "agent/api/config_txn.h"
 

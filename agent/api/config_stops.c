@@ -25,8 +25,8 @@ static bool is_resource_stop_stuck(const struct daemon_context *ctx, uint16_t re
 }
 
 /*
- * Returns true if the resource is a volume whose replica on `node` is removed (docs/design/volumes.md,
- * U17).
+ * Returns true if the resource is a volume whose replica on `node` is removed
+ * (docs/design/volumes.md, U17).
  */
 static bool node_loses_volume_replica(const struct config *from, const struct config *to,
 				      uint16_t resource, uint8_t node)

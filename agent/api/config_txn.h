@@ -3,10 +3,11 @@
 #define HF_AGENT_API_CONFIG_TXN_H
 
 /*
- * Changes the configuration of a running daemon (docs/design/operations.md, C1 to C4). The text comes from
- * a client (agent/api/config_txn.c), or is fetched from a peer by its hash (agent/api/config_fetch.c). It is
- * validated, saved as `config.pending`, and reported to the core as ready. Once the cluster has
- * agreed on it, agent/daemon/reload.c activates it, and then it is written to the configuration file.
+ * Changes the configuration of a running daemon (docs/design/operations.md, C1 to C4). The text
+ * comes from a client (agent/api/config_txn.c), or is fetched from a peer by its hash
+ * (agent/api/config_fetch.c). It is validated, saved as `config.pending`, and reported to the core
+ * as ready. Once the cluster has agreed on it, agent/daemon/reload.c activates it, and then it is
+ * written to the configuration file.
  *
  *   none --prepare, fetch--> saving --on disk--> ready --agreed--> due --activate--> none
  *
@@ -112,10 +113,10 @@ struct config_txn *config_txn_free(struct config_txn *apply);
 void config_txn_start(struct config_txn *apply);
 
 /*
- * Makes `text`, which has passed the "check" job (agent/daemon/worker_client.h), the pending configuration
- * and starts saving it. It replaces one that is merely ready. Returns 0, and calls `on_saved`
- * later. Returns -EINVAL with the reasons in `report`, -EBUSY if another text is being saved or has
- * been agreed on, or another -errno.
+ * Makes `text`, which has passed the "check" job (agent/daemon/worker_client.h), the pending
+ * configuration and starts saving it. It replaces one that is merely ready. Returns 0, and calls
+ * `on_saved` later. Returns -EINVAL with the reasons in `report`, -EBUSY if another text is being
+ * saved or has been agreed on, or another -errno.
  */
 _must_check_ int config_txn_set_pending(struct config_txn *apply, const char *text,
 					struct config_report *report, config_txn_done_fn on_saved,

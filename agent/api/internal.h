@@ -208,8 +208,8 @@ void pair_handle_peer_talk(struct api *api, struct varlink_call *call, uint32_t 
 void pair_reconcile_with_remote(struct api *api, ha_time now);
 /*
  * Moves the volume's source `here` or to the other site, because its group runs only at the active
- * site (docs/design/sites.md, Z10). Requests a switch, or takes the volume over if the other site is
- * unreachable.
+ * site (docs/design/sites.md, Z10). Requests a switch, or takes the volume over if the other site
+ * is unreachable.
  */
 void pair_move_source(struct api *api, const struct volume_config *volume, bool here);
 

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Tracks jobs: operations that continue after their client has disconnected (docs/design/volumes.md, H1).
- * Every node learns of all jobs from their events and lists them in its status snapshot. The
- * manager determines their progress (agent/manager/job_progress.c).
+ * Tracks jobs: operations that continue after their client has disconnected
+ * (docs/design/volumes.md, H1). Every node learns of all jobs from their events and lists them in
+ * its status snapshot. The manager determines their progress (agent/manager/job_progress.c).
  */
 #include "agent/api/internal.h"
 

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Supervises holdfast-manager and passes requests to it (docs/design/manager.md). The manager forks a
- * process for each request, which replies to the client directly. This file schedules the requests
- * in queues, and retries a request if its process exits before it has had any effect.
+ * Supervises holdfast-manager and passes requests to it (docs/design/manager.md). The manager forks
+ * a process for each request, which replies to the client directly. This file schedules the
+ * requests in queues, and retries a request if its process exits before it has had any effect.
  */
 #include "agent/api/internal.h"
 #include "agent/daemon/supervise.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * API methods for holdfast-ocf (docs/design/clones.md). Failovers depend on them, so they do not go through
- * the manager.
+ * API methods for holdfast-ocf (docs/design/clones.md). Failovers depend on them, so they do not go
+ * through the manager.
  */
 #include "agent/api/internal.h"
 #include "include/ipc/ocf.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Writes the status snapshot (include/ipc/status_shm.h) from the daemon's modules and from events. It only
- * copies data; the manager formats it.
+ * Writes the status snapshot (include/ipc/status_shm.h) from the daemon's modules and from events.
+ * It only copies data; the manager formats it.
  */
 #include "agent/api/internal.h"
 

@@ -4,23 +4,24 @@
 
 /*
  * The core's internal functions: one header for each subsystem, and below them the functions that
- * belong to none. Source files include agent/core/state.h, which defines the types and includes this
- * header.
+ * belong to none. Source files include agent/core/state.h, which defines the types and includes
+ * this header.
  *
  * The files are layered across subsystems. Each calls only files that precede it in this list:
  *
- *   agent/core/emit.c, agent/core/quorum/arbiter.c, agent/core/quorum/qdisk_lock.c, agent/core/quorum/votes.c, agent/core/membership/clique.c,
- *   agent/core/node_query.c, agent/core/membership/connectivity.c, agent/core/records.c, agent/core/membership/member_change.c,
- *   agent/core/replica/replica_set.c, agent/core/membership/timeout_ratio.c, agent/core/site/site_lease.c, agent/core/site/site_peer_lease.c, agent/core/site/site_role.c,
- *   agent/core/restore.c, agent/core/quorum/down_confirm.c, agent/core/quorum/even_split.c, agent/core/placement/eligibility.c, agent/core/placement/colocation.c,
- *   agent/core/placement/ordering.c, agent/core/placement/config_pause.c, agent/core/placement/select_node.c, agent/core/placement/retry.c, agent/core/quorum/arbiter_probe.c,
- *   agent/core/group/unmanaged.c, agent/core/group/final_action.c, agent/core/replica/replica_local.c, agent/core/group/group.c,
- *   agent/core/group/storage_loss.c, agent/core/group/recovery.c, agent/core/quorum/lease.c, agent/core/membership/offload.c,
- *   agent/core/membership/bpf_probe.c, agent/core/membership/failure_detector.c, agent/core/membership/node_mode.c, agent/core/membership/state_loss.c, agent/core/quorum/qdisk_priority.c,
- *   agent/core/quorum/qdisk_slots.c, agent/core/quorum/qdisk.c, agent/core/membership/view.c, agent/core/fence/fence_exec.c, agent/core/fence/power_on.c,
- *   agent/core/fence/fence_plan.c, agent/core/group/monitor.c, agent/core/request_cluster.c, agent/core/request.c,
- *   agent/core/placement/auto_move.c, agent/core/placement/scheduler.c, agent/core/persist.c, agent/core/membership/heartbeat.c, agent/core/membership/heartbeat_tx.c,
- *   agent/core/core.c
+ *   emit.c, quorum/arbiter.c, quorum/qdisk_lock.c, quorum/votes.c, membership/clique.c,
+ *   node_query.c, membership/connectivity.c, records.c, membership/member_change.c,
+ *   replica/replica_set.c, membership/timeout_ratio.c, site/site_lease.c, site/site_peer_lease.c,
+ *   site/site_role.c, restore.c, quorum/down_confirm.c, quorum/even_split.c,
+ *   placement/eligibility.c, placement/colocation.c, placement/ordering.c,
+ *   placement/config_pause.c, placement/select_node.c, placement/retry.c, quorum/arbiter_probe.c,
+ *   group/unmanaged.c, group/final_action.c, replica/replica_local.c, group/group.c,
+ *   group/storage_loss.c, group/recovery.c, quorum/lease.c, membership/offload.c,
+ *   membership/bpf_probe.c, membership/failure_detector.c, membership/node_mode.c,
+ *   membership/state_loss.c, quorum/qdisk_priority.c, quorum/qdisk_slots.c, quorum/qdisk.c,
+ *   membership/view.c, fence/fence_exec.c, fence/power_on.c, fence/fence_plan.c, group/monitor.c,
+ *   request_cluster.c, request.c, placement/auto_move.c, placement/scheduler.c, persist.c,
+ *   membership/heartbeat.c, membership/heartbeat_tx.c, core.c
  */
 #include "agent/core/state.h"
 
@@ -123,8 +124,8 @@ bool records_peer_is_complete(struct core *c, unsigned int node);
 enum durability { DURABLE_NOT_YET, DURABLE_EVERYWHERE, DURABLE_FAILED };
 enum durability records_durability(const struct core *c);
 /*
- * Whether the records are on enough disks that every later view will know them (docs/design/volumes.md,
- * U4a).
+ * Whether the records are on enough disks that every later view will know them
+ * (docs/design/volumes.md, U4a).
  */
 bool records_survive_view_change(const struct core *c);
 
@@ -142,7 +143,8 @@ uint16_t restore_find_volume(const struct core_config *cfg, const char name[NAME
 void restore_archive_volume_record(struct core *c, const struct stored_volume_record *record);
 void restore_unarchive_volume_record(struct core *c, uint16_t volume);
 
-/* ---- agent/core/request_cluster.c: the cluster record, and requests about nodes and the whole cluster ---- */
+/* ---- agent/core/request_cluster.c: the cluster record, and requests about nodes and the whole
+ * cluster ---- */
 void cluster_merge_peer_record(struct core *c, uint8_t node, const struct heartbeat_header *h);
 void cluster_recommit_record(struct core *c);
 uint8_t cluster_handle_node_start(struct core *c, const struct request *r);

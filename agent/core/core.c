@@ -114,7 +114,8 @@ int core_config_validate(const struct core_config *cfg)
 	if (cfg->arbiter && !is_arbiter_config_valid(cfg))
 		return -EINVAL;
 	/*
-	 * Only one of quorum disk, arbiter and fencing may decide an even split (docs/design/disk.md, B5).
+	 * Only one of quorum disk, arbiter and fencing may decide an even split
+	 * (docs/design/disk.md, B5).
 	 */
 	if (cfg->disk_timeout_us &&
 	    (cfg->disk_timeout_us < cfg->timeout_us || cfg->disk_timeout_us > LEASE_CONFIG_MAX_US ||

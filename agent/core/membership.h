@@ -16,7 +16,8 @@ node_mask clique_find_best(const struct core *c, const struct clique_input *in, 
 /* Whether all nodes in `set` can reach each other. */
 bool clique_is_fully_connected(const struct clique_input *in, node_mask set);
 
-/* ---- agent/core/membership/connectivity.c: what each node reports about its network (A22 to A24, L20, L21) ---- */
+/* ---- agent/core/membership/connectivity.c: what each node reports about its network (A22 to A24,
+ * L20, L21) ---- */
 struct connectivity connectivity_get_report(const struct core *c, unsigned int node);
 /* `node` is starved of grants and has no lease now, so it could start nothing. */
 bool connectivity_lacks_lease(const struct core *c, unsigned int node);
@@ -30,7 +31,8 @@ void connectivity_measure_round_trip(struct core *c, uint8_t node);
 void connectivity_on_ping_reply(struct core *c, const struct core_event *event);
 void connectivity_update_report(struct core *c);
 
-/* ---- agent/core/membership/member_change.c: changing nodes or votes while the cluster runs (J1 to J9) ---- */
+/* ---- agent/core/membership/member_change.c: changing nodes or votes while the cluster runs (J1 to
+ * J9) ---- */
 /* Returns 1, -EINVAL or -EBUSY, as core_check_member_change() does. */
 int member_change_validate(const struct core *c, const struct core_config *next);
 /* the nodes to be removed that must first be confirmed down (J8) */
@@ -50,7 +52,8 @@ ha_time member_change_view_frozen_until(const struct core *c);
  */
 void member_change_try_complete(struct core *c, bool others_off);
 
-/* ---- agent/core/membership/timeout_ratio.c: the timeout multiplier and the timeouts in force ---- */
+/* ---- agent/core/membership/timeout_ratio.c: the timeout multiplier and the timeouts in force
+ * ---- */
 /* Returns the silence after which `node` counts as failed (R4). */
 uint64_t timeout_for_peer_us(const struct core *c, unsigned int node);
 /* Return how much longer a node may stay silent, on all links or on one link. */
@@ -69,7 +72,8 @@ void timeout_ratio_apply(struct core *c);
 void timeout_lower_max_lease(struct core *c);
 ha_time timeout_ratio_next_deadline(const struct core *c);
 
-/* ---- agent/core/membership/offload.c: heartbeat offload, in which BPF probes replace heartbeats (K19 to K22) ---- */
+/* ---- agent/core/membership/offload.c: heartbeat offload, in which BPF probes replace heartbeats
+ * (K19 to K22) ---- */
 bool offload_is_local_prober(const struct core *c);
 /*
  * Whether the newest heartbeat of `node` says that it may be idle, and the longest time for which

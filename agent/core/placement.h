@@ -83,7 +83,8 @@ bool ordering_all_hosts_leaving(const struct core *c);
 /* Whether the group is separated from the groups that it follows, and must move or stop (G21). */
 bool ordering_colocation_violated(const struct core *c, uint16_t group);
 
-/* ---- agent/core/placement/config_pause.c: groups that are paused for a configuration change (C7) ---- */
+/* ---- agent/core/placement/config_pause.c: groups that are paused for a configuration change (C7)
+ * ---- */
 /* Whether every member has staged the same configuration. */
 bool config_pause_may_begin(const struct core *c);
 bool config_pause_is_active(const struct core *c, uint16_t group);

@@ -50,7 +50,8 @@ bool qdisk_lock_delays_member_change(const struct core *c);
 /* Whether peers need not wait for our lock to expire, as far as this node can tell. */
 bool qdisk_lock_is_released(const struct core *c);
 
-/* ---- agent/core/quorum/votes.c: node sets and their votes; removed nodes are in no set (J8) ---- */
+/* ---- agent/core/quorum/votes.c: node sets and their votes; removed nodes are in no set (J8)
+ * ---- */
 void votes_load_from_config(struct core *c); /* Call this after the configuration has changed. */
 node_mask votes_all_nodes(const struct core *c);
 uint32_t votes_sum(const struct core *c, node_mask mask);
@@ -145,7 +146,8 @@ void lease_end_on_exclusion(struct core *c, uint8_t node, uint64_t epoch);
 bool lease_may_grant(const struct core *c, unsigned int node);
 bool lease_is_granted_to(const struct core *c, unsigned int node);
 
-/* ---- agent/core/quorum/qdisk_priority.c: which half of an even split continues (X10, B10a) ---- */
+/* ---- agent/core/quorum/qdisk_priority.c: which half of an even split continues (X10, B10a)
+ * ---- */
 /* Returns the nodes on this side if they have exactly half of the votes, otherwise 0. */
 node_mask split_find_local_half(const struct core *c);
 /* Whether one of `nodes` could run a group that should be online, or no group should be. */

@@ -584,8 +584,9 @@ ha_time request_next_deadline(const struct core *c)
  * ---- requests about groups and resources (G8 to G13) ----
  *
  * These handlers start and stop nothing. They either reject the request or write the group's
- * record. The old owner then stops the group (agent/core/group/group.c), and the scheduler assigns a group
- * without an owner to a node, preferably the record's target (agent/core/placement/scheduler.c).
+ * record. The old owner then stops the group (agent/core/group/group.c), and the scheduler assigns
+ * a group without an owner to a node, preferably the record's target
+ * (agent/core/placement/scheduler.c).
  */
 
 /* ---- where the group runs ---- */

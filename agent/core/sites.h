@@ -6,7 +6,8 @@
 
 #include "agent/core/state.h"
 
-/* ---- agent/core/site/site_lease.c: the site lease, which allows the active site to run its groups ---- */
+/* ---- agent/core/site/site_lease.c: the site lease, which allows the active site to run its groups
+ * ---- */
 bool site_role_is_active(uint8_t role);
 /* Returns the time before which no other site can be active, or ZERO if this site is not active. */
 ha_time site_lease_end(const struct core *c);
@@ -35,7 +36,8 @@ void site_lease_on_heartbeat(struct core *c, const struct heartbeat_header *h);
 bool site_record_is_recent(const struct core *c, ha_time now);
 bool site_record_is_valid(const struct core *c, ha_time now);
 
-/* ---- agent/core/site/site_peer_lease.h, then agent/core/site/site_role.c: which of two sites is active ---- */
+/* ---- agent/core/site/site_peer_lease.h, then agent/core/site/site_role.c: which of two sites is
+ * active ---- */
 void site_dispatch_event(struct core *c, const struct core_event *event);
 /* Call this after the cluster record has changed. */
 void site_on_cluster_record_change(struct core *c, const struct cluster_desired *previous);

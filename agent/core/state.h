@@ -3,9 +3,9 @@
 #define HF_AGENT_CORE_STATE_H
 
 /*
- * The state of the core. The core's source files form layers, which agent/core/calls.h lists from the
- * lowest to the highest; each file calls only files that are listed before it. agent/core/core.c steps
- * them in a fixed order.
+ * The state of the core. The core's source files form layers, which agent/core/calls.h lists from
+ * the lowest to the highest; each file calls only files that are listed before it.
+ * agent/core/core.c steps them in a fixed order.
  */
 
 #include "include/core.h"
@@ -34,8 +34,8 @@
 #define LEASE_CONFIG_MAX_US (EPOCH_MAX / RATIO_MAX / 2)
 
 /*
- * What a peer's BPF responder has replied (docs/design/kernel.md, K11). Silence is counted only while this
- * daemon runs (D3).
+ * What a peer's BPF responder has replied (docs/design/kernel.md, K11). Silence is counted only
+ * while this daemon runs (D3).
  */
 struct peer_responder {
 	uint64_t incarnation; /* of the peer's daemon, from the newest reply; 0: no reply yet */
@@ -132,8 +132,7 @@ struct peer {
 	uint32_t n_flaps, strikes;
 	ha_time quarantine_until;
 
-	uint64_t
-		sync_identity; /* When this changes, the peer may lack records; see agent/core/membership/heartbeat_tx.c. */
+	uint64_t sync_identity; /* When this changes, the peer may lack records (heartbeat_tx.c). */
 	uint8_t full_syncs_due; /* how many more times it is sent all records */
 	/* heartbeats since its desired records began to differ from ours */
 	uint8_t out_of_sync_beats;
@@ -888,7 +887,8 @@ struct core_fencing_state {
 	struct fence_job jobs[NODES_MAX];
 };
 
-/* The complete state of one node. A hot restart maps it by field path (agent/daemon/btf_migrate.h). */
+/* The complete state of one node. A hot restart maps it by field path
+ * (agent/daemon/btf_migrate.h). */
 struct core {
 	struct core_config cfg;
 	uint8_t self;

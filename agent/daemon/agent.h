@@ -3,9 +3,10 @@
 #define HF_AGENT_DAEMON_AGENT_H
 
 /*
- * The state of holdfastd, and the functions that its files call in each other. agent/daemon/startup.c builds
- * the state. agent/daemon/loop.c steps the core and executes its actions. agent/daemon/resource_ops.c connects the
- * resource drivers, agent/daemon/event_log.c logs events, and agent/api/ serves clients.
+ * The state of holdfastd, and the functions that its files call in each other.
+ * agent/daemon/startup.c builds the state. agent/daemon/loop.c steps the core and executes its
+ * actions. agent/daemon/resource_ops.c connects the resource drivers, agent/daemon/event_log.c logs
+ * events, and agent/api/ serves clients.
  */
 
 #include "agent/api/methods.h"
@@ -153,8 +154,8 @@ void loop_run_heartbeat_iteration(struct agent *agent);
 int poll_run_main_loop(struct agent *agent);
 
 /*
- * agent/daemon/reload.c: activates the configuration that the cluster has agreed on, if it is due. Call this
- * between two steps, with an empty event queue. Returns true if the core was replaced.
+ * agent/daemon/reload.c: activates the configuration that the cluster has agreed on, if it is due.
+ * Call this between two steps, with an empty event queue. Returns true if the core was replaced.
  */
 bool reload_apply_if_due(struct agent *agent, ha_time now);
 /* Has holdfast-work collect the warnings of the active configuration, for the status. */

@@ -3,9 +3,9 @@
 #define HF_AGENT_DAEMON_HOT_RESTART_H
 
 /*
- * Hot restart (docs/design/kernel.md, K16). The core lives in a memory-mapped file in the run directory,
- * so the next daemon can continue with it after a kill. If the file is missing or cannot be
- * trusted, that daemon starts cold. It may be a different build; see agent/daemon/btf_migrate.h.
+ * Hot restart (docs/design/kernel.md, K16). The core lives in a memory-mapped file in the run
+ * directory, so the next daemon can continue with it after a kill. If the file is missing or cannot
+ * be trusted, that daemon starts cold. It may be a different build; see agent/daemon/btf_migrate.h.
  */
 
 #include "agent/daemon/btf_migrate.h"

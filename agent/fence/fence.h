@@ -3,9 +3,9 @@
 #define HF_AGENT_FENCE_FENCE_H
 
 /*
- * The daemon's side of fencing (docs/design/fencing.md): requests of the core and of administrators, and
- * periodic device checks. Each runs in a separate process (fence/run/level.h), so the daemon never waits
- * for a device.
+ * The daemon's side of fencing (docs/design/fencing.md): requests of the core and of
+ * administrators, and periodic device checks. Each runs in a separate process (fence/run/level.h),
+ * so the daemon never waits for a device.
  */
 
 #include "agent/daemon/context.h"

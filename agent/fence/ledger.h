@@ -4,7 +4,8 @@
 
 /*
  * The two encodings of fence verification: the ledger, which survives restarts
- * (docs/design/disk-formats.md), and the report that nodes send to each other (docs/design/wire.md). Pure.
+ * (docs/design/disk-formats.md), and the report that nodes send to each other
+ * (docs/design/wire.md). Pure.
  */
 
 #include "include/fence.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * The power-cycle test (docs/design/fencing.md, rule X19): switches a standby node off with one level of
- * its devices, checks that this node and no other went away, and switches it on again.
+ * The power-cycle test (docs/design/fencing.md, rule X19): switches a standby node off with one
+ * level of its devices, checks that this node and no other went away, and switches it on again.
  *
  *   SAVING --> OFF --> WATCHING --> ON --> RETURNING
  *

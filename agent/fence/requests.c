@@ -21,7 +21,8 @@
 #define PROBE_INTERVAL_US	USEC_PER_SEC	   /* between power readings during a fence delay */
 #define POWER_ON_RETRY_US	(5 * USEC_PER_SEC) /* after a failed attempt; doubles each time */
 #define POWER_ON_ATTEMPTS	6
-#define DRAIN_TIMEOUTS		3 /* a device is assumed to queue a command for at most this many timeouts */
+/* a device is assumed to queue a command for at most this many timeouts */
+#define DRAIN_TIMEOUTS 3
 
 int fencing_new(struct daemon_context *ctx, struct fencing **ret)
 {

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Verification of fence devices (docs/design/fencing.md, rules X16 to X21): compares the readings of a
- * check with the target's heartbeats and identity, and keeps the result across restarts.
+ * Verification of fence devices (docs/design/fencing.md, rules X16 to X21): compares the readings
+ * of a check with the target's heartbeats and identity, and keeps the result across restarts.
  */
 #include "agent/fence/internal.h"
 

@@ -3,9 +3,9 @@
 #define HF_AGENT_FENCE_WATCHDOG_H
 
 /*
- * The daemon's watchdog, configured as agent.watchdog (docs/design/fencing.md, W1 to W5). This module
- * connects the device (lib/util/watchdog.c) and the feeding policy (agent/fence/watchdog_policy.c) to
- * the daemon.
+ * The daemon's watchdog, configured as agent.watchdog (docs/design/fencing.md, W1 to W5). This
+ * module connects the device (lib/util/watchdog.c) and the feeding policy
+ * (agent/fence/watchdog_policy.c) to the daemon.
  */
 
 #include "agent/daemon/context.h"

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* The connections of a request's process: to holdfastd (include/ipc/manager.h), and to the client. */
+/* The connections of a request's process: to holdfastd (include/ipc/manager.h), and to the
+ * client. */
 #include "agent/manager/request.h"
 
 #include "agent/report/object_types.h"

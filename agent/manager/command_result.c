@@ -3,8 +3,8 @@
  * Reports the result of a command to its client, after the core has replied (agent/api/command.c).
  * Nothing is changed here. handle_command_result(), near the end, reports one of:
  *   1. Why the command was rejected, and what to do about it: fail_with_rejection_reason().
- *   2. Its progress (done, failed or running): command_evaluate_progress(). That is evaluated once, or
- *      until completion if the client waits.
+ *   2. Its progress (done, failed or running): command_evaluate_progress(). That is evaluated once,
+ *      or until completion if the client waits.
  */
 #include "agent/manager/command_result.h"
 
@@ -205,7 +205,8 @@ static _Noreturn void fail_with_quorum_needed(const struct request_context *q,
 }
 
 /*
- * Explains why the cluster cannot accept a new configuration now (docs/design/protocol.md, J3, J4 and J9).
+ * Explains why the cluster cannot accept a new configuration now (docs/design/protocol.md, J3, J4
+ * and J9).
  */
 static _Noreturn void fail_with_config_not_ready(const struct request_context *q)
 {
@@ -280,13 +281,13 @@ static void explain_volume_rejection(const struct request_context *q, const stru
 	char since[DURATION_STRLEN];
 
 	if (c->code == REPLY_STALE_REPLICA && !c->submitted)
-		fail_exit(
-			"data-loss",
-			"the copy of %s on %s %s%s%s: what was written since then would be lost. To "
-			"accept that: --accept-data-loss",
-			name, q->config->nodes[c->target].name,
-			fact->maybe_stale ? "may be old" : "is old", fact->stale_us ? " for " : "",
-			fact->stale_us ? format_time_span(since, fact->stale_us) : "");
+		fail_exit("data-loss",
+			  "the copy of %s on %s %s%s%s: what was written since then would be lost. "
+			  "To accept that: --accept-data-loss",
+			  name, q->config->nodes[c->target].name,
+			  fact->maybe_stale ? "may be old" : "is old",
+			  fact->stale_us ? " for " : "",
+			  fact->stale_us ? format_time_span(since, fact->stale_us) : "");
 	if (c->code == REPLY_RUNS_ELSEWHERE)
 		fail_exit(
 			reply_code_to_string(REPLY_RUNS_ELSEWHERE),

@@ -4,9 +4,9 @@
 
 /*
  * Configuration jobs change the daemon-maintained section of the configuration: volumes, sites,
- * pairs and accounts (docs/design/volumes.md, H1 and H2). They run one at a time. Each produces a text
- * that the cluster agrees on like any other configuration (C1 to C6). Once all nodes have it, the
- * client gets a job number with which it can query the progress (agent/manager/job_progress.c).
+ * pairs and accounts (docs/design/volumes.md, H1 and H2). They run one at a time. Each produces a
+ * text that the cluster agrees on like any other configuration (C1 to C6). Once all nodes have it,
+ * the client gets a job number with which it can query the progress (agent/manager/job_progress.c).
  */
 
 #include "agent/manager/request.h"
@@ -122,7 +122,8 @@ void snapshot_check_can_restore(const struct request_context *q, uint32_t id);
 struct volume_steps snapshot_build_restore_steps(const struct request_context *q, uint8_t volume,
 						 const char *name);
 
-/* ---- agent/manager/site_jobs.c, agent/manager/site_pairs.c, agent/manager/volume_accounts.c ---- */
+/* ---- agent/manager/site_jobs.c, agent/manager/site_pairs.c, agent/manager/volume_accounts.c
+ * ---- */
 
 manager_handler_fn handle_site_offer, handle_site_check_key, handle_site_pairing_failed,
 	handle_site_complete, handle_site_remove, handle_site_list;

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Tracks the progress of jobs (docs/design/volumes.md, H1): the methods that report it, and the periodic
- * cycle that ends finished jobs. Progress is derived from the cluster's state, so any node can
- * report on a job, even if the node that started it is down.
+ * Tracks the progress of jobs (docs/design/volumes.md, H1): the methods that report it, and the
+ * periodic cycle that ends finished jobs. Progress is derived from the cluster's state, so any node
+ * can report on a job, even if the node that started it is down.
  */
 #include "agent/manager/config_job.h"
 

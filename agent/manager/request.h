@@ -4,8 +4,8 @@
 
 /*
  * A request is a client's call, or an internal job, that holdfastd has passed to the manager
- * (docs/design/manager.md). Each request has its own process, which runs sequentially and may block.
- * Nothing needs to be freed, and an error ends the process.
+ * (docs/design/manager.md). Each request has its own process, which runs sequentially and may
+ * block. Nothing needs to be freed, and an error ends the process.
  */
 
 #include "include/ipc/status_shm.h"
@@ -66,7 +66,8 @@ void health_input_collect(const struct request_context *q);
 const char *health_input_prereq_message(const struct request_context *q, uint16_t group,
 					uint8_t node);
 
-/* ---- agent/manager/params.c: parameters. A wrong type fails the request; null counts as absent ---- */
+/* ---- agent/manager/params.c: parameters. A wrong type fails the request; null counts as absent
+ * ---- */
 
 const json_t *param_get(const struct request_context *q, const char *name);
 const char *param_optional_string(const struct request_context *q, const char *name);
@@ -109,8 +110,8 @@ void agent_conn_enter_queue(enum request_queue queue);
 /* Ends a successful validation. holdfastd continues the call with the data in `msg`. */
 _Noreturn void agent_conn_return_validated(struct manager_msg msg);
 /*
- * Starts a job (docs/design/volumes.md, H1) and returns its number. From now on, failing the request also
- * fails the job.
+ * Starts a job (docs/design/volumes.md, H1) and returns its number. From now on, failing the
+ * request also fails the job.
  */
 uint64_t agent_conn_begin_job(uint8_t kind, const char *object, uint32_t id, uint64_t value);
 /* `errmsg` says why the job failed, or is "" on success. */
@@ -179,7 +180,8 @@ status_entry_fn status_volume_to_json, status_database_to_json;
 /* agent/manager/peer_check.c */
 manager_handler_fn handle_peer_check;
 
-/* agent/manager/command_result.c, agent/manager/events.c, agent/manager/get_config.c, agent/manager/explain.c */
+/* agent/manager/command_result.c, agent/manager/events.c, agent/manager/get_config.c,
+ * agent/manager/explain.c */
 manager_handler_fn handle_idle_check, handle_command_result, handle_get_events, handle_get_config,
 	handle_get_settings;
 manager_handler_fn handle_explain, handle_get_failovers;

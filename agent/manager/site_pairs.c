@@ -172,11 +172,10 @@ json_t *handle_pair_start(struct request_context *q)
 	if (pair && pair->site[0])
 		fail_already_paired(volume);
 	if (volume->target)
-		fail_exit(
-			"not-ready",
-			"volume %s is a copy of another site. To use it here first: holdfast volume "
-			"unpair %s",
-			volume->name, volume->name);
+		fail_exit("not-ready",
+			  "volume %s is a copy of another site. To use it here first: holdfast "
+			  "volume unpair %s",
+			  volume->name, volume->name);
 	if (config->n_sites == 0 || !config->site.address)
 		fail_exit("not-ready",
 			  "volume %s cannot be paired yet: this cluster is not paired with another "
@@ -592,11 +591,10 @@ json_t *pair_resolve_split_brain(struct request_context *q, const struct volume_
 	if (ours)
 		return start_become_source_job(q, volume->id, true);
 	if (!volume->thin && !param_optional_flag(q, "accept_data_loss"))
-		fail_exit(
-			"data-loss",
-			"no snapshot can be kept of the data that are overwritten: volume %s is not "
-			"thin. To accept that: --accept-data-loss",
-			volume->name);
+		fail_exit("data-loss",
+			  "no snapshot can be kept of the data that are overwritten: volume %s is "
+			  "not thin. To accept that: --accept-data-loss",
+			  volume->name);
 	return config_job_apply_and_track(q, make_volume_job(q, volume->id, PAIR_VALUE_HEAL),
 					  edit_discard_local_data, JOB_PAIR_MODIFY);
 }

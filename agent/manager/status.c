@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * The methods GetStatus and RatioGet. The list entries are built in agent/manager/status_objects.c and
- * agent/manager/status_volumes.c.
+ * The methods GetStatus and RatioGet. The list entries are built in agent/manager/status_objects.c
+ * and agent/manager/status_volumes.c.
  */
 #include "agent/manager/request.h"
 

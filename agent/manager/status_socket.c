@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * The status fast path (docs/design/manager.md): a socket of the manager that serves clients without
- * involving holdfastd. A client with read access gets the reply of GetStatus as soon as it
+ * The status fast path (docs/design/manager.md): a socket of the manager that serves clients
+ * without involving holdfastd. A client with read access gets the reply of GetStatus as soon as it
  * connects; nothing is read from it. In any other case the connection closes without a complete
  * reply, and the client falls back to holdfastd.
  */

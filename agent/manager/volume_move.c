@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Moves a replica of a volume to another node (docs/design/volumes.md, U17). Each phase is a configuration
- * change (enum config_move_phase), made by the node that has finished its part. The move therefore
- * continues even if a node dies.
+ * Moves a replica of a volume to another node (docs/design/volumes.md, U17). Each phase is a
+ * configuration change (enum config_move_phase), made by the node that has finished its part. The
+ * move therefore continues even if a node dies.
  */
 #include "agent/manager/config_job.h"
 

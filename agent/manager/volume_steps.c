@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
  * Volume operations that several nodes execute in sequence: snapshots, and split-brain recovery
- * (docs/design/volumes.md, U13 and U14). Each step is a VolumeStep call to a node's daemon. Consecutive
- * snapshot steps run concurrently.
+ * (docs/design/volumes.md, U13 and U14). Each step is a VolumeStep call to a node's daemon.
+ * Consecutive snapshot steps run concurrently.
  */
 #include "agent/manager/config_job.h"
 

@@ -4,8 +4,8 @@
 
 /*
  * The schedule of a monitor and the evaluation of its checks: initial grace period, interval,
- * timeout and retries (docs/design/operations.md, M1 and M3). Also the statistics of the checks. Pure; the
- * monitor process runs the checks.
+ * timeout and retries (docs/design/operations.md, M1 and M3). Also the statistics of the checks.
+ * Pure; the monitor process runs the checks.
  */
 
 #include "include/ipc/monitor.h"

@@ -18,7 +18,8 @@
 #include <sys/queue.h>
 #include <systemd/sd-event.h>
 
-/* ---- Messages. Both sides are the same build (agent/worker/worker.h), so these are plain structs. ---- */
+/* ---- Messages. Both sides are the same build (agent/worker/worker.h), so these are plain structs.
+ * ---- */
 
 /* The desired state of one monitor. */
 struct monitor_command {
@@ -173,8 +174,8 @@ void check_expedite(struct monitor *m);
 bool check_is_running(const struct monitor *m);
 
 /*
- * For agent/monitor/worker.c. The first sets the timer to the plan's deadline. The second releases the
- * resources of a check: its child is terminated, and the next check waits for its exit.
+ * For agent/monitor/worker.c. The first sets the timer to the plan's deadline. The second releases
+ * the resources of a check: its child is terminated, and the next check waits for its exit.
  */
 void check_update_timer(struct monitor *m);
 void check_clean_up(struct monitor *m);

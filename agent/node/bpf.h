@@ -3,9 +3,9 @@
 #define HF_AGENT_NODE_BPF_H
 
 /*
- * This node's BPF datapath (docs/design/kernel.md). This module loads it at start-up, passes the core's
- * decisions to it, and reads its lease before the core would treat that as expired. If it cannot be
- * loaded, the daemon runs without it and these functions do nothing.
+ * This node's BPF datapath (docs/design/kernel.md). This module loads it at start-up, passes the
+ * core's decisions to it, and reads its lease before the core would treat that as expired. If it
+ * cannot be loaded, the daemon runs without it and these functions do nothing.
  */
 
 #include "agent/daemon/context.h"

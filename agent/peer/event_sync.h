@@ -6,8 +6,8 @@
  * Replicates every node's events to all nodes, so that the survivors can reconstruct the timeline
  * of a dead one. Each node gossips the number of its newest record from each origin, and nodes with
  * newer records send them. Lost messages are resent after the next gossip. A node that was down
- * gets only the records that the others still have in memory. docs/design/wire.md describes the envelope
- * of a message, and agent/peer/event_sync.c its content.
+ * gets only the records that the others still have in memory. docs/design/wire.md describes the
+ * envelope of a message, and agent/peer/event_sync.c its content.
  */
 
 #include "include/store.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * The proxy between nodes (docs/design/channel.md). A local client names a target node. An outbound relay
- * connects to that node, where an inbound relay connects to the agent. The listener for both
+ * The proxy between nodes (docs/design/channel.md). A local client names a target node. An outbound
+ * relay connects to that node, where an inbound relay connects to the agent. The listener for both
  * directions is at the end of this file.
  */
 #include "agent/proxy/internal.h"

@@ -33,7 +33,8 @@ struct health_node {
 	bool hosts;
 	bool usable; /* The node is an online member and can take groups. */
 	bool member;
-	bool removed; /* The node was removed and only its ID remains (docs/design/protocol.md, J8). */
+	/* The node was removed and only its ID remains (docs/design/protocol.md, J8). */
+	bool removed;
 	bool leaving;
 	bool changing; /* it is starting or stopping */
 	uint8_t state; /* An enum peer_state; PEER_MEMBER for the local node. */
@@ -136,7 +137,8 @@ struct health_volume {
 	node_mask replicas; /* Nodes that have a replica. */
 	uint16_t group;	    /* The group that starts it, or UINT16_MAX. */
 	bool deleted;
-	bool database; /* It is a database, which is evaluated like a volume (docs/design/postgres.md). */
+	/* It is a database, which is evaluated like a volume (docs/design/postgres.md). */
+	bool database;
 	uint64_t stale_us; /* Time since a replica was lost; 0 if none was, or if unknown. */
 	uint64_t left_us;  /* Remaining time of the current resync; 0 if unknown. */
 	const char *problem[NODES_MAX]; /* Reason why each replica does not work, or NULL. */

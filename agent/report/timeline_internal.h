@@ -3,8 +3,8 @@
 #define HF_AGENT_REPORT_TIMELINE_INTERNAL_H
 
 /*
- * agent/report/timeline.c selects the events of a timeline, and agent/report/timeline_text.c turns them into
- * text. Pure functions.
+ * agent/report/timeline.c selects the events of a timeline, and agent/report/timeline_text.c turns
+ * them into text. Pure functions.
  */
 
 #include "agent/report/timeline.h"

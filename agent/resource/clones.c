@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Clones: resources that run on all nodes of their group (G40 to G47). agent/core/group/clone.c decides the
- * next step of an instance. This file executes it, one step at a time for each resource.
+ * Clones: resources that run on all nodes of their group (G40 to G47). agent/core/group/clone.c
+ * decides the next step of an instance. This file executes it, one step at a time for each
+ * resource.
  */
 #include "include/ipc/ocf.h"
 #include "agent/resource/run_marker.h"

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Finds shared file systems that an isolated unit could still write to (docs/design/kernel.md, K18). */
+/* Finds shared file systems that an isolated unit could still write to (docs/design/kernel.md,
+ * K18). */
 #include "agent/resource/mounts.h"
 
 #include <stdio.h>

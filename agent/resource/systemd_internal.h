@@ -3,8 +3,9 @@
 #define HF_AGENT_RESOURCE_SYSTEMD_INTERNAL_H
 
 /*
- * Shared by agent/resource/systemd.c, which starts and stops units, agent/resource/systemd_isolate.c, which
- * isolates them, and agent/resource/systemd_watch.c, which detects their failure.
+ * Shared by agent/resource/systemd.c, which starts and stops units,
+ * agent/resource/systemd_isolate.c, which isolates them, and agent/resource/systemd_watch.c, which
+ * detects their failure.
  */
 
 #include "agent/resource/systemd.h"

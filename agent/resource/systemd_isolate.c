@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Configures systemd to attach the BPF lease filter to an isolated unit (docs/design/kernel.md, K18). */
+/* Configures systemd to attach the BPF lease filter to an isolated unit (docs/design/kernel.md,
+ * K18). */
 #include "agent/resource/systemd_internal.h"
 #include "lib/util/file.h"
 

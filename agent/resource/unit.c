@@ -20,7 +20,8 @@ struct unit_priv {
 static const struct config_key keys[] = {
 	{KEY("unit", unit), PRIV_AT(unit_priv, unit), .required = true,
 	 .help = "name of the unit, such as nginx.service"},
-	{KEY("isolate_on_quorum_loss", bool), PRIV_AT(unit_priv, isolated), .default_value = "false"},
+	{KEY("isolate_on_quorum_loss", bool), PRIV_AT(unit_priv, isolated),
+	 .default_value = "false"},
 	RESOURCE_EVERYWHERE,
 	RESOURCE_VERIFY_STOP,
 	RESOURCE_TIMEOUT_KEYS(SECONDS(1), HOURS(24), "90s"),

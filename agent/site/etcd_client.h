@@ -3,8 +3,8 @@
 #define HF_AGENT_SITE_ETCD_CLIENT_H
 
 /*
- * Supervises the process that asks etcd which site is active (include/ipc/etcd.h). It runs if etcd is
- * configured and another site is paired.
+ * Supervises the process that asks etcd which site is active (include/ipc/etcd.h). It runs if etcd
+ * is configured and another site is paired.
  */
 
 #include "agent/daemon/context.h"
@@ -23,7 +23,8 @@ ha_time etcd_client_deadline(const struct etcd_client_process *link);
 void etcd_client_run_timers(struct etcd_client_process *link, ha_time now);
 
 /*
- * Tests etcd with one read-only cycle. It blocks, so it runs in holdfast-work (agent/worker/file_jobs.c).
+ * Tests etcd with one read-only cycle. It blocks, so it runs in holdfast-work
+ * (agent/worker/file_jobs.c).
  */
 bool etcd_is_reachable(const struct config *config, char errmsg[static ETCD_TEXT_SIZE]);
 /*

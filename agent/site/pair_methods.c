@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Pairing with other clusters (docs/design/volumes.md, Y1): the steps that need the cluster key or the
- * site connection, and tracking of whether each site is connected. The manager authorizes pairings,
- * validates keys, and writes sites into the configuration (agent/manager/site_jobs.c).
+ * Pairing with other clusters (docs/design/volumes.md, Y1): the steps that need the cluster key or
+ * the site connection, and tracking of whether each site is connected. The manager authorizes
+ * pairings, validates keys, and writes sites into the configuration (agent/manager/site_jobs.c).
  */
 #include "agent/api/internal.h"
 

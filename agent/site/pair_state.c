@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Tracks the states of volume pairs ("States of a pair" in docs/design/volumes.md). The node that has the
- * volume observes the state and announces it to the others in events.
+ * Tracks the states of volume pairs ("States of a pair" in docs/design/volumes.md). The node that
+ * has the volume observes the state and announces it to the others in events.
  */
 #include "agent/api/internal.h"
 

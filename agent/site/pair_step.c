@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
  * Decides, for each volume with a replica on this node, whether it may be used and whether it is
- * replicated to the other site (docs/design/volumes.md, Y3 to Y9). The inputs are the configuration and
- * the other site's messages. The node that has the volume also executes the next step of the switch
- * protocol (agent/site/proxy/terms.c).
+ * replicated to the other site (docs/design/volumes.md, Y3 to Y9). The inputs are the configuration
+ * and the other site's messages. The node that has the volume also executes the next step of the
+ * switch protocol (agent/site/proxy/terms.c).
  */
 #include "agent/api/internal.h"
 

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * API methods that show and change which of two sites is active (docs/design/sites.md), and the messages
- * about this between the sites. The active site decides both promotions and demotions; the passive
- * site forwards them.
+ * API methods that show and change which of two sites is active (docs/design/sites.md), and the
+ * messages about this between the sites. The active site decides both promotions and demotions; the
+ * passive site forwards them.
  */
 #include "agent/api/internal.h"
 

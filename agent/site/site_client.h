@@ -3,8 +3,8 @@
 #define HF_AGENT_SITE_SITE_CLIENT_H
 
 /*
- * Supervises the proxy that connects this cluster with other sites (include/ipc/site.h), and manages
- * its secrets. It runs if the configuration has a site address.
+ * Supervises the proxy that connects this cluster with other sites (include/ipc/site.h), and
+ * manages its secrets. It runs if the configuration has a site address.
  */
 
 #include "agent/daemon/context.h"

@@ -3,9 +3,10 @@
 #define HF_AGENT_STORAGE_LINK_SELECT_H
 
 /*
- * Selects the link that connects the two replicas of a volume (docs/design/volumes.md, U9b). Each node
- * chooses independently, which affects only how soon they connect. Both see the same heartbeats; if
- * they still disagree, one stays on its link while the other tries all links in turn. Pure.
+ * Selects the link that connects the two replicas of a volume (docs/design/volumes.md, U9b). Each
+ * node chooses independently, which affects only how soon they connect. Both see the same
+ * heartbeats; if they still disagree, one stays on its link while the other tries all links in
+ * turn. Pure.
  */
 
 #include "include/cluster.h"

@@ -3,8 +3,9 @@
 #define HF_AGENT_STORAGE_POSTGRES_CLIENT_H
 
 /*
- * The daemon's side of the local PostgreSQL replicas (docs/design/postgres.md). It sends the core's state
- * and directives to their supervisors, and posts their reports to the core. Nothing here blocks.
+ * The daemon's side of the local PostgreSQL replicas (docs/design/postgres.md). It sends the core's
+ * state and directives to their supervisors, and posts their reports to the core. Nothing here
+ * blocks.
  */
 
 #include "agent/daemon/context.h"

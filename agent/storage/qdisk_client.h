@@ -3,9 +3,9 @@
 #define HF_AGENT_STORAGE_QDISK_CLIENT_H
 
 /*
- * The daemon's side of the quorum disk (docs/design/disk.md). `holdfast-disk quorum` does the I/O that the
- * core requests, and may hang in it indefinitely. Nothing here waits for it; the core is told what
- * it has read, or that it has exited.
+ * The daemon's side of the quorum disk (docs/design/disk.md). `holdfast-disk quorum` does the I/O
+ * that the core requests, and may hang in it indefinitely. Nothing here waits for it; the core is
+ * told what it has read, or that it has exited.
  */
 
 #include "agent/daemon/context.h"

@@ -3,9 +3,9 @@
 #define HF_AGENT_STORAGE_VOLUME_CLIENT_H
 
 /*
- * The daemon's side of the local replicas of volumes (docs/design/volumes.md). The helper `holdfast-volume
- * watch` manages them. It receives the settings and the core's directives, and reports DRBD's state
- * for the core and the status. Nothing here waits for it.
+ * The daemon's side of the local replicas of volumes (docs/design/volumes.md). The helper
+ * `holdfast-volume watch` manages them. It receives the settings and the core's directives, and
+ * reports DRBD's state for the core and the status. Nothing here waits for it.
  */
 
 #include "agent/daemon/context.h"

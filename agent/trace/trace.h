@@ -4,8 +4,8 @@
 
 /*
  * Records all inputs of the core: its configuration, the state on disk, and every event with its
- * time. The simulator replays a trace, so a failure in production becomes a test. docs/design/trace.md
- * describes the format.
+ * time. The simulator replays a trace, so a failure in production becomes a test.
+ * docs/design/trace.md describes the format.
  */
 
 #include "include/core.h"

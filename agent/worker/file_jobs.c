@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * The file jobs that holdfast-work runs for agent/daemon/worker_client.c. They may block on disks and on
- * other nodes.
+ * The file jobs that holdfast-work runs for agent/daemon/worker_client.c. They may block on disks
+ * and on other nodes.
  */
 #include "agent/fence/ledger.h"
 #include "agent/daemon/worker_client.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * The worker's side of agent/node/prereq_client.c: checks for programs, devices, units and free space.
- * It may block.
+ * The worker's side of agent/node/prereq_client.c: checks for programs, devices, units and free
+ * space. It may block.
  */
 #include "agent/node/prereq_client.h"
 

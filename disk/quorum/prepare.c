@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Formats and wipes a quorum disk (docs/design/disk.md, B14 and B15). All checks are done before the first
- * write, because the previous contents are lost.
+ * Formats and wipes a quorum disk (docs/design/disk.md, B14 and B15). All checks are done before
+ * the first write, because the previous contents are lost.
  */
 #include "disk/quorum/quorum.h"
 

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * I/O cycles on the quorum disk (docs/design/disk.md, B1 to B3). Any call may hang forever. This process
- * then hangs too, and its lock keeps a successor from writing. holdfastd treats a missing reply as
- * a failure.
+ * I/O cycles on the quorum disk (docs/design/disk.md, B1 to B3). Any call may hang forever. This
+ * process then hangs too, and its lock keeps a successor from writing. holdfastd treats a missing
+ * reply as a failure.
  */
 #include "disk/quorum/quorum.h"
 

@@ -2,7 +2,8 @@
 #ifndef HF_DISK_QUORUM_QUORUM_H
 #define HF_DISK_QUORUM_QUORUM_H
 
-/* Operations on a quorum disk (docs/design/disk.md). Each call may block as long as the disk does. */
+/* Operations on a quorum disk (docs/design/disk.md). Each call may block as long as the disk
+ * does. */
 
 #include "disk/quorum/layout.h"
 

@@ -56,8 +56,8 @@ static int capture_command_output(const struct audit *a, const char *const argv[
 /* ---- timeouts ---- */
 
 /*
- * A node that runs alone keeps its quorum while half of its disk lock remains (docs/design/disk.md, B10),
- * and an I/O cycle begins when a fifth has passed (B4). A cycle may therefore stall for three
+ * A node that runs alone keeps its quorum while half of its disk lock remains (docs/design/disk.md,
+ * B10), and an I/O cycle begins when a fifth has passed (B4). A cycle may therefore stall for three
  * tenths of the timeout.
  */
 static uint64_t min_quorum_timeout_s(uint64_t stall_s)
@@ -172,7 +172,8 @@ static void check_lun_paths(const struct audit *a, const struct stack_lun *lun)
 		report_finding(
 			a, DISK_FINDING_ADVICE,
 			"%s can be a different LUN on another node. Give the map an alias in "
-			"/etc/multipath.conf on every node, or use /dev/disk/by-id/dm-uuid-mpath-%s",
+			"/etc/multipath.conf on every node, or use "
+			"/dev/disk/by-id/dm-uuid-mpath-%s",
 			a->device, lun->wwid);
 	check_path_stall(a, lun);
 }
@@ -238,9 +239,9 @@ static void check_map_queueing(const struct audit *a, const struct stack_lun *lu
 	else if (queueing == MULTIPATH_QUEUE_FOREVER)
 		report_finding(
 			a, DISK_FINDING_ADVICE,
-			"map %s queues I/O without limit when it has no path (no_path_retry queue), "
-			"so services hang until a path returns or Holdfast fails their I/O. Set "
-			"\"no_path_retry %u\" in the section overrides of " RECONFIGURE,
+			"map %s queues I/O without limit when it has no path (no_path_retry "
+			"queue), so services hang until a path returns or Holdfast fails their "
+			"I/O. Set \"no_path_retry %u\" in the section overrides of " RECONFIGURE,
 			lun->map, advised);
 	else if (queueing == MULTIPATH_QUEUE_NEVER)
 		report_finding(
@@ -426,8 +427,8 @@ static void add_volume_group(const struct audit *a, struct stack *stack)
 	else if (r < 0)
 		report_finding(
 			a, DISK_FINDING_UNKNOWN,
-			"cannot check %s, because LVM does not answer. It may be waiting for a disk "
-			"without a working path; to find that disk: multipath -ll",
+			"cannot check %s, because LVM does not answer. It may be waiting for a "
+			"disk without a working path; to find that disk: multipath -ll",
 			a->device);
 	if (r != 0)
 		return;

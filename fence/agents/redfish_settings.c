@@ -11,8 +11,8 @@
 const struct fence_param fence_redfish_params[FENCE_REDFISH_PARAMS] = {
 	{.name = "ip", .old_name = "ipaddr", .letter = 'a',
 	 .text = "IP address (4 or 6) or hostname of the BMC"},
-	{.name = "ipport", .letter = 'u', .kind = FENCE_KIND_INTEGER, .default_value = "443", .min = 1,
-	 .max = 65535, .text = "HTTPS port of the BMC"},
+	{.name = "ipport", .letter = 'u', .kind = FENCE_KIND_INTEGER, .default_value = "443",
+	 .min = 1, .max = 65535, .text = "HTTPS port of the BMC"},
 	{.name = "username", .old_name = "login", .letter = 'l', .text = "Login name"},
 	{.name = "password", .old_name = "passwd", .letter = 'p', .secret = true,
 	 .text = "Login password"},

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
  * fence_holdfast_scsi cuts a node off from shared disks by SCSI-3 persistent reservations
- * (docs/design/disk.md, E11 and E12). A node counts as "on" if it can write to at least one of them.
+ * (docs/design/disk.md, E11 and E12). A node counts as "on" if it can write to at least one of
+ * them.
  */
 #include "fence/agents/agent_main.h"
 

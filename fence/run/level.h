@@ -4,8 +4,9 @@
 
 /*
  * The process `holdfastd --fence --config FILE --node SELF TARGET LEVEL OPERATION` runs the fence
- * agents of one level in parallel, and may block (docs/design/fencing.md). fence/run/level.c decides the steps
- * and evaluates them, fence/run/agent_runner.c runs the agents, and fence/run/unit.c prepares each device.
+ * agents of one level in parallel, and may block (docs/design/fencing.md). fence/run/level.c
+ * decides the steps and evaluates them, fence/run/agent_runner.c runs the agents, and
+ * fence/run/unit.c prepares each device.
  */
 
 #include "fence/run/metadata.h"

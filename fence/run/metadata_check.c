@@ -185,6 +185,6 @@ void fence_metadata_check_device(const struct fence_metadata *meta,
 	    fence_unit_classify_agent(device->agent) != FENCE_UNIT_SCRIPT)
 		report_param_problem(
 			&check,
-			"the fence agent has no action \"status\", so a node would never be confirmed "
-			"off");
+			"the fence agent has no action \"status\", so a node would never be "
+			"confirmed off");
 }

@@ -3,9 +3,9 @@
 #define HF_HB_BPF_FILTER_H
 
 /*
- * The lease filter (docs/design/kernel.md, rules K3, K12 and K17). It drops packets to or from a protected
- * address while this node has no lease, and ARP and ND for a muted address. Nearly all packets are
- * cleared by the hint bitmap, at the cost of two loads and a test.
+ * The lease filter (docs/design/kernel.md, rules K3, K12 and K17). It drops packets to or from a
+ * protected address while this node has no lease, and ARP and ND for a muted address. Nearly all
+ * packets are cleared by the hint bitmap, at the cost of two loads and a test.
  */
 
 #include "hb/bpf/lease.h"

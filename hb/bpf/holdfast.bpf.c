@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * The BPF programs (docs/design/kernel.md). Those at tc ingress and egress answer probes and enforce the
- * lease on floating IPs, whether or not the agent runs. A further one enforces it for systemd
- * units. They use only packet data and the UAPI, so one object loads on every kernel from 5.14 on.
- * A user-space build defines HF_BPF_SHIM and includes tests/fuzz/bpf_shim.h first.
+ * The BPF programs (docs/design/kernel.md). Those at tc ingress and egress answer probes and
+ * enforce the lease on floating IPs, whether or not the agent runs. A further one enforces it for
+ * systemd units. They use only packet data and the UAPI, so one object loads on every kernel from
+ * 5.14 on. A user-space build defines HF_BPF_SHIM and includes tests/fuzz/bpf_shim.h first.
  */
 #ifndef HF_BPF_SHIM
 #include <stddef.h>

@@ -3,9 +3,9 @@
 #define HF_HB_BPF_LEASE_H
 
 /*
- * The kernel's decisions about probes and leases (docs/design/kernel.md, rules K1 to K9). They work on
- * plain memory, without a packet, so that BPF, the simulator, the unit tests and the fuzzer share
- * this source. The including file must define __u8 to __u64 and whatever else hb/bpf/layout.h
+ * The kernel's decisions about probes and leases (docs/design/kernel.md, rules K1 to K9). They work
+ * on plain memory, without a packet, so that BPF, the simulator, the unit tests and the fuzzer
+ * share this source. The including file must define __u8 to __u64 and whatever else hb/bpf/layout.h
  * needs.
  *
  * Several CPUs run this code concurrently with the agent. Each word that a decision depends on is

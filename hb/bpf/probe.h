@@ -3,9 +3,9 @@
 #define HF_HB_BPF_PROBE_H
 
 /*
- * The probe responder (docs/design/kernel.md, Datagram). It validates an incoming probe and rewrites it
- * into the reply. Packets for other ports or addresses are left alone, invalid probes are counted
- * by reason and dropped, and replies are passed on to the agent.
+ * The probe responder (docs/design/kernel.md, Datagram). It validates an incoming probe and
+ * rewrites it into the reply. Packets for other ports or addresses are left alone, invalid probes
+ * are counted by reason and dropped, and replies are passed on to the agent.
  */
 
 #include "hb/bpf/filter.h"

@@ -3,9 +3,9 @@
 #define HF_HB_BPF_WAKEUP_TIMER_H
 
 /*
- * The timer that wakes an idle agent (docs/design/kernel.md, rule K21). Each probe from a prober restarts
- * the timer, and on expiry it writes to a ring buffer that the agent polls. Both maps belong to one
- * process: they are never adopted, and the timers end with that process.
+ * The timer that wakes an idle agent (docs/design/kernel.md, rule K21). Each probe from a prober
+ * restarts the timer, and on expiry it writes to a ring buffer that the agent polls. Both maps
+ * belong to one process: they are never adopted, and the timers end with that process.
  */
 
 #include "hb/bpf/wakeup_timer_layout.h"

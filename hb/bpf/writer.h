@@ -3,9 +3,9 @@
 #define HF_HB_BPF_WRITER_H
 
 /*
- * The agent's updates to the state map (docs/design/kernel.md, rules K1, K2, K7 to K10). The BPF programs
- * keep answering probes meanwhile, and rely on the order of these stores. This file is included by
- * the loader and the simulator, and is never compiled for BPF.
+ * The agent's updates to the state map (docs/design/kernel.md, rules K1, K2, K7 to K10). The BPF
+ * programs keep answering probes meanwhile, and rely on the order of these stores. This file is
+ * included by the loader and the simulator, and is never compiled for BPF.
  */
 
 #include "hb/bpf/lease.h"

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Loads the programs of the BPF datapath (docs/design/kernel.md), and sets it up and tears it down. */
+/* Loads the programs of the BPF datapath (docs/design/kernel.md), and sets it up and tears it
+ * down. */
 #include "hb/loader/bpf_load.h"
 
 #include "hb/bpf/wakeup_timer_layout.h"

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
  * Sends probes to the peers' BPF responders over the heartbeat sockets, and receives the replies
- * (docs/design/kernel.md). Only the newest reply per peer and link is kept until it is delivered, so a
- * flood of replayed ones can neither consume memory nor displace it.
+ * (docs/design/kernel.md). Only the newest reply per peer and link is kept until it is delivered,
+ * so a flood of replayed ones can neither consume memory nor displace it.
  */
 #include "hb/udp/udp.h"
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Encodes and decodes datagrams, which consist of a header, a body and an HMAC (docs/design/wire.md).
- * Pure.
+ * Encodes and decodes datagrams, which consist of a header, a body and an HMAC
+ * (docs/design/wire.md). Pure.
  */
 #include "hb/internal.h"
 #include "lib/util/digest.h"

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Encodes probes for the BPF responder and decodes its replies (docs/design/kernel.md, Datagram). Pure. */
+/* Encodes probes for the BPF responder and decodes its replies (docs/design/kernel.md, Datagram).
+ * Pure. */
 #include "hb/internal.h"
 #include "include/hb_bpf.h"
 #include "lib/util/digest.h"

@@ -3,8 +3,8 @@
 #define HF_IPC_DISK_H
 
 /*
- * The interface between the disk driver (agent/resource/disk.c) and holdfast-disk, which mounts the file
- * systems.
+ * The interface between the disk driver (agent/resource/disk.c) and holdfast-disk, which mounts the
+ * file systems.
  */
 
 #define DISK_PROGRAM "holdfast-disk"

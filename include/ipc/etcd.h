@@ -4,8 +4,8 @@
 
 /*
  * Interface of `holdfast-etcd`, the helper that uses etcd to decide which of two sites is active
- * (docs/design/sites.md). The agent sends one struct per message, and gets a reply to every message except
- * the settings.
+ * (docs/design/sites.md). The agent sends one struct per message, and gets a reply to every message
+ * except the settings.
  */
 
 #include "include/config.h"

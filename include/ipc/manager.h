@@ -3,8 +3,8 @@
 #define HF_IPC_MANAGER_H
 
 /*
- * The messages between holdfastd and holdfast-manager (docs/design/manager.md). Both are of the same
- * build, so each message is a plain struct in one SOCK_SEQPACKET datagram.
+ * The messages between holdfastd and holdfast-manager (docs/design/manager.md). Both are of the
+ * same build, so each message is a plain struct in one SOCK_SEQPACKET datagram.
  *
  * On its standard input, the manager first receives the descriptors of enum manager_memory, and
  * then the requests: a struct manager_request, followed by the parameters as JSON. Each request

@@ -4,8 +4,9 @@
 
 /*
  * The interface between holdfastd, the postgres resource driver and `holdfast-postgres`, which runs
- * PostgreSQL with a synchronous standby (docs/design/postgres.md). The core treats the database like a
- * volume: it decides which replica is used, and when writes may continue without the other one.
+ * PostgreSQL with a synchronous standby (docs/design/postgres.md). The core treats the database
+ * like a volume: it decides which replica is used, and when writes may continue without the other
+ * one.
  *
  * On each of the two nodes a supervisor process runs the server. It outlives holdfastd, which may
  * come back as another version. Each message on its SOCK_SEQPACKET socket is therefore a JSON
@@ -68,8 +69,8 @@ struct postgres_report {
 };
 
 /*
- * Implemented in agent/resource/postgres/protocol.c. The encoders return a new object, or NULL if memory is short. The
- * decoders return -EINVAL for an invalid message.
+ * Implemented in agent/resource/postgres/protocol.c. The encoders return a new object, or NULL if
+ * memory is short. The decoders return -EINVAL for an invalid message.
  */
 json_t *postgres_directive_to_json(const struct postgres_directive *clearance);
 int postgres_directive_from_json(const json_t *json, struct postgres_directive *ret);

@@ -4,9 +4,10 @@
 
 /*
  * The status snapshot: the state of holdfastd outside its core, in shared memory that the manager
- * reads (docs/design/manager.md). holdfastd updates it before each request (agent/api/status_shm.c), and the
- * request's process copies it (agent/manager/state_copy.c). It contains no pointers. Each array is valid only up
- * to the number of configured objects or its n_* field; the unused part takes no physical memory.
+ * reads (docs/design/manager.md). holdfastd updates it before each request
+ * (agent/api/status_shm.c), and the request's process copies it (agent/manager/state_copy.c). It
+ * contains no pointers. Each array is valid only up to the number of configured objects or its n_*
+ * field; the unused part takes no physical memory.
  */
 
 #include "include/varlink.h"
@@ -143,7 +144,8 @@ struct shm_monitor {
 	char text[EVENT_TEXT_SIZE];
 };
 
-/* A job is an operation that continues after its client has disconnected (docs/design/volumes.md, H1). */
+/* A job is an operation that continues after its client has disconnected (docs/design/volumes.md,
+ * H1). */
 #define JOBS_MAX 256 /* only the newest are kept */
 enum job_state { JOB_RUNNING, JOB_SUCCEEDED, JOB_FAILED, JOB_STATE_COUNT_ };
 struct job {

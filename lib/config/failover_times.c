@@ -87,8 +87,8 @@ static bool qdisk_breaks_tie(const struct config *config)
 }
 
 /*
- * The node that did not run the groups waits briefly before it claims the disk (docs/design/disk.md,
- * B10a).
+ * The node that did not run the groups waits briefly before it claims the disk
+ * (docs/design/disk.md, B10a).
  */
 static void compute_qdisk_times(const struct config *config, struct config_failover_times *times)
 {

@@ -4,8 +4,8 @@
 
 /*
  * Internal interfaces of the configuration code. A text passes through these stages: pre-check
- * (lib/util/conftext.h), libconfig, parsing by the key tables and sorting of resources, derivation of
- * defaults, validation, printing and hashing. holdfastd skips the pre-check and the validation
+ * (lib/util/conftext.h), libconfig, parsing by the key tables and sorting of resources, derivation
+ * of defaults, validation, printing and hashing. holdfastd skips the pre-check and the validation
  * (include/config_values.h).
  */
 

@@ -3,7 +3,8 @@
 #define HF_LIB_CONFIG_READ_H
 
 /*
- * Reads the text of a file and the values of its keys. Shared by lib/config/parse.c and lib/config/plain.c.
+ * Reads the text of a file and the values of its keys. Shared by lib/config/parse.c and
+ * lib/config/plain.c.
  */
 
 #include "lib/config/internal.h"

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Queries about the replicas of volumes and databases, and the links they use (docs/design/volumes.md). */
+/* Queries about the replicas of volumes and databases, and the links they use
+ * (docs/design/volumes.md). */
 #include "lib/config/internal.h"
 #include "include/config_replicas.h"
 #include "include/resource.h"

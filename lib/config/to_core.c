@@ -208,8 +208,8 @@ static void site_to_core(const struct config *config, struct core_config *ret)
 
 /*
  * Returns 0 if heartbeat offload is not worthwhile because heartbeats are infrequent
- * (docs/design/kernel.md, K19). An agent that hangs while idle is detected later by this period, so it
- * must be small compared with stall_timeout.
+ * (docs/design/kernel.md, K19). An agent that hangs while idle is detected later by this period, so
+ * it must be small compared with stall_timeout.
  */
 static uint64_t compute_offload_period_us(const struct core_config *core)
 {

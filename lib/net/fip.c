@@ -31,7 +31,8 @@
 
 /* ---- 1. choosing the interface ---- */
 
-/* Returns the prefix length for a floating IP on its chosen link (rule G27, lib/net/address_order.c). */
+/* Returns the prefix length for a floating IP on its chosen link (rule G27,
+ * lib/net/address_order.c). */
 uint8_t fip_choose_prefix(const struct net_table *t, const struct fip *f)
 {
 	const struct net_address *own =

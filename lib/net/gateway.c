@@ -11,7 +11,8 @@
 
 #define PROBE_US	(500 * USEC_PER_MSEC)
 #define UNRESPONSIVE_US (2 * USEC_PER_SEC)
-#define LOOKUP_US	USEC_PER_SEC /* addresses that are announced together share one route lookup */
+/* addresses that are announced together share one route lookup */
+#define LOOKUP_US USEC_PER_SEC
 
 static bool gateway_serves_fip(const struct gateway *g, const struct fip *f)
 {

@@ -218,7 +218,8 @@ void net_queue_query_result(struct net *net, const struct fip *f, enum net_query
 void net_cancel_fip_events(struct net *net, uint16_t fip);
 
 /*
- * lib/net/netlink_monitor.c: applies pending netlink messages to the table. Returns false if more are waiting.
+ * lib/net/netlink_monitor.c: applies pending netlink messages to the table. Returns false if more
+ * are waiting.
  */
 bool net_drain_notifications(struct net *net);
 _must_check_ int net_resync_table(struct net *net);
@@ -272,8 +273,8 @@ size_t gateway_list_address_tails(const struct net *net, int family,
 const uint8_t *gateway_get_mac(const struct net *net, const struct fip *f);
 
 /*
- * lib/net/remote_dup.c: other hosts that have an address we hold, and may attract its clients. Returns true
- * if the duplicate has not been reported yet.
+ * lib/net/remote_dup.c: other hosts that have an address we hold, and may attract its clients.
+ * Returns true if the duplicate has not been reported yet.
  */
 bool remote_dup_record_claim(struct fip *f, const struct packet_claim *claim, ha_time now);
 void remote_dup_probe_and_defend(struct net *net, struct fip *f, const struct net_link *link,

@@ -2,7 +2,8 @@
 #ifndef HF_LIB_STORE_PARENT_H
 #define HF_LIB_STORE_PARENT_H
 
-/* State shared by lib/store/store.c (start-up) and lib/store/parent.c (writing through the child). */
+/* State shared by lib/store/store.c (start-up) and lib/store/parent.c (writing through the
+ * child). */
 
 #include "lib/store/internal.h"
 

@@ -9,7 +9,8 @@
 
 /*
  * Manual recovery from a damaged or lost state file. The node's actual promises are unknown, so the
- * new state promises more than any other node can have seen (docs/design/disk-formats.md, Recovery).
+ * new state promises more than any other node can have seen (docs/design/disk-formats.md,
+ * Recovery).
  */
 
 #define KEPT_FILES_MAX 100

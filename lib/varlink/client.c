@@ -10,9 +10,11 @@
 #include <sys/socket.h>
 #include <sys/time.h>
 
-#define CONNECT_TIMEOUT_S	 5 /* A running agent accepts at once, unless its backlog is full. */
-#define SEND_TIMEOUT_US		 10000000ULL
-#define HOST_TIMEOUT_US		 120000000ULL /* The proxy times out earlier and reports the reason. */
+/* A running agent accepts at once, unless its backlog is full. */
+#define CONNECT_TIMEOUT_S 5
+#define SEND_TIMEOUT_US	  10000000ULL
+/* The proxy times out earlier and reports the reason. */
+#define HOST_TIMEOUT_US		 120000000ULL
 #define STATUS_SOCKET_TIMEOUT_US 500000ULL
 #define REPLY_MAX		 (VARLINK_QUEUE_MAX + 4096)
 

@@ -15,8 +15,9 @@
 
 #define LOCAL_TIMEOUT_US (5 * USEC_PER_SEC) /* Timeout for the local agent. */
 #define SEARCH_US	 (2 * USEC_PER_SEC) /* Timeout for all candidates together. */
-#define CHANGE_US	 USEC_PER_SEC /* During a membership change, no node has quorum for a moment. */
-#define RETRY_MS	 100
+/* During a membership change, no node has quorum for a moment. */
+#define CHANGE_US USEC_PER_SEC
+#define RETRY_MS  100
 /* Limits parallel connections, since the same user may have other clients. */
 #define CANDIDATES_MAX	     8
 #define CANDIDATE_TIMEOUT_US 500000ULL /* A node that has started to reply will finish soon. */

@@ -4,8 +4,8 @@
 
 /*
  * Two nodes with an arbiter (--two): which node serves an address on the segment, and which reaches
- * the arbiter. tests/sim/arbiter.c has the model and the invariants, and tests/sim/arbiter_gen.c generates
- * the schedules.
+ * the arbiter. tests/sim/arbiter.c has the model and the invariants, and tests/sim/arbiter_gen.c
+ * generates the schedules.
  */
 
 #include "include/core.h"

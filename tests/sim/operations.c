@@ -243,7 +243,8 @@ static unsigned int count_failing_preferences(const struct world *w, unsigned in
 	return sum;
 }
 
-/* If the schedule has other placement rules (tests/sim/group_rules_gen.c), any owner is acceptable. */
+/* If the schedule has other placement rules (tests/sim/group_rules_gen.c), any owner is
+ * acceptable. */
 bool ops_is_owner_preferred(const struct world *w, unsigned int group,
 			    const struct core_group_info *info, node_mask members)
 {

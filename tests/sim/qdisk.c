@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Simulates the quorum disk and each node's helper that accesses it (docs/design/disk.md, B1). The steps
- * of an I/O cycle take effect in order, but each may be delayed arbitrarily. A cycle may fail
+ * Simulates the quorum disk and each node's helper that accesses it (docs/design/disk.md, B1). The
+ * steps of an I/O cycle take effect in order, but each may be delayed arbitrarily. A cycle may fail
  * before, during or after its writes. The helper of a killed daemon may still finish its cycle.
  */
 #include "tests/sim/world.h"

@@ -3,8 +3,8 @@
 #define HF_TESTS_SIM_QDISK_H
 
 /*
- * The quorum disk of a simulated cluster (docs/design/disk.md). tests/sim/qdisk.c simulates the disk,
- * tests/sim/qdisk_invariants.c checks the invariants, and tests/sim/qdisk_gen.c generates the
+ * The quorum disk of a simulated cluster (docs/design/disk.md). tests/sim/qdisk.c simulates the
+ * disk, tests/sim/qdisk_invariants.c checks the invariants, and tests/sim/qdisk_gen.c generates the
  * schedules of --disk.
  */
 

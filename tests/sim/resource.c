@@ -302,8 +302,8 @@ static uint64_t longest_lease_us(const struct world *w)
 }
 
 /*
- * On a machine that was paused, a process may outlive its lease by this long (docs/design/protocol.md,
- * L6).
+ * On a machine that was paused, a process may outlive its lease by this long
+ * (docs/design/protocol.md, L6).
  */
 static bool was_paused_recently(const struct world *w, const struct node *n)
 {

@@ -63,8 +63,8 @@ enum fault_type {
 	FAULT_REPLICA_CUT,  /* the replicas cannot reach each other */
 	FAULT_REPLICA_SLOW, /* messages between daemon and volume helper take up to `value` us */
 	/*
-	 * Port faults of two nodes with an arbiter (tests/sim/arbiter_net.c). `kind` is a mask of enum
-	 * two_direction.
+	 * Port faults of two nodes with an arbiter (tests/sim/arbiter_net.c). `kind` is a mask of
+	 * enum two_direction.
 	 */
 	FAULT_LOSSY, /* loses `value` permille, in bursts if `object` gives their period in ms */
 	FAULT_LAG,   /* each packet is delayed by `value` / 2 to `value` us */

@@ -3,8 +3,8 @@
 #define HF_SIM_SITES_H
 
 /*
- * Two clusters of three nodes, one of them active, that share a record in etcd (docs/design/sites.md).
- * Each cluster is a separate world, and both have the same true time.
+ * Two clusters of three nodes, one of them active, that share a record in etcd
+ * (docs/design/sites.md). Each cluster is a separate world, and both have the same true time.
  */
 
 #include <stdbool.h>

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Models the actual behaviour of DRBD for the two replicas of each volume (docs/design/volumes.md, U2 and
- * U8): which replica acknowledges writes, which is overwritten when they connect, and when the
- * daemon learns of it. A replica that can acknowledge writes is assumed to do so continuously.
+ * Models the actual behaviour of DRBD for the two replicas of each volume (docs/design/volumes.md,
+ * U2 and U8): which replica acknowledges writes, which is overwritten when they connect, and when
+ * the daemon learns of it. A replica that can acknowledge writes is assumed to do so continuously.
  * These invariants hold at every instant:
  *
  * U2  Two replicas never both acknowledge writes.

@@ -2,7 +2,8 @@
 #ifndef HF_TEST_STORY_SITES_H
 #define HF_TEST_STORY_SITES_H
 
-/* Fixture: two clusters of two nodes, etcd, and the link between the sites (docs/design/sites.md). */
+/* Fixture: two clusters of two nodes, etcd, and the link between the sites
+ * (docs/design/sites.md). */
 #include "tests/stories/look.h"
 
 #include <errno.h>

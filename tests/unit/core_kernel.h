@@ -37,8 +37,8 @@ struct kernels {
 	bool lose_probes[NODES_MAX][NODES_MAX];
 	unsigned int answers, grants;
 	/*
-	 * The wakeup timers of hb/bpf/wakeup_timer.h, by node and prober: when each was set and when it
-	 * expires.
+	 * The wakeup timers of hb/bpf/wakeup_timer.h, by node and prober: when each was set and
+	 * when it expires.
 	 */
 	ha_time paced[NODES_MAX][OFFLOAD_NODES_MAX], rings[NODES_MAX][OFFLOAD_NODES_MAX];
 	bool no_timers[NODES_MAX];

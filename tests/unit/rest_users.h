@@ -80,7 +80,8 @@ static inline int users_setup(void **state)
 		      "expired:x:7006:7200::/:/bin/sh\n"
 		      "renew:x:7007:7200::/:/bin/sh\n"
 		      "open:x:7008:7200::/:/bin/sh\n");
-	write_users_file("group", "root:x:0:\nusers:x:100:\nnogroup:x:65534:\nholdfast-rest:x:7100:\n"
+	write_users_file("group", "root:x:0:\nusers:x:100:\nnogroup:x:65534:\n"
+				  "holdfast-rest:x:7100:\n"
 		     "holdfast:x:7200:second,holdfast-rest\nholdfast-view:x:7201:viewer\n");
 	write_users_file_mode("shadow", SHADOW("root", "*", "19000", "")
 			   SHADOW("holdfast-rest", "!*", "19000", "")
@@ -95,7 +96,8 @@ static inline int users_setup(void **state)
 	assert_int_equal(mkdir(users_path("pam.d"), 0755), 0);
 	write_users_file("pam.d/holdfast-rest", "auth required pam_unix.so nullok\n"
 				   "account required pam_unix.so\n");
-	write_users_file("pam.d/other", "auth required pam_deny.so\naccount required pam_deny.so\n");
+	write_users_file("pam.d/other", 
+			 "auth required pam_deny.so\naccount required pam_deny.so\n");
 	bind_mount_over("passwd", "/etc/passwd");
 	bind_mount_over("group", "/etc/group");
 	bind_mount_over("shadow", "/etc/shadow");

@@ -303,12 +303,11 @@ TEST(schema_matches_golden_file)
 	assert_int_equal(file_load(SCHEMA_FILE, 1 << 20, &recorded, &n, NULL), 0);
 	if (strstr(recorded, version) &&
 	    layout_check_compatible(recorded, schema, core.dropped, error) < 0)
-		fail_msg(
-			"The core state changed incompatibly: %s. Every hot restart into this "
-			"build would be refused. Undo the change (append new enum values), or, in "
-			"agent/daemon/hot_restart.c, list a removed entry in dropped[] or raise STATE_VERSION. Then "
-			"run: make state-schema",
-			error);
+		fail_msg("The core state changed incompatibly: %s. Every hot restart into this "
+			 "build would be refused. Undo the change (append new enum values), or, in "
+			 "agent/daemon/hot_restart.c, list a removed entry in dropped[] or raise "
+			 "STATE_VERSION. Then run: make state-schema",
+			 error);
 	if (getenv("GOLDEN_UPDATE"))
 		write_schema(version, schema);
 	else if (!strstr(recorded, version) ||

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Tests adding nodes to the text of a configuration file and removing them (docs/design/protocol.md, J8).
+ * Tests adding nodes to the text of a configuration file and removing them
+ * (docs/design/protocol.md, J8).
  */
 #include "include/config.h"
 #include "tests/unit/test.h"

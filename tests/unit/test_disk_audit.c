@@ -184,7 +184,8 @@ TEST(multipath_settings, setup, teardown)
 			      "multipath -a 36002");
 
 	run_script(
-		"printf 'multipaths {\\n multipath {\\n reservation_key 0x1\\n wwid \"36002\"\\n }\\n"
+		"printf 'multipaths {\\n multipath {\\n reservation_key 0x1\\n wwid \"36002\"\\n "
+		"}\\n"
 		"}\\n' >>files");
 	AUDIT("/dev/mapper/lun", .reservation = true);
 	assert_string_equal(findings, "");

@@ -428,10 +428,9 @@ TEST(multi_device_btrfs_is_rejected, setup, teardown)
 	struct fixture *f = *state;
 
 	assert_false(btrfs_is_multi_device(f->device));
-	must_run(
-		f,
-		"wipefs -aq $L; printf _BHRfS_M | dd of=img bs=1 seek=65600 conv=notrunc status=none; "
-		"printf '\\2' | dd of=img bs=1 seek=65672 conv=notrunc status=none");
+	must_run(f,
+		 "wipefs -aq $L; printf _BHRfS_M | dd of=img bs=1 seek=65600 conv=notrunc "
+		 "status=none; printf '\\2' | dd of=img bs=1 seek=65672 conv=notrunc status=none");
 	assert_true(btrfs_is_multi_device(f->device));
 	f->spec.node = (struct scsi_pr_node){
 		.cluster = "c", .name = "n1", .nodes = "n1", .fenced = "", .epoch = 7};
@@ -516,9 +515,9 @@ TEST(logical_volume_activation, setup, teardown)
 	struct fixture *f = *state;
 	char path[512], volume[80];
 
-	must_run(
-		f,
-		"echo 'case $1 in -ay) ln -s '$L' $2;; *) test ! -e $2.lost && rm -f $2;; esac' >lv");
+	must_run(f,
+		 "echo 'case $1 in -ay) ln -s '$L' $2;; *) test ! -e $2.lost && rm -f $2;; esac' "
+		 ">lv");
 	must_run(f, "echo 'echo $4 >>$2.hidden; test \"$4\" -a -e $2.on-volume && exit 5' >first");
 	must_run(f, "{ echo '#!/bin/sh'; cat first lv; } >lvchange");
 	must_run(f,

@@ -275,13 +275,11 @@ TEST(nospace_alarm_is_explained)
 {
 	start_helper(URL, "");
 	assert_renewal_succeeds();
-	run_shell(
-		CALL
-		"maintenance/alarm -d '{\"action\":\"ACTIVATE\",\"alarm\":\"NOSPACE\"}' >/dev/null");
+	run_shell(CALL "maintenance/alarm -d '{\"action\":\"ACTIVATE\",\"alarm\":\"NOSPACE\"}' "
+		       ">/dev/null");
 	assert_true(try_renew_lease() < 0);
-	run_shell(
-		CALL
-		"maintenance/alarm -d '{\"action\":\"DEACTIVATE\",\"alarm\":\"NOSPACE\"}' >/dev/null");
+	run_shell(CALL "maintenance/alarm -d '{\"action\":\"DEACTIVATE\",\"alarm\":\"NOSPACE\"}' "
+		       ">/dev/null");
 	assert_string_equal(fixture.errmsg,
 			    "it is full. Run there: etcdctl defrag; etcdctl alarm disarm");
 	assert_renewal_succeeds();

@@ -50,8 +50,8 @@ static int teardown(void **state)
 }
 
 /*
- * Runs a job in a child process, as agent/daemon/worker_client.c does. Returns its exit code and stores its
- * output in the fixture.
+ * Runs a job in a child process, as agent/daemon/worker_client.c does. Returns its exit code and
+ * stores its output in the fixture.
  */
 static int run_file_job(struct fixture *f, const char *text, const char *const *args)
 {

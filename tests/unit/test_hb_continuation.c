@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Tests continuation fragments, which omit the peer entries that fragment 0 carries (docs/design/wire.md).
+ * Tests continuation fragments, which omit the peer entries that fragment 0 carries
+ * (docs/design/wire.md).
  */
 
 #include "hb/internal.h"

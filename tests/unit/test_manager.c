@@ -361,7 +361,8 @@ TEST(oneway_calls_get_no_reply, setup, teardown)
 	CALL_AND_EXPECT("Explain", "{}", "group web failed over");
 }
 
-/* ---- state copies (agent/manager/state_copy.c), taken while a child process acts as the agent ---- */
+/* ---- state copies (agent/manager/state_copy.c), taken while a child process acts as the agent
+ * ---- */
 
 #define ITERATIONS	  1500
 #define CONFIG_ITERATIONS 100 /* iterations between configuration changes */

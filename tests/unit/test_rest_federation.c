@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Tests the endpoints that tell load balancers which of two sites is active (rest/federation.c), through
- * the whole API server.
+ * Tests the endpoints that tell load balancers which of two sites is active (rest/federation.c),
+ * through the whole API server.
  */
 #include <stdarg.h>
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Tests the framing of DRBD data sent to another site, without TLS. tests/unit/test_site_proxy.c tests
- * complete sites.
+ * Tests the framing of DRBD data sent to another site, without TLS. tests/unit/test_site_proxy.c
+ * tests complete sites.
  */
 #include "agent/site/proxy/internal.h"
 #include "tests/unit/test.h"

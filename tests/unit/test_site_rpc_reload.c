@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
  * Tests that the methods for peer sites look up the site again after they have stepped the core.
- * holdfastd reloads its configuration only between handlers (agent/daemon/context.h), but this fake context
- * reloads within the step.
+ * holdfastd reloads its configuration only between handlers (agent/daemon/context.h), but this fake
+ * context reloads within the step.
  */
 #include "agent/api/internal.h"
 #include "lib/varlink/internal.h"

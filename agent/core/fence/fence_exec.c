@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * This node as fence executor (docs/design/fencing.md, X3, X7, X10). Each target has one job, which runs
- * one attempt at a time. agent/core/fence/fence_plan.c decides which targets this node must fence.
+ * This node as fence executor (docs/design/fencing.md, X3, X7, X10). Each target has one job, which
+ * runs one attempt at a time. agent/core/fence/fence_plan.c decides which targets this node must
+ * fence.
  *   IDLE --requested--> DELAYED --> RUNNING --confirmed--> CONFIRMED --reachable--> IDLE
  *                                    ^   |
  *                              later |   | every level has failed

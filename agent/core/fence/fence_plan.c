@@ -5,7 +5,8 @@
  */
 #include "agent/core/state.h"
 
-/* Whether some group should run, and this half has up-to-date data for it (docs/design/volumes.md, U5). */
+/* Whether some group should run, and this half has up-to-date data for it (docs/design/volumes.md,
+ * U5). */
 static bool half_has_group_to_run(const struct core *c)
 {
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++)

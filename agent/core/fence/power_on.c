@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Powers on an unreachable node that has lost power and is needed (docs/design/fencing.md, X15). A node is
- * needed if a group can run nowhere else, for example because only that node has the newest data.
+ * Powers on an unreachable node that has lost power and is needed (docs/design/fencing.md, X15). A
+ * node is needed if a group can run nowhere else, for example because only that node has the newest
+ * data.
  */
 #include "agent/core/state.h"
 #include "lib/util/backoff.h"

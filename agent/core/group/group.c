@@ -286,9 +286,9 @@ void group_fail_locally(struct core *c, uint16_t group, uint16_t resource,
 }
 
 /*
- * Takes a final action (agent/core/group/final_action.c). FINAL_STOP_GROUP stops the whole group here and keeps other
- * nodes from taking it (G14). FINAL_STOP_RESOURCE keeps one resource and its dependents stopped
- * until the next request.
+ * Takes a final action (agent/core/group/final_action.c). FINAL_STOP_GROUP stops the whole group
+ * here and keeps other nodes from taking it (G14). FINAL_STOP_RESOURCE keeps one resource and its
+ * dependents stopped until the next request.
  */
 bool group_take_final_action(struct core *c, enum final_action action, bool alone,
 			     const struct final_origin *origin)

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
  * Monitors on this node: when they check, how their results are recorded, and what peers are told
- * (M1, M3, M4, M6, M7). In a monitor's events, arg[0] is its index. agent/core/group/recovery.c handles errors.
+ * (M1, M3, M4, M6, M7). In a monitor's events, arg[0] is its index. agent/core/group/recovery.c
+ * handles errors.
  */
 #include "agent/core/state.h"
 

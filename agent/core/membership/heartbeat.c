@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
  * Builds and receives heartbeats. A heartbeat has a header that describes the sender, including its
- * request or its replies (agent/core/request.c), followed by records. A desired record says what the
- * coordinator wants of an object, and an observed record gives that object's state on the sender. A
- * heartbeat is a state and not a message, so each one replaces the one before.
+ * request or its replies (agent/core/request.c), followed by records. A desired record says what
+ * the coordinator wants of an object, and an observed record gives that object's state on the
+ * sender. A heartbeat is a state and not a message, so each one replaces the one before.
  *
- * core_vector() builds this node's heartbeat when agent/core/membership/heartbeat_tx.c has requested one.
- * heartbeat_receive(), at the end of the file, applies as much of a peer's heartbeat as can be
- * trusted (D1, D2, D4).
+ * core_vector() builds this node's heartbeat when agent/core/membership/heartbeat_tx.c has
+ * requested one. heartbeat_receive(), at the end of the file, applies as much of a peer's heartbeat
+ * as can be trusted (D1, D2, D4).
  */
 #include "agent/core/state.h"
 

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Heartbeat offload (docs/design/kernel.md, K19 to K22). While the cluster is quiescent, only the probers
- * stay active, and their BPF probes replace most heartbeats. The other daemons are idle, and a BPF
- * timer wakes them when a probe is missing.
+ * Heartbeat offload (docs/design/kernel.md, K19 to K22). While the cluster is quiescent, only the
+ * probers stay active, and their BPF probes replace most heartbeats. The other daemons are idle,
+ * and a BPF timer wakes them when a probe is missing.
  *
  * The lowest prober offers offload first, the other nodes follow, and it is on once all offer it.
  * It ends when anything changes, anything is late, or a node withdraws its offer.

@@ -441,8 +441,8 @@ static bool is_epoch_reserved_on_qdisk(const struct core *c, const struct view *
 }
 
 /*
- * Returns the epoch of the newest view that one of `members` still has installed (docs/design/volumes.md,
- * U11).
+ * Returns the epoch of the newest view that one of `members` still has installed
+ * (docs/design/volumes.md, U11).
  */
 static uint64_t newest_installed_epoch(const struct core *c, node_mask members)
 {

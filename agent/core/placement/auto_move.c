@@ -2,7 +2,8 @@
 /*
  * Automatic moves of running groups: to a better node, back to a preferred node, or together with
  * colocated groups (G9, G16, G21, M9). The coordinator sets the target in the record, as it does
- * for a request (agent/core/request.c), and agent/core/placement/scheduler.c then unassigns the group gracefully.
+ * for a request (agent/core/request.c), and agent/core/placement/scheduler.c then unassigns the
+ * group gracefully.
  */
 #include "agent/core/state.h"
 

@@ -2,20 +2,21 @@
 /*
  * The scheduler decides which node runs which group. It runs only on the coordinator, and starts
  * and stops nothing itself. It writes the group's record (struct group_desired), heartbeats carry
- * the record to all nodes, and each node obeys it (agent/core/group/group.c). The record holds the target
- * state, the owner (the only node that may run the group), the target (the preferred next owner)
- * and the cause of the last change.
+ * the record to all nodes, and each node obeys it (agent/core/group/group.c). The record holds the
+ * target state, the owner (the only node that may run the group), the target (the preferred next
+ * owner) and the cause of the last change.
  *
  * So that a group never runs twice, it changes nodes in two steps (G3). First
  * unassign_group_if_needed() clears the owner, and the old owner stops the group. Then
- * assign_group_to_best_node() makes the best node (agent/core/placement/select_node.c) the owner. That requires that
- * every member knows the record and reports the group OFFLINE, and that every node outside the view
- * is confirmed down (agent/core/quorum/down_confirm.c), for example because its lease has expired, it was fenced, or it
- * stopped cleanly. A requested move needs only the second step, because agent/core/request.c has already
- * cleared the owner and set the target, which is chosen as long as it is eligible.
+ * assign_group_to_best_node() makes the best node (agent/core/placement/select_node.c) the owner.
+ * That requires that every member knows the record and reports the group OFFLINE, and that every
+ * node outside the view is confirmed down (agent/core/quorum/down_confirm.c), for example because
+ * its lease has expired, it was fenced, or it stopped cleanly. A requested move needs only the
+ * second step, because agent/core/request.c has already cleared the owner and set the target, which
+ * is chosen as long as it is eligible.
  *
- * Rule numbers refer to docs/design/protocol.md and docs/design/operations.md. scheduler_place_groups() is the
- * only entry point, and works in this order:
+ * Rule numbers refer to docs/design/protocol.md and docs/design/operations.md.
+ * scheduler_place_groups() is the only entry point, and works in this order:
  *   1. After a cold start, wait a while for all nodes.
  *   2. Once per view, when all members have the same records, recommit the records in the
  *      view's epoch, because nodes start nothing on older ones.

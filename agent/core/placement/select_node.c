@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
  * Selects the best node for a group, or explains why it cannot be placed (G5, G8, G10, G11, G13).
- * These are pure queries on the local state; the coordinator acts on them in agent/core/placement/scheduler.c.
+ * These are pure queries on the local state; the coordinator acts on them in
+ * agent/core/placement/scheduler.c.
  */
 #include "agent/core/state.h"
 

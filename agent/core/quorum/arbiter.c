@@ -2,8 +2,8 @@
 /*
  * Quorum for two nodes with an arbiter (A1 to A9): whether this node may run without its peer, and
  * for how long. Two single-node views do not intersect, so views cannot keep the nodes from running
- * the same group. The network does that instead: agent/core/quorum/arbiter_probe.c probes whether a floating IP is still
- * in use.
+ * the same group. The network does that instead: agent/core/quorum/arbiter_probe.c probes whether a
+ * floating IP is still in use.
  */
 #include "agent/core/state.h"
 #include "include/pair.h"

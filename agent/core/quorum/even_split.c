@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Decides when exactly half of the votes is enough (docs/design/fencing.md, X8, X9, X11, L9). For a lease,
- * all other voters must have shared a view and its records with this incarnation. For a view, each
- * of them must also be confirmed down, so that its votes can be discounted.
+ * Decides when exactly half of the votes is enough (docs/design/fencing.md, X8, X9, X11, L9). For a
+ * lease, all other voters must have shared a view and its records with this incarnation. For a
+ * view, each of them must also be confirmed down, so that its votes can be discounted.
  */
 #include "agent/core/state.h"
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Acquires, renews and releases the quorum disk lock (docs/design/disk.md, B4 to B13). An I/O cycle on the
- * disk may take arbitrarily long. The lock goes through these phases:
+ * Acquires, renews and releases the quorum disk lock (docs/design/disk.md, B4 to B13). An I/O cycle
+ * on the disk may take arbitrarily long. The lock goes through these phases:
  *   IDLE      -> CLAIMING    this node writes a claim
  *   CLAIMING  -> HOLDING     no rival has a higher claim
  *   HOLDING   -> HOLDING     the lock is renewed

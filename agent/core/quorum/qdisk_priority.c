@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Detects an even split, and decides which half claims the quorum disk lock first (docs/design/disk.md,
- * B10a). Priority goes to the half that runs the services now and could continue to.
+ * Detects an even split, and decides which half claims the quorum disk lock first
+ * (docs/design/disk.md, B10a). Priority goes to the half that runs the services now and could
+ * continue to.
  */
 #include "agent/core/state.h"
 

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Evaluates the slots that other nodes write on the quorum disk (docs/design/disk.md, B3a and B4). */
+/* Evaluates the slots that other nodes write on the quorum disk (docs/design/disk.md, B3a and
+ * B4). */
 #include "agent/core/state.h"
 
 #include <errno.h>

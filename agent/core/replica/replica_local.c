@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Manages this node's replica of each volume (docs/design/volumes.md): what the node reports about it, and
- * what DRBD may do. The owner of a volume reports which replicas have every write. Once the record
- * says the same and is safely stored (U4a), DRBD need not wait for the other replicas:
+ * Manages this node's replica of each volume (docs/design/volumes.md): what the node reports about
+ * it, and what DRBD may do. The owner of a volume reports which replicas have every write. Once the
+ * record says the same and is safely stored (U4a), DRBD need not wait for the other replicas:
  *   DRBD state -> owner's report -> coordinator's record -> disks -> replica directive
  */
 #include "agent/core/state.h"

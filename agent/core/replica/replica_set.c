@@ -3,8 +3,8 @@
  * Tracks which replicas of a volume have every acknowledged write, and therefore on which nodes its
  * group may start (docs/design/volumes.md). DRBD cannot tell, because a disconnected replica still
  * considers itself up to date. So the cluster keeps a record for each volume (struct
- * volume_desired), whose field `up_to_date` names those replicas. agent/core/replica/replica_local.c handles this node's
- * own replica.
+ * volume_desired), whose field `up_to_date` names those replicas.
+ * agent/core/replica/replica_local.c handles this node's own replica.
  *
  * A volume is assigned to a node together with its group (`last_owner`). That node promotes its
  * replica and reports which replicas have all writes (`in_sync`, numbered by `report_seq`). The

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
  * The site lease, which allows a node to run the groups that only the active site may run
- * (docs/design/sites.md, Z3). This file decides what the lease permits, and shares it between members.
+ * (docs/design/sites.md, Z3). This file decides what the lease permits, and shares it between
+ * members.
  */
 #include "agent/core/site/site_peer_lease.h"
 

@@ -4,8 +4,8 @@
 
 /*
  * The peer-site lease: the passive site promises to stay passive, so that the active site can
- * continue without etcd (docs/design/sites.md, Z12). In the layering of agent/core/calls.h, this lies between
- * agent/core/site/site_lease.c and agent/core/site/site_role.c.
+ * continue without etcd (docs/design/sites.md, Z12). In the layering of agent/core/calls.h, this
+ * lies between agent/core/site/site_lease.c and agent/core/site/site_role.c.
  */
 #include "agent/core/state.h"
 

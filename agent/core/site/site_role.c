@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Decides which of two sites is active (docs/design/sites.md). The cluster record holds this site's role.
- * The switch with the highest term counts, whichever site made it; it is learned from etcd or from
- * the other site. With etcd, this site is active only while it renews the record there.
+ * Decides which of two sites is active (docs/design/sites.md). The cluster record holds this site's
+ * role. The switch with the highest term counts, whichever site made it; it is learned from etcd or
+ * from the other site. With etcd, this site is active only while it renews the record there.
  *   PASSIVE -> TAKING    on request, or by automatic failover
  *   TAKING  -> ACTIVE    the site has taken the role
  *   ACTIVE  -> LEAVING   on request

@@ -2,8 +2,8 @@
 /*
  * holdfast-postgres start|promote|demote|stop KEY=VALUE...
  *
- * Executes the operations of a resource of type postgres (agent/resource/postgres.c). `start` spawns the
- * supervisor; the other actions send it a command.
+ * Executes the operations of a resource of type postgres (agent/resource/postgres.c). `start`
+ * spawns the supervisor; the other actions send it a command.
  */
 #include "include/ipc/disk.h"
 #include "agent/resource/postgres/supervisor.h"

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Forwards a DRBD connection to another site over TLS (docs/design/volumes.md, Y3 and Y8). DRBD's output
- * is read at once into a large buffer, so that a briefly slow link does not slow the service. If
- * the buffer fills up, the connection is closed and DRBD tracks the blocks to resync later.
+ * Forwards a DRBD connection to another site over TLS (docs/design/volumes.md, Y3 and Y8). DRBD's
+ * output is read at once into a large buffer, so that a briefly slow link does not slow the
+ * service. If the buffer fills up, the connection is closed and DRBD tracks the blocks to resync
+ * later.
  *
  * The TLS stream consists of frames with a four-byte header of kind and length. A frame holds
  * either DRBD data or information about the lag. A mark frame is sent in order with the data, and

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Decides which of two sites is the source of a volume (docs/design/volumes.md, Y5 to Y7). The sites only
- * exchange their stored state, repeatedly, so lost, late or duplicate messages do no harm. The
- * source hands over in steps, and stores each step before the next:
+ * Decides which of two sites is the source of a volume (docs/design/volumes.md, Y5 to Y7). The
+ * sites only exchange their stored state, repeatedly, so lost, late or duplicate messages do no
+ * harm. The source hands over in steps, and stores each step before the next:
  *
  *   source here --PAIR_LEAVE--> leaving, stops --PAIR_GIVE--> source there
  *        ^------- PAIR_CANCEL_LEAVE ------'
