@@ -8,6 +8,7 @@ import json
 import os
 import re
 import subprocess
+import textwrap
 import time
 
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
@@ -57,6 +58,12 @@ def write(path, text):
         f.write(text)
 
 
+def wrap_prose(text):
+    """Wraps Markdown at 100 columns, except for tables, headings and images."""
+    wrapper = textwrap.TextWrapper(100, break_long_words=False, break_on_hyphens=False)
+    return re.sub(r'(?m)^[^|#!\n].{100,}', lambda line: wrapper.fill(line[0]), text)
+
+
 def publish(titles, title, text, plot, versions=''):
     """Replaces the section `title`, or inserts it if it is new.
 
@@ -73,7 +80,7 @@ def publish(titles, title, text, plot, versions=''):
         f'## {title}\n{text.strip()}\n\n![{title}]({os.path.basename(PLOTS)}/{name}.svg)\n\n'
         f'{describe_machine()}{versions}.\n' + (f'\n{LIMITS}{limits}\n' if limits else '')
     )
-    sections = [s for s in sections if s is not previous] + [section]
+    sections = [s for s in sections if s is not previous] + [wrap_prose(section)]
     place = {f'## {t}': i for i, t in enumerate(titles)}
     sections.sort(key=lambda s: place.get(s.partition('\n')[0], len(place)))
     write(PAGE, '\n'.join(part.strip() + '\n' for part in [intro, *sections]))
