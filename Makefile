@@ -34,16 +34,16 @@ pkg       = $(call once,pkg$(subst $(space),,$(1)),$(1))
 once      = $(if $(filter undefined,$(origin $(1))),$(eval $(1) := $(shell pkg-config $(2) 2>/dev/null)))$($(1))
 PKG_CFLAGS = $(call pkg,--cflags $(PKGS)) $(patsubst -I%,-isystem %,$(call pkg,--cflags libpq))
 PKG_LIBS   = $(call pkg,--libs $(PKGS))
-FENCE_IPMI_LIBS   = $(call pkg,--libs libfreeipmi) # of the fence agents alone
+FENCE_IPMI_LIBS   = $(call pkg,--libs libfreeipmi) # fence agents only
 FENCE_MODBUS_LIBS = $(call pkg,--libs libmodbus)
-CURL_LIBS  = $(call pkg,--libs libcurl) # of holdfast-etcd and fence_holdfast_redfish
-DISK_LIBS  = $(call pkg,--libs mount blkid) -lsgutils2 # of holdfast-disk
-TLS_LIBS   = $(call pkg,--libs gnutls) # of what speaks TLS: channel and gateway
-REST_LIBS  = $(call pkg,--libs libmicrohttpd) $(TLS_LIBS) -lpam # of the gateway alone
+CURL_LIBS  = $(call pkg,--libs libcurl) # holdfast-etcd and fence_holdfast_redfish
+DISK_LIBS  = $(call pkg,--libs mount blkid) -lsgutils2 # holdfast-disk
+TLS_LIBS   = $(call pkg,--libs gnutls) # the TLS proxies and the API server
+REST_LIBS  = $(call pkg,--libs libmicrohttpd) $(TLS_LIBS) -lpam # API server only
 # Sanitizers intercept crypt() at start-up, before the PAM modules would load libcrypt.
 REST_LIBS  += $(if $(SAN),-Wl$(comma)--no-as-needed -lcrypt)
-PQ_LIBS    = $(call pkg,--libs libpq) # of holdfast-postgres alone
-EXPAT_LIBS = $(call pkg,--libs expat) # of holdfast-tool
+PQ_LIBS    = $(call pkg,--libs libpq) # holdfast-postgres only
+EXPAT_LIBS = $(call pkg,--libs expat) # holdfast-tool
 # Goals that only build report missing packages. All other goals install them.
 TELL      := $(if $(filter-out all shipped install build/%,$(MAKECMDGOALS)),,--tell)
 libraries:
@@ -65,7 +65,7 @@ CFLAGS    = -std=gnu17 -fms-extensions $(OPT) $(WARN) $(HARDEN) $(if $(SAN),-fsa
 # optimization, so it is turned off as well.
 $(B)/obj/tests/unit/%.o: OPT := -O0 -g
 $(B)/obj/tests/unit/%.o: HARDEN := $(filter-out -D_FORTIFY_SOURCE=%,$(HARDEN))
-$(B)/obj/tests/fuzz/%.o: OPT := -O1 -g # half the time; they run no hot loops of their own
+$(B)/obj/tests/fuzz/%.o: OPT := -O1 -g # halves the compile time; fuzz targets have no hot loops
 LDFLAGS   = -pie -Wl,-z,relro,-z,now $(if $(SAN),-fsanitize=$(SAN)) $(if $(COV),--coverage)
 
 # ---- modules: one archive for each directory, from every .c file except main.c and main_*.c ----
@@ -176,7 +176,7 @@ $(B)/bin/holdfast-ocf: $(B)/obj/agent/resource/ocf/main.o $(call lib,agent/resou
 	$(call own_link,$(call pkg,--libs libsystemd jansson))
 $(B)/bin/holdfast-tool: $(B)/obj/cli/tool/main.o $(call lib,$(TOOL) lib/config agent/resource fence/run lib/proc lib/net lib/varlink $(CORE) lib/util)
 	$(call own_link,$(call pkg,--libs libsystemd libnl-3.0 libconfig jansson) $(EXPAT_LIBS))
-$(B)/bin/holdfast-import: cli/import/holdfast-import # finds its parts beside itself
+$(B)/bin/holdfast-import: cli/import/holdfast-import # loads its modules from its own directory
 	$(call say,LN,$@)mkdir -p $(@D); ln -sfn $(abspath $<) $@
 $(B)/bin/holdfast-setup: $(B)/obj/cli/setup/main.o $(call lib,cli/setup agent/proxy lib/varlink lib/config agent/resource fence/run lib/proc lib/net $(HB) $(CORE) lib/util)
 	$(call own_link,$(PKG_LIBS) $(TLS_LIBS) $(EXPAT_LIBS))
@@ -198,7 +198,7 @@ $(B)/bin/holdfast-rest: $(B)/obj/rest/main.o $(call lib,rest lib/config lib/varl
 	$(call own_link,$(call pkg,--libs libsystemd libconfig jansson) $(REST_LIBS))
 $(B)/bin/holdfast-connections: agent/resource/holdfast-connections
 	$(call say,LN,$@)mkdir -p $(@D); ln -sfn $(abspath $<) $@
-$(B)/bin/holdfast-clients: rest/compat/holdfast-clients # finds its parts beside itself
+$(B)/bin/holdfast-clients: rest/compat/holdfast-clients # loads its modules from its own directory
 	$(call say,LN,$@)mkdir -p $(@D); ln -sfn $(abspath $<) $@
 $(B)/bin/holdfast-disk: $(B)/obj/disk/main.o $(call lib,$(DISK) lib/store lib/proc lib/util)
 	$(call own_link,$(DISK_LIBS) $(call pkg,--libs jansson libconfig))
@@ -226,10 +226,10 @@ include tests/tests.mk
 
 # ---- style and tools ----
 SOURCES  := $(wildcard $(foreach d,$(MODULES) disk hb include include/ipc,$(d)/*.[ch]) hb/bpf/*.[ch] tests/*/*.[ch])
-lint: ## static analysis of files that changed: make lint [FULL=1] [BASE=commit] [DEEP=1]
+lint: ## run static analysis on changed files: make lint [FULL=1] [BASE=commit] [DEEP=1]
 	$(needs) lint
 	$(Q)tests/lint/run $(if $(filter 1,$(FULL)),--full) $(if $(filter 1,$(DEEP)),--deep) $(if $(BASE),--base '$(BASE)')
-format: ## rewrite all sources in the layout of .clang-format
+format: ## format all C sources with clang-format
 	$(needs) lint
 	$(Q)clang-format -i $(SOURCES)
 
@@ -237,9 +237,9 @@ include packaging/install.mk
 
 clean: ## remove build/
 	rm -rf build
-help: ## this list
+help: ## list the targets
 	@list() { grep -hE "^[a-z0-9%-]+:.*$$1 " Makefile tests/tests.mk packaging/install.mk | sed "s/:.*$$1 /\t/" | expand -t 20; }; \
-	  list '##!'; printf '\nFor some parts, and for more than that:\n'; list '##'
+	  list '##!'; printf '\nOther targets:\n'; list '##'
 
 .PHONY: all libraries lint format clean help
 -include $(shell find $(B)/obj -name '*.d' 2>/dev/null)

@@ -3,14 +3,14 @@
 shipped: $(filter-out %/holdfast-sim,$(PROGRAMS))
 build-shipped: libraries
 	+$(Q)tests/build shipped
-install: all ## install below DESTDIR and PREFIX
+install: all ## install into DESTDIR and PREFIX
 	$(Q)DESTDIR=$(DESTDIR) PREFIX=$(PREFIX) BUILD=$(B) packaging/install-files
-deb: build-shipped ##! pack the Debian packages into build/
+deb: build-shipped ##! build the Debian packages, into build/
 	$(needs) packages
 	$(Q)BUILD=$(B) packaging/make-deb $(VERSION)
-rpm: build-shipped ## pack the packages for RHEL into build/
+rpm: build-shipped ## build the RHEL packages, into build/
 	$(needs) packages
 	$(Q)BUILD=$(B) packaging/make-rpm $(VERSION)
-packages: ## the packages for Debian 12 and 13, each made there, as an archive for apt: make packages [KEY=ID] [RELEASES=13] (root, 5 min a release)
+packages: ## build an APT repository for Debian 12 and 13, each in a root of its release: make packages [KEY=ID] [RELEASES=13] (root, 5 min a release)
 	$(Q)KEY=$(KEY) packaging/make-packages $(B)/packages $(RELEASES)
 .PHONY: shipped build-shipped install deb rpm packages

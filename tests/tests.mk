@@ -48,7 +48,7 @@ check-sim: $(B)/bin/holdfast-sim ## cluster simulation and its mutants
 sim: $(B)/bin/holdfast-sim ## longer simulation: make sim RUNS=1000000 [SEED=1]
 	$(Q)$(B)/bin/holdfast-sim --runs $(or $(RUNS),100000) --seed $(or $(SEED),1)
 
-check-model: ## exhaust the Promela model with spin, and its mutants
+check-model: ## verify the Promela models and their mutants with spin
 	$(needs) check
 	$(call pytest,-n auto tests/model)
 
@@ -74,37 +74,37 @@ $(B)/test/fence_pdu: $(B)/obj/tests/fence/fence_pdu.o
 $(B)/test/fence_ipmi_kernel.so: tests/fence/ipmi_kernel.c
 	$(call say,LD,$@)mkdir -p $(@D); $(CC) -std=gnu17 -O2 -Wall -Wextra -D_GNU_SOURCE -shared -fPIC -o $@ $<
 FENCE_TESTS := $(filter $(B)/bin/fence_%,$(PROGRAMS)) $(B)/test/fence_pdu $(B)/test/fence_ipmi_kernel.so
-check-fence: $(FENCE_TESTS) ## fence agents against real peers
+check-fence: $(FENCE_TESTS) ## test the fence agents against device simulators and servers
 	$(needs) check
 	$(call pytest,-n 8 tests/fence)
-bench-fence: $(FENCE_TESTS) ## time to confirmed off beside fence_ipmilan and ipmitool
+bench-fence: $(FENCE_TESTS) ## time to a confirmed power-off, compared with fence_ipmilan and ipmitool
 	$(needs) check
 	$(Q)BUILD=$(B) tests/bench/fence
-bench-redfish: $(B)/bin/fence_holdfast_redfish ## time to confirmed off beside fence_redfish: make bench-redfish [REPS=5] [PUBLISH=1]
+bench-redfish: $(B)/bin/fence_holdfast_redfish ## time to a confirmed power-off, compared with fence_redfish: make bench-redfish [REPS=5] [PUBLISH=1]
 	$(needs) check
 	$(Q)BUILD=$(B) tests/bench/redfish $(REPS)
-bench-fence-race: $(PROGRAMS) $(B)/test/fence_pdu ## two nodes, their interconnect cut: make bench-fence-race [REPS=100]
+bench-fence-race: $(PROGRAMS) $(B)/test/fence_pdu ## fence race of two nodes whose interconnect is cut: make bench-fence-race [REPS=100]
 	$(needs) check
 	$(call pytest_with,REPS=$(or $(REPS),100),tests/e2e/test_fencing.py::test_fence_race)
 
-check-rest: $(PROGRAMS) ## the REST gateway on three servers: the guide's examples, wrong and hostile clients (root)
+check-rest: $(PROGRAMS) ## the API server on three nodes: documented examples, invalid and hostile clients (root)
 	$(needs) check
 	$(needs) tools page || [ $$? = 75 ]
 	$(call pytest,-n $(JOBS) tests/rest)
-soak-rest: $(PROGRAMS) ## endurance of the REST gateway: make soak-rest [REQUESTS=100000]
+soak-rest: $(PROGRAMS) ## endurance test of the API server: make soak-rest [REQUESTS=100000]
 	$(needs) check
 	$(Q)BUILD=$(B) REQUESTS=$(REQUESTS) tests/rest/soak
 $(B)/test/bench_least: $(B)/obj/tests/bench/least.o
 	$(call own_link,$(TLS_LIBS))
-bench-rest: $(PROGRAMS) $(B)/test/bench_least ## the REST gateway beside Node.js, and heartbeats while it is flooded
+bench-rest: $(PROGRAMS) $(B)/test/bench_least ## the API server compared with Node.js, and heartbeat timing under a request flood
 	$(needs) check bench
 	$(Q)BUILD=$(B) tests/bench/rest
 
-check-volume: $(PROGRAMS) ## replicated volumes on two nodes, against a stand-in for DRBD and LVM (root)
+check-volume: $(PROGRAMS) ## replicated volumes on two nodes, with fake DRBD and LVM (root)
 	$(needs) check
 	$(call pytest,-n 4 tests/volume)
 
-check-e2e: $(PROGRAMS) $(B)/test/fence_pdu ## real agents in network namespaces (root)
+check-e2e: $(PROGRAMS) $(B)/test/fence_pdu ## end-to-end tests with real daemons in network namespaces (root)
 	$(needs) check
 	$(call pytest,-n $(JOBS) tests/e2e)
 stress-manager: ## check-e2e while managers are killed, frozen and starved at random: make stress-manager [SEED=1]
@@ -127,55 +127,55 @@ soak-postgres: $(PROGRAMS) $(B)/test/fence_pdu ## a PostgreSQL pair in random fa
 bench-postgres: $(PROGRAMS) $(B)/test/fence_pdu ## a PostgreSQL pair beside Patroni: a lost primary, a planned switch: make bench-postgres [REPS=5]
 	$(needs) check databases patroni tools
 	$(Q)BUILD=$(B) REPS=$(or $(REPS),5) tests/bench/postgres
-soak: $(PROGRAMS) ## endurance of real agents: make soak [MINUTES=10] [FLAPS=200]
+soak: $(PROGRAMS) ## endurance test with real daemons: make soak [MINUTES=10] [FLAPS=200]
 	$(needs) check
 	$(Q)BUILD=$(B) MINUTES=$(MINUTES) FLAPS=$(FLAPS) tests/e2e/soak
-soak-faults: $(PROGRAMS) $(B)/test/fence_pdu ## random faults, lying devices and maintenance on pairs and three nodes (root): make soak-faults [ROUNDS=500] [SEED=0] [CLUSTERS=10] [REPLAY=SEED]
+soak-faults: $(PROGRAMS) $(B)/test/fence_pdu ## random faults, faulty fence devices and maintenance on two and three nodes (root): make soak-faults [ROUNDS=500] [SEED=0] [CLUSTERS=10] [REPLAY=SEED]
 	$(needs) check
 	$(Q)BUILD=$(B) tests/soak/run --rounds $(or $(ROUNDS),500) --seed $(or $(SEED),0) --jobs $(or $(CLUSTERS),10) $(if $(REPLAY),--replay $(REPLAY))
 .PHONY: soak-faults
 DEMO := $(addprefix $(B)/bin/,holdfastd holdfast-work holdfast-once holdfast-manager holdfast holdfast-channel $(if $(filter 1,$(KEEP)),holdfast-rest holdfast-tool))
-demo: ##! a cluster on this machine loses a node, and its service moves; KEEP=1 leaves it running for you to use
+demo: ##! show a failover in a cluster on this machine; KEEP=1 leaves the cluster running
 	$(needs) demo
 	+$(Q)tests/build $(DEMO)
 	$(Q)BUILD=$(B) KEEP=$(KEEP) tests/demo/demo
 $(B)/test/bench_probe $(B)/test/bench_beats: $(B)/test/bench_%: $(B)/obj/tests/bench/%.o
 	$(call own_link)
-bench: $(PROGRAMS) $(B)/test/bench_probe $(B)/test/bench_beats $(B)/test/bench_least ## Holdfast beside keepalived and Node.js, 15 min; PUBLISH=1 also writes docs/benchmarks.md (root)
+bench: $(PROGRAMS) $(B)/test/bench_probe $(B)/test/bench_beats $(B)/test/bench_least ## compare Holdfast with keepalived and Node.js, 15 min; PUBLISH=1 also writes docs/benchmarks.md (root)
 	$(needs) check bench
 	$(Q)BUILD=$(B) tests/bench/run
-bench-outage: $(PROGRAMS) $(B)/test/bench_probe ## the shortest outage, beside keepalived and bfdd: make bench-outage [REPS=200]
+bench-outage: $(PROGRAMS) $(B)/test/bench_probe ## the shortest outage, compared with keepalived and bfdd: make bench-outage [REPS=200]
 	$(needs) check bench
 	$(Q)BUILD=$(B) tests/bench/cut
-bench-overload: $(PROGRAMS) ## an overload with and without the kernel path: make bench-overload [REPS=1]
+bench-overload: $(PROGRAMS) ## behaviour under overload, with and without the BPF datapath: make bench-overload [REPS=1]
 	$(needs) check
 	$(Q)BUILD=$(B) REPS=$(or $(REPS),1) tests/bench/overload
-bench-false-failover: $(PROGRAMS) ## an hour in which nothing should fail over: make bench-false-failover [MINUTES=60] [PAIR=yes] [BURST=150] [LOOPS=64]
+bench-false-failover: $(PROGRAMS) ## count false failovers during an hour of load and packet loss: make bench-false-failover [MINUTES=60] [PAIR=yes] [BURST=150] [LOOPS=64]
 	$(needs) check
 	$(Q)BUILD=$(B) tests/bench/needless $(MINUTES)
 
 $(B)/test/bench_%: $(B)/obj/tests/bench/%.o $(B)/obj/tests/unit/test.o $(TEST_LIBS)
 	$(call link,-lcmocka $(EXPAT_LIBS) $(REST_LIBS) $(DISK_LIBS))
-bench-scale: $(PROGRAMS) ## 8, 16 and 32 nodes that start together: time, processor, packets, config apply (root): make bench-scale [NODES=32]
+bench-scale: $(PROGRAMS) ## start-up time, CPU, packets and config apply with 8, 16 and 32 nodes (root): make bench-scale [NODES=32]
 	$(needs) check
 	$(Q)BUILD=$(B) tests/bench/many $(NODES)
-bench-compare: $(PROGRAMS) ## this build beside another one: outage, processor, memory, status from 8 clients on 32 nodes (root): make bench-compare OTHER=../former/build/bin
+bench-compare: $(PROGRAMS) ## compare two builds: outage, CPU, memory, status from 8 clients on 32 nodes (root): make bench-compare OTHER=../old/build/bin
 	$(needs) check
 	$(Q)BUILD=$(B) tests/bench/builds $(OTHER)
-bench-quorum: $(PROGRAMS) ## a quorum disk: heartbeats while it hangs, reads, writes and processor time with 2 and 32 nodes (root)
+bench-quorum: $(PROGRAMS) ## quorum disk: heartbeat timing while it hangs; I/O and CPU time with 2 and 32 nodes (root)
 	$(needs) check
 	$(Q)BUILD=$(B) unshare --mount tests/bench/quorum $(SECONDS)
-bench-filter: $(B)/test/bench_filter ## what the kernel path costs other traffic (root): make bench-filter [ROUNDS=30]
+bench-filter: $(B)/test/bench_filter ## overhead of the BPF datapath for other traffic (root): make bench-filter [ROUNDS=30]
 	$(needs) check
 	$(Q)$(B)/test/bench_filter
-bench-churn: $(PROGRAMS) ## what veth pairs that come and go cost the host and holdfastd (root): make bench-churn [PAIRS=20]
+bench-churn: $(PROGRAMS) ## CPU cost of creating and deleting veth pairs, for the host and holdfastd (root): make bench-churn [PAIRS=20]
 	$(needs) check
 	$(Q)BUILD=$(B) tests/bench/churn $(PAIRS)
-bench-watch: $(B)/test/bench_watch ## what 5,000 checks of resources a minute cost beside their agents
+bench-watch: $(B)/test/bench_watch ## cost of 5,000 resource checks a minute, compared with resource agents
 	$(needs) check
 	$(Q)$(B)/test/bench_watch
 
-quick: ##! build, lint and test what changed: make quick [BASE=main]
+quick: ##! build, lint and test the changed parts: make quick [BASE=main]
 	$(needs) check lint
 	$(Q)BUILD=$(B) BASE=$(BASE) tests/quick
 
@@ -190,39 +190,39 @@ check-vm: deb rpm ## the packages under systemd; power cuts of virtual machines 
 	$(call pytest_vm,package failover,not slow)
 check-vm-all: deb rpm ## check-vm with all faults and two Debian releases; setup, two sites, PostgreSQL, Ansible (root, 35 min)
 	$(needs) check
-	$(Q)packaging/make-packages $(B)/packages others || [ $$? = 77 ] # the test that needs them is then skipped
+	$(Q)packaging/make-packages $(B)/packages others || [ $$? = 77 ] # the test that needs these packages is then skipped
 	$(call pytest_vm,package failover setup sites postgres ansible) -k "not (lost_site or lost_link or test_change or rolling_reboot)"
-check-ansible: deb ## Ansible makes, changes and updates a cluster of virtual machines, which reboot one at a time (root, 10 min)
+check-ansible: deb ## create, reconfigure and upgrade a cluster of virtual machines with Ansible, with rolling reboots (root, 10 min)
 	$(needs) check
 	$(call pytest_vm,ansible)
-check-setup: deb ## from fresh virtual machines to a cluster that grows, changes and shrinks while a client is served (root, 4 min)
+check-setup: deb ## create a cluster on new virtual machines, then add, change and remove nodes under client load (root, 4 min)
 	$(needs) check
 	$(call pytest_vm,setup)
-check-sites: deb ## two sites of two virtual machines each, and a volume that DRBD copies between them; also when one is lost (root, 8 min)
+check-sites: deb ## DRBD replication between two sites of two virtual machines each, including the loss of a site (root, 8 min)
 	$(needs) check
 	$(call pytest_vm,sites)
-soak-volume: deb ## a database on a replicated volume, in virtual machines that fail by chance: make soak-volume [FAULTS=50]
+soak-volume: deb ## a database on a replicated volume, in virtual machines with random faults: make soak-volume [FAULTS=50]
 	$(Q)BUILD=$(B) LAB=$(or $(LAB),/tmp/lab)-postgres MORE=postgresql-15 MACHINES=$(or $(MACHINES),3) tests/lab/soak-volume $(or $(FAULTS),50)
 # $(call san_lab,PROGRAM): TREE=DIRECTORY tests the build in another source tree.
 san_lab = $(Q)BUILD=$(B) LAB=$(or $(LAB),/tmp/lab)-san REPS=$(REPS) tests/lab/$(1) $(TREE:%=--tree %)
-soak-san: build-shipped ## storage work and faults on iSCSI with multipath and LVM, in virtual machines: make soak-san [ROUNDS=60] [SEED=N] [POLICY=queue] [ONLY=NAME] [TREE=DIR]
+soak-san: build-shipped ## storage maintenance and faults on iSCSI with multipath and LVM, in virtual machines: make soak-san [ROUNDS=60] [SEED=N] [POLICY=queue] [ONLY=NAME] [TREE=DIR]
 	$(call san_lab,soak-san) $(ROUNDS:%=--rounds %) $(SEED:%=--seed %) $(POLICY:%=--policy %) $(ONLY)
-bench-san: build-shipped ## lost paths and storage work on a SAN, beside Pacemaker with sbd, in virtual machines: make bench-san [REPS=3] [ONLY=PART] [TREE=DIR]
+bench-san: build-shipped ## path failures and storage maintenance on a SAN, compared with Pacemaker and sbd, in virtual machines: make bench-san [REPS=3] [ONLY=PART] [TREE=DIR]
 	$(call san_lab,bench-san) $(ONLY)
-soak-commands: deb ## commands about volumes in a loop, on virtual machines with one processor: make soak-commands [MINUTES=60]
+soak-commands: deb ## volume commands in a loop, on virtual machines with one processor: make soak-commands [MINUTES=60]
 	$(Q)BUILD=$(B) tests/lab/soak-commands $(MINUTES)
-bench-volume: deb ## a mounted ext4 on a replicated volume beside Pacemaker with drbd-utils, in virtual machines: make bench-volume [REPS=3]
+bench-volume: deb ## failover of ext4 on a replicated volume, compared with Pacemaker and drbd-utils, in virtual machines: make bench-volume [REPS=3]
 	$(Q)BUILD=$(B) REPS=$(REPS) tests/lab/bench-volume
-bench-database: deb ## a PostgreSQL on a replicated volume after a power cut, with and without the time of a watchdog, in virtual machines: make bench-database [REPS=3]
+bench-database: deb ## failover of PostgreSQL on a replicated volume after a power cut, with and without the watchdog wait, in virtual machines: make bench-database [REPS=3]
 	$(Q)LAB=$(or $(LAB),/tmp/lab)-postgres MORE=postgresql-15 tests/lab/lab build --if-needed
 	$(Q)BUILD=$(B) LAB=$(or $(LAB),/tmp/lab)-postgres REPS=$(REPS) tests/lab/bench-database
-bench-disk: deb ## a service on a shared disk beside Pacemaker with sbd, in virtual machines: make bench-disk [REPS=3]
+bench-disk: deb ## failover of a service on a shared disk, compared with Pacemaker and sbd, in virtual machines: make bench-disk [REPS=3]
 	$(Q)BUILD=$(B) REPS=$(REPS) tests/lab/bench-disk
 
 check-clean-install: ## make demo and make check on clean Debian 12 and 13, as root, as a user and in a container [RELEASES=13] (root)
 	$(Q)tests/clean-install $(RELEASES)
 
-coverage: ## line coverage of unit tests and a short simulation, by folder
+coverage: ## line coverage of the unit tests and a short simulation, by directory
 	$(needs) check
 	$(Q)$(MAKE) --no-print-directory COV=1 B=build/flavour-cov check-unit build/flavour-cov/bin/holdfast-sim
 	$(Q)build/flavour-cov/bin/holdfast-sim --runs 100
@@ -234,7 +234,7 @@ define check_suite
 	+$(Q)tests/build build-tests
 	$(call pytest,-n $(JOBS) --junitxml=$(B)/junit-$@.xml -m "not (vm or stress$(if $(1), or $(1)))")
 endef
-check: ##! every kind of test, in about 5 minutes; one part: make check-unit, ...
+check: ##! run every kind of test, in about 5 minutes; for one kind: make check-unit, ...
 	$(Q)rm -f $(B)/seen-states
 	$(call check_suite,slow)
 check-all: ##! all tests that need no virtual machine, in about 20 minutes

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 # bash completion for holdfast(8); installed as /usr/share/bash-completion/completions/holdfast
 
-_holdfast_names() {	# group | resource | monitor | site | volume | server, as the agent knows them
+_holdfast_names() {	# group | resource | monitor | site | volume | server; queries the daemon
 	holdfast "$1" list 2>/dev/null | awk 'NR > 1 { print $1 }'
 }
 

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: GPL-3.0-or-later
 // The entry point of the web UI: login and rendering. The UI is redrawn whenever `state` changes.
-import {dialog, orders} from './dialog.js';
+import {dialog, commandProgress} from './dialog.js';
 import {draw, h} from './dom.js';
 import * as net from './net.js';
-import {databases, events, groups, monitors, places, volumes} from './parts.js';
-import {failovers, forgetStories, story} from './story.js';
-import {layCables, map, top, verdict} from './view.js';
+import {databases, events, groups, monitors, siteTable, volumes} from './parts.js';
+import {failovers, invalidateFailovers, timeline} from './story.js';
+import {drawLinks, map, pageHeader, healthSummary} from './view.js';
 
 const EVENTS_MAX = 300;
 
@@ -40,19 +40,19 @@ export const focusMoved = what => page.querySelector(`[data-moves="${CSS.escape(
 
 // The selector of the element that gets the focus as soon as it exists. Keyboard and screen reader
 // users need this when the focused element has been removed.
-let goal = '';
+let pendingFocus = '';
 
-function arrive() {
-	const there = goal && page.querySelector(goal);
+function applyPendingFocus() {
+	const there = pendingFocus && page.querySelector(pendingFocus);
 	if (!there)
 		return;
-	goal = '';
+	pendingFocus = '';
 	there.focus({preventScroll: true});
 }
 
 function overview() {
 	return [map(state), h('div', {class: 'two'}, failovers(state), events(state)), groups(state), monitors(state),
-		volumes(state), databases(state), places(state)];
+		volumes(state), databases(state), siteTable(state)];
 }
 
 function paint() {
@@ -60,17 +60,17 @@ function paint() {
 	const told = location.hash.startsWith('#story/') || location.hash.startsWith('#event/');
 	document.title = status ? `${state.lost ? '?' : status.verdict.level} \u00b7 ${status.cluster}` : 'Holdfast';
 	page.className = state.lost || Date.now() - state.heard > net.SILENT_MS ? 'old' : '';
-	draw(page, top(state), h('main', {tabindex: -1}, status ? [verdict(status, told), told ? story(state, location.hash) : overview()]
-		: !state.lost && h('p', {class: 'faint'}, 'Asking the cluster \u2026')), orders(state), dialog(state));
-	arrive();
+	draw(page, pageHeader(state), h('main', {tabindex: -1}, status ? [healthSummary(status, told), told ? timeline(state, location.hash) : overview()]
+		: !state.lost && h('p', {class: 'faint'}, 'Asking the cluster \u2026')), commandProgress(state), dialog(state));
+	applyPendingFocus();
 	page.querySelector('dialog:not([open])')?.showModal();
 	if (focused && document.activeElement === document.body)
 		focusMoved(focused);
 	const box = page.querySelector('dialog');
-	if (box && !box.querySelector(':focus')) // what had the focus is gone
+	if (box && !box.querySelector(':focus')) // the focused element was removed
 		box.querySelector('button').focus();
 	animate(before);
-	layCables(status);
+	drawLinks(status);
 }
 
 let due = false;
@@ -92,12 +92,12 @@ export function redraw() {
 
 // ---- status updates ----
 
-function hear(news) {
+function onUpdate(news) {
 	state.heard = Date.now();
-	if (state.lost || state.node !== net.presentNode())
+	if (state.lost || state.node !== net.currentNode())
 		state.events = []; // each node numbers its events independently
 	state.lost = '';
-	state.node = net.presentNode();
+	state.node = net.currentNode();
 	if (news.status) {
 		news.status.heard = Date.now();
 		Object.assign(state, {status: news.status, sites: news.sites ?? [], roles: news.roles, source: news.node});
@@ -106,12 +106,12 @@ function hear(news) {
 		// events are sent again after a reconnect
 		const known = new Set(state.events.map(e => e.number));
 		state.events = [...state.events, ...news.events.filter(e => !known.has(e.number))].slice(-EVENTS_MAX);
-		forgetStories();
+		invalidateFailovers();
 	}
 	redraw();
 }
 
-function lose(node, why) {
+function onNodeLost(node, why) {
 	if (!state.lost)
 		Object.assign(state, {lost: node, before: node, why});
 	redraw();
@@ -119,7 +119,7 @@ function lose(node, why) {
 
 // ---- login ----
 
-function askLogin(why) {
+function showLogin(why) {
 	net.logOut();
 	draw(page);
 	entry.hidden = false;
@@ -127,15 +127,15 @@ function askLogin(why) {
 	form.elements[why ? 'password' : 'user'].focus();
 }
 
-async function begin() {
+async function followStatus() {
 	entry.hidden = true;
 	Object.assign(state, {status: null, events: [], lost: '', before: ''});
 	redraw();
 	try {
-		await net.follow(hear, lose);
-		askLogin('');
+		await net.follow(onUpdate, onNodeLost);
+		showLogin('');
 	} catch (error) {
-		askLogin(error.status === 401 ? 'The login has expired.' : error.message);
+		showLogin(error.status === 401 ? 'The login has expired.' : error.message);
 	}
 }
 
@@ -147,29 +147,29 @@ form.onsubmit = async event => {
 	try {
 		await net.logIn(form.elements.user.value, form.elements.password.value);
 		form.elements.password.value = '';
-		goal = 'h1';
-		begin();
+		pendingFocus = 'h1';
+		followStatus();
 	} catch (error) {
-		askLogin(error instanceof net.Refused ? error.message : 'This node does not answer.');
+		showLogin(error instanceof net.Refused ? error.message : 'This node does not answer.');
 	}
 	button.disabled = false;
 	button.textContent = 'Log in';
 };
 
-export function leave() {
-	askLogin('');
+export function logOut() {
+	showLogin('');
 	location.hash = '';
 }
 
 addEventListener('hashchange', () => {
-	goal = 'main';
+	pendingFocus = 'main';
 	redraw();
 	scrollTo(0, 0);
 });
 document.addEventListener('visibilitychange', redraw);
-addEventListener('resize', () => layCables(state.status));
+addEventListener('resize', () => drawLinks(state.status));
 setInterval(redraw, 30000); // refreshes relative times such as "5 min ago"
 if (net.login)
-	begin();
+	followStatus();
 else
-	askLogin('');
+	showLogin('');

@@ -19,13 +19,13 @@ export class Refused extends Error {
 // {token, user, may_operate, pages, from}. The login belongs to this tab and ends with it. It
 // contains no password that a script could read.
 export let login = JSON.parse(sessionStorage.getItem(STORE) ?? 'null');
-let present = location.origin; // the URL of the API server in use
+let currentUrl = location.origin; // the URL of the API server in use
 // Aborts the requests to that server, which would otherwise hang for minutes if its node is down.
-let talk = new AbortController();
+let requests = new AbortController();
 // The node name that each URL last reported. A floating IP leads to different nodes over time.
 const names = new Map();
 
-function keep(reply) {
+function storeLogin(reply) {
 	login = reply;
 	if (reply)
 		sessionStorage.setItem(STORE, JSON.stringify(reply));
@@ -33,14 +33,14 @@ function keep(reply) {
 		sessionStorage.removeItem(STORE);
 }
 
-export const logOut = () => keep(null);
+export const logOut = () => storeLogin(null);
 
 function request(url, path, authorization, more) {
 	return fetch(url + API + path, {credentials: 'omit', cache: 'no-store', ...more,
 		headers: {authorization, ...more?.headers}});
 }
 
-async function read(reply) {
+async function readReply(reply) {
 	const json = await reply.json().catch(() => null);
 	if (!reply.ok || !json)
 		throw new Refused(reply.status, json?.result);
@@ -49,31 +49,31 @@ async function read(reply) {
 
 export async function logIn(user, password) {
 	const bytes = new TextEncoder().encode(`${user}:${password}`);
-	keep({...await read(await request(present, 'login', `Basic ${btoa(String.fromCharCode(...bytes))}`)), from: present});
+	storeLogin({...await readReply(await request(currentUrl, 'login', `Basic ${btoa(String.fromCharCode(...bytes))}`)), from: currentUrl});
 }
 
 const bearer = () => `Bearer ${login?.token}`;
 
-function turnTo(url) {
-	talk.abort();
-	talk = new AbortController();
-	present = url;
+function switchServer(url) {
+	requests.abort();
+	requests = new AbortController();
+	currentUrl = url;
 }
 
-export const ask = async path => read(await request(present, path, bearer(), {signal: talk.signal}));
-export const order = async (path, body) => read(await request(present, path, bearer(),
-	{signal: talk.signal, method: 'POST', body: JSON.stringify(body ?? {}), headers: {'content-type': 'application/json'}}));
+export const get = async path => readReply(await request(currentUrl, path, bearer(), {signal: requests.signal}));
+export const post = async (path, body) => readReply(await request(currentUrl, path, bearer(),
+	{signal: requests.signal, method: 'POST', body: JSON.stringify(body ?? {}), headers: {'content-type': 'application/json'}}));
 
 // Renew the token, so that an open tab stays logged in.
 setInterval(async () => {
-	const from = present, reply = login && await ask('login').catch(() => null);
+	const from = currentUrl, reply = login && await get('login').catch(() => null);
 	if (reply && login)
-		keep({...reply, from});
+		storeLogin({...reply, from});
 }, RENEW_MS);
 
 // A browser allows six connections per server, which six tabs would exhaust. Hidden tabs therefore
 // poll occasionally instead of keeping a stream open.
-const isSeen = () => new Promise(done => {
+const waitUntilVisible = () => new Promise(done => {
 	if (!document.hidden)
 		done();
 	setTimeout(done, HIDDEN_MS);
@@ -93,7 +93,7 @@ async function listen(url, tell) {
 	try {
 		const reply = await request(url, 'status', bearer(), {signal: control.signal, headers: {accept: 'text/event-stream'}});
 		if (!reply.ok)
-			await read(reply);
+			await readReply(reply);
 		const reader = reply.body.pipeThrough(new TextDecoderStream()).getReader();
 		for (let text = '', next; !(next = await reader.read()).done;) {
 			wait();
@@ -105,8 +105,8 @@ async function listen(url, tell) {
 					names.set(url, news.node);
 				if (news.failure)
 					throw new Refused(0, news.failure);
-				if (present !== url)
-					turnTo(url);
+				if (currentUrl !== url)
+					switchServer(url);
 				tell(news);
 				if (document.hidden && part === ':')
 					return;
@@ -120,12 +120,12 @@ async function listen(url, tell) {
 
 // Returns the URLs to try. The current one comes first, because its server may only have restarted.
 function candidates() {
-	return [...new Set([present, location.origin, ...(login.pages ?? []).map(p => p.url)])];
+	return [...new Set([currentUrl, location.origin, ...(login.pages ?? []).map(p => p.url)])];
 }
 
 // Only a rejection by the node that issued the token ends the login. Another node may reject the
 // token because it has a different cluster key.
-const isOver = (error, url) => error instanceof Refused && [401, 403].includes(error.status) && url === login?.from;
+const isLoginRejected = (error, url) => error instanceof Refused && [401, 403].includes(error.status) && url === login?.from;
 
 // Follows the status until the login becomes invalid, and then throws that error. Calls lost(node,
 // why) for each node that fails to deliver a status.
@@ -137,12 +137,12 @@ export async function follow(tell, lost) {
 		try {
 			await listen(url, tell);
 			urls = []; // the stream ended normally, so reconnect
-			await isSeen();
+			await waitUntilVisible();
 		} catch (error) {
-			if (isOver(error, url))
+			if (isLoginRejected(error, url))
 				throw error;
-			if (url === present)
-				turnTo(url);
+			if (url === currentUrl)
+				switchServer(url);
 			lost(nodeOf(url), error instanceof Refused && error.status === 0 ? error.message : 'it does not answer');
 			if (!urls.length)
 				await new Promise(done => setTimeout(done, PAUSE_MS));
@@ -151,6 +151,6 @@ export async function follow(tell, lost) {
 }
 
 export const nodeOf = url => names.get(url) ?? login?.pages?.find(p => p.url === url)?.node ?? new URL(url).hostname;
-export const presentNode = () => nodeOf(present);
+export const currentNode = () => nodeOf(currentUrl);
 export const pageOf = node => login?.pages?.find(p => p.node === node)?.url;
-export const isElsewhere = () => present !== location.origin;
+export const isElsewhere = () => currentUrl !== location.origin;

@@ -8,7 +8,7 @@
 //   sure           the text of a checkbox that the user must tick
 //   ends(status)   tests for completion; without it, a command is complete once it is accepted
 import {h, span} from './dom.js';
-import {foretold, stateOf} from './view.js';
+import {currentPrediction, stateOf} from './view.js';
 
 const named = (list, name) => list?.find(one => one.name === name);
 const path = (kind, name, verb) => `${kind}/${encodeURIComponent(name)}/${verb}`;
@@ -17,7 +17,7 @@ const upFor = (status, nodes) => nodes.filter(n => named(status.servers, n)?.sta
 
 // ---- groups ----
 
-function groupOrders({name, current, servers}, status) {
+function groupCommands({name, current, servers}, status) {
 	const order = (verb, node, title, label, ends) => ({title, label, path: path('groups', name, verb), body: node ? {target: node} : {},
 		causes: {[verb]: node ? `${name}@${node}` : name}, ends: s => ends(named(s.groups, name))});
 	const isOn = node => group => group?.status === 'Online' && group.current === node;
@@ -33,7 +33,7 @@ const groupFacts = g => [fact('Status', g.status), fact('Node', g.current), fact
 
 // ---- resources ----
 
-function resourceOrders({name, group, status: word}, status) {
+function resourceCommands({name, group, status: word}, status) {
 	const {current, servers} = named(status.groups, group) ?? {servers: []};
 	const is = wanted => s => named(s.resources, name)?.status === wanted;
 	if (word === 'Online')
@@ -53,7 +53,7 @@ export function monitorOn(monitor, node) {
 	return monitor.servers.find(s => s.server === node.name)?.status ?? monitor.elsewhere;
 }
 
-function monitorOrders(monitor, status) {
+function monitorCommands(monitor, status) {
 	const {name} = monitor;
 	return status.servers.filter(n => n.status === 'Online' && monitorOn(monitor, n)).map(n => {
 		const paused = monitorOn(monitor, n) === 'Suspend', [verb, label] = paused ? ['resume', 'Resume'] : ['suspend', 'Pause'];
@@ -68,7 +68,7 @@ const monitorFacts = (m, status) => [fact('Type', m.type), fact('Recovers', m.re
 
 // ---- nodes ----
 
-function nodeOrders({name, state, status: word}, status) {
+function nodeCommands({name, state, status: word}, status) {
 	const order = (verb, label, more) => ({title: `${label}: ${name}`, label, path: path('servers', name, verb), ...more});
 	const is = wanted => s => named(s.servers, name)?.status === wanted;
 	const up = ['Online', 'Caution', 'Online Pending'].includes(word), leave = {causes: {leave: name}, ends: is('Offline')};
@@ -85,7 +85,7 @@ function nodeOrders({name, state, status: word}, status) {
 
 function nodeFacts(n, status) {
 	const fencing = status.fencing?.find(f => f.server === n.name);
-	const seen = foretold(), texts = seen.node === n.name ? seen.groups?.map(g => g.text).filter(Boolean) : null;
+	const seen = currentPrediction(), texts = seen.node === n.name ? seen.groups?.map(g => g.text).filter(Boolean) : null;
 	return [fact('Status', stateOf(n).word), fact('Votes', n.votes), fact('Addresses', n.links.map(l => l.peer_address).join(', ')),
 		fact('Monitors in error', n.monitors_in_error.join(', ')), fact('Fencing devices', fencing?.check_text ?? fencing?.check),
 		fact('Fencing verification', fencing?.verification),
@@ -94,7 +94,7 @@ function nodeFacts(n, status) {
 
 // ---- the cluster ----
 
-const clusterOrders = (_, status) => status.mode === 'suspended'
+const clusterCommands = (_, status) => status.mode === 'suspended'
 	? [{title: 'End maintenance mode', label: 'End maintenance mode', path: 'cluster/resume', ends: s => s.mode !== 'suspended'}]
 	: [{title: 'Maintenance mode', label: 'Maintenance mode', path: 'cluster/suspend', ends: s => s.mode === 'suspended',
 		says: 'No group starts, stops or fails over by itself until you end it. Monitors still check.'}];
@@ -103,8 +103,8 @@ const clusterFacts = s => [fact('Status', s.status), fact('Mode', s.mode), fact(
 	fact('Failure detection', span(s.timeout_in_force_us / 1000))];
 
 export const kinds = {
-	group: {find: (s, name) => named(s.groups, name), facts: groupFacts, orders: groupOrders},
-	resource: {find: (s, name) => named(s.resources, name), facts: resourceFacts, orders: resourceOrders},
-	monitor: {find: (s, name) => named(s.monitors, name), facts: monitorFacts, orders: monitorOrders},
-	node: {find: (s, name) => named(s.servers, name), facts: nodeFacts, orders: nodeOrders},
-	cluster: {find: s => ({...s, name: s.cluster}), facts: clusterFacts, orders: clusterOrders}};
+	group: {find: (s, name) => named(s.groups, name), facts: groupFacts, orders: groupCommands},
+	resource: {find: (s, name) => named(s.resources, name), facts: resourceFacts, orders: resourceCommands},
+	monitor: {find: (s, name) => named(s.monitors, name), facts: monitorFacts, orders: monitorCommands},
+	node: {find: (s, name) => named(s.servers, name), facts: nodeFacts, orders: nodeCommands},
+	cluster: {find: s => ({...s, name: s.cluster}), facts: clusterFacts, orders: clusterCommands}};

@@ -11,7 +11,7 @@ const NEWEST = 4;
 let rows = null, asking = false, stale = true, all = false;
 
 // Invalidates the cached list, because a new event may belong to a new failover.
-export const forgetStories = () => {
+export const invalidateFailovers = () => {
 	stale = true;
 };
 
@@ -19,7 +19,7 @@ async function load(node) {
 	asking = true;
 	stale = false;
 	try {
-		rows = {node, list: (await net.ask('failovers')).failovers};
+		rows = {node, list: (await net.get('failovers')).failovers};
 	} catch {
 		stale = true;
 	}
@@ -69,19 +69,19 @@ let open = {hash: '', story: null, error: ''};
 
 // Resolves a link to an event number. Links identify a failover by origin and time, because each
 // node numbers its events independently.
-async function find(hash) {
+async function findEventNumber(hash) {
 	const [, kind, a, b] = /^#(\w+)\/([^/]*)\/?(.*)$/.exec(hash);
 	if (kind === 'event')
 		return Number(a);
-	const found = (await net.ask('failovers')).failovers.find(f => f.origin === decodeURIComponent(a) && String(f.wall_us) === b);
+	const found = (await net.get('failovers')).failovers.find(f => f.origin === decodeURIComponent(a) && String(f.wall_us) === b);
 	if (!found)
 		throw new Error('It is no longer among the newest 100 failovers of this node.');
 	return found.number;
 }
 
-function tell(hash) {
+function loadTimeline(hash) {
 	open = {hash, story: null, error: ''};
-	find(hash).then(number => net.ask(`explain?number=${number}`)).then(story => Object.assign(open, {story}), error => Object.assign(open, {error: error.message}))
+	findEventNumber(hash).then(number => net.get(`explain?number=${number}`)).then(story => Object.assign(open, {story}), error => Object.assign(open, {error: error.message}))
 		.finally(redraw);
 }
 
@@ -100,7 +100,7 @@ function lanes({steps, down_ms, up_ms}) {
 			h('title', null, `${span(s.at_ms)}, ${s.origin}: ${s.what}`))));
 }
 
-function served({down_ms, up_ms}) {
+function outageSummary({down_ms, up_ms}) {
 	if (down_ms == null)
 		return null;
 	return h('p', {class: 'outage'}, up_ms == null ? 'Out of service' : `Out of service for at least ${span(up_ms - down_ms)}`);
@@ -113,18 +113,18 @@ function steps(story) {
 			h('td', null, i === 0 && s.what.startsWith('last heartbeat') ? s.what : s.event.message))))));
 }
 
-function began(story) {
+function startTime(story) {
 	const last = story.steps.at(-1);
 	const ms = last && last.event.here_wall_us / 1000 - last.at_ms;
 	return ms ? `${day(ms)} ${clock(ms)}` : '';
 }
 
-export function story(state, hash) {
+export function timeline(state, hash) {
 	if (open.hash !== hash)
-		tell(hash);
+		loadTimeline(hash);
 	const {story, error} = open;
 	return [h('p', {key: 'back'}, h('a', {href: '#'}, '\u2190 Cluster')), story ? h('section', {key: hash, class: 'story', 'aria-label': 'Failover'},
-		h('p', {class: 'faint'}, began(story)), h('h2', null, story.title), served(story), story.steps.length > 1 && lanes(story),
+		h('p', {class: 'faint'}, startTime(story)), h('h2', null, story.title), outageSummary(story), story.steps.length > 1 && lanes(story),
 		h('ul', null, story.evidence.map(e => h('li', {key: e}, sentence(e)))),
 		story.waits.length > 0 && [h('h3', null, 'Now'), h('ul', null, story.waits.map(w => h('li', {key: w}, sentence(w))))],
 		story.steps.length > 0 && steps(story)) : h('p', {key: 'none'}, error || '\u2026')];

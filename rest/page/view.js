@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: GPL-3.0-or-later
 // The top of the web UI: the health status, and the nodes with their groups and heartbeat links.
-import {about} from './dialog.js';
+import {openDialog} from './dialog.js';
 import {clock, draw, h, sentence} from './dom.js';
-import {leave, redraw} from './main.js';
+import {logOut, redraw} from './main.js';
 import * as net from './net.js';
 
 // ---- health status ----
 
 // Shows the health level and its summary like `holdfast status`, without repeating the level if the
 // summary begins with it. `briefly` omits the details while a timeline is displayed.
-export function verdict(status, briefly) {
+export function healthSummary(status, briefly) {
 	const {level, text, reasons} = status.verdict;
 	const rest = text.toLowerCase().startsWith(level) ? text.slice(level.length).replace(/^[:, ]+/, '') : text;
 	return h('section', {class: `verdict ${level}`},
@@ -34,23 +34,23 @@ function source(state) {
 		net.isElsewhere() && [`, since ${state.before} did not answer. `, h('a', {href: `${net.pageOf(state.node)}/${location.hash}`}, `Open the page of ${state.node}`)]);
 }
 
-export function top(state) {
+export function pageHeader(state) {
 	const {status} = state;
 	return h('header', null,
 		h('a', {class: 'name', href: '#'}, h('img', {src: '/page/icon.svg', alt: '', width: 28, height: 28}), status?.cluster ?? 'Holdfast'),
 		state.roles?.sites.length > 1 && h('b', {class: `role ${state.roles.status}`}, state.roles.status === 'unknown' ? 'no site known to be active' : `${state.roles.status} site`),
 		source(state),
-		status && h('button', {onclick: () => about('cluster', '')}, 'Cluster'),
-		h('button', {onclick: leave, title: net.login.user}, 'Log out'));
+		status && h('button', {onclick: () => openDialog('cluster', '')}, 'Cluster'),
+		h('button', {onclick: logOut, title: net.login.user}, 'Log out'));
 }
 
 // ---- nodes ----
 
 const WELL = ['Online', 'Normal'];
-export const look = word => WELL.includes(word) ? 'good' : /Pending|Caution|Suspend/.test(word) ? 'warn'
+export const statusClass = word => WELL.includes(word) ? 'good' : /Pending|Caution|Suspend/.test(word) ? 'warn'
 	: /Offline|Unknown|Unused/.test(word) && word !== 'Offline Failure' ? 'off' : 'bad';
 
-export const dot = word => h('span', {class: `dot ${['good', 'warn', 'bad', 'off'].includes(word) ? word : look(word)}`, 'aria-hidden': 'true'});
+export const dot = word => h('span', {class: `dot ${['good', 'warn', 'bad', 'off'].includes(word) ? word : statusClass(word)}`, 'aria-hidden': 'true'});
 
 // Labels and styles of node states. They distinguish a failed node from one that was stopped.
 const STATES = {silent: ['Unreachable', 'bad'], unknown: ['Not seen yet', 'bad'], 'cut-off': ['Cut off', 'bad'], isolated: ['Cannot join', 'bad'],
@@ -58,64 +58,64 @@ const STATES = {silent: ['Unreachable', 'bad'], unknown: ['Not seen yet', 'bad']
 	left: ['Stopped', 'off']};
 
 export function stateOf({state, status}) {
-	const [word, how] = STATES[state] ?? [status, look(status)];
+	const [word, how] = STATES[state] ?? [status, statusClass(status)];
 	return {word, look: how};
 }
 
-let foreseen = {node: '', groups: []}; // the predicted effects of a failure of this node
+let prediction = {node: '', groups: []}; // the predicted effects of a failure of this node
 
-export const foretold = () => foreseen;
+export const currentPrediction = () => prediction;
 
 let pointing;
 
 // Delays the prediction, so that a pointer that only passes over a node sends no request.
-function point(node) {
+function predictOnHover(node) {
 	clearTimeout(pointing);
 	if (!document.querySelector('dialog'))
-		pointing = setTimeout(() => foresee(node), node ? 200 : 0);
+		pointing = setTimeout(() => predictFailure(node), node ? 200 : 0);
 }
 
-export function foresee(node) {
+export function predictFailure(node) {
 	clearTimeout(pointing);
-	if (foreseen.node === node)
+	if (prediction.node === node)
 		return;
-	foreseen = {node, groups: null};
+	prediction = {node, groups: null};
 	redraw();
 	if (node)
-		net.ask(`simulate?down=${encodeURIComponent(node)}`).then(answer => answer.groups, error => [{text: error.message}])
+		net.get(`simulate?down=${encodeURIComponent(node)}`).then(answer => answer.groups, error => [{text: error.message}])
 			.then(groups => {
-				if (foreseen.node === node)
-					foreseen.groups = groups;
+				if (prediction.node === node)
+					prediction.groups = groups;
 				redraw();
 			});
 }
 
 function pill(group) {
 	const {name, status} = group;
-	return h('button', {key: name, class: `pill ${look(status)}`, 'data-moves': `group ${name}`, onclick: () => about('group', name),
+	return h('button', {key: name, class: `pill ${statusClass(status)}`, 'data-moves': `group ${name}`, onclick: () => openDialog('group', name),
 		title: `group ${name}: ${status}`}, dot(status), name, !WELL.includes(status) && h('small', null, ` ${status}`));
 }
 
-const ghosts = node => (foreseen.groups ?? []).filter(g => g.after === node && g.before !== node)
+const ghosts = node => (prediction.groups ?? []).filter(g => g.after === node && g.before !== node)
 	.map(g => h('span', {key: `ghost ${g.name}`, class: 'pill ghost', 'aria-hidden': 'true'}, g.name));
 
 function card(node, groups) {
 	const {name, status} = node, bad = node.monitors_in_error ?? [], state = stateOf(node);
-	const lost = foreseen.node === name, open = () => {
+	const lost = prediction.node === name, open = () => {
 		if (status !== 'Offline')
-			foresee(name);
-		about('node', name);
+			predictFailure(name);
+		openDialog('node', name);
 	};
 	return h('li', {key: name, class: `node ${state.look}${lost ? ' lost' : ''}`,
-		onmouseenter: () => status !== 'Offline' && point(name), onmouseleave: () => point('')},
-	h('h3', null, h('button', {onclick: open, onfocus: () => status !== 'Offline' && point(name), onblur: () => point('')}, dot(state.look), name), ' ', h('small', null, state.word, !node.hosts && ', witness')),
+		onmouseenter: () => status !== 'Offline' && predictOnHover(name), onmouseleave: () => predictOnHover('')},
+	h('h3', null, h('button', {onclick: open, onfocus: () => status !== 'Offline' && predictOnHover(name), onblur: () => predictOnHover('')}, dot(state.look), name), ' ', h('small', null, state.word, !node.hosts && ', witness')),
 	h('div', {class: 'pills'}, groups.filter(g => g.current === name).map(pill), !lost && ghosts(name)),
 	bad.length > 0 && h('p', {class: 'bad'}, `monitors in error: ${bad.join(', ')}`),
 	h('p', {class: 'plugs'}));
 }
 
-function future() {
-	const {node, groups} = foreseen, texts = (groups ?? []).map(g => g.text).filter(Boolean);
+function predictionText() {
+	const {node, groups} = prediction, texts = (groups ?? []).map(g => g.text).filter(Boolean);
 	if (!groups)
 		return `If ${node} fails: \u2026`;
 	return texts.length ? [h('b', null, `If ${node} fails: `), texts.join('. '), '.'] : `If ${node} fails, all groups keep running.`;
@@ -127,9 +127,9 @@ export function map({status}) {
 		h('ul', {class: 'nodes'}, status.servers.map(n => card(n, status.groups))),
 		h('div', {id: 'cables', key: 'cables'}),
 		nowhere.length > 0 && h('div', {class: 'nowhere'}, h('span', null, 'On no node: '), h('div', {class: 'pills'}, nowhere.map(pill))),
-		h('p', {class: 'faint future'}, !foreseen.node && 'Point at a node, or go to it with the Tab key, to see what happens if it fails.',
+		h('p', {class: 'faint future'}, !prediction.node && 'Point at a node, or go to it with the Tab key, to see what happens if it fails.',
 			// screen readers announce the prediction when it arrives
-			h('span', {key: 'told', 'aria-live': 'polite', 'aria-busy': String(!foreseen.groups)}, foreseen.node && future())));
+			h('span', {key: 'told', 'aria-live': 'polite', 'aria-busy': String(!prediction.groups)}, prediction.node && predictionText())));
 }
 
 // ---- heartbeat links ----
@@ -167,7 +167,7 @@ function drop(x, y, how, text) {
 
 // Draws the links below the node cards if the cards fit in one row. Otherwise each card with a link
 // problem describes it in text.
-export function layCables(status) {
+export function drawLinks(status) {
 	const place = document.getElementById('cables');
 	const cards = [...document.querySelectorAll('.node')];
 	if (!place || !status)

@@ -47,7 +47,7 @@ hook_move() { # FROM TO
 	"$BUILD/bin/holdfast" --socket "$WORK/$1/sock" group move web "$2" --wait >&2
 }
 
-hook_events() { # what each node has done or seen itself
+hook_events() { # the events that originate on each node
 	local n
 	for n in $NODES; do
 		"$BUILD/bin/holdfast" --socket "$WORK/$n/sock" events --json -n 200 2>/dev/null | python3 -c '

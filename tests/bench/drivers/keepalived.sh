@@ -28,6 +28,6 @@ start_node() {
 	rm -f "$w"/*pid         # as an init system would; a stale one (zombie) stops the start: "daemon is already running"
 	# shellcheck disable=SC2016
 	[ -z "${P_root:-}" ] || inside=(unshare --mount sh -c 'mount --bind "$0/etc" /etc && mount --bind "$0/usr" /usr && exec "$@"' "$P_root")
-	bg "$n" "$w/log" "${inside[@]}" keepalived -n -l -D -P -f "$w/keepalived.conf" -p "$w/pid" -r "$w/vrrp.pid" -b "$w/bfd.pid" # 2.3 locks that one, too, even with -P
+	bg "$n" "$w/log" "${inside[@]}" keepalived -n -l -D -P -f "$w/keepalived.conf" -p "$w/pid" -r "$w/vrrp.pid" -b "$w/bfd.pid" # keepalived 2.3 locks the BFD pid file even with -P
 }
 main "$@"

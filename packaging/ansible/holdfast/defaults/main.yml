@@ -10,10 +10,10 @@ holdfast_package: holdfast
 holdfast_config: "{{ lookup('ansible.builtin.template', 'holdfast.conf.j2') }}"
 
 holdfast_cluster: holdfast      # name of the cluster
-holdfast_ip: ''                 # floating IP, such as 10.0.0.100/24; makes a group that has it
-holdfast_arbiter: ''            # for two nodes: an address outside both that always answers ping, mostly the gateway
-holdfast_detection_time: ''     # how fast a failure is detected, such as 250ms; '': as Holdfast chooses
-holdfast_more: ''               # more sections of the configuration, such as monitors
+holdfast_ip: ''                 # floating IP, such as 10.0.0.100/24; creates a group for it
+holdfast_arbiter: ''            # for two nodes: an external address that always answers ping, usually the gateway
+holdfast_detection_time: ''     # how fast a failure is detected, such as 250ms; '' selects the default
+holdfast_more: ''               # additional configuration sections, such as monitors
 
 # Per-node variables. The node name must equal the host name.
 holdfast_node: "{{ (holdfast_found.stdout | from_json).name }}"

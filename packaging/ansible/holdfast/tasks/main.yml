@@ -90,7 +90,7 @@
       said=$(holdfast status --local --json)
       case $? in
         0 | 1) break ;;
-        3) echo "$said" | grep -q '"quorate": *true' && break ;; # they do, but one more failure can stop them
+        3) echo "$said" | grep -q '"quorate": *true' && break ;; # degraded: the groups run, but another failure can stop them
       esac
       sleep 0.2
     done
