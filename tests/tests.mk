@@ -179,7 +179,7 @@ quick: ##! build, lint and test the changed parts: make quick [BASE=main]
 	$(needs) check lint
 	$(Q)BUILD=$(B) BASE=$(BASE) tests/quick
 
-LAB_TESTS := $(addprefix $(B)/test/test_,kernel_prog kernel_filter netns_kernel netns_kernel_prog story_netns_kernel_beside netns_kernel_life)
+LAB_TESTS := $(addprefix $(B)/test/test_,kernel_prog kernel_filter netns_kernel netns_kernel_prog story_netns_bpf_coexistence netns_kernel_life)
 # $(call pytest_vm,MODULES[,MARKERS]): KEEP=1 reuses running machines and leaves them running.
 pytest_vm = $(call pytest,-v -rs --durations=0 -m "vm$(if $(2), and $(2))" $(1:%=tests/lab/test_vm_%.py))
 check-kernel: $(PROGRAMS) $(LAB_TESTS) ## eBPF programs, watchdogs and DRBD's behaviour in virtual machines (root, 20 min)

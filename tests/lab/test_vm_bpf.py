@@ -15,7 +15,7 @@ PROGRAMS = [
     'test_bpf_filter',
     'test_netns_bpf_prog',
     'test_netns_bpf',
-    'test_story_netns_kernel_beside',
+    'test_story_netns_bpf_coexistence',
     'test_netns_bpf_lifecycle',
 ]
 DIRECTORY = '/root/kernel-load'

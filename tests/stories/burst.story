@@ -1,27 +1,27 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 # pytest, all cases: compute
 # Short bursts of packet loss without any node failure, with a `detection_time` of 250 ms.
-use kernels
+use bpf_cluster
 
-define three nodes that beat each $interval
+define three nodes with heartbeats every $interval
 	cluster of 3
 	configure interval_us=$interval timeout_us=250ms lease_us=300ms lease_margin_us=15ms
 	boot with kernels and a stall timeout of 5s
-	for n in n1 n2: wait 17ms; boot $n # nobody starts with another one
-	settle; forget events
+	for n in n1 n2: wait 17ms; boot $n # staggered starts
+	settle; clear events
 
 condition $n is among $set: ($set & {$n})
 
 # These nodes neither send nor receive during the burst.
 define a burst hits $set
 	for n in all: if $n is among $set: isolate $n
-	wait 175ms; mend all
+	wait 175ms; restore all
 
 # The first burst begins at each of 17 phases of the heartbeat interval.
 define bursts at $lost do no harm while $still stand still
 	let phase = 0
 	while phase < 17
-		three nodes that beat each 50ms; wait (phase * 50ms / 17)
+		three nodes with heartbeats every 50ms; wait (phase * 50ms / 17)
 		for n in all: if $n is among $still: freeze $n
 		for time in 1..3: a burst hits $lost; during 150ms n0 holds the group
 		for n in all: if $n is among $still: thaw $n
@@ -40,7 +40,7 @@ story loss bursts cause no failover while daemons are stalled
 
 # n1 stalls twice, each time for less than `stall_timeout`. The owner stalls in between.
 story two stalls are not added up
-	three nodes that beat each 50ms
+	three nodes with heartbeats every 50ms
 	freeze n1; during 3s n0 holds the group
 	freeze n0; during 700ms n0 holds the group
 	thaw n1; during 1s n0 holds the group
@@ -51,9 +51,9 @@ story two stalls are not added up
 
 # One wakeup then serves both receiving and sending, and the heartbeat rate stays the same.
 story members send their heartbeats right after the coordinator
-	three nodes that beat each 50ms; clear sent
+	three nodes with heartbeats every 50ms; clear sent
 	for beat in 1..100
-		wait for a beat of n0 in steps of 50us; wait (2 * DELAY_US)
+		wait for a heartbeat of n0 in steps of 50us; wait (2 * DELAY_US)
 		sent[n1] = sent[n0]; sent[n2] = sent[n0]
 	sent[n0] = 100
 	# Without the coordinator, each member keeps its own schedule.
@@ -63,15 +63,15 @@ story members send their heartbeats right after the coordinator
 # Heartbeats use half of the link's capacity, and the link stops briefly.
 story a queue on the link drains (D9)
 	for interval,shortest in 25ms,40ms 50ms,80ms: for halt in $shortest..1s/80ms
-		three nodes that beat each $interval
+		three nodes with heartbeats every $interval
 		set datagram_us=1250us; during 1s n0 holds the group
 		set line_free.us=(now.us + $halt); wait 10s; line_free.us <= (now.us + 50ms)
-		forget events; wait 1s; no event LEASE_EXPIRED KERNEL_DOWN
+		clear events; wait 1s; no event LEASE_EXPIRED KERNEL_DOWN
 		each n in all: $n is leased
 
 # Each heartbeat also probes the kernels, so that losing a few probes does no harm.
 story a high-latency link is not mistaken for a queue
-	three nodes that beat each 25ms; set line_us=110ms; wait 30s; forget events
+	three nodes with heartbeats every 25ms; set line_us=110ms; wait 30s; clear events
 	for phase in 1..17
 		set kernels().lose_probes[n0][n1]=yes; wait 75ms
 		set kernels().lose_probes[n0][n1]=no; wait 507ms

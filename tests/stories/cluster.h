@@ -3,7 +3,7 @@
 #define HF_TEST_STORY_CLUSTER_H
 
 /* The default fixture of a scenario: a cluster of cores. */
-#include "tests/stories/look.h"
+#include "tests/stories/query.h"
 
 static struct world *w;
 

@@ -4,17 +4,17 @@
 include tests/stories/configurations.h
 
 condition no core starts with it: as_first() = -EINVAL
-define refused is $settings...: cluster of 3; configure $settings; no core starts with it
+define the core rejects $settings...: cluster of 3; configure $settings; no core starts with it
 
 story invalid configurations are rejected
-	refused is n_nodes=0; refused is n_nodes=(NODES_MAX + 1); refused is self=n3
-	refused is n0.votes=0 n1.votes=0 n2.votes=0
-	refused is timeout_us=(3 * config.interval_us - 1)
-	refused is lease_us=(config.timeout_us - 1); refused is flap_limit=9
-	refused is n_groups=(GROUPS_MAX + 1); refused is n_exclusions=(EXCLUSIONS_MAX + 1)
-	refused is g0.start_after=[g1]; refused is g0.n_stop_after=(GROUP_WAITS_MAX + 1)
-	refused is g0.nodes[1]=n3; refused is r1.group=g1; refused is r1.deps=[r1]
-	refused is r1.stop_final=FINAL_ACTION_COUNT_
+	the core rejects n_nodes=0; the core rejects n_nodes=(NODES_MAX + 1); the core rejects self=n3
+	the core rejects n0.votes=0 n1.votes=0 n2.votes=0
+	the core rejects timeout_us=(3 * config.interval_us - 1)
+	the core rejects lease_us=(config.timeout_us - 1); the core rejects flap_limit=9
+	the core rejects n_groups=(GROUPS_MAX + 1); the core rejects n_exclusions=(EXCLUSIONS_MAX + 1)
+	the core rejects g0.start_after=[g1]; the core rejects g0.n_stop_after=(GROUP_WAITS_MAX + 1)
+	the core rejects g0.nodes[1]=n3; the core rejects r1.group=g1; the core rejects r1.deps=[r1]
+	the core rejects r1.stop_final=FINAL_ACTION_COUNT_
 
 story the limits of the stall timeout
 	cluster of 2; configure stall_timeout_us=config.timeout_us; as_first() = 0
@@ -45,7 +45,7 @@ story nodes are persisted by name in records and as owner, target or origin (P5)
 	for s in version.epoch=1 version.counter=1 incarnation=5: set disk[n0].desired_nodes[n0].$s
 	configure n0.name="n2" n1.name="new" n2.name="n0"; boot n0
 	n0.g0.desired.owner = n2; n0.g0.desired.request.node = n2
-	n0.g0.desired.target = nobody # it is gone
+	n0.g0.desired.target = nobody # the node was removed
 	call write_state; next[n0].desired_nodes[n2].incarnation = 5; next[n0].node_names[n2] = "n0"
 
 # From here on, `configure` edits the next configuration of n0.
@@ -59,7 +59,7 @@ define $setting gets $error
 story an invalid transition is rejected, and the core keeps running
 	n1.votes=3 gets EINVAL; n2.name="other" gets EINVAL; n2.hosts=no gets EINVAL
 	n_nodes=2 gets EINVAL; self=n1 gets EINVAL; timeout_us=config.interval_us gets EINVAL
-	n1.votes=2 gets EBUSY; takeover=TAKEOVER_FENCE gets EBUSY # the others do not know of it
+	n1.votes=2 gets EBUSY; takeover=TAKEOVER_FENCE gets EBUSY # the other nodes have not agreed to it
 
 define the votes are $votes...
 	configure n_nodes=0
@@ -79,7 +79,7 @@ story allowed vote changes while groups run (J1, J2)
 	of 3 nodes votes 1 1 1 before 1 1 0 give 1
 	of 3 nodes votes 1 1 1 before 2 2 1 give -EINVAL
 	of 3 nodes votes 1 1 1 before 0 1 2 give -EINVAL
-	of 3 nodes votes 3 1 1 before 3 1 2 give -EINVAL # the first has a lease without an end
+	of 3 nodes votes 3 1 1 before 3 1 2 give -EINVAL # the first node's lease never expires
 	of 3 nodes votes 3 1 1 before 3 1 0 give 1
 	of 3 nodes votes 1 1 1 before 1 1 give -EINVAL
 
@@ -96,4 +96,4 @@ story only a node known to run nothing is removed, and two nodes must remain (J8
 	configure n2.votes=0; regroups() = -EADDRINUSE
 	power off n2; wait 5s; regroups() = 1
 	give n1 removed=yes votes=0; regroups() = -EINVAL
-	configure self=n1; no core starts with it # it has nothing to do there
+	configure self=n1; no core starts with it # this node has no role in that configuration

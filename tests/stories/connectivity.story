@@ -8,7 +8,7 @@ define $time pass: call run_with_pings $time
 define start $count nodes with $settings...
 	cluster of $count
 	configure interval_us=48ms timeout_us=240ms lease_us=288ms lease_margin_us=14ms $settings
-	boot all; 2s pass; g0 on n0; forget events; clear n_stopped
+	boot all; 2s pass; g0 on n0; clear events; clear n_stopped
 define a pair: start 2 nodes with arbiter=yes
 define a pair with failback: start 2 nodes with arbiter=yes g0.failback=yes
 define three nodes with an arbiter: start 3 nodes with pings_arbiter=yes
@@ -34,7 +34,7 @@ story the group moves to the node that reaches the arbiter, and stays there (A23
 story a standby that does not reach the arbiter is not a move target (A24)
 	a pair; n1 loses the arbiter; 1s pass; nothing has moved
 	each n in all: $n.g0.unmet_prereq[n1] = PREREQ_NO_LINK
-	n0 enters GROUP_MOVE of g0 to n1; 200ms pass; answer UNMET_PREREQ; nothing has moved
+	n0 submits GROUP_MOVE of g0 to n1; 200ms pass; reply UNMET_PREREQ; nothing has moved
 
 # The two nodes notice the beginning and the end of the failure at different times.
 story nothing moves when the arbiter fails for both nodes (A23)
@@ -98,8 +98,8 @@ story a member whose grants arrive too late loses its group to a node with a lea
 
 story a starved node is passed over, and a move to it is refused (L21)
 	start 5 nodes with arbiter=no; the queue of n1 fills to 400ms; 2s pass; nothing has moved
-	n0 enters GROUP_MOVE of g0 to n1; 200ms pass; answer UNMET_PREREQ
-	n0 enters NODE_STOP on n0; 4s pass; g0 on n2
+	n0 submits GROUP_MOVE of g0 to n1; 200ms pass; reply UNMET_PREREQ
+	n0 submits NODE_STOP on n0; 4s pass; g0 on n2
 
 story a group does not fail back to a node whose queue keeps filling (L21)
 	start 3 nodes with g0.failback=yes; the queue of n0 fills to 400ms; 2s pass; g0 on n1

@@ -34,7 +34,7 @@ story the group runs again after the daemon restarts while its resources kept ru
 story the group of an isolated node moves promptly after its lease has expired
 	started; wait 100ms; isolate n0; let then = now.us
 	within 200ms g0 on n1; (now.us - then) between 30ms 50ms
-	wait 200ms; not n0 runs r0 # the loser let go by itself
+	wait 200ms; not n0 runs r0 # the isolated node stopped its group by itself
 	reconnect n0; wait 1s; g0 on n1 # no failback
 
 story an owner that was frozen beyond its lease stops the group in its first step
@@ -64,32 +64,32 @@ story a flapping node is quarantined until a command releases it
 	cluster of 3; within 500ms g0 on n0
 	for time in 1..3: isolate n2; wait 200ms; reconnect n2; wait 500ms
 	n0.n2.state = PEER_QUARANTINED
-	n0 orders NODE_START for n2; n0.n2.state = PEER_MEMBER
+	n0 requests NODE_START for n2; n0.n2.state = PEER_MEMBER
 
 # ---- commands ----
 
 story a group is moved, stopped and started by commands at any node
-	started; n2 enters GROUP_MOVE of g0; within 500ms g0 on n1; wait 100ms; answer ACCEPTED
-	n2 enters GROUP_MOVE of g0 to n1; wait 100ms; answer NOTHING_TO_DO
-	n1 enters GROUP_STOP of g0; wait 200ms; answer ACCEPTED; g0 nowhere
+	started; n2 submits GROUP_MOVE of g0; within 500ms g0 on n1; wait 100ms; reply ACCEPTED
+	n2 submits GROUP_MOVE of g0 to n1; wait 100ms; reply NOTHING_TO_DO
+	n1 submits GROUP_STOP of g0; wait 200ms; reply ACCEPTED; g0 nowhere
 	# An accepted command survives a restart of all nodes.
 	kill all; wait 1ms; boot all; wait 3s; g0 nowhere
-	n0 enters GROUP_START of g0; within 500ms g0 on n0
+	n0 submits GROUP_START of g0; within 500ms g0 on n0
 
 story a stopped node leaves gracefully and restarts with a new incarnation
-	started; n1 enters NODE_STOP for n0; within 500ms g0 on n1; wait 200ms
+	started; n1 submits NODE_STOP for n0; within 500ms g0 on n1; wait 200ms
 	n1.n0.state = PEER_LEFT; n1.n0.down_confirmation = DOWN_LEFT; no event NODE_SILENT
 	let life = n1.n0.incarnation
-	n1 orders NODE_START for n0; n1.n0.state = PEER_MEMBER; n1.n0.incarnation = (life + 1)
+	n1 requests NODE_START for n0; n1.n0.state = PEER_MEMBER; n1.n0.incarnation = (life + 1)
 
 story a command needs the disks, but a failover does not
 	started; set disk_fails[n1]=yes
-	n2 enters GROUP_STOP of g0; wait 1500ms; answer STORE_FAILED
-	not g0 on n0 # it was on its way when the failure showed
+	n2 submits GROUP_STOP of g0; wait 1500ms; reply STORE_FAILED
+	not g0 on n0 # it was moving when the failure was detected
 	# Once the disk failure is known, a command that cannot be accepted changes nothing.
-	n2 enters GROUP_START of g0; answer NONE; not within 500ms g0 on n0; answer STORE_FAILED
+	n2 submits GROUP_START of g0; reply NONE; not within 500ms g0 on n0; reply STORE_FAILED
 	set disk_fails[n1]=no; wait 3s; event STORE_RECOVERED
-	n2 enters GROUP_START of g0; within 1s g0 on n0; wait 100ms
+	n2 submits GROUP_START of g0; within 1s g0 on n0; wait 100ms
 	# A failover within the epoch reserve needs no disk write.
 	set disk_fails[n1]=yes disk_fails[n2]=yes; kill n0; within 200ms g0 on n1
 
@@ -99,9 +99,9 @@ define g0 has failed to start on n0: cluster of 3; set fail_start[n0]=yes; withi
 
 story a group that fails to start tries other nodes, but not forever
 	g0 has failed to start on n0; set fail_start[n1]=yes fail_start[n2]=yes; wait 100ms
-	n0 orders GROUP_MOVE of g0 to n2
+	n0 requests GROUP_MOVE of g0 to n2
 	g0 nowhere; n0.g0.failed; n0.g0.failed_on = {n0,n1,n2}; starts < 10
-	set fail_start[n2]=no; n0 orders GROUP_START of g0; g0 on n2
+	set fail_start[n2]=no; n0 requests GROUP_START of g0; g0 on n2
 
 story a failure is forgotten when the group has been online elsewhere for a minute
 	g0 has failed to start on n0; wait 1s; n0.g0.failed_on = {n0}
@@ -118,9 +118,9 @@ story a node that rejoins is eligible again after a failure
 
 story a failed stop blocks the move until a retry succeeds
 	started; set fail_stop[n0]=yes
-	n0 enters GROUP_MOVE of g0 to n1; wait 1s; n1 runs none of r0 r1
-	set fail_stop[n0]=no; within 2min g0 on n1 # that is done from time to time,
+	n0 submits GROUP_MOVE of g0 to n1; wait 1s; n1 runs none of r0 r1
+	set fail_stop[n0]=no; within 2min g0 on n1 # the stop is retried periodically,
 	wait 100ms; set fail_stop[n1]=yes
-	n0 enters GROUP_MOVE of g0 to n0; not within 1s g0 on n0
-	set fail_stop[n1]=no # and at once for a new command
-	n0 enters GROUP_MOVE of g0 to n0; within 1s g0 on n0
+	n0 submits GROUP_MOVE of g0 to n0; not within 1s g0 on n0
+	set fail_stop[n1]=no # and immediately for a new command
+	n0 submits GROUP_MOVE of g0 to n0; within 1s g0 on n0

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 # pytest, all cases: compute
 # Lease grants that a kernel makes on behalf of its daemon (docs/design/kernel.md, rules K8 to K10).
-use kernels
+use bpf_cluster
 
 condition the kernel of $n grants nothing to $peer
 	kernels().node[$n].peer[$peer].grant_incarnation = 0
@@ -54,8 +54,8 @@ story there are never two owners, wherever a daemon freezes while the owner is e
 		while count < 60
 			cluster of 3; give g0 nodes=[n2,n1,n0]
 			boot with kernels and a stall timeout of 10s; wait 3s; g0 on n2
-			for other in n0 n1: lose beats from $other to n2
-			lose beats from n2 to n0; if not $heard: lose beats from n2 to n1
+			for other in n0 n1: drop heartbeats from $other to n2
+			drop heartbeats from n2 to n0; if not $heard: drop heartbeats from n2 to n1
 			for other in n0 n1: set kernels().lose_probes[$other][n2]=$unasked
 			wait 25ms; freeze $n after count actions; wait 300ms; frozen[$n]
 			thaw $n; wait 1s; g0 on n0 or g0 on n1
@@ -72,35 +72,35 @@ story the new owner may freeze at any point while it takes over, loses or joins
 
 story no down confirmation before the kernel has revoked, locally (Q1) or to peers (L4)
 	for n in n1 n2
-		3 nodes that may stall for 10s; the kernel of $n is slow to take back
+		3 nodes that may stall for 10s; the kernel of $n is slow to revoke
 		isolate n0; wait 500ms; n1.view.members = {n1,n2}
 		no event PROOF; g0 nowhere; $n.n0.down_confirmation = DOWN_UNCONFIRMED
 		# The kernel reports that it made its latest grant just now.
-		set taken_back[$n].revoked.granted_at[n0]=now; the kernel of $n has taken back
+		set taken_back[$n].revoked.granted_at[n0]=now; the kernel of $n has revoked
 		wait 42ms; no event PROOF; within 20ms g0 on n1
 
 story only a reply to the delegation that dropped a node, or to a later one, counts
 	3 nodes that may stall for 10s; let old = delegation(n1).number
-	the kernel of n1 is slow to take back; isolate n0; wait 300ms
+	the kernel of n1 is slow to revoke; isolate n0; wait 300ms
 	let unknown = (delegation(n1).number + 1)
 	n1 gets DELEGATION_REVOKED number=old; n1 gets DELEGATION_REVOKED number=unknown; wait 300ms; g0 nowhere
-	the kernel of n1 has taken back; within 10ms g0 on n1
+	the kernel of n1 has revoked; within 10ms g0 on n1
 
 story a fencing confirmation also waits for the kernel's revocation, but no longer
 	3 nodes that may stall for 10s; let life = n0.incarnation
-	for n in n1 n2: the kernel of $n is slow to take back
+	for n in n1 n2: the kernel of $n is slow to revoke
 	isolate n0; wait 300ms
 	n1 gets FENCED node=n0 incarnation=life; wait 300ms; g0 nowhere
-	the kernel of n1 has taken back; wait 0; g0 on n1
+	the kernel of n1 has revoked; wait 0; g0 on n1
 
 story peers learn of a revocation before the next regular heartbeat
-	3 nodes that may stall for 10s; the kernel of n2 is slow to take back
+	3 nodes that may stall for 10s; the kernel of n2 is slow to revoke
 	isolate n0; wait 500ms
-	wait for a beat of n2 in steps of 100us; wait 2ms; g0 nowhere
-	the kernel of n2 has taken back; within 2ms g0 on n1
+	wait for a heartbeat of n2 in steps of 100us; wait 2ms; g0 nowhere
+	the kernel of n2 has revoked; within 2ms g0 on n1
 
 story a new daemon inherits the BPF maps and first revokes all delegations (K10, L5)
-	3 nodes that may stall for 10s; kill n1; the kernel of n1 finds no agent
+	3 nodes that may stall for 10s; kill n1; the kernel of n1 finds no daemon
 	kernels().node[n1].peer[n0].grant_incarnation != 0
 	wait 10ms; boot n1; not n1 is leased
 	delegation(n1).incarnation[n0] = 0; the kernel of n1 grants nothing to n0

@@ -1,23 +1,23 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 # The timelines that `explain` builds from the events of all nodes. g0 is "web", g1 is "db", m0 is
 # "http" and m1 is "disk".
-about journal
+about timeline
 
 # ---- input events, by true time and node; settings are fields of struct event ----
 
-define at $time $n notes $id [of $node=nobody] [with $settings...]
+define at $time $n logs $id [of $node=nobody] [with $settings...]
 	call add $time $n EVENT_$id
 	for s in node=$node $settings: set newest().event.$s
 define at $time $n has web $id [with $settings...]
-	at $time $n notes $id of $n with epoch=7 group=g0 arg[0]=CAUSE_FAILOVER $settings
-define at $time $n gives $g to $to [from $from=nobody] for $cause
+	at $time $n logs $id of $n with epoch=7 group=g0 arg[0]=CAUSE_FAILOVER $settings
+define at $time $n assigns $g to $to [from $from=nobody] for $cause
 	at $time $n has web GROUP_PLACED with group=$g node=$to arg[0]=CAUSE_$cause arg[1]=$from
 define at $time $n misses $node [with $settings...]
-	at $time $n notes NODE_SILENT of $node with arg[0]=300ms $settings
+	at $time $n logs NODE_SILENT of $node with arg[0]=300ms $settings
 define at $time $n has the view $step
-	at $time $n notes VIEW_$step of n1 with epoch=7 arg[0]={n1,n2} arg[1]={n0,n1,n2}
-define at $time monitor $m says $id [with $settings...]
-	at $time n0 notes MONITOR_$id of n0 with arg[0]=$m $settings
+	at $time $n logs VIEW_$step of n1 with epoch=7 arg[0]={n1,n2} arg[1]={n0,n1,n2}
+define at $time monitor $m reports $id [with $settings...]
+	at $time n0 logs MONITOR_$id of n0 with arg[0]=$m $settings
 
 # ---- the result: fields of struct explain ----
 
@@ -40,22 +40,22 @@ define $count steps have $field $value
 
 # n0 runs web and dies. n1 is the coordinator, and n2 takes over. Records are counted from 0.
 define web fails over and stays
-	at 1ms n1 gives g0 to n0 for START; at 2ms n0 has web GROUP_ONLINE with arg[0]=CAUSE_START
-	at 50s n1 misses n0 # another time, long before
+	at 1ms n1 assigns g0 to n0 for START; at 2ms n0 has web GROUP_ONLINE with arg[0]=CAUSE_START
+	at 50s n1 misses n0 # an unrelated, earlier loss
 	at 100300ms n1 misses n0 with arg[1]=300ms arg[3]=50ms # record 3
 	at 100301ms n1 has the view PROPOSED; at 100301ms n1 has the view ACCEPTED
 	at 100302ms n2 has the view ACCEPTED # record 6
 	at 100303ms n1 has the view INSTALLED; at 100304ms n2 has the view INSTALLED
-	at 100380ms n1 notes PROOF of n0 with epoch=7 arg[0]=DOWN_LEASE_EXPIRED
-	at 100380ms n1 gives g0 to n2 from n0 for FAILOVER # record 10
-	at 100380500us n1 gives g1 to n1 from n0 for FAILOVER
+	at 100380ms n1 logs PROOF of n0 with epoch=7 arg[0]=DOWN_LEASE_EXPIRED
+	at 100380ms n1 assigns g0 to n2 from n0 for FAILOVER # record 10
+	at 100380500us n1 assigns g1 to n1 from n0 for FAILOVER
 	at 100381ms n2 has web GROUP_STARTING
 	at 100381ms n2 has web RESOURCE_STARTING with resource=r0
 	for id in FIP_ANNOUNCED RESOURCE_ONLINE: at 100382ms n2 has web $id with resource=r0
 	at 100382ms n2 has web GROUP_ONLINE # record 16
 define web fails over: web fails over and stays; at 900s n2 has web GROUP_OFFLINE
 
-define that failover is told
+define that failover is explained
 	title contains "group web failed over from n0 to n2 in 38"
 	the first step is "last heartbeat from n0"; step NODE_SILENT of n1 is at 300ms
 	step VIEW_PROPOSED of n1 is at 301ms; step VIEW_INSTALLED of n1 is at 303ms
@@ -70,14 +70,14 @@ define that failover is told
 	n_evidence >= 4; evidence[0] contains "after 300 ms, node n0 is unreachable"
 
 story a failover
-	web fails over; explain g0; that failover is told
+	web fails over; explain g0; that failover is explained
 	down_us = 25ms; up_us between 381ms 385ms # down between the last heartbeat and the next
 	explain ANY; title contains "group db" # the newest one
 
 story any event of a failover selects the same timeline
 	web fails over
-	for i in 3 10 12..16: explain record $i; that failover is told
-	tell(ANY,5) = -ENOENT; tell(ANY,100000) = -ENOENT # numbers that no record has
+	for i in 3 10 12..16: explain record $i; that failover is explained
+	tell(ANY,5) = -ENOENT; tell(ANY,100000) = -ENOENT # record numbers that do not exist
 
 story there is no timeline without matching events
 	tell(ANY,0) = -ENOENT; list() = 0; web fails over; tell(g5,0) = -ENOENT
@@ -94,8 +94,8 @@ story the newest failovers of a full journal are listed quickly
 	for i in 1..99: rows[$i].number < rows[$i - 1].number
 
 story the timeline mentions an unresponsive daemon and a later failback
-	web fails over; at 100299ms n1 notes NODE_STALL_EXPIRED of n0
-	at 950s n1 gives g0 to n0 from n2 for FAILBACK; explain g0
+	web fails over; at 100299ms n1 logs NODE_STALL_EXPIRED of n0
+	at 950s n1 assigns g0 to n0 from n2 for FAILBACK; explain g0
 	title contains "from n0 to n2 in 38"; title contains ": holdfastd on n0 did not respond"
 	the last evidence has "group web is assigned to n0 (before: n2, reason: failback)"
 
@@ -104,7 +104,7 @@ story a client link loss of 2 s is an outage even if the group stays
 	at 200300ms n2 has web GROUP_OBSTACLE with arg[0]=PREREQ_NO_LINK arg[1]=300ms
 	at 202s n2 has web GROUP_CLEAR with arg[0]=PREREQ_NO_LINK arg[1]=2s; explain g0
 	title = "clients could not reach group web on n2 for at least 2 s"; down_us = 0; up_us = 2s
-	tell(g0,records[n - 2].number) = 0; up_us = 2s # the loss belongs to the same story
+	tell(g0,records[n - 2].number) = 0; up_us = 2s # the loss belongs to the same timeline
 	list() > 1; rows[0].outage_us = 2s; not rows[0].planned
 	# A link loss on a node that does not run the group is no outage.
 	set newest().event.arg[1]=0; explain g0; title contains "failed over"
@@ -113,13 +113,13 @@ story the switch forwards 8 s after the carrier has returned
 	web fails over and stays
 	at 200300ms n2 has web GROUP_OBSTACLE with arg[0]=PREREQ_NO_LINK arg[1]=300ms
 	at 202s n2 has web GROUP_CLEAR with arg[0]=PREREQ_NO_LINK arg[1]=2s
-	at 210s n2 notes GATEWAY_RECOVERED of n2 with arg[0]=7950ms; explain g0
+	at 210s n2 logs GATEWAY_RECOVERED of n2 with arg[0]=7950ms; explain g0
 	title = "clients could not reach group web on n2 for about 10 s"; up_us = 10s
 	the last evidence has "answered n2 only after"
 
 story a late gateway counts for a failover only if it was silent when the new owner announced
-	web fails over and stays; at 105s n1 notes GATEWAY_RECOVERED of n1 with arg[0]=5s
-	at 108382ms n2 notes GATEWAY_RECOVERED of n2 with arg[0]=1s
+	web fails over and stays; at 105s n1 logs GATEWAY_RECOVERED of n1 with arg[0]=5s
+	at 108382ms n2 logs GATEWAY_RECOVERED of n2 with arg[0]=1s
 	explain g0; up_us between 381ms 385ms; not title contains "gateway"
 	set newest().event.arg[0]=7950ms; explain g0; up_us between 8381ms 8385ms
 	title contains "in 38"; title contains "; the gateway answered 8 s later"
@@ -131,118 +131,118 @@ story wall clocks and later reboots do not affect the timeline
 	web fails over
 	for i in 0..17: for clock in wall_us local_wall_us: set records[$i].$clock=($i * $i * DAY_US)
 	record 6 was at 100302ms
-	for i in 7..17 # n0 boots, and gets the rest later
+	for i in 7..17 # n0 boots, and receives the other events later
 		set records[$i].local_incarnation=2
 		set records[$i].local_us=(records[$i].local_us - 100200ms - CLOCKS[n0].boot_us)
-	record 6 was at 100302ms; record 1 was at 2ms # of its former life
+	record 6 was at 100302ms; record 1 was at 2ms # from its previous incarnation
 	set newest().event.at.us=5s newest().origin_incarnation=2 # n2 has booted, too
 	record 17 was at 900s
 
 story a one-way link loss is dated by the affected node, ignoring earlier losses
 	at 1s n0 has web GROUP_ONLINE; at 5300ms n0 misses n1
-	at 5400ms n1 notes NODE_STALL_EXPIRED of n0; at 7s n0 notes NODE_HEARD of n1
-	at 10300ms n0 misses n1; at 10330ms n0 notes LEASE_REFUSED
-	at 10340ms n1 gives g0 to n2 from n0 for FAILOVER; at 10350ms n2 has web GROUP_ONLINE
+	at 5400ms n1 logs NODE_STALL_EXPIRED of n0; at 7s n0 logs NODE_HEARD of n1
+	at 10300ms n0 misses n1; at 10330ms n0 logs LEASE_REFUSED
+	at 10340ms n1 assigns g0 to n2 from n0 for FAILOVER; at 10350ms n2 has web GROUP_ONLINE
 	explain g0; title contains "group web failed over from n0 to n2 in 2"
 	title contains "n0 was unreachable"; (up_us - down_us) between 19ms 21ms
 
 story fencing steps appear in the timeline, and a failed attempt is evidence
 	web fails over
-	at 100310ms n1 notes FENCE_ORDERED of n0 with arg[0]=1
-	at 100311ms n1 notes FENCE_STARTED of n0 with arg[0]=1
-	at 100330ms n1 notes FENCE_FAILED of n0 with arg[0]=1 arg[1]=1 text="bmc1: no answer"
-	at 100370ms n1 notes FENCE_CONFIRMED of n0 with arg[0]=2
-	at 100371ms n1 notes FENCE_CONFIRMED of n2; explain g0
+	at 100310ms n1 logs FENCE_ORDERED of n0 with arg[0]=1
+	at 100311ms n1 logs FENCE_STARTED of n0 with arg[0]=1
+	at 100330ms n1 logs FENCE_FAILED of n0 with arg[0]=1 arg[1]=1 text="bmc1: no answer"
+	at 100370ms n1 logs FENCE_CONFIRMED of n0 with arg[0]=2
+	at 100371ms n1 logs FENCE_CONFIRMED of n2; explain g0
 	step FENCE_ORDERED of n1 is "fencing ordered"
 	step FENCE_FAILED of n1 is "fencing attempt failed"
 	step FENCE_CONFIRMED of n1 is "confirmed off"; 1 steps have event.id EVENT_FENCE_CONFIRMED
 	some i in 0..6: $i < n_evidence and evidence[$i] contains "bmc1: no answer"
 
 story the state of an unfinished fence request is derived from its events
-	for time,id in 1s,STARTED 1100ms,FAILED 1200ms,CONFIRMED: at $time n1 notes FENCE_$id of n0
+	for time,id in 1s,STARTED 1100ms,FAILED 1200ms,CONFIRMED: at $time n1 logs FENCE_$id of n0
 	call tell_fence n0; fence.since_wall_us = 0; fence.failed = "" # it has ended
-	at 5s n1 notes FENCE_ORDERED of n0; at 5001ms n1 notes FENCE_STARTED of n0
-	at 5002ms n2 notes FENCE_FAILED of n1
+	at 5s n1 logs FENCE_ORDERED of n0; at 5001ms n1 logs FENCE_STARTED of n0
+	at 5002ms n2 logs FENCE_FAILED of n1
 	for time,try in 6001ms,1 6002ms,2
-		at $time n1 notes FENCE_FAILED of n0 with arg[0]=1 arg[1]=$try arg[2]=20s \
+		at $time n1 logs FENCE_FAILED of n0 with arg[0]=1 arg[1]=$try arg[2]=20s \
 			text="bmc1: no answer"
 	call tell_fence n0; fence.failed = "level 1, attempt 2, after 20 s: bmc1: no answer"
 	fence.since_wall_us = (CLOCKS[n0].wall_us + 5s)
 	fence.failed_wall_us = (CLOCKS[n0].wall_us + 6002ms)
 	call tell_fence n2; fence.since_wall_us = 0
-	at 7s n1 notes FENCE_BY_PERSON of n0; call tell_fence n0; fence.failed = ""
+	at 7s n1 logs FENCE_BY_PERSON of n0; call tell_fence n0; fence.failed = ""
 
 story the timeline of a blocked group ends with the reason, until it is placed again
-	at 1s n1 gives g0 to n0 for START; at 1010ms n0 has web GROUP_ONLINE
-	at 50300ms n1 misses n0; at 50310ms n1 gives g0 to nobody from n0 for FAILOVER
+	at 1s n1 assigns g0 to n0 for START; at 1010ms n0 has web GROUP_ONLINE
+	at 50300ms n1 misses n0; at 50310ms n1 assigns g0 to nobody from n0 for FAILOVER
 	at 50311ms n1 has web GROUP_BLOCKED with arg[0]=GROUP_BLOCK_MANUAL
 	for number in 0 newest().number
 		tell(g0,$number) = 0
 		title = "group web is not started: its failover is manual. Before, it ran on n0"
 		the first step is "last heartbeat from n0"; the last step is "group not started"
 		the last evidence has "manual"
-	at 90s n1 gives g0 to n2 for ADMIN; explain g0; title contains "by command"
+	at 90s n1 assigns g0 to n2 for ADMIN; explain g0; title contains "by command"
 
 story the number of steps is limited
 	for time in 100200ms..100309ms/1ms: at $time n0 has web RESOURCE_RETRY
-	at 100310ms n1 gives g0 to n0 from n0 for FAILOVER; at 100420ms n0 has web GROUP_ONLINE
+	at 100310ms n1 assigns g0 to n0 from n0 for FAILOVER; at 100420ms n0 has web GROUP_ONLINE
 	explain g0; n_steps = TIMELINE_STEPS_MAX
 
 # ---- planned moves ----
 
 story a move begins with its own command, not with earlier requests
-	at 1s n0 has web GROUP_ONLINE; at 2s n1 has the view PROPOSED # a node came
+	at 1s n0 has web GROUP_ONLINE; at 2s n1 has the view PROPOSED # a node joined
 	at 3s n2 has web REQUEST_RECEIVED with arg[1]=1
 	at 3001ms n2 has web REQUEST_ANSWERED with arg[1]=1 arg[2]=REPLY_RUNS_ELSEWHERE
 	at 5s n1 has web REQUEST_RECEIVED with arg[1]=1
 	at 5005ms n2 has web REQUEST_RECEIVED with arg[1]=2
 	at 5006ms n2 has web REQUEST_ANSWERED with arg[1]=2 arg[2]=REPLY_BUSY
 	at 5010ms n0 has web GROUP_STOPPING; at 5020ms n0 has web GROUP_OFFLINE
-	at 5030ms n1 gives g0 to n1 for ADMIN # it was taken from n0 before
+	at 5030ms n1 assigns g0 to n1 for ADMIN # it was unassigned from n0 earlier
 	at 5031ms n1 has web GROUP_STARTING; at 5050ms n1 has web GROUP_ONLINE
 	explain g0; title contains "group web moved from n0 to n1 in 50 ms"
-	down_us between 9ms 10500us # not yet while the command was answered
+	down_us between 9ms 10500us # still up when the command was acknowledged
 	up_us between 49ms 50500us
-	n_evidence = 4 # the command, but not the one that was refused
+	n_evidence = 4 # includes the command, but not the rejected one
 	number_of(n1,EVENT_GROUP_ONLINE) = 120; number_of(n0,EVENT_GROUP_OFFLINE) = 90
 
 story the timeline of a new group begins with its first start
-	at 1s n1 notes CLUSTER_SUSPENDED; at 2s n1 notes CLUSTER_RESUMED
-	at 90s n1 gives g0 to n0 for START
+	at 1s n1 logs CLUSTER_SUSPENDED; at 2s n1 logs CLUSTER_RESUMED
+	at 90s n1 assigns g0 to n0 for START
 	at 90001ms n0 has web GROUP_STARTING; at 90080ms n0 has web GROUP_ONLINE
 	explain g0; title = "group web started on n0 in 80 ms"
 
 story a group that returns to its node after a cluster stop is reported as started again
-	at 1s n0 has web GROUP_ONLINE; at 5s n1 notes NODE_LEAVING of n0
-	at 5010ms n0 has web GROUP_OFFLINE; at 8s n1 gives g0 to n0 from n0 for LEAVE
+	at 1s n0 has web GROUP_ONLINE; at 5s n1 logs NODE_LEAVING of n0
+	at 5010ms n0 has web GROUP_OFFLINE; at 8s n1 assigns g0 to n0 from n0 for LEAVE
 	at 8100ms n0 has web GROUP_ONLINE
 	explain g0; title = "group web started again on n0 in 3.1 s: n0 was stopped"
 
 story a node stop that all nodes report appears once
 	at 1s n0 has web GROUP_ONLINE
-	for time,n in 5000ms,n0 5001ms,n1 5002ms,n2: at $time $n notes NODE_LEAVING of n0
-	at 5100ms n1 gives g0 to n1 from n0 for LEAVE; at 5200ms n1 has web GROUP_ONLINE
+	for time,n in 5000ms,n0 5001ms,n1 5002ms,n2: at $time $n logs NODE_LEAVING of n0
+	at 5100ms n1 assigns g0 to n1 from n0 for LEAVE; at 5200ms n1 has web GROUP_ONLINE
 	explain g0; n_evidence = 3; evidence[0] contains "node n0 is being stopped"
 	not evidence[1] contains "node n0 is being stopped"
 
 story a graceful node stop is reported as the cause, not as an unreachable node
 	at 1010ms n0 has web GROUP_ONLINE
-	at 5s n1 notes REQUEST_RECEIVED of n0 with arg[0]=REQUEST_NODE_STOP
-	at 5001ms n1 notes NODE_LEAVING of n0
-	at 5010ms n1 gives g0 to n1 from n0 for LEAVE; at 5050ms n1 has web GROUP_ONLINE
+	at 5s n1 logs REQUEST_RECEIVED of n0 with arg[0]=REQUEST_NODE_STOP
+	at 5001ms n1 logs NODE_LEAVING of n0
+	at 5010ms n1 assigns g0 to n1 from n0 for LEAVE; at 5050ms n1 has web GROUP_ONLINE
 	explain g0; title contains "n0 was stopped"
 	the first step is "node is stopping"; there is a step GROUP_ONLINE of n1
 
 # ---- monitors, and other events ----
 
 story a failover after an unsuccessful local restart includes that restart
-	at 1s n1 gives g0 to n0 for START; at 1010ms n0 has web GROUP_ONLINE
-	at 30s monitor m1 says CAUTION # record 2, which has nothing to do with it
-	at 60s monitor m0 says CAUTION; at 61s monitor m0 says ERROR
-	at 61s monitor m0 says RESTART with group=g0
+	at 1s n1 assigns g0 to n0 for START; at 1010ms n0 has web GROUP_ONLINE
+	at 30s monitor m1 reports CAUTION # record 2, which is unrelated
+	at 60s monitor m0 reports CAUTION; at 61s monitor m0 reports ERROR
+	at 61s monitor m0 reports RESTART with group=g0
 	at 61001ms n0 has web GROUP_RESTARTING with arg[0]=m0; at 61100ms n0 has web GROUP_ONLINE
-	at 62s monitor m0 says ERROR; at 62s monitor m0 says FAILOVER with group=g0
-	at 62010ms n1 gives g0 to n2 from n0 for MONITOR
+	at 62s monitor m0 reports ERROR; at 62s monitor m0 reports FAILOVER with group=g0
+	at 62010ms n1 assigns g0 to n2 from n0 for MONITOR
 	at 500ms n1 has the view PROPOSED # relates the clocks
 	for n in n0 n2: at 501ms $n has the view ACCEPTED
 	at 62100ms n2 has web GROUP_ONLINE; explain g0
@@ -255,16 +255,16 @@ story a failover after an unsuccessful local restart includes that restart
 	evidence[0] contains "monitor http reports a failure on n0"
 
 story a successful local restart has its own timeline, unless there is a failover
-	at 1s n0 gives g0 to n0 for START; at 1010ms n0 has web GROUP_ONLINE
-	at 61s monitor m0 says ERROR; at 61s monitor m0 says RESTART with group=g0
+	at 1s n0 assigns g0 to n0 for START; at 1010ms n0 has web GROUP_ONLINE
+	at 61s monitor m0 reports ERROR; at 61s monitor m0 reports RESTART with group=g0
 	at 61050ms n0 has web RESOURCE_STOPPING with resource=r0; at 61125ms n0 has web GROUP_ONLINE
-	at 62s monitor m0 says NORMAL; at 99s monitor m1 says NORMAL
-	for group,number in g0,0 ANY,records[2].number ANY,records[3].number # error, restart
+	at 62s monitor m0 reports NORMAL; at 99s monitor m1 reports NORMAL
+	for group,number in g0,0 ANY,records[2].number ANY,records[3].number # the error and the restart
 		tell($group,$number) = 0
 		title = "group web was restarted on n0 in 125 ms: monitor http reported an error"
 		the first step is "monitor reports an error: http"; the last step is "group online"
-	explain record 7; title contains "around event 80" # it did nothing
+	explain record 7; title contains "around event 80" # the event had no effect
 
 story an event without a failover is shown with the surrounding events of its node
-	at 1s n0 notes STORE_FAILED; at 2s n0 notes STORE_RECOVERED; at 9s n0 notes NO_REALTIME
+	at 1s n0 logs STORE_FAILED; at 2s n0 logs STORE_RECOVERED; at 9s n0 logs NO_REALTIME
 	explain record 0; n_steps = 2; title contains "around event 10"

@@ -12,8 +12,8 @@ story a group with manual failover waits for a command when its node is lost
 	power off n0; wait 1s; g1 is online on n1
 	g0 is not online; g0 is blocked by MANUAL; event GROUP_BLOCKED once
 	boot n0; wait 1s; g0 is blocked by MANUAL # also when its old node is back
-	order GROUP_START of g0 -> ACCEPTED; g0 is online on n0; g0 is blocked by NONE
-	order NODE_STOP for n0; g0 is online on n1 # leaving in good order is no failure
+	request GROUP_START of g0 -> ACCEPTED; g0 is online on n0; g0 is blocked by NONE
+	request NODE_STOP for n0; g0 is online on n1 # a graceful leave is not a failure
 
 story a group with manual failover also waits after its own failure, until a cold start
 	started with failover_manual=yes
@@ -25,9 +25,9 @@ story a group with manual failover also waits after its own failure, until a col
 story a group with failback returns to its first node
 	started with failback=yes; power off n0; wait 1s; g0 is online on n1
 	boot n0; wait 1s; g0 is online on n0; g0.desired.cause = CAUSE_FAILBACK
-	g1 is online on n1 # has not asked for it
+	g1 is online on n1 # this group does not have the setting
 	# A group stays on the node to which a command has moved it.
-	order GROUP_MOVE of g0 to n2 -> ACCEPTED; wait 1s; g0 is online on n2
+	request GROUP_MOVE of g0 to n2 -> ACCEPTED; wait 1s; g0 is online on n2
 	power off n2; wait 1s; g0 is online on n0
 
 story a failback avoids a node on which the group recently failed
@@ -35,16 +35,16 @@ story a failback avoids a node on which the group recently failed
 	configure failure_expiry_us=6s; set broken[n0]={r1}
 	start all; g0 is online on n1; let before = starts
 	wait 2s; g0 is online on n1; starts = before # it does not bounce
-	wait 5s; g0.failed_on = {}; starts = before # the mark is gone, but not yet the failover
-	wait 4s; g0 is online on n1; starts = (before + 4) # both are forgotten: it is tried once
-	wait 30s; g0 is online on n1 # and that does not wear out the limit
+	wait 5s; g0.failed_on = {}; starts = before # the failure mark has expired, but the failover still counts
+	wait 4s; g0 is online on n1; starts = (before + 4) # both have expired: one more attempt
+	wait 30s; g0 is online on n1 # that attempt does not exhaust the limit
 
 story a failback waits while an absent node is not confirmed down
 	two groups on 4 nodes; configure takeover=TAKEOVER_FENCE
 	give g0 failback=yes; give n1 votes=3; start all
-	order NODE_STOP for n0; g0 is online on n1
+	request NODE_STOP for n0; g0 is online on n1
 	power off n3; wait 1s; g0 is online on n1
-	order NODE_START for n0; wait 3s; answer ACCEPTED; g0 is online on n1
+	request NODE_START for n0; wait 3s; reply ACCEPTED; g0 is online on n1
 	n0 gets FENCED node=n3 incarnation=n3.incarnation; wait 1s; g0 is online on n0
 
 # ---- G10 ----
@@ -55,7 +55,7 @@ story a group at its failover limit waits for a retry or a command
 	r1 is lost on n1; wait 1s; g0 is not online; g0 is blocked by LIMIT
 	event GROUP_FAILOVER_LIMIT once; event GROUP_RETRY_WAIT once; g0.retry_us between 8s 10s
 	wait 7s; g0 is blocked by LIMIT
-	order GROUP_START of g0 -> ACCEPTED; g0 is online on n0; g0.desired.failovers = 0
+	request GROUP_START of g0 -> ACCEPTED; g0 is online on n0; g0.desired.failovers = 0
 
 story a failover counts only within its window, and only if the group itself failed
 	started with failover_limit=1 failover_window_us=10s
@@ -72,7 +72,7 @@ story a group that starts nowhere is retried with backoff until the cause is gon
 	two groups on 3 nodes; for n in all: set broken[$n]={r1}
 	start all; wait 1s; g0.failed; event GROUP_RETRY_WAIT once
 	nothing is tried until shortly before the time
-	wait 2s # a round through all nodes
+	wait 2s # one attempt on each node
 	(seen[EVENT_RESOURCE_START_FAILED] - before) between 3 4
 	last GROUP_RETRY_WAIT has arg[0] 20s
 	nothing is tried until shortly before the time
@@ -91,7 +91,7 @@ story a group that fails shortly after each start is retried with backoff and no
 	a bad minute passes; its_starts between 6 60; let at_first = its_starts
 	for minute in 2..4: a bad minute passes
 	its_starts < (at_first / 2)
-	wait 300s; g0.state = GROUP_ONLINE # well again: it counts from the start
+	wait 300s; g0.state = GROUP_ONLINE # recovered: the backoff is reset
 	for second in 1..10: if g0.retry_us = 0: a bad second passes
 	last GROUP_RETRY_WAIT has arg[0] 10s
 
@@ -103,17 +103,17 @@ define they exclude each other with $absolute
 story groups with an absolute exclusion never share a node
 	two groups on 3 nodes with 1 witness; they exclude each other with absolute=yes
 	start all; g0 is online on n0; g1 is online on n1
-	order GROUP_MOVE of g1 to n0 -> EXCLUDED; order GROUP_MOVE of g1 -> NO_TARGET
+	request GROUP_MOVE of g1 to n0 -> EXCLUDED; request GROUP_MOVE of g1 -> NO_TARGET
 	power off n1; wait 1s; g0 is online on n0
 	g1 is not online; g1 is blocked by EXCLUDED; event GROUP_BLOCKED once
-	order GROUP_STOP of g0; g1 is online on n0 # the place is free
-	order GROUP_START of g0 -> ACCEPTED; g0 is not online; g0 is blocked by EXCLUDED
+	request GROUP_STOP of g0; g1 is online on n0 # the excluding group is gone
+	request GROUP_START of g0 -> ACCEPTED; g0 is not online; g0 is blocked by EXCLUDED
 	boot n1; wait 1s; g0 is online on n1; g1 is online on n0
 
 story a group whose stop failed may still run, so its exclusion still applies
 	two groups on 3 nodes; they exclude each other with absolute=yes; start all
-	set stuck[n0]={r0}; order GROUP_STOP of g0; g0.state = GROUP_STOP_FAILED
-	order GROUP_MOVE of g1 to n0 -> EXCLUDED
+	set stuck[n0]={r0}; request GROUP_STOP of g0; g0.state = GROUP_STOP_FAILED
+	request GROUP_MOVE of g1 to n0 -> EXCLUDED
 	power off n1; wait 1s; g1 is online on n2
 
 story groups with a normal exclusion share a node rather than stay down

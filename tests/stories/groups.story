@@ -9,51 +9,51 @@ define started: two groups on 3 nodes; start all
 
 story a resource stops with its dependents and starts with its dependencies
 	started; clear n_stopped
-	order RESOURCE_STOP of r0 -> ACCEPTED
+	request RESOURCE_STOP of r0 -> ACCEPTED
 	n_stopped = 2; stopped[0] = r1; stopped[1] = r0; g0.desired.stopped[0] = {r0,r1}
-	g0 is online on n0 # with what is left: nothing
-	order RESOURCE_STOP of r0 -> NOTHING_TO_DO
+	g0 is online on n0 # with no resources left
+	request RESOURCE_STOP of r0 -> NOTHING_TO_DO
 	# The resources stay stopped after a move.
-	order GROUP_MOVE of g0 to n1 -> ACCEPTED; g0 is online on n1; n1 runs none of r0 r1
-	order RESOURCE_START of r1 -> ACCEPTED; g0 is online on n1; n1 runs r0 r1
-	order RESOURCE_START of r1 -> NOTHING_TO_DO
+	request GROUP_MOVE of g0 to n1 -> ACCEPTED; g0 is online on n1; n1 runs none of r0 r1
+	request RESOURCE_START of r1 -> ACCEPTED; g0 is online on n1; n1 runs r0 r1
+	request RESOURCE_START of r1 -> NOTHING_TO_DO
 	# Only the dependent resource stops. A group start restarts it on the same node.
-	order RESOURCE_STOP of r1 -> ACCEPTED; n1 runs r0; not n1 runs r1
-	order GROUP_START of g0 -> ACCEPTED; n1 runs r0 r1
+	request RESOURCE_STOP of r1 -> ACCEPTED; n1 runs r0; not n1 runs r1
+	request GROUP_START of g0 -> ACCEPTED; n1 runs r0 r1
 	no event GROUP_FAILED
-	order RESOURCE_STOP of r4 -> BAD_TARGET
+	request RESOURCE_STOP of r4 -> BAD_TARGET
 
 story one resource of a stopped group is started
 	two groups on 3 nodes; give g0 autostart=no; start all
 	g0.desired.target_state = TARGET_OFFLINE
-	order RESOURCE_STOP of r0 -> NOTHING_TO_DO
-	order RESOURCE_START of r0 -> ACCEPTED; g0 is online on n0; n0 runs r0; not n0 runs r1
-	order GROUP_START of g0 -> ACCEPTED; n0 runs r0 r1
+	request RESOURCE_STOP of r0 -> NOTHING_TO_DO
+	request RESOURCE_START of r0 -> ACCEPTED; g0 is online on n0; n0 runs r0; not n0 runs r1
+	request GROUP_START of g0 -> ACCEPTED; n0 runs r0 r1
 
 define $kind brings g0 to $n
-	order $kind of g0 to $n -> ACCEPTED; g0 is online on $n; last GROUP_PLACED has group g0
+	request $kind of g0 to $n -> ACCEPTED; g0 is online on $n; last GROUP_PLACED has group g0
 
 story the event names the node that had the group until then
 	started
 	for from,to in n0,n1 n1,n2 n2,n0
 		GROUP_MOVE brings g0 to $to; last GROUP_PLACED has arg[1] $from
-	order GROUP_STOP of g0 -> ACCEPTED
+	request GROUP_STOP of g0 -> ACCEPTED
 	GROUP_START brings g0 to n1; last GROUP_PLACED has arg[1] nobody
 
 story an address that is handed over is not probed for duplicates again (G29)
 	started; not proven[n0]
 	for n in n1 n2: GROUP_MOVE brings g0 to $n; proven[$n]
-	order RESOURCE_STOP of r1 -> ACCEPTED; order RESOURCE_START of r1 -> ACCEPTED
+	request RESOURCE_STOP of r1 -> ACCEPTED; request RESOURCE_START of r1 -> ACCEPTED
 	n2 runs r1; not proven[n2]
 	# The group was stopped, so any host may have taken the address.
-	order GROUP_STOP of g0 -> ACCEPTED; GROUP_START brings g0 to n1; not proven[n1]
+	request GROUP_STOP of g0 -> ACCEPTED; GROUP_START brings g0 to n1; not proven[n1]
 
 story a failed start does not show that the address is free
 	two groups on 3 nodes; set fail_start[n0]=yes; start all
 	g0 is online on n1; not proven[n1]
 
 story stopped resources are persisted by name (P5)
-	started; order RESOURCE_STOP of r3 -> ACCEPTED
+	started; request RESOURCE_STOP of r3 -> ACCEPTED
 	power off all; wait 1s
 	# The first group is removed, and the second one gains a resource at the front.
 	configure n_groups=1 g0=config.g1 n_resources=3 r1=config.r2 r2=config.r3
@@ -64,10 +64,10 @@ story stopped resources are persisted by name (P5)
 
 story a failed stop is never followed by a start elsewhere without a down confirmation
 	started; set stuck[n0]={r1}
-	order RESOURCE_STOP of r1 -> ACCEPTED; n0.r1 = RESOURCE_STOP_FAILED
-	g0 is online on n0; n0 runs r0 # the rest of it
+	request RESOURCE_STOP of r1 -> ACCEPTED; n0.r1 = RESOURCE_STOP_FAILED
+	g0 is online on n0; n0 runs r0 # the rest of the group
 	isolate n0; wait 2s; g0 nowhere; n1.g0.may_run_on = n0
-	n1.g1.current = n1 # the other group has its proof by lease
+	n1.g1.current = n1 # for the other group, lease expiry is enough
 	power off n0; n1 gets FENCED node=n0 incarnation=n0.incarnation
 	wait 1s; g0 is online on n1
 
@@ -79,7 +79,7 @@ define g1 waits for g0 [with $settings...]
 
 story a group waits for another one
 	g1 waits for g0; g1 is blocked by WAIT; g1.waits_for = g0; event GROUP_WAITING once
-	order GROUP_START of g0 -> ACCEPTED
+	request GROUP_START of g0 -> ACCEPTED
 	g0 is online on n0; g1 is online on n0; g1.waits_for = UINT16_MAX
 	# A failover also waits, because the first group can no longer start.
 	set broken[n1]={r0} broken[n2]={r0}; power off n0; wait 2s; g1 is blocked by WAIT
@@ -87,8 +87,8 @@ story a group waits for another one
 story a group whose wait has timed out stays down until a command
 	g1 waits for g0; wait 11s
 	g1 is blocked by WAIT_FAILED; g1.waits_for = g0; event GROUP_WAIT_TIMEOUT once
-	order GROUP_START of g0; wait 1s; g1 is not online; g1 is blocked by WAIT_FAILED
-	order GROUP_START of g1 -> ACCEPTED; g1 is online on n0
+	request GROUP_START of g0; wait 1s; g1 is not online; g1 is blocked by WAIT_FAILED
+	request GROUP_START of g1 -> ACCEPTED; g1 is online on n0
 
 story a group can be configured to start after its wait has timed out
 	g1 waits for g0 with start_wait_continue=yes
@@ -106,19 +106,19 @@ define at a stop of $occasion g0 waits $time for g1
 	two groups on 3 nodes
 	give g0 stop_after=[g1] stop_wait_when=STOP_WAIT_$occasion stop_wait_us=$time
 	start all; set stuck[n0]={r3}
-define stop both: order GROUP_STOP of g1; order GROUP_STOP of g0
+define stop both: request GROUP_STOP of g1; request GROUP_STOP of g0
 
 story a stop waits for another group
 	at a stop of GROUP g0 waits 60s for g1
-	stop both; answer ACCEPTED
+	stop both; reply ACCEPTED
 	g0.desired.target_state = TARGET_OFFLINE; g0.waits_for = g1; g0 is online on n0
 	set stuck[n0]={}; wait 31s # until the stop is tried again
 	n0 runs none of r0..r3
 
 story a stop does not wait for ever
 	at a stop of GROUP g0 waits 10s for g1; stop both
-	order GROUP_START of g0 -> ACCEPTED; g0 is online on n0 # a change of mind, in place
-	order GROUP_STOP of g0; wait 8s; g0 is online on n0
+	request GROUP_START of g0 -> ACCEPTED; g0 is online on n0 # the stop is reversed on the same node
+	request GROUP_STOP of g0; wait 8s; g0 is online on n0
 	wait 3s; n0 runs none of r0 r1; event GROUP_WAIT_TIMEOUT once
 
 story a stop waits only for the configured kinds of stop
@@ -130,7 +130,7 @@ story lease expiry ignores the stop order
 
 story a node stop follows the stop order
 	at a stop of NODE g0 waits 60s for g1
-	order NODE_STOP for n0; g0 is online on n0
+	request NODE_STOP for n0; g0 is online on n0
 	set stuck[n0]={}; wait 31s; g0 is online on n1; g1 is online on n1
 
 # ---- O1, O3 ----
@@ -142,33 +142,33 @@ story a restart reports its own duration, not the time since the group was place
 
 story while the cluster is suspended nothing is restarted, moved or started
 	two groups on 3 nodes; give r1 stop_final=FINAL_PANIC; give g1 failback=yes; start all
-	order CLUSTER_SUSPEND -> ACCEPTED; r1 is lost on n0; wait 5s
+	request CLUSTER_SUSPEND -> ACCEPTED; r1 is lost on n0; wait 5s
 	g0.current = n0; n0 runs r0; not n0 runs r1; no event GROUP_FAILED
-	order GROUP_START of g0 -> SUSPENDED; order RESOURCE_START of r1 -> SUSPENDED
-	order CLUSTER_RESUME -> ACCEPTED; wait 1s; n0 runs r1 # now it is started again,
+	request GROUP_START of g0 -> SUSPENDED; request RESOURCE_START of r1 -> SUSPENDED
+	request CLUSTER_RESUME -> ACCEPTED; wait 1s; n0 runs r1 # now it is started again,
 	r1 is lost on n0; g0 is online on n1 # and then fails over
-	order CLUSTER_SUSPEND; power off n0; wait 1s
+	request CLUSTER_SUSPEND; power off n0; wait 1s
 	g1 is not online; g1 is blocked by SUSPENDED
-	order CLUSTER_RESUME; wait 1s; g1 is online on n1
-	order CLUSTER_SUSPEND; boot n0; wait 2s; g1 is online on n1 # no failback either
+	request CLUSTER_RESUME; wait 1s; g1 is online on n1
+	request CLUSTER_SUSPEND; boot n0; wait 2s; g1 is online on n1 # no failback either
 	# Suspension disables final actions, but not the safety rules.
 	set stuck[n1]={r1}; isolate n1; wait 1s
 	n1 runs none of r2 r3; power[n1] = FINAL_NONE
 
-define two patient groups: two groups on 3 nodes; for r in r0..r3: give $r stop_timeout_us=60s
+define two groups with long waits: two groups on 3 nodes; for r in r0..r3: give $r stop_timeout_us=60s
 
 story in a cluster stop, idle nodes keep granting the lease to a node that is still stopping
-	two patient groups
+	two groups with long waits
 	give g0 stop_after=[g1] stop_wait_when=STOP_WAIT_CLUSTER stop_wait_us=60s
 	start all; set slow[n0]={r3}
-	order CLUSTER_STOP -> ACCEPTED; wait 3s
+	request CLUSTER_STOP -> ACCEPTED; wait 3s
 	n0 runs r0 r1; no event AGENT_STOPPED; n0 is leased
 	set slow[n0]={}; r3 succeeds on n0; wait 1s
 	n0 runs none of r0 r1 r2; event AGENT_STOPPED 3 times; no event LEASE_EXPIRED
-	event GROUP_PLACED 2 times # nothing has wandered
+	event GROUP_PLACED 2 times # no group has moved
 
 story a node that stops waits for another one only if that needs its vote
-	two patient groups; start all; set slow[n0]={r3}
-	order NODE_STOP for n0; set force=yes; order NODE_STOP for n2; no event AGENT_STOPPED
+	two groups with long waits; start all; set slow[n0]={r3}
+	request NODE_STOP for n0; set force=yes; request NODE_STOP for n2; no event AGENT_STOPPED
 	set slow[n0]={}; r3 succeeds on n0; wait 1s; event AGENT_STOPPED 2 times
-	started; order NODE_STOP for n2; event AGENT_STOPPED once; g0 is online on n0
+	started; request NODE_STOP for n2; event AGENT_STOPPED once; g0 is online on n0

@@ -86,7 +86,7 @@ story the address table is reread after a netlink overflow
 	two hosts; start 10.0.0.99; wait 20ms; shrink_buffer() = 0
 	add a hundred addresses; remove 10.0.0.99; not 10.0.0.99 on left
 	await REPAIRED of 10.0.0.99; 10.0.0.99 on left
-	del a hundred addresses; add 10.8.0.1 to left; wait 20ms # its message is lost, too
+	del a hundred addresses; add 10.8.0.1 to left; wait 20ms # its netlink message is lost, too
 	start 10.8.0.99; await STARTED of 10.8.0.99
 
 # ---- links ----
@@ -130,7 +130,7 @@ story an address follows its subnet from a port to the bridge and back, even if 
 
 story in a vrf the interface keeps its addresses
 	two hosts
-	if shell "ip link add name hfvrf type vrf table 99 2>/dev/null" # a kernel may have none
+	if shell "ip link add name hfvrf type vrf table 99 2>/dev/null" # the kernel may lack VRFs
 		start 10.0.0.99; wait 20ms; ip link set hfvrf up; ip link set left master hfvrf
 		wait 50ms; 10.0.0.99 on left
 
@@ -138,7 +138,7 @@ story in a vrf the interface keeps its addresses
 
 define $ip at $interface is away as $error $text
 	start $ip with interface=$interface; await STARTED of $ip; EVENT.error = 0; EVENT.text = $text
-	it has no place as $error $text; stop $ip; forget events
+	it has no place as $error $text; stop $ip; clear events
 
 story an address without a usable interface is started but reported as absent
 	two hosts; ip link add down0 type veth peer name down1; add 10.5.0.1 to down0
@@ -184,7 +184,7 @@ story a start adopts an orphan on the same interface and removes orphans elsewhe
 # ---- local and remote duplicates (rule G24) ----
 
 condition it is $stray on $interface: is_stray(NET_LOCAL_DUP_$stray, "$interface")
-condition it is not astray: is_stray(NET_LOCAL_DUP_NONE, "")
+condition it is not misplaced: is_stray(NET_LOCAL_DUP_NONE, "")
 
 # Servers behind LVS have such non-ARP addresses, for direct routing or tunnels.
 story a non-ARP address survives start, stop and cleanup, and does not count as served
@@ -200,11 +200,11 @@ story a non-ARP address survives start, stop and cleanup, and does not count as 
 
 story a local duplicate is removed, until another program has restored it too often
 	for ip in 10.0.0.99 fd00::99
-		two hosts; take $ip; it is not astray; not is_contended(); add $ip to left
+		two hosts; take $ip; it is not misplaced; not is_contended(); add $ip to left
 		for time in 1..5: soon it is REMOVABLE on left; remove_stray() = 0; not $ip on left; add $ip to left
 		soon it is RECURRING on left; is_contended()
 		ip addr add $ip dev lo; wait 20ms; not is_contended(); ip addr del $ip dev lo # it is needed there
-		start $ip; it is not astray; stop $ip; remove_stray() = 0; it is not astray
+		start $ip; it is not misplaced; stop $ip; remove_stray() = 0; it is not misplaced
 
 story a node's own address is not removed if it is configured as a floating IP by mistake
 	two hosts without addresses; add interface up0; add 10.6.0.1 to up0

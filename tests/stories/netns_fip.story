@@ -9,13 +9,13 @@ story an address is added, announced at 0, 50 ms, 200 ms, 1 s and 3 s, and remov
 		two hosts; start $ip; $ip on left
 		await STARTED of $ip; await ANNOUNCED of $ip; changes > 0; $ip answers
 		try_start_fip(number("$ip"), &CONFIG) = -EALREADY; try_start_fip(0, &CONFIG) = -EADDRINUSE
-		call await_announcement "$ip" yes 4 # of IPv4 the other form
+		call await_announcement "$ip" yes 4 # the other ARP form, for IPv4
 		let first = announced_at("$ip", 1)
 		let gap = (announced_at("$ip", 5) - first); gap >= 2900ms and gap <= 8s
 		let gap = (announced_at("$ip", 2) - first); gap >= 45ms and gap <= 2s
 		the series of $ip ends; no timer is set; 2 events
-		stop $ip; not $ip on left; stop $ip # not there is fine
-		wait 100ms; 2 events # neither repaired nor missed
+		stop $ip; not $ip on left; stop $ip # stopping an absent address succeeds
+		wait 100ms; 2 events # no repair and no loss is reported
 		10.0.0.1 on left; fd00::1 on left
 
 story an address is announced periodically if a refresh is configured
@@ -56,19 +56,19 @@ story a gateway that answers at once is not probed again
 	soon gateway_is_known("10.0.0.99"); not gateway_recovered()
 	the series of 10.0.0.99 ends; no timer is set
 
-define it is told when $command...: wait 50ms; set links=0; $command; soon links > 0
+define an event is logged when $command...: wait 50ms; set links=0; $command; soon links > 0
 
 story new, changed and removed links are reported
 	two hosts; wait 50ms
 	take 10.0.0.1; has_address(); INTERFACE = "left"; not FOREIGN
 	take 10.0.0.99; not has_address()
-	it is told when ip link add extra type veth peer name other
-	it is told when shell "ip link set extra up && ip link set other up"
+	an event is logged when ip link add extra type veth peer name other
+	an event is logged when shell "ip link set extra up && ip link set other up"
 	wait 50ms; has_link("extra"); not link_fault("extra")
 	not has_link("eth7"); link_fault("eth7") = "no such interface"
 	set links=0; ip link set extra mtu 1400; wait 50ms; links = 0
-	it is told when ip link set other down; not has_link("extra")
-	it is told when ip link del extra
+	an event is logged when ip link set other down; not has_link("extra")
+	an event is logged when ip link del extra
 
 # The kernel's neighbour lookup for a client fails while the link is down, and is only retried a
 # second later.
@@ -98,15 +98,15 @@ story an interface is found and reported by its alternative name
 	for alias in the-way-to-customers
 		two hosts; take 10.0.0.99 with interface="$alias"
 		it has no place as ENODEV "10.0.0.99: there is no interface $alias"
-		it is told when ip link property add dev left altname $alias altname l
+		an event is logged when ip link property add dev left altname $alias altname l
 		shell ("ip link property add dev left altname " LONGEST_NAME); wait 20ms
 		its place is $alias; has_link("$alias"); has_link("left"); has_link(LONGEST_NAME); has_interface("l")
 		start 10.0.0.99 with interface="$alias"; await STARTED of 10.0.0.99
 		EVENT.text = "10.0.0.99/24 added to $alias"; has_address(); INTERFACE = "$alias"
-		call name_longest; its place is left # no room in a text
-		it is told when ip link property del dev left altname $alias
+		call name_longest; its place is left # a name of the maximum length
+		an event is logged when ip link property del dev left altname $alias
 		not has_interface("$alias"); has_interface("l")
-		call crash; restart() = 0 # which learns them by a dump
+		call crash; restart() = 0 # the new instance reads them from a dump
 		not has_interface("$alias"); has_interface("l"); has_interface(LONGEST_NAME)
 		clean(CONFIG) = 1
 
@@ -129,12 +129,12 @@ story one of two floating IPs in a subnet stays when the other is removed
 	for ip in 10.0.0.98 10.0.0.99: start $ip with interface="left" prefix=24
 	"ip -o addr show dev left" shows "10.0.0.99/24.*secondary"
 	wait 20ms; stop 10.0.0.98; 10.0.0.99 on left; not 10.0.0.98 on left
-	wait 100ms; no REPAIRED of 10.0.0.99; 10.0.0.99 answers # it was not gone for a moment
+	wait 100ms; no REPAIRED of 10.0.0.99; 10.0.0.99 answers # it was never removed
 	shell "grep -q 0 /proc/sys/net/ipv4/conf/left/promote_secondaries" # as before
 
 story the node's own address and a floating IP can be removed independently
 	two hosts; start 10.0.0.99; wait 20ms
-	remove 10.0.0.1 # which takes ours along
+	remove 10.0.0.1 # this also removes the floating IP
 	await REPAIRED of 10.0.0.99; await ANNOUNCED of 10.0.0.99 number 2; 10.0.0.99 on left
 	add 10.0.0.1 to left; "ip -o addr show dev left" shows "10.0.0.1/24.*secondary" # for a moment
 	stop 10.0.0.99; 10.0.0.1 on left; not 10.0.0.99 on left
@@ -143,8 +143,8 @@ story an address stays while it is refreshed, and expires in the kernel without 
 	for ip in 10.0.0.99 fd00::99
 		two hosts; start $ip with lifetime_s=2; let began = now()
 		while (now() - began) < 5s: call confirm; wait 100ms; $ip on left
-		no REPAIRED of $ip # it was never away
-		while $ip on left: (now() - began) < 60s # nobody looks at the network any more
+		no REPAIRED of $ip # it was never removed
+		while $ip on left: (now() - began) < 60s # network events are no longer processed
 		stop $ip
 
 story loopback has no neighbours, so nothing is checked and nothing is announced
@@ -156,17 +156,17 @@ story loopback has no neighbours, so nothing is checked and nothing is announced
 
 define the one answer for $ip is $asked $text
 	await QUERY_DONE of $ip; EVENT.text = $text; EVENT.query_result = NET_QUERY_$asked
-	wait 10ms; 1 events; forget events; no timer is set
-define nobody has $ip: the one answer for $ip is FREE ""
+	wait 10ms; 1 events; clear events; no timer is set
+define no host has $ip: the one answer for $ip is FREE ""
 define the other host has $ip: the one answer for $ip is IN_USE ("" RIGHT_MAC)
 define nothing is known of $ip as $why: the one answer for $ip is UNCONFIRMED ("$ip: " $why)
 
 story a lookup sends one request, and a claim sends three evenly timed probes
 	for ip in 10.0.0.99 fd00::99
 		two hosts; wait 50ms
-		set trace_n=0; let began = now(); ask for $ip; nobody has $ip; (now() - began) >= PROBE_WAIT_US
+		set trace_n=0; let began = now(); ask for $ip; no host has $ip; (now() - began) >= PROBE_WAIT_US
 		questions("$ip", no) = 1; questions("$ip", yes) = 0
-		set trace_n=0; let began = now(); claim $ip; nobody has $ip; (now() - began) >= PROBE_WAIT_US
+		set trace_n=0; let began = now(); claim $ip; no host has $ip; (now() - began) >= PROBE_WAIT_US
 		questions("$ip", no) = 0; questions("$ip", yes) = 3; not $ip on left
 
 story a host that has the address answers
@@ -176,7 +176,7 @@ story a host that has the address answers
 story an interface without its own address can probe, as many only have the floating IP
 	two hosts without addresses; the other host takes 10.0.0.2
 	ask for 10.0.0.2 with interface="left"; the other host has 10.0.0.2
-	ask for 10.0.0.3 with interface="left"; nobody has 10.0.0.3
+	ask for 10.0.0.3 with interface="left"; no host has 10.0.0.3
 
 story a probe is inconclusive if it or its reply may have been lost
 	for ip in 10.0.0.99
@@ -186,13 +186,13 @@ story a probe is inconclusive if it or its reply may have been lost
 		await QUERY_DONE of $ip; EVENT.query_result = NET_QUERY_UNCONFIRMED
 		# The next probe may fail before the kernel has reported the link change.
 		EVENT.text = "$ip: there is no link on left" or EVENT.text = "$ip: the question could not be sent on left"
-		soon not has_link("left"); forget events
+		soon not has_link("left"); clear events
 		ask for $ip; nothing is known of $ip as "there is no link on left"
 		# The link goes down briefly. A slow kernel may report that in two messages, so the
 		# step is repeated.
 		plug the cable in; let tries = 0
 		while EVENT.text = "$ip: there is no link on left" and tries < 20
-			soon has_link("left"); wait 50ms; forget events; claim $ip; let tries = (tries + 1)
+			soon has_link("left"); wait 50ms; clear events; claim $ip; let tries = (tries + 1)
 			there shell "ip link set right down && ip link set right up"; await QUERY_DONE of $ip
 		nothing is known of $ip as "the link has changed on left"
 	add interface none; ip link set none arp off; add 10.9.0.1 to none; wait 50ms
@@ -201,7 +201,7 @@ story a probe is inconclusive if it or its reply may have been lost
 # A remote duplicate is not reported as a conflict then, because the core already knows of it.
 story an assigned address is probed too, and announced as soon as a duplicate is gone
 	for ip in 10.0.0.99 fd00::99
-		two hosts; wait 50ms; start $ip; await ANNOUNCED of $ip; the series of $ip ends; forget events
+		two hosts; wait 50ms; start $ip; await ANNOUNCED of $ip; the series of $ip ends; clear events
 		ask for $ip; await QUERY_DONE of $ip; EVENT.query_result = NET_QUERY_FREE
 		the other host takes $ip; ask for $ip; await QUERY_DONE of $ip number 2
 		EVENT.query_result = NET_QUERY_IN_USE; EVENT.text = ("" RIGHT_MAC)

@@ -4,7 +4,7 @@
 
 define three nodes that take $action
 	cluster of 3; configure quorum_loss=FINAL_$action
-	boot all; within 500ms g0 on n0; wait 100ms; forget events
+	boot all; within 500ms g0 on n0; wait 100ms; clear events
 define restart with a long lease
 	configure lease_us=400ms; boot all; within 2s g0 on n0; wait 500ms
 
@@ -33,16 +33,16 @@ story actions that reset the machine do not wait
 story a stopped cluster service returns by `server start`, and can lose its lease again
 	three nodes that take STOP_SERVICE
 	isolate n0; within 500ms n0.mode = NODE_MODE_STOPPED; wait 200ms
-	reconnect n0; wait 500ms; n0.mode = NODE_MODE_STOPPED # not by itself
+	reconnect n0; wait 500ms; n0.mode = NODE_MODE_STOPPED # it does not restart by itself
 	not n0 acts; g0 on n1
-	n1 orders NODE_START for n0; n0.mode = NODE_MODE_ONLINE
+	n1 requests NODE_START for n0; n0.mode = NODE_MODE_ONLINE
 	isolate n0; wait 500ms; event QUORUM_LOSS 2 times; n0.mode = NODE_MODE_STOPPED
 
 story exclusion from a new view counts as quorum loss even before the lease expires (L6)
-	three nodes that take PANIC; restart with a long lease; forget events
+	three nodes that take PANIC; restart with a long lease; clear events
 	cut n0 to n1; cut n0 to n2; within 300ms n0 acts
 	event LEASE_REFUSED once; no event LEASE_EXPIRED; event QUORUM_LOSS once
-	wait 300ms; event QUORUM_LOSS once # nothing is left to lose
+	wait 300ms; event QUORUM_LOSS once # it has no quorum left to lose
 
 story the action is taken even if no other node is healthy, as F2 covers only recovery
 	three nodes that take REBOOT; restart with a long lease
@@ -60,6 +60,6 @@ story a node that is leaving takes no action when it loses its lease
 	r1 succeeds on n0; wait 500ms; n0 is down; not n0 acts; not n1 acts
 
 story a suspended cluster takes no action, but the groups are still stopped (O1)
-	three nodes that take PANIC; n0 enters CLUSTER_SUSPEND; wait 200ms; answer ACCEPTED
+	three nodes that take PANIC; n0 submits CLUSTER_SUSPEND; wait 200ms; reply ACCEPTED
 	isolate n0; wait 500ms; event LEASE_EXPIRED once; no event QUORUM_LOSS
 	not n0 acts; n0 runs none of r0 r1

@@ -1,27 +1,27 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 # Configuration changes that leave running groups undisturbed (rules C3, C4).
-use orders
+use requests
 include tests/stories/reconfigure.h
 
 define started [on $count=3 nodes]
 	cluster of $count; configure config_hash=HASH_OLD objects_hash=HASH_OLD
 	give r0 name="r0"; give r1 name="r1"; boot all; wait 2s; g0 on n0
-define wait for the answer: wait 1s
+define wait for the reply: wait 1s
 
 # A scenario edits the configuration, and a node uses it once it "takes" it.
 define $nodes... take|takes it: for n in $nodes: try_config($n) = 0
 define $n is too busy to take it: try_config($n) = -EBUSY
 
-define the objects are others: configure config_hash=HASH_NEW objects_hash=HASH_NEW
-define remove r1: configure n_resources=1; the objects are others
+define the objects differ: configure config_hash=HASH_NEW objects_hash=HASH_NEW
+define remove r1: configure n_resources=1; the objects differ
 # Adds the group g1 with the resource r2.
 define add a group behind
-	add group g1 like g0; add resource r2 like r0 with group=g1; the objects are others
+	add group g1 like g0; add resource r2 like r0 with group=g1; the objects differ
 # Adds the group g0 with the resource r0. The old g0 with r0 and r1 becomes g1 with r1 and r2.
 define add a group in front
 	configure n_groups=2 g1=config.g0 n_resources=3 r2=config.r1 r1=config.r0
 	give r1 group=g1; give r2 group=g1 deps=[r1]
-	give g0 name="new"; give r0 name="new_r"; the objects are others
+	give g0 name="new"; give r0 name="new_r"; the objects differ
 define all take a group in front
 	add a group in front; all take it
 	for n in all
@@ -35,7 +35,7 @@ story running groups are unaffected when all indexes change, and the new group s
 	n1.view.epoch = epoch; n0.lease_valid; n0.incarnation = life
 	for n in all: $n.g1.state = GROUP_ONLINE; $n.g1.current = n0; $n.g0.state = GROUP_ONLINE
 	no event LEASE_EXPIRED VIEW_LOST
-	power off n0; wait 1s; n1 runs r0 r1 r2 # what was carried over can fail over
+	power off n0; wait 1s; n1 runs r0 r1 r2 # the retained resources can fail over
 	# The records on disk have the new names, which a restart of all nodes would use.
 	disk[n1].group_names[g1] = "g0"
 
@@ -53,28 +53,28 @@ story nothing is lost when nodes apply a configuration at different times
 	started; let epoch = n0.view.epoch; add a group behind
 	for n in n2 n1 n0
 		$n takes it; wait 200ms; g0 on n0; n0.g0.state = GROUP_ONLINE
-		if $n != n0: each k in all: not $k runs r2 # not before all are the same
+		if $n != n0: each k in all: not $k runs r2 # not before all nodes have the same configuration
 	wait 1s; n0 runs r2; n1.view.epoch = epoch
 
 # If only names differ, the records and digests look the same.
 story no group is placed while a member has different objects (C3, G3)
-	started; n0 orders GROUP_STOP; let before = starts
-	give r1 name="other"; the objects are others; n0 n1 take it; wait 100ms
-	n0 enters GROUP_START; wait 300ms; n0.view.members = {n0,n1,n2}; starts = before
+	started; n0 requests GROUP_STOP; let before = starts
+	give r1 name="other"; the objects differ; n0 n1 take it; wait 100ms
+	n0 submits GROUP_START; wait 300ms; n0.view.members = {n0,n1,n2}; starts = before
 	n2 takes it; wait 1s; n0 runs r0 r1
 
-condition n0 goes on as before: n0 runs r0 r1 and n0 is up and n0 is leased
+condition n0 continues as before: n0 runs r0 r1 and n0 is up and n0 is leased
 
 story a command from a node with different objects is not executed
 	started; add a group in front; n2 takes it
-	n2 orders GROUP_STOP of g0 -> NONE after 900ms; n0 goes on as before # its g0 is the new one
-	wait 1s; not answer ACCEPTED; n0 goes on as before
+	n2 requests GROUP_STOP of g0 -> NONE after 900ms; n0 continues as before # its g0 is the new one
+	wait 1s; not reply ACCEPTED; n0 continues as before
 
 story a member that stays different leaves the view after request_timeout until it matches
 	started; add a group behind; n1 n2 take it
 	wait 900ms; n2.view.members = {n0,n1,n2}
 	wait 1s; n2.view.members = {n1,n2}; n1.n0.config_differs; n1 runs r0 r1 r2; not n0 runs r0
-	wait 2s; n2.view.members = {n1,n2}; no event NODE_ISOLATED # its network is well
+	wait 2s; n2.view.members = {n1,n2}; no event NODE_ISOLATED # its network works
 	n0 takes it; wait 1s; n2.view.members = {n0,n1,n2}; not n1.n0.config_differs
 
 # Neither half would have quorum alone.
@@ -90,13 +90,13 @@ story a mismatch is not reported while a change is being applied, but is if it p
 	no event CONFIG_MISMATCH CONFIG_MATCH; applied[n0] = 1
 	# An administrator has edited the file by hand.
 	configure config_hash=(HASH_NEW + 1); n2 takes it; wait 500ms; no event CONFIG_MISMATCH
-	wait 1s; event CONFIG_MISMATCH 4 times # it of both, both of it
+	wait 1s; event CONFIG_MISMATCH 4 times # in both directions, with both peers
 	configure config_hash=HASH_NEW; n2 takes it; wait 100ms; event CONFIG_MATCH 4 times
 
 # Its hot restart takes longer than the time that a hung node is allowed.
 story the other nodes wait a limited time for the first daemon's hot restart (J7)
 	started; all have HASH_NEW ready with changes_members=yes; wait 100ms
-	n0 enters CONFIG with value=HASH_NEW; wait 100ms; applied[n0] = 1
+	n0 submits CONFIG with value=HASH_NEW; wait 100ms; applied[n0] = 1
 	freeze n0; wait config.request_timeout_us
 	n1.view.members = {n1,n2}; applied[n1] = 0; applied[n2] = 0
 	wait (2 * config.request_timeout_us); applied[n1] = 1; applied[n2] = 0 # it has failed
@@ -111,21 +111,21 @@ story a configuration that would lose track of a running resource is refused
 	give g0 name="other"; n0 is too busy to take it; give g0 name="g0"
 	# Changed limits lose nothing.
 	give r1 start_timeout_us=2s; give g0 failover_limit=3; n0 takes it
-	n0 orders GROUP_STOP; give g0 failover_limit=0; remove r1; all take it
-	n1 orders GROUP_START; n0 runs r0; not n0 runs r1
+	n0 requests GROUP_STOP; give g0 failover_limit=0; remove r1; all take it
+	n1 requests GROUP_START; n0 runs r0; not n0 runs r1
 
 story a configuration change can fix or remove a resource whose stop has failed (C4)
-	started; set stuck[n0]={r1}; n0 orders GROUP_STOP; n0 runs r0 # it waits for the one on top
+	started; set stuck[n0]={r1}; n0 requests GROUP_STOP; n0 runs r0 # r0 waits for its dependent resource
 	# The stop program may have changed, so the stop is retried immediately.
 	set stuck[n0]={}; n0 takes it; wait 1s; n0 runs none of r0 r1
 	# The same holds for a resource that is removed.
-	n0 orders GROUP_START; set stuck[n0]={r1}; n0 orders GROUP_STOP
+	n0 requests GROUP_START; set stuck[n0]={r1}; n0 requests GROUP_STOP
 	remove r1; all take it; wait 1s; not n0 runs r0; n0 runs r1
 
 story a pending operation is matched by its number, even if its resource is renumbered
-	started; set slow[n0]={r1}; n0 enters GROUP_MOVE to n1; wait 100ms
+	started; set slow[n0]={r1}; n0 submits GROUP_MOVE to n1; wait 100ms
 	let stop = unanswered[n0][r1]; stop != 0
-	set slow[n0]={}; all take a group in front; wait 100ms; n0 runs r2 # no second order
+	set slow[n0]={}; all take a group in front; wait 100ms; n0 runs r2 # no second stop command
 	set running[n0][r2]=no; n0 gets RESOURCE_DONE operation=stop result=RESOURCE_RESULT_OK
 	wait 1s; n1 runs r1 r2; not n0 runs r1
 
@@ -135,22 +135,22 @@ define $n drops the group in front
 	set running[$n][r0]=running[$n][r1] running[$n][r1]=running[$n][r2] running[$n][r2]=no
 
 story a pending command follows its object, and is refused if the object is removed
-	started; isolate n0; n2 enters GROUP_MOVE of g0 to n2 # the coordinator does not hear it
+	started; isolate n0; n2 submits GROUP_MOVE of g0 to n2 # the coordinator does not receive it
 	all take a group in front; reconnect n0; wait 1s
-	answer ACCEPTED; n2 runs r1 r2; n0 runs r0 # the new one is where it was
-	n0 orders GROUP_STOP of g0 -> ACCEPTED
-	isolate n0; n2 enters GROUP_START of g0
-	n2 drops the group in front; n2 gets TICK; answer BAD_TARGET
+	reply ACCEPTED; n2 runs r1 r2; n0 runs r0 # the new group has not moved
+	n0 requests GROUP_STOP of g0 -> ACCEPTED
+	isolate n0; n2 submits GROUP_START of g0
+	n2 drops the group in front; n2 gets TICK; reply BAD_TARGET
 
 story stopped resources and suspended monitors survive a configuration change
 	started; add monitor m0; reboot all; wait 2s
-	n1 orders RESOURCE_STOP of r1 -> ACCEPTED; n1 orders MONITOR_SUSPEND of m0 on n2 -> ACCEPTED
-	n0 runs r0; not n0 runs r1; m0 says ERROR on n1
+	n1 requests RESOURCE_STOP of r1 -> ACCEPTED; n1 requests MONITOR_SUSPEND of m0 on n2 -> ACCEPTED
+	n0 runs r0; not n0 runs r1; m0 reports ERROR on n1
 	configure n_monitors=2 m1=config.m0; give m0 name="new" # a monitor in front, too
 	all take a group in front; wait 2s; n0 runs r0 r1; not n0 runs r2
 	n0.m1.on[n2].status = MONITOR_SUSPENDED; event MONITOR_SUSPENDED once
-	n0.m1.on[n1].status = MONITOR_ERROR # until it says otherwise
-	n0.m0.on[n2].status = MONITOR_OFFLINE # runs, and has not said anything
+	n0.m1.on[n1].status = MONITOR_ERROR # until its next result
+	n0.m0.on[n2].status = MONITOR_OFFLINE # running, but without a result yet
 	n2 checks m0; not n2 checks m1; n1 checks m1
 
 story a longer lease waits for the disk write (P4), and a shorter one takes effect in time
@@ -165,19 +165,19 @@ story a longer lease waits for the disk write (P4), and a shorter one takes effe
 # ---- new monitors may be misconfigured ----
 
 define all take a new monitor with $settings...
-	add monitor m0 with $settings; the objects are others; all take it; wait 1s
+	add monitor m0 with $settings; the objects differ; all take it; wait 1s
 
 story a new monitor moves no running group before it has passed once (M3)
 	started
 	all take a new monitor with active_resource=r0 recovery=RECOVER_RESOURCE \
 		failovers=FAILOVERS_NODES
 	n0 checks m0
-	m0 says ERROR on n0; wait 1s; g0 on n0; last MONITOR_SKIPPED has arg[1] SKIP_NEW
-	m0 says NORMAL on n0; m0 says ERROR on n0; wait 1s; g0 on n1
-	m0 says ERROR on n1; wait 1s; g0 on n2 # there it was started anew, so it counts at once
+	m0 reports ERROR on n0; wait 1s; g0 on n0; last MONITOR_SKIPPED has arg[1] SKIP_NEW
+	m0 reports NORMAL on n0; m0 reports ERROR on n0; wait 1s; g0 on n1
+	m0 reports ERROR on n1; wait 1s; g0 on n2 # the monitor was restarted there, so its result counts immediately
 
 story a new mandatory monitor moves nothing before it has passed, but bans other nodes (M8)
 	started; all take a new monitor with gate=yes
-	m0 says ERROR on all; wait 1s; g0 on n0
+	m0 reports ERROR on all; wait 1s; g0 on n0
 	n1.m0.on[n0].status = MONITOR_CAUTION; n1.m0.on[n1].status = MONITOR_ERROR
-	m0 says NORMAL on n0 n2; m0 says ERROR on n0; wait 1s; g0 on n2
+	m0 reports NORMAL on n0 n2; m0 reports ERROR on n0; wait 1s; g0 on n2

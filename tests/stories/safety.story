@@ -18,14 +18,14 @@ condition $g is wanted $how: n0.$g.desired.target_state = TARGET_$how
 
 story an accepted command is persisted under the group's name (P5)
 	a program in g0 and an address in g1
-	n1 enters GROUP_STOP of g0; wait 200ms; answer ACCEPTED
+	n1 submits GROUP_STOP of g0; wait 200ms; reply ACCEPTED
 	the groups change places; boot all; wait 3s; g0 is wanted ONLINE; g1 is wanted OFFLINE
 
 story records from a node with different object lists are rejected (D4)
-	a program in g0 and an address in g1; n1 enters GROUP_STOP of g0; wait 200ms
+	a program in g0 and an address in g1; n1 submits GROUP_STOP of g0; wait 200ms
 	the groups change places; boot n2; wait 500ms; g0 is wanted OFFLINE; g1 is wanted ONLINE
 	# That node's commands also refer to other objects than its peers would assume.
-	n2 orders GROUP_START of g0; g0 is wanted OFFLINE; not answer ACCEPTED
+	n2 requests GROUP_START of g0; g0 is wanted OFFLINE; not reply ACCEPTED
 
 story a view that a misconfigured node forms alone ends no other node's lease
 	cluster of 3; kill n2; within 2s g0 on n0; wait 100ms
@@ -41,7 +41,7 @@ story on lease expiry all addresses stop before any service, whose stop is slow 
 story after lease expiry, a resource that cannot stop keeps no other resource running
 	cluster of 3; set stuck[n0]={r1}; it comes up
 	give r0 address=no; boot all; set stuck[n0]={}; it comes up
-	set stuck[n0]={r1}; n0 enters GROUP_STOP of g0; wait 100ms; n0 runs r0 r1
+	set stuck[n0]={r1}; n0 submits GROUP_STOP of g0; wait 100ms; n0 runs r0 r1
 	set stuck[n0]={}; isolate n0; wait 100ms; not n0 runs r0
 	not n0 runs r1 # and it was tried again at once
 
@@ -51,12 +51,12 @@ define started with a long lease: cluster of 3; configure lease_us=200ms; boot a
 # A member of the view has seen that incarnation, but the coordinator n1 has not.
 define n0 comes back, has the group, and loses it, all unheard by n1
 	cut n0 n1; boot n0; cut n1 n2; within 2s g0 on n0; wait 500ms
-	mend n1 n2; cut n0 n2; within 2s g0 on n1
+	restore n1 n2; cut n0 n2; within 2s g0 on n1
 
 story fencing confirms nothing about the node's next incarnation (Q2)
 	started with a long lease; power off n0; clear lease[n0]; wait 50ms
 	n1 gets FENCED node=n0 incarnation=n0.incarnation
-	within 100ms g0 on n1 # before the lease has run out
+	within 100ms g0 on n1 # before the lease has expired
 	n0 comes back, has the group, and loses it, all unheard by n1
 
 story a graceful leave confirms nothing about the node's next incarnation (Q3)
@@ -64,7 +64,7 @@ story a graceful leave confirms nothing about the node's next incarnation (Q3)
 	n0 comes back, has the group, and loses it, all unheard by n1
 
 story lease expiry does not confirm that a resource with a failed stop is down (Q4)
-	cluster of 3; it comes up; set fail_stop[n0]=yes; n0 enters GROUP_MOVE to n1; wait 100ms
+	cluster of 3; it comes up; set fail_stop[n0]=yes; n0 submits GROUP_MOVE to n1; wait 100ms
 	kill n0; wait 1s; not n1 runs r0; not n2 runs r0; n1.g0.may_run_on = n0
 	power off n0; n1 gets FENCED node=n0 incarnation=n0.incarnation; within 100ms g0 on n1
 
@@ -75,10 +75,10 @@ define n0 is overtaken, and gives the group to $heir rather than $other
 	configure takeover=TAKEOVER_FENCE lease_us=2s # so that n0 still has one
 	boot all; within 5s g0 on n1; wait 100ms
 	isolate n1; wait 100ms
-	isolate n0; mend n1 n2; mend n1 to n0; within 100ms says_empty(n1,n0)
+	isolate n0; restore n1 n2; restore n1 to n0; within 100ms says_empty(n1,n0)
 	call delay_vectors n1 n0 200ms; cut n1 to n0
 	within 150ms n1.lease_valid and n1.view.members = {n1,n2}
-	mend n0 to $heir
+	restore n0 to $heir
 	within 200ms last PROOF has origin n0 and last PROOF has arg[0] DOWN_RELEASED
 	last GROUP_PLACED has node $heir
 
@@ -108,5 +108,5 @@ story each late heartbeat causes a warning, not just the first one
 	cluster of 3; configure timeout_us=35ms # late: 28 ms
 	boot all; within 500ms g0 on n0
 	for count in 1..3
-		wait 100ms; cut n0 to n1; wait 20ms; mend n0 to n1; wait 50ms
+		wait 100ms; cut n0 to n1; wait 20ms; restore n0 to n1; wait 50ms
 		no event NODE_SILENT; event NODE_LATE $count times

@@ -4,7 +4,7 @@
 
 /* Fixture: two clusters of two nodes, etcd, and the link between the sites
  * (docs/design/sites.md). */
-#include "tests/stories/look.h"
+#include "tests/stories/query.h"
 
 #include <errno.h>
 

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 # Daemons that stall while their kernel still answers (docs/design/kernel.md, rule K11).
-use kernels
+use bpf_cluster
 
 story a kernel path that appears or disappears is logged once, and changes nothing else
 	cluster of 3; boot with kernels and a stall timeout of 5s
@@ -8,8 +8,8 @@ story a kernel path that appears or disappears is logged once, and changes nothi
 	event KERNEL_UP 4 times; no event KERNEL_DOWN # of n0 and n1, at two nodes each
 	n0.n1.kernel_paths = 1; n0.n1.kernel_known; n0.n1.kernel_rtt_us = (2 * DELAY_US)
 	n0.n2.kernel_paths = 0; not n0.n2.kernel_known
-	lose probes and answers from n0 to n1; wait 1s
-	event KERNEL_DOWN 2 times # for the probes of n0, and for its answers
+	drop probes and replies from n0 to n1; wait 1s
+	event KERNEL_DOWN 2 times # for the probes of n0, and for its replies
 	last KERNEL_DOWN has arg[0] 0; last KERNEL_DOWN has arg[1] between 30ms 40ms
 	n0 takes n1 for MEMBER; no event NODE_SILENT LINK_DOWN
 	clear kernels().lose; wait 1s; event KERNEL_UP 6 times; event KERNEL_DOWN 2 times
@@ -41,9 +41,9 @@ story the group fails over when a stall has expired
 	freeze n0; within 1s event NODE_STALL_EXPIRED; (now.us - since) between 285ms 305ms
 	last NODE_STALL_EXPIRED has arg[0] between 300ms 301ms
 	last NODE_STALL_EXPIRED has arg[1] 300ms
-	event NODE_SILENT once # what others look for
+	event NODE_SILENT once # the event that external tools watch for
 	n0 holds the group; within 100ms g0 on n1; not n0 holds the group
-	n0 runs r0 # its agent knows nothing of it
+	n0 runs r0 # its daemon is unaware of it
 	# The daemon wakes up and finds that its kernel was refused the lease (K5).
 	thaw n0; wait 5ms; event LEASE_REFUSED once; no event LEASE_KEPT; not n0 runs r0
 	wait 1s; n1 takes n0 for MEMBER; n1 holds the group
@@ -62,14 +62,14 @@ story without a stall timeout, a stalled node fails as fast as without a BPF dat
 
 define a group of nothing but addresses
 	cluster of 3; give r1 address=yes; boot with kernels and a stall timeout of 300ms
-	settle; forget events
+	settle; clear events
 define wait until n0 has lost it
 	let last_held = now.us
 	while n0 holds the group: let last_held = now.us; wait 10us
 
 story a takeover skips the lease wait if the kernel confirms that it blocks the addresses
 	a group of nothing but addresses
-	freeze n0; the kernel of n0 finds no agent; wait until n0 has lost it
+	freeze n0; the kernel of n0 finds no daemon; wait until n0 has lost it
 	within 40ms g0 on n1; (now.us - last_held) between 0 5ms
 	event PROOF once; last PROOF has arg[0] DOWN_FIPS_BLOCKED
 	thaw n0; wait 1s; n1 holds the group; not n0 runs r0
@@ -91,13 +91,13 @@ story there is no such confirmation where the kernel does not enforce the lease
 
 story there is no such confirmation if the kernel's reply does not reach the coordinator
 	a group of nothing but addresses; wait 50ms
-	freeze n0; lose probes and answers from n0 to n1
+	freeze n0; drop probes and replies from n0 to n1
 	wait until n0 has lost it; not within 20ms g0 on n1
 
 # ---- stalled or unreachable ----
 
 define after $phase n0 is cut off and found silent
-	settle; wait $phase; forget events
+	settle; wait $phase; clear events
 	isolate n0; let since = now.us
 	within 200ms event NODE_SILENT; no event NODE_STALLED
 
@@ -110,15 +110,15 @@ story a node that dies completely is detected as fast as without a BPF datapath
 
 define n0 is found silent and stays so
 	within 45ms event NODE_SILENT; last NODE_SILENT has node n0; no event NODE_STALLED
-	wait 200ms; n1 takes n0 for UNREACHABLE # a kernel that goes on is not a beat
+	wait 200ms; n1 takes n0 for UNREACHABLE # a running kernel does not replace heartbeats
 
 story a node that only loses its heartbeats is not stalled
-	3 nodes that may stall for 10s; lose beats from n0 to n1 n2
+	3 nodes that may stall for 10s; drop heartbeats from n0 to n1 n2
 	n0 is found silent and stays so
 
 story a node whose daemon has exited is not stalled
 	3 nodes that may stall for 10s
-	kill n0; the kernel of n0 finds no agent; the lease of n0 is ended
+	kill n0; the kernel of n0 finds no daemon; the lease of n0 is ended
 	n0 is found silent and stays so
 
 story a node whose kernel reports another incarnation is not stalled
@@ -140,11 +140,11 @@ story a stall ends when the kernel stops answering too
 	its stall is not waited out
 
 story a stall ends when the daemon exits
-	n0 has been stalled for a while; the kernel of n0 finds no agent; the lease of n0 is ended
+	n0 has been stalled for a while; the kernel of n0 finds no daemon; the lease of n0 is ended
 	its stall is not waited out
 
 story a daemon that has announced its stop is not reported as stalled
-	2 nodes that may stall for 10s; set force=yes; n0 enters NODE_STOP for n1
+	2 nodes that may stall for 10s; set force=yes; n0 submits NODE_STOP for n1
 	while n1.mode != NODE_MODE_STOPPED: wait 100us
 	while n0.n1.mode != NODE_MODE_STOPPED: wait 10us
 	freeze n1; wait 300ms; no event NODE_STALLED NODE_SILENT; n0 takes n1 for LEFT
@@ -155,9 +155,9 @@ story a new incarnation is a restart, not the end of a stall
 	during 1s n0 holds the group; n0 takes n1 for MEMBER
 
 story an unreachable node that also stalls stays unreachable until a heartbeat arrives
-	2 nodes that may stall for 10s; lose beats from n0 to n1; within 45ms event NODE_SILENT
+	2 nodes that may stall for 10s; drop heartbeats from n0 to n1; within 45ms event NODE_SILENT
 	freeze n0; wait 200ms; no event NODE_STALLED; n1 takes n0 for UNREACHABLE
-	n1.view.members = {n0,n1} # its kernel grants on
+	n1.view.members = {n0,n1} # its kernel keeps granting
 
 story a longer timeout does not end a stall
 	3 nodes that may stall for 10s; freeze n0; within 60ms event NODE_STALLED; wait 0
@@ -175,17 +175,17 @@ story the wait for an intermittently running node whose heartbeats are lost is b
 
 story a node that has resumed but whose heartbeats are lost is unreachable
 	3 nodes that may stall for 10s; freeze n1; wait 500ms
-	lose beats from n1 to n0 n2; thaw n1; wait 20ms; n0 takes n1 for UNRESPONSIVE
+	drop heartbeats from n1 to n0 n2; thaw n1; wait 20ms; n0 takes n1 for UNRESPONSIVE
 	within 15ms event NODE_SILENT; no event NODE_RESUMED
 
 story a stalled node outside the view is not waited for
 	cluster of 3; boot with kernels and a stall timeout of 60s
-	lose beats from n2 to n1; lose beats from n1 to n2; settle; n0.view.members = {n0,n1}
+	drop heartbeats from n2 to n1; drop heartbeats from n1 to n2; settle; n0.view.members = {n0,n1}
 	freeze n2; wait 500ms; no event NODE_STALLED; n0 takes n2 for UNREACHABLE
 
 story a daemon's own stall does not count against its peers' timeouts (D3)
 	3 nodes that may stall for 2s; freeze n0; wait 500ms; freeze n1; wait 1s
-	thaw n1; wait 0; n1 takes n0 for UNRESPONSIVE # before it hears anything
+	thaw n1; wait 0; n1 takes n0 for UNRESPONSIVE # before it receives anything
 	wait 100ms; no event NODE_STALL_EXPIRED NODE_SILENT
 	n1 takes n0 for UNRESPONSIVE; n0 holds the group
 
@@ -201,32 +201,32 @@ define two hosts whose monitor shuts a node down
 
 story a stalled node does not count as a healthy peer for a final action (F2)
 	two hosts whose monitor shuts a node down; wait 200ms
-	m0 says ERROR on n0; event FINAL_ACTION; no event FINAL_SUPPRESSED
+	m0 reports ERROR on n0; event FINAL_ACTION; no event FINAL_SUPPRESSED
 	two hosts whose monitor shuts a node down; freeze n1; wait 200ms
-	m0 says ERROR on n0; event FINAL_SUPPRESSED; no event FINAL_ACTION
+	m0 reports ERROR on n0; event FINAL_SUPPRESSED; no event FINAL_ACTION
 
 story no group goes to a stalled node
 	3 nodes that may stall for 2s; freeze n1; wait 200ms
 	# A command that needs every member's acknowledgement waits, and the group keeps running
 	# meanwhile.
-	n0 enters GROUP_MOVE of g0; during 200ms n0 holds the group
-	answer NONE; n0.g0.blocked = GROUP_BLOCK_NONE
-	thaw n1; wait 500ms; answer ACCEPTED; n0.g0.waits_node = nobody; g0 on n1
+	n0 submits GROUP_MOVE of g0; during 200ms n0 holds the group
+	reply NONE; n0.g0.blocked = GROUP_BLOCK_NONE
+	thaw n1; wait 500ms; reply ACCEPTED; n0.g0.waits_node = nobody; g0 on n1
 	# A move to the stalled node also waits, and the group stays where it is.
 	freeze n0; wait 200ms
-	n2 enters GROUP_MOVE of g0 to n0; wait 200ms; answer NONE; g0 on n1
+	n2 submits GROUP_MOVE of g0 to n0; wait 200ms; reply NONE; g0 on n1
 
 story a service stays up while a command waits for a stalled third node
 	for kind,target in GROUP_MOVE,n1 NODE_STOP,n0
 		3 nodes that may stall for 600ms; freeze n2; wait 200ms; n0 takes n2 for UNRESPONSIVE
-		n0 enters $kind to $target; during 200ms n0 holds the group
-		thaw n2; within 500ms g0 on n1; answer ACCEPTED
+		n0 submits $kind to $target; during 200ms n0 holds the group
+		thaw n2; within 500ms g0 on n1; reply ACCEPTED
 
 story a group reports that its only eligible node is stalled
 	3 nodes with 1 witness that may stall for 60s
-	n0 enters GROUP_STOP of g0; wait 300ms; g0 nowhere
+	n0 submits GROUP_STOP of g0; wait 300ms; g0 nowhere
 	set fail_start[n0]=yes; freeze n1; wait 200ms
-	n0 enters GROUP_START of g0; wait 200ms
+	n0 submits GROUP_START of g0; wait 200ms
 	n0.g0.blocked = GROUP_BLOCK_UNRESPONSIVE; n0.g0.waits_node = n1
 
 story no failback begins while a third node is stalled

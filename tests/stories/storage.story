@@ -10,7 +10,7 @@ define the standby $n loses its disk: $n gets PREREQ group=g0 prereq=PREREQ_MISS
 define the standby $n has its disk again: $n gets PREREQ group=g0 prereq=PREREQ_OK
 define a pair [with $settings...=failback=no]
 	two groups on 3 nodes with 1 witness; give g0 $settings; start all; wait 1s
-	g0 is online on n0; forget events
+	g0 is online on n0; clear events
 condition nothing was stopped: no event RESOURCE_STOPPING
 
 story the owner hands over to a node with a path, and is eligible again once it has one
@@ -19,7 +19,7 @@ story the owner hands over to a node with a path, and is eligible again once it 
 	wait 2s; g0 is online on n1; g1 is online on n0; event STORAGE_HANDOVER once
 	g0.desired.cause = CAUSE_LINK; g0.desired.failovers = 0; no event STORAGE_WAIT
 	the owner n0 has its disk again; wait 1s; g0.failed_on = {}
-	order GROUP_MOVE of g0 to n0 -> ACCEPTED; wait 1s; g0 is online on n0
+	request GROUP_MOVE of g0 to n0 -> ACCEPTED; wait 1s; g0 is online on n0
 
 story lost paths do not use up the failover limit
 	a pair with failover_limit=1
@@ -44,7 +44,7 @@ story the group moves when only the standby gets its paths back
 	wait 2s; g0 is online on n1
 
 story a standby whose paths flap is skipped, and does not block a third node
-	two groups on 3 nodes; start all; wait 1s; forget events
+	two groups on 3 nodes; start all; wait 1s; clear events
 	the standby n2 loses its disk; the owner n0 loses its disk
 	for time in 1..4
 		the standby n1 loses its disk; wait 1s; the standby n1 has its disk again; wait 10s
@@ -68,7 +68,7 @@ story a resource that fails before the handover is not restarted locally
 story a monitor restarts nothing during the pause
 	two groups on 3 nodes with 1 witness
 	add monitor m0 with nodes={n0,n1} recovery=RECOVER_GROUP target=g0 restarts=3
-	start all; forget events; the owner n0 loses its disk
+	start all; clear events; the owner n0 loses its disk
 	n0 gets MONITOR monitor=m0 status=MONITOR_ERROR; wait 5s
 	the owner n0 has its disk again; wait 1s; nothing was stopped
 

@@ -3,10 +3,10 @@
 # replica, and how stale data is handled.
 use volumes
 
-define two copies and a witness: a volume on 3 nodes with 1 witness
+define two replicas and a witness: a volume on 3 nodes with 1 witness
 define it comes up: boot all; wait 3s; g0 is online on n0
-define started: two copies and a witness; it comes up
-define n0 has gone on alone: started; the copies lose each other; wait 100ms
+define started: two replicas and a witness; it comes up
+define n0 has continued standalone: started; the replicas disconnect; wait 100ms
 
 define started on $count nodes that fence each other [with $reboot=fence_reboot=no]
 	a volume on $count nodes; set strict=yes device_us=1ms
@@ -15,99 +15,99 @@ define started on $count nodes that fence each other [with $reboot=fence_reboot=
 	wait 3s; g0 is online on n0
 
 # Unlike `order`, these steps let DRBD run while they wait.
-define move g0 to $n: n0 enters GROUP_MOVE of g0 to $n
+define move g0 to $n: n0 submits GROUP_MOVE of g0 to $n
 define promote $n -> $answer
-	n2 enters VOLUME_PROMOTE of v0 on $n with value=77; wait 500ms; answer $answer
+	n2 submits VOLUME_PROMOTE of v0 on $n with value=77; wait 500ms; reply $answer
 
 define all are reconfigured: for n in all: $n is reconfigured
 condition g0 lacks its data: g0 is not online and g0 is blocked by DATA
 
 story with two in-sync replicas, the volume moves with its group
-	started; the row names {n0,n1}; n2.v0.up_to_date = {n0,n1}; n2.v0.desired.last_owner = n0
-	n2.v0.on[n1].replica_state = REPLICA_CONSISTENT; not n0 writes alone
-	move g0 to n1; wait 1s; g0 is online on n1; the row names {n0,n1}
-	not n1 was told to promote alone # nobody had to be asked
+	started; the record lists {n0,n1}; n2.v0.up_to_date = {n0,n1}; n2.v0.desired.last_owner = n0
+	n2.v0.on[n1].replica_state = REPLICA_CONSISTENT; not n0 writes standalone
+	move g0 to n1; wait 1s; g0 is online on n1; the record lists {n0,n1}
+	not n1 was directed to promote standalone # no confirmation was needed
 
 # ---- loss of a replica ----
 
 story writes continue standalone once recorded, and the replica is re-added later (U4)
 	started; no event VOLUME_COPY_LOST
-	the copies lose each other; wait 100ms; the row names {n0}; n0 writes alone
+	the replicas disconnect; wait 100ms; the record lists {n0}; n0 writes standalone
 	event VOLUME_COPY_LOST once; last VOLUME_COPY_LOST has arg[1] {n1}
 	n2.v0.desired.lost_s >= 1000
-	order GROUP_MOVE of g0 to n1 -> STALE_REPLICA
-	the copies can meet; wait 100ms; the row names {n0,n1}; event VOLUME_COMPLETE once
+	request GROUP_MOVE of g0 to n1 -> STALE_REPLICA
+	the replicas can connect; wait 100ms; the record lists {n0,n1}; event VOLUME_COMPLETE once
 
 story a replica that resynchronized while the volume was stopped is eligible again
-	n0 has gone on alone
-	order GROUP_STOP of g0 -> ACCEPTED; wait 100ms; the row names {n0}
-	the copies can meet; wait 100ms; the row names {n0,n1}
-	order GROUP_START of g0 on n1 -> ACCEPTED; wait 1s; g0 is online on n1
+	n0 has continued standalone
+	request GROUP_STOP of g0 -> ACCEPTED; wait 100ms; the record lists {n0}
+	the replicas can connect; wait 100ms; the record lists {n0,n1}
+	request GROUP_START of g0 on n1 -> ACCEPTED; wait 1s; g0 is online on n1
 
 story the owner is not rebooted before the other replica is in sync again
-	n0 has gone on alone; order NODE_REBOOT for n0 -> STALE_REPLICA
-	the copies can meet; wait 100ms; order NODE_REBOOT for n0 -> ACCEPTED
+	n0 has continued standalone; request NODE_REBOOT for n0 -> STALE_REPLICA
+	the replicas can connect; wait 100ms; request NODE_REBOOT for n0 -> ACCEPTED
 
 story writes do not resume before the record is on the disks of a majority (U4a)
 	started; set disk_slow[n1]=yes disk_slow[n2]=yes
-	the copies lose each other; wait 100ms
-	the row names {n0}; not n0 writes alone; no event VOLUME_WAITS
+	the replicas disconnect; wait 100ms
+	the record lists {n0}; not n0 writes standalone; no event VOLUME_WAITS
 	wait 10s; event VOLUME_WAITS once
-	set disk_slow[n1]=no; call finish_write n1; wait 100ms; n0 writes alone
+	set disk_slow[n1]=no; call finish_write n1; wait 100ms; n0 writes standalone
 
 story writes resume although a member cannot write its state file (U4)
 	started; set disk_fails[n2]=yes
-	the copies lose each other; wait 100ms; n0 writes alone
+	the replicas disconnect; wait 100ms; n0 writes standalone
 	started on 2 nodes that fence each other; set disk_fails[n1]=yes
-	the copies lose each other; wait 100ms; n0 writes alone
+	the replicas disconnect; wait 100ms; n0 writes standalone
 
 story writes also resume in maintenance mode
-	started; order CLUSTER_SUSPEND -> ACCEPTED
-	the copies lose each other; wait 100ms; n0 writes alone
+	started; request CLUSTER_SUSPEND -> ACCEPTED
+	the replicas disconnect; wait 100ms; n0 writes standalone
 
 story a restarted volume helper receives the current directive again
 	started; clearance[n0].may_connect = {n1}
 	clear clearance[n0]
-	DRBD of n0 reports applied_directive=0 # the kernel's connection outlives the program
+	DRBD of n0 reports applied_directive=0 # the kernel's connection outlives the helper
 	clearance[n0].may_connect = {n1}
 
 # ---- takeover by the other replica ----
 
 story the other replica is promoted standalone when the owner has lost power (U6)
 	started; power off n0; wait 1s; g0 is online on n1
-	n1 was told to promote alone; not by_force[n1]; the row names {n1}
-	boot n0; wait 1s; g0 is online on n1; the row names {n0,n1} # it is brought up to date
+	n1 was directed to promote standalone; not by_force[n1]; the record lists {n1}
+	boot n0; wait 1s; g0 is online on n1; the record lists {n0,n1} # the replica is resynchronized
 
 story a start does not wait forever for the record to reach a disk (U6)
 	started; set disk_slow[n2]=yes broken[n1]={r0}
 	power off n0; wait 1s; not n1 runs r0
 	wait config.r0.start_timeout_us # n1 is tried, and refuses
-	not n1 was told to promote alone; event RESOURCE_START_FAILED
+	not n1 was directed to promote standalone; event RESOURCE_START_FAILED
 
 story a failed promotion wrote nothing, so the other replica stays current (U6)
 	started; set broken[n1]={r0}; configure startup_wait_us=0
-	power off n0; wait 1s; g0 is not online; the row names {n0,n1}
+	power off n0; wait 1s; g0 is not online; the record lists {n0,n1}
 	boot n0; wait 1s; g0 is online on n0
 
 story a briefly promoted replica counts as written even if DRBD never reported it (U6)
 	started; configure startup_wait_us=0; power off n0; let end = (now.us + 1s)
 	while not n1 runs r0: now.us < end; call drbd_work n1; wait 500us without DRBD
-	order GROUP_STOP of g0; within 100ms not n1 runs r0; DRBD.said[n1].promoted = {}
-	wait 1s; the row names {n1}
+	request GROUP_STOP of g0; within 100ms not n1 runs r0; DRBD.said[n1].promoted = {}
+	wait 1s; the record lists {n1}
 
 story a daemon restarts after its replica was recorded as current but before promotion (U6)
 	started; set slow_start[n1]={r0}
-	power off n0; wait 500ms; n1 was told to promote alone; the row names {n1}
+	power off n0; wait 500ms; n1 was directed to promote standalone; the record lists {n1}
 	set slow_start[n1]={} broken[n1]={r0}; clear DRBD.said[n1] clearance[n1]; boot n1; wait 3s
 	boot n0; wait 3s; g0 is online on n0
 
 story the next owner waits for the end of a stop that succeeds, but not for one that fails (U10)
 	started; set DRBD.left[n0]=yes
 	move g0 to n1; wait config.timeout_us; not n0 runs r0; not n1 runs r0
-	wait 1s; g0 is online on n1; n1 was told to promote alone
-	set DRBD.left[n0]=no; wait 1s; the row names {n0,n1}
+	wait 1s; g0 is online on n1; n1 was directed to promote standalone
+	set DRBD.left[n0]=no; wait 1s; the record lists {n0,n1}
 	set DRBD.left[n1]=yes; move g0 to n0; wait config.timeout_us
-	set DRBD.left[n1]=no; wait 1s; g0 is online on n0; not n0 was told to promote alone
+	set DRBD.left[n1]=no; wait 1s; g0 is online on n0; not n0 was directed to promote standalone
 
 story the volume follows its group if the coordinator dies after sending only that record
 	started; let before = seen[EVENT_GROUP_STARTING]; move g0 to n1
@@ -117,45 +117,45 @@ story the volume follows its group if the coordinator dies after sending only th
 	wait 3s; g0 is online on n1; n1.v0.desired.last_owner = n1
 
 story the replicas of a database are never connected before one is promoted (U23)
-	two copies and a witness; give v0 database=yes; boot all; wait 3s
-	order GROUP_STOP of g0 -> ACCEPTED; wait 1s; the copies lose each other; wait 1s
-	order GROUP_START of g0 -> ACCEPTED; wait 3s; g0 is online on n0
-	not n0 was told to promote alone # the other one is there, in the row and whole
-	the row names {n0} # it has not followed
-	the copies can meet; wait 1s; the row names {n0,n1}
-	power off n0; wait 1s; g0 is online on n1; n1 was told to promote alone; the row names {n1}
+	two replicas and a witness; give v0 database=yes; boot all; wait 3s
+	request GROUP_STOP of g0 -> ACCEPTED; wait 1s; the replicas disconnect; wait 1s
+	request GROUP_START of g0 -> ACCEPTED; wait 3s; g0 is online on n0
+	not n0 was directed to promote standalone # the peer is present, listed in the record and consistent
+	the record lists {n0} # the peer has not caught up
+	the replicas can connect; wait 1s; the record lists {n0,n1}
+	power off n0; wait 1s; g0 is online on n1; n1 was directed to promote standalone; the record lists {n1}
 
 # ---- stale data ----
 
 story stale data is not used when the node that wrote standalone is gone (U5)
-	n0 has gone on alone; power off n0; the copies can meet; wait 1s
+	n0 has continued standalone; power off n0; the replicas can connect; wait 1s
 	g0 lacks its data; last GROUP_BLOCKED has arg[0] GROUP_BLOCK_DATA
-	order GROUP_START of g0 on n1 -> STALE_REPLICA
-	boot n0; wait 1s; g0 is online on n0; the row names {n0,n1}
+	request GROUP_START of g0 on n1 -> STALE_REPLICA
+	boot n0; wait 1s; g0 is online on n0; the record lists {n0,n1}
 
 story stale data is used on an explicit command (U12)
 	started; promote n2 -> BAD_TARGET; promote n1 -> NOTHING_TO_DO
-	the copies lose each other; wait 100ms; promote n1 -> RUNS_ELSEWHERE
+	the replicas disconnect; wait 100ms; promote n1 -> RUNS_ELSEWHERE
 	power off n0; set DRBD.whole[n1]=no DRBD.old[n1]=yes; wait 1s; promote n0 -> TARGET_DOWN
 	promote n1 -> ACCEPTED; wait 1s; g0 is online on n1
-	n1 was told to promote alone; by_force[n1]
+	n1 was directed to promote standalone; by_force[n1]
 	n2.v0.desired.lost_s >= 77; event VOLUME_OLD_COPY once
 
 story the volume records survive a restart of all nodes (P5)
-	n0 has gone on alone; power off all; wait 100ms
+	n0 has continued standalone; power off all; wait 100ms
 	boot n1 n2; wait 3s; g0 lacks its data
 	boot n0; wait 1s; g0 is online on n0
 
 story the volume records survive while the cluster runs without the volume
-	n0 has gone on alone
+	n0 has continued standalone
 	power off all; wait 100ms; configure n_volumes=0; boot all; wait 3s without DRBD
 	power off all; wait 100ms; configure n_volumes=1; boot n1 n2; wait 3s without DRBD
-	the copies can meet; wait 1s; g0 is not online; the row names {n0}; not n2.v0.maybe_stale
+	the replicas can connect; wait 1s; g0 is not online; the record lists {n0}; not n2.v0.maybe_stale
 	boot n0; wait 1s; g0 is online on n0
 
 story the node with the newest data is powered on, not replaced by a stale replica (X15)
 	started on 2 nodes that fence each other with fence_reboot=yes
-	the copies lose each other; wait 100ms; n0.v0.desired.up_to_date = {n0}
+	the replicas disconnect; wait 100ms; n0.v0.desired.up_to_date = {n0}
 	power off n0; wait 3s; g0 is online on n0; n0.v0.desired.up_to_date = {n0}
 	looks[n0] = 1; ons[n0] = 1; offs[n1][n0] = 0
 
@@ -169,15 +169,15 @@ define the state of $nodes... is lost
 story a confirmation that a node is off does not show that it had no newer data
 	started on 2 nodes that fence each other; power off all; wait 1s
 	set device[n0][0]=DEVICE_FAILS; boot n1; wait 3s
-	n1 enters FENCE_CONFIRM for n0; wait 1s; g0 is blocked by DATA; n1.v0.maybe_stale
+	n1 submits FENCE_CONFIRM for n0; wait 1s; g0 is blocked by DATA; n1.v0.maybe_stale
 	each n in all: $n.v0.desired.up_to_date = {n0,n1}
 	boot n0; wait 3s; not n1.v0.maybe_stale; g0.state = GROUP_ONLINE
 
 story the group waits for both replicas if all records of standalone writes are lost
-	n0 has gone on alone; the state of all is lost; the copies can meet
+	n0 has continued standalone; the state of all is lost; the replicas can connect
 	boot n1 n2; wait 3s; g0 lacks its data; n2.v0.maybe_stale; not n2.v0.never_used
-	boot n0; wait 1s # the copies find out by themselves which one is newer
-	g0.state = GROUP_ONLINE; the row names {n0,n1}; not n0.v0.maybe_stale
+	boot n0; wait 1s # the replicas determine by themselves which is newer
+	g0.state = GROUP_ONLINE; the record lists {n0,n1}; not n0.v0.maybe_stale
 
 story after all records are lost, an administrator can declare the other replica lost
 	started; the state of all is lost; boot n1 n2; wait 3s; g0 is not online
@@ -189,13 +189,13 @@ story a state loss on one node causes no wait, because the others have the recor
 	started
 	for n in all
 		the state of $n is lost; boot $n; wait 1s; not $n.v0.maybe_stale
-		the copies lose each other; wait 100ms # words are still taken
-		g0.state = GROUP_ONLINE; the row names {g0.current}
-		the copies can meet; wait 100ms; the row names {n0,n1}
+		the replicas disconnect; wait 100ms # reports are still accepted
+		g0.state = GROUP_ONLINE; the record lists {g0.current}
+		the replicas can connect; wait 100ms; the record lists {n0,n1}
 
 story a replica stays possibly stale if the node that had the record has lost it
 	started on 2 nodes that fence each other
-	the copies lose each other; wait 100ms; n0 writes alone
+	the replicas disconnect; wait 100ms; n0 writes standalone
 	power off n1; the state of n0 is lost
 	boot all; wait 3s; g0 is not online; n1.v0.maybe_stale
 	power off n0; wait 5s; not n1 runs r0
@@ -203,15 +203,15 @@ story a replica stays possibly stale if the node that had the record has lost it
 story confirming nodes that left gracefully casts no doubt on a replica in an even split
 	started on 4 nodes that fence each other
 	for n in n2 n3: $n leaves; wait 1s; kill $n
-	boot n1; wait 3s # it was with nobody in this life
-	for at in n0 n1: for n in n2 n3: $at enters FENCE_CONFIRM for $n
+	boot n1; wait 3s # it has not been connected in this incarnation
+	for at in n0 n1: for n in n2 n3: $at submits FENCE_CONFIRM for $n
 	wait 1s; g0 is online on n0; not n0.v0.maybe_stale
-	the copies lose each other; wait 100ms; n0 writes alone
+	the replicas disconnect; wait 100ms; n0 writes standalone
 
 # ---- configuration changes ----
 
 story a volume that is being created online is not treated as having lost its data
-	two copies and a witness; configure n_groups=0 n_resources=0 n_volumes=0
+	two replicas and a witness; configure n_groups=0 n_resources=0 n_volumes=0
 	boot all; wait 3s without DRBD
 	configure n_groups=1 n_resources=2 n_volumes=1; all are reconfigured
 	for copy in NONE FAILED PARTIAL
@@ -226,44 +226,44 @@ define g0 moves to n0 without the volume
 story a volume added to a running group is reassigned to the group's owner
 	started; move g0 to n1; wait 1s; n2.v0.desired.last_owner = n1
 	g0 moves to n0 without the volume
-	order RESOURCE_STOP of r0 -> ACCEPTED; wait 1s; not n0 runs r0
+	request RESOURCE_STOP of r0 -> ACCEPTED; wait 1s; not n0 runs r0
 	r0 gets the volume; wait 1s; n2.v0.desired.last_owner = n0
-	order RESOURCE_START of r0 -> ACCEPTED; wait 3s; n0 runs r0
+	request RESOURCE_START of r0 -> ACCEPTED; wait 3s; n0 runs r0
 
 story a volume is not reassigned to an owner that has stale data (U5)
-	started; move g0 to n1; wait 1s; the copies lose each other; wait 1s; the row names {n1}
+	started; move g0 to n1; wait 1s; the replicas disconnect; wait 1s; the record lists {n1}
 	g0 moves to n0 without the volume; g0 is online on n0
-	order RESOURCE_STOP of r0; wait 1s; not n0 runs r0
+	request RESOURCE_STOP of r0; wait 1s; not n0 runs r0
 	r0 gets the volume; during 1s n0.v0.desired.last_owner = n1
 
 story a volume is not reassigned while the owner runs the resource's old definition (U5)
-	started; move g0 to n1; wait 2s; the row names {n0,n1}
+	started; move g0 to n1; wait 2s; the record lists {n0,n1}
 	g0 moves to n0 without the volume; g0 is online on n0
 	wait 1s; n0 runs r0
 	r0 gets the volume; during 1s n0.v0.desired.last_owner = n1
 
-define the new copy reports $fields...
+define the new replica reports $fields...
 	n2 gets VOLUME applied_directive=clearance[n2].number site_may_use=yes $fields
-define n2 is given a copy in the place of n1
+define n2 gets a replica instead of n1
 	started; set DRBD.serves=yes; give v0 replica_nodes={n0,n2}; all are reconfigured
-	the copies lose each other; wait 1s # by the node that has it in use
-	the row names {n0}; n0 runs r0; n0 writes alone; clearance[n0].may_connect = {n2}
-	the new copy reports seq=1000 state=REPLICA_PARTIAL; wait 1s; n0.v0.up_to_date = {n0}
+	the replicas disconnect; wait 1s # reported by the node that uses it
+	the record lists {n0}; n0 runs r0; n0 writes standalone; clearance[n0].may_connect = {n2}
+	the new replica reports seq=1000 state=REPLICA_PARTIAL; wait 1s; n0.v0.up_to_date = {n0}
 
 story a moved replica becomes current once it is in sync (U17)
-	n2 is given a copy in the place of n1
-	the new copy reports seq=1001 state=REPLICA_CONSISTENT connected={n0} in_sync={n0} promoted={n0}
+	n2 gets a replica instead of n1
+	the new replica reports seq=1001 state=REPLICA_CONSISTENT connected={n0} in_sync={n0} promoted={n0}
 	DRBD of n0 reports seq=(DRBD.said[n0].seq+1) connected={n2} in_sync={n2} frozen=no
-	wait 1s without DRBD; the row names {n0,n2}; n0.v0.up_to_date = {n0,n2}
+	wait 1s without DRBD; the record lists {n0,n2}; n0.v0.up_to_date = {n0,n2}
 
 story neither the old nor the new replica is used before a move has completed (U17)
-	n2 is given a copy in the place of n1
-	power off n0; wait 5s; g0 lacks its data # though the former one is whole, as its disk says
+	n2 gets a replica instead of n1
+	power off n0; wait 5s; g0 lacks its data # although the old replica is consistent according to its disk
 	# This holds whatever the new replica reports about itself.
-	the new copy reports seq=1001 state=REPLICA_CONSISTENT; wait 5s; g0 is not online
+	the new replica reports seq=1001 state=REPLICA_CONSISTENT; wait 5s; g0 is not online
 
 story while another site uses a volume, its group runs only the volume resource (Y5)
-	two copies and a witness; give v0 paired=yes; boot all; wait 3s
+	two replicas and a witness; give v0 paired=yes; boot all; wait 3s
 	n0 runs r0; not n0 runs r1; n0.v0.at_other_site; n0.v0.quiesced
 	for time in first second
 		set DRBD.serves=yes; wait 1s; n0 runs r0 r1; not n0.v0.at_other_site; not n0.v0.quiesced

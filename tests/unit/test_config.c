@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
  * Tests loading a configuration, deriving values, and ordering resources. test_config_golden covers
- * the diagnostics for bad files. tests/stories/file_*.story covers the effects of a file and of
+ * the diagnostics for bad files. tests/stories/config_*.story covers the effects of a file and of
  * changes to it.
  */
 

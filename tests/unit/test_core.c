@@ -3,7 +3,7 @@
  * Core tests that the scenarios in tests/stories cannot express: the actions of single steps,
  * forged heartbeats, and two clusters on one quorum disk.
  */
-#include "tests/stories/look.h"
+#include "tests/stories/query.h"
 
 #define MS 1000ULL
 

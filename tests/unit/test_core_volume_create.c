@@ -5,7 +5,7 @@
  * partitioned at arbitrary moments. The result must always be a usable volume. DRBD and the volume
  * helper are modelled in a few lines.
  */
-#include "tests/stories/look.h"
+#include "tests/stories/query.h"
 
 #define MS	1000ULL
 #define SECOND	(1000 * MS)

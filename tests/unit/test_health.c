@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
  * Tests invariants of the health status in random states. Specific states are tested in
- * tests/stories/verdict.story.
+ * tests/stories/health.story.
  */
-#include "tests/stories/verdict.h"
+#include "tests/stories/health.h"
 
 struct rng {
 	uint64_t state;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
  * Tests parsing complete DRBD output. Single events and the resulting steps are tested in
- * tests/stories/copy.story.
+ * tests/stories/replica_plan.story.
  */
 #include "disk/volume/plan.h"
 #include "tests/unit/test.h"

@@ -1,0 +1,62 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+# Groups that are paused for a configuration change (rule C7).
+use requests
+
+define all prepare the change: all have 0xbeef ready; wait 100ms
+define all forget the change: all have 0 ready; wait 100ms
+define $nodes... give|gives up the change: $nodes have 0xbeef ready with abandoned=yes
+define the change is agreed on: n0 proposes 0xbeef -> ACCEPTED
+define $n takes the change: configure config_hash=0xbeef; $n is reconfigured
+
+# The group runs where a command or a failure has placed it, not on its first node.
+define g0 was moved to n1 [with $settings...]
+	cluster of 3; give g0 failback=no $settings; boot all; wait 2s
+	n0 requests GROUP_MOVE to n1 -> ACCEPTED; g0 on n1
+define g0 is paused on n1 [with $settings...=failback=no]
+	g0 was moved to n1 with $settings
+	all prepare the change; n0 requests GROUP_PAUSE -> ACCEPTED
+	wait 5s; g0 nowhere; n0.g0.blocked = GROUP_BLOCK_CONFIG_CHANGE
+
+story a paused group resumes on its node when the change is abandoned
+	g0 is paused on n1 with failback=yes
+	# One node is enough, because the configuration can then no longer be agreed on.
+	n2 gives up the change; within 1s g0 on n1
+	wait 5s; g0 on n1 # it stays where the command had put it (G9)
+
+story a paused group resumes only when all nodes have the new configuration
+	g0 is paused on n1; the change is agreed on
+	for n in all: wait 1s; g0 nowhere; $n takes the change
+	within 1s g0 on n1
+
+story if a paused group was started by hand on two nodes, one keeps it and the other stops
+	cluster of 3; wait 2s; all prepare the change; n0 requests GROUP_PAUSE -> ACCEPTED
+	clear n_stopped
+	for n in n1 n2: $n gets UNMANAGED resource=r0 unmanaged=UNMANAGED_RUNNING text="why"
+	wait 1s; n_stopped = 0 # the affected groups are not known yet
+	n2 gives up the change; wait 5s; g0 on n1; n_stopped = 1
+
+story a paused group does not wait forever for a node that cannot apply the change
+	g0 is paused on n1; the change is agreed on
+	wait 50s; g0 nowhere; within 15s g0 on n1
+
+story all nodes apply a change that is abandoned just after it was agreed on
+	g0 is paused on n1; the change is agreed on
+	all give up the change; wait 100ms; g0 nowhere
+	for n in all: applied[$n] > 0; $n takes the change
+	within 1s g0 on n1
+
+story a paused group resumes when the requesting node dies, or all nodes do
+	g0 is paused on n1; power off n0; within 2s g0 on n1
+	g0 is paused on n1; power off all; boot all; within 5s g0 on n1
+
+story a group is paused only for a prepared change, and a stopped group stays stopped
+	g0 was moved to n1; n2 requests GROUP_PAUSE -> NOT_READY; g0 on n1
+	n2 requests GROUP_STOP -> ACCEPTED
+	all prepare the change; n0 requests GROUP_PAUSE -> NOTHING_TO_DO
+	all forget the change; wait 5s; g0 nowhere
+
+story a command given during a pause applies both during and after it
+	g0 is paused on n1; n2 requests GROUP_STOP -> ACCEPTED
+	all forget the change; wait 5s; g0 nowhere
+	n2 requests GROUP_START -> ACCEPTED; g0 on n0
+	g0 is paused on n1; n2 requests GROUP_START on n2 -> ACCEPTED; g0 on n2

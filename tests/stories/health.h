@@ -1,0 +1,78 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_TEST_STORY_HEALTH_H
+#define HF_TEST_STORY_HEALTH_H
+
+/* Fixture: the input of the health evaluation, and its result. */
+#include "agent/report/health.h"
+#include "tests/unit/test.h"
+
+#include <stdio.h>
+#include <string.h>
+
+static struct health_input facts, *const w = &facts;
+
+/* Three of five nodes can run groups; g0 is on n0, g1 on n1. */
+static inline void healthy(struct health_input *f)
+{
+	*f = (struct health_input){
+		.quorate = true,
+		.lease_valid = true,
+		.store_ok = true,
+		.self_mode = NODE_MODE_ONLINE,
+		.n_nodes = 5,
+		.n_groups = 2,
+		.votes_total = 5,
+		.votes_view = 5,
+		.port = 7410,
+		.key_file = "/etc/holdfast/key",
+	};
+	for (uint8_t n = 0; n < f->n_nodes; n++) {
+		struct health_node *node = &f->nodes[n];
+
+		*node = (struct health_node){.votes = 1,
+					     .hosts = n < 3,
+					     .usable = true,
+					     .member = true,
+					     .reachable = true,
+					     .receives_from = 31,
+					     .state = PEER_MEMBER};
+		(void)snprintf(node->name, sizeof node->name, "n%u", n);
+	}
+	for (uint16_t g = 0; g < f->n_groups; g++) {
+		f->groups[g] = (struct health_group){.wanted = true,
+						     .state = GROUP_ONLINE,
+						     .current = (uint8_t)g,
+						     .may_run_on = NODE_NONE,
+						     .allowed = 7};
+		(void)snprintf(f->groups[g].name, NAME_SIZE, "g%u", g);
+	}
+}
+
+static inline const struct health_report *judge(const struct health_input *f)
+{
+	static struct health_report said;
+
+	health_evaluate(f, &said);
+	return &said;
+}
+#define verdict(f) (*judge(f))
+
+static inline bool has_reason(const struct health_input *f, const char *part)
+{
+	const struct health_report *v = judge(f);
+
+	for (size_t i = 0; i < v->n_reasons; i++)
+		if (strstr(v->reasons[i], part))
+			return true;
+	return false;
+}
+
+static inline void story_end(bool failed)
+{
+	const struct health_report *v = judge(w);
+
+	for (size_t i = 0; failed && i < v->n_reasons; i++)
+		print_error("%s: %s\n", health_level_to_string(v->level), v->reasons[i]);
+}
+
+#endif

@@ -1,0 +1,521 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+# The health level and the reasons at the top of the status, as n0 reports them. Fields are those of
+# struct health_input.
+about health
+
+# ---- input ----
+
+# g0 runs on n0 and g1 on n1. n2 is a spare, and n3 and n4 are witnesses.
+define five nodes: call healthy
+define two nodes
+	five nodes; set n_nodes=2 votes_total=2 votes_view=2 g0.allowed={n0,n1} g1.allowed={n0,n1}
+define give $object $settings...: for s in $settings: set $object.$s
+
+define $nodes... is|are out as $state
+	for n in $nodes
+		give $n member=no usable=no state=PEER_$state; set votes_view=(votes_view - 1)
+		set $n.reachable=(PEER_$state != PEER_UNREACHABLE && PEER_$state != PEER_UNKNOWN)
+define the quorum is lost: set quorate=no lease_valid=no
+define five nodes that hear nothing
+	five nodes; the quorum is lost; n0 n1 n2 n3 n4 are out as UNREACHABLE
+	set g0.state=GROUP_OFFLINE g1.state=GROUP_OFFLINE
+
+define $g is offline: give $g state=GROUP_OFFLINE current=nobody
+define $g is blocked by $block
+	$g is offline; give $g blocked=GROUP_BLOCK_$block waits_for=UINT16_MAX
+define $g has failed everywhere: $g is offline; give $g failed=yes failed_on={n0,n1,n2}
+define $g meets $obstacle on $nodes...: for n in $nodes: set $g.unmet_prereq[$n]=PREREQ_$obstacle
+
+# ---- expected output ----
+
+condition it is HEALTHY: verdict().level = HEALTH_HEALTHY and verdict().n_reasons = 0
+# Each text must be a substring of one of the reasons.
+define it is $level with $parts...
+	verdict().level = HEALTH_$level
+	for part in $parts: has_reason($part)
+condition the first line is $text: verdict().text = $text
+
+# ---- stops that hang or fail ----
+
+story a restart whose stop hangs is not called starting
+	five nodes; give g0 state=GROUP_STARTING stopping="ledger"
+	it is DOWN with "group g0 is waiting for resource ledger to stop on n0"
+	verdict().text contains "1 of 2 groups is down"
+
+story a node that may still write to a reserved disk is named
+	five nodes; n2 is out as UNREACHABLE; set g0.late_writers={n2}
+	it is UNPROTECTED with "node n2 has not released a disk of group g0"
+
+# ---- nodes ----
+
+story a healthy cluster
+	five nodes; it is HEALTHY
+	the first line is "all groups are online (groups 2 of 2, nodes 5 of 5)"
+	set ratio=1; it is HEALTHY
+	set ratio=3 ratio_left_us=3725s
+	it is HEALTHY with "timeouts are multiplied by 3 for 1 h more"
+
+story reasons why a node is not a member
+	five nodes; n4 is out as UNREACHABLE; it is DEGRADED with "node n4 is unreachable"
+	set n4.agent_gone=yes; it is DEGRADED with "node n4 runs, but holdfastd does not"
+	give n4 agent_gone=no closed=yes
+	it is DEGRADED with "n4 runs, but holdfastd does not, or it uses another"
+	set n4.firewall=yes; it is DEGRADED with "the firewall of node n4 rejects heartbeats"
+	give n4 firewall=no state=PEER_LEFT
+	it is DEGRADED with "n4 has stopped cleanly. To start it there: systemctl start holdfast"
+	five nodes; n4 is out as LEFT
+	it is DEGRADED with "node n4 is stopped. To start it: holdfast server start n4"
+	set n4.reachable=no; it is DEGRADED with "node n4 has stopped cleanly"
+	five nodes; n4 is out as REACHABLE; it is DEGRADED with "n4 is reachable and is joining"
+	five nodes; n4 is out as QUARANTINED
+	it is DEGRADED with "admit it now: holdfast server start n4"
+	set n4.reachable=no; it is DEGRADED with "node n4 is unreachable"
+
+story a node does not receive heartbeats from all others
+	five nodes; n4 is out as UNKNOWN; set n4.one_way=yes
+	it is DEGRADED with "node n4 runs, but receives no heartbeats of this node"
+	five nodes; n4 is out as ISOLATED; set n4.receives_from={n4}
+	it is DEGRADED with "firewall of n4 (UDP port 7410)"
+	set n4.receives_from={n0,n2,n3,n4} n2.receives_from={n0,n1,n2,n3}
+	it is DEGRADED with "n4 cannot join the cluster: it has no connection to n1, n2"
+
+define refused for $refusal the status contains $part
+	set n4.refused=HB_DROP_$refusal; it is DEGRADED with $part
+
+story reasons why a node's heartbeats are rejected
+	five nodes; n4 is out as UNKNOWN
+	refused for KEY the status contains "key. Copy /etc/holdfast/key from n0 to n4"
+	refused for CLUSTER the status contains "n4 belongs to a cluster of another name"
+	refused for VERSION the status contains "this node. Upgrade Holdfast on n0"
+	refused for OLD_VERSION the status contains "this node. Upgrade Holdfast on n4"
+	refused for FORMAT the status contains "nodes n0 and n4 form no cluster"
+	refused for MAGIC the status contains "node n4 has been unreachable since"
+	refused for REPLAY the status contains "n4 has an old copy of its state directory"
+	set n4.unexpected_address="10.0.0.55"
+	refused for ADDRESS the status contains "n4 sends its heartbeats from 10.0.0.55"
+
+story problems of a member
+	five nodes; set store_ok=no; it is DEGRADED with "cannot write its state directory"
+	five nodes; set n1.leaving=yes; it is DEGRADED with "node n1 is stopping"
+	five nodes; set n1.command_error="it does not answer" channel_port=7411
+	it is DEGRADED with "commands do not reach node n1: it does not answer. Groups are not \
+		affected. Open TCP port 7411"
+	five nodes; give n1 state=PEER_UNRESPONSIVE unresponsive_us=12990ms usable=no
+	it is DEGRADED with "holdfastd on n1 has not responded for 13 s"
+	n2 is out as UNREACHABLE; set votes_view=5 # so that only the spare nodes matter
+	it is UNPROTECTED with "n0 fails, group g0 stops"
+	five nodes; give n1 state=PEER_UNREACHABLE reachable=no usable=no
+	it is DOWN with "group g1 does not answer: node n1, which ran it, does not respond"
+	the first line is "1 of 2 groups does not answer (nodes 5 of 5)"
+
+story with most daemons down but their kernels up, groups run but nothing can be decided
+	five nodes; set n2.state=PEER_UNREACHABLE n3.state=PEER_UNREACHABLE # the next view is imminent
+	not verdict().reasons[0] contains "no failover or command is possible"
+	set n4.state=PEER_UNREACHABLE; verdict().level = HEALTH_UNPROTECTED
+	verdict().reasons[0] contains "does not respond on n2, n3, n4 (2 of 5 votes present)"
+
+define link $bits between $a and $b is down: set $a.links_down[$b]=$bits $b.links_down[$a]=$bits
+
+story a failed port of a bond degrades the cluster, but a shared device is only a warning
+	five nodes; set n1.network[NETWORK_SHARED_DEVICE]="heartbeat links 1 and 2 share device bond0"
+	it is HEALTHY
+	set n1.network[NETWORK_BOND_PORT_FAILED]="port eth1 of bond bond0 is down"
+	it is DEGRADED with "node n1: port eth1 of bond bond0 is down. Check the cable"
+
+story failed and lossy heartbeat links
+	five nodes; link 1 between n0 and n1 is down
+	it is DEGRADED with "link 1 between n0 and n1 is down"
+	five nodes; link 2 between n3 and n4 is down
+	it is DEGRADED with "link 2 between n3 and n4 is down"
+	five nodes; set n3.links_lossy=2 n4.links_lossy=2
+	it is DEGRADED with "link 2 between n0 and n3, n4 loses most packets"
+	five nodes; for n in n0 n1 n3 n4: link 2 between n2 and $n is down
+	it is DEGRADED with "link 2 between n2 and n0, n1, n3, n4 is down"
+
+story another node has a different configuration
+	five nodes; set n1.config_differs=yes
+	it is DEGRADED with "node n1 uses a different configuration"
+	five nodes; n4 is out as ISOLATED; set n4.config_differs=yes
+	it is DEGRADED with "node n4 cannot join the cluster: it uses a different configuration. \
+		To compare"
+	set n4.state=PEER_MISMATCH
+	it is DEGRADED with "their configurations have different nodes, votes, groups or quorum \
+		disks"
+
+story two nodes are off, and two others have a different configuration
+	five nodes; the quorum is lost; n1 n2 are out as UNREACHABLE; n3 n4 are out as REACHABLE
+	for n in n3 n4: give $n receives_from={n0,n3,n4} config_differs=yes
+	it is UNPROTECTED with "node n4 and this node form no cluster: their configurations differ"
+	set elsewhere={n3,n4} # these form a cluster, and this node has the wrong file
+	it is UNPROTECTED with "this node cannot join the cluster: its configuration differs from \
+		that of node n3"
+	set n0.leaving=yes; it is UNPROTECTED with "node n4 uses a different configuration"
+	# This node is about to join. The wrong file belongs to a node that is also outside the
+	# cluster.
+	set n0.leaving=no n3.config_differs=no elsewhere={n3}
+	it is UNPROTECTED with "node n4 uses a different configuration"
+
+# ---- the quorum ----
+
+story one more failure would cost the quorum
+	five nodes; n3 is out as UNREACHABLE; n4 is out as LEFT
+	it is UNPROTECTED with "the cluster loses quorum and all groups stop (3 of 5"
+	the first line is "all groups are online, but one more failure can stop them (groups 2 of \
+		2, nodes 3 of 5)"
+	g1 has failed everywhere; it is DOWN with "g1 is down"
+	five nodes; set lease_valid=no; it is UNPROTECTED with "may not run groups"
+	two nodes # no configuration of two nodes survives a loss, so that is not reported
+	it is HEALTHY with "if node n0 fails, all groups stop"
+
+story no quorum
+	five nodes that hear nothing
+	it is UNPROTECTED with "node n4 is unreachable" "no heartbeats of other nodes arrive. \
+		Check the network and firewall of this node (UDP port 7410), and start nodes that \
+		are down"
+	the first line is "this node has no quorum and runs no groups (it reaches 0 of 4 other \
+		nodes)" # whether groups run elsewhere is not known
+	set n4.refused=HB_DROP_KEY
+	it is UNPROTECTED with "not in a majority of the cluster (3 of 5" "node n4 signs its \
+		heartbeats with another key. Copy /etc/holdfast/key from n4 to n0, then run there: \
+		systemctl reload holdfast"
+	five nodes that hear nothing; set n1.lost_state=yes
+	it is UNPROTECTED with "node n1 lost its state directory"
+	five nodes that hear nothing; set suspended=yes
+	it is UNPROTECTED with "the cluster is in maintenance mode"
+	five nodes that hear nothing; set g0.state=GROUP_STOP_FAILED g1.current=nobody
+	it is UNPROTECTED with "group g0 did not stop on n0"
+
+story this node is quarantined
+	five nodes that hear nothing; for n in n1..n4: give $n reachable=yes state=PEER_REACHABLE
+	set elsewhere={n1,n2,n3,n4} n1.keeps_us_out=yes
+	it is UNPROTECTED with "node n1 keeps this node out of the cluster: it was lost \
+		repeatedly. To admit it now, run on n1: holdfast server start n0" \
+		"this node is not a member of the cluster, which n1, n2, n3, n4 form without it"
+
+story this node is stopped
+	five nodes that hear nothing; set self_mode=NODE_MODE_STOPPED
+	it is UNPROTECTED with "service on this node is stopped"
+	for n in n0..n4: give $n state=PEER_LEFT reachable=yes
+	it is DOWN with "stopped on all nodes. To start it: holdfast cluster start"
+	set n4.reachable=no # it may be running again, unreachable
+	it is UNPROTECTED with "on this node is stopped. To start it: holdfast server start n0"
+
+define two nodes with an arbiter: two nodes; set arbiter=yes arbiter_answers=yes
+
+story an arbiter
+	two nodes with an arbiter; it is HEALTHY
+	set arbiter_partly="10.0.0.254" arbiter_percent=40
+	it is DEGRADED with "arbiter 10.0.0.254 answers only 40 % of pings"
+	two nodes with an arbiter; set arbiter_silent="10.0.0.254" # one of two
+	it is DEGRADED with "arbiter 10.0.0.254 does not answer. Test it"
+	set arbiter_answers=no
+	it is UNPROTECTED with "10.0.0.254 does not answer: if a node fails now, all groups stop. \
+		Test it: ping 10"
+	set arbiter_is_local=yes; it is UNPROTECTED with "10.0.0.254 is an address of this node"
+	set arbiter_is_local=no; n1 is out as UNREACHABLE; the quorum is lost
+	it is UNPROTECTED with "reaches neither the other node nor arbiter 10.0.0.254"
+	give n1 state=PEER_MISMATCH reachable=yes # its vote table differs
+	it is UNPROTECTED with "forms no cluster with the other node and does not reach arbiter \
+		10.0.0.254"
+	two nodes with an arbiter; n1 is out as UNREACHABLE
+	g0 is blocked by ADDRESS_IN_USE; set g0.address_holder="02:00:00:00:00:02" g0.waits_node=NODE_NONE
+	it is UNPROTECTED with "g0 is not started: another machine answers for its floating IP \
+		(02:00:00:00:00:02)"
+	set g0.waits_node=n1
+	it is UNPROTECTED with "the MAC of node n1 (02:00:00:00:00:02) answers for its IP. If that \
+		node has no power: holdfast fence confirm n1"
+	two nodes with an arbiter; n1 is out as UNREACHABLE; the quorum is lost; set awaited="n1"
+	it is UNPROTECTED with "stopped cleanly and has not heard n1 since"
+
+define the arbiter is $reach for $nodes...
+	for n in $nodes: set $n.connectivity.arbiter=ARBITER_REACH_$reach
+
+story arbiter reachability as the nodes report it (A22)
+	for lost,text in n0,"answers n1 but not n0" n1,"answers n0 but not n1"
+		two nodes with an arbiter; the arbiter is GOOD for n0 n1; it is HEALTHY
+		the arbiter is LOST for $lost
+		it is UNPROTECTED with $text
+		the arbiter is UNSTABLE for $lost; it is DEGRADED with "lost the arbiter a moment ago"
+		set $lost.connectivity.loss_percent=60
+		it is DEGRADED with "loses 60 % of its pings to the arbiter, and may be unable"
+	the arbiter is LOST for n0 n1; it is UNPROTECTED with "the arbiter does not answer n0, n1"
+	five nodes; the arbiter is LOST for n3; it is HEALTHY # a witness serves no client
+	the arbiter is LOST for n2; the arbiter is GOOD for n0 n1
+	it is DEGRADED with "the arbiter answers n0, n1 but not n2"
+
+story heartbeats are too slow for a lease (L20, L21)
+	five nodes; set n2.delay_us=210ms
+	it is DEGRADED with "heartbeats between n0 and n2 take 210 ms for a round trip"
+	give n2 connectivity.starved=yes connectivity.delay_ms=440 lacks_lease=yes
+	it is DEGRADED with "n2 cannot get a lease and is given no groups: its heartbeats take 440 ms"
+	set n2.lacks_lease=no; it is DEGRADED with "node n2 lost its lease recently"
+	n4 is out as UNREACHABLE; set n2.lacks_lease=yes; it is UNPROTECTED with "cannot get a lease"
+
+define the disk is $state: set disk.state=QDISK_STATE_$state
+define two nodes with a disk: two nodes; set disk.state=QDISK_STATE_OK disk.problem=""
+
+story a quorum disk
+	two nodes with a disk; it is HEALTHY
+	the disk is LOST
+	it is UNPROTECTED with "cannot use the quorum disk (it does not answer). Groups keep \
+		running, but if another node fails now, they stop"
+	the disk is SLOT_CONFLICT; it is UNPROTECTED with "another machine writes to it as this node"
+	two nodes with a disk; set n1.off_disk=yes
+	it is UNPROTECTED with "node n1 does not write to the quorum disk"
+	five nodes; the disk is LOST; set disk.problem="/dev/sdb: No such file or directory"
+	it is DEGRADED with "(/dev/sdb: No such file or directory). Groups keep running while the \
+		nodes reach"
+
+story a node without its peer, with a quorum disk
+	two nodes with a disk; n1 is out as UNREACHABLE; set n1.on_disk=yes n1.cut_off=yes g1.current=n0
+	it is UNPROTECTED with "node n1 runs, but is cut off"
+	the disk is LOST; it is UNPROTECTED with "stops its groups unless the disk answers"
+	the disk is OK; the quorum is lost; set disk.holders={n1}
+	it is UNPROTECTED with "n1 has the vote of the quorum disk and runs without this node"
+	give n1 on_disk=no cut_off=no
+	it is UNPROTECTED with "n1 had the vote of the quorum disk and may still run groups"
+	the disk is LOST
+	it is UNPROTECTED with "neither a majority of the cluster nor the quorum disk (it does not \
+		answer)"
+
+story two sites without etcd (docs/design/sites.md, Z12)
+	five nodes; set by_peer_lease=yes
+	the first line is "all groups are online without etcd, and stop if the sites lose each \
+		other (groups 2 of 2, nodes 5 of 5)"
+	five nodes; set unconfirmed=yes; g0 is blocked by SITE
+	the first line is "1 of 2 groups is down, since neither etcd nor the other site answers \
+		(nodes 5 of 5)"
+
+# ---- fencing ----
+
+define two nodes that fence
+	two nodes; set takeover_fence=yes fence_tie=yes
+	for n in n0 n1: give $n fence_check=FENCE_CHECK_NORMAL fence_executor=nobody shared_view=yes
+
+story the fence devices of a node do not respond
+	two nodes that fence; it is HEALTHY
+	set n1.fence_check=FENCE_CHECK_DEGRADED
+	it is DEGRADED with "fencing of node n1 is degraded"
+	set n1.fence_check=FENCE_CHECK_ERROR
+	it is UNPROTECTED with "no fencing device of node n1 responds: if n1 fails now, group g1"
+	set g1.current=n0; it is DEGRADED with "no fencing device of node n1 responds. Check"
+	set g1.current=n1 takeover_fence=no fence_tie=no
+	set votes_total=3 votes_view=3 n0.votes=2 # so that only the check matters
+	it is DEGRADED with "no fencing device of node n1 responds. Check"
+
+story the fence devices of a node are not verified or not trusted
+	two nodes that fence; set n1.fence_check=FENCE_CHECK_UNKNOWN n1.fence_pending=yes
+	it is UNPROTECTED with "node n1 cannot be fenced until its fencing devices are verified"
+	set n1.fence_pending=no n1.fence_check=FENCE_CHECK_ERROR n1.fence_fault="bmc: controls node n0"
+	it is UNPROTECTED with "node n1 cannot be fenced: bmc: controls node n0"
+	set g1.current=n0; it is DEGRADED with "node n1 cannot be fenced"
+	set n1.fence_check=FENCE_CHECK_NORMAL # a later level is the faulty one
+	it is DEGRADED with "fencing of node n1 is degraded: bmc: controls node n0"
+
+story a node has survived its fencing
+	two nodes that fence; set n1.fence_survived=yes
+	it is UNPROTECTED with "node n1 was confirmed off but is still a member"
+
+story a fenced node could not be switched on again
+	two nodes that fence; set g1.current=n0; n1 is out as UNREACHABLE
+	set n1.fence_on_failure="bmc: power is off"
+	it is UNPROTECTED with "node n1 was fenced and is not on again: bmc: power is off"
+
+story a group waits for a node to be fenced
+	two nodes that fence; n1 is out as UNREACHABLE; g1 is offline; set g1.may_run_on=n1
+	give n1 fence_executor=n0 fence_state=FENCE_DELAYED; it is DOWN with "n0 is fencing n1"
+	set n1.fence_state=FENCE_RUNNING
+	it is DOWN with "node n1 may still run it. n0 is fencing n1" "n0 is fencing node n1"
+	set n1.fence_state=FENCE_FAILED
+	it is DOWN with "n1 may still run it and cannot be fenced" \
+		"n0 could not fence node n1 and will retry"
+	set fence_tie=no n1.fence_state=FENCE_IDLE n1.fence_check=FENCE_CHECK_NONE
+	it is DOWN with "n1 may still run it and cannot be fenced"
+
+story an even split that fencing must resolve
+	two nodes that fence; set n1.state=PEER_UNREACHABLE even_split=yes lease_by_even_split=yes
+	it is DOWN with "group g1 is down: node n1 may still run it"
+	set g1.current=n0
+	it is UNPROTECTED with "fencing the other; groups that run here keep running"
+	two nodes that fence; n1 is out as UNKNOWN; the quorum is lost; set n1.shared_view=no
+	it is UNPROTECTED with "waiting for node n1: it has been unreachable since"
+	set n1.refused=HB_DROP_KEY # it has power, so it must not be confirmed off
+	it is UNPROTECTED with "waiting for node n1: no groups start without it"
+
+# ---- groups ----
+
+story a group is not online
+	five nodes; give g0 state=GROUP_STARTING current=n1; it is DOWN with "g0 is starting on n1"
+	the first line is "1 of 2 groups is starting (nodes 5 of 5)"
+	five nodes; set g0.state=GROUP_UNKNOWN; it is DOWN with "group g0 may still run on n0"
+	five nodes; g1 has failed everywhere
+	it is DOWN with "g1 is down: it failed on every available node"
+	the first line is "1 of 2 groups is down (nodes 5 of 5)"
+	set g1.failure="10.0.0.9 is in use on eth0 by 02:00:00:00:00:01"
+	it is DOWN with "node (10.0.0.9 is in use on eth0 by 02:00:00:00:00:01). Fix the cause, \
+		then: holdfast"
+	five nodes; n4 is out as UNKNOWN; g0 is offline; set starting=yes startup_left_us=6s
+	it is DOWN with "groups start when all nodes are there, or in 6 s (startup_wait)"
+	five nodes; n0 is out as UNREACHABLE; g0 is offline; set g0.may_run_on=n0
+	it is DOWN with "node n0 may still run it"
+	set suspended=yes g0.blocked=GROUP_BLOCK_SUSPENDED
+	it is DOWN with "group g0 is not started: the cluster is in maintenance mode"
+	five nodes; set suspended=yes; it is UNPROTECTED with "the cluster is in maintenance mode"
+
+define blocked by $block the status contains $part: g0 is blocked by $block; it is DOWN with $part
+
+story a group is blocked
+	five nodes
+	blocked by MANUAL the status contains "its failover is manual. To start it: holdfast group \
+		start g0"
+	blocked by EXCLUDED the status contains "g0 is not started: an exclusion rule"
+	blocked by MONITOR_ERROR the status contains "g0 is not started: a monitor reports"
+	blocked by MISSING the status contains "g0 is not started: something that it needs"
+	blocked by HALTED the status contains "g0 is not started: its final action stopped it"
+	blocked by LIMIT the status contains "g0 is not started: it has failed over too often"
+	set g0.retry_us=40s; it is DOWN with "g0 will be tried again in 40"
+	five nodes; g0 is blocked by WAIT; set g0.waits_for=g1
+	it is DOWN with "g0 is not started: it waits for group g1"
+	set g0.blocked=GROUP_BLOCK_WAIT_FAILED
+	it is DOWN with "g0 is not started: group g1 did not come online in time"
+
+story a stop has failed
+	five nodes; set g0.state=GROUP_STOP_FAILED; it is DOWN with "g0 did not stop on n0"
+	set g0.wanted=no; it is DEGRADED with "group g0 could not be stopped on n0"
+	give g0 wanted=yes failure="exit status 1"
+	it is DOWN with "g0 did not stop on n0 (exit status 1) and cannot start"
+
+story stopped by command
+	five nodes; g0 is offline; set g0.wanted=no; it is HEALTHY
+	set g0.stopped_by_command=yes
+	it is DEGRADED with "group g0 is stopped by command. To start it: holdfast group start g0"
+	the first line is "1 of 2 groups is stopped by command (nodes 5 of 5)"
+	five nodes; give g0 stopped="fip1" n_stopped=3 n_resources=3
+	the first line is "1 of 2 groups is stopped by command (nodes 5 of 5)"
+	set g0.n_resources=4
+	the first line is "1 of 2 groups is partly stopped by command (nodes 5 of 5)"
+	it is DEGRADED with "resource fip1 (and 2 more) of group g0 is stopped by command. To \
+		start it: holdfast resource start fip1"
+	set g0.still_runs=yes
+	it is DEGRADED with "resource fip1 of group g0 was told to stop and may still run on n0"
+
+story no other node can run a group
+	five nodes; n1 n2 are out as UNREACHABLE; set g1.current=n0
+	set votes_view=5 # so that only the spare nodes matter
+	it is UNPROTECTED with "n0 fails, group g0 stops"
+	the first line is "all groups are online, but one more failure can stop them (groups 2 of \
+		2, nodes 3 of 5)"
+	five nodes; set g0.failed_on={n1,n2}; it is UNPROTECTED with "if node n0 fails, group"
+	set g0.failover_manual=yes # once is enough
+	it is HEALTHY with "group g0 does not fail over by itself"
+	five nodes; set n1.hosts=no n2.hosts=no g1.current=n0
+	it is UNPROTECTED with "no other node can run it"
+	five nodes; set g0.allowed={n0}; it is HEALTHY with "g0 can run on one node only"
+
+story an unmet prerequisite on other nodes
+	five nodes; g0 meets MISSING on n1
+	set g0.prereq_text[n1]="10.0.0.9: there is no interface eth7"
+	it is DEGRADED with "group g0 cannot run on n1: 10.0.0.9: there is no interface eth7"
+	five nodes; g0 meets MISSING on n1..n4; it is UNPROTECTED with "n0 fails, group g0 stops"
+	give g0 wanted=no state=GROUP_OFFLINE; it is HEALTHY
+	five nodes; g0 meets DISK_IN_USE on n1; set g0.prereq_text[n1]="umount /mnt"
+	it is UNPROTECTED with "two nodes that write to it destroy it. To free it there: \
+		umount /mnt"
+	g0 is blocked by IN_USE
+	it is DOWN with "g0 is not started: somebody has its disk mounted on another node"
+
+story an unmet prerequisite on the group's own node
+	five nodes; g0 meets NO_LINK on n0..n4; set g0.prereq_text[n0]="web-ip: no link on eth1"
+	it is DOWN with "clients cannot reach group g0 on n0: web-ip: no link on eth1"
+	the first line is "1 of 2 groups cannot be reached by clients (nodes 5 of 5)"
+	five nodes; g0 meets LEASE_UNENFORCED on n0..n4
+	it is DEGRADED with "group g0 is not protected if holdfastd hangs on n0"
+	five nodes; g0 meets DISK_FULL on n0; set g0.prereq_text[n0]="no space left on /srv/db"
+	it is DEGRADED with "group g0 has a full disk on n0: no space left on /srv/db"
+	the first line is "1 of 2 groups has a full disk (nodes 5 of 5)"
+	g0 meets NO_ROUTE on n0
+	set g0.prereq_text[n0]="route 10.9.0.0/16 via 10.0.0.9: Network is unreachable"
+	it is DEGRADED with "group g0 lacks a route to some clients on n0: route 10.9.0.0/16 via \
+		10.0.0.9: Network"
+
+story the most important reasons come first, and a last line says that there are more
+	five nodes; set n_groups=40 lease_valid=no
+	for g in g0..g39: $g is offline; give $g name="$g" wanted=yes may_run_on=nobody allowed=7
+	verdict().n_reasons = HEALTH_REASONS_MAX
+	verdict().reasons[0] contains "may not run groups"
+	verdict().reasons[1] contains "g0 is not online"
+	verdict().reasons[HEALTH_REASONS_MAX - 1] = "and 26 more reasons"
+
+# ---- monitors ----
+
+define a monitor with $settings...
+	five nodes; set n_monitors=2 m0.name="quiet"; give m1 name="m1" $settings
+
+story monitors
+	a monitor with in_error={n1,n2}; it is DEGRADED with "monitor m1 reports an error on n1, n2"
+	a monitor with suspended={n0}; it is HEALTHY with "monitor m1 is paused on n0"
+	a monitor with failing={n0,n1,n2,n3,n4}
+	it is HEALTHY with "monitor m1 has a test failure on n0, n1, n2, n3, n4"
+	a monitor with gate=LOCATION_PREFERRED in_error={n1}
+	it is DEGRADED with "monitor m1 reports an error on n1: group g0 runs on another node if \
+		it can"
+	set m1.in_error={n0,n1,n2,n3,n4}; it is DEGRADED with "n3, n4: group g0 keeps running on n0"
+	a monitor with critical=yes in_error={n2}; set n2.ineligible=yes
+	it is DEGRADED with "critical monitor m1 reports an error on n2: no group starts there"
+	set n1.ineligible=yes; it is UNPROTECTED with "n0 fails, group g0 stops"
+
+# ---- volumes ----
+
+define the replicas are $first and $second: set v0.on[n0].replica_state=REPLICA_$first v0.on[n1].replica_state=REPLICA_$second
+# The volume belongs to g0, and has replicas on n0 and n1.
+define a volume
+	five nodes; set n_volumes=1 g0.allowed={n0,n1}; the replicas are CONSISTENT and CONSISTENT
+	give v0 name="db" replicas={n0,n1} desired.up_to_date={n0,n1} up_to_date={n0,n1}
+define only $n has the data
+	give v0 desired.up_to_date={$n} up_to_date={}; g0 is offline; set g0.blocked=GROUP_BLOCK_DATA
+
+story problems of a volume that is in use
+	a volume; it is HEALTHY
+	set pool_used=93
+	it is UNPROTECTED with "the thin pool of volumes on this node is 93 % full"
+	a volume; give v0 desired.up_to_date={n0} up_to_date={n0} left_us=2min on[n1].percent=43
+	the replicas are CONSISTENT and PARTIAL
+	it is UNPROTECTED with "volume db has only one complete copy: the copy on n1 cannot be \
+		used (copying, 43 %, 2 min left)"
+	the replicas are CONSISTENT and FAILED
+	give v0 on[n1].percent=0 problem[n1]="the disk does not answer"
+	it is UNPROTECTED with "the copy on n1 cannot be used (failed): the disk does not answer"
+	a volume; give v0 database=yes problem[n1]="it does not replay the log"
+	it is UNPROTECTED with "database db has a problem on n1: it does not replay the log"
+	a volume; the replicas are SPLIT_BRAIN and SPLIT_BRAIN
+	it is UNPROTECTED with "holdfast volume heal db --keep NODE"
+	set v0.deleted=yes; it is HEALTHY
+	a volume; set v0.frozen=yes; it is DOWN with "writes to volume db wait"
+
+story a volume with a replica at another site
+	a volume; give v0 pair=PAIR_STATE_CUT site="osaka" pair_old_us=5min
+	it is UNPROTECTED with "volume db and its copy at another site (osaka) are not the same \
+		for 5 min"
+	set v0.pair=PAIR_STATE_SPLIT; it is UNPROTECTED with "holdfast volume heal db --keep SITE"
+
+story the peer wrote to a volume standalone and is now absent
+	a volume; only n1 has the data; n1 is out as UNREACHABLE; the replicas are CONSISTENT and UNKNOWN
+	set v0.maybe_stale=yes; it is DOWN with "the copy on n0 may be old, n1 may have newer data"
+	give v0 maybe_stale=no stale_us=180min
+	it is DOWN with "volume db: the copy on n0 is old for 3 h, n1 has newer data. Start n1, \
+		or, if it is lost for good: holdfast volume promote db n0 --accept-data-loss"
+	the replicas are PARTIAL and UNKNOWN
+	it is DOWN with "the copy on n0 is half written for 3 h, n1 has newer data"
+	the replicas are PARTIAL and PARTIAL; give v0 database=yes desired.report_seq=1
+	it is DOWN with "restore a backup"
+
+story the newest data of a volume cannot be used
+	a volume; only n0 has the data; the replicas are FAILED and OUTDATED
+	set v0.problem[n0]="/dev/vg0/hfv-db is missing"
+	it is DOWN with "the newest data are on n0 and cannot be used: /dev/vg0/hfv-db is missing. \
+		If they are lost for good: holdfast volume promote db n1 --accept-data-loss"
+	the replicas are UNKNOWN and UNKNOWN # the volume helper runs on no node
+	set v0.problem[n0]="DRBD is not installed" g0.blocked=GROUP_BLOCK_UNCHECKED
+	it is DOWN with "the newest data are on n0 and cannot be used: DRBD is not installed"
+	the replicas are NONE and NONE; give v0 never_used=yes problem[n0]=NULL
+	it is DEGRADED with "volume db is being created"

@@ -1,0 +1,97 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+# Hot restart: a new daemon resumes the core state of a killed one (rule K16).
+use bpf_cluster
+include tests/stories/hot_restart.h
+
+# The machine and the resources keep running. The remaining actions of the current step are lost.
+define kill -9 $n
+	kill $n; the kernel of $n finds no daemon; set n_rest[$n]=0 budget[$n]=-1 frozen[$n]=no
+define resume $n: resume($n) = 0
+
+story a daemon can be absent for two seconds on any node without any effect
+	for n,other in n0,n1 n1,n0 n2,n0
+		3 nodes that may stall for 5s; let life = $n.incarnation; let epoch = $n.view.epoch
+		kill -9 $n; during 2s n0 holds the group; $other takes $n for UNRESPONSIVE
+		resume $n; during 2s n0 holds the group; $other takes $n for MEMBER
+		$n.incarnation = life; $n.view.epoch = epoch; starts = 0; n_stopped = 0
+		no event NODE_SILENT VIEW_INSTALLED NODE_RESTARTED
+
+story a node whose daemon does not return fails exactly when the stall timeout expires
+	3 nodes that may stall for 1s; kill -9 n0
+	not within 900ms g0 on n1; no event NODE_SILENT
+	within 300ms g0 on n1; event NODE_STALL_EXPIRED 2 times
+	resume n0 # a real daemon would find no lease in the kernel, and would not resume
+	wait 500ms; not n0 runs r0; g0 on n1
+
+story a node whose lease was ended in the kernel is not waited for
+	3 nodes that may stall for 10s; kill -9 n0; the lease of n0 is ended
+	within 200ms g0 on n1; no event NODE_STALLED
+
+story an interrupted start is stopped first, and does not count as a failure
+	3 nodes that may stall for 5s; set slow_start[n1]={r1}
+	n0 submits GROUP_MOVE of g0 to n1; wait 200ms; n1 runs r0; unanswered[n1][r1]
+	kill -9 n1; wait 1s; set slow_start[n1]={}; clear starts n_stopped
+	resume n1; wait 200ms; n_stopped = 1; stopped[0] = r1; starts = 1; g0 on n1
+	no event GROUP_FAILED RESOURCE_START_FAILED
+
+story an unacknowledged disk write is repeated with a higher generation
+	3 nodes that may stall for 5s; set disk_slow[n1]=yes
+	n0 submits GROUP_STOP of g0; wait 100ms; not reply ACCEPTED
+	let generation = unwritten[n1]; generation != 0
+	kill -9 n1; wait 300ms; set disk_slow[n1]=no
+	resume n1; wait 100ms; disk[n1].generation > generation
+
+# The daemon is killed before each action in the steps of two heartbeats.
+story the lost actions of an interrupted step are made up for
+	for n in n0 n1: for actions in 0..29
+		3 nodes that may stall for 5s; set budget[$n]=$actions
+		n2 submits GROUP_MOVE of g0 to n1; let latest = (now.us + 100ms)
+		while not frozen[$n] and now.us < latest: wait 1ms
+		kill -9 $n; wait 500ms
+		resume $n; within 1s g0 on n1; no event NODE_SILENT
+
+define n0 refuses with $error if $field is $value
+	let was = $field; set $field=$value; resume(n0) = -$error; set $field=was
+
+story a core state that does not match the disk or the configuration is not resumed
+	3 nodes that may stall for 5s; kill -9 n0
+	n0 refuses with ESTALE if on_disk[n0] is no
+	n0 refuses with ESTALE if disk[n0].incarnation is (disk[n0].incarnation + 1)
+	n0 refuses with ESTALE if disk[n0].epoch_reserve is 0
+	n0 refuses with EINVAL if config.config_hash is (config.config_hash + 1)
+	n0 refuses with EINVAL if config.kernel is no
+	resume n0
+
+# The daemon was shutting down and was killed for taking too long. An administrator who starts it
+# again wants it to rejoin.
+story the core state of a daemon that was leaving is not resumed
+	3 nodes that may stall for 5s; set slow[n0]={r0,r1}; n0 leaves; wait 100ms
+	kill -9 n0; resume(n0) = -ESHUTDOWN
+
+story a reboot command is completed even if the daemon is killed meanwhile
+	3 nodes that may stall for 5s; set slow[n0]={r0,r1}
+	n1 submits NODE_REBOOT for n0 with token=1; wait 100ms
+	kill -9 n0; resume n0; set slow[n0]={}; wait 5s; power[n0] = FINAL_REBOOT
+
+story the core state is position-independent
+	3 nodes that may stall for 5s; call place_elsewhere n0; wait 1s
+	g0 on n0; no event NODE_SILENT; n_stopped = 0
+
+# ---- O4 ----
+
+condition $n has stopped: $n.mode = NODE_MODE_STOPPED
+condition $n takes part: $n.mode = NODE_MODE_ONLINE and $n.lease_valid
+
+story a stopped node stays stopped until `server start`, even across daemon restarts
+	3 nodes that may stall for 5s; not n0.service_stopped
+	n1 submits NODE_STOP for n0; within 1s n0 has stopped
+	for time in first second
+		n0.service_stopped; power off n0; boot n0; n0 gets STAY_STOPPED
+		not within 5s n0 takes part; n0 has stopped; g0 on n1
+	n1 submits NODE_START for n0; within 5s n0 takes part; not n0.service_stopped
+
+story a start command accepted for an incarnation that has just ended is not lost
+	3 nodes that may stall for 5s
+	n1 submits NODE_STOP for n0; within 1s n0 has stopped; wait 100ms
+	power off n0; n1 submits NODE_START for n0; wait 200ms
+	boot n0; n0 gets STAY_STOPPED; within 5s n0 takes part

@@ -1,0 +1,105 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+# Monitors that ban a group from a node (rule M8) or express a preference for nodes (rule M9).
+use monitors
+
+# ---- a mandatory monitor, or "gate" (M8) ----
+
+# g1 has no such monitor. No check has run yet.
+define g0 has a gate [and $settings...=failback=no]
+	two plain groups; add monitor m0 with gate=LOCATION_REQUIRED gated_group=g0; give g0 $settings
+	boot all; wait 1s
+define the gate opens on $nodes...: m0 reports NORMAL on $nodes; wait 1s
+define the gate closes on $nodes...: m0 reports ERROR on $nodes; wait 1s
+
+story a group does not start before the first check of its mandatory monitor
+	g0 has a gate; g0 nowhere; n0 sees g0 blocked by UNCHECKED; no event GROUP_BLOCKED
+	n0 runs r2 # the other group has no gate
+	m0 reports ERROR on n0; the gate opens on n1; g0 on n1
+
+story a group leaves when its mandatory monitor fails, and fails back when it recovers
+	g0 has a gate and failback=yes; the gate opens on all; g0 on n0
+	the gate closes on n0; g0 on n1; n0.g0.desired.cause = CAUSE_GATE
+	# The group itself has not failed, so no node is marked and no failover is counted.
+	n0.g0.desired.failovers = 0; n0.g0.failed_on = {}
+	n0 requests GROUP_MOVE of g0 to n0 -> MONITOR_ERROR
+	the gate opens on n0; g0 on n0; n0.g0.desired.cause = CAUSE_FAILBACK
+	# A suspended monitor bans nothing.
+	the gate closes on n0; n1 requests MONITOR_SUSPEND of m0 on n0 -> ACCEPTED; wait 1s; g0 on n0
+
+story a group runs nowhere while its mandatory monitor fails on all nodes
+	g0 has a gate; the gate opens on all
+	the gate closes on all; g0 nowhere; n0 sees g0 blocked by MONITOR_ERROR
+	the gate opens on n2; g0 on n2
+	the gate opens on n0; g0 on n2 # failback is manual
+
+# The group must not move to another node automatically.
+story a banned group with manual failover waits for its previous node
+	g0 has a gate and failover_manual=yes; the gate opens on all
+	the gate closes on n0; g0 nowhere; n0 sees g0 blocked by MANUAL
+	the gate opens on n0; g0 on n0
+	the gate closes on n0; n1 requests GROUP_START of g0 -> ACCEPTED; wait 1s; g0 on n1
+
+story a cold start places a banned group despite manual failover (G8)
+	g0 has a gate and failover_manual=yes; the gate opens on all
+	the gate closes on n0; g0 nowhere
+	boot all; wait 500ms; m0 reports ERROR on n0; the gate opens on n1; wait 1s; g0 on n1
+
+story a banned group stays in place while the cluster is suspended (O1)
+	g0 has a gate; the gate opens on all
+	n0 requests CLUSTER_SUSPEND; the gate closes on n0; g0 on n0
+	n0 requests CLUSTER_RESUME; wait 1s; g0 on n1
+
+# ---- a preference (M9) ----
+
+define g0 has two preferences [and $settings...]
+	two plain groups; give g0 failover_limit=3 failover_window_us=30s $settings
+	for m in m0 m1: add monitor $m with gate=LOCATION_PREFERRED gated_group=g0
+	boot all; wait 1s
+define $n has 0 errors: m0 reports NORMAL on $n; m1 reports NORMAL on $n
+define $n has 1 errors: m0 reports ERROR on $n; m1 reports NORMAL on $n
+define $n has 2 errors: m0 reports ERROR on $n; m1 reports ERROR on $n
+define the nodes have $a $b $c errors: n0 has $a errors; n1 has $b errors; n2 has $c errors; wait 1s
+
+story a group moves to the node with the fewest failed checks, and always keeps running
+	g0 has two preferences; g0 on n0 # before any check
+	the nodes have 0 0 0 errors
+	the nodes have 1 0 0 errors; g0 on n1
+	n0.g0.desired.cause = CAUSE_GATE; n0.g0.desired.failovers = 1
+	n0 runs r2 # the other group is unaffected
+	the nodes have 1 1 1 errors; g0 on n1; n0.g0.desired.failovers = 1 # no node is better, so it stays
+	the nodes have 2 2 1 errors; g0 on n2
+	the nodes have 2 2 2 errors; g0 on n2
+
+story a monitor without a result neither attracts nor repels a group
+	g0 has two preferences; n1 has 0 errors; wait 1s; g0 on n0
+	m0 reports ERROR on n1; wait 1s
+	m1 reports NORMAL on n0; m0 reports ERROR on n0; wait 1s; g0 on n0 # n2 has reported nothing
+	n2 has 0 errors; wait 1s; g0 on n2
+
+story flapping checks move a group only up to its failover limit
+	g0 has two preferences and failback=yes; the nodes have 0 0 0 errors
+	the nodes have 1 0 0 errors; g0 on n1; n0.g0.desired.failovers = 1
+	the nodes have 0 0 0 errors; g0 on n0 # it moves back immediately
+	the nodes have 1 0 0 errors; g0 on n1; n0.g0.desired.failovers = 2
+	the nodes have 0 0 0 errors; g0 on n1 # it stays for now
+	the nodes have 0 1 0 errors; g0 on n0
+	the nodes have 1 0 0 errors; g0 on n0 # that would be a fourth move
+	the nodes have 0 0 0 errors; wait 31s; n0.g0.desired.failovers = 0 # healthy for long enough
+	the nodes have 1 0 0 errors; g0 on n1
+
+story a group stays if the same check fails on the other nodes shortly afterwards
+	two plain groups; add monitor m0 with gate=LOCATION_PREFERRED gated_group=g0 lag_us=2s; start all
+	m0 reports NORMAL on all; wait 1s
+	m0 reports ERROR on n0; wait 1s; g0 on n0
+	m0 reports ERROR on n1 n2; wait 6s; g0 on n0; n0.g0.desired.failovers = 0
+	m0 reports NORMAL on n2; wait 1s; g0 on n0
+	wait 2s; g0 on n2
+
+story a group with manual failover moves to a better node only by command
+	g0 has two preferences and failover_manual=yes; the nodes have 0 0 0 errors
+	the nodes have 1 0 0 errors; g0 on n0
+	n1 requests GROUP_MOVE of g0 to n1 -> ACCEPTED; g0 on n1
+	n1 requests GROUP_MOVE of g0 to n0 -> MONITOR_ERROR
+
+story a group runs on a less preferred node when the best node is lost
+	g0 has two preferences; the nodes have 0 1 2 errors; power off n0; wait 5s; g0 on n1

@@ -1,0 +1,48 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+# A needed node that has lost power is powered on, but not a node that is off on purpose
+# (docs/design/fencing.md, rule X15).
+use fencing
+
+define a group that can run on n0 alone [with $setting=fence_reboot=yes]
+	fencing cluster of 3 with $setting; give g0 nodes=[n0]; bring it up
+define n0 stays off: wait 30s; n0 is down; ons[n0] = 0
+
+story a needed node without power is powered on, and no node is fenced
+	a group that can run on n0 alone; power off n0; within 5s g0 on n0
+	looks[n0] = 1; ons[n0] = 1; no power-off
+	event NODE_NEEDED once; last NODE_NEEDED has node n0
+
+story power-on is retried until the power returns
+	a group that can run on n0 alone; set unable[n1]=yes unable[n2]=yes; power off n0
+	wait 1min; looks[n0] between 10 20 # with backoff: 0.5 s, 1, 2, 4, then every 5 s
+	event NODE_NEEDED once
+	clear unable; within 6s g0 on n0
+
+# The node is booting, hung or cut off.
+story the power of an unreachable node that is on is not switched
+	a group that can run on n0 alone; freeze n0; wait 5s
+	looks[n0] > 1; ons[n0] = 0; no power-off
+
+story a node that has left stays off
+	a group that can run on n0 alone; n0 leaves; wait 1s; looks[n0] = 0; n0 stays off
+
+# `fence off` may be run on either node, not only on the coordinator.
+story a node that an administrator has powered off stays off until its next boot
+	for n in n1 n2
+		a group that can run on n0 alone; power off n0
+		# This happens before the node's heartbeats have timed out.
+		$n gets FENCED node=n0 incarnation=n0.incarnation since=now by_admin=yes
+		wait 10s; looks[n0] = 0
+		boot n0; within 5s g0 on n0
+		power off n0; within 5s g0 on n0 # the earlier request no longer applies
+
+story nothing is switched on while the cluster is suspended
+	a group that can run on n0 alone; n1 submits CLUSTER_SUSPEND; wait 1s
+	power off n0; n0 stays off
+
+story with the fencing action off, power-on is left to the administrator
+	a group that can run on n0 alone with fence_reboot=no; power off n0; n0 stays off
+
+story an ordinary failover does not power on the lost node
+	3 nodes that fence; power off n0; within 5s g0 on n1
+	wait 5s; looks[n0] = 0; no event NODE_NEEDED

@@ -1,0 +1,30 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+# Cases of the quorum disk lock that the simulator (--disk) does not cover: services on both nodes,
+# a disk that fails immediately, and halves in which one node has no disk.
+use fencing
+
+define $count nodes with a disk: cluster of $count; configure disk_timeout_us=100ms interval_us=5ms
+define start all: boot all; within 2s g0 on n0
+
+story the services of the lower-priority half survive the loss of the other half (B10a)
+	2 nodes with a disk; add group g1 like g0 with nodes=[n1,n0]
+	configure r1=config.r0; give r1 group=g1
+	boot all; within 2s n0 runs r0 and n1 runs r1; wait 300ms
+	power off n0; during 500ms n1 runs r1 and n1 is leased; n1 runs r0
+
+story a disk that fails immediately is retried only when the next round is due
+	2 nodes with a disk; start all; wait 300ms
+	set round_us=1us; cut all from the disk; cut n0 n1
+	let before = round[n0].action.disk.round; wait 1s; g0 nowhere
+	(round[n0].action.disk.round - before) between 0 (1s / 20ms + 5) # five cycles per lock period
+
+story each member of a half needs the disk lock, or hands its groups to another member (B10)
+	4 nodes with a disk; start all; wait 300ms
+	cut n0 from the disk; wait 300ms; g0 on n0
+	split {n0,n1}; wait 1s; g0 on n1
+	restore all; wait 1s; g0 somewhere
+
+story a node that runs nothing is not forced to reboot (B13)
+	2 nodes with a disk; start all; cut n0 n1; wait 300ms; not n1.lease_valid
+	clear order[n1]; set order[n1].incarnation=n1.incarnation order[n1].by=n0
+	wait 300ms; no event DISK_ORDER; power[n1] = FINAL_NONE

@@ -1,0 +1,51 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+# State loss: nodes whose disk was replaced or restored from an old backup (rules P6, P7).
+include tests/stories/state_loss.h
+
+define $count nodes have settled
+	cluster of $count; boot all; within 5s g0 on n0; wait 1s; clear events
+condition all are in: each n in all: $n.view.members = all_nodes() and not disk[$n].lost_state
+define switch off $nodes...: power off $nodes; wait 300ms
+define restart $n: switch off $n; boot $n; within 2s all are in
+define wipe $n: set on_disk[$n]=no
+define replace the disk of $n: switch off $n; wipe $n; boot $n
+
+story any node with a new disk, even the coordinator, rejoins above all its earlier promises
+	for n in n0..n2
+		3 nodes have settled; restart $n # gives its previous incarnation a distinct number
+		let life = $n.incarnation; let reserve = disk[$n].epoch_reserve; no event STATE_LOST
+		replace the disk of $n; within 2s all are in
+		$n.incarnation > life; disk[$n].epoch_reserve > reserve
+		event STATE_LOST once; last STATE_LOST has arg[0] life
+		wait 1s; not g0 nowhere
+
+# The node reuses the number of an earlier incarnation, whose timestamps predate its start.
+story a disk that was restored from an old backup is detected
+	3 nodes have settled; call back_up n2; restart n2
+	switch off n2; call restore n2; boot n2
+	within 2s all are in; event STATE_LOST once
+
+story restarted peers detect a state loss from the incarnations on their own disks
+	3 nodes have settled; restart n2
+	switch off all; wipe n2; boot all
+	within 2s all are in; event STATE_LOST once; n2.incarnation > 2
+
+story a command survives when one acceptor loses its state and the other is absent (P7)
+	3 nodes have settled; restart n1
+	switch off n2; n0 submits GROUP_STOP; wait 300ms; reply ACCEPTED # by n0 and n1
+	power off n0; replace the disk of n1; boot n2; wait 5s
+	n1.view.epoch = 0; n2.view.epoch = 0
+	boot n0; within 2s all are in; n2.g0.desired.target_state = TARGET_OFFLINE
+
+story all disks can be replaced in turn, and each node learns the state from its peers
+	3 nodes have settled; for n in all: restart $n
+	for n in all: replace the disk of $n; within 2s all are in
+	event STATE_LOST 3 times
+
+# The node learns the records before it reaches the nodes that knew its earlier incarnation.
+story records learned from a peer that never knew the node do not hide its state loss
+	4 nodes have settled; power off n3
+	replace the disk of n2; wait 2s; event STATE_LOST once # it receives nothing from n3
+	switch off n0 n1 n2; wipe n3; boot n2 n3; wait 1s; event STATE_LOST once
+	cut n0 to n3; cut n1 to n3; boot n0 n1; wait 50ms # it can send before it can receive
+	restore all; within 5s all are in; event STATE_LOST 2 times

@@ -1,0 +1,105 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+# pytest, all cases: compute
+# Unmanaged resources, which run although no daemon has started them (rule G22). r1 is such a
+# resource, and r0 is an address or a disk.
+use monitors
+
+define $n probes $r: $n gets UNMANAGED resource=$r unmanaged=UNMANAGED_PROBING text="why"
+define $n finds $r $state: $n gets UNMANAGED resource=$r unmanaged=UNMANAGED_$state text="why"
+define $n does not find $r: $n finds $r NONE
+
+define at their start the nodes find $a $b $c
+	cluster of 3
+	for n,state in n0,$a n1,$b n2,$c: $n probes r1; $n finds r1 $state
+define nothing is found, and g0 starts
+	at their start the nodes find NONE NONE NONE; within 10s g0 on n0
+define r0 is a disk: cluster of 3; give r0 address=no
+
+story the only running instance is adopted
+	at their start the nodes find NONE NONE RUNNING; event RESOURCE_FOUND once
+	wait 10s; g0 on n2; n_stopped = 0
+
+# This happens when all nodes boot with the unit enabled.
+story the best node adopts its instance, and the group starts after all others have stopped
+	at their start the nodes find RUNNING RUNNING RUNNING
+	set slow[n2]={r1}; wait 500ms; n_stopped = 2; starts = 0
+	r1 succeeds on n2; wait 10s; g0 on n0; n_stopped = 2
+
+story the group is not placed before all nodes have probed it
+	for last in n0 n1 # the coordinator, then another node
+		cluster of 3; $last probes r1; wait 10s; starts = 0
+		$last does not find r1; wait 1s; g0 on n0
+
+story a resource that is started by hand on a standby is stopped
+	nothing is found, and g0 starts
+	n1 finds r1 RUNNING; wait 1s; n_stopped = 1; last RESOURCE_OFFLINE has node n1; g0 on n0
+	# In maintenance mode the resource is left alone.
+	n0 requests CLUSTER_SUSPEND; n1 finds r1 RUNNING; wait 1s; n_stopped = 1
+	n0 requests CLUSTER_RESUME; wait 1s; n_stopped = 2
+
+story a floating IP added by hand is removed, even where the group never runs (G24)
+	cluster of 3; give g0 nodes=[n0,n1]; boot all; within 10s g0 on n0
+	for n,stops in n1,1 n2,2
+		$n gets UNMANAGED resource=r0 unmanaged=UNMANAGED_RUNNING text="10.0.0.100 is on eth0"
+		wait 1s; n_stopped = $stops; last RESOURCE_OFFLINE has node $n
+	no event GROUP_OFFLINE; g0 on n0
+
+story a stop command applies after a reboot, but not to a resource started by hand later
+	nothing is found, and g0 starts; n0 requests GROUP_STOP of g0; wait 1s; clear n_stopped
+	n1 probes r1 # its unit has changed
+	n1 finds r1 RUNNING; wait 1s; n_stopped = 0
+	boot n2; n2 probes r1; n2 finds r1 RUNNING; wait 1s; n_stopped = 1
+	# A start command places the group where the resource already runs.
+	n0 requests GROUP_START of g0; wait 1s; g0 on n1; n_stopped = 1
+
+# A database that started before its file system was mounted has the wrong data.
+story a resource that runs without its dependency is stopped and started again
+	r0 is a disk; boot all; n0 finds r1 RUNNING; wait 10s; g0 on n0; n_stopped = 1; starts = 2
+
+story nothing starts while such a resource is stopping, because it may still write by path
+	r0 is a disk; give r1 stop_timeout_us=60min; boot all; set slow[n0]={r1}
+	n0 finds r1 RUNNING; wait 2min; n_stopped = 1; starts = 0
+	set slow[n0]={}; r1 fails on n0; wait 1s; starts = 0 # the start is retried instead of being assumed
+	wait 1min; n_stopped = 2; g0 on n0
+
+story a resource and its dependency that both run are kept, however long adoption takes
+	r0 is a disk; give r0 start_timeout_us=60min; boot all; set slow_start[n0]={r0}
+	n0 finds r0 RUNNING; n0 finds r1 RUNNING; wait 10s; starts = 1
+	set slow_start[n0]={}; r0 succeeds on n0; wait 10s; g0 on n0; n_stopped = 0; starts = 2
+
+define all have run for $time: r0 is a disk; give g0 nodes=[n2,n1,n0]; boot all; wait $time
+
+# All probes begin together, as after a configuration change, at any time before the first start.
+# This includes the case that the coordinator assigns the group before it learns that the node is
+# probing.
+story probe results may arrive in any order
+	let phase = 1ms; all have run for phase
+	while starts = 0
+		n2 probes r0; n2 probes r1; n2 finds r1 RUNNING; wait 250ms
+		n2 finds r0 RUNNING; wait 10s; g0 on n2; n_stopped = 0; starts = 2
+		let phase = phase + 1ms; all have run for phase
+
+story a node without quorum leaves an unmanaged resource alone
+	at their start the nodes find RUNNING RUNNING RUNNING
+	isolate n1; wait 10s; g0 on n0; n_stopped = 1
+	reconnect n1; wait 10s; g0 on n0; n_stopped = 2
+
+# ---- a disk of the group is in use outside the cluster (G30) ----
+
+story a disk in use elsewhere blocks moves and starts until it is free again
+	nothing is found, and g0 starts
+	n1 finds r1 DISK_IN_USE; wait 1s; g0 on n0; n_stopped = 0
+	event DISK_IN_USE once; n2.g0.unmet_prereq[n1] = PREREQ_DISK_IN_USE
+	n0 requests GROUP_MOVE of g0 to n2; n0 requests GROUP_MOVE of g0
+	wait 1s; g0 on n0; n_stopped = 0
+	power off n0; wait 10s; g0 nowhere; n2 sees g0 blocked by IN_USE
+	n1 probes r1; wait 1s; g0 nowhere # it blocks the group until the probe ends
+	n1 does not find r1; wait 1s; g0 on n1
+	event DISK_FREE once; n2.g0.unmet_prereq[n1] = PREREQ_OK
+
+story an unreachable node that reported the disk in use still blocks after lease expiry
+	cluster of 5; boot all; within 10s g0 on n0
+	n1 finds r1 DISK_IN_USE; wait 1s; isolate n1; wait 1s
+	power off n0; wait 10s; n2.g0.may_run_on = n1; n2.g0.current = nobody
+	reconnect n1; wait 10s; n2.g0.current = nobody
+	n1 does not find r1; wait 10s; n2.g0.current != nobody
