@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 # `conntrack -L -o save` leaves out the mark of a connection, so what `conntrack -R` restores has none.
 #
-# The two are made for each other: the one prints connections as options of conntrack, the other reads them, and conntrack(8) copies "all entries" so. Who
+# The two are made for each other: the one prints connections as options of conntrack, the other reads them, and conntrack(8) copies "all entries" so. A user who
 # hands the connections of a firewall over to its standby by them sees the same list there: addresses, translation, state, zone. But each mark is 0, and
 # `conntrack -R` ends with 0. Where the mark picks the uplink (`ct mark` or CONNMARK, `ip rule fwmark`), each connection that was alive before the failover now leaves
 # by the default route with the wrong sender, and hangs; new ones work, so a test of the failover with a new connection finds nothing.

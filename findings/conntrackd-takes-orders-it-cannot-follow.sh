@@ -3,7 +3,7 @@
 # conntrackd as Debian installs it copies no connections, and answers every order to do so with success.
 #
 # A pair of firewalls uses it so that connections survive a failover: the script `primary-backup.sh` that comes with it, called by keepalived's notify or by a cluster, gives the
-# copied connections to the kernel (-c), empties the table of copies (-f), reads the kernel's anew (-R) and sends all to the other node (-B), and logs an error if one
+# copied connections to the kernel (-c), empties the table of copies (-f), reads the kernel's again (-R) and sends all to the other node (-B), and logs an error if one
 # of them fails. The package's own configuration only counts (`Stats`): there are no copies, and nobody to send to. But each of the four commands ends with 0 and
 # says nothing, so the script, the log and the service look well on both nodes until the first failover cuts everything.
 # Ask for the statistics instead: only a daemon that copies says "cache internal" to `conntrackd -s`.

@@ -1,9 +1,9 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-3.0-or-later
-# Whoever grows a disk while DRBD is down needs 34 bytes in /var/lib/drbd to open it again. They are on that machine alone, and belong to one minor number.
+# A disk that was grown while DRBD was down can be opened again only with 34 bytes in /var/lib/drbd. They exist only on that machine, and belong to one minor number.
 #
 # Internal metadata is at the end of the disk. After `lvextend` the end is elsewhere; `drbdadm up` finds the metadata all the same and moves it, so nobody
-# thinks of it. But it knows the former size only from drbd-minor-N.lkbd. If the system was installed anew, /var was restored, the disk went to another
+# thinks of it. But it knows the former size only from drbd-minor-N.lkbd. If the system was reinstalled, /var was restored, the disk went to another
 # machine, or the resource got another minor number, then the disk has "no valid meta data", as if it had never been DRBD's. The next step of most guides
 # is create-md, which forgets what was changed and whose data are newer. Nothing is lost yet: make the disk as small as it was, bring it up, then grow it
 # again, best with DRBD running (`drbdadm resize`).

@@ -3,7 +3,7 @@
 # An sd-event loop within another loop never hears of a change of /proc/self/mountinfo, though the outer loop wakes up for each.
 #
 # sd_event_get_fd(3) is there so that a program can put its sd-event loop into one of GLib, libuv or Qt. proc(5) says to wait for mounts with POLLPRI. Each works,
-# both together do not: the kernel tells of a change once, to whoever polls first. That is the outer loop, which asks the inner one's epoll, which asks the file.
+# both together do not: the kernel reports a change once, to the first caller that polls. That is the outer loop, which asks the inner one's epoll, which asks the file.
 # When the inner loop then looks itself, there is nothing new. No error, no log: the program goes on with old mounts. With EPOLLIN | EPOLLET, as libmount's own
 # monitor does it, all changes arrive: the file can always be read, so that event does not go away.
 #

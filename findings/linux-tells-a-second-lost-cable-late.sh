@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 # Linux: when a switch fails that two network cards are connected to, the second card is known to be without a link almost a second after the first.
 #
-# Who listens to the kernel for lost cables (netlink, as `ip monitor`, NetworkManager, keepalived and teamd do) hears of one within milliseconds. But if any link of
+# A program that listens to the kernel for lost cables (netlink, as `ip monitor`, NetworkManager, keepalived and teamd do) hears of one within milliseconds. But if any link of
 # the machine has changed in the second before, it hears of the next one only when that second is over, though the driver told the kernel at once; `ip link` shows
 # a working link as long. So a bond of two cards, or a cluster that moves a service by such news, reacts to the failure that takes both as if the second one
 # still worked. ARP monitoring, or heartbeats of one's own, do not wait.

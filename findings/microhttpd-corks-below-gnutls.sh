@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-3.0-or-later
-# Who has GnuTLS put the head and the body of a reply of libmicrohttpd into one record gets each reply 200 ms late.
+# If GnuTLS puts the header and the body of a libmicrohttpd reply into one record, each reply is 200 ms late.
 #
 # The library sends both apart, two records and two packets by TLS. gnutls_record_cork() before the reply and gnutls_record_uncork() after it make one of them; the
 # latter returns when all was handed to the kernel. There it stays: the library has set TCP_CORK on the socket, has ended that while nothing was there to

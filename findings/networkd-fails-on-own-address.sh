@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 # systemd-networkd gives an interface up because the address that it is to set is there already.
 #
-# Somebody has typed `ip addr add 192.0.2.1/24 dev X` to get a machine back onto its network, then writes the same address into a .network
+# An administrator has typed `ip addr add 192.0.2.1/24 dev X` to get a machine back onto its network, then writes the same address into a .network
 # file and starts networkd. One would swear that it finds its work done. But `ip` sets no broadcast address unless told to (`brd +`), networkd
 # does, and with that difference it asks for the same address 65535 times on end, says "Numerical result out of range", and the interface has
 # "failed": nothing else of the file (routes, DNS, further addresses) is set. In most starts, that is, not in all: it depends on a random number.

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 # On a full disk PostgreSQL starts, says that it is ready, and lets nobody in.
 #
-# Each start removes the files in which the catalogue of relations is cached, and the first session writes them anew. With no room for that the session ends
+# Each start removes the files in which the catalogue of relations is cached, and the first session writes them again. With no room for that the session ends
 # with an error, and so does each later one, also one that would only read. But the start has succeeded, postmaster.pid says `ready`, and pg_isready says
 # "accepting connections", since to it any answer but "starting up" is good. A cluster manager that restarts a server in place and then believes one of these,
 # or waits for its first query to succeed, never fails over. Here the room that is left is taken between the start and the first session.

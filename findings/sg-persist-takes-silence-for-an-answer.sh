@@ -3,7 +3,7 @@
 # sg_persist of Debian 12 says "there is NO reservation held", and exits with 0, of a disk that it did not reach.
 #
 # The kernel took the command, and says in `host_status` that nothing came back: the path was cut, the iSCSI session has ended. Up to version 1.46 of
-# sg3_utils libsgutils2 then looks at errno, which is 0, and returns that: success, with a buffer that nobody has filled. So whoever asks for keys or
+# sg3_utils libsgutils2 then looks at errno, which is 0, and returns that: success, with a buffer that nobody has filled. So a caller that asks for keys or
 # for the reservation while a path breaks is told that there are none, and may stop a healthy service, or take a node for cut off that can still write.
 # Seen first on a real iSCSI session whose link was cut; here SG_IO answers as the kernel did then. Later versions return an error of their own (35).
 #

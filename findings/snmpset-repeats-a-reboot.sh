@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-3.0-or-later
-# One `snmpset` can reboot the outlet of a power strip twice, and say that all went well.
+# One `snmpset` can reboot the outlet of a PDU twice, and report success.
 #
 # SNMP goes by UDP. After a second without an answer snmpset sends its request again, up to five times, also when the request is an order. One would swear that the
 # device knows a copy when it sees one: it is the same packet, byte for byte, with the same number. Net-SNMP, which many devices run, carries each out. So an

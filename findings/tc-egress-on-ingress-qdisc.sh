@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 # tc on an interface that has only an "ingress" qdisc: a filter for "egress" is accepted, and runs on what comes IN.
 #
-# Who wants to look at outgoing packets writes `tc filter add dev X egress ...`. That needs a clsact qdisc. With the older ingress
+# Outgoing packets are filtered with `tc filter add dev X egress ...`. That needs a clsact qdisc. With the older ingress
 # qdisc on the interface (much that shapes incoming traffic puts it there) the command ends with 0 all the same, and the filter is
 # listed for both directions. But that qdisc has one hook, whatever parent was asked for: the filter sees each incoming packet and no
 # outgoing one. What should guard what leaves then cuts off what arrives. Look for clsact (or use tcx, Linux 6.6) before you add.

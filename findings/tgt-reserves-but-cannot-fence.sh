@@ -4,7 +4,7 @@
 #
 # REGISTER, RESERVE and PREEMPT work, and so do the checks that fence agents make while all is well. PREEMPT AND ABORT, which a takeover needs so that
 # no write of the old owner is still on its way, is answered with ILLEGAL REQUEST, "invalid field in CDB". fence_scsi of fence-agents sends just that: `on` and
-# `monitor` succeed for years, and the first `off` fails. So whoever relies on a reservation has to try the command itself before he needs it.
+# `monitor` succeed for years, and the first `off` fails. So a cluster that relies on a reservation must test that command before it needs it.
 #
 # Seen with tgt 1:1.0.85-1+deb12u1 and libiscsi 1.19.0-3 of Debian 12:
 #   register: good, reserve: good, preempt and abort: illegal request 2400, preempt: good
