@@ -498,15 +498,19 @@ _must_check_ int core_new(const struct core_config *config, const struct durable
 struct core *core_free(struct core *core);
 
 /*
- * For an agent whose core is to outlive it (rule K16). core_move_to_memory() moves a core to
- * `memory`, of core_state_size() bytes and aligned as malloc() does; it is the caller's, and
- * core_free() is not called for it any more. Another process of the same build goes on with what is
- * there by core_resume_after_restart(), if no function of the core but queries was running when the
- * first one died, and if the kernel has a valid lease. `durable` is what is on disk. The next step
- * is as after a stall, with CORE_EVENT_BPF_STATE first. On failure nothing is changed, and a new
- * core has to be made: -EINVAL: another configuration, or no BPF datapath; -ESTALE: another
- * incarnation wrote to the disk; -ESHUTDOWN: this node was about to leave, or did not take part
- * yet.
+ * Hot restart (K16). core_move_to_memory() moves a core to `memory`, which has core_state_size()
+ * bytes and the alignment of malloc(). The caller owns that memory, and must no longer call
+ * core_free() for this core.
+ *
+ * Another process of the same build continues with that core by calling
+ * core_resume_after_restart(). This requires a valid lease in the BPF datapath, and that the first
+ * process did not die inside a core function other than a query. `durable` is the state on disk.
+ * The next step is handled as after a stall, and CORE_EVENT_BPF_STATE must come first.
+ *
+ * On failure nothing is changed, and the caller must create a new core:
+ *   -EINVAL     the configuration differs, or there is no BPF datapath
+ *   -ESTALE     another incarnation has written the state file
+ *   -ESHUTDOWN  this node was about to leave, or had not joined yet
  */
 size_t core_state_size(void);
 struct core *core_move_to_memory(struct core *core, void *memory);
@@ -542,9 +546,9 @@ bool core_probe_is_due(const struct core *core, uint8_t node);
 void core_build_probe(struct core *core, uint8_t node, ha_time now, struct bpf_probe_request *ret);
 
 /*
- * Heartbeat offload (K21). While core_offload_probers() names nodes, CORE_EVENT_BPF_STATE tells of
- * them before each other event. While core_is_offload_idle(), it is to be stepped when the kernel
- * rings, and before it is asked anything.
+ * Heartbeat offload (K21). While core_offload_probers() returns nodes, the caller must report their
+ * state with CORE_EVENT_BPF_STATE before every other event. While core_is_offload_idle() is true,
+ * the caller must step the core when the BPF datapath wakes the daemon, and before any query.
  */
 node_mask core_offload_probers(const struct core *core);
 bool core_is_offload_idle(const struct core *core);

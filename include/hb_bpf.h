@@ -258,8 +258,8 @@ struct hb_bpf_program_info {
 	uint32_t id, instructions, jited_bytes, verified;
 	uint64_t load_us; /* Time to load all programs together. */
 };
+/* Returns -ENOENT past the last program. */
 _must_check_ int hb_bpf_get_program_info(const struct hb_bpf *kernel, unsigned int index,
-					 /* Returns -ENOENT past the last program. */
 					 struct hb_bpf_program_info *ret);
 
 #endif

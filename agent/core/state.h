@@ -200,7 +200,7 @@ struct address_probe_state {
 	bool yields;		/* the peer holds it too, and this node gives it up */
 	bool claimed;		/* it may be taken: only in the step in which the claim ends */
 	bool replied;
-	bool replier_is_peer; /* `by` is one of the peer's hardware addresses */
+	bool replier_is_peer; /* `replier` is one of the peer's hardware addresses */
 	char replier[20];
 };
 

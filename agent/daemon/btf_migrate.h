@@ -28,7 +28,7 @@ struct struct_layout {
 	const char *const *dropped;
 };
 
-/* The types of `struct core` in this build, with only `types` and `bytes`; see the Makefile. */
+/* The types of `struct core` in this build, with only `types` and `types_size` (see Makefile). */
 extern const struct struct_layout layout_of_core;
 
 /*

@@ -8,7 +8,7 @@
  *
  *   armed    --lease expired, a group is not OFFLINE-->  expiring
  *   expiring --new lease, or all groups OFFLINE------->  armed
- *   either   --guard_reset()-------------------------->  final: never fed again
+ *   either   --watchdog_policy_force_reset()---------->  final: never fed again
  */
 
 #include "lib/util/watchdog.h"

@@ -34,7 +34,7 @@ struct path_monitor {
 	struct node_storage nodes[NODES_MAX]; /* according to the events of all nodes */
 };
 
-/* `storage` must be zeroed. Borrows `host` and `check_at`. */
+/* `storage` must be zeroed. Borrows `ctx` and `check_at`. */
 void path_monitor_init(struct path_monitor *storage, struct daemon_context *ctx, ha_time *check_at);
 void path_monitor_destroy(struct path_monitor *storage);
 /* Call this before the configuration changes. */

@@ -39,7 +39,7 @@ void volumes_set_pair_state(struct volumes *volumes, const struct volume_pair *p
  */
 const struct volume_pair_report *volumes_get_pair_report(struct volumes *volumes, uint32_t id);
 
-/* Returns true if the volume is promoted here and its snapshot `back` has been restored (U14a). */
+/* Returns true if the volume is promoted here and its `rollback` snapshot is restored (U14a). */
 bool volumes_is_snapshot_restored(struct volumes *volumes, uint32_t id);
 
 /* Returns the last report on the local replica of volume `id`, or NULL. */

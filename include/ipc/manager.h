@@ -24,7 +24,7 @@ enum manager_notification {
 };
 
 enum manager_memory {
-	MANAGER_SHM_STATUS, /* struct board */
+	MANAGER_SHM_STATUS, /* struct status_shm */
 	MANAGER_SHM_CORE,   /* the core begins at MANAGER_CORE_OFFSET */
 	MANAGER_SHM_EVENTS, /* for event_ring_open() */
 	MANAGER_SHM_COUNT

@@ -33,7 +33,7 @@ struct sock {
 
 _must_check_ int sock_open(struct sock *ret, int family);
 void sock_close(struct sock *s);
-/* From now on receives claims and probes of these addresses only (net_ip_tail). */
+/* From now on receives claims and probes of these addresses only (net_ip_last_32_bits). */
 _must_check_ int sock_listen_for_addresses(struct sock *s, const uint32_t *tails, size_t n);
 /* Sends without waiting; -EAGAIN or -ENOBUFS if the link's queue is full. */
 _must_check_ int sock_send(struct sock *s, int link, const uint8_t dest[NET_MAC_SIZE],
