@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Calls from the CLI to the agent. */
 #include "cli/call.h"
 
 #include "cli/text.h"

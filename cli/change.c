@@ -1,4 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * Commands that change cluster state: they call the agent, follow the progress with --wait, and
+ * print the result.
+ */
 #include "cli/change.h"
 
 #include "cli/call.h"

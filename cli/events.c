@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* The command `holdfast events`, which prints or follows the event log. */
 #include "cli/call.h"
 #include "include/status.h"
 #include "cli/text.h"

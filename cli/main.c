@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* The entry point of the holdfast command. */
 #include "cli/cli.h"
 
 #include <signal.h>

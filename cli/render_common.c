@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Formatting helpers that the status views share. */
 #include "cli/render.h"
 #include "cli/text.h"
 

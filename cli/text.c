@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Safe printing of untrusted strings. */
 #include "cli/text.h"
 
 #include "include/status.h"

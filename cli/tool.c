@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Runs the helper programs that work without a daemon. */
 #include "cli/tool.h"
 
 #include "cli/call.h"

@@ -1,4 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * The TLS certificate: the configured one, or a self-signed one that is generated at first start.
+ */
 #include "rest/certificate.h"
 
 #include "lib/util/clock.h"

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Parses the settings of holdfast-rest.conf(5). */
 #include "rest/config.h"
 
 #include "include/config_key.h"

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Request errors and the result envelope that reports them (docs/design/rest.md, Replies). */
 #include "rest/failure.h"
 #include "lib/util/utf8.h"
 

@@ -1,4 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * Builds the replies to GET requests from the agent's status, in the formats of chapters 3.1 to 3.5
+ * and 3.12 of the CLUSTERPRO API guide.
+ */
 #include "rest/get_reply.h"
 
 #include "include/status.h"

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Checks one login with PAM. */
 #include "rest/login.h"
 
 #include "lib/util/log.h"

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Fixed-size tables of recent logins (docs/design/rest.md, Rights). */
 #include "rest/login_cache.h"
 
 #include <string.h>

@@ -1,4 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * Translates a POST request into calls to the agent (CLUSTERPRO API guide, chapters 3.6 to 3.11).
+ */
 #include "rest/operate.h"
 
 #include "include/cluster.h"

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Builds the URLs of the other nodes' API servers, as a browser sees them. */
 #include "rest/peer_origin.h"
 
 #include "include/status.h"

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Maps method, path and query to an endpoint. */
 #include "rest/route.h"
 
 #include "lib/util/parse.h"

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Loads everything that the API server needs to start. */
 #include "rest/settings.h"
 
 #include "include/config_key.h"

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Creates and verifies login tokens. */
 #include "rest/token.h"
 
 #include "lib/util/file.h"

@@ -45,7 +45,7 @@ static void on_fence_step(const struct fence_step *step, void *userdata)
 {
 	const struct fence_client *w = userdata;
 
-	/* on failure, the client has disconnected and call_gone() follows */
+	/* on failure, the client has disconnected and on_call_abandoned() follows */
 	if (varlink_call_wants_more(w->call))
 		(void)varlink_reply_more(w->call,
 					 json_pack("{s:o}", "step", fence_step_to_json(step)));

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* The daemon's Varlink API (io.holdfast.Agent): method dispatch and life cycle. */
 #include "agent/api/internal.h"
 #include "agent/api/script.h"
 

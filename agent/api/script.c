@@ -1,4 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * `holdfast script run`: runs a program from the script directory for a client, by name and never
+ * by path.
+ */
 #include "agent/api/script.h"
 
 #include "agent/api/internal.h"

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Converts another build's state to this build's layout, using the BTF of both. */
 #include "agent/daemon/btf_migrate.h"
 
 #include "lib/util/cleanup.h"

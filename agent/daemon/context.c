@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Functions on the context that the daemon passes to each of its modules. */
 #include "agent/daemon/context.h"
 
 #include "lib/util/clock.h"

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Rate-limited logging of dropped datagrams. */
 #include "agent/daemon/drop_log.h"
 
 #include <inttypes.h>

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* A queue of events that wait for the core's next step. */
 #include "agent/daemon/event_queue.h"
 
 #include "agent/trace/trace.h"

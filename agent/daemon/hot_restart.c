@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Hot restart: keeps the core in a memory-mapped file for the next daemon (K16). */
 #include "agent/daemon/hot_restart.h"
 
 #include "agent/daemon/btf_migrate.h"

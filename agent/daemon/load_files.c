@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Loads the daemon's configuration and key files. */
 #include "agent/daemon/load_files.h"
 
 #include "agent/daemon/worker_client.h"

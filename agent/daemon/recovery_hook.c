@@ -1,4 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * The daemon's side of monitors: passes their results to the core, and runs the hooks that precede
+ * a recovery step (docs/design/operations.md, M5).
+ */
 #include "agent/daemon/recovery_hook.h"
 
 #include "lib/util/clock.h"

@@ -1,4 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * Tracks this node's role for each group, and runs the group's `notify` program when it changes
+ * (G23).
+ */
 #include "agent/daemon/role_notify.h"
 
 #include "lib/util/clock.h"

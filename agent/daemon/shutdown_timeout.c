@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Computes how long a node that shuts down may take to stop its groups. */
 #include "agent/daemon/shutdown_timeout.h"
 
 #include "include/core.h"

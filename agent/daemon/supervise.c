@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Supervises a helper program that runs for as long as the daemon does. */
 #include "agent/daemon/supervise.h"
 
 #include "lib/util/backoff.h"

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* File operations that the daemon's loop must not wait for. */
 #include "agent/daemon/worker_client.h"
 
 #include "agent/daemon/context.h"

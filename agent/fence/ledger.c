@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Encodes and decodes the results of fence verification. */
 #include "agent/fence/ledger.h"
 
 #include "lib/util/codec.h"

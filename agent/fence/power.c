@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Powers off, reboots or panics this machine, in a separate process: `holdfastd --power ACTION`. */
 #include "agent/fence/power.h"
 
 #include "agent/fence/fence.h"

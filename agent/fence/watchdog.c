@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* The daemon's watchdog, configured as agent.watchdog (docs/design/fencing.md, W1 to W5). */
 #include "agent/fence/watchdog.h"
 
 #include "agent/fence/watchdog_policy.h"

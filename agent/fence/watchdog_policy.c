@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Decides when the daemon's watchdog is fed (W2 to W4). */
 #include "agent/fence/watchdog_policy.h"
 
 #include <errno.h>

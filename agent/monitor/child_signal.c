@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Sends a signal to the process group of a child. */
 #include "agent/monitor/worker.h"
 
 #include <errno.h>

@@ -1,4 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * Pure parsers for the external input of monitors: HTTP replies, PID files, /proc and program
+ * output.
+ */
 #include "agent/monitor/parse.h"
 
 #include "lib/util/parse.h"

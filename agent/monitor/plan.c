@@ -1,4 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * The schedule of a monitor and the evaluation of its checks: initial grace period, interval,
+ * timeout and retries (docs/design/operations.md, M1 and M3).
+ */
 #include "agent/monitor/plan.h"
 
 /* A check counts as on time if it is less late than this, or than a tenth of its interval. */

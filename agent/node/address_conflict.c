@@ -1,4 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * Detects duplicates of configured floating IPs: assigned on this node by another program, or used
+ * by another host on the network (G24).
+ */
 #include "agent/node/address_conflict.h"
 
 #include "lib/util/address.h"

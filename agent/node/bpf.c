@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* The daemon's side of the BPF datapath (docs/design/kernel.md). */
 #include "agent/node/bpf.h"
 
 #include "include/hb_bpf.h"

@@ -1,4 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * holdfast-attach, a child of holdfastd that keeps the eBPF programs on the interfaces (K12, K13).
+ */
 #include "agent/node/bpf_attacher.h"
 
 #include "lib/util/clock.h"

@@ -1,4 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * Decides when floating IPs are announced again, and reports problems of this node's interfaces to
+ * all nodes, by events (docs/networks.md).
+ */
 #include "agent/node/network.h"
 
 #include "lib/util/clock.h"

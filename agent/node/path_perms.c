@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Checks that only root can modify the files and directories that the daemon trusts. */
 #include "agent/node/path_perms.h"
 
 #include "lib/util/log.h"

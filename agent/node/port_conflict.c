@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Reports when another process uses the UDP heartbeat port, and when the port becomes free. */
 #include "agent/node/port_conflict.h"
 
 #include "lib/util/address.h"

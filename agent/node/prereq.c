@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Detects unmet prerequisites of groups on this node before the groups need to run here (G16). */
 #include "agent/node/prereq.h"
 
 #include "agent/node/bpf.h"

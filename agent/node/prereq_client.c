@@ -1,4 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * Finds missing prerequisites of groups on this node (G16): programs, OCF agents, systemd units,
+ * devices, and free space on the file systems of running groups.
+ */
 #include "agent/node/prereq_client.h"
 
 #include "agent/daemon/worker_client.h"

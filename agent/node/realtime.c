@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Protects the event loop from a busy machine, with real-time scheduling and locked memory. */
 #include "agent/node/realtime.h"
 
 #include <errno.h>

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Continuously pings the configured arbiters by ICMP echo (A1). */
 #include "agent/peer/arbiter_ping.h"
 
 #include "include/config_tiebreakers.h"

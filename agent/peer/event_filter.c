@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Keeps first-contact events out of event replication in large clusters. */
 #include "agent/peer/event_filter.h"
 
 static bool is_peer_state_event(const struct event *event)

@@ -1,4 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * Replicates every node's events to all nodes, so that the survivors can reconstruct the timeline
+ * of a dead one.
+ */
 #include "agent/peer/event_sync.h"
 
 #include <errno.h>

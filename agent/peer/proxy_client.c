@@ -1,4 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * Supervises the TLS proxy between nodes (include/ipc/proxy.h): starts it, sends it its settings,
+ * and restarts it when it exits.
+ */
 #include "agent/peer/proxy_client.h"
 
 #include "agent/daemon/supervise.h"

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Parses and formats the lines that open a connection through the node proxy. */
 #include "agent/proxy/internal.h"
 
 #include "lib/util/parse.h"

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* The entry point of the TLS proxy between nodes. */
 #include "agent/proxy/internal.h"
 
 int main(int argc, char **)

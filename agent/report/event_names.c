@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Resolves the object indexes in events to names. */
 #include "agent/report/event_names.h"
 
 #include <string.h>

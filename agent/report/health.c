@@ -1,4 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * Computes the first line of the status: whether the service is up, and whether it would survive
+ * the loss of another node.
+ */
 #include "agent/report/health.h"
 
 #include "lib/util/parse.h"

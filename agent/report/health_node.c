@@ -455,12 +455,8 @@ static bool report_dropped_heartbeats(const struct health_input *f, const struct
 			"configuration of this node. Give both the same configuration",
 			n->name, n->unexpected_address);
 	else if (n->refused == HB_DROP_SENDER || n->refused == HB_DROP_FORMAT)
-		report_config_mismatch(f, n,
-				       /*
-			 * The heartbeats are signed with our key but do not match our
-			 * configuration.
-			 */
-				       v);
+		/* The heartbeats are signed with our key but do not match our configuration. */
+		report_config_mismatch(f, n, v);
 	else
 		return false;
 	return true;

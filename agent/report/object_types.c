@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* The object types that clients can refer to by name. */
 #include "agent/report/object_types.h"
 
 #include <string.h>

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Queries about sites and replicated site pairs, for status reports. */
 #include "include/site_pairs.h"
 
 #include "lib/util/digest.h"

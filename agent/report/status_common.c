@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* The parts of the status that OCF agents rely on. */
 #include "agent/report/status_common.h"
 
 json_t *status_node_names_json(const struct config *config, node_mask nodes)

@@ -1,4 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * Reconstructs the timeline of a failover from the event records of all nodes, as a pure function.
+ */
 #include "agent/report/timeline_internal.h"
 
 #include "lib/util/parse.h"

@@ -1,4 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * Standing warnings for the status: first those about the configuration, then those about this
+ * machine.
+ */
 #include "agent/report/warnings.h"
 
 #include <stdio.h>

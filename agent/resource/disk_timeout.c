@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Determines how long I/O to a disk blocks after the disk has disappeared. */
 #include "agent/resource/disk_timeout.h"
 
 #include "lib/util/cleanup.h"

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Builds vectors of strings: environments ("NAME=value") and argument lists. */
 #include "agent/resource/env.h"
 
 #include "lib/util/cleanup.h"

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Resources of type ocf: programs that implement the OCF Resource Agent API 1.1. */
 #include "agent/resource/ocf.h"
 
 #include "agent/resource/env.h"

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* The metadata of an OCF agent: its parameters, and the timeouts and intervals of its actions. */
 #include "agent/resource/ocf_metadata.h"
 
 #include "include/proc.h"

@@ -2,9 +2,9 @@
 /*
  * The type-independent handling of resources: operations, run markers and results.
  *
- * resources_action() receives an action from the core and calls the start_stop() operation of the
- * driver. The driver's result arrives in handle_driver_result(), immediately or later, and is
- * posted to the core.
+ * resources_execute_action() receives an action from the core and calls the start_stop() operation
+ * of the driver. The driver's result arrives in handle_driver_result(), immediately or later, and
+ * is posted to the core.
  */
 #include "agent/resource/run_marker.h"
 #include "agent/resource/internal.h"

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Run markers, which tell the next daemon which resources may be running here. */
 #include "agent/resource/run_marker.h"
 
 #include <errno.h>

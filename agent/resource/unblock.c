@@ -1,4 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * Keeps the stop of a group from waiting for a multipath map without paths (docs/disk-stop.md, E14
+ * and E15).
+ */
 #include "agent/resource/unblock.h"
 
 #include "include/ipc/disk.h"

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Detects resources that were started or mounted on this node outside Holdfast (G22, G30). */
 #include "agent/resource/unmanaged.h"
 
 #include "include/core.h"

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Supervises the process that asks etcd which site is active (include/ipc/etcd.h). */
 #include "agent/site/etcd_client.h"
 
 #include "agent/daemon/supervise.h"

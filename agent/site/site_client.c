@@ -1,4 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * Supervises the proxy that connects this cluster with other sites (include/ipc/site.h), and
+ * manages its secrets.
+ */
 #include "agent/site/site_client.h"
 
 #include "agent/daemon/supervise.h"

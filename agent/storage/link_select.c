@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Selects the link that connects the two replicas of a volume (docs/design/volumes.md, U9b). */
 #include "agent/storage/link_select.h"
 
 /* nodes that have just met see each other on one link first */

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Monitors the paths from this node to its shared disks (docs/storage-paths.md). */
 #include "agent/storage/path_monitor.h"
 
 #include "include/resource.h"

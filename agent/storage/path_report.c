@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Parses the reports of `holdfast-disk paths`. */
 #include "agent/storage/path_report.h"
 
 #include "lib/util/parse.h"

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* The daemon's side of the local PostgreSQL replicas (docs/design/postgres.md). */
 #include "agent/storage/postgres_client.h"
 
 #include "include/ipc/proxy.h"

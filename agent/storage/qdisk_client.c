@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* The daemon's side of the quorum disk (docs/design/disk.md). */
 #include "agent/storage/qdisk_client.h"
 
 #include "agent/daemon/supervise.h"

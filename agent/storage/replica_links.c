@@ -1,4 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * Keeps the selected replication link of each local volume, and collects the input for
+ * agent/storage/link_select.h.
+ */
 #include "agent/storage/replica_links.h"
 
 #include "include/config_replicas.h"

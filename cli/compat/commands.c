@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* The CLUSTERPRO-compatible commands. */
 #include "cli/call.h"
 #include "cli/compat/compat.h"
 #include "cli/text.h"

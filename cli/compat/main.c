@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* The entry point of the CLUSTERPRO-compatible commands, and their shared helpers. */
 #include "cli/compat/compat.h"
 
 #include "lib/util/file.h"

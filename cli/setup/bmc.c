@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Asks for a node's BMC settings during setup, detects its protocol and tests access. */
 #include "cli/setup/internal.h"
 
 #include "include/proc.h"

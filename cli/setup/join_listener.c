@@ -237,10 +237,9 @@ void join_reject_machine(struct varlink_client *client, const char *errmsg)
 {
 	json_t *reply = NULL;
 
+	/* Best effort; the peer also notices the closed connection. */
 	(void)!varlink_client_call(client, SETUP_INTERFACE "Refuse",
-				   json_pack("{s:s}", "why", errmsg),
-				   /* Best effort; the peer also notices the closed connection. */
-				   USEC_PER_SEC, &reply);
+				   json_pack("{s:s}", "why", errmsg), USEC_PER_SEC, &reply);
 	json_decref(reply);
 }
 

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Inspects the local machine for setup, and converts the result to and from JSON. */
 #include "cli/setup/internal.h"
 
 #include "include/config.h"

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* The entry point of holdfast-setup. */
 #include "cli/setup/internal.h"
 
 #include "lib/util/file.h"

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Chooses the heartbeat links of a new cluster, and formats its configuration. */
 #include "cli/setup/internal.h"
 
 #include <arpa/inet.h>

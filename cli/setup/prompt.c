@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Reads the answers for setup from options or from the terminal. */
 #include "cli/setup/internal.h"
 
 #include <errno.h>

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Mounts, checks and unmounts a file system that one node at a time may use. */
 #include "disk/fs/mount.h"
 
 #include "disk/scsi/backing.h"

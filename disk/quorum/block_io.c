@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Block I/O on a quorum disk: reads and writes its label, records and slots. */
 #include "disk/quorum/quorum.h"
 
 #include "lib/util/errmsg.h"

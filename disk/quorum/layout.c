@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* The on-disk format of a quorum disk (docs/design/disk.md). */
 #include "disk/quorum/layout.h"
 
 #include "lib/util/codec.h"

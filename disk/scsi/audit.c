@@ -1,4 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * Checks the storage stack below a shared disk for `config check`, `config apply` and `disk init`
+ * (docs/san.md).
+ */
 #include "disk/scsi/audit.h"
 
 #include "disk/scsi/backing.h"

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Parsers for the output of multipath-tools. */
 #include "disk/scsi/multipath_conf.h"
 
 #include "lib/util/parse.h"

@@ -1,4 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * Fails the I/O that dm-multipath queues on a map without a working path, and restores the
+ * administrator's setting afterwards (docs/disk-stop.md, E14 and E15).
+ */
 #include "disk/scsi/queueing.h"
 
 #include "include/ipc/disk.h"

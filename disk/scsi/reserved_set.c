@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Tracks the disks that a running resource has reserved (E34). */
 #include "disk/scsi/reserved_set.h"
 
 #include "disk/scsi/backing.h"

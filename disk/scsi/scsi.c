@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* The commands PERSISTENT RESERVE IN and OUT of SPC-4, for one disk or multipath device. */
 #include "disk/scsi/scsi.h"
 #include "disk/scsi/backing.h"
 #include "disk/scsi/sysfs.h"

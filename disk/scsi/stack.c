@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* The storage stack below a block device, as sysfs describes it. */
 #include "disk/scsi/stack.h"
 
 #include "lib/util/parse.h"

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Block devices in sysfs. */
 #include "disk/scsi/sysfs.h"
 
 #include "disk/scsi/backing.h"

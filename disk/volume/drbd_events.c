@@ -1,4 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * Parses the output of `drbdsetup events2` for DRBD 8.4 and 9, which is the full state followed by
+ * each change.
+ */
 #include "disk/volume/drbd_events.h"
 
 #include "lib/util/parse.h"

@@ -224,9 +224,8 @@ enum locks {
 
 static const struct {
 	bool (*run)(struct volume_op *w);
-	bool (*run_named)(struct volume_op *w,
-			  /* alternative to `run`; usually takes a snapshot name */
-			  const char *name);
+	/* alternative to `run`; usually takes a snapshot name */
+	bool (*run_named)(struct volume_op *w, const char *name);
 	enum locks locks;
 } steps[STEP_COUNT_] = {
 	[STEP_QUERY] = {.run = print_replication_state},

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Decides the next step for the local replica of a volume, and builds the reports about it. */
 #include "disk/volume/plan.h"
 
 #include <string.h>

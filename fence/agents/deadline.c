@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* The overall deadline of a fence agent, and running other programs within it. */
 #include "fence/agents/deadline.h"
 #include "lib/util/clock.h"
 

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* The entry point of fence_holdfast_ipmi. */
 #include "fence/agents/agent_main.h"
 
 int main(int argc, char **argv)

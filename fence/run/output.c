@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Interprets the output of a fence agent, and removes secrets from it. */
 #include "fence/run/output.h"
 
 #include "lib/util/utf8.h"

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Names and timeouts of fence operations, and the parser of their result lines. */
 #include "include/fence.h"
 
 #include <errno.h>

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Prepares one device or plug of a fencing level for its fence agent. */
 #include "fence/run/unit.h"
 #include "lib/util/errmsg.h"
 

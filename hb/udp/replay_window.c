@@ -1,4 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * Receive windows, which distinguish new datagrams from duplicates and replays, and link
+ * statistics.
+ */
 #include "hb/udp/replay_window.h"
 
 #include <string.h>

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Reads the text of a file and the values of its keys. */
 #include "lib/config/read.h"
 
 #include "lib/util/file.h"

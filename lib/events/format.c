@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Formats events as messages. */
 #include "include/core.h"
 #include "include/event.h"
 #include "include/fence_evidence.h"

@@ -1,4 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * Builds classic BPF socket filters that accept only messages which claim or probe one of our
+ * addresses.
+ */
 #include "lib/net/filter.h"
 
 #include <assert.h>

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Helpers for IPv4 and IPv6 addresses. */
 #include "lib/net/ip.h"
 
 #include <arpa/inet.h>

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Routing netlink on top of libnl's sockets and messages. */
 #include "lib/net/netlink.h"
 #include "include/net.h"
 

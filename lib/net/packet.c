@@ -1,4 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * Builds and parses the ARP (RFC 826, RFC 5227) and neighbour discovery (RFC 4861) messages that
+ * floating IPs need.
+ */
 #include "lib/net/packet.h"
 #include "lib/util/codec.h"
 

@@ -1,4 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * One packet socket for ARP and one for neighbour discovery, each serving all links of the
+ * namespace.
+ */
 #include "lib/net/sock.h"
 #include "lib/net/filter.h"
 

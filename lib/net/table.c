@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* A cache of the links and addresses in this network namespace. */
 #include "lib/net/table.h"
 #include "include/net.h"
 

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Cgroups (v2) that track all processes a program starts, regardless of session or parent. */
 #include "lib/proc/cgroup.h"
 
 #include "include/proc.h"

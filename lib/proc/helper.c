@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* The helper process "holdfast-exec", which forks programs for the agent. */
 #include "lib/proc/helper.h"
 
 #include "lib/proc/cgroup.h"

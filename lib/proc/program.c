@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Setup of a program's process between fork() and execve(), and decoding of its exit. */
 #include "lib/proc/program.h"
 
 #include "lib/util/log.h"

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Tracking of processes that leave the cgroup of their resource (rule G32). */
 #include "lib/proc/reaper.h"
 
 #include "lib/proc/cgroup.h"

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* The store's child process, which performs the disk writes. */
 #include "lib/store/internal.h"
 
 #include <errno.h>

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Encodes and decodes event records and the header of the event ring file. */
 #include "lib/store/internal.h"
 
 #include <errno.h>

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* The in-memory event log, and its lookup by number and by origin. */
 #include "lib/store/internal.h"
 
 #include <errno.h>

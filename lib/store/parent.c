@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* The daemon's side of the store, which sends writes to the child process. */
 #include "lib/store/parent.h"
 
 #include "lib/util/clock.h"

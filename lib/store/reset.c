@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Replaces a damaged or lost state file on an administrator's request. */
 #include "lib/store/internal.h"
 
 #include <errno.h>

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Starts the store's child process. */
 #include "lib/store/internal.h"
 
 #include "include/proc.h"

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Creates, writes and loads the state file. */
 #include "lib/store/internal.h"
 
 #include <errno.h>

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Opens the state directory and loads the store at start-up. */
 #include "lib/store/internal.h"
 #include "lib/store/parent.h"
 #include "lib/util/log.h"

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Helpers for IPv4 and IPv6 socket addresses. */
 #include "lib/util/address.h"
 
 #include <arpa/inet.h>

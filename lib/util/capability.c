@@ -1,4 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * Dropping of root's capabilities, for processes that untrusted peers can reach (capabilities(7)).
+ */
 #include "lib/util/capability.h"
 
 #include <errno.h>

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Access to the system clocks. */
 #include "lib/util/clock.h"
 
 #include <time.h>

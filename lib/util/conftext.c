@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Pre-check of configuration text before libconfig parses it. */
 #include "lib/util/conftext.h"
 #include "lib/util/errmsg.h"
 

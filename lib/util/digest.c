@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Cryptographic digests: SHA-256, HMAC-SHA256 (RFC 2104) and key derivation. */
 #include "lib/util/digest.h"
 
 #include <nettle/hmac.h>

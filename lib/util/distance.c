@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Levenshtein distance between two short names, used to suggest corrections for typos. */
 #include "lib/util/distance.h"
 
 #include <string.h>

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* ICMP echo requests and replies for IPv4 and IPv6. */
 #include "lib/util/echo.h"
 
 #include "lib/util/address.h"

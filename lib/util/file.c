@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Whole-file I/O, for processes that may block on a disk, and passing of file descriptors. */
 #include "lib/util/file.h"
 
 #include <errno.h>

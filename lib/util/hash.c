@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Non-cryptographic checksums. */
 #include "lib/util/hash.h"
 
 #include <endian.h>

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Conversion between bytes and lower-case hexadecimal digits. */
 #include "lib/util/hex.h"
 
 #include <errno.h>

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Log lines to standard error with a syslog level prefix ("<3>"), which the journal understands. */
 #include "lib/util/log.h"
 
 #include "lib/util/utf8.h"

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Non-blocking messages to the service manager and the journal. */
 #include "lib/util/notify.h"
 
 #include "lib/util/codec.h"

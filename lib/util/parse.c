@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Parsing of numbers and durations from users. */
 #include "lib/util/parse.h"
 
 #include <errno.h>

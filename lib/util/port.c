@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Identifies the process that occupies a port. */
 #include "lib/util/port.h"
 #include "lib/util/file.h"
 #include "lib/util/program.h"

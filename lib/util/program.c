@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Locating and running Holdfast's own executables, and finding the process that has a file open. */
 #include "lib/util/program.h"
 
 #include "lib/util/file.h"

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Support for processes that hold passwords: no core dumps, wiped memory and root-only files. */
 #include "lib/util/secret.h"
 
 #include "lib/util/file.h"

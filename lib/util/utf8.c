@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Validation and sanitizing of untrusted UTF-8 text for display or JSON. */
 #include "lib/util/utf8.h"
 
 #include <string.h>

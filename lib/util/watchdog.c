@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Access to a watchdog device, used by the agent itself and by the "userspace" monitor. */
 #include "lib/util/watchdog.h"
 
 #include "lib/util/file.h"

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* A small event-based XML reader on top of libexpat. */
 #include "lib/util/xml.h"
 
 #include <errno.h>

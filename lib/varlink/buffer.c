@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* A growing buffer for Varlink messages. */
 #include "lib/varlink/internal.h"
 
 #include <errno.h>

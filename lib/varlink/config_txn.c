@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* The client side of a configuration transaction: prepare on each node, then commit. */
 #include "include/config_client.h"
 
 #include "lib/varlink/internal.h"

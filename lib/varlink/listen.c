@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Addresses of Varlink sockets, and the opening and closing of listeners. */
 #include "include/varlink.h"
 
 #include <errno.h>

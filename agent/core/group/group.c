@@ -4,8 +4,8 @@
  * observed state, and starts and stops resources until they agree. The coordinator decides which
  * node owns a group (agent/core/placement/scheduler.c).
  *
- * group_step(), at the end of the file, does the following for each group, and the sections are in
- * the same order:
+ * group_reconcile_all(), at the end of the file, does the following for each group, and the
+ * sections are in the same order:
  *   1. Decide the goal, that is, whether the group should run here.
  *   2. Run operations. Each start or stop of a resource is an action for its driver,
  *      and the result comes back as an event.

@@ -37,7 +37,7 @@ void storage_loss_on_report(struct core *c, const struct core_event *event)
 		loss->earliest = ha_time_add(loss->since, HANDOVER_US);
 	}
 	loss->access = event->storage.access;
-	/* Only once, or a path that flaps would keep the group here for ever. */
+	/* Only once, or a path that flaps would keep the group here forever. */
 	if (loss->access == STORAGE_RECOVERING && !loss->extended) {
 		loss->extended = true;
 		loss->earliest = ha_time_max(loss->earliest, ha_time_add(c->now, REINSTATE_US));

@@ -5,7 +5,7 @@
  * the coordinator wants of an object, and an observed record gives that object's state on the
  * sender. A heartbeat is a state and not a message, so each one replaces the one before.
  *
- * core_vector() builds this node's heartbeat when agent/core/membership/heartbeat_tx.c has
+ * core_build_heartbeat() builds this node's heartbeat when agent/core/membership/heartbeat_tx.c has
  * requested one. heartbeat_receive(), at the end of the file, applies as much of a peer's heartbeat
  * as can be trusted (D1, D2, D4).
  */
@@ -57,12 +57,8 @@ static struct peer_entry build_peer_entry(struct core *c, uint8_t n, ha_time now
 						lease_expiry_wait_us(c, local_hb(c)->lease_us)));
 	}
 	e.grant_expiry_us = saturate_u32(ha_time_since(p->grant_expiry, now));
-	if (node_mask_has(c->bpf.delegated,
-			  /*
-			 * Our BPF responder may be granting right now, so no expiry can be given
-			 * (K9).
-			 */
-			  n)) {
+	/* Our BPF responder may be granting right now, so no expiry can be given (K9). */
+	if (node_mask_has(c->bpf.delegated, n)) {
 		e.grant_expiry_us = UINT32_MAX;
 		c->bpf.sent_while_revoking |= c->bpf.delegation.incarnation[n] ? 0 : node_bit(n);
 	}

@@ -196,10 +196,8 @@ bool auto_move_colocation_set(struct core *c, uint16_t group)
 	bool failed = node_set_where_group_failed(c, group);
 	uint8_t target;
 
-	if (c->groups
-		    .entries[group]
-		    /* It has already failed everywhere, so do not move the others again. */
-		    .retries)
+	/* It has already failed everywhere, so do not move the others again. */
+	if (c->groups.entries[group].retries)
 		return false;
 	for (uint8_t i = 0; i < cfg->n_start_after; i++)
 		if (c->desired.groups[cfg->start_after[i]].owner == NODE_NONE)

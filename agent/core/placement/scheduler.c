@@ -223,9 +223,11 @@ static void set_group_owner(struct core *c, uint16_t group, uint8_t owner, uint8
 		c->groups.entries[group].in_transit = false;
 		replicas_assign_to_node(c, group, owner);
 	}
-	/* The target outlasts the time without an owner, unless it is the former owner. With a
-	 * new owner it is dropped, unless a command named that very node: then it stays, and
-	 * prevents a failback (G9). */
+	/*
+	 * The target is kept while the group has no owner, unless it is the previous owner. It is
+	 * cleared when the group gets a new owner, unless a command chose that node; the target
+	 * then prevents a failback (G9).
+	 */
 	if (owner != record->owner && !record->paused &&
 	    (owner == NODE_NONE ? record->target == record->owner
 				: owner != record->target || cause != CAUSE_ADMIN))

@@ -702,9 +702,8 @@ void qdisk_update_state(struct core *c)
 		return;
 	set_local_half(c, split_find_local_half(c));
 	d->can_serve = split_writers_can_serve(c, d->half ? d->half : node_bit(c->self));
-	d->next = ha_time_min(d->next,
-			      /* The interval shrinks when a timeout multiplier ends. */
-			      ha_time_add(c->now, qdisk_cycle_interval_us(c)));
+	/* The interval shrinks when a timeout multiplier ends. */
+	d->next = ha_time_min(d->next, ha_time_add(c->now, qdisk_cycle_interval_us(c)));
 	/* While there is a majority, no node holds the lock. */
 	if (votes_is_majority(c, local_hb(c)->installed.members))
 		d->no_claim_until = c->now;

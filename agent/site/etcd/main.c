@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* The entry point of holdfast-etcd. */
 #include "agent/proxy/internal.h"
 #include "include/ipc/etcd.h"
 

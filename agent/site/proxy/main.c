@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* The entry point of the TLS proxy between sites. */
 #include "agent/site/proxy/internal.h"
 
 #include "lib/util/capability.h"

@@ -119,10 +119,9 @@ static void send_transfer_stats(const struct site_proxy *sites, uint8_t volume, 
 	struct site_transfer_stats stats = {.id = sites->settings.volume[volume - 1].id,
 					    .full = full};
 
+	/* If sending fails, the next report replaces this one. */
 	if (sum_transfer_stats(sites, volume, &stats) || full)
-		(void)send(sites->settings_fd, &stats, sizeof stats,
-			   /* If sending fails, the next report replaces this one. */
-			   MSG_DONTWAIT | MSG_NOSIGNAL);
+		(void)send(sites->settings_fd, &stats, sizeof stats, MSG_DONTWAIT | MSG_NOSIGNAL);
 }
 
 /* If the link was too slow for the write rate, reconnecting is delayed with exponential backoff. */

@@ -4,7 +4,7 @@
  * sites only exchange their stored state, repeatedly, so lost, late or duplicate messages do no
  * harm. The source hands over in steps, and stores each step before the next:
  *
- *   source here --PAIR_LEAVE--> leaving, stops --PAIR_GIVE--> source there
+ *   source here --PAIR_LEAVE--> leaving, stops --PAIR_HAND_OVER--> source there
  *        ^------- PAIR_CANCEL_LEAVE ------'
  *
  * The other site then follows with PAIR_PROMOTE. In between, neither site uses the
