@@ -69,7 +69,7 @@ def included_files(path, directories):
 
 
 def key_of(settings, paths):
-    """Hashes `settings` and the files. Repository paths are relative, so clones share their keys."""
+    """Hashes `settings` and the files. Repository paths are relative, so clones share keys."""
     files = [f'{path} {snapshot(path).digest}' for path in sorted(paths) if snapshot(path).digest]
     return hashlib.sha256('\n'.join([repr(settings), *files]).encode()).hexdigest()
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Replaces cleanup attributes (lib/util/cleanup.h) in C source with the calls that the compiler makes.
+"""Replaces cleanup attributes (lib/util/cleanup.h) in C source with explicit calls.
 
 Clang's analyzer and cppcheck ignore __attribute__((cleanup)). They would report a leak for each
 such variable, and would miss a double free or use after free that involves the cleanup function.

@@ -17,9 +17,10 @@ MAX_CYCLE = 3
 UNDEFINED = ('U', 'w')
 
 PURE_FILES = '''agent/core/*.c lib/events/*.c lib/util/conftext.c lib/util/digest.c lib/util/hash.c
-    lib/util/parse.c lib/util/utf8.c lib/store/*_codec.c disk/quorum/layout.c disk/volume/drbd_events.c
-    disk/volume/plan.c hb/wire/wire*.c agent/report/health*.c agent/report/timeline*.c
-    agent/report/event_names.c agent/monitor/plan.c agent/monitor/parse.c'''.split()
+    lib/util/parse.c lib/util/utf8.c lib/store/*_codec.c disk/quorum/layout.c
+    disk/volume/drbd_events.c disk/volume/plan.c hb/wire/wire*.c agent/report/health*.c
+    agent/report/timeline*.c agent/report/event_names.c agent/monitor/plan.c
+    agent/monitor/parse.c'''.split()
 PURE_FUNCTIONS = re.compile(
     'mem(cpy|set|cmp|move|r?chr)|str(n?[cl]|p|r|s)[a-z]*|strerrordesc_np|__(mem|str)[a-z]+_chk|'
     '__v?snprintf_chk|v?snprintf|(__isoc(99|23)_)?sscanf|__assert_fail|__stack_chk_fail|'
@@ -29,7 +30,8 @@ PURITY_EXCEPTIONS = {
     r'agent/core/(core|reconfigure)\.c': 'malloc|calloc|free',
     r'hb/.*': 'digest_[a-z]+|explicit_bzero',
     r'lib/util/digest\.c': 'nettle_[a-z0-9_]+|explicit_bzero',
-    r'agent/(report|monitor)/.*': 'malloc|calloc|free|store_[a-z_]+|status_text|json_[a-z_]+|config_(find|object)',
+    r'agent/(report|monitor)/.*': 'malloc|calloc|free|store_[a-z_]+|status_text|json_[a-z_]+|'
+    'config_(find|get)_object',
 }
 
 
@@ -112,15 +114,6 @@ def readmes(directories):
             yield f'{directory}: no README.md'
 
 
-def rule_numbers():
-    counts = collections.Counter(
-        number
-        for path in glob.glob('docs/**/*.md', recursive=True)
-        for number in re.findall(r'^ *- \**([A-Z][0-9]+[a-z]?) ', snapshot(path).text, re.M)
-    )
-    return [f'{number}: two rules have this number' for number in counts if counts[number] > 1]
-
-
 def units(paths):
     """The systemctl commands in messages and documents name units that exist."""
     for path in paths:
@@ -138,9 +131,7 @@ def sandbox():
     """No unit is more exposed than its own comment and holdfast-security(7) state."""
     manual = 'docs/man/holdfast-security.7'
     for unit in sorted(glob.glob('packaging/*.service')):
-        match = re.search(
-            r'The rating of `systemd-analyze security` is (\d+\.\d)', snapshot(unit).text
-        )
+        match = re.search(r'analyze security` rates this unit (\d+\.\d)', snapshot(unit).text)
         if not match:
             yield f'{unit}: does not state its rating'
             continue

@@ -76,6 +76,7 @@ class Tool:
     options = ()
     configuration = ()  # files that affect every result
     batch_size = 1
+    statuses = (0, 1)  # of a complete run, without and with findings
     version_option = '--version'
 
     def __init__(self, files):
@@ -105,7 +106,9 @@ class Tool:
         by_path = {
             path: [line for line in findings if line.startswith(f'{path}:')] for path in paths
         }
-        if process.returncode not in (0, 1) or sum(map(len, by_path.values())) != len(findings):
+        if process.returncode not in self.statuses or sum(map(len, by_path.values())) != len(
+            findings
+        ):
             failure = findings + [f'{self.program} exited with status {process.returncode}']
             return [Result(failure) for _ in paths]  # it may not have reached every file
         return [Result(by_path[path]) for path in paths]
@@ -252,6 +255,14 @@ class Flake8(Tool):
     options = ['--config=.flake8', '--jobs=1']
     configuration = ('.flake8',)
     batch_size = 40
+
+
+class Codespell(Tool):
+    name = program = 'codespell'
+    options = ['--check-hidden']
+    configuration = ('.codespellrc',)
+    batch_size = 400
+    statuses = (0, 65)
 
 
 class Shellcheck(Tool):

@@ -144,7 +144,9 @@ def test_missing_licence(repository):
 
 
 def test_impure_call_and_cycle(repository):
-    repository.write('agent/core/clock.c', '#include <time.h>\nlong now(void) { return time(0); }\n')
+    repository.write(
+        'agent/core/clock.c', '#include <time.h>\nlong now(void) { return time(0); }\n'
+    )
     for n in range(4):
         callee = f'f{(n + 1) % 4}'
         repository.write(f'new/{n}.c', f'void {callee}(void); void f{n}(void) {{ {callee}(); }}\n')
@@ -278,3 +280,88 @@ def test_unsupported_cleanup_is_refused():
 def test_claim_is_too_strong(repository, name, text, finding):
     repository.write(name, text)
     assert re.search(f'^{name}:.*{finding}', repository.lint('claims', fails=True), re.M)
+
+
+@pytest.mark.parametrize(
+    'name, text, lines',
+    [
+        (
+            'new/a.c',
+            '/*\n * A lull.\n */\nint run_errand;\nchar *s = "errand /* lull */";\n',
+            '2 4',
+        ),
+        ('new/a.c', '/* It\'s `errand`. */\nint amend, shell; // he\n', '2'),
+        ('new/a.py', '"""A lull."""\nx = \'errand # lull\'\nclass RunErrand: pass\n', '1 3'),
+        ('new/a.sh', 'echo errand\ntrue # somebody\n', '2'),
+        ('docs/a.md', 'Use `--lull` and lull.story.\n```\nerrand\n```\nA folder.\n', '5'),
+    ],
+    ids=['c', 'c-citation', 'python', 'shell', 'markdown'],
+)
+def test_retired_word(repository, name, text, lines):
+    repository.write(name, text)
+    output = repository.lint('words', fails=True)
+    assert re.findall(rf'^{name}:(\d+): .* is retired', output, re.M) == lines.split()
+
+
+@pytest.mark.parametrize(
+    'good, bad',
+    [
+        ('[b](b.md)', '[b](../b.md)'),
+        ('[b](b.md#the-title)', '[b](b.md#title)'),
+        ('`lib/util/cleanup.h`', '`lib/cleanup.h`'),
+        ('`lib/util/`', '`lib/utils/`'),
+        ('`clean*.h`', '`clean*.c`'),
+        ('pytest new/test_a.py::test_one', 'pytest new/test_a.py::test_on'),
+    ],
+    ids=['link', 'anchor', 'file', 'directory', 'pattern', 'test'],
+)
+def test_stale_reference(repository, good, bad):
+    repository.write('docs/b.md', '# The title\n')
+    repository.write('new/test_a.py', 'def test_one(): pass\n')
+    repository.write('docs/a.md', f'See {good}.\nSee {bad}.\n')
+    output = repository.lint('references', fails=True)
+    assert re.findall(r'^docs/a.md:(\d+):', output, re.M) == ['2']
+
+
+def test_long_markdown_line(repository):
+    long = 'word ' * 20 + 'x'
+    lines = [long[1:], long, '', f'| {long} |', '', f'    {long}', '', '- item', f'    {long}']
+    repository.write('a.md', '\n'.join([*lines, '```', long, '```', 'x' * 101]))
+    output = repository.lint('markdown', fails=True)
+    assert re.findall(r'^a.md:(\d+):', output, re.M) == ['2', '9']
+
+
+def test_rule_index_follows_documents(repository):
+    repository.write('docs/design/a.md', '- **L10 Last.** Text\n- **L2 Two\n  lines.** Text\n')
+    assert 'run make rule-index' in repository.lint('rules', fails=True)
+    repository.lint('rules', '--write-index')
+    repository.lint('rules')
+    index = (repository.path / 'docs/design/rules.md').read_text()
+    assert '| L2 | Two lines | [a.md](a.md) |\n| L10 | Last |' in index
+    repository.write('docs/b.md', '**L2 Again.** Text\n\n- L3 Text\n')
+    output = repository.lint('rules', fails=True)
+    assert all(text in output for text in ('L2 is also defined', 'L3 has no title', 'out of date'))
+
+
+def test_duplicate_decision_number(repository):
+    repository.write('docs/decisions/001-a.md', '')
+    repository.lint('decisions')
+    repository.write('docs/decisions/001-b.md', '')
+    assert 'has the same number' in repository.lint('decisions', fails=True)
+
+
+def test_long_function_is_only_advice(repository):
+    function = 'void f(void)\n{\n' + '\tg();\n' * 71 + '}\n'
+    repository.write('new/a.c', function)
+    assert 'advice: f() has 71 lines' in repository.lint('sizes')
+    repository.write('new/a.c', function + ';' * 101)
+    assert '101 columns' in repository.lint('sizes', fails=True)
+
+
+@pytest.mark.slow
+def test_misspelling(repository):
+    require('codespell')
+    repository.write('a.md', 'Nodes receive heartbeats.\n')
+    repository.lint('codespell', 'a.md')
+    repository.write('a.md', 'Nodes receive heartbeats.\n'.replace('ei', 'ie'))
+    assert re.search('^a.md:1: .* receive', repository.lint('codespell', 'a.md', fails=True), re.M)

@@ -1,0 +1,104 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Keeps retired words out of comments, identifiers and Markdown. See docs/glossary.md.
+
+String literals are not checked. Neither are quotations, code spans, options and file names in a
+comment or document, because they may cite an interface that still uses a retired word.
+"""
+import re
+
+from lint_cache import snapshot
+
+# The pattern of each retired word, and its replacement.
+RETIRED = {
+    'astray': 'misplaced',
+    'by chance': 'random',
+    'companions?': 'helper',
+    'dampers?': 'flap damping',
+    'deciders?': 'tie-breaker',
+    'doors?': 'listener, or attack surface',
+    'errands?': 'RPC',
+    'foretold|foresee[ns]?': 'predict, or simulate',
+    'forgetful': 'state loss',
+    'givers?': 'requester',
+    'he|him|his|somebody|whoever': 'the name of the subject',
+    'in good order': 'gracefully',
+    'lobby': 'accept loop',
+    'pacers?': 'prober',
+    'parcels?': 'descriptors',
+    'power strips?': 'PDU',
+    'reaffirm(s|ed)?': 'recommit',
+    'restless': 'not converged',
+    'rous(e[ds]?|ing)': 'power on',
+    'stirred': 'changed',
+    'strangers?': 'unknown peer',
+    'worn out': 'failover limit reached',
+}
+# These are refused only in prose, because test helpers and some interfaces still have such names.
+RETIRED_IN_PROSE = {
+    'anew': 'again',
+    'clearances?': 'directive',
+    'folders?': 'directory',
+    'keepers?': 'supervisor',
+    'kernel path': 'BPF datapath',
+    'lulls?': 'heartbeat offload',
+    '(?<!lab )mend(s|ed|ing)?': 'repair',  # `lab mend` is a command
+    'patience': 'timeout, or grace period',
+    'pledge[ds]?': 'peer-site lease',
+    'regroup(s|ed|ing)?': 'membership change',
+    'sleepers?': 'idle node',
+}
+CITATION = re.compile(r'`[^`]*`|"[^"\n]*"|--[\w-]+|\]\([^)]*\)|\b[\w/-]+\.(?:c|h|py|md|story)\b')
+LITERAL = r'''"(?:\\.|[^"\\\n])*"|'(?:\\.|[^'\\\n])*\''''
+C_TOKEN = re.compile(rf'(?P<text>/\*.*?\*/|//[^\n]*)|{LITERAL}', re.S)
+PYTHON_TOKEN = re.compile(
+    rf'''(?P<text>#[^\n]*|^ *""".*?""")|""".*?"""|\'\'\'.*?\'\'\'|{LITERAL}''', re.S | re.M
+)
+HASH_COMMENT = re.compile(r'(?:^|\s)#\s(.*)')
+
+
+def erase(match):
+    """Replaces a match, and keeps the numbers of the following lines."""
+    return ' ' + '\n' * match[0].count('\n')
+
+
+def strip_citations(text):
+    return CITATION.sub(erase, text.replace('"""', ''))
+
+
+def split_source(token, text):
+    """Returns the comments and the code of a source file, both with the file's line numbers."""
+    comments, end = '', 0
+    for match in token.finditer(text):
+        if match['text']:
+            comments += (
+                ' ' + '\n' * text.count('\n', end, match.start()) + strip_citations(match[0])
+            )
+            end = match.end()
+    return comments, re.sub('([a-z])([A-Z])', r'\1 \2', token.sub(erase, text)).replace('_', ' ')
+
+
+def prose_and_code(path):
+    text = snapshot(path).text
+    if path.endswith('.md'):
+        return strip_citations(re.sub(r'(?ms)^ *```.*?^ *```', erase, text)), ''
+    if path.endswith(('.c', '.h')):
+        return split_source(C_TOKEN, text)
+    if path.endswith('.py') or re.match('#!.*python', text):
+        return split_source(PYTHON_TOKEN, text)
+    comments = (' '.join(HASH_COMMENT.findall(line)) for line in text.split('\n'))
+    return '\n'.join(map(strip_citations, comments)), ''
+
+
+def find_words(path, text, words):
+    text = text.lower()
+    for match in re.finditer(rf'\b({"|".join(words)})\b', text):
+        replacement = next(new for old, new in words.items() if re.fullmatch(old, match[0]))
+        line = text.count('\n', 0, match.start()) + 1
+        yield f'{path}:{line}: "{match[0]}" is retired; write: {replacement}'
+
+
+def retired_words(paths):
+    for path in paths:
+        prose, code = prose_and_code(path)
+        yield from find_words(path, prose, {**RETIRED, **RETIRED_IN_PROSE})
+        yield from find_words(path, code, RETIRED)
