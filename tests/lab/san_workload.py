@@ -64,12 +64,23 @@ def healthy(i):
     return (status(i) or {}).get('verdict', {}).get('level') == 'healthy'
 
 
+def wait_for_status(i, text):
+    wait(
+        f'the status on vm{i} to say "{text}"',
+        lambda: text in guest(i, 'holdfast status', 30, check=False),
+        interval=2,
+    )
+
+
+def boot_id(i):
+    return guest(i, 'cat /proc/sys/kernel/random/boot_id', 10)
+
+
 def reboot(i):
     """Starts an orderly reboot and waits until the node is back."""
-    read_id = 'cat /proc/sys/kernel/random/boot_id'
-    before = guest(i, read_id)
+    before = boot_id(i)
     guest(i, "setsid --fork sh -c 'sleep 1; systemctl reboot' >/dev/null 2>&1 </dev/null")
-    wait(f'vm{i} to reboot', lambda: guest(i, read_id, 10) != before, interval=2)
+    wait(f'vm{i} to reboot', lambda: boot_id(i) != before, interval=2)
 
 
 class Workload:
@@ -132,6 +143,7 @@ class Workload:
 
     def settle(self):
         for i in NODES:
+            lab.wait(i, TIMEOUT)  # a command that is sent during the boot takes a minute to fail
             wait_for_paths(i)
         for i in NODES:
             wait(f'vm{i} to report a healthy cluster', lambda i=i: healthy(i))
@@ -307,3 +319,23 @@ class Workload:
         for group in groups:
             self.owner(group, other_than=i, seconds=TAKEOVER_TIMEOUT)
         return max(self.clients[group].silence(since) for group in groups)
+
+    def lose_path_alone(self, paths):
+        """One node is off, and the other loses each of `paths` in turn. Returns the pauses."""
+        owner, pauses = self.owner('ext4'), []
+        lab.power(peer(owner), 'off')
+        wait(
+            f'vm{owner} to be alone',
+            lambda: ((status(owner) or {}).get('view') or {}).get('members') == [f'vm{owner}'],
+        )
+        for group in self.clients:
+            self.owner(group, other_than=peer(owner))
+        for path in paths:
+            with self.uninterrupted(pauses):
+                san.lose_paths(owner, [path])
+                wait_for_paths(owner, 1)
+                time.sleep(10)  # a reset by the watchdog would come later than the failed path
+                san.restore_paths(owner)
+                wait_for_paths(owner)
+        lab.power(peer(owner), 'on')
+        return pauses
