@@ -644,7 +644,9 @@ def check_session_expiry():
     import sessions as module
 
     def begin(n):
-        r = types.SimpleNamespace(user=f'user{n // 16}', ask=lambda *_, **__: {'login': ''})
+        r = types.SimpleNamespace(
+            user=f'user{n // 16}', query_daemon=lambda *_, **__: {'login': ''}
+        )
         return module.create_session(types.SimpleNamespace(body={}, r=r))
 
     made = [begin(n) for n in range(64)]
