@@ -14,7 +14,7 @@ import time
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 PAGE = os.environ.get('PAGE', os.path.join(TOP, 'docs/benchmarks.md'))
 PLOTS = os.path.splitext(PAGE)[0]
-LIMITS = '### What limits it\n'
+LIMITS = '### Limiting factors\n'
 
 
 def save_results(name, figures):

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Tests tests/bench/publish with made-up results.
 
-Checks each section and plot, the order of the sections, and that hand-written text below "What
-limits it" is preserved. The generated page is left in pytest's temporary directory.
+Checks each section and plot, the order of the sections, and that hand-written text below
+"Limiting factors" is preserved. The generated page is left in pytest's temporary directory.
 """
 import json
 import os
@@ -18,7 +18,7 @@ Of nobody.
 ## Many nodes
 Old figures.
 
-### What limits it
+### Limiting factors
 Processors: 12 s.
 
 ## Written by a person
@@ -134,26 +134,26 @@ def test_publish_generates_page_and_plots(tmp_path):
     heads = [line[3:] for line in page.split('\n') if line.startswith('## ')]
     assert (
         len(heads) == 9
-        and heads[0] == 'The shortest outage'
-        and heads[-2:] == ['The REST gateway', 'Written by a person']
+        and heads[0] == 'Shortest outage'
+        and heads[-2:] == ['API server', 'Written by a person']
     ), f'sections: {heads}'
     many = page.partition('## Many nodes\n')[2].partition('\n## ')[0]
     assert 'Old figures' not in page and '| 32 | 50 | 4.0 s |' in many, 'old figures have stayed'
-    assert many.endswith('\n### What limits it\nProcessors: 12 s.\n'), 'what limits it has gone'
+    assert many.endswith('\n### Limiting factors\nProcessors: 12 s.\n'), 'hand-written text is gone'
     assert '| ratio to keepalived |  | 1.22 |' in page, 'the ratio to keepalived is wrong'
     assert (
         "| 1.22 of keepalived's | **not met** |" in page and '| 2.5 times | met |' in page
     ), 'a goal is judged wrongly'
     assert (
-        '| owner cut, beside keepalived of Debian 13: at most 0.2 | 0.25 | **not met** |' in page
-        and '| owner without power, beside keepalived: at most 0.2 | 0.12 | met |' in page
+        '| link cut, ratio to keepalived on Debian 13: at most 0.2 | 0.25 | **not met** |' in page
+        and '| power loss, ratio to keepalived: at most 0.2 | 0.12 | met |' in page
     ), 'a pair is judged wrongly'
     plots = sorted(os.listdir(f'{directory}/benchmarks'))
     assert len(plots) == 8 and all(f'(benchmarks/{p})' in page for p in plots), f'plots: {plots}'
     drawn = [open(f'{directory}/benchmarks/{p}', encoding='utf-8').read() for p in plots]
     for p in drawn:
         assert xml.dom.minidom.parseString(p).getElementsByTagName('title'), 'a plot has no title'
-    assert 'unknown commit.\n' in page, 'a rival that is not installed has a version'
+    assert 'unknown commit.\n' in page, 'a competitor that is not installed has a version'
     assert publish(directory) == page and drawn == [
         open(f'{directory}/benchmarks/{p}', encoding='utf-8').read() for p in plots
     ], 'the same figures give another page'
@@ -166,4 +166,4 @@ def test_publish_generates_page_and_plots(tmp_path):
         f.write('#!/bin/sh\necho "Keepalived v2.2.7 (01/16,2022)" >&2\n')
     assert ', Keepalived v2.2.7.\n' in publish(
         directory, f'{directory}:/usr/bin:/bin'
-    ), 'the version of the rival is missing'
+    ), 'the version of the competitor is missing'
