@@ -17,7 +17,7 @@
 #include <fcntl.h>
 #include <string.h>
 
-/* ---- the file ---- */
+/* ---- Reading the configuration file ---- */
 
 /* Returns the line number of the first invalid UTF-8 byte, or 0 if the text is valid. */
 static unsigned int find_invalid_utf8_line(const char *text, size_t n)
@@ -120,8 +120,8 @@ static void on_interrupt_signal(int)
 }
 
 /*
- * The first signal is caught so that we can report what happens to the stopped groups. A second
- * signal terminates the program.
+ * Catches the first SIGINT, SIGTERM or SIGHUP, so that the command can report what happens to the
+ * groups that it has stopped. A second signal terminates the program.
  */
 static void install_interrupt_handler(struct transaction *t)
 {
@@ -161,7 +161,8 @@ static enum cli_exit report_apply_failure(struct cli *cli, const struct transact
 					   t->error_id, "%s", t->errmsg);
 }
 
-static const char *get_node_result(const struct transaction *t, const struct txn_participant *node)
+static const char *describe_node_apply_result(const struct transaction *t,
+					      const struct txn_participant *node)
 {
 	if (!node->client)
 		return "away";
@@ -185,9 +186,9 @@ static enum cli_exit print_apply_result(struct cli *cli, const struct transactio
 	}
 	servers = json_array();
 	for (size_t i = 0; i < t->n; i++)
-		(void)json_array_append_new(servers,
-					    json_pack("{s:s, s:s}", "name", t->nodes[i].name,
-						      "result", get_node_result(t, &t->nodes[i])));
+		(void)json_array_append_new(
+			servers, json_pack("{s:s, s:s}", "name", t->nodes[i].name, "result",
+					   describe_node_apply_result(t, &t->nodes[i])));
 	return cli_print_json(cli, json_pack("{s:s, s:b, s:o, s:O, s:O, s:O, s:O}", "hash", t->hash,
 					     "applied", t->commit_sent, "servers", servers,
 					     "differences", differences, "affected", t->affected,
@@ -195,14 +196,15 @@ static enum cli_exit print_apply_result(struct cli *cli, const struct transactio
 }
 
 /*
- * The differences are only informational, so failure is not fatal: a configuration that this
- * version cannot parse must still be replaceable.
+ * Returns an array of lines that describe how the new configuration differs from the active one. If
+ * the comparison fails, this prints a notice and returns an empty array, because it must remain
+ * possible to replace a configuration that this version cannot parse.
  */
 static json_t *diff_against_active_config(const struct cli *cli, const struct transaction *t)
 {
 	struct cli quiet = cli_copy_quiet(cli);
 	bool same = field_equals(t->status, "config_hash", t->hash);
-	json_t *lines = same ? NULL : config_diff_prepared(&quiet, t->hash);
+	json_t *lines = same ? NULL : config_diff_prepared_vs_active(&quiet, t->hash);
 
 	if (!same && !lines)
 		text_printf(cli->err,
@@ -241,7 +243,7 @@ static enum cli_exit run_apply_transaction(struct cli *cli, struct transaction *
 		     : print_apply_result(cli, t, differences, "applied on all nodes\n");
 }
 
-static _Noreturn void apply_offline(struct cli *cli, const struct cli_args *args)
+static _Noreturn void exec_offline_config_install(struct cli *cli, const struct cli_args *args)
 {
 	char *argv[] = {(char *)TOOL, (char *)"install", tool_escape_file_arg(cli, args->arg[0]),
 			(char *)cli_option_value(args, "config"), NULL};
@@ -255,16 +257,17 @@ enum cli_exit cli_config_apply(struct cli *cli, const struct cli_args *args)
 	enum cli_exit code;
 
 	if (cli_has_option(args, "offline"))
-		apply_offline(cli, args);
+		exec_offline_config_install(cli, args);
 	if (cli_has_option(args, "config"))
 		cli_usage_error(cli, "--config goes with --offline");
 	t = (struct transaction){.socket = cli->socket,
 				 .text = read_config_file(cli, args->arg[0]),
 				 .leave_running = cli_has_option(args, "leave-running")};
-	call_select_member(cli, cli->err);
+	call_redirect_to_member(cli, cli->err);
 	t.host = cli->host;
 	t.status = call_get_status(cli);
-	cli->keep_going = true; /* Errors must not exit before the transaction is cleaned up. */
+	/* Keep errors from exiting the process before the transaction is cleaned up. */
+	cli->keep_going = true;
 	code = run_apply_transaction(cli, &t, args);
 	config_txn_cleanup(&t);
 	return code;

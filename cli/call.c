@@ -19,7 +19,7 @@ void call_cleanup_client(struct varlink_client **client)
 	*client = varlink_client_free(*client);
 }
 
-/* ---- errors of the connection ---- */
+/* ---- Connection errors ---- */
 
 static enum cli_exit report_connect_error(struct cli *cli, int r)
 {
@@ -55,12 +55,15 @@ struct varlink_client *call_connect_agent(struct cli *cli)
 	return client;
 }
 
-void call_select_member(struct cli *cli, FILE *notice)
+void call_redirect_to_member(struct cli *cli, FILE *notice)
 {
 	struct varlink_member *member = &cli->member;
 	int r;
 
-	/* When the display is refreshed, the local node may have rejoined. */
+	/*
+	 * Forget the member that was chosen earlier, because the local node may have rejoined the
+	 * cluster since the display was last refreshed.
+	 */
 	if (cli->host == member->name)
 		cli->host = NULL;
 	if (cli->host)
@@ -97,7 +100,10 @@ static enum cli_exit report_permission_denied(struct cli *cli, const json_t *p)
 				*group ? "' have" : "");
 }
 
-/* Handles NoSuchGroup and similar errors, whose only parameter is the unknown name. */
+/*
+ * Reports NoSuchGroup and similar errors, whose only parameter is the unknown name. Returns CLI_OK
+ * without reporting anything if `error` is not of this kind.
+ */
 static enum cli_exit report_unknown_object(struct cli *cli, const char *error, const json_t *p)
 {
 	static const struct {
@@ -118,10 +124,10 @@ static enum cli_exit report_unknown_object(struct cli *cli, const char *error, c
 				cli, CLI_FAILED, error,
 				"there is no %s '%s'. To list them: holdfast %s", entries[i].kind,
 				field_get_string(p, entries[i].parameter), entries[i].shown_by);
-	return CLI_OK; /* it is another error */
+	return CLI_OK; /* The error is not about an unknown object. */
 }
 
-static enum cli_exit report_rejected_key(struct cli *cli, const json_t *p)
+static enum cli_exit report_rejected_pairing_key(struct cli *cli, const json_t *p)
 {
 	static const struct {
 		const char *reason, *text;
@@ -172,7 +178,7 @@ static enum cli_exit report_error_reply(struct cli *cli, const char *error, cons
 	if (strcmp(agent_error, "Refused") == 0)
 		return report_rejected_request(cli, p);
 	if (strcmp(agent_error, "KeyRefused") == 0)
-		return report_rejected_key(cli, p);
+		return report_rejected_pairing_key(cli, p);
 	if (strcmp(agent_error, "NoSuchEvent") == 0)
 		return cli_report_error(
 			cli, CLI_FAILED, agent_error,
@@ -231,7 +237,7 @@ enum cli_exit call_report_error(struct cli *cli, const struct varlink_client *cl
 	}
 }
 
-/* ---- calls ---- */
+/* ---- Calls to the agent ---- */
 
 json_t *call_agent(struct cli *cli, const char *method, json_t *parameters, uint64_t timeout_us)
 {
@@ -244,20 +250,20 @@ json_t *call_agent(struct cli *cli, const char *method, json_t *parameters, uint
 	return reply;
 }
 
-json_t *call_query_state(struct cli *cli, const char *method)
+json_t *call_read_only_method(struct cli *cli, const char *method)
 {
 	struct cli trying = cli_copy_nonfatal(cli);
 	json_t *reply = call_agent(&trying, method, NULL, CALL_TIMEOUT_US);
 
 	if (!reply)
-		(void)cli_exit_or_return(cli, trying.failure == CLI_TIMEOUT ? CLI_NO_AGENT
-									    : trying.failure);
+		(void)cli_exit_unless_keep_going(
+			cli, trying.failure == CLI_TIMEOUT ? CLI_NO_AGENT : trying.failure);
 	return reply;
 }
 
 json_t *call_get_status(struct cli *cli)
 {
-	_cleanup_json_ json_t *reply = call_query_state(cli, "GetStatus");
+	_cleanup_json_ json_t *reply = call_read_only_method(cli, "GetStatus");
 	json_t *status = json_object_get(reply, "status");
 
 	if (reply && !json_is_object(status))
@@ -275,12 +281,12 @@ json_t *call_get_display_status(struct cli *cli, FILE *notice)
 	if (json_is_object(status) && (!notice || field_get_bool(status, "quorate")))
 		return status;
 	if (notice)
-		call_select_member(cli, notice);
+		call_redirect_to_member(cli, notice);
 	return call_get_status(cli);
 }
 
-enum cli_exit call_and_print_key(struct cli *cli, const char *method, json_t *parameters,
-				 uint64_t timeout_us, const char *next)
+enum cli_exit call_and_print_pairing_key(struct cli *cli, const char *method, json_t *parameters,
+					 uint64_t timeout_us, const char *next)
 {
 	json_t *reply = call_agent(cli, method, parameters, timeout_us);
 
@@ -292,7 +298,7 @@ enum cli_exit call_and_print_key(struct cli *cli, const char *method, json_t *pa
 	return CLI_OK;
 }
 
-/* ---- keys of other sites ---- */
+/* ---- Pairing keys ---- */
 
 void cli_read_pairing_key(struct cli *cli, const struct cli_args *args, char ret[KEY_SIZE])
 {

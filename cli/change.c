@@ -50,7 +50,7 @@ size_t confirm_print_group_impact(struct cli *cli, const json_t *status, const c
 			continue;
 		if (!server)
 			text_printf(cli->err, "  group %s will stop\n", name);
-		/* This includes groups that run on other nodes. */
+		/* The simulation may also predict effects on groups that run on other nodes. */
 		else if (*field_get_string(row, "text"))
 			text_printf(cli->err, "  %s\n", field_get_string(row, "text"));
 		else if (strcmp(current, server) == 0)
@@ -61,8 +61,8 @@ size_t confirm_print_group_impact(struct cli *cli, const json_t *status, const c
 	return n;
 }
 
-static void print_power_actions(struct cli *cli, const json_t *status, const char *only,
-				const char *power)
+static void print_nodes_to_power_off_or_reboot(struct cli *cli, const json_t *status,
+					       const char *only, const char *power)
 {
 	const json_t *server;
 
@@ -101,8 +101,9 @@ enum cli_exit confirm_unless_yes(struct cli *cli, const struct cli_args *args, c
 }
 
 /*
- * Shows what will stop on the named node, or on all nodes if none is named, and where groups will
- * move; then asks for confirmation. There is no prompt if nothing that runs is affected.
+ * Shows which groups will stop or move when the named node stops, or the whole cluster if no node
+ * is named, and asks for confirmation. The prompt is skipped for a node that runs no group and is
+ * neither powered off nor rebooted.
  */
 static void confirm_disruptive_change(struct cli *cli, const struct cli_args *args)
 {
@@ -116,7 +117,7 @@ static void confirm_disruptive_change(struct cli *cli, const struct cli_args *ar
 	    !change->power)
 		return;
 	if (change->power)
-		print_power_actions(cli, status, server, change->power);
+		print_nodes_to_power_off_or_reboot(cli, status, server, change->power);
 	confirm_unless_yes(cli, args, "%s %s%s", change->verb, server ? "node " : "the cluster",
 			   server ? server : "");
 }
@@ -127,7 +128,10 @@ static void confirm_disruptive_change(struct cli *cli, const struct cli_args *ar
 struct change_request {
 	struct cli *cli;
 	const struct change *change;
-	const char *name; /* Empty if the command does not apply to a single object. */
+	/*
+	 * Name of the object that the command acts on; empty if it does not act on a single object.
+	 */
+	const char *name;
 	bool wait;
 	ha_time deadline;
 };
@@ -158,8 +162,8 @@ static void print_progress_line(const struct change_request *req, const char *te
 }
 
 /*
- * Prints the result together with the current state, which explains why there is nothing to do or
- * why the command cannot start yet.
+ * Prints the agent's answer together with `now`, a description of the current state. That
+ * description explains why there is nothing to do, or why the command cannot start yet.
  */
 static void print_request_result(const struct change_request *req, const char *result,
 				 const char *now)
@@ -221,7 +225,10 @@ static enum cli_exit report_call_failure(const struct change_request *req,
 		      req->wait ? "finished" : "answered");
 }
 
-/* With --wait, prints progress as it arrives. The last reply holds the outcome. */
+/*
+ * Sends the command to the agent and prints the outcome, which is in the last reply. With --wait,
+ * also prints progress messages as they arrive.
+ */
 static enum cli_exit call_and_follow_progress(const struct change_request *req,
 					      struct varlink_client *client, json_t *parameters)
 {
@@ -252,7 +259,7 @@ static enum cli_exit call_and_follow_progress(const struct change_request *req,
 	return r < 0 ? report_call_failure(req, client, r) : print_final_result(req, last);
 }
 
-/* ---- the command ---- */
+/* ---- Running the command ---- */
 
 static json_t *build_call_parameters(const struct change_request *req, const struct cli_args *args,
 				     json_t *more)
@@ -275,10 +282,11 @@ static json_t *build_call_parameters(const struct change_request *req, const str
 }
 
 /*
- * These commands go to the local agent even outside the cluster: a start may be what brings this
- * node back, and a fence confirmation applies to the node where it is given.
+ * Returns whether the command must be sent to a cluster member. Start commands and fence
+ * confirmations go to the local agent even if its node is not a member: a start may be what makes
+ * this node rejoin, and a fence confirmation applies to the node on which it is entered.
  */
-static bool needs_cluster_member(const struct change *change)
+static bool must_send_to_cluster_member(const struct change *change)
 {
 	return strcmp(change->method, "ServerStart") != 0 &&
 	       strcmp(change->method, "ClusterStart") != 0 &&
@@ -302,16 +310,16 @@ enum cli_exit cli_run_change_command(struct cli *cli, const struct cli_args *arg
 {
 	const struct change *change = args->userdata;
 
-	if (needs_cluster_member(change))
-		call_select_member(cli, cli->err);
+	if (must_send_to_cluster_member(change))
+		call_redirect_to_member(cli, cli->err);
 	if (change->verb && !cli_has_option(args, "yes"))
 		confirm_disruptive_change(cli, args);
 	return change_execute(cli, args, NULL);
 }
 
-/* ---- toratio: a temporary multiplier for all timeouts ---- */
+/* ---- `holdfast toratio`: a temporary multiplier for all timeouts ---- */
 
-enum cli_exit cli_toratio_set(struct cli *cli, const struct cli_args *args)
+enum cli_exit cli_set_timeout_ratio(struct cli *cli, const struct cli_args *args)
 {
 	const char *text = args->arg[0], *time = args->arg[1];
 	uint64_t ratio, us = 0;
@@ -334,11 +342,11 @@ enum cli_exit cli_toratio_set(struct cli *cli, const struct cli_args *args)
 					time ? json_integer((json_int_t)us) : NULL));
 }
 
-enum cli_exit cli_toratio_show(struct cli *cli, const struct cli_args *)
+enum cli_exit cli_show_timeout_ratio(struct cli *cli, const struct cli_args *)
 {
 	json_t *reply;
 
-	call_select_member(cli, cli->err);
+	call_redirect_to_member(cli, cli->err);
 	reply = call_agent(cli, "RatioGet", NULL, CALL_TIMEOUT_US);
 	if (cli->json)
 		return cli_print_json(cli, reply);
@@ -352,7 +360,7 @@ enum cli_exit cli_toratio_show(struct cli *cli, const struct cli_args *)
 	return CLI_OK;
 }
 
-/* ---- script run: executed on the node whose agent is called ---- */
+/* ---- `holdfast script run`: runs a script on the node whose agent is called ---- */
 
 #define SCRIPT_TIMEOUT_US (180 * USEC_PER_SEC)
 #define SCRIPT_GRACE_US	  (30 * USEC_PER_SEC) /* Time for the agent to kill the script and reply. */

@@ -15,21 +15,32 @@
  */
 struct change {
 	const char *method; /* Method name without the interface. */
-	const char *kind;   /* "group", for messages */
-	/* Parameter that carries the object's name, or NULL if there is none. */
+	const char *kind;   /* Type of object for messages, such as "group". */
+	/* Name of the method parameter that carries the object's name, or NULL if there is none. */
 	const char *parameter;
 	/*
 	 * Verb for the confirmation prompt, such as "Stop"; NULL if the command is not disruptive.
 	 */
 	const char *verb;
-	const char *power; /* "powered off" or "rebooted"; NULL if the machines keep running. */
+	/*
+	 * What the command does to the machines: "powered off" or "rebooted"; NULL if they keep
+	 * running.
+	 */
+	const char *power;
 };
 
-/* Like struct change, for cli_fence_power_command() and cli_fence_test(). */
+/*
+ * Describes a fence command in the command table, for cli_fence_power_command() and
+ * cli_fence_test().
+ */
 struct fence_command {
 	const char *method;
-	const char *done;	  /* Success message, such as "is off, confirmed". */
-	const char *verb, *power; /* As in struct change; `power` is for example "switched off". */
+	const char *done; /* Success message, such as "is off, confirmed". */
+	/*
+	 * For the confirmation prompt: the verb ("Switch off") and the effect on the node
+	 * ("switched off").
+	 */
+	const char *verb, *power;
 };
 
 /*
@@ -47,8 +58,9 @@ enum cli_exit confirm_prompt(struct cli *cli, const char *option, const char *qu
 enum cli_exit confirm_unless_yes(struct cli *cli, const struct cli_args *args, const char *format,
 				 ...) __attribute__((format(printf, 3, 4)));
 /*
- * Prints where the groups of `server` will move, or that all groups stop if `server` is NULL, and
- * returns their number. `fault` is the simulate option that describes what happens to the node.
+ * Prints where the groups of node `server` will move, or that all groups will stop if `server` is
+ * NULL. Returns the number of groups that run on that node, or in the whole cluster. `fault` is the
+ * option of `holdfast simulate` that describes what happens to the node.
  */
 size_t confirm_print_group_impact(struct cli *cli, const json_t *status, const char *server,
 				  const char *fault);

@@ -32,7 +32,7 @@ void cli_flush_and_exit(struct cli *cli, enum cli_exit code)
 	_exit((int)code);
 }
 
-enum cli_exit cli_exit_or_return(struct cli *cli, enum cli_exit code)
+enum cli_exit cli_exit_unless_keep_going(struct cli *cli, enum cli_exit code)
 {
 	if (!cli->keep_going)
 		cli_flush_and_exit(cli, code);
@@ -59,7 +59,7 @@ struct cli cli_copy_quiet(const struct cli *cli)
 	return quiet;
 }
 
-/* ---- messages ---- */
+/* ---- JSON output and error messages ---- */
 
 static bool write_json(const struct cli *cli, json_t *object)
 {
@@ -75,7 +75,7 @@ static bool write_json(const struct cli *cli, json_t *object)
 
 enum cli_exit cli_print_json(struct cli *cli, json_t *object)
 {
-	return write_json(cli, object) ? CLI_OK : cli_exit_or_return(cli, CLI_FAILED);
+	return write_json(cli, object) ? CLI_OK : cli_exit_unless_keep_going(cli, CLI_FAILED);
 }
 
 /* Escapes a message for the terminal. Text from a user or the agent may not even be valid UTF-8. */
@@ -113,7 +113,7 @@ enum cli_exit cli_report_error(struct cli *cli, enum cli_exit code, const char *
 	va_start(args, format);
 	print_error_message(cli, error_id, format, args);
 	va_end(args);
-	return cli_exit_or_return(cli, code);
+	return cli_exit_unless_keep_going(cli, code);
 }
 
 void cli_fail_exit(struct cli *cli, enum cli_exit code, const char *error_id, const char *format,
@@ -159,17 +159,18 @@ static int wait_for_child(pid_t pid, const sigset_t *blocked, int *ret_status)
 	return last;
 }
 
-enum cli_exit cli_call_in_child(struct cli *cli, cli_function *run, const struct cli_args *args,
-				bool return_on_failure)
+enum cli_exit cli_run_function_in_child(struct cli *cli, cli_function *run,
+					const struct cli_args *args, bool return_on_failure)
 {
 	static const int signals[] = {SIGCHLD, SIGINT, SIGTERM, SIGHUP};
 	pid_t parent = getpid(), pid;
 	sigset_t blocked, old;
-	/* The initial status applies if waitpid() fails. */
+	/* The initial value of `status` is the result if waitpid() fails. */
 	int status = W_EXITCODE(CLI_FAILED, 0), last;
 
 	(void)fflush(NULL);
-	(void)signal(SIGCHLD, SIG_DFL); /* if it is ignored, no exit status is kept */
+	/* If SIGCHLD is ignored, the kernel discards the child's exit status. */
+	(void)signal(SIGCHLD, SIG_DFL);
 	(void)sigemptyset(&blocked);
 	for (size_t i = 0; i < sizeof signals / sizeof *signals; i++)
 		(void)sigaddset(&blocked, signals[i]);
@@ -210,14 +211,14 @@ char *cli_capture_finish(FILE *f)
 	return text;
 }
 
-/* ---- options ---- */
+/* ---- Option values ---- */
 
 const char *cli_option_value(const struct cli_args *args, const char *name)
 {
 	for (size_t i = 0; args->options && args->options[i].name; i++)
 		if (strcmp(args->options[i].name, name) == 0)
 			return args->value[i];
-	assert(false); /* not an option of this command */
+	assert(false); /* The caller asked for an option that this command does not define. */
 	return NULL;
 }
 

@@ -15,13 +15,16 @@
 
 #include <stdio.h>
 
-/* Stable: scripts depend on them (holdfast(8), EXIT STATUS). */
+/*
+ * Exit codes of the holdfast command. They must not change, because scripts depend on them (see
+ * EXIT STATUS in holdfast(8)).
+ */
 enum cli_exit {
 	CLI_OK = 0,	  /* The cluster is healthy, or the command succeeded. */
 	CLI_FAILED = 1,	  /* The cluster is degraded, or the command failed. */
-	CLI_DOWN = 2,	  /* a service is down */
-	CLI_UNSAFE = 3,	  /* unprotected, or no quorum */
-	CLI_NO_AGENT = 4, /* the agent cannot be reached */
+	CLI_DOWN = 2,	  /* A service is down. */
+	CLI_UNSAFE = 3,	  /* The cluster's health is "unprotected", or it has no quorum. */
+	CLI_NO_AGENT = 4, /* The agent cannot be reached. */
 	CLI_USAGE = 64,
 	CLI_DENIED = 77,
 	CLI_TIMEOUT = 124,
@@ -34,41 +37,52 @@ struct cli {
 	bool color, json;
 	bool json_lines; /* Print each JSON object on a single line, for streaming. */
 	const char *socket;
-	const char *host;	      /* Node whose agent is called; NULL for the local one. */
-	struct varlink_member member; /* Storage for the `host` chosen by call_select_member(). */
-	const char *command;	      /* "group start", for messages */
-	/* cli_report_error() returns instead of exiting, and failed calls return NULL. */
+	const char *host; /* Node whose agent is called; NULL for the local one. */
+	struct varlink_member
+		member;	     /* Storage for the `host` chosen by call_redirect_to_member(). */
+	const char *command; /* Name of the command for messages, such as "group start". */
+	/*
+	 * If set, cli_report_error() returns instead of exiting, and failed calls to the agent
+	 * return NULL.
+	 */
 	bool keep_going;
 	enum cli_exit failure; /* Exit code of the latest error. */
 };
 
 struct cli_option {
-	const char *name; /* without "--" */
-	char letter;	  /* 0: none */
-	/* Name of the argument, or NULL. A leading '=', as in "=S", makes it optional. */
+	const char *name; /* Long name, without the leading "--". */
+	char letter;	  /* Letter of the short option, or 0 if there is none. */
+	/*
+	 * Name of the option's argument, or NULL if it takes none. A leading '=', as in "=S", makes
+	 * the argument optional.
+	 */
 	const char *argument;
 	const char *help;
 };
 
 #define CLI_OPTIONS_MAX 24
-#define CLI_ARGS_MAX	33 /* One file per node, plus one. */
+/* Maximum number of positional arguments: one file per node, plus one. */
+#define CLI_ARGS_MAX 33
 
 struct cli_args {
 	const struct cli_option *options;
-	/* NULL if the option is absent, "" if it has no argument. */
+	/*
+	 * The value of each entry of `options`: NULL if the option is absent, "" if it was given
+	 * without an argument.
+	 */
 	const char *value[CLI_OPTIONS_MAX];
-	const char *arg[CLI_ARGS_MAX]; /* NULL: not given */
+	const char *arg[CLI_ARGS_MAX]; /* Positional arguments; NULL for those not given. */
 	const void *userdata;	       /* Copied from the command table. */
 };
 
 typedef enum cli_exit cli_function(struct cli *cli, const struct cli_args *args);
 
 struct cli_command {
-	const char *name;      /* "status", "group start" */
+	const char *name;      /* One or two words, such as "status" or "group start". */
 	const char *arguments; /* As shown in the help, such as "NAME [SERVER]". */
 	unsigned int args_min, args_max;
-	const char *summary;		  /* one line */
-	const char *details;		  /* for --help, or NULL */
+	const char *summary;		  /* One-line description for the help. */
+	const char *details;		  /* Additional text for --help, or NULL. */
 	const struct cli_option *options; /* Terminated by a NULL name; may be NULL. */
 	cli_function *run;
 	const void *userdata; /* Distinguishes commands that share the same function. */
@@ -77,14 +91,16 @@ struct cli_command {
 /* Parses and runs a command line, then exits. */
 _Noreturn void cli_main(char **argv, FILE *in, FILE *out, FILE *err);
 /* Like cli_main(), but in a child process. Waits for it and returns its exit code. */
-enum cli_exit cli_run_in_child(char **argv, FILE *in, FILE *out, FILE *err);
+enum cli_exit cli_run_command_line_in_child(char **argv, FILE *in, FILE *out, FILE *err);
 /*
- * Runs a command function in a child process. Our signals are forwarded to the child, and a signal
- * that kills it also kills us. If the child merely fails after such a signal and
- * `return_on_failure` is set, this returns so that the caller can report the remaining state.
+ * Runs a command function in a child process and returns its exit code. SIGINT, SIGTERM and SIGHUP
+ * are forwarded to the child. If a signal kills the child, or if one was forwarded, the parent
+ * raises it too after the child has ended. The exception is a child that exits with an error while
+ * `return_on_failure` is set: then this function returns, so that the caller can report the state
+ * that was left behind.
  */
-enum cli_exit cli_call_in_child(struct cli *cli, cli_function *run, const struct cli_args *args,
-				bool return_on_failure);
+enum cli_exit cli_run_function_in_child(struct cli *cli, cli_function *run,
+					const struct cli_args *args, bool return_on_failure);
 /*
  * cli_capture_open() opens a temporary file for a child's output. cli_capture_finish() closes it
  * and returns the text, which the caller frees. Both return NULL if out of memory.
@@ -96,15 +112,15 @@ char *cli_capture_finish(FILE *f);
 extern const struct cli_command cli_commands[];
 extern const struct cli_option cli_common_options[];
 
-/* The value of an option of the command: NULL if it was not given. */
+/* Returns the value of the command's option `name`, or NULL if the option was not given. */
 const char *cli_option_value(const struct cli_args *args, const char *name);
 static inline bool cli_has_option(const struct cli_args *args, const char *name)
 {
 	return cli_option_value(args, name);
 }
 /*
- * These parse an option's value, and exit with a usage error if it is invalid. A time without a
- * unit is in seconds.
+ * These functions parse an option's value as a number or a duration, and exit with a usage error if
+ * it is invalid. A duration without a unit is in seconds.
  */
 uint64_t cli_option_number(struct cli *cli, const struct cli_args *args, const char *name);
 uint64_t cli_option_duration_us(struct cli *cli, const struct cli_args *args, const char *name,
@@ -123,8 +139,11 @@ void cli_usage_error(struct cli *cli, const char *format, ...)
 /* Like cli_fail_exit() and cli_flush_and_exit(), but return `code` if `keep_going` is set. */
 enum cli_exit cli_report_error(struct cli *cli, enum cli_exit code, const char *error_id,
 			       const char *format, ...) __attribute__((format(printf, 4, 5)));
-enum cli_exit cli_exit_or_return(struct cli *cli, enum cli_exit code);
-/* These return a copy of `cli` with `keep_going` set. The second also suppresses error messages. */
+enum cli_exit cli_exit_unless_keep_going(struct cli *cli, enum cli_exit code);
+/*
+ * Both functions return a copy of `cli` with `keep_going` set. cli_copy_quiet() also suppresses
+ * error messages.
+ */
 struct cli cli_copy_nonfatal(const struct cli *cli);
 struct cli cli_copy_quiet(const struct cli *cli);
 
@@ -145,27 +164,29 @@ enum cli_exit cli_print_json(struct cli *cli, json_t *object);
  * Calls `draw` once. With --watch, redraws periodically until a signal arrives or the output is
  * closed.
  */
-enum cli_exit cli_show_or_watch(struct cli *cli, const struct cli_args *args, cli_function *draw);
+enum cli_exit cli_show_once_or_periodically(struct cli *cli, const struct cli_args *args,
+					    cli_function *draw);
 
-/* ---- Commands, each in the file named after it ---- */
+/* ---- Functions that implement the commands ---- */
 
 cli_function cli_show_status, cli_list_objects, cli_show_events, cli_explain_failover,
 	cli_failover_drill, cli_simulate;
-cli_function cli_run_change_command, cli_toratio_set, cli_toratio_show, cli_script_run;
+cli_function cli_run_change_command, cli_set_timeout_ratio, cli_show_timeout_ratio, cli_script_run;
 cli_function cli_fence_status, cli_fence_history, cli_fence_test, cli_fence_power_command,
-	cli_fence_confirm;
+	cli_fence_confirm_node_off;
 cli_function cli_site_pair, cli_site_list, cli_site_remove, cli_site_status, cli_site_promote,
-	cli_site_failover;
+	cli_site_set_auto_failover;
 cli_function cli_volume_create, cli_volume_resize, cli_volume_snapshot, cli_volume_list_snapshots,
-	cli_volume_move, cli_volume_delete, cli_volume_restore, cli_volume_promote,
-	cli_volume_heal_split_brain, cli_volume_pair, cli_volume_pause, cli_volume_resume,
-	cli_volume_switch_site, cli_volume_unpair;
+	cli_volume_move, cli_volume_delete, cli_volume_restore, cli_volume_promote_stale_replica,
+	cli_volume_heal_split_brain, cli_volume_pair, cli_volume_pause_replication,
+	cli_volume_resume_replication, cli_volume_switch_site, cli_volume_unpair;
 cli_function cli_config_check, cli_config_apply, cli_config_export, cli_config_diff,
 	cli_config_show;
 cli_function cli_postgres_create, cli_postgres_promote;
-extern const struct render_kind cli_databases; /* for cli_list_objects() */
+/* Describes database objects to cli_list_objects(). */
+extern const struct render_kind cli_databases;
 cli_function cli_disk_init, cli_disk_show, cli_disk_wipe;
-cli_function cli_import_config, cli_observe_other_cluster, cli_changeover, cli_may_reboot,
-	cli_generate_cluster_key, cli_print_version, cli_print_help;
+cli_function cli_import_config, cli_observe_other_cluster, cli_cutover_cluster_manager,
+	cli_may_reboot, cli_generate_cluster_key, cli_print_version, cli_print_help;
 
 #endif

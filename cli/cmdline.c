@@ -8,7 +8,7 @@
 
 #define WORD_MAX 64
 
-/* ---- help ---- */
+/* ---- Help output ---- */
 
 static void print_option_help(FILE *f, const struct cli_option *option)
 {
@@ -66,7 +66,7 @@ struct guess {
 	size_t distance;
 };
 
-static void update_best_guess(struct guess *guess, const char *arg, const char *name)
+static void update_typo_suggestion(struct guess *guess, const char *arg, const char *name)
 {
 	size_t d = edit_distance(arg, name);
 
@@ -76,14 +76,17 @@ static void update_best_guess(struct guess *guess, const char *arg, const char *
 	}
 }
 
-static void guess_from_options(struct guess *guess, const char *arg,
-			       const struct cli_option *options)
+static void update_guess_from_options(struct guess *guess, const char *arg,
+				      const struct cli_option *options)
 {
 	for (const struct cli_option *o = options; o && o->name; o++)
-		update_best_guess(guess, arg, o->name);
+		update_typo_suggestion(guess, arg, o->name);
 }
 
-/* An edit distance of 3 or more is not treated as a typing error. */
+/*
+ * Initial value for the search for a similar name. Only names at an edit distance below 3 are
+ * suggested.
+ */
 #define NO_GUESS ((struct guess){NULL, 3})
 
 static _Noreturn void fail_unknown_option(struct cli *cli, const struct cli_command *command,
@@ -91,8 +94,8 @@ static _Noreturn void fail_unknown_option(struct cli *cli, const struct cli_comm
 {
 	struct guess guess = NO_GUESS;
 
-	guess_from_options(&guess, arg, command ? command->options : NULL);
-	guess_from_options(&guess, arg, cli_common_options);
+	update_guess_from_options(&guess, arg, command ? command->options : NULL);
+	update_guess_from_options(&guess, arg, cli_common_options);
 	if (guess.name)
 		cli_usage_error(cli, "unknown option '--%s'; did you mean '--%s'?", arg,
 				guess.name);
@@ -129,7 +132,7 @@ static _Noreturn void fail_unknown_command(struct cli *cli, const char *first, c
 	snprintf(text, sizeof(text), "%.60s%s%.60s", first, second && c->name ? " " : "",
 		 second && c->name ? second : "");
 	for (const struct cli_command *k = cli_commands; k->name; k++)
-		update_best_guess(&guess, text, k->name);
+		update_typo_suggestion(&guess, text, k->name);
 	if (guess.name)
 		cli_usage_error(cli, "unknown command '%s'; did you mean '%s'?", text, guess.name);
 	cli_usage_error(cli, "unknown command '%s'", text);
@@ -165,7 +168,10 @@ static void apply_common_option(struct cli *cli, struct cmdline *line,
 		cli_usage_error(cli, "--socket needs a path");
 }
 
-/* An option's argument follows '=', is attached to a short option, or is the next word. */
+/*
+ * Returns the option's argument, or "" if it has none. The argument follows '=', is attached to a
+ * short option, or is the next word of the command line.
+ */
 static const char *parse_option_value(struct cli *cli, struct cmdline *line,
 				      const struct cli_option *option, const char *attached)
 {
@@ -179,7 +185,10 @@ static const char *parse_option_value(struct cli *cli, struct cmdline *line,
 	return line->argv[++line->at];
 }
 
-/* Matches by long name, as in "--name=value", or by letter. */
+/*
+ * Finds the option that `arg` names, either in the long form "--name=value" or by its letter.
+ * Returns NULL if there is none.
+ */
 static const struct cli_option *find_option(const struct cli_option *options, const char *arg)
 {
 	size_t n = strcspn(arg + 2, "=");
@@ -242,7 +251,10 @@ static void parse_positional_arg(struct cli *cli, struct cmdline *line,
 	line->positional[line->n_positional++] = line->argv[line->at];
 }
 
-/* Returns NULL if the command line contains no command. */
+/*
+ * Parses the command line into `args` and returns the command, or NULL if the line names no
+ * command.
+ */
 static const struct cli_command *parse_command_line(struct cli *cli, struct cmdline *line,
 						    struct cli_args *args)
 {
@@ -278,7 +290,7 @@ static const struct cli_command *parse_command_line(struct cli *cli, struct cmdl
 	return command;
 }
 
-/* ---- the commands about the program itself ---- */
+/* ---- The commands `version` and `help` ---- */
 
 enum cli_exit cli_print_version(struct cli *cli, const struct cli_args *)
 {
@@ -326,7 +338,7 @@ static bool supports_escape_sequences(FILE *out)
 	return is_terminal(out) && term && *term && strcmp(term, "dumb") != 0;
 }
 
-/* `input->userdata` is the argument vector. */
+/* Parses the argument vector in `input->userdata` and runs the command that it names. */
 static enum cli_exit execute_command_line(struct cli *cli, const struct cli_args *input)
 {
 	const char *socket = getenv("HOLDFAST_SOCKET");
@@ -352,12 +364,12 @@ static enum cli_exit execute_command_line(struct cli *cli, const struct cli_args
 	return line.help ? CLI_OK : CLI_USAGE;
 }
 
-enum cli_exit cli_run_in_child(char **argv, FILE *in, FILE *out, FILE *err)
+enum cli_exit cli_run_command_line_in_child(char **argv, FILE *in, FILE *out, FILE *err)
 {
 	struct cli cli = {.in = in, .out = out, .err = err};
 
-	return cli_call_in_child(&cli, execute_command_line, &(struct cli_args){.userdata = argv},
-				 true);
+	return cli_run_function_in_child(&cli, execute_command_line,
+					 &(struct cli_args){.userdata = argv}, true);
 }
 
 void cli_main(char **argv, FILE *in, FILE *out, FILE *err)

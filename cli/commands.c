@@ -338,7 +338,7 @@ static const struct cli_option keygen_options[] = {
 
 /* clang-format off */
 #define CHANGE(method, kind, parameter) &(const struct change){method, kind, parameter, NULL, NULL}
-/* Shows its effect and asks for confirmation. */
+/* Describes a command that shows its effect and asks for confirmation before it runs. */
 #define CONFIRMED_CHANGE(...) &(const struct change){__VA_ARGS__}
 #define FENCE(...) &(const struct fence_command){__VA_ARGS__}
 /* clang-format on */
@@ -429,8 +429,8 @@ const struct cli_command cli_commands[] = {
 	 stop_options, cli_volume_restore, NULL},
 	{"volume promote", "NAME NODE", 2, 2,
 	 "use the old copy of NODE, because the newest copy is lost for good",
-	 "Without the option it says what would be lost.", promote_options, cli_volume_promote,
-	 CHANGE("VolumePromote", "volume", "volume")},
+	 "Without the option it says what would be lost.", promote_options,
+	 cli_volume_promote_stale_replica, CHANGE("VolumePromote", "volume", "volume")},
 	{"volume heal", "NAME", 1, 1,
 	 "choose the data that stay after both copies were written (split brain)",
 	 "The data that are overwritten are kept as a snapshot 'lost-...' if possible.",
@@ -441,9 +441,9 @@ const struct cli_command cli_commands[] = {
 	 "its data are overwritten. First pair the two clusters: holdfast site pair",
 	 pair_options, cli_volume_pair, NULL},
 	{"volume pause", "NAME", 1, 1, "stop copying a volume to its other site for a while", NULL,
-	 wait_options, cli_volume_pause, NULL},
+	 wait_options, cli_volume_pause_replication, NULL},
 	{"volume resume", "NAME", 1, 1, "copy it again, beginning with what has changed", NULL,
-	 wait_options, cli_volume_resume, NULL},
+	 wait_options, cli_volume_resume_replication, NULL},
 	{"volume switch", "NAME", 1, 1,
 	 "use a volume at its other site, and copy it back from there",
 	 "At either site. What uses the volume is stopped at one site and started at the other.",
@@ -473,11 +473,11 @@ const struct cli_command cli_commands[] = {
 	 "RATIO is 1 to 10000, TIME up to 30 days: 2m, 3h, 4d. Ratio 1 restores the "
 	 "timeouts at\n"
 	 "once and takes no time. For timeouts of heartbeats and monitors on all nodes.",
-	 wait_options, cli_toratio_set, CHANGE("RatioSet", "timeout ratio", NULL)},
+	 wait_options, cli_set_timeout_ratio, CHANGE("RatioSet", "timeout ratio", NULL)},
 	{"toratio reset", "", 0, 0, "restore the timeouts", ACCEPTED, wait_options,
 	 cli_run_change_command, CHANGE("RatioReset", "timeout ratio", NULL)},
 	{"toratio show", "", 0, 0, "show the present ratio, and for how long", NULL, NULL,
-	 cli_toratio_show, NULL},
+	 cli_show_timeout_ratio, NULL},
 	{"site pair", "", 0, 1, "pair this cluster with one at another site",
 	 "Without --key it prints a key. With it, at the other cluster, the two are paired. A key "
 	 "can\n"
@@ -492,8 +492,8 @@ const struct cli_command cli_commands[] = {
 	{"site demote", "", 0, 0, "make the other site the active one", ACCEPTED, wait_options,
 	 cli_run_change_command, CHANGE("SiteDemote", "site", NULL)},
 	{"site failover", "on|off", 1, 1,
-	 "whether a lost site is replaced by itself, for both sites", NULL, NULL, cli_site_failover,
-	 NULL},
+	 "whether a lost site is replaced by itself, for both sites", NULL, NULL,
+	 cli_site_set_auto_failover, NULL},
 	{"site list", "", 0, 0, "list the clusters at other sites", NULL, NULL, cli_site_list,
 	 NULL},
 	{"site remove", "NAME", 1, 1, "end the pairing with another cluster",
@@ -545,7 +545,7 @@ const struct cli_command cli_commands[] = {
 	 NULL, fence_history_options, cli_fence_history, NULL},
 	{"fence confirm", "NODE", 1, 1, "confirm that a node is off, when no device can",
 	 "Without the option it says what to check first. Refused while the node is reachable.",
-	 fence_confirm_options, cli_fence_confirm, NULL},
+	 fence_confirm_options, cli_fence_confirm_node_off, NULL},
 	{"simulate", "", 0, 0, "show what would happen in a failure; changes nothing",
 	 "Prints each step with its time, then where each group would run.", simulate_options,
 	 cli_simulate, NULL},
@@ -606,7 +606,7 @@ const struct cli_command cli_commands[] = {
 	 "and afterwards for how long nobody had a floating IP. If it is interrupted, run it "
 	 "again.\n"
 	 "Exit status 0: done; 1: not done, services keep running.",
-	 changeover_options, cli_changeover, NULL},
+	 changeover_options, cli_cutover_cluster_manager, NULL},
 	{"postgres create", "[NAME]", 0, 1,
 	 "give the PostgreSQL of this node a synchronous standby and a floating IP",
 	 "NAME is that of the group and the database (default: db). The server restarts once.\n"

@@ -24,7 +24,11 @@
 #define STEP_US		   10000
 #define MIN_DETECTION_US   30000 /* Smallest detection_time that is suggested. */
 
-/* Uses the gap on the node's best link, because one working link is enough. */
+/*
+ * Raises *worst_us to this peer's longest gap between heartbeats, and lowers *for_us to the time
+ * over which that gap was measured. Only the peer's best link counts, because one working link is
+ * enough.
+ */
 static void update_worst_heartbeat_gap(const json_t *server, json_int_t *worst_us,
 				       json_int_t *for_us)
 {
@@ -43,7 +47,7 @@ static void update_worst_heartbeat_gap(const json_t *server, json_int_t *worst_u
 	*for_us = heard_us < *for_us ? heard_us : *for_us;
 }
 
-void config_print_detection_hint(FILE *out, const json_t *status)
+void config_suggest_detection_time(FILE *out, const json_t *status)
 {
 	json_int_t worst_us = 0, for_us = INT64_MAX, could_us;
 	const json_t *server;
@@ -62,12 +66,15 @@ void config_print_detection_hint(FILE *out, const json_t *status)
 		text_duration(for_us), text_duration(worst_us), (long long)could_us / 1000);
 }
 
-/* Prints what this node has measured, if detection_time could be much shorter. */
+/*
+ * Suggests a shorter detection_time if the heartbeat gaps measured by this node would allow a much
+ * shorter one.
+ */
 static void show_detection_time_hint(const struct cli *cli)
 {
 	struct cli quiet = cli_copy_quiet(cli);
 
-	config_print_detection_hint(cli->out, call_get_status(&quiet));
+	config_suggest_detection_time(cli->out, call_get_status(&quiet));
 }
 
 /* ---- check, import, show ---- */
@@ -105,8 +112,8 @@ static char *fetch_config_text(struct cli *cli, const char *hash)
 }
 
 /*
- * Returns an inheritable descriptor with the local agent's active configuration, or -1 if no agent
- * runs or this user may not read it.
+ * Returns an inheritable descriptor of an in-memory file that holds the local agent's active
+ * configuration. Returns -1 if no agent runs or this user may not read the configuration.
  */
 static int open_active_config(const struct cli *cli)
 {
@@ -138,8 +145,8 @@ enum cli_exit cli_config_check(struct cli *cli, const struct cli_args *args)
 }
 
 /*
- * Executes the import program with `fixed_args`, the options that take no argument, and the file
- * names.
+ * Replaces this process with holdfast-import. Its arguments are `fixed_args`, then the user's
+ * options that take no argument, then the file names.
  */
 static _Noreturn void exec_import_tool(struct cli *cli, const struct cli_args *args,
 				       const char *const *fixed_args)
@@ -184,7 +191,7 @@ enum cli_exit cli_observe_other_cluster(struct cli *cli, const struct cli_args *
 			 (const char *[]){"--beside", us ? "--for" : NULL, seconds, NULL});
 }
 
-enum cli_exit cli_changeover(struct cli *cli, const struct cli_args *args)
+enum cli_exit cli_cutover_cluster_manager(struct cli *cli, const struct cli_args *args)
 {
 	exec_import_tool(cli, args,
 			 (const char *[]){"--changeover", "--socket", cli->socket, NULL});
@@ -196,7 +203,7 @@ enum cli_exit cli_config_show(struct cli *cli, const struct cli_args *)
 
 	if (cli->json)
 		return cli_print_json(cli, reply);
-	text_put_lines(cli->out, field_get_string(reply, "text"));
+	text_put_escaped_multiline(cli->out, field_get_string(reply, "text"));
 	return CLI_OK;
 }
 
@@ -208,7 +215,8 @@ json_t *config_edit_with_tool(struct cli *cli, const char *subcommand, const cha
 	char *argv[] = {(char *)TOOL, (char *)(uintptr_t)subcommand, NULL};
 	_cleanup_free_ char *text = fetch_config_text(cli, NULL);
 
-	return tool_run_json(cli, argv, json_pack("{s:s, s:s}", "text", text, key, value));
+	return tool_run_and_parse_json(cli, argv,
+				       json_pack("{s:s, s:s}", "text", text, key, value));
 }
 
 void config_apply_text(struct cli *cli, const char *text)
@@ -266,11 +274,11 @@ static json_t *diff_config_texts(struct cli *cli, const char *from, const char *
 	char *argv[] = {(char *)TOOL, (char *)"diff", NULL};
 
 	return json_object_get(
-		tool_run_json(cli, argv, json_pack("{s:s, s:s}", "from", from, "to", to)),
+		tool_run_and_parse_json(cli, argv, json_pack("{s:s, s:s}", "from", from, "to", to)),
 		"differences");
 }
 
-json_t *config_diff_prepared(struct cli *cli, const char *hash)
+json_t *config_diff_prepared_vs_active(struct cli *cli, const char *hash)
 {
 	_cleanup_free_ char *to = fetch_config_text(cli, hash),
 			    *from = to ? fetch_config_text(cli, NULL) : NULL;
@@ -278,7 +286,10 @@ json_t *config_diff_prepared(struct cli *cli, const char *hash)
 
 	if (!to || from)
 		return from ? diff_config_texts(cli, from, to) : NULL;
-	/* The active text is not UTF-8, so use the resolved configuration. */
+	/*
+	 * The text of the active configuration could not be fetched (it is not UTF-8), so compare
+	 * with the settings as the agent prints them.
+	 */
 	resolved = call_agent(cli, "GetConfig", NULL, CALL_TIMEOUT_US);
 	return resolved ? diff_config_texts(cli, field_get_string(resolved, "text"), to) : NULL;
 }
@@ -299,7 +310,10 @@ static enum cli_exit diff_against_node(const struct cli *cli, const char *name, 
 	return other.failure;
 }
 
-/* Returns exit code 0 if there are no differences, and 1 if there are. */
+/*
+ * Compares the configuration `local` with that of all other nodes, or only of the node `only`.
+ * Returns exit code 0 if there are no differences, and 1 if there are.
+ */
 static enum cli_exit diff_against_all_nodes(struct cli *cli, const char *only, const char *local,
 					    const json_t *status, json_t *result)
 {

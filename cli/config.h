@@ -9,19 +9,21 @@
 #define CONFIG_TEXT_MAX (1024 * 1024)
 
 /*
- * Returns an array of sentences describing how the prepared configuration with this hash differs
- * from the node's active one.
+ * Returns an array of sentences that describe how a new configuration differs from the node's
+ * active one. `hash` identifies the new configuration, which `config apply` has already sent to the
+ * node.
  */
-json_t *config_diff_prepared(struct cli *cli, const char *hash);
+json_t *config_diff_prepared_vs_active(struct cli *cli, const char *hash);
 /*
- * Passes the active configuration and `key`: `value` to `holdfast-tool SUBCOMMAND`, which edits it.
- * The reply has the result in "text".
+ * Runs `holdfast-tool SUBCOMMAND` to edit a copy of the active configuration. The tool's JSON input
+ * holds the configuration text and one more field, named `key`, with the given value. Returns the
+ * tool's reply, whose field "text" is the edited configuration.
  */
 json_t *config_edit_with_tool(struct cli *cli, const char *subcommand, const char *key,
 			      const char *value);
 /*
- * Applies a text by running `holdfast config apply`: every node validates it, and running groups
- * are not stopped.
+ * Makes `text` the cluster's configuration by running `holdfast config apply`. Every node validates
+ * it, and running groups are not stopped.
  */
 void config_apply_text(struct cli *cli, const char *text);
 

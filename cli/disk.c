@@ -18,7 +18,10 @@
 #define NAME	 "quorum"
 #define ARGUMENT (PATH_MAX + 16)
 
-/* `more` is a NULL-terminated list of NAME=VALUE arguments. */
+/*
+ * Runs holdfast-disk with `action` on `device` and returns its JSON reply. `more` is a
+ * NULL-terminated list of additional NAME=VALUE arguments.
+ */
 static json_t *run_disk_helper(struct cli *cli, const char *action, const char *device,
 			       const char *const more[])
 {
@@ -32,7 +35,7 @@ static json_t *run_disk_helper(struct cli *cli, const char *action, const char *
 	(void)snprintf(which, sizeof which, "device=%s", device);
 	for (size_t i = 0; more && more[i]; i++)
 		argv[3 + i] = (char *)more[i];
-	return tool_run_json(cli, argv, NULL);
+	return tool_run_and_parse_json(cli, argv, NULL);
 }
 
 /* ---- init, wipe ---- */
@@ -101,7 +104,7 @@ static void show_quorum_disk(struct cli *cli, const char *action, const char *de
 	(void)json_array_append_new(disks, disk);
 }
 
-/* The quorum disks that udev has found. */
+/* Shows every quorum disk for which udev has created a link. */
 static void show_all_quorum_disks(struct cli *cli, const char *action, json_t *disks)
 {
 	glob_t links;

@@ -22,7 +22,10 @@
 
 enum drill_method { DRILL_MOVE, DRILL_MONITOR, DRILL_SERVER, DRILL_MANUAL, DRILL_METHOD_COUNT_ };
 
-/* The ways to cause a failover, with the methods that inject and remove the fault. */
+/*
+ * The ways in which a drill can cause a failover, each with the agent methods that inject and
+ * remove the fault.
+ */
 static const struct {
 	const char *name;
 	const char *fault; /* The matching option of `simulate`; NULL if no simulation is needed. */
@@ -41,21 +44,25 @@ struct drill {
 	const struct cli_args *args;
 	const char *group;
 	enum drill_method method;
-	char from[64], to[64], expected[64]; /* Node names. */
+	/* Names of the nodes on which the group ran before, runs now and is expected to run. */
+	char from[64], to[64], expected[64];
 	char monitor[64];
-	/* Connection to node `from`, or NULL. Closing it removes the fault. */
+	/*
+	 * Connection to the node on which the group ran, or NULL. When it closes, that node removes
+	 * the injected fault.
+	 */
 	struct varlink_client *client;
 	uint64_t outage_us;
-	uint64_t timeout_us; /* of each step */
+	uint64_t timeout_us; /* Time limit for each step of the drill. */
 	json_t *before;	     /* Cluster status before the drill. */
 	json_t *steps;
 	unsigned int n;
 	bool failed;
 };
 
-/* ---- steps ---- */
+/* ---- Reporting the steps of the drill ---- */
 
-static void report_step(struct drill *d, bool ok, const char *step, const char *detail)
+static void report_drill_step(struct drill *d, bool ok, const char *step, const char *detail)
 {
 	FILE *f = cli_progress_stream(d->cli);
 
@@ -95,15 +102,16 @@ static bool check_cluster_healthy(struct drill *d)
 	const json_t *health = field_get_object(d->before, "verdict");
 	bool healthy = field_equals(health, "level", "healthy") || cli_has_option(d->args, "force");
 
-	report_step(d, healthy, "the cluster is healthy", field_get_string(health, "text"));
+	report_drill_step(d, healthy, "the cluster is healthy", field_get_string(health, "text"));
 	if (field_equals(d->before, "mode", "suspended"))
-		report_step(d, false, "maintenance mode is off",
-			    "there is no failover in maintenance mode. To end it: holdfast cluster "
-			    "resume");
+		report_drill_step(
+			d, false, "maintenance mode is off",
+			"there is no failover in maintenance mode. To end it: holdfast cluster "
+			"resume");
 	if (field_get_int(d->before, "ratio") > 1)
-		report_step(d, false, "timeouts are as configured",
-			    "the times would not be the real ones. To restore them: holdfast "
-			    "toratio reset");
+		report_drill_step(d, false, "timeouts are as configured",
+				  "the times would not be the real ones. To restore them: holdfast "
+				  "toratio reset");
 	return !d->failed;
 }
 
@@ -112,26 +120,27 @@ static bool check_group_can_move(struct drill *d)
 	const json_t *group = field_find_by_name(d->before, "groups", d->group);
 
 	if (!group) {
-		report_step(d, false, "the group exists", d->group);
+		report_drill_step(d, false, "the group exists", d->group);
 		return false;
 	}
 	copy_string(d->from, sizeof d->from, field_get_string(group, "current"));
-	report_step(d, field_equals(group, "status", "Online"), "the group is online on", d->from);
+	report_drill_step(d, field_equals(group, "status", "Online"), "the group is online on",
+			  d->from);
 	if (d->failed)
 		return false;
 	if (d->args->arg[1] && strcmp(d->args->arg[1], d->from) == 0) {
-		report_step(d, false, "the group can move to the given node",
-			    "it is online there already");
+		report_drill_step(d, false, "the group can move to the given node",
+				  "it is online there already");
 		return false;
 	}
-	report_step(d, count_failover_targets(d, group) > 0, "another node can run the group",
-		    count_failover_targets(d, group) ? ""
-						     : "no other node of its list is available");
+	report_drill_step(
+		d, count_failover_targets(d, group) > 0, "another node can run the group",
+		count_failover_targets(d, group) ? "" : "no other node of its list is available");
 	return !d->failed;
 }
 
 /* Finds a monitor whose recovery target is the group or one of its resources. */
-static bool find_recovery_monitor(struct drill *d)
+static bool find_monitor_that_recovers_group(struct drill *d)
 {
 	const char *requested = cli_option_value(d->args, "monitor");
 	const json_t *m;
@@ -147,13 +156,16 @@ static bool find_recovery_monitor(struct drill *d)
 			continue;
 		copy_string(d->monitor, sizeof d->monitor, field_get_string(m, "name"));
 	}
-	report_step(d, d->monitor[0], "a monitor recovers the group",
-		    d->monitor[0] ? d->monitor
-				  : "no monitor watches this group or a resource of it");
+	report_drill_step(d, d->monitor[0], "a monitor recovers the group",
+			  d->monitor[0] ? d->monitor
+					: "no monitor watches this group or a resource of it");
 	return !d->failed;
 }
 
-/* Simulates the fault with the agent's own decision code. A plain move needs no simulation. */
+/*
+ * Predicts the node to which the group will move, by simulating the fault with the agent's own
+ * decision code. A plain move needs no simulation. Returns false if the drill cannot continue.
+ */
 static bool predict_target_node(struct drill *d)
 {
 	char target[2 * sizeof d->from];
@@ -167,19 +179,19 @@ static bool predict_target_node(struct drill *d)
 	snprintf(target, sizeof target, "%s%s%s", d->monitor, *d->monitor ? "@" : "", d->from);
 	reply = tool_simulate_fault(d->cli, drill_methods[d->method].fault, target);
 	if (!reply) {
-		report_step(d, false, "what will happen can be simulated", "");
+		report_drill_step(d, false, "what will happen can be simulated", "");
 		return false;
 	}
 	group = field_find_by_name(reply, "groups", d->group);
 	if (field_get_bool(group, "unreachable") && !field_equals(group, "after", d->from)) {
-		report_step(d, false, "expected node, by simulation",
-			    field_get_string(group, "text"));
+		report_drill_step(d, false, "expected node, by simulation",
+				  field_get_string(group, "text"));
 		return false;
 	}
 	copy_string(d->expected, sizeof d->expected, field_get_string(group, "after"));
-	report_step(d, d->expected[0] && strcmp(d->expected, d->from) != 0,
-		    "expected node, by simulation",
-		    d->expected[0] ? d->expected : "none: the group would stay down");
+	report_drill_step(d, d->expected[0] && strcmp(d->expected, d->from) != 0,
+			  "expected node, by simulation",
+			  d->expected[0] ? d->expected : "none: the group would stay down");
 	return !d->failed;
 }
 
@@ -191,11 +203,12 @@ static bool confirm_drill(struct drill *d)
 	return !d->failed;
 }
 
-/* ---- the fault ---- */
+/* ---- Injecting the fault ---- */
 
-static bool report_call_step(struct drill *d, bool ok, const json_t *reply, const char *step)
+static bool report_agent_reply_as_step(struct drill *d, bool ok, const json_t *reply,
+				       const char *step)
 {
-	report_step(d, ok, step, ok ? field_get_string(reply, "answer") : "refused");
+	report_drill_step(d, ok, step, ok ? field_get_string(reply, "answer") : "refused");
 	return ok;
 }
 
@@ -204,7 +217,7 @@ static bool call_and_report_step(struct drill *d, const char *method, json_t *pa
 {
 	const json_t *reply = call_agent(d->cli, method, parameters, DRILL_TIMEOUT_US);
 
-	return report_call_step(d, reply != NULL, reply, step);
+	return report_agent_reply_as_step(d, reply != NULL, reply, step);
 }
 
 static bool connect_to_source_node(struct drill *d)
@@ -217,12 +230,15 @@ static bool connect_to_source_node(struct drill *d)
 	else
 		r = varlink_client_connect_host(d->cli->socket, d->from, error, &d->client);
 	if (!d->client)
-		report_step(d, false, "the node can be given commands",
-			    *error ? error : strerror(-r));
+		report_drill_step(d, false, "the node can be given commands",
+				  *error ? error : strerror(-r));
 	return !d->failed;
 }
 
-/* The same parameters serve to inject and to remove the fault. */
+/*
+ * Builds the parameters for the agent calls that inject and remove the fault. Both calls take the
+ * same ones.
+ */
 static json_t *build_fault_parameters(const struct drill *d)
 {
 	return json_pack("{s:s, s:s*}", "server", d->from, "monitor",
@@ -241,7 +257,7 @@ static bool inject_reversible_fault(struct drill *d)
 				DRILL_TIMEOUT_US, &reply);
 	if (r < 0)
 		(void)call_report_error(d->cli, d->client, r);
-	return report_call_step(d, r >= 0, reply, drill_methods[d->method].begun);
+	return report_agent_reply_as_step(d, r >= 0, reply, drill_methods[d->method].begun);
 }
 
 static bool trigger_failover(struct drill *d)
@@ -258,9 +274,9 @@ static bool trigger_failover(struct drill *d)
 	return true;
 }
 
-/* ---- watching ---- */
+/* ---- Observing the failover ---- */
 
-static bool is_online_elsewhere(struct drill *d, const json_t *status)
+static bool is_group_online_elsewhere(struct drill *d, const json_t *status)
 {
 	const json_t *group = field_find_by_name(status, "groups", d->group);
 
@@ -284,10 +300,11 @@ static bool wait_for_failover(struct drill *d, ha_time requested_at)
 		_cleanup_json_ json_t *status = call_get_status(d->cli);
 
 		if (!status) {
-			report_step(d, false, "holdfastd answers", "run the drill on another node");
+			report_drill_step(d, false, "holdfastd answers",
+					  "run the drill on another node");
 			return false;
 		}
-		if (is_online_elsewhere(d, status)) {
+		if (is_group_online_elsewhere(d, status)) {
 			d->outage_us = ha_time_since(clock_boottime(), last_good);
 			return true;
 		}
@@ -296,7 +313,7 @@ static bool wait_for_failover(struct drill *d, ha_time requested_at)
 			last_good = clock_boottime();
 		(void)poll(NULL, 0, POLL_MS);
 	}
-	report_step(d, false, "the group started on another node", "not in time");
+	report_drill_step(d, false, "the group started on another node", "not in time");
 	return false;
 }
 
@@ -310,7 +327,7 @@ static uint64_t query_recorded_outage(const struct drill *d, struct varlink_clie
 
 	if (varlink_client_call(client, "GetFailovers", json_object(), CALL_TIMEOUT_US, &reply) < 0)
 		return 0;
-	field_each (row, reply, "failovers") /* the newest first */
+	field_each (row, reply, "failovers") /* The newest failover is listed first. */
 		if (field_equals(row, "group", d->group))
 			return field_get_int(row, "began_wall_us") >
 					       field_get_int(d->before, "now_wall_us")
@@ -320,7 +337,8 @@ static uint64_t query_recorded_outage(const struct drill *d, struct varlink_clie
 }
 
 /*
- * Polling every 50 ms is coarse, so use the nodes' own measurement once their events have arrived.
+ * Waits briefly until the events of the failover have arrived, and then replaces the outage
+ * measured by polling (every 50 ms) with the more precise one that the nodes recorded.
  */
 static void wait_for_recorded_outage(struct drill *d)
 {
@@ -336,7 +354,7 @@ static void wait_for_recorded_outage(struct drill *d)
 	d->outage_us = outage_us ?: d->outage_us;
 }
 
-/* Groups that ran on other nodes must still run there. */
+/* Checks that the groups which ran on other nodes before the drill still run there. */
 static void check_other_groups_unmoved(struct drill *d, const json_t *status)
 {
 	char detail[256] = "";
@@ -352,11 +370,11 @@ static void check_other_groups_unmoved(struct drill *d, const json_t *status)
 		     !field_equals(now, "current", field_get_string(was, "current"))))
 			snprintf(detail, sizeof detail, "%s was disturbed", name);
 	}
-	report_step(d, !detail[0], "groups on other nodes kept running", detail);
+	report_drill_step(d, !detail[0], "groups on other nodes kept running", detail);
 }
 
-/* An online group is useless on a node that clients cannot reach (G16, A23). */
-static void check_group_reachable(struct drill *d, const json_t *status)
+/* Fails the drill if the group is online on a node that clients cannot reach (G16, A23). */
+static void check_clients_can_reach_group(struct drill *d, const json_t *status)
 {
 	const json_t *group = field_find_by_name(status, "groups", d->group);
 	const json_t *from = field_find_by_name(d->before, "servers", d->from);
@@ -364,8 +382,8 @@ static void check_group_reachable(struct drill *d, const json_t *status)
 
 	if (field_equals(group, "service", "unreached") ||
 	    (field_equals(from, "arbiter", "good") && field_equals(to, "arbiter", "lost")))
-		report_step(d, false, "clients can reach the group",
-			    "for the reason: holdfast status");
+		report_drill_step(d, false, "clients can reach the group",
+				  "for the reason: holdfast status");
 }
 
 static void verify_failover_result(struct drill *d)
@@ -375,14 +393,14 @@ static void verify_failover_result(struct drill *d)
 
 	wait_for_recorded_outage(d);
 	snprintf(detail, sizeof detail, "on %s after %.3f s", d->to, (double)d->outage_us / 1e6);
-	report_step(d, true, "the group is online again", detail);
+	report_drill_step(d, true, "the group is online again", detail);
 	if (d->expected[0])
-		report_step(d, strcmp(d->expected, d->to) == 0, "it runs on the expected node",
-			    d->expected);
+		report_drill_step(d, strcmp(d->expected, d->to) == 0,
+				  "it runs on the expected node", d->expected);
 	status = call_get_status(d->cli);
 	if (!status)
 		return;
-	check_group_reachable(d, status);
+	check_clients_can_reach_group(d, status);
 	check_other_groups_unmoved(d, status);
 }
 
@@ -397,16 +415,19 @@ static bool wait_for_node_online(struct drill *d)
 
 		if (field_equals(field_find_by_name(status, "servers", d->from), "status",
 				 "Online")) {
-			report_step(d, true, "the node is online", d->from);
+			report_drill_step(d, true, "the node is online", d->from);
 			return true;
 		}
 		(void)poll(NULL, 0, POLL_MS);
 	}
-	report_step(d, false, "the node is online", "not in time");
+	report_drill_step(d, false, "the node is online", "not in time");
 	return false;
 }
 
-/* A connection error counts as success, because closing the connection also removes the fault. */
+/*
+ * Asks the node to remove the injected fault. A connection error counts as success, because closing
+ * the connection also removes the fault.
+ */
 static void remove_injected_fault(struct drill *d)
 {
 	_cleanup_json_ json_t *reply = NULL;
@@ -418,7 +439,8 @@ static void remove_injected_fault(struct drill *d)
 				DRILL_TIMEOUT_US, &reply);
 	if (r == -EREMOTEIO)
 		(void)call_report_error(d->cli, d->client, r);
-	(void)report_call_step(d, r != -EREMOTEIO, reply, drill_methods[d->method].undone);
+	(void)report_agent_reply_as_step(d, r != -EREMOTEIO, reply,
+					 drill_methods[d->method].undone);
 	d->client = varlink_client_free(d->client);
 	if (d->method == DRILL_SERVER)
 		(void)wait_for_node_online(d);
@@ -432,7 +454,7 @@ static void move_group_back(struct drill *d)
 
 	if (!cli_has_option(d->args, "back"))
 		return;
-	/* The administrator has to repair a manual fault. */
+	/* If the administrator caused the fault by hand, wait until the node has been repaired. */
 	if (d->method == DRILL_MANUAL && !wait_for_node_online(d))
 		return;
 	if (!call_and_report_step(d, "GroupMove",
@@ -443,7 +465,7 @@ static void move_group_back(struct drill *d)
 	/* Makes wait_for_failover() wait for the move in the opposite direction. */
 	copy_string(d->from, sizeof d->from, d->to);
 	if (wait_for_failover(d, requested_at))
-		report_step(d, strcmp(d->to, there) == 0, "the group is back on", d->to);
+		report_drill_step(d, strcmp(d->to, there) == 0, "the group is back on", d->to);
 	d->outage_us = outage_us;
 }
 
@@ -460,8 +482,8 @@ static enum drill_method parse_drill_method(struct cli *cli, const char *by)
 static void run_drill_steps(struct drill *d)
 {
 	if (check_cluster_healthy(d) && check_group_can_move(d) &&
-	    (d->method != DRILL_MONITOR || find_recovery_monitor(d)) && predict_target_node(d) &&
-	    confirm_drill(d)) {
+	    (d->method != DRILL_MONITOR || find_monitor_that_recovers_group(d)) &&
+	    predict_target_node(d) && confirm_drill(d)) {
 		ha_time requested_at = clock_boottime();
 
 		if (trigger_failover(d) && wait_for_failover(d, requested_at))
@@ -479,7 +501,7 @@ enum cli_exit cli_failover_drill(struct cli *cli, const struct cli_args *args)
 
 	d.method = parse_drill_method(cli, cli_option_value(args, "by"));
 	d.timeout_us = cli_option_duration_us(cli, args, "timeout", DRILL_TIMEOUT_US);
-	call_select_member(cli, cli->err);
+	call_redirect_to_member(cli, cli->err);
 	d.before = call_get_status(cli);
 	cli->keep_going = true;
 	run_drill_steps(&d);

@@ -16,7 +16,7 @@
 #define RECONNECT_MS 100 /* Delay before reconnecting with --follow. */
 #define TRIES_MAX    50	 /* Maximum number of reconnection attempts. */
 #define ORIGINS_MAX  64	 /* Nodes whose clock skew is tracked, including former nodes. */
-/* A smaller clock skew is not worth a warning. */
+/* A warning is printed if a node's clock differs from the local one by at least this much. */
 #define CLOCK_SKEW_US ((int64_t)(2 * USEC_PER_SEC))
 
 static const struct severity {
@@ -35,7 +35,10 @@ struct filter {
 	bool has_since, has_lines;
 };
 
-/* An unknown severity from a newer agent ranks highest, so that it is never hidden. */
+/*
+ * Returns the index of a severity in severities[]. An unknown severity from a newer agent ranks
+ * above all others, so that it is never filtered out.
+ */
 static size_t parse_severity(const char *name)
 {
 	size_t i = 0;
@@ -70,14 +73,20 @@ static json_t *filter_events(const json_t *reply, const struct filter *filter)
 
 /* ---- Sorting by time ---- */
 
-/* Events need sorting because those of a node that was absent arrive after newer ones. */
+/*
+ * An event with its sort key. Events need sorting because those from a temporarily absent node
+ * arrive after newer events from other nodes.
+ */
 struct timed_event {
 	json_t *event;
-	json_int_t wall_us; /* Never earlier than the previous event of the same node. */
+	/*
+	 * Time used for sorting. It is never earlier than that of the same node's previous event.
+	 */
+	json_int_t wall_us;
 	size_t i;
 };
 
-/* The newest event of a node so far. */
+/* The time of the latest event seen from one node, and the offset of that node's clock. */
 struct origin {
 	const char *name;
 	json_int_t wall_us;
@@ -93,7 +102,7 @@ static int compare_event_times(const void *a, const void *b)
 	return x->i < y->i ? -1 : x->i > y->i;
 }
 
-static void track_origin_clock(struct origin origins[ORIGINS_MAX], struct timed_event *dated)
+static void track_node_clock_skew(struct origin origins[ORIGINS_MAX], struct timed_event *dated)
 {
 	const char *name = field_get_string(dated->event, "origin");
 	size_t i = 0;
@@ -138,7 +147,7 @@ static void print_events_by_time(struct cli *cli, const json_t *events)
 		dated[i].event = json_array_get(events, i);
 		dated[i].wall_us = field_get_int(dated[i].event, "here_wall_us");
 		dated[i].i = i;
-		track_origin_clock(origins, &dated[i]);
+		track_node_clock_skew(origins, &dated[i]);
 	}
 	if (dated)
 		qsort(dated, n, sizeof *dated, compare_event_times);
@@ -166,7 +175,7 @@ static void print_events(struct cli *cli, const json_t *events, bool past)
 		cli_flush_and_exit(cli, CLI_FAILED); /* The output has been closed. */
 }
 
-/* The events collected so far, page by page. */
+/* Past events, accumulated from successive replies of the agent. */
 struct event_backlog {
 	json_t *events;
 	uint64_t newest; /* Highest event number seen. */
@@ -180,7 +189,10 @@ static uint64_t get_event_number(const json_t *events, size_t i)
 	return number > 0 ? (uint64_t)number : 0;
 }
 
-/* The number of the last event of a reply; `none` if it has none. */
+/*
+ * Returns the number of the last event in a reply, or the value of `none` if the reply contains no
+ * events.
+ */
 static uint64_t get_last_event_number(const json_t *reply, uint64_t none)
 {
 	const json_t *events = field_get_array(reply, "events");
@@ -238,7 +250,7 @@ static void fetch_newest_events(struct cli *cli, const struct filter *filter,
 	} while (past->has_more && json_array_size(past->events) < wanted);
 }
 
-/* Returns the highest event number seen. */
+/* Prints the past events that match the filter, and returns the highest event number seen. */
 static uint64_t print_past_events(struct cli *cli, const struct filter *filter, bool stream)
 {
 	struct event_backlog past = {.events = json_array()};
@@ -283,9 +295,12 @@ static int stream_new_events(struct cli *cli, struct varlink_client *client,
 	return r;
 }
 
-/* If the manager dies, it is restarted quickly and then delivers the missed events. */
-static enum cli_exit follow_with_reconnect(struct cli *cli, const struct filter *filter,
-					   uint64_t since)
+/*
+ * Prints new events as they occur, and reconnects if the connection is lost. If holdfast-manager
+ * dies, it is restarted quickly and then delivers the missed events.
+ */
+static enum cli_exit follow_events_with_reconnect(struct cli *cli, const struct filter *filter,
+						  uint64_t since)
 {
 	for (unsigned int tries = 0;; tries++) {
 		_cleanup_client_ struct varlink_client *client = call_connect_agent(cli);
@@ -322,5 +337,5 @@ enum cli_exit cli_show_events(struct cli *cli, const struct cli_args *args)
 		filter.lines = FOLLOW_BACK;
 	}
 	newest = print_past_events(cli, &filter, stream);
-	return stream ? follow_with_reconnect(cli, &filter, newest) : CLI_OK;
+	return stream ? follow_events_with_reconnect(cli, &filter, newest) : CLI_OK;
 }

@@ -21,8 +21,8 @@ static void print_timeline_steps(FILE *out, const json_t *reply)
 			    field_get_string(step, "origin"), field_get_string(step, "what"));
 }
 
-/* The time is by the clock of the queried node. */
-static void print_start_time(FILE *out, const json_t *reply)
+/* Prints the time at which the failover began, according to the clock of the queried node. */
+static void print_failover_start_time(FILE *out, const json_t *reply)
 {
 	const json_t *steps = field_get_array(reply, "steps");
 	size_t n = json_array_size(steps);
@@ -43,7 +43,7 @@ static void print_bullet_list(FILE *out, const json_t *reply, const char *name)
 		text_printf(out, "  - %s\n", json_string_value(line));
 }
 
-/* Prints the newest failover last, like the other history lists. */
+/* Lists the recent failovers with the newest last, like the other history commands. */
 static enum cli_exit list_failovers(struct cli *cli, const char *group)
 {
 	json_t *reply = call_agent(cli, "GetFailovers", NULL, TIMEOUT_US);
@@ -75,9 +75,12 @@ enum cli_exit cli_explain_failover(struct cli *cli, const struct cli_args *args)
 		cli_usage_error(cli, "give either --list or --event, not both");
 	if (cli_has_option(args, "list"))
 		return list_failovers(cli, args->arg[0]);
-	/* Event numbers refer to the local journal, so do not switch to another node. */
+	/*
+	 * Event numbers refer to the local journal, so a query by number must not be redirected to
+	 * another node.
+	 */
 	if (!by_number)
-		call_select_member(cli, cli->err);
+		call_redirect_to_member(cli, cli->err);
 	reply = call_agent(cli, "Explain",
 			   json_pack("{s:s*, s:o*}", "group", args->arg[0], "number",
 				     by_number ? json_integer(number) : NULL),
@@ -85,7 +88,7 @@ enum cli_exit cli_explain_failover(struct cli *cli, const struct cli_args *args)
 	if (cli->json)
 		return cli_print_json(cli, reply);
 	title = field_get_string(reply, "title");
-	print_start_time(cli->out, reply);
+	print_failover_start_time(cli->out, reply);
 	text_printf_color(cli->out, cli->color, TEXT_BOLD, "%s", *title ? title : "(no title)");
 	fputc('\n', cli->out);
 	print_bullet_list(cli->out, reply, "evidence");

@@ -10,15 +10,18 @@
 #include <string.h>
 
 #define COMMAND_TIMEOUT_US    (300 * USEC_PER_SEC)
-#define POWER_TEST_TIMEOUT_US (1200 * USEC_PER_SEC) /* the node has to boot */
+#define POWER_TEST_TIMEOUT_US (1200 * USEC_PER_SEC) /* Long enough for the node to boot. */
 #define CONFIRM_OPTION	      "i-checked-that-it-is-off"
 
 /* ---- status ---- */
 
-/* If `name` is not NULL, also verifies that this node exists. */
+/*
+ * Fetches the fencing status of all nodes. If `name` is not NULL, exits with an error unless a node
+ * of that name exists.
+ */
 static json_t *fetch_fence_status(struct cli *cli, const char *name)
 {
-	json_t *fencing = call_query_state(cli, "FenceStatus");
+	json_t *fencing = call_read_only_method(cli, "FenceStatus");
 
 	if (name && !field_find_by_name(fencing, "servers", name))
 		cli_fail_exit(cli, CLI_FAILED, "NoSuchServer",
@@ -26,7 +29,7 @@ static json_t *fetch_fence_status(struct cli *cli, const char *name)
 	return fencing;
 }
 
-/* Returns true if the node could not be fenced, or is being fenced. */
+/* Returns whether the node is being fenced, or fencing it has failed or may not work. */
 static bool has_fencing_problem(const json_t *row)
 {
 	return field_equals(row, "check", "Error") || *field_get_string(row, "fault") ||
@@ -45,7 +48,8 @@ static enum cli_exit show_fence_status(struct cli *cli, const struct cli_args *a
 	enum cli_exit code = CLI_OK;
 	const json_t *row;
 
-	if (name) /* We own the reply, so it can be modified. */
+	/* Reduce the reply to the named node. This function owns the reply and may modify it. */
+	if (name)
 		(void)json_object_set_new(
 			fencing, "servers",
 			json_pack("[O]", field_find_by_name(fencing, "servers", name)));
@@ -60,7 +64,7 @@ static enum cli_exit show_fence_status(struct cli *cli, const struct cli_args *a
 
 enum cli_exit cli_fence_status(struct cli *cli, const struct cli_args *args)
 {
-	return cli_show_or_watch(cli, args, show_fence_status);
+	return cli_show_once_or_periodically(cli, args, show_fence_status);
 }
 
 /* ---- history ---- */
@@ -122,8 +126,8 @@ static enum cli_exit report_fence_result(struct cli *cli, const struct fence_com
 }
 
 /*
- * Prints the steps as they arrive. The caller owns *ret_last, which stays NULL if there was no
- * result.
+ * Runs a fence command against node `server` and prints its steps as they arrive. The last reply is
+ * stored in *ret_last and belongs to the caller. *ret_last stays NULL if there was no result.
  */
 static enum cli_exit execute_fence_command(struct cli *cli, const struct cli_args *args,
 					   const char *server, json_t **ret_last)
@@ -172,7 +176,7 @@ static json_t *fence_result_to_json(const char *server, const json_t *last)
 			 field_get_string(last, "text"));
 }
 
-static enum cli_exit fence_named_node(struct cli *cli, const struct cli_args *args)
+static enum cli_exit run_fence_command_on_named_node(struct cli *cli, const struct cli_args *args)
 {
 	json_t *last = NULL;
 	enum cli_exit code = execute_fence_command(cli, args, args->arg[0], &last);
@@ -186,7 +190,7 @@ static enum cli_exit fence_named_node(struct cli *cli, const struct cli_args *ar
  * Tests all other nodes that have fence devices. The queried node is skipped because it never
  * fences itself.
  */
-static enum cli_exit test_all_nodes(struct cli *cli, const struct cli_args *args)
+static enum cli_exit test_fence_devices_of_all_nodes(struct cli *cli, const struct cli_args *args)
 {
 	json_t *fencing = fetch_fence_status(cli, NULL), *results = json_array();
 	struct cli nonfatal = cli_copy_nonfatal(cli);
@@ -255,10 +259,10 @@ enum cli_exit cli_fence_power_command(struct cli *cli, const struct cli_args *ar
 
 	if (command->verb && !cli_has_option(args, "yes"))
 		confirm_fence_command(cli, args);
-	return fence_named_node(cli, args);
+	return run_fence_command_on_named_node(cli, args);
 }
 
-static enum cli_exit test_by_power_cycle(struct cli *cli, const struct cli_args *args)
+static enum cli_exit test_fencing_by_power_cycle(struct cli *cli, const struct cli_args *args)
 {
 	struct cli_args test = *args;
 
@@ -278,15 +282,16 @@ static enum cli_exit test_by_power_cycle(struct cli *cli, const struct cli_args 
 enum cli_exit cli_fence_test(struct cli *cli, const struct cli_args *args)
 {
 	if (cli_has_option(args, "power-cycle"))
-		return test_by_power_cycle(cli, args);
+		return test_fencing_by_power_cycle(cli, args);
 	if (cli_has_option(args, "level"))
 		cli_fail_exit(cli, CLI_USAGE, "Usage", "--level needs --power-cycle");
-	return args->arg[0] ? fence_named_node(cli, args) : test_all_nodes(cli, args);
+	return args->arg[0] ? run_fence_command_on_named_node(cli, args)
+			    : test_fence_devices_of_all_nodes(cli, args);
 }
 
 /* ---- confirm ---- */
 
-static _Noreturn void fail_with_power_checklist(struct cli *cli, const char *server)
+static _Noreturn void print_power_off_checklist_and_exit(struct cli *cli, const char *server)
 {
 	text_printf(
 		cli->err,
@@ -307,7 +312,7 @@ static _Noreturn void fail_with_power_checklist(struct cli *cli, const char *ser
 		      server);
 }
 
-enum cli_exit cli_fence_confirm(struct cli *cli, const struct cli_args *args)
+enum cli_exit cli_fence_confirm_node_off(struct cli *cli, const struct cli_args *args)
 {
 	const char *server = args->arg[0];
 	bool alive = field_get_bool(
@@ -320,8 +325,11 @@ enum cli_exit cli_fence_confirm(struct cli *cli, const struct cli_args *args)
 			    "reason why it is missing: holdfast status\n",
 			    server);
 	if (!cli_has_option(args, CONFIRM_OPTION))
-		fail_with_power_checklist(cli, server);
-	/* The network reply could be forged, so it only triggers a prompt. */
+		print_power_off_checklist_and_exit(cli, server);
+	/*
+	 * The node's reply on the network could be forged, so it does not prevent the confirmation.
+	 * It only causes an additional prompt.
+	 */
 	if (alive && cli->interactive)
 		confirm_prompt(cli, "--" CONFIRM_OPTION, "Confirm all the same that it is off");
 	reply = call_agent(cli, "FenceConfirm", json_pack("{s:s}", "server", server),

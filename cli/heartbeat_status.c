@@ -47,7 +47,10 @@ static bool peer_link_has_status(const json_t *peer, unsigned int link, const ch
 	return strcmp(get_peer_link_status(peer, link), state) == 0;
 }
 
-/* Counts of the online peers, except one, by the state of their link. */
+/*
+ * For one link: the number of online peers, and how many of them have a working or a failed
+ * connection over it.
+ */
 struct links {
 	size_t peers, good, bad;
 };
@@ -68,7 +71,10 @@ static struct links count_peer_link_states(const json_t *status, const json_t *e
 	return n;
 }
 
-/* If no peer is online, the socket still shows whether the local end of the link works. */
+/*
+ * Returns the status of a link based only on whether its local socket is open. This is the only
+ * evidence available when no peer is online.
+ */
 static const char *get_link_socket_status(const json_t *status, unsigned int link)
 {
 	const json_t *server;
@@ -93,7 +99,8 @@ static const char *get_local_link_status(const json_t *status, unsigned int link
 	return n.bad > 0 ? "Error" : get_link_socket_status(status, link);
 }
 
-static const char *get_lan_status(const json_t *status, const json_t *server, unsigned int link)
+static const char *get_lan_heartbeat_status(const json_t *status, const json_t *server,
+					    unsigned int link)
 {
 	struct links others;
 
@@ -102,8 +109,8 @@ static const char *get_lan_status(const json_t *status, const json_t *server, un
 	if (field_get_bool(server, "self"))
 		return get_local_link_status(status, link);
 	/*
-	 * If this node receives from no peer on the link, the local end is probably at fault. All
-	 * we know about the peer is that this one path is broken.
+	 * If this node receives heartbeats from no peer on the link, the local end is probably at
+	 * fault. In that case the peer's link is shown as "Caution" rather than "Error".
 	 */
 	others = count_peer_link_states(status, server, link);
 	if (peer_link_has_status(server, link, "Error") && others.good == 0 && others.peers > 0)
@@ -111,8 +118,11 @@ static const char *get_lan_status(const json_t *status, const json_t *server, un
 	return render_normalize_status(get_peer_link_status(server, link));
 }
 
-/* Based on the latest report from `from`. */
-static char get_lan_map_symbol(const json_t *from, const json_t *to, unsigned int link)
+/*
+ * Returns the heartbeat map symbol for the path from `from` to `to`: 'o' if it works, 'x' if it has
+ * failed, and '-' if it is unused or unknown. This is based on the latest report from node `from`.
+ */
+static char get_link_connectivity_symbol(const json_t *from, const json_t *to, unsigned int link)
 {
 	const json_t *number;
 
@@ -128,7 +138,10 @@ static char get_lan_map_symbol(const json_t *from, const json_t *to, unsigned in
 
 /* ---- BPF responders and the quorum disk ---- */
 
-/* A node's kernel can reply even if its agent is dead. */
+/*
+ * Returns the status of a node's eBPF heartbeat responder on a link. It can be "Normal" for an
+ * offline node, because the kernel replies even if the agent is dead.
+ */
 static const char *get_bpf_responder_status(const json_t *status, const json_t *server,
 					    unsigned int link)
 {
@@ -187,18 +200,21 @@ const char *heartbeat_get_status(const json_t *status, const json_t *server, uns
 
 	if (!heartbeat_get_by_index(status, number, &h) || h.kind == HEARTBEAT_DISK)
 		return get_disk_heartbeat_status(server);
-	return (h.kind == HEARTBEAT_LAN ? get_lan_status : get_bpf_responder_status)(status, server,
-										     h.link);
+	return (h.kind == HEARTBEAT_LAN ? get_lan_heartbeat_status
+					: get_bpf_responder_status)(status, server, h.link);
 }
 
-/* For BPF and disk heartbeats, a node knows only its own observations. */
+/*
+ * For eBPF and disk heartbeats, a node knows only its own observations, so paths from other nodes
+ * are shown as '-'.
+ */
 char heartbeat_map_symbol(const json_t *status, const json_t *from, const json_t *to,
 			  unsigned int number)
 {
 	const char *state;
 
 	if (number < heartbeat_link_count(status))
-		return get_lan_map_symbol(from, to, number);
+		return get_link_connectivity_symbol(from, to, number);
 	if (from != to && !field_get_bool(from, "self"))
 		return '-';
 	state = heartbeat_get_status(status, to, number);

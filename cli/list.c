@@ -14,7 +14,7 @@ const struct render_kind cli_databases = {0, "Database", "database", "databases"
 					  fields_of_database};
 
 /* Prints the monitor's status on each node, separated by commas. */
-static void print_monitor_per_node(const struct render *render, const json_t *monitor)
+static void print_monitor_status_per_node(const struct render *render, const json_t *monitor)
 {
 	const json_t *server;
 	size_t n = 0;
@@ -30,7 +30,7 @@ static void print_monitor_per_node(const struct render *render, const json_t *mo
 	}
 }
 
-/* Prints, for example, "n1=complete,n2=copying 43 %". */
+/* Prints the state of each replica of a volume, such as "n1=complete,n2=copying 43 %". */
 static void print_replica_states(const struct render *render, const json_t *volume)
 {
 	const json_t *replica;
@@ -42,7 +42,9 @@ static void print_replica_states(const struct render *render, const json_t *volu
 	}
 }
 
-/* Prints, for example, "osaka=active" or "waiting". */
+/*
+ * Prints the state of a volume's replication to another site, such as "osaka=active" or "waiting".
+ */
 static void print_site_replication(const struct render *render, const json_t *volume)
 {
 	const json_t *pair = json_object_get(volume, "pair");
@@ -53,14 +55,14 @@ static void print_site_replication(const struct render *render, const json_t *vo
 		render_replica_state(render, pair);
 }
 
-/* Prints the column heading if `row` is NULL. */
+/* Prints one table cell, or the column heading if `row` is NULL. */
 static void print_cell(const struct render *render, const struct status_field *column,
 		       const json_t *row)
 {
 	if (!row)
 		fputs(column->column, render->out);
 	else if (json_object_get(row, "elsewhere") && strcmp(column->name, "servers") == 0)
-		print_monitor_per_node(render, row);
+		print_monitor_status_per_node(render, row);
 	else if (strcmp(column->name, "copies") == 0)
 		print_replica_states(render, row);
 	else if (strcmp(column->name, "pair") == 0)

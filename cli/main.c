@@ -6,6 +6,7 @@
 
 int main(int, char **argv)
 {
-	(void)signal(SIGCHLD, SIG_DFL); /* an inherited SIG_IGN would discard exit statuses */
+	/* An inherited SIG_IGN would make the kernel discard the exit statuses of children. */
+	(void)signal(SIGCHLD, SIG_DFL);
 	cli_main(argv, stdin, stdout, stderr);
 }

@@ -56,7 +56,10 @@ static void check_reboot_lock_free(struct reboot_check *m, const json_t *status)
 	}
 }
 
-/* A node with slow heartbeats can neither take over groups nor renew the leases of others (L21). */
+/*
+ * Blocks the reboot if another node's heartbeats are too slow. Such a node can neither take over
+ * groups nor renew the leases of others (L21).
+ */
 static void check_heartbeat_delays(struct reboot_check *m, const json_t *status)
 {
 	const json_t *server;
@@ -68,7 +71,9 @@ static void check_heartbeat_delays(struct reboot_check *m, const json_t *status)
 					    field_get_string(server, "name"));
 }
 
-/* A group that is starting or stopping might need this node. */
+/*
+ * Blocks the reboot while a group is starting or stopping, because that group might need this node.
+ */
 static void check_no_group_pending(struct reboot_check *m, const json_t *status)
 {
 	const json_t *group;
@@ -79,7 +84,10 @@ static void check_no_group_pending(struct reboot_check *m, const json_t *status)
 					    field_get_string(group, "name"));
 }
 
-/* The simulation assumes a perfect network, so it cannot detect an unreliable connection. */
+/*
+ * Blocks the reboot if the group would move to a node that does not reach the arbiter reliably. The
+ * simulation cannot detect this, because it assumes a perfect network.
+ */
 static void check_target_reaches_arbiter(struct reboot_check *m, const json_t *status,
 					 const json_t *group)
 {
@@ -94,7 +102,7 @@ static void check_target_reaches_arbiter(struct reboot_check *m, const json_t *s
 			field_get_string(group, "name"), name);
 }
 
-static void check_simulated_stop(struct reboot_check *m, const json_t *status)
+static void check_groups_survive_node_stop(struct reboot_check *m, const json_t *status)
 {
 	_cleanup_json_ json_t *prediction = tool_simulate_fault(m->cli, "leave", m->node);
 	const json_t *group;
@@ -117,7 +125,7 @@ static void evaluate_reboot_safety(struct reboot_check *m)
 	const json_t *server;
 
 	json_array_clear(m->reasons);
-	call_select_member(m->cli, m->cli->err);
+	call_redirect_to_member(m->cli, m->cli->err);
 	status = call_get_status(m->cli);
 	server = field_find_by_name(status, "servers", m->node);
 	if (!server)
@@ -143,14 +151,15 @@ static void evaluate_reboot_safety(struct reboot_check *m)
 	else
 		check_no_group_pending(m, status);
 	if (!json_array_size(m->reasons))
-		check_simulated_stop(m, status);
+		check_groups_survive_node_stop(m, status);
 }
 
 /* ---- Acquiring the lock ---- */
 
 /*
- * A rejection is recorded as a blocking reason, since it may be gone at the next attempt. Returns
- * true if the request may have taken effect.
+ * Sends a request that acquires or releases the reboot lock. If the agent rejects it, the message
+ * is recorded as a blocking reason rather than as an error, because the next attempt may succeed.
+ * Returns true if the request may have taken effect.
  */
 static bool send_reboot_lock_request(struct reboot_check *m, const char *method, uint64_t wait_us)
 {
@@ -190,10 +199,10 @@ static size_t count_groups_not_back_online(const json_t *before, const json_t *n
 }
 
 /*
- * Waits until the node's groups run elsewhere before allowing the reboot. If they do not, the node
- * is started again.
+ * Acquires the reboot lock, stops the cluster service on the node, and waits until the node's
+ * groups run elsewhere. If they do not, the cluster service on the node is started again.
  */
-static void acquire_lock_and_drain(struct reboot_check *m)
+static void take_reboot_lock_and_move_groups(struct reboot_check *m)
 {
 	ha_time now = clock_boottime(),
 		until = ha_time_max(ha_time_add(now, TIMEOUT_US), m->deadline);
@@ -201,13 +210,14 @@ static void acquire_lock_and_drain(struct reboot_check *m)
 	_cleanup_json_ json_t *before = call_get_status(cli);
 	bool moved = false, requested;
 
-	cli->keep_going = true; /* No error may leave the node stopped. */
+	/* Errors must not exit the process here, because that would leave the node stopped. */
+	cli->keep_going = true;
 	requested = send_reboot_lock_request(m, "ServerStop", ha_time_since(until, now));
 	while (requested && !cli->failure && !json_array_size(m->reasons) && !moved &&
 	       !ha_time_reached(until, clock_boottime())) {
 		_cleanup_json_ json_t *status = NULL;
 
-		call_select_member(cli, cli->err);
+		call_redirect_to_member(cli, cli->err);
 		status = call_get_status(cli);
 		moved = status && count_groups_not_back_online(before, status) == 0;
 		if (!moved)
@@ -227,7 +237,7 @@ static void acquire_lock_and_drain(struct reboot_check *m)
 	m->holds_lock = moved;
 }
 
-/* ---- the command ---- */
+/* ---- Running the command ---- */
 
 static enum cli_exit print_reboot_decision(struct reboot_check *m)
 {
@@ -250,13 +260,17 @@ static enum cli_exit print_reboot_decision(struct reboot_check *m)
 	return may ? CLI_OK : CLI_FAILED;
 }
 
-/* With --wait, repeats the check until the node may reboot. */
-static enum cli_exit check_until_allowed(struct reboot_check *m, const struct cli_args *args)
+/*
+ * Checks whether the node may reboot and prints the decision. With --wait, repeats the check until
+ * the reboot is allowed or the timeout expires.
+ */
+static enum cli_exit check_or_wait_until_reboot_allowed(struct reboot_check *m,
+							const struct cli_args *args)
 {
 	for (bool reported = false;; reported = true) {
 		evaluate_reboot_safety(m);
 		if (!json_array_size(m->reasons) && cli_has_option(args, "take") && !m->holds_lock)
-			acquire_lock_and_drain(m);
+			take_reboot_lock_and_move_groups(m);
 		if (!json_array_size(m->reasons) || !cli_has_option(args, "wait") ||
 		    ha_time_reached(m->deadline, clock_boottime()))
 			return print_reboot_decision(m);
@@ -276,8 +290,8 @@ enum cli_exit cli_may_reboot(struct cli *cli, const struct cli_args *args)
 				 cli_option_duration_us(cli, args, "timeout", TIMEOUT_US));
 	m.node = args->arg[0] ? args->arg[0] : field_get_string(call_get_status(cli), "self");
 	if (!cli_has_option(args, "release"))
-		return check_until_allowed(&m, args);
-	call_select_member(cli, cli->err);
+		return check_or_wait_until_reboot_allowed(&m, args);
+	call_redirect_to_member(cli, cli->err);
 	(void)send_reboot_lock_request(&m, "ServerStart", 0);
 	if (json_array_size(m.reasons))
 		cli_fail_exit(cli, CLI_FAILED, "Refused", "refused: %s",

@@ -17,12 +17,16 @@
 #include <string.h>
 
 #define DOWN_CONFIRM_US (30 * USEC_PER_SEC)
-#define FORGET_US	(120 * USEC_PER_SEC) /* every node checks the configuration */
-#define POLL_MS		100
+/* Timeout for dropping a purged volume, for which every node validates the new configuration. */
+#define FORGET_US (120 * USEC_PER_SEC)
+#define POLL_MS	  100
 
 /* ---- Running other holdfast commands ---- */
 
-/* Passes on our socket and host. JSON output is suppressed unless the command fails. */
+/*
+ * Runs `holdfast A B C --yes` in a child process, with the same --socket and --host as this
+ * command. With --json, the child's output is shown only if it fails.
+ */
 static enum cli_exit run_subcommand(struct cli *cli, const char *a, const char *b, const char *c,
 				    const char *option)
 {
@@ -41,7 +45,7 @@ static enum cli_exit run_subcommand(struct cli *cli, const char *a, const char *
 	if (cli->json)
 		argv[n++] = "--json";
 	argv[n] = option;
-	code = cli_run_in_child((char **)argv, cli->in, out, cli->err);
+	code = cli_run_command_line_in_child((char **)argv, cli->in, out, cli->err);
 	text = cli->json ? cli_capture_finish(out) : NULL;
 	if (code != CLI_OK && text)
 		fputs(text, cli->out);
@@ -50,7 +54,7 @@ static enum cli_exit run_subcommand(struct cli *cli, const char *a, const char *
 
 /* ---- Checks ---- */
 
-static bool is_node_present(const json_t *server)
+static bool is_node_reachable_in_status(const json_t *server)
 {
 	return !field_equals(server, "state", "left") && !field_equals(server, "state", "silent") &&
 	       !field_equals(server, "state", "unknown") &&
@@ -59,14 +63,16 @@ static bool is_node_present(const json_t *server)
 
 static bool is_node_confirmed_down(const json_t *server)
 {
-	return !is_node_present(server) && !field_equals(server, "proof", "not-confirmed");
+	return !is_node_reachable_in_status(server) &&
+	       !field_equals(server, "proof", "not-confirmed");
 }
 
 /*
- * Anticipates the check that the agents make after the node has stopped: every majority with the
- * node must share a voter with every majority without it (J2).
+ * Returns whether the node has too many votes to be removed in one step. Every majority of the
+ * configuration with the node must share a voter with every majority of the configuration without
+ * it (J2). The agents check this too, but only after the node has been stopped.
  */
-static bool has_too_many_votes(const json_t *status, const json_t *server)
+static bool has_too_many_votes_to_remove(const json_t *status, const json_t *server)
 {
 	json_int_t all = field_get_int(status, "votes_total");
 
@@ -88,14 +94,14 @@ static void check_node_removable(struct cli *cli, const json_t *status, const ch
 	if (field_get_bool(server, "self"))
 		cli_fail_exit(cli, CLI_FAILED, "IsThisNode",
 			      "%s is the node that is asked. Run this on a node that stays", name);
-	if (!is_node_present(server) && !is_node_confirmed_down(server) &&
+	if (!is_node_reachable_in_status(server) && !is_node_confirmed_down(server) &&
 	    !field_equals(server, "state", "left"))
 		cli_fail_exit(
 			cli, CLI_FAILED, "NotConfirmedOff",
 			"%s is unreachable, and may still run groups. Start it; or, if it has no "
 			"power: holdfast fence confirm %s",
 			name, name);
-	if (has_too_many_votes(status, server))
+	if (has_too_many_votes_to_remove(status, server))
 		cli_fail_exit(cli, CLI_FAILED, "TooManyVotes",
 			      "%s has %lld votes, too many to be removed in one step. First "
 			      "apply a configuration in which it has one vote less: holdfast "
@@ -128,8 +134,9 @@ static void wait_until_confirmed_down(struct cli *cli, const char *name)
 }
 
 /*
- * Entries of purged volumes that still wait for this node refer to it and must be dropped. They are
- * addressed by number because names are reused.
+ * Drops the configuration entries of purged volumes that still wait for the node being removed,
+ * because those entries refer to it. The volumes are identified by number because their names can
+ * be reused.
  */
 static void drop_purged_volumes(struct cli *cli, const json_t *reply)
 {
@@ -165,7 +172,7 @@ enum cli_exit cli_node_remove(struct cli *cli, const struct cli_args *args)
 {
 	const char *name = args->arg[0], *text;
 	const json_t *status = call_get_status(cli), *reply;
-	bool present = is_node_present(field_find_by_name(status, "servers", name));
+	bool present = is_node_reachable_in_status(field_find_by_name(status, "servers", name));
 	enum cli_exit code;
 	int fd;
 

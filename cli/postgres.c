@@ -19,8 +19,9 @@
 
 #define VERSION_MIN 15
 #define POLL_MS	    100
-#define STUCK_US    (60 * USEC_PER_SEC) /* Timeout while there is no progress. */
-#define LINE_SIZE   400
+/* The command stops waiting after this much time without progress. */
+#define STUCK_US  (60 * USEC_PER_SEC)
+#define LINE_SIZE 400
 
 struct postgres_plan {
 	const char *name, *self, *standby;
@@ -81,7 +82,10 @@ static void find_data_directory(struct cli *cli, const char *specified, struct p
 			      plan->data, VERSION_MIN);
 }
 
-/* Prefers the port of the running server to the one in its configuration file. */
+/*
+ * Returns the PostgreSQL port. It is read from postmaster.pid if a server is running, and otherwise
+ * from postgresql.conf. The default is 5432.
+ */
 static uint64_t find_server_port(const struct postgres_plan *plan)
 {
 	char path[PATH_MAX + 64];
@@ -97,8 +101,11 @@ static uint64_t find_server_port(const struct postgres_plan *plan)
 	return port ? port : 5432;
 }
 
-/* Formats the owner as a resource key, unless it is the default user. */
-static void find_data_owner(struct postgres_plan *plan)
+/*
+ * If the data directory does not belong to the user "postgres", stores a `user = "NAME";` setting
+ * for the resource in plan->user.
+ */
+static void format_data_owner_setting(struct postgres_plan *plan)
 {
 	struct stat st;
 	const struct passwd *user = stat(plan->data, &st) == 0 ? getpwuid(st.st_uid) : NULL;
@@ -146,7 +153,7 @@ static void prompt_floating_ip(struct cli *cli, const char *specified, struct po
 				     "10.0.0.100/24");
 }
 
-/* ---- the configuration ---- */
+/* ---- Adding the database group to the configuration ---- */
 
 static char *format_group_config(const struct postgres_plan *plan)
 {
@@ -180,7 +187,7 @@ static void add_database_group(struct cli *cli, const struct cli_args *args, con
 	find_data_directory(cli, cli_option_value(args, "data-directory"), plan);
 	prompt_floating_ip(cli, cli_option_value(args, "address"), plan);
 	plan->port = find_server_port(plan);
-	find_data_owner(plan);
+	format_data_owner_setting(plan);
 	group = format_group_config(plan);
 	if (!group)
 		cli_fail_exit(cli, CLI_FAILED, "NoMemory", "out of memory");
@@ -211,8 +218,8 @@ static const json_t *find_replica(const json_t *database, const char *node, bool
 }
 
 /*
- * Names a node with an unmet prerequisite for the group, or else describes the state of the
- * database.
+ * Writes a progress line to `ret`. The line names a node that lacks a prerequisite for the group,
+ * if there is one, and otherwise describes the state of the database.
  */
 static void format_creation_progress(const json_t *status, const json_t *database,
 				     const struct postgres_plan *plan, char ret[static LINE_SIZE])
@@ -284,7 +291,8 @@ static enum cli_exit wait_for_database_ready(struct cli *cli, const struct postg
 			memcpy(last_line, line, sizeof last_line);
 			since = clock_boottime();
 		}
-		if (strncmp(line, "copying", 7) == 0) /* A single percent can take a long time. */
+		/* Copying counts as progress, because one percent can take a long time. */
+		if (strncmp(line, "copying", 7) == 0)
 			since = clock_boottime();
 		(void)poll(NULL, 0, POLL_MS);
 	}
@@ -294,8 +302,11 @@ static enum cli_exit wait_for_database_ready(struct cli *cli, const struct postg
 		      plan->name, *last_line ? ": " : "", last_line);
 }
 
-/* An administrator who repeats the command may be on the wrong node. */
-static void confirm_using_local_data(struct cli *cli, const struct postgres_plan *plan)
+/*
+ * Asks whether the local data should become the database's data, because an administrator who
+ * repeats the command may be on the wrong node.
+ */
+static void confirm_local_data_as_primary(struct cli *cli, const struct postgres_plan *plan)
 {
 	text_printf(
 		cli->err,
@@ -321,7 +332,7 @@ enum cli_exit cli_postgres_create(struct cli *cli, const struct cli_args *args)
 	if (!database)
 		add_database_group(cli, args, status, &plan);
 	else if (!field_get_bool(database, "created") && !cli_has_option(args, "yes"))
-		confirm_using_local_data(cli, &plan);
+		confirm_local_data_as_primary(cli, &plan);
 	return wait_for_database_ready(cli, &plan);
 }
 
@@ -331,5 +342,5 @@ enum cli_exit cli_postgres_promote(struct cli *cli, const struct cli_args *args)
 		cli_fail_exit(cli, CLI_FAILED, "NoSuchDatabase",
 			      "there is no database '%s'. To list them: holdfast postgres list",
 			      args->arg[0]);
-	return cli_volume_promote(cli, args);
+	return cli_volume_promote_stale_replica(cli, args);
 }

@@ -11,7 +11,7 @@
 
 #include <stdio.h>
 
-/* Parts of the configuration list, as bits. */
+/* Bit flags for the sections of the configuration list (`holdfast status --info`). */
 enum render_part {
 	RENDER_CLUSTER = 1 << 0,
 	RENDER_SERVERS = 1 << 1,
@@ -24,11 +24,12 @@ enum render_part {
 	RENDER_ALL = (1 << 8) - 1,
 };
 
-/* Describes the object type of a part. */
+/* Describes the type of object that one section of the configuration list shows. */
 struct render_kind {
 	enum render_part part;
-	const char *title;		   /* "Server" */
-	const char *kind;		   /* The kind passed to GetSettings, or NULL. */
+	const char *title; /* Heading of each object, such as "Server". */
+	/* Value of the "kind" parameter of the agent's GetSettings method, or NULL. */
+	const char *kind;
 	const char *member;		   /* Name of the list in the Status object, or NULL. */
 	const struct status_field *fields; /* Fields of its objects. */
 };
@@ -43,11 +44,13 @@ json_t *render_select_objects(const json_t *status, const struct render_kind *ki
 struct render {
 	FILE *out;
 	bool color;
-	bool long_names;      /* Do not truncate names, even if columns shift. */
-	bool detail;	      /* Include settings and counters. */
-	unsigned int parts;   /* Parts that render_config_list() shows; 0 means all. */
-	const char *only;     /* the one object that render_config_list() shows; NULL: all */
-	const json_t *status; /* In lists, the Status object that contains the rows. */
+	bool long_names; /* Do not truncate names, even if columns shift. */
+	bool detail;	 /* Include settings and counters. */
+	/* Sections that render_config_list() shows, as render_part bits; 0 means all. */
+	unsigned int parts;
+	const char *only; /* Name of the only object to show, or NULL to show all. */
+	/* When a table is printed, the Status object from which its rows come. */
+	const json_t *status;
 };
 
 /* Prints the health line and its notes, without the summary block. */
@@ -70,7 +73,10 @@ void render_table(const struct render *render, const struct status_field *fields
 
 /* ---- Helpers shared by render_*.c ---- */
 
-/* Returns the status if it is one of the twelve known states, and "Unknown" otherwise. */
+/*
+ * Returns `status` if it is one of the twelve known status names, such as "Online" or "Normal", and
+ * "Unknown" otherwise.
+ */
 const char *render_normalize_status(const char *status);
 /* Prints a status in its color, padded to `width`. */
 void render_colored_status(const struct render *render, const char *status, size_t width);
@@ -78,11 +84,15 @@ void render_colored_status(const struct render *render, const char *status, size
 void render_field_value(const struct render *render, const struct status_field *field,
 			const json_t *row, const char *between);
 /*
- * Prints a title with `left` and `right` '=' characters around it. The closing line has no title.
+ * render_title() prints a title between `left` and `right` '=' characters. render_closing_separator_line()
+ * prints the line of '=' that ends a block.
  */
 void render_title(const struct render *render, size_t left, const char *title, size_t right);
-void render_closing_rule(const struct render *render);
-/* For the configuration list: print a label, or all labeled fields whose `detail` flag matches. */
+void render_closing_separator_line(const struct render *render);
+/*
+ * Helpers for the configuration list. render_label() prints one label. render_labeled_fields()
+ * prints the label and value of each field whose `detail` flag equals `detail`.
+ */
 void render_label(const struct render *render, const char *text);
 void render_labeled_fields(const struct render *render, const struct status_field *fields,
 			   const json_t *row, bool detail);
@@ -90,20 +100,27 @@ void render_labeled_fields(const struct render *render, const struct status_fiel
 void render_monitor_state(const struct render *render, const json_t *monitor, const json_t *status);
 /*
  * Returns the monitor's status on a node, or "" if it is not configured there. If `ret_row` is not
- * NULL, it receives the entry for that node, if any.
+ * NULL, it receives the monitor's status entry for that node, or NULL if there is none.
  */
 const char *render_get_monitor_status(const json_t *monitor, const json_t *server,
 				      const json_t **ret_row);
-/* Print the line "Cluster : name" and the list of "*server0 : name" lines. */
+/*
+ * These functions print the line "Cluster : name", and one line such as "*server0 : name" for each
+ * node.
+ */
 void render_cluster_line(const struct render *render, const json_t *status);
 void render_server_list(const struct render *render, const json_t *status);
-/* Returns 'o' for up, 'x' for down and '-' for unknown. */
-char render_node_symbol(const json_t *server);
+/*
+ * Returns the node's symbol in the maps: 'o' if it is up, 'x' if it is down, and '-' if its state
+ * is unknown.
+ */
+char render_get_node_status_symbol(const json_t *server);
 /* Returns how many characters of a name are shown in a column of this width. */
 size_t render_name_width(const struct render *render, size_t width);
 /*
- * Print the lines of the summary: a heading ("*name .......: Online") or an item ("name : Normal
- * comment"). The last two print only the start of an item.
+ * These functions print lines of the status summary: a heading ("*name .......: Online") or an item
+ * ("name : Normal comment"). render_item_name() and render_item_status() print only the start of an
+ * item, up to the name or the status.
  */
 void render_summary_heading(const struct render *render, const json_t *object, const char *status);
 void render_summary_item(const struct render *render, const char *name, const char *status,
@@ -120,30 +137,42 @@ void render_replica_state(const struct render *render, const json_t *replica);
 
 /* Returns the fencing status of `server`, or NULL if it has no device and is not being fenced. */
 const json_t *render_find_node_fencing(const json_t *status, const char *server);
-/* Describes the fence operation in `row`. Returns false if there is none. */
-bool render_fence_state(const struct render *render, const json_t *row);
-/* Prints the device checks and the watchdog, below the heartbeat map. */
-void render_fence_checks(const struct render *render, const json_t *status);
+/*
+ * Prints the state of the fence operation against the node in `row`. Returns false and prints
+ * nothing if there is no such operation.
+ */
+bool render_fence_operation_state(const struct render *render, const json_t *row);
+/*
+ * Prints the results of the fence device checks and the state of the watchdog, which appear below
+ * the heartbeat map.
+ */
+void render_fence_checks_and_watchdog(const struct render *render, const json_t *status);
 
 /* ---- Heartbeat connectivity as seen by this node ---- */
 
 #define HEARTBEATS_MAX 8
 
 /*
- * Heartbeats are numbered: first the links, then the BPF responder on each link, then the quorum
- * disk.
+ * One heartbeat path as shown in the status. The paths are numbered in this order: the network
+ * links, the eBPF heartbeat responder on each link, and the quorum disk.
  */
 struct heartbeat_resource {
 	enum { HEARTBEAT_LAN, HEARTBEAT_KERNEL, HEARTBEAT_DISK } kind;
 	const char *type, *comment;
 	unsigned int link;
-	char name[24]; /* "lanhb1" */
+	char name[24]; /* Display name, such as "lanhb1". */
 };
 unsigned int heartbeat_link_count(const json_t *status);
-/* Returns false if `number` is out of range. */
+/*
+ * Stores the description of heartbeat path `number` in *ret. Returns false if `number` is out of
+ * range.
+ */
 bool heartbeat_get_by_index(const json_t *status, unsigned int number,
 			    struct heartbeat_resource *ret);
-/* Returns the state of the link, BPF responder or disk heartbeat of `server`. */
+/*
+ * Returns the status of heartbeat path `number` (a link, an eBPF responder or the quorum disk) for
+ * the node `server`.
+ */
 const char *heartbeat_get_status(const json_t *status, const json_t *server, unsigned int number);
 /* Returns 'o' if `from` receives this heartbeat from `to`, 'x' if not, and '-' if unknown. */
 char heartbeat_map_symbol(const json_t *status, const json_t *from, const json_t *to,

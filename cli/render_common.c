@@ -52,8 +52,11 @@ void render_colored_status(const struct render *render, const char *status, size
 
 /* ---- Status fields ---- */
 
-/* `choices` holds the texts for true and false, as in "yes|no". */
-static void print_flag_text(FILE *out, const char *choices, bool flag)
+/*
+ * Prints the text for a boolean value. `choices` holds the texts for true and false, as in
+ * "yes|no".
+ */
+static void print_boolean_as_word(FILE *out, const char *choices, bool flag)
 {
 	size_t n = strcspn(choices, "|");
 
@@ -74,7 +77,7 @@ void render_field_value(const struct render *render, const struct status_field *
 		render_colored_status(render, field_get_string(row, field->name), 0);
 		break;
 	case STATUS_FLAG:
-		print_flag_text(out, field->words, json_is_true(value));
+		print_boolean_as_word(out, field->words, json_is_true(value));
 		break;
 	case STATUS_US:
 		fprintf(out, "%.12g", json_number_value(value) / 1000);
@@ -136,7 +139,7 @@ void render_replica_state(const struct render *render, const json_t *replica)
 		fprintf(render->out, ", %s left", text_duration(left));
 }
 
-/* ---- lines ---- */
+/* ---- Titles, headings and summary lines ---- */
 
 void render_title(const struct render *render, size_t left, const char *title, size_t right)
 {
@@ -147,7 +150,7 @@ void render_title(const struct render *render, size_t left, const char *title, s
 	fputc('\n', render->out);
 }
 
-void render_closing_rule(const struct render *render)
+void render_closing_separator_line(const struct render *render)
 {
 	render_title(render, RULE_WIDTH, "", 0);
 }
@@ -168,7 +171,7 @@ void render_server_list(const struct render *render, const json_t *status)
 	fputc('\n', render->out);
 }
 
-char render_node_symbol(const json_t *server)
+char render_get_node_status_symbol(const json_t *server)
 {
 	const char *status = render_normalize_status(field_get_string(server, "status"));
 
@@ -179,7 +182,8 @@ char render_node_symbol(const json_t *server)
 
 size_t render_name_width(const struct render *render, size_t width)
 {
-	return render->long_names ? TEXT_ALL : width - 1; /* a blank always follows the name */
+	/* Leave room for a space after the name. */
+	return render->long_names ? TEXT_ALL : width - 1;
 }
 
 void render_summary_heading(const struct render *render, const json_t *object, const char *status)

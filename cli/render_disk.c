@@ -11,14 +11,17 @@
 
 /* ---- status: one line per node ---- */
 
-/* The timestamp comes from the writer's clock, which may differ from ours. */
+/*
+ * Returns how long ago a node wrote its record to the quorum disk. The timestamp comes from that
+ * node's clock, which may differ from the local one.
+ */
 static int64_t get_record_age_us(const json_t *disk, const json_t *record)
 {
 	return time_diff_saturated_us(field_get_int(record, "written_wall_us"),
 				      field_get_int(disk, "now_wall_us"));
 }
 
-static const char *get_vote_text(const json_t *disk, const json_t *node)
+static const char *describe_disk_vote_state(const json_t *disk, const json_t *node)
 {
 	json_int_t us = field_get_int(node, "vote_us");
 
@@ -27,7 +30,10 @@ static const char *get_vote_text(const json_t *disk, const json_t *node)
 	return get_record_age_us(disk, node) > us ? "expired" : "yes";
 }
 
-/* Prints the absolute time instead if it is more than a day ago or in the future. */
+/*
+ * Prints an age such as "5 s ago". If the time is more than a day ago or in the future, prints the
+ * date and time instead.
+ */
 static void print_record_age(FILE *out, int64_t us, int64_t wall_us)
 {
 	char ago[TEXT_VALUE_SIZE + 8];
@@ -51,7 +57,7 @@ static void print_node_line(FILE *out, const json_t *disk, const json_t *node)
 	print_record_age(out, get_record_age_us(disk, node),
 			 field_get_int(node, "written_wall_us"));
 	text_printf(out, "  %-8s  %-7s  ", field_get_string(node, "mode"),
-		    get_vote_text(disk, node));
+		    describe_disk_vote_state(disk, node));
 	if (json_array_size(field_get_array(node, "reaches")) > 0)
 		text_put_joined(out, field_get_array(node, "reaches"), ", ");
 	else
@@ -77,7 +83,7 @@ static bool ends_with(const char *s, const char *end)
 	return n >= k && strcmp(s + n - k, end) == 0;
 }
 
-/* Prints the desired placement of each group, as accepted by this node. */
+/* Prints the desired placement of each group, as recorded in one node's slot on the quorum disk. */
 static void print_group_placement(FILE *out, const json_t *slot)
 {
 	const json_t *group;
@@ -105,7 +111,7 @@ static void print_dump_value(FILE *out, const char *name, const json_t *value)
 		text_put_escaped(out, json_string_value(value));
 }
 
-/* Strips the unit suffix, so "written_wall_us" is shown as "written". */
+/* Prints a field name without its unit suffix, so that "written_wall_us" is shown as "written". */
 static void print_dump_label(FILE *out, const char *name)
 {
 	size_t n = strlen(name);

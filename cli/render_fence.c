@@ -13,7 +13,7 @@
 #define TEXT_LEFT  23 /* Indentation of continuation lines. */
 #define TEXT_RIGHT 80
 
-/* Prints nothing if the text is empty. */
+/* Prints a text, wrapped and indented by `left` columns. Prints nothing if the text is empty. */
 static void print_indented_text(FILE *out, const char *text, size_t left)
 {
 	if (!*text)
@@ -25,7 +25,7 @@ static void print_indented_text(FILE *out, const char *text, size_t left)
 
 /* ---- Fence operations ---- */
 
-bool render_fence_state(const struct render *render, const json_t *row)
+bool render_fence_operation_state(const struct render *render, const json_t *row)
 {
 	const char *state = field_get_string(row, "state"), *by = field_get_string(row, "executor");
 	json_int_t wait_us = field_get_int(row, "wait_us");
@@ -52,7 +52,7 @@ bool render_fence_state(const struct render *render, const json_t *row)
 	return true;
 }
 
-/* ---- parts of other displays ---- */
+/* ---- Fencing information within other status views ---- */
 
 const json_t *render_find_node_fencing(const json_t *status, const char *server)
 {
@@ -80,7 +80,7 @@ static void print_watchdog_state(const struct render *render, const json_t *stat
 	print_indented_text(out, field_get_string(watchdog, "text"), 4);
 }
 
-void render_fence_checks(const struct render *render, const json_t *status)
+void render_fence_checks_and_watchdog(const struct render *render, const json_t *status)
 {
 	const json_t *server;
 	size_t n = 0;
@@ -107,7 +107,10 @@ void render_fence_checks(const struct render *render, const json_t *status)
 
 /* ---- fence status ---- */
 
-/* Prints the absolute time if it is in the future, as happens after the clock was set back. */
+/*
+ * Prints how long ago `wall_us` was. If it is in the future, as happens after the clock has been
+ * set back, prints the date and time instead.
+ */
 static void print_relative_time(const struct render *render, const json_t *fencing,
 				json_int_t wall_us)
 {
@@ -119,7 +122,7 @@ static void print_relative_time(const struct render *render, const json_t *fenci
 		fprintf(render->out, "%s ago", text_duration(us));
 }
 
-/* Prints the result and time of the queried node's own check of one device. */
+/* Prints the result and time of the latest check of one fence device by the queried node. */
 static void print_device_check(const struct render *render, const json_t *fencing,
 			       const json_t *row, const char *label)
 {
@@ -159,7 +162,10 @@ static void print_fence_devices(const struct render *render, const json_t *fenci
 	}
 }
 
-/* An older holdfastd does not report it. */
+/*
+ * Prints whether and how the node's fence devices have been verified. An older holdfastd does not
+ * report this state.
+ */
 static void print_verification_state(const struct render *render, const json_t *target)
 {
 	static const char *const meanings[][2] = {
@@ -196,7 +202,7 @@ static void print_fence_operation(const struct render *render, const json_t *fen
 
 	if (*state && strcmp(state, "idle") != 0) {
 		render_item_name(render, "order");
-		if (!render_fence_state(render, target))
+		if (!render_fence_operation_state(render, target))
 			text_put_escaped(out, state);
 		fputc('\n', out);
 	}
@@ -208,8 +214,12 @@ static void print_fence_operation(const struct render *render, const json_t *fen
 	}
 }
 
-/* Incarnations only increase, so a higher one than was fenced means that the node runs again. */
-static void print_down_confirmation(const struct render *render, const json_t *target)
+/*
+ * Prints whether the node has been confirmed off. Each start of its daemon increases the
+ * incarnation number, so a number above the one that was fenced means that the node is running
+ * again.
+ */
+static void print_confirmed_off_state(const struct render *render, const json_t *target)
 {
 	json_int_t off = field_get_int(target, "off"),
 		   incarnation = field_get_int(target, "incarnation");
@@ -274,10 +284,10 @@ void render_fence_status(const struct render *render, const json_t *fencing)
 		print_fence_devices(render, fencing, target);
 		print_verification_state(render, target);
 		print_fence_operation(render, fencing, target);
-		print_down_confirmation(render, target);
+		print_confirmed_off_state(render, target);
 		print_failure_advice(render, target);
 	}
-	render_closing_rule(render);
+	render_closing_separator_line(render);
 }
 
 /* ---- fence history ---- */
@@ -307,7 +317,7 @@ static void print_history_entry(const struct render *render, const json_t *row)
 	}
 }
 
-/* Oldest first, as events are. */
+/* Prints the fence operations with the oldest first, like the event log. */
 void render_fence_history(const struct render *render, const json_t *reply)
 {
 	const json_t *rows = field_get_array(reply, "orders");

@@ -34,7 +34,7 @@ json_t *render_select_objects(const json_t *status, const struct render_kind *ki
 	return rows;
 }
 
-/* ---- rows ---- */
+/* ---- Label and value lines ---- */
 
 void render_label(const struct render *render, const char *text)
 {
@@ -71,8 +71,8 @@ void render_labeled_fields(const struct render *render, const struct status_fiel
 }
 
 /*
- * Prints the object's settings under their configuration keys. The keys are lower case, so they
- * cannot contain "Server" (see above).
+ * Prints the object's settings, with their configuration keys as labels. The keys are lower case,
+ * so no label can contain the word "Server", which scripts search for.
  */
 static void print_object_settings(const struct render *render, const json_t *row)
 {
@@ -92,9 +92,12 @@ static void print_object_settings(const struct render *render, const json_t *row
 	}
 }
 
-/* ---- servers and heartbeats ---- */
+/* ---- Nodes and heartbeats ---- */
 
-/* Returns this link's entry for any peer; all of them contain the local address. */
+/*
+ * Returns the status entry of link `number` for the first peer that has one. Any peer will do,
+ * because every entry contains the local address.
+ */
 static const json_t *find_link_by_number(const json_t *status, json_int_t number)
 {
 	const json_t *server, *link;
@@ -144,7 +147,7 @@ static void print_heartbeat_list(const struct render *render, const json_t *stat
 	}
 }
 
-/* ---- the list ---- */
+/* ---- Printing the configuration list ---- */
 
 static void print_object_info(const struct render *render, const struct render_kind *kind,
 			      const json_t *row, const json_t *status)
@@ -197,5 +200,5 @@ void render_config_list(const struct render *render, const json_t *status)
 	for (const struct render_kind *kind = render_kinds; kind->part; kind++)
 		if (wanted & kind->part)
 			print_info_section(render, kind, status);
-	render_closing_rule(render);
+	render_closing_separator_line(render);
 }

@@ -91,7 +91,10 @@ static char get_group_symbol(const char *status)
 	return strcmp(status, "Error") == 0 ? 'e' : '-';
 }
 
-/* Also true if the group is assigned to the node but not yet running. */
+/*
+ * Returns whether the group runs on the node, or is assigned to the node and not yet running
+ * anywhere.
+ */
 static bool is_group_on_node(const json_t *group, const json_t *server)
 {
 	const char *current = field_get_string(group, "current"),
@@ -109,7 +112,8 @@ void render_group_map(const struct render *render, const json_t *status)
 	render_server_list(render, status);
 	print_map_separator(render);
 	field_each (server, status, "servers") {
-		fprintf(render->out, "    server%zu [%c] : ", server_i, render_node_symbol(server));
+		fprintf(render->out, "    server%zu [%c] : ", server_i,
+			render_get_node_status_symbol(server));
 		field_each (group, status, "groups") {
 			const char *state =
 				render_normalize_status(field_get_string(group, "status"));
@@ -120,7 +124,7 @@ void render_group_map(const struct render *render, const json_t *status)
 		}
 		fputc('\n', render->out);
 	}
-	render_closing_rule(render);
+	render_closing_separator_line(render);
 }
 
 /* ---- monitors ---- */
@@ -160,12 +164,12 @@ void render_monitor_map(const struct render *render, const json_t *status)
 		print_map_separator(render);
 		field_each (server, status, "servers") {
 			fprintf(render->out, "    server%zu [%c] : ", server_i,
-				render_node_symbol(server));
+				render_get_node_status_symbol(server));
 			print_monitor_cell(render, monitor, server);
 			fputc('\n', render->out);
 		}
 	}
-	render_closing_rule(render);
+	render_closing_separator_line(render);
 }
 
 /* ---- Heartbeats: reachability per link, and BPF responders ---- */
@@ -197,7 +201,7 @@ static void print_heartbeat_matrix(const struct render *render, const json_t *st
 	}
 }
 
-/* Returns how many heartbeats there are. */
+/* Prints the number and name of each heartbeat path, and returns the number of paths. */
 static unsigned int print_heartbeat_legend(const struct render *render, const json_t *status)
 {
 	const char *reason = field_get_string(field_get_object(status, "kernel"), "reason");
@@ -287,11 +291,11 @@ void render_heartbeat_map(const struct render *render, const json_t *status)
 				stalled_us / 1000000);
 		print_heartbeat_matrix(render, status, server, n);
 	}
-	render_fence_checks(render, status);
+	render_fence_checks_and_watchdog(render, status);
 	field_each (server, render->detail ? status : NULL, "servers")
 		field_each (link, server, "links")
 			print_link_counters(render, server, server_i, link);
 	if (render->detail)
 		print_bpf_counters(render, status);
-	render_closing_rule(render);
+	render_closing_separator_line(render);
 }

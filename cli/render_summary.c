@@ -18,15 +18,15 @@
 #define MONITOR_WIDTH 18 /* Width of a monitor's status. */
 
 /* Shows whether the node can be fenced, or is being fenced. */
-static void print_fencing_item(const struct render *render, const json_t *status,
-			       const json_t *server)
+static void print_node_fencing_line(const struct render *render, const json_t *status,
+				    const json_t *server)
 {
 	const json_t *row = render_find_node_fencing(status, field_get_string(server, "name"));
 
 	if (!row)
 		return;
 	render_item_status(render, "fence", field_get_string(row, "check"));
-	if (!render_fence_state(render, row))
+	if (!render_fence_operation_state(render, row))
 		text_printf(render->out, "Fencing devices%s%s",
 			    *field_get_string(row, "verification") ? ", " : "",
 			    field_get_string(row, "verification"));
@@ -44,7 +44,7 @@ static void print_node_section(const struct render *render, const json_t *status
 		for (unsigned int i = 0; heartbeat_get_by_index(status, i, &h); i++)
 			render_summary_item(render, h.name, heartbeat_get_status(status, server, i),
 					    h.comment);
-		print_fencing_item(render, status, server);
+		print_node_fencing_line(render, status, server);
 	}
 }
 
@@ -70,7 +70,10 @@ static void print_group_section(const struct render *render, const json_t *statu
 	}
 }
 
-/* The section is omitted if there are no volumes. */
+/*
+ * Prints the volumes and the states of their replicas. The section is omitted if there are no
+ * volumes.
+ */
 static void print_volume_section(const struct render *render, const json_t *status)
 {
 	const json_t *volume, *replica;
@@ -143,7 +146,7 @@ void render_status_summary(const struct render *render, const json_t *status)
 	print_volume_section(render, status);
 	print_database_section(render, status);
 	print_monitor_section(render, status);
-	render_closing_rule(render);
+	render_closing_separator_line(render);
 }
 
 /* ---- The health line and notes that precede the summary ---- */
@@ -155,7 +158,8 @@ static void print_health_line(const struct render *render, const char *level, co
 								 : TEXT_BAD;
 	size_t n = strlen(level);
 
-	if (n > 0 && strncasecmp(text, level, n) == 0) /* The text already starts with the level. */
+	/* The text already starts with the health level. */
+	if (n > 0 && strncasecmp(text, level, n) == 0)
 		level = "";
 	else if (n == 0)
 		level = "unknown";
@@ -164,8 +168,8 @@ static void print_health_line(const struct render *render, const char *level, co
 	fputc('\n', render->out);
 }
 
-static void print_note_lines(const struct render *render, const json_t *texts, const char *bullet,
-			     const char *except)
+static void print_bulleted_messages(const struct render *render, const json_t *texts,
+				    const char *bullet, const char *except)
 {
 	for (size_t i = 0; i < json_array_size(texts); i++) {
 		const char *text = json_string_value(json_array_get(texts, i));
@@ -261,7 +265,10 @@ static void print_quorum_disk_line(const struct render *render, const json_t *st
 	fputc('\n', out);
 }
 
-/* Without --detail, only problems are shown. */
+/*
+ * Prints the state of the eBPF heartbeat responder and lease filter. Without --detail, only
+ * problems are shown.
+ */
 static void print_bpf_support_line(const struct render *render, const json_t *status)
 {
 	const json_t *kernel = field_get_object(status, "kernel"), *problem;
@@ -284,7 +291,7 @@ static void print_bpf_support_line(const struct render *render, const json_t *st
 			    field_get_string(problem, "reason"));
 }
 
-static void print_daemon_line(const struct render *render, const json_t *status)
+static void print_daemon_health_line(const struct render *render, const json_t *status)
 {
 	static const struct {
 		const char *field, *good, *bad;
@@ -304,7 +311,10 @@ static void print_daemon_line(const struct render *render, const json_t *status)
 	fputs(*before == ',' ? "\n" : "", render->out);
 }
 
-/* Lists the nodes on which each group has failed, and the confirmation it waits for. */
+/*
+ * For each group with a problem, lists the nodes on which it has failed, and the node that must be
+ * confirmed off before the group can start.
+ */
 static void print_group_problems(const struct render *render, const json_t *status)
 {
 	const json_t *group;
@@ -312,7 +322,7 @@ static void print_group_problems(const struct render *render, const json_t *stat
 
 	field_each (group, status, "groups") {
 		const json_t *failed = field_get_array(group, "failed_on");
-		/* The reason has already been printed above. */
+		/* If the group is blocked, the reason is already among the notes printed above. */
 		bool stated = field_get_object(group, "blocked");
 		const char *where = stated ? "" : field_get_string(group, "may_run_on");
 		bool has_failed = json_array_size(failed) > 0;
@@ -335,13 +345,13 @@ void render_health_report(const struct render *render, const json_t *status)
 	const char *text = field_get_string(health, "text");
 
 	print_health_line(render, field_get_string(health, "level"), text);
-	print_note_lines(render, field_get_array(health, "reasons"), "-", text);
-	print_note_lines(render, field_get_array(status, "warnings"), "!", text);
+	print_bulleted_messages(render, field_get_array(health, "reasons"), "-", text);
+	print_bulleted_messages(render, field_get_array(status, "warnings"), "!", text);
 	print_group_problems(render, status);
 	print_members_line(render, status);
 	print_lease_line(render, status);
 	print_arbiter_lines(render, status);
 	print_quorum_disk_line(render, status);
 	print_bpf_support_line(render, status);
-	print_daemon_line(render, status);
+	print_daemon_health_line(render, status);
 }

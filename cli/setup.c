@@ -16,7 +16,10 @@
 #define HEALTHY_TIMEOUT_US (90 * USEC_PER_SEC)
 #define POLL_US		   (USEC_PER_SEC / 2)
 
-/* Errors are suppressed because the agent takes a moment to start. */
+/*
+ * Returns whether the agent reports a healthy cluster. Errors are not printed, because the agent
+ * takes a moment to start.
+ */
 static bool is_cluster_healthy(const struct cli *cli)
 {
 	struct cli quiet = cli_copy_quiet(cli);
@@ -38,7 +41,10 @@ static enum cli_exit show_status_when_healthy(struct cli *cli)
 	cli_fail_exit(cli, CLI_FAILED, "Error", "to see the cluster: holdfast status");
 }
 
-/* The new machine is ready, so the other nodes can apply the configuration that includes it. */
+/*
+ * Applies the configuration that includes the new node to the existing nodes. Called once the new
+ * machine is ready.
+ */
 static enum cli_exit apply_config_with_new_node(struct cli *cli)
 {
 	char *argv[] = {(char *)"holdfast", (char *)"config",
@@ -91,7 +97,7 @@ enum cli_exit cli_run_setup_tool(struct cli *cli, const struct cli_args *args)
 		       : code;
 }
 
-/* ---- the key of the cluster ---- */
+/* ---- Generating the cluster key ---- */
 
 enum cli_exit cli_generate_cluster_key(struct cli *cli, const struct cli_args *args)
 {

@@ -10,7 +10,10 @@
 #include <poll.h>
 #include <string.h>
 
-/* Allows for the other site to reply and for all nodes to agree. */
+/*
+ * Timeout for site commands. It includes the time for the other site to reply and for all nodes to
+ * accept the change.
+ */
 #define ACCEPT_TIMEOUT_US (180 * USEC_PER_SEC)
 #define CONNECT_US	  (30 * USEC_PER_SEC)
 #define POLL_MS		  200
@@ -32,7 +35,7 @@ enum cli_exit cli_site_list(struct cli *cli, const struct cli_args *)
 	const struct render render = {.out = cli->out, .color = cli->color};
 	json_t *reply;
 
-	call_select_member(cli, cli->err);
+	call_redirect_to_member(cli, cli->err);
 	reply = call_agent(cli, "SiteList", NULL, CALL_TIMEOUT_US);
 	if (cli->json)
 		return cli_print_json(cli, reply);
@@ -45,7 +48,7 @@ enum cli_exit cli_site_list(struct cli *cli, const struct cli_args *)
 
 static enum cli_exit create_site_pairing_key(struct cli *cli)
 {
-	return call_and_print_key(
+	return call_and_print_pairing_key(
 		cli, "SiteStart", NULL, ACCEPT_TIMEOUT_US,
 		"At the other cluster, within 24 hours: holdfast site pair --key");
 }
@@ -93,7 +96,7 @@ enum cli_exit cli_site_pair(struct cli *cli, const struct cli_args *args)
 {
 	if (args->arg[0])
 		cli_reject_key_argument(cli, "--key");
-	call_select_member(cli, cli->err);
+	call_redirect_to_member(cli, cli->err);
 	return cli_has_option(args, "key") ? pair_site_with_key(cli, args)
 					   : create_site_pairing_key(cli);
 }
@@ -105,7 +108,7 @@ enum cli_exit cli_site_remove(struct cli *cli, const struct cli_args *args)
 	json_t *reply;
 
 	confirm_unless_yes(cli, args, "End the pairing with site %.40s", args->arg[0]);
-	call_select_member(cli, cli->err);
+	call_redirect_to_member(cli, cli->err);
 	reply = call_agent(cli, "SiteRemove", json_pack("{s:s}", "site", args->arg[0]),
 			   ACCEPT_TIMEOUT_US);
 	if (cli->json)
@@ -142,7 +145,7 @@ enum cli_exit cli_site_promote(struct cli *cli, const struct cli_args *args)
 		json_pack("{s:b}", "accept_data_loss", cli_has_option(args, "accept-data-loss")));
 }
 
-enum cli_exit cli_site_failover(struct cli *cli, const struct cli_args *args)
+enum cli_exit cli_site_set_auto_failover(struct cli *cli, const struct cli_args *args)
 {
 	bool on = strcmp(args->arg[0], "on") == 0;
 	json_t *reply;

@@ -15,7 +15,10 @@
 #define WATCH_DEFAULT_US (2 * USEC_PER_SEC)
 #define WATCH_MIN_US	 (100 * USEC_PER_MSEC)
 
-/* Overwrites the previous frame, because clearing the screen first would flicker. */
+/*
+ * Writes `text` over the previous contents of the screen. Clearing the screen first would cause
+ * flicker.
+ */
 static void redraw_screen(FILE *out, const char *text)
 {
 	fputs("\x1b[H", out);
@@ -30,8 +33,8 @@ static void redraw_screen(FILE *out, const char *text)
 }
 
 /*
- * Draws one frame in a child process, so that an error such as a missing agent is displayed as a
- * frame too.
+ * Performs one refresh for --watch. `draw` runs in a child process, so that an error such as a
+ * missing agent is displayed and does not end the command.
  */
 static void draw_watch_frame(struct cli *cli, const struct cli_args *args, cli_function *draw)
 {
@@ -40,13 +43,13 @@ static void draw_watch_frame(struct cli *cli, const struct cli_args *args, cli_f
 
 	inner.out = cli_capture_open();
 	if (!inner.out)
-		return; /* Out of memory; the next frame tries again. */
+		return; /* Out of memory; the next refresh will try again. */
 	inner.json_lines = true;
 	if (!cli->json) {
 		inner.err = inner.out;
 		fprintf(inner.out, "%s\n", text_timestamp((int64_t)clock_wall_us()));
 	}
-	(void)cli_call_in_child(&inner, draw, args, false);
+	(void)cli_run_function_in_child(&inner, draw, args, false);
 	text = cli_capture_finish(inner.out);
 	if (!text)
 		return;
@@ -58,7 +61,8 @@ static void draw_watch_frame(struct cli *cli, const struct cli_args *args, cli_f
 		fprintf(cli->out, "%s\n", text);
 }
 
-enum cli_exit cli_show_or_watch(struct cli *cli, const struct cli_args *args, cli_function *draw)
+enum cli_exit cli_show_once_or_periodically(struct cli *cli, const struct cli_args *args,
+					    cli_function *draw)
 {
 	const char *text = cli_option_value(args, "watch");
 	uint64_t us =
@@ -82,12 +86,12 @@ enum cli_exit cli_show_or_watch(struct cli *cli, const struct cli_args *args, cl
 struct view_option {
 	const char *name;
 	void (*render)(const struct render *render, const json_t *status);
-	unsigned int parts; /* Parts for render_config_list(). */
+	unsigned int parts; /* Sections for render_config_list() to show, as render_part bits. */
 };
 
 /*
- * The maps start with their title, as scripts expect. Only the summary is preceded by the health
- * line.
+ * The views of `holdfast status`, by option name. Only the summary is preceded by the health line;
+ * the maps start with their title, as scripts expect.
  */
 static const struct view_option views[] = {
 	{"summary", render_status_summary, 0},
@@ -105,8 +109,11 @@ static const struct view_option views[] = {
 	{"xcl", render_config_list, RENDER_EXCLUSIONS},
 };
 
-/* Returns the view's object kind, or the terminating entry if it does not show exactly one kind. */
-static const struct render_kind *get_view_object_kind(const struct view_option *view)
+/*
+ * Returns the type of object that the view lists. If the view does not list exactly one type,
+ * returns the terminating entry of render_kinds.
+ */
+static const struct render_kind *get_object_kind_listed_by_view(const struct view_option *view)
 {
 	const struct render_kind *kind = render_kinds;
 
@@ -128,7 +135,7 @@ static const struct view_option *parse_view_option(struct cli *cli, const struct
 		chosen = &views[i];
 	}
 	chosen = chosen ? chosen : &views[0];
-	if (args->arg[0] && !get_view_object_kind(chosen)->member)
+	if (args->arg[0] && !get_object_kind_listed_by_view(chosen)->member)
 		cli_usage_error(cli, "--%s takes no name: '%s' is one argument too many",
 				chosen->name, args->arg[0]);
 	return chosen;
@@ -148,8 +155,8 @@ static enum cli_exit health_to_exit_code(const json_t *status)
 }
 
 /* Adds the settings of all objects of one kind to their status entries. */
-static void merge_object_settings(struct cli *cli, json_t *status, const struct render_kind *kind,
-				  const char *name)
+static void add_object_settings_to_status(struct cli *cli, json_t *status,
+					  const struct render_kind *kind, const char *name)
 {
 	json_t *parameters = json_pack("{s:s, s:s*}", "kind", kind->kind, "name", name);
 	const json_t *reply = call_agent(cli, "GetSettings", parameters, CALL_TIMEOUT_US), *object;
@@ -170,7 +177,7 @@ static void print_protection_advice(FILE *out, const json_t *status)
 {
 	const char *watchdog = field_get_string(field_get_object(status, "watchdog"), "state");
 	bool fencing = json_array_size(field_get_array(status, "fencing")) > 0;
-	/* The arbiter acts as the tiebreaker. */
+	/* True for a two-node cluster without fencing, whose tie-breaker is an arbiter. */
 	bool arbiter = json_array_size(field_get_array(status, "arbiters")) > 0 && !fencing &&
 		       json_array_size(field_get_array(status, "servers")) == 2;
 	const char *programs = arbiter ? "fencing, a third node or a quorum disk" : NULL;
@@ -191,7 +198,7 @@ static void print_protection_advice(FILE *out, const json_t *status)
 static enum cli_exit print_status_view(struct cli *cli, const struct cli_args *args)
 {
 	const struct view_option *view = parse_view_option(cli, args);
-	const struct render_kind *kind = get_view_object_kind(view);
+	const struct render_kind *kind = get_object_kind_listed_by_view(view);
 	const char *name = args->arg[0];
 	const struct render render = {.out = cli->out,
 				      .color = cli->color,
@@ -199,7 +206,7 @@ static enum cli_exit print_status_view(struct cli *cli, const struct cli_args *a
 				      .detail = cli_has_option(args, "detail"),
 				      .parts = view->parts,
 				      .only = name};
-	/* Maps must start with their title, so their notices go to stderr. */
+	/* The output of a map view must start with its title, so notices go to standard error. */
 	FILE *notice = view->render == render_status_summary && !cli->json ? cli->out : cli->err;
 	json_t *status =
 		call_get_display_status(cli, cli_has_option(args, "local") ? NULL : notice);
@@ -209,8 +216,8 @@ static enum cli_exit print_status_view(struct cli *cli, const struct cli_args *a
 			      name);
 	for (const struct render_kind *k = render_kinds; k->part && render.detail; k++)
 		if (k->kind && view->parts & k->part)
-			merge_object_settings(cli, status, k, name);
-	if (cli->json) { /* If one kind was selected, print only its list. */
+			add_object_settings_to_status(cli, status, k, name);
+	if (cli->json) { /* If the view lists one type of object, print only those objects. */
 		json_t *rows = kind->member ? render_select_objects(status, kind, name) : NULL;
 
 		cli_print_json(cli,
@@ -228,5 +235,5 @@ static enum cli_exit print_status_view(struct cli *cli, const struct cli_args *a
 enum cli_exit cli_show_status(struct cli *cli, const struct cli_args *args)
 {
 	(void)parse_view_option(cli, args); /* Report usage errors before --watch starts. */
-	return cli_show_or_watch(cli, args, print_status_view);
+	return cli_show_once_or_periodically(cli, args, print_status_view);
 }

@@ -14,7 +14,7 @@
 
 #define CHAR_TEXT_SIZE 16
 
-/* Rejects control characters, line separators and bidirectional marks. */
+/* Returns false for control characters, line separators and bidirectional marks. */
 static bool is_safe_for_terminal(uint32_t c)
 {
 	static const struct {
@@ -30,8 +30,8 @@ static bool is_safe_for_terminal(uint32_t c)
 }
 
 /*
- * Writes the displayed form of the next character to `out`. Returns the number of bytes consumed,
- * and the columns in *ret_width.
+ * Writes the next character of `s` to `out`, escaped if necessary. Returns the number of bytes
+ * consumed, and stores the display width in *ret_width.
  */
 static size_t escape_next_char(const char *s, char out[CHAR_TEXT_SIZE], size_t *ret_width)
 {
@@ -79,7 +79,7 @@ void text_put_escaped(FILE *f, const char *s)
 	(void)write_escaped(f, s, TEXT_ALL, "");
 }
 
-void text_put_lines(FILE *f, const char *s)
+void text_put_escaped_multiline(FILE *f, const char *s)
 {
 	(void)write_escaped(f, s, TEXT_ALL, "\n\t");
 }
@@ -98,10 +98,10 @@ void text_put_padded(FILE *f, const char *s, size_t max, size_t width)
 }
 
 /*
- * Prints one conversion and consumes its arguments. Returns the length of the conversion
- * specification.
+ * Prints the printf conversion at the start of `format`, such as "%-8s", and consumes its
+ * arguments. Returns the length of the conversion specification.
  */
-static size_t print_conversion(FILE *f, const char *format, va_list *args)
+static size_t print_format_conversion(FILE *f, const char *format, va_list *args)
 {
 	size_t n = 1 + strspn(format + 1, "*+-.0123456789lz");
 	char one[16];
@@ -138,7 +138,7 @@ static void vprint_escaped(FILE *f, const char *format, va_list *args)
 		(void)fwrite(format, 1, n, f);
 		format += n;
 		if (*format)
-			format += print_conversion(f, format, args);
+			format += print_format_conversion(f, format, args);
 	}
 }
 

@@ -14,18 +14,18 @@
 #include <stdio.h>
 
 /*
- * Like fprintf(), but escapes every %s and counts its width in columns ("%-8s", "%-*s"). It also
- * supports %c and numbers.
+ * Like fprintf(), but escapes every string argument, and measures field widths such as "%-8s" and
+ * "%-*s" in terminal columns. Besides %s, only %c and the numeric conversions are supported.
  */
 void text_printf(FILE *f, const char *format, ...) __attribute__((format(printf, 2, 3)));
-/* text_printf_color() is text_printf() in a color, provided that `use` is set. */
+/* text_printf_color() works like text_printf(), and prints in the given color if `use` is true. */
 enum text_color { TEXT_PLAIN, TEXT_GOOD, TEXT_WARNING, TEXT_BAD, TEXT_BOLD, TEXT_COLOR_COUNT_ };
 void text_printf_color(FILE *f, bool use, enum text_color color, const char *format, ...)
 	__attribute__((format(printf, 4, 5)));
 void text_put_escaped(FILE *f, const char *s);
 void text_put_joined(FILE *f, const json_t *names, const char *between);
 /* Like text_put_escaped(), but keeps newlines and tabs. */
-void text_put_lines(FILE *f, const char *s);
+void text_put_escaped_multiline(FILE *f, const char *s);
 /* Prints at most `max` columns and returns the number printed. */
 size_t text_put_truncated(FILE *f, const char *s, size_t max);
 /* Like text_put_truncated(), but pads with spaces to `width`. */
@@ -33,19 +33,26 @@ void text_put_padded(FILE *f, const char *s, size_t max, size_t width);
 /* Returns the number of columns that text_put_escaped() would print. */
 size_t text_display_width(const char *s);
 void text_put_repeated(FILE *f, char c, size_t n);
-/* Returns the largest width of `title` and of the field `key` in all `rows`. */
+/*
+ * Returns the width of a table column: the largest display width among `title` and the field `key`
+ * of all `rows`.
+ */
 int text_max_field_width(const json_t *rows, const char *key, const char *title);
 /* Wraps `s` between the columns `left` and `right`. The cursor must already be at `left`. */
 void text_put_wrapped(FILE *f, const char *s, size_t left, size_t right);
 
 /* These macros format a value into a buffer that lasts until the end of the enclosing block. */
 #define TEXT_VALUE_SIZE 48
-/* Examples: "300 ms", "1.5 s", "2 h". A negative value gives "0 s". */
+/*
+ * Formats a duration given in microseconds, such as "300 ms", "1.5 s" or "2 h". A negative value
+ * gives "0 s".
+ */
 #define text_duration(us) text_format_duration((char[TEXT_VALUE_SIZE]){0}, us)
-/* "1.5 GiB", "100 GiB" */
+/* Formats a size, such as "1.5 GiB" or "100 GiB". */
 #define text_bytes(bytes) text_format_bytes((char[TEXT_VALUE_SIZE]){0}, bytes)
 /*
- * Gives "2026-11-24 16:30:01", optionally with ".123". An invalid time gives a right-aligned '-'.
+ * Formats a wall-clock time, such as "2026-11-24 16:30:01". text_timestamp_ms() appends
+ * milliseconds. An invalid time gives a right-aligned '-'.
  */
 #define text_timestamp(wall_us)	   text_format_timestamp((char[TEXT_VALUE_SIZE]){0}, wall_us, false)
 #define text_timestamp_ms(wall_us) text_format_timestamp((char[TEXT_VALUE_SIZE]){0}, wall_us, true)

@@ -51,7 +51,7 @@ enum cli_exit tool_run_and_wait(struct cli *cli, char *const argv[])
 	return r < 0 ? report_exec_failure(cli, argv[0], r) : (enum cli_exit)r;
 }
 
-json_t *tool_run_json(struct cli *cli, char *const argv[], const json_t *input)
+json_t *tool_run_and_parse_json(struct cli *cli, char *const argv[], const json_t *input)
 {
 	_cleanup_close_ int in = create_input_memfd(input),
 			    out = memfd_create("holdfast-output", MFD_CLOEXEC);
@@ -88,7 +88,7 @@ static json_t *fetch_simulation_input(struct cli *cli)
 {
 	_cleanup_json_ json_t *status = NULL, *config = NULL;
 
-	call_select_member(cli, cli->err);
+	call_redirect_to_member(cli, cli->err);
 	status = call_get_status(cli);
 	config = status ? call_agent(cli, "GetConfig", NULL, CALL_TIMEOUT_US) : NULL;
 	return config ? json_pack("{s:s, s:O}", "config", field_get_string(config, "text"),
@@ -105,7 +105,7 @@ json_t *tool_simulate_fault(struct cli *cli, const char *fault, const char *valu
 	(void)snprintf(option, sizeof option, "%s=%s", fault, value);
 	if (!state && !cli->failure)
 		(void)cli_report_error(cli, CLI_FAILED, "NoMemory", "out of memory");
-	return state ? tool_run_json(cli, argv, state) : NULL;
+	return state ? tool_run_and_parse_json(cli, argv, state) : NULL;
 }
 
 static json_t *load_simulation_input(struct cli *cli, const char *path)
@@ -133,7 +133,10 @@ static enum cli_exit save_simulation_input(struct cli *cli, const char *path, co
 	return CLI_OK;
 }
 
-/* Passes our options to the tool as OPTION=VALUE. */
+/*
+ * Replaces this process with `holdfast-tool simulate`, and passes the command's options to it as
+ * OPTION=VALUE.
+ */
 static _Noreturn void exec_simulator(struct cli *cli, const struct cli_args *args,
 				     const json_t *state)
 {

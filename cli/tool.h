@@ -26,15 +26,15 @@ enum cli_exit tool_run_and_wait(struct cli *cli, char *const argv[]);
  * Runs the program and parses one JSON object from its standard output; it inherits our standard
  * error. An "error" field in the object is reported through cli_report_error().
  */
-json_t *tool_run_json(struct cli *cli, char *const argv[], const json_t *input);
+json_t *tool_run_and_parse_json(struct cli *cli, char *const argv[], const json_t *input);
 
-void config_print_detection_hint(FILE *out, const json_t *status);
+void config_suggest_detection_time(FILE *out, const json_t *status);
 
 cli_function cli_run_setup_tool, cli_node_remove;
 
 /*
- * Predicts what happens to the groups, using the agent's decision code. `fault` is an option of
- * `simulate`, and `value` is its argument.
+ * Simulates a fault with the agent's decision code and returns the predicted effect on the groups.
+ * `fault` is an option of `holdfast simulate`, such as "down", and `value` is its argument.
  */
 json_t *tool_simulate_fault(struct cli *cli, const char *fault, const char *value);
 

@@ -15,17 +15,22 @@
 #include <string.h>
 #include <unistd.h>
 
-#define ACCEPT_TIMEOUT_US    (120 * USEC_PER_SEC) /* every node checks the configuration */
-#define WAIT_TIMEOUT_US	     (24 * 3600 * USEC_PER_SEC)
-#define POLL_US		     (USEC_PER_SEC)
-#define SNAPSHOTS_TIMEOUT_US (30 * USEC_PER_SEC) /* Allows for querying other nodes. */
-/* Polls without progress after which the volume's problem is shown. */
+/* Timeout for the cluster to accept a command, for which every node validates the configuration. */
+#define ACCEPT_TIMEOUT_US (120 * USEC_PER_SEC)
+#define WAIT_TIMEOUT_US	  (24 * 3600 * USEC_PER_SEC)
+#define POLL_US		  (USEC_PER_SEC)
+/* Timeout for listing snapshots, for which the agent queries the other nodes. */
+#define SNAPSHOTS_TIMEOUT_US (30 * USEC_PER_SEC)
+/* The volume's problem, if it has one, is printed after this many polls without progress. */
 #define IDLE_POLLS   5
 #define MESSAGE_SIZE 320
 
-/* ---- Storage location, which is written to the configuration for the first volume ---- */
+/* ---- Configuring where volumes are stored, when the first one is created ---- */
 
-/* Configures the volume group, as "vg0" or with a thin pool as "vg0/pool". */
+/*
+ * Writes the LVM volume group that stores the volumes to the configuration. `location` is "vg0", or
+ * "vg0/pool" with a thin pool.
+ */
 static void configure_volume_storage(struct cli *cli, const char *location)
 {
 	const char *text = field_get_string(
@@ -35,7 +40,7 @@ static void configure_volume_storage(struct cli *cli, const char *location)
 		config_apply_text(cli, text);
 }
 
-/* ---- following a job ---- */
+/* ---- Following the progress of a job ---- */
 
 struct volume_job {
 	struct cli *cli;
@@ -51,7 +56,7 @@ static void print_job_progress(const struct volume_job *ctx, const char *text)
 	fflush(ctx->cli->out);
 }
 
-/* Returns only if the job has not failed. */
+/* Prints the result of the job. If the job has failed, exits the process. */
 static enum cli_exit report_job_result(const struct volume_job *ctx, const json_t *job, bool waited)
 {
 	const char *message = field_get_string(job, "message");
@@ -124,7 +129,8 @@ static enum cli_exit wait_for_job(const struct volume_job *ctx)
 }
 
 /*
- * Takes ownership of `parameters`. Set `wait` for short jobs that are awaited even without --wait.
+ * Submits a job to the agent and prints the result. If `wait` is set, as it is for short jobs,
+ * waits for the job to finish even without --wait. Takes ownership of `parameters`.
  */
 static enum cli_exit submit_job(struct cli *cli, const struct cli_args *args, const char *method,
 				json_t *parameters, bool wait)
@@ -135,20 +141,20 @@ static enum cli_exit submit_job(struct cli *cli, const struct cli_args *args, co
 	struct volume_job ctx = {
 		.cli = cli, .name = args->arg[0], .deadline = ha_time_add(clock_boottime(), us)};
 
-	call_select_member(cli, cli->err);
+	call_redirect_to_member(cli, cli->err);
 	us = us < ACCEPT_TIMEOUT_US ? us : ACCEPT_TIMEOUT_US;
 	ctx.job = field_get_int(call_agent(cli, method, parameters, us), "job");
 	return wait || cli_has_option(args, "wait") ? wait_for_job(&ctx)
 						    : report_job_result(&ctx, NULL, false);
 }
 
-static enum cli_exit submit_volume_job(struct cli *cli, const struct cli_args *args,
-				       const char *method, json_t *parameters)
+static enum cli_exit submit_job_wait_if_requested(struct cli *cli, const struct cli_args *args,
+						  const char *method, json_t *parameters)
 {
 	return submit_job(cli, args, method, parameters, false);
 }
 
-/* ---- the commands ---- */
+/* ---- create, resize, move ---- */
 
 static json_int_t parse_size_argument(struct cli *cli, const char *text)
 {
@@ -179,18 +185,20 @@ enum cli_exit cli_volume_create(struct cli *cli, const struct cli_args *args)
 
 	if (storage)
 		configure_volume_storage(cli, storage);
-	return submit_volume_job(cli, args, "VolumeCreate",
-				 json_pack("{s:s, s:I, s:b, s:o*}", "name", args->arg[0], "bytes",
-					   bytes, "thin", cli_has_option(args, "thin"), "servers",
-					   nodes ? split_node_list(nodes) : NULL));
+	return submit_job_wait_if_requested(cli, args, "VolumeCreate",
+					    json_pack("{s:s, s:I, s:b, s:o*}", "name", args->arg[0],
+						      "bytes", bytes, "thin",
+						      cli_has_option(args, "thin"), "servers",
+						      nodes ? split_node_list(nodes) : NULL));
 }
 
 enum cli_exit cli_volume_resize(struct cli *cli, const struct cli_args *args)
 {
 	json_int_t bytes = parse_size_argument(cli, args->arg[1]);
 
-	return submit_volume_job(cli, args, "VolumeModify",
-				 json_pack("{s:s, s:I}", "volume", args->arg[0], "bytes", bytes));
+	return submit_job_wait_if_requested(
+		cli, args, "VolumeModify",
+		json_pack("{s:s, s:I}", "volume", args->arg[0], "bytes", bytes));
 }
 
 enum cli_exit cli_volume_move(struct cli *cli, const struct cli_args *args)
@@ -202,7 +210,7 @@ enum cli_exit cli_volume_move(struct cli *cli, const struct cli_args *args)
 		"Move the copy of volume %.40s from %.40s to %.40s (until the new one is "
 		"complete, the volume has only one complete copy)",
 		volume, from, to);
-	return submit_volume_job(
+	return submit_job_wait_if_requested(
 		cli, args, "VolumeMove",
 		json_pack("{s:s, s:s, s:s}", "volume", volume, "from", from, "to", to));
 }
@@ -211,7 +219,7 @@ enum cli_exit cli_volume_move(struct cli *cli, const struct cli_args *args)
 
 static json_t *fetch_snapshots(struct cli *cli, const char *volume)
 {
-	call_select_member(cli, cli->err);
+	call_redirect_to_member(cli, cli->err);
 	return call_agent(cli, "VolumeSnapshots", json_pack("{s:s*}", "volume", volume),
 			  SNAPSHOTS_TIMEOUT_US);
 }
@@ -268,7 +276,7 @@ static const json_t *find_snapshot(struct cli *cli, const char *volume, const ch
 	return snapshot;
 }
 
-/* Mounts on the queried node if it has the snapshot, and otherwise on a node that does. */
+/* Mounts a snapshot on the queried node if that node has it, and otherwise on a node that does. */
 static enum cli_exit mount_snapshot(struct cli *cli, const struct cli_args *args, const char *path)
 {
 	const json_t *snapshot, *nodes;
@@ -278,7 +286,7 @@ static enum cli_exit mount_snapshot(struct cli *cli, const struct cli_args *args
 	if (path[0] != '/')
 		cli_usage_error(cli, "--mount: '%s' is no full path", path);
 	snapshot = find_snapshot(cli, args->arg[0], args->arg[1]);
-	/* Copy only now, because find_snapshot() may have switched to a cluster member. */
+	/* Copy `cli` only now, because find_snapshot() may have redirected it to another node. */
 	target = *cli;
 	nodes = field_get_array(snapshot, "servers");
 	on = field_get_string(call_get_status(cli), "self");
@@ -307,14 +315,15 @@ static bool is_timestamp_name(const char *name)
 }
 
 enum prune_mode {
-	PRUNE_COUNT_ONLY, /* Counts the old snapshots, except the newest. */
+	PRUNE_COUNT_ONLY, /* Counts the old snapshots other than the newest, and removes none. */
 	PRUNE_KEEP_NEWEST,
 	PRUNE_ALL
 };
 
 /*
- * Counts or removes the timestamp-named snapshots older than `oldest`. A removal continues in the
- * background after the reply.
+ * Counts the snapshots that are named after a timestamp earlier than `oldest`, removes them if
+ * `mode` says so, and returns their number. The agent completes a removal in the background after
+ * it has replied.
  */
 static size_t prune_old_snapshots(struct cli *cli, const char *volume, const char *oldest,
 				  enum prune_mode mode)
@@ -347,9 +356,9 @@ static size_t prune_old_snapshots(struct cli *cli, const char *volume, const cha
 }
 
 /*
- * Creates a snapshot named after the UTC time, and removes such snapshots older than `keep_us`. Old
- * ones are removed first because the number of snapshots is limited and the pool may be full. The
- * newest is kept until its successor exists.
+ * Creates a snapshot named after the current UTC time, and removes the snapshots with such names
+ * that are older than `keep_us`. Old snapshots are removed first, because their number is limited
+ * and the thin pool may be full. The newest one is kept until the new snapshot exists.
  */
 static enum cli_exit rotate_snapshots(struct cli *cli, const struct cli_args *args,
 				      uint64_t keep_us)
@@ -389,9 +398,10 @@ enum cli_exit cli_volume_snapshot(struct cli *cli, const struct cli_args *args)
 	if (remove && path)
 		cli_usage_error(cli, "--delete does not go with --mount");
 	return path ? mount_snapshot(cli, args, path)
-		    : submit_volume_job(cli, args, "VolumeSnapshot",
-					json_pack("{s:s, s:s*, s:b}", "volume", args->arg[0],
-						  "name", args->arg[1], "delete", remove));
+		    : submit_job_wait_if_requested(cli, args, "VolumeSnapshot",
+						   json_pack("{s:s, s:s*, s:b}", "volume",
+							     args->arg[0], "name", args->arg[1],
+							     "delete", remove));
 }
 
 enum cli_exit cli_volume_delete(struct cli *cli, const struct cli_args *args)
@@ -401,8 +411,9 @@ enum cli_exit cli_volume_delete(struct cli *cli, const struct cli_args *args)
 	confirm_unless_yes(cli, args, "Stop volume %.40s and %s", args->arg[0],
 			   purge ? "remove its data for good"
 				 : "delete it (it can be restored for 8 hours)");
-	return submit_volume_job(cli, args, "VolumeDelete",
-				 json_pack("{s:s, s:b}", "volume", args->arg[0], "purge", purge));
+	return submit_job_wait_if_requested(
+		cli, args, "VolumeDelete",
+		json_pack("{s:s, s:b}", "volume", args->arg[0], "purge", purge));
 }
 
 enum cli_exit cli_volume_restore(struct cli *cli, const struct cli_args *args)
@@ -430,15 +441,15 @@ enum cli_exit cli_volume_heal_split_brain(struct cli *cli, const struct cli_args
 
 	if (!keep)
 		cli_usage_error(cli, "--keep: the node or site whose data are kept is missing");
-	return submit_volume_job(cli, args, "VolumeHeal",
-				 json_pack("{s:s, s:s, s:b}", "volume", args->arg[0], "keep", keep,
-					   "accept_data_loss",
-					   cli_has_option(args, "accept-data-loss")));
+	return submit_job_wait_if_requested(cli, args, "VolumeHeal",
+					    json_pack("{s:s, s:s, s:b}", "volume", args->arg[0],
+						      "keep", keep, "accept_data_loss",
+						      cli_has_option(args, "accept-data-loss")));
 }
 
-enum cli_exit cli_volume_promote(struct cli *cli, const struct cli_args *args)
+enum cli_exit cli_volume_promote_stale_replica(struct cli *cli, const struct cli_args *args)
 {
-	call_select_member(cli, cli->err);
+	call_redirect_to_member(cli, cli->err);
 	return change_execute(
 		cli, args,
 		json_pack("{s:b}", "accept_data_loss", cli_has_option(args, "accept-data-loss")));
@@ -457,12 +468,13 @@ static bool is_volume_paired(struct cli *cli, const char *name)
 
 static enum cli_exit create_volume_pairing_key(struct cli *cli, const struct cli_args *args)
 {
-	return call_and_print_key(cli, "PairStart",
-				  json_pack("{s:s, s:s*}", "volume", args->arg[0], "mode",
-					    cli_option_value(args, "mode")),
-				  ACCEPT_TIMEOUT_US,
-				  "At the other site, for the volume that is to be the copy: "
-				  "holdfast volume pair NAME --key --overwrite");
+	return call_and_print_pairing_key(
+		cli, "PairStart",
+		json_pack("{s:s, s:s*}", "volume", args->arg[0], "mode",
+			  cli_option_value(args, "mode")),
+		ACCEPT_TIMEOUT_US,
+		"At the other site, for the volume that is to be the copy: "
+		"holdfast volume pair NAME --key --overwrite");
 }
 
 static enum cli_exit pair_volume_with_key(struct cli *cli, const struct cli_args *args,
@@ -475,7 +487,7 @@ static enum cli_exit pair_volume_with_key(struct cli *cli, const struct cli_args
 	parameters = json_pack("{s:s, s:s, s:b}", "volume", args->arg[0], "key", key, "overwrite",
 			       overwrite);
 	explicit_bzero(key, sizeof key);
-	return submit_volume_job(cli, args, "PairComplete", parameters);
+	return submit_job_wait_if_requested(cli, args, "PairComplete", parameters);
 }
 
 enum cli_exit cli_volume_pair(struct cli *cli, const struct cli_args *args)
@@ -490,13 +502,14 @@ enum cli_exit cli_volume_pair(struct cli *cli, const struct cli_args *args)
 		cli_usage_error(cli, "--mode and --when-cut do not go with --key");
 	if (cli_has_option(args, "key"))
 		return pair_volume_with_key(cli, args, overwrite);
-	call_select_member(cli, cli->err);
+	call_redirect_to_member(cli, cli->err);
 	if (overwrite)
 		cli_usage_error(cli, "--overwrite goes with --key");
 	if ((mode || when_cut) && is_volume_paired(cli, args->arg[0]))
-		return submit_volume_job(cli, args, "PairModify",
-					 json_pack("{s:s, s:s*, s:s*}", "volume", args->arg[0],
-						   "mode", mode, "when_cut", when_cut));
+		return submit_job_wait_if_requested(cli, args, "PairModify",
+						    json_pack("{s:s, s:s*, s:s*}", "volume",
+							      args->arg[0], "mode", mode,
+							      "when_cut", when_cut));
 	if (when_cut)
 		cli_usage_error(cli, "--when-cut is for a volume that is paired");
 	return create_volume_pairing_key(cli, args);
@@ -505,31 +518,33 @@ enum cli_exit cli_volume_pair(struct cli *cli, const struct cli_args *args)
 static enum cli_exit set_replication_paused(struct cli *cli, const struct cli_args *args,
 					    bool pause)
 {
-	return submit_volume_job(cli, args, "PairModify",
-				 json_pack("{s:s, s:b}", "volume", args->arg[0], "paused", pause));
+	return submit_job_wait_if_requested(
+		cli, args, "PairModify",
+		json_pack("{s:s, s:b}", "volume", args->arg[0], "paused", pause));
 }
 
-enum cli_exit cli_volume_pause(struct cli *cli, const struct cli_args *args)
+enum cli_exit cli_volume_pause_replication(struct cli *cli, const struct cli_args *args)
 {
 	return set_replication_paused(cli, args, true);
 }
 
-enum cli_exit cli_volume_resume(struct cli *cli, const struct cli_args *args)
+enum cli_exit cli_volume_resume_replication(struct cli *cli, const struct cli_args *args)
 {
 	return set_replication_paused(cli, args, false);
 }
 
 enum cli_exit cli_volume_switch_site(struct cli *cli, const struct cli_args *args)
 {
-	return submit_volume_job(cli, args, "PairSwitch",
-				 json_pack("{s:s, s:b}", "volume", args->arg[0], "accept_data_loss",
-					   cli_has_option(args, "accept-data-loss")));
+	return submit_job_wait_if_requested(cli, args, "PairSwitch",
+					    json_pack("{s:s, s:b}", "volume", args->arg[0],
+						      "accept_data_loss",
+						      cli_has_option(args, "accept-data-loss")));
 }
 
 enum cli_exit cli_volume_unpair(struct cli *cli, const struct cli_args *args)
 {
 	confirm_unless_yes(cli, args, "End the copying of volume %.40s to another site",
 			   args->arg[0]);
-	return submit_volume_job(cli, args, "PairRemove",
-				 json_pack("{s:s}", "volume", args->arg[0]));
+	return submit_job_wait_if_requested(cli, args, "PairRemove",
+					    json_pack("{s:s}", "volume", args->arg[0]));
 }

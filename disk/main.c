@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * holdfast-disk does all I/O on shared disks for holdfastd, because a disk may hang forever. It
- * runs with a timeout for each file system operation, and continuously for the quorum disk.
+ * holdfast-disk does all I/O on shared disks for holdfastd, because such I/O may hang forever. The
+ * daemon runs it once, with a timeout, for each file system operation, and keeps one instance
+ * running for the quorum disk.
  */
 #include "disk/scsi/audit.h"
 #include "disk/quorum/quorum.h"
@@ -26,7 +27,7 @@
 
 #define EXIT_USAGE    64
 #define UDEV_TRIES    30
-#define UDEV_RETRY_MS 100 /* between attempts */
+#define UDEV_RETRY_MS 100 /* pause between attempts to open a link that udev has not created yet */
 
 static const char usage[] =
 	"Usage: holdfast-disk start|stop|find|look|read|test NAME=VALUE...\n"
@@ -64,9 +65,9 @@ static const char usage[] =
 
 /* An argument of the form NAME=VALUE. */
 struct argument {
-	const char *name; /* with the '=' */
+	const char *name; /* the name, including the '=' */
 	const char **text;
-	bool *flag; /* alternative to `text`: set if the value is "true" */
+	bool *flag; /* used if `text` is NULL: receives whether the value is "true" */
 };
 
 static bool parse_argument(const char *arg, const struct argument *all)
@@ -159,22 +160,26 @@ static int run_filesystem_command(const char *action, char **args)
 
 /* ---- the quorum disk ---- */
 
-/* ioprio_set(2): older systems have no header for it. */
+/* Constants for ioprio_set(2), for which older systems have no header. */
 #define IOPRIO_PROCESS 1
 #define IOPRIO_FIRST   (1 << 13) /* the real-time class, highest level */
 
-/* Uses the same value as packaging/holdfast.service does for holdfastd. */
+/*
+ * Protects this process from the OOM killer, with the same score that packaging/holdfast.service
+ * gives holdfastd.
+ */
 static void lower_oom_score(void)
 {
 	_cleanup_close_ int fd = open("/proc/self/oom_score_adj", O_WRONLY | O_CLOEXEC);
 
 	if (fd >= 0 && write(fd, "-900", 4) < 0)
-		(void)lseek(fd, 0, SEEK_SET); /* not permitted, as in a container; ignore that */
+		(void)lseek(fd, 0, SEEK_SET); /* ignore the error, which is normal in a container */
 }
 
 /*
- * The lease of the last remaining node depends on this process, even when the machine is overloaded
- * or out of memory.
+ * Raises the CPU and I/O priority of this process and locks its memory. The lease of the last
+ * remaining node depends on this process's quorum disk I/O, even when the machine is overloaded or
+ * out of memory.
  */
 static void raise_priority_and_lock_memory(void)
 {
@@ -216,7 +221,10 @@ static int run_quorum_command(char **args)
 
 #define AUDIT_TOOL_US (15 * USEC_PER_SEC)
 
-/* Flushes each line, so that it survives if the caller's time limit ends this process. */
+/*
+ * Prints one finding of the audit. Each line is flushed, so that it is not lost if the caller's
+ * time limit ends this process.
+ */
 static void print_finding(enum disk_finding kind, const char *text, void *)
 {
 	(void)printf("%c %s\n", (char)kind, text);
@@ -245,8 +253,11 @@ static void collect_finding(enum disk_finding, const char *text, void *warnings)
 	(void)json_array_append_new(warnings, json_string(text));
 }
 
-/* Adds the findings, and the timeout that covers the failure of one path, to a result. */
-static json_t *add_quorum_advice(json_t *result, const char *device)
+/*
+ * Audits the storage under the quorum disk. Adds to the JSON `result` the warnings, and a timeout
+ * that is long enough to survive the failure of one path.
+ */
+static json_t *add_quorum_disk_audit_results(json_t *result, const char *device)
 {
 	const struct audit a = {.device = device,
 				.quorum = true,
@@ -311,10 +322,13 @@ static int init_quorum_disk(struct qdisk_device *m, const char *name, const char
 		return print_json_result(m, r, NULL);
 	made = json_pack("{s:s, s:s, s:s}", "id", qdisk_format_id(id, label.id), "name", label.name,
 			 "cluster", label.cluster);
-	return print_json_result(m, r, add_quorum_advice(made, m->device));
+	return print_json_result(m, r, add_quorum_disk_audit_results(made, m->device));
 }
 
-/* Prints the name in the format that udev(7) imports, and nothing for other disks. */
+/*
+ * Prints the name of a quorum disk in the format that udev(7) imports. Prints nothing for any other
+ * disk.
+ */
 static int print_label_for_udev(struct qdisk_device *m)
 {
 	int r = qdisk_open(m, O_RDONLY);
@@ -328,8 +342,8 @@ static int print_label_for_udev(struct qdisk_device *m)
 }
 
 /*
- * `disk init` on another node has notified only that node's udev, so the link may still be missing
- * here.
+ * Opens the quorum disk. If its udev link is missing, triggers udev and tries again, because `disk
+ * init` on another node has notified only that node's udev.
  */
 static int open_with_udev_retry(struct qdisk_device *m)
 {
@@ -345,7 +359,10 @@ static int open_with_udev_retry(struct qdisk_device *m)
 	return r;
 }
 
-/* Used to check a configuration before a node needs the disk. */
+/*
+ * Checks that the device is the quorum disk with this cluster name and ID. This validates a
+ * configuration before a node needs the disk.
+ */
 static int verify_quorum_disk_identity(struct qdisk_device *m, const char *cluster, const char *id)
 {
 	struct qdisk_settings q = {.cluster = cluster};

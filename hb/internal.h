@@ -3,9 +3,10 @@
 #define HF_HB_INTERNAL_H
 
 /*
- * Definitions shared by the files of the wire codec: section types, sizes (docs/design/wire.md) and
- * range checks. One function both encodes and decodes each part (lib/util/codec.h). Checks apply
- * only when decoding; the sender is responsible for the values that it encodes.
+ * Definitions shared by the files that encode and decode heartbeats: section types, sizes
+ * (docs/design/wire.md) and range checks. For each structure, a single function does both the
+ * encoding and the decoding (lib/util/codec.h). The range checks apply only when decoding; the
+ * sender is responsible for the values that it encodes.
  */
 
 #include "include/hb.h"
@@ -13,13 +14,24 @@
 
 #define WIRE_MAGIC 0x48466862U /* "HFhb" */
 #define WIRE_MAJOR 5
-/* The oldest supported major version. It is sent as long as no site field is in use. */
-#define WIRE_MAJOR_NO_SITES	4
-#define WIRE_MINOR		3
-#define WIRE_MINOR_CONTINUATION 2 /* The first minor version that supports continuation parts. */
+/*
+ * The oldest supported major version of the heartbeat format. A node sends this version as long as
+ * it uses none of the fields for multi-site clusters.
+ */
+#define WIRE_MAJOR_NO_SITES 4
+#define WIRE_MINOR	    3
+/*
+ * The first minor version in which the later datagrams of a heartbeat may omit the per-peer
+ * entries.
+ */
+#define WIRE_MINOR_CONTINUATION 2
 #define WIRE_HEADER_BYTES	25
-#define WIRE_ORIGIN_BYTES	19 /* start of each body: from, incarnation, sequence, part */
-#define WIRE_MAC_BYTES		16
+/*
+ * The size of the fields that start each body: sender, incarnation, sequence number and part
+ * number.
+ */
+#define WIRE_ORIGIN_BYTES 19
+#define WIRE_MAC_BYTES	  16
 
 /* NOLINTNEXTLINE(misc-redundant-expression): the two definitions must be equivalent */
 _Static_assert(HB_BODY_MAX == HB_DATAGRAM_MAX - WIRE_HEADER_BYTES - WIRE_MAC_BYTES,
@@ -36,28 +48,45 @@ enum wire_section {
 	SECTION_MONITORS,
 	SECTION_FENCES,
 	SECTION_VOLUMES,
-	SECTION_END_,		     /* End of the record sections. */
-	SECTION_MACS = SECTION_END_, /* Present in every part, after the records. */
+	SECTION_END_, /* End of the record sections. */
+	/*
+	 * The sender's MAC addresses. This section follows the records in every datagram of a
+	 * heartbeat.
+	 */
+	SECTION_MACS = SECTION_END_,
 };
 
 _Static_assert(SECTION_END_ - SECTION_GROUPS == HB_RECORD_SECTIONS, "include/hb.h knows how many");
 
 /* Encoded sizes, for computing how much fits into one datagram. */
-#define SECTION_BYTES	    3 /* type, length */
-#define REQUEST_ID_BYTES    13
-#define RECORD_HEADER_BYTES (12 + REQUEST_ID_BYTES) /* version, request */
+/* The size of a section header, which holds the type and the length. */
+#define SECTION_BYTES	 3
+#define REQUEST_ID_BYTES 13
+/* The size of the version and request ID that start each desired-state record. */
+#define RECORD_HEADER_BYTES (12 + REQUEST_ID_BYTES)
 #define HB_HEADER_BYTES	    (148 + RECORD_HEADER_BYTES + 23)
-#define HB_HEADER_OLD_BYTES (HB_HEADER_BYTES - 6) /* WIRE_MAJOR_NO_SITES */
-#define PEERS_FIXED_BYTES   9			  /* count, heard, grant */
-#define PEER_BYTES	    25
-#define REQUEST_BYTES	    (REQUEST_ID_BYTES + 16)
-#define WIRE_REPLY_BYTES    (REQUEST_ID_BYTES + 1)
-#define RECORDS_FIXED_BYTES 2 /* Index of the first record. */
-/* The largest record of any type. */
+/* The size of the heartbeat header in version WIRE_MAJOR_NO_SITES. */
+#define HB_HEADER_OLD_BYTES (HB_HEADER_BYTES - 6)
+/*
+ * The size of the fields that precede the per-peer entries: their count, and the masks of heard and
+ * granted nodes.
+ */
+#define PEERS_FIXED_BYTES 9
+#define PEER_BYTES	  25
+#define REQUEST_BYTES	  (REQUEST_ID_BYTES + 16)
+#define WIRE_REPLY_BYTES  (REQUEST_ID_BYTES + 1)
+/*
+ * The size of the field that starts a section of records, which is the index of its first record.
+ */
+#define RECORDS_FIXED_BYTES 2
+/* The maximum encoded size of a group record, which is the largest of all record types. */
 #define GROUP_RECORD_MAX (RECORD_HEADER_BYTES + 7 + RESOURCES_MAX / 8 + 11)
 
-/* Incarnations, sequences, epochs, instants and durations on the wire are all below EPOCH_MAX,
- * so that the sum of two never overflows. */
+/*
+ * Returns whether a number is in the range that the wire format allows. Incarnations, sequence
+ * numbers, epochs, times and durations must all be below EPOCH_MAX, so that the sum of two never
+ * overflows.
+ */
 static inline bool wire_is_valid_number(uint64_t v)
 {
 	return v < EPOCH_MAX;
@@ -79,7 +108,10 @@ static inline bool wire_is_valid_node_mask(node_mask mask, const struct hb_limit
 	return limits->n_nodes >= NODES_MAX || mask >> limits->n_nodes == 0;
 }
 
-/* The node may be NODE_NONE only if the number is 0, which means no request. */
+/*
+ * Returns whether a request ID is valid. Its node must be a configured node, except that NODE_NONE
+ * with the number 0 stands for no request.
+ */
 static inline bool wire_is_valid_request_id(const struct request_id *id,
 					    const struct hb_limits *limits)
 {
@@ -114,7 +146,10 @@ static inline void wire_section_end(const struct codec *c, uint8_t *length)
 
 /* ---- hb/wire/wire.c ---- */
 
-/* Decodes a datagram whose header and HMAC have been checked; sets all of *ret but `key`. */
+/*
+ * Decodes a datagram whose header and HMAC have already been verified. Sets all fields of *ret
+ * except `key`.
+ */
 enum hb_drop_reason wire_decode_authenticated(const uint8_t *data, size_t n,
 					      const struct hb_limits *limits,
 					      struct heartbeat_records *records,
@@ -123,11 +158,14 @@ enum hb_drop_reason wire_decode_authenticated(const uint8_t *data, size_t n,
 /* ---- hb/wire/wire_body.c ---- */
 
 /*
- * Returns true if a successfully decoded body is a continuation, which omits the per-peer entries
- * of part 0.
+ * Returns whether a successfully decoded body is a continuation, that is, a later datagram of a
+ * heartbeat that omits the per-peer entries which the first datagram carries.
  */
 bool wire_is_continuation(const uint8_t *body, size_t n);
-/* Returns true if the header uses fields that the oldest supported version lacks. */
+/*
+ * Returns whether the heartbeat header uses fields for multi-site clusters, which version
+ * WIRE_MAJOR_NO_SITES lacks.
+ */
 bool wire_needs_site_format(const struct heartbeat_header *header);
 
 #endif

@@ -31,9 +31,9 @@ enum clone_step {
 struct clone_instance {
 	uint8_t in_progress; /* enum clone_step: the operation in progress */
 	uint8_t command; /* CLONE_PROMOTE or CLONE_DEMOTE, while the core waits for the result */
-	bool up;	 /* It started successfully and is not known to have exited. */
-	bool dirty;	 /* Remains of it may be running, and must be stopped first. */
-	bool promoted;	 /* It is or may be promoted. */
+	bool up;	 /* The instance started successfully and is not known to have exited. */
+	bool dirty;    /* Processes of the instance may be left over, and must be stopped first. */
+	bool promoted; /* The instance is or may be promoted. */
 	bool command_done;
 	bool command_failed;
 	bool cancelled;		 /* The core no longer waits for the command. */
@@ -45,9 +45,12 @@ struct clone_instance {
 struct clone_input {
 	/* This node is a member with a lease and current records, and not in maintenance mode. */
 	bool may_act;
-	bool should_run;   /* The records say that it should run here. */
+	bool should_run; /* According to the desired state, the instance should run on this node. */
 	bool node_leaving; /* This node is stopping its cluster service. */
-	/* Its group should run but has no owner, or has no redundancy without this instance. */
+	/*
+	 * The instance is needed urgently: its group should run but has no owner, or has no
+	 * redundancy without it.
+	 */
 	bool urgent;
 	bool dependency_down; /* A dependency is not up, so the instance must not start. */
 	bool dependent_up;    /* A dependent is up, so the instance must not stop. */

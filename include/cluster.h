@@ -34,11 +34,16 @@
 /* The state of a node's daemon, as that node reports it. */
 enum node_mode {
 	NODE_MODE_UNKNOWN, /* No heartbeat has been received. */
-	/* Stops orphaned resources. Takes part in views, but hosts no group yet. */
+	/*
+	 * The node is stopping orphaned resources. It takes part in views, but hosts no group yet.
+	 */
 	NODE_MODE_STARTING,
 	NODE_MODE_ONLINE,
-	NODE_MODE_STOPPING, /* Gives up its groups, but is still a member. */
-	/* Runs nothing until its next incarnation; this confirms it down (DOWN_LEFT). */
+	NODE_MODE_STOPPING, /* The node is giving up its groups, but is still a member. */
+	/*
+	 * The node runs nothing until its daemon's next incarnation. This confirms it as down
+	 * (DOWN_LEFT).
+	 */
 	NODE_MODE_STOPPED,
 	NODE_MODE_COUNT_
 };
@@ -105,7 +110,10 @@ struct group_desired {
 	uint8_t owner;	/* the only node that may run the group, or NODE_NONE */
 	uint8_t target; /* the preferred next owner; NODE_NONE: chosen by policy */
 	uint8_t cause;	/* enum placement_cause */
-	/* Incremented by each start or move request, which invalidates all failure marks. */
+	/*
+	 * The number of the current start attempt. Each start or move request increments it, which
+	 * clears the record of the nodes on which the group has failed.
+	 */
 	uint8_t attempt;
 	/* Failovers caused by failures since this attempt began or the count last expired (G10). */
 	uint8_t failovers;
@@ -126,9 +134,10 @@ enum cluster_mode {
 /* The role of this cluster in a pair of sites (docs/design/sites.md). */
 enum site_role {
 	SITE_PASSIVE,
-	SITE_TAKING,  /* Is becoming active without a handover from the other site. */
-	SITE_ACTIVE,  /* Runs the groups that may run at only one site. */
-	SITE_LEAVING, /* Stops those groups, and then hands the active role to the other site. */
+	SITE_TAKING, /* The site is becoming active without a handover from the other site. */
+	SITE_ACTIVE, /* The site runs the groups that may run at only one site. */
+	/* The site stops those groups, and then hands the active role to the other site. */
+	SITE_LEAVING,
 	SITE_ROLE_COUNT_
 };
 /* The unit of heartbeat_header.site_lease_left, in microseconds. */
@@ -147,12 +156,12 @@ struct cluster_desired {
 	/* That configuration changes nodes or votes, and not all voters use it yet (J4). */
 	bool changes_members;
 	/*
-	 * It also changes `takeover`. Until all nodes use it, absent nodes must be confirmed off
-	 * (J9).
+	 * That configuration also changes `takeover`. Until all nodes use it, absent nodes must be
+	 * confirmed off (J9).
 	 */
 	bool changes_takeover;
 	uint8_t site;	    /* enum site_role */
-	uint32_t site_term; /* number of the site switch that assigned this role; 0: none */
+	uint32_t site_term; /* number of the site switchover that assigned this role; 0: none */
 };
 
 /* The desired state of one monitor. */
@@ -180,7 +189,7 @@ struct monitor_observed {
 	 * Restarts since the monitor was last healthy for long enough to reset the counters (M4).
 	 */
 	uint8_t restarts;
-	uint8_t failovers; /* failovers in the same period */
+	uint8_t failovers; /* failovers since the counters were last reset */
 	bool final;	   /* Its final action has been taken or suppressed. */
 };
 
@@ -196,7 +205,10 @@ struct volume_desired {
 	node_mask up_to_date;
 	/* The node that was last assigned the volume, or NODE_NONE. Only its reports count. */
 	uint8_t last_owner;
-	/* the newest report of `last_owner` that the record includes; 0: none yet */
+	/*
+	 * sequence number of the newest report from `last_owner` that the record includes; 0: none
+	 * yet
+	 */
 	uint64_t report_seq;
 	uint64_t lost_s; /* Unix time at which a replica was last dropped, for display; 0: never */
 	bool force; /* An administrator has allowed the use of an inconsistent replica (U12). */
@@ -207,10 +219,10 @@ enum replica_state {
 	REPLICA_UNKNOWN, /* not examined yet */
 	REPLICA_NONE,	 /* This node has no replica, or not yet. */
 	REPLICA_CONSISTENT,
-	REPLICA_OUTDATED,    /* It has been told that another replica continued without it. */
-	REPLICA_PARTIAL,     /* partly overwritten by an unfinished resync */
-	REPLICA_FAILED,	     /* Its disk has failed. */
-	REPLICA_SPLIT_BRAIN, /* It and another replica were written independently (U13). */
+	REPLICA_OUTDATED, /* The replica has been told that another replica continued without it. */
+	REPLICA_PARTIAL,  /* partly overwritten by an unfinished resync */
+	REPLICA_FAILED,	  /* Its disk has failed. */
+	REPLICA_SPLIT_BRAIN, /* This replica and another one were written independently (U13). */
 	REPLICA_STATE_COUNT_
 };
 
@@ -272,18 +284,21 @@ enum group_state {
 	GROUP_STATE_COUNT_
 };
 
-/* What a node reports as preventing or impairing a group there (G16). */
+/* A condition that prevents or impairs a group on a node, as that node reports it (G16). */
 enum unmet_prereq {
 	PREREQ_OK,
 	/* The group can run, but only the daemon would stop it when the lease expires. */
 	PREREQ_LEASE_UNENFORCED,
 	PREREQ_NO_ROUTE,  /* A route or rule of an assigned floating IP cannot be added (G25). */
-	PREREQ_DISK_FULL, /* The group runs there, and its file system is full. */
+	PREREQ_DISK_FULL, /* The group runs on the node, and its file system is full. */
 	/* Its floating IP is already in use, on this node or on the network. */
 	PREREQ_ADDRESS_CONFLICT,
 	PREREQ_NO_LINK, /* No link leads to its floating IP. */
 	PREREQ_MISSING, /* A required interface, program or unit is missing. */
-	/* Its disk is in use there outside the cluster, so no node may start it (G30). */
+	/*
+	 * Its disk is in use on this node outside the cluster, so no node may start the group
+	 * (G30).
+	 */
 	PREREQ_DISK_IN_USE,
 	PREREQ_COUNT_
 };
@@ -294,8 +309,8 @@ enum unmanaged_state {
 	UNMANAGED_PROBING,
 	UNMANAGED_RUNNING,
 	/*
-	 * In use in a way that the group would not use it. Only an administrator can end that
-	 * (G30).
+	 * The resource's disk is in use, but not in the way that the group would use it. Only an
+	 * administrator can end that use (G30).
 	 */
 	UNMANAGED_DISK_IN_USE,
 	UNMANAGED_COUNT_,
@@ -318,7 +333,7 @@ struct group_observed {
 
 struct resource_observed {
 	uint8_t state;	  /* enum resource_state */
-	uint8_t failures; /* since the group's attempt number changed; saturates */
+	uint8_t failures; /* failures since the group's start attempt began; saturates */
 };
 
 /* A node's progress in fencing another node, the target (docs/design/fencing.md). */
@@ -326,7 +341,7 @@ enum fence_state {
 	FENCE_IDLE,
 	FENCE_DELAYED, /* This node is the executor and waits for the fence delay (X10). */
 	FENCE_RUNNING,
-	FENCE_FAILED, /* Every level has failed; fencing is retried later (X7). */
+	FENCE_FAILED, /* Every fencing level has failed; fencing is retried later (X7). */
 	FENCE_CONFIRMED,
 	FENCE_STATE_COUNT_
 };
@@ -336,7 +351,7 @@ enum fence_check {
 	FENCE_CHECK_NONE, /* The target has no device. */
 	FENCE_CHECK_UNKNOWN,
 	FENCE_CHECK_NORMAL,
-	FENCE_CHECK_DEGRADED, /* The first level fails, but another one would work. */
+	FENCE_CHECK_DEGRADED, /* The first fencing level fails, but another one would work. */
 	FENCE_CHECK_ERROR,
 	FENCE_CHECK_COUNT_
 };
@@ -353,8 +368,8 @@ struct fence_target_record {
 	/* the node that the coordinator has chosen to fence the target (X5), or NODE_NONE */
 	uint8_t executor;
 	/*
-	 * enum fence_state on this node. CONFIRMED without an `executor` means confirmed by an
-	 * administrator.
+	 * The enum fence_state on the reporting node. FENCE_CONFIRMED without an `executor` means
+	 * that an administrator has confirmed the target off.
 	 */
 	uint8_t state;
 	uint8_t check; /* enum fence_check on this node */
@@ -362,15 +377,16 @@ struct fence_target_record {
 
 /* What a node reports about one peer. */
 struct peer_entry {
-	uint64_t incarnation; /* the newest one received; 0: none */
+	/* the peer's newest incarnation that the sender has received; 0: none */
+	uint64_t incarnation;
 	/* The echo: the send time of the peer's newest heartbeat, on the peer's clock. */
 	ha_time stamp;
 	uint32_t age_us; /* time since that heartbeat was received; saturates */
 	/* time until all lease grants to the peer have certainly expired (L4) */
 	uint32_t grant_expiry_us;
 	/*
-	 * Bit k is set if link k delivered within `timeout`. In the sender's own entry, see
-	 * heartbeat_offload_probers().
+	 * Bit k is set if link k has delivered a heartbeat within `timeout`. In the sender's own
+	 * entry, the field has another meaning; see heartbeat_offload_probers().
 	 */
 	uint8_t paths;
 	bool reachable;
@@ -391,7 +407,7 @@ enum request_kind {
 	REQUEST_RESOURCE_STOP,	/* also stops its dependents */
 	REQUEST_MONITOR_SUSPEND,
 	REQUEST_MONITOR_RESUME,
-	REQUEST_MONITOR_FAIL, /* switches the dummy failure on */
+	REQUEST_MONITOR_FAIL, /* makes every check of the monitor count as failed (dummy failure) */
 	REQUEST_MONITOR_UNFAIL,
 	REQUEST_CLUSTER_START,
 	REQUEST_CLUSTER_STOP,
@@ -399,16 +415,23 @@ enum request_kind {
 	REQUEST_CLUSTER_RESUME,
 	REQUEST_CLUSTER_SHUTDOWN,
 	REQUEST_CLUSTER_REBOOT,
-	REQUEST_RATIO_SET, /* applies `ratio` for `value` microseconds */
+	/* applies the timeout multiplier request.ratio for request.value microseconds */
+	REQUEST_RATIO_SET,
 	REQUEST_RATIO_RESET,
-	REQUEST_CONFIG, /* `value` is the hash of the configuration that every member has staged. */
-	/* Uses the stale replica on `target`. `value` is the Unix time in seconds. */
+	/* Commits the configuration that every member has staged. request.value is its hash. */
+	REQUEST_CONFIG,
+	/*
+	 * Promotes the stale replica on request.target. request.value is the Unix time in seconds.
+	 */
 	REQUEST_VOLUME_PROMOTE,
 	/* Makes this site active; with `force`, without the other site's consent. */
 	REQUEST_SITE_PROMOTE,
 	REQUEST_SITE_DEMOTE, /* Makes the other site active. */
 	REQUEST_GROUP_PAUSE, /* Stops the group for the configuration that is being applied (C7). */
-	/* Never forwarded: the node that receives it handles it (X11). */
+	/*
+	 * An administrator confirms that a node is off. The receiving node handles this itself and
+	 * never forwards it (X11).
+	 */
 	REQUEST_FENCE_CONFIRM,
 	REQUEST_KIND_COUNT_
 };
@@ -428,17 +451,22 @@ struct request {
 		uint16_t force;
 	};
 	/*
-	 * Unless the kind defines another meaning: core_get_request_revision() as the sender saw
-	 * it, or 0. For NODE_STOP and NODE_START it may also be VALUE_REBOOT_LOCK (O6).
+	 * Unless the kind of request gives it another meaning, the object's revision as the sender
+	 * saw it (core_get_request_revision()), or 0. For NODE_STOP and NODE_START it may also be
+	 * VALUE_REBOOT_LOCK (O6).
 	 */
 	uint64_t value;
 };
-/* Never a result of core_get_request_revision(), so older daemons reply BUSY. */
+/*
+ * In request.value, asks to take or release the reboot lock. It is never a valid revision, so older
+ * daemons reply REPLY_BUSY.
+ */
 #define VALUE_REBOOT_LOCK UINT64_MAX
 
 enum reply_code {
 	REPLY_NONE,
-	REPLY_ACCEPTED, /* Every member of the view has it on disk, so it cannot be lost (I5). */
+	/* Every member has the request's effect on disk, so it cannot be lost (I5). */
+	REPLY_ACCEPTED,
 	REPLY_NOTHING_TO_DO, /* The requested state already holds. */
 	REPLY_NO_QUORUM,     /* This node has no installed view. */
 	REPLY_BUSY,	     /* Another request about the same object came first. */
@@ -476,11 +504,16 @@ struct heartbeat_header {
 	uint64_t incarnation;
 	uint64_t sequence;
 	ha_time stamp; /* send time on the sender's clock */
-	/* Covers the whole configuration. A mismatch is shown in the status. */
+	/* Hash of the whole configuration. A mismatch is shown in the status. */
 	uint64_t config_hash;
-	/* Covers nodes and votes. A mismatch keeps the sender out of views. */
+	/*
+	 * Hash of the nodes, votes and takeover settings. A mismatch keeps the sender out of views.
+	 */
 	uint64_t safety_hash;
-	/* Covers groups, resources and monitors, which define what the indexes mean (C3). */
+	/*
+	 * Hash of the lists of groups, resources and monitors, which define what the indexes in
+	 * records mean (C3).
+	 */
 	uint64_t objects_hash;
 	uint64_t pending_hash; /* hash of the configuration that the sender has staged; 0: none */
 	uint64_t promised;     /* The sender will accept no view with a lower epoch. */
@@ -490,24 +523,22 @@ struct heartbeat_header {
 	node_mask quarantined; /* peers that the sender keeps out of views */
 	node_mask released; /* peers that have reported to the sender that they run nothing (Q5) */
 	/*
-	 * How many epochs before `accepted` the sender last accepted a view with a node that
-	 * `accepted` excludes. The maximum value means at least that many (Q5).
+	 * The distance in epochs from `accepted` back to the last view that the sender accepted
+	 * with a node that `accepted` excludes. UINT16_MAX means at least that many (Q5).
 	 */
 	uint16_t left_out_epochs;
 	uint64_t lease_us; /* duration of the grants in `peer` */
 	/*
-	 * epoch of the view that the sender's valid lease dates from; 0: it has no lease and runs
-	 * nothing
+	 * The epoch of the view from which the sender's valid lease dates, or 0 if it has no lease
+	 * and runs nothing.
 	 */
 	uint64_t lease_epoch;
 	uint64_t timeout_us;	/* the sender's failure detection timeout (R4) */
 	uint64_t ratio_left_us; /* remaining duration of the timeout multiplier in `cluster` (R2) */
 	/*
 	 * How long no other site can become active, according to the sender's own renewal of the
-	 * site lease (docs/design/sites.md, Z3).
-	 */
-	/*
-	 * In units of SITE_LEASE_UNIT_US. The passive site reports its peer-site lease here (Z12).
+	 * site lease (docs/design/sites.md, Z3), in multiples of SITE_LEASE_UNIT_US. A node of the
+	 * passive site reports here how long it promises to stay passive (Z12).
 	 */
 	uint16_t site_lease_left;
 	struct cluster_desired cluster;
@@ -541,8 +572,8 @@ struct heartbeat_header {
 #define OFFLOAD_NODES_MAX 8 /* Larger clusters do not use heartbeat offload. */
 
 /*
- * Returns the probers with which the sender offers heartbeat offload, or 0 if it does not offer it
- * (docs/design/kernel.md, K19).
+ * Returns the nodes that are to send probes in the heartbeat offload that the sender proposes, or 0
+ * if it proposes none (docs/design/kernel.md, K19).
  */
 static inline node_mask heartbeat_offload_probers(const struct heartbeat_header *header)
 {
@@ -551,24 +582,29 @@ static inline node_mask heartbeat_offload_probers(const struct heartbeat_header 
 
 /* How well the arbiter answers a node (rule A22). The values are part of the wire format. */
 enum arbiter_reach {
-	ARBITER_REACH_UNKNOWN, /* no arbiter, no result yet, or a version that does not report */
+	/* no arbiter, no result yet, or a Holdfast version that does not report this */
+	ARBITER_REACH_UNKNOWN,
 	ARBITER_REACH_GOOD,
-	ARBITER_REACH_UNSTABLE, /* it answers, but many pings are lost, or it was LOST recently */
-	ARBITER_REACH_LOST,	/* no reply for a timeout */
+	/* the arbiter answers, but many pings are lost, or it was LOST recently */
+	ARBITER_REACH_UNSTABLE,
+	ARBITER_REACH_LOST, /* no reply for a timeout */
 };
 
 /* What a node reports about its own network. All zeros: nothing is known. */
 struct connectivity {
-	uint8_t arbiter;      /* enum arbiter_reach */
-	uint8_t loss_percent; /* of its recent pings to the best arbiter */
-	bool starved;	      /* grants arrive too late for a lease, or did recently (rule L21) */
-	uint16_t delay_ms;    /* the round trip that starves it; saturates */
-	bool checks_paths;    /* its version reports lost paths to disks (rule E22) */
+	uint8_t arbiter; /* enum arbiter_reach */
+	/* share of the node's recent pings to the best arbiter that were lost */
+	uint8_t loss_percent;
+	bool starved; /* lease grants arrive too late to sustain a lease, or did recently (L21) */
+	uint16_t delay_ms; /* while `starved`: the round-trip time that is too long; saturates */
+	bool checks_paths; /* the node's Holdfast version reports lost paths to disks (E22) */
 };
 
-/* The report travels in `age_us` of the sender's own entry, where older versions send 0 and which
- * they never read (docs/design/wire.md). Bits 4 to 7 and 15 are reserved, and ignored on
- * receipt. */
+/*
+ * Packs a connectivity report into 32 bits. It travels in `age_us` of the sender's own heartbeat
+ * entry, where older versions send 0 and which they never read (docs/design/wire.md). Bits 4 to 7
+ * and 15 are reserved, and ignored on receipt.
+ */
 static inline uint32_t connectivity_pack(struct connectivity report)
 {
 	return (uint32_t)report.delay_ms << 16 | (uint32_t)report.loss_percent << 8 |
@@ -600,7 +636,8 @@ struct heartbeat {
 	uint16_t first_fence, n_fences; /* indexed by target node */
 	uint16_t first_volume, n_volumes;
 	const struct group_desired *desired_groups; /* n_groups records, starting at first_group */
-	const struct group_observed *observed_groups; /* the same range */
+	/* the same range of groups as `desired_groups` */
+	const struct group_observed *observed_groups;
 	const struct resource_observed *observed_resources;
 	const struct node_desired *desired_nodes;
 	/* n_monitors records, starting at first_monitor */
@@ -627,12 +664,13 @@ struct heartbeat_records {
 
 /* The probe that a daemon sends to a peer's BPF responder on each link (docs/design/kernel.md). */
 struct bpf_probe_request {
-	uint64_t incarnation;	 /* of the prober */
+	uint64_t incarnation;	 /* incarnation of the sending daemon */
 	ha_time stamp;		 /* send time on the prober's clock; echoed in the reply */
-	uint64_t lease_epoch;	 /* of the prober, as in struct heartbeat_header */
+	uint64_t lease_epoch;	 /* the sender's lease epoch, as in struct heartbeat_header */
 	uint64_t installed;	 /* epoch of the prober's installed view; 0: none */
 	uint64_t to_incarnation; /* incarnation of the peer's daemon; 0: unknown */
-	uint64_t token;		 /* the peer's token, for which a lease of lease_us is granted */
+	/* the peer's token, its kernel's equivalent of a timestamp, from which the grant counts */
+	uint64_t token;
 	uint64_t lease_us;
 	uint64_t token_age_us; /* The grant begins this long after the token was issued (K22). */
 	/* Wake the peer's daemon if no further probe arrives within this time (K21); 0: never. */
@@ -644,12 +682,13 @@ struct bpf_probe_request {
 
 /* The reply of a peer's BPF responder. */
 struct bpf_probe_reply {
-	uint64_t incarnation;	   /* of the prober, as in the probe */
+	uint64_t incarnation;	   /* incarnation of the daemon that sent the probe, echoed */
 	ha_time stamp;		   /* echoed from the probe */
-	uint64_t from_incarnation; /* of the peer's daemon */
-	uint64_t token;		   /* opaque (rule K1) */
-	uint64_t lease_us;	   /* duration of the grant for `stamp` */
-	uint64_t lease_epoch;	   /* as last written by the peer's daemon */
+	uint64_t from_incarnation; /* incarnation of the peer's daemon */
+	/* opaque value that a later probe returns in order to grant the peer a lease (K1) */
+	uint64_t token;
+	uint64_t lease_us;    /* duration of the grant for `stamp` */
+	uint64_t lease_epoch; /* the peer's lease epoch, as last written by its daemon */
 	uint64_t progress; /* sequence number of the last heartbeat that the peer's daemon sent */
 	uint64_t age_us;   /* age of that heartbeat when the reply was made */
 	/* No lease from a view up to this epoch will be valid on the peer; 0: no statement (K5). */
@@ -686,7 +725,7 @@ struct stored_volume_record {
  */
 struct durable_state {
 	uint64_t generation;  /* increases with each write */
-	uint64_t incarnation; /* of the daemon that wrote it */
+	uint64_t incarnation; /* incarnation of the daemon that wrote the state */
 	uint64_t
 		/*
 		 * Epochs up to this one can be promised without a write. After a restart, all of
@@ -716,7 +755,10 @@ struct durable_state {
 	struct group_desired desired_groups[GROUPS_MAX];
 	struct node_desired desired_nodes[NODES_MAX];
 	struct monitor_desired desired_monitors[MONITORS_MAX];
-	/* Includes volumes that are no longer configured, but no record that may be stale (U11). */
+	/*
+	 * The number of volume records. They include volumes that are no longer configured, but no
+	 * record that may be stale (U11).
+	 */
 	uint16_t n_volumes;
 	struct stored_volume_record volumes[VOLUMES_MAX];
 	/* Used to detect that a node has lost its state (P6, P7). */
@@ -724,8 +766,8 @@ struct durable_state {
 	/* stamp of the first heartbeat received from that incarnation */
 	ha_time last_seen_stamp[NODES_MAX];
 	/*
-	 * That incarnation had never been in a view. The node's own entry, which older versions
-	 * ignore and preserve, is the stop mark (A12).
+	 * Whether that incarnation had never been in a view. The node's own entry, which older
+	 * versions ignore and preserve, instead marks that the node has stopped cleanly (A12).
 	 */
 	bool last_seen_never_joined[NODES_MAX];
 	bool lost_state;

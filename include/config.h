@@ -38,7 +38,7 @@ enum config_section {
 	CONFIG_STORAGE,
 	CONFIG_LOCAL_SITE,
 	/*
-	 * The remaining sections are written by the agents, not by the administrator
+	 * The remaining sections are written by the Holdfast daemons, not by the administrator
 	 * (lib/config/managed.c).
 	 */
 	CONFIG_MANAGED,
@@ -70,7 +70,8 @@ struct group_config {
 	struct core_group_config;
 	unsigned int line;
 	char comment[128];
-	bool accept_split_brain_risk; /* The administrator has explicitly accepted the risk. */
+	/* The administrator accepts that the group's services may run on two nodes at once. */
+	bool accept_split_brain_risk;
 	char **notify; /* Command to run when the group's role on this node changes, or NULL. */
 	uint64_t notify_timeout_us;
 };
@@ -81,18 +82,18 @@ struct exclusion_config {
 	char name[NAME_SIZE];
 	unsigned int line;
 	bool absolute;
-	uint8_t groups[GROUPS_MAX / 8]; /* bit i: group i */
+	uint8_t groups[GROUPS_MAX / 8]; /* bit i is set if group i belongs to the exclusion rule */
 };
 
 enum monitor_type {
-	MONITOR_FIP,	   /* the address of a fip resource is assigned and its link is up */
-	MONITOR_PING,	   /* ICMP echo: one of the addresses answers */
-	MONITOR_LINK,	   /* an interface has carrier */
-	MONITOR_SCRIPT,	   /* a program exits with status 0 */
-	MONITOR_PID,	   /* the process named in a PID file is running */
-	MONITOR_PROCESS,   /* a minimum number of processes with a given name are running */
+	MONITOR_FIP,	 /* the address of a floating IP resource is assigned and its link is up */
+	MONITOR_PING,	 /* ICMP echo: one of the addresses answers */
+	MONITOR_LINK,	 /* an interface has carrier */
+	MONITOR_SCRIPT,	 /* a program exits with status 0 */
+	MONITOR_PID,	 /* the process named in a PID file is running */
+	MONITOR_PROCESS, /* a minimum number of processes with a given name are running */
 	MONITOR_USERSPACE, /* user space makes progress; may feed a watchdog */
-	MONITOR_SYSTEMD,   /* a unit is active */
+	MONITOR_SYSTEMD,   /* a systemd unit is active */
 	MONITOR_TCP,	   /* a TCP connection is accepted */
 	MONITOR_HTTP,	   /* a web server answers */
 	MONITOR_DISK,	   /* a file system has space, a device or file can be read or written */
@@ -115,29 +116,33 @@ struct monitor_config {
 	uint8_t timing;
 	/* Commands to run before each recovery step, or NULL. */
 	char **before_restart, **before_failover, **before_final;
-	uint16_t resource;    /* fip: the monitored resource; UINT16_MAX for other types */
-	bool check_link;      /* fip */
-	char **addresses;     /* ping: a reply from any of them is enough */
-	char *interface;      /* link */
-	char **command;	      /* script */
-	char *user;	      /* script */
-	char *pid_file;	      /* pid */
-	char *process;	      /* process: name or full path of the program */
-	uint32_t minimum;     /* process */
-	char *watchdog;	      /* userspace: the device to feed, or NULL */
-	char *unit;	      /* systemd */
-	char *address;	      /* tcp: a numeric address */
-	uint16_t port;	      /* tcp */
-	char *url;	      /* http: http://numeric-address[:port]/path */
-	uint16_t http_status; /* http: the expected status; 0 accepts any below 400 */
-	char *path;	      /* disk: mount point, file or block device */
+	/* for a fip monitor: the monitored resource; UINT16_MAX for other types */
+	uint16_t resource;
+	bool check_link;  /* for a fip monitor: also check the link */
+	char **addresses; /* for a ping monitor; a reply from any of the addresses is enough */
+	char *interface;  /* for a link monitor */
+	char **command;	  /* for a script monitor */
+	char *user;	  /* for a script monitor: the user that runs the command */
+	char *pid_file;	  /* for a pid monitor */
+	char *process;	  /* for a process monitor: name or full path of the program */
+	uint32_t minimum; /* for a process monitor: the number of processes required */
+	char *watchdog;	  /* for a userspace monitor: the watchdog device to feed, or NULL */
+	char *unit;	  /* for a systemd monitor */
+	char *address;	  /* for a tcp monitor: a numeric address */
+	uint16_t port;	  /* for a tcp monitor */
+	char *url;	  /* for an http monitor: http://numeric-address[:port]/path */
+	/* for an http monitor: the expected status; 0 accepts any below 400 */
+	uint16_t http_status;
+	char *path; /* for a disk monitor: mount point, file or block device */
 	enum disk_method method;
-	uint8_t limit_percent; /* disk: the share of used space that counts as an error */
+	/* for a disk monitor: the share of used space that counts as an error */
+	uint8_t limit_percent;
 };
 
-#define FENCE_DEVICES_MAX    32
-#define FENCE_PARAMETERS_MAX 32	 /* Per device; the same limit applies to its secrets. */
-#define FENCE_PLUG_MAX	     100 /* bytes */
+#define FENCE_DEVICES_MAX 32
+/* Maximum number of parameters per fence device. The same limit applies to its secrets. */
+#define FENCE_PARAMETERS_MAX 32
+#define FENCE_PLUG_MAX	     100 /* Maximum length of a plug name in bytes. */
 
 enum fence_cuts { FENCE_CUTS_POWER, FENCE_CUTS_STORAGE };
 
@@ -146,15 +151,17 @@ struct fence_device_config {
 	char name[NAME_SIZE];
 	unsigned int line;
 	char comment[128];
-	char *agent;	     /* a name in /usr/sbin or /usr/libexec/holdfast, or a path */
-	uint8_t cuts;	     /* enum fence_cuts */
-	bool check_identity; /* compare the identity that it reports with the node's (rule X18) */
-	uint64_t timeout_us; /* For one attempt of an action, including reading back the state. */
-	char **parameters;   /* "name=value", NULL-terminated; NULL: none */
-	char **secrets;	     /* "name=file": the value is the first line of the file */
+	char *agent;  /* a name in /usr/sbin or /usr/libexec/holdfast, or a path */
+	uint8_t cuts; /* enum fence_cuts */
+	/* compare the machine identity that the device reports with the node's (X18) */
+	bool check_identity;
+	/* Time limit for one attempt of an action, including reading back the power state. */
+	uint64_t timeout_us;
+	char **parameters; /* "name=value", NULL-terminated; NULL: none */
+	char **secrets;	   /* "name=file": the value is the first line of the file */
 };
 
-/* One device of a level, as "device:plug". */
+/* One device of a fencing level, written as "device:plug". */
 struct fence_device_ref {
 	uint8_t device; /* index in fencing.devices */
 	char *plug;	/* Overrides the device's `plug` parameter, unless NULL. */
@@ -205,9 +212,9 @@ struct quorum_disk_config {
 #define VOLUME_REPLICAS	  2
 #define VOLUME_BYTES_UNIT (4U << 20) /* Volume sizes are multiples of this. */
 #define VOLUME_BYTES_MAX  (1ULL << 50)
-/* Bytes of metadata that a storage client can attach to an object. */
+/* Maximum size in bytes of the metadata that a storage client can attach to an object. */
 #define NOTES_MAX    1024
-#define SITES_MAX    4 /* Remote sites. */
+#define SITES_MAX    4 /* Maximum number of remote sites. */
 #define ACCOUNTS_MAX 64
 
 /* Where each node stores volume replicas. `volume_group` is NULL if volumes are not configured. */
@@ -225,13 +232,16 @@ struct volume_config {
 	uint64_t bytes;
 	uint8_t n_nodes, nodes[VOLUME_REPLICAS];
 	bool thin;
-	/* It is the replication target of a volume at another site, and cannot be used here. */
+	/*
+	 * The volume is the replication target of a volume at another site, and cannot be used
+	 * here.
+	 */
 	bool target;
 	/* Wall-clock times in seconds; 0 if the event has not happened. */
 	uint64_t created_s, deleted_s, purged_s, moved_s;
 	/*
-	 * Client metadata; the snapshot to roll back to; the nodes of a replica move
-	 * (include/config_replicas.h).
+	 * `notes` is client metadata, and `back` is the snapshot to roll back to. `from` and `to`
+	 * are the nodes between which a replica is moving (include/config_replicas.h).
 	 */
 	char *notes, *back, *from, *to;
 };
@@ -256,11 +266,14 @@ struct local_site_config {
 	uint32_t buffer_mib;
 	uint64_t start_wait_us;
 	/*
-	 * The administrator accepts that an operator can gain root access by pairing a site under
-	 * the operator's control.
+	 * Whether the administrator accepts that a user with operator permissions can gain root
+	 * access, by pairing a site that this user controls.
 	 */
 	bool operators_pair;
-	/* Election of the active site (docs/design/sites.md). */
+	/*
+	 * Duration of the site lease. This and the following fields configure the election of the
+	 * active site (docs/design/sites.md).
+	 */
 	uint64_t lease_us;
 	char **etcd; /* URLs of the etcd members; NULL if etcd is not used. */
 	char *etcd_ca, *etcd_certificate, *etcd_key, *etcd_user, *etcd_password_file;
@@ -279,7 +292,7 @@ struct site_config {
 	char *cluster_uuid; /* NULL until the pairing key has been used. */
 	char **addresses;
 	uint16_t port;
-	char *secret; /* Encrypted with the cluster key. */
+	char *secret; /* The secret shared with the remote site, encrypted with the cluster key. */
 	bool key_here;
 	uint64_t key_until_s; /* When the pairing key expires; 0 once it has been used. */
 	char *notes;
@@ -295,16 +308,22 @@ struct pair_config {
 	uint32_t remote_id;
 	uint8_t mode; /* enum pair_mode */
 	bool wait_when_cut;
-	/* Counts changes of the two fields above, at either site. The higher count wins. */
+	/*
+	 * Counts changes of `mode` and `wait_when_cut` at either site. The settings with the higher
+	 * count win.
+	 */
 	uint64_t changes;
 	bool paused;
 	uint64_t term; /* Increases each time the source site changes. */
 	bool source;   /* this site is the source */
 	bool over;     /* The source's data may overwrite the data of the other site. */
-	bool taken;    /* Taken over without the other site, which may not know yet (rule Y7). */
-	bool resigns;  /* After a split brain, keep the other site's data. */
-	char *refresh; /* SnapshotsOnly: the snapshot that is being transferred, or NULL. */
-	char *kept;    /* The newest such snapshot that the other site has. */
+	/* This site became the source without the other site, which may not know yet (Y7). */
+	bool taken;
+	/* After a split brain, this site gives up its data in favour of the other site's. */
+	bool resigns;
+	char *refresh; /* In SnapshotsOnly mode: the snapshot that is being transferred, or NULL. */
+	/* In SnapshotsOnly mode: the newest transferred snapshot that the other site has. */
+	char *kept;
 	/* Deadline of a switchover to the other site (rule Y6); 0 if none is in progress. */
 	uint64_t until_s;
 	/* Switch over even if the source site is lost before it has handed over (Y7). */
@@ -322,7 +341,7 @@ struct account_config {
 };
 
 struct managed_config {
-	char *uuid; /* Identifies this cluster; NULL if no agent has written this section yet. */
+	char *uuid; /* Identifies this cluster; NULL if no daemon has written this section yet. */
 	uint32_t last_id; /* The highest ID ever assigned to a volume, site or account. */
 	unsigned int line;
 };
@@ -333,9 +352,9 @@ struct node_config {
 	uint32_t votes;
 	bool witness;
 	/*
-	 * Only the name and the position, which determines the node ID, remain
-	 * (docs/design/protocol.md, J8). The node is treated like a witness without a vote or an
-	 * address.
+	 * The node was removed from the cluster. Only its name and its position, which determines
+	 * the node ID, remain (docs/design/protocol.md, J8). It is treated like a witness without a
+	 * vote or an address.
 	 */
 	bool removed;
 	uint8_t n_links;
@@ -348,7 +367,8 @@ struct node_config {
 /* Values that the file does not set are zero until config_derive_timing() fills them in. */
 struct timing_config {
 	struct core_timing;
-	uint64_t detection_us; /* All other defaults are derived from this. */
+	/* The failure detection time, from which all other timing defaults are derived. */
+	uint64_t detection_us;
 };
 
 #define CONFIG_CLUSTER_KEYS_MAX 24
@@ -386,9 +406,11 @@ struct config {
 	struct site_config sites[SITES_MAX];
 	struct pair_config pairs[VOLUMES_MAX];
 	struct account_config accounts[ACCOUNTS_MAX];
-	uint16_t channel_port;	/* TCP port for connections between agents. */
+	uint16_t channel_port;	/* TCP port for connections between the nodes' daemons. */
 	char *script_directory; /* Holds the scripts for `holdfast script run`. */
-	/* For tests: runs instead of power-off and reboot. If NULL, logind is used. */
+	/*
+	 * For tests: a command that runs instead of power-off and reboot. If NULL, logind is used.
+	 */
 	char *power_command;
 	char *key_file, *state_directory, *socket_path, *run_directory;
 	/* For each permission level, the system group that has it. */
@@ -396,15 +418,18 @@ struct config {
 	bool realtime; /* Request real-time scheduling. */
 	uint32_t event_records;
 	/*
-	 * Set by config_load(). The hashes cover all shared settings, the nodes and votes, and the
-	 * lists of objects, respectively.
+	 * Set by config_load(). `hash` covers all shared settings, `safety_hash` the nodes, votes
+	 * and takeover settings, and `objects_hash` the lists of groups, resources and monitors.
 	 */
 	uint64_t hash, safety_hash, objects_hash;
 	/* Line of each key of `cluster`, in the order of the key table; 0: not set. */
 	unsigned int key_line[CONFIG_CLUSTER_KEYS_MAX];
 };
 
-/* The core numbers databases after the volumes. */
+/*
+ * Returns the volume index that the core uses for a database. The core numbers databases after the
+ * volumes.
+ */
 static inline uint8_t config_database_volume_index(const struct config *config,
 						   const struct database_config *database)
 {
@@ -434,7 +459,10 @@ void config_report_add(struct config_report *report, bool warning, unsigned int 
 		       const char *format, ...) __attribute__((format(printf, 4, 5)));
 #define config_report_error(report, line, ...)	 config_report_add(report, false, line, __VA_ARGS__)
 #define config_report_warning(report, line, ...) config_report_add(report, true, line, __VA_ARGS__)
-/* Reports a problem with one of the objects above, adding its name and first line. */
+/*
+ * Reports a problem with a configuration object, such as a node or a group, and adds the object's
+ * name and line number.
+ */
 #define config_error(report, section, object, format, ...)                                  \
 	config_report_error(report, config_get_line(section, object), "%s \"%s\": " format, \
 			    config_section_to_string(section), (const char *)(object),      \
@@ -471,7 +499,7 @@ struct config *config_free(struct config *config);
 
 /*
  * Runs all checks that involve more than one value, such as lease enforcement, quorum and timing
- * (protocol.md). Pure.
+ * (protocol.md). It does no I/O and only adds to `report`.
  */
 void config_validate(const struct config *config, struct config_report *report);
 /*
@@ -481,21 +509,22 @@ void config_validate(const struct config *config, struct config_report *report);
 void config_check_local_machine(const struct config *config, mode_t mode,
 				struct config_report *report);
 /*
- * Warns if the quorum disk does not exist. The agent does not need this, because it reports the
- * state of the disk anyway.
+ * Warns if the quorum disk does not exist. The daemon does not need this check, because it reports
+ * the state of the disk anyway.
  */
 void config_check_quorum_device(const struct config *config, struct config_report *report);
 /*
- * Checks rule W3 against the watchdog in `local`, which this node keeps when it receives `config`.
+ * Checks that this node's watchdog is fast enough for the timing in `config` (W3). The watchdog is
+ * taken from `local`, because the node keeps that setting when it receives `config`.
  */
 void config_check_local_watchdog(const struct config *config, const struct config *local,
 				 struct config_report *report);
 
-/* ---- queries; all pure ---- */
+/* ---- queries, without side effects or I/O ---- */
 
 /*
- * Returns true if failover of this group relies on leases that only the agent enforces. This is the
- * risk that accept_split_brain_risk accepts, and it is reported for as long as it exists.
+ * Returns true if failover of this group relies on leases that only the daemon enforces. This is
+ * the risk that accept_split_brain_risk accepts, and it is reported for as long as it exists.
  */
 bool config_is_group_unenforced(const struct config *config, uint16_t group);
 /*
@@ -505,7 +534,7 @@ bool config_is_group_unenforced(const struct config *config, uint16_t group);
 bool config_group_needs_watchdog(const struct config *config, uint16_t group);
 /*
  * Returns true if the group has floating IPs whose lease the BPF filter enforces. Without BPF, only
- * the agent enforces it.
+ * the daemon enforces it.
  */
 bool config_group_needs_bpf(const struct config *config, uint16_t group);
 /*
@@ -520,8 +549,8 @@ uint16_t config_get_monitor_group(const struct config *config,
  */
 uint8_t config_storage_fence_levels(const struct config *config, uint8_t node);
 /*
- * Whether a failover may rely on the expiry of a lease, and whether it then also allows time for a
- * watchdog reset (W3, K18).
+ * The first function returns whether a failover may rely on the expiry of a lease. The second
+ * returns whether such a failover also allows time for a watchdog reset (W3, K18).
  */
 bool config_relies_on_leases(const struct config *config);
 bool config_waits_for_watchdogs(const struct config *config);
@@ -532,7 +561,10 @@ bool config_waits_for_watchdogs(const struct config *config);
 bool config_fencing_breaks_tie(const struct config *config);
 /* Returns true if one of two nodes may continue on its own while an arbiter answers (rule A1). */
 bool config_has_arbiter(const struct config *config);
-/* Rule A23: nodes ping the arbiter and compare the results, whether or not it has a vote. */
+/*
+ * Returns true if the nodes ping the arbiter and compare the results, whether or not the arbiter is
+ * a tie-breaker (A23).
+ */
 bool config_pings_arbiter(const struct config *config);
 /* Returns true if a quorum disk breaks the tie in an even split (docs/design/disk.md, B10). */
 bool config_has_quorum_disk(const struct config *config);
@@ -552,15 +584,18 @@ bool config_relies_on_watchdogs(const struct config *config);
  */
 uint64_t config_fence_level_timeout_us(const struct config *config, uint8_t node, uint8_t level);
 /*
- * Lists the outlets of a level. A list of plugs ("pdu:1,2", or the same in the parameter `plug`)
- * yields one outlet per plug, because many agents act on only one entry of a list. Returns the
- * number of outlets, or 0 if they do not fit, which validation rejects. The entries of `ret` point
- * into `config`.
+ * Lists the outlets of a fencing level. A list of plugs ("pdu:1,2", or the same in the parameter
+ * `plug`) yields one outlet per plug, because many fence agents act on only one entry of a list.
+ * Returns the number of outlets, or 0 if they do not fit, which validation rejects. The entries of
+ * `ret` point into `config`.
  */
 uint8_t config_list_fence_outlets(const struct config *config,
 				  const struct fence_level_config *level,
 				  struct fence_outlet ret[FENCE_LEVEL_DEVICES_MAX]);
-/* The value of a parameter that is not a secret, owned by `device`; NULL: it is not set. */
+/*
+ * Returns the value of a fence device's parameter that is not a secret, or NULL if it is not set.
+ * `device` owns the string.
+ */
 const char *config_get_fence_parameter(const struct fence_device_config *device, const char *name);
 /* Whether the file name of the device's agent is `agent`. */
 bool config_fence_agent_is(const struct fence_device_config *device, const char *agent);
@@ -579,11 +614,12 @@ struct config_span {
 struct config_failover_times {
 	struct config_span detection; /* The node is declared unreachable. */
 	struct config_span view;      /* The view without the node is installed. */
-	struct config_span lease;     /* Its lease has certainly expired. */
+	struct config_span lease;     /* The node's lease has certainly expired. */
 	/* With takeover = "fence": the first fencing level has confirmed it off. */
 	struct config_span fenced;
-	struct config_span last_level; /* The same for the last fencing level. */
-	struct config_span takeover;   /* its groups are started elsewhere */
+	/* With takeover = "fence": the last fencing level has confirmed the node off. */
+	struct config_span last_level;
+	struct config_span takeover; /* The node's groups are started elsewhere. */
 	/*
 	 * With an arbiter or a quorum disk: time until a node that starts on its own runs its
 	 * groups.
@@ -617,7 +653,7 @@ const struct volume_config *config_get_resource_volume(const struct config *conf
 						       uint16_t resource);
 /* Returns the resource that represents a volume, or UINT16_MAX if the volume is deleted. */
 uint16_t config_get_volume_resource(const struct config *config, uint8_t volume);
-/* Returns the index or -ENOENT. */
+/* Returns the index of the volume with this ID, or -ENOENT. */
 _must_check_ int config_find_volume_by_id(const struct config *config, uint32_t id);
 /*
  * Returns the site replication settings of a volume. Returns NULL if there are none, or if the
@@ -638,8 +674,8 @@ bool config_group_is_implicit(const struct group_config *group);
 /*
  * ---- the managed part of the file: CONFIG_MANAGED and later sections ----
  *
- * The agents write this part. Nodes agree on it as on the rest of the configuration, but each
- * appends it to its own text, which preserves the comments there.
+ * The Holdfast daemons write this part. Nodes agree on it as on the rest of the configuration, but
+ * each appends it to its own copy of the file, which preserves the comments there.
  */
 
 /* Prints the managed part. The caller frees the result; NULL if out of memory. */
@@ -670,7 +706,7 @@ void *config_get_object(const void *parent, enum config_section section, size_t 
 /* Index of the object with this name, or -ENOENT. */
 _must_check_ int config_find_object(const struct config *config, enum config_section section,
 				    const char *name);
-/* Like config_find_object(), these do not find removed nodes. */
+/* These return the index of the named object, or -ENOENT. Removed nodes are not found. */
 #define config_find_node(config, name)	   config_find_object(config, CONFIG_NODE, name)
 #define config_find_group(config, name)	   config_find_object(config, CONFIG_GROUP, name)
 #define config_find_resource(config, name) config_find_object(config, CONFIG_RESOURCE, name)
@@ -679,7 +715,8 @@ _must_check_ int config_find_object(const struct config *config, enum config_sec
 _must_check_ int config_find_node_slot(const struct config *config, const char *name);
 /* Returns the i-th node that has not been removed, or NULL if `i` is out of range. */
 const struct node_config *config_get_present_node(const struct config *config, size_t i);
-uint8_t config_count_nodes(const struct config *config); /* Excludes removed nodes. */
+/* Returns the number of nodes, excluding removed ones. */
+uint8_t config_count_nodes(const struct config *config);
 /* The name of a node; NULL: there is no such node. */
 const char *config_node_name(const struct config *config, uint8_t node);
 /* Returns the name lookup for event_format_message(). It is valid as long as `config` is. */
@@ -730,7 +767,8 @@ char *config_print(const struct config *config);
 
 /* ---- comparing two configurations ---- */
 
-#define CONFIG_DIFFERENCES_MAX 1000 /* Lines to print; further differences are only counted. */
+/* Maximum number of differences to print. Further ones are only counted. */
+#define CONFIG_DIFFERENCES_MAX 1000
 
 /*
  * Describes the differences, one per line: "group web: failback: manual -> auto", "resource db
@@ -753,9 +791,9 @@ enum config_resource_change config_classify_change(const struct config *from,
 void config_find_affected_groups(const struct config *from, const struct config *to,
 				 uint8_t ret[GROUPS_MAX / 8]);
 /*
- * Lists the changes that a running process cannot apply, one per line, or "" if there are none. A
- * `hot_restart` can also change nodes, votes and links (docs/design/protocol.md, J1). The caller
- * frees the result; NULL if out of memory.
+ * Lists the changes that a running process cannot apply, one per line, or "" if there are none. If
+ * `hot_restart` is set, changes of nodes, votes and links are not listed, because a hot restart can
+ * apply them (docs/design/protocol.md, J1). The caller frees the result; NULL if out of memory.
  */
 char *config_list_restart_reasons(const struct config *from, const struct config *to,
 				  bool hot_restart);

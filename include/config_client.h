@@ -17,11 +17,12 @@
 #define CONFIG_TXN_NODES_MAX   32
 #define CONFIG_TXN_ERRMSG_SIZE (VARLINK_HOST_ERROR_SIZE + 256)
 
-/* The agent of one participating node. */
+/* The daemon of one participating node. */
 struct txn_participant {
 	char name[64];
-	bool self;	 /* This is the node that the client contacts first. */
-	bool in_cluster; /* The first node reports it as present, so it must be reached. */
+	bool self; /* This is the node that the client contacts first. */
+	/* The first node reports this node as present, so the transaction must reach it. */
+	bool in_cluster;
 	/* NULL if the node is unreachable; `error` has the reason. */
 	struct varlink_client *client;
 	bool reserved;	  /* The node is reserved for the configuration sent on this connection. */
@@ -29,23 +30,24 @@ struct txn_participant {
 	bool applied;	  /* The node runs the new configuration. */
 	json_t *prepared; /* the reply of ConfigPrepare */
 	int result;	  /* Result of the call that failed. */
-	bool failed;	  /* The failure blocks the transaction. */
+	bool failed;	  /* The call's failure blocks the transaction. */
 	char error[VARLINK_HOST_ERROR_SIZE + 64];
 };
 
 /*
- * Zero-initialize everything except the caller's input. The transaction owns the JSON values and
- * connections in it.
+ * The state of one configuration change. The caller zero-initializes it and sets the input fields.
+ * The transaction owns the JSON values and connections in it.
  */
 struct transaction {
 	/* Input from the caller. */
-	/* The agent to contact first; `host` is NULL for the local one. */
+	/* The daemon to contact first; `host` is NULL for the local one. */
 	const char *socket, *host;
-	json_t *status; /* That agent's status, including servers and groups; ownership is taken. */
-	const char *text; /* UTF-8 */
+	/* That daemon's status, including nodes and groups. The transaction takes ownership. */
+	json_t *status;
+	const char *text; /* The new configuration, in UTF-8. */
 	/*
-	 * If set, `text` is only the agent-managed part, derived from the configuration with this
-	 * hash. If NULL, `text` is a complete file.
+	 * If set, `text` is only the part of the file that the daemons manage, derived from the
+	 * configuration with this hash. If NULL, `text` is a complete file.
 	 */
 	const char *base;
 	bool leave_running;		   /* Removed resources do not have to be stopped. */
@@ -63,7 +65,7 @@ struct transaction {
 
 	/* Set by config_txn_commit(). */
 	bool commit_sent; /* The cluster was told to apply the configuration. */
-	/* The agents were restarted, because the cluster was stopped for the change. */
+	/* The daemons were restarted, because the cluster was stopped for the change. */
 	bool restarted;
 
 	/* Set after a failure. */
@@ -76,8 +78,8 @@ struct transaction {
 /* On failure, these functions return -errno and fill in the failure fields. */
 
 /*
- * Has every reachable node validate and store the text. The nodes accept no other text until
- * config_txn_cleanup().
+ * Makes every reachable node validate and store the new configuration. The nodes accept no other
+ * one until config_txn_cleanup().
  */
 _must_check_ int config_txn_prepare(struct transaction *t);
 /* Returns true if all nodes already use this configuration. */
@@ -86,7 +88,7 @@ bool config_txn_is_noop(const struct transaction *t);
 _must_check_ int config_txn_check_restart(struct transaction *t);
 /* Applies the configuration and waits until all participants use it. */
 _must_check_ int config_txn_commit(struct transaction *t);
-/* Has the nodes discard an uncommitted text, and frees the transaction's contents. */
+/* Makes the nodes discard an uncommitted configuration, and frees the transaction's contents. */
 void config_txn_cleanup(struct transaction *t);
 
 /*

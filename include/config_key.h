@@ -25,7 +25,7 @@ enum config_kind {
 
 /* A reference to the field of one key in one object, for parsing or printing. */
 struct config_slot {
-	const struct config *config; /* For resolving names. */
+	const struct config *config; /* The configuration in which names are resolved. */
 	enum config_section section;
 	const struct config_key *key;
 	void *object; /* The object within struct config. */
@@ -46,7 +46,10 @@ _must_check_ int config_set_errmsg(struct config_errmsg *errmsg, const char *for
 	__attribute__((format(printf, 2, 3)));
 
 struct config_type {
-	const char *expect; /* "a duration such as \"500ms\"" */
+	/*
+	 * Describes a valid value for error messages, for example "a duration such as \"500ms\"".
+	 */
+	const char *expect;
 	unsigned int kinds; /* Mask of the accepted enum config_kind values. */
 	uint8_t width;	    /* Size of a numeric field in bytes. */
 	uint32_t unit;	    /* Unit of a duration field in microseconds; 0 for other types. */
@@ -70,7 +73,8 @@ struct config_type {
 	 */
 	void (*check)(const struct config_slot *slot, struct config_report *report);
 	void (*check_local)(const struct config_slot *slot, struct config_report *report);
-	void (*free)(void *field); /* NULL: nothing is allocated */
+	/* Frees the field's value. NULL if the type allocates nothing. */
+	void (*free)(void *field);
 };
 
 struct config_key {
@@ -86,17 +90,19 @@ struct config_key {
 	size_t aux_offset;
 	bool in_priv; /* The field is in resource_config.priv. */
 	bool local;   /* Node-local: may differ between nodes, and each node keeps its own value. */
-	/* Affects only how a resource is managed, so it may change while the resource runs. */
+	/*
+	 * The key affects only how a resource is managed, so it may change while the resource runs.
+	 */
 	bool live;
 	bool needs_restart; /* A running process cannot apply a new value. */
 	bool required;
 	/* Range of a number, of a duration in microseconds, or of the length of a list. */
 	uint64_t min, max;
-	/* In the syntax of the file, without quotes; NULL if there is no default. */
+	/* The default value in the syntax of the file, without quotes; NULL if there is none. */
 	const char *default_value;
 	/*
 	 * Description for the error message about a missing required key. holdfast.conf(5)
-	 * documents all keys except those that the agents write.
+	 * documents all keys except those that the daemons write.
 	 */
 	const char *help;
 };
@@ -124,7 +130,7 @@ extern const struct config_type config_type_number8, config_type_number16, confi
 	config_type_duration, config_type_duration_ms, config_type_duration_s;
 /* Stores the index of a volume that is not deleted in resource_config.volume (uint8_t). */
 extern const struct config_type config_type_volume;
-/* char[NET_IFNAME_MAX] */
+/* An interface name, stored in a char[NET_IFNAME_MAX]. */
 extern const struct config_type config_type_interface_name;
 
 #define CONFIG_ARGV_MAX 64 /* Maximum number of words in a command. */
@@ -134,7 +140,10 @@ extern const struct config_type config_type_interface_name;
 /* Returns the related field (config_key.aux_offset). */
 void *config_get_aux_field(const struct config_slot *slot);
 
-/* Set a char * field, or append to a string vector. Return 0 or -ENOMEM. */
+/*
+ * The first function sets a char * field, and the second appends to a string vector. Both return 0
+ * or -ENOMEM.
+ */
 _must_check_ int config_set_text(const struct config_slot *slot, const char *text);
 _must_check_ int config_append_string(const struct config_slot *slot, const char *text);
 void config_free_text(void *field);
@@ -210,7 +219,7 @@ bool config_is_valid_text(const char *text, bool any_text);
 bool config_is_valid_interface(const char *text);
 /* Prints a string with quotes and escapes. */
 void config_print_quoted(const char *text, FILE *out);
-#define CONFIG_ADDRESSES_MAX 16 /* Per ping monitor. */
+#define CONFIG_ADDRESSES_MAX 16 /* Maximum number of addresses per ping monitor. */
 
 /* Returns the `mount_point` of a resource, or NULL if it has none. */
 const char *config_get_mount_point(const struct resource_config *resource);

@@ -3,9 +3,9 @@
 #define HF_CONFIG_REPLICAS_H
 
 /*
- * State of a volume replica that moves from the node `from` to the node `to`
- * (docs/design/volumes.md, rule U17). `moved_s` is the start time of the latest move, and also
- * identifies it.
+ * Queries about a volume replica that is moving from the node volume_config.from to the node
+ * volume_config.to (docs/design/volumes.md, U17). volume_config.moved_s is the start time of the
+ * latest move, and also identifies it.
  */
 
 #include "include/config.h"

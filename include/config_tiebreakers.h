@@ -11,16 +11,20 @@
 #include "include/config.h"
 
 /*
- * Rule A20: the shortest time between two pings from holdfastd to one arbiter, in any state and
- * with any setting. That is 25 pings a second. Control pings (rule A5) can raise that to 34.
+ * The shortest time between two periodic pings from holdfastd to one arbiter, in any state and with
+ * any setting (A20). That is 25 pings a second. The extra pings that accompany address probes (A5)
+ * can raise the rate to 34.
  */
 #define ARBITER_PING_GAP_US (40 * USEC_PER_MSEC)
 
 enum config_tiebreaker { TIEBREAKER_ARBITER = 1, TIEBREAKER_ETCD = 2, TIEBREAKER_DISK = 4 };
 /* Returns a mask of enum config_tiebreaker: the tiebreakers that `to` adds or changes. */
 unsigned int config_changed_tiebreakers(const struct config *from, const struct config *to);
-/* With an arbiter: an error for each group whose floating IPs are all on interfaces of this machine
- * that have no neighbours (rule A5). A daemon still starts with such a configuration. */
+/*
+ * In a cluster with an arbiter, reports an error for each group whose floating IPs cannot be
+ * probed, because they are all on interfaces of this machine that have no neighbours (A5). A daemon
+ * still starts with such a configuration.
+ */
 void config_check_fips_probeable(const struct config *config, struct config_report *report);
 /*
  * Pings all arbiters and waits for the replies. With `must_answer`, it is an error if none replies.

@@ -31,15 +31,17 @@ enum core_event_type {
 	CORE_EVENT_REQUEST,	  /* An administrator's request was submitted on this node. */
 	CORE_EVENT_FENCED,	  /* A node was confirmed off. */
 	CORE_EVENT_LEAVE,	  /* This daemon must stop gracefully (SIGTERM). */
-	/* A monitor's result. ERROR is repeated after each series of retries. */
+	/*
+	 * The result of a monitor's check. An error is reported again after each series of retries.
+	 */
 	CORE_EVENT_MONITOR,
 	CORE_EVENT_SCRIPT_DONE,	 /* result of CORE_ACTION_SCRIPT */
 	CORE_EVENT_CONFIG_READY, /* This node has staged a configuration. */
 	/* An authenticated reply has arrived from a peer's BPF responder. */
 	CORE_EVENT_PROBE_REPLY,
 	/*
-	 * The grants that the local BPF datapath has received. Pass it before a step in which the
-	 * lease would expire (K7).
+	 * Reports the grants that the local BPF datapath has received. Pass this event before any
+	 * core_step() in which the lease would expire (K7).
 	 */
 	CORE_EVENT_BPF_STATE,
 	CORE_EVENT_DELEGATION_REVOKED, /* result of CORE_ACTION_DELEGATE */
@@ -47,25 +49,31 @@ enum core_event_type {
 	CORE_EVENT_FENCE_DONE,
 	CORE_EVENT_FENCE_CHECK, /* A target's fence devices were checked. */
 	CORE_EVENT_PREREQ,	/* A group's prerequisites on this node have changed. */
-	CORE_EVENT_UNMANAGED, /* whether a resource that is OFFLINE here is running anyway (G22) */
-	CORE_EVENT_ARBITER,   /* An arbiter has replied to a ping. */
+	/* Reports whether a resource that is OFFLINE here is running anyway (G22). */
+	CORE_EVENT_UNMANAGED,
+	CORE_EVENT_ARBITER,	   /* An arbiter has replied to a ping. */
 	CORE_EVENT_ADDRESS_PROBED, /* result of CORE_ACTION_PROBE_ADDRESS */
 	CORE_EVENT_DISK_RECORDS,   /* the records that another node has stored on the quorum disk */
-	CORE_EVENT_DISK,	   /* result of CORE_ACTION_DISK, after any CORE_EVENT_DISK_ROWS */
-	CORE_EVENT_VOLUME,	   /* The local DRBD state of a volume has changed. */
-	CORE_EVENT_SITE_REPORT,	   /* the other site's report of its role */
-	CORE_EVENT_SITE_RECORD,	   /* result of CORE_ACTION_SITE */
-	/* Must be the first event: stay stopped, as the killed daemon was (O4). */
+	CORE_EVENT_DISK,	/* result of CORE_ACTION_DISK, after any CORE_EVENT_DISK_RECORDS */
+	CORE_EVENT_VOLUME,	/* The local DRBD state of a volume has changed. */
+	CORE_EVENT_SITE_REPORT, /* the other site's report of its role */
+	CORE_EVENT_SITE_RECORD, /* result of CORE_ACTION_SITE */
+	/*
+	 * The node must stay stopped, as it was when the previous daemon was killed (O4). This must
+	 * be the first event.
+	 */
 	CORE_EVENT_STAY_STOPPED,
 	/* At a cold start: the previous daemon ran without its peer (K16a). */
 	CORE_EVENT_PEER_WAS_ABSENT,
-	CORE_EVENT_MACS,    /* the MAC addresses that this node uses for floating IPs (A8) */
-	CORE_EVENT_STORAGE, /* whether the disks that a group uses here have a working path (E21) */
+	CORE_EVENT_MACS, /* the MAC addresses that this node uses for floating IPs (A8) */
+	/* Reports whether the disks that a group uses here have a working path (E21). */
+	CORE_EVENT_STORAGE,
 	CORE_EVENT_TYPE_COUNT_
 };
 
 enum storage_access {
-	STORAGE_AVAILABLE,  /* also if the disks are unused or their state is unknown */
+	/* the disks have a working path, are unused, or are in an unknown state */
+	STORAGE_AVAILABLE,
 	STORAGE_LOST,	    /* a disk has no working path */
 	STORAGE_RECOVERING, /* a path answers, but its multipath map does not use it yet */
 	STORAGE_ACCESS_COUNT_
@@ -76,10 +84,11 @@ enum resource_result {
 	RESOURCE_RESULT_UNCONFIRMED,
 	RESOURCE_RESULT_OK,
 	/*
-	 * After a start the resource is stopped or partly running; after a stop it may be running.
+	 * The operation failed. After a start the resource is stopped or partly running; after a
+	 * stop it may still be running.
 	 */
 	RESOURCE_RESULT_FAILED,
-	/* like RESOURCE_RESULT_FAILED, because the time limit has passed */
+	/* The time limit has passed. The consequences are those of RESOURCE_RESULT_FAILED. */
 	RESOURCE_RESULT_TIMEOUT,
 };
 
@@ -92,7 +101,7 @@ enum address_probe_result {
 	ADDRESS_PROBE_UNCONFIRMED,
 	ADDRESS_PROBE_NO_REPLY,
 	ADDRESS_PROBE_REPLIED,
-	/* No reply, but another host is claiming one of them at the same time. */
+	/* No reply came, but another host is claiming one of the addresses at the same time. */
 	ADDRESS_PROBE_CLAIMED,
 	/* A reply came, but not from a MAC address in `address_probe.peer`. */
 	ADDRESS_PROBE_FOREIGN,
@@ -108,7 +117,10 @@ struct replica_report {
 	uint8_t state;	 /* enum replica_state */
 	uint8_t percent; /* resync progress */
 	bool frozen;	 /* Writes are suspended. */
-	/* Its generation identifiers show that it was written without another replica (U8). */
+	/*
+	 * DRBD's generation identifiers show that this replica was written without another one
+	 * (U8).
+	 */
 	bool ahead;
 	/* With site replication: programs at this site may use the volume (Y5). */
 	bool site_may_use;
@@ -123,9 +135,10 @@ struct replica_report {
 };
 
 /*
- * What DRBD may do with a volume until the next directive for it (U4, U8, U16). The first directive
- * follows the first report; until then DRBD connects to no peer. The receiver applies and
- * acknowledges each directive, even one that needs no action, unless a newer one has arrived.
+ * The core's instruction on what DRBD may do with a volume, valid until the next one for that
+ * volume (U4, U8, U16). The first instruction follows the first report; until then DRBD connects to
+ * no peer. The receiver applies and acknowledges each instruction, even one that needs no action,
+ * unless a newer one has arrived.
  */
 struct replica_directive {
 	uint8_t volume;
@@ -139,7 +152,7 @@ struct replica_directive {
 	/* No node remembers any use of the volume, so two empty replicas count as up to date. */
 	bool never_used;
 	uint32_t number;
-	uint32_t report_seq;   /* `seq` of the report that this directive refers to */
+	uint32_t report_seq;   /* `seq` of the replica_report to which this instruction refers */
 	node_mask may_connect; /* the peers that may be connected; all others are disconnected */
 };
 
@@ -151,7 +164,7 @@ struct core_event {
 			uint8_t link;
 		} heartbeat;
 		struct {
-			uint64_t generation; /* of the durable_state that was written */
+			uint64_t generation; /* generation of the durable_state that was written */
 			int result;	     /* 0 or -errno */
 		} persisted;
 		struct {
@@ -167,7 +180,8 @@ struct core_event {
 			uint8_t kind;	/* enum request_kind */
 			uint8_t target; /* node or NODE_NONE */
 			uint16_t group, object;
-			uint16_t ratio;	  /* or `force`, as in struct request */
+			/* the timeout multiplier or the `force` flag, as in struct request */
+			uint16_t ratio;
 			uint64_t value;	  /* for REQUEST_FENCE_CONFIRM: Unix time in seconds */
 			uint64_t token;	  /* returned in CORE_ACTION_REPLY */
 			const char *text; /* the requester, for the event log, or NULL */
@@ -184,19 +198,27 @@ struct core_event {
 		} script_done;
 		struct {
 			uint64_t hash; /* 0: no configuration is staged any more */
-			/* See C7, core_check_member_change() and J9, respectively. */
+			/*
+			 * Whether the staged configuration was abandoned by its client (C7),
+			 * changes nodes or votes (see core_check_member_change()), and changes
+			 * `takeover` (J9).
+			 */
 			bool abandoned, changes_members, changes_takeover;
 			node_mask removes; /* the nodes that the configuration removes (J8) */
 		} config_ready;
 		struct {
 			uint8_t node;
-			/* the newest one known to be dead; 0: none is known */
+			/*
+			 * the node's newest incarnation that is known to be dead; 0: none is known
+			 */
 			uint64_t incarnation;
 			/* The node was off at some point after this time; ZERO: unknown. */
 			ha_time since;
-			/* An administrator requested it, so the node must stay off (X12). */
+			/*
+			 * An administrator requested the fencing, so the node must stay off (X12).
+			 */
 			bool by_admin;
-			uint8_t level; /* the fence level that read "off", counted from 0 (X16) */
+			uint8_t level; /* the fencing level that read "off", counted from 0 (X16) */
 		} fenced;
 		struct {
 			uint32_t operation;
@@ -210,7 +232,10 @@ struct core_event {
 		struct {
 			uint8_t target, check; /* a node index and an enum fence_check */
 			const char *text;
-			/* one bit per level that cannot confirm anything (X16) */
+			/*
+			 * one bit for each fencing level that is unverified and cannot confirm
+			 * anything (X16)
+			 */
 			uint8_t unverified;
 		} fence_check;
 		struct {
@@ -223,12 +248,14 @@ struct core_event {
 		struct {
 			uint16_t group;
 			uint8_t access;	    /* enum storage_access */
-			uint64_t silent_us; /* since the lost disk last answered */
+			uint64_t silent_us; /* time since the lost disk last answered */
 		} storage;
 		struct {
-			ha_time asked;	      /* send time of the ping that was answered */
-			uint8_t loss_percent; /* of the recent pings to the best arbiter */
-			uint32_t operation;   /* of the CORE_ACTION_PING that sent it; 0: none */
+			ha_time asked; /* send time of the ping that was answered */
+			/* share of the recent pings to the best arbiter that were lost */
+			uint8_t loss_percent;
+			/* ID of the CORE_ACTION_PING that sent the ping; 0: none */
+			uint32_t operation;
 		} arbiter;
 		struct mac_list macs;
 		struct {
@@ -248,7 +275,7 @@ struct core_event {
 			 * call.
 			 */
 			const struct qdisk_heartbeat *slots;
-			/* the command addressed to this node (B13) */
+			/* the poison pill addressed to this node, if any (B13) */
 			struct qdisk_poison_pill poison_pill;
 			const char *text; /* detail of a failure, or NULL */
 		} disk;
@@ -269,9 +296,10 @@ struct core_event {
 			uint8_t link;
 		} probe;
 		struct {
-			/* the number from the CORE_ACTION_LEASE that this refers to */
+			/* the lease number, from CORE_ACTION_LEASE, to which this report refers */
 			uint64_t lease;
-			ha_time until[NODES_MAX]; /* by peer; HA_TIME_ZERO: no grant */
+			/* end of each peer's grant; HA_TIME_ZERO: no grant */
+			ha_time until[NODES_MAX];
 			/*
 			 * epoch of the view that ended the lease by excluding this node (K5); 0:
 			 * none
@@ -279,16 +307,16 @@ struct core_event {
 			uint64_t refused_epoch;
 			uint8_t refused_by;
 			/*
-			 * By prober: the time of its newest probe that armed the wakeup timer
-			 * (K21); ZERO: none.
+			 * For each probing node, the time of its newest probe that armed the wakeup
+			 * timer (K21); ZERO: none.
 			 */
 			ha_time probed_at[OFFLOAD_NODES_MAX];
 		} kernel;
 		struct {
-			uint64_t number; /* of the delegation that is in force now */
+			uint64_t number; /* number of the delegation that is now in force */
 			/*
-			 * By node, for those that the delegation omits: the time of the last grant
-			 * on the daemon's behalf.
+			 * For each node that the delegation omits, the time of the kernel's last
+			 * grant to it.
 			 */
 			ha_time granted_at[NODES_MAX];
 		} revoked;
@@ -305,15 +333,17 @@ struct core_event {
 enum core_fence_command { FENCE_COMMAND_OFF, FENCE_COMMAND_ON, FENCE_COMMAND_ON_IF_OFF };
 
 enum core_action_type {
-	CORE_ACTION_SEND,    /* Send core_build_heartbeat() to every peer. */
-	CORE_ACTION_PERSIST, /* Write core_get_durable_state(). At most one write is in progress. */
-	CORE_ACTION_RESOURCE_START, /* Report the result with CORE_EVENT_RESOURCE_DONE. */
+	CORE_ACTION_SEND, /* Send core_build_heartbeat() to every peer. */
+	/* Write core_get_durable_state() to disk. At most one write is in progress. */
+	CORE_ACTION_PERSIST,
+	/* Start a resource, and report the result with CORE_EVENT_RESOURCE_DONE. */
+	CORE_ACTION_RESOURCE_START,
 	CORE_ACTION_RESOURCE_STOP,
 	CORE_ACTION_RESOURCE_KILL, /* Abort `operation` now. Its result must still be reported. */
 	CORE_ACTION_LEASE,	   /* This node's lease is valid until `lease.until`. */
 	/*
-	 * Pass core_get_delegation() to the BPF datapath. Step CORE_EVENT_TAKEN_BACK before
-	 * carrying out any later action.
+	 * Pass core_get_delegation() to the BPF datapath. Then pass CORE_EVENT_DELEGATION_REVOKED
+	 * to the core before carrying out any later action.
 	 */
 	CORE_ACTION_DELEGATE,
 	CORE_ACTION_EVENT,
@@ -322,26 +352,30 @@ enum core_action_type {
 	CORE_ACTION_MONITOR, /* Start, stop or change a monitor. */
 	CORE_ACTION_SCRIPT,  /* Run a pre-recovery hook, and report with CORE_EVENT_SCRIPT_DONE. */
 	CORE_ACTION_POWER,   /* Apply a power action to this machine now. */
-	CORE_ACTION_RATIO,   /* Multiply the timeouts of monitors by this factor. */
+	CORE_ACTION_RATIO,   /* Multiply the timeouts of monitors by `ratio.ratio`. */
 	CORE_ACTION_CONFIG,  /* Apply this configuration, on which the cluster has agreed. */
-	/* Run one level of a node's fence devices, and report with CORE_EVENT_FENCE_DONE. */
+	/*
+	 * Operate the devices of one fencing level of a node, and report with
+	 * CORE_EVENT_FENCE_DONE.
+	 */
 	CORE_ACTION_FENCE,
 	/* Abort `fence.operation` now. Its result must still be reported. */
 	CORE_ACTION_FENCE_CANCEL,
-	/* Probe a group's floating IPs, and report with CORE_EVENT_ASKED. */
+	/* Probe a group's floating IPs, and report with CORE_EVENT_ADDRESS_PROBED. */
 	CORE_ACTION_PROBE_ADDRESS,
 	/*
 	 * Run one I/O cycle on the quorum disk, and report with CORE_EVENT_DISK however long it
 	 * takes.
 	 */
 	CORE_ACTION_DISK,
-	/* Apply a replica directive, which holds until the next one for that volume. */
+	/* Apply a struct replica_directive, which holds until the next one for that volume. */
 	CORE_ACTION_VOLUME,
 	/* Read or write the site record in etcd, and report with CORE_EVENT_SITE_RECORD. */
 	CORE_ACTION_SITE,
 	/*
-	 * Send core_build_probe() where it is due, but no heartbeat. With `send.beat`, the local
-	 * BPF responder reports it to peers as a heartbeat (K20).
+	 * Send core_build_probe() to the peers for which it is due, but no heartbeat. With
+	 * `send.beat`, the local BPF responder tells peers that the daemon has sent a heartbeat
+	 * (K20).
 	 */
 	CORE_ACTION_PROBE,
 	/* Send one ping to one arbiter now. Report a reply with CORE_EVENT_ARBITER. */
@@ -382,15 +416,15 @@ struct core_action {
 		struct {
 			ha_time until;	    /* HA_TIME_ZERO: not valid */
 			uint64_t number;    /* increases whenever a lease begins or ends (K1) */
-			uint64_t epoch;	    /* lease epoch */
+			uint64_t epoch;	    /* epoch of the view from which the lease dates */
 			uint64_t installed; /* epoch of the installed view */
 		} lease;
 		struct event event;
 		struct {
 			uint16_t monitor;
 			/*
-			 * The monitor must check. When this becomes true, it begins with its
-			 * initial wait.
+			 * Whether the monitor must run its checks. When this becomes true, it
+			 * begins with its initial wait.
 			 */
 			bool run;
 			bool failing; /* dummy failure: every check counts as failed */
@@ -423,25 +457,26 @@ struct core_action {
 			bool claim;
 			uint64_t wait_us; /* longest wait for replies */
 			/*
-			 * One address is probed. Among those that can be probed, a claim uses the
-			 * first, and any other probe uses `address_index` modulo their count. With
-			 * `listen` no address is probed, and with `all` every address is. A reply
-			 * for any of the addresses counts.
+			 * Normally one of the group's addresses is probed. Among those that can be
+			 * probed, a claim uses the first, and any other probe uses `address_index`
+			 * modulo their count. With `listen` no address is probed, and with `all`
+			 * every address is. A reply for any of the addresses counts.
 			 */
 			bool listen, all;
 			/* Also probe the other addresses, but only by unicast to `peer`. */
 			bool unicast;
 			uint16_t address_index;
-			struct mac_list peer; /* as in struct net_query */
+			struct mac_list peer; /* the peer's MAC addresses, as in struct net_query */
 		} address_probe;
 		struct {
 			uint32_t operation;
 		} ping;
 		/*
-		 * The helper does the following, in this order. If `state` is set, it writes the
-		 * last persisted state to this node's state area. It writes `command` for node
-		 * `command_to`. If `write` is set, it writes `beat` to this node's slot. It reads
-		 * all slots. If `read_records` is set, it reads the states of all other nodes.
+		 * One I/O cycle on the quorum disk. The helper does the following, in this order.
+		 * If `state` is set, it writes the last persisted state to this node's state area.
+		 * It writes the poison pill `command` for node `command_to`. If `write` is set, it
+		 * writes `beat` to this node's slot. It reads all slots. If `read_records` is set,
+		 * it reads the states of all other nodes.
 		 */
 		struct {
 			uint32_t round;
@@ -453,8 +488,8 @@ struct core_action {
 		} disk;
 		struct replica_directive volume;
 		/*
-		 * If `write` is set, write `record`, provided that the record in etcd still has its
-		 * revision.
+		 * Read the site record from etcd or, if `write` is set, write `record`, provided
+		 * that the record in etcd still has the revision `record.revision`.
 		 */
 		struct {
 			uint32_t round;
@@ -470,8 +505,8 @@ struct core_action {
 };
 
 /*
- * In one step each resource can complete an operation, be killed and begin another, each with its
- * event.
+ * The maximum number of actions from one core_step(). In one step, each resource can complete an
+ * operation, be killed and begin another, each with a log event.
  */
 #define CORE_ACTIONS_MAX (8 * RESOURCES_MAX + 8 * MONITORS_MAX)
 struct core_actions {
@@ -517,8 +552,9 @@ struct core *core_move_to_memory(struct core *core, void *memory);
 _must_check_ int core_resume_after_restart(struct core *core, const struct core_config *config,
 					   const struct durable_state *durable);
 /*
- * Whether this node of a pair runs resources under a lease that only its daemon can renew, by
- * pinging the arbiter. A hot restart may then interrupt them (K16a). Refers to the last step.
+ * Returns whether this node of a two-node cluster runs resources under a lease that only its daemon
+ * can renew, by pinging the arbiter. A hot restart may then interrupt them (K16a). The result
+ * refers to the last core_step().
  */
 bool core_lease_needs_daemon(const struct core *core);
 
@@ -528,7 +564,10 @@ bool core_lease_needs_daemon(const struct core *core);
  */
 void core_step(struct core *core, const struct core_event *event, ha_time now,
 	       struct core_actions *actions);
-/* Returns the time at which to step with CORE_EVENT_TICK, unless another event comes first. */
+/*
+ * Returns the time at which to call core_step() with CORE_EVENT_TICK, unless another event comes
+ * first.
+ */
 ha_time core_next_deadline(const struct core *core);
 
 /*
@@ -538,17 +577,17 @@ ha_time core_next_deadline(const struct core *core);
 const struct heartbeat *core_build_heartbeat(struct core *core, ha_time now);
 
 /*
- * Builds the probe to send to the BPF responder of `node` on every link. Call it for each
- * CORE_ACTION_SEND and CORE_ACTION_PROBE if a probe is due. Each call counts as one transmission,
- * so any grant in the probe is recorded as given.
+ * core_build_probe() builds the probe to send to the BPF responder of `node` on every link. Call it
+ * for each CORE_ACTION_SEND and CORE_ACTION_PROBE if core_probe_is_due() returns true. Each call
+ * counts as one transmission, so any grant in the probe is recorded as given.
  */
 bool core_probe_is_due(const struct core *core, uint8_t node);
 void core_build_probe(struct core *core, uint8_t node, ha_time now, struct bpf_probe_request *ret);
 
 /*
  * Heartbeat offload (K21). While core_offload_probers() returns nodes, the caller must report their
- * state with CORE_EVENT_BPF_STATE before every other event. While core_is_offload_idle() is true,
- * the caller must step the core when the BPF datapath wakes the daemon, and before any query.
+ * probes with CORE_EVENT_BPF_STATE before every other event. While core_is_offload_idle() is true,
+ * the caller must call core_step() when the BPF datapath wakes the daemon, and before any query.
  */
 node_mask core_offload_probers(const struct core *core);
 bool core_is_offload_idle(const struct core *core);
@@ -565,7 +604,7 @@ void core_get_delegation(const struct core *core, struct delegation *ret);
 struct core_sim_state {
 	struct view view;  /* installed on the nodes in `up` */
 	node_mask up;	   /* nodes whose daemons are running */
-	node_mask offline; /* those in `up` that report STOPPED */
+	node_mask offline; /* the nodes in `up` whose cluster service is stopped */
 	/* those in `up` that get no reply from the arbiter; used only by the caller */
 	node_mask arbiter_lost;
 	struct cluster_desired cluster;
@@ -613,12 +652,12 @@ struct core_self_info {
 	uint8_t mode;
 	struct view view; /* the installed view; epoch 0: none */
 	ha_time lease_until;
-	/* Everything that runs here may run until this time; ZERO: it must stop. */
+	/* The time until which the resources on this node may run; ZERO: they must stop. */
 	ha_time may_run_until;
 	bool lease_valid, quorate, startup_done, store_failed;
 	/*
-	 * A request or a final action stops, or has stopped, the cluster service without a power
-	 * action.
+	 * A request or a final action is stopping, or has stopped, the cluster service without a
+	 * reboot or shutdown.
 	 */
 	bool service_stopped;
 	node_mask proposed;
@@ -637,7 +676,8 @@ struct core_self_info {
 	/* send time of the newest ping that the arbiter answered; ZERO: none */
 	ha_time arbiter_reached_at;
 	/*
-	 * longest remaining wait before groups start without the absent nodes; 0: the wait is over
+	 * The longest remaining wait before groups start without the absent nodes; 0 if the wait is
+	 * over.
 	 */
 	uint64_t startup_left_us;
 };
@@ -678,10 +718,11 @@ const char *resource_state_to_string(enum resource_state state);
 const char *reply_code_to_string(enum reply_code code);
 
 struct core_peer_info {
-	uint8_t state;	      /* enum peer_state */
-	uint8_t mode;	      /* enum node_mode, from its newest heartbeat */
-	uint8_t paths;	      /* Bit k is set if link k delivered a heartbeat within the timeout. */
-	uint8_t kernel_paths; /* the same for replies of its BPF responder */
+	uint8_t state; /* enum peer_state */
+	uint8_t mode;  /* enum node_mode, from its newest heartbeat */
+	uint8_t paths; /* Bit k is set if link k delivered a heartbeat within the timeout. */
+	/* Bit k is set if its BPF responder replied on link k within the timeout. */
+	uint8_t kernel_paths;
 	/* Its BPF responder has replied during this incarnation of its daemon. */
 	bool kernel_known;
 	bool daemon_gone;	  /* Its BPF responder reports that no daemon is running. */
@@ -689,25 +730,31 @@ struct core_peer_info {
 	uint64_t kernel_rtt_us;	  /* round trip of the newest probe */
 	uint8_t reaches_us;	  /* Bit 0 is set if the peer reports this node as reachable. */
 	uint64_t incarnation;
-	ha_time alive_at;	/* It has sent a heartbeat after this time, on our clock. */
+	ha_time alive_at;	/* The peer has sent a heartbeat after this time, on our clock. */
 	uint64_t silence_us;	/* time since the newest heartbeat on any link */
 	uint64_t quarantine_us; /* remaining quarantine time */
 	bool quarantines_us;
 	bool config_differs;
-	/* Lease grants in each direction, and the reboot lock (O6). */
+	/*
+	 * Whether the peer grants this node a lease, whether this node grants it one, and whether
+	 * the peer holds the reboot lock (O6).
+	 */
 	bool grants_us, we_grant, has_reboot_lock;
 	uint8_t down_confirmation; /* enum down_confirmation, for a node outside the view */
 	struct view installed;
 	struct request_id last_request; /* the newest request about this node, if any */
-	node_mask reachable_peers;	/* from its newest heartbeat */
+	/* the nodes that it reaches, according to its newest heartbeat */
+	node_mask reachable_peers;
 	/*
 	 * `mode` as shown to a client that waits for a request to complete: STARTING or STOPPING as
 	 * soon as the request is agreed, and STARTING until the node is in a view.
 	 */
 	uint8_t phase;
-	struct connectivity connectivity; /* from its newest heartbeat */
-	bool lacks_lease;  /* Its grants arrive too late, and it has no lease now (L21). */
-	uint64_t delay_us; /* round trip from here, if too long for a lease (rule L20); else 0 */
+	/* its report about its own network, from its newest heartbeat */
+	struct connectivity connectivity;
+	bool lacks_lease; /* Its grants arrive too late, and it has no lease now (L21). */
+	/* the round trip to the peer if it is too long to sustain a lease (L20), otherwise 0 */
+	uint64_t delay_us;
 };
 /*
  * Returns the links on which `from` receives heartbeats of `to`, according to the newest report of
@@ -742,9 +789,14 @@ enum group_block {
 const char *group_block_to_string(enum group_block block);
 /* Returns a static text that completes "group web is not started: ", or "" for GROUP_BLOCK_NONE. */
 const char *group_block_description(enum group_block block);
-/* Whether only a start or move request ends this block. */
+/*
+ * Returns whether a group that is blocked for this reason stays so until a start or move request.
+ */
 bool group_block_needs_start(enum group_block block);
-/* Whether the block is due to failures, so that the group's status is Error. */
+/*
+ * Returns whether this reason for blocking a group is a failure, so that the group's status is
+ * Error.
+ */
 bool group_block_is_error(enum group_block block);
 
 struct core_group_info {
@@ -755,14 +807,14 @@ struct core_group_info {
 	bool failed;	    /* It should run, but has failed on every eligible node. */
 	uint16_t waits_for; /* a group that it waits for (G13), or UINT16_MAX */
 	/*
-	 * For GROUP_BLOCK_UNRESPONSIVE the member that it waits for, for GROUP_BLOCK_ADDRESS_IN_USE
-	 * the node whose MAC address replied; otherwise NODE_NONE.
+	 * For GROUP_BLOCK_UNRESPONSIVE, the member that the group waits for. For
+	 * GROUP_BLOCK_ADDRESS_IN_USE, the node whose MAC address replied. Otherwise NODE_NONE.
 	 */
 	uint8_t waits_node;
 	uint8_t blocked; /* enum group_block: why it is not placed although it should run */
 	/*
-	 * For GROUP_BLOCK_ADDRESS_IN_USE the host that replied, otherwise "". Valid until the next
-	 * step.
+	 * For GROUP_BLOCK_ADDRESS_IN_USE, the host that replied; otherwise "". The string is valid
+	 * until the next core_step().
 	 */
 	const char *address_holder;
 	uint64_t online_us; /* how long it has been online */
@@ -770,8 +822,8 @@ struct core_group_info {
 	node_mask failed_on;
 	node_mask banned_on;		 /* nodes that its location constraints exclude (M8) */
 	uint8_t unmet_prereq[NODES_MAX]; /* enum unmet_prereq, for the members and this node */
-	uint8_t local_unmet_prereq;	 /* as of the last CORE_EVENT_PREREQ */
-	uint8_t storage_access;		 /* as of the last CORE_EVENT_STORAGE */
+	uint8_t local_unmet_prereq;	 /* enum unmet_prereq, as of the last CORE_EVENT_PREREQ */
+	uint8_t storage_access; /* enum storage_access, as of the last CORE_EVENT_STORAGE */
 };
 const char *unmet_prereq_to_string(enum unmet_prereq obstacle);
 /* Returns a static text that fits between "group web " and " on n2". */
@@ -786,10 +838,10 @@ struct core_cluster_info {
 void core_get_cluster_info(const struct core *core, ha_time now, struct core_cluster_info *ret);
 
 /*
- * Returns a number that identifies the newest known request about the object of `r`: a group, a
- * resource, a node or all nodes. The next request changes it. A request that carries this number in
- * `value` is rejected as busy if another request came first. Returns 0 for kinds that have no such
- * number.
+ * Returns a revision number that identifies the newest known request about the object of `r`: a
+ * group, a resource, a node or all nodes. The next request changes it. A request that carries this
+ * number in request.value is rejected as busy if another request came first. Returns 0 for kinds of
+ * request that have no revision.
  */
 uint64_t core_get_request_revision(const struct core *core, const struct request *r);
 
@@ -797,16 +849,17 @@ struct core_fence_info {
 	struct fence_target_record local; /* the record that this node reports */
 	/* the node that fences the target, as far as is known here, or NODE_NONE */
 	uint8_t executor;
-	uint8_t state;		   /* enum fence_state, of the executor */
-	uint8_t level, try_number; /* of the local attempt while RUNNING; both count from 0 */
-	uint32_t rounds;	   /* failed local passes through all levels */
-	uint64_t wait_us;	   /* time until fencing begins or is retried */
-	uint64_t off_incarnation;  /* newest incarnation known to be off */
+	uint8_t state; /* enum fence_state, of the executor */
+	/* fencing level and try of the local attempt that is running; both count from 0 */
+	uint8_t level, try_number;
+	uint32_t rounds;	  /* failed local passes through all fencing levels */
+	uint64_t wait_us;	  /* time until fencing begins or is retried */
+	uint64_t off_incarnation; /* newest incarnation known to be off */
 	/* An administrator made the newest confirmation on this node (X11). */
 	bool confirmed_by_admin;
 	/*
-	 * Whether its votes are discounted, and whether it has shared a view and all records with
-	 * this incarnation (X9).
+	 * Whether the target is known to be down, so that a quorum does not need its votes, and
+	 * whether it has shared a view and all records with this incarnation (X9).
 	 */
 	bool votes_discounted, was_synced_member;
 	uint8_t check_by[NODES_MAX]; /* enum fence_check, as reported by each node */
@@ -818,8 +871,9 @@ const char *fence_check_to_string(enum fence_check check);
 
 struct core_monitor_info {
 	struct monitor_desired desired;
-	uint8_t status;			       /* over all nodes: enum monitor_status */
-	struct monitor_observed on[NODES_MAX]; /* UNUSED for nodes outside its list or the view */
+	uint8_t status; /* the enum monitor_status over all nodes */
+	/* by node; MONITOR_UNUSED for nodes outside the monitor's list or the view */
+	struct monitor_observed on[NODES_MAX];
 };
 void core_get_monitor_info(const struct core *core, uint16_t monitor,
 			   struct core_monitor_info *ret);
@@ -846,9 +900,9 @@ enum resource_state core_get_resource_state(const struct core *core, uint16_t re
 /* Whether the resource is being stopped on this node, or waits for its dependents to stop. */
 bool core_resource_must_stop(const struct core *core, uint16_t resource);
 /*
- * The other nodes on which the resource is not confirmed to be stopped: members that do not report
- * it offline or run an older version, and absent nodes of its group that are not known to be off
- * (rule E8).
+ * Returns the other nodes on which the resource is not confirmed to be stopped (E8). These are the
+ * members that do not report it offline or run an older Holdfast version, and the absent nodes of
+ * its group that are not known to be off.
  */
 node_mask core_nodes_not_confirmed_stopped(const struct core *core, uint16_t resource);
 

@@ -19,20 +19,21 @@ struct core_node_config {
 	bool hosts; /* False for a witness, which votes and grants leases but never runs a group. */
 	bool removed; /* The node was removed, and its entry only reserves its number (J8). */
 	uint8_t n_fence_levels;
-	/* one bit per fence level that cuts off storage instead of power (X13) */
+	/* one bit for each fencing level that cuts off storage instead of power (X13) */
 	uint8_t storage_levels;
 	/*
 	 * One bit per fence level that is unverified (X16), until CORE_EVENT_FENCE_CHECK reports
 	 * otherwise.
 	 */
 	uint8_t unverified_levels;
-	uint64_t fence_timeout_us[FENCE_LEVELS_MAX]; /* time limit for one attempt at each level */
+	/* time limit for one attempt at each fencing level */
+	uint64_t fence_timeout_us[FENCE_LEVELS_MAX];
 	uint64_t fence_delay_us; /* delay before this node is fenced in an even split (X10) */
 };
 
 #define GROUP_WAITS_MAX 8
 #define EXCLUSIONS_MAX	32
-/* As a failover limit, this stands for the number of nodes in the group's list. */
+/* As a failover limit, this value stands for the number of nodes in the group's list. */
 #define FAILOVERS_NODES UINT8_MAX
 
 /* The kinds of stop in which a group waits for other groups to stop first. */
@@ -40,18 +41,18 @@ enum stop_wait { STOP_WAIT_CLUSTER = 1, STOP_WAIT_NODE = 2, STOP_WAIT_GROUP = 4 
 
 struct core_group_config {
 	char name[NAME_SIZE];
-	bool site; /* Runs only at the active site. */
+	bool site; /* The group runs only at the active site. */
 	bool autostart;
 	/*
 	 * After a node loss or failure, the group stays down until an administrator starts it (G8).
 	 */
 	bool failover_manual;
-	bool failback; /* Moves back automatically to a more preferred node (G9). */
-	/* most failovers caused by failures within failover_window_us; 0: no limit */
+	bool failback; /* The group moves back automatically to a more preferred node (G9). */
+	/* maximum number of failovers caused by failures within failover_window_us; 0: no limit */
 	uint8_t failover_limit;
 	uint64_t failover_window_us;
 	uint8_t n_nodes;
-	uint8_t nodes[NODES_MAX]; /* allowed owners, best first */
+	uint8_t nodes[NODES_MAX]; /* the nodes that may run the group, most preferred first */
 	/*
 	 * Ordering constraints: the groups that must be online before this one starts, and offline
 	 * before it stops (G13).
@@ -73,16 +74,17 @@ struct core_exclusion_config {
 };
 
 /*
- * The action of last resort, after all other recovery has failed (spec/clusterpro.md, section 7.2).
+ * The action of last resort, after all other recovery has failed. The values correspond to the
+ * final actions of CLUSTERPRO.
  */
 enum final_action {
-	FINAL_NONE,	/* code 1: leave the group as it is and start nothing more */
-	FINAL_CONTINUE, /* code 0: continue with the next resource */
+	FINAL_NONE,	/* leave the group as it is and start nothing more (CLUSTERPRO code 1) */
+	FINAL_CONTINUE, /* continue with the next resource (CLUSTERPRO code 0) */
 	FINAL_STOP_GROUP,
 	FINAL_STOP_SERVICE,
 	FINAL_SHUTDOWN,
 	FINAL_REBOOT,
-	FINAL_STOP_RESOURCE, /* code 16, monitors only */
+	FINAL_STOP_RESOURCE, /* for monitors only (CLUSTERPRO code 16) */
 	FINAL_PANIC,
 	FINAL_WATCHDOG_RESET,
 	FINAL_WATCHDOG_PANIC,
@@ -99,22 +101,31 @@ const char *final_action_to_string(enum final_action action);
 struct core_resource_config {
 	char name[NAME_SIZE];
 	uint16_t group;
-	/* A floating IP, which is removed first and immediately when the lease is lost. */
+	/*
+	 * The resource is a floating IP, which is removed first and immediately when the lease is
+	 * lost.
+	 */
 	bool address;
 	/*
-	 * A clone, which runs on all nodes of its group (G40). The core's decisions do not depend
-	 * on this.
+	 * The resource is a clone, which runs on all nodes of its group (G40). The core's decisions
+	 * do not depend on this.
 	 */
 	bool everywhere;
 	uint8_t start_retries;
-	/* Immediate retries before a stop counts as failed. After that it is retried every 30 s. */
+	/*
+	 * The number of immediate retries before a stop counts as failed. After that, the stop is
+	 * retried every 30 s.
+	 */
 	uint8_t stop_retries;
-	/* failovers of the group after a failed start, before start_final is taken */
+	/* number of failovers of the group after a failed start, before start_final is taken */
 	uint8_t failovers;
 	uint8_t start_final; /* enum final_action */
 	uint8_t stop_final;
 	bool final_alone; /* Take final actions even if no other node is healthy. */
-	/* A failed stop that keeps the group from another node ends in a watchdog reset (E13). */
+	/*
+	 * Reset the node by watchdog if a failed stop keeps the group from starting on another node
+	 * (E13).
+	 */
 	bool reset_if_blocking;
 	uint8_t n_deps;
 	uint16_t deps[DEPS_MAX]; /* resources of the same group, with lower indexes */
@@ -139,14 +150,20 @@ enum location_constraint { LOCATION_NONE, LOCATION_REQUIRED, LOCATION_PREFERRED 
 struct core_monitor_config {
 	char name[NAME_SIZE];
 	node_mask nodes; /* the nodes on which it runs */
-	/* Checks only while this group is online locally; UINT16_MAX: no such condition. */
+	/*
+	 * The monitor checks only while this group is online locally; UINT16_MAX: no such
+	 * condition.
+	 */
 	uint16_t active_group;
-	/* The same for a resource. If both are UINT16_MAX, the monitor always checks. */
+	/*
+	 * The monitor checks only while this resource is online locally. If this and `active_group`
+	 * are both UINT16_MAX, it always checks.
+	 */
 	uint16_t active_resource;
 	uint8_t recovery; /* enum recovery_target */
-	uint16_t target;  /* index of the resource or group */
-	uint8_t restarts; /* most restarts of the target in place */
-	/* most failovers of its group, after the restarts; may be FAILOVERS_NODES */
+	uint16_t target;  /* index of the resource or group to recover */
+	uint8_t restarts; /* maximum number of restarts of the target in place */
+	/* maximum number of failovers of its group, after the restarts; may be FAILOVERS_NODES */
 	uint8_t failovers;
 	uint8_t final; /* enum final_action, taken after the failovers */
 	bool final_alone;
@@ -163,15 +180,18 @@ struct core_volume_config {
 	char name[NAME_SIZE];
 	node_mask replica_nodes; /* the nodes that have a replica */
 	uint16_t resource;	 /* the resource that promotes it; UINT16_MAX: none */
-	bool paired;   /* It is replicated to another site, which may be using it instead (Y5). */
-	bool database; /* Its replicas connect only after one has been promoted (U23). */
-	uint32_t id;   /* never reused for another volume */
+	bool paired; /* It is replicated to another site, which may be using it instead (Y5). */
+	/*
+	 * The volume is a database, whose replicas connect only after one has been promoted (U23).
+	 */
+	bool database;
+	uint32_t id; /* never reused for another volume */
 };
 
 enum takeover { TAKEOVER_FENCE, TAKEOVER_LEASE };
 
 struct core_timing {
-	uint64_t interval_us; /* between heartbeats */
+	uint64_t interval_us; /* time between heartbeats */
 	uint64_t timeout_us; /* silence after which a peer counts as failed; at least 3 intervals */
 	/* time after which an unresponsive daemon counts as failed; at least timeout_us */
 	uint64_t stall_timeout_us;
@@ -182,7 +202,8 @@ struct core_timing {
 	uint32_t late_percent;
 	uint64_t startup_wait_us;    /* how long a cold start waits for absent nodes */
 	uint64_t request_timeout_us; /* time after which a request fails with REPLY_TIMEOUT */
-	uint32_t flap_limit;	     /* departures within flap_window_us before quarantine */
+	/* number of ungraceful departures within flap_window_us that lead to quarantine */
+	uint32_t flap_limit;
 	uint64_t flap_window_us;
 	uint64_t quarantine_us; /* length of the first quarantine; doubles each time */
 	uint64_t quarantine_max_us;
@@ -190,7 +211,10 @@ struct core_timing {
 	uint64_t failure_expiry_us;
 };
 
-/* Rule A22: an arbiter without a vote counts as lost after this time at the earliest. */
+/*
+ * The minimum time without a ping reply before an arbiter that is not a tie-breaker counts as lost
+ * (A22).
+ */
 #define ARBITER_NO_VOTE_TIMEOUT_US USEC_PER_SEC
 
 struct core_config {
@@ -206,33 +230,38 @@ struct core_config {
 	uint8_t takeover;  /* enum takeover: how a lost owner must be confirmed down */
 	/* Two nodes use an external address to find out which of them is cut off (A1). */
 	bool arbiter;
-	/* The arbiter has no vote, but shows which nodes clients can reach (A23). */
+	/*
+	 * The arbiter is not a tie-breaker, but is pinged to show which nodes clients can reach
+	 * (A23).
+	 */
 	bool pings_arbiter;
 	uint64_t disk_timeout_us; /* duration of the quorum disk lock (B5); 0: no quorum disk */
 	/* Two sites, of which one is active (docs/design/sites.md). */
 	bool site;		/* This cluster is paired with another site. */
-	bool site_odd;		/* This site uses the odd terms for its switches. */
+	bool site_odd;		/* This site uses the odd terms for its site switchovers. */
 	uint64_t site_lease_us; /* duration of the site lease in etcd; 0: etcd is not used */
 	/* time allowed for groups to stop after the site lease has expired */
 	uint64_t site_margin_us;
-	uint64_t site_failover_us; /* A site that has been lost for this long can be replaced. */
-	uint64_t site_wait_us;	   /* how long a cold start waits for the other site */
+	/* The other site may be replaced automatically once it has been lost for this long. */
+	uint64_t site_failover_us;
+	uint64_t site_wait_us; /* how long a cold start waits for the other site */
 	uint64_t config_hash;
 	uint64_t safety_hash;
 	uint64_t objects_hash;
-	uint64_t config_generation;   /* of this configuration; 0: none was ever applied */
+	uint64_t config_generation; /* generation of this configuration; 0: none was ever applied */
 	uint64_t offload_interval_us; /* heartbeat interval during offload (K19); 0: no offload */
 	bool kernel;		      /* This node has the BPF datapath (K1 to K12). */
 	/*
-	 * The caller calls core_build_probe() with each CORE_ACTION_SEND. Needed to replay a trace.
+	 * The caller calls core_build_probe() with each CORE_ACTION_SEND. The flag is needed to
+	 * replay a trace.
 	 */
 	bool probes;
 	/* Fencing (docs/design/fencing.md). */
 	bool fence_tie;	       /* In an even split, one half may fence the other (X8). */
 	bool fence_reboot;     /* Power a node on again after it was confirmed off (X7b). */
-	uint8_t fence_retries; /* immediate retries of one level */
+	uint8_t fence_retries; /* number of immediate retries of one fencing level */
 	uint8_t quorum_loss;   /* enum final_action, taken when the lease is lost (W5) */
-	/* wait after all levels have failed; grows up to tenfold (X7) */
+	/* wait after all fencing levels have failed; grows up to tenfold (X7) */
 	uint64_t fence_retry_wait_us;
 	/* additional fence delay for the lower-priority half of an even split (X10) */
 	uint64_t fence_priority_us;

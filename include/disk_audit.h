@@ -6,9 +6,11 @@
 
 #include "include/config.h"
 
-/* For `config check`: audits the quorum disk, and each shared disk that this node may mount. On a
- * machine that is no node, all findings are warnings. Without `needs_disks`, so is a disk that does
- * not exist. Waits for about 70 s at most. */
+/*
+ * For `config check`: audits the quorum disk, and each shared disk that this node may mount. On a
+ * machine that is not a cluster node, all findings are warnings. A missing disk is also only a
+ * warning unless `needs_disks` is set. Waits for about 70 s at most.
+ */
 void disk_audit_all(const struct config *config, bool needs_disks, struct config_report *report);
 
 #define DISK_AUDIT_LIST_SIZE (RESOURCES_MAX * 6 + 3)
@@ -21,8 +23,11 @@ void disk_audit_all(const struct config *config, bool needs_disks, struct config
 void disk_audit_list_changes(const struct config *from, const struct config *to, const char *node,
 			     char ret[static DISK_AUDIT_LIST_SIZE]);
 
-/* For `config apply`: audits the disks of such a list; text before its first comma is ignored.
- * Whatever would make a start fail is an error. Waits for about 30 s at most. */
+/*
+ * For `config apply`: audits the disks in a list from disk_audit_list_changes(). Text before the
+ * first comma is ignored. Any finding that would make a start fail is an error. Waits for about 30
+ * s at most.
+ */
 void disk_audit_changes(const struct config *config, const char *list,
 			struct config_report *report);
 

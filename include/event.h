@@ -29,7 +29,7 @@ enum event_id {
 	EVENT_KERNEL_UNAVAILABLE = 112, /* The BPF datapath could not be set up. */
 	EVENT_KERNEL_INTERFACE = 113,	/* An interface could not be protected. */
 	EVENT_KERNEL_INTERFACE_OK = 114,
-	/* The BPF filter was moved ahead of other programs' filters again. */
+	/* Holdfast's BPF filter was moved ahead of other programs' filters again. */
 	EVENT_KERNEL_FIRST = 115,
 	EVENT_AGENT_RESUMED = 116,     /* A hot restart has succeeded. */
 	EVENT_AGENT_NOT_RESUMED = 117, /* A hot restart was not possible. */
@@ -57,29 +57,33 @@ enum event_id {
 	/* 17x: the network of this node (docs/networks.md) */
 	EVENT_FIPS_REANNOUNCED = 170,
 	EVENT_GATEWAY_RECOVERED = 171,
-	EVENT_NETWORK_PROBLEM = 172, /* arg[0] of both is an enum network_problem */
+	/* in this event and the next, arg[0] is an enum network_problem */
+	EVENT_NETWORK_PROBLEM = 172,
 	EVENT_NETWORK_RESTORED = 173,
 	/* 2xx: nodes and heartbeats */
 	EVENT_NODE_HEARD = 200,
-	EVENT_NODE_SILENT = 201, /* declared failed; the evidence is its last heartbeat */
+	/* A node is declared failed because its heartbeats have stopped. */
+	EVENT_NODE_SILENT = 201,
 	EVENT_NODE_LATE = 202,
-	EVENT_NODE_RESTARTED = 203, /* a new incarnation */
+	EVENT_NODE_RESTARTED = 203, /* A node's daemon has started a new incarnation. */
 	EVENT_LINK_DOWN = 204,
 	EVENT_LINK_UP = 205,
-	EVENT_NODE_ISOLATED = 206, /* reachable, but outside the clique */
+	/* A node is reachable, but cannot reach enough members to join the view. */
+	EVENT_NODE_ISOLATED = 206,
 	EVENT_NODE_QUARANTINED = 207,
 	EVENT_NODE_RELEASED = 208,
 	EVENT_CONFIG_MISMATCH = 209,
 	EVENT_CONFIG_MATCH = 210,
 	EVENT_NODE_LEAVING = 211,
 	EVENT_NODE_LEFT = 212,
-	EVENT_NODE_POWER = 213,	  /* powers off or reboots after leaving gracefully */
-	EVENT_NODE_STALLED = 214, /* Its BPF responder replies, but its daemon does not run. */
+	EVENT_NODE_POWER = 213,	  /* A node powers off or reboots after leaving gracefully. */
+	EVENT_NODE_STALLED = 214, /* A node's BPF responder replies, but its daemon does not run. */
 	EVENT_NODE_RESUMED = 215,
-	EVENT_NODE_STALL_EXPIRED = 216, /* It was unresponsive for too long and counts as failed. */
-	EVENT_KERNEL_UP = 217,		/* Its BPF responder replies on a link. */
+	/* A node was unresponsive for too long and counts as failed. */
+	EVENT_NODE_STALL_EXPIRED = 216,
+	EVENT_KERNEL_UP = 217, /* A node's BPF responder replies on a link. */
 	EVENT_KERNEL_DOWN = 218,
-	EVENT_NODE_STAYS = 219, /* It was told to start before it had finished leaving. */
+	EVENT_NODE_STAYS = 219, /* A node was told to start before it had finished leaving. */
 	/* 3xx: views, leases and down confirmations */
 	EVENT_VIEW_PROPOSED = 300,
 	EVENT_VIEW_ACCEPTED = 301,
@@ -98,27 +102,29 @@ enum event_id {
 	 * Another machine answers for a floating IP while this node is without its peer (A5, A8).
 	 */
 	EVENT_ADDRESS_ANSWERED = 312,
-	EVENT_AWAITING_PEER = 320,     /* after a clean stop (A12) */
-	EVENT_PROBES_UNANSWERED = 321, /* the evidence for a takeover (A5) */
-	EVENT_LEASE_STARVED = 330,     /* grants arrive too late for a lease (rule L21) */
+	EVENT_AWAITING_PEER = 320, /* After a clean stop, this node waits for its peer (A12). */
+	/* Address probes went unanswered, which allows a takeover (A5). */
+	EVENT_PROBES_UNANSWERED = 321,
+	EVENT_LEASE_STARVED = 330, /* Grants arrive too late to sustain a lease (L21). */
 	EVENT_LEASE_STARVED_END = 331,
 	/* 35x: fencing (docs/design/fencing.md) */
-	EVENT_FENCE_ORDERED = 350, /* An executor was chosen. */
+	EVENT_FENCE_ORDERED = 350, /* A node was chosen to carry out the fencing. */
 	EVENT_FENCE_DELAYED = 351,
-	EVENT_FENCE_STARTED = 352, /* one attempt at one level */
+	EVENT_FENCE_STARTED = 352, /* An attempt at one fencing level has begun. */
 	EVENT_FENCE_CONFIRMED = 353,
-	EVENT_FENCE_FAILED = 354,    /* one attempt at one level */
-	EVENT_FENCE_EXHAUSTED = 355, /* every level has failed */
+	EVENT_FENCE_FAILED = 354,    /* An attempt at one fencing level has failed. */
+	EVENT_FENCE_EXHAUSTED = 355, /* Every fencing level has failed. */
 	/* The target is reachable again, or the request was withdrawn. */
 	EVENT_FENCE_CANCELLED = 356,
 	EVENT_FENCE_ON = 357,	     /* progress of powering the target on again */
 	EVENT_FENCE_BY_PERSON = 358, /* An administrator has confirmed that a node is off (X11). */
-	EVENT_FENCE_CHECK = 359,     /* the state of a target's devices has changed */
+	EVENT_FENCE_CHECK = 359,     /* The state of a target's fence devices has changed. */
 	EVENT_VOTES_WAIVED = 360,
 	/* The lease begins or ceases to rest on only half of the votes (L9). */
 	EVENT_LEASE_BY_HALF = 361,
-	EVENT_FENCE_COMMAND = 362, /* result of an administrator's off, on, reset or cycle */
-	EVENT_QUORUM_LOSS = 363,   /* the action taken on the loss of the lease */
+	/* The result of an administrator's command to power a node off or on, reset or cycle it. */
+	EVENT_FENCE_COMMAND = 362,
+	EVENT_QUORUM_LOSS = 363, /* The configured action was taken on the loss of the lease. */
 	EVENT_WATCHDOG_ARMED = 364,
 	EVENT_WATCHDOG_REFUSED = 365,
 	EVENT_WATCHDOG_SILENT = 366, /* The watchdog is no longer fed. */
@@ -136,7 +142,7 @@ enum event_id {
 	EVENT_GROUP_NO_TARGET = 406,
 	EVENT_GROUP_CONFLICT = 407,
 	EVENT_GROUP_BLOCKED = 408, /* The group should run but is not placed (enum group_block). */
-	EVENT_GROUP_WAITING = 409, /* It waits for another group to start or stop. */
+	EVENT_GROUP_WAITING = 409, /* The group waits for another group to start or stop. */
 	EVENT_RESOURCE_STARTING = 410,
 	EVENT_RESOURCE_ONLINE = 411,
 	EVENT_RESOURCE_START_FAILED = 412,
@@ -146,37 +152,41 @@ enum event_id {
 	EVENT_RESOURCE_LOST = 416,
 	EVENT_RESOURCE_TIMEOUT = 417,
 	EVENT_RESOURCE_RETRY = 418,
-	EVENT_RESOURCE_RESTARTING = 419, /* in place */
+	EVENT_RESOURCE_RESTARTING = 419, /* The resource is restarted on the same node. */
 	EVENT_FIP_ANNOUNCED = 420,
 	EVENT_FIP_CONFLICT = 421,
 	EVENT_FIP_REPAIRED = 422,
-	EVENT_GROUP_RESTARTING = 423, /* in place */
+	EVENT_GROUP_RESTARTING = 423, /* The group is restarted on the same node. */
 	EVENT_GROUP_WAIT_TIMEOUT = 424,
 	EVENT_GROUP_FAILOVER_LIMIT = 425,
 	EVENT_GROUP_OBSTACLE = 426,   /* The group cannot run on a node, or not safely. */
-	EVENT_GROUP_CLEAR = 427,      /* Its prerequisites are met again. */
+	EVENT_GROUP_CLEAR = 427,      /* The group's prerequisites are met again. */
 	EVENT_GROUP_RETRY_WAIT = 428, /* The group has failed and will be retried later. */
 	EVENT_GROUP_RETRY = 429,      /* The retry begins. */
 	EVENT_FINAL_ACTION = 430,     /* A final action was taken. */
-	EVENT_FINAL_SUPPRESSED = 431, /* no other node is healthy */
+	/* A final action was skipped because no other node is healthy. */
+	EVENT_FINAL_SUPPRESSED = 431,
 	EVENT_FINAL_IMPOSSIBLE = 432, /* The final action needs something that is not configured. */
 	EVENT_POWER_ACTION = 433,     /* A power action was passed to the system. */
 	EVENT_RESOURCE_CHECK = 434,   /* It is unknown whether the resource is running. */
 	EVENT_RESOURCE_FOUND = 435,   /* The resource is running although no daemon started it. */
 	EVENT_NOTIFY_FAILED = 436,    /* The group's `notify` program has failed. */
 	EVENT_ROUTE_RESTORED = 437,   /* A route or rule of a floating IP was restored. */
-	EVENT_ROUTE_MISSING = 438,    /* It cannot be restored at present. */
-	EVENT_POWER_FAILED = 439,     /* A power action has failed and will be retried. */
+	/* A route or rule of a floating IP cannot be restored at present. */
+	EVENT_ROUTE_MISSING = 438,
+	EVENT_POWER_FAILED = 439, /* A power action has failed and will be retried. */
 	/* A disk is in use outside the cluster on a node where its group does not run. */
 	EVENT_DISK_IN_USE = 440,
-	EVENT_DISK_FREE = 441,	      /* That use has ended. */
+	EVENT_DISK_FREE = 441,	      /* The use of the disk outside the cluster has ended. */
 	EVENT_INSTANCE_STARTED = 442, /* A clone instance has started (G40). */
 	EVENT_INSTANCE_STOPPED = 443,
-	EVENT_INSTANCE_FAILED = 444,   /* It failed to start or stop, or has exited unexpectedly. */
-	EVENT_QUEUEING_DISABLED = 445, /* on a multipath map without paths, for a stop (rule E14) */
+	/* A clone instance failed to start or stop, or has exited unexpectedly. */
+	EVENT_INSTANCE_FAILED = 444,
+	/* I/O queueing was turned off on a multipath map without paths, to allow a stop (E14). */
+	EVENT_QUEUEING_DISABLED = 445,
 	EVENT_QUEUEING_RESTORED = 446,
 	EVENT_QUEUEING_FAILED = 447, /* Queueing could not be turned off or restored. */
-	EVENT_MONITOR_BLIND = 449,   /* a resource agent says "running" after a successful stop */
+	EVENT_MONITOR_BLIND = 449, /* A resource agent reports "running" after a successful stop. */
 	/* 5xx: commands and configuration */
 	EVENT_REQUEST_RECEIVED = 500,
 	EVENT_REQUEST_ANSWERED = 501,
@@ -188,7 +198,7 @@ enum event_id {
 	EVENT_CONFIG_AGREED = 507,
 	EVENT_CONFIG_APPLIED = 508,
 	EVENT_CONFIG_FAILED = 509,
-	EVENT_SCRIPT_STARTED = 510, /* of `script run` */
+	EVENT_SCRIPT_STARTED = 510, /* A script was started by `script run`. */
 	EVENT_SCRIPT_ENDED = 511,
 	/* The configuration is in force, but was not written to its file. */
 	EVENT_CONFIG_UNWRITTEN = 512,
@@ -200,9 +210,9 @@ enum event_id {
 	EVENT_MONITOR_STOPPED = 604,
 	EVENT_MONITOR_SUSPENDED = 605,
 	EVENT_MONITOR_RESUMED = 606,
-	EVENT_MONITOR_FAILING = 607, /* dummy failure on */
+	EVENT_MONITOR_FAILING = 607, /* A simulated (dummy) failure was switched on. */
 	EVENT_MONITOR_FAILING_ENDED = 608,
-	EVENT_MONITOR_RESTART = 610, /* recovery: restart of its target */
+	EVENT_MONITOR_RESTART = 610, /* The monitor's recovery restarts its target. */
 	EVENT_MONITOR_FAILOVER = 611,
 	EVENT_MONITOR_SCRIPT = 612,  /* A pre-recovery hook has started or ended. */
 	EVENT_MONITOR_SKIPPED = 613, /* An error caused no recovery (enum monitor_skip). */
@@ -225,7 +235,7 @@ enum event_id {
 	EVENT_JOB_BEGUN = 750,
 	EVENT_JOB_DONE = 751,
 	EVENT_JOB_FAILED = 752,
-	/* other clusters */
+	/* connections to other sites */
 	EVENT_SITES_ENDED = 760, /* The proxy for connections to other sites has ended. */
 	EVENT_SITE_CONNECTED = 761,
 	EVENT_SITE_LOST = 762,
@@ -237,7 +247,7 @@ enum event_id {
 	EVENT_PAIR_COPYING = 771,
 	EVENT_PAIR_BEHIND = 772, /* Replication has stopped. */
 	EVENT_PAIR_SWITCHING = 773,
-	EVENT_PAIR_SPLIT = 774, /* written at both sites */
+	EVENT_PAIR_SPLIT = 774, /* The volume was written at both sites. */
 	EVENT_PAIR_HERE = 780,	/* This site now uses the volume. */
 	EVENT_PAIR_THERE = 781,
 	EVENT_PAIR_FORCED = 782, /* like EVENT_PAIR_HERE, but without the other site's consent */
@@ -246,16 +256,17 @@ enum event_id {
 	EVENT_SITE_PASSIVE = 791,
 	EVENT_SITE_LEAVING = 792,
 	EVENT_SITE_TAKING = 793,
-	EVENT_SITE_UNDONE = 794, /* A switch was rolled back (enum site_undo). */
+	EVENT_SITE_UNDONE = 794, /* A site switchover was rolled back (enum site_undo). */
 	/* This node stops the groups that only the active site may run. */
 	EVENT_SITE_LEASE_LOST = 795,
 	EVENT_ETCD_LOST = 796,
 	EVENT_ETCD_BACK = 797,
-	EVENT_ETCD_ENDED = 798,	  /* The etcd helper has ended and is restarted. */
-	EVENT_SITE_BY_WORD = 799, /* This site stays active without etcd, on a peer-site lease. */
+	EVENT_ETCD_ENDED = 798, /* The etcd helper has ended and is restarted. */
+	/* This site stays active without etcd, on a lease from the other site. */
+	EVENT_SITE_BY_WORD = 799,
 	/*
-	 * 85x: databases, identified by their resource. The first four correspond to those of
-	 * volumes.
+	 * 85x: databases, identified by their resource. The first four events correspond to those
+	 * of volumes.
 	 */
 	EVENT_DATABASE_ALONE = 850,
 	EVENT_DATABASE_COMPLETE = 851,
@@ -275,17 +286,18 @@ enum event_id {
 /* The contents of EVENT_DISK_PATHS and EVENT_DISK_PATHS_FAILED. */
 #define DISK_PATHS_NAME_SIZE 40
 struct disk_paths {
-	uint32_t id; /* a hash of the WWID, so the same on all nodes */
+	uint32_t id; /* a hash of the WWID, and therefore the same on all nodes */
 	uint8_t working;
-	uint8_t total; /* 0: the entry is unused */
+	uint8_t total; /* number of paths to the disk; 0: the entry is unused */
 	char name[DISK_PATHS_NAME_SIZE];
 };
 
 /* What a node can find wrong with its own network. The numbers are stored in events. */
 enum network_problem {
-	NETWORK_INTERFACE_DOWN,	  /* a heartbeat interface was deconfigured on the node itself */
-	NETWORK_GATEWAY_SILENT,	  /* since floating IPs were announced */
-	NETWORK_BOND_PORT_FAILED, /* below a heartbeat link or a floating IP */
+	NETWORK_INTERFACE_DOWN, /* a heartbeat interface was deconfigured on the node itself */
+	NETWORK_GATEWAY_SILENT, /* the gateway has not answered since floating IPs were announced */
+	/* a port has failed in a bond that carries a heartbeat link or a floating IP */
+	NETWORK_BOND_PORT_FAILED,
 	NETWORK_BOND_SINGLE_PORT,
 	NETWORK_SHARED_DEVICE, /* two heartbeat links depend on one device */
 	NETWORK_PROBLEM_COUNT_
@@ -300,14 +312,14 @@ enum fence_on_outcome {
 	FENCE_ON_STORAGE_FAILED, /* Access to storage could not be restored (X14). */
 };
 
-/* Why a switch between sites was rolled back (EVENT_SITE_UNDONE). */
+/* Why a site switchover was rolled back (EVENT_SITE_UNDONE). */
 enum site_undo {
 	SITE_UNDO_NOT,
 	SITE_UNDO_ORDER,
 	SITE_UNDO_AWAY,	  /* The other site is unreachable. */
 	SITE_UNDO_GROUP,  /* a group did not stop */
-	SITE_UNDO_DATA,	  /* the data do not arrive at the other site */
-	SITE_UNDO_ACTIVE, /* the other site is active, and renews the record */
+	SITE_UNDO_DATA,	  /* the data does not arrive at the other site */
+	SITE_UNDO_ACTIVE, /* the other site is active, and renews the site record in etcd */
 	SITE_UNDO_ETCD,	  /* etcd does not respond. */
 };
 
@@ -318,20 +330,23 @@ enum event_severity { EVENT_INFO, EVENT_NOTICE, EVENT_WARNING, EVENT_ERROR, EVEN
  * Q1 to Q6).
  */
 enum down_confirmation {
-	DOWN_UNCONFIRMED, /* the zero value never means safe */
+	/* There is no evidence. This is the zero value, so that the default is safe. */
+	DOWN_UNCONFIRMED,
 	DOWN_LEASE_EXPIRED,
 	DOWN_FENCED,
 	DOWN_LEFT,
 	DOWN_RELEASED,	  /* The node is reachable and reports that it runs nothing. */
 	DOWN_NEVER_HOSTS, /* The node cannot host groups. */
 	/*
-	 * It has been unreachable for longer than its lease, and this node reaches an arbiter (A5).
+	 * The node has been unreachable for longer than its lease, and this node reaches an arbiter
+	 * (A5).
 	 */
 	DOWN_BY_ARBITER,
-	/* It was fenced, perhaps only from its storage, and its lease has expired (X13). */
+	/* The node was fenced, perhaps only from its storage, and its lease has expired (X13). */
 	DOWN_STORAGE_FENCED,
 	/*
-	 * Its BPF filter blocks its floating IPs. This confirms nothing about other resources (Q6).
+	 * The node's BPF filter blocks its floating IPs. This confirms nothing about other
+	 * resources (Q6).
 	 */
 	DOWN_FIPS_BLOCKED,
 	DOWN_COUNT_
@@ -350,11 +365,11 @@ static inline bool down_implies_stopped(enum down_confirmation confirmation)
 
 /* Why a monitor's error caused no recovery (EVENT_MONITOR_SKIPPED). */
 enum monitor_skip {
-	SKIP_INACTIVE,	/* its target is not active here */
+	SKIP_INACTIVE,	/* the monitor's recovery target is not active here */
 	SKIP_SUSPENDED, /* The cluster is in maintenance mode. */
 	SKIP_BUSY,	/* Another recovery of the same group is in progress. */
 	SKIP_LEAVING,	/* this node is not online */
-	SKIP_DONE,	/* its final action was taken already */
+	SKIP_DONE,	/* the monitor's final action has already been taken */
 	/* The monitor was added while its target was running, and has not succeeded yet. */
 	SKIP_NEW,
 	MONITOR_SKIP_COUNT_
@@ -425,11 +440,11 @@ bool event_is_about_volume(const struct event *event);
 enum event_name_kind { NAMED_NODE = 1, NAMED_GROUP, NAMED_RESOURCE, NAMED_MONITOR, NAMED_VOLUME };
 
 /*
- * Resolves such indexes to names. The strings belong to the provider of the callback, which may
- * return NULL.
+ * Resolves the object indexes in events to names. The strings belong to the provider of the
+ * callback, which may return NULL.
  */
 struct event_names {
-	/* may be NULL */
+	/* Returns the name of an object. The callback itself may be NULL. */
 	const char *(*name)(void *userdata, enum event_name_kind kind, uint16_t index);
 	void *userdata;
 };

@@ -3,8 +3,9 @@
 #define HF_INCLUDE_FENCE_H
 
 /*
- * Fence devices: the operations on one level of devices, the process that executes them, and its
- * output (docs/design/fencing.md). The core decides which node is fenced, when, and by which node.
+ * Fence devices: the operations on the devices of one fencing level, the process that executes
+ * them, and its output (docs/design/fencing.md). The core decides which node is fenced, when, and
+ * by which node.
  */
 
 #include "include/config.h"
@@ -12,25 +13,30 @@
 
 #include <stdbool.h>
 
-#define FENCE_TEXT 256 /* text of one device or result; longer ones are truncated */
+/* Size of the text about one device or result. Longer texts are truncated. */
+#define FENCE_TEXT 256
 
 enum fence_op {
-	FENCE_OP_OFF, /* in the order of EVENT_FENCE_COMMAND */
+	FENCE_OP_OFF, /* the first four values are in the order that EVENT_FENCE_COMMAND uses */
 	FENCE_OP_ON,
 	FENCE_OP_RESET,
 	FENCE_OP_CYCLE,
 	FENCE_OP_TEST,	 /* checks parameters, credentials and reachability; switches nothing */
 	FENCE_OP_STATUS, /* reads the power state; logs no event */
-	FENCE_OP_DIAG,	 /* used by final actions only */
+	FENCE_OP_DIAG,	 /* sends a diagnostic interrupt; used by final actions only */
 	FENCE_OP_CHECK,	 /* the periodic check */
 	FENCE_OP_COUNT_
 };
-const char *fence_op_to_string(enum fence_op op); /* as on the command line of the process */
+/* Returns the operation's name on the fence process's command line. */
+const char *fence_op_to_string(enum fence_op op);
 /* Returns an enum fence_op, or -EINVAL. */
 _must_check_ int fence_op_from_string(const char *name);
-/* A test waits this multiple of a device's timeout, in order to measure a device that is slow. */
+/*
+ * A device test waits for this multiple of the device's timeout, so that it can measure a slow
+ * device.
+ */
 #define FENCE_TEST_TIMEOUT_FACTOR 3
-/* Returns how long the process may take for one level, in microseconds. */
+/* Returns how long the fence process may take for one fencing level, in microseconds. */
 uint64_t fence_op_timeout_us(const struct config *config, uint8_t target, uint8_t level,
 			     enum fence_op op);
 
@@ -44,16 +50,19 @@ struct fence_identity {
 	uint64_t serials[2];	       /* hashes of the system's and the board's serial number */
 };
 
-/* Empty, malformed and placeholder values become unknown. Pure. */
+/*
+ * Builds a machine identity from its DMI strings. Empty, malformed and placeholder values become
+ * unknown. Does no I/O.
+ */
 struct fence_identity fence_identity_parse(const char *uuid, const char *serial,
 					   const char *board_serial);
-/* The identity of this machine, from a directory such as /sys/class/dmi/id. */
+/* Reads the identity of this machine from a directory such as /sys/class/dmi/id. */
 struct fence_identity fence_identity_read_dmi(const char *directory);
 bool fence_identity_is_known(const struct fence_identity *identity);
 /*
- * Whether a fence device that reports the identity `device` controls node `target`. With
+ * Returns whether a fence device that reports the identity `device` controls node `target`. With
  * FENCE_MATCH_NO, *ret_node is the node that it controls instead, or NODE_NONE for a machine
- * outside the cluster. Pure.
+ * outside the cluster. Does no I/O.
  */
 enum fence_match fence_identity_match(const struct fence_identity *device,
 				      const struct fence_identity nodes[NODES_MAX], uint8_t target,
@@ -63,7 +72,7 @@ enum fence_match fence_identity_match(const struct fence_identity *device,
 
 /* The result of one step on one device. */
 struct fence_step {
-	uint8_t level; /* 0-based */
+	uint8_t level; /* the fencing level, counted from 0 */
 	char device[NAME_SIZE], plug[NAME_SIZE], step[16];
 	bool ok;
 	uint64_t took_us;
@@ -76,9 +85,9 @@ struct fence_step {
 const char *fence_power_state_to_string(enum fence_power_reading power);
 
 struct fence_end {
-	bool ok;       /* for "off": confirmed; otherwise: done */
+	bool ok;       /* the operation succeeded; for "off", the node is confirmed off */
 	uint8_t power; /* enum fence_power_reading, if it was read */
-	uint8_t level; /* the level that succeeded, or the last one tried; 0-based */
+	uint8_t level; /* the fencing level that succeeded, or the last one tried, counted from 0 */
 	uint64_t took_us;
 	char text[FENCE_TEXT];
 };
@@ -87,22 +96,29 @@ struct fence_end {
 #define FENCE_LINE_MAX 4096
 struct fence_line {
 	bool is_end;
-	bool confirmed; /* final result: the level is confirmed off */
+	/* in a final result: the fencing level has confirmed that the node is off */
+	bool confirmed;
 	union {
 		struct fence_step step;
 		struct fence_end end;
 	};
 };
-/* Parses one line; pure. Returns -EBADMSG if it is neither a step nor a final result. */
+/*
+ * Parses one line of the fence process's output. Returns -EBADMSG if it is neither a step nor a
+ * final result.
+ */
 _must_check_ int fence_parse_result_line(const char *line, size_t n, struct fence_line *ret);
 
 /*
  * Entry point of `holdfastd --fence [--config FILE] --node SELF TARGET LEVEL OPERATION`, which runs
- * the fence agents of one level in parallel and may block. argv[0] is "--fence". Returns the exit
- * code.
+ * the fence agents of one fencing level in parallel and may block. argv[0] is "--fence". Returns
+ * the exit code.
  */
 int fence_level_main(int argc, char **argv);
-/* The same for the operation "test", which switches nothing and runs in holdfast-once. */
+/*
+ * Like fence_level_main(), for the operation "test", which changes no power state and runs in
+ * holdfast-once.
+ */
 int fence_test_main(int argc, char **argv);
 
 /*

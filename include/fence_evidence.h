@@ -3,30 +3,33 @@
 #define HF_INCLUDE_FENCE_EVIDENCE_H
 
 /*
- * When a level of fence devices may be trusted (docs/design/fencing.md, rules X16 to X19). These
- * functions are pure: the daemon and the simulator collect the readings, and pass the result to the
- * core with CORE_EVENT_FENCE_CHECK.
+ * Decides when the devices of a fencing level may be trusted (docs/design/fencing.md, X16 to X19).
+ * These functions do no I/O: the daemon and the simulator collect the readings, and pass the result
+ * to the core with CORE_EVENT_FENCE_CHECK.
  */
 
 #include "include/core_config.h"
 
 enum fence_power_reading { FENCE_READ_UNKNOWN, FENCE_READ_ON, FENCE_READ_OFF };
 
-/* How far a device or a level is verified. The numbers are stored on disk and sent to peers. */
+/*
+ * How far a fence device or a fencing level is verified. The numbers are stored on disk and sent to
+ * peers.
+ */
 enum fence_verification {
 	FENCE_UNVERIFIED,
 	FENCE_READS_OFF,     /* it read "off" while the node's heartbeats arrived */
 	FENCE_WRONG_MACHINE, /* it reported the identity of another machine */
-	FENCE_TEST_FAILED,   /* levels only: the power-cycle test failed */
-	/* Trusted from here on, in ascending strength. */
+	FENCE_TEST_FAILED,   /* for fencing levels only: the power-cycle test failed */
+	/* The following states are trusted, and are listed from the weakest to the strongest. */
 	FENCE_SCRIPT_ANSWERED, /* a script, which cannot read the power state, passed its check */
 	FENCE_SEEN_ON,	       /* it read "on" while the node's heartbeats arrived */
-	FENCE_IDENTIFIED,      /* it also reported the node's own identity */
-	FENCE_POWER_CYCLED,    /* levels only: the power-cycle test passed */
+	FENCE_IDENTIFIED,      /* it read "on" and also reported the node's own identity */
+	FENCE_POWER_CYCLED,    /* for fencing levels only: the power-cycle test passed */
 	FENCE_VERIFICATION_COUNT_
 };
 
-/* "unverified", "reads-off", and so on; a static string. */
+/* Returns the state's name, such as "unverified" or "reads-off", as a static string. */
 const char *fence_verification_to_string(enum fence_verification verification);
 
 static inline bool fence_verification_is_trusted(enum fence_verification verification)
@@ -34,7 +37,10 @@ static inline bool fence_verification_is_trusted(enum fence_verification verific
 	return verification >= FENCE_SCRIPT_ANSWERED;
 }
 
-/* The device or level was seen to be wrong, as opposed to not yet seen to be right. */
+/*
+ * Returns whether the device or fencing level was seen to be wrong, as opposed to not yet seen to
+ * be right.
+ */
 static inline bool fence_verification_is_faulty(enum fence_verification verification)
 {
 	return verification != FENCE_UNVERIFIED && !fence_verification_is_trusted(verification);
@@ -47,7 +53,7 @@ enum fence_match {
 	FENCE_MATCH_NO,
 };
 
-/* What one device reported in a check in which all devices of its level answered. */
+/* What one fence device reported in a check in which all devices of its fencing level answered. */
 struct fence_reading {
 	uint8_t power; /* enum fence_power_reading; FENCE_READ_UNKNOWN: the device is a script */
 	uint8_t match; /* enum fence_match */
@@ -55,7 +61,10 @@ struct fence_reading {
 
 enum fence_test_result { FENCE_UNTESTED, FENCE_TEST_PASSED, FENCE_TEST_NOT_PASSED };
 
-/* What one node knows about one level. All zeros, except for `n_devices`: nothing. */
+/*
+ * What one node knows about one fencing level. If all fields but `n_devices` are zero, nothing is
+ * known.
+ */
 struct fence_evidence {
 	uint8_t n_devices;
 	uint8_t device[FENCE_LEVEL_DEVICES_MAX]; /* enum fence_verification */
@@ -64,8 +73,9 @@ struct fence_evidence {
 };
 
 /*
- * Adds one check of the level; `readings` has `n_devices` entries. `alive`: one incarnation of the
- * node was heard before the check began, and has sent a heartbeat since it ended.
+ * Adds one check of the fencing level. `readings` has `n_devices` entries. `alive` says that the
+ * node ran throughout the check: one of its incarnations was heard before the check began, and has
+ * sent a heartbeat since it ended.
  */
 void fence_evidence_add_check(struct fence_evidence *evidence, const struct fence_reading *readings,
 			      bool alive);
@@ -75,7 +85,7 @@ void fence_evidence_add_check(struct fence_evidence *evidence, const struct fenc
  */
 bool fence_evidence_add_test(struct fence_evidence *evidence, uint32_t number,
 			     enum fence_test_result result);
-/* Returns how far the level as a whole is verified. */
+/* Returns how far the fencing level as a whole is verified. */
 enum fence_verification fence_evidence_grade(const struct fence_evidence *evidence);
 
 #endif

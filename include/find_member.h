@@ -5,13 +5,14 @@
 #include "lib/util/cleanup.h"
 
 /*
- * Chooses the node to query about the cluster. Returns 0 if the agent at `path` is a member or
- * knows that the whole cluster was stopped. Otherwise returns 1 with a member in `name`, or
- * -EHOSTUNREACH if none was found within 2 s. Any other -errno comes from the call to the local
- * agent.
+ * varlink_find_member() chooses the node to query about the cluster. It returns 0 if the daemon at
+ * `path` is a member or knows that the whole cluster was stopped. Otherwise it returns 1 with a
+ * member in `name`, or -EHOSTUNREACH if none was found within 2 s. Any other -errno comes from the
+ * call to the local daemon.
  */
 struct varlink_member {
-	char self[32], name[32]; /* Empty if unknown. */
+	/* Names of the local node and of the member found; empty if unknown. */
+	char self[32], name[32];
 };
 _must_check_ int varlink_find_member(const char *path, struct varlink_member *ret);
 

@@ -3,9 +3,9 @@
 #define HF_HB_H
 
 /*
- * Heartbeats: cluster keys, the wire codec (pure, hb/wire/wire.c), and the UDP transport
- * (hb/udp/udp.c), which sends by unicast over 1 to 8 links. docs/design/wire.md describes the
- * format.
+ * Heartbeats: cluster keys, the wire codec (hb/wire/wire.c, which does no I/O), and the UDP
+ * transport (hb/udp/udp.c), which sends by unicast over 1 to 8 links. docs/design/wire.md describes
+ * the format.
  */
 
 #include "include/cluster.h"
@@ -17,7 +17,7 @@
 /* ---- keys ---- */
 
 #define HB_KEY_BYTES 32
-#define HB_KEYS_MAX  2 /* Both keys are accepted, which allows rotation. */
+#define HB_KEYS_MAX  2 /* Two keys are accepted at the same time, which allows key rotation. */
 
 struct hb_keys {
 	uint8_t n;
@@ -36,7 +36,10 @@ struct hb_keys {
  * file name and line.
  */
 _must_check_ int hb_keys_load(const char *path, struct hb_keys *ret, char error[HB_ERROR_SIZE]);
-/* The parser alone, for tests and fuzzing. `text` need not be terminated. */
+/*
+ * Parses the text of a key file like hb_keys_load(), for tests and fuzzing. `text` need not be
+ * terminated.
+ */
 _must_check_ int hb_keys_parse(const char *text, size_t n, struct hb_keys *ret,
 			       char error[HB_ERROR_SIZE]);
 /*
@@ -73,7 +76,7 @@ enum hb_drop_reason {
 	HB_DROP_ADDRESS, /* from a peer, but not from its configured address */
 	HB_DROP_REPLAY,	 /* incarnation or sequence not newer */
 	HB_DROP_FORMAT,	 /* authentic but malformed or out of range */
-	/* queued in our socket for longer than `timeout`, because this agent was not running */
+	/* queued in our socket for longer than `timeout`, because this daemon was not running */
 	HB_DROP_STALE,
 	HB_DROP_PROBE, /* a probe for our kernel, which has no BPF programs to answer it */
 	HB_DROP_REASON_COUNT_
@@ -107,12 +110,18 @@ struct hb_cursor {
 	uint16_t section, record;	  /* The first record of the next part. */
 	uint16_t part; /* Part number, which lets the receiver distinguish parts from duplicates. */
 	uint8_t reply; /* The first request reply of the next part. */
-	bool use_continuation; /* Only part 0 carries the per-peer entries. */
+	/*
+	 * Send the later parts as continuations, so that only part 0 carries the per-peer entries.
+	 */
+	bool use_continuation;
 };
 
-#define HB_REPLIES_PER_PART 8	/* Maximum per part; further replies are sent in rotation. */
-#define HB_PARTS_MAX	    512 /* More than the largest heartbeat needs. */
-#define HB_BODY_MAX	    (HB_DATAGRAM_MAX - 25 - 16) /* without header and HMAC */
+/* Maximum number of request replies per datagram. Further replies are sent in rotation. */
+#define HB_REPLIES_PER_PART 8
+/* Upper bound on the datagrams of one heartbeat; more than the largest one needs. */
+#define HB_PARTS_MAX 512
+/* Maximum size of a datagram's body, without its header and HMAC. */
+#define HB_BODY_MAX (HB_DATAGRAM_MAX - 25 - 16)
 
 /*
  * Encodes the body of one heartbeat datagram, without datagram header or HMAC: the heartbeat header
@@ -150,23 +159,28 @@ size_t hb_wire_encode_heartbeat(const struct heartbeat *v, const struct hb_limit
  */
 #define HB_TX_REPEAT_COUNT 4 /* A change is repeated in this many periodic heartbeats. */
 struct hb_tx_state {
-	/* Position in the rotation through all records; position in the current stage. */
+	/*
+	 * The position in the rotation through all records, and the position within the current
+	 * sending stage.
+	 */
 	struct hb_cursor rotation, parts;
-	bool initialized, fits_one_part; /* `last_sent` is valid; all records fit into one part. */
-	bool from_start;		 /* This stage started with the first record. */
+	/* Whether `last_sent` is valid, and whether all records fit into one datagram. */
+	bool initialized, fits_one_part;
+	bool from_start; /* This stage started with the first record. */
 	uint8_t stage, period;
-	uint16_t part, n; /* Parts produced for this heartbeat, and in this stage. */
+	/* The number of datagrams produced for this heartbeat, and in the current stage. */
+	uint16_t part, n;
 	uint8_t reply;
 	bool use_continuation;
 	node_mask to[3]; /* Recipients of each stage. */
 	uint64_t digest; /* Digest of the records in `last_sent`. */
-	/* Hash of the part of each record that this node is the source of. */
+	/* For each record as last sent, a hash of the fields that originate on this node. */
 	uint32_t last_sent[HB_RECORD_SECTIONS][RESOURCES_MAX];
-	/* Changed records for each period, and their union. */
+	/* The records that changed in each recent heartbeat period, and the union of those sets. */
 	struct hb_record_set changed[HB_TX_REPEAT_COUNT], recent;
 };
 
-/* The recipients of a heartbeat. Those in `full` lack records and receive all of them. */
+/* The recipients of a heartbeat. The nodes in `full` lack records and are sent all of them. */
 struct hb_tx_targets {
 	node_mask to, full;
 	bool periodic; /* A periodic heartbeat, as opposed to an extra one triggered by a change. */
@@ -183,10 +197,11 @@ struct hb_event_msg {
 	uint8_t from, to;
 	uint64_t incarnation; /* of the sender */
 	/*
-	 * The receiver's incarnation, so that a recorded message cannot be replayed to a later one.
+	 * The receiver's incarnation, so that a recorded message cannot be replayed to a later
+	 * incarnation.
 	 */
 	uint64_t to_incarnation;
-	uint64_t sequence;   /* Counted separately from heartbeats. */
+	uint64_t sequence;   /* Sequence number, counted separately from that of heartbeats. */
 	const uint8_t *data; /* After decoding, points into the datagram. */
 	size_t n;
 };
@@ -233,7 +248,7 @@ struct hb_udp_config {
 	struct hb_limits limits;
 	uint8_t self;
 	uint8_t n_links;
-	uint16_t port; /* UDP */
+	uint16_t port; /* the UDP port */
 	uint64_t timeout_us;
 	/* Percentage of timeout_us after which a heartbeat counts as late. */
 	uint32_t late_percent;
@@ -251,23 +266,29 @@ struct hb_link_stats {
 	/* The longest gap between two heartbeats that stayed below the timeout. */
 	uint64_t gap_us_max;
 	ha_time reachable_since; /* Start of the period that `gap_us_max` covers. */
-	uint64_t duplicate;	 /* The heartbeat had already arrived, on this link or another. */
+	uint64_t duplicate;	 /* Heartbeats that had already arrived, on this link or another. */
 	ha_time last_received;
 	/*
-	 * The latest dropped datagram from the peer's address, and the peer's latest heartbeat that
-	 * did not echo our incarnation. Both can be forged, so they are used only for diagnostics.
+	 * When the latest datagram from the peer's address was dropped and why, and when the peer's
+	 * latest heartbeat arrived that did not echo our incarnation. Both can be forged, so they
+	 * are used only for diagnostics.
 	 */
-	enum hb_drop_reason drop_reason; /* HB_OK: there was none */
+	enum hb_drop_reason drop_reason; /* HB_OK: no datagram was dropped */
 	ha_time dropped_at, no_echo_at;
-	struct sockaddr_storage unexpected_address; /* HB_DROP_ADDRESS: from there */
+	/* for HB_DROP_ADDRESS: the address that the datagram came from */
+	struct sockaddr_storage unexpected_address;
 	/* When the peer's kernel last rejected a heartbeat by ICMP. This can be forged too. */
 	ha_time closed_at;
-	/* With `closed_at`: a firewall rejected it. Otherwise no process is listening. */
+	/*
+	 * If `closed_at` is set: a firewall rejected the heartbeat. If false, no process was
+	 * listening.
+	 */
 	bool firewall;
-	uint32_t rtt_us_p50, rtt_us_p99, rtt_us_max; /* of the newest 128 samples; 0: none */
-	bool lossy;				     /* most recent probes went unanswered (D10) */
-	bool open;				     /* Our socket for this link is open. */
-	int error;				     /* If not `open`: the reason, as -errno. */
+	/* round-trip statistics over the newest 128 samples; 0: no samples */
+	uint32_t rtt_us_p50, rtt_us_p99, rtt_us_max;
+	bool lossy; /* most of the recent probes went unanswered (D10) */
+	bool open;  /* Our socket for this link is open. */
+	int error;  /* If not `open`: the reason, as -errno. */
 };
 
 /*
@@ -275,7 +296,7 @@ struct hb_link_stats {
  * multicast or duplicate addresses, or a mix of loopback and others) with a message in `error`. Any
  * other error, such as a missing local address, only leaves that link closed until
  * hb_udp_reopen_links() succeeds. That includes -EADDRINUSE, which shows in the link's statistics
- * and may indicate a second agent.
+ * and may indicate a second daemon.
  */
 _must_check_ int hb_udp_new(const struct hb_udp_config *config, struct hb_udp **ret,
 			    char error[HB_ERROR_SIZE]);
@@ -292,7 +313,7 @@ unsigned int hb_udp_get_pollfds(const struct hb_udp *udp, struct pollfd ret[LINK
 int hb_udp_reopen_links(struct hb_udp *udp);
 /* Updates the object counts after a configuration change that keeps the same nodes. */
 void hb_udp_set_object_limits(struct hb_udp *udp, const struct hb_limits *limits);
-/* As in struct hb_udp_config. */
+/* Updates the heartbeat timeout and the lateness threshold; see struct hb_udp_config. */
 void hb_udp_set_timing(struct hb_udp *udp, uint64_t timeout_us, uint32_t late_percent);
 /* Replaces the accepted keys (rotation). */
 void hb_udp_set_keys(struct hb_udp *udp, const struct hb_keys *keys);

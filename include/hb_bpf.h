@@ -4,10 +4,10 @@
 
 /*
  * The BPF datapath (docs/design/kernel.md): the tc programs that answer probes and enforce the
- * lease on floating IPs, the map that they share with the agent, and the codec for probes. A struct
- * hb_bpf serves the network namespace of the thread that called hb_bpf_new(). Only three functions
- * block: hb_bpf_new() for some tenths of a second in the verifier, and hb_bpf_attach_all() and
- * hb_bpf_detach_all() for some milliseconds.
+ * lease on floating IPs, the map that they share with the daemon, and the codec for probes. A
+ * struct hb_bpf serves the network namespace of the thread that called hb_bpf_new(). Only three
+ * functions block: hb_bpf_new() for some tenths of a second in the verifier, and
+ * hb_bpf_attach_all() and hb_bpf_detach_all() for some milliseconds.
  */
 
 #include "include/hb.h"
@@ -46,8 +46,8 @@ struct hb_bpf_config {
 _must_check_ int hb_bpf_new(const struct hb_bpf_config *config, struct hb_bpf **ret,
 			    char error[HB_ERROR_SIZE]);
 /*
- * Identifies the layout of the maps in this build. A lease can continue only in maps of the same
- * layout.
+ * Returns a value that identifies the layout of the BPF maps in this build. A lease can continue
+ * only in maps of the same layout.
  */
 uint64_t hb_bpf_map_abi(void);
 /*
@@ -75,15 +75,24 @@ bool hb_bpf_read_iface_changes(struct hb_bpf *kernel);
 /* Makes the next hb_bpf_recheck_interfaces() check this interface. */
 void hb_bpf_mark_iface_changed(struct hb_bpf *kernel, int index);
 
-/* From now on hb_bpf_recheck_interfaces() leaves a new container port alone for a while (K13a). */
+/*
+ * With hb_bpf_defer_container_ports(), hb_bpf_recheck_interfaces() waits for `us` before it
+ * attaches the programs to a container's new network port (K13a).
+ */
 struct hb_bpf_deferral {
 	uint64_t us;
-	/* Interface indexes. The caller keeps the array valid until the next call. */
+	/*
+	 * Indexes of the interfaces that are never deferred. The caller keeps the array valid until
+	 * the next call.
+	 */
 	const int *except;
 	unsigned int n_except;
 };
 void hb_bpf_defer_container_ports(struct hb_bpf *kernel, const struct hb_bpf_deferral *deferral);
-/* The descriptors that a forked child needs for the functions above. `kernel` owns them. */
+/*
+ * The number of descriptors that a forked child needs in order to attach the programs.
+ * hb_bpf_get_attach_fds() returns them, and `kernel` keeps ownership.
+ */
 #define HB_BPF_ATTACH_FDS 5
 void hb_bpf_get_attach_fds(const struct hb_bpf *kernel, int ret[HB_BPF_ATTACH_FDS]);
 
@@ -112,7 +121,7 @@ _must_check_ int hb_bpf_get_attach_problem(const struct hb_bpf *kernel, unsigned
 _must_check_ int hb_bpf_next_attach_change(struct hb_bpf *kernel, struct hb_bpf_problem *ret);
 /*
  * Detaches the programs of all clusters from the interfaces of this namespace. This is done on
- * uninstall, and when an agent starts without BPF, to revoke its predecessor's delegations (K10);
+ * uninstall, and when a daemon starts without BPF, to revoke its predecessor's delegations (K10);
  * the core's first `now` must be taken afterwards. Returns the number of interfaces checked, or
  * -errno. Needs no struct hb_bpf.
  */
@@ -120,7 +129,7 @@ _must_check_ int hb_bpf_detach_all(char error[HB_ERROR_SIZE]);
 
 /*
  * Clears the lease and the protected addresses in the attached programs, which otherwise keep
- * running. Call it after an agent has exited and its floating IPs have been removed. Needs no
+ * running. Call it after a daemon has exited and its floating IPs have been removed. Needs no
  * struct hb_bpf.
  */
 _must_check_ int hb_bpf_clear_lease_and_fips(char error[HB_ERROR_SIZE]);
@@ -130,7 +139,7 @@ _must_check_ int hb_bpf_clear_lease_and_fips(char error[HB_ERROR_SIZE]);
  */
 _must_check_ int hb_bpf_end_lease(char error[HB_ERROR_SIZE]);
 
-/* Sets the agent's new incarnation, and starts answering probes with it. */
+/* Sets the daemon's new incarnation, and starts answering probes with it. */
 void hb_bpf_set_incarnation(struct hb_bpf *kernel, uint64_t incarnation);
 /* Replaces the keys for probes, as during a key rotation. */
 void hb_bpf_set_keys(struct hb_bpf *kernel, const struct hb_keys *keys);
@@ -138,7 +147,7 @@ void hb_bpf_set_keys(struct hb_bpf *kernel, const struct hb_keys *keys);
 void hb_bpf_record_heartbeat(struct hb_bpf *kernel, uint64_t sequence, ha_time now);
 
 /*
- * Implements CORE_ACTION_LEASE: stores the lease as the agent sees it (rule K2). An `until` of
+ * Implements CORE_ACTION_LEASE: stores the lease as the daemon sees it (K2). An `until` of
  * HA_TIME_ZERO means no lease.
  */
 void hb_bpf_set_lease(struct hb_bpf *kernel, uint64_t number, ha_time until, uint64_t epoch,
@@ -151,24 +160,31 @@ void hb_bpf_delegate_grants(struct hb_bpf *kernel, const struct delegation *dele
 			    ha_time ret_granted_at[NODES_MAX]);
 
 struct hb_bpf_lease {
-	uint64_t number;	  /* The lease that this describes. */
-	bool valid;		  /* Valid at this moment, by rule K3. */
+	uint64_t number;	  /* The number of the lease that this describes. */
+	bool valid;		  /* The lease is valid at this moment (K3). */
 	ha_time until[NODES_MAX]; /* Expiry of each peer's grant; may be in the past. */
-	uint64_t refused_epoch;	  /* 0: not refused */
+	/* epoch of the view that ended the lease by excluding this node; 0: none */
+	uint64_t refused_epoch;
 	uint8_t refused_by;
 };
-/* Read the kernel's view of the lease (rule K7) from shared memory, without a system call. */
-bool hb_bpf_is_lease_refused(const struct hb_bpf *kernel); /* True if refused_epoch would be set. */
+/*
+ * These two functions read the kernel's state of the lease (K7) from shared memory, without a
+ * system call.
+ */
+/* Returns true if hb_bpf_read_lease() would set refused_epoch. */
+bool hb_bpf_is_lease_refused(const struct hb_bpf *kernel);
 void hb_bpf_read_lease(const struct hb_bpf *kernel, ha_time now, struct hb_bpf_lease *ret);
 
 /*
- * Returns a descriptor that is readable from the moment a prober's probe is overdue (rule K21)
- * until hb_bpf_ack_wakeup() is called. Returns -1 if this kernel has no BPF timers.
+ * Returns a descriptor that wakes a daemon which sleeps under heartbeat offload. It is readable
+ * from the moment that a peer's probe is overdue (K21) until hb_bpf_ack_wakeup() is called. Returns
+ * -1 if this kernel has no BPF timers.
  */
 int hb_bpf_wakeup_fd(const struct hb_bpf *kernel);
 void hb_bpf_ack_wakeup(struct hb_bpf *kernel);
 /*
- * Returns when a probe from the node last armed the timer, or HA_TIME_ZERO. Costs one system call.
+ * Returns when a probe from `node` last armed the wakeup timer, or HA_TIME_ZERO. Costs one system
+ * call.
  */
 ha_time hb_bpf_timer_armed_at(const struct hb_bpf *kernel, uint8_t node);
 
@@ -179,17 +195,21 @@ ha_time hb_bpf_timer_armed_at(const struct hb_bpf *kernel, uint8_t node);
 _must_check_ int hb_bpf_protect_address(struct hb_bpf *kernel, int family, const void *ip);
 void hb_bpf_unprotect_address(struct hb_bpf *kernel, int family, const void *ip);
 /*
- * Suppresses ARP and ND for an address that another program has put on this node (rule K17). It
- * stays muted until it is protected or unmuted; hb_bpf_unprotect_address() does not affect it.
- * Errors are as above. To unmute all addresses, pass NULL as `ip`.
+ * Suppresses ARP and ND for an address that another program has put on this node (K17). It stays
+ * muted until it is protected or unmuted; hb_bpf_unprotect_address() does not affect it. Errors are
+ * those of hb_bpf_protect_address(). To unmute all addresses, pass NULL as `ip`.
  */
 _must_check_ int hb_bpf_mute_address(struct hb_bpf *kernel, int family, const void *ip);
 void hb_bpf_unmute_address(struct hb_bpf *kernel, int family, const void *ip);
-/* The address has left its interface, but stays protected until it is pruned. */
+/*
+ * Notes that a floating IP has left its interface. The lease filter still applies to it until
+ * hb_bpf_prune_addresses().
+ */
 void hb_bpf_retire_address(struct hb_bpf *kernel, int family, const void *ip);
 /*
- * Unprotects the retired addresses, and those that only a previous agent protected. Call it after
- * these addresses have been removed from their interfaces. Returns their number.
+ * Removes from the lease filter the retired addresses, and those that only a previous daemon
+ * protected. Call it after these addresses have been removed from their interfaces. Returns their
+ * number.
  */
 unsigned int hb_bpf_prune_addresses(struct hb_bpf *kernel);
 /*
@@ -212,12 +232,12 @@ _must_check_ int hb_bpf_pin_unit_filter(struct hb_bpf *kernel, const char *path,
  */
 _must_check_ int hb_bpf_is_cgroup_filtered(const struct hb_bpf *kernel, int cgroup_fd);
 /*
- * Lets all traffic of units pass until the next agent starts, so that the administrator can run
- * them. Call it when the agent exits after stopping everything.
+ * Lets all traffic of filtered systemd units pass until the next daemon starts, so that the
+ * administrator can run them. Call it when the daemon exits after stopping everything.
  */
 void hb_bpf_release_units(struct hb_bpf *kernel);
 
-/* ---- codec of probes: pure ---- */
+/* ---- encoding and decoding probes, without I/O ---- */
 
 struct hb_probe_keys {
 	uint8_t n, sign;
@@ -229,7 +249,7 @@ void hb_probe_keys_derive(const struct hb_keys *keys, struct hb_probe_keys *ret)
 #define HB_PROBE_BYTES 120
 struct hb_probe_route {
 	uint64_t cluster_id;
-	uint8_t from, to; /* The prober and the responder. */
+	uint8_t from, to; /* The node that sends the probe, and the node that answers it. */
 	uint8_t link;
 };
 void hb_probe_encode(const struct hb_probe_route *route, const struct bpf_probe_request *probe,
@@ -258,7 +278,7 @@ struct hb_bpf_program_info {
 	uint32_t id, instructions, jited_bytes, verified;
 	uint64_t load_us; /* Time to load all programs together. */
 };
-/* Returns -ENOENT past the last program. */
+/* Gets the statistics of the loaded program `index`. Returns -ENOENT past the last program. */
 _must_check_ int hb_bpf_get_program_info(const struct hb_bpf *kernel, unsigned int index,
 					 struct hb_bpf_program_info *ret);
 

@@ -25,7 +25,7 @@ struct net;
 #define NET_DEVICE_SIZE 16 /* the primary name of an interface, with its NUL */
 /*
  * The protocol (IFA_PROTO, Linux 5.18) that marks our addresses, so that those left by a crashed
- * agent can be distinguished from other addresses. Older kernels ignore IFA_PROTO; there
+ * daemon can be distinguished from other addresses. Older kernels ignore IFA_PROTO; there
  * net_remove_orphans() relies only on the list that it is passed.
  */
 #define NET_ADDRESS_PROTO 0x48
@@ -75,15 +75,19 @@ struct net_fip_config {
 	uint32_t refresh_s; /* Interval for repeating announcements; 0 for never. */
 	/*
 	 * The kernel removes the address this long after the last net_renew_lifetimes(); 0 for
-	 * never. No lifetime is set if the guard enforces the lease.
+	 * never. No lifetime is set if the guard callback (net_guard_fn) reports that the kernel
+	 * enforces the lease.
 	 */
 	uint32_t lifetime_s;
 	char **uplinks; /* Interfaces through which clients reach it; NULL for its own interface. */
 	/* The group moves away after the link has been down this long; 0 for never. */
 	uint64_t link_timeout_us;
-	/* The node's own connections use this address, to its subnet and by the default route. */
+	/*
+	 * The node's own connections to the address's subnet, and by the default route, use it as
+	 * their source address.
+	 */
 	bool source;
-	/* Copied when the address is started. */
+	/* The routes and rules of the floating IP. They are copied when it is started. */
 	struct net_route *routes;
 	uint8_t n_routes;
 };
@@ -115,7 +119,7 @@ enum net_query_result {
 	NET_QUERY_FREE,
 	NET_QUERY_IN_USE,
 	NET_QUERY_CLAIMED, /* Another host is probing for it, and so is about to take it. */
-	NET_QUERY_FOREIGN, /* A host other than net_question.peer replied. */
+	NET_QUERY_FOREIGN, /* A host other than net_query.peer replied. */
 };
 
 struct net_event {
@@ -136,16 +140,21 @@ struct net_guard_request {
 	const struct net_fip_config *config;
 	int link;
 	/*
-	 * Set by the guard. 1: the kernel enforces the lease even if the agent does not; 0: the
-	 * address needs a lifetime; -errno: it must not be added.
+	 * Set by the guard callback. 1: the kernel enforces the lease even if the daemon does not;
+	 * 0: the address needs a lifetime; -errno: it must not be added.
 	 */
 	int result;
 };
-/* The guard is called with all floating IPs that are about to be added. */
+/*
+ * The guard callback, which is called with all floating IPs that are about to be added, so that it
+ * can put them under the lease filter.
+ */
 typedef void net_guard_fn(struct net_guard_request *list, size_t n, void *userdata);
 void net_set_guard(struct net *net, net_guard_fn *guard, void *userdata);
-/* Called before announcements are sent; they are dropped unless it returns true. Without this
- * callback they are always sent. */
+/*
+ * A callback that returns whether this node has a lease. Address announcements are dropped unless
+ * it returns true. Without this callback they are always sent.
+ */
 typedef bool net_lease_fn(void *userdata);
 void net_set_lease_check(struct net *net, net_lease_fn *has_lease, void *userdata);
 
@@ -191,8 +200,8 @@ struct net_query {
 	 */
 	bool claim;
 	uint64_t wait_us; /* Time to wait for replies. */
-	bool listen;	  /* no broadcast; replies to earlier probes and announcements count */
-	bool unicast;	  /* with `listen`: one probe is sent to each entry of `peer` */
+	bool listen;  /* send no broadcast, but count replies to earlier probes and announcements */
+	bool unicast; /* with `listen`: one probe is sent to each entry of `peer` */
 	/*
 	 * The host whose reply matters; may be empty. Each probe is also sent by unicast to entry
 	 * `peer_index` (modulo their count), which bypasses limits on broadcasts. A reply from
@@ -203,7 +212,10 @@ struct net_query {
 };
 /* Whether the interface of this floating IP has a carrier, and uses ARP or ND. */
 bool net_fip_can_probe(const struct net *net, const struct net_fip_config *config);
-/* Adds the hardware address of its interface, if there is one. False: `list` is full. */
+/*
+ * Adds the MAC address of the floating IP's interface to `list`, if there is one. Returns false if
+ * `list` is full.
+ */
 bool net_fip_collect_mac(const struct net *net, const struct net_fip_config *config,
 			 struct mac_list *list);
 _must_check_ int net_fip_start_query(struct net *net, uint16_t fip,
@@ -232,13 +244,16 @@ bool net_interface_has_carrier(const struct net *net, const char *interface);
  */
 const char *net_describe_link_fault(const struct net *net, const char *interface);
 
-/* Return the index of an interface, or 0 if none matches. */
+/* These return the index of the interface with the given name or address, or 0 if none matches. */
 int net_interface_by_name(const struct net *net, const char *name);
 int net_interface_by_address(const struct net *net, const struct sockaddr_storage *address);
 /* Whether the interface exists and is administratively up. Writes the name only if it exists. */
 bool net_interface_is_up(const struct net *net, int interface,
 			 char ret_name[static NET_DEVICE_SIZE]);
-/* Whether both interfaces are, or are stacked on, the same device. `ret` is the topmost one. */
+/*
+ * Returns whether both interfaces are, or are stacked on, the same device. If so, `ret` is the name
+ * of the topmost shared device.
+ */
 bool net_find_shared_device(const struct net *net, int a, int b, char ret[static NET_DEVICE_SIZE]);
 
 /* A bond or team device. */
@@ -340,31 +355,35 @@ size_t net_reannounce_all(struct net *net, ha_time now);
  * With each series of announcements, the default gateway of the interface is probed until it
  * answers. A late answer shows that the announcements were lost, and begins a new series.
  */
-#define NET_GATEWAYS_MAX 16 /* pairs of interface and address family that are probed at a time */
+/* Maximum number of gateways probed at a time, one per interface and address family. */
+#define NET_GATEWAYS_MAX 16
 struct net_gateway {
 	char address[INET6_ADDRSTRLEN];
 	char interface[NET_DEVICE_SIZE];
-	uint64_t unanswered_us; /* since the first unanswered probe */
+	uint64_t unanswered_us; /* time since the first unanswered probe */
 };
 /*
  * Finds a gateway that has not answered for at least two seconds. Returns false if there is none.
  */
 bool net_find_unresponsive_gateway(const struct net *net, ha_time now, struct net_gateway *ret);
-/* Returns each late answer once; false if there is none. */
+/*
+ * Returns a gateway that has answered late, once for each such answer. Returns false if there is
+ * none.
+ */
 bool net_pop_recovered_gateway(struct net *net, struct net_gateway *ret);
 
 /*
  * Sends one ARP request or neighbour solicitation for the next hop towards `destination`, of which
  * only family and address are read. The reply updates the kernel's neighbour entry, unless that is
- * static. Does not wait. -EOPNOTSUPP: the interface has no neighbours; -errno: there is no route or
- * link, or the packet could not be sent.
+ * static. Does not wait. Returns -EOPNOTSUPP if the interface has no neighbours, and another -errno
+ * if there is no route or link, or the packet could not be sent.
  */
 _must_check_ int net_resolve_next_hop(struct net *net, const struct net_fip_config *destination);
 
 /*
  * Renews the kernel lifetime of each held address once a third of it has passed. Call it while the
- * node may keep its addresses. A frozen or killed agent no longer does, so the addresses expire by
- * themselves. That takes seconds, so it is only a backstop, not a lease.
+ * node may keep its addresses. A frozen or killed daemon stops calling it, so the addresses expire
+ * by themselves. That takes seconds, so it is only a backstop, not a lease.
  */
 void net_renew_lifetimes(struct net *net, ha_time now);
 
@@ -384,7 +403,7 @@ int net_route_family(const struct net_route *route);
 char *net_route_format(char buf[static NET_ROUTE_STRLEN], const struct net_route *route);
 
 /*
- * Removes what a previous agent left behind: all addresses marked with NET_ADDRESS_PROTO, the
+ * Removes what a previous daemon left behind: all addresses marked with NET_ADDRESS_PROTO, the
  * addresses in `list`, and all our routes and rules that no held floating IP uses. Addresses of
  * `list` stay on loopback and similar interfaces, where servers behind a load balancer need them.
  * Returns the number of addresses removed, or -errno if any may remain.
@@ -397,7 +416,7 @@ struct net_local_address {
 	int link;		     /* interface index */
 	bool permanent;		     /* it has no lifetime, unlike those from DHCP or SLAAC */
 	bool link_local;
-	bool floating; /* it carries NET_ADDRESS_PROTO */
+	bool floating; /* it is marked with NET_ADDRESS_PROTO, and so is one of our floating IPs */
 };
 /* Asks the kernel for all addresses, and needs no struct net. Returns their number, or -errno. The
  * caller frees *ret_list, which may be NULL if there are none. */

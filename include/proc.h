@@ -4,8 +4,8 @@
 
 /*
  * Running programs and forking helper processes. A program runs in its own process group, with a
- * timeout, and produces exactly one result. It does not inherit the agent's scheduling priority,
- * descriptors, signal settings or locked memory. The agent, which must never block, runs programs
+ * timeout, and produces exactly one result. It does not inherit the daemon's scheduling priority,
+ * descriptors, signal settings or locked memory. The daemon, which must never block, runs programs
  * as asynchronous jobs; other processes use the proc_watch functions.
  */
 
@@ -64,8 +64,11 @@ struct proc_program {
 	 * result is delivered only after that.
 	 */
 	bool kill_remaining;
-	/* Descendants of the program count as members of `cgroup` even if they move to another one,
-	 * as su(1) does under systemd-logind. It costs one process for as long as they run. */
+	/*
+	 * Descendants of the program count as members of `cgroup` even if they move to another one,
+	 * as su(1) does under systemd-logind. This tracking needs one extra process for as long as
+	 * they run.
+	 */
 	bool tracked;
 	/*
 	 * Jobs only: a line on standard error with this prefix gives the reason for a failure. If
@@ -75,8 +78,9 @@ struct proc_program {
 	bool reason_on_success; /* Look for `reason_prefix` after a successful exit as well. */
 	uint64_t timeout_us;	/* The program is terminated after this time; 0 for no limit. */
 	/*
-	 * Kill the program when we die, so that it cannot interfere with the next agent's
-	 * operations on the same resource. Processes that it has already started are not killed.
+	 * Kill the program when this process dies, so that it cannot interfere with the next
+	 * daemon's operations on the same resource. Processes that the program has already started
+	 * are not killed.
 	 */
 	bool dies_with_parent;
 	/* Jobs only: leave the program running when we shut down gracefully. */
@@ -111,7 +115,7 @@ static inline bool proc_succeeded(const struct proc_result *end)
 	return end->outcome == PROC_EXITED && end->code == 0 && !end->aborted;
 }
 
-/* ---- asynchronous jobs, for the agent ---- */
+/* ---- asynchronous jobs, for the daemon ---- */
 
 /* The set of running jobs. A small helper process forks them on request (lib/proc/helper.h). */
 struct proc_jobs;
@@ -147,7 +151,7 @@ _must_check_ int proc_jobs_new_fork_server(sd_event *event, int64_t priority,
 					   struct proc_jobs **ret);
 /*
  * Main loop of a fork server. Each job calls the given function and exits with its return value.
- * The server exits when the agent does.
+ * The server exits when the daemon does.
  */
 _Noreturn void proc_run_fork_server(int (*job_main)(int argc, char **argv));
 
@@ -159,19 +163,19 @@ struct proc_jobs *proc_jobs_free(struct proc_jobs *jobs);
 /* Returns the number of programs that have not exited, including stuck ones. */
 size_t proc_jobs_count_running(const struct proc_jobs *jobs);
 
-/* `job` is the number that proc_job_start() returned. */
+/* Receives the result of a job. `job` is the number that proc_job_start() returned. */
 typedef void proc_done_fn(uint32_t job, const struct proc_result *end, void *userdata);
 /*
  * Starts a program and returns its job number, which is positive. `done` is called exactly once,
  * and never from within this call. On -errno nothing was started and `done` is not called. A
  * failure to execute the file is reported through `done`, because only the new process accesses it:
- * a hung disk must not block the agent. All of `program` is copied.
+ * a hung disk must not block the daemon. All of `program` is copied.
  */
 _must_check_ int proc_job_start(struct proc_jobs *jobs, const struct proc_program *program,
 				proc_done_fn *done, void *userdata);
 /*
  * Terminates the cgroup of a job, or else its process group. The result is still delivered, within
- * two of the grace periods above.
+ * PROC_TERM_GRACE_US plus PROC_KILL_GRACE_US.
  */
 void proc_job_abort(struct proc_jobs *jobs, uint32_t number);
 /*
@@ -206,7 +210,8 @@ struct proc_output {
 	char *data;	     /* Holds the most recent `size` bytes. */
 	size_t size, n;
 	uint64_t total;
-	uint64_t max_total; /* The program is killed if it prints more bytes; 0 for no limit. */
+	/* The program is killed if it prints more than this many bytes; 0 for no limit. */
+	uint64_t max_total;
 	/* Receives the output. If NULL, the output is stored in `data`. */
 	void (*on_data)(const char *data, size_t n, void *userdata);
 	void *userdata;
@@ -215,8 +220,13 @@ struct proc_output {
 void proc_output_append(struct proc_output *output, const char *data, size_t n);
 
 struct proc_watch {
-	pid_t pid; /* Also the process group. 0 once it has exited; see `result`. */
-	/* Call proc_watch_process_events() when one is readable; -1 if unused. */
+	/*
+	 * The program's PID, which is also its process group. 0 once it has exited; see `result`.
+	 */
+	pid_t pid;
+	/*
+	 * Call proc_watch_process_events() when one of these descriptors is readable; -1 if unused.
+	 */
 	int pidfd, output;
 	ha_time deadline; /* Call proc_watch_process_events() no later than this. */
 	struct proc_result result;
@@ -270,8 +280,8 @@ struct proc_users {
 };
 
 /*
- * Performs one round: signals the processes and waits briefly. Returns false if no process can be
- * found although the device is still busy.
+ * Performs one round of evicting the processes that keep the device busy: signals them and waits
+ * briefly. Returns false if no process can be found although the device is still busy.
  */
 bool proc_evict_device_users(struct proc_users *users);
 
@@ -288,7 +298,10 @@ bool proc_evict_device_users(struct proc_users *users);
 bool proc_cgroup_is_populated(const char *path, char ret_process[static PROC_NAME_SIZE]);
 /* Returns true if the cgroup contains a process that does not descend from a `tracked` program. */
 bool proc_cgroup_has_untracked(const char *path);
-/* Sends SIGTERM, and SIGKILL after `grace_us`. Waits for up to PROC_KILL_GRACE_US after that. */
+/*
+ * Sends SIGTERM to the processes in the cgroup, and SIGKILL after `grace_us`. Waits for up to
+ * PROC_KILL_GRACE_US after that.
+ */
 void proc_cgroup_terminate(const char *path, uint64_t grace_us);
 
 /*
@@ -328,7 +341,7 @@ _must_check_ pid_t proc_fork_helper(const struct proc_child *child, int *ret_fd)
  */
 void proc_set_signals_ignored(bool ignore);
 /*
- * Resets the attributes that a child must not inherit from the agent: signal settings, scheduling,
+ * Resets the attributes that a child must not inherit from the daemon: signal settings, scheduling,
  * umask, OOM score, and the limits on real-time priority and locked memory.
  */
 void proc_reset_attributes(void);

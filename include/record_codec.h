@@ -34,7 +34,7 @@ static inline bool cluster_needs_site_format(const struct cluster_desired *recor
 	       record->changes_takeover;
 }
 
-/* `sites` selects the format that has the site fields. */
+/* Encodes or decodes the cluster record. `sites` selects the format that has the site fields. */
 static inline void codec_cluster_record(struct codec *c, struct cluster_desired *record, bool sites)
 {
 	uint8_t modes = (uint8_t)(record->site << 4 | record->changes_members << 3 |
@@ -97,7 +97,10 @@ static inline unsigned int codec_stopped_bitmap(struct codec *c, struct group_de
 	return last ? 8U * n + 24U - (unsigned int)__builtin_clz(last) : 0;
 }
 
-/* Returns the result of codec_stopped_bitmap(). */
+/*
+ * Encodes or decodes a group's record. Returns the minimum number of resources that its bitmap of
+ * stopped resources implies.
+ */
 static inline unsigned int codec_group_record(struct codec *c, struct group_desired *record)
 {
 	uint8_t target_state = (uint8_t)(record->target_state | record->paused << 1);

@@ -16,8 +16,8 @@ enum request_object_type {
 	REQUEST_ON_RESOURCE,
 	REQUEST_ON_MONITOR,
 	REQUEST_ON_NODE,
-	REQUEST_ON_CLUSTER, /* all nodes */
-	REQUEST_ON_MODE,    /* maintenance mode */
+	REQUEST_ON_CLUSTER, /* the request concerns all nodes */
+	REQUEST_ON_MODE,    /* the request concerns maintenance mode */
 	REQUEST_ON_RATIO,
 	REQUEST_ON_CONFIG,
 	REQUEST_ON_VOLUME,

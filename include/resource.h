@@ -25,10 +25,10 @@
 /* The circumstances of a start or stop. Programs receive them as environment variables. */
 struct exec_context {
 	const char *group, *resource;
-	const char *user;   /* NULL: root */
+	const char *user;   /* the user that runs the programs; NULL: root */
 	uint8_t cause;	    /* enum placement_cause of the operation */
 	uint8_t priority;   /* 1-based position of this node in the group's node list */
-	bool stop;	    /* false: start */
+	bool stop;	    /* true for a stop, false for a start */
 	bool urgent;	    /* stop because the lease was lost */
 	bool leaving;	    /* the daemon or its node is shutting down */
 	bool wanted_online; /* the group should run somewhere, so a stop is part of a move */
@@ -42,7 +42,8 @@ struct exec_context {
 	 * although this replica is not consistent (U6, U12).
 	 */
 	bool standalone, force;
-	bool must_stop; /* it is stopping here, or will be once its dependents have stopped */
+	/* the resource is stopping here, or will be once its dependents have stopped */
+	bool must_stop;
 	/* Bit mask of the nodes on which the resource is not confirmed to have stopped (E8). */
 	uint32_t unconfirmed;
 };
@@ -64,7 +65,10 @@ enum resource_probe_result {
 	RESOURCE_PROBE_UNKNOWN, /* the default: the probe did not confirm a stop */
 	RESOURCE_PROBE_RUNNING,
 	RESOURCE_PROBE_STOPPED,
-	/* Used by others, in a way that start and stop cannot change (G30). */
+	/*
+	 * The resource is used outside the cluster, in a way that start and stop cannot change
+	 * (G30).
+	 */
 	RESOURCE_PROBE_IN_USE
 };
 
@@ -90,16 +94,19 @@ struct resource_command {
 	void *state;	    /* per-type state, as created by init() */
 	uint32_t operation; /* ID to pass back with the result */
 	uint16_t number;    /* resource number, which is stable across reloads */
-	bool stop;	    /* false: start */
+	bool stop;	    /* true for a stop, false for a start */
 	bool role_change;   /* demote (`stop`) or promote the running instance (G42) */
-	bool exclusive;	    /* start: no other node can be running the resource */
-	bool orphan;	    /* stop: a previous daemon may have started it, unknown to this one */
-	const char *wait_reason; /* reconcile: the reason that the previous call returned */
-	bool pending;		 /* kill: the operation has no result yet */
+	bool exclusive;	    /* for a start: no other node can be running the resource */
+	/* for a stop: a previous daemon may have started the resource, unknown to this one */
+	bool orphan;
+	/* for reconcile(): the reason for waiting that the previous call returned */
+	const char *wait_reason;
+	bool pending; /* for kill(): the operation has no result yet */
 	struct exec_context context;
 };
 
-#define RESOURCE_DONE	     1 /* the operation is complete; no result will be reported later */
+/* Returned by a driver if the operation is complete and no result will be reported later. */
+#define RESOURCE_DONE	     1
 #define RESOURCE_PREREQ_SIZE 300
 
 struct shared_disk {
@@ -111,14 +118,17 @@ struct resource_type {
 	const char *name; /* as in the configuration file: type = "fip" */
 
 	/* ---- Configuration ---- */
-	/* in addition to the keys common to all resources (lib/config/keys.c) */
+	/*
+	 * The type's configuration keys, in addition to those common to all resources
+	 * (lib/config/keys.c).
+	 */
 	const struct config_key *keys;
 	size_t priv_size;    /* size of the private struct that the keys fill */
 	bool is_address;     /* the private struct begins with a struct net_fip_config */
 	bool starts_quickly; /* a start takes only milliseconds, like that of a floating IP */
 	/*
-	 * Validates resource `index` as a whole, beyond its individual values. Must be pure. May be
-	 * NULL.
+	 * Validates resource `index` as a whole, beyond its individual values. It must do no I/O.
+	 * May be NULL.
 	 */
 	void (*check)(const struct config *config, uint16_t index, struct config_report *report);
 	/*
@@ -130,14 +140,14 @@ struct resource_type {
 				 char ret[static RESOURCE_PREREQ_SIZE]);
 
 	/*
-	 * Returns the shared disk whose paths are checked (docs/storage-paths.md), or false if
-	 * there is none. May be NULL.
+	 * Fills `ret` with the shared disk whose paths are checked (docs/storage-paths.md), and
+	 * returns false if there is none. May be NULL.
 	 */
 	bool (*shared_disk)(const struct resource_config *resource, struct shared_disk *ret);
 
 	/*
-	 * Whether the remains of the resource on a node that has lost it are harmless to the next
-	 * owner (E5, U10). NULL means false.
+	 * Returns whether the resource cannot harm its next owner even if it is left running on a
+	 * node that has lost the group (E5, U10). NULL means false.
 	 */
 	bool (*is_self_fencing)(const struct resource_config *resource);
 	/*
@@ -166,13 +176,17 @@ struct resource_type {
 	/* ---- Operations; none of them may block ---- */
 	/*
 	 * For a clone: starts a program that periodically checks and repairs the local instance,
-	 * which may or may not be `up`. The program exits with an enum tended (G48). May be NULL.
+	 * which may or may not be `up`. The program exits with an enum reconcile_result (G48). May
+	 * be NULL.
 	 */
 	int (*reconcile)(const struct resource_command *order, bool up);
 	/* Create and free the state shared by all resources of the type. May be NULL. */
 	int (*init)(struct resources *resources, void **ret_state);
 	void (*destroy)(void *state);
-	/* A resource of any type is being stopped, or its operation aborted. May be NULL. */
+	/*
+	 * Called when a resource of any type begins to stop, or its operation is aborted. May be
+	 * NULL.
+	 */
 	void (*stop_begins)(void *state);
 	/*
 	 * Starts or stops a resource. Returns 0 if the result will be reported later, RESOURCE_DONE
@@ -194,9 +208,9 @@ struct resource_type {
 	 */
 	int (*probe)(const struct resource_command *order);
 	/*
-	 * The driver is not notified when the resource is started outside Holdfast. Where it should
-	 * not run, probe() is therefore called periodically (`needs_polling`), and whenever the
-	 * mounts of this node change (`probe_on_mount_change`).
+	 * Set for types whose driver is not notified when a resource is started outside Holdfast.
+	 * On nodes where it should not run, probe() is then called periodically (`needs_polling`),
+	 * or whenever the node's mounts change (`probe_on_mount_change`).
 	 */
 	bool needs_polling, probe_on_mount_change;
 	/*
@@ -271,8 +285,9 @@ static inline bool resource_uses_reservation(const struct resource_config *resou
 }
 
 /*
- * Whether resources that start together with this one are spared the wait for a program, which
- * takes seconds. The type is NULL if the configuration file names none.
+ * Returns whether the resource starts without running a program, which takes seconds, so that
+ * resources that start together with it need not wait. Its type is NULL if the configuration file
+ * names none.
  */
 static inline bool resource_starts_quickly(const struct resource_config *resource)
 {
@@ -306,7 +321,7 @@ struct resource_monitor_ops {
 /* Returns the monitor operations of a type with `has_monitor`, or NULL for any other type. */
 const struct resource_monitor_ops *resource_get_monitor_ops(const struct resource_type *type);
 
-/* NULL-terminated. */
+/* All resource types, in a NULL-terminated array. */
 extern const struct resource_type *const resource_types[];
 #define RESOURCE_TYPES_MAX 16
 
@@ -338,7 +353,7 @@ void resource_check_quorum_disk(const struct config *config, bool must_be_there,
 		KEY("everywhere", bool), AT(resource_config, everywhere), .default_value = "false" \
 	}
 
-/* Key table entry for verify_stop, for types with a add_footprint_options(). */
+/* Key table entry for verify_stop, for types with a footprint() function. */
 #define RESOURCE_VERIFY_STOP                                                \
 	{                                                                   \
 		KEY("verify_stop", bool), AT(resource_config, verify_stop), \
@@ -368,7 +383,7 @@ struct resource_context {
 	void (*log_event)(enum event_id id, uint16_t resource, const char *text, void *userdata);
 	/* Completes `context` with the daemon's knowledge of the group and this node. */
 	void (*describe)(uint16_t resource, struct exec_context *context, void *userdata);
-	/* Returns the cluster state that concerns the local instance of a clone. */
+	/* Fills `ret` with the cluster state that concerns the local instance of a clone. */
 	void (*instance)(uint16_t resource, struct clone_input *ret, void *userdata);
 	/* Removes the lease filter's protection of a floating IP that has been removed (K12). */
 	void (*unprotect)(const struct net_fip_config *fip, void *userdata);
@@ -412,7 +427,7 @@ void resources_find_orphans(struct resources *resources);
 void resources_execute_action(struct resources *resources, const struct core_action *action);
 /* Aborts a stop in progress, as if it had timed out. */
 void resources_abort_stop(struct resources *resources, uint16_t index);
-/* CORE_ACTION_PROBE_ADDRESS; answered by CORE_EVENT_ADDRESS_PROBED. */
+/* Executes CORE_ACTION_PROBE_ADDRESS. The result is posted as CORE_EVENT_ADDRESS_PROBED. */
 void resources_probe_addresses(struct resources *resources, const struct core_action *action);
 /*
  * Reports the result of an operation, for drivers that run no programs. `operation` is the ID from
@@ -422,11 +437,14 @@ void resources_report_result(struct resources *resources, uint32_t operation, ui
 			     const char *text);
 /* Converts the exit of a program to an enum resource_result. */
 uint8_t resource_result_from_exit(const struct proc_result *end);
-/* Does this resource run? When an agent starts (rules K16, G22), and when something has happened to
- * it. CORE_EVENT_UNMANAGED follows, and RESOURCE_LOST if it does not. */
+/*
+ * Checks whether a resource is running. This is done when the daemon starts (K16, G22), and when
+ * something has happened to the resource. CORE_EVENT_UNMANAGED follows, and
+ * CORE_EVENT_RESOURCE_LOST if the resource is not running.
+ */
 void resources_probe(struct resources *resources, uint16_t index);
 /* Whether the resource's own monitor reported "running" right after a successful stop (G22a). */
-bool resources_monitor_is_blind(const struct resources *resources, uint16_t index);
+bool resources_monitor_always_running(const struct resources *resources, uint16_t index);
 void resources_dispatch_events(struct resources *resources);
 /*
  * Starts and stops the local instances of clones as needed. Call it after every change, and once a
@@ -447,12 +465,12 @@ const char *resources_clone_wait_reason(const struct resources *resources, uint1
  * resource may still be running here. Such a service can reply without the address, through DNAT
  * (K12).
  */
-bool resources_fip_may_be_served(const struct resources *resources, int family, const void *ip);
+bool resources_fip_group_may_run(const struct resources *resources, int family, const void *ip);
 /*
- * Like resources_fip_may_be_served(), but for any floating IP and while holdfastd is not running.
+ * Like resources_fip_group_may_run(), but for any floating IP and while holdfastd is not running.
  * Uses the run markers.
  */
-bool resources_orphans_may_serve(const struct config *config);
+bool resources_fip_group_has_orphans(const struct config *config);
 /* Removes every floating IP at shutdown, because the daemon can no longer guard them. */
 void resources_stop_all_fips(struct resources *resources);
 

@@ -36,7 +36,8 @@ _must_check_ int disk_list_add_volume_group(struct disk_list *disks, const char 
 /* The node that holds or requests a reservation. */
 struct scsi_pr_node {
 	const char *cluster, *name;
-	uint32_t epoch;	    /* of the decision that assigned the disk to it; 0: older than any */
+	/* epoch of the decision that assigned the disk to the node; 0: older than any */
+	uint32_t epoch;
 	const char *nodes;  /* all node names, separated by commas; identifies the owners of keys */
 	const char *fenced; /* nodes that are confirmed to be off, separated by commas */
 };
@@ -50,7 +51,10 @@ static inline uint64_t scsi_pr_hash_name(const char *name)
 	return h ? h : 1;
 }
 
-/* A reservation key consists of the hashes of the cluster and node names, and the epoch (E2). */
+/*
+ * Returns a reservation key, which consists of the hashes of the cluster and node names, and the
+ * epoch (E2).
+ */
 static inline uint64_t scsi_pr_make_key(const char *cluster, const char *node, uint32_t epoch)
 {
 	return scsi_pr_hash_name(cluster) << 48 | scsi_pr_hash_name(node) << 32 | epoch;
@@ -81,7 +85,10 @@ _must_check_ enum scsi_pr_result scsi_pr_extend_to_disk(const struct disk_list *
 							const char *name,
 							const struct scsi_pr_node *node,
 							char errmsg[static DISK_ERRMSG_SIZE]);
-/* Releases the disks (E8). The next owner removes anything that remains. */
+/*
+ * Releases this node's reservation of the disks (E8). The next owner removes any registration that
+ * remains.
+ */
 enum scsi_pr_result scsi_pr_release(const struct disk_list *disks, const struct scsi_pr_node *node,
 				    char errmsg[static DISK_ERRMSG_SIZE]);
 

@@ -3,9 +3,9 @@
 #define HF_SITE_PAIRS_H
 
 /*
- * State of other sites and of the volumes paired with theirs (docs/design/volumes.md, rules Y).
- * holdfastd receives and acts on this state, and the manager displays it. Pure functions,
- * implemented in agent/report/site_common.c.
+ * State of other sites and of the volumes that are replicated to them (docs/design/volumes.md,
+ * rules Y). holdfastd receives and acts on this state, and the manager displays it. The functions
+ * do no I/O, and are implemented in agent/report/site_common.c.
  */
 
 #include "include/config.h"
@@ -15,7 +15,10 @@
 #define SITE_TIMEOUT_US	  (10 * USEC_PER_SEC)
 #define SITE_REQUEST_SIZE 64
 
-/* "States of a pair" in docs/design/volumes.md. */
+/*
+ * The state of a volume's replication to another site; see "States of a pair" in
+ * docs/design/volumes.md.
+ */
 enum pair_state {
 	PAIR_STATE_NONE, /* The volume is not paired, or its state is unknown. */
 	PAIR_STATE_WAITING,
@@ -34,7 +37,7 @@ enum pair_state {
 };
 
 /*
- * Returns true if data flows between the sites. The other site is then up, even if its agents are
+ * Returns true if data flows between the sites. The other site is then up, even if its daemons are
  * unreachable.
  */
 static inline bool pair_state_has_link(enum pair_state state)
@@ -56,8 +59,10 @@ struct pair_report {
 	bool serves;	  /* The volume is in use at that site. */
 	struct pair_term term;
 	char refresh[NAME_SIZE], kept[NAME_SIZE]; /* as in struct pair_config; "": none */
-	/* Reported by the node that has the volume; 0 if unknown. */
-	/* Time up to which that site has all data, and the bytes that it lacks. */
+	/*
+	 * The time up to which that site has all data, and the number of bytes that it lacks. Both
+	 * are reported by the node that has the volume, and are 0 if unknown.
+	 */
 	uint64_t complete_us, behind;
 };
 
@@ -69,14 +74,19 @@ struct remote_site_state {
 	char version[16];
 	char problem[256]; /* Reason why the site is unreachable. */
 	bool unknown;	   /* The site replies, but does not know this cluster. */
-	bool connected;	   /* The state reported by the latest event. */
+	bool connected;	   /* Whether the latest logged event reported the site as connected. */
 	/* Earliest time at which the site's entry in the configuration may be changed. */
 	ha_time change_at;
 	ha_time pairs_at; /* Time of its last report about our volume pairs, or zero. */
 	uint8_t n_pairs;
-	/* The site's request for our confirmation, to be answered; empty if there is none (Z12). */
+	/*
+	 * The site's unanswered request that this site confirm it will stay passive; empty if there
+	 * is none (Z12).
+	 */
 	char pending_request[SITE_REQUEST_SIZE];
-	/* A pair could not be parsed, so the site may run another version. */
+	/*
+	 * The site's report about a volume pair could not be parsed, so it may run another version.
+	 */
 	bool has_invalid_pair;
 	struct pair_report pairs[VOLUMES_MAX];
 };
@@ -86,21 +96,24 @@ _must_check_ int site_find_by_id(const struct config *config, uint32_t id);
 bool site_is_connected(const struct remote_site_state *remote, ha_time now);
 /* Returns false if the site's pairing key expired unused, so that its entry may be reused. */
 bool site_is_paired_or_pending(const struct site_config *site, uint64_t wall_us);
-/* Rebuilds the pairing key of a site that is not paired yet from its seed. */
+/* Rebuilds, from its seed, the pairing key of a site that is not paired yet. */
 void site_build_pairing_key(const struct config *config, const struct site_config *site,
 			    const uint8_t seed[SITE_SECRET_BYTES], struct site_key *ret);
 /* Returns the site's report about the pair `uuid`, or NULL if there is none or `remote` is NULL. */
 const struct pair_report *site_find_pair_report(const struct remote_site_state *remote,
 						const char *uuid);
 
-/* Returns the pair of the volume with this ID, even if its key is still unused, or NULL. */
+/*
+ * Returns the site replication settings of the volume with this ID, even if their pairing key is
+ * still unused, or NULL.
+ */
 struct pair_config *pair_find_by_volume_id(const struct config *config, uint32_t id);
 const char *pair_mode_name(uint8_t mode);
 /* Returns the pair's term and `leaving` flag as stored in the configuration. */
 struct pair_local_state pair_state_from_config(const struct pair_config *pair);
 /*
- * Returns true if the other site's counters are implausibly far ahead. They must be ignored,
- * because counters can never decrease again.
+ * Returns true if the other site's counters for a volume pair are implausibly far ahead. They must
+ * then be ignored, because a counter that was adopted can never decrease again.
  */
 bool pair_report_is_too_far_ahead(const struct pair_config *pair, const struct pair_report *report);
 /*

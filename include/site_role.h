@@ -15,13 +15,15 @@
  */
 struct peer_site_report {
 	uint32_t term;
-	uint8_t role;	       /* enum site_role */
-	bool has_all_data;     /* It has all data of the groups that only the active site runs. */
-	bool needs_peer_lease; /* It is the active site, and etcd does not answer it (Z12). */
-	bool has_etcd_lease;   /* It is the active site, and holds the site lease from etcd (Z8). */
+	uint8_t role; /* enum site_role */
+	/* The other site has all data of the groups that only the active site runs. */
+	bool has_all_data;
+	bool needs_peer_lease; /* The other site is active, and etcd does not answer it (Z12). */
+	/* The other site is active, and holds the site lease from etcd (Z8). */
+	bool has_etcd_lease;
 	/*
-	 * It will not become active for this long after `requested_at`, which is on the requester's
-	 * clock.
+	 * The other site will not become active for this long after `requested_at`, which is on the
+	 * requester's clock.
 	 */
 	uint64_t peer_lease_us;
 	ha_time requested_at;
@@ -31,12 +33,12 @@ struct peer_site_report {
 struct site_record {
 	uint64_t revision; /* changes with each write; 0: there is no record */
 	uint32_t term;	   /* as in struct cluster_desired; 0: the record is unreadable */
-	bool ours;	   /* It names this site as the active one. */
+	bool ours;	   /* The record names this site as the active one. */
 	bool held;	   /* The active site renews the record periodically. */
 	/* The site lease has expired if the record is not renewed for this long. */
 	uint64_t wait_us;
-	bool automatic;	      /* No administrator requested the last switch. */
-	bool written_locally; /* This incarnation of this node wrote it. */
+	bool automatic;	      /* The last site switchover was not requested by an administrator. */
+	bool written_locally; /* This incarnation of this node wrote the record. */
 };
 
 struct site_record_reply {
@@ -52,9 +54,9 @@ struct site_record_reply {
 };
 
 /*
- * More switches than the other site can have made without this one. Terms only increase, and the
- * other site may be faulty or malicious, so a term further ahead is rejected. The same limit
- * applies to the terms of replicated volumes.
+ * The maximum by which the other site's term may be ahead of ours; it is more switchovers than that
+ * site can have made alone. Terms only increase, and the other site may be faulty or malicious, so
+ * a term further ahead is rejected. The same limit applies to the terms of replicated volumes.
  */
 #define SITE_TERMS_AHEAD 1000
 
@@ -64,8 +66,8 @@ struct core_site_info {
 	uint32_t term; /* the term of that role */
 	/* All members have the role on disk, so it may be reported to the other site. */
 	bool durable;
-	bool known;	      /* The role is certain: this node cannot have missed a switch. */
-	bool serves;	      /* this node may run the groups of the active site */
+	bool known;  /* The role is certain: this node cannot have missed a site switchover. */
+	bool serves; /* this node may run the groups of the active site */
 	uint64_t role_age_us; /* time since the site took this role */
 	uint64_t left_us; /* how long `known` and `serves` are guaranteed to hold, or UINT64_MAX */
 	/* etcd does not answer, so this site needs a lease from the other site (Z12). */
@@ -73,8 +75,9 @@ struct core_site_info {
 	bool by_peer_lease;	/* `serves` depends on a lease from the other site. */
 	uint64_t peer_lease_us; /* This site is guaranteed not to become active for this long. */
 	bool term_rejected;	/* The other site reports a term that is too far ahead (Z1). */
-	bool renewed_by_other;	/* The record is being renewed, but not by a member. */
-	uint64_t read_us;	/* time since etcd last answered this node; UINT64_MAX: never */
+	/* The site record in etcd is being renewed, but not by a member of this cluster. */
+	bool renewed_by_other;
+	uint64_t read_us; /* time since etcd last answered this node; UINT64_MAX: never */
 	struct site_record record;
 	uint64_t report_age_us; /* time since the other site's last report; UINT64_MAX: never */
 	struct peer_site_report peer_report;

@@ -3,7 +3,7 @@
 #define HF_STATUS_H
 
 /*
- * The schema of the agent's status (lib/varlink/io.holdfast.Agent.varlink), and helpers to encode
+ * The schema of the daemon's status (lib/varlink/io.holdfast.Agent.varlink), and helpers to encode
  * and read it.
  */
 
@@ -17,10 +17,11 @@
 /* ---- Schema ---- */
 
 enum status_type {
-	STATUS_TEXT,   /* NULL is encoded as null. */
-	STATUS_STATE,  /* Like TEXT, but one of the twelve states in holdfast(8), OUTPUT. */
-	STATUS_FLAG,   /* true or false */
-	STATUS_NUMBER, /* For this and all types up to WALL, STATUS_NONE is encoded as null. */
+	STATUS_TEXT,  /* A string; NULL is encoded as null. */
+	STATUS_STATE, /* Like TEXT, but one of the twelve states in holdfast(8), OUTPUT. */
+	STATUS_FLAG,  /* true or false */
+	/* An integer. For this and all types up to STATUS_WALL, STATUS_NONE is encoded as null. */
+	STATUS_NUMBER,
 	STATUS_US, /* Microseconds; displayed in milliseconds, exported to metrics in seconds. */
 	STATUS_MS,
 	STATUS_BYTES,
@@ -85,7 +86,7 @@ _must_check_ json_t *status_string_to_json(const char *text);
 /* ---- reading ---- */
 
 /*
- * An agent of another version may omit fields, so these accessors never fail and accept NULL
+ * A daemon of another version may omit fields, so these accessors never fail and accept NULL
  * objects and arrays. Returned pointers are borrowed.
  */
 

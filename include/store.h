@@ -3,10 +3,10 @@
 #define HF_INCLUDE_STORE_H
 
 /*
- * Persistent storage: the state file (promises and desired state) and the event ring. The agent
- * never writes to disk itself. The child process "holdfast-store", started before the agent becomes
- * real-time, does, so that a hung disk delays promises but not heartbeats.
- * docs/design/disk-formats.md describes both files.
+ * Persistent storage: the state file (promises and desired state) and the event ring. The daemon
+ * never writes to disk itself, so that a hung disk delays promises but not heartbeats. The writes
+ * are done by the child process "holdfast-store", which is started before the daemon becomes
+ * real-time. docs/design/disk-formats.md describes both files.
  */
 
 #include "include/cluster.h"
@@ -34,17 +34,17 @@
 
 /*
  * Encodes or decodes the payload of a slot: the state without its generation, padded with zeros. A
- * decoded state is validated, including state->generation. Pure, like all codecs here.
+ * decoded state is validated, including state->generation. Like all codecs here, it does no I/O.
  */
 void codec_durable_state(struct codec *c, struct durable_state *state);
 
 /*
- * Writes exactly STATE_SLOT_BYTES. `base` is the generation in the other slot that was confirmed
- * when this write began, 0 for none.
+ * Encodes `state` as one slot of exactly STATE_SLOT_BYTES. `base` is the generation in the other
+ * slot that was confirmed when this write began, or 0 for none.
  */
 void state_encode_slot(const struct durable_state *state, uint64_t base,
 		       uint8_t out[STATE_SLOT_BYTES]);
-/* Returns -EBADMSG unless the slot is complete and valid. */
+/* Decodes one slot of the state file. Returns -EBADMSG unless it is complete and valid. */
 _must_check_ int state_decode_slot(const uint8_t in[STATE_SLOT_BYTES], struct durable_state *ret);
 
 /*
@@ -58,11 +58,11 @@ struct state_reset_options {
 	uint64_t incarnation;
 	uint64_t lease_max_us; /* The longest lease that was ever configured; must not be 0. */
 };
-#define STATE_RESET_EPOCHS	 (1ULL << 20) /* added to the highest epoch known */
-#define STATE_RESET_INCARNATIONS 1000	      /* added to the highest incarnation known */
+#define STATE_RESET_EPOCHS	 (1ULL << 20) /* A reset adds this to the highest epoch known. */
+#define STATE_RESET_INCARNATIONS 1000 /* A reset adds this to the highest incarnation known. */
 /*
  * Writes a new state file, and returns its content in *ret. Returns -EINVAL if an option is 0 or
- * too large, -EEXIST if the file is intact, and -EBUSY if an agent is running, with a message in
+ * too large, -EEXIST if the file is intact, and -EBUSY if a daemon is running, with a message in
  * `error`.
  */
 _must_check_ int state_reset(const char *directory, const char *lock_name,
@@ -73,15 +73,25 @@ _must_check_ int state_reset(const char *directory, const char *lock_name,
 
 #define EVENT_RECORD_BYTES 512
 #define EVENT_NAMES_BYTES  276
-#define EVENT_TIME_MAX	   (1ULL << 56) /* microseconds: sums and differences never overflow */
-#define EVENT_RING_DEFAULT 8192		/* records */
+/*
+ * The largest time in an event, in microseconds. It ensures that sums and differences never
+ * overflow.
+ */
+#define EVENT_TIME_MAX	   (1ULL << 56)
+#define EVENT_RING_DEFAULT 8192 /* Default number of records in the event ring. */
 
 /* An event as stored in the event log of one node. */
 struct event_record {
 	struct event event;
-	/* Increases from 1 in each node's log. It may have gaps and is never reused. */
+	/*
+	 * The event's number in this node's log. Numbers increase from 1, may have gaps and are
+	 * never reused.
+	 */
 	uint64_t number;
-	/* The number in the log of event.origin, which is the same on all nodes. */
+	/*
+	 * The event's number in the log of event.origin. It is the same on all nodes that store the
+	 * event.
+	 */
 	uint64_t origin_number;
 	uint64_t origin_incarnation;
 	uint64_t wall_us; /* Wall-clock time on the originating node, for display. */
@@ -91,7 +101,7 @@ struct event_record {
 	 */
 	uint64_t local_wall_us;
 	int64_t local_us; /* On the boot-time clock; negative if it was before this node booted. */
-	/* The incarnation of this node to which that clock value refers. */
+	/* The incarnation of this node to which `local_us` refers. */
 	uint64_t local_incarnation;
 	/* The names that the indexes in the event referred to; see agent/report/event_names.h. */
 	uint8_t names[EVENT_NAMES_BYTES];
@@ -113,9 +123,9 @@ struct store_config {
 	const char *directory;
 	uint32_t ring_records; /* 0: EVENT_RING_DEFAULT */
 	/*
-	 * The file that is locked with flock() to exclude a second agent: a name in the directory,
+	 * The file that is locked with flock() to exclude a second daemon: a name in the directory,
 	 * an absolute path, or NULL for STORE_LOCK_FILE. The child shares the lock, so that a new
-	 * agent cannot read the files while an old write may still complete.
+	 * daemon cannot read the files while an old write may still complete.
 	 */
 	const char *lock_name;
 	const struct store_io *io; /* NULL: the real system calls */
@@ -124,7 +134,7 @@ struct store_config {
 #define STORE_LOCK_FILE "lock"
 #define STORE_RING_MIN	128
 #define STORE_RING_MAX	(1U << 20)
-#define STORE_BATCH	32 /* records that are written together */
+#define STORE_BATCH	32 /* Number of event records that are written together. */
 
 /*
  * After a start, event numbers resume at least STORE_NUMBER_GAP above the last one on disk, because
@@ -135,10 +145,10 @@ struct store_config {
 #define STORE_NUMBERS_PER_RUN 10000
 
 /*
- * Locks the directory, starts the child and reads both files. Returns -EBUSY if another agent holds
- * the lock, and -EBADMSG if a file is damaged, with details in `error`. Records of the last batch
- * that a power cut has torn are dropped with a warning. Any other damage is an error, as is a ring
- * with records but no state file, which means that the promises were deleted.
+ * Locks the directory, starts the child and reads both files. Returns -EBUSY if another daemon
+ * holds the lock, and -EBADMSG if a file is damaged, with details in `error`. Records of the last
+ * batch that a power cut has torn are dropped with a warning. Any other damage is an error, as is a
+ * ring with records but no state file, which means that the promises were deleted.
  *
  * On the first start, *ret_state has generation 0, and events stay in memory until the first state
  * is on disk.
@@ -184,8 +194,8 @@ struct store_result {
 _must_check_ int store_dispatch(struct store *store, struct store_result *ret);
 
 /*
- * Access to the newest `ring_records` records, which are kept in memory. Their numbers can have
- * gaps.
+ * Returns the number that the next event will get. The following functions give access to the
+ * newest `ring_records` events, which are kept in memory. Their numbers can have gaps.
  */
 uint64_t store_next_event_number(const struct store *store);
 /*
@@ -193,7 +203,7 @@ uint64_t store_next_event_number(const struct store *store);
  * next append.
  */
 const struct event_record *store_event_after(const struct store *store, uint64_t number);
-/* Highest origin_number known from `origin`; 0: none. */
+/* Returns the highest origin_number known from node `origin`, or 0 if there is none. */
 uint64_t store_newest_from_origin(const struct store *store, uint8_t origin);
 /*
  * Returns the record from `origin` with the lowest origin_number above `after`, or NULL. This is

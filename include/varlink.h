@@ -20,12 +20,12 @@
 #include <time.h>
 
 #define VARLINK_SOCKET_PATH "/run/holdfast/agent.sock"
-/* Socket of the node proxy, in the same directory as the agent's socket. */
+/* Socket of the node proxy, in the same directory as the daemon's socket. */
 #define VARLINK_PEER_SOCKET "peer.sock"
-/* Appended to the agent's socket path to name the manager's status socket. */
+/* Appended to the daemon's socket path to name the manager's status socket. */
 #define VARLINK_STATUS_SUFFIX	".status"
 #define VARLINK_CLIENTS_MAX	128
-#define VARLINK_CLIENTS_UID_MAX 32	    /* Connections per user ID; root is exempt. */
+#define VARLINK_CLIENTS_UID_MAX 32	    /* Maximum connections per user ID; root is exempt. */
 #define VARLINK_MESSAGE_MAX	(64 * 1024) /* Maximum size of one request, in bytes. */
 /* Maximum bytes of replies queued for one client. */
 #define VARLINK_QUEUE_MAX (4096 * 1024)
@@ -58,7 +58,7 @@ struct varlink_call;
 typedef void varlink_handler(struct varlink_call *call, json_t *parameters, void *userdata);
 
 struct varlink_method {
-	const char *name; /* "io.holdfast.Agent.GetStatus" */
+	const char *name; /* The full method name, such as "io.holdfast.Agent.GetStatus". */
 	enum varlink_access
 		/* Required level; callers below it get io.holdfast.Agent.PermissionDenied. */
 		access;
@@ -72,7 +72,7 @@ struct varlink_server_config {
 	 * For each access level, the system group that has it, or NULL or "". Root has all levels.
 	 */
 	const char *group[VARLINK_ACCESS_COUNT_];
-	/* Terminated by a NULL name; must outlive the server. */
+	/* The method table. It ends with a NULL name and must outlive the server. */
 	const struct varlink_method *methods;
 	void *userdata;
 	/*
@@ -80,12 +80,12 @@ struct varlink_server_config {
 	 */
 	void (*on_write_call)(const struct varlink_call *call, const char *method, void *userdata);
 	/*
-	 * The client of a pending call has disconnected. Drop all references to `call`; it is freed
-	 * afterwards.
+	 * Called when the client of a pending call has disconnected. Drop all references to `call`;
+	 * it is freed afterwards.
 	 */
 	void (*on_call_aborted)(struct varlink_call *call, void *userdata);
 	/*
-	 * A connection has closed. Release any state kept for this client (see
+	 * Called when a connection has closed. Release any state kept for this client (see
 	 * varlink_call_client()). May be NULL.
 	 */
 	void (*on_disconnect)(const void *client, void *userdata);
@@ -95,7 +95,7 @@ struct varlink_server;
 
 /*
  * Creates a listening server. The socket has mode 0666 because access is decided by peer
- * credentials. A stale socket file is replaced; returns -EADDRINUSE if a running agent owns it.
+ * credentials. A stale socket file is replaced; returns -EADDRINUSE if a running daemon owns it.
  */
 _must_check_ int varlink_server_new(sd_event *event, const struct varlink_server_config *config,
 				    struct varlink_server **ret);
@@ -115,9 +115,9 @@ void varlink_reply_invalid_param(struct varlink_call *call, const char *paramete
  * is too slow or has disconnected, in which case on_call_aborted() follows.
  */
 bool varlink_reply_more(struct varlink_call *call, json_t *parameters);
-/* The client asked for more than one reply ("more": true). */
+/* Returns whether the client asked for more than one reply ("more": true). */
 bool varlink_call_wants_more(const struct varlink_call *call);
-/* The client asked for no reply ("oneway": true), so replies are discarded. */
+/* Returns whether the client asked for no reply ("oneway": true), so that replies are discarded. */
 bool varlink_call_is_oneway(const struct varlink_call *call);
 /*
  * Returns an opaque handle of the call's connection. Use it only for comparison, and only until
@@ -225,14 +225,14 @@ _must_check_ int varlink_make_address(const char *path, struct sockaddr_un *ret)
  * there or is about to, and -ENOTSOCK if the path is not a socket.
  */
 _must_check_ int varlink_listener_open(struct varlink_listener *listener, const char *path);
-/* Removes the file if it is still ours. */
+/* Closes the listener, and removes its socket file unless another process has replaced it. */
 void varlink_listener_close(struct varlink_listener *listener);
 /*
- * Builds the address of the node proxy from the agent's socket `path`. Returns 0 or -ENAMETOOLONG.
+ * Builds the address of the node proxy from the daemon's socket `path`. Returns 0 or -ENAMETOOLONG.
  */
 _must_check_ int varlink_proxy_address(const char *path, struct sockaddr_un *ret);
 /*
- * Builds the address of the manager's status socket from the agent's socket `path`. Returns 0 or
+ * Builds the address of the manager's status socket from the daemon's socket `path`. Returns 0 or
  * -ENAMETOOLONG.
  */
 _must_check_ int varlink_status_address(const char *path, struct sockaddr_un *ret);
@@ -244,12 +244,12 @@ _must_check_ int varlink_status_address(const char *path, struct sockaddr_un *re
 struct varlink_client;
 
 /*
- * Connects to the local agent. Returns 0 or -errno: -ENOENT or -ECONNREFUSED if no agent runs, or
+ * Connects to the local daemon. Returns 0 or -errno: -ENOENT or -ECONNREFUSED if no daemon runs, or
  * -EACCES.
  */
 _must_check_ int varlink_client_connect(const char *path, struct varlink_client **ret);
 /*
- * Connects to the agent of another node through the local proxy; `path` is the local agent's
+ * Connects to the daemon of another node through the local proxy; `path` is the local daemon's
  * socket. Returns -EREMOTEIO if the node is unreachable and -ENXIO if it does not exist, with a
  * message in `error`. Other errors are those of varlink_client_connect().
  */
@@ -278,10 +278,9 @@ _must_check_ int varlink_client_next_reply(struct varlink_client *client, uint64
 					   json_t **ret_parameters);
 
 /*
- * Reads the GetStatus reply from the manager's status socket, without involving the agent
+ * Reads the GetStatus reply from the manager's status socket, without involving the daemon
  * (docs/design/manager.md). The reply may be 1 s old, so use it for display only. The caller owns
- * it.
- * Returns NULL after at most 0.5 s if it is unavailable; call the agent in that case.
+ * it. Returns NULL after at most 0.5 s if it is unavailable; call the daemon in that case.
  */
 json_t *varlink_read_cached_status(const char *path);
 

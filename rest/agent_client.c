@@ -42,7 +42,8 @@ static void describe_call_error(const struct varlink_client *client, uint64_t ti
 		(void)failure_set(f, FAILURE_PROCESSING, "cannot ask holdfastd: %s", strerror(-r));
 }
 
-json_t *rest_query_agent(struct gateway *g, const struct operate_call *call, struct failure *f)
+json_t *rest_query_agent_throttled(struct gateway *g, const struct operate_call *call,
+				   struct failure *f)
 {
 	json_t *reply;
 
@@ -56,7 +57,8 @@ json_t *rest_query_agent(struct gateway *g, const struct operate_call *call, str
 }
 
 /*
- * Errors are ignored: an agent without this method attributes the call to the gateway's own user.
+ * Tells the agent on behalf of which user the next call is made. Errors are ignored: an agent that
+ * lacks the Introduce method attributes the call to the API server's own user.
  */
 static void send_user_name(struct varlink_client *client, const char *user)
 {

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
  * Authenticates clients and determines their permissions (docs/design/rest.md, Rights). The
- * privileged parent queries PAM. This file limits those queries with a cache, with lockouts, and by
- * sharing one query among connections.
+ * privileged parent process checks passwords with PAM. This file limits the number of such checks:
+ * it caches results, locks out clients that guess passwords, and lets connections with the same
+ * credentials share one check.
  */
 #include "rest/gateway.h"
 #include "lib/util/address.h"
@@ -18,10 +19,12 @@
 #include <sys/epoll.h>
 #include <sys/socket.h>
 
-#define HEADER_MAX 1200 /* Fits the longest name and password in base64. */
-/* Delay between a failed login and the next check for the same source. */
-#define SLOW_DOWN_US	USEC_PER_SEC
-#define REPLY_MARGIN_US (5 * USEC_PER_SEC) /* Added to the parent's own timeout. */
+/* Maximum length of the Authorization header. It fits the longest name and password in base64. */
+#define HEADER_MAX 1200
+/* Delay between a failed login and the next password check for the same client address. */
+#define SLOW_DOWN_US USEC_PER_SEC
+/* Time to wait for a login reply beyond the parent process's own timeout. */
+#define REPLY_MARGIN_US (5 * USEC_PER_SEC)
 #define HMAC_KEY_SIZE	32
 #define RENEW_PART	4 /* A cached login is refreshed in the last quarter of its lifetime. */
 
@@ -29,14 +32,15 @@ struct pending_login {
 	struct pending_login *next;
 	struct login_digest digest;
 	struct client_source source;
-	uint64_t user; /* Hash of source and user name; see rest/login_cache.h. */
+	uint64_t user; /* Hash of the client address and user name; see rest/login_cache.h. */
 	/*
-	 * The user has logged in from this source before, and so has priority over unknown clients.
+	 * The user has logged in from this address before, and so has priority over unknown
+	 * clients.
 	 */
 	bool trusted;
 	struct login_request request;
 	bool sent, abandoned;	 /* `abandoned` means that a waiting client has disconnected. */
-	ha_time until;		 /* Deadline once the request has been sent. */
+	ha_time until;		 /* Deadline for the parent's reply; valid once `sent` is set. */
 	struct request *waiting; /* The waiting requests; NULL when refreshing a cached login. */
 };
 
@@ -44,7 +48,7 @@ struct authenticator {
 	struct gateway *gateway;
 	gnutls_hmac_hd_t hmac;
 	sd_event_source *reply_source;
-	struct pending_login *pending; /* the oldest first */
+	struct pending_login *pending; /* List of pending login checks, oldest first. */
 	uint32_t last_id;
 	struct login_cache cache;
 	struct lockout lockout;
@@ -83,8 +87,8 @@ static bool decode_auth_header(const struct authenticator *auth, const char *hea
 }
 
 /*
- * The name cannot contain a colon (RFC 7617, 2). Returns false if the header has no usable
- * credentials.
+ * Splits the Authorization header into user name and password at the first colon, which a name
+ * cannot contain (RFC 7617, 2). Returns false if the header has no usable credentials.
  */
 static bool parse_credentials(const struct authenticator *auth, const char *header,
 			      struct credentials *c)
@@ -111,7 +115,7 @@ static size_t password_length(const struct credentials *c)
 	return c->text.size - user_name_length(c) - 1;
 }
 
-static bool fits_login_request(const struct credentials *c)
+static bool credentials_fit_login_request(const struct credentials *c)
 {
 	struct login_request q;
 
@@ -126,7 +130,7 @@ void auth_use_session_token(struct request *r, const char *login, const char *us
 	(void)snprintf(r->user, sizeof r->user, "%s", user);
 }
 
-static const char *get_authorization(const struct request *r)
+static const char *get_authorization_header(const struct request *r)
 {
 	return r->authorization ? r->authorization
 				: request_header(r, MHD_HTTP_HEADER_AUTHORIZATION);
@@ -141,7 +145,7 @@ char *auth_format_user_name(const struct request *r, char user[AUTH_USER_SIZE])
 		(void)snprintf(user, AUTH_USER_SIZE, "%s", r->user);
 		return user;
 	}
-	if (parse_credentials(r->gateway->auth, get_authorization(r), &c))
+	if (parse_credentials(r->gateway->auth, get_authorization_header(r), &c))
 		while (n < user_name_length(&c) && n < AUTH_USER_SIZE - 1) {
 			user[n] = utf8_printable_length(c.user + n, 1) ? c.user[n] : '?';
 			n++;
@@ -155,7 +159,7 @@ int auth_create_token(const struct request *r, uint64_t until_s, char ret[TOKEN_
 {
 	const struct authenticator *auth = r->gateway->auth;
 	struct credentials c = {0};
-	int e = parse_credentials(auth, get_authorization(r), &c)
+	int e = parse_credentials(auth, get_authorization_header(r), &c)
 			? token_encrypt(auth->token_key, c.text.data, c.text.size, until_s, ret)
 			: -EINVAL;
 
@@ -163,7 +167,7 @@ int auth_create_token(const struct request *r, uint64_t until_s, char ret[TOKEN_
 	return e;
 }
 
-/* ---- digests ---- */
+/* ---- Hashes of credentials ---- */
 
 static void compute_source_hmac(struct authenticator *auth, const struct client_source *source,
 				const void *text, size_t n, struct login_digest *ret)
@@ -198,9 +202,10 @@ static void free_pending_login(struct authenticator *auth, struct pending_login 
 }
 
 /*
- * Limits the checks to as many as the parent runs at once, to one per source, and delays them after
- * a failure. This slows down password guessing without delaying other clients. One slot is reserved
- * for users that have logged in before.
+ * Returns whether a password check may be sent to the parent now. No more checks are sent than the
+ * parent runs at once, and one of these slots is reserved for users that have logged in before.
+ * Other users get one check at a time per client address, with a delay after each failure. This
+ * slows down password guessing without delaying other clients.
  */
 static bool may_start_login_check(const struct authenticator *auth,
 				  const struct pending_login *pending, ha_time now)
@@ -220,7 +225,10 @@ static bool may_start_login_check(const struct authenticator *auth,
 	       (last.us == 0 || ha_time_reached(ha_time_add(last, SLOW_DOWN_US), now));
 }
 
-/* Delivers the result and wakes the waiting requests. */
+/*
+ * Passes the result of a password check to the HTTP requests that wait for it, wakes them, and
+ * frees `q`.
+ */
 static void complete_pending_login(struct authenticator *auth, struct pending_login *q,
 				   uint32_t bits)
 {
@@ -255,7 +263,7 @@ static void send_pending_logins(struct authenticator *auth, ha_time now)
 			continue;
 		if (send(auth->gateway->parent_fd, &q->request, sizeof q->request,
 			 MSG_DONTWAIT | MSG_NOSIGNAL) < 0)
-			return; /* the next tick tries again */
+			return; /* The next timer tick will try to send the request again. */
 		q->sent = true;
 		q->until = ha_time_add(now, PRIVSEP_LOGIN_US + REPLY_MARGIN_US);
 		explicit_bzero(q->request.password, sizeof q->request.password);
@@ -263,9 +271,10 @@ static void send_pending_logins(struct authenticator *auth, ha_time now)
 }
 
 /*
- * If the user does not exist, for example because the directory service is down, no password was
- * guessed. The source is still slowed down, but the failure is counted separately because the user
- * may come back.
+ * Counts a failed login towards a lockout. If the user does not exist, for example because the
+ * directory service is down, no password was guessed. The client is still slowed down, but the
+ * failure is counted under a different key, so that the user is not locked out once the account is
+ * available again.
  */
 static void record_failed_login(struct authenticator *auth, const struct pending_login *q,
 				uint32_t bits, ha_time now)
@@ -303,7 +312,10 @@ static void handle_login_result(struct authenticator *auth, struct pending_login
 				.bits = bits,
 				.until = ha_time_add(now, auth->gateway->config->login_cache_us)});
 	} else if (!q->waiting && !q->abandoned) {
-		/* A refresh of a previously valid login is not a guess. */
+		/*
+		 * This was a background refresh of a cached login, which does not count as a
+		 * password guess.
+		 */
 		login_cache_remove_user(&auth->cache, q->user);
 	} else {
 		record_failed_login(auth, q, bits, now);
@@ -320,7 +332,10 @@ static int on_login_reply(sd_event_source *source, int fd, uint32_t, void *userd
 
 	if (n < 0 && (errno == EAGAIN || errno == EINTR))
 		return 0;
-	/* Without the parent, no client can log in and no process would stop this one. */
+	/*
+	 * Exit if the parent has gone: no client could log in any more, and nothing would stop this
+	 * process.
+	 */
 	if (n <= 0) {
 		log_err("holdfast-rest has ended");
 		return sd_event_exit(sd_event_source_get_event(source), 1);
@@ -333,7 +348,7 @@ static int on_login_reply(sd_event_source *source, int fd, uint32_t, void *userd
 	return 0;
 }
 
-void auth_expire_pending(struct authenticator *auth, ha_time now)
+void auth_expire_pending_logins(struct authenticator *auth, ha_time now)
 {
 	struct pending_login *next;
 
@@ -345,7 +360,7 @@ void auth_expire_pending(struct authenticator *auth, ha_time now)
 	send_pending_logins(auth, now);
 }
 
-void auth_cancel_connection(struct authenticator *auth, const struct connection *c)
+void auth_cancel_connection_login(struct authenticator *auth, const struct connection *c)
 {
 	for (struct pending_login *q = auth->pending; q; q = q->next)
 		for (struct request **at = &q->waiting; *at; at = &(*at)->next) {
@@ -354,7 +369,11 @@ void auth_cancel_connection(struct authenticator *auth, const struct connection 
 			if (r->connection != c)
 				continue;
 			*at = r->next;
-			q->abandoned = true; /* The attempt still counts as a guess. */
+			/*
+			 * The abandoned login still counts towards a lockout if the password is
+			 * wrong.
+			 */
+			q->abandoned = true;
 			(void)failure_set(&r->failure, FAILURE_FULL, "too many logins are waiting");
 			r->login_pending = false;
 			gateway_cond_broadcast();
@@ -362,7 +381,7 @@ void auth_cancel_connection(struct authenticator *auth, const struct connection 
 		}
 }
 
-/* ---- requests ---- */
+/* ---- Authenticating HTTP requests ---- */
 
 static struct pending_login *find_pending_login(const struct authenticator *auth,
 						const struct login_digest *d)
@@ -398,11 +417,11 @@ static struct pending_login *add_pending_login(struct authenticator *auth, const
 }
 
 /*
- * Logins from one source are checked sequentially, and each waiting one occupies a connection that
- * others could use.
+ * Returns whether the logins that wait from one client address exceed half of the connection limit.
+ * They are checked one at a time, and each one occupies a connection that other clients could use.
  */
-static bool has_too_many_pending(const struct authenticator *auth,
-				 const struct client_source *source)
+static bool source_has_too_many_pending_logins(const struct authenticator *auth,
+					       const struct client_source *source)
 {
 	unsigned int n = 0;
 
@@ -412,8 +431,9 @@ static bool has_too_many_pending(const struct authenticator *auth,
 }
 
 /*
- * Called on a cache miss. Makes the request wait for the parent's reply, unless the check is bound
- * to fail.
+ * Queues a password check for credentials that are not cached, and marks the request as waiting for
+ * the parent's reply. Nothing is queued if the check is certain to fail, for example during a
+ * lockout.
  */
 static void queue_login_check(struct authenticator *auth, struct request *r,
 			      const struct login_digest *d, const struct credentials *c)
@@ -422,14 +442,18 @@ static void queue_login_check(struct authenticator *auth, struct request *r,
 	uint64_t user = compute_user_hash(auth, &source, c);
 	struct pending_login *q = find_pending_login(auth, d);
 
-	if (r->connection->closing) { /* A closing connection would never be cancelled again. */
+	/*
+	 * Do not queue a login for a connection that is already closing, because nothing would
+	 * cancel its wait.
+	 */
+	if (r->connection->closing) {
 		(void)failure_set(&r->failure, FAILURE_FULL, "too many logins are waiting");
 		return;
 	}
-	if (!fits_login_request(c) ||
+	if (!credentials_fit_login_request(c) ||
 	    lockout_is_active(&auth->lockout, &source, user, clock_boottime()))
 		return;
-	if (!q && has_too_many_pending(auth, &source)) {
+	if (!q && source_has_too_many_pending_logins(auth, &source)) {
 		(void)failure_set(&r->failure, FAILURE_FULL,
 				  "too many logins from your address are waiting");
 		return;
@@ -445,7 +469,8 @@ static void queue_login_check(struct authenticator *auth, struct request *r,
 }
 
 /*
- * Queries PAM again while the entry is still valid, so that a polling client never waits for PAM.
+ * Starts a new password check in the background shortly before a cached login expires, so that a
+ * client that polls regularly never has to wait for PAM.
  */
 static void refresh_cached_login(struct authenticator *auth, const struct request *r,
 				 const struct credentials *c, struct login_cache_entry *e,
@@ -478,7 +503,7 @@ bool auth_authenticate_request(struct authenticator *auth, struct request *r)
 	struct credentials c = {0};
 	struct login_digest d;
 
-	if (parse_credentials(auth, get_authorization(r), &c)) {
+	if (parse_credentials(auth, get_authorization_header(r), &c)) {
 		compute_source_hmac(auth, &source, c.text.data, c.text.size, &d);
 		r->login = lookup_cached_login(auth, r, &c, &d);
 		if (!r->login)
@@ -533,7 +558,11 @@ struct authenticator *auth_free(struct authenticator *auth)
 	if (!auth)
 		return NULL;
 	sd_event_source_disable_unref(auth->reply_source);
-	while (auth->pending) /* No request waits any more, but cache refreshes may be pending. */
+	/*
+	 * No HTTP request is waiting any more, but background refreshes of cached logins may still
+	 * be pending.
+	 */
+	while (auth->pending)
 		free_pending_login(auth, auth->pending);
 	if (auth->hmac)
 		gnutls_hmac_deinit(auth->hmac, NULL);

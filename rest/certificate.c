@@ -26,8 +26,9 @@
 #define ADDRESSES_MAX 64
 #define DAY	      (24 * 3600)
 /*
- * A generated certificate is unlikely to be renewed, and its expiry would make the API unavailable
- * just when it may be needed. Administrators that want a shorter validity can supply their own.
+ * Lifetime of a generated certificate. It is long because such a certificate is unlikely to be
+ * renewed, and its expiry would make the API unavailable. Administrators who want a shorter
+ * lifetime can supply their own certificate.
  */
 #define VALID_DAYS 3650
 #define WARN_DAYS  30
@@ -83,7 +84,7 @@ static int log_invalid_pem(const char *path, int code)
 	return -EBADMSG;
 }
 
-static void warn_about_validity(const char *path, gnutls_x509_crt_t crt)
+static void warn_if_expiring_or_not_yet_valid(const char *path, gnutls_x509_crt_t crt)
 {
 	time_t now = (time_t)(clock_wall_us() / USEC_PER_SEC);
 	time_t until = gnutls_x509_crt_get_expiration_time(crt);
@@ -105,7 +106,7 @@ void certificate_check_expiry(const struct rest_config *config, const struct cer
 
 	if (gnutls_x509_crt_init(&crt) >= 0 &&
 	    gnutls_x509_crt_import(crt, &text, GNUTLS_X509_FMT_PEM) >= 0)
-		warn_about_validity(config->certificate ?: CERTIFICATE_FILE, crt);
+		warn_if_expiring_or_not_yet_valid(config->certificate ?: CERTIFICATE_FILE, crt);
 }
 
 static int check_certificate(const char *path, const char *pem)
@@ -118,7 +119,7 @@ static int check_certificate(const char *path, const char *pem)
 	if (code < 0)
 		return log_invalid_pem(path, code);
 	if (n)
-		warn_about_validity(path, chain[0]);
+		warn_if_expiring_or_not_yet_valid(path, chain[0]);
 	for (unsigned int i = 0; i < n; i++)
 		gnutls_x509_crt_deinit(chain[i]);
 	gnutls_free(chain);
@@ -141,7 +142,10 @@ static int check_private_key(const char *path, const char *pem)
 	return 0;
 }
 
-/* Loads the pair in the same way as the HTTPS server will. */
+/*
+ * Checks that the private key matches the certificate by loading both as the HTTPS server will.
+ * Returns a GnuTLS result code.
+ */
 static int check_key_matches_cert(const struct certificate *c)
 {
 	const gnutls_datum_t certificate = string_to_datum(c->certificate),
@@ -195,8 +199,11 @@ static int add_ip_alt_name(gnutls_x509_crt_t crt, const void *address, unsigned 
 						    GNUTLS_FSAN_APPEND);
 }
 
-/* Adds the address unless it is loopback or link-local. Returns 1 if it was added. */
-static int add_routable_address(gnutls_x509_crt_t crt, const struct sockaddr *address)
+/*
+ * Adds an IP address to the certificate's subject alternative names, unless it is loopback or
+ * link-local. Returns 1 if it was added.
+ */
+static int add_ip_alt_name_if_routable(gnutls_x509_crt_t crt, const struct sockaddr *address)
 {
 	const struct sockaddr_in6 *v6 = (const void *)address;
 	const struct sockaddr_in *v4 = (const void *)address;
@@ -210,7 +217,8 @@ static int add_routable_address(gnutls_x509_crt_t crt, const struct sockaddr *ad
 	if (!address || address->sa_family != AF_INET)
 		return 0;
 	a = ntohl(v4->sin_addr.s_addr);
-	if (a >> 24 == 127 || a >> 16 == 0xa9fe) /* loopback, link-local */
+	/* Skip loopback (127/8) and link-local (169.254/16) addresses. */
+	if (a >> 24 == 127 || a >> 16 == 0xa9fe)
 		return 0;
 	return add_ip_alt_name(crt, &v4->sin_addr, 4) < 0 ? -EBADMSG : 1;
 }
@@ -223,7 +231,7 @@ static int add_interface_addresses(gnutls_x509_crt_t crt)
 	if (getifaddrs(&all) < 0)
 		return -errno;
 	for (const struct ifaddrs *i = all; i && n < ADDRESSES_MAX && r >= 0; i = i->ifa_next) {
-		r = add_routable_address(crt, i->ifa_addr);
+		r = add_ip_alt_name_if_routable(crt, i->ifa_addr);
 		n += r > 0;
 	}
 	freeifaddrs(all);
@@ -259,7 +267,8 @@ static int add_subject_names(gnutls_x509_crt_t crt)
 
 void certificate_validity_period(time_t now, time_t built, time_t *ret_from, time_t *ret_until)
 {
-	*ret_from = now - DAY; /* a client's clock may be behind ours */
+	/* Start one day early, because a client's clock may be behind ours. */
+	*ret_from = now - DAY;
 	*ret_until = (now > built ? now : built) + (time_t)VALID_DAYS * DAY;
 }
 
@@ -271,8 +280,9 @@ static time_t get_build_time(void)
 }
 
 /*
- * Sets the fields that clients check besides the names. Key usage is left unrestricted, because a
- * client that trusts the certificate directly needs it to be able to sign itself.
+ * Sets the certificate's serial number, validity, key, extensions and names. Key usage is left
+ * unrestricted, because a client that trusts this self-signed certificate directly requires that
+ * its key may sign certificates.
  */
 static int set_certificate_fields(gnutls_x509_crt_t crt, gnutls_x509_privkey_t key)
 {
@@ -319,7 +329,10 @@ static int export_pem(gnutls_x509_crt_t crt, gnutls_x509_privkey_t key, struct c
 	return 0;
 }
 
-/* Users compare the fingerprint when a client asks whether to trust the server. */
+/*
+ * Logs the certificate's SHA-256 fingerprint, which users compare when a client asks whether to
+ * trust the server.
+ */
 static void log_fingerprint(const char *path, gnutls_x509_crt_t crt)
 {
 	char text[3 * 32 + 1] = "";
@@ -334,12 +347,13 @@ static void log_fingerprint(const char *path, gnutls_x509_crt_t crt)
 		   text);
 }
 
-/* The certificate is written last, so that its existence implies that of the key. */
+/* Writes the key and then the certificate, so that the key exists whenever the certificate does. */
 static int write_cert_and_key(const char *certificate, const char *key, const struct certificate *c)
 {
 	int r;
 
-	(void)unlink(key); /* Otherwise the new file would inherit the old one's mode. */
+	/* Remove an old key file, or the new one would inherit its permissions. */
+	(void)unlink(key);
 	r = file_write_atomic(key, c->key, strlen(c->key), NULL);
 	return r < 0 ? r
 		     : file_write_atomic(certificate, c->certificate, strlen(c->certificate), NULL);

@@ -20,16 +20,22 @@
 #include <sys/wait.h>
 
 #define PROGRAM "holdfast-clients"
-/* Receive timeout; a call to another site's gateway may take most of it. */
+/*
+ * Time to wait for a line from the helper. It is long because the helper may have to call another
+ * site's API server.
+ */
 #define HELPER_TIMEOUT_S 120
 
 /* ---- The helper program, which exits with this process ---- */
 
-/* Protected by the gateway lock. Each request passes the helper a socket of its own. */
+/*
+ * The running helper program, protected by the gateway lock. For each HTTP request, a new socket is
+ * passed to the helper over `fd`.
+ */
 static struct {
 	int fd;
-	pid_t pid;   /* 0: there is none */
-	bool missed; /* The failure to start it has been logged. */
+	pid_t pid;   /* Process ID, or 0 if the helper is not running. */
+	bool missed; /* A failure to start the helper has already been logged. */
 } helper;
 
 static int spawn_compat_helper(const char *constants, int input)
@@ -96,7 +102,10 @@ static int send_fd_to_helper(int fd)
 			  : -EPIPE;
 }
 
-/* Returns a socket for one request, or -errno. */
+/*
+ * Creates a new connection to the helper for one HTTP request, and starts the helper if necessary.
+ * Returns the socket or -errno.
+ */
 static int open_helper_connection(const struct gateway *g)
 {
 	const struct timeval timeout = {.tv_sec = HELPER_TIMEOUT_S};
@@ -152,8 +161,9 @@ static json_t *create_session_token(struct request *r, uint64_t until_s)
 }
 
 /*
- * Enforces the client's own permissions, even if the helper is compromised. Returns NULL and sets
- * r->failure on error.
+ * Makes the call to the agent that the helper has asked for, and returns the reply. The HTTP
+ * client's permissions are checked here, so that they hold even if the helper is compromised.
+ * Returns NULL and sets r->failure on error.
  */
 static json_t *call_agent_for_helper(struct request *r, const json_t *call)
 {
@@ -172,12 +182,15 @@ static json_t *call_agent_for_helper(struct request *r, const json_t *call)
 	if (strcmp(method, "Seal") == 0)
 		return create_session_token(r, (uint64_t)field_get_int(parameters, "until"));
 	if (!field_get_bool(call, "order"))
-		return rest_query_member(r, method, json_incref(parameters));
+		return rest_query_cluster_member(r, method, json_incref(parameters));
 	return rest_check_may_operate(r) ? rest_send_command(r, method, json_incref(parameters))
 					 : NULL;
 }
 
-/* Returns true if the reply is no longer needed. */
+/*
+ * Returns whether the client has disconnected or the server is shutting down, so that the reply is
+ * no longer needed.
+ */
 static bool is_client_gone(const struct request *r)
 {
 	struct pollfd end = {.fd = r->connection->fd, .events = POLLRDHUP};
@@ -185,7 +198,7 @@ static bool is_client_gone(const struct request *r)
 	return r->gateway->draining || r->connection->closing || poll(&end, 1, 0) > 0;
 }
 
-static json_t *serve_helper_call(struct request *r, const json_t *call)
+static json_t *answer_helper_call_to_agent(struct request *r, const json_t *call)
 {
 	json_t *reply, *result;
 
@@ -200,7 +213,8 @@ static json_t *serve_helper_call(struct request *r, const json_t *call)
 /* ---- Requests to the helper ---- */
 
 /*
- * Sends `message`, taking ownership, and returns the helper's next line. Called without the lock.
+ * Sends `message` to the helper as one line of JSON, and returns the helper's next line, parsed.
+ * Takes ownership of `message`. Must be called without the gateway lock.
  */
 static json_t *exchange_json_line(int fd, FILE *lines, json_t *message)
 {
@@ -213,9 +227,10 @@ static json_t *exchange_json_line(int fd, FILE *lines, json_t *message)
 }
 
 /*
- * Takes ownership of `message`. Returns a reply that the caller owns, or NULL with r->failure set.
+ * Sends a request to the helper and serves the helper's calls to the agent until it replies. Takes
+ * ownership of `message`. Returns the reply, which the caller owns, or NULL with r->failure set.
  */
-static json_t *run_helper_request(struct request *r, json_t *message)
+static json_t *forward_request_to_helper(struct request *r, json_t *message)
 {
 	int fd = open_helper_connection(r->gateway);
 	FILE *lines = fd >= 0 ? fdopen(fd, "r") : NULL;
@@ -229,7 +244,7 @@ static json_t *run_helper_request(struct request *r, json_t *message)
 		gateway_lock();
 		if (!json_object_get(result, "call"))
 			break;
-		message = serve_helper_call(r, result);
+		message = answer_helper_call_to_agent(r, result);
 		json_decref(result);
 	}
 	if (lines)
@@ -239,7 +254,10 @@ static json_t *run_helper_request(struct request *r, json_t *message)
 	return result;
 }
 
-/* MHD_KeyValueIterator. The Authorization header is withheld from the helper. */
+/*
+ * Adds one HTTP header to the JSON object `cls` (an MHD_KeyValueIterator). The Authorization header
+ * is withheld from the helper.
+ */
 static enum MHD_Result add_header_to_json(void *cls, enum MHD_ValueKind, const char *key,
 					  const char *value)
 {
@@ -254,7 +272,7 @@ static enum MHD_Result add_header_to_json(void *cls, enum MHD_ValueKind, const c
 	return MHD_YES;
 }
 
-/* MHD_KeyValueIterator. */
+/* Adds one query parameter to the JSON object `cls` (an MHD_KeyValueIterator). */
 static enum MHD_Result add_query_param_to_json(void *cls, enum MHD_ValueKind, const char *key,
 					       const char *value)
 {
@@ -262,7 +280,10 @@ static enum MHD_Result add_query_param_to_json(void *cls, enum MHD_ValueKind, co
 	return MHD_YES;
 }
 
-/* Takes ownership of `body`, which is NULL if only the headers have arrived. */
+/*
+ * Describes the HTTP request as JSON for the helper. Takes ownership of `body`, which is NULL if
+ * only the headers have arrived.
+ */
 static json_t *request_to_json(struct request *r, json_t *body)
 {
 	const char *login = request_header(r, MHD_HTTP_HEADER_AUTHORIZATION);
@@ -285,7 +306,7 @@ static json_t *request_to_json(struct request *r, json_t *body)
 
 static void route_compat_request(struct request *r)
 {
-	json_t *head = run_helper_request(r, request_to_json(r, NULL));
+	json_t *head = forward_request_to_helper(r, request_to_json(r, NULL));
 
 	r->route.right = field_equals(head, "right", "none")	  ? PERMISSION_NONE
 			 : field_equals(head, "right", "operate") ? PERMISSION_OPERATE
@@ -295,7 +316,8 @@ static void route_compat_request(struct request *r)
 	if (json_object_get(head, "login"))
 		auth_use_session_token(r, field_get_string(head, "login"),
 				       field_get_string(head, "user"));
-	r->result = head; /* Keeps the challenge string alive. */
+	/* r->challenge points into `head`, which must therefore live as long as the request. */
+	r->result = head;
 }
 
 static struct MHD_Response *build_http_response(struct request *r, const json_t *result)
@@ -324,7 +346,7 @@ static struct MHD_Response *reply_compat_request(struct request *r)
 	if (before.kind == FAILURE_NONE &&
 	    operate_parse_body(r->body, r->received, &body, &r->failure) < 0)
 		body = NULL; /* r->failure has the reason. */
-	result = run_helper_request(r, request_to_json(r, body ? body : json_object()));
+	result = forward_request_to_helper(r, request_to_json(r, body ? body : json_object()));
 	if (!result)
 		return http_json_response(failure_to_result_json(&r->failure, true),
 					  "application/json");
@@ -337,7 +359,8 @@ static struct MHD_Response *reply_compat_request(struct request *r)
 	if (*log)
 		rest_log_operation(r, log);
 	r->failure = before;
-	if (r->status == MHD_HTTP_UNAUTHORIZED) /* Adds the WWW-Authenticate header. */
+	/* FAILURE_LOGIN causes a WWW-Authenticate header to be added to the response. */
+	if (r->status == MHD_HTTP_UNAUTHORIZED)
 		r->failure.kind = FAILURE_LOGIN;
 	json_decref(result);
 	return response;

@@ -10,12 +10,13 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#define SOCKET_MAX 107 /* sun_path without its NUL */
+/* Maximum length of a socket path: the size of sun_path, minus the terminating NUL. */
+#define SOCKET_MAX 107
 #define NAME_MAX_  255
 
 /* ---- Value types specific to this file ---- */
 
-/* Every key is printed, also one that is empty. */
+/* Prints a string setting. An empty one is printed as "" rather than omitted. */
 static void print_string_value(struct config_slot *slot)
 {
 	const char *text = *(char *const *)slot->field;
@@ -48,7 +49,10 @@ static int parse_listen(const struct config_slot *slot, const char *text,
 	return config_set_text(slot, text);
 }
 
-/* An empty string means no file, if the key allows that. */
+/*
+ * Parses an absolute file path. If the key's minimum length is 0, an empty string is accepted and
+ * means that there is no file.
+ */
 static int parse_file(const struct config_slot *slot, const char *text,
 		      struct config_errmsg *errmsg)
 {
@@ -63,8 +67,8 @@ static int parse_file(const struct config_slot *slot, const char *text,
 }
 
 /*
- * Accepts any account name that a name service might use, except '/' and ':'. PAM uses a service
- * name as a file name.
+ * Returns whether `text` is usable as the name of a user, a group or a PAM service. Any characters
+ * are accepted except '/' and ':'; PAM uses a service name as a file name.
  */
 static bool validate_account_name(const char *text, struct config_errmsg *errmsg)
 {
@@ -114,7 +118,7 @@ WORD(scheme, "http", "https");
 WORD(version, "1.0", "1.1", "1.2", "1.3");
 WORD(role, "none", "info", "toggle", "admin");
 
-/* ---- the keys ---- */
+/* ---- Configuration keys ---- */
 
 #define FIELD(f) AT(rest_config, f)
 
@@ -155,7 +159,7 @@ static const struct config_key keys[] = {
 
 const struct config_plain rest_config_keys = {"gateway", "holdfast-rest.conf(5)", keys};
 
-/* ---- the file ---- */
+/* ---- Reading and printing the file ---- */
 
 static void check_cert_and_key_set(const struct rest_config *config, struct config_report *report)
 {

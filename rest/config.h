@@ -10,35 +10,49 @@
 #include <stddef.h>
 #include <stdint.h>
 
-struct config_plain;  /* include/config_key.h */
-struct config_report; /* include/config.h */
+struct config_plain;  /* Defined in include/config_key.h. */
+struct config_report; /* Defined in include/config.h. */
 
 #define REST_CONFIG_PATH "/etc/holdfast/holdfast-rest.conf"
 
-/* Roles for the paths below /tcf. Each includes the previous ones. */
+/*
+ * Access levels for the site federation API (the URL paths below /tcf). Each level includes the
+ * permissions of the previous ones.
+ */
 enum rest_role { ROLE_NONE, ROLE_INFO, ROLE_TOGGLE, ROLE_ADMIN };
 
 struct rest_config {
 	/* Numeric IPv4 or IPv6 address; the default "::" means all addresses of both. */
 	char *address;
-	uint32_t port;	      /* Default 29009. */
+	uint32_t port;	      /* TCP port; default 29009. */
 	uint32_t second_port; /* An additional port that serves the same API, or 0. */
-	uint32_t https;	      /* scheme = "https" (default) | "http" */
+	uint32_t https; /* 1 if the setting `scheme` is "https" (the default), 0 if it is "http". */
 	/* Paths of PEM files. If empty, they are generated at first start. */
 	char *certificate, *key;
-	uint32_t api_version;		      /* Minor version: the default "1.3" is stored as 3. */
-	char **read_groups, **operate_groups; /* NULL-terminated lists; NULL means no group. */
-	uint32_t anonymous_role;   /* The enum rest_role of clients that do not log in. */
-	uint32_t connections;	   /* Default 64. */
-	uint32_t lockout_failures; /* Default 5; 0 disables the lockout. */
-	uint64_t lockout_time_us;  /* Default 5 min. */
-	uint64_t login_cache_us;   /* Default 10 s; 0 disables the cache. */
-	char *socket;		   /* Path of the agent's socket. */
-	char *user;		   /* The user that the gateway runs as. */
-	char *pam_service;	   /* Default "holdfast-rest". */
-	/* Holds the generated certificate; default /var/lib/holdfast-rest. */
+	/* Minor number of the API version to serve; the default "1.3" is stored as 3. */
+	uint32_t api_version;
+	/*
+	 * Unix groups whose members may read or operate the cluster. Each list is NULL-terminated,
+	 * or NULL if it is empty.
+	 */
+	char **read_groups, **operate_groups;
+	uint32_t anonymous_role; /* The enum rest_role of clients that do not log in. */
+	uint32_t connections;	 /* Maximum number of authenticated connections; default 64. */
+	/* Number of wrong passwords that cause a lockout; default 5. 0 disables the lockout. */
+	uint32_t lockout_failures;
+	uint64_t lockout_time_us; /* Duration of a lockout; default 5 minutes. */
+	/* How long a successful login is cached; default 10 seconds. 0 disables the cache. */
+	uint64_t login_cache_us;
+	char *socket;	   /* Path of the agent's socket. */
+	char *user;	   /* The user that the gateway runs as. */
+	char *pam_service; /* Name of the PAM service; default "holdfast-rest". */
+	/* Directory for the generated certificate; default /var/lib/holdfast-rest. */
 	char *state_directory;
-	char *cluster_key; /* Makes web UI logins valid on all nodes; default /etc/holdfast/key. */
+	/*
+	 * Path of the cluster key, from which the key for web UI login tokens is derived so that
+	 * they are valid on all nodes; default /etc/holdfast/key.
+	 */
+	char *cluster_key;
 	/*
 	 * The 12-digit ID for the Configuration Manager API; if empty, it is derived from the
 	 * cluster.
@@ -59,8 +73,8 @@ _must_check_ int rest_config_read(const char *path, struct config_report *report
 _must_check_ int rest_config_parse(const char *text, const char *name, struct config_report *report,
 				   struct rest_config **ret);
 /*
- * rest_config_get_port() returns the i-th port to serve, starting with `port`, or 0 if there is
- * none.
+ * rest_config_get_port() returns the i-th port to listen on: `port` for i = 0, and `second_port`
+ * for i = 1. It returns 0 if there is no such port.
  */
 #define REST_PORTS 2
 uint32_t rest_config_get_port(const struct rest_config *config, size_t i);
@@ -69,7 +83,7 @@ uint32_t rest_config_get_port(const struct rest_config *config, size_t i);
  * is NULL if out of memory.
  */
 char *rest_config_format(const struct rest_config *config);
-struct rest_config *rest_config_free(struct rest_config *config); /* returns NULL */
+struct rest_config *rest_config_free(struct rest_config *config); /* Always returns NULL. */
 
 extern const struct config_plain rest_config_keys;
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * GET requests that need their own call to the agent: explanations, past events, and live events as
- * server-sent events (WHATWG HTML, 9.2).
+ * Handles GET requests that need their own call to the agent: failover explanations, past events,
+ * and live events as server-sent events (SSE; WHATWG HTML, 9.2).
  */
 #include "include/status.h"
 #include "rest/gateway.h"
@@ -14,7 +14,7 @@
 #include <string.h>
 
 #define CALL_TIMEOUT_US (10 * USEC_PER_SEC)
-/* After this idle time, a comment is sent to test the connection. */
+/* After this idle time, an SSE comment line is sent to test the connection. */
 #define KEEPALIVE_US (10 * USEC_PER_SEC)
 #define RECONNECT_MS 1000
 #define BLOCK	     4096
@@ -27,18 +27,22 @@ struct stream {
 	struct connection *connection;
 	struct varlink_client *client; /* NULL while reconnecting to the agent. */
 	json_t *parameters; /* Parameters for resubscribing after the last event received. */
-	char *text;	    /* to be sent: text[at..n) */
+	char *text;	    /* Output buffer. The bytes from `at` to `n` have not been sent yet. */
 	size_t at, n;
 	bool only_new; /* The first event predates the request, so only its ID is sent. */
-	/* The poll(2) events that show a hangup. A half-closed client may still read. */
+	/*
+	 * Hangup flags from the latest poll(2) of the client's socket. A client that has closed
+	 * only its sending side may still be reading.
+	 */
 	short closed;
 	ha_time sent_at;
 };
 
 /*
- * Events have no type, so that they all reach a client's default listener. An ID without data is
- * not an event, but the client sends it when it reconnects and so misses nothing, even if it has
- * seen no event yet.
+ * Writes one event in SSE format. No event type is set, so that all events reach a client's default
+ * listener. If `only_new` is set, only the ID is written. The client does not treat that as an
+ * event, but sends the ID back when it reconnects, and so misses nothing even if it has seen no
+ * event yet.
  */
 static void write_sse_event(struct stream *s, const json_t *event, FILE *out)
 {
@@ -55,7 +59,10 @@ static void write_sse_event(struct stream *s, const json_t *event, FILE *out)
 	(void)json_object_set(s->parameters, "since", number);
 }
 
-/* Call only when the previous output has been sent. */
+/*
+ * Replaces the output buffer with the text `head` followed by `events`. The previous output must
+ * have been sent completely.
+ */
 static void prepare_stream_output(struct stream *s, const char *head, const json_t *events)
 {
 	FILE *out;
@@ -75,7 +82,10 @@ static void prepare_stream_output(struct stream *s, const char *head, const json
 	}
 }
 
-/* Called without the lock. */
+/*
+ * Connects to the local agent and subscribes to its events. Must be called without the gateway
+ * lock.
+ */
 static int subscribe_to_events(struct stream *s, struct failure *f)
 {
 	int r = rest_connect_agent(s->gateway, "", &s->client, f);
@@ -87,10 +97,12 @@ static int subscribe_to_events(struct stream *s, struct failure *f)
 }
 
 /*
- * A client that has closed its end may still be reading, so the caller sends it a comment. If the
- * client is gone, that resets the connection, and the next write lets libmicrohttpd notice.
+ * Returns whether the hangup flags of the client's socket have changed since the last call. A
+ * client that has closed its sending side may still be reading, so the caller then sends it an SSE
+ * comment. If the client is really gone, this resets the connection, and libmicrohttpd notices that
+ * on the next write.
  */
-static bool has_hangup_changed(struct stream *s)
+static bool has_client_hangup_state_changed(struct stream *s)
 {
 	struct pollfd end = {.fd = s->connection->fd, .events = POLLRDHUP};
 	short previous = s->closed;
@@ -101,8 +113,9 @@ static bool has_hangup_changed(struct stream *s)
 }
 
 /*
- * Waits briefly for events. If the agent restarts, the stream stays open while we reconnect,
- * because a browser gives up for good if its own reconnection fails.
+ * Waits briefly for events from the agent and prepares them for sending. If the agent restarts, the
+ * HTTP stream stays open while this function reconnects, because a browser gives up permanently if
+ * its own attempt to reconnect fails.
  */
 static void poll_agent_events(struct stream *s)
 {
@@ -119,7 +132,8 @@ static void poll_agent_events(struct stream *s)
 	if (s->client)
 		r = varlink_client_next_reply(s->client, TICK_US, &reply);
 	gateway_lock();
-	if (r == -EREMOTEIO) /* Pass the error on as a comment, for debugging. */
+	/* Pass the agent's error message to the client as an SSE comment, for debugging. */
+	if (r == -EREMOTEIO)
 		(void)snprintf(
 			comment, sizeof comment, ": %s\n\n",
 			field_get_string(varlink_client_error_parameters(s->client), "message"));
@@ -128,16 +142,17 @@ static void poll_agent_events(struct stream *s)
 	if (!reply && r != -ETIMEDOUT)
 		s->client = varlink_client_free(s->client);
 	else if (ha_time_since(clock_boottime(), s->sent_at) > KEEPALIVE_US ||
-		 has_hangup_changed(s))
+		 has_client_hangup_state_changed(s))
 		prepare_stream_output(s, ":\n\n", NULL);
 	json_decref(reply);
 }
 
 /*
- * MHD_ContentReaderCallback. libmicrohttpd holds a lock on the response here, but only this thread
- * uses that response.
+ * Supplies the next bytes of the event stream to libmicrohttpd (an MHD_ContentReaderCallback), and
+ * blocks until there are some. libmicrohttpd holds a lock on the response meanwhile, which is
+ * harmless because only this thread uses that response.
  */
-static ssize_t read_event_stream(void *cls, uint64_t, char *buffer, size_t max)
+static ssize_t supply_event_stream_data(void *cls, uint64_t, char *buffer, size_t max)
 {
 	struct stream *s = cls;
 	size_t n;
@@ -166,7 +181,10 @@ static void stream_free(void *cls)
 	free(s);
 }
 
-/* Returns NULL if no slot is available for this user. */
+/*
+ * Reserves a slot for an event stream. Returns NULL if all slots are in use or the user has reached
+ * the per-user limit.
+ */
 static struct stream_slot *claim_stream_slot(struct gateway *g, const char *user)
 {
 	struct stream_slot *free = NULL;
@@ -213,9 +231,10 @@ static struct MHD_Response *start_event_stream(struct request *r, json_t *parame
 	gateway_unlock();
 	e = subscribe_to_events(s, &r->failure);
 	gateway_lock();
-	response = e < 0 ? NULL
-			 : MHD_create_response_from_callback(MHD_SIZE_UNKNOWN, BLOCK,
-							     read_event_stream, s, stream_free);
+	response =
+		e < 0 ? NULL
+		      : MHD_create_response_from_callback(MHD_SIZE_UNKNOWN, BLOCK,
+							  supply_event_stream_data, s, stream_free);
 	if (!response) {
 		stream_free(s);
 		return NULL;
@@ -223,7 +242,8 @@ static struct MHD_Response *start_event_stream(struct request *r, json_t *parame
 	(void)MHD_add_response_header(response, MHD_HTTP_HEADER_CONTENT_TYPE, "text/event-stream");
 	(void)MHD_add_response_header(response, MHD_HTTP_HEADER_CACHE_CONTROL, "no-store");
 	/*
-	 * The stream ends when this process drains, and the client must not reuse the connection.
+	 * The stream ends when this process shuts down, and the client must not reuse the
+	 * connection afterwards.
 	 */
 	(void)MHD_add_response_header(response, MHD_HTTP_HEADER_CONNECTION, "close");
 	return response;
@@ -242,7 +262,11 @@ static void parse_number_parameter(struct request *r, const char *name, const ch
 		(void)json_object_set_new(parameters, name, json_integer((json_int_t)value));
 }
 
-/* route_accepts_parameter() has already rejected parameters that the endpoint does not accept. */
+/*
+ * Copies the URL's query parameters into `parameters` for the call to the agent. `last` is the
+ * Last-Event-ID header, which overrides "since". route_accepts_parameter() has already rejected
+ * parameters that the endpoint does not accept.
+ */
 static void parse_query_parameters(struct request *r, const char *last, json_t *parameters)
 {
 	const char *group = request_query(r, "group");
@@ -268,14 +292,17 @@ struct MHD_Response *rest_get_events_or_explain(struct request *r)
 	struct MHD_Response *stream = NULL;
 
 	parse_query_parameters(r, follows ? last : NULL, call.parameters);
-	/* Event numbers refer to the local journal. */
+	/*
+	 * Ask a cluster member for an explanation, unless an event number is given: event numbers
+	 * refer to the local journal.
+	 */
 	if (!events && !json_object_get(call.parameters, "number"))
-		status_cache_get_member(r->gateway, call.server);
+		status_cache_get_node_to_query(r->gateway, call.server);
 	if (follows && r->failure.kind == FAILURE_NONE) {
 		(void)json_object_set_new(call.parameters, "follow", json_true());
 		stream = start_event_stream(r, call.parameters);
 	} else if (r->failure.kind == FAILURE_NONE) {
-		r->result = rest_query_agent(r->gateway, &call, &r->failure);
+		r->result = rest_query_agent_throttled(r->gateway, &call, &r->failure);
 	}
 	json_decref(call.parameters);
 	return stream;

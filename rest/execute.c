@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Executes operations by making the calls of their plan in order. */
+/*
+ * Executes API operations. Each operation has a plan, which is a list of calls to the agent that
+ * are made in order.
+ */
 #include "include/status.h"
 #include "rest/gateway.h"
 #include "lib/util/address.h"
@@ -13,9 +16,12 @@
 #define STATUS_US (5 * USEC_PER_SEC)
 #define CALL_US	  (20 * USEC_PER_SEC)
 
-/* For calls that wait for completion, the reply contains the outcome. */
-static bool did_call_succeed(const struct operate_call *call, const json_t *reply,
-			     struct failure *f)
+/*
+ * Returns false and sets *f if the agent's reply reports a failed script or fence operation. These
+ * calls wait for completion, so their reply contains the outcome.
+ */
+static bool check_script_or_fence_reply(const struct operate_call *call, const json_t *reply,
+					struct failure *f)
 {
 	if (strcmp(call->method, "ScriptRun") == 0)
 		return operate_check_script_reply(reply, f) >= 0;
@@ -32,7 +38,7 @@ static void execute_plan(struct gateway *g, const struct operate_plan *plan, str
 		struct failure failure = {0};
 		json_t *reply = rest_call_agent(g, call, &failure);
 
-		if (reply && did_call_succeed(call, reply, &failure))
+		if (reply && check_script_or_fence_reply(call, reply, &failure))
 			done++;
 		else if (first.kind == FAILURE_NONE &&
 			 !(call->already_requested && strcmp(failure.reason, "busy") == 0))
@@ -46,8 +52,9 @@ static void execute_plan(struct gateway *g, const struct operate_plan *plan, str
 }
 
 /*
- * Starts, scripts and fencing go to the local agent, since they work outside the cluster too. All
- * other commands go to a member.
+ * Stores the name of the node to send the command to, or "" for the local node. Start commands,
+ * scripts and fencing go to the local agent, because they also work on a node that is not a cluster
+ * member. All other commands go to a member.
  */
 static void choose_target_node(struct request *r, char ret[OPERATE_SERVER_SIZE])
 {
@@ -56,10 +63,13 @@ static void choose_target_node(struct request *r, char ret[OPERATE_SERVER_SIZE])
 	*ret = '\0';
 	if (endpoint != ENDPOINT_CLUSTER_START && endpoint != ENDPOINT_SERVER_START &&
 	    endpoint < ENDPOINT_SCRIPT_RUN)
-		status_cache_get_member(r->gateway, ret);
+		status_cache_get_node_to_query(r->gateway, ret);
 }
 
-/* `needs` selects the parts of the status that the plan requires. */
+/*
+ * Builds the plan for the request and executes it. `needs` selects the parts of the cluster status
+ * that are fetched for building the plan, or is NULL if none are needed.
+ */
 static void plan_and_execute(struct request *r, json_t *needs)
 {
 	struct operate_call call = {
@@ -91,7 +101,7 @@ static void plan_and_execute(struct request *r, json_t *needs)
 
 void rest_run_operation(struct request *r)
 {
-	json_t *needs = operate_required_status(&r->route);
+	json_t *needs = operate_build_status_query(&r->route);
 	struct gateway *g = r->gateway;
 
 	if (g->n_operations >= REST_OPERATIONS_MAX) {
@@ -113,7 +123,10 @@ bool rest_check_may_operate(struct request *r)
 	return false;
 }
 
-/* The rate limit is per source, so that one noisy client cannot hide the actions of others. */
+/*
+ * Returns whether a rejected operation may be logged now. The rate limit applies per client
+ * address, so that one noisy client cannot hide the actions of others.
+ */
 static bool may_log_rejection(struct gateway *g, const struct sockaddr_storage *address,
 			      unsigned int *ret_suppressed)
 {
@@ -136,7 +149,7 @@ static bool may_log_rejection(struct gateway *g, const struct sockaddr_storage *
 void rest_log_operation(const struct request *r, const char *operation)
 {
 	unsigned int suppressed = 0;
-	/* Otherwise no user name was checked. */
+	/* `known` is false for anonymous requests, for which no user name was authenticated. */
 	bool known = r->route.right != PERMISSION_NONE || *r->user;
 	char user[AUTH_USER_SIZE], source[INET6_ADDRSTRLEN];
 
@@ -155,8 +168,8 @@ void rest_log_operation(const struct request *r, const char *operation)
 /* ---- Compatibility APIs ---- */
 
 /*
- * If allocating the parameters failed, the call must not be made, since it would mean something
- * else without them.
+ * Returns false and sets r->failure if `parameters` is NULL because an allocation failed. The call
+ * must not be made in that case, because it would have a different meaning without its parameters.
  */
 static bool check_parameters_allocated(struct request *r, const json_t *parameters)
 {
@@ -165,7 +178,7 @@ static bool check_parameters_allocated(struct request *r, const json_t *paramete
 	return parameters;
 }
 
-json_t *rest_query_member(struct request *r, const char *method, json_t *parameters)
+json_t *rest_query_cluster_member(struct request *r, const char *method, json_t *parameters)
 {
 	struct operate_call call = {
 		.method = method, .parameters = parameters, .timeout_us = CALL_US};
@@ -173,8 +186,8 @@ json_t *rest_query_member(struct request *r, const char *method, json_t *paramet
 
 	if (!check_parameters_allocated(r, parameters))
 		return NULL;
-	status_cache_get_member(r->gateway, call.server);
-	reply = rest_query_agent(r->gateway, &call, &r->failure);
+	status_cache_get_node_to_query(r->gateway, call.server);
+	reply = rest_query_agent_throttled(r->gateway, &call, &r->failure);
 	json_decref(parameters);
 	return reply;
 }
@@ -198,7 +211,7 @@ json_t *rest_send_command_timeout(struct request *r, const char *method, json_t 
 		(void)failure_set(&r->failure, FAILURE_FULL, "too many operations are under way");
 	} else {
 		g->n_operations++;
-		status_cache_get_member(g, call.server);
+		status_cache_get_node_to_query(g, call.server);
 		reply = rest_call_agent(g, &call, &r->failure);
 		g->n_operations--;
 		status_cache_invalidate(g);

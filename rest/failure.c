@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Request errors and the result envelope that reports them (docs/design/rest.md, Replies). */
+/*
+ * Request errors, and the "result" object that reports them in a reply (docs/design/rest.md,
+ * Replies).
+ */
 #include "rest/failure.h"
 #include "lib/util/utf8.h"
 
@@ -10,8 +13,8 @@
 #include <string.h>
 
 /*
- * For GET, the messages for 400 to 405 and 500 are quoted from chapter 4 of the CLUSTERPRO API
- * guide.
+ * The HTTP status and message for each kind of failure. The messages for 400 to 405 and 500 are
+ * those that chapter 4 of the CLUSTERPRO API guide gives for GET requests.
  */
 static const struct {
 	unsigned int http;
@@ -52,7 +55,8 @@ unsigned int failure_http_status(const struct failure *f)
 json_t *failure_to_result_json(const struct failure *f, bool post)
 {
 	const char *message = post && *f->detail ? NULL : kinds[f->kind].message;
-	bool has_fixed_message = message != NULL; /* else the detail is the message */
+	/* Without a fixed message, the detail is sent as the message. */
+	bool has_fixed_message = message != NULL;
 
 	return json_pack("{s:i, s:s, s:s*, s:s*}", "code",
 			 f->kind == FAILURE_NONE ? 0 : (int)kinds[f->kind].http, "message",

@@ -3,8 +3,8 @@
 #define HF_REST_FAILURE_H
 
 /*
- * Request errors and the result envelope that reports them (docs/design/rest.md, Replies). Pure
- * functions.
+ * Request errors, and the "result" object that reports them in a reply (docs/design/rest.md,
+ * Replies). These functions do no I/O.
  */
 
 #include "lib/util/cleanup.h"
@@ -14,24 +14,27 @@
 
 enum failure_kind {
 	FAILURE_NONE,
-	FAILURE_URL,	    /* 400 */
-	FAILURE_LOGIN,	    /* 401 */
-	FAILURE_RIGHT,	    /* 403 */
-	FAILURE_METHOD,	    /* 405; also used if the client has confused http and https. */
-	FAILURE_REFUSED,    /* 409: the cluster's message is passed on. */
-	FAILURE_BODY_SIZE,  /* 413 */
-	FAILURE_HEAD_SIZE,  /* 431 */
-	FAILURE_SENDING,    /* 500: the agent is not reachable */
-	FAILURE_PROCESSING, /* 500: the agent failed or timed out. */
-	FAILURE_ANALYZING,  /* 500: the agent's reply is invalid. */
-	FAILURE_FULL,	    /* 503 */
+	FAILURE_URL,	 /* HTTP 400: the URL or the request is invalid. */
+	FAILURE_LOGIN,	 /* HTTP 401: authentication failed. */
+	FAILURE_RIGHT,	 /* HTTP 403: the client lacks the permission. */
+	FAILURE_METHOD,	 /* HTTP 405: wrong method, or the client has confused http and https. */
+	FAILURE_REFUSED, /* HTTP 409: the cluster refused the command; its message is passed on. */
+	FAILURE_BODY_SIZE,  /* HTTP 413: the body is too large. */
+	FAILURE_HEAD_SIZE,  /* HTTP 431: the headers are too large. */
+	FAILURE_SENDING,    /* HTTP 500: the agent is not reachable. */
+	FAILURE_PROCESSING, /* HTTP 500: the agent failed or timed out. */
+	FAILURE_ANALYZING,  /* HTTP 500: the agent's reply is invalid. */
+	FAILURE_FULL,	    /* HTTP 503: a limit on connections or operations was reached. */
 	FAILURE_KIND_COUNT_
 };
 
 struct failure {
 	enum failure_kind kind;
-	char reason[24]; /* Stable identifier for programs, or empty. */
-	/* Specific description, or empty. For FAILURE_REFUSED, it is the message. */
+	char reason[24]; /* Stable, machine-readable name of the cause, or empty. */
+	/*
+	 * Description of this particular error, or empty. For FAILURE_REFUSED it holds the
+	 * cluster's message.
+	 */
 	char detail[256];
 };
 
@@ -39,11 +42,12 @@ struct failure {
 int failure_set(struct failure *f, enum failure_kind kind, const char *format, ...)
 	__attribute__((format(printf, 3, 4)));
 
-unsigned int failure_http_status(const struct failure *f); /* 200 for FAILURE_NONE */
+unsigned int failure_http_status(const struct failure *f); /* Returns 200 for FAILURE_NONE. */
 /*
- * Returns {"code", "message", "reason", "detail"}; success has code 0 and an empty message. The
- * caller owns the result, which is NULL if out of memory. Unprintable characters in `detail` become
- * '?'. With `post`, the detail is used as the message, because clients display nothing else.
+ * Returns the reply's "result" object, with the fields "code", "message", "reason" and "detail".
+ * Success has code 0 and an empty message. The caller owns the object, which is NULL if out of
+ * memory. Unprintable characters in `detail` become '?'. If `post` is set (for POST requests), the
+ * detail is used as the message, because clients display nothing else.
  */
 _must_check_ json_t *failure_to_result_json(const struct failure *f, bool post);
 

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * The /tcf paths report which of two sites is active. Load balancers poll them many times a second,
- * and administrators use them to switch (docs/design/rest.md, Federation).
+ * The site federation API, below the URL path /tcf, reports which of two sites is active. Load
+ * balancers poll it many times a second, and administrators use it to change the active site
+ * (docs/design/rest.md, Federation).
  */
 #include "include/status.h"
 #include "rest/gateway.h"
@@ -15,18 +16,30 @@
 #define TEXT		"text/plain"
 #define RENEW_US	(250 * USEC_PER_MSEC)
 #define CALL_TIMEOUT_US USEC_PER_SEC
-/* Allows for services to stop and start at two sites. */
-#define CHANGE_US	    (600 * USEC_PER_SEC)
-#define SETTLE_US	    (3 * USEC_PER_SEC)	 /* Time for this node to learn of a change. */
-#define POLL_US		    (20 * USEC_PER_MSEC) /* Polling interval during that time. */
+/*
+ * Timeout for changing the active site, which stops services at one site and starts them at the
+ * other.
+ */
+#define CHANGE_US (600 * USEC_PER_SEC)
+/* Time to wait for this node to learn that the active site has changed. */
+#define SETTLE_US (3 * USEC_PER_SEC)
+/* Polling interval while waiting for this node to learn its site's new role. */
+#define POLL_US		    (20 * USEC_PER_MSEC)
 #define DATA_LOSS_PARAMETER "accept_data_loss"
-#define HTTP_STATUS_PASSIVE 418 /* HTTP has no suitable status for a passive site. */
-/* Some load balancers probe with OPTIONS by default. */
+/* HTTP status with which a passive site replies. HTTP defines no suitable one. */
+#define HTTP_STATUS_PASSIVE 418
+/*
+ * Methods allowed on read-only paths. OPTIONS is included because some load balancers use it for
+ * health checks by default.
+ */
 #define READ_METHODS "GET, HEAD, OPTIONS"
 
 /* ---- Cache of the site roles ---- */
 
-/* A reply is invalid once it has expired, or if it predates an accepted change. */
+/*
+ * Returns whether the cached site roles may still be used. They may not if they have expired, or if
+ * they were requested before the latest accepted command.
+ */
 static bool is_role_cache_valid(const struct gateway *g)
 {
 	const struct site_role_cache *roles = &g->roles;
@@ -35,7 +48,10 @@ static bool is_role_cache_valid(const struct gateway *g)
 	       !ha_time_before(roles->requested_at, g->status.changed_at);
 }
 
-/* A node outside the cluster does not know the roles, so a member is queried instead. */
+/*
+ * Asks the local agent which site is active. If it does not know because its node is not a cluster
+ * member, a member is asked instead.
+ */
 static json_t *fetch_site_roles(struct gateway *g, struct failure *f)
 {
 	struct operate_call call = {.method = "SiteStatus", .timeout_us = CALL_TIMEOUT_US};
@@ -43,14 +59,17 @@ static json_t *fetch_site_roles(struct gateway *g, struct failure *f)
 
 	if (!field_equals(json, "status", "unknown"))
 		return json;
-	status_cache_get_member(g, call.server);
+	status_cache_get_node_to_query(g, call.server);
 	if (!*call.server)
 		return json;
 	json_decref(json);
 	return rest_call_agent(g, &call, f);
 }
 
-/* A reply's validity is counted from the time of the request, which errs on the safe side. */
+/*
+ * Fetches the site roles and stores them in the cache. Their validity is counted from when the
+ * request was sent, so the cache never expires too late.
+ */
 static void refresh_role_cache(struct gateway *g)
 {
 	struct site_role_cache *roles = &g->roles;
@@ -98,9 +117,9 @@ static const json_t *get_site_roles(struct request *r)
 	return r->failure.kind == FAILURE_NONE ? roles->json : NULL;
 }
 
-/* ---- requests ---- */
+/* ---- Request handlers ---- */
 
-static struct MHD_Response *handle_get_role(struct request *r)
+static struct MHD_Response *handle_get_site_role(struct request *r)
 {
 	const json_t *roles = get_site_roles(r);
 	char *text = roles ? strdup(field_get_string(roles, "status")) : NULL;
@@ -108,9 +127,9 @@ static struct MHD_Response *handle_get_role(struct request *r)
 	return text ? http_text_response(text, strlen(text), TEXT) : NULL;
 }
 
-static struct MHD_Response *handle_is_active(struct request *r)
+static struct MHD_Response *handle_is_site_active(struct request *r)
 {
-	struct MHD_Response *response = handle_get_role(r);
+	struct MHD_Response *response = handle_get_site_role(r);
 
 	if (response && !field_equals(r->gateway->roles.json, "status", "active"))
 		r->status = HTTP_STATUS_PASSIVE;
@@ -130,8 +149,11 @@ static struct MHD_Response *handle_list_clusters(struct request *r)
 	return shown ? http_json_response(shown, JSON) : NULL;
 }
 
-/* This node may learn of a switch slightly later than the node that executed it. */
-static void wait_for_role(struct request *r, const char *role)
+/*
+ * Waits briefly until this node reports that its site has the given role. This node may learn of a
+ * site switchover slightly later than the node that executed it.
+ */
+static void wait_for_site_role(struct request *r, const char *role)
 {
 	ha_time until = ha_time_add(clock_boottime(), SETTLE_US);
 
@@ -146,7 +168,8 @@ static void wait_for_role(struct request *r, const char *role)
 }
 
 /*
- * Waits until the roles have changed, and replies with this site's new role if that is known yet.
+ * Calls `method` to change the active site and waits for completion. The response holds this site's
+ * new role, or is empty if the role is not known yet.
  */
 static struct MHD_Response *change_site_role(struct request *r, const char *method,
 					     const char *role)
@@ -168,13 +191,13 @@ static struct MHD_Response *change_site_role(struct request *r, const char *meth
 	rest_log_operation(r, r->path);
 	if (r->failure.kind != FAILURE_NONE)
 		return NULL;
-	wait_for_role(r, role);
-	response = handle_get_role(r);
+	wait_for_site_role(r, role);
+	response = handle_get_site_role(r);
 	r->failure = (struct failure){0};
 	return response ? response : http_text_response(strdup(""), 0, TEXT);
 }
 
-static struct MHD_Response *handle_toggle(struct request *r)
+static struct MHD_Response *handle_toggle_active_site(struct request *r)
 {
 	bool active = field_equals(get_site_roles(r), "status", "active");
 
@@ -182,12 +205,12 @@ static struct MHD_Response *handle_toggle(struct request *r)
 	return change_site_role(r, "SiteSwitch", active ? "passive" : "active");
 }
 
-static struct MHD_Response *handle_promote(struct request *r)
+static struct MHD_Response *handle_promote_site(struct request *r)
 {
 	return change_site_role(r, "SitePromote", "active");
 }
 
-static struct MHD_Response *handle_demote(struct request *r)
+static struct MHD_Response *handle_demote_site(struct request *r)
 {
 	return change_site_role(r, "SiteDemote", "passive");
 }
@@ -198,12 +221,12 @@ static const struct federation_route {
 	enum rest_role role;
 	struct MHD_Response *(*run)(struct request *r);
 } routes[] = {
-	{"status", false, ROLE_INFO, handle_get_role},
-	{"is_active", false, ROLE_INFO, handle_is_active},
+	{"status", false, ROLE_INFO, handle_get_site_role},
+	{"is_active", false, ROLE_INFO, handle_is_site_active},
 	{"clusters", false, ROLE_INFO, handle_list_clusters},
-	{"toggle", true, ROLE_TOGGLE, handle_toggle},
-	{"promote", true, ROLE_ADMIN, handle_promote},
-	{"demote", true, ROLE_ADMIN, handle_demote},
+	{"toggle", true, ROLE_TOGGLE, handle_toggle_active_site},
+	{"promote", true, ROLE_ADMIN, handle_promote_site},
+	{"demote", true, ROLE_ADMIN, handle_demote_site},
 };
 
 static const struct federation_route *find_federation_route(const char *path)
@@ -223,20 +246,26 @@ static bool route_accepts_method(const struct federation_route *row, const struc
 				   strcmp(r->method, "OPTIONS") == 0;
 }
 
-/* MHD_KeyValueIterator. A misspelled accept_data_loss is rejected rather than ignored. */
+/*
+ * Rejects unknown query parameters (an MHD_KeyValueIterator), so that a misspelled accept_data_loss
+ * is not silently ignored.
+ */
 static enum MHD_Result check_query_parameter(void *cls, enum MHD_ValueKind, const char *key,
 					     const char *)
 {
 	struct request *r = cls;
 
-	if (find_federation_route(r->path)->run == handle_promote &&
+	if (find_federation_route(r->path)->run == handle_promote_site &&
 	    strcmp(key, DATA_LOSS_PARAMETER) == 0)
 		return MHD_YES;
 	(void)failure_set(&r->failure, FAILURE_URL, "there is no parameter \"%s\" here", key);
 	return MHD_NO;
 }
 
-/* Anonymous requests may use either scheme, since they carry no password for TLS to protect. */
+/*
+ * Validates the path and method of a /tcf request and determines the permission that it needs.
+ * Anonymous requests may use http or https, because they carry no password for TLS to protect.
+ */
 static void route_federation_request(struct request *r)
 {
 	const struct rest_config *config = r->gateway->config;
@@ -262,7 +291,10 @@ static void route_federation_request(struct request *r)
 						check_query_parameter, r);
 }
 
-/* Every cluster failure is reported as 500; other errors keep their HTTP status. */
+/*
+ * Runs the handler of a /tcf request and builds the response. A command that the cluster refuses is
+ * reported with status 500; other errors keep their usual HTTP status.
+ */
 static struct MHD_Response *reply_federation_request(struct request *r)
 {
 	struct MHD_Response *response = NULL;

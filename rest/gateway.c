@@ -29,7 +29,7 @@ static int on_deadline_timer(sd_event_source *, uint64_t, void *userdata)
 	struct gateway *g = userdata;
 	ha_time now = clock_boottime();
 
-	auth_expire_pending(g->auth, now);
+	auth_expire_pending_logins(g->auth, now);
 	listener_expire_connections(g, now);
 	if (g->draining && (g->n_connections == 0 || ha_time_reached(g->drain_until, now)))
 		return sd_event_exit(g->event, 0);
@@ -63,7 +63,10 @@ static int setup_signal_handlers(struct gateway *g)
 	int r;
 
 	(void)signal(SIGPIPE, SIG_IGN);
-	/* These signals are meant for the parent, even if a terminal sends them to both. */
+	/*
+	 * Only the parent process handles SIGHUP and SIGINT, even if a terminal sends them to both
+	 * processes.
+	 */
 	(void)signal(SIGHUP, SIG_IGN);
 	(void)signal(SIGINT, SIG_IGN);
 	(void)sigemptyset(&set);
@@ -101,7 +104,10 @@ int gateway_init(struct gateway *g, const struct gateway_params *start)
 	return r;
 }
 
-/* The parent waits for this message before it stops the previous gateway. */
+/*
+ * Tells the parent that this process is ready to serve. The parent waits for this before it stops
+ * the previous gateway process.
+ */
 static int notify_parent_ready(const struct gateway *g)
 {
 	const struct login_reply ready = {.id = 0};
@@ -116,7 +122,7 @@ void gateway_cleanup(struct gateway *g)
 	http_stop_daemons(g);
 	g->auth = auth_free(g->auth);
 	live_cleanup(&g->live);
-	status_cache_wait_idle(&g->status);
+	status_cache_wait_for_refresh(&g->status);
 	status_cache_cleanup(&g->status);
 	json_decref(g->roles.json);
 	sd_event_source_disable_unref(g->tick);
@@ -128,7 +134,8 @@ int gateway_main(const struct gateway_params *start)
 	struct gateway g;
 	int r, code = 1;
 
-	(void)mallopt(M_ARENA_MAX, 1); /* Per-thread arenas would retain much free memory. */
+	/* Use one malloc arena, because per-thread arenas would retain a lot of freed memory. */
+	(void)mallopt(M_ARENA_MAX, 1);
 	r = gateway_init(&g, start);
 
 	if (r >= 0)
@@ -141,7 +148,10 @@ int gateway_main(const struct gateway_params *start)
 		r = sd_event_get_exit_code(g.event, &code);
 	if (r < 0)
 		log_err("the gateway ends: %s", strerror(-r));
-	/* Otherwise threads may still be blocked, so leave the cleanup to process exit. */
+	/*
+	 * If connections remain, their threads may still be blocked, so the cleanup is left to
+	 * process exit.
+	 */
 	if (g.n_connections == 0)
 		gateway_cleanup(&g);
 	return code;

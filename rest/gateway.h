@@ -37,30 +37,42 @@
 
 #include <microhttpd.h>
 
-#define CONNECTIONS_SPARE 16 /* Minimum number of slots for clients that have not logged in yet. */
-/* Extra slots in total, including connections that are being closed. */
+/* Minimum number of connection slots for clients that have not logged in yet. */
+#define CONNECTIONS_SPARE 16
+/*
+ * Hard limit on connections beyond the configured number. It covers both those that have not logged
+ * in and those being closed.
+ */
 #define CONNECTIONS_MORE 32
 #define HEAD_MAX	 (8 * 1024) /* Maximum size of the request headers, in bytes. */
 /* libmicrohttpd's memory per connection, for request and reply headers. */
 #define HEAD_POOL (16 * 1024)
-/* Bytes of an oversized body that are discarded before the error is sent. */
+/*
+ * Maximum number of bytes of an oversized request body that are read and discarded before the error
+ * is sent.
+ */
 #define BODY_DISCARD_MAX (16 * 1024 * 1024)
 /*
  * These timeouts avoid round numbers, so that a client polling every 10 or 30 s does not race with
  * the close.
  */
-#define HEAD_US (12 * USEC_PER_SEC) /* Time to send complete headers with a valid login. */
-/* The same limit for a connection that has logged in before. */
+/* Time in which a new connection must send complete headers with a valid login. */
+#define HEAD_US (12 * USEC_PER_SEC)
+/* Time in which a connection that has logged in before must send its next request. */
 #define IDLE_US (35 * USEC_PER_SEC)
 #define BODY_US (30 * USEC_PER_SEC)
-/* Time for the whole reply, even if it makes progress. */
-#define REPLY_US      (120 * USEC_PER_SEC)
-#define REPLY_STALL_S 35 /* libmicrohttpd also applies this to idle connections. */
+/* Time limit for sending a whole reply, even if the client keeps reading. */
+#define REPLY_US (120 * USEC_PER_SEC)
+/*
+ * Seconds without any traffic after which libmicrohttpd closes a connection, whether it is idle or
+ * sending a reply.
+ */
+#define REPLY_STALL_S 35
 #define DRAIN_US      (30 * USEC_PER_SEC)
 #define TICK_US	      (250 * USEC_PER_MSEC)
 /*
- * The agent allows 32 connections per user. They are divided among operations, event streams, other
- * queries (further ones wait) and the status.
+ * Limits on concurrent connections to the agent, which allows 32 per user. They are divided among
+ * operations, event streams, queries and status updates. Queries beyond their limit wait.
  */
 #define REST_OPERATIONS_MAX 12
 #define STREAMS_MAX	    12
@@ -81,7 +93,10 @@ void gateway_unlock(void);
 void gateway_cond_wait(void);
 void gateway_cond_timedwait(uint64_t us); /* Like gateway_cond_wait(), with a timeout. */
 void gateway_cond_broadcast(void);
-/* Starts the periodic timer because something now has a deadline. */
+/*
+ * Starts the periodic timer that enforces deadlines, unless it is already running. Call this after
+ * setting a deadline.
+ */
 void gateway_arm_timer(struct gateway *g);
 
 /* Callbacks from libmicrohttpd. They are called without the lock, and `cls` is the gateway. */
@@ -92,10 +107,10 @@ struct http_calls {
 };
 _must_check_ int http_start_daemons(struct gateway *g, const struct gateway_params *start,
 				    const struct http_calls *calls);
-void http_stop_daemons(struct gateway *g); /* Requires that no connections remain. */
+void http_stop_daemons(struct gateway *g); /* All connections must have been closed. */
 /*
- * These build a response and take ownership of its content. `type` is the content type. They return
- * NULL if out of memory.
+ * These functions build an HTTP response and take ownership of its content. `type` is the content
+ * type. They return NULL if out of memory.
  */
 struct MHD_Response *http_text_response(char *text, size_t n, const char *type);
 struct MHD_Response *http_json_response(json_t *json, const char *type);
@@ -113,12 +128,17 @@ void http_restart_idle_timer(struct MHD_Connection *http);
 struct connection {
 	struct connection *next;
 	struct gateway *gateway;
-	int fd; /* Once libmicrohttpd owns it, we use it only for shutdown(). */
+	/*
+	 * The socket. After it has been passed to libmicrohttpd, we must not read, write or close
+	 * it, but may shut it down.
+	 */
+	int fd;
 	bool passed_to_mhd;
-	bool started;	    /* libmicrohttpd has reported that it started on the connection. */
-	bool closing;	    /* The connection no longer counts against the limit. */
-	bool authenticated; /* It has logged in and holds one of the configured slots. */
-	bool busy;	    /* A request is in progress. */
+	bool started; /* libmicrohttpd has reported that it has begun to serve the connection. */
+	bool closing; /* The connection is being closed and no longer counts against the limit. */
+	/* The client has logged in, and the connection counts against the configured limit. */
+	bool authenticated;
+	bool busy; /* A request is in progress. */
 	enum scheme scheme;
 	ha_time deadline;
 	struct sockaddr_storage address;
@@ -128,15 +148,21 @@ struct connection {
 
 /* Marks the connection as idle and sets the deadline for its next request. */
 void connection_set_idle_deadline(struct connection *c);
-/* Call after a successful login. Returns false if authenticated clients hold all slots. */
-_must_check_ bool connection_claim_user_slot(struct connection *c);
+/*
+ * Counts the connection against the limit for authenticated clients after a successful login.
+ * Returns false if that limit has been reached.
+ */
+_must_check_ bool connection_claim_authenticated_slot(struct connection *c);
 
 _must_check_ int listener_start_accepting(struct gateway *g);
 /* Stops accepting connections and closes idle ones soon. */
 void listener_start_draining(struct gateway *g);
 /* Closes connections whose deadline has passed. */
 void listener_expire_connections(struct gateway *g, ha_time now);
-/* MHD_NotifyConnectionCallback; `cls` is the gateway. */
+/*
+ * Called by libmicrohttpd when it starts or finishes serving a connection (an
+ * MHD_NotifyConnectionCallback). `cls` is the gateway.
+ */
 void listener_on_mhd_notify(void *cls, struct MHD_Connection *http, void **context,
 			    enum MHD_ConnectionNotificationCode code);
 
@@ -144,23 +170,28 @@ void listener_on_mhd_notify(void *cls, struct MHD_Connection *http, void **conte
 
 #define AUTH_USER_SIZE 33
 
-/* How the end of the body is determined. */
+/*
+ * Whether the request has a body, and whether its headers define the body's length unambiguously.
+ */
 enum framing { FRAMING_NONE, FRAMING_CLEAR, FRAMING_UNCLEAR };
 
 /* Another product's API, served below its own path prefix (docs/design/rest.md, Dialects). */
 struct compat_api {
 	const char *path;
 	/*
-	 * Called when the headers have arrived. Sets r->route.right or r->failure, and r->login if
-	 * the client is authenticated without a password.
+	 * Called when the headers have arrived. Stores the required permission in r->route.right,
+	 * or sets r->failure. Also sets r->login if the client is authenticated without a password.
 	 */
 	void (*begin)(struct request *r);
 	/*
-	 * Builds the reply to the complete request or to r->failure, and sets r->status. May block.
-	 * Returns NULL if out of memory.
+	 * Builds the response once the request is complete or has failed (see r->failure), and sets
+	 * r->status. May block. Returns NULL if out of memory.
 	 */
 	struct MHD_Response *(*reply)(struct request *r);
-	/* Both http and https are accepted; begin() rejects passwords on the wrong one. */
+	/*
+	 * The API accepts both http and https. Its begin() must reject requests that need a
+	 * password and do not use the configured scheme.
+	 */
 	bool any_scheme;
 };
 extern const struct compat_api rest_element_api, rest_config_manager_api, rest_federation_api;
@@ -183,7 +214,10 @@ struct request {
 	const char *allowed;	/* Value of the Allow header. */
 	struct failure failure; /* Its kind is FAILURE_NONE until an error occurs. */
 	uint32_t login;		/* A mask of enum login_result_bits; 0 if not authenticated. */
-	/* Waiting for a login check, which requests with the same credentials share. */
+	/*
+	 * The request is waiting for a password check, which requests with the same credentials
+	 * share.
+	 */
 	bool login_pending;
 	struct request *next; /* Next request that waits for the same check. */
 	char *body;
@@ -196,10 +230,10 @@ struct request {
 	char user[AUTH_USER_SIZE]; /* Name of a user authenticated without a password, or empty. */
 	char *authorization;	   /* Used in place of the Authorization header, unless NULL. */
 	bool from_peer_ui;	   /* The request comes from the web UI of another node. */
-	bool is_preflight;	   /* It is a CORS preflight request from that web UI. */
+	bool is_preflight;	   /* The request is a CORS preflight from another node's web UI. */
 };
 
-/* These return NULL if the parameter or header is absent. */
+/* These functions return the value of a query parameter or header, or NULL if it is absent. */
 static inline const char *request_query(const struct request *r, const char *name)
 {
 	return MHD_lookup_connection_value(r->http, MHD_GET_ARGUMENT_KIND, name);
@@ -210,7 +244,10 @@ static inline const char *request_header(const struct request *r, const char *na
 	return MHD_lookup_connection_value(r->http, MHD_HEADER_KIND, name);
 }
 
-/* MHD_AccessHandlerCallback and MHD_RequestCompletedCallback; `cls` is the gateway. */
+/*
+ * The libmicrohttpd callbacks that handle a request and free it afterwards
+ * (MHD_AccessHandlerCallback and MHD_RequestCompletedCallback). `cls` is the gateway.
+ */
 enum MHD_Result request_on_mhd_access(void *cls, struct MHD_Connection *http, const char *url,
 				      const char *method, const char *version, const char *data,
 				      size_t *data_n, void **request);
@@ -227,11 +264,14 @@ struct authenticator *auth_free(struct authenticator *auth);
  * sets r->failure.
  */
 bool auth_authenticate_request(struct authenticator *auth, struct request *r);
-/* Call before auth_authenticate_request() to authenticate with a token from auth_create_token(). */
+/*
+ * Makes the next auth_authenticate_request() use `login`, a token from auth_create_token(), in
+ * place of the Authorization header.
+ */
 void auth_use_session_token(struct request *r, const char *login, const char *user);
 /* Cancels this connection's wait for its login check. */
-void auth_cancel_connection(struct authenticator *auth, const struct connection *c);
-void auth_expire_pending(struct authenticator *auth, ha_time now);
+void auth_cancel_connection_login(struct authenticator *auth, const struct connection *c);
+void auth_expire_pending_logins(struct authenticator *auth, ha_time now);
 /*
  * Encrypts the request's credentials into a token that a browser can keep (rest/token.h). Returns 0
  * or -errno.
@@ -255,10 +295,11 @@ _must_check_ int rest_connect_agent(const struct gateway *g, const char *node,
 json_t *rest_call_agent(const struct gateway *g, const struct operate_call *call,
 			struct failure *f);
 /*
- * Like rest_call_agent(), for read-only calls. It waits for a query slot rather than using up an
- * operation's.
+ * Like rest_call_agent(), but for read-only calls. If QUERIES_MAX of them are in progress, it
+ * waits, so that queries do not use up the agent connections reserved for operations.
  */
-json_t *rest_query_agent(struct gateway *g, const struct operate_call *call, struct failure *f);
+json_t *rest_query_agent_throttled(struct gateway *g, const struct operate_call *call,
+				   struct failure *f);
 
 /* ---- status_cache.c ---- */
 
@@ -275,28 +316,34 @@ struct snapshot {
 };
 
 struct status_cache {
-	struct snapshot local;		  /* Status from the local agent. */
-	struct snapshot remote;		  /* Status from a member, used if this node is not one. */
-	char member[OPERATE_SERVER_SIZE]; /* Name of that member, or empty. */
-	ha_time changed_at;		  /* Replies requested before this time are stale. */
+	struct snapshot local; /* Status from the local agent. */
+	/* Status from a cluster member, used while this node is not a member. */
+	struct snapshot remote;
+	char member[OPERATE_SERVER_SIZE]; /* Name of the member that is queried, or empty. */
+	/* Time of the last known change in the cluster. Replies requested earlier are stale. */
+	ha_time changed_at;
 };
 
 /*
- * Returns the current status, borrowed until the caller next blocks, or NULL with *f set. If
- * `local` is set, it is this node's status even if the node is not in the cluster.
+ * Returns the current cluster status, or NULL with *f set. The object is valid until the caller
+ * next blocks. If `local` is set, the status comes from this node even if it is not a cluster
+ * member.
  */
 const json_t *status_cache_get(struct gateway *g, bool local, struct failure *f);
 /*
- * Returns the local status for callers that cannot wait long. Fails if the agent has not replied
- * within SOON_US.
+ * Returns the local node's status, for callers that must respond quickly. Fails if the agent has
+ * not replied within SOON_US.
  */
-const json_t *status_cache_get_quickly(struct gateway *g, struct failure *f);
+const json_t *status_cache_get_with_short_timeout(struct gateway *g, struct failure *f);
 void status_cache_cleanup(struct status_cache *s);
 /* Waits for a background refresh to finish. */
-void status_cache_wait_idle(struct status_cache *status);
+void status_cache_wait_for_refresh(struct status_cache *status);
 /* Stores the node to which cluster commands should go; "" means the local node. */
-void status_cache_get_member(struct gateway *g, char ret[OPERATE_SERVER_SIZE]);
-/* Invalidates all cached replies after a change has been accepted. */
+void status_cache_get_node_to_query(struct gateway *g, char ret[OPERATE_SERVER_SIZE]);
+/*
+ * Invalidates all cached replies from the agent. Call this after the cluster has accepted a
+ * command.
+ */
 void status_cache_invalidate(struct gateway *g);
 /* Calls GetStatus and returns the status object, which the caller owns. */
 json_t *status_fetch_from_agent(const struct gateway *g, const struct operate_call *call,
@@ -311,11 +358,11 @@ bool rest_check_may_operate(struct request *r);
 /* Logs the operation with its user, and whether it was accepted. */
 void rest_log_operation(const struct request *r, const char *operation);
 /*
- * These make one call to a cluster member for a compatibility API, and take ownership of
- * `parameters`. They return a reply that the caller owns, or NULL with r->failure set.
- * rest_send_command() is for calls that change state, and counts as an operation.
+ * These functions make one call to a cluster member on behalf of a compatibility API, and take
+ * ownership of `parameters`. They return a reply that the caller owns, or NULL with r->failure set.
+ * rest_send_command() is for calls that change state, and counts against REST_OPERATIONS_MAX.
  */
-json_t *rest_query_member(struct request *r, const char *method, json_t *parameters);
+json_t *rest_query_cluster_member(struct request *r, const char *method, json_t *parameters);
 json_t *rest_send_command(struct request *r, const char *method, json_t *parameters);
 /* Sleeps without holding the lock. */
 void rest_sleep_unlocked(int ms);
@@ -333,7 +380,7 @@ struct MHD_Response *rest_get_events_or_explain(struct request *r);
 /* The agent's latest reply about the site roles. */
 struct site_role_cache {
 	struct agent_reply;
-	ha_time requested_at, until; /* The reply is valid until `until`. */
+	ha_time requested_at, until; /* When the reply was requested, and when it expires. */
 	bool in_progress;
 };
 
@@ -341,26 +388,38 @@ struct site_role_cache {
 
 /* State shared by all viewers of the web UI. */
 struct live {
-	struct varlink_client *client; /* Follows the events; used only by the polling thread. */
-	json_t *events;		       /* The most recent events. */
-	json_int_t event;	       /* Number of the last event. */
-	/* The latest snapshot, and the site information that is merged into it. */
+	/* Connection on which the agent streams events; used only by the polling thread. */
+	struct varlink_client *client;
+	json_t *events;	  /* The most recent events. */
+	json_int_t event; /* Number of the last event. */
+	/*
+	 * The latest status update for the viewers, and the site information that is merged into
+	 * it.
+	 */
 	json_t *snapshot, *sites;
-	char *text; /* The snapshot of round `written`, serialized. */
+	/* `snapshot` as JSON text, as of the polling round whose number is in `written`. */
+	char *text;
 	uint64_t written;
-	/* The current polling round, and the last round in which the snapshot changed. */
+	/*
+	 * Numbers of the current polling round, and of the last round in which the snapshot
+	 * changed.
+	 */
 	uint64_t round, changed;
 	ha_time at;
 	bool polling;
 	struct failover_cache {
 		struct agent_reply;
-		json_int_t event; /* The newest event at the time of the query. */
+		/* Number of the newest event at the time when the failovers were queried. */
+		json_int_t event;
 		ha_time requested_at, next_at;
 		bool in_progress;
 	} failovers;
 };
 
-/* Handles a GET for the status. Returns like rest_get_events_or_explain(). */
+/*
+ * Handles a GET request for the status. Returns a streamed response, or NULL with r->failure or
+ * r->result set.
+ */
 struct MHD_Response *live_handle_status(struct request *r);
 /* Stores the recent failovers in r->result. May block. */
 void live_handle_failovers(struct request *r);
@@ -373,8 +432,8 @@ struct MHD_Response *web_ui_serve_file(struct request *r);
 /* Stores a login token and the user's permissions in r->result. */
 void web_ui_issue_token(struct request *r);
 /*
- * Sets r->failure for a request from a foreign web page; otherwise sets r->from_peer_ui and
- * r->is_preflight. May block.
+ * Checks the request's Origin header. Sets r->failure if the request comes from a web page that
+ * does not belong to the cluster; otherwise sets r->from_peer_ui and r->is_preflight. May block.
  */
 void web_ui_check_origin(struct request *r);
 void web_ui_add_cors_headers(const struct request *r, struct MHD_Response *response);
@@ -389,13 +448,17 @@ struct gateway {
 	const struct rest_config *config;
 	sd_event *event;
 	int listen_fd[REST_PORTS], parent_fd;
-	const char *certificate; /* PEM */
+	const char *certificate; /* The TLS certificate in PEM format. */
 	struct MHD_Daemon *http[SCHEME_COUNT_];
 	sd_event_source *accept[REST_PORTS], *tick;
 	struct connection *connections;
-	unsigned int n_connections; /* Includes connections beyond the limit. */
+	/* Number of all connections, including those beyond the configured limit. */
+	unsigned int n_connections;
 	unsigned int n_operations, n_queries;
-	/* Per-source rate limits, so that one source cannot fill the journal. */
+	/*
+	 * Rate limits for logging rejected operations, per client address, so that one client
+	 * cannot fill the journal.
+	 */
 	struct reject_log {
 		struct client_source source;
 		struct log_ratelimit limit;
@@ -411,11 +474,11 @@ struct gateway {
 };
 
 /*
- * Initializes everything without running the loop; also used by tests. On failure, the process must
- * exit.
+ * Initializes the gateway without running its event loop; tests also use this. On failure, the
+ * process must exit.
  */
 _must_check_ int gateway_init(struct gateway *g, const struct gateway_params *start);
-void gateway_cleanup(struct gateway *g); /* Requires that no connections remain. */
+void gateway_cleanup(struct gateway *g); /* All connections must have been closed. */
 /* Runs one iteration of the main thread's event loop. The caller holds the lock. */
 _must_check_ int gateway_run_iteration(struct gateway *g, uint64_t timeout_us);
 

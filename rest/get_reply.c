@@ -52,8 +52,11 @@ static json_int_t require_integer(struct reply_builder *s, const json_t *object,
 	return json_integer_value(require_field(s, object, key, JSON_INTEGER));
 }
 
-/* Clients expect the literal string "None". */
-static const char *get_current_node(struct reply_builder *s, const json_t *object)
+/*
+ * Returns the name of the node that runs the object, or the string "None", which clients expect if
+ * it runs nowhere.
+ */
+static const char *get_running_node_name_or_none(struct reply_builder *s, const json_t *object)
 {
 	return json_is_null(json_object_get(object, "current"))
 		       ? "None"
@@ -68,7 +71,7 @@ static json_t *build_cluster_reply(struct reply_builder *s, const json_t *status
 			 require_string(s, status, "status"));
 }
 
-static json_t *build_ratio_reply(struct reply_builder *s, const json_t *status)
+static json_t *build_timeout_ratio_reply(struct reply_builder *s, const json_t *status)
 {
 	return json_pack("{s:I}", "toratio", require_integer(s, status, "ratio"));
 }
@@ -87,7 +90,7 @@ static json_t *build_resource_names(struct reply_builder *s, const json_t *group
 }
 
 /* Maps node names to the monitor's status, for the nodes that the status lists explicitly. */
-static json_t *index_monitor_status(struct reply_builder *s, const json_t *monitor)
+static json_t *map_nodes_to_monitor_status(struct reply_builder *s, const json_t *monitor)
 {
 	json_t *by_name = json_object();
 	const json_t *on;
@@ -99,7 +102,10 @@ static json_t *index_monitor_status(struct reply_builder *s, const json_t *monit
 	return by_name;
 }
 
-/* The strings are shared rather than copied, since there may be 512 monitors on 32 nodes. */
+/*
+ * Builds the object {"name", "status"} for one node. The strings are shared rather than copied,
+ * because there may be 512 monitors on 32 nodes.
+ */
 static json_t *build_node_status_entry(json_t *name, json_t *status)
 {
 	json_t *row = json_object();
@@ -110,11 +116,12 @@ static json_t *build_node_status_entry(json_t *name, json_t *status)
 }
 
 /*
- * The agent omits the nodes that have the common status, but clients of this API expect all nodes.
+ * Lists a monitor's status on each of its nodes. The agent omits the nodes whose status equals the
+ * monitor's field "elsewhere", but clients of this API expect an entry for every node.
  */
 static json_t *build_monitor_node_list(struct reply_builder *s, const json_t *monitor)
 {
-	_cleanup_(cleanup_json) json_t *by_node = index_monitor_status(s, monitor);
+	_cleanup_(cleanup_json) json_t *by_node = map_nodes_to_monitor_status(s, monitor);
 	json_t *elsewhere = require_field(s, monitor, "elsewhere", JSON_STRING);
 	bool all = json_is_null(json_object_get(monitor, "nodes"));
 	const json_t *nodes = all ? require_field(s, s->status, "servers", JSON_ARRAY)
@@ -139,7 +146,7 @@ static json_t *build_monitor_node_list(struct reply_builder *s, const json_t *mo
 	return rows;
 }
 
-/* Clients of this API know the types of monitors by the names that CLUSTERPRO has for them. */
+/* Translates a monitor type to its CLUSTERPRO name, which clients of this API expect. */
 static const char *to_clusterpro_monitor_type(const char *type)
 {
 	static const struct {
@@ -172,8 +179,8 @@ static json_t *build_field_value(struct reply_builder *s, const struct status_fi
 }
 
 /*
- * Includes the fields that the status table lists for this API version. Name and type come first,
- * as in the API guide.
+ * Builds the JSON for one object from those `fields` that exist in the requested API version. Name
+ * and type come first, as in the API guide.
  */
 static json_t *build_object_fields(struct reply_builder *s, const struct status_field *fields,
 				   const json_t *source)
@@ -194,13 +201,16 @@ static json_t *build_group_uptime(struct reply_builder *s, const json_t *object)
 	json_int_t up = up_us > 0 ? up_us / (json_int_t)USEC_PER_SEC : 0;
 
 	return json_pack("{s:s, s:s, s:{s:I, s:I, s:I, s:I}}", "name",
-			 require_string(s, object, "name"), "current", get_current_node(s, object),
-			 "uptime", "days", up / 86400, "hours", up / 3600 % 24, "minutes",
-			 up / 60 % 60, "seconds", up % 60);
+			 require_string(s, object, "name"), "current",
+			 get_running_node_name_or_none(s, object), "uptime", "days", up / 86400,
+			 "hours", up / 3600 % 24, "minutes", up / 60 % 60, "seconds", up % 60);
 }
 
-/* Formats local time, as in "2023-07-17T01:19:03+09:00". */
-static json_t *build_applied_date(struct reply_builder *s, const json_t *status)
+/*
+ * Builds the reply with the time at which the configuration was last applied. It is in local time,
+ * as in "2023-07-17T01:19:03+09:00".
+ */
+static json_t *build_config_applied_date(struct reply_builder *s, const json_t *status)
 {
 	const char *key = "config_applied_wall_us";
 	time_t seconds = (time_t)(require_integer(s, status, key) / (json_int_t)USEC_PER_SEC);
@@ -215,28 +225,29 @@ static json_t *build_applied_date(struct reply_builder *s, const json_t *status)
 	return json_pack("{s:s}", "last-applied-date", both);
 }
 
-/* ---- the reply ---- */
+/* ---- Assembling the reply ---- */
 
 static const struct shape {
 	const char *key; /* Key in the reply. */
 	/* Object type if the reply is an array; NULL if it describes the whole cluster. */
 	const char *object;
 	json_t *(*value)(struct reply_builder *s, const json_t *source);
-	const struct status_field *fields; /* Used if there is no `value` function. */
-	bool blank;			   /* A failed request includes a blank version. */
+	/* Fields of each object; used if the function pointer `value` is NULL. */
+	const struct status_field *fields;
+	bool blank; /* The reply to a failed request contains this object with empty values. */
 } shapes[ENDPOINT_COUNT_] = {
 	[ENDPOINT_CLUSTER] = {"cluster", NULL, build_cluster_reply, NULL, true},
-	[ENDPOINT_RATIO] = {"cluster", NULL, build_ratio_reply, NULL, true},
+	[ENDPOINT_RATIO] = {"cluster", NULL, build_timeout_ratio_reply, NULL, true},
 	[ENDPOINT_SERVERS] = {"servers", "server", NULL, fields_of_server, true},
 	[ENDPOINT_GROUPS] = {"groups", "group", NULL, fields_of_group, true},
 	[ENDPOINT_RESOURCES] = {"resources", "resource", NULL, fields_of_resource, true},
 	[ENDPOINT_MONITORS] = {"monitors", "monitor", NULL, fields_of_monitor, true},
 	[ENDPOINT_UPTIMES] = {"groups", "group", build_group_uptime, NULL, false},
-	[ENDPOINT_APPLIED] = {"config", NULL, build_applied_date, NULL, false},
+	[ENDPOINT_APPLIED] = {"config", NULL, build_config_applied_date, NULL, false},
 };
 
-static json_t *build_selected_object(struct reply_builder *s, const struct shape *shape,
-				     const json_t *source)
+static json_t *build_object_with_selected_fields(struct reply_builder *s, const struct shape *shape,
+						 const json_t *source)
 {
 	if (s->route->select == SELECT_NAME)
 		return json_pack("{s:s}", "name", require_string(s, source, "name"));
@@ -246,7 +257,10 @@ static json_t *build_selected_object(struct reply_builder *s, const struct shape
 			     : shape->value(s, source);
 }
 
-/* Returns all objects, or only the requested one. The array is empty if that does not exist. */
+/*
+ * Returns an array of all objects, or only of the one named in the URL. The array is empty if no
+ * object has that name.
+ */
 static json_t *build_object_list(struct reply_builder *s, const struct shape *shape)
 {
 	const char *wanted = s->route->name;
@@ -256,7 +270,8 @@ static json_t *build_object_list(struct reply_builder *s, const struct shape *sh
 	(void)require_field(s, s->status, shape->key, JSON_ARRAY);
 	field_each (source, s->status, shape->key)
 		if (!*wanted || strcmp(require_string(s, source, "name"), wanted) == 0)
-			(void)json_array_append_new(array, build_selected_object(s, shape, source));
+			(void)json_array_append_new(
+				array, build_object_with_selected_fields(s, shape, source));
 	return array;
 }
 
@@ -272,7 +287,10 @@ static json_t *build_success_result(void)
 	return failure_to_result_json(&none, false);
 }
 
-/* A node that cannot run services must not appear healthy. */
+/*
+ * Builds the reply to a health check. The check fails if this node has no quorum or no valid lease,
+ * because it then cannot run services.
+ */
 static int build_health_reply(const json_t *status, json_t **ret, struct failure *f)
 {
 	if (!json_is_true(json_object_get(status, "quorate")))
@@ -309,10 +327,10 @@ int rest_build_get_reply(const struct route *route, unsigned int version, const 
 }
 
 /*
- * Runs a dummy status with one unnamed object through the normal code, so that the keys always
- * match.
+ * The blank reply is built from a dummy status with one unnamed object, so that it always has the
+ * same keys as a normal reply.
  */
-json_t *rest_build_blank_reply(const struct route *route, unsigned int version)
+json_t *rest_build_empty_fields_for_error(const struct route *route, unsigned int version)
 {
 	struct route all = *route;
 	struct reply_builder s = {.route = &all, .version = version};

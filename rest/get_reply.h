@@ -4,7 +4,7 @@
 
 /*
  * Builds the replies to GET requests from the agent's status, in the formats of chapters 3.1 to 3.5
- * and 3.12 of the CLUSTERPRO API guide. Pure functions.
+ * and 3.12 of the CLUSTERPRO API guide. These functions do no I/O.
  */
 
 #include "rest/route.h"
@@ -22,6 +22,7 @@ _must_check_ int rest_build_get_reply(const struct route *route, unsigned int ve
  * {"cluster": {"name": "", "status": ""}}. The object is empty for endpoints that have none, and
  * NULL if out of memory.
  */
-_must_check_ json_t *rest_build_blank_reply(const struct route *route, unsigned int version);
+_must_check_ json_t *rest_build_empty_fields_for_error(const struct route *route,
+						       unsigned int version);
 
 #endif

@@ -6,7 +6,7 @@
 #include <pthread.h>
 #include <string.h>
 
-/* ---- the lock ---- */
+/* ---- The gateway lock ---- */
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static pthread_cond_t state_changed = PTHREAD_COND_INITIALIZER;
@@ -55,7 +55,10 @@ void gateway_arm_timer(struct gateway *g)
 
 /* ---- libmicrohttpd ---- */
 
-/* An encoded NUL would truncate the name, so such a path is left encoded and matches nothing. */
+/*
+ * Decodes the percent escapes in a URL. A URL that contains %00 is left encoded and then matches
+ * nothing, because a NUL would truncate it.
+ */
 static size_t unescape_url(void *, struct MHD_Connection *, char *text)
 {
 	return strstr(text, "%00") ? strlen(text) : MHD_http_unescape(text);

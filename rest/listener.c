@@ -13,11 +13,12 @@
 #include <sys/epoll.h>
 #include <sys/socket.h>
 
-#define TLS_HANDSHAKE 0x16 /* RFC 8446, 5.1: the type of a connection's first record */
+/* First byte of a TLS connection: the record type "handshake" (RFC 8446, 5.1). */
+#define TLS_HANDSHAKE 0x16
 #define DRAIN_IDLE_US USEC_PER_SEC
 #define CLOSE_WAIT_MS 1000
 
-/* ---- the list ---- */
+/* ---- The list of connections ---- */
 
 static void free_connection(struct connection *c)
 {
@@ -41,9 +42,17 @@ static void close_connection(struct connection *c)
 		(void)shutdown(c->fd, SHUT_RDWR); /* libmicrohttpd will see that it is closed. */
 		c->deadline = HA_TIME_NEVER;
 	} else if (!c->closing) {
-		c->closing = true; /* It is closed as soon as libmicrohttpd starts on it. */
+		/*
+		 * listener_on_mhd_notify() closes the connection once libmicrohttpd begins to serve
+		 * it.
+		 */
+		c->closing = true;
 		c->deadline = ha_time_add(clock_boottime(), HEAD_US);
-	} else { /* libmicrohttpd never started on it, and the descriptor is no longer ours. */
+	} else {
+		/*
+		 * libmicrohttpd took the descriptor but never served the connection, so only our
+		 * entry is freed.
+		 */
 		free_connection(c);
 	}
 }
@@ -94,16 +103,16 @@ static unsigned int count_connections(const struct gateway *g, bool authenticate
 }
 
 /*
- * Hash buckets that count anonymous connections per source. After a collision, a source with few
- * connections may be evicted as well.
+ * Number of hash buckets for counting anonymous connections per client address. If two addresses
+ * share a bucket, one with few connections may be evicted as well.
  */
 #define SOURCE_BUCKETS 1024
 struct source_counts {
 	uint16_t n[SOURCE_BUCKETS];
 };
 
-static uint16_t *get_source_counter(struct source_counts *counts,
-				    const struct sockaddr_storage *address)
+static uint16_t *get_client_connection_counter(struct source_counts *counts,
+					       const struct sockaddr_storage *address)
 {
 	struct client_source source = client_source_from_address(address);
 
@@ -111,9 +120,9 @@ static uint16_t *get_source_counter(struct source_counts *counts,
 }
 
 /*
- * Chooses the anonymous connection to evict: the oldest from the source that has the most. A
- * connection that waits for its login result is chosen only if none is idle, and never for a new
- * connection from the same source.
+ * Chooses the anonymous connection to evict: the oldest one from the client address that has the
+ * most. A connection that is waiting for its login result is chosen only if none is idle, and never
+ * in favor of a new connection from the same address.
  */
 static struct connection *find_anonymous_to_evict(const struct gateway *g,
 						  const struct sockaddr_storage *newcomer)
@@ -125,11 +134,12 @@ static struct connection *find_anonymous_to_evict(const struct gateway *g,
 
 	for (const struct connection *c = g->connections; c; c = c->next)
 		if (!c->authenticated && !c->closing)
-			++*get_source_counter(&counts, &c->address);
-	for (struct connection *c = g->connections; c; c = c->next) { /* the newest first */
+			++*get_client_connection_counter(&counts, &c->address);
+	/* The list starts with the newest connection. */
+	for (struct connection *c = g->connections; c; c = c->next) {
 		struct client_source source = client_source_from_address(&c->address);
-		unsigned int weight =
-			*get_source_counter(&counts, &c->address) + (c->busy ? 0U : UINT16_MAX);
+		unsigned int weight = *get_client_connection_counter(&counts, &c->address) +
+				      (c->busy ? 0U : UINT16_MAX);
 
 		if (c->authenticated || c->closing ||
 		    (c->busy && client_source_equal(&source, &from)) || weight < most)
@@ -141,8 +151,8 @@ static struct connection *find_anonymous_to_evict(const struct gateway *g,
 }
 
 /*
- * Anonymous clients must not lock out others. If they occupy all slots that authenticated clients
- * leave free, one is evicted.
+ * Closes one anonymous connection if such connections occupy all slots that authenticated clients
+ * leave free. This keeps anonymous clients from locking out others.
  */
 static void evict_anonymous_if_full(struct gateway *g, const struct sockaddr_storage *newcomer)
 {
@@ -155,15 +165,15 @@ static void evict_anonymous_if_full(struct gateway *g, const struct sockaddr_sto
 	if (!c)
 		return;
 	g->counters.refused++;
-	auth_cancel_connection(g->auth, c);
+	auth_cancel_connection_login(g->auth, c);
 	close_connection(c);
 }
 
 /*
- * Finds the source that holds more than half of the slots, if any, using the Boyer-Moore majority
- * vote.
+ * Finds the client address that holds more than half of the slots for authenticated connections,
+ * using the Boyer-Moore majority vote. Returns false if there is none.
  */
-static bool find_dominant_source(const struct gateway *g, struct client_source *ret)
+static bool find_client_holding_most_slots(const struct gateway *g, struct client_source *ret)
 {
 	unsigned int left = 0, n = 0;
 
@@ -187,14 +197,17 @@ static bool find_dominant_source(const struct gateway *g, struct client_source *
 	return 2 * n > g->config->connections;
 }
 
-/* Returns an idle connection of the source that holds more than half of the slots, or NULL. */
-static struct connection *find_idle_to_evict(const struct gateway *g,
-					     const struct connection *newcomer)
+/*
+ * Returns an idle connection from the client address that holds more than half of the slots, or
+ * NULL if there is none or if `newcomer` comes from that address.
+ */
+static struct connection *find_idle_connection_to_evict(const struct gateway *g,
+							const struct connection *newcomer)
 {
 	struct client_source from = client_source_from_address(&newcomer->address), most;
 	struct connection *last = NULL;
 
-	if (!find_dominant_source(g, &most) || client_source_equal(&from, &most))
+	if (!find_client_holding_most_slots(g, &most) || client_source_equal(&from, &most))
 		return NULL;
 	for (struct connection *c = g->connections; c; c = c->next) {
 		struct client_source source = client_source_from_address(&c->address);
@@ -207,7 +220,7 @@ static struct connection *find_idle_to_evict(const struct gateway *g,
 	return last;
 }
 
-bool connection_claim_user_slot(struct connection *c)
+bool connection_claim_authenticated_slot(struct connection *c)
 {
 	struct gateway *g = c->gateway;
 	struct connection *idle;
@@ -215,7 +228,7 @@ bool connection_claim_user_slot(struct connection *c)
 	if (c->authenticated)
 		return true;
 	if (count_connections(g, true) >= g->config->connections) {
-		idle = find_idle_to_evict(g, c);
+		idle = find_idle_connection_to_evict(g, c);
 		if (!idle) {
 			g->counters.refused++;
 			return false;
@@ -245,8 +258,11 @@ static void pass_connection_to_mhd(struct connection *c, unsigned char first)
 	gateway_lock();
 }
 
-/* Returns false if the client has not sent anything yet. */
-static bool peek_first_byte(struct connection *c)
+/*
+ * Passes the connection to libmicrohttpd once its first byte has arrived, or frees it if the client
+ * has disconnected. Returns false if the client has not sent anything yet.
+ */
+static bool hand_over_if_first_byte_arrived(struct connection *c)
 {
 	unsigned char first;
 	ssize_t n = recv(c->fd, &first, 1, MSG_PEEK | MSG_DONTWAIT);
@@ -264,7 +280,7 @@ static bool peek_first_byte(struct connection *c)
 
 static int on_first_byte(sd_event_source *, int, uint32_t, void *userdata)
 {
-	(void)peek_first_byte(userdata);
+	(void)hand_over_if_first_byte_arrived(userdata);
 	return 0;
 }
 
@@ -286,7 +302,7 @@ static void register_connection(struct gateway *g, int fd, const struct sockaddr
 	g->connections = c;
 	g->n_connections++;
 	gateway_arm_timer(g);
-	if (peek_first_byte(c))
+	if (hand_over_if_first_byte_arrived(c))
 		return;
 	if (sd_event_add_io(g->event, &c->first_byte, fd, EPOLLIN, on_first_byte, c) < 0) {
 		(void)close(fd);
@@ -295,8 +311,9 @@ static void register_connection(struct gateway *g, int fd, const struct sockaddr
 }
 
 /*
- * Waits briefly for connections that are already closing. It does not wait for others, because the
- * event loop that they depend on is blocked meanwhile.
+ * Returns whether there is room for another connection, after waiting briefly for connections that
+ * are already closing. It does not wait for other connections, because the event loop that they
+ * depend on is blocked meanwhile.
  */
 static bool wait_for_free_slot(const struct gateway *g)
 {
@@ -343,7 +360,10 @@ void connection_set_idle_deadline(struct connection *c)
 {
 	uint64_t us = c->authenticated ? IDLE_US : HEAD_US;
 
-	/* A request that is being sent right now is still served, with "Connection: close". */
+	/*
+	 * During shutdown, allow a short time, so that a request that is already on its way is
+	 * still served (with "Connection: close").
+	 */
 	if (c->gateway->draining)
 		us = DRAIN_IDLE_US;
 	c->deadline = ha_time_add(clock_boottime(), us);

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Streams status changes and events to all viewers of the web UI. However many viewers there are,
- * the thread of only one of them queries the agent, while the others wait.
+ * Streams status changes and events to all browsers that show the web UI (the viewers). Each viewer
+ * has its own thread. Only one of these threads queries the agent at a time, and the others wait
+ * for its result.
  */
 #include "rest/live.h"
 
@@ -14,7 +15,7 @@
 #include <stdio.h>
 #include <string.h>
 
-static bool is_volatile_field(const char *key)
+static bool is_constantly_changing_field(const char *key)
 {
 	static const char *const keys[] = {
 		"now_wall_us",	 "lease_left_us", "ratio_left_us", "silence_us",     "stalled_us",
@@ -48,7 +49,8 @@ bool live_status_equal(const json_t *a, const json_t *b)
 	if (!json_is_object(a))
 		return json_equal(a, b);
 	json_object_foreach ((json_t *)a, key, value)
-		if (!is_volatile_field(key) && !live_status_equal(value, json_object_get(b, key)))
+		if (!is_constantly_changing_field(key) &&
+		    !live_status_equal(value, json_object_get(b, key)))
 			return false;
 	return json_object_size(a) == json_object_size(b);
 }
@@ -56,39 +58,42 @@ bool live_status_equal(const json_t *a, const json_t *b)
 #define POLL_US	    USEC_PER_SEC /* Polling interval while no events arrive. */
 #define POLL_MAX_US (2 * USEC_PER_SEC)
 /*
- * The interval is this multiple of the agent's response time, which limits the load to 1 % of a
- * CPU.
+ * The polling interval is this multiple of the agent's response time, which limits the load on the
+ * agent to 1 % of a CPU.
  */
-#define POLL_FACTOR   100
-#define FIRST_US      (50 * USEC_PER_MSEC) /* Initial wait for existing events. */
+#define POLL_FACTOR 100
+/* Time to wait for past events in the first polling round. */
+#define FIRST_US      (50 * USEC_PER_MSEC)
 #define GATHER_US     (25 * USEC_PER_MSEC) /* Events this close together are sent as one update. */
 #define GATHER_ROUNDS 8
 #define FRESH_US      (3 * USEC_PER_SEC)
 #define SITES_ROUNDS  10
-/* The stream ends so that the client must authenticate again. */
+/* A stream is closed after this time, so that the client must authenticate again. */
 #define STREAM_LIFETIME_US (600 * USEC_PER_SEC)
 #define EVENTS_SHOWN	   100
 #define CALL_US		   (5 * USEC_PER_SEC)
-#define SEARCH_US	   (25 * USEC_PER_SEC) /* Longer than the agent's own timeout. */
-/* The pause between two searches is this multiple of a search's duration. */
+/* Timeout for the query for recent failovers. It is longer than the agent's own timeout. */
+#define SEARCH_US (25 * USEC_PER_SEC)
+/* The pause between two queries for failovers is this multiple of the last query's duration. */
 #define SEARCH_FACTOR  20
-#define SEARCH_REST_US (5 * USEC_PER_SEC) /* Upper limit of that pause. */
+#define SEARCH_REST_US (5 * USEC_PER_SEC) /* Maximum pause between two queries for failovers. */
 #define PAUSE_MS       50
 #define BLOCK	       16384
 
 struct viewer {
 	struct gateway *gateway;
 	struct connection *connection;
-	char *text; /* to be sent: text[at..n) */
+	char *text; /* Output buffer. The bytes from `at` to `n` have not been sent yet. */
 	size_t at, n;
-	uint64_t round, changed; /* The last rounds that this viewer has received. */
-	json_int_t event;	 /* The newest event that this viewer has received. */
+	/* The values of live.round and live.changed when this viewer was last updated. */
+	uint64_t round, changed;
+	json_int_t event; /* Number of the newest event that this viewer has received. */
 	ha_time until;
 };
 
 /* ---- Polling the agent ---- */
 
-static json_t *build_follow_parameters(const struct live *l)
+static json_t *build_event_subscription_params(const struct live *l)
 {
 	if (l->event > 0)
 		return json_pack("{s:b, s:I}", "follow", 1, "since", l->event);
@@ -108,7 +113,10 @@ static void append_recent_events(struct live *l, const json_t *reply)
 	}
 }
 
-/* Called without the lock; only the polling thread uses the connection. */
+/*
+ * Returns the agent's next batch of events, or NULL if none arrives within the timeout. Called
+ * without the gateway lock, which is safe because only the polling thread uses this connection.
+ */
 static json_t *read_next_events(struct gateway *g, uint64_t timeout_us)
 {
 	struct live *l = &g->live;
@@ -117,7 +125,8 @@ static json_t *read_next_events(struct gateway *g, uint64_t timeout_us)
 	int r = -EREMOTEIO;
 
 	if (!l->client && rest_connect_agent(g, "", &l->client, &ignored) >= 0 &&
-	    varlink_client_call_more(l->client, "GetEvents", build_follow_parameters(l)) < 0)
+	    varlink_client_call_more(l->client, "GetEvents", build_event_subscription_params(l)) <
+		    0)
 		l->client = varlink_client_free(l->client);
 	if (l->client)
 		r = varlink_client_next_reply(l->client, timeout_us, &reply);
@@ -160,19 +169,20 @@ static uint64_t get_poll_interval_us(const struct gateway *g)
 	return us < POLL_US ? POLL_US : us > POLL_MAX_US ? POLL_MAX_US : us;
 }
 
-static json_t *query_member(struct gateway *g, const char *method)
+static json_t *query_cluster_member(struct gateway *g, const char *method)
 {
 	struct operate_call call = {.method = method, .timeout_us = CALL_US};
 	struct failure ignored = {0};
 
-	status_cache_get_member(g, call.server);
-	return rest_query_agent(g, &call, &ignored);
+	status_cache_get_node_to_query(g, call.server);
+	return rest_query_agent_throttled(g, &call, &ignored);
 }
 
 /* Fetches the list of other sites and their roles. */
 static json_t *fetch_site_info(struct gateway *g)
 {
-	json_t *list = query_member(g, "SiteList"), *roles = query_member(g, "SiteStatus");
+	json_t *list = query_cluster_member(g, "SiteList"),
+	       *roles = query_cluster_member(g, "SiteStatus");
 	json_t *sites =
 		json_pack("{s:O*, s:o*}", "sites", json_object_get(list, "sites"), "roles", roles);
 
@@ -181,10 +191,11 @@ static json_t *fetch_site_info(struct gateway *g)
 }
 
 /*
- * The "node" field names this gateway's node. The status may come from another node if this one is
- * not in the cluster.
+ * Builds the update for the viewers: the cluster status, the site information, and the name of the
+ * local node in the field "node". The status comes from another node if the local one is not a
+ * cluster member.
  */
-static json_t *build_snapshot(struct gateway *g, bool any_event)
+static json_t *build_ui_status_snapshot(struct gateway *g, bool any_event)
 {
 	struct live *l = &g->live;
 	struct failure failure;
@@ -221,7 +232,7 @@ static void poll_for_all_viewers(struct gateway *g)
 	if (!l->events)
 		l->events = json_array();
 	any = wait_for_event_batch(g, is_snapshot_fresh(l) ? get_poll_interval_us(g) : FIRST_US);
-	snapshot = build_snapshot(g, any);
+	snapshot = build_ui_status_snapshot(g, any);
 	l->round++;
 	l->at = clock_boottime();
 	if (!live_status_equal(snapshot, l->snapshot))
@@ -234,7 +245,10 @@ static void poll_for_all_viewers(struct gateway *g)
 
 /* ---- Output to a viewer ---- */
 
-/* Serializes the latest snapshot once per round, so that new viewers get current times. */
+/*
+ * Returns the latest snapshot as JSON text. The text is regenerated in every polling round, even if
+ * nothing relevant has changed, so that new viewers get current times.
+ */
 static const char *serialize_snapshot(struct live *l)
 {
 	if (l->written != l->round) {
@@ -262,7 +276,11 @@ static void write_new_events(const struct live *l, struct viewer *v, FILE *out)
 	json_decref(unseen);
 }
 
-/* Always ends with a comment line, which tells the viewer that its state is still current. */
+/*
+ * Fills the viewer's output buffer with the status changes and events that it has not seen. The
+ * output always ends with an SSE comment line, which tells the browser that its state is still
+ * current.
+ */
 static void prepare_viewer_update(struct viewer *v)
 {
 	struct live *l = &v->gateway->live;
@@ -288,14 +306,17 @@ static void prepare_viewer_update(struct viewer *v)
 	}
 }
 
-static bool has_output_or_must_end(const struct viewer *v)
+static bool viewer_has_output_or_must_close(const struct viewer *v)
 {
 	return v->at < v->n || v->gateway->draining || v->connection->closing ||
 	       ha_time_reached(v->until, clock_boottime());
 }
 
-/* MHD_ContentReaderCallback. */
-static ssize_t read_viewer_stream(void *cls, uint64_t, char *buffer, size_t max)
+/*
+ * Supplies the next bytes of the status stream to libmicrohttpd (an MHD_ContentReaderCallback), and
+ * blocks until there are some.
+ */
+static ssize_t supply_status_stream_data(void *cls, uint64_t, char *buffer, size_t max)
 {
 	struct viewer *v = cls;
 	struct gateway *g = v->gateway;
@@ -303,7 +324,7 @@ static ssize_t read_viewer_stream(void *cls, uint64_t, char *buffer, size_t max)
 
 	gateway_lock();
 	v->connection->deadline = HA_TIME_NEVER;
-	while (!has_output_or_must_end(v)) {
+	while (!viewer_has_output_or_must_close(v)) {
 		if (v->round != g->live.round && is_snapshot_fresh(&g->live))
 			prepare_viewer_update(v);
 		else if (g->live.polling)
@@ -338,8 +359,8 @@ static struct MHD_Response *start_status_stream(struct request *r)
 	*v = (struct viewer){.gateway = r->gateway,
 			     .connection = r->connection,
 			     .until = ha_time_add(clock_boottime(), STREAM_LIFETIME_US)};
-	response = MHD_create_response_from_callback(MHD_SIZE_UNKNOWN, BLOCK, read_viewer_stream, v,
-						     viewer_free);
+	response = MHD_create_response_from_callback(MHD_SIZE_UNKNOWN, BLOCK,
+						     supply_status_stream_data, v, viewer_free);
 	if (!response) {
 		viewer_free(v);
 		return NULL;
@@ -366,8 +387,8 @@ struct MHD_Response *live_handle_status(struct request *r)
 /* ---- Recent failovers ---- */
 
 /*
- * The agent scans its whole journal for failovers, so this runs only once after an event, for all
- * viewers.
+ * Fetches the list of recent failovers and caches it for all viewers. The agent scans its whole
+ * journal for this, so the list is fetched only once after each new event.
  */
 static void refresh_failover_list(struct gateway *g)
 {
@@ -379,7 +400,7 @@ static void refresh_failover_list(struct gateway *g)
 	uint64_t rest_us;
 
 	s->in_progress = true;
-	reply.json = rest_query_agent(g, &call, &reply.failure);
+	reply.json = rest_query_agent_throttled(g, &call, &reply.failure);
 	s->in_progress = false;
 	rest_us = SEARCH_FACTOR * ha_time_since(clock_boottime(), began);
 	json_decref(s->json);

@@ -15,8 +15,11 @@ static const uint32_t outcomes[] = {0, LOGIN_PASSWORD_OK, LOGIN_PASSWORD_OK | LO
 				    LOGIN_NO_USER};
 #define OUTCOMES (sizeof outcomes / sizeof *outcomes)
 
-/* Encodes four bits followed by their complement. */
-static int encode_outcome(unsigned int outcome)
+/*
+ * Builds an exit status with the outcome's index in the low four bits and its complement in the
+ * high four bits.
+ */
+static int outcome_to_exit_status(unsigned int outcome)
 {
 	return (int)(outcome | (~outcome & 15U) << 4);
 }
@@ -25,14 +28,14 @@ int login_to_exit_status(uint32_t bits)
 {
 	for (unsigned int i = 0; i < OUTCOMES; i++)
 		if (bits == outcomes[i])
-			return encode_outcome(i);
+			return outcome_to_exit_status(i);
 	return 0;
 }
 
 uint32_t login_from_exit_status(int status)
 {
 	for (unsigned int i = 0; i < OUTCOMES; i++)
-		if (status == encode_outcome(i))
+		if (status == outcome_to_exit_status(i))
 			return outcomes[i];
 	return LOGIN_UNKNOWN;
 }
@@ -50,8 +53,8 @@ static void free_pam_responses(struct pam_response *responses, int n)
 }
 
 /*
- * Hidden prompts get the password. Any other prompt fails because no user is present, and
- * informational messages are ignored.
+ * The PAM conversation function. It answers prompts for hidden input with the password, and ignores
+ * informational messages. Any other prompt fails, because there is no user to answer it.
  */
 static int on_pam_conversation(int n, const struct pam_message **messages,
 			       struct pam_response **ret, void *user)
@@ -79,7 +82,10 @@ static int on_pam_conversation(int n, const struct pam_message **messages,
 	return PAM_SUCCESS;
 }
 
-/* The gateway delays failed logins itself, without a sleeping process. */
+/*
+ * Replaces PAM's delay after a failed login with nothing. The gateway applies the delay itself,
+ * without keeping a process asleep.
+ */
 static void skip_pam_fail_delay(int, unsigned int, void *)
 {
 }
@@ -102,7 +108,10 @@ static int start_pam_session(const char *service, const struct login_request *q,
 
 /* ---- Interpreting the result ---- */
 
-/* Returns true for a definite denial. Any other error means that PAM could not decide. */
+/*
+ * Returns whether a PAM error code means that the login was denied. Any other error means that PAM
+ * could not decide.
+ */
 static bool is_pam_denial(int code)
 {
 	static const int refusals[] = {
@@ -129,7 +138,10 @@ static bool is_in_any_group(char *const *names, const gid_t *gids, int n)
 	return false;
 }
 
-/* A module may have mapped the typed name to another user. */
+/*
+ * Returns the account of the user that PAM has authenticated, or NULL. A PAM module may have mapped
+ * the typed name to another user.
+ */
 static const struct passwd *find_pam_account(pam_handle_t *pam)
 {
 	const void *user = NULL;
@@ -146,7 +158,8 @@ static uint32_t get_user_permissions(const struct rest_config *config, pam_handl
 	if (!account)
 		return 0;
 	if (getgrouplist(account->pw_name, account->pw_gid, gids, &n) < 0)
-		n = sizeof gids / sizeof *gids; /* Use the groups that fit. */
+		/* The user has more groups than the buffer holds; use those that fit. */
+		n = sizeof gids / sizeof *gids;
 	if (is_in_any_group(config->operate_groups, gids, n))
 		return LOGIN_MAY_READ | LOGIN_MAY_OPERATE;
 	return is_in_any_group(config->read_groups, gids, n) ? LOGIN_MAY_READ : 0;
@@ -161,7 +174,8 @@ static uint32_t authenticate_user(const struct rest_config *config, pam_handle_t
 	if (*ret_code != PAM_SUCCESS && !is_pam_denial(*ret_code))
 		return LOGIN_UNKNOWN;
 	/*
-	 * Without an account, the client learns nothing about the password, so this is not a guess.
+	 * If the account does not exist, the client learns nothing about any password, so the
+	 * attempt does not count as a password guess.
 	 */
 	if (!find_pam_account(pam))
 		return LOGIN_NO_USER;
@@ -194,8 +208,9 @@ static uint32_t run_pam_check(const struct rest_config *config, struct login_req
 uint32_t login_check_password(const struct rest_config *config, struct login_request *q)
 {
 	/*
-	 * An empty password is only for the console, whatever PAM allows. An unprintable name
-	 * cannot be an account, and modules would write it to their logs.
+	 * Reject an empty password even if PAM would allow it, because such logins are meant for
+	 * the console only. Also reject an unprintable user name, which cannot be an account and
+	 * which PAM modules would write to their logs.
 	 */
 	uint32_t bits = *q->password && utf8_is_printable(q->user) ? run_pam_check(config, q) : 0;
 

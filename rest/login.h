@@ -3,8 +3,8 @@
 #define HF_REST_LOGIN_H
 
 /*
- * Checks one login with PAM. This runs in a separate process because a module may hang, sleep or
- * crash.
+ * Checks one login with PAM. This runs in a separate process because a PAM module may hang, sleep
+ * or crash.
  */
 
 #include "rest/privsep.h"
@@ -13,8 +13,9 @@
 uint32_t login_check_password(const struct rest_config *config, struct login_request *question);
 
 /*
- * Convert between result bits and an exit status. The status holds the result twice, so that an
- * exit by a module, a shell or a sanitizer decodes as LOGIN_UNKNOWN.
+ * These functions convert between login result bits and the exit status of the checking process.
+ * The status holds the result and its complement, so that an exit caused by a PAM module, a shell
+ * or a sanitizer decodes as LOGIN_UNKNOWN.
  */
 int login_to_exit_status(uint32_t bits);
 uint32_t login_from_exit_status(int status);

@@ -88,7 +88,10 @@ bool client_source_equal(const struct client_source *a, const struct client_sour
 static bool is_entry_expired(const struct lockout *lockout, const struct lockout_entry *e,
 			     ha_time now)
 {
-	/* When a lockout starts, `since` is reset, so it lasts from the failure that caused it. */
+	/*
+	 * `since` is reset when a lockout starts, so the lockout lasts for `time_us` from the
+	 * failure that caused it.
+	 */
 	return ha_time_reached(ha_time_add(e->since, lockout->time_us), now);
 }
 
@@ -113,8 +116,8 @@ bool lockout_is_active(const struct lockout *lockout, const struct client_source
 	       !is_entry_expired(lockout, e, now);
 }
 
-static size_t count_source_entries(const struct lockout *lockout,
-				   const struct client_source *source)
+static size_t count_client_lockout_entries(const struct lockout *lockout,
+					   const struct client_source *source)
 {
 	size_t n = 0;
 
@@ -125,8 +128,8 @@ static size_t count_source_entries(const struct lockout *lockout,
 }
 
 /*
- * Returns a free or expired entry, or else the oldest entry of the source that has the most. An
- * attacker that fills the table therefore evicts only its own entries.
+ * Returns a free or expired entry, or else the oldest entry of the client address that has the most
+ * entries. An attacker that fills the table therefore evicts only its own entries.
  */
 static struct lockout_entry *find_entry_to_reuse(struct lockout *lockout, ha_time now)
 {
@@ -145,7 +148,7 @@ static struct lockout_entry *find_entry_to_reuse(struct lockout *lockout, ha_tim
 				slot = e;
 			continue;
 		}
-		n = count_source_entries(lockout, &e->source);
+		n = count_client_lockout_entries(lockout, &e->source);
 		if (n > most || (n == most && ha_time_before(e->last, slot->last))) {
 			most = n;
 			slot = e;
@@ -154,7 +157,7 @@ static struct lockout_entry *find_entry_to_reuse(struct lockout *lockout, ha_tim
 	return slot;
 }
 
-static bool is_repeated_guess(const struct lockout_entry *e, uint32_t guess)
+static bool is_repeated_wrong_password(const struct lockout_entry *e, uint32_t guess)
 {
 	for (uint32_t i = 0; i < e->count && i < LOCKOUT_GUESSES; i++)
 		if (e->guess[i] == guess)
@@ -173,7 +176,7 @@ bool lockout_record_failure(struct lockout *lockout, const struct client_source 
 		*e = (struct lockout_entry){.source = *source, .user = user, .since = now};
 	}
 	e->last = now;
-	if (is_repeated_guess(e, guess))
+	if (is_repeated_wrong_password(e, guess))
 		return false;
 	e->guess[e->count++ % LOCKOUT_GUESSES] = guess;
 	if (!lockout->failures || e->count != lockout->failures)

@@ -4,7 +4,7 @@
 
 /*
  * Fixed-size tables of recent logins (docs/design/rest.md, Rights). Successful logins are cached
- * for a few seconds, and failed ones are counted for the lockout. Pure functions.
+ * for a few seconds, and failed ones are counted for the lockout. These functions do no I/O.
  */
 
 #include "lib/util/time.h"
@@ -20,7 +20,9 @@
 #define LOGIN_DIGEST_SIZE 32
 #define LOGIN_CACHE_MAX	  256
 
-/* HMAC of source, user and password, with a key that is private to this process. */
+/*
+ * HMAC of the client address, user name and password, with a key that is private to this process.
+ */
 struct login_digest {
 	uint8_t byte[LOGIN_DIGEST_SIZE];
 };
@@ -41,9 +43,12 @@ struct login_cache {
  */
 struct login_cache_entry *login_cache_find(struct login_cache *cache,
 					   const struct login_digest *digest, ha_time now);
-/* If the cache is full, the entry that expires first is replaced. */
+/* Adds or updates an entry. If the cache is full, the entry that expires first is replaced. */
 void login_cache_add(struct login_cache *cache, const struct login_cache_entry *entry);
-/* Returns true if the user has a cached login from this source, even an expired one. */
+/*
+ * Returns whether the cache has a login, even an expired one, for `user`, which is a hash of the
+ * client address and user name.
+ */
 bool login_cache_has_user(const struct login_cache *cache, uint64_t user);
 void login_cache_remove_user(struct login_cache *cache, uint64_t user);
 
@@ -53,8 +58,8 @@ void login_cache_remove_user(struct login_cache *cache, uint64_t user);
 #define LOCKOUT_GUESSES 8
 
 /*
- * An IPv4 address, or the first 64 bits of an IPv6 address, since a host can choose the remaining
- * bits freely.
+ * Identifies a client by its IPv4 address, or by the first 64 bits of its IPv6 address, because a
+ * host can choose the remaining bits freely.
  */
 struct client_source {
 	uint8_t byte[16];
@@ -68,7 +73,8 @@ struct lockout {
 	struct lockout_entry {
 		struct client_source source;
 		uint64_t user;
-		uint32_t count; /* Wrong passwords since `since`; 0 marks a free entry. */
+		/* Number of wrong passwords since the time in `since`; 0 marks a free entry. */
+		uint32_t count;
 		/* Ring buffer with hashes of the latest wrong passwords. */
 		uint32_t guess[LOCKOUT_GUESSES];
 		ha_time since, last;
@@ -76,20 +82,22 @@ struct lockout {
 };
 
 /*
- * Returns true if the login must be rejected regardless of the password. Throughout this file,
- * `user` is a keyed hash of source and name that an attacker cannot predict.
+ * Returns whether the user is locked out, so that a login must be rejected regardless of the
+ * password. Throughout this file, `user` is a keyed hash of the client address and user name, which
+ * an attacker cannot predict.
  */
 bool lockout_is_active(const struct lockout *lockout, const struct client_source *source,
 		       uint64_t user, ha_time now);
 /*
  * Records a wrong password, and returns true if this starts a lockout. `guess` is a keyed hash of
- * the password. A repeated one, as from a polling program, is counted only once.
+ * the password. The same wrong password sent repeatedly, for example by a polling program, is
+ * counted only once.
  */
 bool lockout_record_failure(struct lockout *lockout, const struct client_source *source,
 			    uint64_t user, uint32_t guess, ha_time now);
 /* Clears the failures after a successful login. */
 void lockout_clear(struct lockout *lockout, const struct client_source *source, uint64_t user);
-/* Returns the time of the last failure of any user from this source, or zero. */
+/* Returns the time of the last failed login by any user from this client address, or zero. */
 ha_time lockout_last_failure(const struct lockout *lockout, const struct client_source *source);
 
 #endif

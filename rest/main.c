@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* holdfast-rest: the command line. See holdfast-rest(8). */
+/* Command-line parsing and entry point of holdfast-rest(8). */
 #include "rest/privsep.h"
 
 #include "include/config_key.h"
@@ -15,7 +15,7 @@
 #include <sysexits.h>
 #include <unistd.h>
 
-/* ---- --check and --print: nothing is started, and nothing is changed ---- */
+/* ---- --check and --print, which start no server and change no file ---- */
 
 /*
  * Checks the account and certificate that the settings refer to. Log messages are added to `report`
@@ -41,7 +41,10 @@ static int check_settings_as_root(struct rest_config *config, struct config_repo
 	return r;
 }
 
-/* `text` is the formatted configuration, or NULL if it has errors. */
+/*
+ * Prints the result of --check or --print as JSON. `text` is the formatted configuration, or NULL
+ * if the configuration has errors.
+ */
 static void print_check_json(const char *path, const char *text, const struct config_report *report)
 {
 	json_t *root = json_pack("{s:s, s:b, s:o, s:s*}", "file", path, "valid", text != NULL,

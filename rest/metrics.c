@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * The rows of one kind, such as all nodes or all links, are first collected with their labels. Each
- * field that has a metric in include/status_fields.h is then written for all rows, which keeps a
- * metric family together as the format requires. Fields that an agent of another version omits are
- * skipped.
+ * Formats the cluster status as Prometheus metrics.
+ *
+ * All objects of one kind, such as all nodes or all links, are first collected as rows with their
+ * labels. Each field that has a metric in include/status_fields.h is then written for all rows,
+ * which keeps the samples of a metric together as the format requires. Fields that an agent of
+ * another version omits are skipped.
  */
 #include "rest/metrics.h"
 
@@ -29,8 +31,9 @@ struct metric_row {
 struct metric_rows {
 	struct metric_row *row;
 	size_t n, size;
-	bool failed;		 /* An allocation has failed. */
-	struct metric_row spare; /* Dummy row that is returned after such a failure. */
+	bool failed; /* An allocation has failed. */
+	/* Dummy row that add_metric_row() returns if an allocation fails. */
+	struct metric_row spare;
 };
 
 /* ---- rows ---- */
@@ -70,14 +73,17 @@ struct section {
 	const char *key, *label;
 };
 
-/* Collects the field `key`, or the whole object if there is no key. */
+/*
+ * Adds one row for the field of `source` named by section->key, or for `source` itself if the key
+ * is NULL.
+ */
 static void collect_single_object(struct metric_rows *rows, const json_t *source,
 				  const struct section *section)
 {
 	(void)add_metric_row(rows, section->key ? json_object_get(source, section->key) : source);
 }
 
-/* Collects a list of objects, labeled by their names. */
+/* Adds one row for each object in a list, labeled with the object's name. */
 static void collect_named_objects(struct metric_rows *rows, const json_t *source,
 				  const struct section *section)
 {
@@ -91,7 +97,10 @@ static void collect_named_objects(struct metric_rows *rows, const json_t *source
 	}
 }
 
-/* Collects an object of numbers, labeled by their keys. */
+/*
+ * Adds one row for each entry of a JSON object that maps names to numbers, labeled with the entry's
+ * name.
+ */
 static void collect_counter_map(struct metric_rows *rows, const json_t *source,
 				const struct section *section)
 {
@@ -114,7 +123,10 @@ static void collect_info_labels(struct metric_rows *rows, const json_t *status,
 	add_row_label(row, "config_hash", field_get_string(status, "config_hash"));
 }
 
-/* Skips links that one of the two nodes does not have. */
+/*
+ * Adds one row for each heartbeat link to each peer, except for links that one of the two nodes
+ * does not have.
+ */
 static void collect_link_rows(struct metric_rows *rows, const json_t *status,
 			      const struct section *)
 {
@@ -165,8 +177,8 @@ static void collect_unmet_prerequisites(struct metric_rows *rows, const json_t *
 }
 
 /*
- * Reported only by cluster members, because a partitioned node may wrongly believe that it is the
- * owner.
+ * Adds a row for each group and each of its nodes, with the value 1 for the owner. Only cluster
+ * members report this, because a partitioned node may wrongly believe that it is the owner.
  */
 static void collect_group_owners(struct metric_rows *rows, const json_t *status,
 				 const struct section *)
@@ -186,9 +198,12 @@ static void collect_group_owners(struct metric_rows *rows, const json_t *status,
 		}
 }
 
-/* Each node reports only itself, so the sum over all nodes is the number that serve the group. */
-static void collect_locally_served(struct metric_rows *rows, const json_t *status,
-				   const struct section *)
+/*
+ * Adds a row for each group, with the value 1 if this node serves it. Each node reports only about
+ * itself, so the sum over all nodes is the number of nodes that serve the group.
+ */
+static void collect_locally_served_groups(struct metric_rows *rows, const json_t *status,
+					  const struct section *)
 {
 	const json_t *group;
 
@@ -216,8 +231,8 @@ static void collect_replica_rows(struct metric_rows *rows, const json_t *status,
 		}
 }
 
-static void collect_site_pair_rows(struct metric_rows *rows, const json_t *status,
-				   const struct section *)
+static void collect_site_replication_rows(struct metric_rows *rows, const json_t *status,
+					  const struct section *)
 {
 	const json_t *volume;
 
@@ -245,8 +260,8 @@ static void collect_resource_rows(struct metric_rows *rows, const json_t *status
 	}
 }
 
-static void collect_check_statistics(struct metric_rows *rows, const json_t *status,
-				     const struct section *section)
+static void collect_monitor_statistics(struct metric_rows *rows, const json_t *status,
+				       const struct section *section)
 {
 	collect_named_objects(rows, status, section);
 	for (size_t i = 0; i < rows->n; i++)
@@ -270,7 +285,8 @@ static void collect_dropped_datagrams(struct metric_rows *rows, const json_t *st
 /* clang-format off */
 #define METRIC(key, text, meaning) \
 	{.name = key, .type = STATUS_NUMBER, .metric = text, .help = meaning}
-#define VALUE(text, meaning) /* The row itself is the value. */ \
+/* For rows that consist of a single JSON value rather than an object. */
+#define VALUE(text, meaning) \
 	(const struct status_field[]){METRIC("", text, meaning), {.name = NULL}}
 static const struct section status_sections[] = {
 	{collect_info_labels, VALUE("info", "Always 1; the labels say what runs here."), NULL,
@@ -285,7 +301,7 @@ static const struct section status_sections[] = {
 		       "Whether a node is the one that runs a group, or is to run it; absent if "
 		       "this node is not in the cluster."),
 	 NULL, NULL},
-	{collect_locally_served, VALUE("group_here", "Whether this node itself serves a group."),
+	{collect_locally_served_groups, VALUE("group_here", "Whether this node itself serves a group."),
 	 NULL, NULL},
 	{collect_unmet_prerequisites, VALUE("group_obstacle",
 			  "1 for each problem of a group on a node, such as conflict: another "
@@ -296,10 +312,10 @@ static const struct section status_sections[] = {
 	{collect_failed_monitors, VALUE("monitor_in_error",
 				  "1 for each monitor in error on a node; absent if it is not."),
 	 NULL, NULL},
-	{collect_check_statistics, fields_of_statistics, "monitors", "monitor"},
+	{collect_monitor_statistics, fields_of_statistics, "monitors", "monitor"},
 	{collect_named_objects, fields_of_volume, "volumes", "volume"},
 	{collect_replica_rows, fields_of_copy, NULL, NULL},
-	{collect_site_pair_rows, fields_of_pair, NULL, NULL},
+	{collect_site_replication_rows, fields_of_pair, NULL, NULL},
 	{collect_named_objects, fields_of_database, "databases", "database"},
 	{collect_named_objects, fields_of_arbiter, "arbiters", "address"},
 	{collect_single_object, fields_of_quorum_disk, "quorum_disk", NULL},
@@ -364,8 +380,8 @@ static void write_sample_name(FILE *out, const struct status_field *field,
 }
 
 /*
- * Avoids floating point, so that the output is exact and independent of the locale. Times are
- * written in seconds.
+ * Writes the value of a sample; times are converted to seconds. Integer arithmetic keeps the output
+ * exact and independent of the locale.
  */
 static void write_sample_value(FILE *out, json_int_t value, enum status_type type)
 {
@@ -380,7 +396,9 @@ static void write_sample_value(FILE *out, json_int_t value, enum status_type typ
 		fprintf(out, "%s%" PRIu64 "\n", sign, size);
 }
 
-/* Returns false if the field has no value to export. */
+/*
+ * Converts a status field to a number in *ret. Returns false if the field has no value to export.
+ */
 static bool get_metric_value(const struct status_field *field, const json_t *value, json_int_t *ret)
 {
 	bool text = field->type == STATUS_TEXT || field->type == STATUS_STATE;
@@ -400,7 +418,10 @@ static bool get_metric_value(const struct status_field *field, const json_t *val
 	return *ret != 0 || !field->rare || field->type != STATUS_US;
 }
 
-/* A metric is a counter if and only if its name ends in _total. */
+/*
+ * Writes the HELP and TYPE lines of a metric. Its type is counter if its name ends in _total, and
+ * gauge otherwise.
+ */
 static void write_family_header(FILE *out, const struct status_field *field)
 {
 	size_t n = strlen(field->metric), end = strlen("_total");
@@ -411,8 +432,8 @@ static void write_family_header(FILE *out, const struct status_field *field)
 }
 
 /* Writes one sample per possible state, with 1 for the current one. */
-static void write_state_samples(FILE *out, const struct status_field *field,
-				const struct metric_row *row, const char *value)
+static void write_one_sample_per_state(FILE *out, const struct status_field *field,
+				       const struct metric_row *row, const char *value)
 {
 	char states[128], *next = states, *state;
 
@@ -423,7 +444,7 @@ static void write_state_samples(FILE *out, const struct status_field *field,
 	}
 }
 
-/* The header is omitted if there are no samples. */
+/* Writes one metric with a sample for each row. The header is omitted if there are no samples. */
 static void write_metric_family(FILE *out, const struct status_field *field,
 				const struct metric_rows *rows)
 {
@@ -442,7 +463,7 @@ static void write_metric_family(FILE *out, const struct status_field *field,
 			write_family_header(out, field);
 		begun = true;
 		if (states) {
-			write_state_samples(out, field, row, json_string_value(value));
+			write_one_sample_per_state(out, field, row, json_string_value(value));
 			continue;
 		}
 		write_sample_name(out, field, row, NULL);

@@ -2,7 +2,7 @@
 #ifndef HF_REST_METRICS_H
 #define HF_REST_METRICS_H
 
-/* The status in the text format of Prometheus (0.0.4). Pure. */
+/* Formats the cluster status as metrics in the Prometheus text format (version 0.0.4). */
 
 #include "lib/util/cleanup.h"
 
@@ -12,7 +12,7 @@
 
 /* The gateway's own counters. */
 struct metrics_gateway {
-	/* Replies by the first digit of their HTTP status, at indexes 1 to 5. */
+	/* Number of replies per HTTP status class (1xx to 5xx), at indexes 1 to 5. */
 	uint64_t requests[6];
 	uint64_t connections; /* Currently open connections. */
 	uint64_t refused;     /* Connections rejected because of the limit. */
@@ -20,9 +20,9 @@ struct metrics_gateway {
 };
 
 /*
- * Formats the metrics. `status` is as in get_reply.h, or NULL if the agent is unreachable, which is
- * reported as holdfast_up 0. The caller frees *ret, which has *ret_n bytes and a NUL. Returns 0 or
- * -ENOMEM.
+ * Formats all metrics. `status` is the status object from the agent's GetStatus method, or NULL if
+ * the agent is unreachable, which is reported as "holdfast_up 0". The caller frees *ret, which
+ * holds *ret_n bytes followed by a NUL. Returns 0 or -ENOMEM.
  */
 _must_check_ int metrics_format_prometheus(const json_t *status,
 					   const struct metrics_gateway *gateway, char **ret,

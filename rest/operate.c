@@ -17,7 +17,7 @@
 #include <stdio.h>
 #include <string.h>
 
-/* ---- The POST body. Its content type is ignored, because curl labels JSON as a form ---- */
+/* ---- Parsing the POST body, whatever its content type (curl labels JSON as form data) ---- */
 
 static bool is_json_escape(const char *s, size_t n)
 {
@@ -30,12 +30,12 @@ static bool is_json_escape(const char *s, size_t n)
 }
 
 /*
- * Users paste Windows paths such as "C:\tmp\script.log", as the API guide does. If any backslash is
- * invalid in JSON, all are taken literally, and this returns the text with all of them doubled.
- * Only \" is kept, so that strings still end in the same place. Returns NULL if there is no invalid
- * backslash or no memory.
+ * Repairs JSON text that contains unescaped Windows paths such as "C:\tmp\script.log", which users
+ * copy from the API guide. If any backslash starts an invalid escape, this returns a copy with
+ * every backslash doubled. Only \" is left alone, so that strings still end in the same place.
+ * Returns NULL if all escapes are valid or if out of memory.
  */
-static char *double_backslashes(const char *text, size_t n, size_t *ret_n)
+static char *escape_literal_backslashes(const char *text, size_t n, size_t *ret_n)
 {
 	char *copy = malloc(2 * n + 1);
 	bool has_invalid_escape = false;
@@ -72,7 +72,7 @@ static bool is_blank(const char *text, size_t n)
 	return n == 0;
 }
 
-/* jansson limits the nesting depth to 2048. */
+/* Deeply nested input needs no check here, because jansson limits the nesting depth to 2048. */
 int operate_parse_body(const char *text, size_t n, json_t **ret, struct failure *f)
 {
 	_cleanup_free_ char *literal = NULL;
@@ -86,7 +86,7 @@ int operate_parse_body(const char *text, size_t n, json_t **ret, struct failure 
 	}
 	body = json_loadb(text, n, JSON_REJECT_DUPLICATES, &error);
 	if (!body)
-		literal = double_backslashes(text, n, &n_literal);
+		literal = escape_literal_backslashes(text, n, &n_literal);
 	if (literal)
 		body = json_loadb(literal, n_literal, JSON_REJECT_DUPLICATES, &again);
 	if (!body)
@@ -102,8 +102,8 @@ int operate_parse_body(const char *text, size_t n, json_t **ret, struct failure 
 }
 
 #define COMMAND_US	(20 * USEC_PER_SEC)
-#define SCRIPT_S	180   /* Default timeout according to the API guide. */
-#define SCRIPT_MAX_S	86400 /* The agent's limit. */
+#define SCRIPT_S	180   /* Default script timeout in seconds, according to the API guide. */
+#define SCRIPT_MAX_S	86400 /* Longest script timeout that the agent accepts, in seconds. */
 #define SCRIPT_GRACE_US (30 * USEC_PER_SEC)
 #define FENCING_US	(300 * USEC_PER_SEC)
 
@@ -127,7 +127,7 @@ static const struct parameter script_parameters[] = {{"script", JSON_STRING, tru
 						     {"logdir", JSON_STRING, false},
 						     {0}};
 
-/* A null value counts as absent. */
+/* Returns a parameter from the request body, or NULL if it is absent or JSON null. */
 static const json_t *get_parameter(const json_t *body, const char *name)
 {
 	const json_t *value = json_object_get(body, name);
@@ -171,7 +171,7 @@ struct plan_input {
 	const struct operation *operation;
 	const struct route *route;
 	const json_t *body, *status;
-	const char *target; /* a server, or NULL */
+	const char *target; /* Node name from the request's "target" parameter, or NULL. */
 	struct failure *f;
 };
 
@@ -183,7 +183,10 @@ struct operation {
 	bool idle; /* The operation is rejected while another one on the object is in progress. */
 };
 
-/* Takes ownership of `parameters`, which is NULL if their allocation failed. */
+/*
+ * Appends a call to the plan. Takes ownership of `parameters`; NULL means that their allocation
+ * failed and gives -ENOMEM.
+ */
 static int add_call_to_plan(struct operate_plan *plan, const char *method, json_t *parameters)
 {
 	struct operate_call *calls =
@@ -199,7 +202,10 @@ static int add_call_to_plan(struct operate_plan *plan, const char *method, json_
 	return 0;
 }
 
-/* The agent checks whether the object exists and whether the command is possible now. */
+/*
+ * Plans an operation that maps to a single call. The agent itself checks whether the object exists
+ * and whether the command is possible now.
+ */
 static int plan_single_command(const struct plan_input *a, struct operate_plan *plan)
 {
 	json_t *parameters = json_pack("{s:s*}", "server", a->target);
@@ -214,7 +220,10 @@ static int plan_single_command(const struct plan_input *a, struct operate_plan *
 	return add_call_to_plan(plan, a->operation->method, parameters);
 }
 
-/* Runs on the node that received the request, with a long timeout because devices may be slow. */
+/*
+ * Plans a fence command. It runs on the node that received the request, with a long timeout because
+ * fence devices may be slow.
+ */
 static int plan_fence_command(const struct plan_input *a, struct operate_plan *plan)
 {
 	int r = add_call_to_plan(plan, a->operation->method,
@@ -251,7 +260,7 @@ static int plan_timeout_ratio(const struct plan_input *a, struct operate_plan *p
 				json_pack("{s:I, s:I}", "ratio", ratio, "time_us", (json_int_t)us));
 }
 
-/* ---- all groups of a server ---- */
+/* ---- Starting or stopping all groups on a node ---- */
 
 static bool can_group_start_on(const json_t *group, const char *server)
 {
@@ -262,7 +271,7 @@ static bool can_group_start_on(const json_t *group, const char *server)
 	return string_array_contains(field_get_array(group, "servers"), server);
 }
 
-static int plan_all_groups_on_node(const struct plan_input *a, struct operate_plan *plan)
+static int plan_start_or_stop_of_node_groups(const struct plan_input *a, struct operate_plan *plan)
 {
 	bool start = a->route->endpoint == ENDPOINT_GROUPS_START;
 	const json_t *group;
@@ -297,10 +306,10 @@ static int plan_all_groups_on_node(const struct plan_input *a, struct operate_pl
 	return r;
 }
 
-/* ---- dummy failures ---- */
+/* ---- Injected monitor failures ("dummy failures" in the API guide) ---- */
 
-/* Clients send an empty target to mean all nodes. */
-static int plan_monitor_test_failure(const struct plan_input *a, struct operate_plan *plan)
+/* Plans the start or end of an injected failure of one monitor. An empty target means all nodes. */
+static int plan_test_failure_of_one_monitor(const struct plan_input *a, struct operate_plan *plan)
 {
 	struct plan_input input = *a;
 
@@ -309,8 +318,8 @@ static int plan_monitor_test_failure(const struct plan_input *a, struct operate_
 	return plan_single_command(&input, plan);
 }
 
-/* Applies to all monitors that are configured on the node. */
-static int plan_node_test_failure(const struct plan_input *a, struct operate_plan *plan)
+/* Plans the start or end of an injected failure of all monitors that are configured on the node. */
+static int plan_test_failure_of_node_monitors(const struct plan_input *a, struct operate_plan *plan)
 {
 	const char *name = a->route->name;
 	const json_t *monitor;
@@ -335,7 +344,8 @@ static int plan_node_test_failure(const struct plan_input *a, struct operate_pla
 
 static bool parse_ip_address(const char *text, struct in6_addr *ret)
 {
-	struct in6_addr v6 = {.s6_addr = {[10] = 0xff, [11] = 0xff}}; /* ::ffff:v4 */
+	/* An IPv4 address is stored in its IPv4-mapped form, ::ffff:a.b.c.d. */
+	struct in6_addr v6 = {.s6_addr = {[10] = 0xff, [11] = 0xff}};
 
 	if (inet_pton(AF_INET, text, &v6.s6_addr[12]) != 1 && inet_pton(AF_INET6, text, &v6) != 1)
 		return false;
@@ -357,8 +367,8 @@ static bool link_has_address(const json_t *link, const char *key, const struct i
 }
 
 /*
- * The local addresses are listed in the peers' link entries. Returns NULL if no node has the
- * address.
+ * Returns the name of the node that has this heartbeat address, or NULL. The local node's addresses
+ * are found in the link entries of its peers.
  */
 static const char *find_node_by_address(const json_t *status, const struct in6_addr *address)
 {
@@ -388,8 +398,8 @@ static int find_script_node(const struct plan_input *a, char ret[OPERATE_SERVER_
 		else if (json_array_size(field_get_array(a->status, "servers")) > 1)
 			name = find_node_by_address(a->status, &address);
 		/*
-		 * Otherwise pass the address on: a single node lists no addresses, but the proxy
-		 * knows them.
+		 * Otherwise the address is passed on unchanged. The status of a single-node cluster
+		 * lists no addresses, but the proxy knows them.
 		 */
 	}
 	if (!name || strlen(name) >= OPERATE_SERVER_SIZE)
@@ -400,7 +410,10 @@ static int find_script_node(const struct plan_input *a, char ret[OPERATE_SERVER_
 	return 0;
 }
 
-/* A Windows path such as the guide's C:\tmp\script.log is mapped to /tmp/script.log. */
+/*
+ * Validates the "logdir" parameter and copies it to `ret`. A Windows path such as C:\tmp\script.log
+ * from the API guide is mapped to /tmp/script.log.
+ */
 static int parse_log_path(const struct plan_input *a, char ret[PATH_MAX])
 {
 	const char *path = json_string_value(get_parameter(a->body, "logdir"));
@@ -461,7 +474,7 @@ static int plan_script_run(const struct plan_input *a, struct operate_plan *plan
 	return 0;
 }
 
-/* ---- the table ---- */
+/* ---- The table of operations ---- */
 
 static const struct operation operations[ENDPOINT_COUNT_] = {
 	[ENDPOINT_CLUSTER_START] = {"ClusterStart", no_parameters, plan_single_command, NULL, true},
@@ -484,10 +497,10 @@ static const struct operation operations[ENDPOINT_COUNT_] = {
 				    true},
 	[ENDPOINT_SERVER_SHUTDOWN] = {"ServerShutdown", force_optional, plan_single_command,
 				      "server", true},
-	[ENDPOINT_GROUPS_START] = {"GroupStart", target_required, plan_all_groups_on_node, NULL,
-				   true},
-	[ENDPOINT_GROUPS_STOP] = {"GroupStop", target_required, plan_all_groups_on_node, NULL,
-				  true},
+	[ENDPOINT_GROUPS_START] = {"GroupStart", target_required, plan_start_or_stop_of_node_groups,
+				   NULL, true},
+	[ENDPOINT_GROUPS_STOP] = {"GroupStop", target_required, plan_start_or_stop_of_node_groups,
+				  NULL, true},
 	[ENDPOINT_GROUP_START] = {"GroupStart", target_required, plan_single_command, "group",
 				  true},
 	[ENDPOINT_GROUP_STOP] = {"GroupStop", target_optional, plan_single_command, "group", true},
@@ -500,14 +513,14 @@ static const struct operation operations[ENDPOINT_COUNT_] = {
 				     "monitor", false},
 	[ENDPOINT_MONITOR_SUSPEND] = {"MonitorSuspend", target_required, plan_single_command,
 				      "monitor", false},
-	[ENDPOINT_MONITOR_FAIL] = {"MonitorFail", target_required, plan_monitor_test_failure,
+	[ENDPOINT_MONITOR_FAIL] = {"MonitorFail", target_required, plan_test_failure_of_one_monitor,
 				   "monitor", false},
-	[ENDPOINT_MONITOR_UNFAIL] = {"MonitorUnfail", target_required, plan_monitor_test_failure,
-				     "monitor", false},
-	[ENDPOINT_SERVER_FAIL] = {"MonitorFail", no_parameters, plan_node_test_failure, NULL,
-				  false},
-	[ENDPOINT_SERVER_UNFAIL] = {"MonitorUnfail", no_parameters, plan_node_test_failure, NULL,
-				    false},
+	[ENDPOINT_MONITOR_UNFAIL] = {"MonitorUnfail", target_required,
+				     plan_test_failure_of_one_monitor, "monitor", false},
+	[ENDPOINT_SERVER_FAIL] = {"MonitorFail", no_parameters, plan_test_failure_of_node_monitors,
+				  NULL, false},
+	[ENDPOINT_SERVER_UNFAIL] = {"MonitorUnfail", no_parameters,
+				    plan_test_failure_of_node_monitors, NULL, false},
 	[ENDPOINT_SCRIPT_RUN] = {"ScriptRun", script_parameters, plan_script_run, NULL, false},
 	[ENDPOINT_FENCE_TEST] = {"FenceTest", no_parameters, plan_fence_command, "server", false},
 	[ENDPOINT_FENCE_OFF] = {"FenceOff", no_parameters, plan_fence_command, "server", false},
@@ -515,11 +528,11 @@ static const struct operation operations[ENDPOINT_COUNT_] = {
 				    false},
 };
 
-json_t *operate_required_status(const struct route *route)
+json_t *operate_build_status_query(const struct route *route)
 {
-	if (operations[route->endpoint].plan == plan_all_groups_on_node)
+	if (operations[route->endpoint].plan == plan_start_or_stop_of_node_groups)
 		return json_pack("{s:[s, s]}", "lists", "servers", "groups");
-	if (operations[route->endpoint].plan == plan_node_test_failure)
+	if (operations[route->endpoint].plan == plan_test_failure_of_node_monitors)
 		return json_pack("{s:[s, s]}", "lists", "servers", "monitors");
 	if (operations[route->endpoint].plan == plan_script_run)
 		return json_pack("{s:[s]}", "lists", "servers");
@@ -575,7 +588,7 @@ static int translate_refusal(const json_t *parameters, struct failure *f)
 	return -EINVAL;
 }
 
-/* Some of the agent's parameter names differ from those in the API guide. */
+/* Translates the name of an agent method's parameter to the name that the API guide uses. */
 static const char *to_api_parameter_name(const char *parameter)
 {
 	static const char *const names[][2] = {{"server", "target"},
@@ -601,7 +614,7 @@ static int translate_permission_error(const json_t *parameters, struct failure *
 		*group ? group : "holdfast", view ? "view" : "operate");
 }
 
-static const char *describe_key_problem(const char *reason)
+static const char *describe_pairing_key_error(const char *reason)
 {
 	static const char *const problems[][2] = {
 		{"used", "the key was used already: make a new one"},
@@ -616,8 +629,9 @@ static const char *describe_key_problem(const char *reason)
 }
 
 /*
- * These errors occur only in the compatibility APIs, which map the reasons to their own error
- * names.
+ * Translates the agent's errors about volumes, sites and jobs into *f, and returns false for any
+ * other error. These errors occur only in the compatibility APIs, which map f->reason to their own
+ * error names.
  */
 static bool translate_volume_error(const char *varlink_error, const json_t *parameters,
 				   struct failure *f)
@@ -636,8 +650,9 @@ static bool translate_volume_error(const char *varlink_error, const json_t *para
 	size_t i = 0;
 
 	if (strcmp(varlink_error, AGENT "KeyRefused") == 0) {
-		(void)failure_set(f, FAILURE_REFUSED, "%s",
-				  describe_key_problem(field_get_string(parameters, "reason")));
+		(void)failure_set(
+			f, FAILURE_REFUSED, "%s",
+			describe_pairing_key_error(field_get_string(parameters, "reason")));
 		(void)snprintf(f->reason, sizeof f->reason, "key-refused");
 		return true;
 	}

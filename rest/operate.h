@@ -4,7 +4,7 @@
 
 /*
  * Translates a POST request into calls to the agent (CLUSTERPRO API guide, chapters 3.6 to 3.11).
- * Pure functions.
+ * These functions do no I/O.
  */
 
 #include "rest/route.h"
@@ -17,36 +17,47 @@
  */
 _must_check_ int operate_parse_body(const char *text, size_t n, json_t **ret, struct failure *f);
 
-#define OPERATE_SERVER_SIZE 46 /* INET6_ADDRSTRLEN */
+/* Buffer size for a node name or address; equal to INET6_ADDRSTRLEN. */
+#define OPERATE_SERVER_SIZE 46
 
-/* One call of the agent. */
+/* One call to the agent. */
 struct operate_call {
-	const char *method; /* of io.holdfast.Agent */
+	const char *method; /* Name of a method of the interface io.holdfast.Agent. */
 	/*
 	 * Name or address of the node to call, as for varlink_client_connect_host(); empty for the
 	 * local node.
 	 */
 	char server[OPERATE_SERVER_SIZE];
-	const char *user;	/* The user to name in events; NULL for the gateway's own. */
-	json_t *parameters;	/* an object */
-	uint64_t timeout_us;	/* Timeout for the reply. */
-	bool already_requested; /* The target state is already set, so "busy" is not a failure. */
+	/*
+	 * The user to whom the event log attributes the call; NULL for the API server's own user.
+	 */
+	const char *user;
+	json_t *parameters;  /* JSON object with the method's parameters. */
+	uint64_t timeout_us; /* Timeout for the reply. */
+	/*
+	 * The group's desired state is already the requested one, so the agent's answer "busy" is
+	 * not a failure.
+	 */
+	bool already_requested;
 };
 
 struct operate_plan {
 	struct operate_call *calls;
-	size_t n; /* 0 means that there is nothing to do, which is a success. */
+	/* Number of calls. 0 means that there is nothing to do, which counts as success. */
+	size_t n;
 	bool any; /* The calls are independent, and the plan succeeds if any of them does. */
 };
 
 /*
- * Returns the GetStatus parameters for the status that the plan needs, or NULL if it needs none.
- * The caller owns them.
+ * Returns the parameters for a GetStatus call that fetches the parts of the status which
+ * operate_build_plan() needs for this route, or NULL if it needs no status. The caller owns the
+ * result.
  */
-json_t *operate_required_status(const struct route *route);
+json_t *operate_build_status_query(const struct route *route);
 /*
- * Builds the plan. `body` comes from operate_parse_body(). `status`, if needed, is as in
- * get_reply.h and must be newer than the request. Returns -ENOMEM, or -EINVAL with *f set.
+ * Builds the list of calls to the agent that carry out a request. `body` comes from
+ * operate_parse_body(). `status` is the status object from GetStatus, if the route needs one, and
+ * must have been fetched after the request arrived. Returns -ENOMEM, or -EINVAL with *f set.
  */
 _must_check_ int operate_build_plan(const struct route *route, const json_t *body,
 				    const json_t *status, struct operate_plan *ret,

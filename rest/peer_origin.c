@@ -12,8 +12,8 @@
 #define HOST_MAX 253
 
 /*
- * Finds the name or address, which a port may follow. Returns its length, or 0 if it is not valid
- * in a URL.
+ * Finds the host name or address in a Host header, without brackets or port. Stores its start in
+ * *ret_name and returns its length, or 0 if the header is not valid in a URL.
  */
 static size_t parse_host_header(const char *host, const char **ret_name)
 {
@@ -37,7 +37,10 @@ static bool equals_ignoring_case(const char *text, const char *part, size_t n)
 	return strlen(text) == n && strncasecmp(text, part, n) == 0;
 }
 
-/* The address of `node` on the link on which this node has the address name[0..n). */
+/*
+ * Finds the link on which the local address is `name` (`n` bytes long), and returns the address of
+ * `node` on that link, or "".
+ */
 static const char *find_peer_address(const json_t *status, const char *node, const char *name,
 				     size_t n)
 {

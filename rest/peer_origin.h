@@ -3,10 +3,12 @@
 #define HF_REST_PEER_ORIGIN_H
 
 /*
- * URLs of the other nodes' gateways, as seen by a browser that reached this one. They determine
- * where the web UI reconnects if this node fails, and which origins may send requests. Pure
- * functions. `status` is the local status or NULL, and `host` is the Host header, such as
- * "n1.example.com:29009".
+ * Computes the URLs of the other nodes' API servers, as seen by a browser that has reached this
+ * node. They determine where the web UI reconnects if this node fails, and which origins may send
+ * requests.
+ *
+ * In both functions, `status` is the local node's status or NULL, and `host` is the request's Host
+ * header, such as "n1.example.com:29009".
  */
 
 #include <jansson.h>
@@ -15,9 +17,9 @@
 #define PEER_URL_SIZE 300
 
 /*
- * Builds a URL such as "https://n2.example.com:29009". If `host` starts with this node's name, that
- * is replaced by `node`. If it is an address of this node, the other node's address on the same
- * link is used. Otherwise returns false.
+ * Builds the URL of `node`, such as "https://n2.example.com:29009". If `host` starts with the local
+ * node's name, that name is replaced by `node`. If `host` is an address of the local node, the
+ * other node's address on the same link is used. In any other case, returns false.
  */
 bool peer_origin_build_url(const json_t *status, const char *scheme, const char *host,
 			   const char *node, char ret[PEER_URL_SIZE]);

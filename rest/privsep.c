@@ -50,7 +50,10 @@ static int init_child_process(int niceness)
 
 /* ---- Dropping privileges ---- */
 
-/* Verifies the drop by trying to regain root. */
+/*
+ * Verifies that the process has lost its privileges: it cannot regain root, has the configured user
+ * and group, and holds no capabilities.
+ */
 static int verify_privileges_dropped(const struct settings *s)
 {
 	struct __user_cap_header_struct header = {.version = _LINUX_CAPABILITY_VERSION_3};
@@ -94,8 +97,8 @@ static int drop_privileges(pid_t parent, const struct settings *s)
 		return -errno;
 	(void)umask(077);
 	/*
-	 * Changing the user clears the parent-death signal, so set it again. An orphaned gateway
-	 * could not log in any client and would keep the port from its successor.
+	 * Changing the user clears the parent-death signal, so set it again. A gateway that
+	 * outlived its parent could not authenticate any client, and would keep the port occupied.
 	 */
 	if (prctl(PR_SET_PDEATHSIG, SIGKILL) < 0)
 		return -errno;
@@ -105,13 +108,15 @@ static int drop_privileges(pid_t parent, const struct settings *s)
 /* ---- Login checks, each in its own process ---- */
 
 /*
- * Normal priority, so that an administrator can still log in to an overloaded node. Password
- * guessing is limited by count and rate instead (docs/design/rest.md, Rights).
+ * Login checks run at normal priority, so that an administrator can still log in to an overloaded
+ * node. Password guessing is restricted by limiting the number and rate of checks instead
+ * (docs/design/rest.md, Rights).
  */
 #define LOGIN_NICENESS 0
 /*
- * Limits data rather than address space, which some runtimes reserve generously. A PAM module that
- * needs more is broken and would endanger the agent on this machine.
+ * Memory limit for a login check. It applies to data (RLIMIT_DATA) rather than address space, of
+ * which some runtimes reserve a lot. A PAM module that needs more is broken and would endanger the
+ * agent on this machine.
  */
 #define MEMORY_MAX (512UL * 1024 * 1024)
 
@@ -142,12 +147,12 @@ static bool has_free_login_slot(const struct privsep *k)
 	return false;
 }
 
-static void update_gateway_polling(struct gateway_process *g);
+static void pause_or_resume_gateway_socket(struct gateway_process *g);
 
-static void update_all_gateway_polling(struct privsep *k)
+static void pause_or_resume_gateway_sockets(struct privsep *k)
 {
 	for (struct gateway_process *g = k->gateways; g; g = g->next)
-		update_gateway_polling(g);
+		pause_or_resume_gateway_socket(g);
 }
 
 static void send_login_reply(const struct gateway_process *g, uint32_t id, uint32_t bits)
@@ -212,7 +217,7 @@ static int on_login_process_exit(sd_event_source *, const siginfo_t *info, void 
 					     clock_boottime());
 	send_login_reply(login->gateway, login->id, bits);
 	release_login_slot(login);
-	update_all_gateway_polling(k);
+	pause_or_resume_gateway_sockets(k);
 	return 0;
 }
 
@@ -225,7 +230,10 @@ static int on_login_timeout(sd_event_source *, uint64_t, void *userdata)
 		    "a server?",
 		    login->parent->settings->config->pam_service,
 		    (unsigned int)(login->parent->options->login_us / USEC_PER_SEC));
-	/* Kill the whole tree, because a pam_exec script runs in its own session. */
+	/*
+	 * Kill all descendants, not just the process group, because a pam_exec script runs in its
+	 * own session.
+	 */
 	proc_kill_tree(login->pid);
 	return 0;
 }
@@ -235,7 +243,7 @@ struct login_fork {
 	struct login_request *question;
 };
 
-/* The result is returned as the exit status. */
+/* Main function of the child process that checks one login. The result is its exit status. */
 static void run_login_process(int fd, void *userdata)
 {
 	const struct login_fork *args = userdata;
@@ -285,7 +293,10 @@ static int spawn_login_process(struct login *login, struct login_request *reques
 	return r;
 }
 
-/* The gateway is exposed to the network and may be compromised, so its requests are validated. */
+/*
+ * Returns whether a login request is well-formed. The gateway that sent it is exposed to the
+ * network and may be compromised.
+ */
 static bool is_valid_login_request(const struct login_request *q)
 {
 	return q->id != 0 && memchr(q->user, '\0', sizeof q->user) && *q->user &&
@@ -320,10 +331,10 @@ void privsep_start_login_check(struct gateway_process *g, struct login_request *
 		send_login_reply(g, login->id, LOGIN_UNKNOWN);
 		release_login_slot(login);
 	}
-	update_all_gateway_polling(k);
+	pause_or_resume_gateway_sockets(k);
 }
 
-void privsep_detach_logins(struct privsep *k, const struct gateway_process *g)
+void privsep_detach_logins_from_gateway(struct privsep *k, const struct gateway_process *g)
 {
 	for (size_t i = 0; i < PRIVSEP_LOGINS_MAX; i++)
 		if (k->logins[i].gateway == g)
@@ -346,11 +357,12 @@ static void kill_login_processes(struct privsep *k)
 
 /* ---- Gateway processes ---- */
 
-#define GATEWAY_NICENESS 5 /* Never compete with heartbeats for the CPU. */
+/* A lower priority keeps the gateway from competing with heartbeat processing for the CPU. */
+#define GATEWAY_NICENESS 5
 /* Descriptors needed besides one per client, mainly for connections to the agent. */
 #define EXTRA_FDS 128
 
-/* ---- in the child ---- */
+/* ---- Code that runs in the gateway process ---- */
 
 static int set_descriptor_limit(uint32_t connections)
 {
@@ -408,23 +420,24 @@ static int on_gateway_message(sd_event_source *source, int fd, uint32_t, void *u
 		return 0;
 	}
 	if (n == sizeof(struct login_reply) && message.id == 0) {
-		/* Otherwise it has been told to stop in the meantime. */
+		/* Ignore the ready message if the gateway has been told to stop in the meantime. */
 		if (g->state == GATEWAY_STARTING)
 			handle_gateway_ready(g);
 		return 0;
 	}
 	if (n != sizeof message)
-		message.id = 0; /* Makes the request invalid. */
+		/* A message of the wrong size gets ID 0, so that it is rejected as invalid. */
+		message.id = 0;
 	privsep_start_login_check(g, &message);
 	explicit_bzero(&message, sizeof message);
 	return 0;
 }
 
 /*
- * Login requests are read only while a login slot is free. A starting gateway is always polled, for
- * its ready message.
+ * Enables or disables reading from a gateway's socket. Login requests are read only while a login
+ * slot is free. The socket of a starting gateway is always read, so that its ready message arrives.
  */
-static void update_gateway_polling(struct gateway_process *g)
+static void pause_or_resume_gateway_socket(struct gateway_process *g)
 {
 	bool on = g->state == GATEWAY_STARTING || has_free_login_slot(g->parent);
 
@@ -442,7 +455,7 @@ static void free_gateway_process(struct gateway_process *g)
 		link = &(*link)->next;
 	if (*link)
 		*link = g->next;
-	privsep_detach_logins(g->parent, g);
+	privsep_detach_logins_from_gateway(g->parent, g);
 	sd_event_source_disable_unref(g->requests);
 	sd_event_source_disable_unref(g->child);
 	sd_event_source_disable_unref(g->deadline);
@@ -451,7 +464,9 @@ static void free_gateway_process(struct gateway_process *g)
 	free(g);
 }
 
-/* `code` is the gateway's exit status, or 128 plus the signal number. */
+/*
+ * Handles the exit of a gateway process. `code` is its exit status, or 128 plus the signal number.
+ */
 static void handle_gateway_exit(struct privsep *k, const struct gateway_process *was, int code);
 
 static int on_gateway_exit(sd_event_source *, const siginfo_t *info, void *userdata)
@@ -615,14 +630,14 @@ static void handle_gateway_ready(struct gateway_process *g)
 	k->restart = sd_event_source_disable_unref(k->restart);
 	if (g->successor)
 		switch_to_new_gateway(k, g);
-	update_gateway_polling(g);
+	pause_or_resume_gateway_socket(g);
 	log_info("serving %s on %s", k->settings->config->https ? "https" : "http",
 		 settings_format_endpoint(k->settings->config, k->settings->config->port, name));
 	k->ready = true;
 	finish_reload(k);
 }
 
-/* The certificate is checked daily because a gateway may run for months. */
+/* Warns if the certificate expires soon. This runs daily, because the server may run for months. */
 static int on_certificate_timer(sd_event_source *, uint64_t, void *userdata)
 {
 	struct privsep *k = userdata;
@@ -698,7 +713,10 @@ static int on_reload_signal(sd_event_source *, const struct signalfd_siginfo *, 
 	return 0;
 }
 
-/* A socket keeps listening while any process has it open. The gateway closes its own copy. */
+/*
+ * Closes the parent's copies of the listening sockets, which keep listening while any process has
+ * them open. Each gateway closes its own copies.
+ */
 static void close_listen_sockets(struct settings *settings)
 {
 	for (size_t i = 0; settings && i < REST_PORTS; i++)
@@ -706,7 +724,9 @@ static void close_listen_sockets(struct settings *settings)
 			(void)close(TAKE_FD(settings->listen_fd[i]));
 }
 
-/* A second signal kills the gateways without waiting. */
+/*
+ * Asks all gateways to finish their requests and exit. A second signal kills them without waiting.
+ */
 static int on_stop_signal(sd_event_source *, const struct signalfd_siginfo *, void *userdata)
 {
 	struct privsep *k = userdata;
@@ -770,7 +790,7 @@ static int run_event_loop(struct privsep *k)
 
 static void cleanup_privsep(struct privsep *k)
 {
-	/* Gateways remain only after an error. */
+	/* Gateway processes are still running at this point only if the event loop has failed. */
 	for (struct gateway_process *g = k->gateways, *next; g; g = next) {
 		next = g->next;
 		(void)kill(g->pid, SIGKILL);
@@ -816,7 +836,11 @@ int privsep_main(const char *config_path, int (*gateway)(const struct gateway_pa
 		.config_path = config_path,
 		.gateway = gateway,
 		.ready_us = 30 * USEC_PER_SEC,
-		.drain_us = 35 * USEC_PER_SEC, /* The gateway itself gives up after 30 s. */
+		/*
+		 * Slightly longer than the 30 s after which a gateway stops waiting for open
+		 * requests.
+		 */
+		.drain_us = 35 * USEC_PER_SEC,
 		.backoff_min_us = USEC_PER_SEC,
 		.backoff_max_us = 60 * USEC_PER_SEC,
 		.login_us = PRIVSEP_LOGIN_US,

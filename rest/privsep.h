@@ -14,15 +14,16 @@
 /* Parent and gateway exchange these structs over a SOCK_SEQPACKET socket pair, one per datagram. */
 
 struct login_request {
-	uint32_t id;	    /* Chosen by the gateway. */
-	char user[257];	    /* The strings are NUL-terminated and zero-padded. */
-	char password[513]; /* PAM_MAX_RESP_SIZE and a NUL */
-	char source[46];    /* numeric address of the client, for PAM_RHOST */
+	uint32_t id;	/* Chosen by the gateway. */
+	char user[257]; /* All strings in this struct are NUL-terminated and padded with zeros. */
+	char password[513]; /* Holds PAM_MAX_RESP_SIZE bytes and the terminating NUL. */
+	char source[46];    /* The client's IP address as text, for PAM_RHOST. */
 };
 
 enum login_result_bits {
 	LOGIN_PASSWORD_OK = 1, /* The password is correct. */
-	LOGIN_MAY_READ = 2,    /* The account is usable and in one of the groups. */
+	/* The account is usable and belongs to one of the read_groups or operate_groups. */
+	LOGIN_MAY_READ = 2,
 	LOGIN_MAY_OPERATE = 4,
 	LOGIN_UNKNOWN = 8,  /* PAM failed or timed out. */
 	LOGIN_NO_USER = 16, /* The user is currently unknown to this system. */
@@ -34,23 +35,31 @@ struct login_reply {
 };
 /* The gateway's first message is a reply with ID 0, which signals that it is ready. */
 
-/* Number of logins checked in parallel; further requests wait in the socket. */
+/* Maximum number of logins that are checked in parallel. Further requests wait in the socket. */
 #define PRIVSEP_LOGINS_MAX 4
 #define PRIVSEP_LOGIN_US   15000000ULL
 
-/* Startup parameters of a gateway. As a fork of the parent, it has its own copy of them. */
+/*
+ * Startup parameters of a gateway process. That process is a fork of the parent, so the pointers
+ * refer to its own copy of the data.
+ */
 struct gateway_params {
 	const struct rest_config *config;
-	int listen_fd[REST_PORTS];     /* non-blocking; -1: none */
-	int parent_fd;		       /* end of the socket pair */
-	const char *certificate, *key; /* PEM texts; set even if only http is served. */
+	int listen_fd[REST_PORTS]; /* Non-blocking listening sockets; -1 if unused. */
+	int parent_fd; /* The gateway's end of the socket pair that connects it to the parent. */
+	/* The TLS certificate and its key in PEM format; set even if only http is served. */
+	const char *certificate, *key;
 	const uint8_t
-		*token_key; /* See rest/token.h. If NULL, the gateway generates its own key. */
+		/*
+		 * Key for login tokens (rest/token.h). If NULL, the gateway generates its own key.
+		 */
+		*token_key;
 };
 
 /*
- * Runs until told to stop, and returns an exit code from sysexits.h. Errors are logged. `gateway`
- * is gateway_main() or a test's replacement.
+ * Runs the privileged parent until it is told to stop, and returns an exit code from sysexits.h.
+ * Errors are logged. `gateway` is the function that each gateway process runs: gateway_main(), or a
+ * replacement in tests.
  */
 int privsep_main(const char *config_path, int (*gateway)(const struct gateway_params *start));
 

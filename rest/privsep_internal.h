@@ -3,13 +3,12 @@
 #define HF_REST_PRIVSEP_INTERNAL_H
 
 /*
- * State of the privileged parent, shared by rest/privsep.c and its test. A gateway process goes
- * through these states:
+ * State of the privileged parent process, shared by rest/privsep.c and its test. Its unprivileged
+ * child that serves HTTP is called the gateway process. A gateway that exits without being told to
+ * is restarted after a delay. Each gateway goes through these states:
  *
- *   fork --> STARTING --ready--> SERVING --successor ready, or stop--> ENDING --> exit
- *               `------------------ stop ------------------------------^
- *
- * A gateway that exits without being told to is restarted after a delay.
+ * fork --> STARTING --ready--> SERVING --successor ready, or stop--> ENDING --> exit
+ *             `------------------ stop ------------------------------^
  */
 
 #include "rest/privsep.h"
@@ -23,7 +22,7 @@
 struct privsep_options {
 	const char *config_path;
 	int (*gateway)(const struct gateway_params *start);
-	uint64_t ready_us; /* Time limit from the fork until a gateway serves. */
+	uint64_t ready_us; /* Time within which a new gateway process must be ready to serve. */
 	uint64_t drain_us; /* Time limit for a gateway to finish its open requests. */
 	/*
 	 * The restart delay starts at the minimum and doubles up to the maximum. It is reset once a
@@ -42,7 +41,8 @@ struct gateway_process {
 	struct privsep *parent;
 	struct gateway_process *next;
 	enum gateway_state state;
-	bool successor; /* The process was started with the settings of a pending reload. */
+	/* This process is to replace the running gateway, and uses the reloaded settings. */
+	bool successor;
 	pid_t pid;
 	int fd; /* Our end of the socket pair. */
 	ha_time started;
@@ -55,7 +55,10 @@ struct login {
 	uint32_t id;
 	pid_t pid;	/* 0 marks a free slot. */
 	bool timed_out; /* The process was killed because it timed out. */
-	/* Identifies the attempt for the lockout if the password is wrong. */
+	/*
+	 * Client address, user hash and password hash, with which a wrong password is counted
+	 * towards a lockout.
+	 */
 	struct client_source source;
 	uint64_t user;
 	uint32_t guess;
@@ -66,13 +69,13 @@ struct privsep {
 	const struct privsep_options *options;
 	sd_event *event;
 	struct settings *settings; /* The active settings. */
-	/* Settings of a reload until their gateway is ready; otherwise NULL. */
+	/* Reloaded settings whose gateway process is not ready yet, or NULL. */
 	struct settings *successor;
 	struct gateway_process *gateways;
 	struct login logins[PRIVSEP_LOGINS_MAX];
 	/*
-	 * Shared by all gateways, so that failure counts survive a gateway restart and another
-	 * user's login from the same address.
+	 * Counts of failed logins. The parent keeps them for all gateways, so that they survive a
+	 * gateway restart and a successful login by another user from the same address.
 	 */
 	struct lockout lockout;
 	uint8_t lockout_key[LOCKOUT_KEY_SIZE];
@@ -80,15 +83,21 @@ struct privsep {
 	sd_event_source *signals[PRIVSEP_SIGNALS], *restart;
 	sd_event_source *certificate_timer; /* Checks the certificate's expiry daily. */
 	uint64_t backoff_us;
-	bool ready;  /* At least one gateway has become ready. */
-	bool reload; /* A reload was requested while none could be started. */
+	bool ready; /* At least one gateway has become ready. */
+	/*
+	 * A reload was requested at a time when it could not be started, and is still to be done.
+	 */
+	bool reload;
 	bool stopping;
 };
 
 int privsep_run_with_options(const struct privsep_options *options);
-/* Starts a login check. The caller wipes `request`, and the child process wipes its own copy. */
+/*
+ * Forks a child process that checks a password for gateway `g`. The caller wipes `request`, and the
+ * child wipes its own copy.
+ */
 void privsep_start_login_check(struct gateway_process *g, struct login_request *request);
-/* Called when gateway `g` has exited. */
-void privsep_detach_logins(struct privsep *k, const struct gateway_process *g);
+/* Detaches the running login checks from gateway `g`, which has exited. */
+void privsep_detach_logins_from_gateway(struct privsep *k, const struct gateway_process *g);
 
 #endif

@@ -14,12 +14,18 @@
 #define JSON	   "application/json"
 #define PROMETHEUS "text/plain; version=0.0.4; charset=utf-8"
 #define CHALLENGE  "Basic realm=\"holdfast\", charset=\"UTF-8\""
-/* Keeps the browser from showing its own password dialog over the web UI. */
+/*
+ * WWW-Authenticate value for requests from scripts. Unlike "Basic", it does not make the browser
+ * show its own password dialog over the web UI.
+ */
 #define SCRIPT_CHALLENGE "Bearer"
 
 /* ---- replies ---- */
 
-/* The web UI has its own login form. */
+/*
+ * Returns the WWW-Authenticate value for a 401 reply. Requests from a browser script get one that
+ * opens no password dialog, because the web UI has its own login form.
+ */
 static const char *choose_auth_challenge(const struct request *r)
 {
 	const char *fetch_dest =
@@ -46,7 +52,10 @@ static void add_response_headers(struct request *r, struct MHD_Response *respons
 		(void)MHD_add_response_header(response, MHD_HTTP_HEADER_CONNECTION, "close");
 }
 
-/* Takes ownership of `response`. If it is NULL for lack of memory, the connection is closed. */
+/*
+ * Adds the common headers and queues the response for sending. Takes ownership of `response`. If
+ * that is NULL because memory ran out, the connection is closed.
+ */
 static enum MHD_Result queue_response(struct request *r, struct MHD_Response *response)
 {
 	unsigned int http = r->status ? r->status : failure_http_status(&r->failure);
@@ -63,10 +72,10 @@ static enum MHD_Result queue_response(struct request *r, struct MHD_Response *re
 }
 
 /*
- * Sends the result envelope with the fields of `r->result`, or with the blank objects of a failed
- * GET.
+ * Sends a JSON reply with the "result" object and the fields of r->result. A failed GET request
+ * gets the usual fields with empty values instead.
  */
-static enum MHD_Result reply_with_envelope(struct request *r)
+static enum MHD_Result reply_with_result_object(struct request *r)
 {
 	struct MHD_Response *response = NULL;
 	json_t *json;
@@ -76,7 +85,8 @@ static enum MHD_Result reply_with_envelope(struct request *r)
 	json = json_pack("{s:o}", "result", failure_to_result_json(&r->failure, r->post));
 	if (json && r->failure.kind != FAILURE_NONE && r->login && r->routed) {
 		json_decref(r->result);
-		r->result = rest_build_blank_reply(&r->route, r->gateway->config->api_version);
+		r->result = rest_build_empty_fields_for_error(&r->route,
+							      r->gateway->config->api_version);
 	}
 	if (json && (!r->result || json_object_update_missing(json, r->result) == 0))
 		response = http_json_response(json_incref(json), JSON);
@@ -100,17 +110,21 @@ static enum MHD_Result reply_metrics(struct request *r, const json_t *status)
 	return queue_response(r, http_text_response(text, n, PROMETHEUS));
 }
 
-/* These endpoints describe this node, for monitoring systems and load balancers. */
+/*
+ * Returns whether the endpoint reports on this node rather than on the cluster. Monitoring systems
+ * and load balancers use these endpoints.
+ */
 static bool is_node_local_endpoint(enum endpoint endpoint)
 {
 	return endpoint == ENDPOINT_METRICS || endpoint == ENDPOINT_HEALTH;
 }
 
-static enum MHD_Result reply_from_status(struct request *r)
+static enum MHD_Result reply_from_cached_status(struct request *r)
 {
-	const json_t *status = is_node_local_endpoint(r->route.endpoint)
-				       ? status_cache_get_quickly(r->gateway, &r->failure)
-				       : status_cache_get(r->gateway, false, &r->failure);
+	const json_t *status =
+		is_node_local_endpoint(r->route.endpoint)
+			? status_cache_get_with_short_timeout(r->gateway, &r->failure)
+			: status_cache_get(r->gateway, false, &r->failure);
 	json_t *json = NULL;
 
 	if (r->route.right == PERMISSION_NONE)
@@ -120,7 +134,7 @@ static enum MHD_Result reply_from_status(struct request *r)
 		return reply_metrics(r, status);
 	if (!status || rest_build_get_reply(&r->route, r->gateway->config->api_version, status,
 					    &json, &r->failure) < 0)
-		return reply_with_envelope(r);
+		return reply_with_result_object(r);
 	return queue_response(r, http_json_response(json, JSON));
 }
 
@@ -137,12 +151,15 @@ static enum MHD_Result handle_post_operation(struct request *r)
 {
 	rest_run_operation(r);
 	rest_log_operation(r, r->path);
-	return reply_with_envelope(r);
+	return reply_with_result_object(r);
 }
 
 /* ---- Request headers ---- */
 
-/* MHD_KeyValueIterator. A misspelled filter must not silently select everything. */
+/*
+ * Rejects a query parameter that is unknown or has no value (an MHD_KeyValueIterator). Otherwise a
+ * misspelled filter would silently select everything.
+ */
 static enum MHD_Result check_query_parameter(void *cls, enum MHD_ValueKind, const char *key,
 					     const char *value)
 {
@@ -159,11 +176,12 @@ static enum MHD_Result check_query_parameter(void *cls, enum MHD_ValueKind, cons
 }
 
 /*
- * MHD_KeyValueIterator. Ambiguous framing could smuggle a request past a proxy, or leave the end of
- * the body unknown (RFC 9112, 6.3).
+ * Checks that at most one header defines the length of the body, and updates r->framing (an
+ * MHD_KeyValueIterator). An ambiguous length could be used to smuggle a request past a proxy (RFC
+ * 9112, 6.3).
  */
-static enum MHD_Result check_framing_header(void *cls, enum MHD_ValueKind, const char *key,
-					    const char *value)
+static enum MHD_Result check_body_length_header(void *cls, enum MHD_ValueKind, const char *key,
+						const char *value)
 {
 	struct request *r = cls;
 	bool coding = strcasecmp(key, MHD_HTTP_HEADER_TRANSFER_ENCODING) == 0;
@@ -182,7 +200,7 @@ static void validate_and_route(struct request *r)
 {
 	const union MHD_ConnectionInfo *head =
 		MHD_get_connection_info(r->http, MHD_CONNECTION_INFO_REQUEST_HEADER_SIZE);
-	/* libmicrohttpd omits the body of a reply to HEAD. */
+	/* HEAD is routed like GET; libmicrohttpd omits the body of the reply. */
 	const struct route_request request = {.method =
 						      strcmp(r->method, "HEAD") ? r->method : "GET",
 					      .path = r->path,
@@ -191,7 +209,7 @@ static void validate_and_route(struct request *r)
 	enum scheme scheme = r->connection->scheme;
 	bool https = r->gateway->config->https;
 
-	(void)MHD_get_connection_values(r->http, MHD_HEADER_KIND, check_framing_header, r);
+	(void)MHD_get_connection_values(r->http, MHD_HEADER_KIND, check_body_length_header, r);
 	if (https != (scheme == SCHEME_HTTPS) && !(r->compat_api && r->compat_api->any_scheme))
 		(void)failure_set(&r->failure, FAILURE_METHOD, "%s is served here, not %s",
 				  https ? "https" : "http", https ? "http" : "https");
@@ -220,8 +238,8 @@ static void validate_and_route(struct request *r)
 /* ---- Request processing ---- */
 
 /*
- * Handles GET requests that are not served from the cached status. Returns NULL with r->failure or
- * r->result set if there is no separate response.
+ * Handles GET requests that are not served from the cached status. Returns the response, or NULL if
+ * the caller must build one from r->failure or r->result.
  */
 static struct MHD_Response *handle_uncached_get(struct request *r)
 {
@@ -252,7 +270,7 @@ static enum MHD_Result dispatch_request(struct request *r)
 	if (r->is_preflight)
 		return queue_response(r, web_ui_accept_preflight(r));
 	if (r->failure.kind != FAILURE_NONE)
-		return reply_with_envelope(r);
+		return reply_with_result_object(r);
 	r->connection->deadline = HA_TIME_NEVER; /* The operations below have their own timeouts. */
 	if (r->compat_api)
 		return queue_response(r, r->compat_api->reply(r));
@@ -261,9 +279,9 @@ static enum MHD_Result dispatch_request(struct request *r)
 	if (endpoint == ENDPOINT_OPENAPI)
 		return reply_openapi(r);
 	if (endpoint < ENDPOINT_EVENTS)
-		return reply_from_status(r);
+		return reply_from_cached_status(r);
 	response = handle_uncached_get(r);
-	return response ? queue_response(r, response) : reply_with_envelope(r);
+	return response ? queue_response(r, response) : reply_with_result_object(r);
 }
 
 static void check_permission(struct request *r)
@@ -285,7 +303,7 @@ static void set_body_too_large(struct request *r)
 }
 
 /* Returns true if the body has no clear end or is too large even to discard. */
-static bool is_body_unreadable(const struct request *r)
+static bool is_body_unbounded_or_too_large(const struct request *r)
 {
 	const char *length = MHD_lookup_connection_value(r->http, MHD_HEADER_KIND,
 							 MHD_HTTP_HEADER_CONTENT_LENGTH);
@@ -309,7 +327,7 @@ static void authenticate_and_authorize(struct request *r)
 	r->connection->deadline = HA_TIME_NEVER;
 	if (!r->login && !auth_authenticate_request(r->gateway->auth, r))
 		return;
-	if (!connection_claim_user_slot(r->connection)) {
+	if (!connection_claim_authenticated_slot(r->connection)) {
 		r->connection->closing = true;
 		(void)failure_set(&r->failure, FAILURE_FULL, "%u may be open at once",
 				  r->gateway->config->connections);
@@ -324,11 +342,11 @@ static enum MHD_Result handle_request_headers(struct request *r)
 {
 	authenticate_and_authorize(r);
 	r->connection->deadline = ha_time_add(clock_boottime(), BODY_US);
-	if (!is_body_unreadable(r))
+	if (!is_body_unbounded_or_too_large(r))
 		return MHD_YES;
 	if (r->failure.kind == FAILURE_NONE)
 		set_body_too_large(r);
-	return reply_with_envelope(r); /* libmicrohttpd then closes the connection. */
+	return reply_with_result_object(r); /* libmicrohttpd then closes the connection. */
 }
 
 static enum MHD_Result append_body_chunk(struct request *r, const char *data, size_t n)
@@ -336,7 +354,10 @@ static enum MHD_Result append_body_chunk(struct request *r, const char *data, si
 	r->received += n;
 	if (r->received > OPERATE_BODY_MAX && r->failure.kind == FAILURE_NONE)
 		set_body_too_large(r);
-	/* Discard the rest of the body, because the reply might otherwise be lost. */
+	/*
+	 * After an error, keep reading and discarding the body. Closing the connection early could
+	 * keep the error reply from reaching the client.
+	 */
 	if (r->failure.kind != FAILURE_NONE)
 		return r->received > BODY_DISCARD_MAX ? MHD_NO : MHD_YES;
 	if (!r->body)
@@ -360,7 +381,10 @@ static const struct compat_api *find_compat_api(const char *path)
 	return *d;
 }
 
-/* A client may send an absolute URL, as it would to a proxy (RFC 9112, 3.2.2). */
+/*
+ * Returns the path part of the request target. A client may send an absolute URL, as it would to a
+ * proxy (RFC 9112, 3.2.2).
+ */
 static const char *get_url_path(const char *url)
 {
 	size_t scheme = strncasecmp(url, "http://", 7) == 0    ? 7

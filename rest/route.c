@@ -8,7 +8,7 @@
 
 #define API "/api/v1/"
 
-/* '*' stands for the name of an object. */
+/* The table of API paths. A '*' in a path stands for the name of an object. */
 static const struct endpoint_row {
 	enum endpoint endpoint;
 	const char *method, *path;
@@ -74,7 +74,10 @@ static const struct endpoint_row {
 	{ENDPOINT_FENCE_CONFIRM, "POST", API "servers/*/fence/confirm", 0, PERMISSION_OPERATE},
 };
 
-/* One trailing slash is accepted, as by the servers that these clients were written for. */
+/*
+ * One trailing slash in `path` is accepted, because the products that the clients were written for
+ * accept it too.
+ */
 bool route_path_matches(const char *pattern, const char *path, struct route_part *ret_name)
 {
 	for (; *pattern; pattern++) {
@@ -91,7 +94,7 @@ bool route_path_matches(const char *pattern, const char *path, struct route_part
 	return !*path || strcmp(path, "/") == 0;
 }
 
-/* Each combination of method and path has at most one entry. */
+/* Returns the table entry for this method and path, or NULL. At most one entry can match. */
 static const struct endpoint_row *find_route_entry(const char *method, const char *path,
 						   struct route_part *ret_name)
 {
@@ -123,7 +126,10 @@ static int parse_route_object_name(const struct route_part *part, struct route *
 	return failure_set(f, FAILURE_URL, "\"%.*s\" cannot be a name", (int)part->n, part->text);
 }
 
-/* The API guide allows select=name only for lists, but we also accept it for a single object. */
+/*
+ * Parses the "select" query parameter. The API guide allows select=name only for lists, but it is
+ * accepted for a single object too.
+ */
 static int parse_select_parameter(const struct route_request *request, struct route *route,
 				  struct failure *f)
 {

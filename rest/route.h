@@ -3,8 +3,8 @@
 #define HF_REST_ROUTE_H
 
 /*
- * Maps method, path and query to an endpoint. The paths are from chapter 3 of the CLUSTERPRO API
- * guide. Pure functions.
+ * Maps the method, path and query of a request to an endpoint. The paths are from chapter 3 of the
+ * CLUSTERPRO API guide.
  */
 
 #include "rest/failure.h"
@@ -18,7 +18,7 @@ enum endpoint {
 	/* GET requests served from the cached status. */
 	ENDPOINT_CLUSTER,
 	ENDPOINT_RATIO,
-	/* The name is optional here, in the next three endpoints and in the uptimes. */
+	/* The endpoints from here to ENDPOINT_UPTIMES take an optional object name in the path. */
 	ENDPOINT_SERVERS,
 	ENDPOINT_GROUPS,
 	ENDPOINT_RESOURCES,
@@ -36,7 +36,7 @@ enum endpoint {
 	ENDPOINT_LOGIN,
 	ENDPOINT_OPENAPI,
 	ENDPOINT_PAGE, /* A file of the web UI. */
-	/* POST */
+	/* POST requests. */
 	ENDPOINT_CLUSTER_START,
 	ENDPOINT_CLUSTER_STOP,
 	ENDPOINT_CLUSTER_REBOOT,
@@ -49,7 +49,7 @@ enum endpoint {
 	ENDPOINT_SERVER_STOP,
 	ENDPOINT_SERVER_REBOOT,
 	ENDPOINT_SERVER_SHUTDOWN,
-	ENDPOINT_GROUPS_START, /* All groups of a node. */
+	ENDPOINT_GROUPS_START, /* Starts all groups on a node. */
 	ENDPOINT_GROUPS_STOP,
 	ENDPOINT_GROUP_START,
 	ENDPOINT_GROUP_STOP,
@@ -60,7 +60,7 @@ enum endpoint {
 	ENDPOINT_MONITOR_SUSPEND,
 	ENDPOINT_MONITOR_FAIL,
 	ENDPOINT_MONITOR_UNFAIL,
-	ENDPOINT_SERVER_FAIL, /* All monitors of a node. */
+	ENDPOINT_SERVER_FAIL, /* Injects a failure into all monitors of a node. */
 	ENDPOINT_SERVER_UNFAIL,
 	ENDPOINT_SCRIPT_RUN,
 	ENDPOINT_FENCE_TEST,
@@ -71,8 +71,8 @@ enum endpoint {
 
 enum select { SELECT_ALL, SELECT_NAME, SELECT_RESOURCES };
 
-#define ROUTE_NAME_SIZE 32 /* names are at most 31 characters, see parse_object_name() */
-#define API_VERSION_MAX 3  /* 1.3 */
+#define ROUTE_NAME_SIZE 32 /* Object names have at most 31 characters; see parse_object_name(). */
+#define API_VERSION_MAX 3  /* Highest supported minor version of the API (1.3). */
 
 struct route {
 	enum endpoint endpoint;
@@ -86,7 +86,10 @@ struct route_part {
 	size_t n;
 };
 
-/* A '*' in the pattern matches one path segment, which is stored in *ret_name. */
+/*
+ * Returns whether `path` matches `pattern`. A '*' in the pattern matches one path segment, which is
+ * stored in *ret_name.
+ */
 bool route_path_matches(const char *pattern, const char *path, struct route_part *ret_name);
 
 /* Returns true if `methods`, such as "POST PUT", contains `method`. */
@@ -94,12 +97,15 @@ bool route_method_in_list(const char *methods, const char *method);
 
 struct route_request {
 	const char *method;
-	const char *path;     /* decoded, without the query */
+	const char *path;     /* The decoded URL path, without the query string. */
 	const char *select;   /* Value of the "select" query parameter, or NULL. */
 	unsigned int version; /* Minor version of the API being served, from 0 to 3. */
 };
 
-/* Returns 0, or -EINVAL with *f set to FAILURE_URL or FAILURE_METHOD. */
+/*
+ * Finds the endpoint for a request. Returns 0, or -EINVAL with *f set to FAILURE_URL or
+ * FAILURE_METHOD.
+ */
 _must_check_ int route_resolve_request(const struct route_request *request, struct route *ret,
 				       struct failure *f);
 /* Returns true if the endpoint accepts this query parameter. */

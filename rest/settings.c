@@ -50,7 +50,10 @@ static int try_bind(int fd, const struct sockaddr_storage *endpoint)
 	return bind(fd, (const struct sockaddr *)endpoint, address_size(endpoint)) < 0 ? -errno : 0;
 }
 
-/* The address may be a floating IP that is currently on another node. */
+/*
+ * Binds the socket, using IP_FREEBIND if no local interface has the address. It may be a floating
+ * IP that is currently on another node.
+ */
 static int bind_with_freebind(int fd, const struct sockaddr_storage *endpoint, const char *name)
 {
 	int r = try_bind(fd, endpoint);
@@ -81,8 +84,8 @@ static int create_listen_socket(const struct sockaddr_storage *endpoint, int old
 	if (r >= 0)
 		r = bind_with_freebind(fd, endpoint, name);
 	/*
-	 * Both sockets need SO_REUSEPORT to share the port. It is cleared again afterwards, so that
-	 * no other process can bind.
+	 * If our old socket still occupies the port, both sockets need SO_REUSEPORT to share it.
+	 * The option is cleared again afterwards, so that no other process can bind to the port.
 	 */
 	if (r == -EADDRINUSE && old >= 0 &&
 	    set_int_sockopt(old, SOL_SOCKET, SO_REUSEPORT, 1) >= 0) {
@@ -112,7 +115,8 @@ static int listen_on_port(const struct rest_config *config, uint32_t port, int o
 	int r = create_listen_socket(&endpoint, old, settings_format_endpoint(config, port, name),
 				     ret);
 
-	if (r == -EAFNOSUPPORT && strcmp(config->address, "::") == 0) { /* a kernel without IPv6 */
+	/* Fall back to IPv4 if the kernel has no IPv6 support. */
+	if (r == -EAFNOSUPPORT && strcmp(config->address, "::") == 0) {
 		endpoint = make_socket_address("0.0.0.0", port);
 		r = create_listen_socket(&endpoint, old, name, ret);
 	}
@@ -211,7 +215,10 @@ static int resolve_gateway_user(struct settings *s)
 	return load_user_groups(s, user);
 }
 
-/* A missing group grants no access, and no reply would reveal why. */
+/*
+ * Warns about configured Unix groups that do not exist. Such a group grants no access, and the
+ * error that clients get would not reveal the cause.
+ */
 static void warn_about_missing_groups(const char *key, char *const *names)
 {
 	for (; names && *names; names++)
@@ -219,13 +226,17 @@ static void warn_about_missing_groups(const char *key, char *const *names)
 			log_warning("%s: there is no group \"%s\" on this node", key, *names);
 }
 
-static void check_configured_groups(const struct rest_config *config)
+static void check_access_groups_exist(const struct rest_config *config)
 {
 	warn_about_missing_groups("read_groups", config->read_groups);
 	warn_about_missing_groups("operate_groups", config->operate_groups);
 }
 
-/* Sharing the socket ensures that no connection is refused while one gateway replaces another. */
+/*
+ * Duplicates the old settings' listening socket if the address and port are unchanged, and
+ * otherwise opens a new one. Sharing the socket ensures that no connection is refused while one
+ * gateway replaces another.
+ */
 static int open_or_share_listener(struct settings *s, const struct settings *old, uint32_t port,
 				  int *ret)
 {
@@ -273,7 +284,7 @@ int settings_load(const char *path, const struct settings *old, struct settings 
 		r = token_derive_key(s->config->cluster_key, s->token_key);
 	if (r < 0)
 		return r;
-	check_configured_groups(s->config);
+	check_access_groups_exist(s->config);
 	*ret = TAKE_PTR(s);
 	return 0;
 }
@@ -286,6 +297,6 @@ int settings_check(struct rest_config *config)
 	free(s.groups);
 	if (r >= 0)
 		r = certificate_check(config);
-	check_configured_groups(config);
+	check_access_groups_exist(config);
 	return r;
 }

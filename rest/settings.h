@@ -3,8 +3,8 @@
 #define HF_REST_SETTINGS_H
 
 /*
- * Everything that a gateway needs to start. A reload builds a new set while the old one stays in
- * use.
+ * Everything that a gateway process needs in order to start. A reload builds a new struct settings
+ * while the old one stays in use.
  */
 
 #include "rest/certificate.h"
@@ -15,21 +15,26 @@
 struct settings {
 	struct rest_config *config;
 	struct certificate certificate;
-	int listen_fd[REST_PORTS]; /* -1: none, see rest_config_get_port() */
-	uid_t uid;		   /* The gateway's user and groups, resolved in advance. */
+	/* Listening sockets, indexed as in rest_config_get_port(); -1 if unused. */
+	int listen_fd[REST_PORTS];
+	uid_t uid; /* The gateway's user and groups, resolved in advance. */
 	gid_t gid, *groups;
 	int n_groups;
 	uint8_t token_key[TOKEN_KEY_SIZE];
 };
 
 /*
- * Loads the settings. `old` is the active set or NULL; its listening socket is shared if the
- * address is unchanged. Errors are logged and returned as -errno for settings_exit_code().
+ * Loads the settings. `old` holds the active settings, or is NULL. Their listening sockets are
+ * reused if the address and port are unchanged. Errors are logged and returned as -errno, for
+ * settings_exit_code().
  */
 _must_check_ int settings_load(const char *path, const struct settings *old, struct settings **ret);
-struct settings *settings_free(struct settings *settings); /* returns NULL */
+struct settings *settings_free(struct settings *settings); /* Always returns NULL. */
 
-/* Checks the account and the certificate, which requires root. Errors are logged. */
+/*
+ * Checks that the configured user exists and that the certificate is usable. Requires root. Errors
+ * are logged.
+ */
 _must_check_ int settings_check(struct rest_config *config);
 
 /* Maps -errno to an exit code, and success to 0. */

@@ -17,7 +17,9 @@
 #define OUTPUT_MAX (4 * 1024 * 1024)
 #define VALUE_MAX  512
 
-/* Query parameters, named like the command's options. */
+/*
+ * The accepted query parameters, which have the same names as the options of `holdfast simulate`.
+ */
 static const char *const scenario_options[] = {"down", "leave", "cut", "fail",
 					       "move", "start", "stop"};
 #define N_SCENARIO_OPTIONS (sizeof scenario_options / sizeof *scenario_options)
@@ -43,7 +45,10 @@ static void add_tool_argument(struct tool *t, const char *option, const char *va
 		t->n++;
 }
 
-/* Returns false and sets r->failure if a parameter is invalid. */
+/*
+ * Builds the command line of holdfast-tool from the query parameters. Returns false and sets
+ * r->failure if one is invalid.
+ */
 static bool build_simulator_args(struct request *r, struct tool *t)
 {
 	add_tool_argument(t, "holdfast-tool", NULL);
@@ -70,7 +75,7 @@ static char *fetch_simulation_input(struct request *r)
 	char *text = NULL;
 
 	if (status) {
-		status_cache_get_member(r->gateway, call.server);
+		status_cache_get_node_to_query(r->gateway, call.server);
 		config = rest_call_agent(r->gateway, &call, &r->failure);
 	}
 	if (config)
@@ -94,7 +99,7 @@ static char *read_output_file(int fd)
 	return text;
 }
 
-/* Strips the program name from the tool's error message. */
+/* Sets r->failure to the first line of the simulator's error output, without the program name. */
 static void report_simulator_error(struct request *r, const struct tool *t)
 {
 	char *captured = read_output_file(t->error),
@@ -107,7 +112,10 @@ static void report_simulator_error(struct request *r, const struct tool *t)
 	free(captured);
 }
 
-/* Called without the lock. */
+/*
+ * Runs the simulator with `state` as its input, and returns its exit status or -errno. Must be
+ * called without the gateway lock.
+ */
 static int run_simulator(struct tool *t, const char *state)
 {
 	t->in = file_create_memfd("holdfast-state", state, strlen(state));

@@ -11,14 +11,21 @@
 
 #define RENEW_US (100 * USEC_PER_MSEC)
 /*
- * A snapshot lives this multiple of the agent's response time, which limits the load to 5 % of a
- * CPU.
+ * A cached status stays valid for this multiple of the agent's response time, which limits the load
+ * on the agent to 5 % of a CPU.
  */
 #define RENEW_FACTOR 20
-/* Caps the lifetime, because a starting agent replies slowly once. */
+/*
+ * Maximum lifetime of a cached status. It is needed because the first reply of a starting agent is
+ * slow.
+ */
 #define RENEW_MAX_US USEC_PER_SEC
 #define GIVE_UP_US   (5 * USEC_PER_SEC)
-#define SOON_US	     (700 * USEC_PER_MSEC) /* Metrics scrapers time out after a few seconds. */
+/*
+ * Time that metrics and health requests wait for the agent. It is short because metrics scrapers
+ * time out after a few seconds.
+ */
+#define SOON_US (700 * USEC_PER_MSEC)
 
 json_t *status_fetch_from_agent(const struct gateway *g, const struct operate_call *call,
 				struct failure *f)
@@ -46,7 +53,10 @@ static void fetch_local_status(struct gateway *g, struct agent_reply *ret)
 	fetch_node_status(g, "", ret);
 }
 
-/* Tries the previously used member first. */
+/*
+ * Fetches the status from another node that is a cluster member. The member that was used last time
+ * is tried first.
+ */
 static void fetch_member_status(struct gateway *g, struct agent_reply *ret)
 {
 	char *member = g->status.member;
@@ -70,7 +80,8 @@ static void fetch_member_status(struct gateway *g, struct agent_reply *ret)
 				  "reached",
 				  found.self);
 	/*
-	 * If `member` is empty, this node has rejoined or knows that the whole cluster has stopped.
+	 * If `member` is empty, the local agent is asked: this node has rejoined the cluster, or
+	 * knows that the whole cluster has stopped.
 	 */
 	else
 		fetch_node_status(g, member, ret);
@@ -110,7 +121,7 @@ static uint64_t get_snapshot_lifetime_us(const struct snapshot *s)
 	return us > RENEW_US ? us : RENEW_US;
 }
 
-/* A snapshot requested before the returned time is stale. */
+/* Returns the cutoff time for the cache: a snapshot that was requested earlier is stale. */
 static ha_time get_staleness_cutoff(const struct gateway *g, const struct snapshot *s)
 {
 	ha_time fresh = {clock_boottime().us - get_snapshot_lifetime_us(s)};
@@ -130,8 +141,12 @@ static void refresh_if_stale(struct gateway *g, struct snapshot *s, status_fetch
 	}
 }
 
-/* A request for the local status does not wait for the search for a member. */
-static struct snapshot *choose_snapshot(struct status_cache *s, bool local)
+/*
+ * Returns the snapshot to use. This is the remote one only if this node reports that it has no
+ * quorum and `local` is false, so a request for the local status never waits while a member is
+ * searched for.
+ */
+static struct snapshot *choose_local_or_member_snapshot(struct status_cache *s, bool local)
 {
 	return local || !s->local.json || field_get_bool(s->local.json, "quorate") ? &s->local
 										   : &s->remote;
@@ -142,7 +157,7 @@ static const struct snapshot *get_fresh_snapshot(struct gateway *g, bool local)
 	struct status_cache *s = &g->status;
 
 	refresh_if_stale(g, &s->local, fetch_local_status);
-	if (choose_snapshot(s, local) == &s->local)
+	if (choose_local_or_member_snapshot(s, local) == &s->local)
 		return &s->local;
 	refresh_if_stale(g, &s->remote, fetch_member_status);
 	return &s->remote;
@@ -166,7 +181,10 @@ static void *run_refresh_thread(void *userdata)
 	return NULL;
 }
 
-/* Uses a separate thread, because even connecting to a hung agent can take seconds. */
+/*
+ * Refreshes the local status in a separate thread, because even connecting to a hung agent can take
+ * seconds.
+ */
 static void start_background_refresh(struct gateway *g)
 {
 	pthread_t thread;
@@ -178,7 +196,7 @@ static void start_background_refresh(struct gateway *g)
 		refresh_snapshot(g, &g->status.local, fetch_local_status);
 }
 
-const json_t *status_cache_get_quickly(struct gateway *g, struct failure *f)
+const json_t *status_cache_get_with_short_timeout(struct gateway *g, struct failure *f)
 {
 	struct snapshot *s = &g->status.local;
 	ha_time since = get_staleness_cutoff(g, s), until = ha_time_add(clock_boottime(), SOON_US);
@@ -199,7 +217,7 @@ const json_t *status_cache_get_quickly(struct gateway *g, struct failure *f)
 	return s->json;
 }
 
-void status_cache_wait_idle(struct status_cache *s)
+void status_cache_wait_for_refresh(struct status_cache *s)
 {
 	gateway_lock();
 	while (s->local.in_progress)
@@ -207,7 +225,7 @@ void status_cache_wait_idle(struct status_cache *s)
 	gateway_unlock();
 }
 
-void status_cache_get_member(struct gateway *g, char ret[OPERATE_SERVER_SIZE])
+void status_cache_get_node_to_query(struct gateway *g, char ret[OPERATE_SERVER_SIZE])
 {
 	bool local = get_fresh_snapshot(g, false) == &g->status.local;
 

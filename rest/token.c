@@ -12,10 +12,14 @@
 #include <string.h>
 
 #define FILE_MAX   (64 * 1024)
-#define NONCE_SIZE 12 /* of AES-GCM */
+#define NONCE_SIZE 12 /* Size of an AES-GCM nonce, in bytes. */
 #define TAG_SIZE   16
 #define PLAIN_MAX  (TOKEN_TEXT_SIZE * 3 / 4 - NONCE_SIZE - TAG_SIZE)
-#define PURPOSE	   "holdfast-rest login 1" /* Separates this use of the cluster key from others. */
+/*
+ * Label for deriving the token key, which keeps it distinct from other keys derived from the
+ * cluster key.
+ */
+#define PURPOSE "holdfast-rest login 1"
 
 int token_derive_key(const char *path, uint8_t ret[TOKEN_KEY_SIZE])
 {

@@ -15,12 +15,13 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define TOKEN_KEY_SIZE	32
-#define TOKEN_TEXT_SIZE 1120 /* Fits the longest name and password in base64. */
+#define TOKEN_KEY_SIZE 32
+/* Buffer size for a token in base64. It fits the longest user name and password. */
+#define TOKEN_TEXT_SIZE 1120
 
 /*
- * Derives the key from the cluster key file, or generates a random one if that cannot be read.
- * Returns 0 or -errno.
+ * Derives the token key from the cluster key file at `path`, or generates a random key if that file
+ * cannot be read. Returns 0 or -errno.
  */
 _must_check_ int token_derive_key(const char *path, uint8_t ret[TOKEN_KEY_SIZE]);
 /* Encrypts `text` into a token that expires at wall-clock time `until_s`. Returns 0 or -errno. */

@@ -12,7 +12,11 @@
 #include <stdio.h>
 #include <string.h>
 
-#define LOGIN_S	    (12 * 3600) /* Token lifetime; an open web UI renews its token in time. */
+/*
+ * Lifetime of a login token, in seconds. A web UI that stays open renews its token before it
+ * expires.
+ */
+#define LOGIN_S	    (12 * 3600)
 #define POLICY_SIZE 6000
 #define ALLOWED	    "authorization, content-type"
 
@@ -55,8 +59,9 @@ static const char *get_url_scheme(const struct request *r)
 }
 
 /*
- * The browser may run only our own scripts, connect only to this cluster's gateways, and must not
- * embed the web UI in another page.
+ * Adds the Content-Security-Policy and related headers. They allow the browser to run only our own
+ * scripts and to connect only to this cluster's API servers, and forbid embedding the web UI in
+ * another page.
  */
 static void add_security_headers(struct request *r, struct MHD_Response *response)
 {
@@ -148,16 +153,19 @@ void web_ui_issue_token(struct request *r)
 
 /* ---- Cross-origin requests ---- */
 
-/* Returns true if another site's page loads the resource, rather than the user following a link. */
-static bool is_cross_site_embed(const struct request *r)
+/*
+ * Returns whether the request was made by a page of another web site, rather than by the user
+ * following a link.
+ */
+static bool is_requested_by_other_web_site(const struct request *r)
 {
 	return strcmp(get_header_or_empty(r, "Sec-Fetch-Site"), "cross-site") == 0 &&
 	       strcmp(get_header_or_empty(r, "Sec-Fetch-Mode"), "navigate") != 0;
 }
 
 /*
- * Prevents cross-site request forgery: a browser attaches a remembered password even to requests
- * from foreign pages, but it also reports their origin.
+ * This check prevents cross-site request forgery. A browser attaches a remembered password even to
+ * requests made by other web sites, but it also names the requesting site in the Origin header.
  */
 void web_ui_check_origin(struct request *r)
 {
@@ -166,8 +174,11 @@ void web_ui_check_origin(struct request *r)
 	enum origin_kind kind = ORIGIN_SELF;
 	struct failure ignored;
 
-	/* An embedded image has no Origin header, but causes the same load. */
-	if (!*origin && is_cross_site_embed(r))
+	/*
+	 * A request for an image embedded in another web site has no Origin header, but would still
+	 * put load on the server.
+	 */
+	if (!*origin && is_requested_by_other_web_site(r))
 		kind = ORIGIN_FOREIGN;
 	else if (*origin)
 		kind = peer_origin_classify(NULL, get_url_scheme(r), host, origin);

@@ -29,7 +29,8 @@ def pytest_addoption(parser):
 def pytest_configure(config):
     config.pluginmanager.import_plugin('harness.clusters')
     if threading.current_thread() is threading.main_thread():
-        # Fixtures are torn down after KeyboardInterrupt, so that no cluster is left running.
+        # Turn SIGTERM into KeyboardInterrupt, after which pytest tears down the fixtures, so that
+        # no cluster is left running.
         signal.signal(signal.SIGTERM, signal.default_int_handler)
     if not is_worker(config):
         directory = os.environ[SESSION_VARIABLE] = tempfile.mkdtemp(prefix='holdfast-session-')

@@ -29,7 +29,10 @@ struct trace_entry {
 	struct core_event event;
 };
 
-/* Returns 1 for an entry, 0 at the end or for a truncated entry, or -EBADMSG. */
+/*
+ * Reads the kind and the body of the next entry. Returns 1 for an entry, 0 at the end or for a
+ * truncated entry, or -EBADMSG.
+ */
 static inline int read_entry_frame(struct codec *r, uint8_t *ret_kind, struct codec *ret_body)
 {
 	uint32_t n;
@@ -83,7 +86,10 @@ static inline bool are_monitors_valid(const struct core_config *config)
 	return true;
 }
 
-/* Checks the indices that this kind of request uses. The others may have any value. */
+/*
+ * Returns whether the indices that this kind of request uses are in range. The other indices may
+ * have any value.
+ */
 static inline bool is_request_valid(const struct hb_limits *limits, const struct core_event *event)
 {
 	switch ((enum request_kind)event->request.kind) {
@@ -128,7 +134,10 @@ static inline bool is_request_valid(const struct hb_limits *limits, const struct
 	}
 }
 
-/* Applies the same limits as the code that reads the quorum disk. */
+/*
+ * Returns whether the quorum disk slots in the event are within the limits that the code which
+ * reads the disk enforces.
+ */
 static inline bool are_qdisk_slots_valid(const struct hb_limits *limits, const struct core_event *e)
 {
 	for (uint8_t n = 0; n < limits->n_nodes && e->disk.result >= 0; n++) {
@@ -142,7 +151,7 @@ static inline bool are_qdisk_slots_valid(const struct hb_limits *limits, const s
 	return true;
 }
 
-/* Checks that all objects to which the event refers exist. */
+/* Returns whether all objects to which the event refers exist. */
 static inline bool is_event_valid(const struct hb_limits *limits, const struct core_event *e)
 {
 	switch ((unsigned int)e->type) {

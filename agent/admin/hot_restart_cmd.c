@@ -23,7 +23,10 @@
 #define SIGNAL_INTERVAL_MS   500
 #define HAND_OVER_TIMEOUT_US (60 * USEC_PER_SEC)
 
-/* After a crash, another program may have reused the daemon's process ID. */
+/*
+ * Returns whether process `pid` runs holdfastd. After a crash, another program may have reused the
+ * daemon's process ID.
+ */
 static bool is_holdfastd_process(pid_t pid)
 {
 	char path[40], program[PATH_MAX] = "";
@@ -32,7 +35,10 @@ static bool is_holdfastd_process(pid_t pid)
 	return readlink(path, program, sizeof program - 1) > 0 && strstr(program, "/holdfastd");
 }
 
-/* Signals the daemon until it exits. It ignores the signal while a resource starts or stops. */
+/*
+ * Sends SIGUSR2 to the daemon repeatedly until it exits, because the daemon ignores the signal
+ * while a resource starts or stops. Returns 0, -ETIMEDOUT at `deadline`, or another -errno.
+ */
 static int signal_daemon_until_exit(pid_t pid, ha_time deadline)
 {
 	_cleanup_close_ int fd = pidfd_open(pid, 0);
@@ -56,7 +62,9 @@ enum successor_result {
 	SUCCESSOR_COLD_START,
 };
 
-/* Waits for the daemon that follows `old`, and returns how it has started. */
+/*
+ * Waits for the daemon that succeeds `old`, and returns whether it started hot, cold or not at all.
+ */
 static enum successor_result wait_for_next_daemon(const char *run_directory,
 						  const struct running_daemon_info *old,
 						  ha_time deadline)
@@ -75,8 +83,8 @@ static enum successor_result wait_for_next_daemon(const char *run_directory,
 }
 
 /*
- * Refuses if the configuration file was edited: the next daemon would start cold and restart the
- * groups.
+ * The hot restart is refused if the configuration file was edited, because the next daemon would
+ * then start cold and restart the groups.
  */
 int hot_restart_running_daemon(const char *run_directory, uint64_t config)
 {

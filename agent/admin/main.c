@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Entry point of holdfast-once. It replaces a holdfastd process and logs under that name
- * (agent/admin/admin.h).
+ * Entry point of holdfast-once. holdfastd executes this program in its own place, so the program
+ * logs under the name "holdfastd" (see agent/admin/admin.h).
  */
 #include "agent/api/script.h"
 #include "agent/daemon/load_files.h"
@@ -57,7 +57,7 @@ static int reset_state_file(const struct config *config, const struct state_rese
 	r = state_reset(config->state_directory, NULL, reset, state, error);
 	if (r < 0) {
 		log_err("%s", error[0] ? error : strerror(-r));
-		/* -EEXIST: the file is intact, so there is nothing to recover. */
+		/* -EEXIST means that the state file is intact, so there is nothing to recover. */
 		return r == -EEXIST ? AGENT_EXIT_USAGE : agent_exit_code(r);
 	}
 	log_notice("wrote a new state file (incarnation %" PRIu64 ", epoch %" PRIu64

@@ -18,7 +18,10 @@
 #include <sys/syscall.h>
 #include <sysexits.h>
 
-/* The path must not leave the directory or follow a symbolic link. */
+/*
+ * Opens the script `name` in `directory` and returns the descriptor, or -errno. The path must not
+ * leave the directory or follow a symbolic link.
+ */
 static int open_script(const char *directory, const char *name)
 {
 	const struct open_how how = {.flags = O_RDONLY,
@@ -40,7 +43,7 @@ static bool is_writable_only_by_root(int fd)
 	       (st.st_mode & (S_IWGRP | S_IWOTH)) == 0;
 }
 
-/* ---- the log ---- */
+/* ---- the script's log file ---- */
 
 #define NOBODY 65534
 
@@ -84,7 +87,10 @@ static int open_for_append(const char *path)
 	return fd < 0 ? -errno : (int)fd;
 }
 
-/* After a failure the process must exit, because its credentials are undefined. */
+/*
+ * Opens `path` for appending as user nobody, and returns the descriptor or -errno. After a failure
+ * the process must exit, because its credentials are undefined.
+ */
 static int open_as_nobody(const char *path)
 {
 	const struct effective_ids nobody = {.uid = NOBODY, .gid = NOBODY};
@@ -106,8 +112,9 @@ static int open_as_nobody(const char *path)
 }
 
 /*
- * Root will write to this file, so it must belong to user nobody, must not be a hard link to
- * another file, and must not be a kernel setting. Kernel file systems have no blocks.
+ * Returns whether root can safely write to this log file. The file must belong to user nobody, must
+ * not be a hard link to another file, and must not be a kernel setting. Kernel file systems such as
+ * /proc are recognized by their block count of zero.
  */
 static bool is_private_log_file(int fd, const struct stat *st)
 {
@@ -160,9 +167,9 @@ int script_main(int argc, char **argv)
 		return SCRIPT_ERROR_LOG;
 	}
 	/*
-	 * Execute the descriptor, so that the file that was checked is the one that runs. An
-	 * interpreter needs it open and gets only that path as $0, so the name is passed in the
-	 * environment.
+	 * Execute the script through its descriptor, so that the file that was checked is the one
+	 * that runs. An interpreter needs the descriptor to stay open and sees only /dev/fd/N as
+	 * $0, so the script's name is passed in the environment.
 	 */
 	if (setenv("HOLDFAST_SCRIPT", argv[2], true) < 0)
 		return SCRIPT_ERROR_EXEC;

@@ -74,8 +74,8 @@ static int resolve_volume_param(const struct config *config, struct varlink_call
 }
 
 /*
- * A stale replica is promoted only if the client accepts the data loss. Returns false after
- * rejecting the call.
+ * Reads the volume and the node of a promote command into `command`. A stale replica is promoted
+ * only if the client accepts the data loss. On error, rejects the call and returns false.
  */
 static bool resolve_replica_params(struct api *api, struct varlink_call *call,
 				   const json_t *parameters, struct command *command)
@@ -99,7 +99,10 @@ static bool resolve_replica_params(struct api *api, struct varlink_call *call,
 	return false;
 }
 
-/* Returns false after rejecting the call. */
+/*
+ * Looks up the object that the call names and stores its index in `command`. On error, rejects the
+ * call and returns false.
+ */
 static bool resolve_command_object(struct api *api, struct varlink_call *call,
 				   const json_t *parameters, struct command *command)
 {
@@ -131,8 +134,9 @@ static bool resolve_command_object(struct api *api, struct varlink_call *call,
 }
 
 /*
- * A group is stopped wherever it runs. If the command names a node, it is rejected when the group
- * runs on another one. Returns false after rejecting the call.
+ * Checks the optional node of a group stop command. A group is stopped wherever it runs, but a
+ * command that names a node is rejected if the group runs on another node. Returns false if the
+ * call was rejected.
  */
 static bool check_group_runs_on_target(struct api *api, struct varlink_call *call,
 				       struct command *command, ha_time now)
@@ -160,7 +164,7 @@ static bool check_group_runs_on_target(struct api *api, struct varlink_call *cal
 
 /* ---- 2. posting to the core ---- */
 
-static bool target_same_object(const struct command *a, const struct command *b)
+static bool commands_target_same_object(const struct command *a, const struct command *b)
 {
 	enum request_object_type type = command_object_type(a);
 
@@ -176,8 +180,8 @@ static bool target_same_object(const struct command *a, const struct command *b)
 }
 
 /*
- * Returns the node that runs the command's group. For a stop with no such node, returns one that
- * may still be running it.
+ * Returns the node that runs the command's group. If there is none and the command is a stop,
+ * returns an absent node that may still be running the group. Otherwise returns NODE_NONE.
  */
 static uint8_t find_node_running_group(const struct daemon_context *ctx, const struct command *c)
 {
@@ -204,7 +208,7 @@ void command_submit(struct api *api, struct varlink_call *call, struct command c
 	     e < api->pending_commands + COMMANDS_MAX; e++) {
 		if (!e->token) {
 			slot = e;
-		} else if (target_same_object(&e->command, &command)) {
+		} else if (commands_target_same_object(&e->command, &command)) {
 			reject_command(api, call, command, REPLY_BUSY);
 			return;
 		}
@@ -233,13 +237,14 @@ void command_submit(struct api *api, struct varlink_call *call, struct command c
 	api->ctx->run_iteration(api->ctx);
 }
 
-/* ---- the methods, which do steps 1 and 2 ---- */
+/* ---- API methods that perform steps 1 and 2 ---- */
 
 static manager_validated_fn on_idle_check_done;
 
 /*
- * `checked` is the manager's result for a command with the `idle` flag, or NULL if the manager has
- * not been asked yet.
+ * Builds a command from the call's parameters and submits it to the core. A command with the `idle`
+ * flag is first validated by the manager; `checked` is the result, or NULL if the manager has not
+ * been asked yet.
  */
 static void parse_and_submit_command(struct api *api, struct varlink_call *call, json_t *parameters,
 				     const struct manager_msg *checked)
@@ -274,7 +279,7 @@ static void parse_and_submit_command(struct api *api, struct varlink_call *call,
 	if (command.kind == REQUEST_GROUP_STOP &&
 	    !check_group_runs_on_target(api, call, &command, clock_boottime()))
 		return;
-	if (idle) /* rejected as well if another command overtakes it */
+	if (idle) /* the core rejects it if another command arrived after the check */
 		command.value = checked->number;
 	if (permit && (command.kind == REQUEST_NODE_STOP || command.kind == REQUEST_NODE_START))
 		command.value = VALUE_REBOOT_LOCK;
@@ -285,7 +290,10 @@ static void parse_and_submit_command(struct api *api, struct varlink_call *call,
 		command_submit(api, call, command);
 }
 
-/* Without a manager, the command is executed as if `idle` were not set. */
+/*
+ * Continues a command after the manager has checked its `idle` condition. If the manager did not
+ * respond, the command is executed as if `idle` were not set.
+ */
 static void on_idle_check_done(struct api *api, struct varlink_call *call, json_t *parameters,
 			       const struct manager_msg *msg)
 {
@@ -297,7 +305,7 @@ void method_core_command(struct varlink_call *call, json_t *parameters, void *us
 	parse_and_submit_command(userdata, call, parameters, NULL);
 }
 
-/* A ratio of 1 resets any multiplier. */
+/* Handles RatioSet, which sets the timeout multiplier. A value of 1 removes the multiplier. */
 void method_ratio_set(struct varlink_call *call, json_t *parameters, void *userdata)
 {
 	struct command command = {.kind = REQUEST_RATIO_SET, .target = NODE_NONE};
@@ -332,8 +340,9 @@ void command_reply_via_manager(struct api *api, struct varlink_call *call,
 }
 
 /*
- * These commands may end this daemon or change its configuration, so a client that does not wait
- * for completion gets its reply at once (O2, C2).
+ * Returns whether the client must get its reply at once instead of through the manager. This
+ * applies to accepted commands that may end this daemon or change its configuration, unless the
+ * client waits for completion (O2, C2).
  */
 static bool needs_immediate_reply(const struct api *api, const struct command *c)
 {

@@ -31,7 +31,7 @@ static void on_fetched_config_saved(void *userdata, bool ok, const char *found)
 
 	if (ok) {
 		a->fetch_pause_us = 0;
-		return; /* the core triggers the activation */
+		return; /* the core will request activation of the configuration */
 	}
 	config_txn_report_problem(a, a->fetch_generation, a->fetch_hash, found);
 	back_off_fetching(a);
@@ -56,7 +56,7 @@ static void on_config_fetched(void *userdata, bool ok, const char *reply, size_t
 		config_txn_report_problem(a, a->fetch_generation, a->fetch_hash,
 					  config_report_first_error(report, errmsg));
 	else if (r >= 0 && a->pending->hash != a->fetch_hash)
-		config_txn_discard(a); /* the peer has replaced it meanwhile */
+		config_txn_discard(a); /* the peer has a different configuration by now */
 	else if (r >= 0 && a->pending_restart)
 		config_txn_report_problem(a, a->fetch_generation, a->fetch_hash,
 					  "it changes keys that need a restart: "
@@ -110,8 +110,8 @@ static void start_config_fetch(struct config_txn *a, ha_time now)
 }
 
 /*
- * A file that was edited after the newest configuration was applied is left alone; the status shows
- * that it differs.
+ * A configuration file that was edited after the newest configuration was applied is not
+ * overwritten. The status shows that it differs.
  */
 void config_fetch_if_outdated(struct config_txn *a, ha_time now)
 {
@@ -125,15 +125,15 @@ void config_fetch_if_outdated(struct config_txn *a, ha_time now)
 	    info.desired.config_generation < a->generation_max || a->state == CONFIG_TXN_SAVING)
 		return;
 	/*
-	 * If two partitions agreed on different texts with the same generation, the newer record
-	 * names the right one.
+	 * If two partitions agreed on different configurations with the same generation, the newer
+	 * cluster record determines which one is valid.
 	 */
 	if (info.desired.config_generation == a->generation_max &&
 	    a->generation != a->generation_max)
 		return;
 	/*
-	 * Any other text that is merely ready is replaced, because the cluster has moved on without
-	 * it.
+	 * There is nothing to fetch if the agreed configuration is already here. Any other pending
+	 * configuration is replaced, because the cluster has not agreed on it.
 	 */
 	if (a->due || (a->pending && a->pending->hash == info.desired.config_hash))
 		return;

@@ -10,8 +10,8 @@
 #include <string.h>
 
 /*
- * Returns true if the resource should stop but has not. Its configured stop program may be the
- * cause, so a change must remain possible.
+ * Returns whether the resource should have stopped on `node` but has not. Its configured stop
+ * program may be the cause, so changing the resource's configuration must remain possible.
  */
 static bool is_resource_stop_stuck(const struct daemon_context *ctx, uint16_t resource,
 				   uint8_t node)

@@ -34,7 +34,7 @@
 #define DISK_TIMEOUT_US	  (30 * USEC_PER_SEC)
 #define ACTIVATE_RETRY_US (USEC_PER_SEC)
 #define INSTALL_RETRY_US  (30 * USEC_PER_SEC)
-/* editors write a file more than once */
+/* delay before rereading the file, because editors write it more than once */
 #define EDIT_DEBOUNCE_US (500 * USEC_PER_MSEC)
 #define REPLY_GRACE_US	 (500 * USEC_PER_MSEC)
 #define CHECK_TIMEOUT_US (30 * USEC_PER_SEC)
@@ -42,7 +42,10 @@
 
 /* ---- reload, hot restart or cluster stop ---- */
 
-/* Returns the result of core_check_member_change() for `config`. */
+/*
+ * Asks the core whether the membership may change to that of `config`. Returns the result of
+ * core_check_member_change(), or -ENOMEM.
+ */
 static int check_membership_change(const struct daemon_context *ctx, const struct config *config)
 {
 	_cleanup_free_ struct core_config *next = calloc(1, sizeof *next);
@@ -64,7 +67,10 @@ static node_mask nodes_removed_by_config(const struct daemon_context *ctx,
 	return mask;
 }
 
-/* The daemon itself keeps running when the cluster service has stopped. */
+/*
+ * Returns whether this node has been stopped as a cluster member. The daemon itself keeps running
+ * in that state.
+ */
 static bool is_cluster_service_stopped(const struct daemon_context *ctx)
 {
 	struct core_self_info self = {0};
@@ -75,8 +81,8 @@ static bool is_cluster_service_stopped(const struct daemon_context *ctx)
 }
 
 /*
- * A node that has just stopped is still in the view for a moment, so its state is checked instead
- * (J8).
+ * Returns whether a node in `removed` may still run groups. A node that has just stopped stays in
+ * the view for a moment, so the check uses the node's state and not the view (J8).
  */
 static bool removed_node_may_run_groups(const struct daemon_context *ctx, node_mask removed)
 {
@@ -92,8 +98,8 @@ static bool removed_node_may_run_groups(const struct daemon_context *ctx, node_m
 }
 
 /*
- * Returns true if a node outside the view is not known to be powered off. An expired lease is not
- * enough (J9).
+ * Returns whether a node outside the view is not known to be powered off. An expired lease does not
+ * prove that a node is off (J9).
  */
 static bool absent_node_may_have_power(const struct daemon_context *ctx)
 {
@@ -111,7 +117,9 @@ static bool absent_node_may_have_power(const struct daemon_context *ctx)
 	return false;
 }
 
-/* Returns why `takeover` cannot change while groups run (J9). */
+/*
+ * Returns the message that explains why the `takeover` setting cannot change while groups run (J9).
+ */
 static const char *takeover_change_error(const struct config *from, const struct config *to)
 {
 	for (uint8_t n = 0; from->takeover == TAKEOVER_FENCE && n < from->n_nodes; n++)
@@ -233,10 +241,10 @@ static void post_config_ready(struct config_txn *a)
 	int r = check_membership_change(a->ctx, a->pending);
 
 	if ((r < 0 && r != -EADDRINUSE) || a->pending_removes_us)
-		return; /* reported later, when that becomes possible */
+		return; /* the configuration is reported as ready later, once that is possible */
 	event.config_ready.hash = a->pending->hash;
 	event.config_ready.abandoned = a->abandoned;
-	/* such changes must not overlap */
+	/* a membership change or hot restart must not overlap with another one */
 	event.config_ready.changes_members = r || a->pending_hot_restart;
 	event.config_ready.changes_takeover = a->ctx->config->takeover != a->pending->takeover;
 	event.config_ready.removes = nodes_removed_by_config(a->ctx, a->pending);
@@ -249,7 +257,10 @@ static void log_job_failure(void *, bool ok, const char *reply, size_t)
 		log_warning("%s", reply);
 }
 
-/* Once the cluster has agreed on the pending configuration, it can no longer be discarded. */
+/*
+ * Returns whether the cluster has agreed on the pending configuration, which can then no longer be
+ * discarded.
+ */
 static bool is_pending_config_agreed(const struct config_txn *a)
 {
 	struct core_cluster_info info;
@@ -296,8 +307,9 @@ void config_txn_discard(struct config_txn *a)
 }
 
 /*
- * The client that wanted to apply the text has disconnected, possibly while the cluster was
- * agreeing on it. The text is kept, but no new agreement on it may begin (C7).
+ * Marks the pending configuration as abandoned because its client has disconnected, possibly while
+ * the cluster was agreeing on it. The configuration is kept, but no new agreement on it may begin
+ * (C7).
  */
 static void abandon_pending_config(struct config_txn *a)
 {
@@ -308,7 +320,7 @@ static void abandon_pending_config(struct config_txn *a)
 		post_config_ready(a);
 }
 
-/* ---- preparing ---- */
+/* ---- preparing a new configuration ---- */
 
 static void check_fip_interface_exists(const struct config_txn *a, const struct config *config,
 				       uint16_t index, struct config_report *report)
@@ -325,7 +337,10 @@ static void check_fip_interface_exists(const struct config_txn *a, const struct 
 					    r->name, r->fip->interface);
 }
 
-/* Reports requirements that this node does not meet as errors of the new text. */
+/*
+ * Adds an error to `report` for each requirement of the new configuration that this node does not
+ * meet.
+ */
 static void check_config_for_this_node(const struct config_txn *a, const struct config *config,
 				       struct config_report *report)
 {
@@ -361,8 +376,8 @@ static void check_config_for_this_node(const struct config_txn *a, const struct 
 	"# were kept, the rest is as in the file that was applied.\n"
 
 /*
- * Returns the text that this node stores; the caller frees it. If the node's own paths differ from
- * the distributed ones, the text is regenerated.
+ * Returns the configuration text that this node stores; the caller frees it. If the node's local
+ * paths differ from those in the distributed `text`, a new text with the local paths is generated.
  */
 static char *text_with_local_settings(struct config *config, const struct config *local,
 				      const char *text)
@@ -400,7 +415,10 @@ static void on_pending_saved(void *userdata, bool ok, const char *reply, size_t)
 	on_saved(a->on_saved_userdata, ok, reply);
 }
 
-/* Returns true if only the daemon-maintained section differs. Returns false if out of memory. */
+/*
+ * Returns whether two configuration texts are equal outside the daemon-maintained section. Returns
+ * false if out of memory.
+ */
 static bool is_admin_section_unchanged(const char *a, const char *b)
 {
 	_cleanup_free_ char *one = config_replace_managed_part(a, MANAGED_BEGIN);
@@ -426,14 +444,15 @@ static int start_saving_pending(struct config_txn *a)
 	int r;
 
 	/*
-	 * A node that is catching up cannot reject the change, and must not wait for its storage.
+	 * Skip the disk checks if the cluster has already agreed on the change. A node that is
+	 * catching up cannot reject the change, and must not wait for its storage.
 	 */
 	if (!is_pending_config_agreed(a))
 		disk_audit_list_changes(active, a->pending, active->nodes[a->ctx->self].name,
 					disks);
 	(void)snprintf(changes, sizeof changes, "%u%s",
 		       config_changed_tiebreakers(active, a->pending), disks);
-	/* it may be an outdated copy */
+	/* let the worker check whether the new text is based on an outdated copy of the file */
 	if (a->previous_text && !is_admin_section_unchanged(a->text, a->pending_text)) {
 		(void)snprintf(generation, sizeof generation, "%" PRIu64, a->generation);
 		r = asprintf(&texts, "%s%c%s%c%s", a->pending_text, '\0', a->text, '\0',
@@ -522,7 +541,10 @@ static void on_config_file_written(void *userdata, bool ok, const char *reply, s
 			clear_problem(a);
 		return;
 	}
-	/* The configuration is active nevertheless, and is applied again after a restart. */
+	/*
+	 * Writing the file failed. The configuration is active nevertheless, and is applied again
+	 * after a restart.
+	 */
 	config_txn_report_problem(a, a->generation, a->ctx->config->hash, reply);
 	a->install_due = true;
 	a->install_at = ha_time_add(clock_boottime(), INSTALL_RETRY_US);
@@ -585,14 +607,14 @@ static int write_pending_config_file(struct config_txn *a, uint64_t generation,
 	return 0;
 }
 
-/* ---- after the cluster has agreed ---- */
+/* ---- activating an agreed configuration ---- */
 
 void config_txn_on_agreed(struct config_txn *a, const struct core_action *action)
 {
 	if (a->state != CONFIG_TXN_READY || a->pending->hash != action->config.hash) {
 		config_txn_report_problem(a, action->config.generation, action->config.hash,
 					  "the new configuration is missing on this node");
-		return; /* it will be fetched, as on a node that was down */
+		return; /* the configuration will be fetched from a peer */
 	}
 	a->due = true;
 	a->due_generation = action->config.generation;
@@ -661,9 +683,9 @@ static void on_removal_config_written(void *userdata, bool ok, const char *errms
 }
 
 /*
- * A removed node exits only after the cluster has agreed; until then it can be started again. It
- * writes the configuration that excludes it and restarts. The next process logs the removal and
- * exits (J8).
+ * Makes this node exit once the cluster has agreed on its removal; until then, the node can be
+ * started again. The daemon writes the configuration that excludes the node and restarts. The next
+ * process logs the removal and exits (J8).
  */
 static void finish_own_removal(struct config_txn *a, ha_time now)
 {
@@ -688,7 +710,10 @@ static void on_config_file_hashed(void *userdata, bool ok, const char *reply, si
 	a->edited = a->file_hash != a->ctx->config->hash && !a->install_due && !a->installing;
 }
 
-/* Compares the parsed configuration rather than the bytes, so a changed comment does not count. */
+/*
+ * Starts a job that checks the configuration file for manual edits. It compares the parsed
+ * configuration rather than the bytes, so a changed comment does not count as an edit.
+ */
 static void check_file_for_edits(struct config_txn *a, ha_time now)
 {
 	const struct worker_job job = {
@@ -720,7 +745,10 @@ static int on_config_file_changed(sd_event_source *, const struct inotify_event 
 	return 0;
 }
 
-/* If the file cannot be watched, the only loss is the warning about manual edits. */
+/*
+ * Watches the configuration file with inotify. A failure is not fatal: it only disables the warning
+ * about manual edits.
+ */
 static void watch_config_file(struct config_txn *a)
 {
 	char directory[PATH_MAX];
@@ -771,8 +799,8 @@ bool config_txn_run_timers(struct config_txn *a, ha_time now)
 /* ---- life cycle ---- */
 
 /*
- * Loads the text that was ready when the previous daemon exited. The cluster may have agreed on it
- * since.
+ * Loads the configuration that was pending when the previous daemon exited. The cluster may have
+ * agreed on it since.
  */
 static int load_saved_pending_config(struct config_txn *a)
 {
@@ -797,7 +825,8 @@ static int load_saved_pending_config(struct config_txn *a)
 		return r;
 	if (r < 0 || a->pending->hash == a->ctx->config->hash || a->pending_restart) {
 		free_pending_config(a);
-		(void)unlink(path); /* useless; if this fails, the next one overwrites it */
+		/* obsolete; if this fails, the next pending file overwrites it */
+		(void)unlink(path);
 		return 0;
 	}
 	a->state = CONFIG_TXN_READY;
@@ -817,7 +846,10 @@ static int make_absolute_path(const char *input, char path[PATH_MAX])
 	return snprintf(path, PATH_MAX, "%s/%s", directory, input) >= PATH_MAX ? -ENAMETOOLONG : 0;
 }
 
-/* A file without a modification time, as in some images, counts as written now. */
+/*
+ * Returns the file's modification time in microseconds, or the current time if the file has none,
+ * as in some system images.
+ */
 static uint64_t file_mtime_us(const char *path)
 {
 	struct stat st;
@@ -950,7 +982,8 @@ static bool is_valid_upload_id(const char *id)
 }
 
 /*
- * Groups may be stopped for a client's text, so no other text may replace it until that client
+ * Handles ConfigReserve, which reserves this node for one client's configuration change. Groups may
+ * be stopped for that change, so no other configuration may replace it until the client
  * disconnects.
  */
 void method_config_reserve(struct varlink_call *call, json_t *parameters, void *userdata)
@@ -1025,7 +1058,7 @@ void method_config_put(struct varlink_call *call, json_t *parameters, void *user
 
 /* ---- ConfigPrepare ---- */
 
-/* Returns `list`. */
+/* Appends the problems in `report` to the JSON array `list`, and returns `list`. */
 static json_t *append_problems_json(json_t *list, const struct config_report *report)
 {
 	for (size_t i = 0; i < report->n; i++) {
@@ -1124,9 +1157,10 @@ static void reply_with_config_errors(struct varlink_call *call, const struct con
 }
 
 /*
- * Returns the complete new text, or NULL if out of memory. An administrator's file cannot change
- * the daemon-maintained section. A job, which passes `base`, changes only that section and must be
- * based on the active configuration.
+ * Combines the uploaded text with the active configuration. Returns the complete new text, or NULL
+ * if out of memory. An administrator's upload cannot change the daemon-maintained section. An
+ * upload from a manager job, which passes `base`, changes only that section and must be based on
+ * the active configuration.
  */
 static char *merge_upload_with_active(const struct api *api, const char *base)
 {
@@ -1136,7 +1170,10 @@ static char *merge_upload_with_active(const struct api *api, const char *base)
 		    : config_replace_managed_part(text, api->config_txn->text);
 }
 
-/* `base` is the hash of the configuration from which the text was derived. */
+/*
+ * Returns whether an upload was derived from a configuration that is no longer active. `base` is
+ * the hash of that configuration, or NULL.
+ */
 static bool is_base_config_outdated(const struct api *api, const char *base)
 {
 	uint64_t hash;
@@ -1204,7 +1241,10 @@ static void on_upload_validated(void *userdata, bool ok, const char *problems, s
 	}
 }
 
-/* The daemon parses the text only after holdfast-work has found no error in it. */
+/*
+ * Has holdfast-work validate the uploaded text. The daemon itself parses the text only after that
+ * has found no error. Returns 0 or -errno.
+ */
 static int start_upload_validation(struct api *api, struct varlink_call *call, const char *base)
 {
 	struct config_calls *c = &api->config_calls;
@@ -1251,8 +1291,9 @@ void method_config_prepare(struct varlink_call *call, json_t *parameters, void *
 }
 
 /*
- * The daemon handles this itself, because a broken manager on one node would otherwise block all
- * configuration changes.
+ * Handles ConfigState, which returns the hash and generation of the configuration. The daemon
+ * answers this itself, because a broken manager on one node would otherwise block all configuration
+ * changes.
  */
 void method_config_state(struct varlink_call *call, json_t *, void *userdata)
 {
@@ -1321,8 +1362,9 @@ static bool all_members_can_apply(const struct api *api, struct varlink_call *ca
 }
 
 /*
- * An unreachable node that is still alive keeps using the old arbiter, so this node must not switch
- * to another one (C8). Returns false after rejecting the call.
+ * Returns whether the arbiter may be changed now. An unreachable node that is still alive keeps
+ * using the old arbiter, so this node must not switch to another one (C8). In that case, rejects
+ * the call and returns false.
  */
 static bool may_change_arbiter(const struct api *api, struct varlink_call *call)
 {

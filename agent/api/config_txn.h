@@ -24,56 +24,56 @@
 #define CONFIG_TXN_MAY_STILL_RUN                                                            \
 	"a node that is removed may still run groups. Stop it, or confirm that it is off: " \
 	"holdfast fence confirm NODE"
-/* a text that is not agreed on expires after this */
+/* a pending configuration expires after this time unless the cluster agrees on it */
 #define CONFIG_TXN_PENDING_US (10 * 60 * USEC_PER_SEC)
 
 enum config_txn_state { CONFIG_TXN_NONE, CONFIG_TXN_SAVING, CONFIG_TXN_READY };
 
 /*
- * Reports the result of saving a text. `found` is the output of the "keep" job
- * (agent/daemon/worker_client.h).
+ * Callback that receives the result of saving a configuration. `found` is the output of the
+ * worker's "keep" job (agent/daemon/worker_client.h): the problems that it found, or the error.
  */
 typedef void (*config_txn_done_fn)(void *userdata, bool ok, const char *found);
 
 struct config_txn {
 	struct daemon_context *ctx;
 	struct worker_client *files;
-	const struct net *net; /* set by the owner after creation */
+	const struct net *net; /* the caller sets this after config_txn_new() */
 	/* set by agent/daemon/loop.c: local groups would survive a hot restart (K16) */
 	bool survives_restart;
 
 	/* The active configuration. */
-	char path[PATH_MAX];	 /* of the configuration file */
-	char *text;		 /* source text of ctx->config */
-	uint64_t generation;	 /* 0: not applied by a command */
-	uint64_t wall_us;	 /* when it was applied, or else the file's modification time */
+	char path[PATH_MAX]; /* of the configuration file */
+	char *text;	     /* source text of ctx->config */
+	uint64_t generation; /* 0: not applied by a command */
+	uint64_t wall_us;    /* when the configuration was applied; if unknown, the file's mtime */
 	uint64_t generation_max; /* highest generation ever applied here */
 
 	/* Detection of manual edits. */
 	char *previous_text; /* the previously active text; NULL: unknown */
 	sd_event_source *watch;
 	ha_time file_check_at; /* when the file is read again */
-	uint64_t file_hash;    /* of the file's contents; 0: it has errors */
+	uint64_t file_hash;    /* hash of the file's configuration; 0 if the file has errors */
 	bool edited;	       /* the file differs from the active configuration */
 
 	/* The pending configuration. */
 	enum config_txn_state state;
 	struct config *pending;
 	char *pending_text;
-	char *pending_reasons;	  /* why it requires a cluster stop, one reason per line */
-	bool pending_restart;	  /* it requires a cluster stop */
-	bool pending_hot_restart; /* it requires a hot restart (J7) */
-	bool pending_removes_us;  /* it removes this node (J8) */
+	char *pending_reasons;	  /* why the change requires a cluster stop, one reason per line */
+	bool pending_restart;	  /* the change requires a cluster stop */
+	bool pending_hot_restart; /* the change requires a hot restart (J7) */
+	bool pending_removes_us;  /* the change removes this node (J8) */
 	unsigned int n_saving;	  /* save jobs in progress */
-	bool abandoned; /* its client has gone, so the cluster must not agree on it any more */
+	bool abandoned;		  /* the client has disconnected, so no new agreement may begin */
 	ha_time pending_until;
 	config_txn_done_fn on_saved;
 	void *on_saved_userdata;
 
-	/* After the cluster has agreed. */
+	/* State after the cluster has agreed on the pending configuration. */
 	bool due;
 	uint64_t due_generation, due_hash;
-	ha_time due_at; /* next attempt to activate it */
+	ha_time due_at; /* time of the next attempt to activate the configuration */
 
 	/* Writing the configuration file. */
 	bool install_due, installing;
@@ -103,33 +103,41 @@ struct config_txn_params {
 };
 
 /*
- * Call this during start-up only, because it blocks on files. Takes ownership of `text`, the source
- * of ctx->config. Returns 0 or -errno.
+ * Creates the state for configuration changes. Call this during start-up only, because it does
+ * blocking file I/O. Takes ownership of `text`, the source of ctx->config. Returns 0 or -errno.
  */
 _must_check_ int config_txn_new(const struct config_txn_params *config, char *text,
 				struct config_txn **ret);
 struct config_txn *config_txn_free(struct config_txn *apply);
-/* Call this once the core exists. Reports a configuration that the previous daemon left pending. */
+/*
+ * Starts watching the configuration file, and reports to the core a configuration that the previous
+ * daemon left pending. Call this after the core has been created.
+ */
 void config_txn_start(struct config_txn *apply);
 
 /*
- * Makes `text`, which has passed the "check" job (agent/daemon/worker_client.h), the pending
- * configuration and starts saving it. It replaces one that is merely ready. Returns 0, and calls
- * `on_saved` later. Returns -EINVAL with the reasons in `report`, -EBUSY if another text is being
- * saved or has been agreed on, or another -errno.
+ * Makes `text` the pending configuration and starts saving it. The text must have passed the
+ * worker's "check" job (agent/daemon/worker_client.h). It replaces a pending configuration on which
+ * the cluster has not agreed.
+ *
+ * Returns 0 and calls `on_saved` later. Returns -EINVAL with the reasons in `report`, -EBUSY if
+ * another configuration is being saved or has been agreed on, or another -errno.
  */
 _must_check_ int config_txn_set_pending(struct config_txn *apply, const char *text,
 					struct config_report *report, config_txn_done_fn on_saved,
 					void *userdata);
 void config_txn_discard(struct config_txn *apply);
 
-/* Handles CORE_ACTION_CONFIG. */
+/*
+ * Handles CORE_ACTION_CONFIG, by which the core reports that the cluster has agreed on a
+ * configuration.
+ */
 void config_txn_on_agreed(struct config_txn *apply, const struct core_action *action);
 /* Returns true if the agreed configuration should be activated now. */
 _must_check_ bool config_txn_is_due(const struct config_txn *apply, ha_time now);
 /*
- * Writes a due configuration that needs a hot restart to the file. Returns true once it is there
- * and this process may exit.
+ * Writes an agreed configuration that needs a hot restart to the configuration file. Returns true
+ * once the file has been written and this process may exit.
  */
 _must_check_ bool config_txn_prepare_restart(struct config_txn *apply, ha_time now);
 /* Completes the change after the pending configuration has become ctx->config. */
@@ -138,7 +146,10 @@ void config_txn_complete(struct config_txn *apply, ha_time now);
 void config_txn_retry_later(struct config_txn *apply, ha_time now, const char *errmsg);
 
 ha_time config_txn_deadline(const struct config_txn *apply);
-/* Returns true if the daemon must restart with the installed configuration. */
+/*
+ * Runs the timers that have expired. Returns true if the daemon must now restart with the newly
+ * written configuration file.
+ */
 _must_check_ bool config_txn_run_timers(struct config_txn *apply, ha_time now);
 
 /*

@@ -17,7 +17,10 @@ static uint8_t undo_request_kind(const struct command *command)
 	return command->kind == REQUEST_NODE_STOP ? REQUEST_NODE_START : REQUEST_MONITOR_UNFAIL;
 }
 
-/* Returns false if the injection's monitor was removed from the configuration. */
+/*
+ * Builds the request that ends the injected fault `t`. Returns false if the fault's monitor has
+ * been removed from the configuration.
+ */
 static bool build_undo_request(const struct api *api, const struct fault_injection *t,
 			       struct request *ret)
 {
@@ -113,7 +116,10 @@ bool fault_inject_has_stopped_node(const struct api *api)
 	return false;
 }
 
-/* Does nothing if another command for the same object has been issued since the injection. */
+/*
+ * Submits the request that ends an injected fault, unless another command for the same object has
+ * been issued since the injection.
+ */
 static void submit_undo_request(struct api *api, struct fault_injection *t)
 {
 	struct core_event event = {.type = CORE_EVENT_REQUEST};

@@ -45,7 +45,7 @@ static void on_fence_step(const struct fence_step *step, void *userdata)
 {
 	const struct fence_client *w = userdata;
 
-	/* on failure, the client has disconnected and on_call_abandoned() follows */
+	/* an error means that the client has disconnected; on_call_abandoned() cleans up */
 	if (varlink_call_wants_more(w->call))
 		(void)varlink_reply_more(w->call,
 					 json_pack("{s:o}", "step", fence_step_to_json(step)));
@@ -76,7 +76,7 @@ static struct fence_client *find_free_client_slot(struct api *api)
 	return NULL;
 }
 
-/* `method` is a full name such as "io.holdfast.Agent.FenceOff". */
+/* Returns the fencing operation for a full method name such as "io.holdfast.Agent.FenceOff". */
 static enum fence_op fence_action_from_method(const char *method)
 {
 	const char *suffix = strstr(method, ".Fence");
@@ -149,7 +149,10 @@ static json_t *fence_record_to_json(const struct fence_record *r)
 		(json_int_t)r->took_us, "text", status_string_to_json(r->text), "steps", steps);
 }
 
-/* Returns the records for `target`, or for all nodes if it is NODE_NONE. */
+/*
+ * Returns up to `max` fencing history entries for node `target`, or for all nodes if `target` is
+ * NODE_NONE.
+ */
 static json_t *fence_history_to_json(const struct api *api, uint8_t target, size_t max)
 {
 	const char *name = config_node_name(api->ctx->config, target);

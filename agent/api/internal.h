@@ -3,8 +3,8 @@
 #define HF_AGENT_API_INTERNAL_H
 
 /*
- * Functions that the files of the daemon's API call in each other, grouped by file. README.md
- * describes each file.
+ * Declarations that the source files of the daemon's API share, grouped by the file that defines
+ * them. README.md describes each file.
  */
 
 #include "agent/api/methods.h"
@@ -40,9 +40,10 @@ void manager_dispatch(struct manager *manager, ha_time now);
 void manager_submit_request(struct manager *manager, struct varlink_call *call,
 			    const struct manager_request *request, json_t *parameters);
 /*
- * Like manager_submit_request(), but the manager only validates: it either rejects the call or
- * returns it to `on_checked` with its findings. A command proceeds even if the manager does not
- * respond; `msg` is then NULL. The caller keeps `parameters`.
+ * Like manager_submit_request(), but the manager only validates the call. It either rejects the
+ * call or passes it back to `on_checked`, together with a message that holds the result. A command
+ * proceeds even if the manager does not respond; the message is then NULL. The caller keeps
+ * ownership of `parameters`.
  */
 typedef void manager_validated_fn(struct api *api, struct varlink_call *call, json_t *parameters,
 				  const struct manager_msg *word);
@@ -50,8 +51,8 @@ void manager_validate_call(struct manager *manager, struct varlink_call *call,
 			   const struct manager_request *request, json_t *parameters,
 			   manager_validated_fn *on_checked);
 /*
- * Starts an internal job about the volume or site `id`. `job_name` is a name from the table in
- * agent/manager/main.c. Takes ownership of `parameters`.
+ * Starts a job that the daemon itself needs for the volume or site `id`. `job_name` is a name from
+ * the table in agent/manager/main.c. Takes ownership of `parameters`.
  */
 void manager_start_job(struct manager *manager, const char *job_name, uint32_t id,
 		       json_t *parameters);
@@ -68,16 +69,19 @@ bool manager_drop_call(struct manager *manager, const struct varlink_call *call)
 
 _must_check_ int status_shm_open(struct api *api);
 void status_shm_close(struct api *api);
-/* Updates the status snapshot. `changing`: a job is changing the configuration right now. */
+/*
+ * Updates the status snapshot. `changing` says whether a job is currently changing the
+ * configuration.
+ */
 void status_shm_write(struct api *api, bool changing);
 /*
- * Like status_shm_write(), for the manager's status fast path, which may use the snapshot for one
- * second or until status_shm_invalidate().
+ * Like status_shm_write(), but also allows the manager to answer status queries from the snapshot
+ * without asking the daemon, for one second or until status_shm_invalidate() is called.
  */
 void status_shm_refresh(struct api *api, bool changing);
 bool status_shm_is_core_locked(const struct status_shm *shm);
 void status_shm_on_config_change(struct api *api);
-/* Records why commands cannot reach `node`; "" if they can. */
+/* Records why commands cannot be delivered to `node`. An empty `errmsg` means that they can. */
 void status_shm_set_peer_error(struct status_shm *shm, uint8_t node, const char *errmsg);
 
 void jobs_apply_event(struct api *api, const struct event *event,
@@ -85,7 +89,10 @@ void jobs_apply_event(struct api *api, const struct event *event,
 /* Logs the start of a job and returns its number. */
 uint64_t jobs_log_start(struct api *api, const struct manager_request *request,
 			const struct manager_msg *msg);
-/* Ends a running job. It has failed with `errmsg`, or succeeded if that is "". */
+/*
+ * Logs the end of the running job `number`. `errmsg` says why the job failed, and is empty if it
+ * succeeded.
+ */
 void jobs_log_end(struct api *api, uint64_t number, const char *errmsg);
 /* Records that the process that started the job has exited. */
 void jobs_on_process_exit(struct api *api, uint64_t number);
@@ -96,8 +103,8 @@ void jobs_log_volume_grown(struct api *api, uint32_t id, uint64_t bytes);
 /* Submits a command to the core. The result goes to the manager, which replies to the client. */
 void command_submit(struct api *api, struct varlink_call *call, struct command command);
 /*
- * Has the manager report the command's `code` to the client, and track the command if the client
- * waits for it.
+ * Asks the manager to report the command's result code to the client and, if the client waits for
+ * completion, to track the command's progress.
  */
 void command_reply_via_manager(struct api *api, struct varlink_call *call,
 			       const struct command *command);
@@ -108,7 +115,10 @@ void command_drop_call(struct api *api, const struct varlink_call *call);
  * connected.
  */
 void fault_inject_start(struct api *api, struct varlink_call *call, const struct command *command);
-/* If `command` ends an injected fault, discards that injection, because nothing is left to undo. */
+/*
+ * If `command` ends an injected fault, discards the entry for that fault, so that it is not undone
+ * a second time.
+ */
 void fault_inject_drop_if_undone(struct api *api, const struct command *command);
 void fault_inject_on_disconnect(struct api *api, const void *client);
 void fault_inject_undo_abandoned(struct api *api, ha_time now);
@@ -116,16 +126,16 @@ void fault_inject_undo_abandoned(struct api *api, ha_time now);
 /* ---- agent/site/pair_methods.c, agent/site/peer_rpc.c, agent/site/role_methods.c ---- */
 
 /*
- * Handles the other site's reply to PeerPair, or the error, for the pairing key that a local client
- * has submitted.
+ * Continues pairing two sites after a local client has submitted the pairing key: handles the other
+ * site's reply to the PeerPair call, or the failure of that call.
  */
 void site_on_pairing_reply(struct api *api, const json_t *parameters);
 void site_pairing_run_timers(struct api *api, ha_time now);
 bool site_pairing_drop_call(struct api *api, const struct varlink_call *call);
 /*
- * Returns the index of the calling site, which holdfast-site has authenticated by its key. `prefix`
- * is "site-" for a paired site and "first-" for one that is being paired. Otherwise rejects the
- * call and returns -1.
+ * Returns the index of the site that made `call`, which holdfast-site has authenticated by its key.
+ * The caller's name must begin with `prefix`, which is "site-" for a paired site and "first-" for a
+ * site that is being paired. If no site matches, rejects the call and returns -1.
  */
 int site_identify_caller(const struct api *api, struct varlink_call *call, const char *prefix);
 
@@ -134,13 +144,13 @@ void site_role_add_to_message(struct api *api, const struct site_config *site, j
 /* Returns the interval between messages to the other site, in milliseconds. */
 unsigned int site_role_message_interval_ms(const struct api *api);
 /*
- * Passes the other site's role to the core and runs an iteration. The configuration may have
- * changed afterwards.
+ * Passes the role that the other site reports in `msg` to the core, and runs one iteration of the
+ * main loop.
  */
 void site_role_on_message(struct api *api, const struct site_config *site, const json_t *msg);
 /*
- * Returns the parameters of a PeerDemote call that a local request needs now, or NULL. The caller
- * owns them.
+ * If a local request needs the other site to be demoted now, returns the parameters for the
+ * PeerDemote call, which the caller owns. Otherwise returns NULL.
  */
 json_t *site_role_demote_params(struct api *api, const struct site_config *site);
 /* Handles the other site's reply to PeerDemote. Returns false if no such reply is expected. */
@@ -149,79 +159,90 @@ bool site_role_on_demote_reply(struct api *api, const struct site_config *site,
 void site_role_run_timers(struct api *api, ha_time now);
 bool site_role_drop_call(struct api *api, const struct varlink_call *call);
 /*
- * Forwards a promotion to the other site if the core has found that only that site can execute it.
- * Returns false for any other command.
+ * Forwards a promote command to the other site if the core has found that only that site can
+ * execute it. Returns false if the command was not forwarded.
  */
 bool site_role_forward_promotion(struct api *api, struct varlink_call *call,
 				 const struct command *command);
 
 /* ---- agent/api/pair*.c: volumes that are replicated to another site ---- */
 
-/* Returns the runtime state of the pair of volume `id`, creating it if necessary. Never NULL. */
+/*
+ * Returns the runtime state of the site replication (pair) of volume `id`, creating it if
+ * necessary. Never returns NULL.
+ */
 struct pair_runtime *pair_get_runtime(struct api *api, uint32_t id);
 /* Returns the last known state of site `id`, creating the entry if necessary. Never NULL. */
 struct remote_site_state *site_get_remote_state(struct api *api, uint32_t id);
-/* Returns the last known state of the pair's remote site, or NULL if it has none. */
+/*
+ * Returns the last known state of the site to which `pair` replicates, or NULL if there is no such
+ * site.
+ */
 const struct remote_site_state *pair_get_remote_site(struct api *api,
 						     const struct pair_config *pair);
-/* Returns the newest known term of the pair at the other site. */
+/* Returns the newest term that the other site is known to have for the site replication `pair`. */
 struct pair_term pair_newest_remote_term(struct api *api, const struct pair_config *pair);
-/* Returns the pair's state as far as this node knows it. */
+/* Returns the state of the site replication `pair`, as far as this node knows it. */
 enum pair_state pair_get_state(struct api *api, const struct pair_config *pair);
 /*
- * Whether both sites have written independently (split brain). A replica in use may be written at
- * any time, so a split is only possible, not certain, until it has been compared or stopped.
+ * Whether both sites have written to a volume independently (split brain). A replica that is in use
+ * may be written at any time, so a split brain is only possible, not certain, until the replicas
+ * have been compared or the volume has been stopped.
  */
 enum pair_split { PAIR_SPLIT_NONE, PAIR_SPLIT_POSSIBLE, PAIR_SPLIT_CERTAIN };
 enum pair_split pair_detect_split(const struct pair_runtime *live,
 				  const struct volume_pair_report *report,
 				  const struct pair_local_state *local);
 /*
- * Runs on the node that has the volume: tracks replication progress, and announces state changes to
- * all nodes in an event.
+ * Tracks the progress of a site replication and announces its state changes to all nodes in an
+ * event. Runs on the node that uses the volume.
  */
 void pair_track_state(struct api *api, uint8_t volume, const struct pair_config *pair,
 		      const struct pair_local_state *local, ha_time now);
-/* Applies an event in which the node that has a paired volume reports the pair's state. */
+/*
+ * Applies an event that reports the state of a site replication. The node that uses the volume
+ * sends these events.
+ */
 void pair_apply_event(struct api *api, const struct event *event,
 		      const struct event_record *record);
 void pair_write_status(struct api *api, uint32_t id, struct shm_pair *to);
 
-/* Parses a site's description of a pair. Returns false if it is invalid. */
+/* Parses the other site's description of a site replication. Returns false if it is invalid. */
 bool pair_parse_remote(const json_t *msg, struct pair_report *ret);
 void pair_parse_remote_list(struct remote_site_state *site_state, const json_t *list, ha_time now);
 /*
- * Returns the list for any node of `site`: its pairs, and unused pairing keys. Returns NULL without
- * quorum, because the list could be stale. The caller owns it.
+ * Returns the list that is sent to any node of `site`: the site replications with that site, and
+ * the unused pairing keys. The caller owns the result. Returns NULL if this node has no quorum,
+ * because the list could be stale.
  */
 json_t *pair_list_to_json(const struct api *api, const struct site_config *site);
 /*
- * Handles PeerTalk for one volume, which connects this node with the one that has the volume at the
- * other site.
+ * Handles a PeerTalk call about volume `id`. Such calls are exchanged between this node and the
+ * node that uses the volume at the other site.
  */
 void pair_handle_peer_talk(struct api *api, struct varlink_call *call, uint32_t id,
 			   const json_t *parameters);
 /*
- * On the coordinator, starts jobs for pairing keys that were used, pairs that the other site has
- * ended, and switches that have timed out.
+ * On the coordinator, starts a job for each volume pairing key that has been used, each site
+ * replication that the other site has ended, and each switchover that has timed out.
  */
 void pair_reconcile_with_remote(struct api *api, ha_time now);
 /*
- * Moves the volume's source `here` or to the other site, because its group runs only at the active
- * site (docs/design/sites.md, Z10). Requests a switch, or takes the volume over if the other site
- * is unreachable.
+ * Makes this site (if `here` is true) or the other site the replication source of the volume,
+ * because the volume's group runs only at the active site (docs/design/sites.md, Z10). Requests a
+ * switchover, or takes the volume over if the other site is unreachable.
  */
 void pair_move_source(struct api *api, const struct volume_config *volume, bool here);
 
 /*
- * Gets this node's side of the pair. Returns false if the node does not have the volume, or has no
- * report yet.
+ * Stores the local state of the site replication `pair` in `ret`. Returns false if this node does
+ * not use the volume, or has no report about it yet.
  */
 bool pair_get_local_side(struct api *api, const struct pair_config *pair,
 			 struct pair_local_state *ret);
 /*
- * Updates what each volume is allowed to do according to its pair, and starts each pair's next
- * step.
+ * Updates what each volume is allowed to do according to its site replication, and starts the next
+ * step of each site replication.
  */
 void pair_update_all(struct api *api, ha_time now);
 
@@ -249,7 +270,10 @@ void api_reject_call(struct varlink_call *call, const char *answer, const char *
 	__attribute__((format(printf, 3, 4)));
 /* Replies with the result of a command, as far as it is known without the manager. */
 void command_reply_without_manager(struct varlink_call *call, const struct command *command);
-/* Read optional parameters. If one has the wrong type, they reject the call and return false. */
+/*
+ * These functions read an optional parameter. If it has the wrong type, they reject the call and
+ * return false.
+ */
 bool api_get_number_param(struct varlink_call *call, const json_t *parameters, const char *name,
 			  uint64_t default_value, uint64_t *ret);
 bool api_get_flag_param(struct varlink_call *call, const json_t *parameters, const char *name,
@@ -263,8 +287,8 @@ void api_reply_no_such_object(struct varlink_call *call, const struct object_typ
 int api_get_object_param(const struct config *config, struct varlink_call *call,
 			 const json_t *parameters, const char *name);
 /*
- * Reads the optional parameter "server"; NODE_NONE if it is absent. Returns false after rejecting
- * the call.
+ * Stores the node named by the optional parameter "server" in `ret`, or NODE_NONE if the parameter
+ * is absent. If it is invalid, rejects the call and returns false.
  */
 bool api_get_node_param(const struct config *config, struct varlink_call *call,
 			const json_t *parameters, uint8_t *ret);

@@ -53,14 +53,17 @@ static void record_job_ended(struct status_shm *shm, const struct event_record *
 		return;
 	job->state = record->event.id == EVENT_JOB_DONE ? JOB_SUCCEEDED : JOB_FAILED;
 	job->ended_wall_us = record->local_wall_us;
-	/* Strip the prefix from a text like "db: there is no room". */
+	/* Strip the object's name from a message like "db: there is no room". */
 	if (strncmp(text, job->object, n) == 0 && strncmp(text + n, ": ", 2) == 0)
 		text += n + 2;
 	(void)snprintf(job->message, sizeof job->message, "%s",
 		       job->state == JOB_FAILED ? text : "");
 }
 
-/* Jobs that requested the volume's new size, or less, have reached their target. */
+/*
+ * Handles the event that a volume has grown. Every resize job that requested at most the new size
+ * has reached its target.
+ */
 static void mark_resize_jobs_reached(struct api *api, const struct event *event)
 {
 	const struct config *config = api->ctx->config;

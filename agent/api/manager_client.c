@@ -23,18 +23,19 @@
 
 #define PAUSE_FIRST_US (10 * USEC_PER_MSEC)
 #define PAUSE_MAX_US   (500 * USEC_PER_MSEC)
-/* for a running manager to accept a request */
+/* time within which a running manager must accept a request */
 #define ACCEPT_TIMEOUT_US   (500 * USEC_PER_MSEC)
 #define PROGRESS_TIMEOUT_US (20 * USEC_PER_SEC)
-#define SEND_RETRY_US	    (20 * USEC_PER_MSEC) /* while the manager's socket is full */
-/* between events about the manager's exit */
+/* retry interval while the manager's socket is full */
+#define SEND_RETRY_US (20 * USEC_PER_MSEC)
+/* minimum interval between two events that report the manager's exit */
 #define EXIT_LOG_INTERVAL_US (60 * USEC_PER_SEC)
 #define ATTEMPTS_MAX	     6
 #define CLIENT_JOBS_MAX	     32 /* limited, because jobs outlive their clients */
 
 /*
- * For each queue: how many requests run concurrently, and how long each may go without a message. 0
- * means no limit.
+ * For each queue: how many requests run concurrently, and how long a request's process may stay
+ * silent. 0 means no limit.
  */
 static const struct {
 	unsigned int concurrency;
@@ -55,19 +56,19 @@ struct queued_request {
 	char *parameters; /* as JSON */
 	struct manager *manager;
 	struct varlink_call *call; /* NULL: no client waits for a reply */
-	bool is_job;		   /* it continues without its client */
+	bool is_job;		   /* the request continues if its client disconnects */
 	bool abandoned; /* the client has disconnected; kept only to detect a hung manager */
-	bool queued;	/* it waits in `queue` */
+	bool queued;	/* the request is waiting in `queue` */
 	uint8_t first_queue, tries;
-	manager_validated_fn *on_checked; /* NULL: the manager replies */
-	bool unchecked; /* it proceeds without the manager in the next iteration */
+	manager_validated_fn *on_checked; /* NULL: the manager replies to the client itself */
+	bool unchecked; /* the request proceeds without validation in the next iteration */
 
 	/* The request's process. */
 	int control_fd; /* -1: no process */
 	sd_event_source *source;
 	bool accepted;	  /* the process has sent a message */
 	pid_t pid;	  /* known once `accepted` is set */
-	bool has_effects; /* it may have changed something or replied, so it cannot be retried */
+	bool has_effects; /* the process may have changed state or replied, so no retry */
 	bool replying;	  /* the client may have received part of the reply */
 	bool overdue;
 	ha_time sent_at, due; /* `due`: deadline for its next message */
@@ -81,7 +82,7 @@ struct manager {
 	char program[PATH_MAX], *argv[2];
 	int program_fd; /* the executable as it was when this daemon started */
 	bool ready;	/* the manager has reported that it is running */
-	bool hangs;	/* it hangs or keeps failing, and is being terminated */
+	bool hangs;	/* the manager hangs or keeps failing, and is being terminated */
 	uint64_t accept_timeout_us;
 	ha_time retry_at, exit_logged_at;
 	TAILQ_HEAD(request_list, queued_request) requests; /* oldest first */
@@ -110,8 +111,11 @@ static void free_request(struct queued_request *a)
 	free(a);
 }
 
-/* This may step the core, which may end other requests too. */
-static void continue_checked_call(struct queued_request *a, const struct manager_msg *msg)
+/*
+ * Passes a call that the manager has validated to its callback, and frees the request. The callback
+ * may run the core, which may end other requests too.
+ */
+static void resume_call_after_validation(struct queued_request *a, const struct manager_msg *msg)
 {
 	json_t *parameters = json_loads(a->parameters, 0, NULL);
 	manager_validated_fn *on_checked = a->on_checked;
@@ -174,7 +178,7 @@ static void retry_request(struct queued_request *a)
 		fail_request(a);
 		return;
 	}
-	/* the fault may be in the state that its processes inherit */
+	/* restart the manager, because its child processes may inherit the fault from it */
 	if (a->tries == 2 && a->manager->ready)
 		restart_hung_manager(a->manager);
 	close_control_socket(a);
@@ -210,7 +214,10 @@ static void reset_progress_deadline(struct queued_request *a)
 	a->due = us ? ha_time_add(clock_boottime(), us) : HA_TIME_NEVER;
 }
 
-/* A send error is ignored: an exited process is detected when its control socket closes. */
+/*
+ * Updates the status snapshot and sends `number` to the request's process. A send error is ignored,
+ * because an exited process is detected when its control socket closes.
+ */
 static void reply_to_request_process(struct queued_request *a, uint64_t number)
 {
 	status_shm_write(a->manager->api, manager_is_changing_config(a->manager));
@@ -282,7 +289,7 @@ static bool read_process_messages(struct queued_request *a)
 		if (a->abandoned)
 			break;
 		if (msg.kind == MANAGER_MSG_VALIDATED && a->on_checked) {
-			continue_checked_call(a, &msg);
+			resume_call_after_validation(a, &msg);
 			explicit_bzero(&msg, sizeof msg);
 			return false;
 		}
@@ -347,7 +354,7 @@ static int start_request_process(struct queued_request *a)
 	return r;
 }
 
-/* Returns false if the request must keep waiting. */
+/* Starts or resumes a queued request. Returns false if the request must keep waiting. */
 static bool try_start_request(struct queued_request *a)
 {
 	struct manager *m = a->manager;
@@ -405,8 +412,9 @@ void manager_dispatch(struct manager *m, ha_time now)
 	struct stat st;
 
 	/*
-	 * After an upgrade, the installed file is another build, which could not read our shared
-	 * memory.
+	 * After a package upgrade, the installed manager is another build, which could not read
+	 * this daemon's shared memory. Start the old executable through its open descriptor
+	 * instead.
 	 */
 	if (ha_time_reached(supervise_next_start_time(&m->process), now) &&
 	    fstat(m->program_fd, &st) == 0 && st.st_nlink == 0)
@@ -416,12 +424,15 @@ void manager_dispatch(struct manager *m, ha_time now)
 	for (a = TAILQ_FIRST(&m->requests); a; a = next) {
 		next = TAILQ_NEXT(a, link);
 		if (a->unchecked) {
-			continue_checked_call(a, NULL);
-			/* schedule an iteration that steps the core */
+			resume_call_after_validation(a, NULL);
+			/* schedule a loop iteration, so that the core processes the command */
 			m->retry_at = ha_time_add(now, SEND_RETRY_US);
 			continue;
 		}
-		/* Read first: this daemon may have been the slow one. */
+		/*
+		 * Read pending messages before declaring a timeout, because this daemon itself may
+		 * have been delayed.
+		 */
 		if (!ha_time_reached(a->due, now) || !read_process_messages(a) ||
 		    !ha_time_reached(a->due, now))
 			continue;
@@ -531,7 +542,8 @@ void manager_validate_call(struct manager *m, struct varlink_call *call,
 	a->config_number = m->api->shm->seqlock.config_number;
 	fill_requester_info(m->api->ctx, call, (struct manager_request *)a);
 	TAILQ_INSERT_TAIL(&m->requests, a, link);
-	if (!status_shm_is_core_locked(m->api->shm)) /* otherwise at the end of the iteration */
+	/* otherwise requests start at the end of the loop iteration */
+	if (!status_shm_is_core_locked(m->api->shm))
 		schedule_queued_requests(m);
 }
 
@@ -561,7 +573,7 @@ static int on_manager_started(void *userdata)
 					   [MANAGER_SHM_EVENTS] = store_events_fd(m->api->store)}};
 
 	m->ready = m->hangs = false;
-	/* the manager needs the configuration to listen */
+	/* the manager reads the configuration from the snapshot before it starts listening */
 	status_shm_write(m->api, manager_is_changing_config(m));
 	return file_send_with_fds(m->process.fd, "m", 1, memory);
 }
@@ -590,7 +602,7 @@ static void on_manager_exited(void *userdata, uint64_t pause_us, const char *err
 		context_log_event(m->api->ctx, EVENT_MANAGER_ENDED, pause_us, 0,
 				  m->hangs ? "it did not answer" : errmsg);
 	}
-	/* the manager cannot be started */
+	/* if the manager never became ready, count a failed attempt for each waiting request */
 	for (a = TAILQ_FIRST(&m->requests); a && !m->ready; a = next) {
 		next = TAILQ_NEXT(a, link);
 		if (a->control_fd < 0 && !a->unchecked)

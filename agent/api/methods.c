@@ -13,7 +13,8 @@
 
 #define METHOD(name) "io.holdfast.Agent." name
 
-#define CYCLE_BUSY_US	       (500 * USEC_PER_MSEC) /* while jobs run or replicas move */
+/* poll interval while jobs run or replicas are moved */
+#define CYCLE_BUSY_US	       (500 * USEC_PER_MSEC)
 #define CYCLE_IDLE_US	       (10 * USEC_PER_SEC)
 #define CYCLE_HEALTHY_US       (60 * USEC_PER_SEC)
 #define PEER_CHECK_FIRST_US    (5 * USEC_PER_SEC)
@@ -47,14 +48,15 @@ static void forward_status_query(struct varlink_call *call, json_t *parameters, 
 	struct api *api = userdata;
 
 	if (api->ctx->config->n_monitors && (!lists || string_array_contains(lists, "monitors")))
-		/* so that the next query has current figures */
+		/* refresh the statistics, so that the next query has current figures */
 		monitor_stats_refresh(api->monitors);
 	forward_short_query(call, parameters, userdata);
 }
 
 /*
- * A long query requests this node's own snapshots. That request must use another queue, or it could
- * wait for itself.
+ * Forwards a VolumeSnapshots query to the manager. The cluster-wide query runs in QUEUE_LONG and
+ * itself queries this node's own snapshots. That nested query must use another queue, or the two
+ * could deadlock.
  */
 static void forward_snapshots_query(struct varlink_call *call, json_t *parameters, void *userdata)
 {
@@ -200,7 +202,10 @@ static void log_modifying_call(const struct varlink_call *call, const char *meth
 
 /* ---- life cycle ---- */
 
-/* Restores the list of jobs and the states of volume pairs from the events of previous daemons. */
+/*
+ * Restores the list of jobs and the states of site replications from the events that previous
+ * daemons have logged.
+ */
 static void replay_stored_events(struct api *api)
 {
 	const struct event_record *record = NULL;
@@ -313,7 +318,10 @@ ha_time api_deadline(const struct api *api)
 
 void api_stop(struct api *api)
 {
-	/* Free the server first: it reports each pending call as abandoned. */
+	/*
+	 * Free the Varlink server first, because it reports each pending call as abandoned to the
+	 * other modules.
+	 */
 	api->ctl = varlink_server_free(api->ctl);
 	api->manager = manager_free(api->manager);
 	config_calls_free(&api->config_calls);

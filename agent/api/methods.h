@@ -29,7 +29,7 @@
 #include "include/ipc/monitor.h"
 #include "lib/util/notify.h"
 
-/* Tracks since when a condition has held for a volume. */
+/* Records when a condition of a volume became true. */
 struct volume_condition {
 	uint32_t id; /* volume ID; 0: the condition does not hold */
 	ha_time since;
@@ -87,24 +87,25 @@ struct api {
 	struct status_shm *shm;
 	int shm_fd;
 	struct volume_condition deleted[VOLUMES_MAX], create_failed[VOLUMES_MAX];
-	ha_time off_disk_since[NODES_MAX]; /* ZERO: not missing from the quorum disk */
-	ha_time cycle_at;		   /* start of the manager's last poll cycle */
-	uint64_t cycle_event_count;	   /* the snapshot's event count at that time */
-	bool healthy;			   /* result of that cycle */
-	ha_time stats_at;      /* last request for monitor statistics for the status fast path */
-	ha_time peer_check_at; /* next check that commands reach the peers */
+	/* per node: since when it is missing from the quorum disk, or zero */
+	ha_time off_disk_since[NODES_MAX];
+	ha_time cycle_at;	    /* start of the manager's last poll cycle */
+	uint64_t cycle_event_count; /* the snapshot's event count at `cycle_at` */
+	bool healthy;		    /* the last poll cycle found the cluster healthy */
+	ha_time stats_at;      /* when monitor statistics were last requested for the snapshot */
+	ha_time peer_check_at; /* time of the next check that commands can reach the peers */
 };
 
 /*
- * Starts listening. Returns -EADDRINUSE if another daemon is running on this node, or another
- * -errno.
+ * Starts listening on the API socket. Returns 0, -EADDRINUSE if another daemon is running on this
+ * node, or another -errno.
  */
 _must_check_ int api_start(struct api *api);
 void api_stop(struct api *api);
 
 /*
- * Seqlock write section: the core changes only between these two calls, and the manager copies it
- * at other times.
+ * Begin and end the seqlock write section. The core's state changes only between these two calls,
+ * and the manager copies that state outside of them.
  */
 void status_shm_lock_core(struct status_shm *shm, ha_time now);
 void status_shm_unlock_core(struct status_shm *shm, ha_time next_turn_at);
@@ -120,12 +121,12 @@ void status_shm_invalidate(struct status_shm *shm);
 void status_shm_apply_event(struct api *api, const struct event *event,
 			    const struct event_record *record);
 /*
- * Called once per second. Tracks since when members have been missing from a quorum disk that works
- * here.
+ * Records when each member stopped appearing on the quorum disk, provided that the disk works on
+ * this node. Called once per second.
  */
 void status_shm_track_qdisk_absence(struct api *api, ha_time now);
 
-/* Handle CORE_ACTION_REPLY. */
+/* These functions handle CORE_ACTION_REPLY, the core's result for the request with `token`. */
 void command_on_core_result(struct api *api, uint64_t token, uint8_t code,
 			    const struct request_id *id);
 void fault_inject_on_core_result(struct api *api, uint64_t token, uint8_t code);
@@ -135,8 +136,8 @@ void fault_inject_on_core_result(struct api *api, uint64_t token, uint8_t code);
  */
 bool fault_inject_has_stopped_node(const struct api *api);
 /*
- * api_run_pending_work() runs pending work for sites, pairs and the manager at the end of each
- * iteration. api_deadline() returns when it must run at the latest.
+ * api_run_pending_work() runs pending work for sites, site replications and the manager at the end
+ * of each loop iteration. api_deadline() returns the latest time at which it must run again.
  */
 void api_run_pending_work(struct api *api, ha_time now);
 ha_time api_deadline(const struct api *api);

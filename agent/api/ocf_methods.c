@@ -143,9 +143,10 @@ void ocf_exchange_free_all(struct api *api)
 }
 
 /*
- * Returns an epoch such that, according to the quorum disk, no node outside this view has had a
- * newer view of its own (G72). This is known because a node writes its disk lock, with an epoch
- * limit, before it holds it (B12). Returns JSON null if it is unknown.
+ * Returns an upper bound for the epoch of any view that a node outside the current view has
+ * installed, or JSON null if no bound is known (G72). The bound is read from the quorum disk:
+ * before a node holds the disk lock, it writes the lock to the disk together with an epoch limit
+ * (B12).
  */
 static json_t *find_absent_nodes_epoch(const struct daemon_context *ctx)
 {
@@ -213,7 +214,10 @@ static int start_storing_values(struct api *api, const char *resource, const cha
 	return r < 0 ? r : proc_job_start(api->ctx->jobs, &program, on_values_stored, api);
 }
 
-/* Starts a helper process that reads, merges and writes the stored values. */
+/*
+ * Handles OcfExchange by starting a helper process that reads the stored values of an OCF resource,
+ * merges in the new ones and writes the result.
+ */
 void method_ocf_exchange(struct varlink_call *call, json_t *parameters, void *userdata)
 {
 	struct api *api = userdata;

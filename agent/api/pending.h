@@ -27,10 +27,10 @@ struct pending_command {
 /* An injected fault, which lasts as long as its client's connection. */
 struct fault_injection {
 	uint8_t undo;	/* enum request_kind that ends the fault; REQUEST_NONE: the slot is free */
-	uint8_t target; /* node */
-	char monitor[NAME_SIZE]; /* for REQUEST_MONITOR_UNFAIL */
-	const void *client;	 /* NULL: disconnected */
-	uint64_t token;		 /* of the request that awaits the core's result; 0: none */
+	uint8_t target; /* index of the affected node */
+	char monitor[NAME_SIZE]; /* name of the monitor, for REQUEST_MONITOR_UNFAIL */
+	const void *client;	 /* NULL: the client has disconnected */
+	uint64_t token;		 /* identifies the request that awaits the core's result; 0: none */
 	uint64_t request_seq;	 /* core_get_request_revision() after the injection; 0: unknown */
 	bool undoing;		 /* the undo request has been submitted */
 	ha_time retry_at;	 /* earliest time of the next undo attempt */
@@ -52,13 +52,14 @@ struct config_calls {
 	struct config_upload upload;
 	struct varlink_call *checking, *preparing, *installing;
 	char *unchecked;    /* the text that holdfast-work is validating; NULL: none */
-	uint64_t base_hash; /* hash of the configuration that this text is based on */
-	bool from_admin;    /* the text is an administrator's file, not from a job */
+	uint64_t base_hash; /* hash of the configuration that `unchecked` is based on */
+	bool from_admin;    /* the text comes from an administrator, not from a manager job */
 	/* connection of the client that is applying a configuration; NULL: none */
 	const void *reserving_client;
-	char reserved_by[NAME_SIZE];	     /* the node on which that client runs */
-	char reserved_id[UPLOAD_ID_MAX + 1]; /* the only upload that is accepted meanwhile */
-	json_t *prepared;		     /* the reply for `preparing` */
+	char reserved_by[NAME_SIZE]; /* the node on which the reserving client runs */
+	/* ID of the only upload that is accepted during the reservation */
+	char reserved_id[UPLOAD_ID_MAX + 1];
+	json_t *prepared; /* the reply to send for the call in `preparing` */
 };
 
 /* ---- agent/api/fence_methods.c: clients that wait for a fence request ---- */
@@ -67,32 +68,38 @@ struct config_calls {
 
 struct fence_client {
 	struct varlink_call *call; /* NULL: the slot is free */
-	bool confirms;		   /* success confirms that the node is off */
+	bool confirms;		   /* a successful request confirms that the target node is off */
 };
 
 /* ---- agent/api/pair*.c ---- */
 
-/* The runtime state of a volume pair. */
+/* The runtime state of a volume's replication to another site (a pair). */
 struct pair_runtime {
-	uint32_t id;			/* ID of the local volume; 0: the slot is free */
-	char uuid[SITE_UUID_SIZE];	/* of the pair */
-	uint8_t state;			/* enum pair_state, from the newest event */
-	uint64_t since_us, complete_us; /* wall clock */
-	bool consistent;		/* the local data is consistent, or can be made so */
-	bool startup_done;		/* the start-up wait for the other site is over (Y5) */
-	uint8_t last_source; /* last logged source: 1 the other site, 2 this site, 0 none yet */
-	ha_time gone_since;  /* since when the other site no longer lists the pair; ZERO: it does */
-	/* The rest is used only on the node that has the volume. */
-	/* `remote` was received from the node that has the volume at the other site */
+	uint32_t id;		   /* ID of the local volume; 0: the slot is free */
+	char uuid[SITE_UUID_SIZE]; /* identifies the site replication */
+	uint8_t state;		   /* enum pair_state, from the newest event */
+	/* wall-clock times: of the last state change, and when last in sync */
+	uint64_t since_us, complete_us;
+	bool consistent;   /* the local data is consistent, or can be made so */
+	bool startup_done; /* the start-up wait for the other site is over (Y5) */
+	/* replication source last logged: 0 none, 1 the other site, 2 this site */
+	uint8_t last_source;
+	/* when the other site stopped listing the pair; zero while it lists it */
+	ha_time gone_since;
+	/* The remaining fields are used only on the node that uses the volume. */
+	/*
+	 * `remote` is valid: it was received from the node that uses the volume at the other site
+	 */
 	bool has_remote;
 	ha_time remote_at;
 	struct pair_report remote_config;
 	struct pair_remote_state remote;
-	bool remote_written;	       /* remote.alone is certain, not merely possible */
+	/* the other site has certainly, not just possibly, written on its own */
+	bool remote_written;
 	char last_snapshot[NAME_SIZE]; /* the last snapshot that was requested here */
-	/* since when the observed state differs from `state`; ZERO: it does not */
+	/* when `candidate` began to differ from `state`; zero while they are equal */
 	ha_time candidate_since;
-	uint8_t candidate; /* the observed state */
+	uint8_t candidate; /* the state that is currently observed */
 };
 
 /* ---- agent/site/pair_methods.c ---- */
@@ -111,14 +118,14 @@ struct site_pairing {
 struct remote_demotion {
 	struct varlink_call *call; /* NULL: none */
 	bool wait, accepts_loss;
-	uint32_t term; /* the term that it applies to; 0: any */
+	uint32_t term; /* the site term that the request applies to; 0: any term */
 	bool sent;
 	ha_time until;
 };
 
 /* ---- agent/api/script.c ---- */
 
-#define SCRIPTS_MAX	4 /* running at the same time */
+#define SCRIPTS_MAX	4 /* maximum number of scripts that run at the same time */
 #define SCRIPT_NAME_MAX 64
 
 struct script {

@@ -81,7 +81,10 @@ struct script_call {
 	bool by_root;
 };
 
-/* If a parameter is invalid, rejects the call and returns false. */
+/*
+ * Reads the parameters of ScriptRun into `ret`. If one is invalid, rejects the call and returns
+ * false.
+ */
 static bool parse_script_params(struct varlink_call *call, json_t *parameters,
 				struct script_call *ret)
 {

@@ -3,9 +3,10 @@
 #define HF_AGENT_API_SCRIPT_H
 
 /*
- * `holdfast script run`: runs a program from the script directory for a client, by name and never
- * by path. The checks that need the disk (a regular file, owned and writable only by root) are done
- * in the child process, `holdfastd --script`. It executes holdfast-once for them, and then the
+ * `holdfast script run` runs a program from the script directory for a client, which specifies it
+ * by name and never by path. The checks that access the disk (the script must be a regular file
+ * that is owned by root and writable only by root) are done in a child process, `holdfastd
+ * --script`. That process executes holdfast-once, which performs the checks and then executes the
  * script.
  */
 
@@ -19,13 +20,13 @@
 /* Exit codes of `holdfastd --script` that mean that the script was not run. */
 enum script_error {
 	SCRIPT_ERROR_MISSING = 200, /* no such file in the directory */
-	SCRIPT_ERROR_UNSAFE,	    /* not a regular file of root that only root may write */
-	SCRIPT_ERROR_LOG,	    /* the log file cannot be opened */
-	SCRIPT_ERROR_EXEC,	    /* it cannot be executed */
-	SCRIPT_ERROR_DIRECTORY,	    /* users other than root can modify the directory */
+	SCRIPT_ERROR_UNSAFE, /* the script is not a regular file owned and writable only by root */
+	SCRIPT_ERROR_LOG,    /* the log file cannot be opened */
+	SCRIPT_ERROR_EXEC,   /* the script cannot be executed */
+	SCRIPT_ERROR_DIRECTORY, /* users other than root can modify the directory */
 };
 
-/* The method ScriptRun. */
+/* Handles the API method ScriptRun. */
 void method_script_run(struct varlink_call *call, json_t *parameters, void *userdata);
 /*
  * Detaches a call whose client has disconnected; the script keeps running. Returns true if the call
@@ -33,7 +34,10 @@ void method_script_run(struct varlink_call *call, json_t *parameters, void *user
  */
 bool script_drop_call(struct api *api, const struct varlink_call *call);
 
-/* Accepts a plain file name: letters, digits, '.', '_' and '-', without a leading '.'. */
+/*
+ * Returns whether `name` is a plain file name: letters, digits, '.', '_' and '-', without a leading
+ * '.'.
+ */
 static inline bool script_name_valid(const char *name)
 {
 	static const char allowed[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"

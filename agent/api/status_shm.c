@@ -12,10 +12,14 @@
 #include <string.h>
 #include <sys/mman.h>
 
-#define SNAPSHOT_VALID_US USEC_PER_SEC /* while nothing happens, only counters become stale */
-/* between requests to the monitor process */
+/* how long a snapshot stays valid; on an idle node, only its counters become stale */
+#define SNAPSHOT_VALID_US USEC_PER_SEC
+/* minimum interval between requests for statistics from the monitor process */
 #define MONITOR_STATS_INTERVAL_US (100 * USEC_PER_MSEC)
-/* per link, because link statistics are slow to collect */
+/*
+ * minimum refresh interval, multiplied by the number of peer links, because link statistics are
+ * slow to collect
+ */
 #define LINK_STATS_INTERVAL_US USEC_PER_MSEC
 
 #define COUNT(list)	    (sizeof(list) / sizeof *(list))
@@ -108,8 +112,8 @@ static uint32_t replica_id_from_event(const struct config *config, const struct 
 }
 
 /*
- * A restarted daemon reports the current problems of its databases again, but not the end of
- * earlier ones.
+ * Clears the database problems that `node` reported before its daemon restarted. The new daemon
+ * reports current problems again, but never reports that an earlier problem has ended.
  */
 static void clear_database_problems(struct api *api, uint8_t node)
 {
@@ -255,7 +259,7 @@ static void write_monitor_stats(const struct api *api, struct status_shm *b)
 		monitor_get_stats(api->monitors, monitor_index_of_resource(config, i), &stats);
 		b->check_passed_at[i] = stats.last_good_at;
 		b->blind_monitors[i] =
-			api->resources && resources_monitor_is_blind(api->resources, i);
+			api->resources && resources_monitor_always_running(api->resources, i);
 	}
 }
 
@@ -274,7 +278,10 @@ static void write_link_stats(const struct api *api, ha_time now, struct status_s
 			hb_udp_get_link_stats(api->lan, n, k, &b->nodes[n].links[k]);
 }
 
-/* Records the most recent attempt to power the node off, if it failed. */
+/*
+ * Copies the time and error of the most recent attempt to power off `node` into the snapshot, if
+ * that attempt failed.
+ */
 static void write_fence_failure(const struct api *api, const char *node, struct shm_node *to)
 {
 	const struct fence_record *r;
@@ -418,8 +425,8 @@ void status_shm_refresh(struct api *api, bool changing)
 	ha_time now = clock_boottime();
 
 	/*
-	 * Rate-limited, because the monitors' reply invalidates the snapshot and would trigger
-	 * another refresh.
+	 * Limit the rate of these requests, because the monitor process's reply invalidates the
+	 * snapshot and would trigger another refresh.
 	 */
 	if (api->ctx->config->n_monitors &&
 	    ha_time_since(now, api->stats_at) >= MONITOR_STATS_INTERVAL_US) {

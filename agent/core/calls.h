@@ -49,12 +49,12 @@ struct core_action *core_emit_action(struct core *c, enum core_action_type type)
 #define core_log(c, id, node, ...) core_log_event(c, id, node, (const uint64_t[4]){__VA_ARGS__})
 #define core_log_group(c, id, group, node, ...) \
 	core_log_group_event(c, id, group, node, (const uint64_t[4]){__VA_ARGS__})
-/* The first argument is the monitor's index. */
+/* Logs an event about a monitor of this node. The event's first argument is the monitor's index. */
 #define core_log_monitor(c, id, ...) core_log(c, id, (c)->self, __VA_ARGS__)
 struct event *core_log_event(struct core *c, enum event_id id, uint8_t node, const uint64_t arg[4]);
 struct event *core_log_group_event(struct core *c, enum event_id id, uint16_t group, uint8_t node,
 				   const uint64_t arg[4]);
-/* Truncates `text` to fit; it may be NULL. */
+/* Copies `text` into the event and truncates it to fit. `text` may be NULL. */
 void core_set_event_text(struct event *e, const char *text);
 struct event *core_log_resource_event(struct core *c, enum event_id id, uint16_t index);
 uint32_t core_next_operation_id(struct core *c);
@@ -62,24 +62,30 @@ uint32_t core_next_operation_id(struct core *c);
 /* ---- agent/core/node_query.c: queries about any node, including this one ---- */
 /* Writes this node's number and configuration hashes into its heartbeat header. */
 void core_init_local_header(struct core *c);
-/* Whether the newest heartbeat of `node` has accepted exactly the view that is installed here. */
+/*
+ * Returns whether the newest heartbeat of `node` shows that it has accepted exactly the view that
+ * is installed on this node.
+ */
 bool node_has_accepted_view(const struct core *c, unsigned int node);
-/* Whether the indexes in this peer's records refer to the same objects as ours (C3). */
+/*
+ * Returns whether `node` numbers its groups, resources and monitors as this node does, so that the
+ * indexes in its records refer to the same objects (C3).
+ */
 bool node_has_same_objects(const struct core *c, unsigned int node);
 bool core_in_maintenance_mode(const struct core *c);
 /*
- * Whether any member is unresponsive. A group that is unassigned now could not start elsewhere
- * until that member reports it stopped (K11).
+ * Returns whether any member's daemon is unresponsive. A group that loses its owner now could not
+ * start elsewhere until that member reports the group as stopped (K11).
  */
 bool core_has_unresponsive_member(const struct core *c);
 /* Whether this node is the coordinator and may write records now (N2, N3). */
 bool core_may_write_records(const struct core *c);
 bool node_has_failed_group(const struct core *c, uint16_t group, unsigned int node);
-/* the members on which it has failed */
+/* Returns the members on which the group has failed in its current start attempt. */
 node_mask node_set_where_group_failed(const struct core *c, uint16_t group);
 /*
- * Whether a start has failed there after all retries, and the started resources are left as they
- * are (G14).
+ * Returns whether a resource of the group has failed to start on `node` after all retries, and the
+ * node leaves the group's other resources as they are (G14).
  */
 bool node_gave_up_group_start(const struct core *c, uint16_t group, unsigned int node);
 /*
@@ -90,11 +96,14 @@ bool node_has_reboot_lock(const struct core *c, unsigned int node);
 bool node_has_critical_error(const struct core *c, unsigned int node);
 bool node_has_monitor_error(const struct core *c, unsigned int node);
 bool node_local_groups_offline(const struct core *c); /* Whether every group is OFFLINE here. */
-/* Whether every resource is OFFLINE too, and there is no lease. */
+/*
+ * Returns whether every group and every resource is OFFLINE on this node, and the node has no
+ * lease.
+ */
 bool node_local_holds_nothing(const struct core *c);
 /*
- * Updates the reachability matrix after a new header from `node`. A restart of any node, including
- * this one, changes the entries of all nodes.
+ * Updates the matrix of which nodes reach each other after a new heartbeat header from `node`. If
+ * any node has restarted, including this one, the rows of all nodes are recomputed.
  */
 void view_update_reachability(struct core *c, uint8_t node, bool restarted);
 /* Returns the members of the newest installed view that any node reports. */
@@ -102,44 +111,53 @@ node_mask view_newest_members(const struct core *c);
 uint64_t node_newest_known_incarnation(const struct core *c, unsigned int n);
 uint64_t lease_expiry_wait_us(const struct core *c, uint64_t lease_us);
 /*
- * Returns the newest epoch that this node accepted without `node`. A lease of that node from an
- * older epoch is not extended (L8).
+ * Returns the epoch of the newest view without `node` that this node has accepted. This node does
+ * not extend a lease of `node` that dates from an older epoch (L8).
  */
 uint64_t lease_exclusion_epoch(const struct core *c, unsigned int node);
 
 /* ---- agent/core/records.c: record versions and digests ---- */
-/* Returns -1, 0 or 1. */
+/* Returns -1, 0 or 1 if `a` is older than, equal to or newer than `b`. */
 int record_version_compare(const struct record_version *a, const struct record_version *b);
 /* Records that `epoch` is in use, so that no view is proposed with it. */
 void records_observe_epoch(struct core *c, uint64_t epoch);
 void records_on_desired_change(struct core *c);
 struct record_version records_next_version(struct core *c);
-/* the epoch of the newest group or cluster record */
+/* Returns the highest epoch among the versions of the group records and the cluster record. */
 uint64_t records_newest_epoch(const struct core *c);
 uint64_t records_desired_digest(const struct core *c);
-/* Returns the digest of the observed records of `p`, which may be this node's own entry. */
+/*
+ * Returns a hash of the group, resource, monitor and volume states that `p` reports. `p` may be
+ * this node's own entry.
+ */
 uint64_t records_observed_digest(const struct core *c, const struct peer *p);
 bool records_peer_is_complete(struct core *c, unsigned int node);
 /* Whether all records that this node knows are on the disk of every member (N4). */
 enum durability { DURABLE_NOT_YET, DURABLE_EVERYWHERE, DURABLE_FAILED };
 enum durability records_durability(const struct core *c);
 /*
- * Whether the records are on enough disks that every later view will know them
- * (docs/design/volumes.md, U4a).
+ * Returns whether the desired-state records are on the disks of so many members that every later
+ * view will know them (docs/design/volumes.md, U4a).
  */
 bool records_survive_view_change(const struct core *c);
 
 /* ---- agent/core/restore.c: records from a previous run ---- */
 void restore_initial_state(struct core *c, const struct durable_state *durable);
 void restore_default_records(struct core *c);
-/* Merges the newer records from another node's state on the quorum disk (B12). */
+/*
+ * Merges the records that another node has stored on the quorum disk, where they are newer than
+ * this node's (B12).
+ */
 void restore_merge_peer_state(struct core *c, const struct durable_state *durable);
 /* These return the index of the named object, or UINT16_MAX. */
 uint16_t restore_find_group(const struct core_config *cfg, const char name[NAME_SIZE]);
 uint16_t restore_find_monitor(const struct core_config *cfg, const char name[NAME_SIZE]);
 uint16_t restore_find_volume(const struct core_config *cfg, const char name[NAME_SIZE],
 			     uint32_t id);
-/* Save and retrieve the record of a volume that has left the configuration and may return (P5). */
+/*
+ * The first function keeps the record of a volume that was removed from the configuration. The
+ * second restores that record if the volume is configured again (P5).
+ */
 void restore_archive_volume_record(struct core *c, const struct stored_volume_record *record);
 void restore_unarchive_volume_record(struct core *c, uint16_t volume);
 

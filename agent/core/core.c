@@ -42,7 +42,10 @@ static bool is_resource_config_valid(const struct core_config *cfg, uint16_t i)
 
 static bool are_volume_configs_valid(const struct core_config *cfg)
 {
-	/* With an arbiter, each of the two nodes could write its own volume record (U11). */
+	/*
+	 * Volumes cannot be combined with an arbiter, because each of the two nodes could then
+	 * write its own version of a volume's record (U11).
+	 */
 	if (cfg->n_volumes > VOLUMES_MAX || (cfg->n_volumes && cfg->arbiter))
 		return false;
 	for (uint8_t v = 0; v < cfg->n_volumes; v++) {
@@ -75,8 +78,9 @@ static bool is_node_config_valid(const struct core_config *cfg, uint8_t i)
 		return !n->votes && i != cfg->self;
 	return n->n_fence_levels <= FENCE_LEVELS_MAX &&
 	       /*
-	        * Fencing cannot decide an even split if a node without a vote could lead a half
-	        * (X8), or a node fenced only from storage could continue (X13).
+	        * Fencing can be the tie-breaker only if every node has a vote (X8) and no node is
+	        * fenced merely from its storage (X13). Otherwise a node without a vote could lead
+	        * one half, or a fenced node could keep running.
 	        */
 	       !(cfg->fence_tie && (!n->votes || n->storage_levels));
 }
@@ -94,7 +98,10 @@ int core_config_validate(const struct core_config *cfg)
 	if (cfg->interval_us == 0 || cfg->timeout_us < 3 * cfg->interval_us ||
 	    cfg->lease_us < cfg->timeout_us || cfg->lease_us > LEASE_CONFIG_MAX_US)
 		return -EINVAL;
-	/* With 0, an unresponsive daemon counts as failed immediately. */
+	/*
+	 * A stall timeout of 0 is allowed. It means that a node with an unresponsive daemon counts
+	 * as failed immediately.
+	 */
 	if ((cfg->stall_timeout_us && cfg->stall_timeout_us < cfg->timeout_us) ||
 	    cfg->stall_timeout_us > LEASE_CONFIG_MAX_US)
 		return -EINVAL;
@@ -138,8 +145,8 @@ static void init_epochs_and_grants(struct core *c, const struct durable_state *d
 		(durable ? durable->incarnation : 0) + 1;
 	c->persist.generation = durable ? durable->generation : 0;
 	/*
-	 * Promises up to the reserve are not written individually, so any of them may have been
-	 * made (P2).
+	 * A node does not write each promised epoch to disk, only an upper bound, the epoch
+	 * reserve. The previous run may therefore have promised any epoch up to that reserve (P2).
 	 */
 	local_hb(c)->promised = durable ? durable->epoch_reserve : 0;
 	c->membership.highest_epoch = local_hb(c)->promised;
@@ -149,7 +156,10 @@ static void init_epochs_and_grants(struct core *c, const struct durable_state *d
 	for (uint16_t v = 0; v < c->cfg.n_volumes; v++)
 		records_observe_epoch(c, c->desired.volumes[v].version.epoch);
 	for (uint8_t n = 0; n < c->cfg.n_nodes; n++)
-		/* The previous run may have accepted a view with or without this node (L8, Q5). */
+		/*
+		 * Assume the worst: the previous run may have accepted both a view with node `n`
+		 * and a view without it, in any epoch up to the reserve (L8, Q5).
+		 */
 		c->peers[n].excluded = c->peers[n].included = local_hb(c)->promised;
 	c->lease.longest_us = lease_before > c->cfg.lease_us ? lease_before : c->cfg.lease_us;
 	c->lease.shortened_at = c->now;
@@ -223,10 +233,10 @@ static void on_node_fenced(struct core *c, const struct core_event *event)
 }
 
 /*
- * Stops this node permanently (CORE_EVENT_LEAVE), or until a newer request, as after a final
- * action.
+ * Stops this node's cluster service. CORE_EVENT_LEAVE stops it permanently. CORE_EVENT_STAY_STOPPED
+ * stops it until an administrator's next request, as a final recovery action does.
  */
-static void on_stop_event(struct core *c, const struct core_event *event)
+static void handle_local_stop_event(struct core *c, const struct core_event *event)
 {
 	const struct node_desired *record = &c->desired.nodes[c->self];
 
@@ -290,7 +300,7 @@ static void dispatch_core_event(struct core *c, const struct core_event *event)
 		break;
 	case CORE_EVENT_LEAVE:
 	case CORE_EVENT_STAY_STOPPED:
-		on_stop_event(c, event);
+		handle_local_stop_event(c, event);
 		break;
 	case CORE_EVENT_PEER_WAS_ABSENT:
 		c->node.was_alone = c->cfg.arbiter;
@@ -330,7 +340,7 @@ static void dispatch_core_event(struct core *c, const struct core_event *event)
 	case CORE_EVENT_VOLUME:
 		replica_on_drbd_report(c, event);
 		break;
-	default: /* CORE_EVENT_KERNEL was handled in core_step(), and is ignored here. */
+	default: /* CORE_EVENT_BPF_STATE was handled in core_step(), and is ignored here. */
 		site_dispatch_event(c, event);
 		break;
 	}
@@ -360,7 +370,7 @@ void core_step(struct core *c, const struct core_event *event, ha_time now,
 		detector_evaluate_peers(c);
 		node_mode_advance(c);
 		arbiter_update_quorum_state(c);
-		view_run_membership_protocol(c); /* also updates the discounted votes */
+		view_run_membership_protocol(c); /* also updates which absent voters count as off */
 		qdisk_update_state(c);
 		lease_acquire_or_extend(c);
 		connectivity_update_report(c);
@@ -374,13 +384,18 @@ void core_step(struct core *c, const struct core_event *event, ha_time now,
 		group_reconcile_all(c);
 		monitor_update_all(c);
 		persist_start_write_if_needed(c);
-		replica_update_all_local(c); /* depends on which records are on disk */
+		/* must follow the line above: it depends on which records are on disk */
+		replica_update_all_local(c);
 		cluster_apply_agreed_config(c);
 	}
 	c->not_converged |= core_is_pending(c, TODO_AGAIN);
 	address_probe_schedule(c);
 	qdisk_start_cycle_if_due(c);
-	delegation_update(c); /* A delegation must be revoked before a heartbeat says so (K9). */
+	/*
+	 * Revoke the kernel's permission to grant leases before a heartbeat reports that the grants
+	 * have stopped (K9).
+	 */
+	delegation_update(c);
 	heartbeat_send_if_due(c);
 	c->actions = NULL;
 }
@@ -389,7 +404,10 @@ ha_time core_next_deadline(const struct core *c)
 {
 	ha_time t = ha_time_min(heartbeat_next_deadline(c), view_next_deadline(c));
 
-	/* On an idle node, the BPF datapath watches for silence and lease expiry (K21). */
+	/*
+	 * While heartbeats are offloaded and the daemon sleeps, the BPF datapath detects silent
+	 * peers and lease expiry, so the daemon needs no timer for them (K21).
+	 */
 	if (!core_is_offload_idle(c))
 		t = ha_time_min(t, detector_next_deadline(c));
 	if (!core_is_offload_idle(c) && c->lease.valid)

@@ -20,15 +20,24 @@ void power_on_needed_nodes(struct core *c, node_mask nodes);
 /* ---- agent/core/fence/fence_plan.c: choosing fence targets and executors ---- */
 void fence_plan_and_execute(struct core *c);
 /*
- * Whether a group that is started from scratch would wait for a confirmation that no fence device
- * is known to be able to give.
+ * Returns whether the start of a group would have to wait for an absent node to be confirmed down,
+ * although no fence device is known to be able to fence that node.
  */
 bool fence_has_unfenceable_node(const struct core *c);
-/* Rule X16: whether this node trusts a level (from 0) of the devices of `target`. */
+/*
+ * Returns whether this node trusts the reports of the fence devices in fencing level `level` of
+ * `target`. Levels are numbered from 0 (X16).
+ */
 bool fence_level_is_verified(const struct core *c, unsigned int target, unsigned int level);
-/* For a new daemon or configuration, whose levels may mean other devices. */
+/*
+ * Resets which fencing levels are verified. Called after a daemon restart or a configuration
+ * change, because a level may then consist of other devices.
+ */
 void fence_reset_verification(struct core *c);
-/* `levels` has one bit for each level of `target` that is unverified from now on. */
+/*
+ * Sets which fencing levels of `target` are unverified from now on. `levels` has one bit for each
+ * such level.
+ */
 void fence_exec_set_unverified(struct core *c, uint8_t target, uint8_t levels);
 void fence_on_device_check(struct core *c, const struct core_event *event);
 /* Returns the time from which the non-member `n` may be fenced although it is reachable (X3a). */

@@ -11,13 +11,16 @@
 void unmanaged_on_probe_result(struct core *c, const struct core_event *event);
 /* Returns the enum unmanaged_state that this node reports for the group. */
 uint8_t unmanaged_group_state(const struct core *c, uint16_t group);
-/* Whether its disk is in use here outside the cluster (G30). */
+/*
+ * Returns whether a disk of the group is in use on this node by something that the cluster does not
+ * manage (G30).
+ */
 bool unmanaged_disk_in_use(const struct core *c, uint16_t group);
 /* Whether the resource was found running here and must be stopped. */
 bool unmanaged_is_misplaced(const struct core *c, uint16_t index);
 /*
- * Whether a resource of the group is misplaced or still being probed, so that the group may not
- * start here yet.
+ * Returns whether the group may not start on this node yet, because one of its resources was found
+ * running and must be stopped, or is still being checked.
  */
 bool unmanaged_blocks_start(const struct core *c, uint16_t group);
 
@@ -30,7 +33,10 @@ bool unmanaged_blocks_start(const struct core *c, uint16_t group);
  */
 bool final_action_execute(struct core *c, enum final_action action, bool even_if_last,
 			  const struct final_origin *origin);
-/* Applies `action` to this machine immediately. The driver logs the outcome. */
+/*
+ * Emits the core action that applies the final action `action`, such as a reboot, to this machine
+ * immediately. The daemon logs the outcome.
+ */
 void final_action_emit_power(struct core *c, enum final_action action,
 			     const struct final_origin *origin);
 /*
@@ -52,7 +58,10 @@ void group_time_out_operations(struct core *c);
  */
 void group_fail_locally(struct core *c, uint16_t group, uint16_t resource,
 			enum placement_cause cause);
-/* Like final_action_execute(), but also carries out the actions that stop a group or a resource. */
+/*
+ * Takes a final recovery action like final_action_execute(), but also carries out the actions that
+ * stop a group or a resource.
+ */
 bool group_take_final_action(struct core *c, enum final_action action, bool alone,
 			     const struct final_origin *origin);
 /*

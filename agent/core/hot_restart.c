@@ -28,8 +28,8 @@ static bool has_same_config(const struct core_config *a, const struct core_confi
 }
 
 /*
- * Whether the disk holds all that this core believes it has written, and nothing from another
- * incarnation.
+ * Returns whether the state file holds everything that this core believes it has written, and
+ * nothing from another incarnation of the daemon.
  */
 static bool durable_state_matches(const struct core *c, const struct durable_state *durable)
 {
@@ -40,9 +40,10 @@ static bool durable_state_matches(const struct core *c, const struct durable_sta
 }
 
 /*
- * If the system or a final action told the daemon to stop, a new daemon is meant to join afresh, so
- * the core is not resumed. A stop that the cluster requested still holds, even if the daemon was
- * killed during it (O2).
+ * Returns whether the node's mode allows a new daemon to resume this core. It does not if the
+ * operating system or a final recovery action told the daemon to stop, because the new daemon must
+ * then join afresh. A stop that the cluster requested is resumed, even if the daemon was killed
+ * during it (O2).
  */
 static bool is_resumable_mode(const struct core *c)
 {
@@ -53,8 +54,8 @@ static bool is_resumable_mode(const struct core *c)
 }
 
 /*
- * The results of the old daemon's probes are lost, so the evidence for a takeover is collected
- * again (A5).
+ * Discards the progress of the ARP and ND probes for floating IPs. The replies to the old daemon's
+ * probes are lost, so the evidence for a takeover must be collected again (A5).
  */
 static void reset_address_probes(struct core *c)
 {
@@ -66,15 +67,16 @@ static void reset_address_probes(struct core *c)
 }
 
 /*
- * A resource that was starting or stopping may be partly running. It is stopped first, even if it
- * should run.
+ * Marks the resources that the old daemon was starting or stopping as failed. Such a resource may
+ * be partly running, so it is stopped first, even if it should run.
  */
 static void fail_interrupted_operations(struct core *c)
 {
 	for (uint16_t i = 0; i < c->cfg.n_resources; i++) {
 		struct resource *r = &c->groups.resources[i];
 
-		if (r->unmanaged == UNMANAGED_PROBING) /* The probe ended with the old daemon. */
+		/* The check whether the resource runs ended with the old daemon. */
+		if (r->unmanaged == UNMANAGED_PROBING)
 			r->unmanaged = UNMANAGED_NONE;
 		if (!r->operation)
 			continue;
@@ -93,7 +95,10 @@ static void fail_interrupted_operations(struct core *c)
 	}
 }
 
-/* Monitors are restarted, and their last results hold until they report new ones. */
+/*
+ * Marks all monitors as not running, so that they are restarted. Their last results remain in force
+ * until they report new ones.
+ */
 static void reset_monitor_state(struct core *c)
 {
 	for (uint16_t i = 0; i < c->cfg.n_monitors; i++) {
@@ -107,14 +112,20 @@ static void reset_monitor_state(struct core *c)
 	c->ratio.reported = 0;
 }
 
-/* The volume helper is restarted, and reports the full state again. */
+/*
+ * Forgets which replica states were reported and which instructions were sent, because the volume
+ * helper process is restarted and reports its full state again.
+ */
 static void reset_replica_reports(struct core *c)
 {
 	for (uint16_t v = 0; v < c->cfg.n_volumes; v++)
 		c->replicas.entries[v].reported = c->replicas.entries[v].directive_sent = false;
 }
 
-/* A write with an unknown outcome counts as failed, because the disk may hold either state (P2). */
+/*
+ * Treats a write of the state file that was in progress as failed, because the disk may hold either
+ * the old or the new state (P2).
+ */
 static void fail_interrupted_write(struct core *c)
 {
 	c->persist.busy = false;
@@ -131,7 +142,8 @@ int core_resume_after_restart(struct core *c, const struct core_config *config,
 		return -ESTALE;
 	if (!is_resumable_mode(c))
 		return -ESHUTDOWN;
-	c->cfg = *config; /* It is identical, except for fields that an older build did not have. */
+	/* The configuration is unchanged, but an older build may have lacked some of its fields. */
+	c->cfg = *config;
 	c->actions = NULL;
 	memset(&c->heartbeat.out, 0, sizeof c->heartbeat.out);
 	fail_interrupted_operations(c);
@@ -142,16 +154,22 @@ int core_resume_after_restart(struct core *c, const struct core_config *config,
 	fail_interrupted_write(c);
 	qdisk_after_hot_restart(c);
 	site_after_hot_restart(c);
-	if (c->offload.probers) /* The wakeup timer belonged to the old daemon. */
+	/* End the heartbeat offload, because its wakeup timer belonged to the old daemon. */
+	if (c->offload.probers)
 		offload_end(c);
-	c->requests.n_queued = 0; /* The clients have lost their connections. */
+	/* Drop the queued requests: their clients have lost their connections. */
+	c->requests.n_queued = 0;
 	cluster_on_config_staged(c, &(struct core_event){0});
-	/* The lease and the delegation are issued again before anything is sent (K9). */
+	/*
+	 * Before any heartbeat is sent, tell the kernel again about this node's lease and about the
+	 * grants that it may give (K9).
+	 */
 	memset(&c->lease.reported, 0, sizeof c->lease.reported);
 	c->bpf.must_resend = c->node.input_missed = true;
 	core_set_pending(c, TODO_PLACE | TODO_GROUPS | TODO_MONITORS);
 	core_set_pending(c, TODO_SEND);
 	for (uint8_t n = 0; n < c->cfg.n_nodes; n++)
-		c->peers[n].sync_identity = 0; /* The last changes may not have been sent. */
+		/* Resend the records, since the last changes may not have been sent. */
+		c->peers[n].sync_identity = 0;
 	return 0;
 }

@@ -9,8 +9,8 @@ static void assert_bpf_invariants(const struct core *c)
 	unsigned int n;
 
 	/*
-	 * The BPF datapath infers from the lease number whether the lease is valid, and must have
-	 * been told the current one (K1).
+	 * The lease number is even exactly while the lease is valid. The BPF datapath relies on
+	 * this, and must have been told the current number (K1).
 	 */
 	assert(c->lease.valid == (c->lease.number % 2 == 0));
 	assert(c->lease.reported.number == c->lease.number);
@@ -25,8 +25,8 @@ static void assert_bpf_invariants(const struct core *c)
 		       (lease_may_grant(c, n) && incarnation == p->member_incarnation &&
 			c->bpf.delegation.excluded[n] == lease_exclusion_epoch(c, n)));
 		/*
-		 * A node with a delegation is either in the table, or its delegation is being
-		 * revoked (K9).
+		 * If the kernel may be granting leases to a peer, the peer is either listed in the
+		 * current delegation table, or the revocation of its entry is in progress (K9).
 		 */
 		assert(!node_mask_has(c->bpf.delegated, n) || incarnation ||
 		       (p->revoking_delegation &&
@@ -41,27 +41,32 @@ void core_assert_invariants(const struct core *c)
 	assert(local_hb(c)->installed.epoch <= local_hb(c)->accepted.epoch);
 	assert(!local_hb(c)->installed.epoch ||
 	       node_mask_has(local_hb(c)->installed.members, c->self));
+	/* During a membership change, a view that is about to end may lack a quorum (J6). */
 	assert(!local_hb(c)->installed.epoch ||
 	       votes_is_majority(c, local_hb(c)->installed.members) ||
 	       votes_is_decidable_half(c, local_hb(c)->installed.members) ||
-	       arbiter_in_single_node_view(c) ||
-	       c->desired.cluster.changes_members); /* The view is about to end (J6). */
+	       arbiter_in_single_node_view(c) || c->desired.cluster.changes_members);
 	assert(!(c->quorum.discounted & ~c->quorum.synced_peers) &&
 	       !node_mask_has(c->quorum.synced_peers, c->self));
 	assert(!c->lease.valid || local_hb(c)->installed.epoch);
 	assert(c->lease.valid == (local_hb(c)->lease_epoch != 0));
 	assert(local_hb(c)->lease_epoch <= local_hb(c)->installed.epoch);
 	assert(!c->node.incarnation_stored || local_hb(c)->promised <= c->persist.epoch_reserve);
-	/* The digest is expensive, so it is checked only in some steps. */
+	/*
+	 * Recomputing the digest of the records is expensive, so it is checked only in some steps.
+	 */
 	assert(c->now.us % 8 || local_hb(c)->desired_digest == records_desired_digest(c));
 	assert(c->desired.cluster.version.epoch <= c->membership.highest_epoch);
-	/* No lease is granted that is longer than the one a restart would wait for (P4, R5). */
+	/*
+	 * This node never grants a lease that is longer than the time that it would wait for old
+	 * grants after a restart (P4, R5).
+	 */
 	assert(local_hb(c)->lease_us <= c->lease.longest_us);
 	assert(!c->node.incarnation_stored || local_hb(c)->lease_us <= c->persist.lease_max_us);
 	assert(local_hb(c)->timeout_us <= local_hb(c)->lease_us);
 	assert_bpf_invariants(c);
 	assert(!c->not_converged);
-	/* Only a node that runs nothing may be idle (K19). */
+	/* The daemon may sleep under heartbeat offload only if the node runs no group (K19). */
 	assert(!core_is_offload_idle(c) || node_local_groups_offline(c));
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++) {
 		/* Without a lease, a group can only be stopping (L3, G1). */

@@ -19,32 +19,44 @@ bool clique_is_fully_connected(const struct clique_input *in, node_mask set);
 /* ---- agent/core/membership/connectivity.c: what each node reports about its network (A22 to A24,
  * L20, L21) ---- */
 struct connectivity connectivity_get_report(const struct core *c, unsigned int node);
-/* `node` is starved of grants and has no lease now, so it could start nothing. */
+/*
+ * Returns whether `node` receives too few grants and has no lease at present, so that it could not
+ * start any group.
+ */
 bool connectivity_lacks_lease(const struct core *c, unsigned int node);
 uint8_t connectivity_placement_bits(const struct heartbeat_header *header,
 				    struct connectivity report);
-/* The round trip to `node`, if it has been too long for `phase` for a timeout; otherwise 0. */
+/*
+ * Returns the round-trip time to `node` if, for a whole heartbeat timeout, it has been too long for
+ * the lease phase `phase`. Otherwise returns 0.
+ */
 uint64_t connectivity_excess_rtt_us(const struct core *c, unsigned int node,
 				    enum lease_phase phase);
-/* Call this for each new header of `node`. */
+/* Updates the round-trip time to `node`. Call this for each new heartbeat header from that node. */
 void connectivity_measure_round_trip(struct core *c, uint8_t node);
 void connectivity_on_ping_reply(struct core *c, const struct core_event *event);
 void connectivity_update_report(struct core *c);
 
 /* ---- agent/core/membership/member_change.c: changing nodes or votes while the cluster runs (J1 to
  * J9) ---- */
-/* Returns 1, -EINVAL or -EBUSY, as core_check_member_change() does. */
+/*
+ * Checks whether the membership can be changed to that of `next`. Returns 1 if so, and otherwise
+ * -EINVAL or -EBUSY, as core_check_member_change() does.
+ */
 int member_change_validate(const struct core *c, const struct core_config *next);
-/* the nodes to be removed that must first be confirmed down (J8) */
+/* Returns the nodes that `next` removes and that must first be confirmed down (J8). */
 node_mask member_change_removed_nodes(const struct core *c, const struct core_config *next);
 void member_change_migrate_state(const struct core *old, struct core *c);
-/* Whether lease grants of `node` count here. */
+/* Returns whether lease grants from `node` count toward this node's lease. */
 bool member_change_grants_count(const struct core *c, unsigned int node);
 bool member_change_sender_is_newer(const struct core *c, const struct heartbeat_header *h);
 /* Returns the cluster record with the newest configuration on which a quorum has agreed. */
 const struct cluster_desired *member_change_newest_record(const struct core *c);
 bool member_change_is_local_turn(const struct core *c);
-/* Views are frozen until this time; ZERO: they are not. */
+/*
+ * Returns the time until which a membership change prevents new views, or HA_TIME_ZERO if it does
+ * not.
+ */
 ha_time member_change_view_frozen_until(const struct core *c);
 /*
  * Completes the change once all nodes use the new configuration. `others_off` says that all
@@ -56,10 +68,16 @@ void member_change_try_complete(struct core *c, bool others_off);
  * ---- */
 /* Returns the silence after which `node` counts as failed (R4). */
 uint64_t timeout_for_peer_us(const struct core *c, unsigned int node);
-/* Return how much longer a node may stay silent, on all links or on one link. */
+/*
+ * These return how much longer `node` may stay silent before its timeout expires: the first for all
+ * links together, the second for one link.
+ */
 uint64_t timeout_peer_remaining_us(const struct core *c, unsigned int node);
 uint64_t timeout_link_remaining_us(const struct core *c, unsigned int node, uint8_t link);
-/* Returns how much longer a node's BPF responder may stay silent after `silence_us`. */
+/*
+ * Returns how much longer the BPF heartbeat responder of `node` may stay silent before its timeout
+ * expires, given that it has been silent for `silence_us`.
+ */
 uint64_t timeout_responder_remaining_us(const struct core *c, unsigned int node,
 					uint64_t silence_us);
 void timeout_reset_on_heartbeat(struct core *c, uint8_t node, uint8_t link);
@@ -76,14 +94,20 @@ ha_time timeout_ratio_next_deadline(const struct core *c);
  * (K19 to K22) ---- */
 bool offload_is_local_prober(const struct core *c);
 /*
- * Whether the newest heartbeat of `node` says that it may be idle, and the longest time for which
- * an idle node may send none.
+ * The first function returns whether the newest heartbeat of `node` announces that its daemon may
+ * sleep under heartbeat offload. The second returns the longest time for which a sleeping daemon
+ * may send no heartbeat.
  */
 bool offload_peer_may_be_idle(const struct core *c, unsigned int node);
 uint64_t offload_max_heartbeat_gap_us(const struct core *c);
-/* A longer gap between two probes ends the offload. */
+/*
+ * Returns the longest allowed gap between two BPF probes. A longer gap ends the heartbeat offload.
+ */
 uint64_t offload_max_probe_gap_us(const struct core *c);
-/* Returns how much of the elapsed time counts as silence (D3). */
+/*
+ * Updates the heartbeat offload for the elapsed time, and returns how much of that time counts as
+ * silence of the peers (D3).
+ */
 uint64_t offload_advance_time(struct core *c, const struct core_event *event, uint64_t elapsed_us);
 /* Whether `node` must be probed at every opportunity. */
 bool offload_must_probe(const struct core *c, unsigned int node);
@@ -101,7 +125,10 @@ void responder_expire_links(struct core *c, uint8_t node);
 bool responder_path_is_congested(const struct core *c, unsigned int node);
 /* Whether the daemon of `node` is not running, but the node does not count as failed yet (K11). */
 bool responder_peer_is_unresponsive(const struct core *c, unsigned int node);
-/* Returns how much longer the node may stay unresponsive if nothing more arrives. */
+/*
+ * Returns how much longer the daemon of `node` may stay unresponsive before the node counts as
+ * failed, if nothing more arrives from it.
+ */
 uint64_t responder_stall_left_us(const struct core *c, unsigned int node);
 /*
  * Returns the heartbeat age at which an unresponsive node counts as failed, under the current
@@ -128,8 +155,8 @@ node_mask quarantine_cluster_set(const struct core *c);
 void node_mode_advance(struct core *c);
 void node_mode_start_incarnation(struct core *c);
 /*
- * Cancels this node's departure after a later request, unless it has already reported STOPPED
- * (G17).
+ * Cancels this node's graceful leave because a later request wants it online. Has no effect if the
+ * node has already reported STOPPED (G17).
  */
 void node_mode_cancel_leave(struct core *c);
 ha_time node_mode_next_deadline(const struct core *c);
@@ -143,20 +170,23 @@ void state_loss_check_heartbeat(struct core *c, const struct heartbeat_header *h
 /* Whether the heartbeat comes from a node that has lost its state and does not know it yet. */
 bool state_loss_peer_is_unaware(struct core *c, uint8_t node, const struct heartbeat_header *h);
 void state_loss_update_recovery(struct core *c);
-/* Call this for each heartbeat that is sent. */
+/* Remembers the timestamp of a heartbeat that this node sends. Call this for every heartbeat. */
 void state_loss_record_sent_stamp(struct core *c, ha_time stamp);
-/* Handles a slot on the quorum disk from an incarnation that this node does not remember. */
+/*
+ * Handles the discovery that this node's slot on the quorum disk was written by an incarnation that
+ * the node does not remember.
+ */
 void state_loss_on_unknown_slot(struct core *c, const struct qdisk_heartbeat *slot);
 /*
- * This node proposes no view until the returned time, unless it reads the quorum disk first (B9).
- * ZERO: it does not wait.
+ * Returns the time until which this node proposes no view unless it has read the quorum disk, or
+ * HA_TIME_ZERO if it does not wait (B9).
  */
 ha_time state_loss_qdisk_wait_until(const struct core *c);
 /* Returns those among this node and its reachable peers that report a loss of state (P7). */
 node_mask state_loss_affected_nodes(const struct core *c);
 /*
- * Whether every member of the view reports the records that are on our disk. Together the members
- * know all records.
+ * Returns whether this node has recovered its lost records: every member of the view reports the
+ * same records as this node has on disk. The members together know all records.
  */
 bool state_loss_has_caught_up(const struct core *c);
 /* Whether `members` together know every request that was ever accepted. */

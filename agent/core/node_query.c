@@ -25,7 +25,10 @@ bool node_is_leaving(const struct core *c, unsigned int node)
 		record->target_state == TARGET_OFFLINE);
 }
 
-/* A node holds the reboot lock from the request to leave until it is back online (O6). */
+/*
+ * Returns whether `node` holds the reboot lock. It does from the request to leave until it is back
+ * online (O6).
+ */
 bool node_has_reboot_lock(const struct core *c, unsigned int node)
 {
 	const struct node_desired *record = &c->desired.nodes[node];
@@ -88,8 +91,9 @@ enum resource_state core_get_resource_state(const struct core *c, uint16_t resou
 }
 
 /*
- * Returns the time from the receipt of a granted stamp until that grant has certainly expired,
- * allowing for clock drift and the margin (L4).
+ * Returns how long a granter must wait, from the receipt of the heartbeat that it answered with a
+ * grant of `lease_us`, until that grant has certainly expired. The wait includes clock drift and
+ * `lease_margin` (L4).
  */
 uint64_t lease_expiry_wait_us(const struct core *c, uint64_t lease_us)
 {

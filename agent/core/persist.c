@@ -4,16 +4,20 @@
 
 #include <string.h>
 
-/* Epochs are reserved well ahead, so that a promise normally needs no write (P2). */
+/*
+ * Returns the epoch reserve to write: the epoch up to which this node may make promises. It lies
+ * well ahead, so that a promise normally needs no disk write (P2).
+ */
 static uint64_t epoch_reserve_target(const struct core *c)
 {
 	return c->membership.highest_epoch + EPOCH_BLOCK;
 }
 
 /*
- * A decision of one half is durable only when the other half can read it too, so the coordinator
- * must have written it to the quorum disk (B12). During a membership change, nothing is reported as
- * durable while the lease depends on the disk lock, so that no node switches before that ends (J4).
+ * Returns the digest of the records that this node reports as durable. In a view with only half of
+ * the votes, the coordinator's records are durable only once they are on the quorum disk, where the
+ * other half can read them (B12). During a membership change, the result is 0 while the lease
+ * depends on the disk lock, so that no node applies the new configuration until then (J4).
  */
 static uint64_t compute_durable_digest(const struct core *c)
 {
@@ -81,7 +85,10 @@ void persist_on_write_done(struct core *c, uint64_t generation, int result)
 	core_set_pending(c, TODO_PLACE);
 }
 
-/* A record that may be stale is not stored, because it would look current after a restart (U11). */
+/*
+ * Copies the volume records into the state to be written. A record that may be stale is left out,
+ * because it would look current after a restart (U11).
+ */
 static void export_volume_records(const struct core *c, struct durable_state *ret)
 {
 	for (uint16_t v = 0; v < c->cfg.n_volumes; v++) {

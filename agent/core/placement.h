@@ -8,8 +8,9 @@
 
 /* ---- agent/core/placement/eligibility.c: which nodes are eligible to run a group ---- */
 /*
- * Exclusion rules (G11). These tell whether two groups may never share a node, whether another
- * group on `node` forbids this one there, and whether it only makes `node` a worse choice.
+ * Queries about the exclusion rules between groups (G11). In order, they return whether two groups
+ * may never share a node, whether another group on `node` forbids `group` there, and whether
+ * another group merely makes `node` a worse choice.
  */
 bool exclusion_separates_groups(const struct core *c, uint16_t group, uint16_t other);
 bool exclusion_forbids_node(const struct core *c, uint16_t group, unsigned int node);
@@ -25,12 +26,15 @@ bool placement_has_unmet_prereq(const struct core *c, uint16_t group, unsigned i
  * (B10).
  */
 bool placement_lacks_disk_lock(const struct core *c, unsigned int node);
-/* A member has this incarnation of `node` on record as off. Its groups would be taken over without
- * fencing at its next silence, so it must not get any (X22). */
+/*
+ * Returns whether a member believes that the current incarnation of `node` is powered off. Such a
+ * node must not be given groups, because they would be taken over without fencing as soon as it
+ * fell silent (X22).
+ */
 bool placement_is_recorded_off(const struct core *c, unsigned int node);
 /* Whether a critical monitor or a location constraint bans the group from `node` (M8). */
 bool placement_is_banned_by_monitor(const struct core *c, uint16_t group, unsigned int node);
-/* the nodes on which its disk is in use outside the cluster (G30) */
+/* Returns the nodes on which a disk of the group is in use outside the cluster (G30). */
 node_mask placement_disk_in_use_nodes(const struct core *c, uint16_t group);
 /*
  * Returns the nodes that are ineligible for the reason `block`, which is one of
@@ -51,36 +55,57 @@ bool placement_at_failover_limit(const struct core *c, uint16_t group);
 void colocation_compute_sets(struct core *c);
 bool colocation_in_same_set(const struct core *c, uint16_t group, uint16_t other);
 /*
- * Whether the group has an owner, and must move to another node once the groups that follow it have
- * stopped.
+ * Returns whether the group has an owner and must move to another node as soon as the colocated
+ * groups that depend on it have stopped.
  */
 bool colocation_move_is_pending(const struct group_desired *record);
-/* Whether the group and all groups that it follows will stay on their node. */
+/*
+ * Returns whether the group, and all groups with which it must be colocated, will stay on their
+ * node.
+ */
 bool colocation_group_stays(const struct core *c, uint16_t group);
-/* Returns a group that follows this one and must stop before it, or UINT16_MAX. */
+/*
+ * Returns a group that is colocated with `group`, depends on it and must stop before it, or
+ * UINT16_MAX.
+ */
 uint16_t colocation_follower_to_stop(const struct core *c, uint16_t group);
-/* Whether all other groups of its colocation set that should run could run on `node`. */
+/*
+ * Returns whether `node` could run all other groups of the colocation set of `group` that should be
+ * online.
+ */
 bool colocation_set_fits_node(const struct core *c, uint16_t group, unsigned int node);
-/* Whether another group of its colocation set will stay on a different node. */
+/*
+ * Returns whether another group in the colocation set of `group` will stay on a node other than
+ * `node`.
+ */
 bool colocation_set_stays_elsewhere(const struct core *c, uint16_t group, unsigned int node);
 
 /* ---- agent/core/placement/ordering.c: start and stop ordering between groups (G13) ---- */
 enum group_block ordering_start_block(const struct core *c, uint16_t group, uint16_t *ret_for);
-/* the nodes that its start ordering allows */
+/* Returns the nodes on which the group's start-ordering constraints allow it to run. */
 node_mask ordering_allowed_nodes(const struct core *c, uint16_t group);
 void ordering_track_start_wait(struct core *c, uint16_t group, uint16_t other);
 void ordering_clear_start_wait(struct core *c, uint16_t group);
-/* Waits for other groups to stop first. Returns true while the owner must keep the group. */
+/*
+ * Returns whether the owner must keep the group running for now, because other groups have to stop
+ * first. Also tracks that wait.
+ */
 bool ordering_must_delay_stop(struct core *c, uint16_t group);
 /* Returns the group that must stop first, or UINT16_MAX. */
 uint16_t ordering_group_to_stop_first(const struct core *c, uint16_t group);
 void ordering_clear_stop_wait(struct core *c, uint16_t group);
 
-/* Whether the groups that it follows are not on `node`, and it could join them elsewhere (G21). */
+/*
+ * Returns whether the groups with which `group` must be colocated run on a node other than `node`,
+ * and `group` could join them there (G21).
+ */
 bool ordering_can_rejoin_leaders(const struct core *c, uint16_t group, uint8_t node);
 /* Whether all members that host groups are leaving. */
 bool ordering_all_hosts_leaving(const struct core *c);
-/* Whether the group is separated from the groups that it follows, and must move or stop (G21). */
+/*
+ * Returns whether the group is separated from the groups with which it must be colocated, and must
+ * therefore move or stop (G21).
+ */
 bool ordering_colocation_violated(const struct core *c, uint16_t group);
 
 /* ---- agent/core/placement/config_pause.c: groups that are paused for a configuration change (C7)
@@ -97,7 +122,10 @@ uint8_t placement_find_failback_node(const struct core *c, uint16_t group);
  * Returns the best of `nodes` on which the group and its colocated groups could run, or NODE_NONE.
  */
 uint8_t placement_select_among(const struct core *c, uint16_t group, node_mask nodes);
-/* Returns a node where fewer preference monitors fail than on `than` (M9), or NODE_NONE. */
+/*
+ * Returns a node on which fewer of the group's placement-preference monitors fail than on node
+ * `than` (M9), or NODE_NONE.
+ */
 uint8_t placement_find_preferred_node(const struct core *c, uint16_t group, uint8_t than);
 /*
  * Returns why a group that should run and has no owner cannot be placed. Sets *ret_for to a group
@@ -106,15 +134,18 @@ uint8_t placement_find_preferred_node(const struct core *c, uint16_t group, uint
 enum group_block placement_blocking_reason(const struct core *c, uint16_t group, uint16_t *ret_for);
 
 /* ---- agent/core/placement/retry.c: expiry of failures, and retries ---- */
-/* `active` are the nodes on which the group runs. Returns true if its record has changed. */
+/*
+ * Expires the group's old failures and retries the group when that is due. `active` is the set of
+ * nodes on which it runs. Returns true if the group's record has changed.
+ */
 bool retry_update_group(struct core *c, uint16_t group, node_mask active);
 
 /* ---- agent/core/placement/auto_move.c: automatic moves of running groups ---- */
-/* Moves it to a node that clients reach or its monitors prefer (G16, M9). */
+/* Moves the group to a node that its clients can reach, or that its monitors prefer (G16, M9). */
 bool auto_move_to_better_node(struct core *c, uint16_t group);
-/* Moves it back to a more preferred node (G9). */
+/* Moves the group back to a node that comes earlier in its node list (G9). */
 bool auto_move_fail_back(struct core *c, uint16_t group);
-/* Moves it together with the groups that it follows (G21). */
+/* Moves the group together with the groups with which it must be colocated (G21). */
 bool auto_move_colocation_set(struct core *c, uint16_t group);
 
 /* ---- agent/core/placement/scheduler.c: the coordinator's assignment of groups to nodes ---- */

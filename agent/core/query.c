@@ -6,7 +6,8 @@
 #include <string.h>
 
 /*
- * Returns the end of the lease, or of the site lease if that is earlier and a local group needs it.
+ * Returns the time until which this node may run its groups: the end of its lease, or the end of
+ * the site lease if that is earlier and a local group depends on it.
  */
 static ha_time groups_may_run_until(const struct core *c)
 {
@@ -113,8 +114,8 @@ static enum peer_state classify_peer(const struct core *c, uint8_t node)
 }
 
 /*
- * Whether the node's record holds a request that has not reached the node yet. Once it has, the
- * node's own mode shows whether it obeys.
+ * Returns whether a start or stop request for `node` has been recorded but has not reached that
+ * node yet. Afterwards, the mode that the node reports shows whether it complies.
  */
 static bool has_unseen_node_request(const struct core *c, uint8_t node, uint8_t target_state)
 {
@@ -127,8 +128,8 @@ static bool has_unseen_node_request(const struct core *c, uint8_t node, uint8_t 
 }
 
 /*
- * Whether the node has just appeared and is waiting for a view (V3). A longer wait indicates a
- * problem.
+ * Returns whether the node has appeared recently and is still waiting to join a view (V3). A wait
+ * beyond the request timeout indicates a problem, and is not shown as joining.
  */
 static bool is_node_joining(const struct core *c, uint8_t node, uint8_t state, ha_time now)
 {
@@ -181,7 +182,10 @@ void core_get_peer_info(const struct core *c, uint8_t node, ha_time now, struct 
 			p->quarantine_until.us ? ha_time_since(p->quarantine_until, now) : 0,
 		.quarantines_us = p->reachable && node_mask_has(h->quarantined, c->self),
 		.config_differs = p->verified && p->config_differs,
-		/* An idle peer grants as soon as it is probed. */
+		/*
+		 * A peer that sleeps under heartbeat offload counts as granting, because its kernel
+		 * grants as soon as it is probed.
+		 */
 		.grants_us = ha_time_before(now, p->lease_until) ||
 			     (core_is_offload_idle(c) && offload_peer_may_be_idle(c, node)),
 		.we_grant = lease_is_granted_to(c, node),
@@ -224,13 +228,19 @@ node_mask core_nodes_not_confirmed_stopped(const struct core *c, uint16_t resour
 			continue;
 		if (local_hb(c)->installed.epoch &&
 		    node_mask_has(local_hb(c)->installed.members, n)) {
-			/* A version without path checks also reports a failed stop as done. */
+			/*
+			 * Trust OFFLINE only if the peer checks its storage paths. An older
+			 * version, which does not, reports OFFLINE even after a failed stop.
+			 */
 			stopped = c->peers[n].resources[resource].state == RESOURCE_OFFLINE &&
 				  connectivity_get_report(c, n).checks_paths;
 		} else {
 			if (local_hb(c)->installed.epoch)
 				confirmation = down_get_confirmation(c, n, &at);
-			/* A node that is cut off from its storage needs the reservation (X13). */
+			/*
+			 * A node that was fenced only from its storage does not count as stopped,
+			 * because only the disk reservation keeps it out (X13).
+			 */
 			stopped = down_implies_stopped(confirmation) &&
 				  confirmation != DOWN_STORAGE_FENCED;
 		}
@@ -286,9 +296,13 @@ static void fill_block_reason(const struct core *c, uint16_t group, struct core_
 		ret->blocked = (uint8_t)placement_blocking_reason(c, group, &ret->waits_for);
 }
 
-/* A start or stop waits until an unresponsive member runs again or counts as failed (K11). */
-static void fill_unresponsive_block(const struct core *c, const struct group_desired *record,
-				    struct core_group_info *ret)
+/*
+ * Reports the group as blocked if its start or stop has to wait until a member's unresponsive
+ * daemon runs again or counts as failed (K11).
+ */
+static void report_wait_for_unresponsive_node(const struct core *c,
+					      const struct group_desired *record,
+					      struct core_group_info *ret)
 {
 	bool pending = record->target_state == TARGET_ONLINE ? record->owner == NODE_NONE
 							     : ret->current != NODE_NONE;
@@ -335,7 +349,7 @@ void core_get_group_info(const struct core *c, uint16_t group, ha_time now,
 				       placement_disk_in_use_nodes(c, group))
 		ret->unmet_prereq[n] = c->peers[n].groups[group].unmet_prereq;
 	fill_block_reason(c, group, ret);
-	fill_unresponsive_block(c, record, ret);
+	report_wait_for_unresponsive_node(c, record, ret);
 	if (record->target_state == TARGET_ONLINE && holder == NODE_NONE &&
 	    c->groups.entries[group].address_probe.replied) {
 		ret->blocked = GROUP_BLOCK_ADDRESS_IN_USE;

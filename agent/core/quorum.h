@@ -29,7 +29,7 @@ bool arbiter_receives_peer_heartbeats(const struct core *c);
  */
 bool arbiter_must_await_peer(const struct core *c);
 bool arbiter_may_announce_stop(const struct core *c);
-/* Whether a write of the stop mark is outstanding. */
+/* Returns whether this node's mark of a clean stop has yet to be written to disk. */
 bool arbiter_stop_mark_is_pending(const struct core *c);
 /*
  * The first function records that an administrator has confirmed the peer off. The second tells
@@ -40,19 +40,30 @@ bool arbiter_ignores_probe_replies(const struct core *c);
 
 /* ---- agent/core/quorum/qdisk_lock.c: queries about the quorum disk lock ---- */
 uint64_t qdisk_lock_duration_us(const struct core *c);
-uint64_t qdisk_cycle_interval_us(const struct core *c); /* time between two I/O cycles */
-/* Whether this node holds the lock against all nodes in `outside` (B5). */
+/* Returns the time between two I/O cycles on the quorum disk. */
+uint64_t qdisk_cycle_interval_us(const struct core *c);
+/* Returns whether this node holds the quorum disk lock against all nodes in `outside` (B5). */
 bool qdisk_lock_is_held(const struct core *c, node_mask outside);
-/* The same, with more than half of the lock's duration left (B10). */
+/*
+ * Like qdisk_lock_is_held(), but also requires that more than half of the lock's duration is left
+ * (B10).
+ */
 bool qdisk_lock_has_time_left(const struct core *c, node_mask outside);
-/* Whether the lease still depends on the lock during a membership change (J4). */
+/*
+ * Returns whether a membership change must wait because this node's lease still depends on the
+ * quorum disk lock (J4).
+ */
 bool qdisk_lock_delays_member_change(const struct core *c);
-/* Whether peers need not wait for our lock to expire, as far as this node can tell. */
+/*
+ * Returns whether, as far as this node can tell, it has released the quorum disk lock, so that its
+ * peers need not wait for the lock to expire.
+ */
 bool qdisk_lock_is_released(const struct core *c);
 
 /* ---- agent/core/quorum/votes.c: node sets and their votes; removed nodes are in no set (J8)
  * ---- */
-void votes_load_from_config(struct core *c); /* Call this after the configuration has changed. */
+/* Recomputes the node sets and vote totals. Call this after the configuration has changed. */
+void votes_load_from_config(struct core *c);
 node_mask votes_all_nodes(const struct core *c);
 uint32_t votes_sum(const struct core *c, node_mask mask);
 node_mask votes_voting_nodes(const struct core *c);
@@ -69,13 +80,13 @@ bool votes_is_fencing_split(const struct core *c, node_mask mask);
  */
 bool votes_is_decidable_half(const struct core *c, node_mask mask);
 /*
- * Whether `mask` is such a half, and this node holds the disk lock against all other nodes. That is
- * enough for a lease.
+ * Returns whether `mask` has exactly half of the votes and this node holds the quorum disk lock
+ * against all other nodes. Such a half is enough for a lease.
  */
 bool votes_is_half_with_disk_lock(const struct core *c, node_mask mask);
 /*
- * Whether `mask` is a majority, or a half whose other half is discounted (X9) or locked out by the
- * quorum disk (B10).
+ * Returns whether `mask` has a quorum: a majority of the votes, or exactly half if the other nodes
+ * are known to be off or to have left (X9), or are locked out by the quorum disk (B10).
  */
 bool votes_is_quorate(const struct core *c, node_mask mask);
 /* Whether `staying` would keep quorum if all other members left gracefully. */
@@ -90,7 +101,10 @@ void down_record_node_off(struct core *c, uint8_t target, uint64_t incarnation, 
 enum down_confirmation down_get_confirmation(const struct core *c, unsigned int a, ha_time *ret_at);
 /* Whether the BPF filter of absent node `a` blocks its floating IPs (Q6). */
 bool down_fips_are_blocked(const struct core *c, unsigned int a);
-/* With an arbiter: returns how long the peer's lease may last unobserved (A5). */
+/*
+ * In a cluster with an arbiter, returns how long the peer's lease may remain valid without this
+ * node's knowledge (A5).
+ */
 uint64_t down_arbiter_wait_us(const struct core *c);
 /* Updates the set of nodes that report that they run nothing (Q5). */
 void down_update_released_nodes(struct core *c);
@@ -98,7 +112,7 @@ void down_update_released_nodes(struct core *c);
 node_mask down_nodes_needing_fencing(const struct core *c);
 /* Whether all `nodes` are confirmed down (J8). */
 bool down_all_confirmed(const struct core *c, node_mask nodes);
-/* The same, but lease expiry is not enough (J9). */
+/* Like down_all_confirmed(), but an expired lease does not count as a confirmation (J9). */
 bool down_all_confirmed_stopped(const struct core *c, node_mask nodes);
 
 /* ---- agent/core/quorum/even_split.c: even splits ---- */
@@ -118,21 +132,32 @@ uint8_t split_handle_admin_confirm(struct core *c, const struct request *r);
 bool address_probe_allows_start(const struct core *c, uint16_t group);
 void address_probe_on_ping_reply(struct core *c, const struct core_event *event);
 void address_probe_on_result(struct core *c, const struct core_event *event);
-void address_probe_finish_round(struct core *c); /* Call this before groups are placed. */
-void address_probe_schedule(struct core *c);	 /* Call this at the end of a step. */
+/*
+ * Evaluates the current round of ARP and ND probes if it is complete. Call this before groups are
+ * placed.
+ */
+void address_probe_finish_round(struct core *c);
+/*
+ * Starts the next round of ARP and ND probes when it is due. Call this at the end of each step of
+ * the core.
+ */
+void address_probe_schedule(struct core *c);
 
 /* ---- agent/core/quorum/lease.c: leases ---- */
 void lease_end_if_expired(struct core *c);
 void lease_apply_bpf_grants(struct core *c, const struct core_event *event, uint64_t elapsed_us);
-/* Records a grant from `node` for one of our stamps. */
+/*
+ * Records that `node` has granted this node a lease of `lease_us`, counted from the local heartbeat
+ * timestamp `stamp`.
+ */
 void lease_record_grant(struct core *c, uint8_t node, ha_time stamp, uint64_t lease_us);
 void lease_acquire_or_extend(struct core *c);
 void lease_apply_heartbeat_grant(struct core *c, uint8_t node,
 				 const struct heartbeat_header *header);
 void lease_check_for_exclusion(struct core *c, uint8_t node, const struct heartbeat_header *header);
 /*
- * Returns whether a record from `node` is newer than ours. If it is, also records its epoch, which
- * ends our lease if we never promised that epoch (N1, L6).
+ * Returns whether the record version `theirs` from `node` is newer than `ours`. If so, also takes
+ * note of its epoch, which ends this node's lease if the node never promised that epoch (N1, L6).
  */
 bool lease_check_newer_record(struct core *c, uint8_t node, const struct record_version *theirs,
 			      const struct record_version *ours);
@@ -140,25 +165,28 @@ void lease_terminate(struct core *c);
 /* Ends our lease, because `node` has installed a view of this epoch without us. */
 void lease_end_on_exclusion(struct core *c, uint8_t node, uint64_t epoch);
 /*
- * Whether this node may grant `node` a lease (L1). lease_is_granted_to() also checks the stamp and
- * the peer's lease epoch (L8).
+ * lease_may_grant() returns whether this node may grant `node` a lease (L1). lease_is_granted_to()
+ * also checks the peer's heartbeat timestamp and lease epoch (L8).
  */
 bool lease_may_grant(const struct core *c, unsigned int node);
 bool lease_is_granted_to(const struct core *c, unsigned int node);
 
 /* ---- agent/core/quorum/qdisk_priority.c: which half of an even split continues (X10, B10a)
  * ---- */
-/* Returns the nodes on this side if they have exactly half of the votes, otherwise 0. */
+/*
+ * Returns the nodes on this node's side of a network partition if they have exactly half of the
+ * votes, and otherwise 0.
+ */
 node_mask split_find_local_half(const struct core *c);
 /* Whether one of `nodes` could run a group that should be online, or no group should be. */
 bool split_half_can_serve(const struct core *c, node_mask nodes);
-/* The same, counting only those of `nodes` that write to the quorum disk. */
+/* Like split_half_can_serve(), but counts only those of `nodes` that write to the quorum disk. */
 bool split_writers_can_serve(const struct core *c, node_mask nodes);
 /* Returns the node that proposes the view of `nodes` (V2). */
 uint8_t split_choose_proposer(const struct core *c, node_mask nodes);
 /*
- * Whether this half has priority because it owns more groups, according to the records that both
- * halves know.
+ * Returns whether `half` has priority in an even split because it owns more groups than the other
+ * half, according to the records that both halves know.
  */
 bool split_half_has_priority(const struct core *c, node_mask half);
 /*
@@ -166,14 +194,20 @@ bool split_half_has_priority(const struct core *c, node_mask half);
  * unreachable.
  */
 ha_time split_listening_done_at(const struct core *c);
-/* the earliest time to claim the lock, if nothing else prevents it */
+/*
+ * Returns the earliest time at which this node may claim the quorum disk lock, if nothing else
+ * prevents it.
+ */
 ha_time split_lock_claim_time(const struct core *c);
 ha_time split_next_deadline(const struct core *c);
 
 /* ---- agent/core/quorum/qdisk_slots.c: the slots of other nodes on the quorum disk ---- */
 void qdisk_on_peer_slot(struct core *c, unsigned int n, const struct qdisk_heartbeat *slot);
 void qdisk_evaluate_peer_slots(struct core *c);
-/* Returns when the lock that `n` has recorded no longer prevents a claim (B6, step 1). */
+/*
+ * Returns the time from which the quorum disk lock that node `n` has recorded in its slot no longer
+ * prevents this node's claim (B6, step 1).
+ */
 ha_time qdisk_peer_lock_expiry(const struct core *c, unsigned int n);
 /*
  * Continues from the slot that our previous incarnation left (B9). Returns 1 when done, 0 if not
@@ -186,7 +220,7 @@ void qdisk_on_peer_records(struct core *c, const struct core_event *event);
 void qdisk_on_cycle_done(struct core *c, const struct core_event *event);
 void qdisk_update_state(struct core *c);
 void qdisk_start_cycle_if_due(struct core *c);
-/* After a hot restart, the result of the cycle in progress is lost. */
+/* Abandons the I/O cycle that was in progress during a hot restart, because its result is lost. */
 void qdisk_after_hot_restart(struct core *c);
 ha_time qdisk_next_deadline(const struct core *c);
 

@@ -19,8 +19,8 @@ struct index_map {
 };
 
 /*
- * Whether nodes, votes, links and `takeover` are unchanged. A change of these needs the cluster's
- * agreement (J3).
+ * Returns whether both configurations have the same nodes, votes, links and `takeover` setting.
+ * Changing any of these requires the cluster's agreement (J3).
  */
 static bool has_same_membership(const struct core_config *a, const struct core_config *b)
 {
@@ -63,9 +63,9 @@ static void build_index_map(const struct core_config *old, const struct core_con
 }
 
 /*
- * A resource that is removed or changes its kind must not be running, because it could no longer be
- * stopped. One whose stop has failed anyway is dropped with the administrator's consent
- * (agent/api/config_txn.c).
+ * Returns whether `cfg` removes a resource that is still running, or changes its kind. Such a
+ * resource could no longer be stopped. A resource whose stop has already failed does not count: it
+ * is dropped with the administrator's consent (agent/api/config_txn.c).
  */
 static bool would_drop_running_resource(const struct core *old, const struct core_config *cfg)
 {
@@ -83,7 +83,10 @@ static bool would_drop_running_resource(const struct core *old, const struct cor
 	return false;
 }
 
-/* The bits are numbered from the group's first resource (G12). */
+/*
+ * Renumbers the bits that mark individually stopped resources of group `g`. The bits count from the
+ * group's first resource (G12).
+ */
 static void remap_stopped_bits(const struct core *old, struct core *c, const struct index_map *map,
 			       uint16_t g)
 {
@@ -117,7 +120,8 @@ static void migrate_group_state(const struct core *old, struct core *c, const st
 {
 	const struct core_config *cfg = &c->cfg;
 
-	c->arbiter.probing.round.spoiled = true; /* its target may have another index now */
+	/* Discard the current round of address probes: the probed resource may have a new index. */
+	c->arbiter.probing.round.spoiled = true;
 	remap_array(c->desired.groups, old->desired.groups, sizeof *c->desired.groups, map->group,
 		    cfg->n_groups);
 	for (uint16_t g = 0; g < cfg->n_groups; g++) {
@@ -141,7 +145,7 @@ static void migrate_group_state(const struct core *old, struct core *c, const st
 		    map->monitor, cfg->n_monitors);
 	remap_array(c->monitors.entries, old->monitors.entries, sizeof *c->monitors.entries,
 		    map->monitor, cfg->n_monitors);
-	/* Monitors are restarted, and their last results hold until they report new ones. */
+	/* Monitors are restarted. Their last results remain in force until they report new ones. */
 	for (uint16_t m = 0; m < cfg->n_monitors; m++) {
 		c->monitors.entries[m].untried |= map->monitor[m] == UINT16_MAX;
 		c->monitors.entries[m].run = c->monitors.entries[m].failing =
@@ -151,8 +155,9 @@ static void migrate_group_state(const struct core *old, struct core *c, const st
 }
 
 /*
- * If this node gains or loses its replica, the old replica's state does not apply any more. Nodes
- * that no longer have a replica are removed from all masks (U17).
+ * Adapts the local replica state of a volume to its new set of nodes. If this node gains or loses
+ * its replica, the state is reset. Otherwise the nodes that no longer have a replica are removed
+ * from all masks (U17).
  */
 static void migrate_replica_state(const struct core *old, struct core *c, uint16_t was, uint16_t v)
 {
@@ -173,7 +178,10 @@ static void migrate_replica_state(const struct core *old, struct core *c, uint16
 	replica->disconnected &= replica_nodes;
 }
 
-/* All directives are sent again, because the volume indexes have changed. */
+/*
+ * Carries the state of the volumes over to their new indexes. Because of these indexes, all
+ * instructions to the volume helper are sent again.
+ */
 static void migrate_volume_state(const struct core *old, struct core *c,
 				 const struct index_map *map)
 {
@@ -203,8 +211,8 @@ static void migrate_volume_state(const struct core *old, struct core *c,
 }
 
 /*
- * New objects have never run on this node. Their state on peers is unknown until reported, which
- * blocks takeovers.
+ * Carries the states that node `n` has reported over to the new indexes. A new object is OFFLINE on
+ * this node. On a peer, its state is unknown until the peer reports it, which blocks takeovers.
  */
 static void migrate_peer_records(const struct core *old, struct core *c,
 				 const struct index_map *map, uint8_t n)
@@ -240,7 +248,7 @@ static void migrate_peer_records(const struct core *old, struct core *c,
 	p->config_since = p->objects_differ_since = c->now;
 }
 
-/* Queued requests refer to objects by index. */
+/* Updates the object indexes in the queued requests for the new configuration. */
 static void remap_queued_requests(const struct core *old, struct core *c,
 				  const struct index_map *map)
 {
@@ -294,7 +302,8 @@ static void migrate_core_state(const struct core *old, struct core *c, const str
 	for (uint8_t n = 0; n < c->cfg.n_nodes; n++) {
 		bool had = old->cfg.nodes[n].n_fence_levels, has = c->cfg.nodes[n].n_fence_levels;
 
-		if (had != has && n != c->self) /* The last check was of other devices. */
+		/* The result of the last fence device check was for other devices. */
+		if (had != has && n != c->self)
 			c->peers[c->self].fences[n].check =
 				has ? FENCE_CHECK_UNKNOWN : FENCE_CHECK_NONE;
 	}
@@ -303,7 +312,7 @@ static void migrate_core_state(const struct core *old, struct core *c, const str
 		cluster_on_config_staged(c, &(struct core_event){0});
 	local_hb(c)->desired_digest = records_desired_digest(c);
 	local_hb(c)->durable_digest = c->persist.digest =
-		0; /* Nothing has been written with the new indexes yet. */
+		0; /* No records have been written to disk with the new indexes yet. */
 	local_hb(c)->observed_digest = records_observed_digest(c, &c->peers[c->self]);
 	core_set_pending(c, TODO_PLACE | TODO_GROUPS | TODO_MONITORS | TODO_PERSIST);
 	core_set_pending(c, TODO_SEND);

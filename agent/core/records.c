@@ -26,7 +26,11 @@ static uint64_t hash_cluster_record(uint64_t h, const struct cluster_desired *re
 				  (uint64_t)record->changes_members << 32 |
 				  (uint64_t)record->site << 24 | (uint64_t)record->mode << 16 |
 				  record->ratio);
-	if (record->site_term) /* Without sites, the digest must match that of older versions. */
+	/*
+	 * Leave out a term of 0, so that a cluster without sites computes the same digest as older
+	 * Holdfast versions.
+	 */
+	if (record->site_term)
 		h = hash64_u64(h, record->site_term);
 	return hash64_u64(hash64_u64(h, record->config_generation), record->config_hash);
 }
@@ -37,7 +41,10 @@ void records_observe_epoch(struct core *c, uint64_t epoch)
 		c->membership.highest_epoch = epoch;
 }
 
-/* Records that no coordinator has written only hold configuration defaults, and are left out. */
+/*
+ * Returns a hash of the desired-state records. Records that no coordinator has written are left
+ * out, because they only hold configuration defaults.
+ */
 uint64_t records_desired_digest(const struct core *c)
 {
 	uint64_t h = HASH64_INIT;

@@ -7,7 +7,10 @@
 #include "agent/core/state.h"
 
 /* ---- agent/core/replica/replica_set.c: which replicas of a volume have the current data ---- */
-/* Whether its own metadata shows it neither outdated nor partly written. */
+/*
+ * Returns whether a replica in this state is neither outdated nor partly written, according to its
+ * own metadata.
+ */
 bool replica_is_consistent(uint8_t state);
 /*
  * Whether the replica on `node` is consistent, or an administrator has allowed its use anyway
@@ -27,8 +30,8 @@ bool replicas_unavailable_on(const struct core *c, uint16_t group, unsigned int 
 /* Whether `node` has not yet reported a replica that the group needs, or is still creating it. */
 bool replicas_unreported_on(const struct core *c, uint16_t group, unsigned int node);
 /*
- * Whether another site may be using a volume of the group. Only the group's volumes run here then
- * (Y5).
+ * Returns whether another site may be using a volume of the group. In that case, only the group's
+ * volume resources run on this site (Y5).
  */
 bool replicas_used_by_other_site(const struct core *c, uint16_t group);
 /* Whether a volume of the group is replicated to another site. */
@@ -42,15 +45,21 @@ bool replicas_volume_in_use(const struct core *c, unsigned int volume);
  * `e`.
  */
 struct event *replicas_adapt_database_event(const struct core *c, struct event *e);
-/* Marks all volume records as possibly stale, because this node may have lost newer ones (U11). */
+/*
+ * Marks all volume records as possibly stale, because this node may have lost newer versions of
+ * them (U11).
+ */
 void replicas_mark_records_stale(struct core *c);
-/* Clears that mark for the records that this node has learned since. Called in every step. */
+/*
+ * Clears the "possibly stale" mark of each volume record that this node has since learned from its
+ * peers. Called in every step of the core.
+ */
 void replicas_update_staleness(struct core *c);
-/* Returns an enum record_staleness. */
+/* Returns whether this node's record of the volume may be stale, as an enum record_staleness. */
 uint8_t replicas_local_staleness(const struct core *c, unsigned int volume);
-/* Whether all volume records are from the installed view. */
+/* Returns whether all volume records were written in the epoch of the installed view. */
 bool replicas_records_are_current(const struct core *c);
-/* Whether a newer record of the volume may exist than any member knows (U11). */
+/* Returns whether the volume's record may have a newer version that no member knows (U11). */
 bool replicas_record_maybe_stale(const struct core *c, unsigned int volume);
 /*
  * Whether the local record shows that the volume was never assigned, and that no administrator has
@@ -65,7 +74,10 @@ bool replicas_update_records(struct core *c);
 /* Assigns the group's volumes to its new owner `node`, except those whose records may be stale. */
 void replicas_assign_to_node(struct core *c, uint16_t group, uint8_t node);
 uint8_t replicas_handle_promote_request(struct core *c, const struct request *r);
-/* Whether the record results from this very request, which must not be executed twice (N4). */
+/*
+ * Returns whether the volume's record was already written for this request, which must not be
+ * executed twice (N4).
+ */
 bool replicas_request_is_applied(const struct core *c, const struct request *r);
 
 /* ---- agent/core/replica/replica_local.c: this node's replicas ---- */

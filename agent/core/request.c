@@ -29,7 +29,10 @@ static request_handler_fn handle_group_start, handle_group_stop, handle_group_mo
 static request_handler_fn handle_group_pause, handle_resource_start, handle_resource_stop;
 
 static const struct {
-	/* It may start, stop or move groups, so it is rejected in maintenance mode (O1). */
+	/*
+	 * Whether the request may start, stop or move groups. Such requests are rejected in
+	 * maintenance mode (O1).
+	 */
 	bool moves_groups;
 	request_handler_fn *handler;
 } request_handlers[REQUEST_KIND_COUNT_] = {
@@ -170,8 +173,8 @@ static bool is_request_outdated(const struct core *c, const struct request *r)
 /* ---- 1. submitting a request ---- */
 
 /*
- * Returns the operand that the request's events show: an index, a multiplier, the force flag or a
- * hash, depending on the kind.
+ * Returns the value that is logged with the request: an object index, a timeout multiplier, the
+ * force flag or a configuration hash, depending on the kind of request.
  */
 static uint64_t request_event_operand(const struct request *r)
 {
@@ -228,7 +231,8 @@ void request_submit(struct core *c, const struct core_event *event)
 	core_set_event_text(e, event->request.text);
 	if (!is_request_valid(c, &r)) {
 		reply_to_client(c, event->request.token, &r, REPLY_BAD_TARGET);
-	} else if (r.kind == REQUEST_FENCE_CONFIRM) { /* A confirmation is handled locally. */
+	} else if (r.kind == REQUEST_FENCE_CONFIRM) {
+		/* An administrator's confirmation that a node is off is handled locally. */
 		reply_to_client(c, event->request.token, &r, split_handle_admin_confirm(c, &r));
 	} else if (c->requests.n_queued == REQUESTS_MAX) {
 		reply_to_client(c, event->request.token, &r, REPLY_BUSY);
@@ -306,8 +310,8 @@ static bool requests_conflict(const struct core *c, const struct request *a,
 }
 
 /*
- * Whether this request would override another one that is about to be accepted (N4). A requester
- * who submits it after the acceptance can know what it replaces.
+ * Returns whether this request would override another one that is about to be accepted (N4). It is
+ * then rejected: only a client that submits it after that acceptance can know what it replaces.
  */
 static bool conflicts_with_pending_request(const struct core *c, const struct request *r)
 {
@@ -326,8 +330,9 @@ static bool conflicts_with_pending_request(const struct core *c, const struct re
 }
 
 /*
- * A request that takes healthy groups off a node waits while a member is unresponsive, because no
- * node could start them yet (N4). A site request waits for a recent read of etcd.
+ * Returns whether the request has to wait. A request that takes healthy groups off a node waits
+ * while a member's daemon is unresponsive, because no node could start the groups yet (N4). A
+ * request about the site waits for a recent read of etcd.
  */
 static bool must_defer_request(struct core *c, const struct request *r)
 {
@@ -349,7 +354,10 @@ static void execute_request(struct core *c, const struct request *r)
 	a->id = r->id;
 	if (is_request_already_applied(c, r))
 		a->code = REPLY_NONE;
-	/* The request could not become durable, so change nothing. */
+	/*
+	 * A member cannot write its state file, so the request could not become durable. Change
+	 * nothing.
+	 */
 	else if (any_member_store_failed(c))
 		a->code = REPLY_STORE_FAILED;
 	else if (is_request_outdated(c, r) || conflicts_with_pending_request(c, r))
@@ -364,8 +372,9 @@ static void execute_request(struct core *c, const struct request *r)
 }
 
 /*
- * A member that already runs the requested configuration had the record on disk before it switched
- * (C1). Its digests now cover other objects, so waiting for them to match would never end.
+ * Returns whether the record of a configuration request is on the disk of every member. A member
+ * that already runs the new configuration counts, since it stored the record before applying it
+ * (C1). Its digests now cover other objects and would never match this node's.
  */
 static bool is_config_request_durable(const struct core *c, const struct request_id *id)
 {
@@ -451,9 +460,9 @@ static const struct request_reply *find_request_reply(const struct core *c, uint
 }
 
 /*
- * After a membership change, the coordinator's replies do not reach a node that still has the old
- * configuration. But the coordinator switches only after it has accepted the request, so the switch
- * implies the reply (J3).
+ * Returns whether the coordinator already runs the configuration that `r` requested, which implies
+ * that it has accepted the request (J3). This replaces the reply after a membership change, when
+ * the coordinator's replies no longer reach a node with the old configuration.
  */
 static bool coordinator_applied_config(const struct core *c, uint8_t coordinator,
 				       const struct request *r)
@@ -506,7 +515,7 @@ static bool request_starts_local_node(const struct core *c, const struct request
 }
 
 /*
- * Restarts the service, or cancels its stop, if this node's record says that it should be online.
+ * Restarts this node's cluster service, or cancels its stop, if the node's desired state is online.
  */
 static void apply_node_start_record(struct core *c)
 {
@@ -527,8 +536,9 @@ static void apply_node_start_record(struct core *c)
 }
 
 /*
- * If all nodes have stopped, no coordinator can write a record. So a stopped node that sees a start
- * request in a peer's heartbeat restarts by itself, once per request (O3).
+ * Restarts the cluster service of a stopped node that sees a start request in a peer's heartbeat,
+ * once per request. This is needed because no coordinator can record the request if all nodes have
+ * stopped (O3).
  */
 static void restart_on_peer_request(struct core *c)
 {
@@ -632,8 +642,8 @@ static bool is_active_on_owner(const struct core *c, uint16_t group)
 }
 
 /*
- * Whether one of these resources failed to start or stop on `node`. A start request then has an
- * effect.
+ * Returns whether a resource with an index from `first` to `end` - 1 has failed to start or stop on
+ * `node`. If so, a start request is not redundant.
  */
 static bool any_resource_failed_on(const struct core *c, uint16_t first, uint16_t end, uint8_t node)
 {
@@ -655,10 +665,11 @@ static bool group_has_failed_resource(const struct core *c, uint16_t group)
 }
 
 /*
- * Returns the node on which the group runs without failures, or to which it is moving from there.
- * NODE_NONE means that a request may still choose where it starts.
+ * Returns the node on which the group runs without failures or, if a move is pending, the target of
+ * that move. Returns NODE_NONE if the group does not run in this way, so that a request may still
+ * choose where it starts.
  */
-static uint8_t healthy_group_destination(const struct core *c, uint16_t group)
+static uint8_t node_of_healthy_group(const struct core *c, uint16_t group)
 {
 	const struct group_desired *record = &c->desired.groups[group];
 
@@ -670,7 +681,10 @@ static uint8_t healthy_group_destination(const struct core *c, uint16_t group)
 
 /* ---- where the group may go ---- */
 
-/* A named target must be in the group's list and be able to take it now. */
+/*
+ * Checks that `target` is in the group's node list and can take the group now. Returns REPLY_NONE
+ * if so or if no target is named, and otherwise the enum reply_code of the rejection.
+ */
 static uint8_t validate_target_node(const struct core *c, uint16_t group, uint8_t target)
 {
 	if (target == NODE_NONE)
@@ -688,7 +702,10 @@ static uint8_t validate_target_node(const struct core *c, uint16_t group, uint8_
 		return REPLY_UNMET_PREREQ;
 	if (!replicas_up_to_date_on(c, group, target))
 		return REPLY_STALE_REPLICA;
-	/* The group would immediately move on to a preferred node (M9). */
+	/*
+	 * Reject a node that a monitor bans, or from which the group would immediately move on to a
+	 * preferred node (M9).
+	 */
 	return placement_is_banned_by_monitor(c, group, target) ||
 			       placement_find_preferred_node(c, group, target) != NODE_NONE
 		       ? REPLY_MONITOR_ERROR
@@ -713,12 +730,13 @@ static uint8_t validate_colocated_target(const struct core *c, uint16_t group, u
 }
 
 /*
- * Checks whether the group may start on `target`, which may be NODE_NONE. It must not be running
- * elsewhere, or be separated from the groups that it follows.
+ * Checks whether the group may start on `target`, which may be NODE_NONE. The group must not be
+ * running on another node, or be separated from the groups with which it must be colocated. Returns
+ * REPLY_NONE or the enum reply_code of the rejection.
  */
 static uint8_t validate_start_target(const struct core *c, uint16_t group, uint8_t target)
 {
-	uint8_t at = healthy_group_destination(c, group), code;
+	uint8_t at = node_of_healthy_group(c, group), code;
 
 	if (target != NODE_NONE && target == at)
 		return REPLY_NONE;
@@ -733,7 +751,10 @@ static uint8_t validate_start_target(const struct core *c, uint16_t group, uint8
 
 /* ---- the group's record ---- */
 
-/* A request begins a new attempt, which clears all recorded failures (G6, G8, G10). */
+/*
+ * Writes the group's desired state for an administrator's request. This begins a new start attempt,
+ * which clears all recorded failures (G6, G8, G10).
+ */
 static void write_group_record(struct core *c, const struct request *r, uint16_t group,
 			       uint8_t target_state)
 {
@@ -788,8 +809,9 @@ static bool depends_directly_on(const struct core *c, uint16_t dependent, uint16
 }
 
 /*
- * Sets the stop bits of `index` and its dependents, or clears those of `index` and its
- * dependencies. Returns true if a bit has changed.
+ * If `stopped` is set, marks resource `index` and its dependents as stopped in the group's record.
+ * Otherwise clears that mark for the resource and its dependencies. Returns true if a mark has
+ * changed.
  */
 static bool set_resource_stop_bits(struct core *c, uint16_t index, bool stopped)
 {
@@ -866,18 +888,18 @@ static uint8_t handle_group_start(struct core *c, const struct request *r)
 	if (code != REPLY_NONE)
 		return code;
 	/*
-	 * A group that is in transit after an earlier request or a failure needs no start, unless
-	 * this request names a target.
+	 * A group that is already moving after an earlier request or a failure need not be started,
+	 * unless this request names a target.
 	 */
 	bool in_transit = record->target_state == TARGET_ONLINE &&
 			  find_active_member(c, r->group) != NODE_NONE &&
 			  !is_active_on_owner(c, r->group) && r->target == NODE_NONE;
-	if (none_stopped && (in_transit || healthy_group_destination(c, r->group) != NODE_NONE))
+	if (none_stopped && (in_transit || node_of_healthy_group(c, r->group) != NODE_NONE))
 		return REPLY_NOTHING_TO_DO;
 	memset(record->stopped, 0, sizeof record->stopped);
 	if (is_active_on_owner(c, r->group) &&
 	    (r->target == NODE_NONE || r->target == record->owner ||
-	     r->target == healthy_group_destination(c, r->group)))
+	     r->target == node_of_healthy_group(c, r->group)))
 		write_group_record(c, r, r->group, TARGET_ONLINE);
 	else
 		request_new_placement(c, r, r->group, r->target);
@@ -891,8 +913,8 @@ static uint8_t handle_group_stop(struct core *c, const struct request *r)
 	if (record->target_state == TARGET_OFFLINE && is_offline_on_all_members(c, r->group))
 		return REPLY_NOTHING_TO_DO;
 	record->target_state = TARGET_OFFLINE;
-	c->groups.entries[r->group].last_owner =
-		NODE_NONE; /* A later start is not logged as a move from the old owner. */
+	/* Forget the old owner, so that a later start is not logged as a move. */
+	c->groups.entries[r->group].last_owner = NODE_NONE;
 	/*
 	 * A group that must wait for another to stop keeps its owner, but the request is recorded
 	 * anyway (G13).
@@ -906,9 +928,9 @@ static uint8_t handle_group_stop(struct core *c, const struct request *r)
 }
 
 /*
- * Stops the group for a configuration change (C7). Afterwards it resumes on the same node, where it
- * stays if a request had pinned it, and otherwise until a failback (G9). A group that was already
- * stopped stays stopped.
+ * Stops the group for a configuration change (C7). Afterwards the group resumes on the same node.
+ * It stays there if an administrator had chosen that node, and may otherwise fail back later (G9).
+ * A group that was already stopped stays stopped.
  */
 static uint8_t handle_group_pause(struct core *c, const struct request *r)
 {
@@ -937,8 +959,8 @@ static uint8_t handle_group_pause(struct core *c, const struct request *r)
 /* ---- groups: move ---- */
 
 /*
- * Returns the next eligible node after `current` in the group's list. Nodes without monitor errors
- * or discouraged neighbours are preferred.
+ * Returns the next eligible node after `current` in the group's node list, or NODE_NONE. It prefers
+ * nodes that have no monitor error and run no group that this group should avoid.
  */
 static uint8_t choose_next_move_target(const struct core *c, uint16_t group, uint8_t current)
 {
@@ -980,11 +1002,14 @@ bool request_set_group_target(struct core *c, uint16_t group, uint8_t target, ui
 	return any;
 }
 
-/* Colocated groups move too, even to a node on which one of them has failed before. */
+/*
+ * Moves the requested group and its colocated groups to `target`, even if one of them has failed
+ * there before.
+ */
 static void move_with_colocated_groups(struct core *c, const struct request *r, uint8_t target)
 {
 	struct group_desired *record = &c->desired.groups[r->group];
-	/* The group is still on `target`. */
+	/* True if the group is still on `target` and a pending move would take it away. */
 	bool any = colocation_move_is_pending(record) && record->owner == target;
 
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++) {
@@ -1019,14 +1044,17 @@ static uint8_t handle_group_move(struct core *c, const struct request *r)
 	if (target == NODE_NONE)
 		return REPLY_NO_TARGET;
 	/*
-	 * If an earlier request is moving the group away from the target, this one must bring it
-	 * back.
+	 * A move to the group's current node is redundant, unless an earlier request is moving the
+	 * group away and this one must bring it back.
 	 */
 	if (target == current && target == c->desired.groups[r->group].owner &&
 	    !colocation_move_is_pending(&c->desired.groups[r->group]))
 		return REPLY_NOTHING_TO_DO;
 	if (current != NODE_NONE && current != target && down_nodes_needing_fencing(c))
-		/* The group would be stopped, and could not be started again. */
+		/*
+		 * An absent node is not confirmed down, so the group would stop and could not start
+		 * again.
+		 */
 		return REPLY_NOT_CONFIRMED_DOWN;
 	move_with_colocated_groups(c, r, target);
 	return REPLY_NONE;

@@ -36,7 +36,10 @@ void cluster_merge_peer_record(struct core *c, uint8_t node, const struct heartb
 	c->desired.cluster = *record;
 	if (record->ratio == previous.ratio &&
 	    request_id_equal(&record->request, &previous.request))
-		/* The same multiplier was recommitted in another view. */
+		/*
+		 * A new coordinator has merely rewritten the same timeout multiplier, so its
+		 * countdown continues.
+		 */
 		timeout_ratio_sync_countdown(c, h->ratio_left_us);
 	else
 		timeout_ratio_start_countdown(c, h->ratio_left_us);
@@ -117,8 +120,9 @@ static node_mask members_with_config(const struct core *c, uint64_t hash, bool r
 }
 
 /*
- * Where half of the votes can be enough, all voters must be members. An absent voter could
- * otherwise form a quorum without knowing of the change (J3).
+ * Returns whether the current view allows the staged membership change. If a tie-breaker lets half
+ * of the votes form a quorum, all voters must be members, because an absent voter could otherwise
+ * form a quorum without knowing of the change (J3).
  */
 static bool may_change_membership(const struct core *c)
 {
@@ -142,9 +146,9 @@ uint8_t cluster_commit_config(struct core *c, const struct request *r)
 	    members_with_config(c, r->value, false) == local_hb(c)->installed.members)
 		return REPLY_NOTHING_TO_DO;
 	/*
-	 * All members switch or none does, so each must have validated the configuration (C1).
-	 * Changes are made one at a time, or a node could miss a configuration that others use
-	 * (J4).
+	 * Either all members apply a configuration or none does, so each must have validated it
+	 * (C1). Membership changes are made one at a time, because a node could otherwise miss a
+	 * configuration that other nodes use (J4).
 	 */
 	if (c->desired.cluster.changes_members ||
 	    (c->reconfig.changes_members && !may_change_membership(c)) ||
@@ -188,8 +192,9 @@ static bool peer_runs_config(const struct core *c, uint64_t hash)
 }
 
 /*
- * With a quorum disk, an absent voter that does not know of the change may have run groups in an
- * even split (J3).
+ * Returns whether all voters outside the view are confirmed down, or true if there is no quorum
+ * disk. With a quorum disk, an absent voter that does not know of a membership change may have run
+ * groups in an even split (J3).
  */
 static bool are_absent_voters_down(const struct core *c)
 {
@@ -198,8 +203,8 @@ static bool are_absent_voters_down(const struct core *c)
 }
 
 /*
- * Whether the record of the change is on the disks of all members (J3), or was before some of them
- * were lost (J9).
+ * Returns whether the record of the membership change is on the disks of all members (J3), or was
+ * on all of them before some members were lost (J9).
  */
 static bool is_change_durable_everywhere(const struct core *c)
 {
@@ -210,9 +215,10 @@ static bool is_change_durable_everywhere(const struct core *c)
 }
 
 /*
- * All nodes apply a configuration or none does (C1). So its record must be on our disk, and either
- * its request waits for no other disk, or a peer has already applied it. If the coordinator is
- * lost, the next one takes the record over.
+ * Returns whether this node may apply the agreed configuration now. Either all nodes apply it or
+ * none does (C1). The record must therefore be on this node's disk, and either its request waits
+ * for no other disk or a peer has already applied it. If the coordinator fails, its successor takes
+ * the record over.
  */
 static bool may_apply_config(const struct core *c)
 {
@@ -243,7 +249,9 @@ void cluster_apply_agreed_config(struct core *c)
 	if (!newest->config_hash || newest->config_hash == c->cfg.config_hash ||
 	    newest->config_hash != c->reconfig.ready_hash)
 		return;
-	/* Advertise it regardless of which client staged it. */
+	/*
+	 * Advertise the staged configuration in heartbeats, regardless of which client staged it.
+	 */
 	advertise_staged_config(c, c->reconfig.ready_hash);
 	if (newest->config_generation == c->reconfig.reported_generation ||
 	    (newest->config_hash == c->desired.cluster.config_hash && !may_apply_config(c)))
@@ -308,8 +316,8 @@ static bool is_stopping_or_stopped(uint8_t mode)
 }
 
 /*
- * Whether a request to leave would change nothing for `node`. A stopping node whose departure was
- * cancelled may not know that yet.
+ * Returns whether a request to leave would change nothing for `node`. The request is not redundant
+ * if the node is stopping but its stop has been cancelled, which the node may not know yet.
  */
 static bool is_leave_redundant(const struct core *c, uint8_t node, uint8_t power)
 {
@@ -368,12 +376,18 @@ static uint8_t check_leave_is_safe(const struct core *c, uint8_t node)
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++)
 		if (node_mask_has(members_running_group(c, g), node) &&
 		    replicas_all_stale_on(c, g, staying))
-			/* The group could run nowhere until that node is back. */
+			/*
+			 * The other nodes have only stale replicas, so the group could run nowhere
+			 * until `node` is back.
+			 */
 			return REPLY_STALE_REPLICA;
 	return REPLY_NONE;
 }
 
-/* Only one node at a time may hold the reboot lock (O6). */
+/*
+ * Returns whether a node other than `node` holds the reboot lock, which only one node may hold at a
+ * time (O6).
+ */
 static bool other_node_has_reboot_lock(const struct core *c, uint8_t node)
 {
 	unsigned int n;
@@ -427,8 +441,8 @@ uint8_t cluster_handle_node_start(struct core *c, const struct request *r)
 }
 
 /*
- * Writes all node records in one step, so that no node stays eligible and the groups stop instead
- * of moving (O3).
+ * Stops all nodes. Their records are written in one step, so that no node remains eligible and the
+ * groups stop instead of moving (O3).
  */
 uint8_t cluster_handle_stop_all(struct core *c, const struct request *r)
 {

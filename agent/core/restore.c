@@ -99,7 +99,10 @@ static uint16_t first_stored_resource(const struct durable_state *d, uint16_t gr
 	return i;
 }
 
-/* Each stop bit follows its resource by name, wherever that resource is now (G12). */
+/*
+ * Carries over the bits that mark individually stopped resources. Each resource is matched by name,
+ * since its position in the group may have changed (G12).
+ */
 static void remap_stopped_bits(struct core *c, const struct durable_state *d, uint16_t stored_group,
 			       uint16_t group)
 {
@@ -123,7 +126,8 @@ static void remap_stopped_bits(struct core *c, const struct durable_state *d, ui
 }
 
 /*
- * A record that no coordinator has written is never newer. It only holds the defaults of a
+ * Returns whether the stored version `theirs` is newer than `ours`, and if so takes note of its
+ * epoch. A record that no coordinator has written is never newer: it only holds the defaults of a
  * configuration that may have changed since.
  */
 static bool accept_newer_version(struct core *c, const struct record_version *theirs,
@@ -205,8 +209,8 @@ static void restore_volume_records(struct core *c, const struct durable_state *d
 }
 
 /*
- * A volume with a stored record is not stale. Records of volumes that are no longer configured are
- * archived.
+ * Clears the "possibly stale" mark of each volume that has a stored record. Archives the records of
+ * volumes that are no longer configured.
  */
 static void mark_stored_volumes_current(struct core *c, const struct durable_state *durable,
 					const struct node_map *map)
@@ -236,8 +240,8 @@ void restore_default_records(struct core *c)
 	for (uint16_t m = 0; m < MONITORS_MAX; m++)
 		c->desired.monitors[m].request.node = NODE_NONE;
 	/*
-	 * The creator of a new volume ensures that its replicas are identical or marked
-	 * inconsistent.
+	 * All replicas of a new volume count as up to date. The job that creates the volume ensures
+	 * that they are identical or marked inconsistent.
 	 */
 	for (uint16_t v = 0; v < c->cfg.n_volumes; v++)
 		c->desired.volumes[v] = (struct volume_desired){
@@ -273,7 +277,10 @@ static void restore_all_records(struct core *c, const struct durable_state *dura
 		return;
 	c->desired.cluster = durable->cluster;
 	c->desired.cluster.request = remap_request_id(map, c->desired.cluster.request);
-	/* Restarts must not prolong the multiplier forever (R6). */
+	/*
+	 * Continue with the remaining time, so that restarts cannot prolong the timeout multiplier
+	 * forever (R6).
+	 */
 	timeout_ratio_start_countdown(c, durable->ratio_left_us);
 }
 
@@ -323,7 +330,10 @@ void restore_initial_state(struct core *c, const struct durable_state *durable)
 		local_hb(c)->never_joined = local_hb(c)->never_joined && !durable->last_seen[i];
 		p->last_seen_stamp = durable->last_seen_stamp[i];
 		if (is_self(c, map.current[i]))
-			/* This node's own entry holds the stop mark (A12). */
+			/*
+			 * In this node's own entry, the field stores whether the node has stopped
+			 * cleanly (A12).
+			 */
 			c->arbiter.pair.stop_mark = durable->last_seen_never_joined[i];
 		else
 			p->never_joined = durable->last_seen_never_joined[i];

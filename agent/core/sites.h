@@ -13,26 +13,33 @@ bool site_role_is_active(uint8_t role);
 ha_time site_lease_end(const struct core *c);
 bool site_lease_is_valid(const struct core *c); /* Whether site_lease_end() is in the future. */
 void site_lease_extend(struct core *c, ha_time until, uint32_t term);
-/* how long the other site must wait after the last renewal */
+/*
+ * Returns how long the other site must wait after the last renewal of the site lease before that
+ * lease has certainly expired.
+ */
 uint64_t site_lease_expiry_wait_us(const struct core *c);
 /*
- * Whether the group may keep running, may start, may be assigned to a node, and may run all its
- * resources. A group whose volumes are replicated between sites also runs at the passive site, but
- * only its volumes do.
+ * In order, these return whether the site's role allows the group to keep running, to start, to be
+ * assigned to a node, and to run all its resources. If a group's volumes are replicated between the
+ * sites, the group also runs at the passive site, but only with its volume resources.
  */
 bool site_group_may_run(const struct core *c, uint16_t group);
 bool site_group_may_start(const struct core *c, uint16_t group);
 bool site_group_may_be_placed(const struct core *c, uint16_t group);
 bool site_group_may_serve(const struct core *c, uint16_t group);
 /*
- * Call this after a placement pass. `all_confirmed` says that all absent nodes are confirmed down
- * and all members have the same records.
+ * Updates since when this site has run none of the groups that belong on the active site. Call this
+ * after each placement pass. `all_confirmed` says that all absent nodes are confirmed down and all
+ * members have the same records.
  */
 void site_update_drained_state(struct core *c, bool all_confirmed);
 /* Encode and decode the heartbeat field `site_lease_left`. */
 uint16_t site_lease_encode_remaining(const struct core *c, ha_time now);
 void site_lease_on_heartbeat(struct core *c, const struct heartbeat_header *h);
-/* Whether the record in etcd has been read recently, and whether it is also valid. */
+/*
+ * The first function returns whether the site record in etcd has been read recently. The second
+ * also requires that the record is valid.
+ */
 bool site_record_is_recent(const struct core *c, ha_time now);
 bool site_record_is_valid(const struct core *c, ha_time now);
 
@@ -47,7 +54,8 @@ void site_update_role(struct core *c);
 ha_time site_next_deadline(const struct core *c);
 uint64_t site_request_revision(const struct core *c);
 /*
- * Site requests are decided on a recent read of etcd. Returns false while that read is outstanding.
+ * Returns whether etcd has been read recently enough to decide a request to promote or demote the
+ * site. Returns false while that read is outstanding.
  */
 bool site_ready_for_request(struct core *c);
 uint8_t site_handle_promote_request(struct core *c, const struct request *r);

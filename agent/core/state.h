@@ -15,22 +15,37 @@
 #define EPOCH_BLOCK  1000 /* epochs reserved on disk ahead of use (rule P2) */
 #define REQUESTS_MAX 16	  /* requests that can be queued on one node */
 #define FLAPS_MAX    8
-/* More passes in one step would indicate a loop that makes no progress. */
+/*
+ * The maximum number of evaluation passes in one step of the core. More would indicate a loop that
+ * makes no progress.
+ */
 #define STEP_PASSES_MAX 16
-/* In larger clusters, a change in reachability waits for the next periodic heartbeat. */
+/*
+ * The largest cluster in which a change of reachability is sent at once. In larger clusters it
+ * waits for the next periodic heartbeat.
+ */
 #define SMALL_CLUSTER_MAX 8
-/* How often all records are sent to a peer that may lack them, in case of packet loss. */
+/* How many times all records are sent to a peer that may lack them, to allow for packet loss. */
 #define FULL_SYNC_REPEATS 3
 #define STOP_RETRY_US	  (30 * USEC_PER_SEC)
 /* Value of group_desired.failovers: a final action has stopped the group permanently (G14). */
 #define FAILOVERS_HALTED UINT8_MAX
-/* A Unix time beyond this means that the clock is wrong. */
+/*
+ * The largest plausible Unix time, in seconds, in an administrator's confirmation that a node is
+ * off. A larger one means that the clock is wrong.
+ */
 #define CONFIRM_SECONDS_MAX (1ULL << 36)
-/* log2 of the size of the epoch block that an administrator's confirmation begins (X11) */
+/*
+ * An administrator's confirmation that a node is off begins a new block of epochs (X11). This is
+ * the base-2 logarithm of the block's size.
+ */
 #define CONFIRM_BLOCK_BITS 20
 #define KILL_GRACE_US	   (10 * USEC_PER_SEC)
 #define STORE_RETRY_US	   USEC_PER_SEC
-/* A lease of this length still fits the wire format when multiplied by the largest ratio. */
+/*
+ * The longest configurable lease. It still fits the wire format when multiplied by the largest
+ * timeout multiplier.
+ */
 #define LEASE_CONFIG_MAX_US (EPOCH_MAX / RATIO_MAX / 2)
 
 /*
@@ -38,27 +53,32 @@
  * while this daemon runs (D3).
  */
 struct peer_responder {
-	uint64_t incarnation; /* of the peer's daemon, from the newest reply; 0: no reply yet */
-	ha_time stamp;	      /* send time of the probe that was answered */
-	uint64_t silence_us;  /* time since that probe was sent */
+	/* incarnation of the peer's daemon in the newest reply; 0: no reply yet */
+	uint64_t incarnation;
+	ha_time stamp;	     /* send time of the probe that was answered */
+	uint64_t silence_us; /* time since that probe was sent */
 	ha_time link_stamp[LINKS_MAX];
 	uint64_t link_silence_us[LINKS_MAX];
 	uint8_t paths; /* Bit k is set if replies arrive on link k. */
 	bool daemon_gone;
 	bool lease_valid;
 	bool daemon_late; /* The peer's daemon was late with a heartbeat when the reply was made. */
-	/* No lease from a view up to this epoch is or will be valid on the peer (Q6). */
+	/*
+	 * The peer's kernel blocks floating IPs under any lease from a view up to this epoch, now
+	 * and in future (Q6).
+	 */
 	uint64_t fips_blocked_epoch;
 	/* age of the daemon's last heartbeat, including the time since the reply */
 	uint64_t age_us;
-	/* unless `daemon_late`: time since the first reply that showed the daemon running */
+	/* time since the first reply that showed the daemon running; valid unless `daemon_late` */
 	uint64_t awake_us;
 	uint64_t rtt_us;
 	ha_time probed_at;    /* when the last probe was sent */
 	uint64_t base_rtt_us; /* usual time to the first reply without queueing delay; 0: unknown */
 	ha_time queued_until; /* Until this time, the path to the peer counts as congested (D9). */
 	/*
-	 * The token and lease epoch that our probes grant a lease for, and when they were received
+	 * The peer's newest token (its kernel's equivalent of a heartbeat timestamp) and its lease
+	 * epoch. This node's probes grant a lease for them, counted from the time of their receipt
 	 * (K6).
 	 */
 	uint64_t token, lease_epoch;
@@ -74,26 +94,33 @@ struct peer {
 	ha_time unresponsive_since;
 	ha_time reachable_since; /* valid while `reachable` */
 	/*
-	 * since when it has been in no view installed here; ZERO: it is a member, or no view was
-	 * installed
+	 * Since when the peer has been outside every view installed on this node. ZERO if it is a
+	 * member, or if no view has been installed.
 	 */
 	ha_time outside_since;
-	bool late;     /* The warning for the current silence has been logged. */
-	bool isolated; /* The event for the current isolation has been logged. */
+	/* The warning that the peer's heartbeats are late has been logged for this silence. */
+	bool late;
+	/* It has been logged that the peer is reachable but isolated from the view. */
+	bool isolated;
 	bool mismatch;
 	bool config_differs, config_diff_logged;
 	ha_time config_since;
-	uint64_t silence_us; /* counted only while this daemon runs (D3) */
+	/* time since its last heartbeat, counted only while this daemon runs (D3) */
+	uint64_t silence_us;
 	uint64_t link_silence_us[LINKS_MAX];
 	ha_time link_received[LINKS_MAX]; /* arrival of the newest heartbeat on each link */
-	uint64_t limit_us, link_limit_us[LINKS_MAX]; /* timeouts for those silences (R4) */
+	/* timeouts for `silence_us` and `link_silence_us` (R4) */
+	uint64_t limit_us, link_limit_us[LINKS_MAX];
 	uint8_t links_known; /* Bit k is set if link k has ever delivered a heartbeat. */
 	uint8_t paths;
 
-	/* newest incarnation ever received, even before this daemon started (P6) */
+	/* the peer's newest incarnation ever received, even before this daemon started (P6) */
 	uint64_t last_seen;
 	ha_time last_seen_stamp; /* stamp of the first heartbeat of that incarnation */
-	bool never_joined;	 /* From its newest heartbeat: it had no state to lose. */
+	/*
+	 * Its newest heartbeat says that it has never joined a view, and so had no state to lose.
+	 */
+	bool never_joined;
 	/* The newest authenticated heartbeat, verified or not, which our heartbeats echo. */
 	uint64_t echo_incarnation, echo_sequence;
 	ha_time echo_stamp, echo_received;
@@ -104,11 +131,15 @@ struct peer {
 	uint64_t excluded;	     /* newest epoch that we accepted without this peer (L8) */
 	uint64_t excluded_before;    /* the value of `excluded` before the newest accepted view */
 	uint64_t included;	     /* newest epoch that we accepted with this peer (Q5) */
-	/* number of the first delegation that omitted this peer (K9) */
+	/*
+	 * Sequence number of the first delegation table that no longer let the kernel grant leases
+	 * to this peer (K9).
+	 */
 	uint64_t revoking_delegation;
 	struct peer_responder responder;
 
-	struct fence_target_record fences[NODES_MAX]; /* its fence records, by target */
+	/* what the peer reports about fencing, indexed by target node */
+	struct fence_target_record fences[NODES_MAX];
 
 	uint64_t left_incarnation; /* the incarnation that reported STOPPED (Q3); 0: none */
 	/*
@@ -118,7 +149,10 @@ struct peer {
 	uint64_t fenced_incarnation;
 	ha_time fenced_at; /* The node was off at some point after this time; ZERO: unknown. */
 	ha_time incarnation_since; /* when `header.incarnation` was first verified */
-	/* when it last stopped reporting PREREQ_MISSING for any group (rule E22) */
+	/*
+	 * when the peer last ceased to report a missing prerequisite (PREREQ_MISSING) for a group
+	 * (E22)
+	 */
 	ha_time prereq_restored_at;
 
 	uint64_t observed_digest;   /* digest of our copy of its observed records below */
@@ -132,19 +166,23 @@ struct peer {
 	uint32_t n_flaps, strikes;
 	ha_time quarantine_until;
 
-	uint64_t sync_identity; /* When this changes, the peer may lack records (heartbeat_tx.c). */
-	uint8_t full_syncs_due; /* how many more times it is sent all records */
+	/* A change of this value means that the peer may lack records (heartbeat_tx.c). */
+	uint64_t sync_identity;
+	uint8_t full_syncs_due; /* how many more times all records are to be sent to the peer */
 	/* heartbeats since its desired records began to differ from ours */
 	uint8_t out_of_sync_beats;
 
-	/* Its indexes may refer to other groups and resources than ours (C3). */
+	/*
+	 * The peer has other groups or resources configured, so its indexes may differ from ours
+	 * (C3).
+	 */
 	bool objects_differ;
 	ha_time objects_differ_since;
 };
 
 /*
- * The progress of the final action after a failed start. FINAL_NOT_TAKEN means that the action was
- * FINAL_NONE or was suppressed.
+ * The progress of the final action after a failed start. FINAL_OPEN means that it has not been
+ * considered yet. FINAL_NOT_TAKEN means that the action was FINAL_NONE or was suppressed.
  */
 enum final_progress { FINAL_OPEN, FINAL_NOT_TAKEN, FINAL_TAKEN };
 
@@ -152,20 +190,21 @@ struct resource {
 	uint8_t state;	   /* enum resource_state */
 	uint8_t unmanaged; /* enum unmanaged_state, while OFFLINE (G22) */
 	/*
-	 * It was found running when the daemon started; the start in progress adopts a running
-	 * instance.
+	 * `unmanaged_at_start`: the resource was found running when the daemon started. `adopting`:
+	 * the start in progress takes over an instance that is already running.
 	 */
 	bool unmanaged_at_start, adopting;
 	/* It was found running on the wrong node, and has not been stopped yet (G22). */
 	bool misplaced;
 	uint8_t failures;
 	uint8_t losses;	     /* unexpected exits after which it was restarted here (G18) */
-	uint8_t stop_tries;  /* at once, of the present stop (rules G15, E13) */
+	uint8_t stop_tries;  /* immediate retries made so far for the current stop (G15, E13) */
 	uint8_t start_final; /* enum final_progress */
-	/* the attempt in which the final action for a failed stop was taken */
+	/* the group's start attempt in which the final action for a failed stop was taken */
 	uint8_t stop_final_attempt;
 	bool killed, standby;
-	bool halted;	      /* A final action stopped it, until the next request or start. */
+	/* A final action has stopped it. It stays stopped until the next request or group start. */
+	bool halted;
 	bool stop;	      /* It must be stopped although the group runs (G12). */
 	bool restart;	      /* It must be stopped and then restarted in place (M2). */
 	bool failure_ignored; /* It failed, and its final action is to continue regardless. */
@@ -173,15 +212,21 @@ struct resource {
 	bool stop_overruled;
 	uint32_t operation; /* the operation in progress; 0: none */
 	ha_time started;    /* start of that operation */
-	ha_time deadline;   /* of that operation, or of the next stop retry */
+	/* deadline of that operation, or time of the next retry of a failed stop */
+	ha_time deadline;
 };
 
-/* The groups that this node could take are probed, and taken, in sets (rule A5). */
+/*
+ * In a two-node cluster with an arbiter, the groups that this node could take over are divided into
+ * sets by who last held their floating IPs. Each set is probed with ARP or ND, and taken over, as a
+ * whole (A5).
+ */
 enum probe_set {
-	PROBE_SET_NONE,	   /* not to be taken */
-	PROBE_SET_PEER,	   /* the peer has reported it online or replied, or it has no address */
-	PROBE_SET_UNKNOWN, /* no machine is known to hold its addresses */
-	PROBE_SET_FOREIGN, /* a third machine has replied */
+	PROBE_SET_NONE, /* the group is not to be taken over */
+	/* the peer has reported the group online or answered for it, or it has no floating IP */
+	PROBE_SET_PEER,
+	PROBE_SET_UNKNOWN, /* no machine is known to hold the group's floating IPs */
+	PROBE_SET_FOREIGN, /* a machine outside the cluster has answered for one of them */
 	PROBE_SET_COUNT_
 };
 
@@ -189,58 +234,68 @@ enum probe_set {
  * The state of the probes for a group's floating IPs while this node is without its peer (A5, A6).
  */
 struct address_probe_state {
-	uint32_t operation; /* in progress; 0: none */
+	uint32_t operation; /* ID of the probe in progress; 0: none */
 	ha_time sent;
-	ha_time next;		/* it could not be probed, and is skipped until then */
-	uint8_t set;		/* enum probe_set */
-	uint8_t holder;		/* enum probe_set: PEER, FOREIGN, or NONE if unknown */
-	uint8_t valid_rounds;	/* valid rounds that probed it since it joined its set; saturates */
-	uint16_t address_index; /* selects one of its addresses */
+	ha_time next; /* after a probe could not be sent, the group is skipped until this time */
+	uint8_t set;  /* enum probe_set */
+	/* who last held the address, as an enum probe_set: PEER, FOREIGN, or NONE if unknown */
+	uint8_t holder;
+	/* valid probe rounds for this group since it joined its set; saturates */
+	uint8_t valid_rounds;
+	uint16_t address_index; /* which of the group's floating IPs is probed */
 	bool assigned;		/* `operation` probes an address that this node holds (rule A8) */
-	bool yields;		/* the peer holds it too, and this node gives it up */
-	bool claimed;		/* it may be taken: only in the step in which the claim ends */
+	bool yields; /* the peer holds that address too, so this node gives the group up */
+	/* the group may be taken over; set only in the step in which its claim round ends */
+	bool claimed;
 	bool replied;
 	bool replier_is_peer; /* `replier` is one of the peer's hardware addresses */
 	char replier[20];
 };
 
-/* The evidence that no machine holds the addresses of a set. */
+/* The evidence collected so far that no machine holds the floating IPs of a probe set. */
 struct probe_count {
-	ha_time since;		     /* the first round without a reply; ZERO: none */
-	ha_time next;		     /* after a reply, no round before then */
-	uint16_t valid, lost;	     /* rounds since, by the fate of their control ping */
+	ha_time since; /* time of the first probe round without a reply; ZERO: none */
+	ha_time next;  /* after a reply, the earliest time for the next round */
+	/* rounds since then whose ping to the arbiter was answered, or lost */
+	uint16_t valid, lost;
 	uint16_t members, addressed; /* groups in the set; those of them with a floating IP */
 	uint16_t cursor;	     /* the group that is probed next */
 };
 
 struct probe_round {
-	uint32_t operation; /* of its control ping; 0: no round is open */
+	uint32_t operation; /* ID of the round's control ping to the arbiter; 0: no round is open */
 	ha_time sent, ends;
 	uint16_t target; /* the group that is probed; UINT16_MAX: the set has no address */
 	uint8_t set;	 /* enum probe_set */
 	bool claim;
-	bool echoed;  /* the control ping was answered */
-	bool spoiled; /* a machine replied or claimed, or the probe could not be sent */
+	bool echoed; /* the arbiter has answered the round's control ping */
+	/* the round does not count: a machine replied or claimed the address, or sending failed */
+	bool spoiled;
 };
 
 struct probing {
 	struct probe_round round;
 	struct probe_count count[PROBE_SET_COUNT_];
 	ha_time next_round, next_assigned_probe;
-	uint64_t rtt_us; /* of the newest ping */
+	uint64_t rtt_us; /* round-trip time of the newest ping to the arbiter */
 	uint16_t last_assigned_group;
-	bool peer_alive; /* it has replied to a probe although its heartbeats do not arrive */
+	/* the peer has replied to an address probe although its heartbeats do not arrive */
+	bool peer_alive;
 };
 
 struct pair_state {
-	/* Rule A12: the peer may run without an arbiter. In memory, being written, and on disk. */
+	/*
+	 * The stop mark says that this node has stopped cleanly, so that the peer may run without
+	 * an arbiter (A12). These are its values in memory, in the write in progress, and on disk.
+	 */
 	bool stop_mark, stop_mark_in_flight, stop_mark_stored;
 	bool awaits_logged;
 	ha_time awaits_since;
-	/* Rule A13 */
-	uint64_t confirmed_lease; /* the lease_number for which the confirmation was given */
-	ha_time reached_since;	  /* arbiters have replied without a break since then */
-	bool arbiter_is_back;	  /* since the confirmation */
+	/* The state of an administrator's confirmation that the peer is off (A13). */
+	/* the value of lease.number for which the confirmation was given */
+	uint64_t confirmed_lease;
+	ha_time reached_since; /* since when an arbiter has answered pings without a break */
+	bool arbiter_is_back;  /* an arbiter has become reachable again since the confirmation */
 };
 
 /* Exponential backoff for a move that is immediate the first time and then increasingly rare. */
@@ -249,13 +304,13 @@ struct flap_damping {
 	ha_time at; /* time of the last move; ZERO: never */
 };
 
-/* Rules E21 to E23: this node has no path to a disk that the group uses here. */
+/* The state of a group for which this node has lost all paths to one of its disks (E21 to E23). */
 struct storage_loss {
 	uint8_t access;	  /* enum storage_access; if it is 0, only `gave_up` is valid */
-	bool extended;	  /* `earliest` was postponed for a path that answers again */
-	bool wait_logged; /* EVENT_STORAGE_WAIT */
-	bool gave_up;	  /* the group's failure on this node is due to the loss */
-	ha_time since;	  /* the disk last answered */
+	bool extended;	  /* `earliest` was postponed because a storage path answers again */
+	bool wait_logged; /* EVENT_STORAGE_WAIT has been logged */
+	bool gave_up;	  /* the group has failed on this node because its disk was unreachable */
+	ha_time since;	  /* when the disk last answered */
 	ha_time earliest; /* the group is not handed over before this time */
 };
 
@@ -267,16 +322,25 @@ struct group {
 	bool restarting; /* A monitor's recovery is restarting it in place. */
 	uint8_t failed_attempt;
 	uint8_t failed_cause; /* CAUSE_FAILURE or CAUSE_MONITOR */
-	uint16_t failed_by;   /* for CAUSE_MONITOR: the monitor's index plus 1; 0: unknown */
-	/* A final action stopped it in that attempt, and no other node may take it (G14). */
+	/* for CAUSE_MONITOR: index of the monitor that failed the group, plus 1; 0: unknown */
+	uint16_t failed_by;
+	/*
+	 * A final action stopped the group in `failed_attempt`, and no other node may take it over
+	 * (G14).
+	 */
 	bool halted;
-	uint8_t tried_attempt; /* the attempt for which a failed stop was last retried */
+	uint8_t tried_attempt; /* the start attempt for which a failed stop was last retried */
 	uint8_t unmet_prereq;  /* enum unmet_prereq, on this node */
-	bool cut_off; /* This node is cut off from the arbiter, which adds PREREQ_NO_LINK (A24). */
+	/* This node cannot reach the arbiter, so the group reports PREREQ_NO_LINK (A24). */
+	bool cut_off;
 	struct request_id last_request; /* the last request seen in its desired record */
-	uint8_t cause;			/* enum placement_cause of the goal */
-	uint16_t first, n; /* Its resources, which are contiguous in the configuration. */
-	/* the lowest index among the groups that are colocated with it (G21) */
+	uint8_t cause;			/* why `run` last changed, as an enum placement_cause */
+	/* Index of the group's first resource, and the number of its contiguous resources. */
+	uint16_t first, n;
+	/*
+	 * Identifies the colocation set: the lowest index among the groups that are colocated with
+	 * this one (G21).
+	 */
 	uint16_t colocation_set;
 	/*
 	 * Nodes on which a required location constraint fails, and on which one has no result yet
@@ -284,8 +348,8 @@ struct group {
 	 */
 	node_mask banned_on, unchecked;
 	/*
-	 * For its preference monitors (M9): how many fail on each node, and where one has no result
-	 * yet.
+	 * Results of the monitors that express a node preference for the group (M9): how many of
+	 * them fail on each node, and the nodes on which one has no result yet.
 	 */
 	uint16_t failed_preferences[NODES_MAX];
 	node_mask preference_unchecked;
@@ -299,15 +363,24 @@ struct group {
 	bool conflict;
 	/* The group is stopped except for an unmanaged resource that was found here (G22). */
 	bool stopping_misplaced;
-	bool in_transit; /* It left its node for another one before maintenance mode began (O1). */
-	/* the block that was last logged, and in which attempt */
+	/* The group left its node for another one before maintenance mode began (O1). */
+	bool in_transit;
+	/*
+	 * The last logged reason why the group cannot be placed, and the start attempt in which it
+	 * was logged.
+	 */
 	uint8_t block_logged, block_attempt;
-	uint8_t wait_attempt; /* the attempt in which its start began to wait */
+	/* the attempt in which the group's start began to wait for another group */
+	uint8_t wait_attempt;
 	bool waiting, wait_over, stop_waiting, stop_wait_over;
-	/* since when its preference monitors favour another node (M9); ZERO: they do not */
+	/*
+	 * Since when the group's preference monitors have favoured another node (M9). ZERO if they
+	 * do not.
+	 */
 	ha_time worse_since;
-	struct flap_damping colocation_damping; /* for moves of its colocation set (G21) */
-	/* for failbacks to a node that it left because of a lost link (G16) */
+	/* delays repeated moves of the group's colocation set (G21) */
+	struct flap_damping colocation_damping;
+	/* Delays repeated failbacks to a node that the group left because of a lost link (G16). */
 	struct flap_damping failback_damping;
 	uint8_t retries;  /* how often the wait before a retry has doubled (G20) */
 	ha_time retry_at; /* time of the next retry; ZERO: none is scheduled */
@@ -318,24 +391,24 @@ struct group {
 
 struct monitor {
 	uint8_t result;	    /* enum monitor_status; MONITOR_OFFLINE before the first result */
-	bool run, failing;  /* as last sent to its driver */
-	bool suspended;	    /* as last logged */
+	bool run, failing;  /* whether its driver was last told to run, and to simulate a failure */
+	bool suspended;	    /* whether the monitor was last logged as suspended */
 	bool result_logged; /* A result has been logged since the monitor started. */
 	bool recovery_due;  /* It has reported an error that has not been handled yet. */
 	bool recovering;    /* Its recovery is in progress, so it does not check (M3). */
 	/*
-	 * one bit per enum monitor_skip that was logged since its last recovery step or successful
-	 * check
+	 * The reasons for skipping recovery that have been logged since the last recovery step or
+	 * successful check, with one bit for each enum monitor_skip.
 	 */
 	uint8_t skips;
 	bool final; /* Its final action was taken or suppressed. */
 	/*
-	 * It was added while its target ran and has not succeeded since, so it may be misconfigured
-	 * (M3).
+	 * The monitor was added while its target ran and has not succeeded since, so it may be
+	 * misconfigured (M3).
 	 */
 	bool untried;
 	uint8_t restarts, failovers;
-	uint8_t step;	 /* enum recovery_step that follows `script` */
+	uint8_t step; /* the enum recovery_step to take when the pre-recovery hook has finished */
 	uint32_t script; /* operation number of the running pre-recovery hook; 0: none */
 	ha_time script_deadline, normal_since;
 };
@@ -350,20 +423,26 @@ enum standalone_state {
 
 /* This node's replica of a volume. */
 struct local_replica {
-	bool reported;	     /* `report` is current. */
-	bool directive_sent; /* `directive` has been sent to the volume helper. */
-	bool waits;	     /* Its start waits for the other replicas to connect. */
-	bool ready; /* The record confirms STANDALONE_REQUESTED and is safely stored (U4a). */
+	bool reported; /* `report` is current. */
+	/* `directive`, the core's current instruction, has been sent to the volume helper. */
+	bool directive_sent;
+	bool waits; /* Its start waits for the other replicas to connect. */
+	/* The volume's record confirms the standalone promotion and is safely on disk (U4a). */
+	bool ready;
 	uint8_t standalone; /* enum standalone_state */
-	/* peers that were connected after the last directive and no longer are */
+	/*
+	 * peers that were connected after the last instruction to the volume helper and no longer
+	 * are
+	 */
 	node_mask disconnected;
 	/* the up-to-date replicas in the record before standalone promotion was requested */
 	node_mask previous_up_to_date;
 	/* replicas that were logged as missing while this node owns the volume */
 	node_mask missing;
 	bool wait_logged; /* The long suspension of writes has been logged. */
-	bool used;	  /* It was promoted or connected during this incarnation. */
-	bool ran;	  /* Its resource has been online since STANDALONE_REQUESTED. */
+	bool used;	  /* The replica was promoted or connected during this run of the daemon. */
+	/* The volume's resource has been online since standalone promotion was requested. */
+	bool ran;
 	/*
 	 * This node may have lost records from before this epoch (U11). UINT64_MAX: it has been in
 	 * no view since the loss. 0: it has lost none.
@@ -394,20 +473,33 @@ struct fence_job {
 	bool cancelled;	       /* The attempt was cancelled, but its result is still outstanding. */
 	uint8_t cancel_reason; /* enum fence_cancel_reason */
 	uint8_t on_level;
-	/* one bit per level that is not used and cannot confirm anything (X16) */
+	/*
+	 * one bit for each fencing level that is unverified, and therefore neither used nor
+	 * believed (X16)
+	 */
 	uint8_t unverified;
-	uint32_t operation;    /* while RUNNING */
+	uint32_t operation;    /* ID of the power-off operation, while the state is FENCE_RUNNING */
 	uint32_t on_operation; /* the operation that powers the target on again; 0: none */
-	/* failed passes through all levels since the target was last reachable or confirmed off */
+	/*
+	 * failed passes through all fencing levels since the target was last reachable or confirmed
+	 * off
+	 */
 	uint32_t rounds;
 	uint64_t incarnation; /* the target's incarnation that this attempt would confirm off */
 	uint64_t epoch;	      /* epoch of the installed view when fencing was requested; 0: none */
 	ha_time since, started, deadline, on_deadline;
-	/* while DELAYED, the time of the first attempt; after FAILED, that of the next pass */
+	/*
+	 * In FENCE_DELAYED, the time of the next attempt. In FENCE_FAILED, the time of the next
+	 * pass through the fencing levels.
+	 */
 	ha_time due;
-	/* when to check next whether the needed node is off (X15); ZERO: it is not needed */
+	/*
+	 * When to check next whether the target is off and must be powered on because a group needs
+	 * it (X15). ZERO if no group needs it.
+	 */
 	ha_time power_check_at;
-	uint64_t power_check_interval_us; /* interval to the check after that */
+	/* interval between the next such check and the one after it */
+	uint64_t power_check_interval_us;
 };
 
 enum fence_reason { FENCE_REASON_GROUP, FENCE_REASON_EVEN_SPLIT };
@@ -441,11 +533,14 @@ struct site_lease {
 struct site {
 	struct peer_site_report peer_report;
 	ha_time peer_report_at; /* when that report arrived; ZERO: never */
-	/* The last term was rejected as too far ahead: [0] from the other site, [1] from etcd. */
+	/*
+	 * The last site term received was rejected as too far ahead: [0] from the other site, [1]
+	 * from etcd.
+	 */
 	bool term_rejected[2];
 	/* The whole cluster has started and does not know what the other site did meanwhile. */
 	bool cold_start;
-	/* The record in etcd. */
+	/* The site record as last read from etcd. */
 	struct site_record record;
 	ha_time read_at; /* time of the last read; ZERO: never */
 	/* The record has been watched continuously and has not changed since this time. */
@@ -460,17 +555,27 @@ struct site {
 	bool auto_failover;		  /* as last reported by the etcd helper */
 	struct site_lease acquired_lease; /* the site lease that this node acquired itself */
 	struct site_lease lease;	  /* the site lease, including what peers have reported */
-	ha_time peer_lease_until; /* This site will not become active before this time (Z12). */
-	/* It has been logged that this site is active on a peer-site lease. */
+	/* The other site's lease: this site will not become active before this time (Z12). */
+	ha_time peer_lease_until;
+	/*
+	 * It has been logged that this site is active under a lease that the other site has
+	 * granted.
+	 */
 	bool peer_lease_logged;
-	/* The switch in progress. */
+	/* The remaining fields describe the site switchover in progress. */
 	ha_time since; /* time of the last role change */
-	/* since when no group of the active site runs or can start here; ZERO: one may */
+	/*
+	 * Since when none of the groups that belong on the active site has run, or been able to
+	 * start, at this site. ZERO if one may run.
+	 */
 	ha_time drained_at;
 	uint8_t undo; /* enum site_undo: why this site must become active again */
-	/* No write that hands over the role can have been sent since the switch began. */
+	/*
+	 * No write that hands the active role to the other site can have been sent since the
+	 * switchover began.
+	 */
 	bool handover_unsent;
-	bool automatic; /* No administrator requested the switch. */
+	bool automatic; /* The switchover was not requested by an administrator. */
 	bool serves;
 };
 
@@ -480,12 +585,12 @@ enum qdisk_lock_phase { DISK_IDLE, DISK_CLAIMING, DISK_HOLDING, DISK_CONTESTED }
 struct qdisk_peer_slot {
 	struct qdisk_heartbeat slot; /* as last read */
 	bool read;
-	ha_time lock_since;	     /* the first read that showed the current lock fields */
-	ha_time written;	     /* the newest read that showed a change; ZERO: none has */
+	ha_time lock_since; /* time of the first read that showed the current lock fields */
+	ha_time written;    /* time of the newest read that showed a change; ZERO: none has */
 	uint64_t locked_incarnation; /* its newest incarnation that has recorded a lock */
 	/*
-	 * Since this time the node has reported a working disk, so its writes should be visible;
-	 * ZERO: it does not.
+	 * Since when the node has reported a working quorum disk, so that its writes should be
+	 * visible. ZERO if it does not report one.
 	 */
 	ha_time expected;
 };
@@ -495,7 +600,8 @@ struct quorum_disk {
 	uint8_t state;	/* enum qdisk_state */
 	uint8_t phase;	/* enum qdisk_lock_phase: the purpose of the newest I/O cycle */
 	bool inherited; /* `slot` continues from the slot of the previous incarnation (B9). */
-	uint64_t inherited_number;   /* until then: the sequence number found in the slot */
+	/* until `inherited` is set: the sequence number found in this node's slot */
+	uint64_t inherited_number;
 	ha_time inherited_number_at; /* when that number was first read */
 	bool can_serve;		     /* This half could run some group that should be online. */
 	/* the I/O cycle in progress (0: none), and the last number used */
@@ -504,45 +610,64 @@ struct quorum_disk {
 	ha_time retry_at;   /* earliest time for the next cycle after a failed one */
 	/* end of the newest successful cycle, and of the one before the last claim */
 	ha_time succeeded_at, claim_read_at;
-	/* Until this time, another node may hold a lock that the disk has lost. */
+	/*
+	 * This node claims no lock until this time, because another node may hold one whose entry
+	 * on the disk was lost.
+	 */
 	ha_time no_claim_until;
-	bool overtaken; /* A node outside this half has held the lock since we last renewed ours. */
+	/* A node outside this half has held the disk lock since this node last renewed its own. */
+	bool overtaken;
 	uint64_t took_us;
-	struct qdisk_heartbeat slot; /* as last written */
-	/* until when the recorded lock, which has ended, may still count as valid */
+	struct qdisk_heartbeat slot; /* this node's slot as last written */
+	/*
+	 * Until when other nodes may still consider this node's recorded disk lock valid, although
+	 * it has ended.
+	 */
 	ha_time stale_lock_until;
-	node_mask half;	    /* the nodes on this side of an even split, or 0 */
-	ha_time half_since; /* when the split began, or a rival last won the race */
-	uint8_t yields;	    /* consecutive races that a rival has won */
+	node_mask half; /* the nodes on this side of an even split, or 0 */
+	/* when the split began, or a rival node last won the race for the lock */
+	ha_time half_since;
+	uint8_t yields;	    /* consecutive races for the lock that a rival node has won */
 	node_mask against;  /* the nodes against which the lock is claimed or held */
 	ha_time lock_until; /* ZERO: the lock is not held */
 	uint64_t epoch; /* the highest epoch for even-split views that our slot reserves (B12) */
-	/* digest of the records in our state on the quorum disk */
+	/*
+	 * Digest of the records that this node has stored on the quorum disk, and of those being
+	 * written.
+	 */
 	uint64_t digest, digest_in_flight;
-	/* That state is being replaced by this cycle, or has been in this incarnation. */
+	/*
+	 * Whether those stored records are being replaced by the current I/O cycle, and whether
+	 * they have been replaced during this incarnation.
+	 */
 	bool replaces, replaced;
 	/*
-	 * peers that write their slots, and those of them that were logged as visible only on the
-	 * disk
+	 * `writers` are the peers that write their slots. `disk_only` are those of them that were
+	 * logged as visible on the quorum disk but not on the network.
 	 */
 	node_mask writers, disk_only;
 	node_mask on_other_disk; /* peers that write to a different disk (B3a) */
 	/* by node: the incarnation for which a poison pill was written (B13) */
 	uint64_t poisoned[NODES_MAX];
-	uint64_t pill_incarnation; /* our incarnation that a poison pill names */
-	ha_time pill_read_at;	   /* when that pill was first read */
-	uint64_t pill_handled;	   /* our incarnation whose pill needs no further action */
+	/* the incarnation of this node at which a poison pill is aimed */
+	uint64_t pill_incarnation;
+	ha_time pill_read_at;  /* when that pill was first read */
+	uint64_t pill_handled; /* our incarnation whose pill needs no further action */
 	struct qdisk_peer_slot seen[NODES_MAX];
 };
 
 /* Heartbeat offload (docs/design/kernel.md, K19 to K22). */
 struct offload_state {
-	node_mask probers; /* the probers in this node's offer; 0: it makes no offer */
-	bool on;	   /* All nodes make the same offer. */
-	ha_time since;	   /* when this node made or withdrew its offer */
-	/* probers from whose BPF responders this node has had no token since it woke up */
+	/* the nodes that send probes in this node's offload proposal; 0: it proposes no offload */
+	node_mask probers;
+	bool on;       /* All nodes propose the same offload, so it is in force. */
+	ha_time since; /* when this node made or withdrew its proposal */
+	/*
+	 * The probing nodes from whose BPF responders this node has received no lease token since
+	 * its daemon woke up.
+	 */
 	node_mask tokens_needed;
-	bool grants_due; /* Such a token has just arrived. */
+	bool grants_due; /* Such a token has just arrived, so a grant for it is due. */
 	ha_time probed_at[OFFLOAD_NODES_MAX];
 };
 
@@ -551,18 +676,22 @@ enum lease_phase { LEASE_RENEW, LEASE_BEGIN, LEASE_PHASE_COUNT_ };
 /* The round trip of heartbeats to one peer (L20). */
 struct round_trip {
 	uint64_t us;
-	ha_time slow_since[LEASE_PHASE_COUNT_]; /* too long for that phase; ZERO: it is not */
+	/* since when it has been too long for each lease phase; ZERO: it is not */
+	ha_time slow_since[LEASE_PHASE_COUNT_];
 };
 
 /* The state of agent/core/membership/connectivity.c. */
 struct connectivity_state {
 	struct connectivity local;
-	uint8_t summary;      /* connectivity_placement_bits() in the last step */
-	bool lossy;	      /* too many pings are lost, with hysteresis (rule A22) */
-	bool recovering;      /* it was cut off, and the connection is not stable yet (A24) */
-	ha_time lost_at;      /* the last step in which the arbiter was LOST; ZERO: none */
-	ha_time behind_since; /* LOST here and GOOD on another node (rule A23); ZERO: not so */
-	ha_time starved_at;   /* the last step in which grants were too late (rule L21) */
+	/* result of connectivity_placement_bits() in the previous step of the core */
+	uint8_t summary;
+	bool lossy; /* too many pings to the arbiter are lost, with hysteresis (A22) */
+	/* this node was cut off from the arbiter, and the connection is not stable yet (A24) */
+	bool recovering;
+	ha_time lost_at; /* when the arbiter last counted as lost; ZERO: never */
+	/* since when the arbiter has been lost here while another node reaches it (A23), or ZERO */
+	ha_time behind_since;
+	ha_time starved_at; /* when lease grants last arrived too late (L21) */
 	struct round_trip round_trips[NODES_MAX];
 };
 
@@ -578,9 +707,11 @@ struct clique_cache_key {
 	node_mask quarantines[NODES_MAX]; /* by node: the nodes that it has quarantined */
 	node_mask candidates;
 	node_mask members;   /* of the newest installed view */
-	uint64_t discounted; /* nodes whose votes are discounted, which affects what is a quorum */
-	uint64_t locked_out; /* nodes against which the disk lock is held, which does so too */
-	uint64_t desired_digest; /* stands for the assignment of groups to nodes */
+	uint64_t discounted; /* nodes known to be down, whose votes a quorum does not need */
+	/* nodes that the quorum disk lock excludes, whose votes a quorum does not need either */
+	uint64_t locked_out;
+	/* digest of the records, which covers the assignment of groups to nodes */
+	uint64_t desired_digest;
 };
 
 /* Work that a change makes necessary, in this step or soon after it. */
@@ -598,7 +729,9 @@ enum pending_work {
 
 /* The life cycle of the local node: start-up, shutdown and final actions. */
 struct core_node_state {
-	/* The first incarnation of this process; it has lost no state since then. */
+	/*
+	 * The incarnation with which this process started. The node has lost no state since then.
+	 */
 	uint64_t first_incarnation;
 	ha_time started_at;
 	/* The current incarnation is on disk (P1). */
@@ -619,8 +752,8 @@ struct core_node_state {
 	/* A final action (F1) or CORE_EVENT_STAY_STOPPED has stopped the cluster service here. */
 	bool stop_latched;
 	/*
-	 * The request in this node's record when the stop was latched. Only a newer one ends the
-	 * stop.
+	 * The request that was in this node's record when `stop_latched` was set. Only a newer
+	 * request ends the stop.
 	 */
 	struct request_id stop_request;
 	/*
@@ -637,8 +770,8 @@ struct core_node_state {
 	/* Recent input was lost in a hot restart (K16), or has not been read yet (K21). */
 	bool input_missed;
 	/*
-	 * The end and the length of the latest period in which the daemon did not run, beyond the
-	 * part that counts as silence of its peers (D3).
+	 * The end and the length of the latest period in which the daemon was not scheduled. The
+	 * part of that period that counts as silence of the peers is not included (D3).
 	 */
 	ha_time gap_end;
 	uint64_t gap_us;
@@ -650,7 +783,10 @@ struct core_membership_state {
 	node_mask configured;
 	/* The highest epoch that this node has heard of. */
 	uint64_t highest_epoch;
-	/* The newest epoch accepted with a node that the accepted view excludes (Q5). */
+	/*
+	 * The newest epoch in which this node accepted a view containing a node that is missing
+	 * from the currently accepted view (Q5).
+	 */
 	uint64_t left_out_epoch;
 	/* The previously accepted view, which another node may or may not have installed (L8). */
 	struct view unconfirmed_view;
@@ -659,10 +795,10 @@ struct core_membership_state {
 	/* The input of the last clique search, and its cached result. */
 	struct clique_cache_key clique_key;
 	node_mask clique;
-	/* The proposed membership last changed, or a view was installed. */
+	/* When the proposed membership last changed, or a view was last installed. */
 	ha_time proposed_since;
 	ha_time installed_at;
-	/* The node began to take part in the membership protocol. */
+	/* When the node began to take part in the membership protocol. */
 	ha_time active_since;
 };
 
@@ -683,8 +819,8 @@ struct core_arbiter_state {
 	/* The send time of the newest ping that an arbiter has answered. */
 	ha_time last_ping_at;
 	/*
-	 * Since then the node has been able to run without its peer, with no break. ZERO: it is
-	 * not.
+	 * Since when this node has continuously been able to run without its peer. ZERO if it
+	 * cannot at present.
 	 */
 	ha_time quorate_since;
 	ha_time probe_deadline;
@@ -698,11 +834,17 @@ struct core_lease_state {
 	ha_time until;
 	/* The end of the lease as far as a quorum has granted it. */
 	ha_time quorum_until;
-	/* The lease continues only by the rule for an even split (L9), and that was logged. */
+	/*
+	 * The lease continues only because half of the votes suffice in an even split (L9). This
+	 * has been logged.
+	 */
 	bool by_even_split;
 	/* Grants for timestamps up to this time are ignored (L7). */
 	ha_time grants_after;
-	/* Even while the lease is valid (K1). */
+	/*
+	 * A counter that is incremented when the lease begins or ends. It is an even number exactly
+	 * while the lease is valid (K1).
+	 */
 	uint64_t number;
 	/* The contents of the last CORE_ACTION_LEASE. */
 	struct {
@@ -711,18 +853,27 @@ struct core_lease_state {
 	} reported;
 	/* The longest lease duration for which a grant of this node may still be running. */
 	uint64_t longest_us;
-	/* Grants became shorter at this time, or the previous run ended. */
+	/*
+	 * When this node's grants last became shorter, or when the previous run of the daemon
+	 * ended.
+	 */
 	ha_time shortened_at;
 };
 
 /* The leases that the BPF datapath may grant on behalf of this node (K8, K9). */
 struct core_bpf_state {
 	struct delegation delegation;
-	/* Peers that may still receive grants from it, until the revocation is confirmed. */
+	/*
+	 * Peers to which the BPF datapath may still grant leases. A peer stays in the set until the
+	 * revocation is confirmed.
+	 */
 	node_mask delegated;
-	/* Those of them for which a heartbeat was built while the revocation was pending. */
+	/*
+	 * The peers in `delegated` for which a heartbeat was built while their revocation was
+	 * pending.
+	 */
 	node_mask sent_while_revoking;
-	/* The longest lease that it may be granting. */
+	/* The longest lease that the BPF datapath may be granting. */
 	uint64_t longest_lease_us;
 	/* The datapath may not have received the current delegation (K16). */
 	bool must_resend;
@@ -731,18 +882,24 @@ struct core_bpf_state {
 /* Outgoing heartbeats. */
 struct core_heartbeat_state {
 	uint64_t sequence;
-	/* One hashed bit for the timestamp of each heartbeat sent before the node joined (P6). */
+	/*
+	 * A hashed bit set of the timestamps of all heartbeats that this node sent before it joined
+	 * a view. It is used to detect state loss (P6).
+	 */
 	uint64_t sent_stamps[STAMP_WORDS];
-	/* The next periodic heartbeat. */
+	/* When the next periodic heartbeat is due. */
 	ha_time next_at;
 	ha_time last_sent_at;
-	/* A heartbeat or a probe was last due. */
+	/* When a heartbeat or a probe was last due. */
 	ha_time last_attempt_at;
-	/* Detects changes that the peers have not been sent yet. */
+	/*
+	 * Hash of the state that was last sent, used to detect changes that the peers do not know
+	 * yet.
+	 */
 	uint64_t sent_hash;
 	/* The accepted epoch at the time of the last heartbeat. */
 	uint64_t sent_epoch;
-	/* The last change, on any node, that other nodes act on. */
+	/* When any node's state last changed in a way that other nodes act on. */
 	ha_time changed_at;
 	struct heartbeat out;
 };
@@ -756,23 +913,25 @@ struct core_desired_state {
 	struct cluster_desired cluster;
 	/* Numbers the record versions within the installed epoch. */
 	uint32_t version_counter;
-	/* The records have been rewritten in the installed view (N3). */
+	/* The coordinator has rewritten all records with the epoch of the installed view (N3). */
 	bool recommitted;
 };
 
 /* The timeout multiplier, which users know as the timeout ratio. */
 struct core_ratio_state {
-	/* The multiplier of the timeout and the lease that are in force (R5). */
+	/* The multiplier that currently applies to this node's timeout and lease (R5). */
 	uint16_t applied;
-	/* The multiplier in the cluster record expires then, by the local clock (R2). */
+	/* When the multiplier in the cluster record expires, by the local clock (R2). */
 	ha_time until;
-	/* Its remaining time was last written to disk. */
+	/* When the multiplier's remaining time was last written to disk. */
 	ha_time stored_at;
 	/* The multiplier that the drivers were last given; 0: none yet. */
 	uint16_t reported;
 	/* The same multiplier was set again. */
 	bool renewed;
-	/* The time since the local timeout became shorter, counted as silence is (R4). */
+	/*
+	 * The time since the local timeout became shorter, counted only while the daemon runs (R4).
+	 */
 	uint64_t since_shrink_us;
 };
 
@@ -785,17 +944,20 @@ struct core_reconfig_state {
 	uint64_t ready_hash;
 	/* The prepared configuration has other nodes or votes (J3). */
 	bool changes_members;
-	/* It has another takeover policy (J9). */
+	/* The prepared configuration has another `takeover` setting (J9). */
 	bool changes_takeover;
-	/* The nodes that it removes (J8). */
+	/* The nodes that the prepared configuration removes (J8). */
 	node_mask removes;
-	/* This node saw the agreement on the newest configuration. */
+	/* When this node learned that the newest configuration had been agreed. */
 	ha_time agreed_at;
 	/* The last change only removed nodes; all other votes are unchanged (J4). */
 	bool only_removed;
-	/* The generation whose record is known to have been on every disk (J9). */
+	/*
+	 * The configuration generation whose record is known to have been on every member's disk
+	 * (J9).
+	 */
 	uint64_t durable_generation;
-	/* The generation that was last passed to the daemon (C2). */
+	/* The configuration generation that the daemon was last told to apply (C2). */
 	uint64_t reported_generation;
 };
 
@@ -823,7 +985,10 @@ struct core_persist_state {
 struct core_groups_state {
 	struct group entries[GROUPS_MAX];
 	struct resource resources[RESOURCES_MAX];
-	/* A start has failed here permanently; another node may become eligible. */
+	/*
+	 * A resource has used up its start retries here. Its group may still fail over if another
+	 * node becomes eligible.
+	 */
 	bool start_failed;
 	/* A resource runs here that no daemon has started (G22). */
 	bool has_unmanaged;
@@ -844,11 +1009,13 @@ struct core_monitors_state {
 struct core_replicas_state {
 	struct local_replica entries[VOLUMES_MAX];
 	/*
-	 * The nodes of quorum.synced_peers since whose entry there this node has known all volume
-	 * records (U11a).
+	 * The subset of quorum.synced_peers for which this node has known all volume records ever
+	 * since the peer entered that set (U11a).
 	 */
 	node_mask known_peers;
-	/* The epoch of the view from which the members of the view proposed here came. */
+	/*
+	 * The epoch of the earlier view from which the members of the currently proposed view came.
+	 */
 	uint64_t source_epoch;
 	/* The records of volumes that are no longer in the configuration (P5). */
 	struct stored_volume_record retired[VOLUMES_MAX];
@@ -858,8 +1025,8 @@ struct core_replicas_state {
 /* The scheduler, which runs on the coordinator. */
 struct core_placement_state {
 	/*
-	 * The view in which the whole cluster started, until its records are recommitted (G8).
-	 * Otherwise 0.
+	 * The epoch of the view in which the whole cluster started, until the coordinator has
+	 * rewritten the records in that view (G8). Otherwise 0.
 	 */
 	uint64_t cold_start_epoch;
 	ha_time deadline;
@@ -867,7 +1034,10 @@ struct core_placement_state {
 	node_mask down_logged;
 	/* Absent nodes whose blocked floating IPs have been logged (Q6). */
 	node_mask fips_blocked_logged;
-	/* Absent nodes for which the wait for a confirmation has been logged. */
+	/*
+	 * Absent nodes for which it has been logged that the scheduler waits for a down
+	 * confirmation.
+	 */
 	node_mask wait_logged;
 };
 
@@ -887,8 +1057,10 @@ struct core_fencing_state {
 	struct fence_job jobs[NODES_MAX];
 };
 
-/* The complete state of one node. A hot restart maps it by field path
- * (agent/daemon/btf_migrate.h). */
+/*
+ * The complete state of one node. In a hot restart, each field is carried over by its name and path
+ * (agent/daemon/btf_migrate.h).
+ */
 struct core {
 	struct core_config cfg;
 	uint8_t self;
@@ -958,8 +1130,11 @@ static inline bool core_is_higher_of_pair(const struct core *c)
 	return c->self > core_pair_peer(c);
 }
 
-/* The wait only lets groups start on their preferred nodes (S2). It is pointless for a peer that
- * the previous daemon had already found absent (K16a). */
+/*
+ * Returns how long a starting node waits for its peers. The wait only serves to let groups start on
+ * their preferred nodes (S2), so it is 0 if the previous daemon had already found the peer absent
+ * (K16a).
+ */
 static inline uint64_t core_startup_wait_us(const struct core *c)
 {
 	return c->node.was_alone ? 0 : c->cfg.startup_wait_us;
@@ -1003,7 +1178,10 @@ static inline bool record_stops_group(const struct group_desired *record)
 	return record->target_state == TARGET_OFFLINE || record->paused;
 }
 
-/* Skips 0, which means that no attempt has failed. */
+/*
+ * Returns the number of a group's next start attempt. It wraps around and skips 0, which means that
+ * no attempt has failed.
+ */
 static inline uint8_t next_attempt_number(uint8_t attempt)
 {
 	return attempt == UINT8_MAX ? 1 : (uint8_t)(attempt + 1);

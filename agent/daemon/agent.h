@@ -3,10 +3,10 @@
 #define HF_AGENT_DAEMON_AGENT_H
 
 /*
- * The state of holdfastd, and the functions that its files call in each other.
- * agent/daemon/startup.c builds the state. agent/daemon/loop.c steps the core and executes its
- * actions. agent/daemon/resource_ops.c connects the resource drivers, agent/daemon/event_log.c logs
- * events, and agent/api/ serves clients.
+ * The state of holdfastd, and the functions that its source files share. agent/daemon/startup.c
+ * builds the state. agent/daemon/loop.c feeds events to the core state machine and executes the
+ * resulting actions. agent/daemon/resource_ops.c connects the resource drivers,
+ * agent/daemon/event_log.c logs events, and agent/api/ serves clients.
  */
 
 #include "agent/api/methods.h"
@@ -58,7 +58,7 @@ struct agent {
 	struct hot_restart *hot_restart; /* saved state for the next daemon; NULL: none */
 	bool hot_restarted; /* this daemon continues from the state of the previous one */
 	bool handed_over;   /* the previous daemon exited on purpose, to be replaced by this one */
-	/* why a hot restart after a kill was not possible */
+	/* why this daemon started cold although its predecessor was killed */
 	char cold_start_reason[EVENT_TEXT_SIZE];
 	bool stays_stopped; /* an administrator had stopped the node before this daemon started */
 	bool restarts_for_config; /* the daemon exits only to restart with a new configuration */
@@ -72,7 +72,7 @@ struct agent {
 	struct power power;
 	struct proxy_client *proxy;
 	struct arbiters *arbiters;
-	struct mac_list macs; /* as last reported to the core */
+	struct mac_list macs; /* this node's MAC addresses, as last reported to the core */
 	struct qdisk_client *qdisk;
 	struct volumes *volumes;
 	struct databases *databases;
@@ -83,13 +83,13 @@ struct agent {
 	struct config_txn *config_txn;
 	struct trace *trace; /* NULL: tracing is off */
 
-	/* Stepping the core. */
+	/* Input and output of core_step(). */
 	struct event_queue queue;
-	/* more_actions is for a step that is nested in another one */
+	/* more_actions receives the output of a nested call of core_step() */
 	struct core_actions *actions, *more_actions;
 	struct durable_state durable;
 	bool persist_pending;
-	bool stepped;	   /* the core was stepped since the watchdogs were last fed */
+	bool stepped;	   /* core_step() has run since the watchdogs were last fed */
 	bool in_iteration; /* a loop iteration is in progress */
 	bool peers_changed;
 	bool resources_changed;		   /* a resource has started or stopped */
@@ -99,19 +99,22 @@ struct agent {
 	struct loop_source sources[LOOP_SOURCES];
 	bool needs_full_pass;	 /* more happened than a routine heartbeat: run all modules */
 	bool rx_batching;	 /* heartbeat sockets are not polled, but read on a timer */
-	ha_time rx_batch_at;	 /* next batched read; ZERO: not scheduled yet */
+	ha_time rx_batch_at;	 /* time of the next batched read; zero if not scheduled yet */
 	ha_time wake_at;	 /* next wake-up of the loop */
 	ha_time modules_due_at;	 /* earliest deadline of all modules except the core */
 	ha_time full_pass_at;	 /* the next iteration after this time runs all modules */
-	ha_time housekeeping_at; /* next housekeeping */
+	ha_time housekeeping_at; /* time of the next periodic housekeeping */
 	ha_time watchdog_at;
-	uint64_t watchdog_us; /* 0: the service manager expects no watchdog pings */
+	uint64_t watchdog_us; /* watchdog timeout of the service manager; 0: it expects no pings */
 	struct drop_log drop_log;
 	struct port_conflicts ports;
 	bool leaving;
 	bool left; /* the node has left the cluster gracefully */
 	ha_time leave_deadline;
-	/* the node ran nothing when the deadline was set, and only waits for its peers */
+	/*
+	 * the node ran no resources when `leave_deadline` was set, and only waits for its peers to
+	 * stop
+	 */
 	bool waits_for_peers;
 
 	struct api api; /* state of the client API */
@@ -123,7 +126,10 @@ static inline struct agent *agent_from_context(struct daemon_context *host)
 	return (struct agent *)host;
 }
 
-/* agent/daemon/startup.c. Errors are logged and returned as -errno; see agent_exit_code(). */
+/*
+ * agent/daemon/startup.c: creates and frees the daemon. Errors are logged and returned as -errno;
+ * see agent_exit_code().
+ */
 int agent_new(const struct agent_options *options, struct agent **ret);
 struct agent *agent_free(struct agent *agent);
 /* Removes the floating IPs that a dead daemon left behind (holdfastd --cleanup). */
@@ -155,10 +161,14 @@ int poll_run_main_loop(struct agent *agent);
 
 /*
  * agent/daemon/reload.c: activates the configuration that the cluster has agreed on, if it is due.
- * Call this between two steps, with an empty event queue. Returns true if the core was replaced.
+ * Call this between two calls of core_step(), with an empty event queue. Returns true if the core
+ * was replaced.
  */
 bool reload_apply_if_due(struct agent *agent, ha_time now);
-/* Has holdfast-work collect the warnings of the active configuration, for the status. */
+/*
+ * Asks holdfast-work to collect the warnings about the active configuration, which the status
+ * shows.
+ */
 void reload_collect_warnings(struct agent *agent, bool log);
 
 /* agent/daemon/resource_ops.c */
@@ -173,9 +183,9 @@ void resource_report_macs(struct agent *agent);
  */
 void resource_probe_all(struct agent *agent);
 /*
- * Returns true if `event` reports a lost resource in maintenance mode, and must be withheld from
- * the core. An administrator may have stopped the resource and may start it again, so it is probed
- * when maintenance mode ends (resource_probe_deferred()).
+ * Returns true if `event` reports a lost resource during maintenance mode, and must therefore be
+ * withheld from the core. An administrator may have stopped the resource and may start it again, so
+ * resource_probe_deferred() probes it when maintenance mode ends.
  */
 bool resource_defer_loss(struct agent *agent, const struct core_event *event);
 void resource_probe_deferred(struct agent *agent);

@@ -160,7 +160,8 @@ static int print_field_schema(FILE *out, const struct btf *btf, const struct fie
 }
 
 /*
- * A name that ends with an underscore, such as TARGET_STATE_COUNT_, is a bound and is never stored.
+ * Prints one schema line for each value of an enum. Names that end with an underscore, such as
+ * TARGET_STATE_COUNT_, are skipped, because they only count the values and are never stored.
  */
 static void print_enum_schema(FILE *out, const struct btf *btf, const struct btf_type *type)
 {
@@ -376,7 +377,9 @@ static void migrate_members(struct migration *t, struct type_pair p, const uint8
 }
 
 /*
- * After check_types_compatible(), anything that is not copied here is a pointer or a dropped field.
+ * Copies one value from its old layout at `src` to its new layout at `dst`.
+ * check_types_compatible() has ensured that anything that is not copied here is a pointer or a
+ * dropped field.
  */
 static void migrate_value(struct migration *t, struct type_pair p, const uint8_t *src, uint8_t *dst)
 {

@@ -11,8 +11,9 @@
 #include <unistd.h>
 
 /*
- * Packages request a hot restart after each upgrade. If this daemon is still running, the installed
- * version has probably rejected its state and would start cold.
+ * Returns whether an upgrade has replaced this daemon's executable. Packages request a hot restart
+ * after each upgrade, so if the old daemon is still running, the new version has probably rejected
+ * its saved state and would start cold.
  */
 static bool is_executable_replaced(void)
 {

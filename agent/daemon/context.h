@@ -73,7 +73,7 @@ const char *context_restart_blocker(const struct daemon_context *ctx);
 
 /* Returns an event that originates from and is about this node. The caller fills in the rest. */
 struct event context_make_event(const struct daemon_context *ctx, enum event_id id);
-/* Logs an event that has only two numbers and a text. A long text is truncated. */
+/* Logs an event about this node with two numeric arguments and a text. A long text is truncated. */
 void context_log_event(struct daemon_context *ctx, enum event_id id, uint64_t arg0, uint64_t arg1,
 		       const char *text);
 

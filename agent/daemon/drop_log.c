@@ -7,8 +7,9 @@
 #include <string.h>
 
 /*
- * Probes that our kernel did not answer are not an attack and are not counted. The daemon reports
- * once that the BPF datapath is missing, and the status shows their number.
+ * Probes that this node's kernel did not answer are left out of the count, because they do not
+ * indicate an attack. The daemon reports once that the BPF datapath is missing, and the status
+ * shows the number of such probes.
  */
 bool drop_log_format_if_due(struct drop_log *drop_log, const uint64_t counts[HB_DROP_REASON_COUNT_],
 			    ha_time now, char text[DROP_LOG_TEXT_SIZE])

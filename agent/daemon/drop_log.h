@@ -3,8 +3,9 @@
 #define HF_AGENT_DAEMON_DROP_LOG_H
 
 /*
- * Rate-limited logging of dropped datagrams. Any host that can reach the port can cause them, so at
- * most one line per minute reports their number. Pure.
+ * Rate-limited logging of dropped datagrams. Any host that can reach the port can send invalid
+ * datagrams, so at most one line per minute reports their number. This module only formats the line
+ * and does no I/O.
  */
 
 #include "include/hb.h"
@@ -14,7 +15,7 @@
 #define DROP_LOG_TEXT_SIZE   448
 
 struct drop_log {
-	uint64_t logged[HB_DROP_REASON_COUNT_]; /* counters when the last line was logged */
+	uint64_t logged[HB_DROP_REASON_COUNT_]; /* drop counters at the time of the last log line */
 	ha_time next_at;			/* earliest time of the next line */
 };
 

@@ -14,9 +14,10 @@
 #include <stdio.h>
 #include <string.h>
 
-#define MESSAGE_SIZE  512
-#define NUMBER_SIZE   24
-#define CLOCK_STEP_US ((int64_t)USEC_PER_SEC) /* time synchronization adjusts by less than this */
+#define MESSAGE_SIZE 512
+#define NUMBER_SIZE  24
+/* smallest jump of the wall clock that is reported; NTP slews by less */
+#define CLOCK_STEP_US ((int64_t)USEC_PER_SEC)
 /* MESSAGE_ID in the journal; the last four digits are the event ID. */
 #define MESSAGE_ID_FORMAT "5c7a0c7e4f0b4c6f9a5ad1f3b0e1%04x"
 
@@ -27,7 +28,10 @@ void event_log_set_incarnation(struct event_log *r, uint64_t incarnation)
 		r->local_number = STORE_NUMBERS_PER_RUN * incarnation;
 }
 
-/* Reports a step of the wall clock: nothing in the cluster depends on it, but logged times jump. */
+/*
+ * Logs an event if the wall clock has jumped. No cluster decision depends on the wall clock, but
+ * the jump shows in the timestamps of events.
+ */
 static void detect_wall_clock_step(struct event_log *r)
 {
 	int64_t ahead = (int64_t)clock_wall_us() - (int64_t)clock_boottime().us;
@@ -173,8 +177,8 @@ static const struct event_record *get_next_event_to_sync(void *userdata, uint8_t
 }
 
 /*
- * The copy for a peer carries the event's age, from which the peer computes the time on its own
- * clock.
+ * Prepares the copy of an event that is sent to a peer. The local timestamp is replaced with the
+ * event's age, from which the peer computes the time on its own clock.
  */
 static void prepare_event_for_peer(void *userdata, struct event_record *copy)
 {
@@ -221,8 +225,9 @@ int event_log_init(struct event_log *r)
 	};
 
 	/*
-	 * Peers may have records that were lost here in a crash or with the event file. Leave a gap
-	 * so that their numbers are not reused; the store does the same with its own numbers.
+	 * Peers may have events that this node lost in a crash or together with its event file.
+	 * Leave a gap so that their numbers are not reused. The store leaves the same gap in its
+	 * own numbering.
 	 */
 	r->local_number = store_newest_from_origin(r->store, r->ctx->self) + STORE_NUMBER_GAP;
 	r->published = store_next_event_number(r->store) - 1;

@@ -20,7 +20,7 @@ struct event_log {
 	struct event_filter filter; /* selects local events that are not replicated */
 	uint64_t local_number;	    /* origin_number of the newest local event */
 	uint64_t incarnation;	    /* this node's incarnation, stamped on new events */
-	uint64_t published;	    /* number of the last published record */
+	uint64_t published;	    /* number of the last published event */
 	unsigned long long dropped; /* events that the journal did not accept */
 	int64_t wall_ahead_us;	    /* wall clock minus boot clock at the last check */
 };
@@ -28,14 +28,14 @@ struct event_log {
 /* Initializes the log. The caller has set all pointers except `sync`. Returns 0 or -errno. */
 _must_check_ int event_log_init(struct event_log *records);
 /*
- * Starts a new incarnation. Skips ahead, so that event numbers of incarnations that this node has
- * no record of are not reused.
+ * Sets the incarnation that is stamped on new events. Also advances the event number, so that
+ * numbers from earlier incarnations are not reused even if this node has lost those events.
  */
 void event_log_set_incarnation(struct event_log *records, uint64_t incarnation);
 void event_log_append(struct event_log *records, const struct event *event);
 /*
- * Publishes the records added since the last call. Local ones go to the journal and the peers; all
- * are passed to `on_record`. Returns true if there were any.
+ * Publishes the events that were stored since the last call. Local events go to the journal and the
+ * peers, and every event is passed to `on_record`. Returns true if there were any.
  */
 bool event_log_publish(struct event_log *records, ha_time now,
 		       void (*on_record)(const struct event_record *record, void *userdata),

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* A queue of events that wait for the core's next step. */
+/* A queue of input events that the core has not processed yet. */
 #include "agent/daemon/event_queue.h"
 
 #include "agent/trace/trace.h"
@@ -11,9 +11,9 @@
 #include <string.h>
 
 /*
- * Capacity: each resource may have one result and one loss pending, and each monitor one script
- * result. In addition, each node may be fenced, powered on and checked, and there may be a batch of
- * monitor results.
+ * Queue slots in addition to those for configured objects. Each resource may have one result and
+ * one loss pending, and each monitor one script result. The extra slots cover fencing, powering on
+ * and checking each node, and one batch of monitor results.
  */
 #define QUEUE_EXTRA (64 + MONITOR_RESULTS_MAX + 6 * NODES_MAX)
 
@@ -50,7 +50,8 @@ void event_queue_push(struct event_queue *queue, const struct core_event *event)
 	struct pending_event *item = &queue->items[(queue->head + queue->n) % queue->size];
 
 	/*
-	 * The length is bounded by the core's outstanding operations and the commands in progress.
+	 * The queue cannot overflow: its length is bounded by the core's outstanding operations and
+	 * the commands in progress.
 	 */
 	assert(queue->n < queue->size);
 	assert(event->type != CORE_EVENT_HEARTBEAT);

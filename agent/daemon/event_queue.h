@@ -2,7 +2,7 @@
 #ifndef HF_AGENT_DAEMON_EVENT_QUEUE_H
 #define HF_AGENT_DAEMON_EVENT_QUEUE_H
 
-/* A queue of events that wait for the core's next step. */
+/* A queue of input events that the core has not processed yet. */
 
 #include "include/config.h"
 #include "include/core.h"
@@ -13,7 +13,7 @@ struct pending_event {
 	char text[EVENT_TEXT_SIZE];
 };
 
-/* A ring buffer. */
+/* A ring buffer of pending events. */
 struct event_queue {
 	struct pending_event *items;
 	size_t size, head, n;
@@ -26,10 +26,14 @@ struct event_queue {
 _must_check_ int event_queue_init(struct event_queue *queue, const struct config *config);
 void event_queue_destroy(struct event_queue *queue);
 
-/* Appends `event`. Its text is copied; any other data that it points to stays with the caller. */
+/*
+ * Appends `event` to the queue. Its text is copied; the caller keeps ownership of any other data
+ * that it points to.
+ */
 void event_queue_push(struct event_queue *queue, const struct core_event *event);
 /*
- * Removes the oldest event. Returns false if the queue is empty. The event's text points into *ret.
+ * Moves the oldest event from the queue to *ret. Returns false if the queue is empty. The event's
+ * text pointer then points into *ret.
  */
 bool event_queue_pop(struct event_queue *queue, struct pending_event *ret);
 

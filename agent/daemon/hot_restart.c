@@ -25,7 +25,10 @@
 #define STATE_PART_SIZE_MAX (64U << 20)
 #define RESTARTS_MAX	    3 /* hot restarts allowed within RESTARTS_WINDOW_US */
 #define RESTARTS_WINDOW_US  (600 * USEC_PER_SEC)
-/* A start so soon after a clean stop is a restart of this node, not one of the whole cluster. */
+/*
+ * A daemon that starts within this time of a clean stop counts as a restart of this node only, not
+ * of the whole cluster.
+ */
 #define QUICK_RESTART_US (5 * USEC_PER_SEC)
 /*
  * Raise this when the meaning of a core field changes without a change of its name. A daemon never
@@ -47,12 +50,15 @@ enum daemon_status {
 	DAEMON_CRASHED, /* crashed, so its state cannot be trusted */
 };
 
-/* The header of the state file, the same in all versions. The core and then its BTF follow. */
+/*
+ * The header of the state file. Its layout is the same in all versions. It is followed by the
+ * core's state and then by the core's type information (BTF).
+ */
 struct state_header {
 	uint64_t magic, version, boot_id;
 	uint64_t core_size, types_size, types_hash;
 	uint64_t bpf_abi_hash; /* hb_bpf_map_abi() */
-	uint64_t config_hash;  /* of the active configuration */
+	uint64_t config_hash;  /* hash of the active configuration */
 	uint64_t lease_number; /* the last lease given to the kernel */
 	ha_time lease_until;
 	ha_time restarted_at[RESTARTS_MAX]; /* ring buffer, indexed by n_restarts */
@@ -63,24 +69,28 @@ struct state_header {
 	uint8_t enforced;    /* the BPF filter covers all floating IPs */
 	uint8_t handed_over; /* the daemon exited on purpose, to be replaced */
 	uint8_t stopped;     /* enum admin_stop_state */
-	uint64_t text_hash;  /* text_hash() of the active configuration; 0: unknown */
-	/* last time without the peer of a two-node cluster; ZERO: never, or an older build */
+	uint64_t text_hash;  /* hash_config_and_executable() of the active text; 0: unknown */
+	/*
+	 * when this node of a two-node cluster last ran without its peer; zero: never, or an older
+	 * build
+	 */
 	ha_time alone_at;
 };
 
 struct hot_restart {
 	struct state_header *header;
-	void *core;	 /* follows the header */
+	void *core;	 /* the core's state, which follows the header in the mapping */
 	bool in_place;	 /* the daemon's core is in this mapping */
 	bool persistent; /* backed by a file that the next daemon will find */
 	int fd;
-	char mismatch[HOT_RESTART_REASON_SIZE]; /* see read_and_migrate_core() */
+	/* why another build's state is unusable; see read_and_migrate_core() */
+	char mismatch[HOT_RESTART_REASON_SIZE];
 };
 
 /* State for the handler of fatal signals, which takes no user data. */
 static struct {
 	struct state_header *header;
-	pid_t pid; /* children inherit the handler */
+	pid_t pid; /* the daemon's process ID; needed because children inherit the handler */
 	struct sigaction old_action[NSIG];
 } crash_handler_state;
 
@@ -122,7 +132,7 @@ struct struct_layout hot_restart_core_layout(void)
 	return layout;
 }
 
-/* Returns 0 if the boot ID is unknown. */
+/* Returns a hash of the kernel's boot ID, or 0 if the ID is unknown. */
 static uint64_t read_boot_id_hash(void)
 {
 	_cleanup_close_ int fd = open("/proc/sys/kernel/random/boot_id", O_RDONLY | O_CLOEXEC);
@@ -140,8 +150,8 @@ static bool restarted_too_often(const struct state_header *header)
 }
 
 /*
- * find_restart_blocker() returns why no daemon can use the saved state: NULL if one can, "" if no
- * daemon was killed.
+ * find_restart_blocker() returns the reason why no daemon can resume from the saved state. It
+ * returns NULL if a daemon can resume, and "" if no daemon was killed.
  */
 static const char other_version[] =
 	"this version of holdfastd cannot go on where the former one was";
@@ -168,8 +178,9 @@ static const char *find_restart_blocker(const struct state_header *header, const
 }
 
 /*
- * The hash includes the identity of the executable, because another build may validate differently.
- * Returns 0 if that is unknown.
+ * Returns a hash of the configuration text and the identity of this executable, which is included
+ * because another build may validate the text differently. Returns 0 if the executable cannot be
+ * identified.
  */
 static uint64_t hash_config_and_executable(const char *text)
 {
@@ -189,9 +200,9 @@ static bool pread_exact(int fd, void *to, size_t n, off_t at)
 }
 
 /*
- * Returns the core of another build in the layout of this one, and updates `header` to match.
- * Returns NULL if the core is of this build or cannot be mapped; in the latter case `mismatch` may
- * say why.
+ * Reads a core that another build has saved, returns it converted to the layout of this build, and
+ * updates `header` to match. Returns NULL if this build saved the core, or if it cannot be
+ * converted; in the latter case `mismatch` may say why.
  */
 static void *read_and_migrate_core(int fd, struct state_header *header,
 				   char mismatch[HOT_RESTART_REASON_SIZE])
@@ -259,7 +270,10 @@ static int open_state_file(const char *run_directory, int flags)
 	return TAKE_FD(fd);
 }
 
-/* Takes ownership of the descriptor `file`, which may be -errno. */
+/*
+ * Maps the state file into memory. Takes ownership of the descriptor `file`; a negative `file` is
+ * an error code and is returned as is. Returns 0 or -errno.
+ */
 static int map_state_file(struct hot_restart *restart, int file)
 {
 	const struct struct_layout *types = &layout_of_core;
@@ -296,7 +310,10 @@ static void on_fatal_signal(int number, siginfo_t *info, void *)
 	if (crash_handler_state.header && getpid() == crash_handler_state.pid)
 		crash_handler_state.header->status = DAEMON_CRASHED;
 	(void)sigaction(number, &crash_handler_state.old_action[number], NULL);
-	/* sent by a process, so no faulting instruction will raise it again */
+	/*
+	 * raise the signal again if a process sent it, because no faulting instruction will repeat
+	 * it
+	 */
 	if (info->si_code <= 0)
 		(void)raise(number);
 }
@@ -493,8 +510,11 @@ void hot_restart_record_lease(struct hot_restart *restart, uint64_t number, ha_t
 
 /* ---- inspecting the file without mapping it: start-up, --cleanup, --hand-over ---- */
 
-/* systemd starts a daemon that can resume after a kill or a planned hot restart (systemd.exec(5)).
- * An administrator who runs --cleanup by hand wants the addresses removed. */
+/*
+ * Returns whether systemd will start another daemon, as it does after a kill or a planned hot
+ * restart (systemd.exec(5)). Returns false if an administrator runs --cleanup by hand, who wants
+ * the addresses removed.
+ */
 static bool systemd_will_restart_daemon(const struct state_header *header)
 {
 	const char *result = getenv("SERVICE_RESULT");
@@ -546,7 +566,7 @@ const char *hot_restart_inspect_daemon(const char *run_directory, struct running
 		*ret = (struct running_daemon_info){0}; /* the header has an unknown layout */
 		return other_version;
 	}
-	header.locked = 0; /* that daemon is alive, so an update in progress is harmless */
+	header.locked = 0; /* the running daemon is alive, so an update in progress is harmless */
 	*ret = (struct running_daemon_info){.pid = header.pid,
 					    .config_hash = header.config_hash,
 					    .n_restarts = header.n_restarts,

@@ -16,7 +16,7 @@
 
 struct hot_restart;
 
-#define HOT_RESTART_FILE "memory" /* in the run directory */
+#define HOT_RESTART_FILE "memory" /* name of the state file in the run directory */
 
 #define HOT_RESTART_REASON_SIZE (LAYOUT_ERROR_SIZE + 64)
 
@@ -32,13 +32,15 @@ int hot_restart_state_fd(const struct hot_restart *restart);
 struct hot_restart_lease {
 	uint64_t incarnation, number;
 	ha_time until;
-	bool handed_over; /* that daemon exited on purpose, to be replaced by this one */
+	bool handed_over; /* the previous daemon exited on purpose, to be replaced by this one */
 };
 /*
- * Returns NULL if the saved core can be used, provided that the kernel still has the lease *ret.
- * Otherwise returns the reason for a cold start ("" if no daemon was killed), and the caller must
- * call hot_restart_invalidate(). Call this once no other daemon can run on this node, and before
- * touching anything that the previous one left behind.
+ * Checks whether the previous daemon's core can be resumed. Returns NULL if it can, provided that
+ * the kernel still has the lease that is stored in *ret. Otherwise returns the reason for a cold
+ * start ("" if no daemon was killed), and the caller must call hot_restart_invalidate().
+ *
+ * Call this after ensuring that no other daemon can run on this node, and before touching anything
+ * that the previous daemon left behind.
  */
 _must_check_ const char *hot_restart_try_restore(struct hot_restart *restart,
 						 const struct core_config *config,
@@ -58,8 +60,8 @@ struct core *hot_restart_store_core(struct hot_restart *restart, struct core *co
 /* Records the text of the active configuration, for hot_restart_config_matches(). */
 void hot_restart_record_config(struct hot_restart *restart, const char *text);
 /*
- * Exits as if killed, so that the next daemon continues from the saved state. Call this between two
- * steps. Returns only if the state is not in a file.
+ * Exits as if killed, so that the next daemon continues from the saved state. Do not call this
+ * during core_step(). Returns only if the state is not backed by a file.
  */
 void hot_restart_exit(struct hot_restart *restart);
 /*
@@ -73,13 +75,13 @@ enum admin_stop_state {
 };
 void hot_restart_record_stopped(struct hot_restart *restart, enum admin_stop_state stopped);
 /*
- * Returns true if the previous daemon, in this boot, exited while an administrator had the node
- * stopped, and without having been asked to exit.
+ * Returns true if the previous daemon exited unexpectedly, during this boot, while an administrator
+ * had stopped the node's cluster service.
  */
 bool hot_restart_was_stopped(const struct hot_restart *restart);
 /*
- * Records that this node of a two-node cluster had a view without its peer at `at`. HA_TIME_ZERO
- * clears the record.
+ * Records that this node of a two-node cluster had a view without its peer at time `at`.
+ * HA_TIME_ZERO clears that information.
  */
 void hot_restart_record_peerless(struct hot_restart *restart, ha_time at);
 /*
@@ -89,15 +91,18 @@ void hot_restart_record_peerless(struct hot_restart *restart, ha_time at);
 bool hot_restart_was_peerless(const struct hot_restart *restart);
 /* Marks the saved state as invalid, so that the next daemon starts cold. */
 void hot_restart_invalidate(struct hot_restart *restart);
-/* Also unmaps the core. Returns NULL. */
+/* Frees `restart` and unmaps the core. Returns NULL. */
 struct hot_restart *hot_restart_free(struct hot_restart *restart);
 
-/* Bracket each change of the core. If the daemon dies in between, the saved state is not used. */
+/*
+ * Call these before and after each change of the core. If the daemon dies in between, the saved
+ * state is not used.
+ */
 void hot_restart_begin_update(struct hot_restart *restart);
 void hot_restart_end_update(struct hot_restart *restart);
 /*
- * Records the lease that was given to the kernel. `enforced`: the BPF filter covers all floating
- * IPs.
+ * Records the lease that was passed to the kernel. `enforced` says whether the BPF lease filter
+ * covers all floating IPs.
  */
 void hot_restart_record_lease(struct hot_restart *restart, uint64_t number, ha_time until,
 			      bool enforced);
@@ -116,17 +121,23 @@ bool hot_restart_config_matches(const char *run_directory, const char *text);
 
 /* Returns a hash of all build properties that decide whether a saved state can be used. */
 uint64_t hot_restart_abi_hash(void);
-/* The version of the state. A daemon never resumes from a state of another version. */
+/*
+ * Returns the version of the saved state's format. A daemon never resumes from a state of another
+ * version.
+ */
 uint64_t hot_restart_state_version(void);
-/* The complete layout of `struct core` in this build. Its pointers refer to static data. */
+/*
+ * Returns the complete layout description of `struct core` in this build. Its pointers refer to
+ * static data.
+ */
 struct struct_layout hot_restart_core_layout(void);
 
 struct running_daemon_info {
-	pid_t pid;	      /* of the running daemon */
-	uint64_t config_hash; /* of its active configuration */
+	pid_t pid;	      /* process ID of the running daemon */
+	uint64_t config_hash; /* hash of that daemon's active configuration */
 	uint32_t n_restarts;  /* hot restarts since the last cold start */
 	bool stopped; /* an administrator has stopped the node, so a restart harms nothing */
-	/* storage for the result of hot_restart_inspect_daemon() */
+	/* buffer for the string that hot_restart_inspect_daemon() returns */
 	char mismatch[HOT_RESTART_REASON_SIZE];
 };
 /*
@@ -135,7 +146,10 @@ struct running_daemon_info {
  */
 _must_check_ const char *hot_restart_inspect_daemon(const char *run_directory,
 						    struct running_daemon_info *ret);
-/* core_lease_needs_daemon() of the running daemon; false if its state cannot be read. */
+/*
+ * Returns whether the running daemon's lease would lapse without that daemon (see
+ * core_lease_needs_daemon()). Returns false if its state cannot be read.
+ */
 bool hot_restart_lease_needs_daemon(const char *run_directory);
 
 #endif

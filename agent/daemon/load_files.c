@@ -41,9 +41,9 @@ int agent_exit_code(int error)
 }
 
 /*
- * Exits with 0 if a killed daemon was running with the text argv[1]. The run directory is only
- * known from that text, which has not been validated yet, so it is parsed in a child process that
- * may crash.
+ * Entry point of a child process that exits with 0 if a killed daemon was running with the
+ * configuration text argv[1]. The run directory is known only from that text, which has not been
+ * validated yet. It is therefore parsed in a child process, where a crash is harmless.
  */
 static int compare_with_saved_config(int, char **argv)
 {
@@ -63,7 +63,7 @@ int agent_check_config(const char *path, const char *text, struct config_report 
 					     .argv = argv,
 					     .entry = compare_with_saved_config,
 					     .timeout_us = COMPARE_TIMEOUT_US};
-	char unused[64]; /* the validation reports any errors in the text */
+	char unused[64]; /* the output is ignored; the validation below reports any errors */
 	struct proc_output output = {.data = unused, .size = sizeof unused};
 
 	return proc_run_command(&program, &output) == 0
@@ -80,8 +80,9 @@ static int validate_and_parse_config(const char *path, const char *text, bool ch
 }
 
 /*
- * Merges in the section that the daemons wrote last. If an administrator's file lacks that section
- * or has an old one, it must not be reverted: the records of volumes would be lost.
+ * Inserts the most recent daemon-maintained section into the configuration. If an administrator's
+ * file lacks that section or has an old version of it, the definitions of volumes would otherwise
+ * be lost.
  */
 static int merge_managed_section(const char *path, bool check, struct config **config,
 				 struct config_report *report, char **text)
@@ -94,7 +95,7 @@ static int merge_managed_section(const char *path, bool check, struct config **c
 
 	(void)snprintf(file, sizeof file, "%s/" CONFIG_MANAGED_FILE, (*config)->state_directory);
 	if (file_load(file, CONFIG_FILE_MAX, &managed, &n, &(mode_t){0}) < 0)
-		return 0; /* the daemons have never written one */
+		return 0; /* no daemon has written the section yet */
 	joined = config_replace_managed_part(*text, managed);
 	if (!joined || strcmp(joined, *text) == 0)
 		return joined ? 0 : -ENOMEM;

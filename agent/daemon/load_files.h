@@ -29,15 +29,16 @@ int agent_exit_code(int error);
 
 /*
  * Validates a configuration like worker_check_config_sync(). A text that a killed daemon was
- * running with has been validated before and is accepted without holdfast-once, so that groups do
- * not fail over because that program is missing or hangs.
+ * running with has been validated before, so it is accepted without running holdfast-once.
+ * Otherwise groups could fail over only because that program is missing or hangs.
  */
 _must_check_ int agent_check_config(const char *path, const char *text,
 				    struct config_report *report);
 /*
- * Loads the configuration. The caller frees *ret and *ret_text, the source text. Returns -EINVAL if
- * it has errors, -ENOEXEC if it could not be validated, or another -errno. Without `check`, only
- * individual values are validated, and no daemon may run with the result.
+ * Loads the configuration into *ret and its source text into *ret_text; the caller frees both.
+ * Returns -EINVAL if it has errors, -ENOEXEC if it could not be validated, or another -errno. If
+ * `check` is false, only individual values are validated, and the daemon must not run with the
+ * result.
  */
 _must_check_ int agent_load_config(const char *path, bool check, struct config **ret,
 				   struct config_report *report, char **ret_text);

@@ -1,16 +1,16 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
  * The daemon's single-threaded event loop. One iteration serves overdue deadlines, reads one file
- * descriptor, steps the core, executes its actions and computes the next wake-up. After a stall,
- * the core checks its own lease first, then queued heartbeats are read, and only then can a peer be
- * declared unreachable.
+ * descriptor, runs the core state machine, executes its actions and computes the next wake-up.
+ * After a stall, the core first checks its own lease, then queued heartbeats are read, and only
+ * then can a peer be declared unreachable.
  *
  * Most wake-ups are for a heartbeat. Unless the heartbeat changes something, the iteration takes a
- * fast path: only the core runs, and sd-event, which has all other descriptors, is not polled.
+ * fast path: only the core runs, and sd-event, which watches all other descriptors, is not polled.
  *
- * The first sections implement one step of the core. Results that a driver returns immediately are
- * queued and processed before the loop waits again, so a complete failover fits into one wake-up.
- * The sections from "file descriptors" on combine steps into iterations.
+ * The first sections implement one step, that is, one call of core_step(). Results that a driver
+ * returns immediately are queued and processed before the loop waits again, so a complete failover
+ * fits into one wake-up. The sections from "file descriptors" on combine steps into iterations.
  */
 #include "agent/daemon/agent.h"
 
@@ -44,15 +44,17 @@
 #include <systemd/sd-daemon.h>
 #include <systemd/sd-event.h>
 
-/* Maximum number of extra steps in a row for core deadlines that have already passed. */
+/*
+ * Maximum number of consecutive extra calls of core_step() for deadlines that have already passed.
+ */
 #define OVERDUE_STEPS_MAX 4
 
 #define HOUSEKEEPING_INTERVAL_US USEC_PER_SEC
 #define DRAIN_BATCHES_MAX	 8 /* batches of datagrams to read after a stall */
 #define STALL_MIN_US		 (10 * USEC_PER_MSEC)
-#define STORE_REPLIES_MAX	 16 /* per iteration */
+#define STORE_REPLIES_MAX	 16 /* maximum number of replies read per iteration */
 #define SHUTDOWN_MARGIN_US	 (10 * USEC_PER_SEC)
-/* longest time with only fast-path iterations */
+/* maximum time between two iterations that run all modules */
 #define FULL_PASS_INTERVAL_US (20 * USEC_PER_MSEC)
 
 static const struct core_event tick = {.type = CORE_EVENT_TICK};
@@ -106,8 +108,9 @@ int loop_init_stepping(struct agent *agent)
 /* ---- actions ---- */
 
 /*
- * One step may start many programs, and each takes time. The lease can expire meanwhile, which the
- * core would only notice at its next step, so it is checked here before each start.
+ * Starts, stops or kills a resource. The lease is checked before each start, because the core may
+ * request many starts at once and each takes time. The lease can expire meanwhile, and the core
+ * would notice that only when it runs again.
  */
 static void execute_resource_action(struct agent *agent, const struct core_action *action)
 {
@@ -125,8 +128,9 @@ static void execute_resource_action(struct agent *agent, const struct core_actio
 }
 
 /*
- * The lease may expire while hundreds of addresses are added. The core then either stops the
- * remaining ones, or they are added after the step that renews the lease.
+ * Adds the floating IPs that are waiting, for as long as the lease is valid. The lease may expire
+ * while hundreds of addresses are added. The core then either stops the remaining ones, or they are
+ * added after the lease has been renewed.
  */
 static void add_pending_fips(struct agent *agent)
 {
@@ -211,7 +215,10 @@ static void queue_bpf_probes(struct agent *agent, ha_time now)
 	}
 }
 
-/* Addresses with a lifetime are renewed with each heartbeat for as long as the lease is valid. */
+/*
+ * Renews the kernel lifetime of the floating IPs that have one, provided that the lease is valid.
+ * Called with each heartbeat.
+ */
 static void renew_fip_lifetimes(struct agent *agent, ha_time now)
 {
 	if (ha_time_before(now, agent->bpf.lease_until))
@@ -251,8 +258,8 @@ static void deliver_command_result(struct api *api, const struct core_action *ac
 }
 
 /*
- * A node that has left exits once its clone instances have stopped. The peers know nothing about
- * those instances, so they are stopped last (G45).
+ * Exits if this node has left the cluster and its clone instances have stopped. The peers know
+ * nothing about those instances, so they are stopped last (G45).
  */
 static void exit_if_shutdown_done(struct agent *agent)
 {
@@ -343,7 +350,10 @@ static void execute_core_action(struct agent *agent, const struct core_action *a
 	}
 }
 
-/* Returns true for actions that leave no work for any other module. */
+/*
+ * Returns whether `action` is part of routine heartbeat processing, and so leaves no work for any
+ * other module.
+ */
 static bool is_heartbeat_action(const struct core_action *action)
 {
 	return action->type == CORE_ACTION_SEND || action->type == CORE_ACTION_PROBE ||
@@ -361,9 +371,9 @@ static void step_core_locked(struct agent *agent, const struct core_event *event
 }
 
 /*
- * Steps the core and executes its actions. When delegations change, the core is told at once which
- * were revoked (K9). That nested step produces actions of its own, which are executed after the
- * current ones.
+ * Passes `event` to the core and executes the resulting actions. When the delegations to the kernel
+ * change, the core is told at once which of them were revoked (K9). That nested call of the core
+ * produces further actions, which are executed after the current ones.
  */
 static void step_and_execute_actions(struct agent *agent, const struct core_event *event,
 				     ha_time now)
@@ -382,7 +392,7 @@ static void step_and_execute_actions(struct agent *agent, const struct core_even
 				execute_core_action(agent, &actions->action[i], now);
 				continue;
 			}
-			assert(!answered); /* at most one per step */
+			assert(!answered); /* core_step() emits at most one CORE_ACTION_DELEGATE */
 			answered = true;
 			datapath_update_delegations(&agent->bpf, &revoked);
 			step_core_locked(agent, &revoked, now, more);
@@ -449,8 +459,8 @@ static void process_event_and_queue(struct agent *agent, const struct core_event
  * Returns true if this node of a two-node cluster runs without its peer (K16a). If both nodes stop
  * gracefully, the next start is a cold start of the cluster, which waits for both.
  */
-static bool runs_without_peer(const struct agent *agent, const struct core_self_info *self,
-			      ha_time now)
+static bool is_two_node_survivor(const struct agent *agent, const struct core_self_info *self,
+				 ha_time now)
 {
 	struct core_peer_info peer;
 
@@ -491,9 +501,9 @@ static void settle_pending_work(struct agent *agent)
 				   : self.mode == NODE_MODE_STOPPED ? ADMIN_STOP_DONE
 								    : ADMIN_STOP_IN_PROGRESS);
 	if (self.quorate) /* a view that has just expired says nothing about the peer */
-		hot_restart_record_peerless(agent->hot_restart, runs_without_peer(agent, &self, now)
-									? now
-									: HA_TIME_ZERO);
+		hot_restart_record_peerless(agent->hot_restart,
+					    is_two_node_survivor(agent, &self, now) ? now
+										    : HA_TIME_ZERO);
 	publish_logged_events(&agent->ctx);
 	api_run_pending_work(&agent->api, now);
 }
@@ -571,7 +581,8 @@ static void read_heartbeats(struct agent *agent)
 static void dispatch_net_events(struct agent *agent)
 {
 	net_dispatch(agent->net, clock_boottime());
-	add_pending_fips(agent); /* those for which no duplicate was detected */
+	/* add the addresses that have passed duplicate address detection */
+	add_pending_fips(agent);
 	resources_dispatch_events(agent->resources);
 	network_report_gateways(&agent->network);
 }
@@ -584,7 +595,10 @@ static bool is_watchdog_feed_due(const struct agent *agent, ha_time now)
 	       ha_time_reached(watchdog_deadline(&agent->watchdog), now);
 }
 
-/* Feeds both watchdogs, but only if the core was stepped and has no overdue deadline (W2). */
+/*
+ * Feeds the watchdog device and systemd's watchdog, but only if the core has run since the last
+ * feed and has no overdue deadline (W2).
+ */
 static void feed_watchdogs(struct agent *agent)
 {
 	ha_time now = clock_boottime();
@@ -617,7 +631,8 @@ static void run_housekeeping(struct agent *agent, ha_time now)
 	if (!ha_time_reached(agent->housekeeping_at, now))
 		return;
 	agent->housekeeping_at = ha_time_add(now, HOUSEKEEPING_INTERVAL_US);
-	agent->peers_changed = agent->roles.dirty = true; /* cheap, so simply check again */
+	/* these checks are cheap, so repeat them periodically */
+	agent->peers_changed = agent->roles.dirty = true;
 	(void)hb_udp_reopen_links(agent->lan);
 	port_conflict_recheck(&agent->ports);
 	network_check_problems(&agent->network);
@@ -632,8 +647,8 @@ static void run_housekeeping(struct agent *agent, ha_time now)
 
 /*
  * Returns the time allowed for the shutdown. A group that is assigned to this node counts even if
- * it has not started yet. A node that runs nothing waits for its peers, which may need its vote
- * until their groups have stopped (O3).
+ * it has not started yet. With `for_others`, groups on other nodes count too: a node that runs
+ * nothing waits for its peers, which may need its vote until their groups have stopped (O3).
  */
 static uint64_t compute_shutdown_time_us(const struct agent *agent, ha_time now, bool for_others)
 {
@@ -729,9 +744,9 @@ static void mark_iteration_end(struct agent *agent)
 }
 
 /*
- * Heartbeats that arrived while this process was stalled must be read before their senders are
- * declared unreachable. The number of batches is limited, in case they arrive faster than they can
- * be read.
+ * Reads the heartbeats that arrived while this process was stalled, so that their senders are not
+ * declared unreachable. The number of batches is limited, in case heartbeats arrive faster than
+ * they can be read.
  */
 static void drain_heartbeat_sockets(struct agent *agent)
 {
@@ -748,7 +763,7 @@ static bool catch_up_after_wakeup(struct agent *agent)
 	uint64_t stall_us = agent->ctx.config->timing.interval_us;
 
 	mark_iteration_start(agent, now);
-	/* during heartbeat offload, only the kernel knows the current state */
+	/* during heartbeat offload, fetch the current lease state from the kernel */
 	if (core_is_offload_idle(agent->ctx.core))
 		process_event_and_queue(agent, &tick);
 	if (!ha_time_reached(agent->wake_at, now))
@@ -775,8 +790,8 @@ static void begin_iteration(struct agent *agent)
 }
 
 /*
- * In a large cluster, every heartbeat of every peer would wake this node. While the cluster is
- * quiescent, heartbeats are therefore read in batches.
+ * Turns batched reading of heartbeats on while the cluster is quiescent, and off otherwise. In a
+ * large cluster, every heartbeat of every peer would otherwise wake this daemon.
  */
 static void update_rx_batching(struct agent *agent)
 {
@@ -788,7 +803,7 @@ static void update_rx_batching(struct agent *agent)
 	agent->rx_batching = batching;
 }
 
-/* Returns false if the core has more work to do immediately. */
+/* Sets the time of the next wake-up. Returns false if the core has more work to do immediately. */
 static bool schedule_next_wakeup(struct agent *agent)
 {
 	ha_time now = clock_boottime(), at = core_next_deadline(agent->ctx.core);
@@ -895,8 +910,9 @@ bool loop_has_resource_in_transition(const struct agent *agent)
 }
 
 /*
- * The signal comes from holdfastd --hand-over, which repeats it. It is ignored while a resource
- * starts or stops, because the next daemon would have to repeat that operation.
+ * Handles SIGUSR2, by which `holdfastd --hand-over` requests a hot restart. The signal is ignored
+ * while a resource starts or stops, because the next daemon would have to repeat that operation.
+ * The sender repeats the signal until the daemon exits.
  */
 static int on_hot_restart_signal(sd_event_source *, const struct signalfd_siginfo *, void *userdata)
 {
@@ -909,7 +925,10 @@ static int on_hot_restart_signal(sd_event_source *, const struct signalfd_siginf
 	return 0;
 }
 
-/* The key file is read directly in the loop: it is small, and on the same disk as /etc. */
+/*
+ * Handles SIGHUP by rereading the cluster keys. A blocking read in the event loop is acceptable
+ * here, because the key file is small and on the same disk as /etc.
+ */
 static int on_reload_keys_signal(sd_event_source *, const struct signalfd_siginfo *, void *userdata)
 {
 	struct agent *agent = userdata;

@@ -181,7 +181,7 @@ static int parse_arguments(int argc, char **argv, struct arguments *a)
  */
 static int reexec_daemon(char *const *argv)
 {
-	/* suffix if an upgrade has replaced the executable */
+	/* the kernel appends this to /proc/self/exe after an upgrade has replaced the executable */
 	static const char deleted[] = " (deleted)";
 	char self[PATH_MAX] = "";
 	size_t n;
@@ -235,7 +235,10 @@ static int exec_admin_action(const char *option, const struct arguments *a)
 	return AGENT_EXIT_FAILURE;
 }
 
-/* Helper programs built into this executable. The first argument selects one; it gets the rest. */
+/*
+ * Helper programs that are built into this executable. The first command-line argument selects the
+ * helper, which receives the remaining arguments.
+ */
 static const struct {
 	const char *option;
 	int (*main)(int argc, char **argv);
@@ -250,12 +253,13 @@ int main(int argc, char **argv)
 	struct arguments a = {.agent.config_path = CONFIG_PATH, .argv = argv};
 
 	log_set_name("holdfastd");
-	(void)signal(SIGCHLD, SIG_DFL); /* if it were ignored, waiting for children would fail */
+	/* if SIGCHLD were ignored, waiting for children would fail */
+	(void)signal(SIGCHLD, SIG_DFL);
 	if (file_ensure_stdio_open() < 0)
 		return AGENT_EXIT_FAILURE;
 	/*
-	 * The daemon must not search for a program, because a disk may hang. This child process
-	 * does it instead.
+	 * These options are implemented by holdfast-once. The daemon starts this process to search
+	 * for that program, because the search could block the daemon on a hung disk.
 	 */
 	if (argc > 1 && strcmp(argv[1], "--script") == 0) {
 		exec_admin_tool(argv);
@@ -270,7 +274,8 @@ int main(int argc, char **argv)
 			return tools[i].main(argc - 1, argv + 1);
 	if (parse_arguments(argc, argv, &a) < 0)
 		return AGENT_EXIT_USAGE;
-	(void)umask(022); /* as under systemd, so that the API server can always reach our socket */
+	/* same umask as under systemd, so that the API server can reach the socket */
+	(void)umask(022);
 	switch (a.action) {
 	case ACTION_HELP:
 		(void)fputs(usage, stdout);

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * The table of the daemon's modules, through which the event loop runs their timers and passes on a
- * new configuration or new keys. Modules do not know struct agent, so each operation is an adapter.
+ * The table of the daemon's modules. The event loop uses it to run their timers and to pass them a
+ * new configuration or new keys. Modules do not know struct agent, so each table entry is a small
+ * adapter function.
  *
  * Modules are created and destroyed in agent/daemon/startup.c, in the order of their dependencies.
  */
@@ -109,7 +110,10 @@ static void reload_etcd_config(struct agent *agent)
 	etcd_client_reload(agent->etcd);
 }
 
-/* The etcd client does not use the cluster keys, but is reloaded on the same signal. */
+/*
+ * Reloads the etcd client's credentials on SIGHUP. The client does not use the cluster keys, so
+ * that argument is ignored.
+ */
 static void reload_etcd_credentials(struct agent *agent, const struct hb_keys *)
 {
 	etcd_client_reload(agent->etcd);
@@ -221,7 +225,10 @@ static ha_time get_api_deadline(const struct agent *agent)
 	return api_deadline(&agent->api);
 }
 
-/* Each operation runs from top to bottom, which is also the order of the events that it posts. */
+/*
+ * Modules are called in the order of this table, which therefore also determines the order of the
+ * events that they post.
+ */
 static const struct module_ops module_table[] = {
 	{.deadline = get_arbiter_deadline,
 	 .run_timers = run_arbiter_timers,

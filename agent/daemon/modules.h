@@ -15,7 +15,9 @@ struct hb_keys;
 /* Returns the earliest time at which a module has work to do, or HA_TIME_NEVER. */
 ha_time modules_next_deadline(const struct agent *agent);
 
-/* Lets each module do the work that is due at `now`. It may be called before any deadline. */
+/*
+ * Lets each module do the work that is due at `now`. Calling this before any deadline is harmless.
+ */
 void modules_run_timers(struct agent *agent, ha_time now);
 
 /* Applies a new configuration. The configuration and the core must already have been replaced. */

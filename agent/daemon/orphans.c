@@ -17,9 +17,10 @@
 #include <sys/un.h>
 
 /*
- * Lists the addresses to remove. A group without autostart may still be served on this node by
- * other cluster software, which must not be disturbed (G24). Our own addresses are then recognized
- * by their mark; if the kernel has no marks, all are listed.
+ * Fills `list` with the configured floating IPs to remove, and returns their number. A group
+ * without autostart is skipped, because other cluster software may still be serving it on this node
+ * (G24). Addresses that Holdfast itself added for such a group are recognized by their protocol
+ * mark (IFA_PROTO) instead. If the kernel does not support that mark, no group is skipped.
  */
 static size_t list_fips_to_remove(struct net *net, const struct config *config,
 				  struct net_fip_config *list)
@@ -85,7 +86,10 @@ void orphans_remove_unowned_fips(struct agent *agent)
 
 /* ---- holdfastd --cleanup ---- */
 
-/* Also true for a daemon that hangs and whose accept queue is full. */
+/*
+ * Returns whether a daemon listens on the API socket. This includes a hung daemon whose accept
+ * queue is full.
+ */
 static bool is_daemon_listening(const char *socket_path)
 {
 	_cleanup_close_ int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
@@ -96,8 +100,10 @@ static bool is_daemon_listening(const char *socket_path)
 }
 
 /*
- * Without `config`, only addresses that carry our mark are removed. A configuration that is not
- * `checked` could name any address of this machine, so it is used only if the kernel has no marks.
+ * Removes orphaned floating IPs and logs the result. If `config` is NULL, only addresses with
+ * Holdfast's protocol mark (IFA_PROTO) are removed. A configuration that has not been validated
+ * (`checked` is false) could name any address of this machine, so it is used only if the kernel
+ * does not support that mark.
  */
 static int remove_fips_and_log(const struct config *config, bool checked)
 {
@@ -133,7 +139,8 @@ int agent_cleanup_fips(const char *config_path)
 		return -EBUSY;
 	}
 	resumes = config && hot_restart_is_expected(config->run_directory);
-	if (config && !resumes) /* marked addresses need not wait for the validation */
+	/* remove the addresses with Holdfast's mark now, without waiting for the validation */
+	if (config && !resumes)
 		(void)remove_fips_and_log(NULL, false);
 	checked = config ? agent_check_config(config_path, text, report) : 0;
 	if (checked == -EINVAL) {
@@ -146,7 +153,8 @@ int agent_cleanup_fips(const char *config_path)
 	} else {
 		r = remove_fips_and_log(config, checked >= 0);
 		if (r >= 0)
-			datapath_clear_dead_daemon(config && resources_orphans_may_serve(config));
+			datapath_clear_dead_daemon(config &&
+						   resources_fip_group_has_orphans(config));
 	}
 	(void)config_free(config);
 	return r < 0 ? r : loaded < 0 ? loaded : 0;

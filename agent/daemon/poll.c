@@ -29,8 +29,8 @@ static int on_boottime_timer(sd_event_source *source, uint64_t, void *userdata)
 }
 
 /*
- * The timeout of poll() does not advance while the machine is suspended. This timer does, so it
- * fires as soon as the machine resumes.
+ * Adds a timer that wakes the loop as soon as the machine resumes from suspend. The timeout of
+ * poll() does not advance during suspend, but CLOCK_BOOTTIME does.
  */
 static int add_suspend_wakeup_timer(struct agent *agent)
 {
@@ -51,8 +51,8 @@ static int add_suspend_wakeup_timer(struct agent *agent)
 /* ---- heartbeats ---- */
 
 /*
- * Heartbeats have priority over all other work. Returns when sd-event may have work to do, or after
- * one pass if `event_pending` is set.
+ * Waits for heartbeats and processes them, with priority over all other work. Returns when sd-event
+ * may have work to do, or after one pass if `event_pending` is set.
  */
 static int poll_heartbeats(struct agent *agent, bool event_pending)
 {
@@ -96,7 +96,8 @@ static int poll_and_dispatch_once(struct agent *agent)
 		ready = sd_event_wait(event, 0);
 	if (r < 0 || ready <= 0)
 		return r < 0 ? r : ready;
-	if (core_is_offload_idle(agent->ctx.core)) /* the next handler may query the lease */
+	/* update the lease first, because the next handler may query it */
+	if (core_is_offload_idle(agent->ctx.core))
 		loop_run_iteration(&agent->ctx);
 	agent->full_pass_at = HA_TIME_ZERO; /* the next handler may change any state */
 	status_shm_invalidate(agent->api.shm);

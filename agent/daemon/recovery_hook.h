@@ -22,7 +22,7 @@ struct recovery_hook {
 
 struct recovery_hooks {
 	struct daemon_context *ctx;
-	struct recovery_hook slots[MONITORS_MAX]; /* unordered */
+	struct recovery_hook slots[MONITORS_MAX]; /* running hooks, in no particular order */
 };
 
 /* Executes CORE_ACTION_SCRIPT: runs the hook with its timeout, and posts CORE_EVENT_SCRIPT_DONE. */

@@ -20,7 +20,7 @@
 
 #define RETRY_INTERVAL_US (100 * USEC_PER_MSEC)
 
-/* The objects that are prepared before the switch. */
+/* The objects that are allocated before the daemon switches to the new configuration. */
 struct prepared_reload {
 	struct core_config *core_config;
 	struct core *core;
@@ -37,8 +37,9 @@ static void free_prepared_reload(struct prepared_reload *prepared)
 /* ---- preconditions ---- */
 
 /*
- * Resources that change must be stopped (C4). A stop in progress belongs to the old configuration,
- * so it is aborted first.
+ * Checks that the resources that `config` changes or removes are stopped (C4). Returns 0, or -EBUSY
+ * with the reason in `errmsg`. A stop that is still in progress uses the old configuration, so it
+ * is aborted.
  */
 static int check_changed_are_stopped(struct agent *agent, const struct config *config,
 				     char errmsg[CONFIG_TXN_ERROR_SIZE])
@@ -73,7 +74,7 @@ static int prepare_new_core(struct agent *agent, const struct config *config, ui
 	return core_reconfigure(agent->ctx.core, prepared->core_config, &prepared->core);
 }
 
-/* ---- the switch ---- */
+/* ---- switching to the new configuration ---- */
 
 static void reconfigure_heartbeat(struct agent *agent)
 {
@@ -121,7 +122,8 @@ static int activate_pending_config(struct agent *agent, uint64_t generation,
 						  : strerror(-r));
 		return r;
 	}
-	agent->ctx.publish_events(&agent->ctx); /* while the indexes in events are still valid */
+	/* publish events while their indexes still match the configuration */
+	agent->ctx.publish_events(&agent->ctx);
 	agent->ctx.config = config;
 	r = monitor_reconfigure(agent->monitors, config, agent->config_txn->pending_text);
 	if (r < 0) {
@@ -137,7 +139,8 @@ static int activate_pending_config(struct agent *agent, uint64_t generation,
 	resources_reload(agent->resources, config);
 	switch_to_new_core(agent, &prepared);
 	resource_probe_changed(agent, old);
-	prereq_schedule_check(&agent->prereqs, clock_boottime()); /* before a new group is placed */
+	/* check the prerequisites before a new group is placed */
+	prereq_schedule_check(&agent->prereqs, clock_boottime());
 	reconfigure_heartbeat(agent);
 	modules_reload_config(agent);
 	roles_reload(&agent->roles, old);
@@ -146,9 +149,10 @@ static int activate_pending_config(struct agent *agent, uint64_t generation,
 }
 
 /*
- * A change of nodes or links affects sockets, keys and BPF maps everywhere (J7). A new process
- * therefore creates them and continues with this core (K16). The restart waits for operations in
- * progress: they would be repeated, and their clients would get no reply.
+ * Activates a configuration that changes nodes or links by means of a hot restart. Such a change
+ * affects all sockets, keys and BPF maps (J7), so a new process creates them and continues with
+ * this core (K16). The restart waits for operations in progress, because they would be repeated and
+ * their clients would get no reply.
  */
 static void reload_by_hot_restart(struct agent *agent, ha_time now)
 {
@@ -174,7 +178,10 @@ static void reload_by_hot_restart(struct agent *agent, ha_time now)
 	agent->ctx.publish_events(&agent->ctx);
 	switch_to_new_core(agent, &prepared);
 	hot_restart_exit(agent->hot_restart);
-	/* The state is not in a file, so the daemon restarts cold. */
+	/*
+	 * hot_restart_exit() returned because the state is not backed by a file, so the daemon
+	 * restarts cold.
+	 */
 	(void)sd_event_exit(agent->ctx.event, AGENT_EXIT_REEXEC);
 }
 
@@ -189,7 +196,7 @@ static void on_config_warnings(void *userdata, bool ok, const char *reply, size_
 void reload_collect_warnings(struct agent *agent, bool log)
 {
 	const struct worker_job job = {
-		.queue = WORKER_QUEUE_NETWORK, /* no job that starts a group waits in this queue */
+		.queue = WORKER_QUEUE_NETWORK, /* this queue never delays the start of a group */
 		.limit_us = 30 * USEC_PER_SEC,
 		.args = {"warnings", agent->config_txn->path, log ? "log" : "quiet"},
 		.text = agent->config_txn->text,

@@ -25,7 +25,8 @@ static void on_resource_progress(void *userdata)
 {
 	struct agent *agent = userdata;
 
-	agent->roles.dirty = true; /* clone instances may have more work too */
+	/* clone instances may need to be started, stopped or promoted now */
+	agent->roles.dirty = true;
 	agent->ctx.run_iteration(&agent->ctx);
 }
 
@@ -72,7 +73,10 @@ static void fill_exec_context(uint16_t resource, struct exec_context *context, v
 		context->wanted_online && info.desired.owner == agent->ctx.self && self.lease_valid;
 }
 
-/* The lease may have expired since the core was last stepped. */
+/*
+ * Provides the input that controls a clone instance. The lease is checked against the clock,
+ * because it may have expired since the core last ran.
+ */
 static void get_clone_instance_input(uint16_t resource, struct clone_input *ret, void *userdata)
 {
 	struct agent *agent = userdata;
@@ -92,7 +96,7 @@ static void unprotect_fip(const struct net_fip_config *fip, void *userdata)
 {
 	struct agent *agent = userdata;
 
-	if (resources_fip_may_be_served(agent->resources, fip->family, &fip->address))
+	if (resources_fip_group_may_run(agent->resources, fip->family, &fip->address))
 		datapath_retire_fip(&agent->bpf, fip);
 	else
 		datapath_unprotect_fip(&agent->bpf, fip);
@@ -146,7 +150,7 @@ static void on_network_changed(bool addresses, void *userdata)
 
 	if (addresses) {
 		(void)hb_udp_reopen_links(agent->lan);
-		/* another address may be ours now */
+		/* a floating IP may have been added to this node by other means */
 		conflicts_scan_local(&agent->prereqs.conflicts);
 	}
 	prereq_schedule_check(&agent->prereqs, clock_boottime());
@@ -195,7 +199,8 @@ void resource_update_health_checks(struct agent *agent)
 		uint8_t state = core_get_resource_state(agent->ctx.core, i, agent->ctx.self);
 
 		/*
-		 * While a storage path is down, a check would time out and cause a restart (E21).
+		 * Suspend the health check while a storage path is down, because it would time out
+		 * and cause a restart (E21).
 		 */
 		if (r->type->has_monitor && !r->everywhere)
 			monitor_set_running(agent->monitors, monitor_index_of_resource(config, i),
@@ -213,8 +218,8 @@ static bool can_host_group(const struct agent *agent, uint16_t group)
 }
 
 /*
- * The core's next step stops resources that run here but should not (G22). Probing a floating IP
- * assigns it again, so only those that should be online are probed.
+ * After the probes, the core stops resources that run here but should not (G22). Probing a floating
+ * IP assigns the address again, so a floating IP is probed only if it should be online.
  */
 void resource_probe_all(struct agent *agent)
 {
@@ -273,7 +278,8 @@ void resource_probe_changed(struct agent *agent, const struct config *old)
 		    can_host_group(agent, config->resources[i].group) &&
 		    config_classify_change(config, old, i) != CONFIG_RESOURCE_UNCHANGED)
 			resources_probe(agent->resources, i);
-	resource_probe_deferred(agent); /* resource indexes have changed */
+	/* do not defer any longer, because resource indexes have changed */
+	resource_probe_deferred(agent);
 }
 
 void resource_adopt_after_restart(struct agent *agent)

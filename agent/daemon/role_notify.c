@@ -122,7 +122,10 @@ static int start_notify_program(struct roles *roles, uint16_t group,
 					     .argv = g->notify,
 					     .env = env,
 					     .cgroup = cgroup,
-					     /* it also reports the daemon's shutdown */
+					     /*
+					      * the program must also report the role change at
+					      * shutdown
+					      */
 					     .survives_shutdown = true,
 					     .timeout_us = g->notify_timeout_us};
 	const struct {
@@ -143,7 +146,10 @@ static int start_notify_program(struct roles *roles, uint16_t group,
 	return proc_job_start(roles->ctx->jobs, &program, on_notify_program_exit, roles);
 }
 
-/* Only one program runs per group at a time, so that changes are reported in order. */
+/*
+ * Starts the notify program for the group's oldest queued role change. Only one program runs per
+ * group at a time, so that changes are reported in order.
+ */
 static void start_next_notification(struct roles *roles, uint16_t group)
 {
 	struct group_role *role = &roles->groups[group];
@@ -161,8 +167,8 @@ static void start_next_notification(struct roles *roles, uint16_t group)
 }
 
 /*
- * If the queue is full, the last two changes are merged, and the program misses the role between
- * them.
+ * Appends a role change to the queue. If the queue is full, the change is merged with the previous
+ * one, and the notify program never sees the role between them.
  */
 static void queue_role_change(struct group_role *role, const struct role_change *change)
 {

@@ -23,13 +23,14 @@ struct role_change {
 	const char *reason; /* static string */
 };
 
-#define ROLE_CHANGES_MAX 8 /* queued changes per group */
+#define ROLE_CHANGES_MAX 8 /* maximum number of queued changes per group */
 
 struct group_role {
 	uint8_t role; /* enum role: the most recently queued or reported role */
 	uint8_t n;
-	struct role_change changes[ROLE_CHANGES_MAX]; /* oldest first; that one is being reported */
-	uint32_t job;				      /* the running program; 0: none */
+	/* oldest first; changes[0] is being reported */
+	struct role_change changes[ROLE_CHANGES_MAX];
+	uint32_t job; /* process job of the running notify program; 0: none */
 };
 
 struct roles {
@@ -40,7 +41,10 @@ struct roles {
 
 /* Starts the notify programs of groups whose role has changed. Does not block. */
 void roles_notify_changes(struct roles *roles);
-/* Remaps the state after the configuration `old` was replaced. */
+/*
+ * Carries each group's role and queued changes over to the new configuration, which has just
+ * replaced `old`.
+ */
 void roles_reload(struct roles *roles, const struct config *old);
 
 #endif

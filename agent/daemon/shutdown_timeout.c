@@ -5,11 +5,17 @@
 #include "include/core.h"
 #include "include/proc.h"
 
-#define KILL_START_US (3 * USEC_PER_SEC) /* time to kill a start that hangs */
-/* Time to kill a stop that hangs, including the service's remaining processes (G19). */
+#define KILL_START_US (3 * USEC_PER_SEC) /* time needed to kill a start operation that hangs */
+/*
+ * Time needed to kill a stop operation that hangs, including the service's remaining processes
+ * (G19).
+ */
 #define KILL_STOP_US (PROC_REMAINING_GRACE_US + PROC_KILL_GRACE_US + USEC_PER_SEC)
 
-/* Worst case for one group: its resources stop one after another, each after an aborted start. */
+/*
+ * Returns the worst-case time to stop one group. It assumes that the resources stop one after
+ * another, and that for each of them a start operation must be aborted first.
+ */
 static uint64_t group_stop_time_us(const struct config *config, uint16_t group)
 {
 	uint64_t sum_us = 0;
@@ -47,7 +53,10 @@ uint64_t shutdown_timeout_us(const struct config *config, const struct shutdown_
 	for (uint16_t g = 0; g < config->n_groups; g++)
 		if (groups[g].active_anywhere || groups[g].active_here)
 			limits_us[g] = stop_us[g] = group_stop_time_us(config, g);
-	/* Dependencies have no cycles, so this converges within one pass per group. */
+	/*
+	 * The stop dependencies have no cycles, so this loop converges after at most one pass per
+	 * group.
+	 */
 	for (uint16_t round = 0; changed && round < config->n_groups; round++) {
 		changed = false;
 		for (uint16_t g = 0; g < config->n_groups; g++) {

@@ -226,7 +226,8 @@ static int create_core(struct agent *agent, struct core_config *config,
 		return r;
 	}
 	agent->ctx.core = hot_restart_store_core(agent->hot_restart, core, config->config_hash);
-	if (agent->stays_stopped) /* recorded now, in case this start fails */
+	/* record the stop now, so that it is not forgotten if this start fails */
+	if (agent->stays_stopped)
 		hot_restart_record_stopped(agent->hot_restart, ADMIN_STOP_IN_PROGRESS);
 	return agent->options->trace_path ? open_trace_file(agent, config, durable, now) : 0;
 }
@@ -415,8 +416,9 @@ static int restore_or_create_core(struct agent *agent, const struct durable_stat
 }
 
 /*
- * The store and exec helpers start first, while few descriptors are open. Real-time priority comes
- * last: the helpers must not inherit it, and no slow work may run with it.
+ * Starts all modules in dependency order. The helper processes that write to disk and start
+ * programs come first, while few descriptors are open. Real-time priority is enabled last, because
+ * the helpers must not inherit it and no slow work may run with it.
  */
 static int start_all_modules(struct agent *agent)
 {
@@ -451,8 +453,8 @@ static int start_all_modules(struct agent *agent)
 	if (r >= 0)
 		r = start_api(agent);
 	/*
-	 * From here on it is certain that no other daemon runs on this node. The next step would
-	 * remove that daemon's BPF programs and addresses.
+	 * Binding the API socket has proved that no other daemon runs on this node. The next step
+	 * depends on that, because it would remove such a daemon's BPF programs and addresses.
 	 */
 	if (r >= 0)
 		r = restore_or_create_core(agent, first ? NULL : state);

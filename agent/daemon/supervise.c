@@ -10,13 +10,14 @@
 #include <sys/epoll.h>
 #include <sys/socket.h>
 
-#define BACKOFF_RESET_US (60 * USEC_PER_SEC) /* a run this long resets the backoff */
+/* the backoff is reset once the helper has run this long */
+#define BACKOFF_RESET_US (60 * USEC_PER_SEC)
 
 static int on_helper_readable(sd_event_source *source, int, uint32_t, void *userdata)
 {
 	const struct supervised_helper *c = userdata;
 
-	if (!c->on_message(c->userdata)) /* on_helper_exit() reports how it exited */
+	if (!c->on_message(c->userdata)) /* end of input; on_helper_exit() reports the exit */
 		(void)sd_event_source_set_enabled(source, SD_EVENT_OFF);
 	return 0;
 }
@@ -35,7 +36,10 @@ void supervise_terminate_helper(struct supervised_helper *c)
 		proc_job_abort(c->ctx->jobs, c->job);
 }
 
-/* The caller closes *ret_theirs once the process has started. */
+/*
+ * Creates the socket pair for a helper and calls `on_starting`. *ret_theirs is the helper's end,
+ * which the caller closes once the process has started.
+ */
 static int open_helper_socket(struct supervised_helper *c, int *ret_theirs)
 {
 	int fds[2], r = 0;

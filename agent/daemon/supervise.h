@@ -11,16 +11,18 @@
 #include "agent/daemon/context.h"
 
 struct supervised_helper {
-	/* Set by the owner. */
+	/* The following fields are set by the caller. */
 	struct daemon_context *ctx;
-	const char *name; /* its name in the journal */
-	/* argv[0] is the path from program_find_executable(); "": not installed */
+	const char *name; /* the helper's name in the journal */
+	/*
+	 * argv[0] is the path from program_find_executable(), or "" if the program is not installed
+	 */
 	char *const *argv;
 	uint64_t pause_first_us, pause_max_us;
 	void *userdata;
 	/*
-	 * Called when `fd` is open and the program is about to start; it will receive anything sent
-	 * now. Returning -errno postpones the start.
+	 * Called when `fd` is open and the program is about to start. The program will receive
+	 * anything that is sent on `fd` now. Returning -errno postpones the start.
 	 */
 	int (*on_starting)(void *userdata);
 	/*
@@ -31,11 +33,12 @@ struct supervised_helper {
 	/* Called when the process has exited or could not be started. */
 	void (*on_exited)(void *userdata, uint64_t pause_us, const char *why);
 
-	int fd; /* our end of the socket; -1 while it is not running, also initially */
+	/* the daemon's end of the socket; -1 initially and while the helper is not running */
+	int fd;
 
-	/* Private. */
+	/* The remaining fields are private to agent/daemon/supervise.c. */
 	sd_event_source *source;
-	uint32_t job; /* 0: not running */
+	uint32_t job; /* ID of the helper's process job; 0: not running */
 	ha_time started, start_at;
 	uint64_t pause_us;
 };
@@ -46,9 +49,12 @@ struct supervised_helper {
  */
 ha_time supervise_next_start_time(const struct supervised_helper *helper);
 void supervise_start_if_due(struct supervised_helper *helper, ha_time now);
-/* Closes our end. The program exits, and is restarted unless the daemon exits too. */
+/*
+ * Closes the daemon's end of the socket. The helper then exits, and is restarted unless the daemon
+ * exits too.
+ */
 void supervise_close_socket(struct supervised_helper *helper);
-/* Terminates a program that may hang. It is restarted. */
+/* Terminates the helper by signal, which also works if it hangs. It is restarted afterwards. */
 void supervise_terminate_helper(struct supervised_helper *helper);
 
 #endif

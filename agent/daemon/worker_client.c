@@ -17,7 +17,7 @@
 #include <string.h>
 #include <sysexits.h>
 
-#define JOBS_MAX	 8 /* per queue */
+#define JOBS_MAX	 8 /* maximum number of jobs per queue */
 #define REPLY_MAX	 (1024 * 1024 + 4096)
 #define CHECK_TIMEOUT_US (30 * USEC_PER_SEC)
 
@@ -31,7 +31,7 @@ struct queued_job {
 
 struct job_queue {
 	struct worker_client *files;
-	struct queued_job job[JOBS_MAX]; /* the first one is running */
+	struct queued_job job[JOBS_MAX]; /* job[0] is the one that is running */
 	unsigned int n;
 	uint32_t running; /* ID of the running process; 0: none */
 };
@@ -173,7 +173,7 @@ static void read_reply_and_complete(struct job_queue *queue, const struct proc_r
 	if (lseek(memory, 0, SEEK_SET) < 0 || file_read_all(memory, REPLY_MAX, &reply, &n) < 0)
 		complete_first_job(queue, false, "no memory", 9);
 	else if (ok || (n > 0 && end->outcome == PROC_EXITED && !end->aborted))
-		/* a failed job has written its error message */
+		/* if the job failed, its reply is the error message */
 		complete_first_job(queue, ok, reply, n);
 	else
 		complete_first_job(queue, false, text, strlen(text));

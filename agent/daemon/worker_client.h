@@ -43,7 +43,7 @@
 #define CONFIG_APPLIED	    "config.applied"
 #define CONFIG_MANAGED_FILE "config.managed"
 
-/* each runs one job at a time */
+/* Job queues. Each queue runs one job at a time. */
 enum worker_queue_id { WORKER_QUEUE_DISK, WORKER_QUEUE_NETWORK, WORKER_QUEUE_COUNT_ };
 
 #define WORKER_ARGS_MAX 6
@@ -54,7 +54,7 @@ struct worker_job {
 	enum worker_queue_id queue;
 	uint64_t limit_us;
 	const char *args[WORKER_ARGS_MAX + 1]; /* job name and arguments; copied */
-	const char *text;		       /* NULL: none */
+	const char *text;		       /* the job's input text, of length `n`; NULL: none */
 	size_t n;
 	/* The reply is NUL-terminated. If `ok` is false, it is the error message. */
 	void (*done)(void *userdata, bool ok, const char *answer, size_t n);
@@ -71,15 +71,16 @@ struct worker_client *worker_client_free(struct worker_client *files);
 _must_check_ int worker_submit_job(struct worker_client *files, const struct worker_job *job);
 
 /*
- * Entry point in the worker process. `argv` is a program name, the job name and its arguments.
- * Returns the exit code.
+ * Entry point of a file job in the worker process. `argv` holds the program name, the job name and
+ * the job's arguments. Returns the exit code.
  */
 int file_jobs_main(int argc, char **argv);
 
 /*
- * A blocking version of the job "check" for start-up, when there is no worker yet; it runs
- * holdfast-once. Returns -EINVAL if `report` has errors, or -ENOEXEC if the text could not be
- * checked, which is logged. `name` is used in messages.
+ * Validates a configuration text by running holdfast-once and waiting for it. This replaces the
+ * worker's "check" job during start-up, when there is no worker yet. `name` identifies the text in
+ * messages. Returns 0, -EINVAL if `report` has errors, or -ENOEXEC if the text could not be
+ * checked, which is logged.
  */
 _must_check_ int worker_check_config_sync(const char *name, const char *text,
 					  struct config_report *report);

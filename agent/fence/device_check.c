@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Periodic checks of the fence devices of all other nodes, one level at a time and never during a
- * fence request. Nothing is switched, except that this node restores its own storage access.
+ * Periodic checks of the fence devices of all other nodes, one fencing level at a time and never
+ * during a fence request. The checks do not change any power state. The only thing that they change
+ * is that this node restores its own storage access.
  */
 #include "agent/fence/internal.h"
 
@@ -12,11 +13,17 @@
 #include <stdio.h>
 #include <string.h>
 
-#define FIRST_CHECK_US	  (2 * USEC_PER_SEC)	/* after start-up or a reload */
-#define TARGET_STAGGER_US (500 * USEC_PER_MSEC) /* between the first checks of two targets */
-#define RESTART_CHECK_US  (5 * USEC_PER_SEC) /* after a check that could not start or was aborted */
+/* delay of the first check after start-up or a reload */
+#define FIRST_CHECK_US (2 * USEC_PER_SEC)
+/* interval between the first checks of two targets */
+#define TARGET_STAGGER_US (500 * USEC_PER_MSEC)
+/* delay after a check that could not start or was aborted */
+#define RESTART_CHECK_US (5 * USEC_PER_SEC)
 
-#define RETRY_US USEC_PER_SEC /* doubles, while a running node cannot be fenced fully */
+/*
+ * initial retry delay while a running node's devices are failing or unverified; doubles each time
+ */
+#define RETRY_US USEC_PER_SEC
 
 /* Adds jitter, so that nodes that started together do not query a device at the same time. */
 static uint64_t add_jitter(struct fencing *fencing, uint64_t us)
@@ -66,7 +73,10 @@ void fencing_peers_changed(struct fencing *fencing)
 	fencing->peers_at = clock_boottime();
 }
 
-/* A node that has restarted is checked at once: it may have been recabled while it was down. */
+/*
+ * Updates the fencing state of a peer that may have become reachable or restarted. The devices of a
+ * restarted node are checked at once, because it may have been recabled while it was down.
+ */
 static void update_peer_state(struct fencing *fencing, uint8_t node, ha_time now)
 {
 	struct fence_target *target = &fencing->targets[node];
@@ -116,7 +126,7 @@ void fencing_run_timers(struct fencing *fencing, ha_time now)
 {
 	run_verification_timers(fencing, now);
 	if (fencing->jobs)
-		return; /* this runs again when the job ends */
+		return; /* the remaining timers run once all jobs have ended */
 	for (uint8_t t = 0; t < fencing->ctx->config->n_nodes; t++) {
 		if (fencing->probe_at[t].us && ha_time_reached(fencing->probe_at[t], now))
 			fence_repeat_power_probe(fencing, t);
@@ -187,7 +197,10 @@ void fencing_on_lease_regained(struct fencing *fencing)
 		fencing->check_at[ctx->self] = clock_boottime();
 }
 
-/* Logs only the first failure and the recovery (X14). */
+/*
+ * Logs the result of restoring this node's storage access, but only for the first failure and for
+ * the recovery (X14).
+ */
 static void log_storage_access_change(struct fencing *fencing, const struct fence_job *job)
 {
 	struct event event = context_make_event(fencing->ctx, EVENT_FENCE_ON);

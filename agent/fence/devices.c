@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* The table of fence devices with the result of the last check of each. It starts no job. */
+/*
+ * The table of fence devices, with the result of the last check of each device. The checks
+ * themselves are started in agent/fence/device_check.c.
+ */
 #include "agent/fence/internal.h"
 
 #include "lib/util/clock.h"
@@ -8,7 +11,9 @@
 #include <stdio.h>
 #include <string.h>
 
-/* between the checks of a newly reachable target by two nodes */
+/*
+ * offset between the times at which different nodes check the devices of a newly reachable target
+ */
 #define NODE_STAGGER_US (200 * USEC_PER_MSEC)
 
 /* ---- the table ---- */
@@ -114,7 +119,10 @@ uint8_t fence_unverified_levels(const struct fencing *fencing, uint8_t target)
 	return (uint8_t)mask;
 }
 
-/* A device is in error if one of its steps in this job failed, or if it has none. */
+/*
+ * Sets the state of device `d` from the steps of `job`. The device is in error if one of its steps
+ * failed, or if the job has no step for it.
+ */
 static void evaluate_device_steps(const struct fence_job *job, struct fence_device *d)
 {
 	bool seen = false, ok = true;
@@ -148,8 +156,9 @@ void fence_devices_update_from_job(struct fencing *fencing, const struct fence_j
 }
 
 /*
- * Returns ERROR if any device of the level is in error, otherwise UNKNOWN if any has not been
- * checked.
+ * Returns the combined state of the devices of a fencing level: FENCE_DEVICE_ERROR if any device is
+ * in error, otherwise FENCE_DEVICE_UNKNOWN if any has not been checked, otherwise
+ * FENCE_DEVICE_NORMAL.
  */
 static enum fence_device_state level_device_state(const struct fencing *fencing, uint8_t target,
 						  uint8_t level)
@@ -167,8 +176,9 @@ static enum fence_device_state level_device_state(const struct fencing *fencing,
 }
 
 /*
- * A level is usable if it responds and is trusted. A level that may still become trusted is not an
- * error.
+ * Returns whether `target` can be fenced, and with which fencing level. A level is usable if its
+ * devices respond and it is trusted. A level that may still become trusted makes the result
+ * unknown, not an error.
  */
 enum fence_check fence_check_result(const struct fencing *fencing, uint8_t target)
 {
@@ -232,7 +242,10 @@ static bool is_being_checked(const struct fencing *fencing, uint8_t target)
 	return false;
 }
 
-/* The nodes check one after another, because a BMC allows few sessions. */
+/*
+ * Schedules a check of the devices of `target` ahead of the periodic one. The nodes stagger their
+ * checks, because a BMC allows only a few sessions.
+ */
 void fence_schedule_early_check(struct fencing *fencing, uint8_t target)
 {
 	uint8_t self = fencing->ctx->self;

@@ -20,8 +20,9 @@ _must_check_ int fencing_new(struct daemon_context *ctx, struct fencing **ret);
 struct fencing *fencing_free(struct fencing *fencing);
 
 /*
- * Call once the core exists. Reads this machine's identity and the saved verification, which may
- * block, and tells the core which levels are trusted. `lan` and `files` must outlive `fencing`.
+ * Reads this machine's identity and the saved verification results, and tells the core which
+ * fencing levels are trusted. Call this after the core has been created. It may block on file I/O.
+ * `lan` and `files` must outlive `fencing`.
  */
 void fencing_start(struct fencing *fencing, struct hb_udp *lan, struct worker_client *files);
 /* Call this when a node has appeared, disappeared or restarted. */
@@ -32,8 +33,8 @@ bool fencing_receive_report(struct fencing *fencing, uint8_t from, const void *d
 /* Executes CORE_ACTION_FENCE and CORE_ACTION_FENCE_CANCEL. */
 void fencing_execute_action(struct fencing *fencing, const struct core_action *action);
 /*
- * Call this when a node's heartbeats are late. Reads its power now, so that the result is known if
- * a fence delay begins.
+ * Call this when a node's heartbeats are late. Reads the node's power state now, so that the result
+ * is already known if the core later delays fencing it.
  */
 void fencing_on_peer_late(struct fencing *fencing, uint8_t target);
 /*
@@ -57,9 +58,9 @@ void fencing_reload(struct fencing *fencing);
 struct fence_manual_request {
 	enum fence_op action;
 	uint8_t target;
-	bool power_test; /* with FENCE_OP_TEST: really switch the target off and on (rule X19) */
-	uint8_t level;	 /* for a power test; 0-based */
-	uid_t uid;	 /* the requester */
+	bool power_test; /* with FENCE_OP_TEST: really power the target off and on (X19) */
+	uint8_t level;	 /* the fencing level for a power test, counted from 0 */
+	uid_t uid;	 /* the user who made the request */
 	/*
 	 * `step` and `end` may be NULL. `end` is called once, unless fencing_detach_client() is
 	 * called first.
@@ -70,13 +71,13 @@ struct fence_manual_request {
 };
 
 /*
- * fencing_start_manual_request() starts a manual request. OFF, ON, RESET and CYCLE try the levels
- * in order until one succeeds. TEST and STATUS query all levels, and `ok` means that every device
- * responded.
+ * fencing_start_manual_request() starts an administrator's request. The operations OFF, ON, RESET
+ * and CYCLE try the fencing levels in order until one succeeds. TEST and STATUS query all levels,
+ * and `ok` in the result means that every device responded.
  *
  * Returns 0 and calls `end` later, never from within this call. Returns -EBUSY if the target
- * already has a job, -ENODEV if it has no device, -EINVAL for an unknown node or ON for this node,
- * or another -errno; `errmsg` then has the reason.
+ * already has a job, -ENODEV if it has no device, -EINVAL for an unknown node or for powering on
+ * this node, or another -errno; `errmsg` then has the reason.
  */
 #define FENCE_ERRMSG_SIZE 192
 _must_check_ int fencing_start_manual_request(struct fencing *fencing,
@@ -94,29 +95,30 @@ bool fencing_detach_client(struct fencing *fencing, const void *userdata);
 struct fence_record {
 	struct fence_end;
 	uint64_t wall_us;
-	const char *by; /* "cluster", "operator" */
+	const char *by; /* who requested the operation, such as "cluster" or "operator" */
 	enum fence_op action;
-	uid_t uid; /* of the administrator, otherwise -1 */
+	uid_t uid; /* the administrator's user ID for a manual request, otherwise -1 */
 	char target[NAME_SIZE];
 	unsigned int n_steps;
 	struct fence_step *steps;
 };
 
 /*
- * Devices are in configuration order, and records newest first. Both return NULL if `i` is out of
- * range.
+ * Return fence device number `i`, in configuration order, and history entry number `i`, newest
+ * first. Both functions return NULL if `i` is out of range.
  */
 const struct fence_device *fencing_get_device(const struct fencing *fencing, size_t i);
 const struct fence_record *fencing_get_history_record(const struct fencing *fencing, size_t i);
 
-/* Reports how far the fencing of `target` is verified. */
+/* Summarizes in *ret how well the fence devices of `target` have been verified. */
 void fencing_get_summary(const struct fencing *fencing, uint8_t target, struct fence_summary *ret);
 
 /* ---- final actions with this node's own devices (W5) ---- */
 
 /*
- * Starts RESET, OFF, CYCLE or DIAG of this node. `done` is called once, if the node is still
- * running. Returns -ENODEV if it has no fencing level.
+ * Starts fencing this node with its own devices. `action` is FENCE_OP_RESET, FENCE_OP_OFF,
+ * FENCE_OP_CYCLE or FENCE_OP_DIAG. `done` is called once, provided that the node is still running.
+ * Returns -ENODEV if the node has no fencing level.
  */
 _must_check_ int fencing_fence_local_node(struct fencing *fencing, enum fence_op action,
 					  void (*done)(const struct fence_end *end, void *userdata),

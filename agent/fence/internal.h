@@ -5,14 +5,16 @@
 #include "agent/fence/fence.h"
 #include "agent/fence/ledger.h"
 
-#define FENCE_HISTORY_MAX     100
-#define FENCE_JOB_STEPS_MAX   48 /* steps kept per job: the first ones and the newest */
-#define FENCE_RESEND_FIRST_US (100 * USEC_PER_MSEC) /* for an unacknowledged report */
+#define FENCE_HISTORY_MAX 100
+/* steps stored per job; on overflow, the last one is overwritten */
+#define FENCE_JOB_STEPS_MAX 48
+/* initial delay before an unacknowledged report is resent */
+#define FENCE_RESEND_FIRST_US (100 * USEC_PER_MSEC)
 
 enum fence_job_kind {
-	FENCE_JOB_CORE,	  /* CORE_ACTION_FENCE */
+	FENCE_JOB_CORE,	  /* requested by the core with CORE_ACTION_FENCE */
 	FENCE_JOB_MANUAL, /* an administrator's request */
-	FENCE_JOB_SELF,	  /* a final action */
+	FENCE_JOB_SELF,	  /* this node fences itself as a recovery's final action */
 	FENCE_JOB_CHECK,
 	/* checks whether the target is already off while its fencing is delayed */
 	FENCE_JOB_POWER_PROBE,
@@ -21,27 +23,29 @@ enum fence_job_kind {
 
 enum fence_command_phase { COMMAND_BEGUN, COMMAND_DONE, COMMAND_CONFIRMED, COMMAND_FAILED };
 
-/* The readings of one device in one job. */
+/*
+ * What one fence device reported during one job: the power state and the identity of its machine.
+ */
 struct fence_observation {
 	uint8_t power; /* enum fence_power_reading */
 	struct fence_identity identity;
 	char machine[128]; /* the identity in readable form */
 };
 
-/* One run of the fencing process, for one level. */
+/* One run of the fencing process, for one fencing level of one target node. */
 struct fence_job {
 	struct fence_job *next;
 	uint32_t number;	 /* ID of its process job */
-	uint32_t core_operation; /* FENCE_JOB_CORE */
+	uint32_t core_operation; /* the core's operation number, for FENCE_JOB_CORE */
 	enum fence_job_kind kind;
 	enum fence_op action;
 	uint8_t target, level;
 	ha_time started;
 	uint64_t wall_us;
 	uint64_t incarnation; /* the target's newest known incarnation when the job started (X7) */
-	bool stale;	      /* its result no longer applies, for example after a reload */
-	bool early;	      /* FENCE_JOB_POWER_PROBE: no fencing is pending yet */
-	bool aborted;	      /* it timed out or was stopped */
+	bool stale;	      /* the result no longer applies, for example after a reload */
+	bool early;	      /* FENCE_JOB_POWER_PROBE: started before the core requested fencing */
+	bool aborted;	      /* the process timed out or was terminated */
 
 	/* The output of the process. */
 	int fd;
@@ -54,26 +58,33 @@ struct fence_job {
 	bool has_end, confirmed;
 	struct fence_end end;
 
-	/* Verification. */
-	/* of the target when the job started; 0: it was unreachable */
+	/* Data for verifying that the devices really control the target. */
+	/* the target's incarnation when the job started; 0: the target was unreachable */
 	uint64_t reachable_incarnation;
 	struct fence_observation observed[FENCE_LEVEL_DEVICES_MAX];
-	/* when the process exited, while the job waits for a heartbeat; or ZERO */
+	/*
+	 * when the process exited, if the job still waits for a heartbeat of the target; otherwise
+	 * zero
+	 */
 	ha_time finished;
 	uint8_t result; /* enum resource_result, once it has finished */
 	char fault[FENCE_TEXT];
 
-	/* State across all levels, for manual requests and final actions. */
+	/*
+	 * State that is carried from one fencing level to the next, for manual requests and final
+	 * actions.
+	 */
 	struct fence_manual_request request;
 	ha_time began;
 	bool all_ok;
-	uint8_t power;		  /* STATUS: combined result of the previous levels */
-	char failure[FENCE_TEXT]; /* TEST, STATUS: error of the first level that failed */
+	uint8_t power; /* FENCE_OP_STATUS: combined power reading of the previous levels */
+	/* FENCE_OP_TEST and FENCE_OP_STATUS: error of the first level that failed */
+	char failure[FENCE_TEXT];
 };
 
 /* A reading of a node's power that was taken before the node was declared unreachable. */
 struct fence_early {
-	ha_time began; /* HA_TIME_ZERO: never */
+	ha_time began; /* when the reading began; HA_TIME_ZERO: none was taken */
 	uint64_t incarnation;
 	bool off;
 };
@@ -82,11 +93,11 @@ struct fence_early {
 struct fence_level {
 	uint64_t fingerprint;
 	struct fence_evidence evidence;
-	uint8_t announced; /* enum fence_verification, as in the last event */
+	uint8_t announced; /* enum fence_verification, as reported in the last event */
 	uint8_t controls;  /* the node that a miswired device controls, or NODE_NONE */
-	/* why it is not trusted; "": no reason seen since the daemon started */
+	/* why this fencing level is not trusted; "": no fault was seen since the daemon started */
 	char fault[FENCE_TEXT];
-	ha_time off_at; /* when it last confirmed "off" (X21); HA_TIME_ZERO: never */
+	ha_time off_at; /* when this level last confirmed a power-off (X21); zero: never */
 	uint64_t off_incarnation;
 };
 
@@ -95,14 +106,18 @@ struct fence_target {
 	uint8_t n_levels;
 	struct fence_level levels[FENCE_LEVELS_MAX];
 	bool check_again; /* repeat the check as soon as the running one ends */
-	/* backoff between checks while the node is up but cannot be fenced fully */
+	/*
+	 * current backoff between device checks, while the node is up but its devices are failing
+	 * or unverified
+	 */
 	uint64_t retry_us;
 
-	/* Powering the node on again (X7b). */
+	/* State for powering the node on again after fencing (X7b). */
 	uint8_t on_level, on_tries;
 	char on_failure[FENCE_TEXT];
-	ha_time first_off[FENCE_LEVELS_MAX]; /* start of the first unconfirmed "off"; or ZERO */
-	ha_time drained_at; /* by this time, no "off" can be left in a device's queue */
+	/* per level: start of the first unconfirmed power-off, or zero */
+	ha_time first_off[FENCE_LEVELS_MAX];
+	ha_time drained_at; /* by this time, no power-off command can still be queued in a device */
 };
 
 struct fence_peer {
@@ -125,12 +140,12 @@ enum power_test_phase {
 struct fence_power_test {
 	enum power_test_phase phase;
 	struct fence_manual_request request;
-	uint64_t fingerprint;		  /* of the level */
+	uint64_t fingerprint;		  /* fence_level_fingerprint() of the tested level */
 	ha_time began, since, due;	  /* start of the test, start of its phase, next poll */
-	uint64_t incarnations[NODES_MAX]; /* before the power was cut */
+	uint64_t incarnations[NODES_MAX]; /* each node's incarnation before the power was cut */
 	/* the core's deferred fence operation for the target; 0: none */
 	uint32_t deferred_operation;
-	char problem[FENCE_TEXT]; /* "": none so far */
+	char problem[FENCE_TEXT]; /* the first problem that the test found; "": none so far */
 };
 
 struct fencing {
@@ -142,10 +157,13 @@ struct fencing {
 
 	size_t n_devices;
 	struct fence_device *devices;
-	ha_time check_at[NODES_MAX]; /* by target */
+	ha_time check_at[NODES_MAX]; /* time of the next device check, indexed by target node */
 	struct fence_early early[NODES_MAX];
 	ha_time on_at[NODES_MAX]; /* when to power the node on again; HA_TIME_ZERO: not scheduled */
-	/* when to read its power again during a fence delay; HA_TIME_ZERO: not scheduled */
+	/*
+	 * when to read the node's power state again while its fencing is delayed; HA_TIME_ZERO: not
+	 * scheduled
+	 */
 	ha_time probe_at[NODES_MAX];
 	uint32_t jitter;
 	/* this node failed to regain its storage, and has logged that (X14) */
@@ -157,16 +175,17 @@ struct fencing {
 	struct fence_power_test power_test;
 	ha_time peers_at, settle_at, share_at, save_at; /* HA_TIME_NEVER: nothing is due */
 	uint64_t resend_us;
-	/* of the ledger on disk and of the one being written; 0: none */
+	/* hashes of the verification ledger on disk and of the one being written; 0: none */
 	uint64_t saved_hash, saving_hash;
 
-	size_t n_records, head; /* `head`: index of the next record */
+	size_t n_records, head; /* `head` is the index at which the next history entry is written */
 	struct fence_record records[FENCE_HISTORY_MAX];
 };
 
 /*
- * agent/fence/job.c. Starts a copy of `job`, in which kind, action, target and level are set. The
- * copy is freed after fence_dispatch_job_result(). Returns -errno on failure.
+ * agent/fence/job.c. Starts a fencing process for a copy of `job`, in which the caller has set
+ * `kind`, `action`, `target` and `level`. The copy is freed after fence_dispatch_job_result().
+ * Returns -errno on failure.
  */
 _must_check_ int fence_job_start(struct fencing *fencing, const struct fence_job *job);
 void fence_job_free(struct fencing *fencing, struct fence_job *job);
@@ -176,7 +195,10 @@ void fence_job_complete_finished(struct fencing *fencing, ha_time now);
 /* Returns true if any job other than a periodic check is running. */
 bool fence_job_any_non_check(const struct fencing *fencing);
 
-/* agent/fence/requests.c. Handles a job whose process has exited. Its `end` is always filled in. */
+/*
+ * agent/fence/requests.c. Handles the result of a job whose process has exited. job->end is always
+ * filled in.
+ */
 void fence_dispatch_job_result(struct fencing *fencing, struct fence_job *job, uint8_t result);
 void fence_post_result_to_core(struct daemon_context *ctx, uint32_t operation, uint8_t result,
 			       const char *text);
@@ -189,24 +211,29 @@ void fence_repeat_power_probe(struct fencing *fencing, uint8_t target);
 /* agent/fence/device_check.c */
 _must_check_ int fence_check_reschedule_all(struct fencing *fencing);
 void fence_check_on_job_end(struct fencing *fencing, struct fence_job *job);
-/* Aborts the running checks, because a fence request is about to start. */
+/* Aborts the running device checks. Called before a fence request starts. */
 void fence_check_abort_all(struct fencing *fencing);
 
 /* agent/fence/devices.c */
 _must_check_ int fence_devices_rebuild(struct fencing *fencing);
 enum fence_check fence_check_result(const struct fencing *fencing, uint8_t target);
 void fence_schedule_report(struct fencing *fencing);
-/* Updates the state of the devices of the job's level from its steps. */
+/*
+ * Updates the state of each device in the job's fencing level from the steps that the job reported.
+ */
 void fence_devices_update_from_job(struct fencing *fencing, const struct fence_job *job);
-/* Posts the check result and the unverified levels of `target` to the core. */
+/*
+ * Tells the core the result of the device check for `target`, and which of its fencing levels are
+ * unverified.
+ */
 void fence_post_check_result(struct fencing *fencing, uint8_t target);
 void fence_schedule_early_check(struct fencing *fencing, uint8_t target);
-/* Returns device `i` of a level. It must exist. */
+/* Returns device number `i` of the given fencing level of `target`. The device must exist. */
 struct fence_device *fence_device_at(const struct fencing *fencing, uint8_t target, uint8_t level,
 				     uint8_t i);
 enum fence_verification fence_level_verification(const struct fencing *fencing, uint8_t target,
 						 uint8_t level);
-/* one bit per level */
+/* Returns a mask with one bit for each fencing level of `target` that is not trusted. */
 uint8_t fence_unverified_levels(const struct fencing *fencing, uint8_t target);
 
 /* agent/fence/verify.c */
@@ -214,27 +241,33 @@ bool fence_peer_is_reachable(const struct fencing *fencing, uint8_t node,
 			     struct core_peer_info *ret);
 /* Returns true if the node runs a group or is about to. *ret_group is the first such group. */
 bool fence_node_runs_group(const struct fencing *fencing, uint8_t node, uint16_t *ret_group);
-/* Maps the verification state to the active configuration. */
+/* Carries the verification state of each fencing level over to the active configuration. */
 void fence_verify_rebuild(struct fencing *fencing);
 void fence_verify_load(struct fencing *fencing);
 void fence_verify_save(struct fencing *fencing);
 bool fence_verify_is_saved(const struct fencing *fencing);
-/* Call this when the evidence of a level may have changed. `text` is the detail for the event. */
+/*
+ * Call this when the verification evidence for a fencing level may have changed. `text` is the
+ * detail for the resulting event.
+ */
 void fence_verify_on_evidence_change(struct fencing *fencing, uint8_t target, uint8_t level,
 				     const char *text);
-/* Records that the level has just confirmed that this incarnation of the target is off. */
+/* Records that the fencing level has just confirmed that this incarnation of the target is off. */
 void fence_verify_record_off(struct fencing *fencing, uint8_t target, uint8_t level,
 			     uint64_t incarnation);
 /*
- * For a reachable target, distrusts each level that has confirmed it as off although it kept
- * running (X21).
+ * Withdraws trust from each fencing level that reported `target` as off although the node kept
+ * running (X21). Call this for a reachable target.
  */
 void fence_verify_check_survival(struct fencing *fencing, uint8_t target, ha_time now);
 void fence_verify_record_step(struct fence_job *job, const struct fence_step *step);
 /* Returns true if the readings of a finished job cannot be evaluated yet. */
 bool fence_verify_must_wait(const struct fencing *fencing, const struct fence_job *job,
 			    ha_time now);
-/* Evaluates the readings of a job. A test fails if its level is not trusted afterwards. */
+/*
+ * Updates the verification of a fencing level from the device readings of a job. A test job fails
+ * if the level is not trusted afterwards.
+ */
 void fence_verify_evaluate_job(struct fencing *fencing, struct fence_job *job);
 
 /* agent/fence/share.c */
@@ -247,11 +280,11 @@ _must_check_ int fence_power_test_begin(struct fencing *fencing,
 					char errmsg[FENCE_ERRMSG_SIZE]);
 void fence_power_test_advance(struct fencing *fencing, ha_time now);
 void fence_power_test_job_ended(struct fencing *fencing, const struct fence_job *job);
-/* Returns true while the test is powering `target` off or watching the effect. */
+/* Returns whether the power-cycle test is powering `target` off or watching the effect of that. */
 bool fence_power_test_is_cutting(const struct fencing *fencing, uint8_t target);
 /*
- * Returns true if the test will answer this action of the core later, so that it must not be
- * executed.
+ * Returns true if the power-cycle test takes over this fence action of the core and will answer it
+ * later. The caller must then not execute the action.
  */
 bool fence_power_test_defer_action(struct fencing *fencing, const struct core_action *action);
 

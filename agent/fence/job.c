@@ -17,10 +17,11 @@
 #include <string.h>
 #include <sys/epoll.h>
 
-#define TIMEOUT_MARGIN_US (2 * USEC_PER_SEC) /* lets the process report its own timeout */
-/* between checks for a heartbeat after a reading */
+/* added to the timeout, so that the process can report its own timeout */
+#define TIMEOUT_MARGIN_US (2 * USEC_PER_SEC)
+/* polling interval while a finished job waits for a heartbeat of its target */
 #define HEARTBEAT_POLL_US (20 * USEC_PER_MSEC)
-#define READS_MAX	  20 /* per iteration; more than a pipe holds */
+#define READS_MAX	  20 /* reads per loop iteration; enough to empty a full pipe */
 
 /* ---- output ---- */
 
@@ -58,7 +59,10 @@ static void split_output_into_lines(struct fence_job *job, const char *data, siz
 	}
 }
 
-/* Returns false at the end of the output. */
+/*
+ * Reads and parses the available output of the fencing process. Returns false at the end of the
+ * output.
+ */
 static bool read_job_output(struct fence_job *job)
 {
 	char data[4096];
@@ -208,7 +212,10 @@ bool fence_job_any_non_check(const struct fencing *fencing)
 	return false;
 }
 
-/* Completes the job's `end`. Success requires both a success line and a clean exit. */
+/*
+ * Updates job->end from the exit status of the fencing process. The job succeeds only if the
+ * process has both reported success and exited cleanly.
+ */
 static void apply_exit_status(struct fence_job *job, const struct proc_result *how)
 {
 	struct fence_end *end = &job->end;
@@ -229,7 +236,10 @@ static void apply_exit_status(struct fence_job *job, const struct proc_result *h
 			       how->text[0] ? how->text : "no result");
 }
 
-/* Returns false if the job must keep waiting. Otherwise it is freed. */
+/*
+ * Evaluates a finished job, frees it and returns true. Returns false if the job must still wait for
+ * a heartbeat of its target.
+ */
 static bool try_complete_job(struct fencing *fencing, struct fence_job *job, ha_time now)
 {
 	if (fence_verify_must_wait(fencing, job, now)) {

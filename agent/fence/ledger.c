@@ -18,7 +18,10 @@ static uint64_t hash_text(uint64_t hash, const char *text)
 	return hash64(hash, text, strlen(text) + 1);
 }
 
-/* The sum does not depend on the order in which the file lists the entries. */
+/*
+ * Adds a list of strings to `hash`. Their hashes are summed, so the result does not depend on their
+ * order in the configuration file.
+ */
 static uint64_t hash_unordered_strings(uint64_t hash, char *const *entries)
 {
 	uint64_t sum = 0;
@@ -28,7 +31,10 @@ static uint64_t hash_unordered_strings(uint64_t hash, char *const *entries)
 	return hash64_u64(hash, sum);
 }
 
-/* The timeout is left out, so that it can be raised while the target is down. */
+/*
+ * The fencing timeout is not part of the fingerprint, so that it can be raised while the target is
+ * down without losing the verification.
+ */
 uint64_t fence_level_fingerprint(const struct config *config, uint8_t target, uint8_t level)
 {
 	struct fence_outlet outlets[FENCE_LEVEL_DEVICES_MAX];
@@ -48,7 +54,7 @@ uint64_t fence_level_fingerprint(const struct config *config, uint8_t target, ui
 
 /* ---- the ledger ---- */
 
-/* If `n` exceeds `max`, marks the codec as failed and returns 0. */
+/* Returns `n` if it is at most `max`. Otherwise marks the codec as failed and returns 0. */
 static size_t check_count_limit(struct codec *c, size_t n, size_t max)
 {
 	codec_validate(c, n <= max);

@@ -3,16 +3,16 @@
 #define HF_AGENT_FENCE_LEDGER_H
 
 /*
- * The two encodings of fence verification: the ledger, which survives restarts
+ * The two encodings of fence verification results: the ledger, a file that survives restarts
  * (docs/design/disk-formats.md), and the report that nodes send to each other
- * (docs/design/wire.md). Pure.
+ * (docs/design/wire.md). These functions do no I/O.
  */
 
 #include "include/fence.h"
 
 #define FENCE_LEDGER_FILE   "fence-verification"
 #define FENCE_LEDGER_LEVELS (NODES_MAX * FENCE_LEVELS_MAX)
-#define FENCE_LEDGER_SIZE   16384 /* bytes of the largest text, with its NUL */
+#define FENCE_LEDGER_SIZE   16384 /* maximum size of the ledger text in bytes, including the NUL */
 
 struct fence_ledger {
 	uint8_t n_nodes;
@@ -27,28 +27,35 @@ struct fence_ledger {
 	} levels[FENCE_LEDGER_LEVELS];
 };
 
-/* A hash of the target's name and of all settings that decide what the level acts on (X20). */
+/*
+ * Returns a hash of the target's name and of all settings that determine which machine the fencing
+ * level acts on (X20).
+ */
 uint64_t fence_level_fingerprint(const struct config *config, uint8_t target, uint8_t level);
 
 void fence_ledger_format(const struct fence_ledger *ledger, char ret[FENCE_LEDGER_SIZE]);
-/* -EBADMSG: `text` is damaged, and *ret is empty. */
+/* Parses the ledger text. Returns 0, or -EBADMSG if `text` is damaged; *ret is then empty. */
 _must_check_ int fence_ledger_parse(const char *text, size_t n, struct fence_ledger *ret);
 
-#define FENCE_REPORT_FORMAT 3 /* first byte of the message; 1 and 2 are event records */
+#define FENCE_REPORT_FORMAT 3 /* first byte of a report; 1 and 2 identify event log messages */
 #define FENCE_REPORT_TESTS  64
-#define FENCE_REPORT_SIZE   1024 /* bytes of the largest report */
+#define FENCE_REPORT_SIZE   1024 /* maximum size of a report in bytes */
 
 /* One node's findings about the devices of one target. */
 struct fence_finding {
-	uint8_t verification; /* enum fence_verification: its first trusted level, or its fault */
-	uint8_t fault;	      /* of its first faulty level; FENCE_UNVERIFIED: there is none */
-	uint8_t controls;     /* FENCE_WRONG_MACHINE: the node that it controls, or NODE_NONE */
+	/* enum fence_verification of the first trusted fencing level; if there is none, `fault` */
+	uint8_t verification;
+	/* enum fence_verification of the first faulty level; FENCE_UNVERIFIED: none */
+	uint8_t fault;
+	/* for FENCE_WRONG_MACHINE: the node that the device really controls, or NODE_NONE */
+	uint8_t controls;
 };
 
 struct fence_report {
 	bool wants_reply;
-	uint64_t acknowledges; /* digest of the receiver's newest report at the sender */
-	uint64_t digest;       /* of the fields below; set by both functions, and never 0 */
+	/* digest of the newest report that the sender got from the receiver */
+	uint64_t acknowledges;
+	uint64_t digest; /* hash of the fields below, never 0; set by encoding and decoding */
 	struct fence_identity identity;
 	uint8_t n_nodes;
 	struct fence_finding findings[NODES_MAX];
@@ -60,9 +67,9 @@ struct fence_report {
 	} tests[FENCE_REPORT_TESTS];
 };
 
-/* Returns the length in bytes. */
+/* Encodes `report` into `ret` and sets its digest. Returns the length in bytes. */
 size_t fence_report_encode(struct fence_report *report, uint8_t ret[FENCE_REPORT_SIZE]);
-/* -EBADMSG: malformed, and *ret is undefined. */
+/* Decodes a report. Returns 0, or -EBADMSG if it is malformed; *ret is then undefined. */
 _must_check_ int fence_report_decode(const void *data, size_t n, struct fence_report *ret);
 
 #endif

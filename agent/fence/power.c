@@ -36,7 +36,7 @@ static const char *power_tool_argument(enum final_action action)
 	case FINAL_REBOOT:
 		return "reboot";
 	case FINAL_PANIC:
-	case FINAL_WATCHDOG_PANIC: /* in addition to the watchdog, if there is one */
+	case FINAL_WATCHDOG_PANIC: /* the watchdog, if there is one, is triggered as well */
 		return "panic";
 	case FINAL_NONE:
 	case FINAL_CONTINUE:
@@ -118,8 +118,9 @@ static void on_power_program_exit(uint32_t, const struct proc_result *end, void 
 }
 
 /*
- * A failed action is retried, because no other node would complete it: they all assume that this
- * node has shut down gracefully.
+ * Starts the program that powers off, reboots or panics this machine. A failed attempt is retried,
+ * because no other node would complete the action: they all assume that this node has shut down
+ * gracefully.
  */
 static void spawn_power_program(struct power *power)
 {
@@ -128,7 +129,8 @@ static void spawn_power_program(struct power *power)
 	char *argument;
 	int r;
 
-	if (!name) /* only a power_command gets these actions */
+	/* actions without a built-in implementation reach here only with a power_command */
+	if (!name)
 		name = final_action_to_string(power->program_action.power.action);
 	argument = (char *)(uintptr_t)name;
 	char *with_command[] = {ctx->config->power_command, argument, NULL};
@@ -146,8 +148,8 @@ static void spawn_power_program(struct power *power)
 }
 
 /*
- * Executes a final action with the daemon's watchdog (W5). Returns true if no process is needed in
- * addition.
+ * Executes a final action with the daemon's watchdog (W5). Returns true if that has handled the
+ * action completely, and false if a program must be run as well.
  */
 static bool execute_by_watchdog(struct power *power, const struct core_action *action)
 {
@@ -172,7 +174,10 @@ static void log_action_impossible(struct daemon_context *ctx, const struct core_
 		reason);
 }
 
-/* After a success, this node may no longer be running to see it. */
+/*
+ * Logs the result of fencing this node with its own devices. After a success, the node may already
+ * be down, in which case this is never called.
+ */
 static void on_self_fencing_done(const struct fence_end *end, void *userdata)
 {
 	struct power *power = userdata;
@@ -226,7 +231,10 @@ void power_execute_action(struct power *power, const struct core_action *action)
 
 	if (!command && execute_by_watchdog(power, action))
 		return;
-	/* A power_command gets all actions, including those for the fence devices. */
+	/*
+	 * If a power_command is configured, it handles all actions, including those meant for the
+	 * fence devices.
+	 */
 	if (!command && action_needs_fence_devices(action->power.action)) {
 		execute_by_fence_devices(power, action);
 		return;
@@ -271,7 +279,8 @@ static int call_logind_method(const char *method)
 		log_warning("cannot reach the system bus: %s", strerror(-r));
 		return r;
 	}
-	(void)sd_bus_set_method_call_timeout(bus, LOGIND_TIMEOUT_US); /* fails only on a bad bus */
+	/* fails only if `bus` is invalid */
+	(void)sd_bus_set_method_call_timeout(bus, LOGIND_TIMEOUT_US);
 	r = sd_bus_call_method(bus, "org.freedesktop.login1", "/org/freedesktop/login1",
 			       "org.freedesktop.login1.Manager", method, &error, NULL, "b", 0);
 	if (r < 0)
@@ -289,8 +298,8 @@ static int sync_file_systems(int, char **)
 }
 
 /*
- * A child process does the sync, because it hangs while a volume is frozen or a disk does not
- * respond.
+ * Syncs the file systems and calls reboot(2). The sync runs in a child process with a timeout,
+ * because it hangs while a volume is frozen or a disk does not respond.
  */
 static int reboot_via_syscall(const char *name, int command)
 {

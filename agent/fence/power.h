@@ -20,15 +20,18 @@ struct power {
 	struct core_action device_action;
 	/* The last action that needed a program. It is retried until it succeeds. */
 	struct core_action program_action;
-	uint64_t incarnation; /* the incarnation that it should end */
-	ha_time retry_at;     /* ZERO: no retry */
+	uint64_t incarnation; /* the node's incarnation that `program_action` is meant to end */
+	ha_time retry_at;     /* time of the next attempt; zero: none is scheduled */
 	uint64_t pause_us;
 };
 
 /* Executes CORE_ACTION_POWER. Logs an event for the action, or for why it is impossible. */
 void power_execute_action(struct power *power, const struct core_action *action);
 
-/* Returns when a failed action is retried, unless the node has rejoined the cluster by then. */
+/*
+ * Returns the time at which a failed power action is retried. The retry is skipped if the node has
+ * rejoined the cluster by then.
+ */
 ha_time power_deadline(const struct power *power);
 void power_retry_if_due(struct power *power, ha_time now);
 

@@ -17,11 +17,12 @@
 #include <stdio.h>
 #include <string.h>
 
-#define SAVE_US	       (30 * USEC_PER_SEC)
-#define WATCH_US       (10 * USEC_PER_SEC) /* in addition to the time that detection takes */
+#define SAVE_US (30 * USEC_PER_SEC)
+/* how long to watch the nodes, in addition to the failure detection time */
+#define WATCH_US       (10 * USEC_PER_SEC)
 #define RETURN_US      (900 * USEC_PER_SEC)
 #define POLL_US	       (50 * USEC_PER_MSEC)
-#define COMMAND_NUMBER 5 /* first argument of EVENT_FENCE_COMMAND */
+#define COMMAND_NUMBER 5 /* identifies this test in the first argument of EVENT_FENCE_COMMAND */
 
 #define fail_with(why, error, ...) set_errmsg(why, FENCE_ERRMSG_SIZE, -(error), __VA_ARGS__)
 
@@ -31,8 +32,8 @@ static const char *get_node_name(const struct fencing *fencing, unsigned int nod
 }
 
 /*
- * Returns the index of the tested level in the active configuration, or -ENOENT if its settings
- * have changed.
+ * Returns the index of the tested fencing level in the active configuration, or -ENOENT if the
+ * level's settings have changed.
  */
 static int find_tested_level(const struct fencing *fencing)
 {
@@ -103,7 +104,10 @@ static void record_test_result(struct fencing *fencing, enum fence_test_result r
 	fence_schedule_early_check(fencing, target);
 }
 
-/* Keeps only the first problem. `disproved`: it shows that the level does not fence the node. */
+/*
+ * Records why the test failed; only the first problem is kept. `disproved` means that the problem
+ * shows that the fencing level does not fence the node.
+ */
 __attribute__((format(printf, 3, 4))) static void record_test_failure(struct fencing *fencing,
 								      bool disproved,
 								      const char *format, ...)
@@ -157,7 +161,7 @@ static void finish_power_test(struct fencing *fencing)
 
 /* ---- phases ---- */
 
-static void switch_power(struct fencing *fencing, enum fence_op action)
+static void start_power_switch_job(struct fencing *fencing, enum fence_op action)
 {
 	struct fence_power_test *test = &fencing->power_test;
 	int level = find_tested_level(fencing), r = level;
@@ -223,11 +227,12 @@ static void power_off_once_ledger_saved(struct fencing *fencing, ha_time now)
 		(void)fence_peer_is_reachable(fencing, n, &info);
 		test->incarnations[n] = info.incarnation;
 	}
-	switch_power(fencing, FENCE_OP_OFF);
+	start_power_switch_job(fencing, FENCE_OP_OFF);
 }
 
 /*
- * Returns true if the node has sent a heartbeat since the devices read off, and has not restarted.
+ * Returns true if the node has sent a heartbeat since the devices reported that the power is off,
+ * and has not restarted.
  */
 static bool node_survived_power_off(const struct fencing *fencing, uint8_t node)
 {
@@ -251,7 +256,10 @@ static uint8_t find_unconfirmed_bystander(const struct fencing *fencing)
 	return NODE_NONE;
 }
 
-/* Only a level that was already trusted counts as a down confirmation for the core (X16). */
+/*
+ * Reports that the target has gone down as expected. The core accepts this as confirmation that the
+ * node is off only if the fencing level was already trusted before the test (X16).
+ */
 static void confirm_target_went_down(struct fencing *fencing)
 {
 	const struct fence_power_test *test = &fencing->power_test;
@@ -300,7 +308,7 @@ static void watch_power_off_effect(struct fencing *fencing, ha_time now)
 	else
 		return;
 	answer_deferred_core_request(fencing, false);
-	switch_power(fencing, FENCE_OP_ON);
+	start_power_switch_job(fencing, FENCE_OP_ON);
 }
 
 static void wait_for_target_restart(struct fencing *fencing, ha_time now)
@@ -361,7 +369,7 @@ void fence_power_test_job_ended(struct fencing *fencing, const struct fence_job 
 	} else if (job->action == FENCE_OP_OFF) {
 		record_test_failure(fencing, true, "%s", job->end.text);
 		answer_deferred_core_request(fencing, false);
-		switch_power(fencing, FENCE_OP_ON);
+		start_power_switch_job(fencing, FENCE_OP_ON);
 	} else if (job->end.ok && !test->problem[0]) {
 		enter_test_phase(test, POWER_TEST_RETURNING);
 	} else if (!test->problem[0] && level_has_script_device(fencing, job)) {

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Executes fence requests. The core requests one level at a time and decides what follows. Manual
- * requests and this node's final actions try the levels in order. A request of the core preempts a
- * manual one.
+ * Executes fence requests. The core requests one fencing level at a time and decides what follows.
+ * Manual requests and this node's final actions try the levels in order. A request from the core
+ * preempts a manual one.
  */
 #include "agent/fence/fence.h"
 
@@ -15,13 +15,16 @@
 #include <stdio.h>
 #include <string.h>
 
-#define POWER_ON_DELAY_US (3 * USEC_PER_SEC) /* after the node was found to be off */
-/* for a node whose heartbeats are repeatedly late */
+/* delay before powering on a node that was found to be off */
+#define POWER_ON_DELAY_US (3 * USEC_PER_SEC)
+/* minimum interval between power readings of a node whose heartbeats are repeatedly late */
 #define EARLY_PROBE_INTERVAL_US (10 * USEC_PER_SEC)
-#define PROBE_INTERVAL_US	USEC_PER_SEC	   /* between power readings during a fence delay */
-#define POWER_ON_RETRY_US	(5 * USEC_PER_SEC) /* after a failed attempt; doubles each time */
-#define POWER_ON_ATTEMPTS	6
-/* a device is assumed to queue a command for at most this many timeouts */
+/* interval between power readings while fencing is delayed */
+#define PROBE_INTERVAL_US USEC_PER_SEC
+/* delay after a failed power-on; doubles each time */
+#define POWER_ON_RETRY_US (5 * USEC_PER_SEC)
+#define POWER_ON_ATTEMPTS 6
+/* a device is assumed to hold a queued command for at most this multiple of its timeout */
 #define DRAIN_TIMEOUTS 3
 
 int fencing_new(struct daemon_context *ctx, struct fencing **ret)
@@ -57,7 +60,10 @@ struct fencing *fencing_free(struct fencing *fencing)
 	return NULL;
 }
 
-/* The core trusts no level after its start or after a configuration change. */
+/*
+ * Reports the verification state of all fencing levels to the core and the peers again. This is
+ * needed because the core trusts no level after it has started or its configuration has changed.
+ */
 static void republish_verification(struct fencing *fencing)
 {
 	for (uint8_t n = 0; n < fencing->ctx->config->n_nodes; n++)
@@ -147,8 +153,10 @@ static void handle_power_on_result(struct fencing *fencing, const struct fence_j
 }
 
 /*
- * If "off" had to be repeated, the device may have been slow rather than unresponsive. The last
- * command may then take as long as the first one did, and must not hit the node while it boots.
+ * Computes `drained_at`, the time until which the node must not be powered on again. If the
+ * power-off command had to be repeated, the device may have been slow rather than unresponsive. The
+ * last command may then take as long as the first one did, and must not take effect while the node
+ * boots.
  */
 static void compute_queue_drain_time(struct fencing *fencing, uint8_t node, uint8_t level,
 				     ha_time last_command)
@@ -287,7 +295,10 @@ static bool action_queries_all_levels(enum fence_op action)
 	return action == FENCE_OP_TEST || action == FENCE_OP_STATUS;
 }
 
-/* The combined reading is "off" only if no level reads on and at least one reads off. */
+/*
+ * Combines the power readings of two fencing levels. The result is "off" only if neither reads "on"
+ * and at least one reads "off".
+ */
 static uint8_t combine_power_readings(uint8_t a, uint8_t b)
 {
 	if (a == FENCE_READ_ON || b == FENCE_READ_ON)
@@ -296,8 +307,9 @@ static uint8_t combine_power_readings(uint8_t a, uint8_t b)
 }
 
 /*
- * A level that is known to be faulty is never used, and an unverified one only if no level is
- * trusted (X16).
+ * Returns whether a manual request may use this fencing level to cut the target's power. A level
+ * that is known to be faulty is never used, and an unverified one only if no level is trusted
+ * (X16).
  */
 static bool may_use_level_for_off(const struct fencing *fencing, uint8_t target, uint8_t level)
 {
@@ -308,7 +320,10 @@ static bool may_use_level_for_off(const struct fencing *fencing, uint8_t target,
 	       (grade == FENCE_UNVERIFIED && fence_unverified_levels(fencing, target) == all);
 }
 
-/* Returns the first level, starting at `level`, that the request may use. */
+/*
+ * Returns the first fencing level, starting at `level`, that the request may use. Returns the
+ * number of levels if there is none.
+ */
 static uint8_t first_usable_level(const struct fencing *fencing, const struct fence_job *job,
 				  uint8_t level)
 {
@@ -322,8 +337,8 @@ static uint8_t first_usable_level(const struct fencing *fencing, const struct fe
 }
 
 /*
- * Starts the next level if the request needs one. Returns false if the request ends with this
- * level.
+ * Starts a job for the next fencing level if the request needs one. Returns false if the request
+ * ends with the current level.
  */
 static bool start_next_level(struct fencing *fencing, struct fence_job *job)
 {
@@ -367,7 +382,10 @@ static void finish_manual_request(struct fencing *fencing, struct fence_job *job
 		job->request.end(end, job->request.userdata);
 }
 
-/* Tells the core that the first level found the target off at some time after `since`. */
+/*
+ * Tells the core that the target's first fencing level reported it as off at some time after
+ * `since`.
+ */
 static void post_node_fenced(struct daemon_context *ctx, uint8_t target, uint64_t incarnation,
 			     ha_time since)
 {
@@ -378,8 +396,9 @@ static void post_node_fenced(struct daemon_context *ctx, uint8_t target, uint64_
 }
 
 /*
- * The node stays off after a manual request (X12). If the level is unverified, its result is no
- * confirmation.
+ * Reports a successful manual power-off to the core. The node is not powered on again after a
+ * manual request (X12). If the fencing level is not trusted, its result does not confirm that the
+ * node is off, and the request fails.
  */
 static void confirm_manual_power_off(struct fencing *fencing, struct fence_job *job)
 {
@@ -408,7 +427,7 @@ static void handle_manual_level_result(struct fencing *fencing, struct fence_job
 		confirm_manual_power_off(fencing, job);
 	if (job->action == FENCE_OP_ON && job->end.ok)
 		handle_power_on_result(fencing, job);
-	/* keep the status consistent with the test */
+	/* update the device status, so that it agrees with the test's result */
 	if (job->action == FENCE_OP_TEST && !job->stale) {
 		fence_devices_update_from_job(fencing, job);
 		fence_schedule_early_check(fencing, job->target);
@@ -547,8 +566,8 @@ static bool can_probe_power(const struct fencing *fencing, uint8_t target)
 }
 
 /*
- * The target was found to be off. It is powered on again as after a fencing (X7b), but with a
- * delay, because the failover needs this node's CPUs now.
+ * Reports to the core that the target was found to be off already. The target is powered on again
+ * as after fencing (X7b), but with a delay, because the failover needs this node's CPUs now.
  */
 static void confirm_target_found_off(struct fencing *fencing, uint8_t target, uint64_t incarnation,
 				     ha_time since)
@@ -575,7 +594,10 @@ void fencing_on_peer_late(struct fencing *fencing, uint8_t target)
 	start_probe_or_power_on_job(fencing, target, FENCE_OP_STATUS, true);
 }
 
-/* Returns true if an early probe read "off" and began after the target's last heartbeat. */
+/*
+ * Returns whether a power reading that was taken before fencing was requested shows that the target
+ * is off. The reading counts only if it began after the target's last heartbeat.
+ */
 static bool early_probe_found_off(const struct fencing *fencing, uint8_t target)
 {
 	const struct fence_early *early = &fencing->early[target];
@@ -595,9 +617,10 @@ void fencing_on_fence_delayed(struct fencing *fencing, uint8_t target)
 	if (!can_probe_power(fencing, target))
 		return;
 	if (job) {
-		job->early = false; /* its result now counts when it ends */
+		job->early = false; /* a probe is already running; act on its result when it ends */
 	} else if (early_probe_found_off(fencing, target)) {
-		early->off = false; /* use it only once: the node may be on the next time */
+		/* use the reading only once, because the node may be on again later */
+		early->off = false;
 		confirm_target_found_off(fencing, target, early->incarnation, early->began);
 	} else {
 		start_probe_or_power_on_job(fencing, target, FENCE_OP_STATUS, false);
@@ -617,8 +640,8 @@ static void log_power_on_event(struct fencing *fencing, uint8_t target, uint8_t 
 }
 
 /*
- * A node is not powered on in maintenance mode, after an administrator has confirmed it as off, or
- * during a newer fencing.
+ * Returns whether the target may be powered on now. It may not in maintenance mode, after an
+ * administrator has confirmed that it is off, or while it is being fenced again.
  */
 static bool may_power_on(const struct fencing *fencing, uint8_t target, uint8_t level)
 {
@@ -677,7 +700,10 @@ static void handle_probe_job_result(struct fencing *fencing, const struct fence_
 			(struct fence_early){job->began, job->incarnation, true};
 	else if (off)
 		confirm_target_found_off(fencing, job->target, job->incarnation, job->began);
-	/* it may have lost power just after the reading */
+	/*
+	 * read the power again later, because the target may have lost power just after this
+	 * reading
+	 */
 	else if (is_fencing_delayed(fencing, job->target))
 		fencing->probe_at[job->target] = ha_time_add(clock_boottime(), PROBE_INTERVAL_US);
 }

@@ -13,7 +13,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#define RESEND_MAX_US (5 * USEC_PER_SEC) /* an older version never acknowledges */
+/* maximum resend interval; a peer with an older version never acknowledges */
+#define RESEND_MAX_US (5 * USEC_PER_SEC)
 
 _Static_assert(FENCE_REPORT_SIZE <= HB_EVENT_MSG_MAX, "a report fits into one datagram");
 
@@ -63,11 +64,14 @@ static void build_local_report(const struct fencing *fencing, struct fence_repor
 				     .n_nodes = ctx->config->n_nodes};
 	for (uint8_t n = 0; n < ret->n_nodes; n++)
 		ret->findings[n] = get_local_finding(fencing, n);
-	/* If they do not all fit, the results that withdraw trust go first. */
+	/*
+	 * Add the results that withdraw trust first, in case the report has no room for all of
+	 * them.
+	 */
 	add_tests_to_report(fencing, FENCE_TEST_NOT_PASSED, ret);
 	add_tests_to_report(fencing, FENCE_UNTESTED, ret);
 	add_tests_to_report(fencing, FENCE_TEST_PASSED, ret);
-	(void)fence_report_encode(ret, data); /* for the digest */
+	(void)fence_report_encode(ret, data); /* called only to compute the digest */
 }
 
 static void send_report(struct fencing *fencing, uint8_t node, struct fence_report *report)
@@ -133,7 +137,10 @@ static void update_peer_identity(struct fencing *fencing, uint8_t from,
 		return;
 	fencing->identities[from] = *identity;
 	fencing->save_at = ha_time_min(fencing->save_at, clock_boottime());
-	/* The device of any node may turn out to control this one. */
+	/*
+	 * Check the devices of all nodes, because any of them may turn out to control the machine
+	 * with this identity.
+	 */
 	for (uint8_t n = 0; n < fencing->ctx->config->n_nodes; n++)
 		fence_schedule_early_check(fencing, n);
 }
@@ -181,7 +188,10 @@ static void format_finding_fault(const struct config *config, uint8_t target,
 			       "a real fencing or the power-cycle test of node %s failed", name);
 }
 
-/* Returns false if `by` is the target itself, or has not reported on it. */
+/*
+ * Stores in *ret what node `by` has found out about the fence devices of `target`. Returns false if
+ * `by` is the target itself, or has not reported on it.
+ */
 static bool get_finding_of_node(const struct fencing *fencing, uint8_t by, uint8_t target,
 				struct fence_finding *ret)
 {
@@ -206,7 +216,7 @@ void fencing_get_summary(const struct fencing *fencing, uint8_t target, struct f
 	if (local->n_levels == 0)
 		return;
 	memcpy(ret->on_failure, local->on_failure, sizeof ret->on_failure);
-	/* This node's own text comes first, because it names the device. */
+	/* Prefer this node's own description of a fault, because it names the device. */
 	for (uint8_t l = 0; target != fencing->ctx->self && l < local->n_levels; l++)
 		if (!ret->fault[0] &&
 		    fence_verification_is_faulty(fence_level_verification(fencing, target, l)))

@@ -17,12 +17,17 @@
 #include <stdio.h>
 #include <string.h>
 
-#define DMI_DIRECTORY	 "/sys/class/dmi/id"
-#define DMI_VARIABLE	 "HOLDFAST_DMI_DIRECTORY" /* for tests, whose nodes share one machine */
-#define IDENTITY_WAIT_US (2 * USEC_PER_SEC)	  /* an older version never sends its identity */
+#define DMI_DIRECTORY "/sys/class/dmi/id"
+/* overrides DMI_DIRECTORY in tests, whose nodes share one machine */
+#define DMI_VARIABLE "HOLDFAST_DMI_DIRECTORY"
+/* how long to wait for a peer's identity; older versions never send it */
+#define IDENTITY_WAIT_US (2 * USEC_PER_SEC)
 #define SAVE_LIMIT_US	 (30 * USEC_PER_SEC)
 #define SAVE_RETRY_US	 (10 * USEC_PER_SEC)
-/* added to the detection time, because a BMC may report "off" early */
+/*
+ * how long a node may outlive an "off" reading beyond the failure detection time, because a BMC may
+ * report "off" early
+ */
 #define SURVIVAL_US	 (2 * USEC_PER_SEC)
 #define SURVIVAL_POLL_US (500 * USEC_PER_MSEC)
 
@@ -89,7 +94,8 @@ static void import_level(const struct config *config, const struct fence_ledger 
 }
 
 /*
- * Levels and nodes that are not in the ledger with exactly these settings start unverified (X20).
+ * Loads the verification state from `ledger`. A fencing level or node that the ledger does not list
+ * with exactly its current settings starts as unverified (X20).
  */
 static void import_ledger(struct fencing *fencing, const struct fence_ledger *ledger)
 {
@@ -120,8 +126,8 @@ void fence_verify_rebuild(struct fencing *fencing)
 }
 
 /*
- * While a power-cycle test runs, the file records it as failed, because the test may switch off
- * this node.
+ * Formats the ledger for saving. A power-cycle test that is still running is recorded as failed,
+ * because a miswired device may power off this node during the test.
  */
 static void format_ledger(const struct fencing *fencing, char ret[FENCE_LEDGER_SIZE])
 {
@@ -180,7 +186,8 @@ static void on_ledger_saved(void *userdata, bool ok, const char *reply, size_t)
 
 	fencing->saved_hash = ok ? fencing->saving_hash : 0;
 	fencing->saving_hash = 0;
-	fencing->save_at = clock_boottime(); /* it may have changed meanwhile */
+	/* the ledger may have changed while it was being written */
+	fencing->save_at = clock_boottime();
 	if (!ok)
 		schedule_save_retry(fencing, reply);
 }
@@ -304,8 +311,9 @@ void fence_verify_record_step(struct fence_job *job, const struct fence_step *st
 }
 
 /*
- * Only a job in which every device responded, and no fence agent was rejected, can establish trust.
- * If all outlets read "off", that counts against the level even if a later step has failed.
+ * Returns whether the job's device readings can be used for verification. Only a job in which every
+ * device responded, and no fence agent was rejected, can establish trust. If all outlets read
+ * "off", that counts against the fencing level even if a later step has failed.
  */
 static bool has_usable_readings(const struct fencing *fencing, const struct fence_job *job)
 {
@@ -320,8 +328,9 @@ static bool has_usable_readings(const struct fencing *fencing, const struct fenc
 }
 
 /*
- * A heartbeat that merely arrives after a reading may have been sent before the node lost power.
- * One that echoes a time stamp of ours from after the reading cannot have been.
+ * Returns whether the target is known to have been running after the job's readings. A heartbeat
+ * that merely arrives after a reading may have been sent before the node lost power. The proof is
+ * therefore a heartbeat that echoes a timestamp that this node sent after the reading.
  */
 static bool target_was_alive_after_job(const struct fencing *fencing, const struct fence_job *job)
 {
@@ -361,7 +370,11 @@ bool fence_verify_must_wait(const struct fencing *fencing, const struct fence_jo
 		is_waiting_for_identity(fencing, job, now));
 }
 
-/* A node that runs no group may really be cut off from its storage (X17). */
+/*
+ * Returns whether a device reads "off" for a running node and that can be correct. This is the case
+ * for storage fencing, because a node that runs no group may really be cut off from its storage
+ * (X17).
+ */
 static bool is_off_reading_plausible(const struct fencing *fencing, const struct fence_job *job)
 {
 	uint16_t group;
@@ -386,7 +399,10 @@ static bool node_runs_disk_resource(const struct fencing *fencing, uint8_t node)
 	return false;
 }
 
-/* Replaces the readings of storage devices that would be misunderstood as power readings (X17). */
+/*
+ * Corrects the readings of storage fence devices that would be misleading if they were evaluated
+ * like power readings (X17).
+ */
 static void adjust_storage_readings(const struct fencing *fencing, struct fence_job *job)
 {
 	const struct config *config = fencing->ctx->config;
@@ -403,11 +419,17 @@ static void adjust_storage_readings(const struct fencing *fencing, struct fence_
 			off = off || *power == FENCE_READ_OFF;
 		} else if (config_fence_agent_is(outlets[i].device, "fence_holdfast_scsi") &&
 			   !node_runs_disk_resource(fencing, job->target)) {
-			/* The owner's reservation keeps the node out; no plug can be wrong. */
+			/*
+			 * The disk owner's SCSI reservation keeps this node out, so "off" is
+			 * normal. This device has no plug that could be miswired.
+			 */
 			*power = FENCE_READ_ON;
 		}
 	}
-	/* Storage access is not a second power supply. */
+	/*
+	 * If all power devices read "off", ignore storage devices that read "on", which would
+	 * otherwise count as a second power supply.
+	 */
 	for (uint8_t i = 0; off && !on && i < n; i++)
 		if (outlets[i].device->cuts == FENCE_CUTS_STORAGE &&
 		    job->observed[i].power == FENCE_READ_ON)
@@ -460,7 +482,10 @@ static void describe_device_verification(const struct fencing *fencing, const st
 		(void)snprintf(ret, FENCE_TEXT, "off; node %s runs on another power supply", name);
 }
 
-/* Adds the step "verify" for one device, which is shown like those of the process. */
+/*
+ * Appends a "verify" step with the verification result of device `i` to the job. It is displayed
+ * like the steps of the fencing process. Returns whether the step succeeded.
+ */
 static bool add_verify_step(struct fencing *fencing, struct fence_job *job, uint8_t i,
 			    uint8_t controls)
 {
@@ -470,7 +495,10 @@ static bool add_verify_step(struct fencing *fencing, struct fence_job *job, uint
 	enum fence_verification grade = fence_evidence_grade(evidence);
 	struct fence_step step = {.level = job->level, .outlet = i, .step = "verify"};
 
-	/* A check does not count a device as failed only because its node has not yet run. */
+	/*
+	 * In a periodic check, a device does not fail merely because it is still unverified, as it
+	 * is until its node has been running.
+	 */
 	step.ok =
 		fence_verification_is_trusted(grade) ||
 		(job->action == FENCE_OP_CHECK && grade == FENCE_UNVERIFIED) ||

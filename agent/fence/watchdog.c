@@ -16,7 +16,7 @@
 #include <systemd/sd-daemon.h>
 #include <time.h>
 
-/* Passes the descriptor's number across exec(). */
+/* Environment variable that passes the number of the watchdog's descriptor across exec(). */
 #define WATCHDOG_FD_VARIABLE "HOLDFAST_WATCHDOG_FD"
 /* The descriptor's name in the service manager's file descriptor store. */
 #define FD_NAME	     "watchdog"
@@ -24,7 +24,10 @@
 
 /* ---- adopting the previous daemon's watchdog ---- */
 
-/* Returns our descriptor from the service manager's store, or -1. Closes all others. */
+/*
+ * Returns the watchdog's descriptor from the service manager's file descriptor store, or -1. Closes
+ * all other descriptors from the store.
+ */
 static int get_fd_from_systemd_store(void)
 {
 	char **names = NULL;
@@ -73,7 +76,8 @@ static bool adopt_inherited_watchdog(struct watchdog *ret)
 
 static struct watchdog_times get_configured_timeouts(const struct config *config)
 {
-	uint64_t margin_us = config->timing.lease_margin_us / 2; /* rules W3, W4 */
+	/* the timeout may be at most half of the lease margin (W3, W4) */
+	uint64_t margin_us = config->timing.lease_margin_us / 2;
 
 	return (struct watchdog_times){
 		.timeout_s = (unsigned int)(config->watchdog.timeout_us / USEC_PER_SEC),
@@ -121,9 +125,9 @@ static int arm_watchdog(struct daemon_watchdog *watchdog, const struct watchdog 
 		policy->timeout_s = device->timeout_s;
 	watchdog->policy = policy;
 	/*
-	 * The kernel feeds a device once more when its last descriptor is closed without the magic
-	 * close. Keeping it open in the store ensures a timely reset, whatever happens to this
-	 * process.
+	 * Hand a duplicate of the descriptor to the service manager. The kernel feeds a watchdog
+	 * once more when its last descriptor is closed without the magic close. Keeping the device
+	 * open therefore ensures a timely reset, whatever happens to this process.
 	 */
 	notify_service_manager_fd(watchdog->notify, "FDSTORE=1\nFDNAME=" FD_NAME "\nFDPOLL=0",
 				  device->fd);
@@ -131,7 +135,10 @@ static int arm_watchdog(struct daemon_watchdog *watchdog, const struct watchdog 
 	return 0;
 }
 
-/* While the system boots, the driver may not be loaded yet (W1). */
+/*
+ * Waits for the watchdog device to appear while the system is booting, because its driver may not
+ * be loaded yet (W1).
+ */
 static void wait_for_device(const char *device)
 {
 	const struct timespec pause = {.tv_nsec = 100000000};

@@ -16,20 +16,22 @@
 
 struct daemon_watchdog {
 	struct daemon_context *ctx;
-	struct notify *notify; /* the service manager keeps the device open for the next daemon */
+	/* lets the service manager keep the device open for the next daemon */
+	struct notify *notify;
 	struct watchdog_policy *policy; /* NULL: no device is open */
-	char error[EVENT_TEXT_SIZE];	/* why it may not reset this node in time; "": no problem */
+	/* why the watchdog may fail to reset this node in time; "": no problem */
+	char error[EVENT_TEXT_SIZE];
 };
 
 struct watchdog_status {
 	const char *device;   /* NULL: none is configured */
-	const char *identity; /* the driver's name; "": not open */
+	const char *identity; /* the driver's name; "" if the device is not open */
 	uint64_t timeout_us;  /* the timeout that the device has accepted */
-	uint64_t fed_us;      /* time since it was last fed */
+	uint64_t fed_us;      /* time since the watchdog was last fed */
 	bool armed;	      /* open and counting down */
 	bool expiring;	      /* no longer fed: this node will be reset */
-	bool nowayout;	      /* it cannot be disarmed */
-	const char *error;    /* why it is not armed or cannot be fed, or "" */
+	bool nowayout;	      /* the watchdog cannot be disarmed */
+	const char *error;    /* why the watchdog is not armed or cannot be fed, or "" */
 };
 /* The strings in *ret are borrowed, and valid until the watchdog or the configuration changes. */
 void watchdog_get_status(const struct daemon_watchdog *watchdog, ha_time now,
@@ -41,8 +43,8 @@ void watchdog_get_status(const struct daemon_watchdog *watchdog, ha_time now,
  */
 _must_check_ int watchdog_start(struct daemon_watchdog *watchdog);
 /*
- * Feeds the watchdog if that is allowed (W2). Call this at the end of each iteration. `progress`:
- * the core was stepped, and nothing is overdue.
+ * Feeds the watchdog if that is allowed (W2). Call this at the end of each loop iteration.
+ * `progress` says that the core has run since the last call and has no overdue deadline.
  */
 void watchdog_feed_if_allowed(struct daemon_watchdog *watchdog, bool progress);
 ha_time watchdog_deadline(const struct daemon_watchdog *watchdog);
@@ -56,7 +58,10 @@ void watchdog_keep_across_exec(struct daemon_watchdog *watchdog);
 
 /* Executes the final action watchdog-reset (W5). Returns false if no watchdog is armed. */
 _must_check_ bool watchdog_trigger_reset(struct daemon_watchdog *watchdog);
-/* Stops feeding the watchdog for good, as a backup for the panic that the caller triggers. */
+/*
+ * Permanently stops feeding the watchdog, so that it resets the node in case the kernel panic that
+ * the caller triggers fails.
+ */
 void watchdog_trigger_panic(struct daemon_watchdog *watchdog);
 
 #endif

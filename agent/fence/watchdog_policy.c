@@ -9,8 +9,15 @@
 #include <string.h>
 #include <unistd.h>
 
-#define SHORTEST_MAX_S 8 /* a device that accepts no timeout up to this keeps its current one */
-/* One late reading proves nothing: an emulated device stops while its virtual machine is paused. */
+/*
+ * longest timeout that is tried to speed up a forced reset; if the device accepts none, it keeps
+ * its timeout
+ */
+#define SHORTEST_MAX_S 8
+/*
+ * Number of consecutive slow countdown readings after which the device counts as faulty. A single
+ * one proves nothing, because an emulated device stops while its virtual machine is paused.
+ */
 #define LATE_READINGS_MAX 3
 
 static uint64_t device_timeout_us(const struct watchdog_policy *g)
@@ -53,8 +60,9 @@ uint64_t watchdog_policy_time_left_us(const struct watchdog_policy *policy, ha_t
 }
 
 /*
- * An adopted device may have another timeout. Setting the timeout also feeds it, so that is done
- * only here.
+ * Feeds the device, and sets the configured timeout if an inherited device has a different one.
+ * Setting the timeout also feeds the device, so it must not be done anywhere else. Returns -ERANGE
+ * if the resulting timeout is too long.
  */
 static int feed_device(struct watchdog_policy *g)
 {
@@ -68,8 +76,8 @@ static int feed_device(struct watchdog_policy *g)
 }
 
 /*
- * Sets the shortest timeout from `min_s` on that the device accepts, unless that would delay the
- * reset.
+ * Sets the shortest timeout between `min_s` and `max_s` that the device accepts, unless that would
+ * delay the reset, which is due in `left_us`.
  */
 static void shorten_device_timeout(struct watchdog_policy *g, unsigned int min_s,
 				   unsigned int max_s, uint64_t left_us)
@@ -87,8 +95,9 @@ static void shorten_device_timeout(struct watchdog_policy *g, unsigned int min_s
 }
 
 /*
- * The daemon was descheduled between reading the clock and feeding, and has extended the countdown
- * without a lease. Restores the remaining time as closely as the device allows.
+ * Takes back a feeding that happened after the lease had expired, because the daemon was
+ * descheduled between reading the clock and feeding. Restores the previous remaining time,
+ * `left_us`, as closely as the device allows.
  */
 static void undo_late_feeding(struct watchdog_policy *g, uint64_t left_us)
 {
@@ -102,12 +111,15 @@ static void undo_late_feeding(struct watchdog_policy *g, uint64_t left_us)
 }
 
 /*
- * A driver may accept a timeout that its hardware does not apply, or its timer may not run. If the
- * device shows its countdown, that is compared with our clock before each feeding (rule W6).
+ * Compares the device's countdown, if it exposes one, with the system clock before each feeding
+ * (W6). A driver may accept a timeout that its hardware does not apply, or its timer may not run.
  */
 static void check_device_countdown(struct watchdog_policy *g)
 {
-	/* The count is rounded up, and some devices count a long timeout in minutes. */
+	/*
+	 * Allow one unit of tolerance: the remaining time is rounded up, and some devices count a
+	 * long timeout in minutes.
+	 */
 	uint64_t unit_us = (g->device.timeout_s < 60 ? 1 : 60) * USEC_PER_SEC;
 	uint64_t max_us = watchdog_policy_time_left_us(g, g->clock()) + unit_us;
 	int left_s = watchdog_time_left(&g->device);
@@ -176,8 +188,8 @@ enum watchdog_change watchdog_policy_update(struct watchdog_policy *policy,
 		return WATCHDOG_EXPIRING;
 	}
 	/*
-	 * A new lease also resumes feeding: it begins only when all groups are OFFLINE (L8), and
-	 * that state may have passed before this function runs.
+	 * A valid lease is enough to resume feeding. A new lease begins only when all groups are
+	 * OFFLINE (L8), but the groups may have started again before this function runs.
 	 */
 	if (!input->progress)
 		return WATCHDOG_UNCHANGED;
@@ -229,7 +241,10 @@ bool watchdog_policy_force_panic(struct watchdog_policy *policy)
 	if (!policy->armed)
 		return false;
 	policy->final = true;
-	/* At least two seconds, one of which is for the panic. */
+	/*
+	 * The timeout must be at least two seconds, because the panic is triggered one second
+	 * before the reset.
+	 */
 	shorten_device_timeout(policy, 2, SHORTEST_MAX_S,
 			       watchdog_policy_time_left_us(policy, policy->clock()));
 	return (policy->device.options & WDIOF_PRETIMEOUT) && policy->device.timeout_s >= 2 &&

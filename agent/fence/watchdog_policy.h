@@ -16,7 +16,7 @@
 #include "lib/util/time.h"
 
 struct watchdog_input {
-	bool progress;	  /* the core was stepped since the last call, and nothing is overdue */
+	bool progress;	  /* the core has run since the last call and has no overdue deadline */
 	bool all_offline; /* every local group is OFFLINE */
 	ha_time lease_until;
 };
@@ -24,11 +24,11 @@ struct watchdog_input {
 /* A state change that the caller should log. */
 enum watchdog_change {
 	WATCHDOG_UNCHANGED,
-	WATCHDOG_EXPIRING, /* no longer fed */
+	WATCHDOG_EXPIRING, /* the watchdog is no longer being fed */
 	WATCHDOG_FED_AGAIN,
 	WATCHDOG_FAILING,   /* feeding fails; see `error` */
 	WATCHDOG_RECOVERED, /* feeding works again */
-	WATCHDOG_DISARMED,  /* adopted but no longer configured, so it was closed cleanly */
+	WATCHDOG_DISARMED, /* an inherited watchdog was closed because it is no longer configured */
 };
 
 struct watchdog_policy {
@@ -38,25 +38,32 @@ struct watchdog_policy {
 	bool expiring;
 	bool final;
 	bool unwanted;
-	unsigned int timeout_s, max_s; /* as configured */
+	/* the configured timeout, and the longest acceptable one (0: no limit) */
+	unsigned int timeout_s, max_s;
 	ha_time fed_at, next_at;
 	int failure;		    /* -errno of the last feeding, or 0 */
 	unsigned int late_readings; /* consecutive readings of a countdown that is too slow (W6) */
 	char error[WATCHDOG_ERRMSG_SIZE];
 };
 
-/* Takes over an open device, whose countdown starts now. */
+/* Initializes the policy for an open watchdog device, whose countdown starts now. */
 void watchdog_policy_init(struct watchdog_policy *policy, const struct watchdog *device,
 			  const struct watchdog_times *times, ha_time (*clock)(void));
 enum watchdog_change watchdog_policy_update(struct watchdog_policy *policy,
 					    const struct watchdog_input *input);
 /* Returns the latest time for the next call of watchdog_policy_update(). */
 ha_time watchdog_policy_deadline(const struct watchdog_policy *policy);
-/* Return the time since the last feeding, and the time until the reset, in microseconds. */
+/*
+ * watchdog_policy_since_fed_us() returns the time since the watchdog was last fed, and
+ * watchdog_policy_time_left_us() the time until it resets the node. Both are in microseconds.
+ */
 uint64_t watchdog_policy_since_fed_us(const struct watchdog_policy *policy, ha_time now);
 uint64_t watchdog_policy_time_left_us(const struct watchdog_policy *policy, ha_time now);
 
-/* Stops feeding for good, and sets the shortest timeout that the device accepts (W5). */
+/*
+ * Permanently stops feeding the watchdog, and sets the shortest timeout that the device accepts
+ * (W5).
+ */
 void watchdog_policy_force_reset(struct watchdog_policy *policy);
 /*
  * Like watchdog_policy_force_reset(), and makes the kernel panic one second before the reset.

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* The connections of a request's process: to holdfastd (include/ipc/manager.h), and to the
- * client. */
+/*
+ * The two connections of the process that handles a request: one to holdfastd
+ * (include/ipc/manager.h) and one to the client.
+ */
 #include "agent/manager/request.h"
 
 #include "agent/report/object_types.h"
@@ -17,9 +19,9 @@
 
 #define FAILURE_DELAY_MS 500 /* slows down holdfastd's retries of a failed internal job */
 
-/* Each process handles one request. */
+/* Connection state. It is global because each process handles only one request. */
 static struct {
-	int control_fd; /* -1: see agent_conn_init_client_only() */
+	int control_fd; /* socket to holdfastd; -1 after agent_conn_init_client_only() */
 	int client;	/* -1: no client waits for a reply */
 	bool replying;	/* holdfastd was told that the reply has begun */
 	bool replied;
@@ -109,8 +111,9 @@ void agent_conn_end_job(uint64_t number, const char *errmsg)
 /* ---- the client ---- */
 
 /*
- * The connection is non-blocking, because holdfastd shares it. A request with a slow client leaves
- * its queue, so that it delays no others.
+ * Writes `n` bytes to the client and returns whether that succeeded. The socket is non-blocking,
+ * because holdfastd shares it. If the client is slow, the request moves to QUEUE_WAITING, so that
+ * it does not delay other requests.
  */
 static bool write_to_client(const char *text, size_t n)
 {
@@ -133,7 +136,10 @@ static bool write_to_client(const char *text, size_t n)
 	return true;
 }
 
-/* Takes ownership of `message`. Returns false if it could not be sent completely. */
+/*
+ * Sends `message` to the client and takes ownership of it. Returns false if it could not be sent
+ * completely.
+ */
 static bool send_json_to_client(json_t *message)
 {
 	_cleanup_free_ char *text = message ? json_dumps(message, JSON_COMPACT) : NULL;
@@ -147,7 +153,10 @@ static bool send_json_to_client(json_t *message)
 	return conn.client < 0 || write_to_client(text, strlen(text) + 1);
 }
 
-/* Without MANAGER_MSG_REPLY_ENDS, holdfastd disconnects the client when this process exits. */
+/*
+ * Sends the last message to the client and tells holdfastd that the reply is complete. Without that
+ * notification, holdfastd disconnects the client when this process exits.
+ */
 static void send_final_message(json_t *message)
 {
 	if (conn.replied)

@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
  * Reports the result of a command to its client, after the core has replied (agent/api/command.c).
- * Nothing is changed here. handle_command_result(), near the end, reports one of:
- *   1. Why the command was rejected, and what to do about it: fail_with_rejection_reason().
- *   2. Its progress (done, failed or running): command_evaluate_progress(). That is evaluated once,
- *      or until completion if the client waits.
+ * This file changes no state. The entry point is handle_command_result(), near the end. If the
+ * command was rejected, it reports why, and what to do about it (part 1,
+ * fail_with_rejection_reason()). Otherwise it reports whether the command is done, has failed or is
+ * still running (part 2, command_evaluate_progress()). The progress is evaluated once, or until
+ * completion if the client waits.
  */
 #include "agent/manager/command_result.h"
 
@@ -52,8 +53,8 @@ static const char *command_object_name(const struct config *config, const struct
 /* ---- 1. reasons for a rejection ---- */
 
 /*
- * The text that follows the object's name. If after_node is set, the node's name and that text come
- * next.
+ * The error message for each reply code. `text` follows the name of the command's object. If
+ * `after_node` is set, the target node's name and `after_node` are appended.
  */
 static const struct {
 	const char *text, *after_node;
@@ -118,7 +119,10 @@ static const char *find_competing_command_node(const struct request_context *q,
 	return id.number ? config_node_name(q->config, id.node) : NULL;
 }
 
-/* Only one node at a time may hold the reboot lock (O6). */
+/*
+ * Fails the request if the command needs the reboot lock and another node holds it. Only one node
+ * at a time may hold the lock (O6).
+ */
 static void fail_if_reboot_lock_held(const struct request_context *q, const struct command *c,
 				     const char *name)
 {
@@ -136,7 +140,10 @@ static void fail_if_reboot_lock_held(const struct request_context *q, const stru
 	}
 }
 
-/* Of two simultaneous commands, only one is executed (N4). */
+/*
+ * Fails the request because another command for the same object came first. Of two simultaneous
+ * commands, only one is executed (N4).
+ */
 static _Noreturn void fail_with_competing_command(const struct request_context *q,
 						  const struct command *c, const char *name)
 {
@@ -151,7 +158,10 @@ static _Noreturn void fail_with_competing_command(const struct request_context *
 		  name, node ? "on node " : "", node ? node : "", node ? " " : "");
 }
 
-/* A command cannot reach the node, so an administrator must act on it directly. */
+/*
+ * Fails the request because the target node is unreachable, so that an administrator must act on
+ * that node directly.
+ */
 static _Noreturn void fail_with_node_unreachable(const struct command *c, const char *name)
 {
 	bool start = c->kind == REQUEST_NODE_START;
@@ -161,7 +171,10 @@ static _Noreturn void fail_with_node_unreachable(const struct command *c, const 
 			: ", so it cannot be told to stop");
 }
 
-/* A running group must be moved rather than started. */
+/*
+ * Fails the request because the group runs on another node than the target. Unless the command is a
+ * stop, the message suggests moving the group.
+ */
 static _Noreturn void fail_with_runs_elsewhere(const struct request_context *q,
 					       const struct command *c, const char *name)
 {
@@ -182,7 +195,7 @@ static _Noreturn void fail_with_runs_elsewhere(const struct request_context *q,
 		  moves ? " " : "", moves ? target : "");
 }
 
-/* The node is not stopped, because the others would lose quorum without it (O5). */
+/* Fails a request to stop a node, because the other nodes would lose quorum without it (O5). */
 static _Noreturn void fail_with_quorum_needed(const struct request_context *q,
 					      const struct command *c, const char *name)
 {
@@ -237,7 +250,10 @@ static _Noreturn void fail_with_config_not_ready(const struct request_context *q
 		  node->name, node->name);
 }
 
-/* The group cannot start anywhere while its disk is in use outside Holdfast on some node (G30). */
+/*
+ * Fails the request if the group's disk is in use outside Holdfast on some node, in which case the
+ * group cannot start anywhere (G30).
+ */
 static void fail_if_disk_in_use(const struct request_context *q, uint16_t group)
 {
 	for (uint8_t n = 0; n < q->config->n_nodes; n++)
@@ -250,7 +266,10 @@ static void fail_if_disk_in_use(const struct request_context *q, uint16_t group)
 				health_input_prereq_message(q, group, n) ?: "umount");
 }
 
-/* Fails with a specific message for site commands. Returns if there is none for this code. */
+/*
+ * Fails the request with a message that is specific to site commands. Returns normally if there is
+ * no such message for the reply code.
+ */
 static void explain_site_rejection(const struct request_context *q, const struct command *c)
 {
 	const char *code_name = reply_code_to_string((enum reply_code)c->code);
@@ -273,7 +292,10 @@ static void explain_site_rejection(const struct request_context *q, const struct
 			  "site promote --accept-data-loss");
 }
 
-/* The same for volume commands. */
+/*
+ * Fails the request with a message that is specific to volume commands. Returns normally if there
+ * is no such message for the reply code.
+ */
 static void explain_volume_rejection(const struct request_context *q, const struct command *c,
 				     const char *name)
 {
@@ -296,7 +318,10 @@ static void explain_volume_rejection(const struct request_context *q, const stru
 			name);
 }
 
-/* The same for node commands. */
+/*
+ * Fails the request with a message that is specific to node commands. Returns normally if there is
+ * no such message for the reply code.
+ */
 static void explain_node_rejection(const struct command *c, const char *name)
 {
 	if (c->code == REPLY_NOT_CONFIRMED_DOWN)
@@ -338,7 +363,7 @@ static _Noreturn void fail_with_rejection_reason(const struct request_context *q
 		fail_with_runs_elsewhere(q, c, name);
 	if (code == REPLY_NEEDED_FOR_QUORUM)
 		fail_with_quorum_needed(q, c, name);
-	/* stopped by a command */
+	/* this node has no quorum because an administrator has stopped it */
 	if (code == REPLY_NO_QUORUM && q->health->self_mode == NODE_MODE_STOPPED)
 		text = ": the cluster service is stopped. To start it: holdfast cluster start";
 	fail_exit(reply_code_to_string(code), "%s%s%s%s%s%s", name, text ?: ": command refused",
@@ -347,12 +372,18 @@ static _Noreturn void fail_with_rejection_reason(const struct request_context *q
 
 /* ---- 2. progress ---- */
 
-/* A failed start that is followed by no activity for this long will not be retried. */
+/*
+ * A command counts as stuck after this time without activity. For example, a failed start will then
+ * not be retried any more.
+ */
 #define STUCK_US (3 * USEC_PER_SEC)
-/* A node that has been without quorum, or a link, for this long will not regain it soon. */
+/*
+ * A command counts as failed once a node has been without quorum, or without a connection, for this
+ * long.
+ */
 #define DISCONNECTED_US (10 * USEC_PER_SEC)
 
-/* Formats the progress text, and evaluates to `outcome`. */
+/* Formats the progress message into `text`, and evaluates to `outcome`. */
 #define outcome_with_text(text, outcome, ...) \
 	((void)snprintf(text, COMMAND_TEXT_SIZE, __VA_ARGS__), (outcome))
 
@@ -466,7 +497,10 @@ static void describe_group_state(const struct request_context *q, const struct t
 			       other);
 }
 
-/* Returns true for a block that will not clear by itself. */
+/*
+ * Returns whether this reason for a blocked group (enum group_block) persists until somebody
+ * intervenes.
+ */
 static bool is_block_permanent(uint8_t block)
 {
 	return block == GROUP_BLOCK_SUSPENDED || block == GROUP_BLOCK_EXCLUDED ||
@@ -475,8 +509,8 @@ static bool is_block_permanent(uint8_t block)
 }
 
 /*
- * Returns how long `block` may last while the group's clone instances start and their OCF agents
- * set a score (G48).
+ * Returns the extra time for which the group may stay blocked for the reason `block`, because its
+ * clone instances must first start and their OCF agents must set a promotion score (G48).
  */
 static uint64_t clone_start_grace_us(const struct config *config, uint16_t group, uint8_t block)
 {
@@ -529,7 +563,8 @@ static enum command_outcome evaluate_online_group(const struct request_context *
 					 "group %s failed on %s and is online on %s", group,
 					 node_name(q, c->target), node_name(q, info->current));
 	/*
-	 * The target was cleared. The group may have run there too briefly for us to see it (G21).
+	 * The group's target node was cleared. The group may have run there, but too briefly to be
+	 * seen by this polling (G21).
 	 */
 	if (c->target != NODE_NONE && info->current != c->target &&
 	    info->desired.target != c->target)
@@ -541,7 +576,10 @@ static enum command_outcome evaluate_online_group(const struct request_context *
 	     c->code == REPLY_NOTHING_TO_DO))
 		return outcome_with_text(text, OUTCOME_DONE, "group %s is online on %s", group,
 					 node_name(q, info->current));
-	/* The move has ended but the group is still here, perhaps because the target was lost. */
+	/*
+	 * The move has ended but the group is still on its original node, perhaps because the
+	 * target node was lost.
+	 */
 	if (c->kind == REQUEST_GROUP_MOVE &&
 	    (info->failed_on || (c->target == NODE_NONE && info->desired.target == NODE_NONE)))
 		return outcome_with_text(
@@ -650,8 +688,9 @@ static enum command_outcome evaluate_resource_stop(const struct request_context 
 }
 
 /*
- * A stop is complete only when the previous node certainly runs nothing, because the client may
- * then touch the data.
+ * Evaluates a command that stops a group or a resource. The stop counts as complete only when it is
+ * certain that the previous node no longer runs the group, because the client may then access the
+ * group's data.
  */
 static enum command_outcome evaluate_stop_command(const struct request_context *q,
 						  struct tracked_command *c,
@@ -671,7 +710,7 @@ static enum command_outcome evaluate_stop_command(const struct request_context *
 		q->config->groups[c->group].name, node_name(q, c->from));
 }
 
-/* Also evaluates resource commands, which change the record of their group. */
+/* Evaluates a group command or a resource command. Both change the desired state of a group. */
 static enum command_outcome evaluate_group_command(const struct request_context *q,
 						   struct tracked_command *c, char *text)
 {
@@ -712,8 +751,9 @@ static bool node_has_left(const struct core_peer_info *info)
 }
 
 /*
- * A group that fails to stop keeps its node from leaving. This checks the resources, because a node
- * that has left has no view and thus no group states.
+ * Returns the name of a group that failed to stop on `node`, which keeps that node from leaving, or
+ * NULL. It checks the resources, because a node that has left has no view and therefore no group
+ * states.
  */
 static const char *find_group_failed_to_stop(const struct request_context *q, uint8_t node)
 {
@@ -749,7 +789,10 @@ static enum command_outcome evaluate_node_transition(const struct request_contex
 			name, name);
 	if (!is_start_command(c))
 		group = find_group_failed_to_stop(q, node);
-	/* its daemon restarted before the stop was complete (O4) */
+	/*
+	 * the node is no longer leaving, because its daemon restarted before the stop was complete
+	 * (O4)
+	 */
 	if (condition_held_for(q, c, !is_start_command(c) && !leaves, STUCK_US))
 		return outcome_with_text(text, OUTCOME_FAILED,
 					 "holdfastd on %s restarted before it had stopped", name);
@@ -792,7 +835,10 @@ static void append_node_name(const struct request_context *q, uint8_t node, char
 		       node_name(q, node));
 }
 
-/* The command is complete when all reachable nodes have joined, or have left. */
+/*
+ * Evaluates a command that starts or stops the cluster. It is complete when all reachable nodes
+ * have joined or left, respectively.
+ */
 static enum command_outcome evaluate_cluster_start_stop(const struct request_context *q,
 							struct tracked_command *c, char *text)
 {
@@ -938,8 +984,8 @@ static enum command_outcome evaluate_volume_command(const struct request_context
 /* ---- 2. progress: sites ---- */
 
 /*
- * Counts the groups that run only at the active site and should be online. *ret_online is how many
- * of them are.
+ * Returns the number of groups that run only at the active site and should be online. Stores in
+ * *ret_online how many of them are online.
  */
 static unsigned int count_site_groups(const struct request_context *q, unsigned int *ret_online)
 {
@@ -1020,8 +1066,9 @@ static bool is_start_blocked(const struct request_context *q, const struct comma
 }
 
 /*
- * A client that does not wait gets "accepted" unless a simultaneous command has replaced its own
- * (N4). It also gets the current state if there is nothing to do or the command is blocked.
+ * Builds the reply for a client that does not wait for completion. The reply is "accepted" unless a
+ * simultaneous command has replaced the client's command (N4). It includes the current state if
+ * there is nothing to do or the command is blocked.
  */
 static json_t *build_immediate_reply(struct request_context *q, struct tracked_command *c)
 {
@@ -1052,7 +1099,10 @@ static json_t *progress_to_json(const struct command *c, enum command_outcome ou
 			 outcome >= OUTCOME_FAILED);
 }
 
-/* Sends a progress reply whenever the text changes, if the client accepts multiple replies. */
+/*
+ * Polls the command's progress until it has ended, and returns the final reply. If the client
+ * accepts multiple replies, it also gets one whenever the progress message changes.
+ */
 static json_t *follow_until_complete(struct request_context *q, struct tracked_command *c)
 {
 	char text[COMMAND_TEXT_SIZE] = "", last_sent[COMMAND_TEXT_SIZE] = "";
@@ -1098,7 +1148,8 @@ json_t *handle_idle_check(struct request_context *q)
 	if (command_is_in_progress(q->config, q->core, c, q->now))
 		fail_exit(reply_code_to_string(REPLY_BUSY), "%s: another operation is under way",
 			  command_object_name(q->config, c));
-	if (c->kind != REQUEST_CLUSTER_START) /* a stopped cluster has no newest command */
+	/* a stopped cluster has no previous command to compare with */
+	if (c->kind != REQUEST_CLUSTER_START)
 		msg.number = core_get_request_revision(q->core, (const struct request *)c);
 	agent_conn_return_validated(msg);
 }

@@ -8,7 +8,8 @@
 
 struct tracked_command {
 	struct command;
-	ha_time stuck_since; /* since when it has been blocked without progress; zero: it is not */
+	/* when the command stopped making progress; zero while it progresses */
+	ha_time stuck_since;
 };
 
 enum command_outcome {

@@ -14,12 +14,16 @@
 #include <string.h>
 #include <sys/random.h>
 
-#define RETRY_TIMEOUT_US  (20 * USEC_PER_SEC) /* other changes may come first repeatedly */
+/* how long a change is retried while other changes keep coming first */
+#define RETRY_TIMEOUT_US  (20 * USEC_PER_SEC)
 #define RETRY_INTERVAL_US (500 * USEC_PER_MSEC)
 
 /* ---- helpers for edits ---- */
 
-/* The last byte of a volume's ID selects its port, so it must be unique among existing volumes. */
+/*
+ * Returns whether an existing volume uses the port that a volume with this `id` would get. The port
+ * is derived from the last byte of the ID.
+ */
 static bool is_volume_port_in_use(const struct config *config, uint32_t id)
 {
 	for (uint8_t i = 0; i < config->n_volumes; i++)
@@ -104,7 +108,8 @@ static char *build_edited_section(struct config_job *job, config_edit_fn *edit)
 }
 
 /*
- * Returns false if the job changes nothing. Fails the request with the first error in the new text.
+ * Validates the configuration with the new daemon-maintained section `managed`, and returns whether
+ * it differs from the active one. If it is invalid, fails the request with the first error.
  */
 static bool validate_and_detect_change(const struct request_context *q, const char *managed)
 {
@@ -126,8 +131,9 @@ static bool validate_and_detect_change(const struct request_context *q, const ch
 }
 
 /*
- * Returns false if a node was unreachable or busy, and the change should be retried. Fails the
- * request if a node rejected it, or if it is too `late` for a retry.
+ * Distributes the new section `managed` to all nodes and commits it. Returns false if a node was
+ * unreachable or busy, so that the change should be retried. Fails the request if a node rejected
+ * the change, or if `late` says that there is no time for a retry.
  */
 static bool commit_to_cluster(struct request_context *q, const char *managed, bool late)
 {

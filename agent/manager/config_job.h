@@ -4,26 +4,27 @@
 
 /*
  * Configuration jobs change the daemon-maintained section of the configuration: volumes, sites,
- * pairs and accounts (docs/design/volumes.md, H1 and H2). They run one at a time. Each produces a
- * text that the cluster agrees on like any other configuration (C1 to C6). Once all nodes have it,
- * the client gets a job number with which it can query the progress (agent/manager/job_progress.c).
+ * site replications (pairs) and accounts (docs/design/volumes.md, H1 and H2). They run one at a
+ * time. Each job produces a configuration text that the cluster agrees on like any other (C1 to
+ * C6). Once all nodes have the new configuration, the client gets a job number with which it can
+ * query the progress (agent/manager/job_progress.c).
  */
 
 #include "agent/manager/request.h"
 
 struct config_job {
 	char object[NAME_SIZE]; /* name of the volume or site */
-	uint32_t id;		/* its ID; both are set after the edit at the latest */
-	uint64_t value;		/* target value, such as a size */
-	/* Set by config_job_apply(). */
+	uint32_t id;	/* ID of the volume or site; the edit sets this and `object` if unknown */
+	uint64_t value; /* target value, such as a size */
+	/* The following fields are set by config_job_apply(). */
 	const struct request_context *q;
 	uint64_t wall_s;
 };
 
 /*
- * Edits a copy of the configuration, or fails the request. Data that it stores there must outlive
- * the call. It is called again on the newest configuration if another job came first or a reply was
- * lost.
+ * Edits a copy of the configuration, or fails the request. Data that the function stores in the
+ * copy must outlive the call. The function is called again on the newest configuration if another
+ * job came first or a reply was lost.
  */
 typedef void config_edit_fn(struct config_job *order, struct config *config);
 
@@ -42,15 +43,21 @@ json_t *config_job_apply_and_track(struct request_context *q, struct config_job 
 void config_job_apply_internal(struct request_context *q, config_edit_fn *edit);
 
 struct config_job config_job_for_volume(const struct volume_config *volume);
-/* Returns the job's volume. It is found by ID, because names can be reused. */
+/*
+ * Returns the job's volume in `config`, or fails the request if it is gone. The lookup is by ID,
+ * because names can be reused.
+ */
 struct volume_config *config_job_get_volume(struct config_job *job, struct config *config);
-/* Returns a string parameter for storage in the configuration, or NULL. The request owns it. */
+/*
+ * Returns the request's string parameter `name`, or NULL if it is absent. The request owns the
+ * string, which may be stored in the edited configuration.
+ */
 char *config_job_string_param(const struct config_job *job, const char *name);
 /* Sets *notes from the parameter "notes", if present. */
 void config_job_set_notes(const struct config_job *job, char **notes);
 /*
- * config_job_peek_next_id() returns an ID of at least `from` that this cluster has never used.
- * config_job_allocate_id() allocates the next one.
+ * config_job_peek_next_id() returns an object ID of at least `from` that this cluster has never
+ * used, without reserving it. config_job_allocate_id() reserves and returns the next unused ID.
  */
 uint32_t config_job_peek_next_id(const struct config *config, uint32_t from);
 uint32_t config_job_allocate_id(struct config *config);
@@ -67,7 +74,7 @@ char *config_job_new_uuid(void);
 struct job_progress {
 	enum job_state state;
 	uint8_t percent;
-	char errmsg[EVENT_TEXT_SIZE]; /* why it has failed */
+	char errmsg[EVENT_TEXT_SIZE]; /* why the job has failed */
 	config_edit_fn *undo;	      /* reverts the failed job's change; NULL: none */
 };
 typedef struct job_progress job_progress_fn(const struct request_context *q, const struct job *job);
@@ -85,8 +92,8 @@ manager_handler_fn handle_volume_create, handle_volume_modify, handle_volume_del
 config_edit_fn volume_edit_snapshot_restored;
 job_progress_fn volume_job_progress, volume_move_job_progress;
 /*
- * Return the edit that this node should now apply automatically to a deleted or moving volume, or
- * NULL.
+ * These functions return the configuration edit that this node should now apply automatically to a
+ * volume that is being deleted or moved, or NULL if there is none.
  */
 config_edit_fn *volume_deleted_next_edit(const struct request_context *q, uint8_t i);
 config_edit_fn *volume_move_next_edit(const struct request_context *q, uint8_t index);
@@ -95,7 +102,7 @@ config_edit_fn *volume_move_next_edit(const struct request_context *q, uint8_t i
 
 #define VOLUME_STEPS_MAX 8
 struct volume_steps {
-	uint32_t id;	    /* of the volume */
+	uint32_t id;	    /* ID of the volume */
 	bool allow_partial; /* keep a snapshot even if only some replicas have it */
 	/* Fails the request if the steps became invalid while they were queued. May be NULL. */
 	void (*check)(const struct request_context *q, uint32_t id);
@@ -136,7 +143,10 @@ config_edit_fn pair_edit_bind_to_site, pair_edit_drop_ended, pair_edit_abort_swi
 	pair_edit_advance_switch, pair_edit_adopt_remote_mode, pair_edit_snapshot_synced,
 	pair_edit_clear_recovery_flags;
 job_progress_fn pair_job_progress;
-/* Returns the member `pair` of a volume's status; JSON null if it has none. */
+/*
+ * Returns the JSON member "pair" of a volume's status, which describes its site replication.
+ * Returns JSON null if the volume is not replicated to another site.
+ */
 json_t *pair_status_json_for_volume(const struct request_context *q, uint8_t volume);
 /* Fails the request if the replica at the other site is smaller than `bytes`. */
 void pair_check_remote_size(const struct request_context *q, const struct volume_config *volume,
@@ -145,8 +155,8 @@ void pair_check_remote_size(const struct request_context *q, const struct volume
 json_t *pair_resolve_split_brain(struct request_context *q, const struct volume_config *volume,
 				 bool ours);
 /*
- * In mode SnapshotsOnly, replicates the current data to the other site, which keeps it as snapshot
- * `name`.
+ * For a site replication in the mode SnapshotsOnly, sends the volume's current data to the other
+ * site, which keeps it as snapshot `name`.
  */
 void pair_replicate_snapshot(struct request_context *q, uint32_t id, const char *name);
 

@@ -5,7 +5,7 @@
 #include "agent/report/event_names.h"
 
 #define LIMIT_DEFAULT 1000
-#define LIMIT_MAX     4000 /* per reply; a client continues with `since` */
+#define LIMIT_MAX     4000 /* maximum events per reply; a client gets more with `since` */
 #define FOLLOW_BATCH  256  /* events per reply in follow mode */
 #define MESSAGE_SIZE  512
 
@@ -76,7 +76,10 @@ static _Noreturn void stream_new_events(const struct event_ring *ring, uint64_t 
 	}
 }
 
-/* With `since`, returns the oldest events after that number; otherwise the newest. */
+/*
+ * Handles GetEvents. With the parameter `since`, returns the oldest events after that event number;
+ * otherwise returns the newest events.
+ */
 json_t *handle_get_events(struct request_context *q)
 {
 	const struct event_ring *ring = q->events;

@@ -14,8 +14,9 @@
 /* ---- a common numbering for all events ---- */
 
 /*
- * The indexes in an event refer to the configuration of its time. This table gives each name one
- * number: its newest index, unless another name has that. "" marks an unused number.
+ * A common numbering of objects for all events. The indexes in an event refer to the configuration
+ * that was active when it was logged. This table gives each object name one number: its newest
+ * index, unless another name already has that number. An empty name marks an unused number.
  */
 struct numbering {
 	char node[NODES_MAX][NAME_SIZE], group[GROUPS_MAX][NAME_SIZE];
@@ -48,7 +49,7 @@ static const char *lookup_name_by_number(void *userdata, enum event_name_kind ki
 	return index < list.max && list.names[index][0] ? list.names[index] : NULL;
 }
 
-/* Returns list->max if the name is not there. */
+/* Returns the index of `name` in the list, or list->max if it is not there. */
 static uint16_t find_name_in_list(const struct name_list *list, const char *name)
 {
 	uint16_t i = 0;
@@ -203,7 +204,10 @@ static json_t *timeline_to_json(const struct event_history *events, const struct
 			 milliseconds_to_json(timeline->up_us));
 }
 
-/* Without the parameter "group", the query covers all groups. */
+/*
+ * Builds the timeline query from the request's parameters. Without the parameter "group", the query
+ * covers all groups.
+ */
 static struct timeline_query build_explain_query(const struct request_context *q,
 						 const struct event_history *events)
 {
@@ -216,7 +220,7 @@ static struct timeline_query build_explain_query(const struct request_context *q
 	if (name) /* a group that no event mentions has no timeline */
 		query.group = *name ? find_name_in_list(&groups, name) : GROUPS_MAX;
 	if (query.group == GROUPS_MAX)
-		query.group++; /* an index that no event has */
+		query.group++; /* use an index that matches no event */
 	return query;
 }
 
@@ -232,10 +236,12 @@ json_t *handle_explain(struct request_context *q)
 	if (r < 0 && query.number)
 		fail_exit_with_error("NoSuchEvent",
 				     json_pack("{s:I}", "number", (json_int_t)query.number));
-	/* checked only now, because a removed group still has a timeline */
+	/*
+	 * check only now that the group exists, because a removed group may still have a timeline
+	 */
 	if (r < 0 && param_get(q, "group"))
 		(void)param_required_object(q, "group", "group");
-	if (r < 0) { /* report an empty timeline, because there may be current waits */
+	if (r < 0) { /* send an empty timeline, so that the client still sees current delays */
 		memset(timeline, 0, sizeof *timeline);
 		(void)snprintf(timeline->title, sizeof timeline->title,
 			       "there was no failover yet");

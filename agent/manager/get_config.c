@@ -36,9 +36,13 @@ json_t *handle_get_settings(struct request_context *q)
 
 	if (!kind)
 		fail_exit_invalid_param("kind");
-	name = kind->error ? name : NULL; /* such a type has only one object */
+	/* a type without a not-found error has only one object, so ignore the name */
+	name = kind->error ? name : NULL;
 	for (size_t i = 0; (object = config_get_object(q->config, kind->section, i)); i++)
-		/* each object's struct begins with its name */
+		/*
+		 * `object` can be used as a string, because each object's struct begins with its
+		 * name
+		 */
 		if (!name || strcmp(object, name) == 0)
 			(void)json_array_append_new(
 				objects, json_pack("{s:s, s:o}", "name", object, "text",

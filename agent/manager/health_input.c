@@ -34,7 +34,10 @@ static uint8_t links_down_between(const struct request_context *q, uint8_t a, ui
 	return down;
 }
 
-/* Considers only members whose daemons respond, because other nodes report nothing. */
+/*
+ * Records which links are down between node `a` and each node with a lower index. Only members
+ * whose daemons respond are considered, because other nodes do not report their links.
+ */
 static void collect_down_links(const struct request_context *q, uint8_t a)
 {
 	struct health_node *nodes = q->health->nodes;
@@ -48,7 +51,7 @@ static void collect_down_links(const struct request_context *q, uint8_t a)
 	}
 }
 
-/* some of these problems are checked only once per second */
+/* how long a link problem counts as current; some are detected only once per second */
 #define LINK_PROBLEM_RECENT_US (4 * USEC_PER_SEC)
 
 /*
@@ -62,8 +65,8 @@ static bool is_link_problem_current(const struct hb_link_stats *s, ha_time at, h
 }
 
 /*
- * Collects what arrives from the addresses of an unreachable node, on any link. It is used only for
- * messages.
+ * Collects hints on why node `n` is unreachable, from the packets and errors that arrive from its
+ * addresses on any link. The hints are used only in messages.
  */
 static void collect_unreachable_hints(const struct request_context *q, uint8_t n)
 {
@@ -115,7 +118,10 @@ static void collect_node_health(const struct request_context *q, uint8_t n,
 	fact->unresponsive_us = info.state == PEER_UNRESPONSIVE ? info.unresponsive_us : 0;
 	fact->usable = fact->member && info.mode == NODE_MODE_ONLINE && !fact->unresponsive_us &&
 		       !info.lacks_lease;
-	/* A peer without kernel support never answers a probe. */
+	/*
+	 * Report lost probes only for a peer that has the BPF responder, because other peers never
+	 * answer probes.
+	 */
 	for (uint8_t k = 0; info.kernel_known && k < q->config->n_links; k++)
 		fact->links_lossy |= (uint8_t)(q->shm->nodes[n].links[k].lossy << k);
 	for (unsigned int kind = 0; kind < NETWORK_PROBLEM_COUNT_; kind++) {
@@ -146,7 +152,8 @@ static void collect_remote_view(const struct request_context *q)
 		facts->elsewhere = info.installed.members;
 	}
 	if (node_mask_has(facts->elsewhere, q->self))
-		facts->elsewhere = 0; /* this node is about to install it */
+		/* this node is a member of that view and is about to install it */
+		facts->elsewhere = 0;
 }
 
 static void collect_fencing_health(const struct request_context *q, uint8_t n)
@@ -202,8 +209,11 @@ static void collect_group_health(const struct request_context *q, uint16_t g)
 				   fact->state == GROUP_OFFLINE;
 }
 
-/* Rule E16: the nodes that only a reservation keeps from writing to a shared disk. That is the
- * resource's own reservation, or the one by which a fence device has cut the node off (X13). */
+/*
+ * Returns the nodes that might still write to the shared disk if a SCSI reservation did not prevent
+ * it (E16). The reservation is either the resource's own, or the one by which a fence device has
+ * cut the node off (X13).
+ */
 static node_mask find_possible_disk_writers(const struct request_context *q, uint16_t disk)
 {
 	const struct resource_config *r = &q->config->resources[disk];
@@ -221,7 +231,7 @@ static node_mask find_possible_disk_writers(const struct request_context *q, uin
 		core_get_peer_info(q->core, n, q->now, &peer);
 		if (!shared.reservation && peer.down_confirmation != DOWN_STORAGE_FENCED)
 			continue;
-		/* a member, or its lease may still be valid */
+		/* the node is a member, or its lease may still be valid */
 		if (peer.down_confirmation == DOWN_UNCONFIRMED)
 			found |= state == RESOURCE_STOP_FAILED ? node_bit(n) : 0;
 		else if ((!down_implies_stopped(peer.down_confirmation) ||
@@ -233,8 +243,9 @@ static node_mask find_possible_disk_writers(const struct request_context *q, uin
 }
 
 /*
- * Also finds resources that were stopped individually by a command (G12). One that failed to stop
- * is reported first.
+ * Adds the state of each resource to the health input of its group. This includes resources that
+ * were stopped individually by a command (G12). Among those, one that failed to stop is named in
+ * preference to the others.
  */
 static void collect_resource_health(const struct request_context *q)
 {
@@ -355,7 +366,7 @@ static void collect_database_health(const struct request_context *q,
 	collect_replica_health(q, i, database->id, config->groups[r->group].nodes);
 }
 
-/* All thin volumes are in the same pool. */
+/* Returns how full the thin pool is, in percent. All thin volumes share one pool. */
 static uint8_t thin_pool_used_percent(const struct request_context *q)
 {
 	const struct config *config = q->config;
@@ -370,7 +381,10 @@ static uint8_t thin_pool_used_percent(const struct request_context *q)
 	return (uint8_t)used;
 }
 
-/* One arbiter is enough, so the one with the best reply rate counts. */
+/*
+ * Records the reply rate of an arbiter if it is the best so far. Only the best rate counts, because
+ * one working arbiter is enough.
+ */
 static void collect_arbiter_reply_rate(struct health_input *facts, const struct arbiter_info *info)
 {
 	if (info->state == ARBITER_UNREACHABLE || info->percent <= facts->arbiter_percent)
@@ -415,8 +429,8 @@ static void collect_qdisk_health(const struct request_context *q)
 	facts->disk.holders = info.holders;
 	facts->disk.problem = q->shm->disk_problem;
 	/*
-	 * The node lost its state, and joined a view before it could read what its earlier
-	 * incarnation wrote (B9).
+	 * The quorum disk works but cannot be used: this node lost its state directory, and joined
+	 * a view before it could read what its earlier incarnation had written to the disk (B9).
 	 */
 	if (info.state == QDISK_STATE_STARTING && info.since_success_us != UINT64_MAX) {
 		facts->disk.state = QDISK_STATE_LOST;
@@ -483,7 +497,7 @@ void health_input_collect(const struct request_context *q)
 		facts->nodes[n].lost_state = node_mask_has(self->lost_state, n);
 		collect_fencing_health(q, n);
 	}
-	collect_qdisk_health(q); /* after the nodes, whose entries it updates */
+	collect_qdisk_health(q); /* must come after the loop above, whose node entries it updates */
 	for (uint16_t g = 0; g < facts->n_groups; g++)
 		collect_group_health(q, g);
 	collect_resource_health(q);

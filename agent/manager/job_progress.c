@@ -17,13 +17,18 @@
 
 /* ---- evaluating progress ---- */
 
-/* For jobs that are complete once the configuration has changed. */
+/*
+ * Reports a job as done. Used for jobs that are complete as soon as the configuration has changed.
+ */
 static struct job_progress progress_always_done(const struct request_context *, const struct job *)
 {
 	return job_progress_make(true, 0);
 }
 
-/* The process that executes the steps reports the result, unless it has died. */
+/*
+ * Evaluates a job that consists of volume steps. The process that executes the steps ends the job
+ * itself, so the job is running while that process is alive, and has failed otherwise.
+ */
 static struct job_progress progress_of_step_job(const struct request_context *,
 						const struct job *job)
 {
@@ -53,7 +58,8 @@ static const struct {
 };
 
 /*
- * The node that started a job reports its end. If that node is not a member, the coordinator does.
+ * Returns whether this node must report the end of `job`. That is the task of the node that started
+ * the job or, if that node is not a member, of the coordinator.
  */
 static bool is_responsible_for_job(const struct request_context *q, const struct job *job)
 {
@@ -72,12 +78,12 @@ static void end_job_if_finished(struct request_context *q, const struct job *job
 
 	if (job->state != JOB_RUNNING)
 		return;
-	/* on every node, because it may log an event */
+	/* evaluate the job on every node, because the evaluation may log an event */
 	progress = job_kinds[job->kind].evaluate(q, job);
 	if (progress.state == JOB_RUNNING || !is_responsible_for_job(q, job))
 		return;
 	if (progress.undo && !q->internal)
-		return; /* a query must change nothing; the next cycle undoes it */
+		return; /* a query must not change anything; the periodic cycle reverts the job */
 	agent_conn_end_job(job->number, progress.errmsg);
 	if (progress.undo)
 		config_job_apply(q, &change, progress.undo);
@@ -153,7 +159,10 @@ static void send_health_to_daemon(const struct request_context *q)
 	(void)agent_conn_send(msg);
 }
 
-/* Makes at most one change. The next cycle sees its result. */
+/*
+ * Applies the next automatic configuration change for a volume that is being moved or deleted. It
+ * makes at most one change, so that the next cycle sees the result.
+ */
 static void run_next_volume_maintenance(struct request_context *q)
 {
 	for (uint8_t i = 0; i < q->config->n_volumes; i++) {

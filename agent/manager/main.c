@@ -18,7 +18,7 @@
 #include <sys/resource.h>
 #include <sysexits.h>
 
-#define NICE 10 /* any user with read access can repeat long queries */
+#define NICE 10 /* nice value for long queries, which any user with read access can repeat */
 
 static const char usage[] = "holdfastd starts holdfast-manager, which has no options. "
 			    "See holdfast-manager(8).\n";
@@ -28,7 +28,8 @@ static const char usage[] = "holdfastd starts holdfast-manager, which has no opt
 static const struct {
 	const char *method;
 	manager_handler_fn *handle;
-	config_edit_fn *edit; /* instead of `handle`, for an internal job that is only an edit */
+	/* used instead of `handle` for an internal job that only edits the configuration */
+	config_edit_fn *edit;
 } handlers[] = {
 	/* Requests of clients. */
 	{"GetStatus", .handle = handle_get_status},
@@ -60,10 +61,10 @@ static const struct {
 	{"AccountList", .handle = handle_account_list},
 	{"AccountAdd", .handle = handle_account_add},
 	{"AccountRemove", .handle = handle_account_remove},
-	/* Requests of clients, before holdfastd does its part. */
+	/* Client requests that the manager validates before holdfastd executes them. */
 	{"idle", .handle = handle_idle_check},
 	{"site-key", .handle = handle_site_check_key},
-	/* Requests of clients, after holdfastd has done its part. */
+	/* Client requests that the manager completes after holdfastd has executed its part. */
 	{"command", .handle = handle_command_result},
 	{"site-offer", .handle = handle_site_offer},
 	{"site-refused", .handle = handle_site_pairing_failed},
@@ -86,7 +87,10 @@ static const struct {
 	{"pair-settle", .edit = pair_edit_clear_recovery_flags},
 };
 
-/* `client` is -1 if no client waits for a reply. */
+/*
+ * Runs the handler for the request and exits. `client` is the client's socket, or -1 if no client
+ * waits for a reply.
+ */
 static _Noreturn void run_request_and_exit(struct request_context *q, int control_fd, int client)
 {
 	size_t i = 0, n = sizeof handlers / sizeof *handlers;
@@ -109,8 +113,8 @@ static _Noreturn void run_request_and_exit(struct request_context *q, int contro
 /* ---- the main process ---- */
 
 /*
- * The manager stays root to use the socket of holdfastd, and must be able to reach it in any user's
- * directory.
+ * Drops all capabilities except CAP_DAC_READ_SEARCH. The manager stays root so that it may use the
+ * socket of holdfastd, and needs that capability to reach the socket in any user's directory.
  */
 static int drop_privileges(void)
 {
@@ -122,7 +126,8 @@ static int drop_privileges(void)
 }
 
 /*
- * If fork() fails, the control socket closes without a message, and holdfastd retries the request.
+ * Forks the process that handles one request. If fork() fails, the control socket closes without a
+ * message, and holdfastd retries the request.
  */
 static void fork_request_process(struct request_context *q, const char *message, size_t n,
 				 struct passed_fds fds)
@@ -130,10 +135,11 @@ static void fork_request_process(struct request_context *q, const char *message,
 	state_copy_preload_config(q);
 	if (n < sizeof(struct manager_request) || fds.n == 0 || fork() != 0)
 		return;
-	(void)setsid(); /* so that it survives the termination of the main process */
+	(void)setsid(); /* let the request survive the termination of the main process */
 	(void)signal(SIGCHLD, SIG_DFL);
 	status_socket_close_in_child();
-	(void)dup2(STDERR_FILENO, STDIN_FILENO); /* only the main process may use this socket */
+	/* close the socket to holdfastd, which only the main process may use */
+	(void)dup2(STDERR_FILENO, STDIN_FILENO);
 	memcpy(q, message, sizeof(struct manager_request));
 	q->parameters = json_loadb(message + sizeof(struct manager_request),
 				   n - sizeof(struct manager_request), 0, NULL);
@@ -176,7 +182,10 @@ int main(int argc, char **argv)
 	int r;
 
 	log_set_name(MANAGER_PROGRAM);
-	/* it may have been executed through a file descriptor */
+	/*
+	 * set the process name, which is wrong if the program was executed through a file
+	 * descriptor
+	 */
 	(void)prctl(PR_SET_NAME, MANAGER_PROGRAM);
 	if (argc == 2 && strcmp(argv[1], "--version") == 0)
 		return printf(MANAGER_PROGRAM " %s\n", HOLDFAST_VERSION) < 0;

@@ -48,7 +48,7 @@ uint16_t param_required_object(const struct request_context *q, const char *name
 {
 	enum config_section section = object_type_find(kind)->section;
 	const char *text = param_required_string(q, name);
-	/* also accepts an ID */
+	/* a volume can be specified by name or by ID */
 	int i = section == CONFIG_VOLUME ? config_find_volume(q->config, text)
 					 : config_find_object(q->config, section, text);
 

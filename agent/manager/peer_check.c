@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Checks that commands can reach the other nodes. Otherwise a blocked TCP connection between two
- * nodes would be noticed only when a command needs it. holdfastd therefore has that path
- * (docs/design/channel.md) tested periodically, and the status shows the result.
+ * Checks that commands can reach the other nodes. Without this check, a blocked TCP connection
+ * between two nodes would be noticed only when a command needs it. holdfastd requests the check of
+ * the command channel (docs/design/channel.md) periodically, and the status shows the result.
  */
 #include "agent/manager/request.h"
 
@@ -12,8 +12,9 @@
 #define RETRY_DELAY_S 2
 
 /*
- * Sets msg->text to why the node in `msg` is unreachable, or to "". Returns false if that is
- * unknown because the local proxy is not running, which is reported elsewhere.
+ * Connects to node msg->id through the proxy. Sets msg->text to the error, or to "" on success.
+ * Returns false if there is no result because the local proxy is not running, which is reported
+ * elsewhere.
  */
 static bool probe_proxy_connection(const struct config *config, struct manager_msg *msg)
 {

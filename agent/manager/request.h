@@ -5,7 +5,7 @@
 /*
  * A request is a client's call, or an internal job, that holdfastd has passed to the manager
  * (docs/design/manager.md). Each request has its own process, which runs sequentially and may
- * block. Nothing needs to be freed, and an error ends the process.
+ * block. Handlers need not free memory, and an error ends the process.
  */
 
 #include "include/ipc/status_shm.h"
@@ -30,19 +30,22 @@ struct request_context {
 	const struct core *core;
 	const struct status_shm *shm;
 	struct health_input *health;
-	node_mask known; /* status_reporting_nodes() */
+	node_mask known; /* nodes whose state is known; see status_reporting_nodes() */
 	uint8_t self;
 	ha_time now;
 };
 
-/* Returns the parameters of the reply, or NULL if out of memory or no client waits. */
+/*
+ * Handles a request and returns the parameters of the reply. Returns NULL if out of memory, or if
+ * no client waits for a reply.
+ */
 typedef json_t *manager_handler_fn(struct request_context *q);
 
 /* ---- agent/manager/state_copy.c, agent/manager/health_input.c ---- */
 
 /*
- * Maps the shared memory of holdfastd. Returns -EBADMSG if it is of another build, or another
- * -errno.
+ * Maps the shared memory of holdfastd. Returns 0, -EBADMSG if holdfastd is of another build than
+ * the manager, or another -errno.
  */
 _must_check_ int state_copy_open(struct request_context *q,
 				 const int fds[static MANAGER_SHM_COUNT]);
@@ -50,8 +53,8 @@ _must_check_ int state_copy_open(struct request_context *q,
 void state_copy_preload_config(struct request_context *q);
 void state_copy_refresh(struct request_context *q);
 /*
- * state_copy_refresh() for a process without a control socket. If the snapshot is stale or
- * holdfastd is late, it requests a refresh on the manager's `socket` and waits.
+ * Like state_copy_refresh(), for a process that has no control socket. If the snapshot is stale or
+ * holdfastd is late, it requests a refresh through the manager's `socket` and waits for it.
  */
 void state_copy_refresh_fast_path(struct request_context *q, int socket);
 /* Returns the user groups for each access level, as resolved by holdfastd. */
@@ -60,14 +63,16 @@ const struct varlink_groups *state_copy_access_groups(void);
 void state_copy_sleep_and_refresh(struct request_context *q);
 void health_input_collect(const struct request_context *q);
 /*
- * Returns the message of `node` about its unmet prerequisite for `group`, or with NODE_NONE why the
- * group last failed. Returns NULL if unknown.
+ * Returns the message in which `node` explains its unmet prerequisite for `group`. If `node` is
+ * NODE_NONE, returns why the group last failed instead. Returns NULL if there is no message.
  */
 const char *health_input_prereq_message(const struct request_context *q, uint16_t group,
 					uint8_t node);
 
-/* ---- agent/manager/params.c: parameters. A wrong type fails the request; null counts as absent
- * ---- */
+/*
+ * agent/manager/params.c: these functions read request parameters. A parameter of the wrong type
+ * fails the request, and JSON null counts as absent.
+ */
 
 const json_t *param_get(const struct request_context *q, const char *name);
 const char *param_optional_string(const struct request_context *q, const char *name);
@@ -99,11 +104,11 @@ void status_socket_close_in_child(void);
 /* From now on, this process exits as soon as holdfastd closes the control socket. */
 void agent_conn_init(int control, int client);
 /*
- * Replaces agent_conn_init() for a client that holdfastd does not know of. Messages to holdfastd
- * are then dropped.
+ * Used instead of agent_conn_init() for a client that connected directly to the manager. Messages
+ * to holdfastd are then dropped.
  */
 void agent_conn_init_client_only(int client);
-/* Returns the reply of holdfastd, if this kind of message has one. */
+/* Sends `msg` to holdfastd. Returns the reply if this kind of message has one, otherwise 0. */
 uint64_t agent_conn_send(struct manager_msg msg);
 /* Moves the request to another queue, and waits until it may run there. */
 void agent_conn_enter_queue(enum request_queue queue);
@@ -114,7 +119,7 @@ _Noreturn void agent_conn_return_validated(struct manager_msg msg);
  * request also fails the job.
  */
 uint64_t agent_conn_begin_job(uint8_t kind, const char *object, uint32_t id, uint64_t value);
-/* `errmsg` says why the job failed, or is "" on success. */
+/* Ends the job `number`. `errmsg` says why the job failed, or is "" on success. */
 void agent_conn_end_job(uint64_t number, const char *errmsg);
 
 /*
@@ -133,7 +138,10 @@ bool request_client_disconnected(const struct request_context *q);
  */
 void fail_exit(const char *answer, const char *format, ...)
 	__attribute__((noreturn, format(printf, 2, 3)));
-/* `error` is an error name such as "NoSuchEvent". */
+/*
+ * These functions send an error reply and exit. `error` is a Varlink error name such as
+ * "NoSuchEvent".
+ */
 void fail_exit_with_error(const char *error, json_t *parameters) __attribute__((noreturn));
 void fail_exit_invalid_param(const char *parameter) __attribute__((noreturn));
 void fail_exit_no_such_object(const char *kind, const char *name) __attribute__((noreturn));
@@ -155,21 +163,25 @@ json_t *status_list_to_json(const struct request_context *q, size_t n, status_en
 manager_handler_fn handle_fence_status;
 json_t *status_fencing_to_json(const struct request_context *q);
 /*
- * Like core_get_fence_info(), but hides an obsolete operation. The core remembers a failed one for
- * a while after its target has returned or was confirmed off.
+ * Like core_get_fence_info(), but hides a fence operation that is obsolete. The core remembers a
+ * failed operation for a while after its target has returned or was confirmed off.
  */
 void fence_get_effective_info(const struct request_context *q, uint8_t target,
 			      struct core_fence_info *ret);
 /*
- * Combines the checks of all members: ERROR if none of them could fence the target, UNKNOWN if it
- * has devices that no member checks.
+ * Combines the results of all members' fence device checks for `target`. Returns FENCE_CHECK_ERROR
+ * if no member could fence the target, and FENCE_CHECK_UNKNOWN if the target has devices that no
+ * member checks.
  */
 enum fence_check fence_combined_check(const struct request_context *q, uint8_t target,
 				      const struct core_fence_info *info);
 /* Returns true if the newest known incarnation of the node has been confirmed off. */
 bool fence_is_recorded_off(const struct request_context *q, uint8_t n,
 			   const struct core_fence_info *info);
-/* Returns true if members check the target, but none has verified or checked its devices yet. */
+/*
+ * Returns true if members are responsible for checking the fence devices of `target`, but none has
+ * a result yet.
+ */
 bool fence_check_is_pending(const struct request_context *q, uint8_t target,
 			    const struct core_fence_info *info);
 
@@ -186,8 +198,8 @@ manager_handler_fn handle_idle_check, handle_command_result, handle_get_events, 
 	handle_get_settings;
 manager_handler_fn handle_explain, handle_get_failovers;
 /*
- * Converts an event for clients. It uses the names from the time of the event, which may since have
- * been reused.
+ * Converts an event to JSON for clients. Objects are given the names that they had when the event
+ * was logged, although those names may have been reused since.
  */
 json_t *event_to_json(const struct event_record *record);
 

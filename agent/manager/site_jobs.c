@@ -33,7 +33,10 @@ static unsigned int count_pairs_with_site(const struct config *config,
 	return n;
 }
 
-/* Before adding a site, removes the entries of expired pairing keys. */
+/*
+ * Returns the job's site, and adds it to the configuration if it does not exist. Before adding it,
+ * removes the site entries whose pairing key has expired.
+ */
 static struct site_config *find_or_add_site(struct config_job *job, struct config *config)
 {
 	int at = site_find_by_id(config, job->id);
@@ -55,10 +58,13 @@ static struct site_config *find_or_add_site(struct config_job *job, struct confi
 
 /* ---- a site's description of itself ---- */
 
-/* Returns false if the addresses are missing or invalid. */
+/*
+ * Reads the addresses and port of the other site from `msg`. Returns false if they are missing or
+ * invalid.
+ */
 static bool parse_site_addresses(const json_t *msg, struct site_config *site)
 {
-	/* must live until the configuration is printed */
+	/* static, because the list must stay valid until the configuration is printed */
 	static char *addresses[SITE_ADDRESSES_MAX + 1];
 	const json_t *port = json_object_get(msg, "port"),
 		     *list = json_object_get(msg, "addresses");
@@ -81,7 +87,7 @@ static bool parse_site_addresses(const json_t *msg, struct site_config *site)
 	return true;
 }
 
-/* Sets the name, addresses, port and UUID. */
+/* Sets the name, addresses, port and cluster UUID of `site` from the other site's message. */
 static void parse_site_identity(struct config_job *job, const struct config *config,
 				struct site_config *site)
 {
@@ -101,14 +107,17 @@ static void parse_site_identity(struct config_job *job, const struct config *con
 	site->cluster_uuid = (char *)(uintptr_t)uuid;
 }
 
-/* Applies when the pairing key was used, or the other cluster's addresses have changed. */
+/*
+ * Updates a site's entry after the other cluster has used the pairing key, or after its addresses
+ * have changed.
+ */
 void site_edit_update_identity(struct config_job *job, struct config *config)
 {
 	struct site_config *site = find_job_site(job, config);
 	char *encrypted = config_job_string_param(job, "secret");
 
 	if (!site || (encrypted && site->cluster_uuid))
-		return; /* another node has done it already */
+		return; /* the site is gone, or another node has already made this change */
 	if (encrypted) {
 		site->secret = encrypted;
 		site->key_until_s = 0;
@@ -128,7 +137,10 @@ void site_edit_replace_secret(struct config_job *job, struct config *config)
 
 /* ---- SiteStart, SiteComplete, SiteRemove ---- */
 
-/* A paired site can write to volumes that are used here, and so become root. */
+/*
+ * Fails the request unless the client may pair sites. This is restricted because a paired site can
+ * write to volumes that are used here, and can thereby gain root access.
+ */
 static void check_pairing_permission(const struct request_context *q)
 {
 	if (!q->admin && !q->config->site.operators_pair)
@@ -155,7 +167,10 @@ static void check_can_add_site(const struct config *config)
 		fail_exit_with_error("TooMany", json_pack("{s:i}", "limit", SITES_MAX));
 }
 
-/* Adds a site entry that waits for a cluster to use its key. */
+/*
+ * Adds the entry for a site that is not paired yet, and builds the pairing key that the other
+ * cluster must use.
+ */
 static void edit_offer_site(struct config_job *job, struct config *config)
 {
 	struct site_config *site = find_or_add_site(job, config);
@@ -191,8 +206,8 @@ static _Noreturn void fail_key_rejected(const char *reason)
 }
 
 /*
- * Validates the key as far as that is possible locally. holdfastd then presents it to the other
- * site.
+ * Validates a site pairing key as far as that is possible locally. holdfastd then presents the key
+ * to the other site.
  */
 json_t *handle_site_check_key(struct request_context *q)
 {
@@ -218,7 +233,7 @@ json_t *handle_site_check_key(struct request_context *q)
 	agent_conn_return_validated(msg);
 }
 
-/* The other site has not accepted the key. */
+/* Reports to the client why the other site has not accepted the pairing key. */
 json_t *handle_site_pairing_failed(struct request_context *q)
 {
 	const json_t *talk = param_get(q, "talk");
@@ -234,7 +249,8 @@ json_t *handle_site_pairing_failed(struct request_context *q)
 }
 
 /*
- * The pairing takes effect here at once, and at the other site with this cluster's first message.
+ * Adds the other site to the configuration after it has accepted the pairing key. The pairing takes
+ * effect here at once, and at the other site when this cluster's first message arrives.
  */
 static void edit_complete_pairing(struct config_job *job, struct config *config)
 {
@@ -268,7 +284,7 @@ static void edit_remove_site(struct config_job *job, struct config *config)
 	CONFIG_LIST_REMOVE(config->sites, config->n_sites, site);
 }
 
-/* The site is given by name or by ID. */
+/* Handles SiteRemove. The client specifies the site by name or by ID. */
 json_t *handle_site_remove(struct request_context *q)
 {
 	const char *name = param_required_string(q, "site");

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Volumes that are replicated to another site (docs/design/volumes.md, Y3 to Y9): the commands of
- * administrators, the jobs that holdfastd starts in response to the other site (agent/api/pair*.c),
- * and the status.
+ * Site replication: a pair of volumes, one at each site, of which one is the source
+ * (docs/design/volumes.md, Y3 to Y9). This file has the administrator's commands, the jobs that
+ * holdfastd starts in response to the other site (agent/api/pair*.c), and the status.
  */
 #include "agent/manager/config_job.h"
 
@@ -14,11 +14,12 @@
 #include <stdio.h>
 #include <string.h>
 
-#define OFFER_TIMEOUT_US (10 * USEC_PER_SEC) /* for the other site to announce a key */
-/* for the other site to confirm that its key was used */
+/* how long to wait for the other site to announce a pairing key */
+#define OFFER_TIMEOUT_US (10 * USEC_PER_SEC)
+/* how long to wait for the other site to confirm that its pairing key was used */
 #define BIND_TIMEOUT_US (30 * USEC_PER_SEC)
-#define PAIR_SWITCH_S	120 /* a switch that takes longer is abandoned */
-#define PAIR_VALUE_HEAL 100 /* `value` of a PairModify job that resolves a split brain */
+#define PAIR_SWITCH_S	120 /* a switchover between sites is abandoned after this time */
+#define PAIR_VALUE_HEAL 100 /* marks, in job.value, a PairModify job that resolves a split brain */
 
 /* ---- lookups ---- */
 
@@ -27,7 +28,10 @@ static const struct shm_pair *get_pair_status(const struct request_context *q, u
 	return &q->shm->volumes[config_find_volume_by_id(q->config, id)].pair;
 }
 
-/* Returns NULL if the pair has no site yet. */
+/*
+ * Returns the last known state of the other site of `pair`, or NULL if no site has used the pairing
+ * key yet.
+ */
 static const struct remote_site_state *get_remote_site_state(const struct request_context *q,
 							     const struct pair_config *pair)
 {
@@ -77,7 +81,10 @@ static const struct volume_config *get_volume_param(const struct request_context
 	return volume;
 }
 
-/* Fails unless the volume has a pair whose key has been used. */
+/*
+ * Returns the site replication of `volume`. Fails the request if there is none, or if no other site
+ * has used its pairing key yet.
+ */
 static const struct pair_config *get_bound_pair_or_fail(const struct request_context *q,
 							const struct volume_config *volume)
 {
@@ -139,7 +146,10 @@ static _Noreturn void fail_key_rejected(const char *reason)
 
 /* ---- PairStart ---- */
 
-/* A new key invalidates the previous one. */
+/*
+ * Offers the volume for site replication and builds the pairing key for the other site. A new key
+ * invalidates the previous one.
+ */
 static void edit_offer_pair(struct config_job *change, struct config *config)
 {
 	int volume = config_find_volume_by_id(config, change->id);
@@ -195,7 +205,7 @@ static void edit_join_pair(struct config_job *change, struct config *config)
 	const json_t *p = change->q->parameters;
 
 	if (pair && field_equals(p, "uuid", pair->uuid))
-		return; /* already joined by the first attempt */
+		return; /* the first attempt of this job has already added the pair */
 	if (volume < 0 || pair)
 		fail_exit("paired", "volume %.40s is paired already", change->object);
 	pair = add_pair_to_config(change, config, &config->volumes[volume]);
@@ -209,8 +219,8 @@ static void edit_join_pair(struct config_job *change, struct config *config)
 }
 
 /*
- * Returns the group that uses the volume now, or NULL. Data must not be overwritten under a running
- * service.
+ * Returns the name of the running group that uses the volume, or NULL. The volume's data must not
+ * be overwritten while a service uses it.
  */
 static const char *find_group_using_volume(const struct request_context *q,
 					   const struct volume_config *volume)
@@ -248,7 +258,7 @@ static void check_volume_can_join_pair(const struct request_context *q,
 			  volume->name, user);
 }
 
-/* No site has announced the key in time. */
+/* Fails the request because no site has announced the pairing key in time. */
 static _Noreturn void fail_key_not_announced(const struct request_context *q,
 					     const struct pair_key *key)
 {
@@ -268,7 +278,10 @@ static _Noreturn void fail_key_not_announced(const struct request_context *q,
 	fail_key_rejected("used");
 }
 
-/* Fails the request if the key itself is invalid. */
+/*
+ * Returns the parsed parameter "key". Fails the request if the key is malformed or is already in
+ * use in this cluster.
+ */
 static struct pair_key get_pairing_key_param(const struct request_context *q)
 {
 	const struct pair_config *pairs = q->config->pairs;
@@ -283,7 +296,10 @@ static struct pair_key get_pairing_key_param(const struct request_context *q)
 	return key;
 }
 
-/* Returns the site that announces the key. Each site repeats its keys every few seconds. */
+/*
+ * Waits until a site announces the pairing key, and returns that site's index. Each site announces
+ * its unused keys every few seconds. Fails the request after OFFER_TIMEOUT_US.
+ */
 static uint8_t wait_for_key_announcement(struct request_context *q, const struct pair_key *key)
 {
 	ha_time until = ha_time_add(clock_boottime(), OFFER_TIMEOUT_US);
@@ -295,7 +311,11 @@ static uint8_t wait_for_key_announcement(struct request_context *q, const struct
 	fail_key_not_announced(q, key);
 }
 
-/* The key is checked first, so that a wrong key is reported regardless of the volume. */
+/*
+ * Handles PairComplete, which makes a local volume the replica of the volume that the pairing key
+ * names. The key is checked first, so that a wrong key is reported even if the volume is unsuitable
+ * too.
+ */
 json_t *handle_pair_complete(struct request_context *q)
 {
 	const struct pair_key key = get_pairing_key_param(q);
@@ -306,7 +326,10 @@ json_t *handle_pair_complete(struct request_context *q)
 	if (pair_find_by_volume_id(q->config, get_volume_param(q)->id))
 		fail_already_paired(get_volume_param(q));
 	site = wait_for_key_announcement(q, &key);
-	/* the user may have noticed that it is the wrong volume */
+	/*
+	 * do not overwrite the volume if the user has interrupted the command, perhaps on noticing
+	 * a wrong volume name
+	 */
 	if (request_client_disconnected(q))
 		fail_exit("failed", "the command was interrupted");
 	remote = site_find_pair_report(&q->shm->sites[site], key.uuid);
@@ -363,7 +386,10 @@ json_t *handle_pair_modify(struct request_context *q)
 					  JOB_PAIR_MODIFY);
 }
 
-/* The local volume becomes independent, regardless of which site was the source. */
+/*
+ * Ends the site replication of a volume. The local volume becomes independent, regardless of which
+ * site was the source.
+ */
 static void edit_remove_pair(struct config_job *change, struct config *config)
 {
 	struct pair_config *pair = pair_find_by_volume_id(config, change->id);
@@ -393,7 +419,10 @@ json_t *handle_pair_remove(struct request_context *q)
 
 /* ---- changing the source: gracefully (Y6), or without the other site (Y7) ---- */
 
-/* The inverse of pair_state_from_config(). */
+/*
+ * Writes the term and the source role from `local` into the pair's configuration. This is the
+ * inverse of pair_state_from_config().
+ */
 static void store_pair_term(struct config *config, struct pair_config *pair,
 			    const struct pair_local_state *local)
 {
@@ -415,8 +444,9 @@ static void store_pair_term(struct config *config, struct pair_config *pair,
 }
 
 /*
- * Begins a switch: the source offers the volume, or the other site requests it. `value` is nonzero
- * if this site should become the source.
+ * Begins a switchover between sites: either this site is the source and offers the volume, or it
+ * requests the volume from the source. change->value is nonzero if this site should become the
+ * source.
  */
 static void edit_begin_switch(struct config_job *change, struct config *config)
 {
@@ -429,8 +459,9 @@ static void edit_begin_switch(struct config_job *change, struct config *config)
 }
 
 /*
- * The parameter "term" is the newest known term of the other site. With PAIR_VALUE_HEAL, the data
- * that site has written may be discarded.
+ * Makes this site the replication source without the other site's consent. The request parameter
+ * "term" is the newest known term of the other site. If change->value is PAIR_VALUE_HEAL, the data
+ * that the other site has written may be discarded.
  */
 static void edit_become_source(struct config_job *change, struct config *config)
 {
@@ -468,7 +499,10 @@ static json_t *start_become_source_job(struct request_context *q, uint32_t id, b
 					  over ? JOB_PAIR_MODIFY : JOB_PAIR_SWITCH);
 }
 
-/* Says how much data the replica lacks, if that is known. */
+/*
+ * Fails a takeover that was requested without --accept-data-loss. The message says how far the
+ * local replica is behind, if that is known.
+ */
 static _Noreturn void fail_with_data_loss_warning(const struct pair_config *pair,
 						  uint64_t complete_us)
 {
@@ -493,7 +527,7 @@ static json_t *check_and_force_takeover(struct request_context *q,
 	const struct shm_pair *status = get_pair_status(q, volume->id);
 	const struct pair_report *remote = get_remote_pair_info(q, pair);
 
-	/* then that site must release it */
+	/* a reachable site that still uses the volume must release it first */
 	if (remote && remote->serves && is_remote_site_connected(q, pair))
 		fail_exit(
 			"in-use",
@@ -519,7 +553,10 @@ json_t *handle_pair_switch(struct request_context *q)
 
 	if (state == PAIR_STATE_ACTIVE && !pair->source && !accept &&
 	    !is_remote_site_connected(q, pair))
-		/* with accept_data_loss, a graceful switch is still tried first */
+		/*
+		 * treat the link as down; with accept_data_loss, a graceful switchover is tried
+		 * first
+		 */
 		state = PAIR_STATE_CUT;
 	if (state == PAIR_STATE_ACTIVE || (state == PAIR_STATE_SWITCHING && !accept))
 		return config_job_apply_and_track(q, make_volume_job(q, volume->id, !pair->source),
@@ -542,7 +579,10 @@ json_t *handle_pair_switch(struct request_context *q)
 	return check_and_force_takeover(q, volume, pair);
 }
 
-/* The job may have been queued, so the conditions that holdfastd saw are checked again (Y7). */
+/*
+ * Takes the volume over automatically. The job may have waited in a queue, so the conditions under
+ * which holdfastd started it are checked again (Y7).
+ */
 static void edit_automatic_takeover(struct config_job *change, struct config *config)
 {
 	const struct pair_config *pair = find_pair_or_fail(change, config);
@@ -558,7 +598,7 @@ static void edit_automatic_takeover(struct config_job *change, struct config *co
 	edit_become_source(change, config);
 }
 
-/* The switch and the takeover, as internal jobs of holdfastd. */
+/* The next two handlers run a switchover and a takeover as internal jobs of holdfastd. */
 json_t *handle_pair_auto_switch(struct request_context *q)
 {
 	return config_job_apply_and_track(q,
@@ -574,7 +614,10 @@ json_t *handle_pair_auto_takeover(struct request_context *q)
 
 /* ---- after a split brain ---- */
 
-/* This site gives up its data. The other site decides when it learns of that. */
+/*
+ * Records that this site gives up its data after a split brain. The other site completes the
+ * recovery when it learns of that.
+ */
 static void edit_discard_local_data(struct config_job *change, struct config *config)
 {
 	struct pair_config *pair = pair_find_by_volume_id(config, change->id);
@@ -620,8 +663,8 @@ void pair_replicate_snapshot(struct request_context *q, uint32_t id, const char 
 }
 
 /*
- * In mode SnapshotsOnly: the other site has all data of the snapshot `refresh`, and should now keep
- * it.
+ * In the mode SnapshotsOnly, records that the other site has received all data of the snapshot
+ * pair->refresh, and should now keep it as a snapshot too.
  */
 void pair_edit_snapshot_synced(struct config_job *change, struct config *config)
 {
@@ -635,7 +678,7 @@ void pair_edit_snapshot_synced(struct config_job *change, struct config *config)
 
 /* ---- jobs that holdfastd starts in response to the other site ---- */
 
-/* Binds the pair to the first site that reports having used its key. */
+/* Binds the site replication to the first site that reports having used its pairing key. */
 void pair_edit_bind_to_site(struct config_job *change, struct config *config)
 {
 	struct pair_config *pair = pair_find_by_volume_id(config, change->id);
@@ -649,8 +692,8 @@ void pair_edit_bind_to_site(struct config_job *change, struct config *config)
 }
 
 /*
- * The volume itself is unchanged, so a replica stays unused until an administrator decides
- * otherwise.
+ * Removes a site replication that the other site has ended. The volume itself is unchanged, so a
+ * local replica stays unused until an administrator decides otherwise.
  */
 void pair_edit_drop_ended(struct config_job *change, struct config *config)
 {
@@ -661,7 +704,7 @@ void pair_edit_drop_ended(struct config_job *change, struct config *config)
 	CONFIG_LIST_REMOVE(config->pairs, config->n_pairs, pair);
 }
 
-/* The volume did not change sites in time. */
+/* Cancels a switchover between sites that has not completed in time. */
 void pair_edit_abort_switch(struct config_job *change, struct config *config)
 {
 	struct pair_config *pair = pair_find_by_volume_id(config, change->id);
@@ -684,15 +727,15 @@ void pair_edit_advance_switch(struct config_job *change, struct config *config)
 
 	if (!pair || pair->term != (uint64_t)field_get_int(p, "from") ||
 	    pair->until_s != (uint64_t)field_get_int(p, "until"))
-		return; /* the pair has changed since the step was computed */
+		return; /* the pair has changed since holdfastd chose this switchover step */
 	local = pair_state_from_config(pair);
 	pair_apply_step(&local, &theirs, step);
 	store_pair_term(config, pair, &local);
 }
 
 /*
- * The replicas are identical again, so the flags of a forced takeover or a split-brain recovery are
- * cleared.
+ * Clears the flags of a forced takeover or a split-brain recovery, once the replicas at both sites
+ * are identical again.
  */
 void pair_edit_clear_recovery_flags(struct config_job *change, struct config *config)
 {
@@ -797,7 +840,10 @@ json_t *pair_status_json_for_volume(const struct request_context *q, uint8_t vol
 		.message = *message ? message : NULL, .notes = pair->notes ? pair->notes : "");
 }
 
-/* For PairSwitch, `value` is nonzero if this site should become the source. */
+/*
+ * Returns the progress of a job that concerns a site replication. For PairSwitch, job->value is
+ * nonzero if this site should become the source.
+ */
 struct job_progress pair_job_progress(const struct request_context *q, const struct job *job)
 {
 	const struct pair_config *pair = pair_find_by_volume_id(q->config, job->id);

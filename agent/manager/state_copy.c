@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Copies the core and the status snapshot out of shared memory. These are seqlock readers:
- * holdfastd never waits for us, so we copy again if it wrote meanwhile.
+ * Copies the core and the status snapshot out of shared memory. These functions are seqlock
+ * readers: holdfastd never waits for the manager, so the copy is repeated if holdfastd wrote
+ * meanwhile.
  */
 #include "agent/manager/request.h"
 
@@ -16,9 +17,9 @@
 #include <sys/stat.h>
 
 #define SNAPSHOT_MAX_AGE_US (200 * USEC_PER_MSEC) /* an older snapshot is refreshed */
-/* if an iteration is this late, holdfastd may hang */
+/* if the daemon's loop is overdue by this much, it may be hung */
 #define DAEMON_LATE_US	 (100 * USEC_PER_MSEC)
-#define REFRESHES_MAX	 2 /* refreshes because of events that arrived meanwhile */
+#define REFRESHES_MAX	 2 /* maximum number of refreshes to catch up with new events */
 #define POLL_INTERVAL_MS 50
 #define SPIN_SLEEP_US	 100
 
@@ -78,7 +79,10 @@ static uint64_t seqlock_read_begin(const uint64_t *count)
 
 /* ---- the configuration ---- */
 
-/* Returns -EAGAIN if the snapshot was written meanwhile. */
+/*
+ * Parses the configuration text in the snapshot if it has changed. Returns 0, -EAGAIN if the
+ * snapshot was written during the copy, or another -errno.
+ */
 static int load_config_if_changed(struct request_context *q)
 {
 	const struct status_shm *b = shared.shm;
@@ -112,7 +116,10 @@ void state_copy_preload_config(struct request_context *q)
 
 /* ---- the snapshot and the core ---- */
 
-/* The length may come from a snapshot that is being written, and can have any value. */
+/*
+ * Copies `bytes` bytes, but at most `capacity`. The limit is needed because the length may come
+ * from a snapshot that is being written, and can then have any value.
+ */
 static void copy_bounded(void *to, const void *from, size_t bytes, size_t capacity)
 {
 	memcpy(to, from, bytes < capacity ? bytes : capacity);
@@ -139,7 +146,10 @@ static void copy_status_snapshot(const struct config *config)
 	} while (!seqlock_read_is_valid(&from->seqlock.status_seq, seq));
 }
 
-/* Returns the seqlock fields that belong to the copy. */
+/*
+ * Copies the core out of shared memory. Returns the seqlock fields as they were at the time of the
+ * copy.
+ */
 static struct shm_seqlock copy_core_state(void)
 {
 	const struct shm_seqlock *seqlock = &shared.shm->seqlock;
@@ -167,8 +177,8 @@ static void allocate_state_copy(struct request_context *q)
 }
 
 /*
- * Returns false if the core, the snapshot and the configuration do not match. Sets *ret_old if the
- * snapshot is outdated.
+ * Copies the configuration, the snapshot and the core. Returns false if the three copies do not
+ * belong to the same configuration. Sets *ret_old if the snapshot is outdated.
  */
 static bool copy_consistent_state(struct request_context *q, bool *ret_old)
 {
@@ -190,7 +200,7 @@ static bool copy_consistent_state(struct request_context *q, bool *ret_old)
 	       q->shm->config_number == local.config_number;
 }
 
-/* Returns once holdfastd has updated the snapshot. */
+/* Asks holdfastd to update the snapshot, and waits until it has done so. */
 static void request_snapshot_refresh(void)
 {
 	const struct shm_seqlock *seqlock = &shared.shm->seqlock;

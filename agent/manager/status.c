@@ -87,8 +87,9 @@ static json_t *warnings_to_json(const struct status_shm *shm, const struct healt
 /* ---- the cluster ---- */
 
 /*
- * Normal: healthy. Caution: degraded. Error: a service is down. Suspend: maintenance mode, in which
- * a service may be down without any recovery.
+ * Returns the cluster's overall status: "Normal" if it is healthy, "Caution" if it is degraded,
+ * "Error" if a service is down, and "Suspend" in maintenance mode, in which a service may be down
+ * without being recovered.
  */
 static const char *cluster_status_name(enum health_level level, const struct health_input *facts)
 {
@@ -138,7 +139,7 @@ static json_t *arbiters_to_json(const struct request_context *q)
 	return arbiters;
 }
 
-/* Returns JSON null if there is no quorum disk. */
+/* Returns the status of the quorum disk, or JSON null if there is none. */
 static json_t *qdisk_to_json(const struct request_context *q)
 {
 	static const char *const state_names[QDISK_STATE_COUNT_] = {

@@ -104,7 +104,7 @@ static const char *null_if_empty(const char *text)
 	return *text ? text : NULL;
 }
 
-/* Example: "pdu:3" */
+/* Formats the name of a fence device with its optional plug, for example "pdu:3". */
 static char *format_device_name(const char *device, const char *plug, char name[2 * NAME_SIZE + 1])
 {
 	(void)snprintf(name, 2 * NAME_SIZE + 1, "%s%s%s", device, *plug ? ":" : "", plug);
@@ -120,7 +120,11 @@ static bool has_fencing_status(const struct request_context *q, uint8_t n,
 	       info->state != FENCE_IDLE || info->confirmed_by_admin || info->votes_discounted;
 }
 
-/* Returns the target's fault, or else its first device that failed the local check, or NULL. */
+/*
+ * Returns a description of the first known problem with the fence devices of `target`: a
+ * verification fault, or else a device that failed this node's check. Returns NULL if there is no
+ * problem.
+ */
 static const char *describe_first_device_error(const struct request_context *q, uint8_t target,
 					       char text[PROBLEM_SIZE])
 {
@@ -167,7 +171,10 @@ json_t *status_fencing_to_json(const struct request_context *q)
 
 /* ---- FenceStatus ---- */
 
-/* Other nodes check the devices that fence this node, so they are "Unused" here. */
+/*
+ * Returns the display status of a fence device. The devices that fence this node are checked only
+ * by other nodes, so they are shown as "Unused" here.
+ */
 static const char *device_status_name(const struct request_context *q, const struct fence_device *d)
 {
 	if (d->target == q->self)
@@ -177,7 +184,10 @@ static const char *device_status_name(const struct request_context *q, const str
 						: "Unknown";
 }
 
-/* The devices of a level are in the order of the configuration. */
+/*
+ * Returns the status of one fencing level of node `n`. Its devices are listed in configuration
+ * order.
+ */
 static json_t *fence_level_to_json(const struct request_context *q, uint8_t n, uint8_t level)
 {
 	struct fence_outlet outlets[FENCE_LEVEL_DEVICES_MAX];

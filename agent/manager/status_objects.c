@@ -118,7 +118,10 @@ static const char *node_status_name(const struct core_peer_info *info, bool link
 		return info->phase == NODE_MODE_STARTING ? "Online Pending" : "Offline Pending";
 	if (info->state == PEER_MEMBER)
 		return member_status_name(info, links_ok);
-	/* otherwise it is being kept out of the view */
+	/*
+	 * a reachable non-member that is not online is starting or stopped; one that is online is
+	 * being kept out of the view
+	 */
 	if (info->state == PEER_REACHABLE && info->mode != NODE_MODE_ONLINE)
 		return info->mode == NODE_MODE_STOPPED ? "Offline" : "Online Pending";
 	return info->state < PEER_STATE_COUNT_ ? state_names[info->state] : "Unknown";
@@ -150,8 +153,9 @@ static bool are_all_links_up(const struct health_input *facts, uint8_t node)
 }
 
 /*
- * The quorum disk is shown like a heartbeat link: whether this node can use it, or whether the
- * other node writes to it.
+ * Returns the display status of the quorum disk for `node`, which is shown like a heartbeat link.
+ * For this node, it says whether the disk is usable. For another node, it says whether that node
+ * writes to the disk.
  */
 static const char *qdisk_status_name(const struct request_context *q, uint8_t node)
 {
@@ -183,7 +187,8 @@ json_t *status_node_to_json(const struct request_context *q, size_t index)
 	const struct node_config *config = config_get_present_node(q->config, index);
 	uint8_t n = (uint8_t)(config - q->config->nodes);
 	struct core_peer_info info;
-	bool cut_off = q->health->nodes[n].cut_off; /* neither unreachable nor healthy */
+	/* the node is neither unreachable nor healthy */
+	bool cut_off = q->health->nodes[n].cut_off;
 	bool seen, stalled, starved;
 
 	core_get_peer_info(q->core, n, q->now, &info);
@@ -218,7 +223,10 @@ json_t *status_node_to_json(const struct request_context *q, size_t index)
 
 /* ---- groups ---- */
 
-/* A node that has left and is unreachable may have restarted without our noticing. */
+/*
+ * Returns whether `node` is known to be stopped. A node that has left must also still be reachable,
+ * because otherwise it may have restarted unnoticed.
+ */
 static bool is_node_known_stopped(const struct request_context *q, uint8_t node)
 {
 	return q->health->nodes[node].state == PEER_LEFT &&
@@ -226,8 +234,9 @@ static bool is_node_known_stopped(const struct request_context *q, uint8_t node)
 }
 
 /*
- * Without a view, we know only our own state, and that nodes that left gracefully run nothing. A
- * group that does not run here may run elsewhere, unless all nodes have left.
+ * Returns whether this node knows what runs in the whole cluster. Without a view, it knows only its
+ * own state, and that nodes that left gracefully run nothing. A group that does not run here may
+ * then run elsewhere, unless all nodes have left.
  */
 static bool is_cluster_state_known(const struct request_context *q)
 {
@@ -357,7 +366,10 @@ json_t *status_group_to_json(const struct request_context *q, size_t index)
 
 /* ---- resources ---- */
 
-/* Returns the time since the built-in check last found the resource running here. */
+/*
+ * Returns the time since the built-in health check last found the resource running on this node, or
+ * STATUS_NONE.
+ */
 static uint64_t time_since_check_passed_us(const struct request_context *q, uint16_t resource)
 {
 	ha_time at = q->shm->check_passed_at[resource];
@@ -417,7 +429,9 @@ static const char *monitor_status_name(uint8_t status)
 	return status < MONITOR_STATUS_COUNT_ ? state_names[status] : "Unknown";
 }
 
-/* The current status on a node outside the view is unknown. */
+/*
+ * Returns the display status of a monitor on `node`. It is "Unknown" for a node outside the view.
+ */
 static const char *monitor_status_name_on_node(const struct core_monitor_info *info,
 					       unsigned int node)
 {
@@ -456,8 +470,8 @@ static json_t *monitor_on_node_to_json(const struct request_context *q,
 }
 
 /*
- * Nodes with the most common status are not listed, because the status would be megabytes long
- * otherwise.
+ * Returns the status that the monitor has on most of `nodes`. The output omits the nodes with that
+ * status, because it could otherwise be megabytes long.
  */
 static const char *most_common_monitor_status(const struct core_monitor_info *info, node_mask nodes)
 {
@@ -485,7 +499,10 @@ static json_t *monitor_exceptions_to_json(const struct request_context *q,
 	return servers;
 }
 
-/* JSON null stands for all nodes that can host groups. */
+/*
+ * Returns the names of the nodes on which a monitor runs, or JSON null if these are all the nodes
+ * that can host groups.
+ */
 static json_t *monitor_nodes_to_json(const struct config *config, node_mask nodes)
 {
 	node_mask hosting = 0;
@@ -527,7 +544,10 @@ static const char *recovery_target_name(const struct config *config,
 	}
 }
 
-/* A node that has left gracefully runs no monitors. */
+/*
+ * Shows the monitor as offline on each node that has left gracefully, because such a node runs no
+ * monitors.
+ */
 static void mark_departed_nodes_offline(const struct request_context *q, node_mask nodes,
 					struct core_monitor_info *info)
 {

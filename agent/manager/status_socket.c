@@ -14,8 +14,8 @@
 #include <string.h>
 #include <sys/socket.h>
 
-#define PROCESSES_MAX	  4 /* further clients wait to be accepted */
-#define PROCESS_TIMEOUT_S 1 /* the client has given up by then */
+#define PROCESSES_MAX	  4 /* maximum concurrent clients; further ones wait in the accept queue */
+#define PROCESS_TIMEOUT_S 1 /* a child is killed after this time, when its client has given up */
 
 static struct varlink_listener listener = {.fd = -1};
 static bool listen_attempted;
@@ -41,7 +41,8 @@ void status_socket_open(const struct request_context *q)
 	listen_attempted = true;
 	r = varlink_status_address(q->config->socket_path, &address);
 	if (r >= 0) {
-		(void)unlink(address.sun_path); /* a frozen previous manager may still have it */
+		/* a previous manager that is frozen may still be bound to this path */
+		(void)unlink(address.sun_path);
 		r = varlink_listener_open(&listener, address.sun_path);
 	}
 	if (r < 0)
@@ -82,7 +83,10 @@ static void accept_status_client(struct request_context *q)
 	int exit_pipe[2];
 
 	if (client < 0 && errno != EAGAIN && errno != ECONNABORTED && errno != EINTR) {
-		/* out of descriptors or memory: poll() would never wait again */
+		/*
+		 * out of descriptors or memory: stop listening, or poll() would return at once
+		 * forever
+		 */
 		status_socket_close();
 		listen_attempted = false;
 	}

@@ -59,7 +59,10 @@ static int find_node_with_problem(const struct health_volume *fact)
 	return -1;
 }
 
-/* Describes the condition that a move of a replica may be waiting for. */
+/*
+ * If a replica move has not begun synchronizing yet, writes to `message` which condition it is
+ * waiting for.
+ */
 static void describe_pending_move(const struct config *config, const struct volume_config *volume,
 				  char message[HEALTH_TEXT_SIZE])
 {
@@ -157,7 +160,10 @@ json_t *status_volume_to_json(const struct request_context *q, size_t index)
 		.notes = volume->notes ? volume->notes : "");
 }
 
-/* The replicas of a database are evaluated like those of a volume (docs/design/postgres.md). */
+/*
+ * Returns the status of a database. Its replicas are evaluated like those of a volume
+ * (docs/design/postgres.md).
+ */
 json_t *status_database_to_json(const struct request_context *q, size_t index)
 {
 	const struct config *config = q->config;
@@ -176,7 +182,7 @@ json_t *status_database_to_json(const struct request_context *q, size_t index)
 		status = "Offline";
 	else if (verdict.level == HEALTH_DOWN || group->current == NODE_NONE)
 		status = "Error";
-	/* its group is placed, but there is no primary */
+	/* the database's group has a node, but no primary is running there */
 	else if (!fact->on[group->current].in_sync)
 		status = "Offline";
 	else if (verdict.level != HEALTH_HEALTHY || fact->up_to_date != fact->replicas)
@@ -190,7 +196,10 @@ json_t *status_database_to_json(const struct request_context *q, size_t index)
 			   .created = !health_is_new_database(fact));
 }
 
-/* Includes the pool space on this node, as reported by its replicas. */
+/*
+ * Handles VolumeList. The reply includes the size and free space of this node's storage pool, as
+ * reported by the local replicas.
+ */
 json_t *handle_volume_list(struct request_context *q)
 {
 	const struct volume_config *only = param_get(q, "volume") ? param_required_volume(q) : NULL;

@@ -21,7 +21,7 @@ static void edit_add_account(struct config_job *job, struct config *config)
 	for (uint8_t i = 0; i < config->n_accounts; i++) {
 		if (config->accounts[i].id == job->id &&
 		    strcmp(config->accounts[i].name, name) == 0)
-			return; /* already added by the first attempt */
+			return; /* the first attempt of this job has already added the account */
 		if (strcmp(config->accounts[i].name, name) == 0)
 			fail_exit("exists", "there is an account %s already", name);
 	}
@@ -33,7 +33,10 @@ static void edit_add_account(struct config_job *job, struct config *config)
 	config->n_accounts++;
 }
 
-/* Volumes may keep the ID of a removed account, because IDs are never reused. */
+/*
+ * Removes an account. Volumes may keep referring to its ID, which is harmless because IDs are never
+ * reused.
+ */
 static void edit_remove_account(struct config_job *job, struct config *config)
 {
 	for (uint8_t i = 0; i < config->n_accounts; i++) {
@@ -43,7 +46,8 @@ static void edit_remove_account(struct config_job *job, struct config *config)
 		CONFIG_LIST_REMOVE(config->accounts, config->n_accounts, &config->accounts[i]);
 		return;
 	}
-	if (!job->id) /* otherwise the first attempt removed it, and its reply was lost */
+	/* if the ID is set, the first attempt removed the account and its reply was lost */
+	if (!job->id)
 		fail_exit("bad-target", "there is no such account");
 }
 

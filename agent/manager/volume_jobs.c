@@ -10,17 +10,23 @@
 #include <stdio.h>
 #include <string.h>
 
-#define RETENTION_S	  (8 * 3600) /* of a deleted volume */
-#define ID_WANTED_MAX	  65279 /* highest Hitachi LDEV ID; if a client chooses it, none is left */
-#define RESIZE_TIMEOUT_US (180 * USEC_PER_SEC) /* for the new size to reach the configuration */
-#define CREATE_TIMEOUT_US (5 * USEC_PER_SEC)   /* for a replica that cannot be created */
+#define RETENTION_S (8 * 3600) /* how long a deleted volume is kept before it is purged */
+/* highest volume ID that a client may choose, which is the highest Hitachi LDEV ID */
+#define ID_WANTED_MAX 65279
+/* time allowed for a new size to reach the configuration */
+#define RESIZE_TIMEOUT_US (180 * USEC_PER_SEC)
+/* a creation that reports a problem fails after this time */
+#define CREATE_TIMEOUT_US (5 * USEC_PER_SEC)
 
 static uint64_t wall_clock_seconds(void)
 {
 	return clock_wall_us() / USEC_PER_SEC;
 }
 
-/* Returns the parameter `bytes`, rounded up to whole units, or 0 if it is absent. */
+/*
+ * Returns the parameter `bytes`, rounded up to a multiple of VOLUME_BYTES_UNIT, or 0 if it is
+ * absent.
+ */
 static uint64_t get_size_param(const struct request_context *q)
 {
 	json_int_t bytes = json_integer_value(param_get(q, "bytes"));
@@ -93,7 +99,7 @@ static bool is_already_created(const struct config_job *change, const struct con
 	return false;
 }
 
-/* Uses the next free ID, or the one that the client has chosen. */
+/* Gives the new volume the ID that the client has chosen, or else the next free ID. */
 static void assign_volume_id(struct config_job *change, struct config *config,
 			     struct volume_config *volume)
 {
@@ -114,8 +120,8 @@ static void assign_volume_id(struct config_job *change, struct config *config,
 }
 
 /*
- * Frees the name of a purged volume that some nodes have not removed yet, which may take
- * indefinitely.
+ * Renames a purged volume that is called `name`, so that the name can be reused. Such a volume
+ * stays in the configuration until all nodes have removed it, which may take indefinitely.
  */
 static void rename_purged_volume(struct config *config, const char *name)
 {
@@ -172,7 +178,10 @@ json_t *handle_volume_create(struct request_context *q)
 
 /* ---- modify ---- */
 
-/* The other site depends on the properties that the job would change. */
+/*
+ * Fails the request if the volume is replicated to another site, because that site depends on the
+ * properties that the job would change.
+ */
 static void fail_if_volume_paired(const struct config *config, const struct volume_config *volume,
 				  const char *hint)
 {
@@ -202,7 +211,10 @@ static void edit_modify_volume(struct config_job *change, struct config *config)
 	volume->target = !volume->target;
 }
 
-/* Before a volume grows, all its nodes are asked whether they have enough space. */
+/*
+ * Handles VolumeModify. Before a volume grows, all its nodes are asked whether they have enough
+ * space.
+ */
 json_t *handle_volume_modify(struct request_context *q)
 {
 	const struct volume_config *volume = param_required_volume(q);
@@ -226,8 +238,8 @@ json_t *handle_volume_modify(struct request_context *q)
 /* ---- delete ---- */
 
 /*
- * Fails if a resource that an administrator has defined uses the volume. Only the administrator may
- * change that.
+ * Fails the request if a resource that an administrator has defined uses the volume. Only the
+ * administrator may remove that resource.
  */
 static void check_volume_unused(const struct config *config, const struct volume_config *volume)
 {
@@ -264,8 +276,8 @@ static void edit_remove_purged_volume(struct config_job *change, struct config *
 }
 
 /*
- * Returns true if no member has a replica of the volume any more. With `all`, its nodes must also
- * all be members.
+ * Returns true if no member has a replica of the volume any more. If `all` is true, every node of
+ * the volume must also be a member, so that its state is known.
  */
 static bool are_replicas_removed(const struct request_context *q, uint8_t volume, bool all)
 {
@@ -279,9 +291,9 @@ static bool are_replicas_removed(const struct request_context *q, uint8_t volume
 }
 
 /*
- * With `forget`, a purged volume is dropped without waiting for its absent nodes, so that one of
- * those can be removed. Members must remove their replicas first, because nothing would do it
- * later.
+ * Handles VolumeDelete. With the parameter "forget", a purged volume is dropped from the
+ * configuration without waiting for its absent nodes, so that such a node can be removed from the
+ * cluster. Members must have removed their replicas first, because nothing would remove them later.
  */
 json_t *handle_volume_delete(struct request_context *q)
 {
@@ -318,8 +330,9 @@ static void edit_purge_expired_volume(struct config_job *change, struct config *
 }
 
 /*
- * Runs on the coordinator. It must itself have seen the volume as deleted for the whole retention
- * time, so that a wrong clock cannot remove data too early.
+ * Only the coordinator purges and removes deleted volumes. It must itself have seen the volume as
+ * deleted for the whole retention time, so that a wrong wall clock cannot cause data to be removed
+ * too early.
  */
 config_edit_fn *volume_deleted_next_edit(const struct request_context *q, uint8_t i)
 {
@@ -346,7 +359,10 @@ static void edit_undelete_volume(struct config_job *change, struct config *confi
 	volume->deleted_s = 0;
 }
 
-/* No data is written until the group starts, so another snapshot can be chosen until then. */
+/*
+ * Schedules the restore of a snapshot. No data is written until the volume's group starts, so
+ * another snapshot can be chosen until then.
+ */
 static void edit_request_snapshot_restore(struct config_job *change, struct config *config)
 {
 	struct volume_config *volume = config_job_get_volume(change, config);
@@ -364,7 +380,10 @@ void volume_edit_snapshot_restored(struct config_job *change, struct config *con
 		volume->back = NULL;
 }
 
-/* Returns the `value` that identifies the job that restores this snapshot. */
+/*
+ * Returns a nonzero hash of the snapshot's name. It is stored in job.value to identify the job that
+ * restores this snapshot.
+ */
 static uint64_t restore_job_value(const char *snapshot)
 {
 	return 1 + (uint64_t)crc32c(0, snapshot, strlen(snapshot));
@@ -411,8 +430,9 @@ static void edit_undo_create(struct config_job *change, struct config *config)
 }
 
 /*
- * A volume that cannot be created is deleted again (H2), but only if it was never used, and only by
- * the incarnation that started the job.
+ * Returns the progress of a job that creates a volume. A volume that cannot be created is deleted
+ * again (H2), but only if it was never used, and only by the daemon incarnation that started the
+ * job.
  */
 static struct job_progress evaluate_create_job(const struct request_context *q,
 					       const struct job *job, uint8_t i)
@@ -441,7 +461,10 @@ static struct job_progress evaluate_create_job(const struct request_context *q,
 				 complete * 40);
 }
 
-/* Needed if the daemon was killed before it logged the growth, or if there was nothing to grow. */
+/*
+ * Tells holdfastd that the volume has reached the job's target size. This is needed if the daemon
+ * was killed before it logged the growth, or if the volume already had that size.
+ */
 static void report_volume_grown(const struct job *job, const struct volume_report *report)
 {
 	if (report->bytes >= job->value && (report->promoted || !report->peer_promoted))

@@ -12,7 +12,9 @@
 #include <string.h>
 
 /*
- * If the new replica cannot be created, a waiting client learns why before the move is abandoned.
+ * If the new replica cannot be created, the job reports the failure after REPORT_FAILURE_US, and
+ * the move is abandoned after CREATE_TIMEOUT_US. The first is shorter, so that a waiting client
+ * learns the reason.
  */
 #define REPORT_FAILURE_US (5 * USEC_PER_SEC)
 #define CREATE_TIMEOUT_US (8 * USEC_PER_SEC)
@@ -55,11 +57,11 @@ static void edit_start_move(struct config_job *change, struct config *config)
 	enum config_move_phase phase = config_get_move_phase(config, volume);
 
 	if (change->value && volume->moved_s == change->value)
-		return; /* started by the first attempt, whose reply was lost */
+		return; /* the first attempt has already started the move, but its reply was lost */
 	if (volume->deleted_s)
 		fail_exit("offline", "volume %s is deleted", volume->name);
 	if (reverses_current_move(volume, from, to) && phase == CONFIG_MOVE_CREATING)
-		to = NULL; /* no replica has been replaced yet */
+		to = NULL; /* just cancel the move, because no replica has been replaced yet */
 	else if (reverses_current_move(volume, from, to))
 		replace_replica_node(config, volume, from, to);
 	else if (phase == CONFIG_MOVE_CREATING || phase == CONFIG_MOVE_SYNCING)
@@ -76,7 +78,7 @@ static void edit_start_move(struct config_job *change, struct config *config)
 	volume->moved_s = change->value;
 }
 
-/* ---- phases; each does nothing if another job came first ---- */
+/* ---- phase transitions; each does nothing if another job has changed the phase ---- */
 
 static struct volume_config *find_volume_in_phase(struct config_job *change, struct config *config,
 						  enum config_move_phase phase)
@@ -126,7 +128,10 @@ static void edit_finish_move(struct config_job *change, struct config *config)
 
 /* ---- choosing the next phase ---- */
 
-/* If so, the other replica can be removed. */
+/*
+ * Returns whether the replica on `node` is in sync and the volume's group is online there. Only
+ * then may the other replica be removed.
+ */
 static bool is_replica_active_and_in_sync(const struct request_context *q, uint8_t index,
 					  uint8_t node)
 {
@@ -200,7 +205,10 @@ config_edit_fn *volume_move_next_edit(const struct request_context *q, uint8_t i
 
 /* ---- the method ---- */
 
-/* A group that an administrator has defined has its own list of nodes. */
+/*
+ * Returns whether the volume's group may run on `node`. An implicit group may run anywhere, but a
+ * group that an administrator has defined has its own list of nodes.
+ */
 static bool group_can_run_on(const struct config *config, uint16_t group, uint8_t node)
 {
 	const struct group_config *g = group < config->n_groups ? &config->groups[group] : NULL;

@@ -9,12 +9,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define QUERY_TIMEOUT_US (5 * USEC_PER_SEC) /* the reply comes from the peer's memory */
+/* short, because the peer answers from memory without disk I/O */
+#define QUERY_TIMEOUT_US (5 * USEC_PER_SEC)
 
 struct snapshot_listing {
 	const struct config *config;
 	const char *volume; /* NULL: all volumes */
-	json_t *found;	    /* by keys like "7/monday": each snapshot with the nodes that have it */
+	json_t *found; /* the snapshots and the nodes that have them, by keys like "7/monday" */
 	node_mask missing;
 };
 
@@ -29,7 +30,8 @@ static void merge_snapshot(json_t *found, json_t *snapshot)
 	existing = json_object_get(found, key);
 	if (existing && llabs(field_get_int(existing, "created_wall_us") - created) >
 				VOLUME_SNAPSHOT_APART_US) {
-		key[strcspn(key, "/")] = '+'; /* a different snapshot with the same name */
+		/* use another key: this is a different snapshot with the same name */
+		key[strcspn(key, "/")] = '+';
 		existing = NULL;
 	}
 	if (existing)
@@ -63,7 +65,7 @@ static json_t *list_local_snapshots(const struct request_context *q)
 	return json_pack("{s:o, s:[]}", "snapshots", list, "missing");
 }
 
-/* Returns NULL if the node does not reply. */
+/* Returns the list of snapshots on `node`, or NULL if the node does not reply. */
 static json_t *fetch_node_snapshots(const struct request_context *q, uint8_t node)
 {
 	char error[VARLINK_HOST_ERROR_SIZE];
@@ -111,7 +113,10 @@ static void merge_node_reply(struct snapshot_listing *l, uint8_t node, json_t *r
 			merge_snapshot(l->found, snapshot);
 }
 
-/* If no replica has replied, an empty list would be a guess. */
+/*
+ * Fails the request if no node with a replica of `volume` has replied, because an empty list would
+ * wrongly suggest that there are no snapshots.
+ */
 static void fail_if_no_replica_replied(const struct snapshot_listing *l,
 				       const struct volume_config *volume)
 {

@@ -33,7 +33,7 @@ struct volume_step *volume_steps_add(struct volume_steps *steps, const char *nod
 struct step_run {
 	const char *socket;
 	uint32_t id;
-	char errmsg[256]; /* of the first failure; "": none */
+	char errmsg[256]; /* message of the first failure; "": none */
 	bool writes_suspended;
 	struct volume_steps rollback; /* steps that remove the snapshots again */
 	json_int_t checked_wall_us;   /* creation time of the last checked snapshot; 0: none */
@@ -73,7 +73,11 @@ static struct running_step start_remote_step(struct step_run *run, const struct 
 	return b;
 }
 
-/* The snapshots must match, because either node may be the one that restores it (U14b). */
+/*
+ * Checks that the snapshot on this step's node was taken at the same time as the one on the
+ * previously checked node. The snapshots must match, because either node may be the one that
+ * restores it (U14b).
+ */
 static void compare_snapshot_times(struct step_run *run, const struct running_step *b)
 {
 	json_int_t before = run->checked_wall_us;
@@ -94,7 +98,9 @@ static void compare_snapshot_times(struct step_run *run, const struct running_st
 			"its snapshot of this name is of another time than that of the other copy");
 }
 
-/* Does nothing if the step is not running. */
+/*
+ * Waits for the result of a step and records it in `run`. Does nothing if the step is not running.
+ */
 static void wait_for_step(struct step_run *run, struct running_step *b)
 {
 	json_t *reply = NULL;
@@ -110,7 +116,7 @@ static void wait_for_step(struct step_run *run, struct running_step *b)
 	b->client = varlink_client_free(b->client);
 	run->writes_suspended |= r >= 0 && b->step->kind == VOLUME_SUSPEND_IO;
 	if (r != -EREMOTEIO &&
-	    b->step->kind == VOLUME_SNAPSHOT) /* without a reply, it may still have been created */
+	    b->step->kind == VOLUME_SNAPSHOT) /* the snapshot may exist even if no reply arrived */
 		(void)volume_steps_add(&run->rollback, b->step->node, VOLUME_SNAPSHOT_REMOVE,
 				       b->step->name);
 }
@@ -139,8 +145,9 @@ static void execute_steps(struct step_run *run, const struct volume_steps *steps
 	}
 	wait_for_step(run, &before);
 	/*
-	 * Remove a snapshot that only some replicas have or that is inconsistent. It would occupy
-	 * the name, and an administrator might rely on it.
+	 * After a failure, remove the snapshots that were created, because they are inconsistent or
+	 * missing on some replicas. They would occupy the name, and an administrator might rely on
+	 * them.
 	 */
 	while (*run->errmsg && !steps->allow_partial && run->rollback.n > 0) {
 		b = start_remote_step(run, &run->rollback.list[--run->rollback.n]);
@@ -235,7 +242,10 @@ static uint64_t snapshot_all_replicas(struct request_context *q, uint8_t i, cons
 	return volume_steps_run_job(q, &steps, JOB_VOLUME_SNAPSHOT, config_job_for_volume(volume));
 }
 
-/* Runs at the receiving site of a SnapshotsOnly pair, once all data has arrived. */
+/*
+ * Takes a snapshot of the data that the other site has sent. Runs at the receiving site of a site
+ * replication in the mode SnapshotsOnly, once all data has arrived.
+ */
 json_t *handle_snapshot_received_data(struct request_context *q)
 {
 	const char *name = param_required_string(q, "name");
@@ -322,7 +332,10 @@ void snapshot_check_can_restore(const struct request_context *q, uint32_t id)
 	check_volume_is_thin(volume);
 }
 
-/* The current data is saved as a snapshot too. */
+/*
+ * The steps check that the snapshot exists on each replica, and save the volume's current data as
+ * another snapshot.
+ */
 struct volume_steps snapshot_build_restore_steps(const struct request_context *q, uint8_t volume,
 						 const char *name)
 {
@@ -340,8 +353,8 @@ struct volume_steps snapshot_build_restore_steps(const struct request_context *q
 /* ---- split-brain recovery ---- */
 
 /*
- * Returns a node that has a replica but is not a member, or NODE_NONE. Its replica stays
- * disconnected (U4).
+ * Returns a node that has a replica but is not a member, or NODE_NONE. The replica of such a node
+ * stays disconnected (U4).
  */
 static uint8_t find_non_member_replica(const struct request_context *q,
 				       const struct health_volume *fact)
@@ -393,7 +406,10 @@ static void check_split_can_be_healed(const struct request_context *q, uint32_t 
 			  volume->name);
 }
 
-/* The parameter `keep` names a node or a site. */
+/*
+ * Handles VolumeHeal, which resolves a split brain. The parameter `keep` names the node or the site
+ * whose data is kept.
+ */
 json_t *handle_volume_heal(struct request_context *q)
 {
 	const struct volume_config *volume = param_required_volume(q);

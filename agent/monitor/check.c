@@ -16,8 +16,9 @@
 #include <sys/socket.h>
 
 /*
- * Limit on the output lines of all programs together per LOG_RATELIMIT_INTERVAL_US. The journal
- * rate-limits the whole service, and must not drop the daemon's events because of them.
+ * Maximum number of output lines that are logged for all check programs together per
+ * LOG_RATELIMIT_INTERVAL_US. The journal rate-limits the whole service, and this output must not
+ * make it drop the daemon's events.
  */
 #define LINES_MAX 200
 
@@ -86,9 +87,9 @@ void check_set_timeout_text(struct monitor *m, const char *format, ...)
 	va_end(ap);
 }
 
-void check_expedite(struct monitor *m)
+void check_schedule_early(struct monitor *m)
 {
-	monitor_plan_expedite(&m->plan, clock_boottime());
+	monitor_plan_schedule_early(&m->plan, clock_boottime());
 	check_update_timer(m);
 }
 
@@ -116,9 +117,12 @@ const char *lowercase_strerror(int error)
 	return text;
 }
 
-/* ---- reports: while the daemon does not read, newer results replace older ones ---- */
+/* ---- reports to the daemon; a newer result replaces one that has not been sent yet ---- */
 
-/* Returns false if the socket is full. Sending resumes when it becomes writable. */
+/*
+ * Sends one report to the daemon. Returns false if it was not sent. If the socket was full, sending
+ * resumes when it becomes writable.
+ */
 static bool send_report(struct worker *w, const struct monitor_report *report)
 {
 	if (send(w->socket, report, sizeof *report, MSG_DONTWAIT | MSG_NOSIGNAL) >= 0)
@@ -130,7 +134,10 @@ static bool send_report(struct worker *w, const struct monitor_report *report)
 	return false;
 }
 
-/* Results are sent at once, and changed statistics on request. */
+/*
+ * Sends all new check results to the daemon, and also the changed statistics if the daemon has
+ * requested them.
+ */
 int check_send_pending_reports(sd_event_source *, void *userdata)
 {
 	static struct monitor_report report;

@@ -23,16 +23,23 @@
 #include <sys/wait.h>
 
 #define IDLE_MAX 16
-/* A monitor needs a child with two descriptors, or a socket. */
+/*
+ * The file descriptor limit that this process needs. Each monitor uses either a child process with
+ * two descriptors, or a socket.
+ */
 #define DESCRIPTORS_NEEDED (3 * MONITORS_MAX)
 /*
- * No further child is forked while this many are busy and not yet slow, because more would not be
- * faster. A check then waits until a child becomes free or turns out to be slow.
+ * No further child is forked while this many have been busy for less than SLOW_US, because more
+ * children would not be faster. A check then waits until a child becomes free or has been busy for
+ * longer than that.
  */
 #define QUICK_MAX     8
 #define SLOW_US	      (100 * USEC_PER_MSEC)
 #define QUEUE_POLL_US (20 * USEC_PER_MSEC)
-/* Poll interval for a process group whose leader has exited, before and after it is abandoned. */
+/*
+ * Intervals for polling whether the process group of an exited child is empty yet. The longer one
+ * applies once the group counts as unkillable.
+ */
 #define REMAINS_US	(20 * USEC_PER_MSEC)
 #define REMAINS_LONG_US (500 * USEC_PER_MSEC)
 
@@ -50,27 +57,30 @@ enum child_phase { CHILD_RUNNING, CHILD_TERMINATING, CHILD_KILLED, CHILD_GIVEN_U
 struct child {
 	struct worker *worker;
 	LIST_ENTRY(child) link;
-	struct monitor *m; /* the monitor whose job it runs; NULL: none */
-	ha_time since;	   /* when it began that job */
+	struct monitor *m; /* the monitor whose job the child is running; NULL: none */
+	ha_time since;	   /* when the child began its current job */
 	bool idle;	   /* waiting for the next job */
 	enum child_phase phase;
-	bool remains;	  /* the leader was reaped, but its group is not empty */
-	ha_time killed;	  /* when its leader was reaped */
-	int code, status; /* how the leader ended, from waitid(2) */
+	bool remains;	  /* the child was reaped, but its process group is not empty yet */
+	ha_time killed;	  /* when the child (the leader of its process group) was reaped */
+	int code, status; /* how the child ended: si_code and si_status from waitid(2) */
 	pid_t pid;	  /* also the ID of its process group */
 	int fd;
 	sd_event_source *source; /* watches `fd` */
-	sd_event_source *timer;	 /* timeout of the phase */
+	sd_event_source *timer;	 /* timer that ends the current phase */
 };
 
-/* The message to a child. The child is a fork of this process, so pointers are valid there. */
+/*
+ * A request that tells a child process to run one job. The child is a fork of this process, so the
+ * pointers are valid there.
+ */
 struct task {
 	const struct monitor *m;
 	const struct check_job *job;
 	struct resource_check check;
 };
 
-/* The message from a child. */
+/* A message from a child process: the result of its job, or one line of program output. */
 struct message {
 	bool is_line; /* an output line rather than the result */
 	struct job_result result;
@@ -83,8 +93,8 @@ static void dispatch_queued_jobs(struct worker *w);
 /* ---- termination ---- */
 
 /*
- * Called when the monitor's child has exited or become idle. Returns whether that ends the current
- * check.
+ * Detaches a child that has exited or become idle from its monitor. Returns whether the child
+ * belonged to the running check, which the caller must then finish.
  */
 static bool detach_child_from_monitor(struct monitor *m)
 {
@@ -144,7 +154,10 @@ static void abandon_stuck_child(struct child *child)
 
 static int on_child_timer(sd_event_source *source, uint64_t usec, void *userdata);
 
-/* Returns false if memory is short; the caller then skips the grace period. */
+/*
+ * Arms the child's timer to fire after `us`. Returns false if memory is short; the caller then
+ * skips the grace period.
+ */
 static bool set_child_timer(struct child *child, uint64_t us)
 {
 	child->timer = sd_event_source_disable_unref(child->timer);
@@ -152,7 +165,10 @@ static bool set_child_timer(struct child *child, uint64_t us)
 					  USEC_PER_MSEC, on_child_timer, child) >= 0;
 }
 
-/* The leader has exited. The other killed members of its group may take a moment, or hang. */
+/*
+ * Checks whether the process group of an exited child is empty, and polls again later if not. The
+ * other members have been killed, but may take a moment to exit or may hang.
+ */
 static void poll_remaining_group(struct child *child)
 {
 	ha_time now = clock_boottime();
@@ -201,7 +217,7 @@ void child_pool_terminate(struct child *child)
 
 /* ---- messages ---- */
 
-/* Keeps the child for the next job, or terminates it if enough are idle already. */
+/* Keeps the child for the next job, or terminates it if IDLE_MAX children are idle already. */
 static void return_child_to_pool(struct child *child)
 {
 	const struct child *other;
@@ -233,7 +249,7 @@ static void handle_child_result(struct child *child, struct job_result *result)
 
 	result->text[sizeof result->text - 1] = '\0';
 	if (result->must_exit)
-		child->m = NULL; /* it exits by itself */
+		child->m = NULL; /* the child exits by itself */
 	else
 		return_child_to_pool(child);
 	if (detach_child_from_monitor(m))
@@ -241,7 +257,10 @@ static void handle_child_result(struct child *child, struct job_result *result)
 	dispatch_queued_jobs(child->worker);
 }
 
-/* Returns false if there is no message. errno is then 0 if the child has closed its socket. */
+/*
+ * Receives and handles one message from the child. Returns false if there is none; errno is then 0
+ * if the child has closed its socket.
+ */
 static bool receive_child_message(struct child *child)
 {
 	struct message message;
@@ -264,7 +283,8 @@ static int on_child_socket(sd_event_source *source, int, uint32_t, void *userdat
 {
 	if (!receive_child_message(userdata) && errno != EAGAIN && errno != EINTR)
 		(void)sd_event_source_set_enabled(source,
-						  SD_EVENT_OFF); /* SIGCHLD reports its exit */
+						  /* SIGCHLD will report the child's exit */
+						  SD_EVENT_OFF);
 	return 0;
 }
 
@@ -276,22 +296,22 @@ static void reap_child(struct worker *w, const siginfo_t *si)
 	while (child && (child->remains || child->pid != si->si_pid))
 		child = LIST_NEXT(child, link);
 	/*
-	 * Kill the group while the leader is a zombie and its ID cannot be reused. Nothing may
-	 * outlive a check.
+	 * Kill the process group, because no process may outlive a check. Do it while the leader is
+	 * still a zombie, so that its ID cannot have been reused.
 	 */
 	if (child)
 		(void)child_signal_group(child->pid, SIGKILL);
 	(void)waitid(P_PID, (id_t)si->si_pid, &reaped, WEXITED | WNOHANG);
 	if (!child)
-		return; /* an orphan of a child, or a child whose setup failed */
+		return; /* an adopted descendant of a child, or a child whose setup failed */
 	child->code = si->si_code;
 	child->status = si->si_status;
 	while (receive_child_message(child))
-		; /* its last messages may arrive after the signal */
+		; /* read the child's last messages, which may arrive after SIGCHLD */
 	poll_remaining_group(child);
 }
 
-/* One signal may stand for several exits. */
+/* Reaps all children that have exited. One SIGCHLD may stand for several exits. */
 static int on_sigchld(sd_event_source *, const struct signalfd_siginfo *, void *userdata)
 {
 	for (;;) {
@@ -305,11 +325,11 @@ static int on_sigchld(sd_event_source *, const struct signalfd_siginfo *, void *
 
 /* ---- in the child ---- */
 
-static int socket_fd; /* set only in a child */
+static int socket_fd; /* the socket to the monitor process; set only in a child */
 
 /*
- * The descriptor limit with which this process started. It is restored for the programs that it
- * runs.
+ * The file descriptor limit with which the monitor process started. Child processes restore it for
+ * the programs that they run.
  */
 static struct rlimit original_nofile_limit;
 
@@ -340,7 +360,8 @@ void job_log_line(const char *line)
 	struct message message = {.is_line = true};
 
 	(void)snprintf(message.line, sizeof message.line, "%s", line);
-	(void)send_to_parent(&message); /* after a failure, the process exits at its next message */
+	/* if this fails, sending the result will too, and the child then exits */
+	(void)send_to_parent(&message);
 }
 
 static _Noreturn void run_child_job_loop(int fd, void *)
@@ -395,7 +416,10 @@ static int fork_child(struct worker *w, struct child **ret)
 	return 0;
 }
 
-/* Returns an idle or new child, or -EAGAIN if enough children are busy. */
+/*
+ * Stores an idle or newly forked child in *ret. Returns 0, -EAGAIN if too many children are busy,
+ * or another -errno.
+ */
 static int acquire_child(struct worker *w, struct child **ret)
 {
 	ha_time now = clock_boottime();
@@ -435,7 +459,10 @@ void child_pool_dequeue(struct monitor *m)
 	m->queued = false;
 }
 
-/* Returns -EAGAIN if the job must wait. Otherwise the check is running or has failed. */
+/*
+ * Hands the monitor's job to a child process. Returns -EAGAIN if no child is available. Otherwise
+ * returns 0, and the check is running or has failed.
+ */
 static int try_dispatch_job(struct monitor *m)
 {
 	const struct task task = {.m = m, .job = m->job, .check = m->resource_check};
@@ -519,7 +546,7 @@ void child_pool_start_job(struct monitor *m, const struct check_job *job)
 		dispatch_or_enqueue_job(m);
 		return;
 	}
-	if (job->begun) /* counts as begun, since the previous check's child still hangs */
+	if (job->begun) /* a hanging child of the previous check counts as this job running */
 		job->begun(m);
 	if (m->child->phase == CHILD_GIVEN_UP) {
 		check_time_out(m, "process %d of an earlier check hangs and cannot be killed",

@@ -14,7 +14,9 @@
 
 #define BLOCK 4096 /* size of a read or write; a multiple of every sector size in use */
 
-/* One buffer is enough, because a child runs one check at a time. */
+/*
+ * The buffer for reads and writes. One is enough, because a child process runs one check at a time.
+ */
 static uint8_t block[BLOCK] __attribute__((aligned(BLOCK)));
 
 static int fail_with_errno(const struct monitor *m, struct job_result *ret, const char *what,
@@ -23,7 +25,10 @@ static int fail_with_errno(const struct monitor *m, struct job_result *ret, cons
 	return job_failed(ret, "%.40s: %s: %s", m->config->path, what, lowercase_strerror(error));
 }
 
-/* Counts like df(1): space reserved for root is neither used nor free. */
+/*
+ * Fails the check if the file system is at least as full as the configured limit. As in df(1),
+ * space reserved for root counts as neither used nor free.
+ */
 static int check_free_space(const struct monitor *m, struct job_result *ret)
 {
 	struct statvfs fs;
@@ -60,7 +65,10 @@ static int check_block_readable(const struct monitor *m, struct job_result *ret)
 	return n == 0 ? job_failed(ret, "%.60s: empty", m->config->path) : MONITOR_GOOD;
 }
 
-/* Returns NULL on success, or a description of the failed step, with the reason in `errno`. */
+/*
+ * Creates, writes and flushes a test file. Returns NULL on success, or a description of the failed
+ * step, with the reason in `errno`.
+ */
 static const char *write_test_file(int directory, const char *name)
 {
 	_cleanup_close_ int fd = -1;

@@ -12,7 +12,7 @@
 #include <sys/random.h>
 #include <sys/socket.h>
 
-#define PACKETS_MAX 64 /* read in one iteration */
+#define PACKETS_MAX 64 /* maximum number of replies read in one iteration of the event loop */
 
 static struct icmp_socket {
 	struct echo_socket echo;
@@ -21,8 +21,9 @@ static struct icmp_socket {
 } v4, v6;
 
 /*
- * The upper bits of the cookie count the checks, from a random start. The lowest 16 bits are the
- * index of the monitor, which keeps the cookie of its current check in `priv`.
+ * The most recent echo request. The upper bits of its cookie count the checks, from a random start.
+ * The lowest 16 bits are the index of the monitor, which keeps the cookie of its current check in
+ * `priv`.
  */
 static struct echo last_request;
 
@@ -100,6 +101,9 @@ static void begin_ping_check(struct monitor *m)
 		check_set_timeout_text(m, "%.50s and %zu more: no answer", first, n - 1);
 }
 
-/* A missing reply is how an address fails, so it does not count as a timeout. */
+/*
+ * The driver of the ping monitor. A missing reply is the normal way for a ping to fail, so it
+ * counts as a failure and not as a timeout.
+ */
 const struct monitor_driver monitor_driver_ping = {
 	.priv_size = sizeof(uint64_t), .begin = begin_ping_check, .timeout_is_failure = true};

@@ -14,7 +14,10 @@
 #include <arpa/inet.h>
 #include <sys/epoll.h>
 
-/* Shared by all monitors of both types, and created on first use. */
+/*
+ * The cached state of the network interfaces. It is shared by all link and fip monitors, and
+ * created on first use.
+ */
 static struct net *net;
 static sd_event_source *source;
 
@@ -22,7 +25,7 @@ static void expedite_monitors_of_type(struct worker *w, enum monitor_type type)
 {
 	for (uint16_t i = 0; i < w->config->n_monitors; i++)
 		if (w->config->monitors[i].type == type)
-			check_expedite(&w->monitors[i]);
+			check_schedule_early(&w->monitors[i]);
 }
 
 static void process_net_events(struct worker *w)
@@ -43,7 +46,10 @@ static int on_netlink_readable(sd_event_source *, int, uint32_t, void *userdata)
 	return 0;
 }
 
-/* On error, fails the check and returns false. */
+/*
+ * Brings the cached state of the network interfaces up to date. On error, fails the check and
+ * returns false.
+ */
 static bool refresh_net_state(struct monitor *m)
 {
 	struct worker *w = m->worker;

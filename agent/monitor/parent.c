@@ -18,16 +18,23 @@
 #include <sys/epoll.h>
 #include <sys/socket.h>
 
-/* This many restarts within the window are immediate; further ones are delayed. */
+/*
+ * The monitor process is restarted at once up to STARTS_MAX times within STARTS_WINDOW_US. Further
+ * restarts are delayed by START_PAUSE_US.
+ */
 #define STARTS_MAX	 3
 #define STARTS_WINDOW_US (60 * USEC_PER_SEC)
 #define START_PAUSE_US	 (30 * USEC_PER_SEC)
-/* How often statistics are requested, and how soon the process must reply. */
+/* How often statistics are requested from the monitor process, and how soon it must reply. */
 #define STATS_INTERVAL_US (5 * USEC_PER_SEC)
 #define STATS_TIMEOUT_US  (60 * USEC_PER_SEC)
-#define REPORTS_MAX	  (MONITOR_RESULTS_MAX / MONITOR_REPORT_MAX) /* read in one iteration */
+/* maximum number of reports read in one iteration of the event loop */
+#define REPORTS_MAX (MONITOR_RESULTS_MAX / MONITOR_REPORT_MAX)
 
-/* The current command for one monitor. Results with an earlier sequence number are stale. */
+/*
+ * The current command and the statistics of one monitor. Results with an earlier sequence number
+ * than the command's are stale.
+ */
 struct monitor_slot {
 	struct monitor_command cmd;
 	struct monitor_stats stats;
@@ -39,24 +46,24 @@ struct monitors {
 	struct monitor_slot *slots;
 	uint16_t ratio;
 	uint32_t seq;
-	bool unsent; /* the commands have changed */
+	bool unsent; /* the commands have changed since they were last sent */
 	bool full;   /* the socket buffer is full */
-	/* the process */
-	uint32_t job; /* 0: none */
+	/* The state of the monitor process. */
+	uint32_t job; /* ID of the job that runs the process; 0: none */
 	int socket;
 	sd_event_source *source;
 	unsigned int starts;
 	ha_time starts_since;
-	ha_time start_at; /* time of the next start; NEVER: it is running */
-	/* statistics */
+	ha_time start_at; /* when the process is started next; HA_TIME_NEVER: it is running */
+	/* The state of the requests for statistics. */
 	ha_time stats_request_at, stats_reply_by;
 	uint32_t stats_seq; /* sequence number of the pending request; 0: none */
 };
 
 /* ---- the process ---- */
 
-/* Closes the socket, which makes the process exit. */
-static void release_process(struct monitors *m)
+/* Closes the socket to the monitor process, which makes that process exit. */
+static void disconnect_monitor_process(struct monitors *m)
 {
 	m->source = sd_event_source_disable_unref(m->source);
 	cleanup_closep(&m->socket);
@@ -64,7 +71,10 @@ static void release_process(struct monitors *m)
 	m->job = 0;
 }
 
-/* A new process needs all current commands again. */
+/*
+ * Marks the commands of all monitors for sending again, because a new monitor process knows none of
+ * them.
+ */
 static void mark_commands_unsent(struct monitors *m)
 {
 	for (uint16_t i = 0; i < m->n; i++) {
@@ -77,7 +87,7 @@ static void mark_commands_unsent(struct monitors *m)
 	m->stats_seq = 0;
 }
 
-/* The restart is delayed if the process keeps dying. */
+/* Schedules a restart of the monitor process. The restart is delayed if the process keeps dying. */
 static void schedule_restart(struct monitors *m, const char *text, ha_time now)
 {
 	uint64_t wait_us;
@@ -87,7 +97,7 @@ static void schedule_restart(struct monitors *m, const char *text, ha_time now)
 		m->starts = 0;
 	}
 	wait_us = ++m->starts <= STARTS_MAX ? 0 : START_PAUSE_US;
-	release_process(m);
+	disconnect_monitor_process(m);
 	mark_commands_unsent(m);
 	m->start_at = ha_time_add(now, wait_us);
 	m->config.on_process_died(text, wait_us, m->config.userdata);
@@ -99,11 +109,12 @@ static void on_process_exit(uint32_t job, const struct proc_result *end, void *u
 	char text[EVENT_TEXT_SIZE];
 
 	if (job != m->job)
-		return; /* a process that was already released */
+		return; /* an earlier process, from which the daemon has already disconnected */
 	(void)snprintf(text, sizeof text, "the monitor process has ended (%.60s)",
 		       end->text[0] ? end->text : "exit status 0");
 	/*
-	 * The commands may not have arrived, in which case the initial grace periods still apply.
+	 * If the process never ran, it received no commands, so the monitors' initial grace periods
+	 * still apply.
 	 */
 	m->unsent |= end->outcome == PROC_NOT_RUN;
 	schedule_restart(m, end->outcome == PROC_NOT_RUN ? end->text : text, clock_boottime());
@@ -200,7 +211,7 @@ static int on_process_socket(sd_event_source *source, int fd, uint32_t events, v
 
 		if (n < 0 && (errno == EAGAIN || errno == EINTR))
 			break;
-		if (n <= 0) { /* on_process_exit() follows */
+		if (n <= 0) { /* the process has gone; on_process_exit() will handle that */
 			(void)sd_event_source_set_enabled(source, SD_EVENT_OFF);
 			break;
 		}
@@ -246,7 +257,7 @@ void monitor_stats_refresh(struct monitors *monitors)
 
 /* ---- life cycle ---- */
 
-/* Returns the job ID, or -errno. */
+/* Starts the monitor process as a job. Returns the job ID, or -errno. */
 static int spawn_monitor_job(struct monitors *m)
 {
 	_cleanup_close_ int text = -1, child_fd = -1;
@@ -254,7 +265,10 @@ static int spawn_monitor_job(struct monitors *m)
 	struct proc_program program = {.name = "monitor",
 				       .argv = argv,
 				       .env = environ,
-				       /* so that it can stop a watchdog gracefully */
+				       /*
+				        * not killed at shutdown, so that it can stop a watchdog
+				        * first
+				        */
 				       .survives_shutdown = true};
 	int fds[2];
 
@@ -283,7 +297,7 @@ static int start_monitor_process(struct monitors *m, ha_time now)
 	if (r >= 0)
 		r = sd_event_source_set_priority(m->source, m->config.priority);
 	if (r < 0) {
-		release_process(m);
+		disconnect_monitor_process(m);
 		return r;
 	}
 	m->start_at = HA_TIME_NEVER;
@@ -293,8 +307,8 @@ static int start_monitor_process(struct monitors *m, ha_time now)
 }
 
 /*
- * Starts the process if there is anything to check. After a failure, monitor_run_timers() retries
- * and reports the reason.
+ * Starts the monitor process if there is anything to check. If the start fails,
+ * monitor_run_timers() tries again and reports the reason.
  */
 static void start_process_if_needed(struct monitors *m)
 {
@@ -358,8 +372,8 @@ static void stop_monitor_process(struct monitors *m)
 	m->full = false;
 	/* If the socket is full, the process still exits at EOF, but not gracefully. */
 	send_commands(m, true);
-	m->unsent = unsent; /* that message carried no command for a monitor */
-	release_process(m);
+	m->unsent = unsent; /* the shutdown message did not deliver the monitors' commands */
+	disconnect_monitor_process(m);
 }
 
 struct monitors *monitor_free(struct monitors *monitors)
@@ -373,8 +387,8 @@ struct monitors *monitor_free(struct monitors *monitors)
 }
 
 /*
- * Returns the slot that check `i` of the new configuration had in the old one, or NULL if it is
- * new.
+ * Returns the slot that monitor `i` of the new configuration had in the old configuration, or NULL
+ * if the monitor is new.
  */
 static const struct monitor_slot *find_previous_slot(const struct monitors *m,
 						     const struct config *config, uint16_t i)

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Pure parsers for the external input of monitors: HTTP replies, PID files, /proc and program
- * output.
+ * Parsers for the external input of monitors: HTTP replies, PID files, /proc and program output.
+ * They do no I/O.
  */
 #include "agent/monitor/parse.h"
 
@@ -11,7 +11,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#define PID_MAX 4194304 /* the kernel's own limit */
+#define PID_MAX 4194304 /* the highest process ID that the kernel allows */
 
 /* ---- HTTP ---- */
 
@@ -43,7 +43,10 @@ static bool is_digit(char c)
 	return c >= '0' && c <= '9';
 }
 
-/* Expects "HTTP/1.x NNN", followed by a space or nothing. */
+/*
+ * Parses an HTTP status line: "HTTP/1.x NNN", followed by a space or nothing. Returns 0 or
+ * -EBADMSG.
+ */
 static int parse_status_line(struct http_reply *reply)
 {
 	static const char version[] = "HTTP/1.";
@@ -59,7 +62,10 @@ static int parse_status_line(struct http_reply *reply)
 	return 0;
 }
 
-/* Processes one line without its terminator. Returns 1 if the header is complete. */
+/*
+ * Processes one line of an HTTP reply, without its terminator. Returns 1 if the header is complete,
+ * 0 if more lines follow, or -EBADMSG.
+ */
 static int parse_header_line(struct http_reply *reply)
 {
 	bool empty = reply->line_n == 0;
@@ -97,7 +103,7 @@ int http_reply_feed(struct http_reply *reply, const char *data, size_t n)
 
 /* ---- processes ---- */
 
-/* The first line must contain only a number. */
+/* Parses a PID file, whose first line must contain only a number. */
 int pid_file_parse(const char *text, size_t n, int32_t *ret_pid)
 {
 	char line[64], token[16], more;
@@ -111,7 +117,10 @@ int pid_file_parse(const char *text, size_t n, int32_t *ret_pid)
 	return 0;
 }
 
-/* The process name may contain any character. It is followed by fields 3 to 22 of proc(5). */
+/*
+ * Parses /proc/PID/stat. The process name may contain any character, so it ends at the last
+ * parenthesis. Fields 3 to 22 of proc(5) follow it.
+ */
 int proc_stat_parse(const char *text, size_t n, struct proc_stat *ret)
 {
 	char line[PROC_STAT_SIZE + 1], number[16], ticks[24];

@@ -3,8 +3,8 @@
 #define HF_AGENT_MONITOR_PARSE_H
 
 /*
- * Pure parsers for the external input of monitors: HTTP replies, PID files, /proc and program
- * output.
+ * Parsers for the external input of monitors: HTTP replies, PID files, /proc and program output.
+ * They do no I/O.
  */
 
 #include "lib/util/cleanup.h"
@@ -19,7 +19,7 @@
 #define HTTP_HEADER_MAX 16384 /* maximum number of header bytes to read */
 
 struct http_url {
-	char host[64]; /* numeric, without brackets */
+	char host[64]; /* a numeric IP address, without brackets */
 	char port[8];
 	char path[HTTP_PATH_MAX];
 };
@@ -29,7 +29,7 @@ _must_check_ int http_url_parse(const char *text, struct http_url *ret);
 struct http_reply {
 	unsigned int status; /* valid once the status line has been read */
 	size_t bytes;
-	bool in_header; /* past the status line */
+	bool in_header; /* the status line has been read, and header lines follow */
 	bool bad;	/* the reply is not HTTP */
 	size_t line_n;
 	char line[64]; /* the first bytes of the current line */
@@ -46,12 +46,12 @@ _must_check_ int http_reply_feed(struct http_reply *reply, const char *data, siz
 /* Parses the first line of a PID file. Returns -EINVAL if it is not a valid PID. */
 _must_check_ int pid_file_parse(const char *text, size_t n, int32_t *ret_pid);
 
-#define PROC_STAT_SIZE 512 /* maximum number of bytes read from the line */
+#define PROC_STAT_SIZE 512 /* maximum number of bytes read from /proc/PID/stat */
 struct proc_stat {
 	int32_t pid;
 	char name[64];
 	char state;	      /* 'R', 'S', 'D', 'Z', ... */
-	uint64_t start_ticks; /* since boot */
+	uint64_t start_ticks; /* start time of the process, in clock ticks since boot */
 };
 /* Parses the line of /proc/PID/stat. Returns 0 or -EBADMSG. */
 _must_check_ int proc_stat_parse(const char *text, size_t n, struct proc_stat *ret);
@@ -60,7 +60,10 @@ _must_check_ int proc_stat_parse(const char *text, size_t n, struct proc_stat *r
 
 #define LINE_MAX_BYTES 192
 
-/* The incomplete current line, and the last complete line that was not empty. */
+/*
+ * Splits program output into lines. It holds the incomplete current line, and the last complete
+ * line that was not empty.
+ */
 struct line_buffer {
 	size_t n;
 	char current[LINE_MAX_BYTES], last[LINE_MAX_BYTES];

@@ -5,7 +5,7 @@
  */
 #include "agent/monitor/plan.h"
 
-/* A check counts as on time if it is less late than this, or than a tenth of its interval. */
+/* A check counts as late only if its delay exceeds both this time and a tenth of its interval. */
 #define LATE_MIN_US (50 * USEC_PER_MSEC)
 /* Significant bits of a duration in the histogram: eight buckets for each power of two. */
 #define STEP_BITS 3
@@ -16,8 +16,9 @@
 /* ---- schedule ---- */
 
 /*
- * Reverses the bits of `slot`, which spreads any number of monitors evenly over the interval. The
- * result is in units of 1/65536.
+ * Returns the offset of a monitor's checks within the interval, in 65536ths of the interval. The
+ * offset is the monitor's index with its bits reversed, which spreads any number of monitors
+ * evenly.
  */
 static uint32_t slot_to_offset(uint16_t slot)
 {
@@ -65,7 +66,7 @@ void monitor_plan_set_timeout_ratio(struct monitor_plan *plan, uint16_t ratio)
 	plan->ratio = ratio ? ratio : 1;
 }
 
-void monitor_plan_expedite(struct monitor_plan *plan, ha_time now)
+void monitor_plan_schedule_early(struct monitor_plan *plan, ha_time now)
 {
 	uint64_t apart_us = MONITOR_EXPEDITE_US;
 	ha_time at;
@@ -109,8 +110,8 @@ uint64_t monitor_plan_begin_check(struct monitor_plan *plan, ha_time now)
 }
 
 /*
- * The interval runs between scheduled starts, so that lateness does not accumulate. Missed checks
- * are not made up for.
+ * Schedules the next check one interval after the scheduled start of the last one, so that delays
+ * do not accumulate. Missed checks are skipped.
  */
 static void schedule_next_check(struct monitor_plan *plan, ha_time now)
 {
@@ -129,7 +130,8 @@ static bool update_status(struct monitor_plan *plan, enum monitor_status status,
 }
 
 /*
- * While the service may still be starting, a failed check does not count and is repeated soon (M3).
+ * Returns whether the monitor is in its initial grace period, in which the service may still be
+ * starting. A failed check then does not count and is repeated soon (M3).
  */
 static bool is_in_grace_period(const struct monitor_plan *plan, ha_time now)
 {
@@ -185,7 +187,10 @@ bool monitor_plan_end_check(struct monitor_plan *plan, enum monitor_outcome outc
 
 /* ---- statistics ---- */
 
-/* Values 0 to 7 have their own buckets; above that, each power of two has eight. */
+/*
+ * Returns the histogram bucket of a duration. The values 0 to 7 have a bucket each; above that,
+ * each power of two is divided into eight buckets.
+ */
 static unsigned int duration_to_bucket(uint64_t us)
 {
 	unsigned int bits, bucket;

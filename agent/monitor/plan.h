@@ -4,8 +4,8 @@
 
 /*
  * The schedule of a monitor and the evaluation of its checks: initial grace period, interval,
- * timeout and retries (docs/design/operations.md, M1 and M3). Also the statistics of the checks.
- * Pure; the monitor process runs the checks.
+ * timeout and retries (docs/design/operations.md, M1 and M3). This module also keeps the statistics
+ * of the checks. It does no I/O; the monitor process runs the checks.
  */
 
 #include "include/ipc/monitor.h"
@@ -13,18 +13,21 @@
 
 /* The first checks of monitors that start together are spread over at most this time. */
 #define MONITOR_SPREAD_US USEC_PER_SEC
-/* Kernel events trigger an immediate check, but not more often than this. */
+/* Minimum time between two checks when a kernel event triggers an early check. */
 #define MONITOR_EXPEDITE_US (100 * USEC_PER_MSEC)
 /* Check interval for a service that may still be starting. */
 #define MONITOR_START_US USEC_PER_SEC
 
 struct monitor_plan_config {
 	uint64_t interval_us, timeout_us;
-	/* Failed checks do not count during this time, unless a check has succeeded. */
+	/*
+	 * The initial grace period. Failed checks do not count during this time, unless a check has
+	 * already succeeded.
+	 */
 	uint64_t first_wait_us;
 	uint8_t retries, rise;
 	bool retry_on_timeout, recover_on_timeout;
-	uint16_t slot; /* index among all monitors; determines the offset in the interval */
+	uint16_t slot; /* index among all monitors; it staggers their checks within the interval */
 };
 
 enum monitor_outcome {
@@ -47,15 +50,16 @@ enum monitor_phase { MONITOR_STOPPED, MONITOR_WAITING, MONITOR_CHECKING };
 struct monitor_plan {
 	struct monitor_plan_config config;
 	enum monitor_phase phase;
-	uint16_t ratio;		    /* timeout multiplier */
-	ha_time due;		    /* scheduled time of the next check, or of the running one */
-	ha_time started;	    /* start of the running or last check */
-	ha_time grace_until;	    /* end of the initial grace period */
-	bool first;		    /* the first check has not begun yet */
-	uint16_t failures;	    /* in the current series of retries */
-	uint8_t good;		    /* consecutive successful checks since an error */
-	bool failed;		    /* an error was reported and has not cleared; survives a stop */
-	enum monitor_status status; /* OFFLINE: nothing is known yet */
+	uint16_t ratio;	     /* timeout multiplier */
+	ha_time due;	     /* scheduled time of the next check, or of the running one */
+	ha_time started;     /* start of the running or last check */
+	ha_time grace_until; /* end of the initial grace period */
+	bool first;	     /* the first check has not begun yet */
+	uint16_t failures;   /* number of failed checks in the current series of retries */
+	uint8_t good;	     /* consecutive successful checks since an error */
+	/* an error was reported and has not cleared; kept when the monitor is stopped */
+	bool failed;
+	enum monitor_status status; /* MONITOR_OFFLINE: there is no result yet */
 };
 
 void monitor_plan_init(struct monitor_plan *plan, const struct monitor_plan_config *config);
@@ -64,10 +68,10 @@ void monitor_plan_start(struct monitor_plan *plan, bool wait, ha_time now);
 void monitor_plan_stop(struct monitor_plan *plan);
 void monitor_plan_set_timeout_ratio(struct monitor_plan *plan, uint16_t ratio);
 /*
- * Brings the next check forward because something has changed. Has no effect before the first
- * check.
+ * Schedules the next check early, because the monitored object may have changed. Has no effect
+ * before the first check.
  */
-void monitor_plan_expedite(struct monitor_plan *plan, ha_time now);
+void monitor_plan_schedule_early(struct monitor_plan *plan, ha_time now);
 
 /* Returns when the next check must begin, or when the running one times out. */
 ha_time monitor_plan_deadline(const struct monitor_plan *plan);
@@ -83,9 +87,9 @@ bool monitor_plan_end_check(struct monitor_plan *plan, enum monitor_outcome outc
 
 #define MONITOR_DURATIONS 256
 struct monitor_durations {
-	struct monitor_stats stats; /* without mean and p99 */
+	struct monitor_stats stats; /* the mean and the 99th percentile are not filled in here */
 	uint64_t sum_us;
-	uint32_t n; /* sum of `count` */
+	uint32_t n; /* number of samples in the histogram `count` */
 	uint16_t count[MONITOR_DURATIONS];
 };
 

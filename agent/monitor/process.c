@@ -20,7 +20,10 @@
 #define COMM_SIZE     16 /* the kernel's limit on a process name, including the NUL */
 #define PROCESSES_MAX (1U << 20)
 #define PID_FILE_SIZE 64
-/* maximum age of a scan; also limited to a part of the interval */
+/*
+ * Maximum age of the cached process list. It is also limited to the monitor's interval divided by
+ * SCAN_AGE_DIVISOR.
+ */
 #define SCAN_MAX_AGE_US	 USEC_PER_SEC
 #define SCAN_AGE_DIVISOR 4
 
@@ -39,7 +42,7 @@ static ssize_t read_proc_file(int32_t pid, const char *name, char *ret, size_t s
 	return n < 0 ? -errno : n;
 }
 
-/* Returns false if there is no such process. */
+/* Reads and parses /proc/PID/stat. Returns false if there is no such process. */
 static bool read_proc_stat(int32_t pid, struct proc_stat *ret)
 {
 	char text[PROC_STAT_SIZE];
@@ -48,13 +51,13 @@ static bool read_proc_stat(int32_t pid, struct proc_stat *ret)
 	return n >= 0 && proc_stat_parse(text, (size_t)n, ret) >= 0;
 }
 
-/* A zombie does not count as alive. */
+/* Returns whether the process exists and is not a zombie. */
 static bool is_process_alive(int32_t pid, struct proc_stat *ret)
 {
 	return read_proc_stat(pid, ret) && !strchr("ZXx", ret->state);
 }
 
-/* Returns 0 at the end of the directory. */
+/* Returns the next process ID in the directory /proc, or 0 at its end. */
 static int32_t read_next_pid(DIR *proc)
 {
 	const struct dirent *entry;
@@ -68,9 +71,12 @@ static int32_t read_next_pid(DIR *proc)
 
 /* ---- process: enough processes with a given name are running ---- */
 
-/* One scan of /proc serves all monitors that check at about the same time. */
+/*
+ * The cached names of all processes. One scan of /proc serves all monitors that check at about the
+ * same time.
+ */
 static struct {
-	ha_time at; /* time of the scan; ZERO: none */
+	ha_time at; /* time of the scan; HA_TIME_ZERO: there is no valid scan */
 	size_t n, size;
 	char (*names)[COMM_SIZE];
 } process_cache;
@@ -108,7 +114,7 @@ static int refresh_process_cache(const struct monitor *m)
 	process_cache.n = 0;
 	for (int32_t pid; fits && (pid = read_next_pid(proc));)
 		fits = !is_process_alive(pid, &stat) || cache_process_name(stat.name);
-	(void)closedir(proc); /* it was only read */
+	(void)closedir(proc); /* an error does not matter for a directory that was only read */
 	process_cache.at = fits ? clock_boottime() : HA_TIME_ZERO;
 	return fits ? 0 : -ENOMEM;
 }
@@ -140,13 +146,14 @@ static void check_process_by_name(struct monitor *m)
 	evaluate_process_count(m, count);
 }
 
-/* ---- by full path: in a child, because reading a process's arguments may hang ---- */
+/* ---- matching by full path; in a child, because reading a command line may hang ---- */
 
 /* The program to look for. Its path may contain symbolic links, such as /bin on many systems. */
 struct program {
-	const char *path;	    /* as configured */
-	char in_real_dir[PATH_MAX]; /* with the directory resolved, but not the file name */
-	char target[PATH_MAX];	    /* fully resolved */
+	const char *path; /* as configured */
+	/* the path with symbolic links resolved in its directory part only */
+	char in_real_dir[PATH_MAX];
+	char target[PATH_MAX]; /* the path with all symbolic links resolved */
 };
 
 static void resolve_program_path(const char *path, struct program *ret)
@@ -210,7 +217,7 @@ static void count_program_processes(const struct monitor *m, struct job_result *
 	for (int32_t pid; (pid = read_next_pid(directory));)
 		ret->value[0] +=
 			process_runs_program(pid, &program) && is_process_alive(pid, &stat);
-	(void)closedir(directory); /* it was only read */
+	(void)closedir(directory); /* an error does not matter for a directory that was only read */
 }
 
 static void on_processes_counted(struct monitor *m, const struct job_result *result)
@@ -251,8 +258,8 @@ struct watched_process {
 };
 
 /*
- * Keeps the identity of the process, so that reuse of its PID is still detected after the next
- * start.
+ * Stops watching the process. Its identity is kept, so that reuse of its PID is still detected when
+ * the monitor is started again.
  */
 static void unwatch_process(struct monitor *m)
 {
@@ -273,7 +280,7 @@ static int on_process_exit(sd_event_source *, int, uint32_t, void *userdata)
 	struct monitor *m = userdata;
 
 	unwatch_process(m);
-	check_expedite(m);
+	check_schedule_early(m);
 	return 0;
 }
 
@@ -282,7 +289,10 @@ static bool is_same_pid_file(const struct pid_file *a, const struct pid_file *b)
 	return a->pid == b->pid && a->inode == b->inode && a->changed_ns == b->changed_ns;
 }
 
-/* Returns NULL on success, or the reason for the failure. */
+/*
+ * Begins to watch the process that the PID file names. Returns NULL on success, or the reason why
+ * the check fails.
+ */
 static const char *watch_pid_file_process(struct monitor *m, const struct pid_file *file)
 {
 	struct watched_process *watched = m->priv;
@@ -293,7 +303,10 @@ static const char *watch_pid_file_process(struct monitor *m, const struct pid_fi
 	if (pidfd < 0)
 		return errno == ESRCH || errno == EINVAL ? "is not running"
 							 : lowercase_strerror(errno);
-	/* If the pidfd shows no exit after the read, the data belong to the same process. */
+	/*
+	 * Test the pidfd after reading /proc. If the process has not exited by then, the data are
+	 * its own, and not those of a process that has reused the PID.
+	 */
 	if (!read_proc_stat(file->pid, &stat) || has_process_exited(pidfd))
 		return "is not running";
 	if (watched->start_ticks && is_same_pid_file(&watched->file, file) &&
@@ -326,7 +339,7 @@ static void evaluate_pid_file(struct monitor *m, const struct job_result *result
 		check_succeed(m);
 }
 
-/* Runs in a child process. */
+/* Reads the monitor's PID file. Runs in a child process, because the read may hang. */
 static void read_pid_file(const struct monitor *m, struct job_result *ret)
 {
 	const char *path = m->config->pid_file;

@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * The built-in check of a resource whose driver is not notified of failures. It runs a program,
- * such as an OCF agent, at the intervals that the program advises. Those are queried at each start.
+ * The built-in health check of a resource whose driver is not notified of failures. It runs a
+ * program, such as an OCF agent, at the intervals that the program recommends. These are queried
+ * each time the monitor starts.
  *
- * A deeper check that has never succeeded is meaningless, and is skipped until the next start. "Not
- * running" counts as a failure at once, and a timeout the second time. An inconclusive check, or
- * one for which no process was free, changes nothing.
+ * A check of greater depth (as in OCF_CHECK_LEVEL) that has never succeeded is meaningless, and is
+ * skipped until the next start. The result "not running" counts as a failure at once, and a timeout
+ * does when it occurs a second time. An inconclusive check, or one for which no child process was
+ * free, changes nothing.
  */
 #include "include/resource.h"
 #include "agent/monitor/worker.h"
@@ -14,16 +16,18 @@
 #include <stdio.h>
 #include <string.h>
 
-#define STARTUP_GRACE_US (10 * USEC_PER_SEC) /* an agent may report a successful start too early */
+/* initial grace period, because an agent may report a successful start too early */
+#define STARTUP_GRACE_US (10 * USEC_PER_SEC)
 
 struct check_schedule {
-	unsigned int n;	      /* 0: the advised checks are not known yet */
+	unsigned int n;	      /* number of checks that the agent recommends; 0: not queried yet */
 	unsigned int current; /* index of the running check */
 	struct resource_check checks[RESOURCE_CHECKS_MAX];
 	ha_time due[RESOURCE_CHECKS_MAX];
-	bool good[RESOURCE_CHECKS_MAX]; /* has succeeded at least once since the start */
-	bool agent_ran;	   /* the last check ran the agent; otherwise it does not count */
-	uint16_t failures; /* the plan's failure count before that check */
+	/* each check: it has succeeded at least once since the monitor started */
+	bool good[RESOURCE_CHECKS_MAX];
+	bool agent_ran;	   /* the last check ran the agent; a check that did not is not counted */
+	uint16_t failures; /* the monitor's failure count before the last check */
 };
 
 static const struct resource_config *get_monitored_resource(const struct monitor *m)
@@ -43,7 +47,7 @@ static void run_resource_check(const struct monitor *m, struct job_result *ret)
 	ret->value[0] = resource_get_monitor_ops(r->type)->run_check(r, &check, &runner, ret->text);
 }
 
-static void query_advised_checks(const struct monitor *m, struct job_result *ret)
+static void query_recommended_checks(const struct monitor *m, struct job_result *ret)
 {
 	const struct resource_config *r = get_monitored_resource(m);
 	int n = resource_get_monitor_ops(r->type)->list_checks(r, ret->checks, ret->text);
@@ -56,8 +60,8 @@ static void query_advised_checks(const struct monitor *m, struct job_result *ret
 
 static void begin_resource_check(struct monitor *m);
 
-/* A failure of this check is reported, but causes no recovery. */
-static void disable_recovery(struct monitor *m)
+/* Makes the current check unable to trigger a recovery. Its failure is still reported. */
+static void disable_recovery_for_this_check(struct monitor *m)
 {
 	struct check_schedule *schedule = m->priv;
 
@@ -68,7 +72,7 @@ static void disable_recovery(struct monitor *m)
 
 static void finish_inconclusive(struct monitor *m, const char *text)
 {
-	disable_recovery(m);
+	disable_recovery_for_this_check(m);
 	check_time_out(m, "%s", text);
 }
 
@@ -101,9 +105,10 @@ static void on_check_job_done(struct monitor *m, const struct job_result *result
 }
 
 /*
- * Groups start together, and running all their agents at the same moment in every interval would
- * cause load peaks. The first interval of each is therefore shortened by a different fraction.
- * Multiples of the golden ratio keep these fractions apart.
+ * Returns a start time that shortens this monitor's first interval by a fraction that differs for
+ * each monitor. Groups start together, and running all their agents at the same moment in every
+ * interval would cause load peaks. The fractions are multiples of the golden ratio, which keeps
+ * them apart.
  */
 static ha_time stagger_first_interval(const struct monitor *m, ha_time now)
 {
@@ -112,7 +117,7 @@ static ha_time stagger_first_interval(const struct monitor *m, ha_time now)
 	return (ha_time){now.us > earlier_us ? now.us - earlier_us : now.us};
 }
 
-static void on_advised_checks(struct monitor *m, const struct job_result *result)
+static void on_recommended_checks_received(struct monitor *m, const struct job_result *result)
 {
 	struct check_schedule *schedule = m->priv;
 	ha_time now = clock_boottime();
@@ -136,8 +141,8 @@ static void on_advised_checks(struct monitor *m, const struct job_result *result
 	begin_resource_check(m);
 }
 
-static const struct check_job metadata_job = {.run = query_advised_checks,
-					      .done = on_advised_checks,
+static const struct check_job metadata_job = {.run = query_recommended_checks,
+					      .done = on_recommended_checks_received,
 					      .timeout_text =
 						      "its resource agent gives no metadata"};
 static const struct check_job check_job = {.run = run_resource_check,
@@ -145,7 +150,10 @@ static const struct check_job check_job = {.run = run_resource_check,
 					   .begun = on_check_job_started,
 					   .timeout_text = "no answer"};
 
-/* Runs the deepest check that is due, which includes all shallower ones. */
+/*
+ * Runs the most thorough check (the one of greatest depth) that is due. It also counts for all
+ * checks of lesser depth.
+ */
 static void begin_resource_check(struct monitor *m)
 {
 	struct check_schedule *schedule = m->priv;
@@ -153,7 +161,7 @@ static void begin_resource_check(struct monitor *m)
 
 	if (schedule->n && !schedule->agent_ran)
 		m->plan.failures = schedule->failures;
-	disable_recovery(m);
+	disable_recovery_for_this_check(m);
 	if (!schedule->n) {
 		child_pool_start_job(m, &metadata_job);
 		return;

@@ -17,7 +17,10 @@
 
 #define PATH_VARIABLE "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 
-/* Number of lines of one run that are logged. Of the rest, only the last one is used. */
+/*
+ * Maximum number of output lines that are logged for one run of a program. Of any further lines,
+ * only the last is used, as the reason for a failure.
+ */
 #define LINES_OF_RUN 10
 
 struct program_run {
@@ -29,7 +32,10 @@ struct program_run {
 
 static volatile sig_atomic_t terminated;
 
-/* The whole process group received the signal. This process waits while the program cleans up. */
+/*
+ * Handles SIGTERM, which the whole process group receives. This process does not exit yet, but
+ * waits while the program cleans up.
+ */
 static void on_sigterm(int)
 {
 	terminated = 1;
@@ -60,8 +66,8 @@ static void on_program_output(const char *data, size_t n, void *userdata)
 }
 
 /*
- * Reaps the program's orphans. Returns true if some are still running; this process must then exit,
- * so that they are killed with it.
+ * Reaps the processes that the program has left behind. Returns true if some are still running;
+ * this process must then exit, so that they are killed with it.
  */
 static bool reap_and_check_orphans(void)
 {

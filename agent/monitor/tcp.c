@@ -17,13 +17,13 @@
 #define REQUEST_SIZE  (HTTP_PATH_MAX + 512)
 #define READ_SIZE     4096
 
-/* One connection. */
+/* The state of one tcp or http check, which makes one connection. */
 struct tcp_check {
 	sd_event_source *source;      /* owns the socket */
 	char endpoint[ENDPOINT_SIZE]; /* "10.0.0.9:80" */
 	bool connected;
-	/* http only */
-	char request[REQUEST_SIZE]; /* empty for tcp */
+	/* The remaining fields are used only by the http monitor. */
+	char request[REQUEST_SIZE]; /* the HTTP request; empty for the tcp monitor */
 	size_t request_n, sent;
 	struct http_reply reply;
 };
@@ -86,7 +86,10 @@ static void send_http_request(struct monitor *m, int fd)
 
 /* ---- connections ---- */
 
-/* A connection to an unused local port in the ephemeral range may connect to itself. */
+/*
+ * Returns whether the socket is connected to itself. That can happen when it connects to an unused
+ * local port in the ephemeral range.
+ */
 static bool is_self_connection(int fd)
 {
 	struct sockaddr_storage here = {0}, there = {0};
@@ -146,7 +149,10 @@ static int start_connect(struct monitor *m, const struct sockaddr_storage *to)
 	return r;
 }
 
-/* `path` is the path of the HTTP request. If it is NULL, nothing is sent. */
+/*
+ * Begins a check by connecting to `host` and `port`. If `path` is not NULL, an HTTP request for
+ * that path is sent.
+ */
 static void begin_connection_check(struct monitor *m, const char *host, const char *port,
 				   const char *path)
 {

@@ -33,7 +33,7 @@ static int query_unit_state(const char *name, struct unit_query *unit)
 								"LoadState"};
 	int r = sd_bus_open_system(&unit->bus);
 
-	if (r >= 0) /* the check has its own timeout */
+	if (r >= 0) /* disable the D-Bus timeout, because the check has its own */
 		r = sd_bus_set_method_call_timeout(unit->bus, UINT64_MAX);
 	if (r >= 0)
 		r = sd_bus_path_encode(OBJECT, name, &unit->path);
@@ -43,7 +43,10 @@ static int query_unit_state(const char *name, struct unit_query *unit)
 	return r;
 }
 
-/* A unit that reloads its configuration still serves. */
+/*
+ * Returns whether an ActiveState means that the unit is running. That includes a unit that is
+ * reloading its configuration.
+ */
 static bool is_active_state(const char *active)
 {
 	return strcmp(active, "active") == 0 || strcmp(active, "reloading") == 0 ||

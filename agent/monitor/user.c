@@ -18,8 +18,8 @@
 #define MEMORY_BYTES (1024 * 1024)
 #define MARK_SIZE    64
 /*
- * A busy watchdog device is retried briefly. It may be held by the monitor process of the previous
- * configuration, which is just exiting.
+ * How long, and at what interval, opening a busy watchdog device is retried. The device may still
+ * be held by the monitor process of the previous configuration, which is exiting.
  */
 #define BUSY_WAIT_US  (2 * USEC_PER_SEC)
 #define BUSY_PAUSE_US (100 * USEC_PER_MSEC)
@@ -31,7 +31,7 @@ struct userspace_check {
 	ha_time busy_since;
 };
 
-/* ---- in a child process; each returns NULL, or the failed step with `errno` set ---- */
+/* ---- tests in a child; each returns NULL, or describes the failure and sets errno ---- */
 
 static const char *test_memory_allocation(void)
 {
@@ -82,7 +82,8 @@ static const char *test_run_directory_file(const struct monitor *m)
 	if (directory < 0)
 		return "cannot open the run directory";
 	(void)snprintf(name, sizeof name, "%s.check", m->config->name);
-	(void)unlinkat(directory, name, 0); /* left by an aborted check; O_EXCL would fail */
+	/* remove any file of an aborted check, or O_EXCL would fail */
+	(void)unlinkat(directory, name, 0);
 	fd = openat(directory, name, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
 	if (fd < 0)
 		return "cannot create a file in the run directory";
@@ -110,12 +111,16 @@ static unsigned int to_watchdog_seconds(uint64_t us)
 {
 	uint64_t s = us / USEC_PER_SEC + (us % USEC_PER_SEC != 0);
 
-	return s > 65535 ? 65535 : (unsigned int)s; /* the range of watchdog drivers */
+	/* the longest timeout that watchdog drivers accept */
+	return s > 65535 ? 65535 : (unsigned int)s;
 }
 
 static struct watchdog_times get_watchdog_times(const struct monitor *m)
 {
-	/* Two successful checks are one interval apart, plus about a second. */
+	/*
+	 * The watchdog's timeout must exceed the time between two successful checks, which is one
+	 * interval plus about a second.
+	 */
 	return (struct watchdog_times){
 		.timeout_s = to_watchdog_seconds(monitor_plan_timeout_us(&m->plan)),
 		.min_s = to_watchdog_seconds(m->config->interval_us) + 1,
@@ -183,7 +188,10 @@ static int on_watchdog_retry(sd_event_source *, uint64_t, void *userdata)
 	return 0;
 }
 
-/* Returns true if a retry is scheduled. */
+/*
+ * Schedules another attempt to open the busy watchdog device. Returns false if no further attempt
+ * is made.
+ */
 static bool schedule_watchdog_retry(struct monitor *m)
 {
 	struct userspace_check *user = m->priv;
@@ -238,7 +246,11 @@ static void stop_userspace_monitor(struct monitor *m)
 	*user = (struct userspace_check){0};
 }
 
-/* An injected failure tests the recovery, not the watchdog, which is still fed. */
+/*
+ * The driver of the userspace monitor. Its check also runs while an administrator injects a
+ * failure, so that the watchdog is still fed: an injected failure is meant to test the recovery,
+ * not the watchdog.
+ */
 const struct monitor_driver monitor_driver_userspace = {.priv_size = sizeof(struct userspace_check),
 							.begin = begin_userspace_check,
 							.end = cancel_watchdog_retry,

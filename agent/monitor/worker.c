@@ -21,10 +21,10 @@
 
 #define TIMER_ACCURACY_US USEC_PER_MSEC
 #define COMMAND_PRIORITY  (-10)
-/* until the resource agent has advised an interval */
+/* Interval and timeout of a resource's built-in check, until its agent has recommended others. */
 #define BUILTIN_CHECK_US (60 * USEC_PER_SEC)
 
-/* Each monitor type has a driver and an entry here. */
+/* The driver of each monitor type. */
 static const struct monitor_driver *const drivers[MONITOR_TYPE_COUNT_] = {
 	[MONITOR_FIP] = &monitor_driver_fip,
 	[MONITOR_PING] = &monitor_driver_ping,
@@ -94,8 +94,8 @@ static void apply_monitor_command(struct monitor *m, const struct monitor_comman
 {
 	m->failing = cmd->failing;
 	/*
-	 * A new sequence number means that the monitor was stopped, and perhaps restarted, in
-	 * between.
+	 * A new sequence number means that the daemon has stopped the monitor since the last
+	 * command, and may have started it again.
 	 */
 	if (m->plan.phase != MONITOR_STOPPED && (!cmd->run || cmd->seq != m->seq)) {
 		m->update.has_result = false;
@@ -118,8 +118,8 @@ static void set_timeout_ratio(struct worker *w, uint16_t ratio)
 }
 
 /*
- * Kills all checks and exits. If the daemon has died, the monitors are not stopped, so a watchdog
- * stays armed.
+ * Kills all checks and exits. Unless `graceful` is set, the monitors are not stopped first, so that
+ * a watchdog stays armed when the daemon has died.
  */
 static _Noreturn void exit_monitor_process(struct worker *w, bool graceful)
 {
@@ -150,7 +150,8 @@ static int on_daemon_socket(sd_event_source *, int fd, uint32_t events, void *us
 		return 0;
 	if (commands.shutdown)
 		exit_monitor_process(w, true);
-	if (commands.ratio != w->ratio) /* first, so that no check begins with the old timeout */
+	/* apply the timeout multiplier first, so that no check begins with the old one */
+	if (commands.ratio != w->ratio)
 		set_timeout_ratio(w, commands.ratio);
 	for (uint16_t i = 0; i < w->n; i++)
 		apply_monitor_command(&w->monitors[i], &commands.entries[i]);
@@ -265,8 +266,9 @@ int monitor_run_event_loop(const struct config *config)
 }
 
 /*
- * argv[1] is the daemon's objects_hash. If ours differs, monitor indexes would mean other monitors
- * here.
+ * Entry point of the monitor process. It reads the configuration from standard input. argv[1] is
+ * the daemon's objects_hash; the process exits if its own differs, because the two would then
+ * disagree about the indexes of the monitors.
  */
 int monitor_process_main(int argc, char **argv)
 {

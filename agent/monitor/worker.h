@@ -18,22 +18,23 @@
 #include <sys/queue.h>
 #include <systemd/sd-event.h>
 
-/* ---- Messages. Both sides are the same build (agent/worker/worker.h), so these are plain structs.
- * ---- */
+/* ---- Messages: plain structs, since both sides are the same build (agent/worker/worker.h) ---- */
 
 /* The desired state of one monitor. */
 struct monitor_command {
 	bool run, failing;
-	bool resumed; /* it ran in a process that died, so skip the initial grace period */
-	uint32_t seq; /* echoed in results */
+	/* the monitor ran in a process that died, so it skips the initial grace period */
+	bool resumed;
+	uint32_t seq; /* sequence number, which the monitor's results echo */
 };
 
-/* The complete desired state, sent after every change. */
+/* The desired state of all monitors. The daemon sends it after every change. */
 struct monitor_commands {
 	bool shutdown; /* exit gracefully; the other fields are then ignored */
 	uint16_t ratio;
-	uint32_t stats_seq; /* a new number requests statistics, and is echoed in the report */
-	struct monitor_command entries[MONITOR_CHECKS_MAX]; /* monitor_count_checks() entries */
+	uint32_t stats_seq; /* a new value requests statistics, and is echoed in the report */
+	/* the first monitor_count_checks() entries are used */
+	struct monitor_command entries[MONITOR_CHECKS_MAX];
 };
 #define MONITOR_COMMANDS_SIZE(n) \
 	(offsetof(struct monitor_commands, entries) + (size_t)(n) * sizeof(struct monitor_command))
@@ -63,11 +64,12 @@ struct worker {
 	const struct config *config;
 	int socket;
 	sd_event_source *socket_source;
-	uint16_t n;		  /* monitor_count_checks() */
-	struct monitor *monitors; /* array of n */
+	uint16_t n;		  /* number of monitors, as given by monitor_count_checks() */
+	struct monitor *monitors; /* array of `n` monitors */
 	uint16_t ratio;
-	uint32_t last_stats_seq;    /* of the last request for statistics */
-	uint32_t pending_stats_seq; /* the same, or 0 once it has been answered */
+	uint32_t last_stats_seq; /* sequence number of the last request for statistics */
+	/* equal to `last_stats_seq` until that request is answered, then 0 */
+	uint32_t pending_stats_seq;
 	bool has_results;	    /* results may be waiting to be sent */
 	bool congested;		    /* the socket is full */
 	struct log_ratelimit lines; /* limits the logged output of all programs */
@@ -76,20 +78,25 @@ struct worker {
 	sd_event_source *queue_timer;	  /* runs while the queue is not empty */
 };
 
-/* The result of a job. */
+/* The result of a job, which is the part of a check that runs in a child process. */
 struct job_result {
-	int32_t outcome;      /* enum monitor_outcome; initially GOOD */
+	int32_t outcome;      /* enum monitor_outcome; initially MONITOR_GOOD */
 	bool must_exit;	      /* the child must not be reused, and exits */
 	unsigned int omitted; /* output lines of its program that were not logged */
 	union {
 		uint64_t value[3];
-		/* On entry, the first element is the monitor's resource_check. */
+		/*
+		 * For the built-in check of a resource. When the job begins, the first element
+		 * holds the check to run.
+		 */
 		struct resource_check checks[RESOURCE_CHECKS_MAX];
 	};
 	char text[EVENT_TEXT_SIZE];
 };
 
-/* One monitor. A driver uses only `priv` and the functions below. */
+/*
+ * The state of one monitor. A driver uses only the field `priv` and the functions declared below.
+ */
 struct monitor {
 	struct worker *worker;
 	const struct monitor_config *config;
@@ -103,13 +110,15 @@ struct monitor {
 	struct monitor_update update;	    /* holds a result that is waiting to be sent, if any */
 	bool stats_dirty;		    /* the statistics have changed since the last report */
 	char timeout_text[EVENT_TEXT_SIZE]; /* reported if the check times out */
-	struct child *child;	  /* of this check, or of an earlier one that has not exited */
-	bool child_is_current;	  /* `child` belongs to the running check */
-	bool waits_for_old_child; /* this check's job starts when the earlier child has exited */
-	bool queued;		  /* waiting for a child to become free */
+	/* the child process of the running check, or of an earlier one that has not exited */
+	struct child *child;
+	bool child_is_current; /* `child` belongs to the running check */
+	/* the running check's job starts when the earlier check's child has exited */
+	bool waits_for_old_child;
+	bool queued; /* waiting for a child to become free */
 	TAILQ_ENTRY(monitor) queue;
 	const struct check_job *job;
-	/* for a resource: the check that the job should run */
+	/* For the built-in monitor of a resource: the check that the job should run. */
 	struct resource_check resource_check;
 	struct log_ratelimit lines;
 	void *priv; /* the driver's state, initially zeroed */
@@ -118,21 +127,24 @@ struct monitor {
 /* Work that may hang, and therefore runs in a child process. */
 struct check_job {
 	/*
-	 * Runs in the child. It may use only the configuration of the monitor, and must leave
-	 * nothing open.
+	 * Does the work of the job, in the child process. It may use only the configuration of the
+	 * monitor, and must leave no file descriptors open.
 	 */
 	void (*run)(const struct monitor *m, struct job_result *ret);
 	/*
-	 * Called after a successful job to finish the check; a failed job fails the check directly.
-	 * If NULL, the check succeeds.
+	 * Finishes the check after the job has succeeded. If this is NULL, the check succeeds.
+	 * After a failed job, it is not called and the check fails.
 	 */
 	void (*done)(struct monitor *m, const struct job_result *result);
 	/*
 	 * Called when a child begins the job, which may have been queued until then. May be NULL.
 	 */
 	void (*begun)(struct monitor *m);
-	const char *timeout_text; /* as for check_set_timeout_text() */
-	/* offset in the monitor's configuration of a string that precedes timeout_text; 0: none */
+	const char *timeout_text; /* reason to report on a timeout; see check_set_timeout_text() */
+	/*
+	 * Offset in struct monitor_config of a string, such as a unit name, that is put before
+	 * `timeout_text`; 0: none.
+	 */
 	size_t subject_offset;
 };
 
@@ -158,29 +170,36 @@ extern const struct monitor_driver monitor_driver_fip, monitor_driver_ping, moni
 	monitor_driver_resource;
 
 /*
- * Ends the running check. `format` gives the reason unless it succeeded. TIMED_OUT is also used for
- * an inconclusive check, which counts like one that took too long.
+ * Ends the running check. Unless the check succeeded, `format` gives the reason. The outcome
+ * MONITOR_TIMED_OUT is also used for an inconclusive check, which counts like one that took too
+ * long.
  */
 void check_finish(struct monitor *m, enum monitor_outcome outcome, const char *format, ...)
 	__attribute__((format(printf, 3, 4)));
 #define check_succeed(m)       check_finish(m, MONITOR_GOOD, "%s", "")
 #define check_fail(m, ...)     check_finish(m, MONITOR_FAILED, __VA_ARGS__)
 #define check_time_out(m, ...) check_finish(m, MONITOR_TIMED_OUT, __VA_ARGS__)
-/* Sets the text to report on a timeout: "10.0.0.9:80: no answer" becomes "... within 5s". */
+/*
+ * Sets the reason to report if the check times out. The timeout is appended, so that "10.0.0.9:80:
+ * no answer" becomes "10.0.0.9:80: no answer within 5s".
+ */
 void check_set_timeout_text(struct monitor *m, const char *format, ...)
 	__attribute__((format(printf, 2, 3)));
-/* Brings the next check forward because something has changed. */
-void check_expedite(struct monitor *m);
+/* Schedules the next check early, because the monitored object may have changed. */
+void check_schedule_early(struct monitor *m);
 bool check_is_running(const struct monitor *m);
 
 /*
- * For agent/monitor/worker.c. The first sets the timer to the plan's deadline. The second releases
- * the resources of a check: its child is terminated, and the next check waits for its exit.
+ * check_update_timer() sets the monitor's timer to the next deadline of its schedule.
+ * check_clean_up() releases what a check holds: its child process is terminated, and the next check
+ * waits for it to exit. Both are for agent/monitor/worker.c.
  */
 void check_update_timer(struct monitor *m);
 void check_clean_up(struct monitor *m);
 
-/* Sends the pending updates. Runs after each iteration of the event loop. */
+/*
+ * Sends pending results and statistics to the daemon. Runs after each iteration of the event loop.
+ */
 int check_send_pending_reports(sd_event_source *source, void *userdata);
 /* Logs an output line of a check's program, subject to rate limits. */
 void check_log_output_line(struct monitor *m, const char *line);
@@ -199,15 +218,16 @@ void child_pool_terminate(struct child *child);
  * unkillable children.
  */
 int child_signal_group(pid_t pid, int number);
-/* In a job: sends a line to the monitor's log. */
+/* Sends a line to the monitor's log. Call this only from a job, in the child process. */
 void job_log_line(const char *line);
-/* In a job: records a failure and its reason. */
+/* Records a failure and its reason in the result of a job. */
 #define job_failed(result, ...) \
 	((result)->outcome =    \
 		 set_errmsg((result)->text, EVENT_TEXT_SIZE, MONITOR_FAILED, __VA_ARGS__))
 /*
- * In a job: runs a program, waits for it, and forwards its output lines. `ret_reason` receives the
- * rest of the last line that began with `mark`. `userdata` is the result of the job.
+ * Runs a program from a job, waits for it, and forwards its output lines to the log. `ret_reason`
+ * receives the rest of the last line that began with `mark`. `userdata` is the job's struct
+ * job_result.
  */
 void job_run_program(struct proc_program *program, const char *mark, struct proc_result *ret,
 		     char ret_reason[static EVENT_TEXT_SIZE], void *userdata);
@@ -218,7 +238,8 @@ _must_check_ int check_parse_address(const char *host, const char *port,
 				     struct sockaddr_storage *ret);
 
 /*
- * Like strerror(), but for the middle of a sentence: "connection refused". Returns a static buffer.
+ * Like strerror(), but with a lower-case first letter for use within a sentence: "connection
+ * refused". Returns a static buffer.
  */
 const char *lowercase_strerror(int error);
 

@@ -15,7 +15,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#define LOOKUPS_MAX 8 /* each lookup scans the neighbour table */
+#define LOOKUPS_MAX 8 /* lookups per scan; limited because each reads the neighbour table */
 
 static const struct net_fip_config *get_resource_fip(const struct address_conflicts *c,
 						     uint16_t resource)
@@ -79,7 +79,10 @@ void conflicts_scan_local(struct address_conflicts *c)
 
 		if (fip)
 			update_fip_muting(c, i, now);
-		/* Report it on every scan: it may have been removed and assigned again. */
+		/*
+		 * Report an unmanaged address on every scan, because it may have been removed and
+		 * assigned again since the last one.
+		 */
 		if (!here && !c->reported[i])
 			continue;
 		c->reported[i] = here;
@@ -97,8 +100,9 @@ void conflicts_scan_local(struct address_conflicts *c)
 /* ---- on the network ---- */
 
 /*
- * With arp_ignore 0, an interface answers ARP for any local address. The kernel uses the higher
- * value of "all" and the interface. An unreadable setting is not reported as a problem.
+ * Returns whether the sysctl arp_ignore is 0 for `interface`, which then answers ARP for any local
+ * address. The kernel uses the higher of the values for "all" and for the interface. Returns false
+ * if the setting cannot be read.
  */
 static bool is_arp_ignore_off(const char *interface)
 {
@@ -116,8 +120,8 @@ static bool is_arp_ignore_off(const char *interface)
 }
 
 /*
- * Returns true if an address on loopback is answered on the interface where the floating IP would
- * be (IPv4 only).
+ * Returns whether the floating IP, if it is assigned to the loopback interface, would still be
+ * answered by ARP on the interface where it normally belongs (IPv4 only).
  */
 static bool answers_arp_for_loopback_fip(const struct address_conflicts *c,
 					 const struct net_fip_config *fip)
@@ -154,10 +158,13 @@ bool conflicts_has_duplicate(const struct address_conflicts *c, uint16_t resourc
 
 /* ---- starts that failed because another host had the address ---- */
 
-/* the core never sets this bit in an operation number */
+/* marks this module's probes; the core never sets this bit in its operation numbers */
 #define PROBE_OPERATION_BIT 0x40000000u
 #define PROBE_WAIT_US	    (200 * USEC_PER_MSEC)
-/* A duplicate that comes and goes is left to the core, which retries with backoff (G20). */
+/*
+ * Minimum interval between two reports that a group's address has become free. A duplicate that
+ * comes and goes more often is left to the core, which retries with backoff (G20).
+ */
 #define FREED_HOLDOFF_US (300 * USEC_PER_SEC)
 
 void conflicts_probe_failed_group(struct address_conflicts *c, uint16_t group, bool failed)
@@ -171,7 +178,7 @@ void conflicts_probe_failed_group(struct address_conflicts *c, uint16_t group, b
 
 	if (!failed)
 		c->in_use[group] = false;
-	/* with an arbiter, the core probes itself (A5) */
+	/* in a cluster with an arbiter, the core sends these probes itself (A5) */
 	else if (!config_has_arbiter(c->ctx->config))
 		resources_probe_addresses(c->resources, &action);
 }
@@ -189,7 +196,8 @@ bool conflicts_on_probe_result(struct address_conflicts *c, const struct core_ev
 	if (group >= c->ctx->config->n_groups || event->asked.result == ADDRESS_PROBE_UNCONFIRMED)
 		return true;
 	core_get_group_info(c->ctx->core, group, now, &info);
-	if (info.local_unmet_prereq == PREREQ_MISSING) /* the event below would clear that too */
+	/* the event below would also clear this unrelated prerequisite */
+	if (info.local_unmet_prereq == PREREQ_MISSING)
 		return true;
 	gone = c->in_use[group] && event->asked.result == ADDRESS_PROBE_NO_REPLY;
 	c->in_use[group] = event->asked.result == ADDRESS_PROBE_REPLIED;
@@ -285,5 +293,6 @@ void conflicts_reload(struct address_conflicts *c)
 	memset(c->muted, 0, sizeof c->muted);
 	memset(c->in_use, 0, sizeof c->in_use);
 	memset(c->freed_at, 0, sizeof c->freed_at);
-	datapath_unmute_fip(c->bpf, NULL); /* the next scan mutes them again if necessary */
+	/* the next scan blocks the addresses again if necessary */
+	datapath_unmute_fip(c->bpf, NULL);
 }

@@ -20,16 +20,16 @@ struct address_conflicts {
 	bool reported[RESOURCES_MAX]; /* the core was told that the address is assigned here */
 	struct resources *resources;  /* sends the probes for conflicts_probe_failed_group() */
 	bool in_use[GROUPS_MAX];
-	/* by group, like `in_use`: when the other host released the address; ZERO: never */
+	/* per group: when another host last released its address; zero: never */
 	ha_time freed_at[GROUPS_MAX];
-	unsigned int n_lookups; /* host name lookups in this scan */
+	unsigned int n_lookups; /* number of host name lookups in the current scan */
 };
 
-/* Reports addresses to the core that are assigned here, but not by Holdfast. */
+/* Tells the core which floating IPs are assigned on this node by a program other than Holdfast. */
 void conflicts_scan_local(struct address_conflicts *conflicts);
 /*
- * Returns true if the floating IP has a duplicate. `group_stopped`: other programs may then assign
- * it on this node.
+ * Returns true if the floating IP has a duplicate. If `group_stopped` is true, another program may
+ * assign the address on this node without that counting as a duplicate.
  */
 bool conflicts_has_duplicate(const struct address_conflicts *conflicts, uint16_t resource,
 			     bool group_stopped);
@@ -37,8 +37,8 @@ bool conflicts_has_duplicate(const struct address_conflicts *conflicts, uint16_t
 void conflicts_describe_group(struct address_conflicts *conflicts, uint16_t group,
 			      char ret[static EVENT_TEXT_SIZE]);
 /*
- * While a group is down after failing here (`failed`), probes for other hosts that use its floating
- * IPs, and tells the core when the last one has gone.
+ * If `failed` is true, meaning that the group is down after failing on this node, probes for other
+ * hosts that use the group's floating IPs. Tells the core when the last such host has gone.
  */
 void conflicts_probe_failed_group(struct address_conflicts *conflicts, uint16_t group, bool failed);
 /*

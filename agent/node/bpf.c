@@ -30,7 +30,10 @@ int datapath_detach_all(void)
 	return r;
 }
 
-/* `incarnation` and `number` identify a lease to continue, or are 0. */
+/*
+ * Loads the BPF programs. For a hot restart, `incarnation` and `number` identify the previous
+ * daemon's lease, which is continued. Otherwise both are 0.
+ */
 static int load_bpf_programs(struct bpf_datapath *k, uint64_t incarnation, uint64_t number)
 {
 	_cleanup_free_ struct hb_bpf_config *kernel = calloc(1, sizeof *kernel);
@@ -62,7 +65,9 @@ static int load_bpf_programs(struct bpf_datapath *k, uint64_t incarnation, uint6
 }
 
 /*
- * Other programs occupy the hook of the only interface. Ours still work there as far as they can.
+ * Returns whether the daemon can use the datapath after an attach with result `r`. The tolerated
+ * errors mean that other BPF programs occupy the hook of the only interface, where Holdfast's
+ * programs still work as far as they can.
  */
 static bool is_tolerable_attach_error(int r)
 {
@@ -144,7 +149,8 @@ void datapath_log_start_result(struct bpf_datapath *k)
 
 void datapath_stop(struct bpf_datapath *k)
 {
-	datapath_unmute_fip(k, NULL); /* an administrator may need one of the addresses now */
+	/* unblock all addresses, because an administrator may need one now */
+	datapath_unmute_fip(k, NULL);
 	/* End the lease, so that no peer waits for a hot restart that will not come (K16). */
 	if (k->programs && k->lease_until.us)
 		hb_bpf_set_lease(k->programs, k->lease_number + 1, HA_TIME_ZERO, 0, 0);
@@ -181,8 +187,8 @@ ha_time datapath_deadline(const struct bpf_datapath *k)
 }
 
 /*
- * The interfaces that have or would get floating IPs are checked every time, because tcx sends no
- * notification of changes.
+ * Asks holdfast-attach to check the attachments. The interfaces that have or would get floating IPs
+ * are included every time, because tcx sends no notification when its programs change.
  */
 void datapath_check_attachments(struct bpf_datapath *k, ha_time now)
 {
@@ -265,8 +271,9 @@ void datapath_on_heartbeat_sent(struct bpf_datapath *k, const struct heartbeat *
 	if (!k->programs)
 		return;
 	/*
-	 * For the peers, an incarnation begins with its first heartbeat; it is on disk by then
-	 * (P1). That happens at start-up, and after `server stop` and `server start`.
+	 * Pass a new incarnation to the kernel only with its first heartbeat. For the peers, that
+	 * is when the incarnation begins, and it has been saved to disk by then (P1). A new
+	 * incarnation begins at start-up, and after `server stop` followed by `server start`.
 	 */
 	if (k->incarnation != v->header.incarnation) {
 		k->incarnation = v->header.incarnation;
@@ -331,7 +338,7 @@ void datapath_unmute_fip(struct bpf_datapath *k, const struct net_fip_config *fi
 
 static bool address_may_be_served(int family, const void *ip, void *resources)
 {
-	return resources_fip_may_be_served(resources, family, ip);
+	return resources_fip_group_may_run(resources, family, ip);
 }
 
 void datapath_prune_retired_fips(struct bpf_datapath *k, struct resources *resources)
@@ -384,7 +391,10 @@ bool datapath_enforces_group(const struct bpf_datapath *k, uint16_t group)
 int datapath_pin_unit_filter(const struct bpf_datapath *k, char ret[static PATH_MAX],
 			     char errmsg[HB_ERROR_SIZE])
 {
-	/* One name per daemon on this machine. bpffs allows no dots in names. */
+	/*
+	 * Derive the pin's name from the run directory, so that each daemon on this machine has its
+	 * own. bpffs allows no dots in names.
+	 */
 	int n = snprintf(ret, PATH_MAX, "%s%s", BPF_FS_DIRECTORY,
 			 k->ctx->config->run_directory + 1);
 

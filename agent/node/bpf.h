@@ -3,9 +3,10 @@
 #define HF_AGENT_NODE_BPF_H
 
 /*
- * This node's BPF datapath (docs/design/kernel.md). This module loads it at start-up, passes the
- * core's decisions to it, and reads its lease before the core would treat that as expired. If it
- * cannot be loaded, the daemon runs without it and these functions do nothing.
+ * This node's BPF datapath (docs/design/kernel.md). This module loads the BPF programs at start-up
+ * and passes the core's decisions to them. It also reads the lease from the kernel, which may have
+ * renewed it, before the core would treat it as expired. If the programs cannot be loaded, the
+ * daemon runs without them and these functions do nothing.
  */
 
 #include "agent/daemon/context.h"
@@ -18,23 +19,23 @@ struct bpf_datapath {
 	struct daemon_context *ctx;
 	struct net *net;
 	struct hb_bpf *programs;     /* NULL: running without the datapath */
-	struct attacher *attacher;   /* exists while `programs` does */
+	struct attacher *attacher;   /* non-NULL whenever `programs` is */
 	int load_error;		     /* -errno if loading failed; 0 if loaded or disabled */
 	char problem[HB_ERROR_SIZE]; /* message for load_error */
 	uint64_t incarnation;	     /* sent in replies to the peers' probes; 0: none yet */
-	uint64_t sequence;	     /* of the last heartbeat */
-	ha_time lease_until;	     /* as last set by the core */
+	uint64_t sequence;	     /* sequence number of the last heartbeat */
+	ha_time lease_until;	     /* end of the lease, as last set by the core */
 	uint64_t lease_number;
-	ha_time check_at; /* next check of the interfaces */
+	ha_time check_at; /* time of the next check of the interfaces */
 	/* removed addresses are still filtered, until datapath_prune_retired_fips() */
 	bool retains;
 };
 
 /*
- * Loads and attaches the programs. Call this once no other daemon can run here, and before taking
- * the `now` for core_new() (K10). Returns 0 even if the daemon must run without them. Logs and
- * returns -errno if the previous daemon's programs may still be active and can be neither adopted
- * nor removed.
+ * Loads and attaches the BPF programs. Call this after ensuring that no other daemon runs here, and
+ * before reading the time that is passed to core_new() (K10). Returns 0 even if the daemon must run
+ * without the programs. Logs an error and returns -errno if the previous daemon's programs may
+ * still be active and can be neither adopted nor removed.
  */
 _must_check_ int datapath_start(struct bpf_datapath *kernel);
 /*
@@ -47,24 +48,30 @@ _must_check_ int datapath_resume_lease(struct bpf_datapath *kernel, uint64_t inc
 void datapath_log_start_result(struct bpf_datapath *kernel);
 void datapath_stop(struct bpf_datapath *kernel);
 /*
- * Call this before datapath_stop() if nothing runs here any more, so that administrators can start
- * units by hand (K18).
+ * Lifts the lease filter from systemd units, so that administrators can start them by hand (K18).
+ * Call this before datapath_stop() if no resource runs on this node any more.
  */
 void datapath_release_units(struct bpf_datapath *kernel);
 /*
- * For `holdfastd --cleanup`, after a dead daemon's floating IPs were removed. With
- * `services_remain`, the addresses stay filtered (K12).
+ * Clears the BPF state of a dead daemon. `holdfastd --cleanup` calls this after it has removed that
+ * daemon's floating IPs. If `services_remain` is true, the addresses stay filtered (K12).
  */
 void datapath_clear_dead_daemon(bool services_remain);
 /* Detaches the programs from all interfaces. Returns >= 0, or logs and returns -errno. */
 int datapath_detach_all(void);
 
 void datapath_set_keys(struct bpf_datapath *kernel, const struct hb_keys *keys);
-/* The attachments are checked once per second. */
+/*
+ * datapath_check_attachments() verifies once per second that the programs are still attached.
+ * datapath_deadline() returns when it must run next.
+ */
 ha_time datapath_deadline(const struct bpf_datapath *kernel);
 void datapath_check_attachments(struct bpf_datapath *kernel, ha_time now);
 
-/* Returns true if the core must process the event *ret before any other at `now` (K5, K7). */
+/*
+ * Reads the state of the lease from the kernel. Returns true if it has stored an event in *ret,
+ * which the core must process before any other event at `now` (K5, K7).
+ */
 _must_check_ bool datapath_poll_lease_update(struct bpf_datapath *kernel, ha_time now,
 					     struct core_event *ret);
 /*
@@ -76,8 +83,9 @@ void datapath_ack_wakeup(struct bpf_datapath *kernel);
 /* Records that this daemon is alive, after it has sent probes instead of a heartbeat (K20). */
 void datapath_record_progress(struct bpf_datapath *kernel, ha_time now);
 /*
- * Execute actions of the core. datapath_set_lease() returns true if the kernel enforces the lease
- * for all floating IPs on every interface, now or soon.
+ * These functions execute CORE_ACTION_LEASE and CORE_ACTION_DELEGATE. datapath_set_lease() returns
+ * true if the kernel enforces the lease for all floating IPs on every interface, or will soon do
+ * so.
  */
 bool datapath_set_lease(struct bpf_datapath *kernel, const struct core_action *action);
 void datapath_update_delegations(struct bpf_datapath *kernel, struct core_event *ret);
@@ -86,14 +94,15 @@ void datapath_on_heartbeat_sent(struct bpf_datapath *kernel, const struct heartb
 				ha_time now);
 
 /*
- * Start filtering floating IPs before they are added, as the guard callback of net/, and stop after
- * one was removed (K12).
+ * datapath_protect_fips() puts floating IPs under the lease filter before they are added; it is the
+ * guard callback of net/. datapath_unprotect_fip() stops filtering an address after it has been
+ * removed (K12).
  */
 void datapath_protect_fips(struct bpf_datapath *kernel, struct net_guard_request *list, size_t n);
 void datapath_unprotect_fip(struct bpf_datapath *kernel, const struct net_fip_config *fip);
 /*
- * Replaces datapath_unprotect_fip() while services of the group may still run; see
- * datapath_prune_retired_fips().
+ * Keeps filtering a removed floating IP until datapath_prune_retired_fips(). Use this instead of
+ * datapath_unprotect_fip() while services of the address's group may still run.
  */
 void datapath_retire_fip(struct bpf_datapath *kernel, const struct net_fip_config *fip);
 /* Blocks `fip` on this node even if another program assigns it (K17). Returns false on failure. */
@@ -111,7 +120,7 @@ void datapath_prune_retired_fips(struct bpf_datapath *kernel, struct resources *
  */
 bool datapath_enforces_interface(const struct bpf_datapath *kernel, int link,
 				 char errmsg[HB_PROBLEM_SIZE]);
-/* The same for the interface that has, or would get, this address. */
+/* Like datapath_enforces_interface(), for the interface that has this address or would get it. */
 bool datapath_enforces_fip(const struct bpf_datapath *kernel, const struct net_fip_config *fip,
 			   char errmsg[HB_PROBLEM_SIZE]);
 bool datapath_enforces_group(const struct bpf_datapath *kernel, uint16_t group);

@@ -14,18 +14,24 @@
 #include <sys/socket.h>
 #include <sys/wait.h>
 
-/* Changes come in bursts, and an interface made for a guest joins its bridge a moment later. */
+/*
+ * Delay before reacting to an interface change. Changes come in bursts, and an interface that is
+ * created for a guest joins its bridge a moment later.
+ */
 #define SETTLE_US (50 * USEC_PER_MSEC)
-#define DEFER_US  (2 * USEC_PER_SEC) /* for new container ports (K13a) */
+#define DEFER_US  (2 * USEC_PER_SEC) /* delay before attaching to a new container port (K13a) */
 #define AWAIT_US  (50 * USEC_PER_MSEC)
-/* checks without a report; a count, because a frozen node stops both processes */
+/*
+ * The child is restarted after this many checks without a report. This is a count and not a time,
+ * because a frozen node stops both processes.
+ */
 #define MISSED_REPORTS_MAX 60
 #define MESSAGES_MAX	   64
 
 struct attach_request {
 	uint32_t number;
 	unsigned int n;
-	int links[ATTACHER_LINKS_MAX]; /* only `n` are sent */
+	int links[ATTACHER_LINKS_MAX]; /* interface indexes; only the first `n` are sent */
 };
 
 /* A report consists of any number of CHANGE and PROBLEM messages, followed by one SUMMARY. */
@@ -34,7 +40,7 @@ enum message_kind { MESSAGE_CHANGE, MESSAGE_PROBLEM, MESSAGE_SUMMARY };
 struct summary {
 	uint32_t request; /* number of the newest completed request */
 	unsigned int interfaces;
-	bool attached; /* programs were added somewhere */
+	bool attached; /* the child has attached the programs to some interface */
 	unsigned int n;
 	int links[ATTACHER_LINKS_MAX]; /* the interfaces that have the programs */
 };
@@ -55,7 +61,7 @@ struct problems {
 struct attacher {
 	struct daemon_context *ctx;
 	struct hb_bpf *programs;
-	pid_t pid; /* 0: none, or reaped */
+	pid_t pid; /* the child's process ID; 0: no child, or it has been reaped */
 	int fd;	   /* -1: the child is gone or was killed */
 	sd_event_source *source;
 	bool restarted;
@@ -116,7 +122,8 @@ static void run_attacher_child(int fd, void *userdata)
 	ha_time due = HA_TIME_NEVER;
 	struct attach_request request = {0};
 
-	if (a->restarted) /* the previous child has consumed notifications */
+	/* start afresh, because the previous child has consumed netlink notifications */
+	if (a->restarted)
 		(void)!hb_bpf_attach_all(a->programs, (char[HB_ERROR_SIZE]){0});
 	for (;;) {
 		struct pollfd fds[] = {
@@ -147,7 +154,8 @@ static void stop_child(struct attacher *a)
 	a->arriving.n = 0;
 	a->restarted = true;
 	if (a->pid > 0)
-		(void)kill(a->pid, SIGKILL); /* it is not reaped yet, so the PID is still its own */
+		/* the child is not reaped yet, so its PID cannot have been reused */
+		(void)kill(a->pid, SIGKILL);
 }
 
 static int append_attach_problem(struct problems *list, const struct hb_bpf_problem *problem)
@@ -227,7 +235,8 @@ static void start_child(struct attacher *a)
 
 	_Static_assert(sizeof child.keep_fds >= HB_BPF_ATTACH_FDS * sizeof(int), "all fit");
 	if (a->pid > 0 && waitpid(a->pid, NULL, WNOHANG) == 0)
-		return; /* the previous child is stuck in the kernel, as a new one would be */
+		/* the previous child is stuck in the kernel; a new one would get stuck too */
+		return;
 	hb_bpf_get_attach_fds(a->programs, child.keep_fds);
 	r = proc_fork_helper(&child, &a->fd);
 	a->pid = r < 0 ? 0 : r;
@@ -263,7 +272,7 @@ struct attacher *attacher_free(struct attacher *a)
 	if (!a)
 		return NULL;
 	stop_child(a);
-	if (a->pid > 0) /* so that nothing is attached after holdfastd has exited */
+	if (a->pid > 0) /* wait, so that the child attaches nothing after holdfastd has exited */
 		(void)waitpid(a->pid, NULL, 0);
 	free(a->problems.at);
 	free(a->arriving.at);
@@ -290,7 +299,8 @@ void attacher_request_check(struct attacher *a, const int *links, unsigned int n
 	}
 	if (a->fd < 0)
 		start_child(a);
-	(void)send_attach_request(a, links, n); /* the next check repeats it */
+	/* if this fails, the next check repeats the request */
+	(void)send_attach_request(a, links, n);
 }
 
 static bool is_interface_reported(const struct attacher *a, int link)

@@ -3,9 +3,10 @@
 #define HF_AGENT_NODE_BPF_ATTACHER_H
 
 /*
- * holdfast-attach, a child of holdfastd that keeps the eBPF programs on the interfaces (K12, K13).
- * Every query and every attachment takes the kernel's rtnl lock, which others may hold for seconds
- * while they create or delete interfaces. holdfastd therefore only reads the child's reports.
+ * holdfast-attach, a child process of holdfastd that keeps the eBPF programs attached to the
+ * network interfaces (K12, K13). Every query and every attachment takes the kernel's rtnl lock,
+ * which other processes may hold for seconds while they create or delete interfaces. holdfastd
+ * therefore only reads the child's reports.
  */
 
 #include "agent/daemon/context.h"
@@ -16,16 +17,22 @@
 struct attacher;
 
 /*
- * After hb_bpf_attach_all(), whose result is the first report. `programs` must outlive the
- * attacher. NULL: out of memory. If the child cannot be started, attacher_request_check() tries
- * again.
+ * Starts the child process. Call this after hb_bpf_attach_all(), whose result serves as the first
+ * report. `programs` must outlive the attacher. Returns NULL if out of memory. If the child cannot
+ * be started, attacher_request_check() tries again.
  */
 struct attacher *attacher_new(struct daemon_context *ctx, struct hb_bpf *programs);
-/* Ends the child and waits for it. The programs stay attached. Accepts and returns NULL. */
+/*
+ * Terminates the child, waits for it and frees `attacher`, which may be NULL. The BPF programs stay
+ * attached. Returns NULL.
+ */
 struct attacher *attacher_free(struct attacher *attacher);
 
-/* To be called once a second. Has the child check these `n` interfaces and some others, and
- * replaces a child that has died or hangs. Does not block. */
+/*
+ * Asks the child to check the `n` interfaces in `links`, in addition to those that it checks
+ * anyway, and replaces a child that has died or hangs. Call this once per second. It does not
+ * block.
+ */
 void attacher_request_check(struct attacher *attacher, const int *links, unsigned int n);
 /*
  * Returns whether the child has processed this interface; attacher_get_problem() has the result.
@@ -33,8 +40,11 @@ void attacher_request_check(struct attacher *attacher, const int *links, unsigne
  */
 bool attacher_wait_for_interface(struct attacher *attacher, int link);
 
-/* As hb_bpf_count_attached() and hb_bpf_get_attach_problem(), from the last report. The result of
- * attacher_get_problem() is NULL after the last problem, and valid until the next report. */
+/*
+ * Like hb_bpf_count_attached() and hb_bpf_get_attach_problem(), but answered from the child's last
+ * report. attacher_get_problem() returns NULL if `nth` is out of range. Its result is valid until
+ * the next report.
+ */
 unsigned int attacher_interface_count(const struct attacher *attacher);
 const struct hb_bpf_problem *attacher_get_problem(const struct attacher *attacher,
 						  unsigned int nth);

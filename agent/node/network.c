@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Decides when floating IPs are announced again, and reports problems of this node's interfaces to
- * all nodes, by events (docs/networks.md).
+ * Decides when floating IPs are announced again, and uses events to report problems with this
+ * node's interfaces to all nodes (docs/networks.md).
  */
 #include "agent/node/network.h"
 
@@ -10,10 +10,16 @@
 #include <stdio.h>
 #include <string.h>
 
-/* A node that returns causes several events: one for itself, and two for each link. */
+/*
+ * Minimum interval between two EVENT_FIPS_REANNOUNCED. A returning node causes several
+ * reannouncements: one for the node itself, and two for each link.
+ */
 #define SAME_RETURN_US USEC_PER_SEC
 
-/* Each run of the daemon, and each `server start`, reports the node's problems from the start. */
+/*
+ * Returns whether `event` clears a node's known problems. After each start of the daemon, and after
+ * each `server start`, the node reports its problems anew.
+ */
 static bool event_resets_problems(const struct event *event)
 {
 	return event->id == EVENT_AGENT_STARTED || event->id == EVENT_AGENT_RESUMED;
@@ -21,7 +27,10 @@ static bool event_resets_problems(const struct event *event)
 
 /* ---- announcements ---- */
 
-/* Without a lease the address may belong to another node already (rule L3). */
+/*
+ * Returns whether this node has a valid lease. Without one, a floating IP must not be announced,
+ * because it may already belong to another node (L3).
+ */
 static bool has_lease(void *userdata)
 {
 	const struct network *network = userdata;
@@ -37,8 +46,9 @@ void network_init(struct network *network, struct daemon_context *ctx, struct ne
 }
 
 /*
- * Whether an event shows that a part of the network is reachable again. Clients in that part may
- * have missed the announcements, or may have been served by the other node of a pair (rule A8).
+ * Returns whether `event` shows that a part of the network is reachable again, and if so describes
+ * it in `ret`. Clients in that part may have missed the announcements of floating IPs, or may have
+ * been served by the other node of a two-node cluster (A8).
  */
 static bool describe_restored_connectivity(const struct network *network, const struct event *event,
 					   char ret[EVENT_TEXT_SIZE])
@@ -90,7 +100,7 @@ void network_report_gateways(struct network *network)
 
 /* ---- problems of this node ---- */
 
-/* Keeps the first finding of each kind. */
+/* Stores the description of a network problem, unless one of this kind has been found already. */
 #define RECORD_PROBLEM(found, kind, ...)                                                   \
 	do {                                                                               \
 		if (!(found)->text[kind][0])                                               \
@@ -112,7 +122,11 @@ static void check_bonds(const struct net *net, int interface, struct network_pro
 			       bond.ports ? "only one" : "no");
 }
 
-/* A lost carrier is not reported here: the cause is elsewhere, and the link is shown down. */
+/*
+ * Records a problem if the interface of a heartbeat link was taken down or has lost its address. A
+ * lost carrier is not reported here, because its cause is outside this node and the status already
+ * shows the link as down.
+ */
 static void check_link_interface_up(struct network *network, uint8_t link, int interface,
 				    struct network_problems *found)
 {
@@ -211,7 +225,8 @@ void network_apply_event(struct network *network, const struct event *event)
 	problems = &network->nodes[event->origin];
 	if (event_resets_problems(event))
 		memset(problems, 0, sizeof *problems);
-	if (event->arg[0] >= NETWORK_PROBLEM_COUNT_) /* a later version may know more kinds */
+	/* ignore kinds of problems that only a later version knows */
+	if (event->arg[0] >= NETWORK_PROBLEM_COUNT_)
 		return;
 	if (event->id == EVENT_NETWORK_PROBLEM)
 		memcpy(problems->text[event->arg[0]], event->text, EVENT_TEXT_SIZE);

@@ -11,8 +11,8 @@
 #include <sys/stat.h>
 
 /*
- * The unit or the package normally creates the directories. A daemon that is started by hand
- * creates the last component itself.
+ * Creates the directory if it is missing, but not its parents. The systemd unit or the package
+ * normally creates it, so this matters only for a daemon that is started by hand.
  */
 static int make_directory(const char *path, mode_t mode)
 {
@@ -26,7 +26,8 @@ static int make_directory(const char *path, mode_t mode)
 }
 
 /*
- * Only unsafe permissions are fatal here. A path that cannot be inspected fails later, where it is
+ * Logs `errmsg` and returns -EPERM if the result `r` of a permission check says that the path is
+ * unsafe. Returns 0 for other errors: a path that cannot be inspected fails later, where it is
  * used, with a better message.
  */
 static int fail_if_path_unsafe(int r, const char *label, const char *errmsg)
@@ -48,7 +49,9 @@ static int check_file_permissions(const char *label, const char *path)
 {
 	char real[PATH_MAX], errmsg[SECRET_ERRMSG_SIZE];
 
-	/* A relative path means that an administrator is experimenting. */
+	/*
+	 * A relative path is not checked, because it means that an administrator is experimenting.
+	 */
 	return path[0] == '/'
 		       ? fail_if_path_unsafe(secret_check_path_perms(path, false, real, errmsg),
 					     label, errmsg)

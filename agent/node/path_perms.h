@@ -7,9 +7,10 @@
 #include "include/config.h"
 
 /*
- * Creates the state and run directories if only their last component is missing. Returns -EPERM if
- * other users could change the daemon's files or the programs that it runs as root; the log then
- * has the command that fixes it.
+ * Checks the permissions of the configuration file, the key file and the daemon's directories.
+ * Creates the state and run directories if only their last path component is missing. Returns
+ * -EPERM if other users could change the daemon's files or the programs that it runs as root, and
+ * logs the command that fixes the permissions.
  */
 _must_check_ int path_perms_check_all(const struct config *config, const char *config_path);
 

@@ -28,8 +28,9 @@ static bool is_port_in_use(const struct port_conflicts *ports, uint8_t link)
 }
 
 /*
- * Any user can choose a process name, so the owner must be root. A root process that we cannot see
- * could be a daemon.
+ * Returns whether the process that holds the port may be another holdfastd. Any user can choose a
+ * process name, so the owner must also be root. A root process that cannot be identified is assumed
+ * to be a daemon.
  */
 static bool holder_may_be_holdfastd(const struct port_holder *holder)
 {

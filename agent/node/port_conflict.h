@@ -15,8 +15,8 @@ struct port_conflicts {
 };
 
 /*
- * Call this after opening the heartbeat sockets. Returns -EADDRINUSE if another daemon is running
- * on this node.
+ * Finds out which heartbeat ports another process uses. Call this after opening the heartbeat
+ * sockets. Returns -EADDRINUSE if another daemon is running on this node.
  */
 _must_check_ int port_conflict_detect(struct port_conflicts *ports);
 /* Logs events for the conflicts that port_conflict_detect() found. */

@@ -12,11 +12,12 @@
 #include <stdio.h>
 #include <string.h>
 
-#define SETTLE_US (20 * USEC_PER_MSEC) /* notifications come in bursts */
+/* delay before a check, because interface notifications come in bursts */
+#define SETTLE_US (20 * USEC_PER_MSEC)
 /*
- * How long a link must be up again before a group moves here, because the link of its current node
- * may return too. The time doubles whenever the link is lost again within FLAP_WINDOW_US, up to
- * LINK_HOLD_MAX_US.
+ * How long a link must be up again before a group may move here. The delay gives the link of the
+ * group's current node a chance to return too. It doubles whenever the link is lost again within
+ * FLAP_WINDOW_US, up to LINK_HOLD_MAX_US.
  */
 #define LINK_HOLD_MIN_US (300 * USEC_PER_MSEC)
 #define FLAP_WINDOW_US	 (60 * USEC_PER_SEC)
@@ -24,22 +25,30 @@
 
 struct finding {
 	enum unmet_prereq obstacle;
-	/* on the group's node: the current and the just-ended outage */
+	/*
+	 * if the group runs here: the duration of the current outage of its floating IPs, and of
+	 * one that has just ended
+	 */
 	uint64_t lost_us, outage_us;
 	char text[EVENT_TEXT_SIZE];
-	/* of the text if a clone instance waits, so that a new text is reported */
+	/*
+	 * checksum of `text` if a clone instance waits, so that a changed reason is reported again
+	 */
 	uint32_t wait_checksum;
 };
 
 static void record_finding(struct finding *finding, enum unmet_prereq obstacle, const char *text)
 {
 	if (obstacle <= finding->obstacle)
-		return; /* only the most severe one is reported */
+		return; /* only the most severe unmet prerequisite is reported */
 	finding->obstacle = obstacle;
 	(void)snprintf(finding->text, sizeof finding->text, "%.*s", EVENT_TEXT_SIZE - 1, text);
 }
 
-/* Returns true if a link leads to the floating IP, or if link monitoring is off. */
+/*
+ * Returns true if the floating IP's interface, or one of its configured uplinks, has a carrier, or
+ * if link monitoring is off.
+ */
 static bool fip_has_link(const struct prereqs *o, const struct net_fip_config *fip,
 			 const struct net_fip_location *place)
 {
@@ -71,8 +80,9 @@ static void describe_link_loss(const struct fip_reachability *reach,
 }
 
 /*
- * A link_timeout of 0 disables only link monitoring. An address that is briefly missing still moves
- * no group.
+ * Returns how long a floating IP may be unreachable before its group moves. A link_timeout of 0
+ * disables only link monitoring, so a short grace period still applies to an address that is
+ * briefly missing.
  */
 static uint64_t link_loss_grace_us(const struct net_fip_config *fip)
 {
@@ -80,8 +90,9 @@ static uint64_t link_loss_grace_us(const struct net_fip_config *fip)
 }
 
 /*
- * A change that would move a group must last for some time: a loss on its current node, or a
- * recovery on another node. A change that lets it stay counts at once.
+ * Returns whether floating IP `i` counts as unreachable on this node; `here` says that its group
+ * runs here. A change that would move the group counts only after a delay: a loss on the group's
+ * current node, or a recovery on another node. A change that lets the group stay counts at once.
  */
 static bool is_fip_unreachable(struct prereqs *o, uint16_t i, bool here, ha_time now)
 {
@@ -111,8 +122,9 @@ static void record_reachability_change(struct fip_reachability *reach, bool lost
 }
 
 /*
- * If other programs keep removing an address, or the kernel rejects it, until its group must move,
- * the address counts as unreachable here for a long time afterwards.
+ * Updates the reachability state of a floating IP. If other programs keep removing the address, or
+ * the kernel rejects it, for so long that its group must move, the address counts as unreachable on
+ * this node for LINK_HOLD_MAX_US afterwards.
  */
 static void update_fip_reachability(struct fip_reachability *reach,
 				    const struct net_fip_config *fip, bool linked, int error,
@@ -143,8 +155,8 @@ static void record_outage_duration(struct fip_reachability *reach, bool here, ha
 }
 
 /*
- * Returns true if only the BPF lease filter blocks the group's addresses in time, and the
- * split-brain risk was not accepted.
+ * Returns true if the BPF lease filter is the only mechanism that blocks the group's addresses in
+ * time, and the administrator has not accepted the risk of a split brain.
  */
 static bool group_relies_on_lease_filter(const struct config *config, uint16_t group)
 {
@@ -153,7 +165,10 @@ static bool group_relies_on_lease_filter(const struct config *config, uint16_t g
 	       !config_is_group_unenforced(config, group) && !config_watchdog_enforces(config);
 }
 
-/* `here`: the resource's group runs here, or is about to. */
+/*
+ * Checks the prerequisites of floating IP `i` and adds the result to `finding`. `here` says that
+ * the resource's group runs on this node, or is about to.
+ */
 static void check_fip_prereqs(struct prereqs *o, uint16_t i, bool here, ha_time now,
 			      struct finding *finding)
 {
@@ -163,7 +178,10 @@ static void check_fip_prereqs(struct prereqs *o, uint16_t i, bool here, ha_time 
 	struct net_fip_location place;
 	int error = net_fip_locate(o->net, r->fip, &place);
 
-	/* A dependency may create the interface. */
+	/*
+	 * Do not report a missing interface yet, because a resource that this one depends on may
+	 * create it.
+	 */
 	if (error < 0 && r->n_deps > 0 &&
 	    core_get_resource_state(ctx->core, i, ctx->self) != RESOURCE_ONLINE)
 		return;
@@ -191,7 +209,7 @@ static bool may_run_here(const struct daemon_context *ctx, const struct group_co
 	return false;
 }
 
-/* The local instance of a clone is not running (G44). */
+/* Records as an unmet prerequisite that the local instance of clone `i` is not running (G44). */
 static void record_instance_not_running(const struct prereqs *o, uint16_t i,
 					struct finding *finding)
 {
@@ -203,7 +221,10 @@ static void record_instance_not_running(const struct prereqs *o, uint16_t i,
 	record_finding(finding, PREREQ_MISSING, text);
 }
 
-/* The local instance must not be promoted yet (G48). */
+/*
+ * Records as an unmet prerequisite that the local instance of clone `i` must not be promoted yet
+ * (G48).
+ */
 static void record_instance_waiting(const struct prereqs *o, uint16_t i, struct finding *finding)
 {
 	char text[2 * EVENT_TEXT_SIZE];
@@ -213,7 +234,10 @@ static void record_instance_waiting(const struct prereqs *o, uint16_t i, struct 
 	record_finding(finding, PREREQ_MISSING, text);
 }
 
-/* The other nodes take over on the assumption that the watchdog has reset this node (rule W6). */
+/*
+ * Records a failing watchdog as an unmet prerequisite of a group that needs one. The other nodes
+ * would take over on the assumption that the watchdog has reset this node (W6).
+ */
 static void check_watchdog_prereq(const struct prereqs *o, uint16_t g, struct finding *finding)
 {
 	char text[2 * EVENT_TEXT_SIZE];
@@ -272,7 +296,10 @@ static void check_group_prereqs(struct prereqs *o, uint16_t g, ha_time now)
 	    (o->reported || finding.obstacle == PREREQ_OK))
 		return;
 	if (info.unmet_prereq[o->ctx->self] == PREREQ_DISK_IN_USE)
-		return; /* more severe than all others, and the core detects it itself (G30) */
+		/*
+		 * a disk in use outranks all other findings, and the core detects it itself (G30)
+		 */
+		return;
 	o->wait_checksum[g] = finding.wait_checksum;
 	uint64_t unreached_us = outage_ended ? finding.outage_us : 0;
 	if (finding.obstacle == PREREQ_NO_LINK)

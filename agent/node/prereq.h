@@ -16,7 +16,8 @@ struct fip_reachability {
 	bool lost;
 	ha_time since;	    /* time of the last change; zero: before this daemon first checked */
 	uint64_t outage_us; /* duration of an outage that has just ended */
-	uint64_t hold_us;   /* how long it must be reachable again before a group may move here */
+	/* how long the address must stay reachable before a group may move here */
+	uint64_t hold_us;
 };
 
 struct prereqs {
@@ -28,10 +29,10 @@ struct prereqs {
 	struct path_monitor storage;
 	struct address_conflicts conflicts;
 	bool reported; /* the results were reported since the last configuration change */
-	struct fip_reachability reach[RESOURCES_MAX]; /* by resource */
-	/* of the last reported reason why the group's clone instances wait */
+	struct fip_reachability reach[RESOURCES_MAX]; /* indexed by resource */
+	/* per group: checksum of the last reported reason why its clone instances wait */
 	uint32_t wait_checksum[GROUPS_MAX];
-	ha_time check_at; /* next check, if before the next housekeeping */
+	ha_time check_at; /* time of the next check, if it is due before the next housekeeping */
 	struct prereq_message messages[PREREQ_MESSAGES_MAX];
 };
 
@@ -41,8 +42,8 @@ void prereq_check_all(struct prereqs *obstacles);
 void prereq_schedule_check(struct prereqs *obstacles, ha_time now);
 
 /*
- * Stores the message of any node's event about a prerequisite. At start-up, prereq_replay_events()
- * does that for the stored events.
+ * Stores the message from an event, of any node, that reports an unmet prerequisite. At start-up,
+ * prereq_replay_events() does the same for the stored events.
  */
 void prereq_apply_event(struct prereqs *obstacles, const struct event *event);
 /* Resets the state for a configuration change, because group and resource indexes change. */

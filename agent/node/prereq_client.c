@@ -15,9 +15,10 @@
 #include <stdio.h>
 #include <string.h>
 
-#define SCAN_INTERVAL_US   (60 * USEC_PER_SEC)
-#define SPACE_INTERVAL_US  (10 * USEC_PER_SEC) /* if there are disks that may fill up */
-#define RESCAN_INTERVAL_US (5 * USEC_PER_SEC)  /* while something is missing */
+#define SCAN_INTERVAL_US (60 * USEC_PER_SEC)
+/* scan interval if there are file systems that may fill up */
+#define SPACE_INTERVAL_US  (10 * USEC_PER_SEC)
+#define RESCAN_INTERVAL_US (5 * USEC_PER_SEC) /* scan interval while a prerequisite is missing */
 #define SCAN_TIMEOUT_US	   (20 * USEC_PER_SEC)
 
 static void print_resource_needs(const struct resource_config *r, uint16_t i, FILE *out)
@@ -30,8 +31,8 @@ static void print_resource_needs(const struct resource_config *r, uint16_t i, FI
 }
 
 /*
- * Resources with dependencies are skipped, because a dependency such as a file system may provide
- * their needs.
+ * Builds the request text for the scan; the caller frees it. Resources with dependencies are
+ * skipped, because a dependency such as a file system may provide what they need.
  */
 static char *build_scan_request(struct prereq_scan *m)
 {
@@ -110,7 +111,7 @@ void prereq_scan_start_if_due(struct prereq_scan *m, ha_time now)
 	job.text = request;
 	job.n = strlen(request);
 	m->hash = m->ctx->config->hash;
-	/* on failure, retried at scan_at */
+	/* if the job cannot be submitted, the scan is retried at scan_at */
 	m->in_progress = worker_submit_job(m->files, &job) >= 0;
 }
 

@@ -7,8 +7,9 @@
  * devices, and free space on the file systems of running groups. A worker process does the scan,
  * because disks and systemd may block.
  *
- *   request: lines of NUMBER "program" PATH, "device" PATH, "room" PATH or "unit" NAME
- *   reply:   NUMBER MESSAGE for each missing item; undecidable items are left out
+ * Each line of the request consists of a resource index, followed by "program" PATH, "device" PATH,
+ * "room" PATH (free space) or "unit" NAME. The reply has a line with the resource index and a
+ * message for each missing item. Items that cannot be checked are left out.
  */
 
 #include "agent/daemon/context.h"
@@ -16,10 +17,10 @@
 struct prereq_scan {
 	struct daemon_context *ctx;
 	struct worker_client *files;
-	char text[RESOURCES_MAX][EVENT_TEXT_SIZE]; /* by resource; "": nothing is missing */
+	char text[RESOURCES_MAX][EVENT_TEXT_SIZE]; /* per resource: what is missing; "": nothing */
 	/* the resource is running, so its free space was checked */
 	bool space_checked[RESOURCES_MAX];
-	uint64_t hash;	  /* of the configuration that the scan is for */
+	uint64_t hash;	  /* hash of the configuration that the scan is for */
 	bool in_progress; /* a reply is outstanding */
 	ha_time scan_at;
 };

@@ -1,13 +1,16 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Stores the nodes' messages about unmet prerequisites and failures, for the status and for replies
- * to commands that they block.
+ * Stores each node's messages about unmet prerequisites and failed groups. They appear in the
+ * status, and in the reply to a command that such a problem blocks.
  */
 #include "agent/node/prereq.h"
 
 #include <string.h>
 
-/* Returns PREREQ_MESSAGES_MAX if there is none. */
+/*
+ * Returns the index of the message about `group` on `node`, or PREREQ_MESSAGES_MAX if there is
+ * none.
+ */
 static size_t find_prereq_message(const struct prereqs *o, uint16_t group, uint8_t node)
 {
 	size_t i = 0;

@@ -25,7 +25,8 @@ void realtime_disable(void)
 {
 	const struct sched_param normal = {0};
 
-	(void)sched_setscheduler(0, SCHED_OTHER, &normal); /* always allowed */
+	/* cannot fail: lowering the priority is always allowed */
+	(void)sched_setscheduler(0, SCHED_OTHER, &normal);
 	(void)munlockall();
 }
 
@@ -59,7 +60,10 @@ static int is_failover_code_mapping(const char *line, uintptr_t *ret_start, uint
 	return 0;
 }
 
-/* Rarely used code is not in memory until it first runs, when a slow disk would delay it. */
+/*
+ * Reads the code that a failover needs into memory. Rarely used code would otherwise be paged in
+ * when it first runs, and a slow disk would then delay the failover.
+ */
 static void prefault_failover_code(void)
 {
 	FILE *maps = fopen("/proc/self/maps", "re");
@@ -76,7 +80,10 @@ static void prefault_failover_code(void)
 
 int realtime_lock_memory(void)
 {
-	/* MCL_ONFAULT: unused pages, such as most of the libraries, need not be in RAM. */
+	/*
+	 * MCL_ONFAULT locks pages only once they are used, so most of the libraries need not be in
+	 * RAM.
+	 */
 	if (mlockall(MCL_CURRENT | MCL_FUTURE | MCL_ONFAULT) < 0)
 		return -errno;
 	prefault_stack();

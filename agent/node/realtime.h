@@ -6,7 +6,10 @@
 
 #include "lib/util/cleanup.h"
 
-/* Above all normal processes, below the kernel's own real-time threads. */
+/*
+ * The daemon's real-time priority: above all normal processes, but below the kernel's own real-time
+ * threads.
+ */
 #define REALTIME_PRIORITY 10
 
 /* Sets SCHED_RR for this process. Its children get normal scheduling. Returns 0 or -errno. */

@@ -17,34 +17,38 @@
  * unanswered ping is therefore repeated early only if the regular rate is below the limit of
  * ARBITER_PING_GAP_US, and only while a reply can still save the lease.
  */
-#define PINGS_PER_TIMEOUT   6  /* regular pings */
-#define RETRIES_PER_TIMEOUT 60 /* repeated pings in a timeout, at most */
-#define RETRY_TIMEOUTS_MAX  2  /* without a reply, after which pings are no longer repeated */
-#define PING_SLOTS	    64 /* a reply to an older ping is of no use */
-#define UNREACHABLE_MISSES  15 /* regular pings without a reply, after which an event is logged */
-#define LOSS_WINDOW	    50 /* regular pings over which the loss is measured */
-#define PACKETS_MAX	    64 /* per iteration */
+#define PINGS_PER_TIMEOUT   6  /* regular pings per heartbeat timeout */
+#define RETRIES_PER_TIMEOUT 60 /* maximum number of repeated pings per timeout */
+#define RETRY_TIMEOUTS_MAX  2  /* pings are no longer repeated after this many silent timeouts */
+#define PING_SLOTS	    64 /* pings that are remembered; replies to older ones are ignored */
+/* an arbiter is unreachable after this many unanswered regular pings */
+#define UNREACHABLE_MISSES 15
+#define LOSS_WINDOW	   50 /* regular pings over which the loss is measured */
+#define PACKETS_MAX	   64 /* replies read per loop iteration */
 
-/* When the next hop of an unreachable arbiter is resolved again (A21). */
-#define RESOLVE_AFTER	    2 /* pings without a reply */
-#define RESOLVE_GAP_US	    (200 * USEC_PER_MSEC)
-#define RESOLVE_FAST_US	    (10 * USEC_PER_SEC) /* without a reply; then the slow gap applies */
+/* These constants determine when the next hop to an unreachable arbiter is resolved again (A21). */
+#define RESOLVE_AFTER  2 /* unanswered pings before the first attempt */
+#define RESOLVE_GAP_US (200 * USEC_PER_MSEC)
+/* RESOLVE_SLOW_GAP_US applies after this long without a reply */
+#define RESOLVE_FAST_US	    (10 * USEC_PER_SEC)
 #define RESOLVE_SLOW_GAP_US USEC_PER_SEC
 
 struct arbiter {
 	struct sockaddr_storage to;
 	struct {
-		uint64_t cookie; /* 0: answered, or none */
+		uint64_t cookie; /* random value that the reply must echo; 0: answered or unused */
 		ha_time at;
-		uint64_t number; /* among the regular pings, from 1; 0: a repeated ping */
-	} pings[PING_SLOTS];	 /* a ring buffer, indexed by n_pings */
+		/* sequence number among the regular pings, from 1; 0: a repeated ping */
+		uint64_t number;
+	} pings[PING_SLOTS]; /* a ring buffer, indexed by n_pings */
 	ha_time ping_at, regular_at, resolve_at;
 	ha_time sent;	 /* send time of the newest ping */
 	ha_time reached; /* send time of the newest answered ping */
 	uint64_t since_wall_us, rtt_us, n_pings, n_replies;
 	uint64_t unanswered; /* pings since the last reply, repeated ones included */
-	uint64_t regular;    /* regular pings so far */
-	uint64_t missing;    /* bit i: regular ping number `regular` - i has had no reply */
+	uint64_t regular;    /* number of regular pings sent so far */
+	/* bit i is set if the regular ping i places before the newest is unanswered */
+	uint64_t missing;
 	unsigned int misses;
 	enum arbiter_state state;
 	char address[INET6_ADDRSTRLEN];
@@ -60,14 +64,20 @@ struct arbiters {
 	size_t n;
 	struct arbiter all[CONFIG_ARBITERS_MAX];
 	ha_time reported_at; /* send time of the newest answered ping that the core knows of */
-	/* The newest control ping (rule A5); `cookie` is 0 if none is outstanding. */
+	/*
+	 * The newest control ping, which the core requests with CORE_ACTION_PING (A5). `cookie` is
+	 * 0 if none is outstanding.
+	 */
 	struct {
 		uint64_t cookie;
 		uint32_t operation;
 	} control;
 };
 
-/* Rule A22: no lease depends on an arbiter without a vote, so it is pinged less often. */
+/*
+ * Returns the timeout from which the ping intervals are derived. An arbiter without a vote is
+ * pinged less often, because no lease depends on it (A22).
+ */
 static uint64_t ping_timeout_us(const struct arbiters *a)
 {
 	const struct config *config = a->ctx->config;
@@ -97,7 +107,10 @@ static void set_arbiter_state(struct arbiters *a, struct arbiter *arbiter, enum 
 	arbiter->since_wall_us = clock_wall_us();
 }
 
-/* The newest ping is left out, because its reply may be on the way. */
+/*
+ * Returns the percentage of recent regular pings that were not answered. The newest ping is left
+ * out, because its reply may still be in transit.
+ */
 static unsigned int ping_loss_percent(const struct arbiter *arbiter)
 {
 	uint64_t window = arbiter->missing >> 1 & ((UINT64_C(1) << LOSS_WINDOW) - 1);
@@ -105,7 +118,10 @@ static unsigned int ping_loss_percent(const struct arbiter *arbiter)
 	return (unsigned int)__builtin_popcountll(window) * 100 / LOSS_WINDOW;
 }
 
-/* One arbiter is enough, so the best of those that answer counts. */
+/*
+ * Returns the lowest packet loss among the reachable arbiters, in percent. Only the best one
+ * counts, because one arbiter is enough.
+ */
 static uint8_t least_loss_percent(const struct arbiters *a)
 {
 	unsigned int least = 100;
@@ -135,13 +151,19 @@ bool arbiters_get_info(const struct arbiters *arbiters, size_t i, struct arbiter
 
 /* ---- replies ---- */
 
-/* Rule A20: every ping is scheduled here, so that none can exceed the rate limit. */
+/*
+ * Schedules the next ping for `at`, or later if the rate limit requires it. All pings are scheduled
+ * here, so that none can exceed that limit (A20).
+ */
 static void schedule_next_ping(struct arbiter *arbiter, ha_time at)
 {
 	arbiter->ping_at = ha_time_max(at, ha_time_add(arbiter->sent, ARBITER_PING_GAP_US));
 }
 
-/* Returns when the matching ping was sent, or ZERO if there is none. */
+/*
+ * Records the reply to the ping with this `cookie`. Returns when that ping was sent, or
+ * HA_TIME_ZERO if no ping matches.
+ */
 static ha_time match_ping_reply(struct arbiters *a, struct arbiter *arbiter, uint64_t cookie)
 {
 	for (size_t i = 0; i < PING_SLOTS; i++) {
@@ -213,7 +235,7 @@ static int open_icmp_socket(struct arbiters *a, bool v6)
 	if (r >= 0)
 		return sd_event_source_set_priority(a->sources[v6], AGENT_PRIORITY_HEARTBEAT);
 	(void)close(s->fd);
-	s->fd = -1; /* replies could not be received */
+	s->fd = -1; /* close the socket, because replies could not be received on it */
 	return r;
 }
 
@@ -228,7 +250,10 @@ static struct net_fip_config arbiter_address(const struct arbiter *arbiter)
 	return config;
 }
 
-/* An arbiter address that this node has itself would reply even if the node were isolated. */
+/*
+ * Returns whether the arbiter's address is assigned to this node itself. Such an address must not
+ * be pinged, because it would reply even if the node were isolated.
+ */
 static bool is_local_address(const struct arbiters *a, const struct arbiter *arbiter)
 {
 	struct net_fip_config address = arbiter_address(arbiter);
@@ -237,8 +262,9 @@ static bool is_local_address(const struct arbiters *a, const struct arbiter *arb
 }
 
 /*
- * Rule A21: a router that has failed over may have another hardware address. If its announcement
- * was lost, the kernel would go on sending to the old one for up to a minute.
+ * Resolves the next hop to a silent arbiter again (A21). A router that has failed over may have a
+ * new MAC address. If its announcement was lost, the kernel would keep sending to the old address
+ * for up to a minute.
  */
 static void reresolve_next_hop(struct arbiters *a, struct arbiter *arbiter, ha_time now)
 {
@@ -248,7 +274,8 @@ static void reresolve_next_hop(struct arbiters *a, struct arbiter *arbiter, ha_t
 	if (arbiter->unanswered < RESOLVE_AFTER || !ha_time_reached(arbiter->resolve_at, now))
 		return;
 	arbiter->resolve_at = ha_time_add(now, recent ? RESOLVE_GAP_US : RESOLVE_SLOW_GAP_US);
-	(void)!net_resolve_next_hop(a->net, &address); /* the pings show whether it has helped */
+	/* the result is ignored; later pings show whether this has helped */
+	(void)!net_resolve_next_hop(a->net, &address);
 }
 
 /* Returns true, and counts the ping, if a regular ping is due rather than a repeated one. */
@@ -277,8 +304,11 @@ static ha_time next_retry_time(const struct arbiters *a, const struct arbiter *a
 static void send_ping(struct arbiters *a, struct arbiter *arbiter, ha_time now)
 {
 	unsigned int slot = arbiter->n_pings % PING_SLOTS;
-	/* Confirming keeps the neighbour entry from changing its state twice a minute. After each
-	 * change, Linux ignores an ARP reply with a new address for a second (locktime). */
+	/*
+	 * Confirming the neighbour entry with the ping keeps it from changing its state twice a
+	 * minute. That matters because, after each change, Linux ignores an ARP reply with a new
+	 * address for one second (locktime).
+	 */
 	struct echo echo = {.id = a->id,
 			    .sequence = (uint16_t)arbiter->n_pings,
 			    .confirm = arbiter->n_replies && !arbiter->unanswered};
@@ -302,8 +332,9 @@ static void send_ping(struct arbiters *a, struct arbiter *arbiter, ha_time now)
 }
 
 /*
- * Lower is better. An arbiter that has just become unreachable has little measured loss yet, so it
- * gets an extra penalty.
+ * Returns a score for choosing among the arbiters; lower is better. It is the packet loss, plus a
+ * penalty for an arbiter that has just become unreachable and therefore has little measured loss
+ * yet.
  */
 static unsigned int arbiter_penalty(const struct arbiters *a, const struct arbiter *arbiter,
 				    ha_time now)
@@ -324,11 +355,14 @@ void arbiters_send_control_ping(struct arbiters *a, uint32_t operation)
 		if (arbiter_penalty(a, &a->all[i], now) < arbiter_penalty(a, best, now))
 			best = &a->all[i];
 	slot = best->n_pings % PING_SLOTS;
-	best->regular_at = now; /* it takes the place of the next regular ping */
+	best->regular_at = now; /* the control ping counts as the next regular ping */
 	send_ping(a, best, now);
 	a->control.cookie = best->pings[slot].cookie;
 	a->control.operation = operation;
-	/* Leaves room for the next control ping, and limits the two kinds to 34 a second. */
+	/*
+	 * Delay the next regular ping. This leaves room for the next control ping, and limits both
+	 * kinds together to 34 pings per second.
+	 */
 	best->sent = ha_time_add(best->sent, ARBITER_PING_GAP_US / 2);
 	schedule_next_ping(best, best->ping_at);
 }
@@ -365,7 +399,8 @@ void arbiters_reload(struct arbiters *a)
 		struct arbiter *arbiter = &a->all[a->n++];
 
 		(void)snprintf(arbiter->address, sizeof arbiter->address, "%s", *address);
-		(void)!address_parse(*address, &arbiter->to); /* validated with the configuration */
+		/* cannot fail: the address was validated with the configuration */
+		(void)!address_parse(*address, &arbiter->to);
 		arbiter->since_wall_us = clock_wall_us();
 		for (size_t i = 0; i < n_old; i++)
 			if (strcmp(old[i].address, *address) == 0)

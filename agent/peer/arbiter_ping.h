@@ -14,13 +14,19 @@
 
 struct arbiters;
 
-/* `net` is borrowed. It tells which addresses are local, and resolves next hops (rule A21). */
+/*
+ * Creates the state for pinging the arbiters. `net` must outlive it, and is used to recognize local
+ * addresses and to resolve next hops (A21). Returns 0 or -ENOMEM.
+ */
 _must_check_ int arbiters_new(struct daemon_context *ctx, struct net *net, struct arbiters **ret);
 struct arbiters *arbiters_free(struct arbiters *arbiters);
 /* Call this after a configuration change. */
 void arbiters_reload(struct arbiters *arbiters);
 
-/* CORE_ACTION_PING: pings the best arbiter now. The caller keeps such pings 40 ms apart. */
+/*
+ * Executes CORE_ACTION_PING: pings the most reliable arbiter now. The caller must keep such pings
+ * at least 40 ms apart.
+ */
 void arbiters_send_control_ping(struct arbiters *arbiters, uint32_t operation);
 
 ha_time arbiters_deadline(const struct arbiters *arbiters);

@@ -10,16 +10,20 @@
 
 #include "include/store.h"
 
-#define EVENT_FILTER_NODES 8 /* the filter applies to clusters with more nodes */
+#define EVENT_FILTER_NODES 8 /* the filter applies only to clusters with more nodes than this */
 
 struct event_filter {
 	uint64_t last[NODES_MAX]; /* number of the last first-contact event about each node */
-	node_mask changed;	  /* nodes with other events since this daemon started */
+	/* nodes about which a different event was logged since this daemon started */
+	node_mask changed;
 };
 
 /* Records a local event and its number. */
 void event_filter_record(struct event_filter *filter, const struct event *event, uint64_t number);
-/* Returns true if this local event is not replicated. `incarnation` is this node's. */
+/*
+ * Returns true if this event of the local node must not be replicated. `incarnation` is this node's
+ * current incarnation.
+ */
 bool event_filter_is_local_only(const struct event_filter *filter,
 				const struct event_record *record, uint64_t incarnation);
 

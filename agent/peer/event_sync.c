@@ -22,11 +22,14 @@ enum sync_message_kind { SYNC_GOSSIP = 1, SYNC_RECORDS = 2 };
 struct sync_message {
 	uint8_t kind; /* enum sync_message_kind */
 	uint8_t n;    /* number of entries in `has` or `record` */
-	/* Gossip: the newest known number of each origin. */
+	/*
+	 * SYNC_GOSSIP: for each originating node, the number of the newest record that the sender
+	 * has.
+	 */
 	uint64_t has[NODES_MAX];
 	/*
-	 * Records: all from one origin, with ascending numbers above `after`. The sender knows of
-	 * none in between.
+	 * SYNC_RECORDS: consecutive event records of node `origin`, with ascending numbers above
+	 * `after`. The sender knows of no other records between them.
 	 */
 	uint8_t origin;
 	uint64_t after;
@@ -36,26 +39,34 @@ struct sync_message {
 struct sync_peer {
 	bool reachable;
 	bool has_gossiped;
-	bool behind;		  /* records may remain to be sent */
-	bool packs;		  /* its newest message was packed; older versions cannot unpack */
-	ha_time sent_at;	  /* when records were last sent */
-	unsigned int unconfirmed; /* messages sent since it last reported progress */
-	unsigned int unacked_received; /* record messages received since our last gossip to it */
-	uint64_t has[NODES_MAX];       /* according to its newest gossip */
-	uint64_t had[NODES_MAX];       /* `has` one gossip period ago */
-	uint64_t sent[NODES_MAX];      /* at least `has`; reset to it when messages were lost */
-	uint8_t stuck[NODES_MAX];      /* periods in which it lacked records and received none */
+	bool behind;	 /* the peer may still lack records */
+	bool packs;	 /* the peer's newest message was packed; older versions cannot unpack */
+	ha_time sent_at; /* when records were last sent */
+	unsigned int unconfirmed; /* messages sent since the peer last reported progress */
+	/* record messages received since our last gossip to the peer */
+	unsigned int unacked_received;
+	/* per origin: newest record that the peer has, from its last gossip */
+	uint64_t has[NODES_MAX];
+	uint64_t had[NODES_MAX]; /* `has` one gossip period ago */
+	/* per origin: newest record sent; reset to `has` if messages were lost */
+	uint64_t sent[NODES_MAX];
+	/* per origin: gossip periods in which the peer lagged without progress */
+	uint8_t stuck[NODES_MAX];
 };
 
 struct event_sync {
 	struct event_sync_config config;
-	ha_time gossip_at;     /* next gossip to all peers */
-	ha_time send_at;       /* next batch of records; HA_TIME_NEVER: nothing to send */
+	ha_time gossip_at; /* time of the next gossip to all peers */
+	ha_time send_at;   /* time of the next batch of records; HA_TIME_NEVER: nothing to send */
 	ha_time next_batch_at; /* earliest time of the next batch */
-	ha_time reply_at; /* early gossip to `reply_to`: peers that are new or have sent much */
+	/*
+	 * time of an early gossip to the peers in `reply_to`, which are new or have sent many
+	 * records
+	 */
+	ha_time reply_at;
 	node_mask reply_to;
 	uint32_t gossips;
-	uint64_t local_floor; /* the highest number of ours that a peer has */
+	uint64_t local_floor; /* the highest number of this node's events that any peer has */
 	uint8_t first;	      /* origin that goes first in the next batch, so that none starves */
 	struct sync_peer peers[NODES_MAX];
 };
@@ -153,7 +164,10 @@ static void serialize_sync_message(struct codec *c, struct sync_message *b)
 	codec_validate(c, codec_bytes_left(c) == 0);
 }
 
-/* Most of a record is zeros. A run of zeros is written as one zero and its length. */
+/*
+ * Compresses data by writing each run of zero bytes as one zero and the run's length. Event records
+ * consist mostly of zeros.
+ */
 static void compress_zero_runs(struct codec *w, const uint8_t *data, size_t n)
 {
 	for (size_t i = 0; i < n;) {
@@ -225,7 +239,10 @@ static bool parse_sync_message(const void *data, size_t n, struct sync_message *
 
 /* ---- receiving ---- */
 
-/* Recently sent messages may still be in transit. Older unconfirmed ones were lost. */
+/*
+ * Arranges for unconfirmed records to be sent again, unless they were sent so recently that they
+ * may still be in transit.
+ */
 static void rewind_after_lost_messages(struct sync_peer *p, ha_time now)
 {
 	if (ha_time_since(now, p->sent_at) < EVENT_SYNC_CONFIRM_US)
@@ -269,9 +286,10 @@ static void receive_records(struct event_sync *re, uint8_t peer, const struct sy
 	if (++re->peers[peer].unacked_received >= EVENT_SYNC_BURST)
 		schedule_gossip_reply(re, peer, ha_time_add(now, EVENT_SYNC_PACE_US));
 	/*
-	 * Our own events are never accepted from peers, even after the loss of the event file,
-	 * because numbers would be used twice. A gap means that an earlier message was lost; the
-	 * sender learns that from our gossip.
+	 * Ignore records that claim to be this node's own, even after the loss of the event file,
+	 * because event numbers would otherwise be used twice. Also ignore records after a gap,
+	 * which means that an earlier message was lost; the sender learns of that from the next
+	 * gossip.
 	 */
 	if (b->origin == re->config.self || b->after > newest)
 		return;
@@ -309,7 +327,7 @@ static void send_gossip(struct event_sync *re, uint8_t peer)
 		b.has[origin] = re->config.storage.newest(re->config.userdata, origin);
 	if (!re->peers[peer].packs)
 		send_sync_message(re, peer, &b, FORMAT_PLAIN);
-	/* so that the peer learns that we accept packed messages */
+	/* always send a packed copy, so that the peer learns that this node accepts that format */
 	send_sync_message(re, peer, &b, FORMAT_PACKED);
 }
 
@@ -320,7 +338,7 @@ static bool send_missing_records(struct event_sync *re, uint8_t peer, uint8_t or
 	uint64_t *sent = &re->peers[peer].sent[origin];
 	struct sync_message b = {.kind = SYNC_RECORDS, .origin = origin, .after = *sent};
 	bool packs = re->peers[peer].packs;
-	/* packing may enlarge the header */
+	/* reserve twice the header size, because packing may enlarge the header */
 	size_t space = re->config.message_max - 2 * RECORDS_HEADER_BYTES;
 	const struct event_record *record;
 
@@ -345,8 +363,9 @@ static bool send_missing_records(struct event_sync *re, uint8_t peer, uint8_t or
 }
 
 /*
- * Each node sends its own events. If an origin is unreachable, or the peer gets nothing from it,
- * every node that has its events forwards them. The receiver stores each record once.
+ * Returns whether this node should send the events of `origin` to `peer`. Normally each node sends
+ * only its own events. If the origin is unreachable, or the peer receives nothing from it, every
+ * node that has its events forwards them. The receiver stores each record once.
  */
 static bool should_forward_origin(const struct event_sync *re, const struct sync_peer *peer,
 				  uint8_t origin)
@@ -371,7 +390,8 @@ static bool send_batch_to_peer(struct event_sync *re, uint8_t peer, ha_time now)
 			n_messages++;
 		}
 		if (p->unconfirmed >= EVENT_SYNC_WINDOW)
-			return false; /* continues after the peer's next gossip */
+			/* the window is full; sending continues after the peer's next gossip */
+			return false;
 		if (n_messages == EVENT_SYNC_BURST)
 			return true;
 	}
@@ -398,8 +418,8 @@ static void send_batches_to_peers(struct event_sync *re, ha_time now)
 }
 
 /*
- * Every node gossips to every other, so large clusters gossip less often. Records in between are
- * confirmed separately.
+ * Returns the interval between gossip rounds. Every node gossips to every other node, so large
+ * clusters gossip less often. Records that arrive in between are confirmed by an early gossip.
  */
 static uint64_t gossip_period_us(const struct event_sync *re)
 {

@@ -4,39 +4,51 @@
 
 /*
  * Replicates every node's events to all nodes, so that the survivors can reconstruct the timeline
- * of a dead one. Each node gossips the number of its newest record from each origin, and nodes with
- * newer records send them. Lost messages are resent after the next gossip. A node that was down
- * gets only the records that the others still have in memory. docs/design/wire.md describes the
- * envelope of a message, and agent/peer/event_sync.c its content.
+ * of a dead node. Each node periodically gossips the number of the newest event record that it has
+ * from each originating node, and nodes with newer records send them. Lost messages are resent
+ * after the next gossip. A node that was down gets only the records that the others still have in
+ * memory. docs/design/wire.md describes the envelope of a message, and agent/peer/event_sync.c its
+ * content.
  */
 
 #include "include/store.h"
 
 #include <stdbool.h>
 
-#define EVENT_SYNC_GOSSIP_US	USEC_PER_SEC
-#define EVENT_SYNC_GOSSIP_NODES 16	 /* each multiple of this many nodes adds one period */
-#define EVENT_SYNC_BURST	4	 /* messages to one peer in one batch */
-#define EVENT_SYNC_WINDOW	8	 /* unconfirmed messages per peer */
-#define EVENT_SYNC_PACE_US	20000ULL /* between batches while records remain */
-/* before sending a new event, so that several are combined */
+#define EVENT_SYNC_GOSSIP_US USEC_PER_SEC
+/* the gossip period grows by EVENT_SYNC_GOSSIP_US for each this many nodes */
+#define EVENT_SYNC_GOSSIP_NODES 16
+#define EVENT_SYNC_BURST	4	 /* maximum number of messages to one peer in one batch */
+#define EVENT_SYNC_WINDOW	8	 /* maximum number of unconfirmed messages per peer */
+#define EVENT_SYNC_PACE_US	20000ULL /* interval between batches while records remain */
+/* delay before a new event is sent, so that several fit into one message */
 #define EVENT_SYNC_DELAY_US    3000ULL
-#define EVENT_SYNC_PER_NODE_US 8000ULL /* minimum gap between batches, per node in the cluster */
-/* a message that is unconfirmed for this long is lost */
+#define EVENT_SYNC_PER_NODE_US 8000ULL /* times the number of nodes: minimum gap between batches */
+/* a message that is unconfirmed for this long counts as lost */
 #define EVENT_SYNC_CONFIRM_US	  (100 * USEC_PER_MSEC)
 #define EVENT_SYNC_ABSENT_GOSSIPS 8 /* an unreachable peer gets only every 8th gossip */
 
-/* Access to the records: the daemon's store, or a list in a test. */
+/*
+ * Callbacks that access the event records, which are in the daemon's store or, in a test, in a
+ * list.
+ */
 struct event_sync_storage {
-	/* highest local number of `origin`; 0: none */
+	/*
+	 * Returns the highest origin_number among the stored records of `origin`, or 0 if there are
+	 * none.
+	 */
 	uint64_t (*newest)(void *userdata, uint8_t origin);
 	/* Returns the record of `origin` with the lowest number above `after`, or NULL. */
 	const struct event_record *(*next)(void *userdata, uint8_t origin, uint64_t after);
 	/*
-	 * Prepares a copy for another node: sets here_us to the event's age, which is at least 0.
+	 * Prepares a copy of a record for another node, by setting local_us to the event's age,
+	 * which is at least 0.
 	 */
 	void (*prepare_copy)(void *userdata, struct event_record *copy);
-	/* Stores such a copy from another node. Its origin_number is above get_fresh_snapshot(). */
+	/*
+	 * Stores a record that another node has sent. Its origin_number is higher than the value
+	 * that `newest` returns for its origin.
+	 */
 	void (*append)(void *userdata, const struct event_record *record);
 };
 

@@ -22,7 +22,7 @@
 
 struct proxy_client {
 	struct daemon_context *ctx;
-	char program[PATH_MAX]; /* "": it is not installed */
+	char program[PATH_MAX]; /* path of the proxy program; "" if it is not installed */
 	char *argv[2];
 	struct proxy_settings settings;
 	struct supervised_helper process;
@@ -53,7 +53,10 @@ static void fill_proxy_settings(const struct daemon_context *ctx, struct proxy_s
 	}
 }
 
-/* The signing key comes first. A node that does not have it yet is offered the other one. */
+/*
+ * Derives one proxy secret from each cluster key, beginning with the signing key. The proxy tries
+ * them in this order, so that it can still reach a node that does not have the signing key yet.
+ */
 static void derive_proxy_secrets(struct proxy_settings *s, const char *cluster,
 				 const struct hb_keys *keys)
 {
@@ -115,27 +118,27 @@ int proxy_client_new(struct daemon_context *ctx, const struct hb_keys *keys,
 	}
 	fill_proxy_settings(ctx, &p->settings);
 	derive_proxy_secrets(&p->settings, ctx->config->cluster_name, keys);
-	return 0; /* the loop starts it once the daemon's socket exists */
+	return 0; /* the main loop starts the proxy once the daemon's socket exists */
 }
 
 struct proxy_client *proxy_client_free(struct proxy_client *p)
 {
 	if (!p)
 		return NULL;
-	supervise_close_socket(&p->process); /* this makes it exit */
+	supervise_close_socket(&p->process); /* closing the socket makes the proxy exit */
 	explicit_bzero(p, sizeof *p);
 	free(p);
 	return NULL;
 }
 
 /*
- * The proxy applies the settings, or exits if it cannot. If it is not running, the next one gets
- * them.
+ * Sends the current settings to a running proxy, which applies them or exits if it cannot. A proxy
+ * that is not running gets them when it starts.
  */
 static void resend_proxy_settings(struct proxy_client *p)
 {
 	if (p->process.fd >= 0 && send_proxy_settings(p) < 0)
-		/* it is not reading; end of input makes it exit */
+		/* the proxy is not reading; closing the socket makes it exit */
 		supervise_close_socket(&p->process);
 }
 

@@ -21,22 +21,26 @@
 #define PROXY_FILES_MAX	    512 /* Descriptor limit per process. */
 #define PROXY_QUEUE_BYTES   65536
 /*
- * Limits on connections from other nodes: in total (the agent reserves VARLINK_CLIENTS_ROOT slots
- * for them), per node, and the number reserved for each node.
+ * Limits on connections from other nodes: the total (holdfastd reserves VARLINK_CLIENTS_ROOT client
+ * slots for them), the maximum per node, and the number that is reserved for each node.
  */
 #define PROXY_INBOUND_MAX	    62
 #define PROXY_INBOUND_NODE_MAX	    8
 #define PROXY_INBOUND_NODE_RESERVED 2
-#define PROXY_HANDSHAKES_MAX	    8 /* Per node; the oldest handshake is aborted at the limit. */
+/* Unfinished handshakes per node; at the limit, the oldest is aborted. */
+#define PROXY_HANDSHAKES_MAX 8
 /* Limits on local clients: in total, reserved for root, and per non-root user. */
 #define PROXY_CLIENTS_MAX     64
 #define PROXY_CLIENTS_ROOT    8
 #define PROXY_CLIENTS_UID_MAX 16
-/* Read-only clients get half of the connections, both in total and per node. */
+/*
+ * Limits on read-only clients, in total and per target node. They get about half of the
+ * connections.
+ */
 #define PROXY_READERS_MAX      28
 #define PROXY_READERS_NODE_MAX 4
 
-/* Timeout for a protocol line or an agent's reply. */
+/* Timeout for receiving a protocol line or a reply from holdfastd. */
 #define PROXY_LINE_US	   (5 * USEC_PER_SEC)
 #define PROXY_CONNECT_US   (2 * USEC_PER_SEC) /* Connect timeout per address. */
 #define PROXY_HANDSHAKE_US (5 * USEC_PER_SEC)
@@ -45,9 +49,9 @@
 /* Interval between attempts to listen on an address. */
 #define PROXY_RETRY_US (2 * USEC_PER_SEC)
 
-/* ---- The line protocol that precedes forwarding; pure functions ---- */
+/* ---- The line protocol that precedes forwarding; these functions do no I/O ---- */
 
-#define PROXY_LINE_MAX 512 /* Including the newline. */
+#define PROXY_LINE_MAX 512 /* Maximum line length, including the newline. */
 #define PROXY_VERSION  1
 
 /* The user on whose behalf a connection is opened. */
@@ -58,21 +62,30 @@ struct proxy_open_request {
 
 /* The parsers take `n` bytes without the newline, and return -EINVAL for malformed input. */
 
-/* A local client sends the name or one of the addresses of the target node. */
+/*
+ * Parses the line in which a local client sends the name or one of the addresses of the target
+ * node.
+ */
 #define PROXY_TARGET_SIZE 64
 _must_check_ int line_parse_target(const char *text, size_t n, char ret[PROXY_TARGET_SIZE]);
 /* Parses a line such as "open 1 operate 1000". Returns -EPROTONOSUPPORT for another version. */
 _must_check_ int line_parse_open_request(const char *text, size_t n,
 					 struct proxy_open_request *ret);
-/* Returns 0 for "ok", and -EREMOTEIO for a printable "error ID MESSAGE". */
+/*
+ * Parses the reply to an "open" line. Returns 0 for "ok", and -EREMOTEIO for a line "error ID
+ * MESSAGE" that consists of printable characters.
+ */
 _must_check_ int line_parse_reply(const char *text, size_t n);
 
 /* Writes the line with its newline and a NUL, and returns its length. */
 size_t line_format_open_request(const struct proxy_open_request *open, char ret[PROXY_LINE_MAX]);
-/* Unprintable characters are omitted, and an overlong message is truncated. */
+/*
+ * Writes the line "error ID MESSAGE" and returns its length. Unprintable characters are omitted,
+ * and an overlong message is truncated.
+ */
 size_t line_format_error(const char *error_id, const char *message, char ret[PROXY_LINE_MAX]);
 
-/* ---- Key derivation; pure functions ---- */
+/* ---- Key derivation; these functions have no side effects ---- */
 
 /*
  * Derives the key for connections from `client` to `server`. It is valid neither for other nodes
@@ -83,13 +96,13 @@ void proxy_derive_psk(const struct proxy_secret *secret, const char *client, con
 void proxy_format_psk_identity(const struct proxy_secret *secret, const char *client,
 			       const char *server, char ret[PROXY_IDENTITY_SIZE]);
 
-/* ---- Connection limits; pure functions ---- */
+/* ---- Connection limits; these functions have no side effects ---- */
 
 _must_check_ bool proxy_admits_node(const uint8_t open[NODES_MAX], uint8_t n_nodes, uint8_t self,
 				    uint8_t node);
 
 struct client_counts {
-	/* Connections in total, of non-root users, and of this user. */
+	/* Open connections: in total, of all non-root users, and of the user who is connecting. */
 	unsigned int all, others, same;
 	unsigned int readers; /* clients that may only read */
 };
@@ -118,7 +131,7 @@ static inline size_t relay_queue_length(const struct relay_queue *q)
 }
 
 struct endpoint {
-	int fd; /* negative: none */
+	int fd; /* the socket; negative if there is none */
 	gnutls_session_t tls;
 	bool unsent;	       /* gnutls has accepted bytes that it has not sent yet. */
 	bool eof;	       /* The peer will send nothing more. */
@@ -152,7 +165,9 @@ enum slot_state { SLOT_FREE, SLOT_STARTED, SLOT_AUTHENTICATED, SLOT_CLOSING };
 
 /* The state of one connection, in memory shared by all processes of the proxy. */
 struct conn_slot {
-	/* An inbound connection is SLOT_AUTHENTICATED once the peer has authenticated. */
+	/*
+	 * An inbound connection stays SLOT_STARTED until the peer has proven that it has the key.
+	 */
 	enum slot_state state;
 	enum relay_kind kind;
 	ha_time since;
@@ -160,7 +175,7 @@ struct conn_slot {
 	struct varlink_peer peer;	  /* Outbound only: the local client. */
 	char address[PROXY_ADDRESS_SIZE]; /* Inbound only: the remote address. */
 	uint8_t volume;			  /* Site proxy only: volume index plus 1, or 0. */
-	/* The connection forwards that volume's DRBD data; `stats` shows the progress. */
+	/* The connection forwards DRBD data for `volume`, and `stats` shows the progress. */
 	bool is_drbd;
 	struct {
 		bool full;
@@ -185,8 +200,8 @@ struct relay {
 	struct conn_slot *slot;
 	ha_time deadline;		/* Deadline of the current operation. */
 	struct proxy_open_request open; /* The user on whose behalf the connection is opened. */
-	const char *origin;		/* the node of that user */
-	tls_find_key_fn *find_key;	/* Inbound only. */
+	const char *origin;		/* The node on which that user's client runs. */
+	tls_find_key_fn *find_key;	/* Looks up the TLS key for an inbound connection. */
 	char errmsg[128];		/* Message for the latest failure. */
 	char attempts[PROXY_LINE_MAX];	/* Outbound only: the failure for each address tried. */
 	struct endpoint local, remote;
@@ -216,7 +231,7 @@ int relay_send_all(struct relay *relay, struct endpoint *end, const char *data, 
  */
 _must_check_ ssize_t relay_read_line(struct relay *relay, struct endpoint *end, char delimiter,
 				     char **ret);
-/* Sends the opening line to the remote end, and reads the reply as relay_read_line() does. */
+/* Sends `line` to the remote end, and reads the reply as relay_read_line() does. */
 _must_check_ ssize_t relay_exchange_line(struct relay *relay, const char *line, char **ret);
 /*
  * Send or receive one Varlink message. Sending takes ownership of `message`. *ret is NULL if the
@@ -239,8 +254,9 @@ struct tls_key {
 };
 
 /*
- * Perform the TLS handshake on relay->remote. They return -EKEYREJECTED if the peer rejects the
- * key, or another -errno, and set relay->errmsg.
+ * These functions perform the client or server side of the TLS handshake on relay->remote. They
+ * return 0, -EKEYREJECTED if the peer rejects the key, or another -errno. On failure they set
+ * relay->errmsg.
  */
 _must_check_ int tls_connect(struct relay *relay, const struct tls_key *key);
 _must_check_ int tls_accept(struct relay *relay, tls_find_key_fn *find);
@@ -256,22 +272,28 @@ struct proxy_shared {
 /* A listening socket. Opening a TCP port is retried until it succeeds. */
 #define PROXY_PORTS 65
 struct proxy_port {
-	/* Takes ownership of `fd`. Returning -errno pauses accepting. NULL marks an unused port. */
+	/*
+	 * Called for each accepted connection; takes ownership of `fd`. Returning -errno pauses
+	 * accepting. NULL marks an unused entry.
+	 */
 	int (*accepted)(struct proxy *carrier, size_t port, int fd,
 			const struct sockaddr_storage *from);
-	/* Includes the port. With AF_UNIX, `fd` is never closed. */
+	/*
+	 * The listening address, including the port. If the family is AF_UNIX, the listener never
+	 * closes `fd`.
+	 */
 	struct sockaddr_storage address;
 	char log_suffix[64]; /* Follows the address in log messages, as in " (link 1)". */
 	/* Consequence of a failure, as in "other nodes cannot send commands by link 1". */
 	char impact[96];
-	int fd;		   /* 0: closed */
+	int fd;		   /* The listening socket; 0 if it is closed. */
 	bool error_logged; /* The failure to open the port has been logged. */
 	ha_time paused_until;
 };
 
 struct proxy {
 	const char *label;	  /* Prefix of log messages. */
-	const char *agent_socket; /* Socket path of the local agent. */
+	const char *agent_socket; /* Path of the local holdfastd's API socket. */
 	const char *name;	  /* The name under which peers know this node or cluster. */
 	/*
 	 * Applies `new_settings`, whose first four bytes equal `settings_size`. Returns -EBADMSG if
@@ -281,30 +303,33 @@ struct proxy {
 	void *new_settings;
 	size_t settings_size;
 	/*
-	 * The remaining callbacks may be NULL. This one is called at `timer_at` and must advance
-	 * it.
+	 * Called at `timer_at`, and must advance that time. This callback and the following ones
+	 * may be NULL.
 	 */
 	void (*on_timer)(struct proxy *carrier, ha_time now);
 	ha_time timer_at;
-	/* The process of `slot` has exited; the slot is freed afterwards. */
+	/* Called when the process of a connection has exited. Its slot is freed afterwards. */
 	void (*on_child_exit)(struct proxy *carrier, const struct conn_slot *place);
 	/*
-	 * If set, children run as user "nobody", and this callback decides which origin they may
-	 * use toward the agent. If NULL, they keep the parent's user.
+	 * If set, child processes run as user "nobody", and this callback decides which origin name
+	 * a child may present to holdfastd. If NULL, children keep the parent's user.
 	 */
 	bool (*is_origin_allowed)(enum relay_kind kind, const char *origin);
 
 	struct proxy_port port[PROXY_PORTS];
 	struct proxy_shared *shared;
 	struct proxy_child { /* Per-slot state that is private to the listener. */
-		pid_t pid;   /* 0: none */
+		pid_t pid;   /* The child's process ID; 0 if the slot has no process. */
 		enum relay_kind kind;
-		/* Socket on which the child requests a connection to the agent; 0 if closed. */
+		/*
+		 * Socket on which the child asks the listener for a connection to holdfastd; 0 if
+		 * closed.
+		 */
 		int broker_fd;
 	} child[PROXY_SLOTS];
 };
 
-/* Serves connections until the agent exits, and returns the exit code. */
+/* Serves connections until holdfastd exits, and returns the exit code. */
 int proxy_run_listener(struct proxy *proxy, int settings_fd);
 /* Closes a TCP port and replaces its definition with `next`. */
 void proxy_set_port(struct proxy *proxy, size_t port, const struct proxy_port *next);
@@ -330,8 +355,8 @@ void proxy_limit_handshakes(struct proxy *proxy, const struct conn_slot *info);
 /* Kills the relay process of this slot. */
 void relay_kill(struct proxy *proxy, struct conn_slot *slot);
 /*
- * Connects `end` to the local agent, with at most the access level in `relay->open`. On failure,
- * sends an error to the initiator and returns false.
+ * Connects `end` to the local holdfastd, with at most the access level in `relay->open`. On
+ * failure, sends an error to the side that initiated the connection and returns false.
  */
 _must_check_ bool relay_connect_agent(struct relay *relay, struct endpoint *end);
 

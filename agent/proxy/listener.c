@@ -42,17 +42,17 @@ void proxy_log_ratelimited(struct log_ratelimit *limit, enum log_level level, co
 		log_at_level(level, "%s", text);
 }
 
-/* ---- Brokered connections to the agent ---- */
+/* ---- Connections to holdfastd that the listener opens for its children ---- */
 
 /*
- * A process that any host can reach runs as user "nobody", so an attacker that takes it over has
- * neither root's files nor root access to the agent. Once the peer has authenticated, the parent
- * opens a single connection to the agent, lowers its access level and passes it to the child.
+ * A process that any host can reach runs as user "nobody", so an attacker who takes it over has
+ * neither root's files nor root access to holdfastd. Once the peer has authenticated, the parent
+ * opens a single connection to holdfastd, lowers its access level and passes it to the child.
  */
 
 /*
- * Connects to the agent and sends Lower, whose reply is the first message on the socket. Returns
- * the socket or -errno.
+ * Connects to holdfastd and calls the method Lower, which reduces the connection's access level.
+ * The reply to that call is the first message on the socket. Returns the socket or -errno.
  */
 static int connect_agent_lowered(const struct proxy *proxy, const struct proxy_open_request *open,
 				 const char *origin)
@@ -82,7 +82,7 @@ static void close_broker_socket(struct proxy_child *child)
 	child->broker_fd = 0;
 }
 
-/* Runs in the parent. */
+/* Answers a child's request for a connection to holdfastd. Runs in the parent process. */
 static void serve_agent_fd_request(const struct proxy *proxy, struct proxy_child *child)
 {
 	const struct proxy_open_request open = {.access = VARLINK_ACCESS_NONE, .uid = NOBODY};
@@ -98,8 +98,8 @@ static void serve_agent_fd_request(const struct proxy *proxy, struct proxy_child
 }
 
 /*
- * Runs in the child, whose standard output is the broker socket. Returns the result of
- * connect_agent_lowered() for relay->origin.
+ * Asks the parent for a connection to holdfastd with the origin relay->origin. Returns the socket
+ * or -errno. Runs in the child, whose standard output is the socket to the parent.
  */
 static int request_agent_fd(const struct relay *relay)
 {
@@ -158,7 +158,8 @@ static bool switch_to_nobody_user(void)
 }
 
 /*
- * The child closes all descriptors inherited from the listener, because other processes wait for
+ * Prepares a newly forked child: sets up its descriptors and, if it has a broker socket, drops
+ * root. It closes all descriptors inherited from the listener, because other processes wait for
  * them to be closed.
  */
 static void init_relay_child(int fd, int broker, pid_t parent)
@@ -178,7 +179,8 @@ int relay_spawn(struct proxy *proxy, int fd, const struct conn_slot *info, relay
 {
 	static struct relay
 		/*
-		 * Used only by the child. Being static, its queues occupy memory only when touched.
+		 * This variable is used only by the child. It is static so that its queues occupy
+		 * memory only when they are touched.
 		 */
 		relay;
 	_cleanup_close_ int ours = fd;
@@ -230,7 +232,10 @@ void relay_kill(struct proxy *proxy, struct conn_slot *slot)
 		(void)kill(child->pid, SIGKILL);
 }
 
-/* A connection whose node is unknown is matched by its address, ignoring the port. */
+/*
+ * Returns whether `p` is an unfinished inbound handshake from the same peer as `info`. If the node
+ * is unknown, the peers are compared by address, ignoring the port.
+ */
 static bool is_handshake_from_peer(const struct conn_slot *p, const struct conn_slot *info)
 {
 	const char *colon = strrchr(info->address, ':');
@@ -338,8 +343,8 @@ void proxy_set_port(struct proxy *proxy, size_t port, const struct proxy_port *n
 }
 
 /*
- * When descriptors or memory run out, pending connections keep the socket readable, so the port is
- * paused to keep the loop from spinning.
+ * Accepts a batch of connections on port `i`. When descriptors or memory run out, pending
+ * connections keep the socket readable, so the port is paused to keep the loop from spinning.
  */
 static void accept_connections(struct proxy *proxy, size_t i)
 {
@@ -378,7 +383,10 @@ bool proxy_is_nul_terminated(const char *s, size_t size)
 	return memchr(s, '\0', size) != NULL;
 }
 
-/* Returns -ECONNRESET if the agent has exited, or else the result of apply_settings(). */
+/*
+ * Reads new settings from holdfastd and applies them. Returns -ECONNRESET if holdfastd has exited,
+ * or else the result of apply_settings().
+ */
 static int receive_settings(struct proxy *proxy, int fd)
 {
 	ssize_t n = recv(fd, proxy->new_settings, proxy->settings_size, MSG_DONTWAIT | MSG_TRUNC);
@@ -464,6 +472,6 @@ int proxy_run_listener(struct proxy *proxy, int settings_fd)
 		r = log_fatal_errno(proxy);
 	while (r >= 0)
 		r = run_poll_iteration(proxy, settings_fd, signals);
-	/* The agent is exiting, or will start a new proxy. */
+	/* These errors are normal exits: holdfastd is exiting, or will start a new proxy. */
 	return r == -ECONNRESET || r == -ESTALE ? 0 : 1;
 }

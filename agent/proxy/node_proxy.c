@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
  * The proxy between nodes (docs/design/channel.md). A local client names a target node. An outbound
- * relay connects to that node, where an inbound relay connects to the agent. The listener for both
- * directions is at the end of this file.
+ * relay process connects to that node, where an inbound relay process connects to holdfastd. The
+ * listener for both directions is at the end of this file.
  */
 #include "agent/proxy/internal.h"
 
@@ -12,7 +12,8 @@
 #include <string.h>
 
 struct node_proxy {
-	struct proxy proxy; /* Its ports are those of the links, followed by the local socket. */
+	/* Has one listening port per heartbeat link, followed by the local socket. */
+	struct proxy proxy;
 	struct proxy_settings settings, new_settings;
 	struct varlink_groups groups;
 	struct varlink_listener clients;
@@ -24,7 +25,7 @@ static const char *get_node_name(const struct node_proxy *channel, uint8_t node)
 	return node < channel->settings.n_nodes ? channel->settings.node[node].name : "?";
 }
 
-/* The node that has this name or address, or -ENOENT. */
+/* Returns the index of the node that has this name or address, or -ENOENT. */
 static int find_target_node(const struct proxy_settings *s, const char *target)
 {
 	struct sockaddr_storage address = {0};
@@ -43,7 +44,10 @@ static int find_target_node(const struct proxy_settings *s, const char *target)
 
 /* ---- Outbound: from a local client to the target node ---- */
 
-/* Returns -EACCES if the node rejects the key. */
+/*
+ * Opens a TLS connection to the target node over one link. Returns 0, -EACCES if the node rejects
+ * the key, or another -errno.
+ */
 static int connect_via_link(struct relay *relay, uint8_t link, const struct proxy_secret *secret)
 {
 	const struct proxy_settings *s = &relay->channel->settings;
@@ -74,8 +78,8 @@ static int connect_via_link(struct relay *relay, uint8_t link, const struct prox
 }
 
 /*
- * Tries each address with each of our keys, because during a key rotation the peer may have only
- * the old key.
+ * Connects to the target node and returns whether that succeeded. Tries each link with each local
+ * key, because during a key rotation the peer may have only the old key.
  */
 static bool connect_to_node(struct relay *relay, const char *name)
 {
@@ -96,7 +100,11 @@ static bool connect_to_node(struct relay *relay, const char *name)
 	return false;
 }
 
-/* The peer limits the connections from this node, so read-only users get only a share. */
+/*
+ * Returns whether this is a read-only client and such clients have used up their connections to the
+ * target node. The peer limits the connections from this node, so read-only users get only a share
+ * of them.
+ */
 static bool is_reader_limit_reached(const struct relay *relay)
 {
 	unsigned int n = 0;
@@ -189,10 +197,7 @@ static void run_outbound_relay(struct relay *relay)
 	}
 }
 
-/*
- * ---- Inbound: nothing reaches the agent until the peer has proven that it has the cluster key
- * ----
- */
+/* ---- Inbound: nothing reaches holdfastd before the peer has proven its key ---- */
 
 static void log_rejected_connection(const struct relay *relay, const char *reason)
 {
@@ -248,8 +253,9 @@ static int find_node_psk(struct relay *relay, const char *identity, size_t n,
 }
 
 /*
- * A node below its reserved share always gets another connection. Beyond that, it may use only
- * slots that are not reserved for other nodes.
+ * Returns whether `node` may open another inbound connection; `open` has the current count for each
+ * node. A node below its reserved share always may. Beyond that, it may use only slots that are not
+ * reserved for other nodes.
  */
 bool proxy_admits_node(const uint8_t open[NODES_MAX], uint8_t n_nodes, uint8_t self, uint8_t node)
 {
@@ -270,8 +276,9 @@ bool proxy_admits_node(const uint8_t open[NODES_MAX], uint8_t n_nodes, uint8_t s
 }
 
 /*
- * Marks the slot before counting, so that if two processes race for the last slot, they cannot both
- * get it.
+ * Claims an inbound connection slot, and returns false if the node has too many connections. The
+ * slot is marked before counting, so that two processes that race for the last slot cannot both get
+ * it.
  */
 static bool claim_inbound_slot(const struct relay *relay)
 {
@@ -333,7 +340,10 @@ static void run_inbound_relay(struct relay *relay)
 
 /* ---- Admission: unauthorized connections are rejected before forking ---- */
 
-/* A node is identified by its address on this link. */
+/*
+ * Starts a relay process for an inbound connection. The sending node is identified by its address
+ * on this link, and connections from other addresses are closed.
+ */
 static int accept_node_connection(struct proxy *proxy, size_t link, int fd,
 				  const struct sockaddr_storage *from)
 {
@@ -440,7 +450,7 @@ static int open_listeners(struct node_proxy *channel)
 	return 0;
 }
 
-/* ---- the settings, which the agent sends ---- */
+/* ---- the settings, which holdfastd sends ---- */
 
 static bool are_settings_valid(const struct proxy_settings *s)
 {
@@ -462,7 +472,10 @@ static bool are_settings_valid(const struct proxy_settings *s)
 	return ok;
 }
 
-/* Compares the settings on which listening sockets and open connections depend. */
+/*
+ * Returns whether `a` and `b` agree on all settings on which listening sockets and open connections
+ * depend.
+ */
 static bool has_same_endpoints(const struct proxy_settings *a, const struct proxy_settings *b)
 {
 	return a->self == b->self && a->n_nodes == b->n_nodes && a->n_links == b->n_links &&

@@ -57,9 +57,9 @@ void relay_queue_consume(struct relay_queue *q, size_t n)
 /* ---- sockets ---- */
 
 /*
- * This segment size fits any IPv6 network. It also passes a switch that lacks the nodes' jumbo
- * frames, or a tunnel that drops large packets silently. On such a path the connection would
- * succeed, but longer messages would never arrive.
+ * Maximum TCP segment size in bytes. It fits any IPv6 network, and also passes a network switch
+ * that lacks the nodes' jumbo frames, or a tunnel that drops large packets silently. On such a path
+ * the connection would otherwise succeed, but longer messages would never arrive.
  */
 #define SEGMENT 1220
 
@@ -70,7 +70,10 @@ void tcp_limit_segment_size(int fd)
 	(void)!setsockopt(fd, IPPROTO_TCP, TCP_MAXSEG, &segment, sizeof segment);
 }
 
-/* A partitioned node cannot even close its connections, so they must time out. */
+/*
+ * Keepalives are needed because a partitioned node cannot close its connections, so they must time
+ * out.
+ */
 int tcp_enable_keepalive(int fd)
 {
 	const int on = 1, idle_s = 10, interval_s = 5, count = 3;
@@ -109,7 +112,8 @@ int endpoint_start_connect(const void *from, const void *to, socklen_t size)
 	if (from && bind(fd, (const struct sockaddr *)from, size) < 0)
 		return -errno;
 	if (connect(fd, (const struct sockaddr *)to, size) < 0 && errno != EINPROGRESS)
-		return errno == EAGAIN ? -EBUSY : -errno; /* a Unix socket whose queue is full */
+		/* EAGAIN means that a Unix socket's accept queue is full */
+		return errno == EAGAIN ? -EBUSY : -errno;
 	return TAKE_FD(fd);
 }
 
@@ -365,7 +369,10 @@ static int forward_bytes(struct endpoint *from, struct endpoint *to)
 	return in || out;
 }
 
-/* Polls only for events that can be handled; any other ready event would make the loop spin. */
+/*
+ * Returns the poll entry for `end`. It requests only events that can be handled now, because any
+ * other ready event would make the loop spin.
+ */
 static struct pollfd make_endpoint_pollfd(const struct endpoint *end, const struct endpoint *other)
 {
 	bool reads = !end->eof && !other->eof && !other->write_closed;
@@ -376,7 +383,7 @@ static struct pollfd make_endpoint_pollfd(const struct endpoint *end, const stru
 	if (reads && relay_queue_length(&end->in) < PROXY_QUEUE_BYTES)
 		p.events |= POLLIN;
 	if (!p.events)
-		p.fd = -1; /* A descriptor that has hung up is always reported as ready. */
+		p.fd = -1; /* Skip the descriptor, because poll() always reports a hang-up. */
 	return p;
 }
 

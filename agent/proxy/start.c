@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
  * Startup of the network-facing helpers, which holdfastd runs with their settings on standard
- * input. They drop root's capabilities but keep its UID, by which the agent's socket recognizes
- * them.
+ * input. They drop root's capabilities but keep its UID, by which holdfastd recognizes them on its
+ * API socket.
  */
 #include "agent/proxy/internal.h"
 

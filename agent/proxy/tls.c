@@ -11,7 +11,10 @@
 #include <string.h>
 #include <sys/socket.h>
 
-/* Suites with SHA-256, as the keys are bound to that hash. */
+/*
+ * The GnuTLS priority string. It allows only cipher suites with SHA-256, because the pre-shared
+ * keys are bound to that hash.
+ */
 #define PRIORITY                                                                      \
 	"NONE:+VERS-TLS1.3:+CHACHA20-POLY1305:+AES-128-GCM:+AEAD:+SHA256:+DHE-PSK:"   \
 	"+ECDHE-PSK:+GROUP-X25519:+GROUP-SECP256R1:+SIGN-RSA-PSS-RSAE-SHA256:+CTYPE-" \
@@ -33,7 +36,10 @@ static int on_psk_lookup(gnutls_session_t session, const gnutls_datum_t *name, g
 	return 0;
 }
 
-/* The credentials are never freed; they last until the process exits. */
+/*
+ * Installs the server's key lookup in `session`. The credentials are never freed; they last until
+ * the process exits.
+ */
 static int set_server_key(gnutls_session_t session)
 {
 	gnutls_psk_server_credentials_t credentials;
@@ -58,7 +64,10 @@ static int set_client_key(gnutls_session_t session, const struct tls_key *key)
 
 /* ---- sessions ---- */
 
-/* If `key` is NULL, this is the server side and the client selects the key. */
+/*
+ * Creates the TLS session for relay->remote. If `key` is NULL, this is the server side, and the
+ * client selects the key.
+ */
 static int init_tls_session(struct relay *relay, const struct tls_key *key)
 {
 	const unsigned int side = key ? GNUTLS_CLIENT : GNUTLS_SERVER;
@@ -79,8 +88,9 @@ static int init_tls_session(struct relay *relay, const struct tls_key *key)
 /* ---- the handshake ---- */
 
 /*
- * A TLS handshake record starts with the bytes 22, 3. Checking this first gives a clearer message
- * for other protocols than gnutls's "unexpected packet".
+ * Peeks at the first bytes from the peer, and returns -EPROTO unless they begin a TLS handshake
+ * record (22, 3). This gives a clearer message for other protocols than gnutls's "unexpected
+ * packet".
  */
 static int check_peer_speaks_tls(struct relay *relay)
 {
@@ -158,14 +168,17 @@ static int run_tls_handshake(struct relay *relay, const struct tls_key *key)
 	return code < 0 ? -EPROTO : 0;
 }
 
-/* tls_accept() calls this with a NULL key. */
+/*
+ * Performs the TLS handshake: as the client if `key` is set, and as the server if it is NULL, which
+ * is how tls_accept() calls it.
+ */
 int tls_connect(struct relay *relay, const struct tls_key *key)
 {
 	int r;
 
 	relay_set_timeout(relay, PROXY_HANDSHAKE_US);
 	relay->errmsg[0] = '\0';
-	/* On the server side, the client sends first. */
+	/* The client sends first, so the server can check the protocol before the handshake. */
 	r = key ? 0 : check_peer_speaks_tls(relay);
 	if (r >= 0)
 		r = init_tls_session(relay, key);

@@ -4,7 +4,7 @@
 
 /*
  * Command helpers shared by holdfastd, which submits commands, and the manager, which reports their
- * results. Pure functions.
+ * results. They have no side effects.
  */
 
 #include "include/config.h"
@@ -38,7 +38,10 @@ static inline bool command_has_config_index(const struct command *command)
 	       command_object_type(command) == REQUEST_ON_VOLUME;
 }
 
-/* Returns true if the node is not a member and it is not confirmed that it runs nothing. */
+/*
+ * Returns true if the node is not a member and may still run groups, because there is no
+ * confirmation that it is down.
+ */
 static inline bool node_is_unconfirmed_down(const struct core *core, uint8_t node, ha_time now)
 {
 	struct core_self_info self;

@@ -11,7 +11,7 @@
 #define HEADER_SIZE 2
 #define INDEX_MAX   0xfff
 
-/* Returns 0 if the index is out of range. */
+/* Returns the two-byte header of a name entry, or 0 if the index is out of range. */
 static uint16_t encode_entry_header(enum event_name_kind kind, uint16_t index)
 {
 	return index <= INDEX_MAX ? (uint16_t)((unsigned int)kind << 12 | index) : 0;
@@ -54,7 +54,7 @@ static const char *resolve_stored_name(void *record, enum event_name_kind kind, 
 struct event_names event_names_from_record(const struct event_record *record)
 {
 	return (struct event_names){
-		/* The record is not modified. */
+		/* Casting away const is safe, because the resolver does not modify the record. */
 		.name = resolve_stored_name,
 		.userdata = (void *)(uintptr_t)record,
 	};
@@ -98,7 +98,9 @@ void event_names_store(struct event_record *record, const struct event_names *na
 	(void)resolve_and_store_name(&writer, NAMED_GROUP, event->group);
 	(void)resolve_and_store_name(&writer, NAMED_RESOURCE, event->resource);
 	(void)resolve_and_store_name(&writer, NAMED_MONITOR, event_monitor_index(event));
-	/* Formatting the message stores all other names that it uses, with lists last. */
+	/*
+	 * Format the message only to store all other names that it uses. Lists of nodes come last.
+	 */
 	(void)event_format_message(event, &recorder, message, sizeof message);
 }
 
@@ -159,7 +161,7 @@ struct event event_names_map_to_config(const struct event_record *record,
 {
 	struct event_record now = *record;
 
-	/* The configuration is not modified. */
+	/* Casting away const is safe, because the callback does not modify the configuration. */
 	event_names_remap_indexes(&now, find_index_in_config, (void *)(uintptr_t)config);
 	return now.event;
 }

@@ -4,28 +4,38 @@
 
 /*
  * Events refer to objects by index, but indexes change with the configuration and differ on a node
- * that has not applied it yet. Each record therefore stores the names of all objects that its event
- * mentions. Pure functions.
+ * that has not applied it yet. Each event record therefore stores the names of all objects that its
+ * event mentions. These functions do no I/O.
  */
 
 #include "include/config.h"
 #include "include/store.h"
 
-/* Stores the current names in the record. Very long node lists do not fit completely. */
+/*
+ * Stores in `record` the current names of the objects that its event mentions. Very long node lists
+ * do not fit completely.
+ */
 void event_names_store(struct event_record *record, const struct event_names *names);
 /* Returns a name resolver for event_format_message(), valid as long as the record is. */
 struct event_names event_names_from_record(const struct event_record *record);
 
-/* Returns the caller's index for the object that the event calls `index`. */
+/*
+ * Callback that returns the caller's index for the object `name`, which has the index `index` in
+ * the event.
+ */
 typedef uint16_t event_names_map_fn(void *userdata, enum event_name_kind kind, const char *name,
 				    uint16_t index);
 /*
- * Replaces the record's indexes of nodes, group, resource, monitor and previous owner with the
- * caller's. The stored names no longer match the indexes afterwards.
+ * Translates the indexes in an event record (nodes, group, resource, monitor and previous owner)
+ * with the callback `find`. The names that are stored in the record no longer match the indexes
+ * afterwards.
  */
 void event_names_remap_indexes(struct event_record *record, event_names_map_fn *find,
 			       void *userdata);
-/* Returns the event with the indexes of this configuration. Objects that it lacks become "none". */
+/*
+ * Returns a copy of the record's event with the object indexes of `config`. An object that is not
+ * in `config` gets the index NODE_NONE or UINT16_MAX.
+ */
 struct event event_names_map_to_config(const struct event_record *record,
 				       const struct config *config);
 

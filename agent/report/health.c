@@ -24,8 +24,8 @@ const char *health_level_to_string(enum health_level level)
 /* ---- The service that clients get from a group ---- */
 
 /*
- * This table is the source for the first line of the status and for the group's state in the socket
- * API, the web UI, the REST API and the metrics.
+ * Names and phrases for each service state. This table is the source for the first line of the
+ * status and for the group's state in the socket API, the web UI, the REST API and the metrics.
  */
 static const struct {
 	/* `one` follows "1 of 3 groups", and `many` follows "2 of 3 groups". */
@@ -60,9 +60,9 @@ bool health_is_serving(enum group_service service)
 }
 
 /*
- * The group's node is unreachable but still a member, so it is unknown whether its kernel still
- * serves the addresses. This lasts until the other nodes have a majority or half of the votes
- * without it (V2, X9).
+ * Returns whether the group's node is unreachable but still a member. It is then unknown whether
+ * that node's kernel still serves the floating IPs. This lasts until the other nodes have a
+ * majority or half of the votes without it (V2, X9).
  */
 static bool is_group_node_unreachable(const struct health_input *f, const struct health_group *g)
 {
@@ -100,7 +100,8 @@ enum group_service health_classify_group(const struct health_input *f, const str
 		return SERVICE_UNKNOWN; /* The group may run where this node cannot see it. */
 	if (g->blocked == GROUP_BLOCK_ADDRESS_IN_USE)
 		return SERVICE_ANSWERED;
-	if (g->state == GROUP_STARTING && g->stopping) /* The stop phase of a restart. */
+	/* The group is in the stop phase of a restart. */
+	if (g->state == GROUP_STARTING && g->stopping)
 		return SERVICE_DOWN;
 	return g->state == GROUP_STARTING || health_group_awaits_volume(f, g) ? SERVICE_STARTING
 									      : SERVICE_DOWN;
@@ -153,7 +154,10 @@ static void check_cluster_mode(const struct health_input *f, struct health_repor
 				  format_time_span(time, f->ratio_left_us));
 }
 
-/* A preferred gate never keeps the group from running somewhere (M9). */
+/*
+ * Describes the effect of a failing monitor that is only a preferred location constraint. Such a
+ * monitor never keeps the group from running somewhere (M9).
+ */
 static const char *describe_preferred_gate(const struct health_input *f,
 					   const struct health_monitor *m,
 					   char text[CONSEQUENCE_SIZE])
@@ -259,7 +263,10 @@ static void report_blocked_group(const struct health_input *f, const struct heal
 			  command ? g->name : "");
 }
 
-/* Only the coordinator knows the time of the retry. */
+/*
+ * Reports when a failed group will be tried again. Only the coordinator knows that time, so other
+ * nodes report nothing.
+ */
 static void report_pending_retry(const struct health_group *g, struct health_report *v)
 {
 	char when[DURATION_STRLEN];
@@ -274,14 +281,17 @@ static bool runs_at_other_site(const struct health_input *f, const struct health
 	return health_classify_group(f, g) == SERVICE_ELSEWHERE;
 }
 
-/* Further details are reported by check_stopped_resources() and check_unmet_prerequisites(). */
+/*
+ * Returns whether the group counts as online, even if some or all of its resources were stopped by
+ * command. The details are reported by check_stopped_resources() and check_unmet_prerequisites().
+ */
 static bool is_group_online(const struct health_input *f, const struct health_group *g)
 {
 	return health_is_serving(health_classify_group(f, g)) ||
 	       (health_classify_group(f, g) == SERVICE_STOPPED && g->state == GROUP_ONLINE);
 }
 
-/* A group that should be stopped is reported if it may still be running. */
+/* Reports a group that should be stopped but may still be running. */
 static void check_incomplete_stop(const struct health_input *f, const struct health_group *g,
 				  struct health_report *v)
 {
@@ -310,7 +320,10 @@ static void check_queued_disk_writes(const struct health_input *f, const struct 
 				f->nodes[n].name, g->name, f->nodes[n].name);
 }
 
-/* After a cold start, groups wait for all nodes (S2). */
+/*
+ * Reports that groups have not started yet because the cluster waits for all nodes after a cold
+ * start (S2).
+ */
 static void check_startup_wait(const struct health_input *f, struct health_report *v)
 {
 	char time[DURATION_STRLEN];
@@ -344,7 +357,10 @@ static void check_site_role(const struct health_input *f, struct health_report *
 				  n == 1 ? "group runs" : "groups run");
 }
 
-/* While a disk is in use outside Holdfast, no other node can run the group (G30). */
+/*
+ * Reports a disk of the group that is in use outside Holdfast on some node. No other node can run
+ * the group meanwhile (G30).
+ */
 static void check_disk_in_foreign_use(const struct health_input *f, const struct health_group *g,
 				      struct health_report *v)
 {
@@ -362,8 +378,8 @@ static void check_disk_in_foreign_use(const struct health_input *f, const struct
 }
 
 /*
- * In an even split, the unreachable half is being fenced. Otherwise the cluster can do nothing
- * about it.
+ * Reports a group whose node is unreachable but still a member. In an even split, the unreachable
+ * half is being fenced. Otherwise the cluster can only wait for that node.
  */
 static void report_group_on_lost_node(const struct health_input *f, const struct health_group *g,
 				      struct health_report *v)
@@ -395,7 +411,8 @@ static void check_group_running(const struct health_input *f, const struct healt
 		health_raise_level(v, HEALTH_DOWN);
 	if (!f->quorate && g->current >= f->n_nodes)
 		return; /* The group may run on another node. */
-	if (f->quorate) /* If its address replies, the other node is most likely serving it. */
+	/* If the floating IP answers, the other node is most likely serving the group. */
+	if (f->quorate)
 		health_raise_level(v, g->blocked == GROUP_BLOCK_ADDRESS_IN_USE ? HEALTH_UNPROTECTED
 									       : HEALTH_DOWN);
 	if (is_group_node_unreachable(f, g))
@@ -444,15 +461,19 @@ static void check_group_running(const struct health_input *f, const struct healt
 	report_pending_retry(g, v);
 }
 
-/* Exactly half of the votes suffice if the other half is fenced or lacks the quorum disk's vote. */
+/*
+ * Returns whether exactly half of the votes can be a quorum. That is so if fencing or a quorum disk
+ * is the tie-breaker.
+ */
 static bool survives_even_split(const struct health_input *f)
 {
 	return f->fence_tie || f->disk.state != QDISK_STATE_NONE;
 }
 
 /*
- * Returns true if the view would lose quorum without `node`. The next function tests the same for
- * the full configuration, in which case the lack of redundancy is by design.
+ * Returns true if the current view would lose quorum without `node`. is_node_always_required()
+ * makes the same test with all configured nodes present; if that holds too, the lack of redundancy
+ * is by design.
  */
 static bool quorum_depends_on_node(const struct health_input *f, unsigned int node)
 {
@@ -469,7 +490,10 @@ static bool is_node_always_required(const struct health_input *f, unsigned int n
 	return survives_even_split(f) ? left < f->votes_total : left <= f->votes_total;
 }
 
-/* Each of two nodes can continue alone only if an arbiter replies to it. */
+/*
+ * Reports arbiters that do not reply reliably. In a two-node cluster, a node can continue alone
+ * only if an arbiter replies to it.
+ */
 static void check_arbiter_replies(const struct health_input *f, struct health_report *v)
 {
 	const char *unreachable = f->arbiter_silent;
@@ -502,8 +526,9 @@ static void check_arbiter_replies(const struct health_input *f, struct health_re
 }
 
 /*
- * Unreachable nodes remain members if the others lack the majority for a new view. The kernels keep
- * the leases alive, but no decision can be made.
+ * Reports unreachable nodes that remain members because the others lack the majority for a new
+ * view, and returns true if there are any. The kernels then keep the leases alive, but the cluster
+ * can make no decision.
  */
 static bool check_unreachable_members(const struct health_input *f, struct health_report *v)
 {
@@ -581,7 +606,7 @@ static void check_failover_target(const struct health_input *f, const struct hea
 			   f->nodes[g->current].name, g->name);
 }
 
-/* The group still counts as online, so explain why a resource is missing. */
+/* Reports resources that were stopped by command while their group still counts as online. */
 static void check_stopped_resources(const struct health_input *f, const struct health_group *g,
 				    struct health_report *v)
 {
@@ -604,7 +629,10 @@ static void check_stopped_resources(const struct health_input *f, const struct h
 			   g->stopped, more, g->name, g->stopped);
 }
 
-/* Only a node that has stopped the resource can detect this (G22a). */
+/*
+ * Reports a resource agent that claims that its resource is running even after a stop. Only a node
+ * that has stopped the resource can detect this (G22a).
+ */
 static void check_always_running_agent(const struct health_group *g, struct health_report *v)
 {
 	if (g->blind_monitor)
@@ -616,15 +644,17 @@ static void check_always_running_agent(const struct health_group *g, struct heal
 			g->blind_monitor);
 }
 
-/* Reports what would keep the group from running on the nodes of its list (G16). */
+/* Reports the unmet prerequisites of the group on each member (G16). */
 static void check_unmet_prerequisites(const struct health_input *f, const struct health_group *g,
 				      struct health_report *v)
 {
 	for (uint8_t n = 0; g->wanted && n < f->n_nodes; n++) {
-		/* Reported by check_disk_in_foreign_use(). */
+		/* A disk that is in use is reported by check_disk_in_foreign_use(). */
 		if (!f->nodes[n].member || g->unmet_prereq[n] == PREREQ_OK ||
 		    g->unmet_prereq[n] == PREREQ_DISK_IN_USE ||
-		    /* Reported by check_group_running(). */
+		    /*
+		     * Problems on the group's current node are reported by check_group_running().
+		     */
 		    (n == g->current && g->state == GROUP_ONLINE &&
 		     g->unmet_prereq[n] == PREREQ_MISSING) ||
 		    (n == g->current && g->unmet_prereq[n] == PREREQ_NO_LINK))
@@ -658,7 +688,10 @@ static unsigned int count_configured_nodes(const struct health_input *f)
 	return count;
 }
 
-/* Makes no claim about the groups, which may run on other nodes. */
+/*
+ * Formats the first line of the status for a node without quorum or lease. It says nothing about
+ * the groups, which may run on other nodes.
+ */
 static void format_non_member_headline(const struct health_input *f, struct health_report *v)
 {
 	unsigned int reached = 0;
@@ -729,7 +762,7 @@ void health_evaluate(const struct health_input *input, struct health_report *ret
 		check_group_running(input, &input->groups[g], ret);
 	}
 	health_check_all_volumes(input, ret);
-	/* Comes later because a group that is down matters more. */
+	/* An even split is reported after the groups, because a group that is down matters more. */
 	health_check_even_split(input, ret);
 	health_check_connectivity(input, ret);
 	if (input->quorate) {

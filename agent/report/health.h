@@ -4,8 +4,8 @@
 
 /*
  * Computes the first line of the status: whether the service is up, and whether it would survive
- * the loss of another node. The functions are pure and see only struct health_input, so they can be
- * tested with tables.
+ * the loss of another node. The functions have no side effects and see only struct health_input, so
+ * they can be tested with tables.
  */
 
 #include "include/core.h"
@@ -20,8 +20,9 @@
  */
 enum health_level {
 	HEALTH_HEALTHY,
-	HEALTH_DEGRADED, /* Something has failed, but the service is up and protected. */
-	HEALTH_DOWN,	 /* A group that should run is not running. */
+	/* Something has failed, but the service is up and would survive another failure. */
+	HEALTH_DEGRADED,
+	HEALTH_DOWN, /* A group that should run is not running. */
 	/* This node has no quorum, or losing one more node would stop the service. */
 	HEALTH_UNPROTECTED,
 	HEALTH_LEVEL_COUNT_
@@ -36,73 +37,87 @@ struct health_node {
 	/* The node was removed and only its ID remains (docs/design/protocol.md, J8). */
 	bool removed;
 	bool leaving;
-	bool changing; /* it is starting or stopping */
+	bool changing; /* The node is starting or stopping. */
 	uint8_t state; /* An enum peer_state; PEER_MEMBER for the local node. */
-	/* For each member, the configured links to it that are down in either direction. */
+	/*
+	 * For each other member, a mask of the configured links between the two nodes that are down
+	 * in either direction.
+	 */
 	uint8_t links_down[NODES_MAX];
 	/* Mask of the links from the local node to this one that lose most probes. */
 	uint8_t links_lossy;
 	/*
-	 * Clues to why it is not a member. Those before `reachable` are unauthenticated and can be
-	 * forged.
+	 * The following fields help to explain why the node is not a member. Those before
+	 * `reachable` come from unauthenticated packets and can be forged.
 	 */
-	uint8_t refused; /* The enum hb_drop_reason for which its heartbeats are dropped. */
-	char unexpected_address[INET6_ADDRSTRLEN]; /* HB_DROP_ADDRESS: from there */
-	bool one_way;	   /* Its heartbeats arrive, but it does not receive ours. */
-	bool closed;	   /* It reports that it does not accept heartbeats. */
-	bool firewall;	   /* Its firewall rejects them. */
-	bool reachable;	   /* Its heartbeats are accepted; always true for the local node. */
-	bool agent_gone;   /* Only its kernel replies. */
-	bool on_disk;	   /* It writes to the quorum disk. */
-	bool cut_off;	   /* It writes to the quorum disk but is unreachable on every link. */
-	bool off_disk;	   /* It is a member but has not written to the quorum disk recently. */
-	bool keeps_us_out; /* It has quarantined the local node, which was lost repeatedly. */
+	uint8_t refused; /* Why the node's heartbeats are dropped (enum hb_drop_reason). */
+	/* For HB_DROP_ADDRESS: the source address of the heartbeats. */
+	char unexpected_address[INET6_ADDRSTRLEN];
+	bool one_way;	 /* The node's heartbeats arrive, but it does not receive ours. */
+	bool closed;	 /* The node's kernel reports that the heartbeat port is closed. */
+	bool firewall;	 /* The node's firewall rejects heartbeats. */
+	bool reachable;	 /* The node's heartbeats are accepted; always true for the local node. */
+	bool agent_gone; /* The node's kernel replies, but its daemon is not running. */
+	bool on_disk;	 /* The node writes to the quorum disk. */
+	bool cut_off;	 /* The node writes to the quorum disk but is unreachable on every link. */
+	bool off_disk;	 /* The node is a member but has not written to the quorum disk recently. */
+	/* The node has quarantined the local node for dropping out repeatedly. */
+	bool keeps_us_out;
 	node_mask receives_from;
 	bool config_differs;
 	const char *command_error; /* Reason why commands do not reach this member, or NULL. */
-	uint64_t unresponsive_us;  /* How long this member's agent has been unresponsive, or 0. */
-	bool ineligible;	   /* A critical monitor is in error on it, so it gets no groups. */
+	uint64_t unresponsive_us;  /* How long this member's daemon has been unresponsive, or 0. */
+	bool ineligible; /* A critical monitor is in error on the node, so it gets no groups. */
 	/* This and the next two fields are as in struct core_peer_info. */
 	struct connectivity connectivity;
 	bool lacks_lease;
 	uint64_t delay_us;
-	/* Problems that the node reports; NULL for each that it does not have. */
+	/*
+	 * Network problems that the node reports, indexed by kind; NULL if it does not have that
+	 * problem.
+	 */
 	const char *network[NETWORK_PROBLEM_COUNT_];
 	/* Disk paths that the node reports; may contain unused entries. */
 	const struct disk_paths *disks;
 	uint8_t n_disks;
-	const char *storage_problem; /* NULL or "": none */
+	/* Any other storage problem that the node reports; NULL or "": none. */
+	const char *storage_problem;
 	/* Fencing state; see docs/design/fencing.md. */
 	uint8_t fence_check;	 /* An enum fence_check, combined over all members. */
 	uint8_t fence_state;	 /* The enum fence_state of an operation that targets this node. */
-	uint8_t fence_executor;	 /* node or NODE_NONE */
-	bool fence_pending;	 /* no member has verified its devices yet (X16) */
-	bool fence_survived;	 /* it was confirmed off in its present incarnation (X21) */
+	uint8_t fence_executor;	 /* The node that executes that fence operation, or NODE_NONE. */
+	bool fence_pending;	 /* No member has verified the node's fence devices yet (X16). */
+	bool fence_survived;	 /* The node's current incarnation was confirmed off (X21). */
 	const char *fence_fault; /* Reason why a fencing level is not trusted, or NULL. */
-	const char *fence_on_failure; /* Reason why it could not be powered on again, or NULL. */
-	bool lost_state;	      /* It has lost its state and has no vote yet (P7). */
-	/* It has shared a view with the local node since the local agent started (X4). */
+	/* Why the node could not be powered on after fencing, or NULL. */
+	const char *fence_on_failure;
+	bool lost_state; /* The node has lost its state directory and has no vote yet (P7). */
+	/* The node has shared a view with the local node since the local daemon started (X4). */
 	bool shared_view;
 };
 
 struct health_group {
-	/* Here, failed_on also includes nodes from which a gate bans the group. */
+	/*
+	 * In this copy, `failed_on` also includes the nodes from which a location constraint bans
+	 * the group.
+	 */
 	struct core_group_info;
 	char name[NAME_SIZE];
 	bool wanted;
 	uint8_t owner; /* The assigned node, or NODE_NONE. */
 	bool failover_manual;
 	node_mask allowed; /* Nodes that may run the group and have replicas of its volumes. */
-	const char *prereq_text[NODES_MAX]; /* NULL: not known */
-	const char *failure;		    /* Reason for its last failure; NULL if unknown. */
-	const char *blind_monitor; /* a resource whose monitor always says "running"; or NULL */
-	/* A resource of the running group that a command has stopped, or empty. */
+	/* Each node's message about its unmet prerequisite; NULL if unknown. */
+	const char *prereq_text[NODES_MAX];
+	const char *failure;	   /* Reason for its last failure; NULL if unknown. */
+	const char *blind_monitor; /* A resource whose monitor always reports "running", or NULL. */
+	/* Name of a resource of the running group that a command has stopped, or "". */
 	char stopped[NAME_SIZE];
-	uint16_t n_stopped;   /* Number of such resources. */
+	uint16_t n_stopped;   /* Number of resources that a command has stopped. */
 	uint16_t n_resources; /* Total number of resources. */
 	/* A command has stopped this group, which would otherwise start automatically. */
 	bool stopped_by_command;
-	bool still_runs;	/* The stopped resource may still be running. */
+	bool still_runs;	/* The resource in `stopped` may still be running. */
 	const char *stopping;	/* A resource that is being stopped on the group's node, or NULL. */
 	node_mask late_writers; /* nodes that may have queued writes for a reserved disk (E16) */
 };
@@ -135,15 +150,15 @@ struct health_volume {
 	struct core_volume_info;
 	char name[NAME_SIZE];
 	node_mask replicas; /* Nodes that have a replica. */
-	uint16_t group;	    /* The group that starts it, or UINT16_MAX. */
+	uint16_t group;	    /* The group that starts the volume, or UINT16_MAX. */
 	bool deleted;
-	/* It is a database, which is evaluated like a volume (docs/design/postgres.md). */
+	/* This entry is a database, which is evaluated like a volume (docs/design/postgres.md). */
 	bool database;
 	uint64_t stale_us; /* Time since a replica was lost; 0 if none was, or if unknown. */
 	uint64_t left_us;  /* Remaining time of the current resync; 0 if unknown. */
 	const char *problem[NODES_MAX]; /* Reason why each replica does not work, or NULL. */
 	uint8_t pair;			/* enum pair_state */
-	const char *site;		/* The site that it is replicated to. */
+	const char *site;		/* The site to which the volume is replicated. */
 	const char *restore_snapshot;	/* The snapshot that is being restored, or NULL. */
 	uint64_t pair_old_us;		/* Lag of the replica at the other site; 0 if unknown. */
 };
@@ -151,29 +166,30 @@ struct health_volume {
 struct health_input {
 	struct core_self_info;
 	uint8_t self;
-	bool starting;	     /* the start-up wait is not over */
+	bool starting;	     /* The cluster is still waiting for nodes after a cold start. */
 	node_mask elsewhere; /* Members of a view that peers report and that excludes this node. */
 	uint16_t port;	     /* UDP port for heartbeats. */
 	uint16_t channel_port; /* TCP port for commands. */
 	const char *key_file;
 	bool store_ok;
-	uint8_t self_mode;		/* enum node_mode */
-	bool suspended;			/* The cluster is in maintenance mode. */
-	bool takeover_fence, fence_tie; /* as configured */
-	/* Arbiters, for two nodes without a third (A1). */
+	uint8_t self_mode; /* enum node_mode */
+	bool suspended;	   /* The cluster is in maintenance mode. */
+	/* Fencing is configured for takeovers, or as the tie-breaker. */
+	bool takeover_fence, fence_tie;
+	/* State of the arbiters, which are the tie-breaker of a two-node cluster (A1). */
 	bool arbiter; /* At least one arbiter is configured. */
-	/* The other node if this one is waiting for it (A12); otherwise NULL. */
+	/* Name of the other node if this node is waiting for it (A12); otherwise NULL. */
 	const char *awaited;
 	bool arbiter_answers;	 /* At least one arbiter replies. */
 	bool arbiter_is_local;	 /* The arbiter that does not reply is an address of this node. */
 	char arbiter_silent[48]; /* The first arbiter that does not reply, or empty. */
-	/* The best arbiter if it misses too many probes; otherwise empty. */
+	/* Address of the best arbiter if even that one misses too many pings; otherwise empty. */
 	char arbiter_partly[48];
-	unsigned int arbiter_percent; /* Percentage of probes to which that arbiter replies. */
+	unsigned int arbiter_percent; /* Percentage of pings that the best arbiter answers. */
 	struct {
 		uint8_t state;	     /* enum qdisk_state */
-		node_mask holders;   /* Other nodes that may hold its vote. */
-		const char *problem; /* Reason why it is lost; empty if unknown. */
+		node_mask holders;   /* Other nodes that may hold the quorum disk's vote. */
+		const char *problem; /* Why the quorum disk is unusable; empty if unknown. */
 	} disk;
 	uint16_t ratio; /* Timeout multiplier; 0 and 1 both mean as configured. */
 	uint64_t ratio_left_us;
@@ -184,7 +200,10 @@ struct health_input {
 	bool by_peer_lease;
 	/* This site was active, but now neither etcd nor the other site replies. */
 	bool unconfirmed;
-	/* Another site is or is becoming active, so the site's groups do not run here. */
+	/*
+	 * The other site is active or becoming active, so groups that need the active site do not
+	 * run here.
+	 */
 	bool passive;
 	uint8_t n_nodes;
 	uint16_t n_groups;
@@ -197,8 +216,9 @@ struct health_input {
 	struct health_volume volumes[VOLUMES_MAX];
 };
 
-#define HEALTH_TEXT_SIZE   256
-#define HEALTH_REASONS_MAX 16 /* If there are more reasons, the last one gives their number. */
+#define HEALTH_TEXT_SIZE 256
+/* If there are more reasons, the last entry says how many were omitted. */
+#define HEALTH_REASONS_MAX 16
 
 struct health_report {
 	enum health_level level;
@@ -208,12 +228,16 @@ struct health_report {
 };
 
 void health_evaluate(const struct health_input *input, struct health_report *ret);
-/* Reports only the reasons that currently block changes. */
+/*
+ * Like health_evaluate(), but reports only the problems that currently delay a failover or a
+ * command.
+ */
 void health_evaluate_blockers(const struct health_input *input, struct health_report *ret);
 const char *health_level_to_string(enum health_level level);
 /*
- * Formats the reason why a group is not started, as the end of a sentence; "" if it is not blocked.
- * `other` is the group that it waits for, the host that answers for its floating IP, or NULL.
+ * Formats the reason why a group is not started, phrased as the end of a sentence, or "" if it is
+ * not blocked. `other` is the name of the group that it waits for, or of the host that answers for
+ * its floating IP, or NULL.
  */
 char *health_format_block_reason(enum group_block block, const char *other,
 				 char text[HEALTH_TEXT_SIZE]);
@@ -248,9 +272,9 @@ bool health_is_serving(enum group_service service);
 
 void health_add_reason(struct health_report *verdict, const char *format, ...)
 	__attribute__((format(printf, 2, 3)));
-/* Raises the level if `level` is more severe than the current one. */
+/* Raises the report's health level to `level` if that is more severe than the current one. */
 void health_raise_level(struct health_report *verdict, enum health_level level);
-/* Raises the level and adds a reason. */
+/* Raises the report's health level to `level` and adds a formatted reason. */
 #define health_add_problem(verdict, level, ...) \
 	(health_raise_level(verdict, level), health_add_reason(verdict, __VA_ARGS__))
 /*
@@ -259,7 +283,7 @@ void health_raise_level(struct health_report *verdict, enum health_level level);
 #define HEALTH_NAMES_SIZE (HEALTH_TEXT_SIZE / 2)
 char *health_format_node_names(const struct health_input *facts, node_mask nodes,
 			       char text[HEALTH_NAMES_SIZE]);
-/* Reports if this node may not run groups, with the reason. */
+/* If this node may not run groups, reports that and the reason. */
 void health_check_quorum(const struct health_input *facts, struct health_report *verdict);
 /* Reports nodes that are not members, are leaving, or have link problems. */
 void health_check_nodes(const struct health_input *facts, struct health_report *verdict);

@@ -6,7 +6,10 @@
 
 #define NOTABLE_LOSS_PERCENT 11
 
-/* The nodes whose reports are current and matter for placement. */
+/*
+ * Returns the reachable nodes that can host groups. Only their connectivity reports are current and
+ * matter for placement.
+ */
 static node_mask get_reporting_hosts(const struct health_input *f)
 {
 	node_mask nodes = 0;
@@ -44,7 +47,7 @@ static void check_arbiter_lost(const struct health_input *f, struct health_repor
 			"reach %.32s either. Check the cable, switch port and firewall there",
 			health_format_node_names(f, answered, others),
 			health_format_node_names(f, lost, names), names);
-	/* Otherwise the report already names the arbiter's address. */
+	/* Skip this if the report already has a reason that names the silent arbiter's address. */
 	else if (!f->arbiter || f->arbiter_answers)
 		health_add_reason(v, "the arbiter does not answer %s. Test it there with ping",
 				  health_format_node_names(f, lost, names));
@@ -56,7 +59,7 @@ static void report_unstable_arbiter(const struct health_input *f, uint8_t node,
 	const struct health_node *n = &f->nodes[node];
 
 	if (node == f->self && f->arbiter && *f->arbiter_partly)
-		return; /* reported with the address of the arbiter */
+		return; /* check_arbiter_replies() reports this, with the arbiter's address */
 	if (n->connectivity.loss_percent >= NOTABLE_LOSS_PERCENT)
 		health_add_problem(
 			v, HEALTH_DEGRADED,
@@ -71,7 +74,11 @@ static void report_unstable_arbiter(const struct health_input *f, uint8_t node,
 			n->name);
 }
 
-/* The grants of a starved node are late too, so its votes keep no other lease alive. */
+/*
+ * Returns whether the remaining nodes would keep their leases if any one member failed. The votes
+ * of a node that cannot get a lease because of slow heartbeats do not count, since its grants to
+ * other nodes arrive late too.
+ */
 static bool survives_node_failure(const struct health_input *f)
 {
 	uint32_t votes = 0, most = 0;

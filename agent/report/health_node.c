@@ -13,7 +13,7 @@ static bool is_qdisk_unusable(const struct health_input *f)
 	return f->disk.state == QDISK_STATE_LOST || f->disk.state == QDISK_STATE_SLOT_CONFLICT;
 }
 
-/* The text is meant to go in parentheses at the end of a sentence. */
+/* The result is phrased to go in parentheses at the end of a sentence. */
 const char *health_qdisk_problem(const struct health_input *f)
 {
 	if (!is_qdisk_unusable(f))
@@ -236,8 +236,9 @@ void health_check_fencing(const struct health_input *f, struct health_report *v)
 /* ---- Even splits ---- */
 
 /*
- * A node that was never seen is not fenced, because two booting nodes would fence each other. It
- * must join, or an administrator must confirm that it is off (X4).
+ * Reports that this node is waiting for a node that it has never seen. Such a node is not fenced,
+ * because two booting nodes would otherwise fence each other. It must join, or an administrator
+ * must confirm that it is off (X4).
  */
 static void check_never_seen_nodes(const struct health_input *f, struct health_report *v)
 {
@@ -247,7 +248,7 @@ static void check_never_seen_nodes(const struct health_input *f, struct health_r
 		if (n->votes == 0 || n->shared_view ||
 		    (n->state != PEER_UNKNOWN && n->state != PEER_UNREACHABLE))
 			continue;
-		/* The reason why it does not join is reported with the other nodes. */
+		/* If the node has power, health_check_nodes() reports why it does not join. */
 		if (health_node_has_power(n))
 			health_add_reason(v, "waiting for node %s: no groups start without it",
 					  n->name);
@@ -290,7 +291,7 @@ bool health_node_has_power(const struct health_node *n)
 	       n->on_disk;
 }
 
-/* Counts heartbeats even if they are dropped. */
+/* Returns whether heartbeats arrive from any other node, including heartbeats that are dropped. */
 static bool receives_any_heartbeat(const struct health_input *f)
 {
 	for (uint8_t n = 0; n < f->n_nodes; n++)
@@ -357,8 +358,8 @@ static void report_no_quorum(const struct health_input *f, struct health_report 
 }
 
 /*
- * A node that has lost its state may have made promises that it no longer remembers, so it has no
- * vote yet (P7).
+ * Reports nodes that have lost their state directory. Such a node may have made promises that it no
+ * longer remembers, so it has no vote yet (P7).
  */
 static void check_state_loss(const struct health_input *f, struct health_report *v)
 {
@@ -390,7 +391,10 @@ void health_check_quorum(const struct health_input *f, struct health_report *v)
 
 /* ---- Nodes that are not members ---- */
 
-/* The side that has quorum is assumed to have the correct key file. */
+/*
+ * Reports a node that signs its heartbeats with another key. The advice assumes that the side with
+ * quorum has the correct key file.
+ */
 static void report_key_mismatch(const struct health_input *f, const struct health_node *n,
 				struct health_report *v)
 {
@@ -500,7 +504,7 @@ static bool is_excluded_by_config(const struct health_input *f, uint8_t node)
 			  : n->state == PEER_REACHABLE && can_reach_majority(f);
 }
 
-/* The node is reachable but not a member. */
+/* Reports a node that is reachable but not a member. */
 static void report_isolated_node(const struct health_input *f, uint8_t node,
 				 struct health_report *v)
 {
@@ -642,8 +646,8 @@ void health_check_unresponsive(const struct health_node *n, struct health_report
 }
 
 /*
- * A removed node does not know of its removal and receives no heartbeats, so the nodes that see it
- * must report it.
+ * Reports a removed node whose daemon still runs. That node does not know of its removal and
+ * receives no heartbeats, so only the nodes that see its heartbeats can report it.
  */
 static void check_removed_node_runs(const struct health_node *n, struct health_report *v)
 {
@@ -672,7 +676,7 @@ static void check_config_differs(const struct health_input *f, uint8_t node,
 {
 	const struct health_node *n = &f->nodes[node];
 
-	/* A mismatch has already been reported. */
+	/* For PEER_MISMATCH, report_non_member() has already reported the difference. */
 	if (!n->config_differs || n->state == PEER_MISMATCH)
 		return;
 	if (!is_excluded_by_config(f, node))
@@ -718,7 +722,10 @@ static const struct {
 	[NETWORK_SHARED_DEVICE] = {false, "They fail together. Move one of them to another device"},
 };
 
-/* The report of an absent node may be out of date. */
+/*
+ * Formats the network problem of this `kind` on `node`. Returns false if there is none, or if the
+ * node is absent, because its report may then be out of date.
+ */
 static bool describe_network_problem(const struct health_input *f, uint8_t node,
 				     enum network_problem kind, char ret[HEALTH_TEXT_SIZE])
 {
@@ -777,7 +784,10 @@ static node_mask get_peers_with_link_down(const struct health_input *f, uint8_t 
 	return others;
 }
 
-/* A broken cable or interface is reported once, rather than once for each peer. */
+/*
+ * Reports the nodes between which `link` is down. A broken cable or interface is reported once for
+ * its node, rather than once for each peer.
+ */
 static void check_link_down(const struct health_input *f, uint8_t link, struct health_report *v)
 {
 	char names[HEALTH_NAMES_SIZE];
@@ -806,7 +816,10 @@ static void check_link_down(const struct health_input *f, uint8_t link, struct h
 	}
 }
 
-/* A few heartbeats can keep up a link that is useless to clients and may fail at any time (D10). */
+/*
+ * Reports a link that loses most packets. A few heartbeats are enough to keep such a link up,
+ * although it is useless to clients and may fail at any time (D10).
+ */
 static void check_lossy_link(const struct health_input *f, uint8_t link, struct health_report *v)
 {
 	char names[HEALTH_NAMES_SIZE];

@@ -5,7 +5,10 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-/* Reasons are added most important first. */
+/*
+ * Appends a reason to the report. Callers must add the most important reasons first, because those
+ * beyond HEALTH_REASONS_MAX are only counted.
+ */
 void health_add_reason(struct health_report *v, const char *format, ...)
 {
 	size_t at = v->n_reasons++;

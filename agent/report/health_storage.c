@@ -4,15 +4,19 @@
 
 #include <stdio.h>
 
-/* The report of an absent node may be out of date. */
+/*
+ * Returns whether the storage report of `node` is current. The report of an absent node may be out
+ * of date.
+ */
 static bool is_report_current(const struct health_input *f, uint8_t node)
 {
 	return f->nodes[node].member || node == f->self;
 }
 
 /*
- * A path that was removed, or was down when the node booted, is not part of the multipath map. It
- * shows only by comparison: returns a node that has several paths to the disk, or NULL.
+ * Returns a node that has several paths to disk `id`, or NULL. A path that was removed, or was down
+ * when a node booted, is not part of that node's multipath map, so it can be noticed only by
+ * comparison with another node.
  */
 static const struct health_node *find_node_with_multipath(const struct health_input *f, uint32_t id)
 {
@@ -23,7 +27,10 @@ static const struct health_node *find_node_with_multipath(const struct health_in
 	return NULL;
 }
 
-/* A failed cable affects all disks alike, so a node gets one reason, which names the worst disk. */
+/*
+ * Reports failed or missing disk paths of a node. A failed cable affects all disks alike, so the
+ * node gets a single reason, which names the worst disk.
+ */
 static void check_disk_paths(const struct health_input *f, const struct health_node *n,
 			     struct health_report *v)
 {

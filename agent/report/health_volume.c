@@ -17,7 +17,7 @@ const char *health_volume_type_name(const struct health_volume *volume)
 	return volume->database ? "database" : "volume";
 }
 
-/* Returns the first word of the CLI commands for this object. */
+/* Returns the `holdfast` subcommand that manages this volume or database. */
 static const char *get_cli_command_name(const struct health_volume *volume)
 {
 	return volume->database ? "postgres" : "volume";
@@ -86,7 +86,7 @@ static void format_resync_progress(const struct health_volume *volume, uint8_t n
 		(void)snprintf(text + strlen(text), HEALTH_NAMES_SIZE - strlen(text), " left");
 }
 
-/* Reports a replica that could not take over. */
+/* Reports the replica on `node` if it is not fit to take over. */
 static void check_replica_in_sync(const struct health_input *f, const struct health_volume *volume,
 				  uint8_t node, struct health_report *v)
 {
@@ -96,7 +96,10 @@ static void check_replica_in_sync(const struct health_input *f, const struct hea
 	if (!f->nodes[node].member)
 		return; /* An absent node is reported elsewhere. */
 	if (strcmp(state, "complete") == 0) {
-		/* The standby may be unable to take over. */
+		/*
+		 * A database standby with a problem may be unable to take over, although it is in
+		 * sync.
+		 */
 		if (volume->database && volume->problem[node])
 			health_add_problem(v, HEALTH_UNPROTECTED,
 					   "database %s has a problem on %s: %s", volume->name,
@@ -112,7 +115,10 @@ static void check_replica_in_sync(const struct health_input *f, const struct hea
 		volume->problem[node] ? volume->problem[node] : "");
 }
 
-/* Reports an available but unusable replica that has the newest data, or may have it. */
+/*
+ * Reports that the replica with the newest data, or possibly the newest, is on a usable node but
+ * cannot be used itself.
+ */
 static void report_unusable_newest_data(const struct health_input *f,
 					const struct health_volume *volume, uint8_t node,
 					uint8_t other, struct health_report *v)
@@ -139,7 +145,10 @@ static void report_unusable_newest_data(const struct health_input *f,
 			   problem ? ": " : "", problem ? problem : "", remedy);
 }
 
-/* The remaining node has stale data, so an administrator may have to decide (U5). */
+/*
+ * Reports that the only available replica is stale, so that an administrator may have to decide
+ * whether to use it (U5).
+ */
 static void report_stale_replica(const struct health_input *f, const struct health_volume *volume,
 				 node_mask newest, uint8_t node, struct health_report *v)
 {
@@ -227,7 +236,10 @@ static void check_site_replication(const struct health_volume *volume, struct he
 			reasons[volume->pair]);
 }
 
-/* A replica cannot be inspected, so it is unknown which one has the newest data. */
+/*
+ * Returns whether the group is blocked because a replica cannot be inspected, so that it is unknown
+ * which replica has the newest data.
+ */
 static bool is_replica_check_failing(const struct health_input *f,
 				     const struct health_volume *volume, uint8_t blocked)
 {
@@ -241,7 +253,7 @@ static bool is_replica_check_failing(const struct health_input *f,
 	return false;
 }
 
-/* The volume has never been used, and its replicas do not exist yet. */
+/* Returns whether the volume has never been used and its replicas do not exist yet. */
 static bool is_being_created(const struct health_volume *volume)
 {
 	unsigned int n;
@@ -284,7 +296,10 @@ static void report_volume_creation(const struct health_input *f, const struct he
 			   away ? health_format_node_names(f, away, names) : "");
 }
 
-/* Returns false if no further checks apply. The servers of a stopped group report nothing. */
+/*
+ * Reports a database that has no data yet. Returns false in that case, and also if its group is
+ * stopped, because the database servers then report nothing that could be checked.
+ */
 static bool check_database_initialized(const struct health_volume *volume,
 				       const struct health_group *g, struct health_report *v)
 {

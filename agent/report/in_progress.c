@@ -33,13 +33,18 @@ bool node_is_starting_or_stopping(const struct core_peer_info *info)
 
 /* ---- Operations in progress ---- */
 
-/* The group will not change until an administrator intervenes. */
+/*
+ * Returns whether the group is in a state that will not change until an administrator intervenes.
+ */
 static bool group_needs_admin(const struct core_group_info *group)
 {
 	return group_has_failed_for_good(group) || group->state == GROUP_STOP_FAILED;
 }
 
-/* Without quorum or in maintenance mode, the core rejects the command with a more useful reason. */
+/*
+ * Returns whether the cluster has quorum and is not in maintenance mode. Otherwise a command is not
+ * rejected as busy, because the core rejects it with a more useful reason.
+ */
 static bool can_cluster_act(const struct core *core, ha_time now)
 {
 	struct core_cluster_info cluster;
@@ -50,7 +55,10 @@ static bool can_cluster_act(const struct core *core, ha_time now)
 	return self.quorate && cluster.desired.mode != CLUSTER_SUSPENDED;
 }
 
-/* The last report of an unreachable node is out of date. */
+/*
+ * Returns whether the group's state is known. It is not if the group's node is unreachable, because
+ * that node's last report is out of date.
+ */
 static bool is_group_state_known(const struct core *core, const struct core_group_info *group,
 				 ha_time now)
 {
@@ -86,7 +94,7 @@ static bool is_group_busy(const struct config *config, const struct core *core, 
 	struct core_group_info group;
 
 	core_get_group_info(core, index, now, &group);
-	/* A group that waits for another is busy if that one is. */
+	/* A group that waits for another group is busy if that other group is busy. */
 	for (uint16_t n = 0; n < config->n_groups && group.waits_for < config->n_groups &&
 			     !group_needs_admin(&group);
 	     n++)
@@ -111,8 +119,8 @@ static bool is_resource_busy(const struct config *config, const struct core *cor
 }
 
 /*
- * A node that cannot leave because one of its groups does not stop is not busy; it needs an
- * administrator.
+ * Returns whether the node is starting or stopping and will finish by itself. A node that cannot
+ * leave because one of its groups does not stop is not busy; it needs an administrator.
  */
 static bool is_node_busy(const struct config *config, const struct core *core, uint8_t node,
 			 ha_time now)

@@ -10,7 +10,7 @@ struct object_type {
 	const char *name, *error;
 	enum config_section section;
 };
-/* Returns NULL for an unknown type. */
+/* Returns the object type that is called `name`, such as "group", or NULL if there is none. */
 const struct object_type *object_type_find(const char *name);
 
 #endif

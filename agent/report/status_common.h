@@ -12,7 +12,7 @@
 #include "include/core.h"
 #include "include/status.h"
 
-/* Returns the names of the nodes. */
+/* Returns the names of the nodes in the mask as a JSON array. */
 json_t *status_node_names_json(const struct config *config, node_mask nodes);
 /* Returns the names of the nodes that may run the group, in order of preference. */
 json_t *status_group_nodes_json(const struct config *config, uint16_t group);
@@ -29,9 +29,10 @@ bool monitor_error_bans_groups(const struct monitor_config *monitor);
 node_mask status_reporting_nodes(const struct config *config, const struct core *core, uint8_t self,
 				 ha_time now);
 
-/* The combined state of a resource on all `known` nodes. */
+/* The combined state of a resource on all nodes whose reports are current. */
 struct resource_summary {
-	enum resource_state state; /* The highest-ranking state. */
+	/* The most significant state that the resource has on any node. */
+	enum resource_state state;
 	/*
 	 * The node with that state; NODE_NONE if the resource is offline or on standby everywhere.
 	 */

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Reconstructs the timeline of a failover from the event records of all nodes, as a pure function.
+ * Reconstructs the timeline of a failover from the event records of all nodes. A timeline is built
+ * around a central event, the anchor, which is usually the placement of a group.
  */
 #include "agent/report/timeline_internal.h"
 
@@ -11,9 +12,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Maximum time from a cause to its placement. */
+/* Maximum time between a failure and the group placement that is attributed to it. */
 #define LOOK_BACK_US ((int64_t)(600 * USEC_PER_SEC))
-/* Length of the window if there is no end event. */
+/* Length of the time window if the timeline has no end event. */
 #define LOOK_AHEAD_US ((int64_t)(600 * USEC_PER_SEC))
 #define SLACK_US      ((int64_t)(20 * USEC_PER_MSEC)) /* Tolerance for measured clock offsets. */
 
@@ -29,7 +30,10 @@ static bool is_from_incarnation(const struct incarnation_clock *incarnation,
 	       incarnation->incarnation == r->origin_incarnation;
 }
 
-/* Replication delay adds to the observed lag, so the smallest lag is the most accurate. */
+/*
+ * Updates the measured lag of the clock that stamped `r`. The delay of replicating an event adds to
+ * the observed lag, so the smallest lag is the most accurate.
+ */
 static void measure_clock_lag(struct timeline_clock *clock, const struct event_record *r)
 {
 	int64_t at = (int64_t)r->event.at.us, lag = r->local_us - at;
@@ -57,7 +61,10 @@ static void measure_clock_lag(struct timeline_clock *clock, const struct event_r
 		incarnation[i].lag_us = lag;
 }
 
-/* Two clocks can be related if one incarnation of this node has observed both. */
+/*
+ * Computes the offset of an incarnation's clock from the reference clock. That is possible if one
+ * incarnation of this node has received events from both.
+ */
 static void relate_to_anchor_clock(const struct timeline_clock *clock,
 				   struct incarnation_clock *incarnation)
 {
@@ -134,8 +141,8 @@ bool timeline_is_restart_event(const struct event *e)
 }
 
 /*
- * Returns the monitor's next restart or failover on that node, or `record` itself if there was
- * none.
+ * Returns the next restart or failover that the monitor in `record` triggered on the same node, or
+ * `record` itself if there was none.
  */
 static const struct event_record *find_next_monitor_action(const struct timeline_source *source,
 							   const struct event_record *record)
@@ -167,7 +174,10 @@ static void find_involved_monitors(struct timeline_context *s)
 	}
 }
 
-/* Returns true for an event of an involved monitor on the previous or the new owner. */
+/*
+ * Returns true if `e` is an event of a monitor that was involved in the recovery, on the previous
+ * or the new owner.
+ */
 static bool is_involved_monitor_event(const struct timeline_context *s, const struct event *e)
 {
 	uint64_t m = e->arg[0];
@@ -203,7 +213,7 @@ static int64_t find_first_monitor_problem(const struct timeline_context *s, int6
 	return first;
 }
 
-/* ---- Choosing the anchor: the latest failover, or the one that an event belongs to ---- */
+/* ---- Choosing the central event (anchor) of a timeline ---- */
 
 bool timeline_record_is_newer(const struct event_record *a, const struct event_record *b)
 {
@@ -263,7 +273,10 @@ const struct event_record *timeline_find_link_recovery(const struct timeline_sou
 
 /* ---- The latest failover ---- */
 
-/* A failover ranks highest, then a move, and a first start lowest. */
+/*
+ * Returns how significant a placement is as the subject of a timeline. A failover ranks highest,
+ * then a move, and a first start lowest.
+ */
 static int rank_placement_cause(const struct event_record *r)
 {
 	static const uint8_t above_start[CAUSE_COUNT_] = {
@@ -278,7 +291,10 @@ static int rank_placement_cause(const struct event_record *r)
 	return 1 + (cause < CAUSE_COUNT_ ? above_start[cause] : 0);
 }
 
-/* Ranks a record as an anchor: 0 means that it is none, and 1 is a group's first start. */
+/*
+ * Returns how significant `r` is as the central event of a timeline, from 1 for a group's first
+ * start to 4 for a failover. Returns 0 if it cannot be a central event.
+ */
 static int rank_anchor_candidate(const struct timeline_source *source, const struct event_record *r)
 {
 	if (timeline_downtime_cause(source, r) != DOWNTIME_NONE)
@@ -320,8 +336,8 @@ static const struct event_record *find_latest_failover(const struct timeline_sou
 /* ---- The failover that an event belongs to ---- */
 
 /*
- * Matches a placement of the event's group or, for a node event, one that took a group from that
- * node.
+ * Returns whether `placed` is a placement of the group of event `r` or, if `r` is about a node, a
+ * placement that took a group away from that node.
  */
 static bool is_related_placement(const struct event_record *placed, const struct event_record *r)
 {
@@ -333,8 +349,9 @@ static bool is_related_placement(const struct event_record *placed, const struct
 }
 
 /*
- * Finds the last placement before the record, or the first after it. It compares times rather than
- * journal positions, because replicated events arrive late.
+ * Returns the last related placement before event `r` if `before` is true, otherwise the first one
+ * after it, or NULL. It compares times rather than journal positions, because replicated events
+ * arrive late.
  */
 static const struct event_record *find_nearest_placement(const struct timeline_source *source,
 							 const struct event_record *r, bool before)
@@ -362,7 +379,10 @@ static const struct event_record *find_nearest_placement(const struct timeline_s
 	return best;
 }
 
-/* Returns the placement that the monitor caused, or its restart event. */
+/*
+ * For a monitor event, returns the group placement or the restart that the monitor caused, or else
+ * `record` itself.
+ */
 static const struct event_record *find_monitor_recovery(const struct timeline_source *source,
 							const struct event_record *record)
 {
@@ -378,8 +398,8 @@ static const struct event_record *find_monitor_recovery(const struct timeline_so
 }
 
 /*
- * Returns the anchor of the timeline that contains the record, or the record itself if there is
- * none.
+ * Returns the central event of the timeline that contains `r`, or `r` itself if there is no such
+ * timeline.
  */
 static const struct event_record *find_anchor_for_event(const struct timeline_source *source,
 							const struct event_record *r)
@@ -414,7 +434,10 @@ struct service_changes {
 	struct service_change mark[SERVICE_CHANGES_MAX];
 };
 
-/* Keeps the list sorted by time; equal times stay in insertion order. */
+/*
+ * Inserts `change` into the list, which is sorted by time. Entries with equal times stay in
+ * insertion order.
+ */
 static void insert_service_change(struct service_changes *changes, struct service_change change)
 {
 	size_t i = changes->n;
@@ -485,8 +508,9 @@ static void add_group_service_change(const struct timeline_context *s, const str
 }
 
 /*
- * Clients are served while the node's kernel still replies. If the kernel has reported that it
- * blocked the floating IPs, that marks the outage instead of the last heartbeat (Q6).
+ * Returns the event which reports that the previous owner's kernel has blocked the floating IPs, or
+ * NULL. Clients are served while that kernel still replies, so this event, rather than the last
+ * heartbeat, marks the start of the outage (Q6).
  */
 static const struct event_record *find_fips_blocked_event(const struct timeline_context *s)
 {
@@ -598,7 +622,7 @@ enum downtime_cause timeline_downtime_cause(const struct timeline_source *source
 
 /* ---- Ordering the steps ---- */
 
-/* If there are too many steps, those in the middle are dropped. */
+/* Appends a step to the timeline. If the timeline is full, a step in the middle is dropped. */
 static void append_step(struct timeline *x, const struct event_record *record, int64_t at_us,
 			const char *label)
 {
@@ -640,8 +664,8 @@ static bool is_caused_by(const struct event *later, const struct event *earlier)
 }
 
 /*
- * Moves a step that clock measurement errors have placed before its cause. Returns true if it was
- * moved.
+ * Delays step `i` if an error in the measured clock offsets has placed it before its cause. Returns
+ * true if the step was moved.
  */
 static bool enforce_causal_order(struct timeline *x, size_t i)
 {
@@ -665,8 +689,9 @@ static bool enforce_causal_order(struct timeline *x, size_t i)
 }
 
 /*
- * The steps were added in journal order, which preserves each node's own order. Returns the time of
- * the first step.
+ * Sorts the steps by time and makes their times relative to the first step. Returns the original
+ * time of that step. The steps must have been added in journal order, which preserves each node's
+ * own order.
  */
 static int64_t sort_steps_by_time(struct timeline *x)
 {
@@ -693,16 +718,16 @@ static int64_t sort_steps_by_time(struct timeline *x)
 	return first;
 }
 
-/* Time for address announcements after the group is online. */
+/* Time allowed for address announcements after the group has come online. */
 #define ANNOUNCE_US ((int64_t)USEC_PER_SEC)
-/* Maximum time from a stop on one node to the placement on another. */
+/* Maximum time between a group's stop on one node and its placement on another. */
 #define HANDOVER_US ((int64_t)USEC_PER_SEC)
-/* Maximum time from a node's isolation to its stopping. */
+/* Maximum time between a node losing contact with its peers and stopping its groups. */
 #define ISOLATION_US ((int64_t)(60 * USEC_PER_SEC))
-/* Window around an event that belongs to no failover. */
+/* Time window before and after an event that belongs to no failover. */
 #define AROUND_US ((int64_t)(2 * USEC_PER_SEC))
 
-/* Index of the record with that number; source->n if there is none. */
+/* Returns the index of the event record with this number, or source->n if there is none. */
 static size_t find_record_index(const struct timeline_source *source, uint64_t number)
 {
 	size_t i = 0;
@@ -714,7 +739,10 @@ static size_t find_record_index(const struct timeline_source *source, uint64_t n
 
 /* ---- Start and end of the timeline ---- */
 
-/* Returns the latest matching record of the anchor's incarnation, up to the anchor. */
+/*
+ * Returns the latest event that satisfies `match` among those that the anchor event's node logged
+ * up to the anchor event, in the same incarnation. Returns NULL if there is none.
+ */
 static const struct event_record *find_match_before_anchor(
 	const struct timeline_context *s,
 	bool (*match)(const struct timeline_context *, const struct event_record *))
@@ -751,8 +779,9 @@ static bool is_reachability_event(const struct timeline_context *s, const struct
 }
 
 /*
- * There is no time limit, because the node may have been unreachable for hours before its groups
- * could be taken over.
+ * Returns the event in which the previous owner became unreachable, or NULL if it has been heard
+ * since. There is no time limit, because the node may have been unreachable for hours before its
+ * groups could be taken over.
  */
 static const struct event_record *find_unreachable_event(const struct timeline_context *s)
 {
@@ -773,8 +802,8 @@ static bool is_other_placement(const struct timeline_context *s, const struct ev
 }
 
 /*
- * Returns when the group was last online or placed before the anchor. Events of the new owner at
- * about the anchor's time count as later.
+ * Returns when the group last came online or was placed before the anchor event. Events of the new
+ * owner at about the same time as the anchor event count as later.
  */
 static int64_t find_previous_activity_us(const struct timeline_context *s, int64_t anchor)
 {
@@ -793,7 +822,10 @@ static int64_t find_previous_activity_us(const struct timeline_context *s, int64
 	return previous;
 }
 
-/* These events do not explain a placement, or they recur regularly. */
+/*
+ * Returns whether events with this ID are ignored when looking for the start of a timeline, because
+ * they do not explain a placement or they recur regularly.
+ */
 static bool is_routine_event(uint16_t id)
 {
 	return id == EVENT_REQUEST_RECEIVED || id == EVENT_REQUEST_ANSWERED ||
@@ -847,7 +879,10 @@ static int64_t find_command_time_us(const struct timeline_context *s, int64_t an
 	return newest > INT64_MIN && newest < anchor ? newest : anchor;
 }
 
-/* The group's next placement starts a new timeline. */
+/*
+ * Returns the time of the group's next placement, which starts a new timeline, or INT64_MAX if
+ * there is none.
+ */
 static int64_t find_next_placement_us(const struct timeline_context *s)
 {
 	int64_t next = INT64_MAX, at;
@@ -884,7 +919,10 @@ static void find_end_event(struct timeline_context *s)
 	}
 }
 
-/* Unreachability that ended before the service did is unrelated to the outage. */
+/*
+ * Returns whether the node in the event `unreachable` was heard again before the outage began. If
+ * so, that event is unrelated to the outage.
+ */
 static bool became_reachable_again(const struct timeline_context *s,
 				   const struct event_record *unreachable)
 {
@@ -924,8 +962,8 @@ static int64_t find_isolation_start_us(const struct timeline_context *s)
 }
 
 /*
- * Finds the latest report that clients could not reach the group on its previous owner, or that
- * this node lost its disk.
+ * Returns the latest event which reports that clients could not reach the group on its previous
+ * owner, or that the previous owner lost its disk. Returns NULL if there is none.
  */
 static const struct event_record *find_link_or_disk_loss(const struct timeline_context *s)
 {
@@ -953,7 +991,7 @@ static int64_t get_loss_start_us(const struct timeline_context *s, const struct 
 	return at - (int64_t)cut->event.arg[1];
 }
 
-/* Used if the timeline does not start with an unreachable node. */
+/* Returns the start time of a timeline that does not begin with a node becoming unreachable. */
 static int64_t find_timeline_start_us(const struct timeline_context *s, int64_t anchor)
 {
 	const struct event *e = &s->anchor->event;
@@ -975,7 +1013,10 @@ static int64_t find_timeline_start_us(const struct timeline_context *s, int64_t 
 		return get_loss_start_us(s, s->cut);
 	if (s->ended && (cause == CAUSE_START || cause == CAUSE_FAILOVER))
 		return find_isolation_start_us(s);
-	/* The cause of a loss may be in events that are not about the group. */
+	/*
+	 * Start right after the group's previous activity, because the cause of a failover may be
+	 * in events that are not about the group.
+	 */
 	return cause == CAUSE_NONE || cause == CAUSE_FAILOVER
 		       ? previous + 1
 		       : find_first_change_us(s, previous, anchor);
@@ -1034,14 +1075,17 @@ static void analyze_placement(struct timeline_context *s)
 	find_end_event(s);
 }
 
-/* The group stays on the same node. */
+/* Fills in the context for a restart, in which the group stays on the same node. */
 static void analyze_restart(struct timeline_context *s)
 {
 	s->owner = s->lost = s->anchor->event.origin;
 	find_end_event(s);
 }
 
-/* The group stayed on its node until clients could reach it again. */
+/*
+ * Fills in the context for a link outage, in which the group stayed on its node until clients could
+ * reach it again.
+ */
 static void analyze_link_outage(struct timeline_context *s)
 {
 	s->owner = s->lost = s->anchor->event.origin;
@@ -1050,7 +1094,10 @@ static void analyze_link_outage(struct timeline_context *s)
 	s->ended_us = get_loss_start_us(s, s->cut);
 }
 
-/* The group was unassigned or never assigned. The previous placement identifies its last owner. */
+/*
+ * Fills in the context for a blocked group, which was unassigned or never assigned. The previous
+ * placement identifies its last owner.
+ */
 static void analyze_blocked_group(struct timeline_context *s)
 {
 	const struct event_record *placed = find_recent_match(s, is_other_placement);
@@ -1066,8 +1113,8 @@ static void analyze_blocked_group(struct timeline_context *s)
 }
 
 /*
- * Detects that the new owner's gateway was unreachable when the addresses were announced, and
- * replied only after the end.
+ * Sets s->gateway if the new owner's gateway was unreachable when the floating IPs were announced,
+ * and replied only after the timeline's end event.
  */
 static void find_gateway_recovery(struct timeline_context *s)
 {
@@ -1119,7 +1166,9 @@ static void analyze_anchor(struct timeline_context *s)
 
 /* ---- Collecting the steps ---- */
 
-/* Excludes the events of unrelated groups and nodes. */
+/*
+ * Returns whether the event belongs in the timeline. Events of unrelated groups and nodes do not.
+ */
 static bool belongs_to_timeline(const struct timeline_context *s, const struct event *e)
 {
 	bool seen = e->origin == s->anchor->event.origin;
@@ -1222,7 +1271,10 @@ static void compute_outage_bounds(const struct timeline_context *s, int64_t firs
 		x->down_us = -1;
 }
 
-/* `anchor` was selected by find_anchor_for_event() or rank_anchor_candidate(). */
+/*
+ * Builds the timeline around the central event `anchor`, which find_anchor_for_event() or
+ * rank_anchor_candidate() has selected.
+ */
 static void build_timeline_for_anchor(const struct timeline_source *source,
 				      const struct event_record *anchor, struct timeline *ret)
 {
@@ -1274,7 +1326,7 @@ static bool is_planned_interruption(const struct timeline_source *source,
 
 static uint64_t get_start_wall_us(const struct timeline *x, const struct event_record *anchor)
 {
-	/* Search backwards, because the first step may use the same record. */
+	/* Search backwards, because the first step may refer to the same event record. */
 	for (size_t i = x->n_steps; i-- > 0;)
 		if (x->steps[i].record == anchor &&
 		    (uint64_t)x->steps[i].at_us < anchor->local_wall_us)

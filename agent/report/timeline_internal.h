@@ -4,7 +4,7 @@
 
 /*
  * agent/report/timeline.c selects the events of a timeline, and agent/report/timeline_text.c turns
- * them into text. Pure functions.
+ * them into text. These functions have no side effects.
  */
 
 #include "agent/report/timeline.h"
@@ -21,32 +21,46 @@
 
 struct incarnation_clock {
 	uint8_t origin;
-	/* The clock is related to the reference clock; otherwise this node's wall clock is used. */
+	/*
+	 * True if the offset to the reference clock was measured. Otherwise it is estimated from
+	 * this node's wall clock.
+	 */
 	bool related;
 	uint64_t incarnation, local_incarnation;
-	int64_t near_us;  /* Time of its event nearest to the anchor, on its own clock. */
-	int64_t lag_us;	  /* How far it was behind this node's clock at that time. */
-	int64_t shift_us; /* Added to its times to convert them to the reference clock. */
+	/* Time, on this clock, of the event that is nearest to the anchor event. */
+	int64_t near_us;
+	int64_t lag_us;	  /* How far this clock was behind this node's clock at `near_us`. */
+	int64_t shift_us; /* Offset that converts a time on this clock to the reference clock. */
 };
 
 struct timeline_clock {
-	/* The event whose incarnation provides the reference clock. */
+	/* The timeline's central event. The clock of its origin is the reference clock. */
 	const struct event_record *anchor;
 	size_t n;
-	/* Ordered by distance from the anchor. */
+	/* Ordered by how far their events are from the anchor event. */
 	struct incarnation_clock incarnations[TIMELINE_INCARNATIONS_MAX];
 };
 
 struct timeline_context {
 	const struct timeline_source *source;
-	/* The central event: usually GROUP_PLACED or GROUP_BLOCKED. */
+	/*
+	 * The timeline's central event, called the anchor: usually EVENT_GROUP_PLACED or
+	 * EVENT_GROUP_BLOCKED.
+	 */
 	const struct event_record *anchor;
-	/* Cause: the owner was declared failed. May be NULL. */
+	/*
+	 * The event that declared the previous owner unreachable, if that caused the failover;
+	 * otherwise NULL.
+	 */
 	const struct event_record *unreachable;
-	const struct event_record *cut; /* Cause: clients cannot reach the owner. May be NULL. */
-	/* GROUP_ONLINE, GROUP_FAILED or GROUP_BLOCKED. May be NULL. */
+	/* The event that reported a lost client link or disk as the cause, or NULL. */
+	const struct event_record *cut;
+	/*
+	 * The event that ends the timeline: EVENT_GROUP_ONLINE, EVENT_GROUP_FAILED or
+	 * EVENT_GROUP_BLOCKED. May be NULL.
+	 */
 	const struct event_record *end;
-	int64_t end_us; /* All times in this struct are on the anchor's clock. */
+	int64_t end_us; /* Time of `end`. All times in this struct are on the reference clock. */
 	/* The events that started and ended the previous period of service; NULL if unknown. */
 	const struct event_record *served, *ended;
 	int64_t served_us, ended_us;
@@ -57,21 +71,26 @@ struct timeline_context {
 	const struct event_record *gateway;
 	int64_t gateway_us;
 	struct timeline_clock clock;
-	uint16_t group;			    /* UINT16_MAX selects all events in the window. */
-	uint8_t lost;			    /* The previous owner, or NODE_NONE. */
-	uint8_t owner;			    /* The new owner, or NODE_NONE. */
-	int64_t next_us;		    /* Start of the group's next timeline, or INT64_MAX. */
-	int64_t from_us, to_us;		    /* The time window. */
+	/* The timeline's group; UINT16_MAX selects all events in the time window. */
+	uint16_t group;
+	uint8_t lost;		/* The previous owner, or NODE_NONE. */
+	uint8_t owner;		/* The new owner, or NODE_NONE. */
+	int64_t next_us;	/* Start of the group's next timeline, or INT64_MAX. */
+	int64_t from_us, to_us; /* Only events between these times belong to the timeline. */
 	uint8_t monitors[MONITORS_MAX / 8]; /* Bit i is set if monitor i was involved. */
 };
 
 /* ---- timeline.c ---- */
 
-/* `anchor` must point into the source's records. */
+/*
+ * Measures the offsets of all nodes' clocks from the clock of the `anchor` event, which must point
+ * into the source's records.
+ */
 void timeline_clock_init(const struct timeline_source *source, const struct event_record *anchor,
 			 struct timeline_clock *ret);
 /*
- * Converts the record's time to the anchor's clock. Returns false if the clocks cannot be related.
+ * Converts the time of `record` to the reference clock. Returns false if the offset of the record's
+ * clock is unknown.
  */
 bool timeline_clock_convert(const struct timeline_clock *clock, const struct event_record *record,
 			    int64_t *ret_us);
@@ -84,8 +103,8 @@ static inline int64_t timeline_last_heartbeat_us(const struct event *unreachable
 }
 
 /*
- * Estimates how long after that heartbeat the node failed. It failed before the next one was due,
- * so the midpoint is off by at most half an interval.
+ * Estimates how long after its last heartbeat an unreachable node failed. The node failed before
+ * the next heartbeat was due, so the midpoint is wrong by at most half a heartbeat interval.
  */
 static inline uint64_t timeline_failure_offset_us(const struct event *unreachable)
 {
@@ -102,19 +121,19 @@ bool timeline_command_was_rejected(const struct timeline_context *story,
  */
 bool timeline_record_is_newer(const struct event_record *a, const struct event_record *b);
 /*
- * If the record starts or ends a period in which clients could not reach a group that stayed in
- * place, returns the record that ends it. Otherwise returns NULL.
+ * If `record` starts or ends a period in which clients could not reach a group that stayed on its
+ * node, returns the event that ends that period. Otherwise returns NULL.
  */
 const struct event_record *timeline_find_link_recovery(const struct timeline_source *source,
 						       const struct event_record *record);
-/* Returns true if the record assigns a group to a node. */
+/* Returns true if the event assigns a group to a node. */
 bool timeline_is_placement(const struct event_record *record);
 
 /* The reason why a group that is started again was not running on any node. */
 enum downtime_cause {
 	DOWNTIME_NONE, /* Not applicable: a first start, or a different kind of timeline. */
 	DOWNTIME_QUORUM_LOST,
-	DOWNTIME_STOPPED,	 /* Its node was told to leave. */
+	DOWNTIME_STOPPED,	 /* The group's node was stopped by a command. */
 	DOWNTIME_ALL_NODES_LOST, /* All nodes were down, so no event gives the reason. */
 };
 enum downtime_cause timeline_downtime_cause(const struct timeline_source *source,
@@ -126,13 +145,13 @@ bool timeline_is_restart_event(const struct event *event);
 /* ---- timeline_text.c ---- */
 
 /*
- * Determines from which nodes an event belongs in a group's timeline. The anchor node is the origin
- * of the anchor event.
+ * Determines which occurrences of an event belong in a group's timeline. The anchor node is the
+ * node that logged the timeline's central event.
  */
 enum timeline_scope {
-	SCOPE_MONITOR,		 /* Only if the monitor was involved. */
-	SCOPE_GROUP,		 /* Only if the event concerns the group. */
-	SCOPE_ANCHOR,		 /* Reported by the anchor node. */
+	SCOPE_MONITOR, /* Included only if the event's monitor was involved in the recovery. */
+	SCOPE_GROUP,   /* Included only if the event concerns the group. */
+	SCOPE_ANCHOR,  /* Reported by the anchor node. */
 	SCOPE_ANCHOR_ABOUT_LOST, /* Reported by the anchor node about the previous owner. */
 	SCOPE_ABOUT_LOST,	 /* Reported by any node about the previous owner. */
 	SCOPE_NEW_OWNER,	 /* Reported by the anchor node or the new owner. */
@@ -145,10 +164,10 @@ struct timeline_event_info {
 	enum timeline_scope scope;
 	bool evidence; /* The event is important enough for the short summary. */
 };
-/* Never returns NULL. */
+/* Returns how events with this ID are shown in a timeline. Never returns NULL. */
 const struct timeline_event_info *timeline_lookup_event(uint16_t id);
 
-/* Formats a short label for a step. */
+/* Formats a short label for the timeline step that shows `event`. */
 void timeline_format_step_label(const struct timeline_context *ctx, const struct event *event,
 				char label[TIMELINE_TEXT_SIZE / 2]);
 void timeline_build_summary(const struct timeline_context *story, struct timeline *x);

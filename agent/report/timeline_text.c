@@ -137,7 +137,7 @@ static const char *get_event_label(const struct event *e)
 	return event_lookup_info(e->id) ? event_lookup_info(e->id)->name : "event";
 }
 
-/* Appends the monitor's name for monitor events. */
+/* The label of a monitor event also includes the monitor's name. */
 void timeline_format_step_label(const struct timeline_context *ctx, const struct event *event,
 				char label[TIMELINE_TEXT_SIZE / 2])
 {
@@ -161,7 +161,10 @@ static bool is_summary_event(const struct timeline_context *s, const struct even
 	       (e->id != EVENT_REQUEST_RECEIVED || !timeline_command_was_rejected(s, r));
 }
 
-/* Drops the lines that others imply, then those in the middle. Returns the number left. */
+/*
+ * Shortens the summary to at most TIMELINE_EVIDENCE_MAX lines. It first drops the lines that other
+ * lines imply, and then those in the middle. Returns the number of remaining lines.
+ */
 static size_t shorten_summary(const struct timeline_step *lines[TIMELINE_STEPS_MAX], size_t n)
 {
 	static const uint16_t optional[] = {EVENT_GROUP_OFFLINE, EVENT_GROUP_PLACED, EVENT_PROOF,
@@ -196,7 +199,10 @@ static char *format_record_message(const struct timeline_context *s,
 	return event_format_message(&original->event, &names, message, MESSAGE_SIZE);
 }
 
-/* The same message from several nodes is shown only once. */
+/*
+ * Returns whether the summary already has the same message from another node, so that it is shown
+ * only once.
+ */
 static bool is_duplicate_message(const struct timeline_context *s,
 				 const struct timeline_step *const *lines, size_t n,
 				 const struct event_record *record)
@@ -222,7 +228,10 @@ static void add_summary_line(const struct timeline_context *s, const struct even
 		       format_time_span(time, (uint64_t)at_us), message);
 }
 
-/* Adds the group's latest placement since the anchor, as it may have moved back. */
+/*
+ * Adds a summary line for the group's latest placement after this timeline, because the group may
+ * have moved back since.
+ */
 static void add_later_placement(const struct timeline_context *s, struct timeline *x)
 {
 	const struct event_record *later = s->anchor;
@@ -248,8 +257,8 @@ void timeline_build_summary(const struct timeline_context *s, struct timeline *x
 	size_t n = 0;
 
 	/*
-	 * Skip the "last heartbeat" step, which shares its record with the step that reports the
-	 * loss.
+	 * Skip the synthetic first step, such as "last heartbeat", because it refers to the same
+	 * event as the step that reports the loss.
 	 */
 	for (size_t i = s->unreachable || s->cut ? 1 : 0; i < x->n_steps; i++)
 		if (is_summary_event(s, x->steps[i].record) &&
@@ -264,7 +273,10 @@ void timeline_build_summary(const struct timeline_context *s, struct timeline *x
 
 /* ---- The title ---- */
 
-/* `from` is the node that the group left, or NULL. */
+/*
+ * Chooses the verb and the reason for the title of a placement event. `from` is the name of the
+ * node that the group left, or NULL.
+ */
 static void describe_placement_cause(const struct event *e, const char *from, const char **ret_verb,
 				     char reason[TIMELINE_TEXT_SIZE / 4])
 {
@@ -330,7 +342,7 @@ static void format_restart_title(const struct timeline_context *s, const char *g
 		       node ? node : "?", took, monitor ? monitor : "?");
 }
 
-/* The group ran on no node and was started again. */
+/* Formats the title for a group that ran on no node for a while and was then started again. */
 static void format_downtime_title(enum downtime_cause reason, const char *group, struct timeline *x)
 {
 	static const char *const texts[] = {
@@ -349,8 +361,9 @@ static void format_downtime_title(enum downtime_cause reason, const char *group,
 }
 
 /*
- * The group stayed in place. Only the carrier loss and the gateway's unreachability are known, and
- * a switch may start forwarding much later.
+ * Formats the title for a group that stayed on its node while clients could not reach it. The
+ * duration is only an estimate: the node knows when the carrier and the gateway returned, but a
+ * network switch may start forwarding much later.
  */
 static void format_link_outage_title(const struct timeline_context *s, const char *group,
 				     const char *node, struct timeline *x)
@@ -365,7 +378,7 @@ static void format_link_outage_title(const struct timeline_context *s, const cha
 		       s->gateway ? "about" : "at least", format_time_span(time, us));
 }
 
-/* Appended to a title whose time ends when the group was online. */
+/* If the gateway answered only after the group was online, appends that delay to the title. */
 static void add_gateway_to_title(const struct timeline_context *s, struct timeline *x)
 {
 	size_t n = strlen(x->title);
@@ -418,7 +431,8 @@ void timeline_format_title(const struct timeline_context *s, struct timeline *x)
 				       from);
 	if (s->cut && s->cut->event.id == EVENT_STORAGE_HANDOVER)
 		(void)snprintf(reason, sizeof reason, ": its node had no path to its disk");
-	if (from && s->lost == s->owner) { /* No other node could run the group in the meantime. */
+	/* The group returned to its previous node, because no other node could run it meanwhile. */
+	if (from && s->lost == s->owner) {
 		verb = "started again";
 		from = NULL;
 	}

@@ -3,18 +3,19 @@
 #define HF_AGENT_REPORT_WARNINGS_H
 
 /*
- * Standing warnings for the status: first those about the configuration, then those about this
- * machine.
+ * Persistent warnings that the status shows: first those about the configuration, then those about
+ * this machine.
  */
 
 #include "include/config.h"
 
 #include <stdarg.h>
 
-#define WARNINGS_MAX 64 /* further ones are left out */
+#define WARNINGS_MAX 64 /* further warnings are dropped */
 
 struct warnings {
-	size_t n, n_config; /* those of the configuration come first */
+	/* total number, and how many at the start are about the configuration */
+	size_t n, n_config;
 	char *text[WARNINGS_MAX];
 };
 

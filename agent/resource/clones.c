@@ -21,7 +21,8 @@ static struct clone_state *get_clone_state(struct resources *r, uint16_t index)
 }
 
 /*
- * Called before a step begins and after it ends, so that the next daemon can continue from there.
+ * Saves the state of the clone instance in the run directory. This is done before and after every
+ * start, stop, promotion and demotion, so that a restarted daemon can continue from that state.
  */
 static int save_instance_state(struct resources *r, uint16_t index)
 {
@@ -68,7 +69,8 @@ static void begin_instance_step(struct resources *r, uint16_t index, enum clone_
 	cmd.context.standalone = step == CLONE_PROMOTE && s->standalone;
 	cmd.context.force = step == CLONE_PROMOTE && s->force;
 	/*
-	 * Do not promote unless that is recorded, because the next daemon would not know about it.
+	 * Do not promote unless the state has been saved, because a restarted daemon would not know
+	 * about the promotion.
 	 */
 	if (save_instance_state(r, index) < 0 && step == CLONE_PROMOTE)
 		clones_on_step_done(r, index, RESOURCE_RESULT_FAILED,
@@ -111,7 +113,10 @@ static void reset_reconcile_result(struct clone_state *s)
 	s->wait_reason[0] = '\0';
 }
 
-/* Starts the driver's periodic check and repair of an instance that is up or should be (G48). */
+/*
+ * Starts the driver's periodic check and repair (reconciliation) of a clone instance that is
+ * running or should be running (G48).
+ */
 static void start_reconcile_if_due(struct resources *r, uint16_t index,
 				   const struct clone_input *input)
 {
@@ -137,14 +142,17 @@ static void start_reconcile_if_due(struct resources *r, uint16_t index,
 	(void)snprintf(s->wait_reason, sizeof s->wait_reason, "cannot run " OCF_ROLES_PROGRAM);
 }
 
-/* Kills a reconciliation in progress, so that nothing has to wait for it. */
+/*
+ * Kills the periodic check of the clone instance if it is in progress, so that no operation has to
+ * wait for it.
+ */
 static void abort_reconcile(struct resources *r, uint16_t index)
 {
 	if ((r->runs[index].operation & OPERATION_RECONCILE) == OPERATION_RECONCILE)
 		resources_abort_operation(r, index, r->runs[index].operation);
 }
 
-static void advance_instance(struct resources *r, uint16_t index)
+static void run_next_instance_steps(struct resources *r, uint16_t index)
 {
 	struct clone_state *s = get_clone_state(r, index);
 	struct clone_input input;
@@ -172,7 +180,10 @@ static void advance_instance(struct resources *r, uint16_t index)
 
 /* ---- results ---- */
 
-/* Promotions and demotions are requested by the core, which logs its own events for them. */
+/*
+ * Logs the start or stop of a clone instance. Promotions and demotions are requested by the core,
+ * which logs its own events for them.
+ */
 static void log_instance_step(struct resources *r, uint16_t index, enum clone_step step, bool ok)
 {
 	const struct clone_state *s = get_clone_state(r, index);
@@ -197,12 +208,12 @@ void clones_on_step_done(struct resources *r, uint16_t index, uint8_t result, co
 	clone_on_operation_done(&s->instance, result == RESOURCE_RESULT_OK, clock_boottime());
 	(void)save_instance_state(r, index);
 	log_instance_step(r, index, step, result == RESOURCE_RESULT_OK);
-	advance_instance(r, index);
+	run_next_instance_steps(r, index);
 }
 
 void clones_on_probe_done(struct resources *r, uint16_t index)
 {
-	advance_instance(r, index);
+	run_next_instance_steps(r, index);
 }
 
 void clones_on_instance_failed(struct resources *r, uint16_t index, const char *text)
@@ -217,12 +228,12 @@ void clones_on_instance_failed(struct resources *r, uint16_t index, const char *
 		resources_post_lost(r, index, s->text);
 	else if (was_up)
 		r->ctx.log_event(EVENT_INSTANCE_FAILED, index, s->text, r->ctx.userdata);
-	advance_instance(r, index);
+	run_next_instance_steps(r, index);
 }
 
 /*
- * A second consecutive timeout is a failure. A reconciliation that was aborted for an operation has
- * no result.
+ * Handles the result of the periodic check of a clone instance. Two consecutive timeouts count as a
+ * failure of the instance. A check that was aborted to make way for an operation has no result.
  */
 void clones_on_reconcile_done(struct resources *r, uint16_t index, const struct proc_result *end,
 			      const char *text)
@@ -243,13 +254,16 @@ void clones_on_reconcile_done(struct resources *r, uint16_t index, const struct 
 		(void)snprintf(s->wait_reason, sizeof s->wait_reason, "%s",
 			       timed_out ? "its agent does not answer" : text);
 	}
-	/* not otherwise reported as an unmet prerequisite */
+	/*
+	 * Log the reason, because for a promoted instance it is not reported as an unmet
+	 * prerequisite.
+	 */
 	if (code == RECONCILE_NO_START && s->instance.promoted)
 		r->ctx.log_event(EVENT_RESOURCE_CHECK, index, s->wait_reason, r->ctx.userdata);
 	if (failed)
 		clones_on_instance_failed(r, index, s->wait_reason);
 	else
-		advance_instance(r, index);
+		run_next_instance_steps(r, index);
 	r->ctx.process_events(r->ctx.userdata);
 }
 
@@ -273,14 +287,14 @@ void clones_execute_action(struct resources *r, const struct core_action *action
 							? CLONE_PROMOTE
 							: CLONE_DEMOTE);
 	}
-	advance_instance(r, index);
+	run_next_instance_steps(r, index);
 }
 
 void resources_advance_clones(struct resources *r)
 {
 	for (uint16_t i = 0; i < r->ctx.config->n_resources; i++)
 		if (resources_config_at(r, i)->everywhere)
-			advance_instance(r, i);
+			run_next_instance_steps(r, i);
 }
 
 /* ---- queries ---- */

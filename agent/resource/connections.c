@@ -59,7 +59,10 @@ static void check_connections_config(const struct config *config, uint16_t index
 	}
 }
 
-/* Connection entries on a node that has lost its floating IPs are harmless. */
+/*
+ * Always returns true: the connection entries that remain on a node that has lost its floating IPs
+ * cannot harm the next owner.
+ */
 static bool is_self_fencing(const struct resource_config *)
 {
 	return true;

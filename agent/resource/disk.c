@@ -104,7 +104,10 @@ static const struct config_key keys[] = {
 };
 /* clang-format on */
 
-/* A reservation key holds only a 16-bit hash of the node name, so the hashes must differ (E2). */
+/*
+ * Reports an error if two node names have the same 16-bit hash. A SCSI reservation key identifies a
+ * node only by that hash (E2).
+ */
 static void check_node_key_collisions(const struct config *config, const struct resource_config *r,
 				      struct config_report *report)
 {
@@ -118,7 +121,10 @@ static void check_node_key_collisions(const struct config *config, const struct 
 					     config->nodes[k].name, config->nodes[i].name);
 }
 
-/* Whether both devices are logical volumes with the same prefix "/dev/GROUP/". */
+/*
+ * Returns whether both devices are logical volumes in the same LVM volume group, judging by the
+ * path prefix "/dev/GROUP/".
+ */
 static bool in_same_volume_group(const struct disk_priv *a, const struct disk_priv *b)
 {
 	size_t n = a->lvm && b->lvm ? strcspn(a->device + 5, "/") : 0;
@@ -126,9 +132,10 @@ static bool in_same_volume_group(const struct disk_priv *a, const struct disk_pr
 	return n && a->device[5 + n] && strncmp(a->device, b->device, 5 + n + 1) == 0;
 }
 
-/* A mount point must not hide a directory that the node always needs. */
-static void check_hidden_directories(const struct config *config, const struct resource_config *r,
-				     struct config_report *report)
+/* Reports an error if the mount point would hide a directory that the node always needs. */
+static void check_mount_hides_no_system_dir(const struct config *config,
+					    const struct resource_config *r,
+					    struct config_report *report)
 {
 	const char *const needed[] = {"/bin",
 				      "/boot",
@@ -168,7 +175,7 @@ static void check_disk_config(const struct config *config, uint16_t index,
 	const struct resource_config *r = &config->resources[index];
 	const struct disk_priv *priv = r->priv;
 
-	check_hidden_directories(config, r, report);
+	check_mount_hides_no_system_dir(config, r, report);
 	if (priv->lvm && (strncmp(priv->device, "/dev/", 5) != 0 ||
 			  strncmp(priv->device, "/dev/disk/", 10) == 0))
 		config_error(report, CONFIG_RESOURCE, r,
@@ -210,7 +217,10 @@ static void escape_udev_label(const char *label, char *ret, size_t size)
 	ret[n] = '\0';
 }
 
-/* A node that has lost a reservation or a volume can no longer write to it (E5, U10). */
+/*
+ * Returns whether a former owner is certain to be unable to write to the disk. That is so if the
+ * disk uses a SCSI reservation or is a replicated volume (E5, U10).
+ */
 static bool is_self_fencing(const struct resource_config *r)
 {
 	const struct disk_priv *priv = r->priv;
@@ -245,8 +255,8 @@ static bool get_shared_disk(const struct resource_config *r, struct shared_disk 
 }
 
 /*
- * The device must exist on the node, unless it is a logical volume, which appears only where it is
- * active.
+ * Names the disk's device as a prerequisite that must exist on the node. A logical volume is
+ * exempt, because its device appears only on the node where it is active.
  */
 static bool get_required_device(const struct resource_config *r, unsigned int i,
 				char ret[static RESOURCE_PREREQ_SIZE])
@@ -283,7 +293,7 @@ static void add_operation_arguments(struct env_builder *b, const struct config *
 		env_add(b, "urgent=true");
 	if (!context->priority)
 		env_add(b, "guest=true");
-	/* These nodes are or have been powered off, so they no longer write to their mounts. */
+	/* Pass the fenced nodes. They were powered off, so they no longer write to their mounts. */
 	add_node_list_argument(b, "off", config, context->fenced_nodes);
 	if (!((const struct disk_priv *)cmd->priv)->reservation)
 		return;
@@ -291,7 +301,8 @@ static void add_operation_arguments(struct env_builder *b, const struct config *
 	env_add(b, "node=%s", config->nodes[context->node].name);
 	add_node_list_argument(b, "nodes", config, UINT32_MAX);
 	env_add(b, "epoch=%" PRIu64, context->epoch);
-	if (context->unconfirmed) /* a start may have to stop a dead mount first */
+	/* also needed by a start, which may have to remove a dead mount first */
+	if (context->unconfirmed)
 		add_node_list_argument(b, "unconfirmed", config, context->unconfirmed);
 	if (config->quorum_disk.device)
 		env_add(b, "quorum=%s", config->quorum_disk.device);
@@ -344,7 +355,10 @@ static int start_stop_disk(const struct resource_command *cmd)
 	return run_disk_action(cmd, cmd->stop ? "stop" : "start");
 }
 
-/* Whether the device name denotes the same disk on every node. /dev/sdb, for example, does not. */
+/*
+ * Returns whether the device name denotes the same disk on every node. /dev/sdb, for example, does
+ * not.
+ */
 static bool has_global_device_name(const struct resource_config *r)
 {
 	static const char *const names[] = {"UUID=", "PARTUUID=", "/dev/disk/by-id/",
@@ -358,8 +372,8 @@ static bool has_global_device_name(const struct resource_config *r)
 }
 
 /*
- * Also runs on nodes where the disk should not be mounted: if it is, no other node may mount it
- * (G22, G30).
+ * Checks whether the disk is mounted on this node. The check also runs on nodes that do not own the
+ * group, because a mount there must keep all other nodes from mounting the disk (G22, G30).
  */
 static int probe_disk(const struct resource_command *cmd)
 {
@@ -385,8 +399,8 @@ const struct resource_type resource_disk = {
 	.uses_reservation = uses_reservation,
 	.get_prerequisite = get_required_device,
 	.shared_disk = get_shared_disk,
-	.init = unblock_begin,
-	.destroy = unblock_end,
+	.init = unblock_init,
+	.destroy = unblock_destroy,
 	.stop_begins = unblock_schedule_check,
 	.start_stop = start_stop_disk,
 	.error_prefix = {"cannot run " DISK_PROGRAM, "cannot run " DISK_PROGRAM},

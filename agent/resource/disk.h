@@ -13,8 +13,8 @@ struct disk_priv {
 };
 
 /*
- * Whether the device is a replicated volume, which exists only on the node that uses it
- * (docs/design/volumes.md).
+ * Returns whether the device is a replicated volume. Such a device exists only on the node that
+ * uses it (docs/design/volumes.md).
  */
 static inline bool disk_is_on_volume(const struct disk_priv *priv)
 {

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
  * Runs `holdfast-disk audit` for the shared disks of a configuration, and decides which findings
- * are errors (docs/san.md, "What the checks report"). The daemon never does this when it loads a
- * configuration: a node must boot and restart while its storage is away.
+ * are errors (docs/san.md, "What the checks report"). The daemon never runs the audit when it loads
+ * a configuration, because a node must be able to boot and restart while its storage is
+ * unavailable.
  */
 #include "include/disk_audit.h"
 
@@ -21,7 +22,10 @@
 #define PARALLEL    8
 #define OUTPUT_SIZE 16384
 #define CHECK_US    (60 * USEC_PER_SEC)
-/* Both are part of a job that the daemon ends after 30 s. */
+/*
+ * Time limits for auditing the resources and the quorum disk when a configuration is applied. Both
+ * audits are part of one job, which the daemon ends after 30 s.
+ */
 #define APPLY_US  (20 * USEC_PER_SEC)
 #define QUORUM_US (10 * USEC_PER_SEC)
 
@@ -29,7 +33,7 @@ enum audit_mode {
 	CHECK_ELSEWHERE, /* not on a cluster node, so device names may mean other disks */
 	CHECK_ON_NODE,
 	CHECK_WITHOUT_DISKS, /* on a node whose storage may be disconnected */
-	APPLY,		     /* the disk is new or changed, and groups will be stopped for it */
+	APPLY, /* a new or changed disk is being applied, and groups will be stopped for it */
 };
 
 struct audit_job {
@@ -42,7 +46,7 @@ struct audit_job {
 
 /* ---- one audit ---- */
 
-/* Frees the arguments in `b`. */
+/* Starts the audit program with the arguments in `b`, and frees the arguments. */
 static void start_audit_job(struct audit_job *job, struct env_builder *b, uint64_t limit_us)
 {
 	char **argv = env_builder_finish(b);
@@ -69,8 +73,10 @@ static struct env_builder begin_audit_argv(const char *program, const char *devi
 	return b;
 }
 
-/* Whether a resource of this type is among the direct or indirect dependencies of `r`. NULL: any
- * type that can create a device, by an iSCSI login or cryptsetup for example. */
+/*
+ * Returns whether `r` depends, directly or indirectly, on a resource of this type. If `type` is
+ * NULL, any type that can create a device matches (by an iSCSI login or cryptsetup, for example).
+ */
 static bool depends_on_type(const struct config *config, const struct resource_config *r,
 			    const struct resource_type *type)
 {
@@ -117,7 +123,8 @@ static void add_finding(const struct config *config, const struct audit_job *job
 	if (r)
 		config_report_add(report, warning, r->line, "resource \"%s\": %s%s", r->name, where,
 				  text);
-	else if (kind != DISK_FINDING_MISSING) /* config_check_quorum_device() reports that */
+	/* config_check_quorum_device() reports a missing quorum disk */
+	else if (kind != DISK_FINDING_MISSING)
 		config_report_add(report, warning, config->quorum_disk.line, "quorum_disk: %s%s",
 				  where, text);
 }
@@ -169,7 +176,10 @@ static void start_resource_audit(struct audit_job *job, const char *program,
 	const struct disk_priv *priv = r->priv;
 	uint64_t left_us = ha_time_since(deadline, clock_boottime());
 	char need[RESOURCE_PREREQ_SIZE];
-	/* The udev link of UUID= or LABEL=: a search with libblkid would read every disk. */
+	/*
+	 * For UUID= or LABEL=, use the udev link, because a search with libblkid would read every
+	 * disk.
+	 */
 	const char *device =
 		r->type->get_prerequisite(r, 0, need) ? need + strlen("device ") : priv->device;
 	struct env_builder b = begin_audit_argv(program, device, r->stop_timeout_us);
@@ -219,8 +229,11 @@ static void audit_quorum_disk(const struct config *config, enum audit_mode mode,
 
 /* ---- config check ---- */
 
-/* Returns the index of this machine among the nodes, or a negative number. The daemon goes by the
- * host name unless it is started with another name; then the addresses of the links tell. */
+/*
+ * Returns the index of this machine among the configured nodes, or a negative number. The node name
+ * is normally the host name. Because the daemon can be started with another name, the local
+ * addresses are otherwise compared with the nodes' link addresses.
+ */
 static int find_local_node(const struct config *config)
 {
 	char host[HOST_NAME_MAX + 1] = "";

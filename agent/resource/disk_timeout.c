@@ -13,8 +13,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#define DEPTH_MAX  8 /* enough for LVM on an encrypted device on multipath on disks */
-#define SCSI_TRIES 6 /* Linux gives up on a command after this many timeouts */
+/* maximum number of stacked devices; enough for LVM on encryption on multipath */
+#define DEPTH_MAX  8
+#define SCSI_TRIES 6 /* Linux gives up on a SCSI command after this many timeouts */
 #define PATH_SIZE  (PATH_MAX + 64)
 
 /*
@@ -50,7 +51,8 @@ static void record_longest_timeout(struct disk_io_timeout *ret, const char *path
 }
 
 /*
- * An iSCSI disk also waits for its session to recover. The session name is part of the device path.
+ * Takes the session recovery timeout of an iSCSI disk into account, because I/O also waits for
+ * that. The session name is taken from the device's sysfs path.
  */
 static void scan_iscsi_timeout(const char *sys, const char *disk, struct disk_io_timeout *ret)
 {

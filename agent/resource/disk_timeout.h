@@ -12,9 +12,10 @@
 #define DISK_TIMEOUT_INFINITE UINT64_MAX
 
 struct disk_io_timeout {
-	uint64_t longest_s; /* 0: unknown */
-	char setting[256];  /* the sysfs file with the timeout responsible */
-	unsigned int tries; /* how many times the kernel waits for that timeout */
+	uint64_t longest_s; /* longest time for which I/O blocks, in seconds; 0: unknown */
+	char setting[256];  /* path of the sysfs file whose timeout determines `longest_s` */
+	/* how many times the kernel lets that timeout expire before it gives up */
+	unsigned int tries;
 };
 
 /*

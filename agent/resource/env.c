@@ -10,9 +10,10 @@
 #include <sys/utsname.h>
 
 /*
+ * The values of the script variables CLP_EVENT and CLP_FACTOR for each cause of an operation.
  * CLP_EVENT is START for a start by an administrator or at cluster start, and FAILOVER when the
- * service replaces one that was lost elsewhere. Where no CLP_FACTOR is listed, it depends on the
- * group's target state.
+ * service replaces one that was lost elsewhere. For a cause without a factor in this table,
+ * CLP_FACTOR depends on the group's target state.
  */
 static const struct {
 	bool failover;
@@ -67,7 +68,7 @@ void env_add(struct env_builder *b, const char *format, ...)
 	more[b->n + 1] = NULL;
 	va_start(ap, format);
 	if (vasprintf(&more[b->n], format, ap) < 0) {
-		more[b->n] = NULL; /* undefined after a failure */
+		more[b->n] = NULL; /* vasprintf() leaves the pointer undefined on failure */
 		b->failed = true;
 	}
 	va_end(ap);

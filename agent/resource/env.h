@@ -16,16 +16,22 @@ struct env_builder {
 	size_t n;
 	bool failed;
 };
-/* Takes ownership of the vector `base`, which may be NULL. */
+/*
+ * Returns a builder that appends to the vector `base` and takes ownership of it. `base` may be
+ * NULL.
+ */
 struct env_builder env_builder_init(char **base);
 void env_add(struct env_builder *b, const char *format, ...) __attribute__((format(printf, 2, 3)));
 /*
- * Returns the NULL-terminated vector, to be freed with exec_env_free(). If any step failed, frees
- * it and returns NULL.
+ * Returns the NULL-terminated vector, to be freed with exec_env_free(). If an allocation has failed
+ * along the way, frees the vector and returns NULL.
  */
 char **env_builder_finish(struct env_builder *b);
 
-/* Return the values of CLP_EVENT and CLP_FACTOR. Exported for tests. */
+/*
+ * Return the values of the environment variables CLP_EVENT and CLP_FACTOR, which tell a CLUSTERPRO
+ * script why it is run. Exported for tests.
+ */
 const char *exec_env_clp_event(uint8_t cause);
 const char *exec_env_clp_factor(const struct exec_context *context);
 

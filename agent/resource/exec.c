@@ -5,8 +5,8 @@
 
 struct exec_priv {
 	char **start, **stop;
-	char **promote, **demote; /* both or none */
-	char *user;		  /* NULL: root */
+	char **promote, **demote; /* either both commands are set or neither is */
+	char *user;		  /* the account that runs the commands; NULL: root */
 	bool watch_processes;
 };
 

@@ -22,7 +22,10 @@ struct group_probe {
 	char text[NET_TEXT_SIZE];
 };
 
-/* Indexed by resource number. A resource takes part in one probe at a time. */
+/*
+ * The address probe in progress for each floating IP, indexed by resource number. A floating IP
+ * takes part in one probe at a time.
+ */
 struct probe_table {
 	struct group_probe *by_number[NET_FIPS_MAX];
 };
@@ -45,7 +48,10 @@ static void post_probe_result(struct resources *resources, const struct group_pr
 		ctx->userdata);
 }
 
-/* Keeps the most significant result. After the last reply, posts it and frees `q`. */
+/*
+ * Merges one reply into the probe of a group, keeping the most significant result. After the last
+ * reply, posts that result to the core and frees `q`.
+ */
 static void merge_probe_reply(struct resources *resources, struct group_probe *q, uint8_t result,
 			      const char *text)
 {
@@ -65,8 +71,9 @@ static void merge_probe_reply(struct resources *resources, struct group_probe *q
 }
 
 /*
- * Returns the number of the group's addresses that can be probed, and their resources in `ret`. An
- * address on `lo` or on a link that is down must not keep the others from deciding (rule A5).
+ * Stores in `ret` the indexes of the group's floating IPs that can be probed, and returns their
+ * number. An address on `lo` or on a link that is down is left out, so that the other addresses can
+ * still give a result (rule A5).
  */
 static uint16_t find_probeable_addresses(const struct resource_context *ctx, uint16_t group,
 					 uint16_t ret[RESOURCES_MAX])
@@ -99,7 +106,10 @@ void resources_probe_addresses(struct resources *resources, const struct core_ac
 		return;
 	}
 	*q = (struct group_probe){.operation = action->address_probe.operation,
-				  .pending = 1, /* dropped once all probes have been sent */
+				  /*
+				 * an extra count, which is dropped once all probes have been sent
+				 */
+				  .pending = 1,
 				  .result = ADDRESS_PROBE_NO_REPLY};
 	for (uint16_t i = 0; i < n; i++) {
 		const struct resource_config *resource = &ctx->config->resources[probeable[i]];
@@ -141,7 +151,7 @@ static void on_probe_reply(struct resources *resources, const struct net_event *
 		merge_probe_reply(resources, q, event->query_result, event->text);
 }
 
-/* The init() and apply_destroy_event() operations of the type. */
+/* Allocates the table of address probes, which is the state of this driver. */
 static int probe_table_new(struct resources *resources, void **ret_state)
 {
 	(void)resources;
@@ -170,7 +180,7 @@ static bool is_loopback(int family, const union config_address *address)
 	return IN6_IS_ADDR_LOOPBACK(&address->v6);
 }
 
-/* Whether the host part is all zeros or all ones, which no host may use. */
+/* Returns whether the host part of the address is all zeros or all ones, which no host may use. */
 static bool is_network_or_broadcast(const struct in_addr *address, uint64_t prefix)
 {
 	uint32_t host_mask = prefix < 31 ? UINT32_MAX >> prefix : 0;
@@ -251,7 +261,10 @@ static const struct config_type address = {.expect = "an address in quotes",
 
 static const struct config_type rules;
 
-/* The keys `routes` and `rules` fill one list. */
+/*
+ * Parses one element of the configuration key `routes` or `rules`. Both keys append to the same
+ * list.
+ */
 static int parse_route(const struct config_slot *slot, const char *text, struct config_errmsg *err)
 {
 	struct net_route **list = slot->field, *more, route;
@@ -289,7 +302,10 @@ static void free_routes(void *field)
 	*(struct net_route **)field = NULL;
 }
 
-/* This cannot be checked during parsing, because the address may follow the routes in the file. */
+/*
+ * Checks that the routes and rules have the IP version of the floating IP. This cannot be done
+ * during parsing, because the address may follow the routes in the file.
+ */
 static void check_routes(const struct config_slot *slot, struct config_report *report)
 {
 	const struct net_fip_config *fip = ((const struct resource_config *)slot->object)->fip;
@@ -404,8 +420,8 @@ static int start_fip(const struct resource_command *cmd)
 	int r;
 
 	/*
-	 * The address expires by itself, in case the BPF lease filter is not available. The
-	 * lifetime is in whole seconds, and never shorter than the lease.
+	 * Give the address a lifetime, so that it expires even where the BPF lease filter is not
+	 * available. The lifetime is in whole seconds, and never shorter than the node's lease.
 	 */
 	fip.lifetime_s = (uint32_t)(ctx->config->timing.lease_us / USEC_PER_SEC) + 2;
 	r = net_fip_start(ctx->net, cmd->number, &fip, cmd->exclusive, clock_boottime());
@@ -413,8 +429,9 @@ static int start_fip(const struct resource_command *cmd)
 }
 
 /*
- * The lease filter protects the address until it is certainly gone (K12). An orphan of a previous
- * daemon is unknown to the network module, and is removed separately.
+ * Removes the floating IP. It stays in the lease filter until it is certainly gone (K12). An
+ * address that a previous daemon has left behind is unknown to the network module, so it is removed
+ * separately.
  */
 static int stop_fip(const struct resource_command *cmd)
 {
@@ -423,7 +440,8 @@ static int stop_fip(const struct resource_command *cmd)
 
 	if (r >= 0 && cmd->orphan)
 		r = net_remove_orphans(ctx->net, cmd->priv, 1);
-	if (r >= 0) /* a local duplicate added by others would reply too (G24) */
+	/* a copy that other software has added on this node would also answer probes (G24) */
+	if (r >= 0)
 		r = net_remove_local_dup(ctx->net, cmd->priv, clock_boottime());
 	if (r < 0)
 		return r;
@@ -432,8 +450,8 @@ static int stop_fip(const struct resource_command *cmd)
 }
 
 /*
- * Fails the start if the resources that the address depends on have not created its interface. An
- * address without dependencies waits for the interface instead (G16).
+ * Fails the start, and returns true, if the resources on which the floating IP depends have not
+ * created its interface. A floating IP without dependencies waits for the interface instead (G16).
  */
 static bool fail_if_interface_missing(const struct resource_command *cmd)
 {
@@ -442,7 +460,7 @@ static bool fail_if_interface_missing(const struct resource_command *cmd)
 
 	if (cmd->config->n_deps == 0 || net_fip_locate(ctx->net, cmd->priv, &place) >= 0)
 		return false;
-	resources_report_outcome(cmd->resources, cmd->number, false, place.text);
+	resources_report_driver_outcome(cmd->resources, cmd->number, false, place.text);
 	return true;
 }
 
@@ -456,7 +474,7 @@ static int start_stop_fip(const struct resource_command *cmd)
 static int abort_fip_start(const struct resource_command *cmd)
 {
 	if (!cmd->pending)
-		return 0; /* its result is already queued */
+		return 0; /* the result of the start is already queued */
 	if (stop_fip(cmd) < 0)
 		log_debug("an address stays until the stop that follows a failed start");
 	return RESOURCE_DONE;
@@ -473,14 +491,15 @@ static void reload_fip(const struct resource_command *cmd)
 }
 
 /*
- * Resumes managing an address that the kernel has kept. -EALREADY means that it is managed already.
+ * Resumes managing a floating IP that is still configured in the kernel. The error -EALREADY means
+ * that the network module already manages it.
  */
 static int adopt_existing_fip(const struct resource_command *cmd)
 {
 	int r = start_fip(cmd);
 
 	if (r == -EALREADY)
-		resources_report_outcome(cmd->resources, cmd->number, true, "");
+		resources_report_driver_outcome(cmd->resources, cmd->number, true, "");
 	else if (r < 0)
 		resources_report_lost(cmd->resources, cmd->number, strerror(-r));
 	return 0;
@@ -497,8 +516,8 @@ static void handle_net_event(struct resources *resources, const struct net_event
 		break;
 	case NET_EVENT_STARTED:
 	case NET_EVENT_FAILED:
-		resources_report_outcome(resources, event->fip, event->type == NET_EVENT_STARTED,
-					 event->text);
+		resources_report_driver_outcome(resources, event->fip,
+						event->type == NET_EVENT_STARTED, event->text);
 		break;
 	case NET_EVENT_ANNOUNCED:
 		resources_log_event(resources, event->fip, EVENT_FIP_ANNOUNCED, event->text);
@@ -508,7 +527,8 @@ static void handle_net_event(struct resources *resources, const struct net_event
 		break;
 	case NET_EVENT_CONFLICT:
 		resources_log_event(resources, event->fip, EVENT_FIP_CONFLICT, event->text);
-		ctx->network_changed(false, ctx->userdata); /* so that the status shows it soon */
+		/* so that the status shows the conflict soon */
+		ctx->network_changed(false, ctx->userdata);
 		break;
 	case NET_EVENT_ROUTE_RESTORED:
 		resources_log_event(resources, event->fip, EVENT_ROUTE_RESTORED, event->text);

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * The kernel does not say which process created a mount or an address. An item therefore belongs to
- * a resource if the resource declares it, or if it appeared during the start and nothing else
- * explains it. This file only reads mounts and addresses, and never removes one.
+ * Determines the footprint of a resource: the mounts, addresses and login sessions (items) that
+ * belong to it. The kernel does not say which process created a mount or an address. An item
+ * therefore belongs to a resource if the resource declares it, or if it appeared during the start
+ * and nothing else explains it. This file only reads mounts and addresses, and never removes one.
  */
 #include "agent/resource/footprint.h"
 
@@ -27,14 +28,21 @@
 #include <sys/sysmacros.h>
 #include <systemd/sd-login.h>
 
-#define RECORD_PREFIX "footprint-" /* in the run directory, before the name of the resource */
+/* a footprint file in the run directory is named this plus the resource name */
+#define RECORD_PREFIX "footprint-"
 #define TEXT_MAX      ((size_t)64 << 20)
 #define SCRIPT_MAX    ((size_t)256 << 10)
-#define LOOPBACK      1 /* its interface index in every network namespace */
-/* The kernel may release a device shortly after the last process that used it has exited. */
+#define LOOPBACK      1 /* index of the loopback interface in every network namespace */
+/*
+ * How often, and at what interval, the check after a stop is repeated. The kernel may release a
+ * device only shortly after the last process that used it has exited.
+ */
 #define SETTLE_TRIES 10
 #define SETTLE_US    50000
-/* An init script often returns as soon as it has signalled its server. */
+/*
+ * How often the check after a stop is repeated if the resource has a login session. An init script
+ * often returns as soon as it has signalled its server, before the server has exited.
+ */
 #define SESSION_TRIES ((int)(PROC_REMAINING_GRACE_US / SETTLE_US))
 
 #define report(format, ...) \
@@ -48,13 +56,14 @@ struct query {
 struct items {
 	struct footprint_item *list;
 	size_t n;
-	char *text; /* the strings of the items point into these three */
+	char *text; /* the strings of the items point into `text`, `addresses` and `sessions` */
 	struct net_local_address *addresses;
 	char **sessions;
-	/* of a record */
+	/* The remaining fields are used only for a footprint file. */
 	const char *group;
-	uint64_t pending_since_us; /* the start has not been evaluated yet; 0: it has */
-	bool stopped;		   /* the driver has reported the stop as done */
+	/* when a start began whose new items are not recorded yet; 0: none */
+	uint64_t pending_since_us;
+	bool stopped; /* the driver has reported the stop as done */
 };
 
 #define for_each_item(item, items)                        \
@@ -80,7 +89,10 @@ static int items_add(struct items *items, const struct footprint_item *item)
 	return 0;
 }
 
-/* The value of NAME=VALUE, where `name` includes the equals sign; "" if there is none. */
+/*
+ * Returns the value of the option NAME=VALUE, or "" if it is not given. `name` includes the equals
+ * sign.
+ */
 static const char *get_option(const struct query *query, const char *name)
 {
 	for (char **at = query->options; *at; at++)
@@ -115,7 +127,10 @@ static bool is_within_directory(const char *path, const char *directory)
 	return strncmp(path, directory, n) == 0 && (path[n] == '\0' || path[n] == '/');
 }
 
-/* Whether `text` has the whole path or address, so that "/srv/a" is not found in "/srv/ab". */
+/*
+ * Returns whether `text` contains the item's path or address as a whole word, so that "/srv/a" is
+ * not found in "/srv/ab".
+ */
 static bool text_mentions_item(const char *text, const struct footprint_item *item)
 {
 	char name[PATH_MAX];
@@ -162,8 +177,8 @@ bool footprint_parse_mount(char *line, struct footprint_item *ret)
 }
 
 /*
- * Lists the sessions opened by su, runuser or sudo. The reaper tracks a script that enters one, but
- * nothing tracks a unit that does.
+ * Lists the login sessions opened by su, runuser or sudo. If a script enters such a session, its
+ * reaper process still tracks it. If a systemd unit does, nothing tracks its processes.
  */
 static int read_login_sessions(struct items *ret)
 {
@@ -214,7 +229,7 @@ static int read_kernel_items(struct items *ret)
 					       .source = address->link_local ? "-" : family,
 					       .id = (uint64_t)address->link,
 					       .candidate = address->permanent};
-		if (!address->floating) /* it belongs to a resource of type fip */
+		if (!address->floating) /* a floating IP belongs to a resource of type fip */
 			r = items_add(ret, &item);
 	}
 	if (n < 0)
@@ -222,7 +237,7 @@ static int read_kernel_items(struct items *ret)
 	return r < 0 ? r : read_login_sessions(ret);
 }
 
-/* The block device that `path` names; 0: none. */
+/* Returns the number of the block device that `path` names, or 0 if it names none. */
 static uint64_t stat_block_device(const char *path)
 {
 	struct stat st;
@@ -232,7 +247,10 @@ static uint64_t stat_block_device(const char *path)
 		       : 0;
 }
 
-/* btrfs has an anonymous device number, so only its source names the block device. */
+/*
+ * Returns the number of the block device under a mount. A btrfs mount has an anonymous device
+ * number, so the device is then looked up from the mount's source.
+ */
 static uint64_t get_mount_device(const struct footprint_item *mount)
 {
 	char path[PATH_MAX];
@@ -256,8 +274,11 @@ static uint64_t read_diskseq(uint64_t device)
 	return 0;
 }
 
-/* A file system that is lazily unmounted, or mounted in another namespace, is in no mount table of
- * ours. It still holds its device exclusively, and can still be written to. */
+/*
+ * Returns whether the block device of a mount is still held exclusively. A file system that was
+ * lazily unmounted, or is mounted in another namespace, is missing from our mount table, but it
+ * still holds its device and can still be written to.
+ */
 static bool is_device_busy(const struct footprint_item *mount)
 {
 	_cleanup_close_ int fd = -1;
@@ -270,7 +291,7 @@ static bool is_device_busy(const struct footprint_item *mount)
 	return fd < 0 && errno == EBUSY;
 }
 
-/* ---- records ---- */
+/* ---- footprint files ---- */
 
 bool footprint_parse_record(char *line, struct footprint_item *ret)
 {
@@ -299,9 +320,11 @@ static const char *format_record_path(const struct query *query, const char *res
 	return ret;
 }
 
-/* A missing record is an empty one. The first two lines are the group and pending_since_us; a line
- * "stopped" may follow. */
-static int load_record(const struct query *query, const char *resource, struct items *ret)
+/*
+ * Loads the footprint file of a resource. A missing file counts as empty. The first two lines are
+ * the group name and pending_since_us; a line "stopped" may follow.
+ */
+static int load_footprint_file(const struct query *query, const char *resource, struct items *ret)
 {
 	char path[PATH_MAX], *rest, *line;
 	struct footprint_item item;
@@ -324,7 +347,7 @@ static int load_record(const struct query *query, const char *resource, struct i
 	return r;
 }
 
-static int delete_record(const struct query *query)
+static int delete_footprint_file(const struct query *query)
 {
 	char path[PATH_MAX];
 
@@ -333,14 +356,17 @@ static int delete_record(const struct query *query)
 		       : 0;
 }
 
-/* Atomic, but not synchronous: a reboot removes what the record describes. */
-static int save_record(const struct query *query, const struct items *record)
+/*
+ * Replaces the footprint file atomically. The file is not synced to disk, because a reboot removes
+ * everything that it describes.
+ */
+static int save_footprint_file(const struct query *query, const struct items *record)
 {
 	char path[PATH_MAX], temporary[PATH_MAX];
 	FILE *file;
 
 	if (record->n == 0)
-		return delete_record(query);
+		return delete_footprint_file(query);
 	(void)snprintf(temporary, sizeof temporary, "%s/." RECORD_PREFIX "%s", query->run_directory,
 		       query->resource);
 	file = fopen(temporary, "we");
@@ -375,7 +401,10 @@ static const struct footprint_item *find_same_item(const struct items *items,
 
 /* ---- items added by a start (G34) ---- */
 
-/* The system mounts these by itself, at boot or on access, and they may stay. */
+/*
+ * Returns whether the system creates this mount by itself, at boot (fstab) or on access
+ * (automount). Such a mount may remain after the resource has stopped.
+ */
 static bool is_system_mount(const struct items *record, const struct footprint_item *mount)
 {
 	FILE *fstab;
@@ -395,7 +424,10 @@ static bool is_system_mount(const struct items *record, const struct footprint_i
 	return found;
 }
 
-/* Whether the baseline had this file system, or an address of this family on this interface. */
+/*
+ * Returns whether, before the resource started, this file system was already mounted somewhere, or
+ * this interface already had an address of this family.
+ */
 static bool baseline_has_related_item(const struct items *record, const struct footprint_item *item)
 {
 	for_each_item (old, record)
@@ -423,15 +455,19 @@ static bool is_in_script(const struct query *query, const struct footprint_item 
 }
 
 /*
- * Decides whether a new item is part of the footprint, and completes it. Unless the resource
- * names it, it must be able to harm the next owner: a writable file system on a block device that
- * was not mounted before, or an additional static address. The first address of an interface is
- * the node's own, or that of a bridge for containers.
+ * Returns whether a new mount, address or session is part of the resource's footprint, and fills in
+ * its remaining fields. An item that the resource does not name counts only if it can harm the next
+ * owner: a writable file system on a block device that was not mounted before, or an additional
+ * static address. The first address of an interface does not count, because it is the node's own or
+ * that of a bridge for containers.
  */
-static bool attribute_new_item(const struct query *query, const struct items *record,
-			       struct footprint_item *item)
+static bool assign_new_item_to_footprint(const struct query *query, const struct items *record,
+					 struct footprint_item *item)
 {
-	/* The sessions of a script or an agent are recorded in case its reaper is killed. */
+	/*
+	 * The sessions of a script or an OCF agent are recorded in case the reaper process that
+	 * tracks them is killed.
+	 */
 	if (item->kind == FOOTPRINT_SESSION)
 		return item->candidate == (*get_option(query, "sessions=") != '\0');
 	if (item->kind == FOOTPRINT_AUTOMOUNT ||
@@ -448,10 +484,11 @@ static bool attribute_new_item(const struct query *query, const struct items *re
 }
 
 /*
- * Computes the footprint: the recorded items, plus those that are new since a pending baseline. A
- * baseline stays pending if the start fails or holdfastd dies. It expires, because changes long
- * after the start are more likely to be an administrator's. The strings of *ret belong to the
- * arguments.
+ * Computes the footprint of the resource: the items in its footprint file, plus those that have
+ * appeared since the snapshot taken before its start (the baseline), if that has not been evaluated
+ * yet. A baseline remains unevaluated if the start fails or holdfastd dies. It expires, because
+ * changes long after the start are more likely to be an administrator's. The strings of *ret point
+ * into `record` and `kernel`.
  */
 static int compute_footprint(const struct query *query, const struct items *record,
 			     const struct items *kernel, struct items *ret)
@@ -470,7 +507,7 @@ static int compute_footprint(const struct query *query, const struct items *reco
 		struct footprint_item copy = *item;
 
 		if (r >= 0 && !find_same_item(record, item) &&
-		    attribute_new_item(query, record, &copy))
+		    assign_new_item_to_footprint(query, record, &copy))
 			r = items_add(ret, &copy);
 	}
 	return r;
@@ -483,17 +520,18 @@ static bool is_declared_by_other(const struct query *query, const struct footpri
 	return text_mentions_item(get_option(query, "others="), item);
 }
 
-static bool has_better_claim(const struct query *query, const char *resource,
-			     const struct footprint_item *item)
+static bool other_resource_claims_item(const struct query *query, const char *resource,
+				       const struct footprint_item *item)
 {
 	_cleanup_(items_free) struct items record = {0};
 	const struct footprint_item *same;
 
-	if (load_record(query, resource, &record) < 0)
+	if (load_footprint_file(query, resource, &record) < 0)
 		return false;
 	same = find_same_item(&record, item);
 	if (!same)
-		return record.pending_since_us && !item->named; /* its start is still running */
+		/* the other resource is still starting */
+		return record.pending_since_us && !item->named;
 	if (record.stopped)
 		return same->named && !item->named;
 	return !same->baseline &&
@@ -501,8 +539,9 @@ static bool has_better_claim(const struct query *query, const char *resource,
 }
 
 /*
- * Resources that start at the same time see each other's items. Such an item is checked when the
- * last of them stops, unless its name identifies the owner.
+ * Returns whether another resource is responsible for this mount, address or session. Resources
+ * that start at the same time record each other's items. Such an item is checked when the last of
+ * them stops, unless only one of them names it.
  */
 static bool belongs_to_other_resource(const struct query *query, const struct footprint_item *item)
 {
@@ -517,7 +556,7 @@ static bool belongs_to_other_resource(const struct query *query, const struct fo
 		found = strncmp(entry->d_name, RECORD_PREFIX, strlen(RECORD_PREFIX)) == 0 &&
 			strcmp(resource, query->resource) != 0 &&
 			run_marker_exists(marker_fd, resource) &&
-			has_better_claim(query, resource, item);
+			other_resource_claims_item(query, resource, item);
 	}
 	if (directory)
 		(void)closedir(directory);
@@ -572,7 +611,10 @@ static bool recorded_item_remains(const struct query *query, const struct items 
 	return true;
 }
 
-/* The block device for the parameter `device` of the Filesystem agent; 0: unknown, or none. */
+/*
+ * Returns the number of the block device that the parameter `device` of the Filesystem agent names,
+ * or 0 if it is unknown or there is none.
+ */
 static uint64_t resolve_device(const char *spec)
 {
 	static const char *const tags[][2] = {{"UUID", "uuid"},		{"--uuid", "uuid"},
@@ -593,7 +635,10 @@ static uint64_t resolve_device(const char *spec)
 	return stat_block_device(spec);
 }
 
-/* A mount on `point` counts unless it is provably of another disk than the configured one. */
+/*
+ * Returns the mount on `point`, or NULL. A mount is ignored only if its disk is certainly not the
+ * configured one.
+ */
 static const struct footprint_item *find_mount(const struct query *query,
 					       const struct items *kernel, const char *point)
 {
@@ -641,7 +686,7 @@ static const struct footprint_item *find_declared_address(const struct query *qu
 	return NULL;
 }
 
-/* Whether a mount, address or cgroup that the resource declares exists (G33). */
+/* Returns whether a mount, address or cgroup that the resource declares exists (G33). */
 static bool declared_item_exists(const struct query *query, const struct items *kernel,
 				 char ret[static PROC_TEXT_SIZE])
 {
@@ -660,7 +705,7 @@ static bool declared_item_exists(const struct query *query, const struct items *
 	return true;
 }
 
-/* ---- actions: 0, FOOTPRINT_PRESENT or -errno ---- */
+/* ---- actions, which return 0, FOOTPRINT_PRESENT or -errno ---- */
 
 static const struct footprint_item *find_session_item(const struct items *items)
 {
@@ -682,7 +727,7 @@ static void report_escaped_session(const struct footprint_item *session)
 static int update_footprint_record(const struct query *query, bool before)
 {
 	_cleanup_(items_free) struct items record = {0}, kernel = {0}, footprint = {0};
-	int r = load_record(query, query->resource, &record);
+	int r = load_footprint_file(query, query->resource, &record);
 
 	if (r >= 0)
 		r = read_kernel_items(&kernel);
@@ -697,7 +742,7 @@ static int update_footprint_record(const struct query *query, bool before)
 			r = r < 0 ? r : items_add(&footprint, item);
 		}
 	}
-	return r < 0 ? r : save_record(query, &footprint);
+	return r < 0 ? r : save_footprint_file(query, &footprint);
 }
 
 static int find_remaining_item(const struct query *query, const struct items *footprint,
@@ -721,7 +766,7 @@ static int verify_resource_stopped(const struct query *query)
 	_cleanup_(items_free) struct items record = {0}, kernel = {0}, footprint = {0};
 	char process[PROC_NAME_SIZE] = "", evidence[PROC_TEXT_SIZE];
 	const char *cgroup = get_option(query, "cgroup=");
-	int r = load_record(query, query->resource, &record), tries;
+	int r = load_footprint_file(query, query->resource, &record), tries;
 
 	if (*cgroup && proc_cgroup_is_populated(cgroup, process))
 		proc_cgroup_terminate(cgroup, *get_option(query, "urgent=")
@@ -732,12 +777,13 @@ static int verify_resource_stopped(const struct query *query)
 	if (r >= 0)
 		r = compute_footprint(query, &record, &kernel, &footprint);
 	/*
-	 * Save this before reading the records of other resources: two resources that stop at the
-	 * same time must not each leave an item to the other.
+	 * Save the "stopped" flag before reading the footprints of other resources. Otherwise two
+	 * resources that stop at the same time could each leave the check of a shared item to the
+	 * other.
 	 */
 	footprint.stopped = true;
 	if (r >= 0)
-		r = save_record(query, &footprint);
+		r = save_footprint_file(query, &footprint);
 	if (r >= 0)
 		r = find_remaining_item(query, &footprint, evidence);
 	tries = find_session_item(&footprint) ? SESSION_TRIES : SETTLE_TRIES;
@@ -749,7 +795,7 @@ static int verify_resource_stopped(const struct query *query)
 		report("reported success, but %s", evidence);
 	else if (r == 0 && process[0])
 		report("terminated %s, which the unit left running", process);
-	return r == 0 ? delete_record(query) : r;
+	return r == 0 ? delete_footprint_file(query) : r;
 }
 
 static int probe_declared_items(const struct query *query)
@@ -777,7 +823,7 @@ int footprint_main(int argc, char **argv)
 	else if (strcmp(argv[0], "probe") == 0)
 		r = probe_declared_items(&query);
 	else if (strcmp(argv[0], "forget") == 0)
-		r = delete_record(&query);
+		r = delete_footprint_file(&query);
 	if (r < 0)
 		report("%s", strerror(-r));
 	return r < 0 ? FOOTPRINT_ERROR : r;

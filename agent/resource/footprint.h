@@ -30,37 +30,52 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-#define FOOTPRINT_REASON "reason: " /* starts the line on standard error that has the evidence */
+/* prefix of the line on standard error that says what was found */
+#define FOOTPRINT_REASON "reason: "
 
 /* Exit statuses other than 0. */
 enum { FOOTPRINT_ERROR = 1, FOOTPRINT_PRESENT = 2 };
 
 int footprint_main(int argc, char **argv);
 
-/* The numbers are in records, which the next version of holdfastd reads: only append. */
+/*
+ * These values are stored in footprint files, which the next version of holdfastd reads. Add new
+ * values only at the end.
+ */
 enum footprint_kind {
 	FOOTPRINT_MOUNT,
 	FOOTPRINT_AUTOMOUNT,
 	FOOTPRINT_ADDRESS,
-	FOOTPRINT_SESSION, /* of logind, opened by su, runuser or sudo, with processes */
+	/* a logind session that was opened by su, runuser or sudo and has processes */
+	FOOTPRINT_SESSION,
 	FOOTPRINT_KINDS
 };
 
-/* A mount, an address or a session. Paths keep the octal escapes of /proc/self/mountinfo. */
+/*
+ * One item of a resource's footprint: a mount, an IP address or a login session. Paths keep the
+ * octal escapes of /proc/self/mountinfo.
+ */
 struct footprint_item {
 	enum footprint_kind kind;
-	const char *name;   /* the mount point, the address, or the cgroup of the session */
-	const char *source; /* of a mount; of an address: its family, or "-" if it is link-local */
-	uint64_t id;	    /* the device number of the file system, or the interface index */
-	uint64_t block;	    /* the block device of a mount; 0: none, or not looked up */
-	uint64_t sequence;  /* its diskseq, which differs when the number is reused; 0: unknown */
-	bool named;	    /* the configuration or the script of the resource contains `name` */
-	bool baseline;	    /* it existed before the start, and is not part of the footprint */
-	bool candidate; /* not recorded: a writable mount, static address or untracked session */
+	const char *name; /* the mount point, the address, or the cgroup of the session */
+	/* the source of a mount, or the family of an address ("-" if it is link-local) */
+	const char *source;
+	uint64_t id;	/* the device number of the file system, or the interface index */
+	uint64_t block; /* the block device of a mount; 0: none, or not looked up */
+	/* diskseq of `block`, which changes if the device number is reused; 0: unknown */
+	uint64_t sequence;
+	bool named; /* the configuration or the script of the resource contains `name` */
+	/* the item existed before the resource started, and is not part of its footprint */
+	bool baseline;
+	/* a writable mount, a static address or an untracked session; this flag is not saved */
+	bool candidate;
 };
 
-/* Parse one line of /proc/self/mountinfo, and one of a record. The line is modified, and the
- * strings of *ret point into it. They return false if the line is malformed. */
+/*
+ * Parse one line of /proc/self/mountinfo and one line of a footprint file, respectively. The line
+ * is modified, and the strings of *ret point into it. Both functions return false if the line is
+ * malformed.
+ */
 bool footprint_parse_mount(char *line, struct footprint_item *ret);
 bool footprint_parse_record(char *line, struct footprint_item *ret);
 

@@ -9,14 +9,20 @@
 #include <errno.h>
 
 #define CHECK_INTERVAL_S 10
-/* short, because another node may have taken the reservation */
+/*
+ * Interval of the check of a disk with a SCSI reservation. It is short, because another node may
+ * have taken the reservation.
+ */
 #define RESERVATION_INTERVAL_S 1
 #define READ_INTERVAL_S	       60
 #define CHECK_TIMEOUT_S	       20
 
 /* ---- disks and volumes ---- */
 
-/* Frees `argv`, which is NULL if the program `name` was not found. */
+/*
+ * Runs a storage helper program and returns its verdict. Frees `argv`, which is NULL if the program
+ * `name` was not found.
+ */
 static enum resource_probe_result run_storage_check(const char *name, char **argv,
 						    const struct resource_runner *runner,
 						    char text[static EVENT_TEXT_SIZE])

@@ -14,13 +14,16 @@
 #define TEST_US		     (10 * USEC_PER_SEC)
 #define CONNECTIONS_CHECK_US (5 * USEC_PER_SEC)
 #define FILE_MAX	     ((size_t)1 << 20)
-/* Advised start_retries: each takes 0.5 s or more, and `ping-int` of DRBD is 10 s by default. */
+/*
+ * The recommended value of start_retries for a resource that runs drbdadm. Each retry takes at
+ * least 0.5 s, and DRBD's `ping-int` is 10 s by default.
+ */
 #define RETRIES 20
 
 /* ---- disks ---- */
 
 /* Runs holdfast-disk and frees `argv`. Returns true, with the reason, if it reports a failure. */
-static bool run_disk_test_failed(char **argv, char ret_errmsg[static PROC_TEXT_SIZE])
+static bool disk_helper_reports_failure(char **argv, char ret_errmsg[static PROC_TEXT_SIZE])
 {
 	char printed[1024];
 	struct proc_output output = {.data = printed, .size = sizeof printed};
@@ -43,11 +46,14 @@ static void test_reservation(const struct config *config, const struct resource_
 {
 	char errmsg[PROC_TEXT_SIZE];
 
-	if (run_disk_test_failed(disk_build_argv(r, "test", config, NULL), errmsg))
+	if (disk_helper_reports_failure(disk_build_argv(r, "test", config, NULL), errmsg))
 		config_warning(report, CONFIG_RESOURCE, r, "reservation: %s", errmsg);
 }
 
-/* This is here because holdfast-disk also handles the quorum disk. */
+/*
+ * Warns if the quorum disk does not match the configuration. The function is in this file because
+ * holdfast-disk also handles the quorum disk.
+ */
 void resource_check_quorum_disk(const struct config *config, bool must_be_there,
 				struct config_report *report)
 {
@@ -65,7 +71,7 @@ void resource_check_quorum_disk(const struct config *config, bool must_be_there,
 	env_add(&b, "device=%s", disk->device);
 	env_add(&b, "cluster=%s", config->cluster_name);
 	env_add(&b, "id=%s", disk->id);
-	if (run_disk_test_failed(env_builder_finish(&b), errmsg))
+	if (disk_helper_reports_failure(env_builder_finish(&b), errmsg))
 		config_report_warning(report, disk->line, "quorum_disk: %s", errmsg);
 }
 
@@ -101,7 +107,10 @@ static void inspect_disks(const struct config *config, struct config_report *rep
 	for (uint16_t i = 0; i < config->n_resources; i++) {
 		const struct resource_config *r = &config->resources[i];
 
-		/* other nodes do not wait for the stop of a file system on a volume (U10) */
+		/*
+		 * Skip a file system on a replicated volume: other nodes do not wait for its stop
+		 * (U10).
+		 */
 		if (r->type != &resource_disk || disk_is_on_volume(r->priv))
 			continue;
 		check_disk_io_timeout(r, report);
@@ -112,7 +121,7 @@ static void inspect_disks(const struct config *config, struct config_report *rep
 
 /* ---- connections ---- */
 
-/* Whether a failover would lose the connections, and why. */
+/* Returns whether a failover would lose the tracked connections. If so, `ret_errmsg` says why. */
 static bool is_conntrack_sync_broken(char ret_errmsg[static PROC_TEXT_SIZE])
 {
 	char path[PATH_MAX];
@@ -132,8 +141,8 @@ static bool is_conntrack_sync_broken(char ret_errmsg[static PROC_TEXT_SIZE])
 }
 
 /*
- * Checks only this node, once. The monitor described in the manual page checks all nodes
- * continuously.
+ * Warns if a failover would lose the tracked connections. This checks only the local node, once.
+ * The monitor described in the manual page checks all nodes continuously.
  */
 static void inspect_connections(const struct config *config, struct config_report *report)
 {
@@ -150,7 +159,7 @@ static void inspect_connections(const struct config *config, struct config_repor
 
 /* ---- DRBD resources that were set up for Pacemaker and are started by a command ---- */
 
-/* Whether this file mentions crm-fence-peer outside a comment. */
+/* Returns whether this file mentions crm-fence-peer outside a comment. */
 static bool file_calls_crm_fence_peer(const char *path)
 {
 	_cleanup_free_ char *text = NULL;

@@ -11,22 +11,25 @@
 #include "agent/resource/types.h"
 
 /*
- * Flags in the IDs of operations that the core did not request; the core's own IDs never have them.
- * They mark a probe, and a step of a clone instance (G40).
+ * Flag bits in the ID of an operation that the core did not request; the core's own IDs never have
+ * them. OPERATION_PROBE marks a check of whether a resource is running. OPERATION_INSTANCE marks a
+ * start, stop, promotion or demotion of a clone instance (G40).
  */
-#define OPERATION_PROBE	    0x80000000u
-#define OPERATION_INSTANCE  0x40000000u
-#define OPERATION_RECONCILE (OPERATION_PROBE | OPERATION_INSTANCE) /* rule G48 */
+#define OPERATION_PROBE	   0x80000000u
+#define OPERATION_INSTANCE 0x40000000u
+/* the periodic check and repair of a clone instance (G48) */
+#define OPERATION_RECONCILE (OPERATION_PROBE | OPERATION_INSTANCE)
 
 /* The operation that the driver of one resource is executing. */
 struct driver_run {
 	uint32_t operation; /* ID of the pending operation; 0: none */
-	uint32_t job;	    /* the job of its program, if it runs one */
-	uint32_t watch_job; /* job that ends with the resource's last process; 0: none */
+	uint32_t job;	    /* ID of the job that runs the operation's program, if any */
+	/* ID of the job that ends when the resource's last process exits; 0: none */
+	uint32_t watch_job;
 	bool stop;
-	bool role_change; /* a promotion or demotion */
-	bool demote;	  /* only with `role_change` */
-	bool urgent;	  /* the lease was lost */
+	bool role_change; /* the operation is a promotion or a demotion */
+	bool demote;	  /* with `role_change`: the operation is a demotion */
+	bool urgent;	  /* the operation is urgent because this node has lost its lease */
 	bool background;  /* a probe whose result the core is not waiting for */
 	uint16_t number;  /* resource number, which is stable across reloads */
 };
@@ -34,39 +37,49 @@ struct driver_run {
 /* The local state of a clone, a resource that runs on all nodes of its group. */
 struct clone_state {
 	struct clone_instance instance;
-	uint32_t operation; /* ID of the core's operation */
-	uint8_t cause;	    /* this and the next three are arguments of that operation */
+	uint32_t operation; /* ID of the operation that the core has requested */
+	/* `cause`, `urgent`, `standalone` and `force` are arguments of the core's request */
+	uint8_t cause;
 	bool urgent, standalone, force;
-	uint8_t marker;		      /* as last written to the run directory */
-	bool reported, reported_up;   /* whether a state was reported to the core, and which */
-	char text[EVENT_TEXT_SIZE];   /* result text of the last step */
-	char errmsg[EVENT_TEXT_SIZE]; /* result text of the last failed step */
-	/* Results of the last reconciliation (G48). */
+	uint8_t marker; /* the encoded instance state that was last saved in the run directory */
+	/* whether the core has been sent a state, and whether that state was "up" */
+	bool reported, reported_up;
+	char text[EVENT_TEXT_SIZE]; /* result text of the last start, stop, promotion or demotion */
+	char errmsg[EVENT_TEXT_SIZE]; /* result text of the last such operation that failed */
+	/* Results of the driver's last periodic check of the instance (reconciliation, G48). */
 	bool may_start, ready;
 	bool timed_out; /* the last reconciliation timed out */
 	ha_time reconcile_at;
 	char wait_reason[EVENT_TEXT_SIZE];
 };
 
-/* Tracks a monitor that reported "running" on a node where nothing was started (G22a). */
+/*
+ * Whether the monitor action of a resource can be believed. It becomes suspect when it reports
+ * "running" on a node where the resource was not started (G22a).
+ */
 enum monitor_trust {
 	MONITOR_TRUSTED,
-	MONITOR_SUSPECT,	/* the monitor is run again after the next stop */
-	MONITOR_UNDER_TEST,	/* that run is in progress */
-	MONITOR_ALWAYS_RUNNING, /* it still reported "running" */
+	MONITOR_SUSPECT,	/* the monitor will be tested by running it after the next stop */
+	MONITOR_UNDER_TEST,	/* the monitor is being tested now, after a stop */
+	MONITOR_ALWAYS_RUNNING, /* the monitor reported "running" even after a stop */
 };
 
-/* A job of agent/resource/verify.c, and the state needed to continue the operation afterwards. */
+/*
+ * The stage of a verification job, which checks the mounts, addresses and processes of a resource
+ * (agent/resource/verify.c). struct verification holds the state needed to continue the operation
+ * after the job.
+ */
 enum verify_stage { STAGE_BEFORE, STAGE_AFTER, STAGE_VERIFY, STAGE_PROBE, STAGE_FORGET };
 
 struct verification {
 	enum verify_stage stage;
 	uint32_t job, operation;
 	bool aborted;
-	struct resource_command cmd; /* STAGE_BEFORE; a reload invalidates its pointers */
-	uint8_t result;		     /* reported by the driver, like `text` */
+	/* the postponed start, in STAGE_BEFORE; a reload invalidates its pointers */
+	struct resource_command cmd;
+	uint8_t result; /* `result` and `text` are the outcome that the driver has reported */
 	char text[EVENT_TEXT_SIZE];
-	bool lost; /* the resource failed while the result of its start was held back */
+	bool lost; /* the resource failed before the result of its start was reported */
 	char lost_text[EVENT_TEXT_SIZE];
 };
 
@@ -76,9 +89,9 @@ struct resources {
 	void *states[RESOURCE_TYPES_MAX];
 	struct driver_run runs[RESOURCES_MAX];
 	struct clone_state clones[RESOURCES_MAX]; /* by resource number */
-	/* by resource number; NULL: none is running */
+	/* The running verification job of each resource, by resource number; NULL: none. */
 	struct verification *verifications[RESOURCES_MAX];
-	proc_done_fn *on_verified; /* called when one of these jobs ends */
+	proc_done_fn *on_verified; /* called when a verification job ends */
 	bool orphans[RESOURCES_MAX];
 	uint8_t monitor_trust[RESOURCES_MAX]; /* enum monitor_trust, by resource number */
 	bool logged_no_cgroups;
@@ -111,35 +124,35 @@ void resources_post_found(struct resources *r, uint16_t index, enum unmanaged_st
 			  const char *text);
 void resources_post_lost(struct resources *r, uint16_t index, const char *text);
 
-/* ---- verify.c (G33 to G35). A result of true means that verify.c has taken over. ---- */
+/* ---- verify.c (G33 to G35). A function returns true if verify.c handles the request. ---- */
 /* Starts the job that records the node's mounts and addresses. The driver is called after it. */
 bool verify_before_start(struct resources *r, uint16_t index, const struct resource_command *cmd);
 /*
- * Called with the driver's result. Returns 1 if a job is verifying it, 0 if the result is final, or
- * -errno if a stop cannot be verified.
+ * Starts a job that verifies the driver's result, if one is needed. Returns 1 if a job was started,
+ * 0 if the driver's result is final, or -errno if a stop cannot be verified.
  */
 int verify_driver_result(struct resources *r, uint16_t index, uint8_t result, const char *text);
 /*
- * Called when a job has ended. Returns its verification with the final result, which the caller
- * frees, or NULL if it was cancelled.
+ * Handles the end of a verification job. Returns the verification with the final result, which the
+ * caller frees, or NULL if the verification was cancelled.
  */
 struct verification *verify_collect_job(struct resources *r, uint32_t job,
 					const struct proc_result *end);
-/* Aborts the job of this operation. A result is still reported. */
+/* Aborts the verification job of this operation. The operation still reports a result. */
 bool verify_abort_job(struct resources *r, uint16_t index, uint32_t operation);
 /*
  * Defers the report that the resource has failed until the pending result of its start has been
  * reported.
  */
-bool verify_defer_loss(struct resources *r, uint16_t index, const char *text);
-/* Ends the job of a resource, given by number, without reporting a result. */
+bool verify_defer_failure_report(struct resources *r, uint16_t index, const char *text);
+/* Ends the verification job of the resource with this number, without reporting a result. */
 void verify_cancel_job(struct resources *r, uint16_t number);
 
 /* ---- Clones (G40 to G47) ---- */
 void clones_execute_action(struct resources *r, const struct core_action *action);
-/* Called when the current step of the instance has ended. */
+/* Handles the result of a start, stop, promotion or demotion of the clone instance. */
 void clones_on_step_done(struct resources *r, uint16_t index, uint8_t result, const char *text);
-/* the probe did not find it stopped */
+/* Continues with the clone instance after a probe that did not find it stopped. */
 void clones_on_probe_done(struct resources *r, uint16_t index);
 void clones_on_reconcile_done(struct resources *r, uint16_t index, const struct proc_result *end,
 			      const char *text);

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Finds shared file systems that an isolated unit could still write to (docs/design/kernel.md,
- * K18). */
+/*
+ * Finds shared file systems that a systemd unit could still write to after its network traffic has
+ * been blocked (docs/design/kernel.md, K18).
+ */
 #include "agent/resource/mounts.h"
 
 #include <stdio.h>
@@ -27,8 +29,8 @@ static bool is_type_in_list(const char *type, const char *const *types, size_t n
 }
 
 /*
- * The options are those of the mount, such as "rw,noatime": a file system may be read-only at only
- * one mount point.
+ * Returns whether mount options such as "rw,noatime" allow writing. The options of the mount count,
+ * not those of the file system, which may be read-only at one mount point only.
  */
 static bool has_rw_option(const char *options)
 {
@@ -67,7 +69,7 @@ bool mounts_find_writable_shared(pid_t process, char ret[static EVENT_TEXT_SIZE]
 
 	(void)snprintf(path, sizeof path, "/proc/%d/mountinfo", (int)process);
 	lines = fopen(path, "re");
-	if (!lines) { /* if in doubt, assume that it can */
+	if (!lines) { /* if in doubt, assume that the process can write to one */
 		(void)snprintf(ret, EVENT_TEXT_SIZE, "cannot read its mounts");
 		return true;
 	}

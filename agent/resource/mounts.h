@@ -9,13 +9,13 @@
 #include <sys/types.h>
 
 /*
- * Whether the process can write to a file system that other machines may also have mounted. If so,
- * `ret` describes it.
+ * Returns whether the process can write to a file system that other machines may also have mounted.
+ * If so, `ret` describes the file system.
  */
 bool mounts_find_writable_shared(pid_t process, char ret[static EVENT_TEXT_SIZE]);
 /*
- * The same test for one line of /proc/PID/mountinfo, which is modified in place. *ret_where may be
- * set to NULL.
+ * Returns whether one line of /proc/PID/mountinfo describes a writable mount of a file system that
+ * other machines may share. The line is modified in place. *ret_where may be set to NULL.
  */
 bool mounts_line_is_shared(char *line, const char **ret_where, const char **ret_type);
 

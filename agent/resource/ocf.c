@@ -135,7 +135,7 @@ char **ocf_env_new(const struct resource_config *resource, uint64_t timeout_us,
 	env_add(&b, "OCF_CHECK_LEVEL=%u", check ? check->depth : 0);
 	if (check)
 		env_add(&b, "OCF_RESKEY_CRM_meta_interval=%llu", check->interval_s * 1000ULL);
-	/* Many agents derive their own timeouts from this. */
+	/* Many agents derive their own timeouts from this variable. */
 	env_add(&b, "OCF_RESKEY_CRM_meta_timeout=%llu",
 		(unsigned long long)(timeout_us / USEC_PER_MSEC));
 	for (size_t i = 0; priv->parameters && priv->parameters[i]; i++)
@@ -287,8 +287,9 @@ const char *ocf_describe_exit(const struct proc_result *end, char buf[static EVE
 }
 
 /*
- * Only a regular exit of the agent is conclusive. The codes for promoted and degraded also mean
- * running. An agent that does not implement the action gives no information.
+ * Translates the exit of an agent's monitor action into a probe result. Only a normal exit is
+ * conclusive. The exit codes for "promoted" and "degraded" also mean running. If the agent does not
+ * implement the action, the result is unknown.
  */
 static enum resource_probe_result evaluate_monitor_exit(const struct proc_result *end)
 {
@@ -311,8 +312,12 @@ const char *ocf_get_parameter(const struct resource_config *resource, const char
 	return NULL;
 }
 
-/* Rule G33. The provider is ignored, because sites keep modified copies of these agents. Many other
- * agents have a parameter `ip` for an address that they only use, so there the name decides. */
+/*
+ * Declares the mount or address that the agent creates, so that its removal can be verified after a
+ * stop (G33). The agent's provider is ignored, because users keep modified copies of the standard
+ * agents. Many other agents have a parameter `ip` for an address that they only use, so an address
+ * is declared only for the agents IPaddr and IPv6addr and their variants.
+ */
 static void add_footprint_options(const struct resource_config *resource, const void *,
 				  struct env_builder *options)
 {

@@ -40,7 +40,7 @@ struct ocf_priv {
 	char *agent;	   /* "heartbeat:IPaddr2" */
 	char **parameters; /* "name=value" */
 	char **secrets;	   /* "name=file": the value is the first line of the file */
-	/* For clones only. */
+	/* The remaining fields apply only to clones. */
 	bool promotable;
 	uint64_t monitor_interval_us;
 };
@@ -53,12 +53,15 @@ struct ocf_priv {
 char **ocf_env_new(const struct resource_config *resource, uint64_t timeout_us,
 		   const struct resource_check *check, char **base);
 /*
- * Returns the resource's secrets in the format of struct proc_program. Allocated and freed like the
- * environment.
+ * Returns the resource's secrets in the format of struct proc_program, or NULL if memory is short.
+ * Free the vector with exec_env_free().
  */
 char **ocf_secrets_new(const struct resource_config *resource);
 
-/* The value of a parameter, which belongs to the configuration; NULL: it is not set. */
+/*
+ * Returns the value of an agent parameter, or NULL if it is not set. The string belongs to the
+ * configuration.
+ */
 const char *ocf_get_parameter(const struct resource_config *resource, const char *name);
 
 /* One action of an agent, ready to be run. */
@@ -68,8 +71,8 @@ struct ocf_action {
 	struct proc_program program;
 };
 /*
- * Takes ownership of `env`, from ocf_env_new(). Returns 0 or -errno. Call ocf_action_free() even
- * after a failure.
+ * Prepares one action of the agent for running. Takes ownership of `env`, which comes from
+ * ocf_env_new(). Returns 0 or -errno. Call ocf_action_free() even after a failure.
  */
 _must_check_ int ocf_action_init(struct ocf_action *action, const struct resource_config *resource,
 				 const char *action_name, char **env);
@@ -81,20 +84,27 @@ const char *ocf_exit_to_string(int code);
 /* Describes the exit of an agent. The result may point into `buf` or `end`. */
 const char *ocf_describe_exit(const struct proc_result *end, char buf[static EVENT_TEXT_SIZE]);
 
-/* A known fault of an agent of the provider "heartbeat". */
+/* A known bug in one of the standard OCF agents (provider "heartbeat"). */
 struct ocf_fault {
 	const char *agent;
-	const char *versions; /* of resource-agents, in which it was seen */
-	/* Whether the configuration is exposed to it; NULL: every resource with this agent is. */
+	/* the versions of the package resource-agents in which the bug was seen */
+	const char *versions;
+	/*
+	 * Returns whether the bug affects this resource. NULL: it affects every resource with this
+	 * agent.
+	 */
 	bool (*applies)(const struct config *config, const struct resource_config *resource);
 	const char *effect, *advice;
 };
-/* Ends with an entry whose agent is NULL. */
+/* The table of known agent bugs. It ends with an entry whose `agent` is NULL. */
 extern const struct ocf_fault ocf_faults[];
-/* The check() operation of the type: adds a warning for each fault that applies. */
+/* Adds a warning to the report for each known agent bug that affects the resource. */
 void ocf_check_faults(const struct config *config, uint16_t index, struct config_report *report);
 
-/* Part of resource_check_on_machine(). */
+/*
+ * Checks that the OCF agents on this machine accept their configuration. Called by
+ * resource_check_on_machine().
+ */
 void ocf_check_agents(const struct config *config, struct config_report *report);
 
 #endif

@@ -58,7 +58,10 @@ static void warn_unknown_parameter(const struct agent_check *check, const char *
 		warn(check, "the resource agent has no parameter %s", name);
 }
 
-/* Pacemaker's meta attributes and the tracing options are not declared by the agent. */
+/*
+ * Returns whether the parameter is one of Pacemaker's meta attributes or a tracing option. Agents
+ * accept these without declaring them.
+ */
 static bool is_generic_parameter(const char *pair)
 {
 	return strncmp(pair, "CRM_meta_", 9) == 0 || strncmp(pair, "trace_", 6) == 0;

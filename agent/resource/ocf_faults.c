@@ -95,7 +95,10 @@ static bool shares_squid_port(const struct config *config, const struct resource
 	return false;
 }
 
-/* The other instance need not be a resource, so it cannot be part of the condition. */
+/*
+ * Returns whether the resource is the default Postfix instance. The bug also needs a second
+ * instance on the node, but that need not be a resource, so it cannot be checked here.
+ */
 static bool is_default_postfix(const struct config *, const struct resource_config *resource)
 {
 	const char *directory = ocf_get_parameter(resource, "config_dir");

@@ -13,7 +13,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#define READ_US (15 * USEC_PER_SEC) /* enough for a Python agent on a loaded machine */
+/* timeout of the meta-data action; enough for a Python agent on a loaded machine */
+#define READ_US (15 * USEC_PER_SEC)
 #define DAY_S	86400
 
 /* Parses "20s", "1m" or "20" (seconds). Returns 0 if the value is missing or invalid. */
@@ -48,7 +49,10 @@ static void parse_parameter_element(struct xml *xml, const char **attributes)
 	}
 }
 
-/* Monitor actions for the roles "promoted" and "stopped" are not used. */
+/*
+ * Returns whether a monitor action with this role applies to a running, unpromoted resource.
+ * Actions for the roles "promoted" and "stopped" are not used.
+ */
 static bool is_unpromoted_role(const char *role)
 {
 	static const char *const roles[] = {"Started", "Unpromoted", "Slave"};

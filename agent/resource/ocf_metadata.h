@@ -15,21 +15,27 @@
 
 struct ocf_parameter {
 	char name[OCF_NAME_SIZE];
-	bool required; /* required and without a default */
+	bool required; /* the parameter is required and has no default */
 };
 
 struct ocf_metadata {
 	uint16_t n_parameters;
 	struct ocf_parameter parameters[OCF_PARAMETERS_MAX];
-	uint32_t start_s, stop_s; /* advised timeouts; 0: not specified */
+	/* timeouts that the agent recommends, in seconds; 0: not specified */
+	uint32_t start_s, stop_s;
 	uint8_t n_checks;
-	struct resource_check checks[RESOURCE_CHECKS_MAX]; /* the quickest first */
-	bool by_role; /* all its monitor actions have a role, so it is meant for clones */
+	/* the recurring monitor actions, the quickest first */
+	struct resource_check checks[RESOURCE_CHECKS_MAX];
+	/* every monitor action of the agent has a role, so the agent is meant for clones */
+	bool by_role;
 	bool promotes;
-	bool validates; /* it implements validate-all */
+	bool validates; /* the agent implements the action validate-all */
 };
 
-/* Parses the metadata; pure. Returns 0, or -EBADMSG or -ENOMEM with a message in `errmsg`. */
+/*
+ * Parses the XML metadata of an agent, without any I/O. Returns 0, or -EBADMSG or -ENOMEM with a
+ * message in `errmsg`.
+ */
 _must_check_ int ocf_metadata_parse(const char *xml, size_t n, struct ocf_metadata *ret,
 				    char errmsg[static EVENT_TEXT_SIZE]);
 /*

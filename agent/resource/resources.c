@@ -17,8 +17,9 @@
 #include <string.h>
 
 #define PROBE_TIMEOUT_US (20 * USEC_PER_SEC)
-#define PROBE_CGROUP	 "/look" /* suffix of the resource's cgroup */
-#define ROLE_CGROUP	 "/role"
+/* appended to the resource's cgroup path to give the cgroup of a probe */
+#define PROBE_CGROUP "/look"
+#define ROLE_CGROUP  "/role"
 
 const struct resource_context *resources_get_context(const struct resources *r)
 {
@@ -69,7 +70,7 @@ void resources_post_lost(struct resources *r, uint16_t index, const char *text)
 
 static void handle_resource_lost(struct resources *r, uint16_t index, const char *text)
 {
-	if (verify_defer_loss(r, index, text))
+	if (verify_defer_failure_report(r, index, text))
 		return;
 	if (resources_config_at(r, index)->everywhere)
 		clones_on_instance_failed(r, index, text);
@@ -90,14 +91,15 @@ static uint8_t *get_monitor_trust(struct resources *r, uint16_t index)
 	return &r->monitor_trust[r->runs[index].number];
 }
 
-bool resources_monitor_is_blind(const struct resources *r, uint16_t index)
+bool resources_monitor_always_running(const struct resources *r, uint16_t index)
 {
 	return r->monitor_trust[r->runs[index].number] == MONITOR_ALWAYS_RUNNING;
 }
 
 /*
- * A monitor that never reports "not running" would hide every crash of its service (G22a). Returns
- * true if this result was only a test of the monitor, which the core must not act on.
+ * Uses a probe result to detect a monitor that never reports "not running", which would hide every
+ * crash of its service (G22a). Returns true if the probe was only a test of the monitor, so that
+ * the core must not act on it.
  */
 static bool update_monitor_trust(struct resources *r, uint16_t index, uint8_t result)
 {
@@ -131,8 +133,9 @@ static void test_monitor_after_stop(struct resources *r, uint16_t index)
 }
 
 /*
- * A resource that is not running is reported both as lost and as not found. The core knows which of
- * the two is a change.
+ * Reports the result of a probe to the core. A resource that is not running is reported twice: as
+ * failed, and as not running unmanaged. Only the core knows which of the two reports changes its
+ * state.
  */
 static void handle_probe_result(struct resources *r, uint16_t index, uint8_t result,
 				const char *text)
@@ -175,7 +178,7 @@ static void record_resource_stopped(struct resources *r, uint16_t index)
 	const struct resource_config *config = resources_config_at(r, index);
 	int k = config->type->is_address ? 0 : run_marker_remove(r->marker_dir_fd, config->name);
 
-	if (k < 0) /* only costs an unnecessary stop after a crash */
+	if (k < 0) /* a stale marker only causes an unnecessary stop after a crash */
 		log_warning(
 			"cannot remove the note that %s runs from the run directory: %s, ignoring",
 			config->name, strerror(-k));
@@ -196,7 +199,10 @@ static uint16_t find_index_by_operation(const struct resources *r, uint32_t oper
 	return UINT16_MAX;
 }
 
-/* A failed stop counts as done if the remains can never harm the next owner (U10, E13). */
+/*
+ * Returns whether this is a failed stop that may count as successful, because whatever remains of
+ * the resource can never harm the next owner (U10, E13).
+ */
 static bool is_failed_stop_harmless(const struct resources *r, uint16_t index, uint8_t result)
 {
 	return r->runs[index].stop && result != RESOURCE_RESULT_OK &&
@@ -249,7 +255,8 @@ static void handle_driver_result(struct resources *r, uint32_t operation, uint8_
 	complete_operation(r, operation, RESOURCE_RESULT_FAILED, errmsg);
 }
 
-void resources_report_outcome(struct resources *r, uint16_t number, bool ok, const char *text)
+void resources_report_driver_outcome(struct resources *r, uint16_t number, bool ok,
+				     const char *text)
 {
 	uint16_t index = number_to_index(r, number);
 
@@ -300,7 +307,9 @@ static void call_driver_start_stop(struct resources *r, const struct resource_co
 		handle_driver_result(r, cmd->operation, RESOURCE_RESULT_OK, NULL);
 }
 
-/* Calls the driver for a start that has waited for verify_before_start(). */
+/*
+ * Calls the driver for a start that was postponed until the job of verify_before_start() had ended.
+ */
 static void resume_deferred_start(struct resources *r, uint16_t index,
 				  const struct resource_command *saved)
 {
@@ -347,7 +356,10 @@ void resources_begin_operation(struct resources *r, struct resource_command *cmd
 	if (*get_monitor_trust(r, index) == MONITOR_UNDER_TEST ||
 	    (*get_monitor_trust(r, index) == MONITOR_SUSPECT && !cmd->stop))
 		*get_monitor_trust(r, index) = MONITOR_TRUSTED;
-	/* This also drops a start without a result, because the core has replaced its operation. */
+	/*
+	 * End any verification job. This also drops a postponed start without reporting a result,
+	 * because the core has replaced that operation.
+	 */
 	verify_cancel_job(r, cmd->number);
 	r->runs[index] =
 		(struct driver_run){.operation = cmd->operation,
@@ -357,10 +369,12 @@ void resources_begin_operation(struct resources *r, struct resource_command *cmd
 				    .demote = cmd->stop && cmd->role_change,
 				    .urgent = cmd->context.urgent,
 				    .number = cmd->number};
-	if (!type->is_address) /* only programs need this, and there may be many addresses */
+	/* only programs need the context, and there may be many floating IPs */
+	if (!type->is_address)
 		r->ctx.describe(index, &cmd->context, r->ctx.userdata);
 	/*
-	 * Without the run marker, the next daemon would not know that the resource must be stopped.
+	 * Create the run marker before a start. Without it, a restarted daemon would not know that
+	 * the resource must be stopped.
 	 */
 	if (!cmd->stop && !cmd->role_change && !type->is_address)
 		k = run_marker_create(r->marker_dir_fd, cmd->config->name);
@@ -424,7 +438,10 @@ void resources_stop_all_fips(struct resources *r)
 	}
 }
 
-/* `services` is NULL if it is unknown which clone instances are promoted. */
+/*
+ * Returns whether any resource of the group, other than a floating IP or a plain clone, may be
+ * running on this node. `services` is NULL if it is unknown which clone instances are promoted.
+ */
 static bool group_may_be_running(const struct config *config, uint16_t group, int marker_dir_fd,
 				 const struct resources *services)
 {
@@ -442,7 +459,7 @@ static bool group_may_be_running(const struct config *config, uint16_t group, in
 	return false;
 }
 
-bool resources_fip_may_be_served(const struct resources *r, int family, const void *ip)
+bool resources_fip_group_may_run(const struct resources *r, int family, const void *ip)
 {
 	const struct config *config = r->ctx.config;
 
@@ -457,7 +474,7 @@ bool resources_fip_may_be_served(const struct resources *r, int family, const vo
 	return false;
 }
 
-bool resources_orphans_may_serve(const struct config *config)
+bool resources_fip_group_has_orphans(const struct config *config)
 {
 	_cleanup_close_ int marker_dir_fd = run_marker_open_dir(config->run_directory);
 
@@ -485,7 +502,7 @@ static void on_last_process_exit(uint32_t job, const struct proc_result *end, vo
 	while (i < r->ctx.config->n_resources && r->runs[i].watch_job != job)
 		i++;
 	if (i == r->ctx.config->n_resources || !watches_processes(resources_config_at(r, i)))
-		return; /* it was stopped, or is no longer watched */
+		return; /* the resource was stopped, or is no longer watched */
 	r->runs[i].watch_job = 0;
 	if (end->outcome != PROC_EXITED) { /* the watching job itself has died */
 		start_process_watch(r, i);
@@ -493,8 +510,8 @@ static void on_last_process_exit(uint32_t job, const struct proc_result *end, vo
 	}
 	if (end->left_processes) {
 		/*
-		 * Reset the marker to "no processes", so that the next daemon does not watch them
-		 * either.
+		 * Reset the run marker to "no processes", so that a restarted daemon does not watch
+		 * the processes either.
 		 */
 		if (run_marker_create(r->marker_dir_fd, resources_config_at(r, i)->name) < 0)
 			log_warning("cannot note in the run directory that %s is not watched",
@@ -519,7 +536,8 @@ static void start_process_watch(struct resources *r, uint16_t index)
 }
 
 /*
- * Begins to watch the processes that a successful start has left. Returns the text of the result.
+ * Begins to watch the processes that a successful start program has left running. Returns the text
+ * to report with the result of the start.
  */
 static const char *watch_started_processes(struct resources *r, uint16_t index,
 					   const struct proc_result *end)
@@ -550,7 +568,8 @@ static void start_probe(struct resources *r, uint16_t index, bool background)
 	if (r->runs[index].operation ||
 	    (cmd.config->everywhere &&
 	     (cmd.config->type->reconcile || !r->clones[cmd.number].instance.up)))
-		return; /* the state is known once the operation or reconciliation ends */
+		/* the operation in progress, or the clone's periodic check, will give the state */
+		return;
 	if (!r->runs[index].watch_job &&
 	    run_marker_has_processes(r->marker_dir_fd, cmd.config->name))
 		start_process_watch(r, index);
@@ -624,7 +643,10 @@ static const char *describe_program_exit(const struct resources *r, uint16_t ind
 	return config->type->describe_exit ? config->type->describe_exit(end, buf) : end->text;
 }
 
-/* The exit of a program whose operation has been superseded is ignored. */
+/*
+ * Handles the exit of a driver's program. The exit is ignored if the program's operation has been
+ * superseded.
+ */
 static void on_program_exit(uint32_t job, const struct proc_result *end, void *userdata)
 {
 	struct resources *r = userdata;
@@ -668,7 +690,10 @@ int resources_run_program(const struct resource_command *cmd, struct proc_progra
 	program->tracked = cmd->config->type->footprint && !(cmd->operation & OPERATION_PROBE);
 	program->dies_with_parent = true;
 	if (cmd->operation & OPERATION_PROBE) {
-		/* The core enforces timeouts only for its own operations. */
+		/*
+		 * A probe needs its own timeout, because the core enforces timeouts only for the
+		 * operations that it requests.
+		 */
 		program->timeout_us = PROBE_TIMEOUT_US;
 		/* A separate cgroup allows killing a hung probe without killing the service. */
 		(void)snprintf(part, sizeof part, "%s" PROBE_CGROUP, cmd->config->name);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Run markers, which tell the next daemon which resources may be running here. */
+/* Run markers: files that tell a restarted daemon which resources may be running on this node. */
 #include "agent/resource/run_marker.h"
 
 #include <errno.h>
@@ -28,7 +28,7 @@ int run_marker_create(int fd, const char *resource)
 
 	if (mark < 0)
 		return -errno;
-	(void)close(mark); /* nothing was written to it */
+	(void)close(mark); /* nothing was written, so an error from close() does not matter */
 	return 0;
 }
 
@@ -59,7 +59,10 @@ bool run_marker_exists(int fd, const char *resource)
 	return faccessat(fd, resource, F_OK, AT_SYMLINK_NOFOLLOW) == 0 || errno != ENOENT;
 }
 
-/* The file of an instance is "@NAME", which is not a valid resource name. */
+/*
+ * Size of the name of the state file of a clone instance. The file is named "@NAME", which cannot
+ * collide with a resource name.
+ */
 #define INSTANCE_SIZE (1 + 256)
 
 static void format_instance_file_name(const char *resource, char ret[static INSTANCE_SIZE])

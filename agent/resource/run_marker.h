@@ -14,14 +14,19 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define RUN_MARKER_DIRECTORY "held" /* in the run directory */
+/* the subdirectory of the run directory that holds the markers */
+#define RUN_MARKER_DIRECTORY "held"
 
 /* Opens the marker directory, creating it if necessary. Returns a descriptor or -errno. */
 _must_check_ int run_marker_open_dir(const char *run_directory);
-/* Creates the marker before a start. If this returns -errno, the resource must not be started. */
+/*
+ * Creates the run marker of a resource before it is started. Returns 0 or -errno. After an error,
+ * the resource must not be started.
+ */
 _must_check_ int run_marker_create(int fd, const char *resource);
 /*
- * Records that the resource has processes, and fails when the last one exits. Returns 0 or -errno.
+ * Records in the run marker that the resource has processes, so that the exit of the last one
+ * counts as a failure of the resource. Returns 0 or -errno.
  */
 _must_check_ int run_marker_set_processes(int fd, const char *resource);
 bool run_marker_has_processes(int fd, const char *resource);
@@ -29,8 +34,9 @@ bool run_marker_has_processes(int fd, const char *resource);
 _must_check_ int run_marker_remove(int fd, const char *resource);
 bool run_marker_exists(int fd, const char *resource);
 /*
- * Save and load the state of a clone instance, as encoded by clone_encode_state(). It has a
- * separate file, because it changes while the resource runs. 0 means that no state is recorded.
+ * Save and load the state of a clone instance, as encoded by clone_encode_state(). The state is
+ * kept in a file separate from the run marker, because it changes while the resource runs. The
+ * value 0 means that no state is recorded.
  */
 _must_check_ int run_marker_save_instance(int fd, const char *resource, uint8_t mark);
 uint8_t run_marker_load_instance(int fd, const char *resource);

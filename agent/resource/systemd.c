@@ -23,9 +23,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define NO_SUCH_UNIT	 MANAGER_NAME ".NoSuchUnit"
-#define CALL_TIMEOUT_US	 25000000ULL /* for one call; the core limits the duration of a job */
-#define MAX_UNIT_IN_HINT 32	     /* a longer name would be truncated in the suggested command */
+#define NO_SUCH_UNIT MANAGER_NAME ".NoSuchUnit"
+/* timeout of one D-Bus call; the core limits the duration of a systemd job */
+#define CALL_TIMEOUT_US 25000000ULL
+/* longest unit name that fits into the journalctl command in an error message */
+#define MAX_UNIT_IN_HINT 32
 #define OPERATIONS_MAX	 (2 * RESOURCES_MAX)
 #define FILTER_RETRY_US	 (100 * USEC_PER_MSEC)
 #define FILTER_RETRIES	 30
@@ -73,7 +75,8 @@ static void close_bus(struct systemd *systemd)
 {
 	systemd->disconnect_source = sd_event_source_disable_unref(systemd->disconnect_source);
 	if (systemd->bus)
-		(void)sd_bus_detach_event(systemd->bus); /* it is closed next anyway */
+		/* ignore errors: the bus is closed next anyway */
+		(void)sd_bus_detach_event(systemd->bus);
 	systemd->bus = sd_bus_close_unref(systemd->bus);
 }
 
@@ -85,7 +88,8 @@ static int handle_connection_lost(sd_event_source *source, void *userdata)
 	log_warning("the connection to systemd is lost");
 	close_bus(systemd);
 	/*
-	 * The callbacks may start new operations on a new connection. Fail only the existing ones.
+	 * Fail only the operations that exist now, because their callbacks may start new operations
+	 * on a new connection.
 	 */
 	for (size_t n = systemd->n_operations; n && systemd->operations; n--) {
 		struct unit_operation *op = systemd->operations;
@@ -98,7 +102,10 @@ static int handle_connection_lost(sd_event_source *source, void *userdata)
 	return 0;
 }
 
-/* The bus must not be closed from one of its own handlers. */
+/*
+ * Handles the D-Bus signal Disconnected. The cleanup is deferred, because the bus must not be
+ * closed from one of its own handlers.
+ */
 static int on_disconnected(sd_bus_message *m, void *userdata, sd_bus_error *error)
 {
 	struct systemd *systemd = userdata;
@@ -185,11 +192,12 @@ int systemd_connect(struct systemd *systemd)
 	if (systemd->bus && !systemd->disconnect_source)
 		return 0;
 	if (systemd->disconnect_source)
-		return -ENOTCONN; /* its operations must be failed first */
+		return -ENOTCONN; /* the operations of the lost connection must be failed first */
 	r = sd_bus_open_system(&bus);
 	if (r < 0)
 		return r;
-	(void)sd_bus_set_method_call_timeout(bus, CALL_TIMEOUT_US); /* fails only on a bad bus */
+	/* fails only if `bus` is invalid */
+	(void)sd_bus_set_method_call_timeout(bus, CALL_TIMEOUT_US);
 	r = subscribe_to_manager(systemd, bus);
 	if (r < 0) {
 		sd_bus_detach_event(bus);
@@ -207,7 +215,10 @@ bool systemd_is_stopped(const char *state)
 	return strcmp(state, "inactive") == 0 || strcmp(state, "failed") == 0;
 }
 
-/* A unit that reloads its configuration still serves. */
+/*
+ * Returns whether an ActiveState means that the unit is running. That includes a unit that is
+ * reloading its configuration.
+ */
 bool systemd_is_running(const char *state)
 {
 	return strcmp(state, "active") == 0 || strcmp(state, "reloading") == 0 ||
@@ -224,21 +235,21 @@ const char *systemd_read_string_reply(sd_bus_message *m)
 		       : state;
 }
 
-static void confirm_unit_started(struct unit_operation *op);
+static void finish_start_after_isolation_check(struct unit_operation *op);
 
 static int on_isolation_retry(sd_event_source *, uint64_t, void *userdata)
 {
 	struct unit_operation *op = userdata;
 
 	op->retry_timer = sd_event_source_disable_unref(op->retry_timer);
-	confirm_unit_started(op);
+	finish_start_after_isolation_check(op);
 	return 0;
 }
 
 /*
- * systemd starts a unit even if it could not attach the BPF program, so verify that (K18). It also
- * reports a unit as active before the new process has moved itself into the cgroup, so retry for a
- * while.
+ * Verifies that the BPF lease filter applies to the unit's main process, because systemd starts a
+ * unit even if it could not attach the filter (K18). The check is repeated for a while, because
+ * systemd reports a unit as active before the new process has moved itself into the cgroup.
  */
 static int on_main_pid_reply(sd_bus_message *m, void *userdata, sd_bus_error *)
 {
@@ -283,8 +294,11 @@ const char *systemd_remaining_cgroup(const struct systemd *systemd)
 	return systemd->remaining_cgroup;
 }
 
-/* Rule G35: with KillMode=process or none, or when SIGKILL has no effect, a service is inactive or
- * failed although processes remain. Other types of units have no long-running processes. */
+/*
+ * Asks systemd whether a stopped service still has a cgroup with processes (G35). With
+ * KillMode=process or KillMode=none, or when SIGKILL has no effect, a service is inactive or failed
+ * although processes remain. Other types of units have no long-running processes.
+ */
 static void query_remaining_cgroup(struct unit_operation *op, const char *state)
 {
 	const struct systemd_call call = {&op->call, on_cgroup_reply, op};
@@ -304,7 +318,7 @@ static void query_remaining_cgroup(struct unit_operation *op, const char *state)
 }
 
 /* Reports success, after checking the isolation of the main process if that is required. */
-static void confirm_unit_started(struct unit_operation *op)
+static void finish_start_after_isolation_check(struct unit_operation *op)
 {
 	const struct systemd_call call = {&op->call, on_main_pid_reply, op};
 
@@ -342,7 +356,7 @@ static int on_active_state_reply(sd_bus_message *m, void *userdata, sd_bus_error
 	else if ((op->probe_only || op->stop) && systemd_is_stopped(state))
 		query_remaining_cgroup(op, state);
 	else if (!op->stop && systemd_is_running(state))
-		confirm_unit_started(op);
+		finish_start_after_isolation_check(op);
 	else if (op->program && strcmp(state, "failed") == 0)
 		systemd_fail_operation(
 			op, "%.28s has failed: see its journal. Isolation denies it packet sockets",
@@ -367,7 +381,10 @@ int systemd_get_property(struct systemd *systemd, const char *unit, const char *
 						property);
 }
 
-/* The state of the unit decides the result, not the result of the job. */
+/*
+ * Queries the unit's ActiveState. That state decides the outcome of the operation; the result of
+ * the systemd job does not.
+ */
 static void query_active_state(struct unit_operation *op)
 {
 	const struct systemd_call call = {&op->call, on_active_state_reply, op};
@@ -437,8 +454,9 @@ static void link_operation(struct unit_operation *op)
 }
 
 /*
- * systemd refuses to start a unit that has just failed several times, even after the cause was
- * fixed. Keep that limit only for a restart right after a failure, so that the group fails over.
+ * Resets the unit's failed state, because systemd refuses to start a unit that has just failed
+ * several times, even after the cause was fixed. The state is not reset for a restart right after a
+ * failure, so that systemd's start limit makes the group fail over.
  */
 static void reset_failed_unit(struct systemd *systemd, const char *unit)
 {

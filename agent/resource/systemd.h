@@ -23,22 +23,25 @@ struct systemd;
 #define SYSTEMD_RUNTIME_DIR "/run/systemd/system"
 
 struct systemd_config {
-	const char *directory; /* for runtime drop-ins: SYSTEMD_RUNTIME_DIR */
+	/* directory for runtime drop-in files, normally SYSTEMD_RUNTIME_DIR */
+	const char *directory;
 	sd_event *event;
-	int64_t priority; /* of the event sources */
+	int64_t priority; /* sd-event priority of this module's event sources */
 	/*
-	 * Called exactly once for each systemd_start_stop_unit(), never from within it. `result` is
-	 * an enum resource_result.
+	 * Reports the result of an operation. Called exactly once for each
+	 * systemd_start_stop_unit(), and never from within that call. `result` is an enum
+	 * resource_result.
 	 */
 	void (*done)(uint32_t operation, uint8_t result, const char *text, void *userdata);
 	/*
-	 * Called when a watched unit has become inactive or failed, never from within a call. The
-	 * unit may belong to another resource by then.
+	 * Called when a watched unit has become inactive or has failed. It is called from the event
+	 * loop, never from within a function of this module. The unit may belong to another
+	 * resource by then.
 	 */
 	void (*lost)(const char *unit, const char *text, void *userdata);
 	/*
-	 * Whether the kernel blocks the traffic of this main process of a unit when the lease
-	 * expires (K18). Sets `errmsg` if not.
+	 * Returns whether the kernel will block the network traffic of this process, the main
+	 * process of a unit, when the node's lease expires (K18). Sets `errmsg` if not.
 	 */
 	bool (*is_isolated)(uint32_t process, char errmsg[static EVENT_TEXT_SIZE], void *userdata);
 	/* Called when any unit was started or stopped outside Holdfast. May be NULL. */
@@ -46,9 +49,12 @@ struct systemd_config {
 	void *userdata;
 };
 
-/* Does not connect yet. Returns 0 or -ENOMEM. */
+/* Creates the systemd client, without connecting to the bus yet. Returns 0 or -ENOMEM. */
 _must_check_ int systemd_new(const struct systemd_config *config, struct systemd **ret);
-/* Pending operations get no result. Their systemd jobs continue. */
+/*
+ * Frees the systemd client and returns NULL. Pending operations report no result, but their systemd
+ * jobs continue.
+ */
 struct systemd *systemd_free(struct systemd *systemd);
 
 /*
@@ -58,9 +64,9 @@ struct systemd *systemd_free(struct systemd *systemd);
 _must_check_ int systemd_start_stop_unit(struct systemd *systemd, uint32_t operation,
 					 const char *unit, bool stop);
 /*
- * Like systemd_start_stop_unit(), for an isolated unit (K18). systemd attaches the BPF program at
- * path `program` to the unit's cgroup at every start. A start succeeds only if the program applies
- * to the main process.
+ * Like systemd_start_stop_unit(), for an isolated unit: one whose traffic is blocked when the
+ * node's lease expires (K18). systemd attaches the BPF program at the path `program` to the unit's
+ * cgroup at every start. A start succeeds only if the program applies to the unit's main process.
  */
 _must_check_ int systemd_start_stop_isolated(struct systemd *systemd, uint32_t operation,
 					     const char *unit, bool stop, const char *program);
@@ -76,15 +82,20 @@ _must_check_ int systemd_probe_unit(struct systemd *systemd, uint32_t operation,
 _must_check_ int systemd_probe_isolated_unit(struct systemd *systemd, uint32_t operation,
 					     const char *unit, const char *program);
 /*
- * Calls `lost` whenever `unit` stops and is not restarted at once, except during our own
- * operations. `number` is the caller's key for the watch.
+ * Watches `unit`, and calls the callback `lost` whenever the unit stops and is not restarted at
+ * once, except during an operation by Holdfast. `number` is the caller's key for the watch.
  */
 void systemd_watch_unit(struct systemd *systemd, uint16_t number, const char *unit);
-/* Also calls `lost` if the watched unit is no longer isolated by the BPF program. */
-void systemd_watch_isolation(struct systemd *systemd, uint16_t number);
+/*
+ * Extends the watch `number`, so that the callback `lost` is also called if the BPF lease filter no
+ * longer isolates the unit.
+ */
+void systemd_watch_unit_isolation(struct systemd *systemd, uint16_t number);
 void systemd_unwatch_unit(struct systemd *systemd, uint16_t number);
-/* Only within `done`, for a unit that is inactive or has failed: the cgroup that systemd has not
- * released, because processes remain in it. NULL: there is none. */
+/*
+ * Returns the cgroup of an inactive or failed unit if systemd has not released it because processes
+ * remain in it, and NULL otherwise. May be called only from the callback `done`.
+ */
 const char *systemd_remaining_cgroup(const struct systemd *systemd);
 /* Cancels the job of an operation, and immediately reports a timeout. */
 void systemd_cancel_operation(struct systemd *systemd, uint32_t operation);

@@ -22,7 +22,7 @@
 
 struct unit_watch;
 
-#define PATH_SIZE   128 /* ".../job/4294967295" needs far less */
+#define PATH_SIZE   128 /* size of a job's D-Bus object path; ".../job/4294967295" needs far less */
 #define RESULT_SIZE 32
 
 struct unit_operation {
@@ -31,18 +31,20 @@ struct unit_operation {
 	sd_bus_slot *call; /* the method call in progress */
 	uint32_t number;
 	bool stop;
-	bool probe_only; /* only query the state; there is no job */
+	bool probe_only; /* only query the unit's state, without starting a systemd job */
 	bool failed;	 /* the stopped unit is "failed" rather than "inactive" */
 	char *unit;
-	char *program;		      /* path of the BPF lease filter to attach (K18); NULL: none */
-	sd_event_source *retry_timer; /* runs while the filter is not attached yet */
+	char *program; /* path of the BPF lease filter to attach (K18); NULL: none */
+	/* timer for checking again whether the lease filter is attached */
+	sd_event_source *retry_timer;
 	unsigned int filter_checks;
-	bool reloaded;			/* systemd has read the drop-in that attaches the filter */
-	bool rewritten;			/* systemd may have an older version of the drop-in */
-	char job[PATH_SIZE];		/* object path; "": not known yet */
-	char early_job[PATH_SIZE];	/* a job of this unit that ended before the reply arrived */
-	char early_result[RESULT_SIZE]; /* the result of that job */
-	char result[RESULT_SIZE];	/* of the job; "": it has not ended */
+	bool reloaded;	/* systemd has read the drop-in that attaches the filter */
+	bool rewritten; /* the drop-in was rewritten, so systemd may have an older version loaded */
+	char job[PATH_SIZE]; /* D-Bus object path of the systemd job; "": not known yet */
+	/* a job of this unit that ended before systemd replied to our request */
+	char early_job[PATH_SIZE];
+	char early_result[RESULT_SIZE]; /* the result of `early_job` */
+	char result[RESULT_SIZE];	/* result of the systemd job; "": the job has not ended */
 };
 
 struct systemd {
@@ -53,8 +55,10 @@ struct systemd {
 	struct unit_operation *operations;
 	size_t n_operations;
 	struct unit_watch *watches;
-	sd_event_source *reconnect_timer; /* resumes the watches on a new connection */
-	char lost_unit[256];		  /* the unit that failed last, and when */
+	/* timer for reconnecting to systemd and resuming the unit watches */
+	sd_event_source *reconnect_timer;
+	/* the unit that failed most recently; `lost_at` is the time of the failure */
+	char lost_unit[256];
 	ha_time lost_at;
 	const char *remaining_cgroup; /* see systemd_remaining_cgroup() */
 };
@@ -91,14 +95,17 @@ void systemd_fail_operation(struct unit_operation *op, const char *format, ...)
  * reply is an error or malformed.
  */
 const char *systemd_read_string_reply(sd_bus_message *m);
-/* Classify an ActiveState. Any other state is a transition. */
+/*
+ * Return whether the ActiveState of a unit means stopped, or running. In any other state, the unit
+ * is starting or stopping.
+ */
 bool systemd_is_stopped(const char *state);
 bool systemd_is_running(const char *state);
 /* Handler for replies that carry no data. It only logs errors. */
 int systemd_log_reply_error(sd_bus_message *m, void *userdata, sd_bus_error *error);
-/* Whether one of our operations on this unit is in progress. */
+/* Returns whether an operation that Holdfast began on this unit is in progress. */
 bool systemd_has_pending_operation(const struct systemd *systemd, const char *unit);
-/* Schedules a reconnection, after which all watches are resumed. */
+/* Schedules a reconnection to systemd, after which all unit watches are resumed. */
 void systemd_schedule_reconnect(struct systemd *systemd);
 void systemd_unwatch_all(struct systemd *systemd);
 

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Configures systemd to attach the BPF lease filter to an isolated unit (docs/design/kernel.md,
- * K18). */
+/*
+ * Configures systemd to attach the BPF lease filter to a unit with isolate_on_quorum_loss
+ * (docs/design/kernel.md, K18).
+ */
 #include "agent/resource/systemd_internal.h"
 #include "lib/util/file.h"
 
@@ -12,7 +14,10 @@
 
 #define DROP_IN	 "50-holdfast.conf"
 #define FILE_MAX 4096
-/* The cgroup program sees IP sockets only. These families reach other machines without one. */
+/*
+ * Socket families that an isolated unit must not use. They can reach other machines, but the BPF
+ * lease filter sees only IP sockets.
+ */
 #define UNFILTERED_FAMILIES \
 	"AF_PACKET AF_XDP AF_LLC AF_TIPC AF_RDS AF_SMC AF_IB AF_VSOCK AF_CAN AF_PPPOX AF_BLUETOOTH"
 
@@ -65,7 +70,10 @@ static bool reply_lists_filter(sd_bus_message *m, const char *program)
 	return false;
 }
 
-/* Returns 1 if the file has changed, 0 if it has not, or -errno. */
+/*
+ * Writes the drop-in file that attaches the BPF lease filter to the unit. Returns 1 if the file has
+ * changed, 0 if it has not, or -errno.
+ */
 static int write_filter_drop_in(const struct systemd *systemd, const char *unit,
 				const char *program)
 {
@@ -113,7 +121,8 @@ static int on_filter_path_reply(sd_bus_message *m, void *userdata, sd_bus_error 
 
 	op->call = sd_bus_slot_unref(op->call);
 	op->reloaded = true;
-	if (known || (reloaded && op->probe_only)) /* a probe continues even without the filter */
+	/* a probe continues even if the lease filter is not configured */
+	if (known || (reloaded && op->probe_only))
 		systemd_continue_operation(op);
 	else if (reloaded)
 		systemd_fail_operation(
@@ -141,7 +150,8 @@ static int on_daemon_reloaded(sd_bus_message *, void *userdata, sd_bus_error *)
 }
 
 /*
- * With socket activation, the sockets would belong to the socket unit, which has no lease filter.
+ * Fails the start of an isolated unit that uses socket activation. Its sockets would belong to the
+ * socket unit, which has no lease filter.
  */
 static int on_triggered_by_reply(sd_bus_message *m, void *userdata, sd_bus_error *)
 {

@@ -16,28 +16,36 @@ struct unit_watch {
 	uint16_t number;
 	char *unit;
 	sd_bus_slot *signals, *call, *substate_call;
-	sd_event_source *timer; /* queries the state again shortly after the unit has stopped */
-	/* needed because systemd sends no signal between restarts */
+	/* timer for querying the state again shortly after the unit has stopped */
+	sd_event_source *timer;
+	/*
+	 * Timer for detecting a restart loop. It is needed because systemd sends no signal between
+	 * restarts.
+	 */
 	sd_event_source *restart_loop_timer;
-	/* periodic check of the lease filter (K18); NULL: not isolated */
+	/*
+	 * Timer for the periodic check of the lease filter (K18); NULL if the unit is not isolated.
+	 */
 	sd_event_source *isolation_timer;
 	sd_bus_slot *main_pid_call;
-	bool isolation_lost;		      /* the previous check found it not isolated */
-	ha_time active_since, restarts_since; /* HA_TIME_NEVER: not active; not restarted */
+	bool isolation_lost; /* the previous check found the unit no longer isolated */
+	/* since when the unit is active, and restarting; HA_TIME_NEVER: it is not */
+	ha_time active_since, restarts_since;
 };
 
 /*
- * A unit that has stopped is queried again after this time, because `systemctl restart` stops it
- * first.
+ * Delay after which a stopped unit is queried again before it counts as failed. `systemctl restart`
+ * also stops a unit briefly.
  */
 #define RESTART_US (500 * USEC_PER_MSEC)
 /*
- * systemd restarts some units forever. A unit counts as lost if it keeps restarting for this long
- * without once staying active for this long.
+ * A unit counts as failed if systemd keeps restarting it for this long, and it never stays active
+ * for this long. Without this limit, systemd would restart some units forever.
  */
-#define RESTART_LOOP_US	     (20 * USEC_PER_SEC)
-#define ISOLATION_CHECK_US   (20 * USEC_PER_SEC)
-#define ISOLATION_RECHECK_US (2 * USEC_PER_SEC) /* tolerates a unit that is just restarting */
+#define RESTART_LOOP_US	   (20 * USEC_PER_SEC)
+#define ISOLATION_CHECK_US (20 * USEC_PER_SEC)
+/* delay before a failed isolation check is repeated, in case the unit was restarting */
+#define ISOLATION_RECHECK_US (2 * USEC_PER_SEC)
 #define RECONNECT_US	     (5 * USEC_PER_SEC) /* delay before the next connection attempt */
 
 static void query_active_state(struct unit_watch *watch);
@@ -69,7 +77,10 @@ static void report_unit_lost(struct unit_watch *watch, const char *how)
 	watch->systemd->config.lost(watch->unit, text, watch->systemd->config.userdata);
 }
 
-/* Only SubState shows that the unit has failed: a database that recovers is "activating" too. */
+/*
+ * Detects from the unit's SubState that systemd is restarting it after a failure. ActiveState
+ * cannot show that, because a database that is recovering is "activating" too.
+ */
 static int on_substate_reply(sd_bus_message *m, void *userdata, sd_bus_error *)
 {
 	struct unit_watch *watch = userdata;
@@ -147,7 +158,7 @@ static int on_properties_changed(sd_bus_message *, void *userdata, sd_bus_error 
 {
 	struct unit_watch *watch = userdata;
 
-	if (!watch->timer) /* otherwise the timer queries it soon */
+	if (!watch->timer) /* otherwise the running timer will query the state soon */
 		query_active_state(watch);
 	return 0;
 }
@@ -155,7 +166,8 @@ static int on_properties_changed(sd_bus_message *, void *userdata, sd_bus_error 
 /* ---- isolated units ---- */
 
 /*
- * An administrator may have restarted the unit without the BPF program, or mounted shared storage.
+ * Checks that the main process of a running unit is still isolated. An administrator may have
+ * restarted the unit without the BPF lease filter, or mounted shared storage.
  */
 static int on_main_pid_reply(sd_bus_message *m, void *userdata, sd_bus_error *)
 {
@@ -187,12 +199,12 @@ static int on_isolation_timer(sd_event_source *source, uint64_t, void *userdata)
 	int r = sd_event_source_set_time_relative(source, ISOLATION_CHECK_US);
 
 	if (!watch->main_pid_call && watch->systemd->bus)
-		/* retried on the next tick */
+		/* If the request fails, it is repeated when the timer next fires. */
 		(void)systemd_get_main_pid(watch->systemd, watch->unit, &call);
 	return r < 0 ? r : sd_event_source_set_enabled(source, SD_EVENT_ONESHOT);
 }
 
-void systemd_watch_isolation(struct systemd *systemd, uint16_t number)
+void systemd_watch_unit_isolation(struct systemd *systemd, uint16_t number)
 {
 	struct unit_watch *watch = systemd->watches;
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* The interface that the resource layer offers to drivers. */
+/* The table of all resource types. */
 #include "agent/resource/types.h"
 
 const struct resource_type *const resource_types[] = {

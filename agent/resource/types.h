@@ -15,8 +15,8 @@ extern const struct resource_type resource_fip, resource_exec, resource_systemd,
 const struct resource_context *resources_get_context(const struct resources *resources);
 
 /*
- * Return the per-type state created by init(), and the number of a resource, which is stable across
- * reloads.
+ * The first function returns the state that the driver of this type created in its `init` callback.
+ * The second returns the number of a resource, which unlike its index is stable across reloads.
  */
 void *resources_get_driver_state(const struct resources *resources,
 				 const struct resource_type *type);
@@ -24,10 +24,10 @@ uint16_t resources_index_to_number(const struct resources *resources, uint16_t i
 
 /*
  * Reports the outcome of the pending operation of resource `number`. If no operation is pending, a
- * failure means that the resource is lost.
+ * failure means that the running resource has failed.
  */
-void resources_report_outcome(struct resources *resources, uint16_t number, bool ok,
-			      const char *text);
+void resources_report_driver_outcome(struct resources *resources, uint16_t number, bool ok,
+				     const char *text);
 void resources_report_lost(struct resources *resources, uint16_t number, const char *text);
 /*
  * Call this when a resource was started or stopped outside Holdfast. It is ignored for a resource
@@ -43,8 +43,10 @@ void resources_log_event(struct resources *resources, uint16_t number, enum even
 			 const char *text);
 
 /*
- * Helpers for start_stop() and evaluate_probe(), for programs with the exit codes of
- * include/ipc/disk.h. `argv` is freed; NULL means that the program is missing.
+ * Ready-made parts of the driver callbacks `start_stop` and `evaluate_probe`, for helper programs
+ * with the exit codes of include/ipc/disk.h. The first function runs the program and frees `argv`,
+ * which is NULL if the program is missing. The second translates the program's exit into a probe
+ * result.
  */
 _must_check_ int resources_run_storage_helper(const struct resource_command *cmd, char **argv);
 enum resource_probe_result resources_parse_storage_exit(const struct proc_result *end);
@@ -64,8 +66,9 @@ void resource_check_drbd_config(const struct config *config, const char *directo
 				struct config_report *report);
 
 /*
- * Helpers for start_stop() and kill(), for types that run programs. The caller fills in argv, env,
- * user and secrets of `program`. An env of NULL yields -ENOMEM.
+ * Ready-made parts of the driver callbacks `start_stop` and `kill`, for resource types that run
+ * programs. The caller fills in the fields argv, env, user and secrets of `program`. If env is
+ * NULL, the result is -ENOMEM.
  */
 _must_check_ int resources_run_program(const struct resource_command *cmd,
 				       struct proc_program *program);

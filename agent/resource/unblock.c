@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Keeps the stop of a group from waiting for a multipath map without paths (docs/disk-stop.md, E14
- * and E15).
+ * Keeps the stop of a group from hanging on a multipath device that has lost all its paths
+ * (docs/disk-stop.md, E14 and E15).
  */
 #include "agent/resource/unblock.h"
 
@@ -16,14 +16,16 @@
 #include <stdlib.h>
 #include <sys/stat.h>
 
-#define FIRST_US    (300 * USEC_PER_MSEC) /* most stops finish by then, without needing a process */
+/* delay of the first check; most stops finish sooner, and then no helper is run */
+#define FIRST_US    (300 * USEC_PER_MSEC)
 #define CYCLE_US    USEC_PER_SEC
 #define ACCURACY_US (50 * USEC_PER_MSEC)
-#define RETRY_US    (10 * USEC_PER_SEC) /* after multipathd failed to restore a setting */
-#define LIMIT_US    (60 * USEC_PER_SEC)
+/* delay before retrying after multipathd has failed to restore a setting */
+#define RETRY_US (10 * USEC_PER_SEC)
+#define LIMIT_US (60 * USEC_PER_SEC)
 
 struct task {
-	uint32_t job; /* 0: none runs */
+	uint32_t job; /* ID of the running holdfast-disk job; 0: none */
 	bool restores, failing;
 	ha_time retry_at;
 };
@@ -31,7 +33,7 @@ struct task {
 struct unblock {
 	struct resources *resources;
 	sd_event_source *timer;
-	struct task tasks[RESOURCES_MAX]; /* by the number of the resource */
+	struct task tasks[RESOURCES_MAX]; /* indexed by resource number */
 };
 
 static void schedule_cycle(struct unblock *u, uint64_t us)
@@ -66,12 +68,15 @@ static void on_queueing_job_done(uint32_t job, const struct proc_result *end, vo
 	}
 }
 
-static void start_queueing_job(struct unblock *u, const struct resource_config *disk,
-			       struct task *task, bool restores)
+static void start_multipath_queueing_job(struct unblock *u, const struct resource_config *disk,
+					 struct task *task, bool restores)
 {
 	const struct resource_context *ctx = resources_get_context(u->resources);
 	char **argv = disk_build_argv(disk, restores ? "requeue" : "unblock", ctx->config, NULL);
-	/* It runs outside the resource's cgroup, which the stop empties. */
+	/*
+	 * The helper runs outside the resource's cgroup, because a stop kills all processes in that
+	 * cgroup.
+	 */
 	const struct proc_program program = {.name = disk->name,
 					     .argv = argv,
 					     .reason_prefix = DISK_REASON,
@@ -89,7 +94,8 @@ static void start_queueing_job(struct unblock *u, const struct resource_config *
 	task->restores = restores;
 }
 
-static bool has_maps_to_restore(const struct config *config, const struct resource_config *disk)
+static bool must_restore_multipath_queueing(const struct config *config,
+					    const struct resource_config *disk)
 {
 	char path[PATH_MAX];
 	struct stat st;
@@ -99,8 +105,11 @@ static bool has_maps_to_restore(const struct config *config, const struct resour
 	return stat(path, &st) == 0 && st.st_size > 0;
 }
 
-/* The disk can become due to stop while a service already hangs in its own stop. No operation
- * begins then, so nothing would call unblock_schedule_check(). */
+/*
+ * Returns whether a resource of the group is being stopped or demoted. The periodic check must
+ * continue during that time: the disk can become due to stop while a service already hangs in its
+ * own stop, and no new operation would then call unblock_schedule_check().
+ */
 static bool has_stop_in_progress(const struct resources *r, uint16_t group)
 {
 	for (uint16_t i = 0; i < r->ctx.config->n_resources; i++)
@@ -110,8 +119,11 @@ static bool has_stop_in_progress(const struct resources *r, uint16_t group)
 	return false;
 }
 
-/* Returns whether the disk needs another cycle. */
-static bool update_disk_queueing(struct unblock *u, uint16_t index)
+/*
+ * Disables or restores multipath queueing for one disk, depending on whether the disk is due to
+ * stop. Returns whether the disk must be checked again.
+ */
+static bool update_multipath_queueing(struct unblock *u, uint16_t index)
 {
 	const struct resource_context *ctx = resources_get_context(u->resources);
 	const struct resource_config *disk = &ctx->config->resources[index];
@@ -123,10 +135,10 @@ static bool update_disk_queueing(struct unblock *u, uint16_t index)
 	if (task->job)
 		return true;
 	ctx->describe(index, &context, ctx->userdata);
-	if (!context.must_stop && !has_maps_to_restore(ctx->config, disk))
+	if (!context.must_stop && !must_restore_multipath_queueing(ctx->config, disk))
 		return has_stop_in_progress(u->resources, disk->group);
 	if (context.must_stop || ha_time_reached(task->retry_at, clock_boottime()))
-		start_queueing_job(u, disk, task, !context.must_stop);
+		start_multipath_queueing_job(u, disk, task, !context.must_stop);
 	return true;
 }
 
@@ -136,7 +148,7 @@ static int on_cycle_timer(sd_event_source *, uint64_t, void *userdata)
 	bool again = false;
 
 	for (uint16_t i = 0; i < resources_get_context(u->resources)->config->n_resources; i++)
-		again |= update_disk_queueing(u, i);
+		again |= update_multipath_queueing(u, i);
 	if (again)
 		schedule_cycle(u, CYCLE_US);
 	return 0;
@@ -154,8 +166,11 @@ void unblock_schedule_check(void *state)
 		}
 }
 
-/* The first cycle continues the work of the previous daemon. */
-int unblock_begin(struct resources *resources, void **ret_state)
+/*
+ * Creates the state and schedules a first check, which continues any work that the previous daemon
+ * left unfinished.
+ */
+int unblock_init(struct resources *resources, void **ret_state)
 {
 	const struct resource_context *ctx = resources_get_context(resources);
 	struct unblock *u = calloc(1, sizeof *u);
@@ -169,14 +184,14 @@ int unblock_begin(struct resources *resources, void **ret_state)
 	if (r >= 0)
 		r = sd_event_source_set_priority(u->timer, ctx->priority);
 	if (r < 0) {
-		unblock_end(u);
+		unblock_destroy(u);
 		return r;
 	}
 	*ret_state = u;
 	return 0;
 }
 
-void unblock_end(void *state)
+void unblock_destroy(void *state)
 {
 	struct unblock *u = state;
 

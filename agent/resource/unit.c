@@ -123,9 +123,11 @@ static void on_unit_changed(const char *unit, void *userdata)
 }
 
 /*
- * RestrictAddressFamilies= does not apply to a command with the prefix "+", another drop-in can
- * override it, and the unit may have been started without it. Servers open such sockets early, and
- * the daemon must not spend long here, so only the first descriptors are inspected.
+ * Returns whether the process has an AF_PACKET or AF_XDP socket, which bypasses the lease filter.
+ * RestrictAddressFamilies= does not rule that out: it does not apply to a command with the prefix
+ * "+", another drop-in can override it, and the unit may have been started without it. Only the
+ * first descriptors are inspected, because servers open such sockets early and the daemon must not
+ * spend much time here.
  */
 static bool has_packet_socket(pid_t process, char errmsg[static EVENT_TEXT_SIZE])
 {
@@ -187,7 +189,7 @@ static void update_unit_watch(const struct resource_command *cmd)
 	}
 	systemd_watch_unit(cmd->state, cmd->number, priv->unit);
 	if (priv->isolated)
-		systemd_watch_isolation(cmd->state, cmd->number);
+		systemd_watch_unit_isolation(cmd->state, cmd->number);
 }
 
 static int start_stop_unit(const struct resource_command *cmd)
@@ -199,7 +201,7 @@ static int start_stop_unit(const struct resource_command *cmd)
 	if (priv->isolated && !cmd->stop &&
 	    ctx->get_lease_filter(program, errmsg, ctx->userdata) < 0) {
 		(void)snprintf(text, sizeof text, "cannot be isolated: %.70s", errmsg);
-		resources_report_outcome(cmd->resources, cmd->number, false, text);
+		resources_report_driver_outcome(cmd->resources, cmd->number, false, text);
 		return 0;
 	}
 	update_unit_watch(cmd);

@@ -53,7 +53,7 @@ static const struct resource_config *get_resource_config(const struct unmanaged_
 	return &resources_get_context(o->resources)->config->resources[index];
 }
 
-static bool is_node_in_group(const struct unmanaged_scan *o, uint16_t index)
+static bool may_run_on_local_node(const struct unmanaged_scan *o, uint16_t index)
 {
 	const struct resource_context *ctx = resources_get_context(o->resources);
 	struct exec_context context = {0};
@@ -62,11 +62,11 @@ static bool is_node_in_group(const struct unmanaged_scan *o, uint16_t index)
 	return context.priority > 0;
 }
 
-static bool probe_if_applicable(struct unmanaged_scan *o, uint16_t index)
+static bool probe_if_meaningful_on_this_node(struct unmanaged_scan *o, uint16_t index)
 {
 	const struct resource_config *r = get_resource_config(o, index);
 
-	if (!is_node_in_group(o, index) &&
+	if (!may_run_on_local_node(o, index) &&
 	    !(r->type->can_probe_anywhere && r->type->can_probe_anywhere(r)))
 		return false;
 	resources_probe_in_background(o->resources, index);
@@ -83,12 +83,12 @@ static int on_mounts_settled(sd_event_source *, uint64_t, void *userdata)
 
 	for (uint16_t i = 0; i < count_resources(o); i++)
 		if (get_resource_config(o, i)->type->probe_on_mount_change)
-			(void)probe_if_applicable(o, i);
+			(void)probe_if_meaningful_on_this_node(o, i);
 	start_mount_watcher(o);
 	return 0;
 }
 
-/* Mounts change in bursts, so wait for them to settle. */
+/* Schedules a probe of all disks after a short delay, because mounts change in bursts. */
 static void schedule_disk_probes(struct unmanaged_scan *o)
 {
 	if (!o->mount_timer)
@@ -117,8 +117,9 @@ static bool has_mount_resources(const struct unmanaged_scan *o)
 }
 
 /*
- * A separate process waits for the change. The kernel signals it only once, to the first poll. In
- * the daemon that would be the event loop's, which cannot identify the source.
+ * Starts a process that waits for the mount table to change. The daemon cannot wait for that
+ * itself: the kernel signals a change only to the first poll, and in the daemon that would be the
+ * event loop's own, which cannot identify the source.
  */
 static void start_mount_watcher(struct unmanaged_scan *o)
 {
@@ -140,8 +141,9 @@ static void start_mount_watcher(struct unmanaged_scan *o)
 /* ---- periodic polling ---- */
 
 /*
- * A resource agent that reports "running" on every node would cause a stop in every cycle, so its
- * probes back off exponentially.
+ * Returns whether the resource is to be probed in this polling cycle. The interval doubles each
+ * time the resource is found running, because an agent that reports "running" on every node would
+ * otherwise cause a stop in every cycle.
  */
 static bool is_probe_due(const struct unmanaged_scan *o, uint16_t index)
 {
@@ -157,7 +159,7 @@ static int on_poll_timer(sd_event_source *source, uint64_t, void *userdata)
 	bool probed = false;
 
 	while (!probed && o->next < n) {
-		probed = is_probe_due(o, o->next) && probe_if_applicable(o, o->next);
+		probed = is_probe_due(o, o->next) && probe_if_meaningful_on_this_node(o, o->next);
 		o->next++;
 	}
 	if (o->next >= n) {

@@ -18,8 +18,8 @@ void unmanaged_reload(struct unmanaged_scan *others);
 bool unmanaged_record_probe(struct unmanaged_scan *others, uint16_t index, uint8_t result);
 
 /*
- * unmanaged_probe_result() converts the exit of a probe program to an enum resource_result, or to
- * this value for RESOURCE_PROBE_IN_USE.
+ * The result that unmanaged_probe_result() returns for RESOURCE_PROBE_IN_USE. That function
+ * converts all other exits of a probe program to an enum resource_result.
  */
 #define UNMANAGED_IN_USE UINT8_MAX
 uint8_t unmanaged_probe_result(const struct resource_type *type, const struct proc_result *end);

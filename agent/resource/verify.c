@@ -21,7 +21,8 @@
 
 #define OBSERVE_US (5 * USEC_PER_SEC)
 #define VERIFY_US  (20 * USEC_PER_SEC)
-#define WINDOW_US  (60 * USEC_PER_SEC) /* beyond the timeouts, for the restart of holdfastd */
+/* how long beyond the timeouts a new item counts as the start's; allows a daemon restart */
+#define WINDOW_US (60 * USEC_PER_SEC)
 
 static struct verification **get_verification_slot(struct resources *r, uint16_t index)
 {
@@ -38,7 +39,7 @@ static const char *get_configured_mount_point(const struct resource_config *conf
 	return NULL;
 }
 
-static bool is_declaring_option(const char *option)
+static bool option_declares_footprint_item(const char *option)
 {
 	return strncmp(option, "mount=", 6) == 0 || strncmp(option, "address=", 8) == 0 ||
 	       strncmp(option, "cgroup=", 7) == 0;
@@ -60,7 +61,7 @@ static void print_declared_items(const struct resource_config *config, FILE *out
 		config->type->footprint(config, NULL, &b);
 	options = env_builder_finish(&b);
 	for (char **at = options; at && *at; at++)
-		if (is_declaring_option(*at))
+		if (option_declares_footprint_item(*at))
 			(void)fprintf(out, "%s\n", strchr(*at, '=') + 1);
 	(void)exec_env_free(options);
 }
@@ -81,7 +82,10 @@ static void add_other_resources_option(const struct config *config, uint16_t ind
 		b->failed = true;
 }
 
-/* Returns NULL on -ENOMEM. *ret_declares: the resource has a declared footprint. */
+/*
+ * Builds the arguments of a verification job, or returns NULL if memory is short. Sets
+ * *ret_declares if the resource declares a mount, an address or a cgroup.
+ */
 static char **build_footprint_argv(struct resources *r, uint16_t index, enum verify_stage stage,
 				   bool *ret_declares)
 {
@@ -96,11 +100,14 @@ static char **build_footprint_argv(struct resources *r, uint16_t index, enum ver
 	env_add(&b, "%s", resource->name);
 	env_add(&b, "%s", config->groups[resource->group].name);
 	first = b.n;
-	/* A demoted instance keeps running, so its declared items may remain. */
+	/*
+	 * A demoted clone instance keeps running, so the mounts and addresses that it declares may
+	 * remain.
+	 */
 	if (stage != STAGE_VERIFY || !r->runs[index].role_change)
 		resource->type->footprint(resource, find_driver_state(r, resource->type), &b);
 	for (size_t i = first; !b.failed && i < b.n; i++)
-		*ret_declares |= is_declaring_option(b.env[i]);
+		*ret_declares |= option_declares_footprint_item(b.env[i]);
 	env_add(&b, "window=%" PRIu64,
 		resource->start_timeout_us + resource->stop_timeout_us + (uint64_t)WINDOW_US);
 	if (r->runs[index].urgent)
@@ -112,7 +119,10 @@ static char **build_footprint_argv(struct resources *r, uint16_t index, enum ver
 
 /* ---- the end of a stage ---- */
 
-/* A stop that cannot be verified has failed. */
+/*
+ * Sets the result of a stop from the exit of its verification job. A stop that cannot be verified
+ * counts as failed.
+ */
 static void evaluate_stop_verification(struct verification *v, const struct proc_result *end)
 {
 	bool present =
@@ -164,8 +174,12 @@ struct verification *verify_collect_job(struct resources *r, uint32_t job,
 
 /* ---- the beginning of a stage ---- */
 
-/* Returns 1 if the job runs, 0 if there is nothing to do, or -errno. */
-static int start_stage_job(struct resources *r, uint16_t index, const struct verification *initial)
+/*
+ * Starts the verification job for one stage of an operation. Returns 1 if the job was started, 0 if
+ * there is nothing to verify, or -errno.
+ */
+static int start_verification_job(struct resources *r, uint16_t index,
+				  const struct verification *initial)
 {
 	_cleanup_free_ struct verification *v = malloc(sizeof *v);
 	bool declares = false;
@@ -194,8 +208,9 @@ static int start_stage_job(struct resources *r, uint16_t index, const struct ver
 }
 
 /*
- * The instances of a clone run on all nodes and cannot conflict. Only the effects of a promotion
- * can.
+ * Returns whether the mounts and addresses that this operation creates must be recorded. For a
+ * clone, that is needed only for a promotion, because its instances run on all nodes without
+ * conflict.
  */
 static bool needs_footprint_record(const struct resources *r, uint16_t index)
 {
@@ -208,7 +223,8 @@ bool verify_before_start(struct resources *r, uint16_t index, const struct resou
 {
 	const struct verification v = {.stage = STAGE_BEFORE, .cmd = *cmd};
 
-	return !cmd->stop && needs_footprint_record(r, index) && start_stage_job(r, index, &v) > 0;
+	return !cmd->stop && needs_footprint_record(r, index) &&
+	       start_verification_job(r, index, &v) > 0;
 }
 
 int verify_driver_result(struct resources *r, uint16_t index, uint8_t result, const char *text)
@@ -223,22 +239,22 @@ int verify_driver_result(struct resources *r, uint16_t index, uint8_t result, co
 	(void)snprintf(v.text, sizeof v.text, "%s", text ? text : "");
 	if (run->operation & OPERATION_PROBE) {
 		/*
-		 * For a resource that we have started, "not running" is a failure and a stop
-		 * follows, so no check is needed.
+		 * Check only resources that the daemon has not started. For the others, "not
+		 * running" is a failure and is followed by a stop anyway.
 		 */
 		v.stage = STAGE_PROBE;
 		return result != RESOURCE_RESULT_OK && config->verify_stop && !config->everywhere &&
 		       !run_marker_exists(r->marker_dir_fd, config->name) &&
-		       start_stage_job(r, index, &v) > 0;
+		       start_verification_job(r, index, &v) > 0;
 	}
 	if (result != RESOURCE_RESULT_OK)
 		return 0;
 	if (!run->stop && !run->demote) {
 		v.stage = STAGE_AFTER;
-		return needs_footprint_record(r, index) && start_stage_job(r, index, &v) > 0;
+		return needs_footprint_record(r, index) && start_verification_job(r, index, &v) > 0;
 	}
 	v.stage = config->verify_stop ? STAGE_VERIFY : STAGE_FORGET;
-	k = start_stage_job(r, index, &v);
+	k = start_verification_job(r, index, &v);
 	return k < 0 && !config->verify_stop ? 0 : k;
 }
 
@@ -253,7 +269,7 @@ bool verify_abort_job(struct resources *r, uint16_t index, uint32_t operation)
 	return true;
 }
 
-bool verify_defer_loss(struct resources *r, uint16_t index, const char *text)
+bool verify_defer_failure_report(struct resources *r, uint16_t index, const char *text)
 {
 	struct verification *v = *get_verification_slot(r, index);
 

@@ -35,7 +35,9 @@ static void check_volume_config(const struct config *config, uint16_t index,
 				     config->resources[i].name);
 }
 
-/* A node that has lost the volume acknowledges no write (U10). */
+/*
+ * Always returns true: a node that no longer owns the volume cannot complete a write to it (U10).
+ */
 static bool is_self_fencing(const struct resource_config *)
 {
 	return true;

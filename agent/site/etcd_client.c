@@ -20,13 +20,13 @@
 struct etcd_client_process {
 	struct daemon_context *ctx;
 	const struct site_client *sites;
-	char program[PATH_MAX]; /* "": it is not installed */
+	char program[PATH_MAX]; /* path of the helper program; "" if it is not installed */
 	uint64_t writer;
 	char *argv[2];
 	struct supervised_helper process;
-	uint32_t cycle; /* the outstanding cycle; 0: none */
+	uint32_t cycle; /* number of the request that awaits a reply; 0: none */
 	ha_time sent;
-	struct etcd_reply reply; /* the newest */
+	struct etcd_reply reply; /* the helper's newest reply */
 	/* callback of a pending etcd_client_set_failover_off(); NULL: none */
 	etcd_client_done_fn *done;
 	void *userdata;
@@ -162,7 +162,10 @@ static bool is_etcd_needed(const struct etcd_client_process *l)
 	return l->ctx->config->site.etcd && config_get_paired_site(l->ctx->config);
 }
 
-/* If the process hangs beyond its own timeouts, the cycle fails and the core starts another one. */
+/*
+ * Returns when the outstanding request times out. If the helper hangs beyond its own timeouts, the
+ * request fails at that time and the core starts another one.
+ */
 static ha_time cycle_timeout_at(const struct etcd_client_process *l)
 {
 	return l->cycle ? ha_time_add(l->sent, l->ctx->config->site.lease_us) : HA_TIME_NEVER;
@@ -200,7 +203,7 @@ int etcd_client_process_new(struct daemon_context *ctx, const struct site_client
 		free(l);
 		return -EIO;
 	}
-	l->writer >>= 2; /* must fit into a JSON integer */
+	l->writer >>= 2; /* the random writer ID must fit into a JSON integer */
 	l->ctx = ctx;
 	l->sites = sites;
 	l->argv[0] = l->program;

@@ -23,21 +23,25 @@ ha_time etcd_client_deadline(const struct etcd_client_process *link);
 void etcd_client_run_timers(struct etcd_client_process *link, ha_time now);
 
 /*
- * Tests etcd with one read-only cycle. It blocks, so it runs in holdfast-work
- * (agent/worker/file_jobs.c).
+ * Returns whether etcd answers a read-only request, and otherwise sets `errmsg`. This function
+ * blocks, so it runs in holdfast-work (agent/worker/file_jobs.c).
  */
 bool etcd_is_reachable(const struct config *config, char errmsg[static ETCD_TEXT_SIZE]);
 /*
- * The caller sets `writer` and `secret` in `settings`. This fills in the rest, sends it and wipes
- * it. Returns 0 or -errno.
+ * Sends the settings to the etcd helper on `fd`. The caller sets `writer` and `secret` in
+ * `settings`; this function fills in the other fields, and wipes the structure after sending it.
+ * Returns 0 or -errno.
  */
 _must_check_ int etcd_send_settings(int fd, const struct config *config,
 				    struct etcd_settings *settings);
 
-/* Executes CORE_ACTION_SITE. */
+/*
+ * Executes CORE_ACTION_SITE: asks the helper to read, and possibly write, the etcd record that says
+ * which site is active.
+ */
 void etcd_client_start_cycle(struct etcd_client_process *link, const struct core_action *action);
 
-/* Returns the last reply. Its `text` describes the problem, or is "". */
+/* Returns the helper's last reply. Its `text` describes a problem with etcd, or is "". */
 const struct etcd_reply *etcd_client_last_reply(const struct etcd_client_process *link);
 
 /*

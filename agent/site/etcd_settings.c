@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Builds the first message to holdfast-etcd, for the daemon and for the test of a new
- * configuration.
+ * Builds the settings message for holdfast-etcd. Both the daemon and the test of a new
+ * configuration use it.
  */
 #include "agent/site/etcd_client.h"
 
@@ -10,7 +10,7 @@
 #include <string.h>
 #include <sys/socket.h>
 
-#define CYCLES_PER_LEASE 5 /* as in agent/core/site/site_role.c */
+#define CYCLES_PER_LEASE 5 /* etcd requests per site lease, as in agent/core/site/site_role.c */
 
 static void copy_string_or_empty(char *to, size_t size, const char *from)
 {

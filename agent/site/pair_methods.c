@@ -15,7 +15,7 @@
 #include <string.h>
 #include <sys/random.h>
 
-#define PAIRING_TIMEOUT_US (30 * USEC_PER_SEC) /* for the other site's reply */
+#define PAIRING_TIMEOUT_US (30 * USEC_PER_SEC) /* how long to wait for the other site's reply */
 #define POLL_INTERVAL_US   (USEC_PER_SEC)
 
 static const char *get_string_param(const json_t *parameters, const char *name)
@@ -39,7 +39,10 @@ int site_identify_caller(const struct api *api, struct varlink_call *call, const
 	return i;
 }
 
-/* Has the manager continue a call with other parameters. Takes ownership of them. */
+/*
+ * Passes `call` to the manager's handler `job_name`, with new `parameters`. Takes ownership of
+ * `parameters`.
+ */
 static void continue_call_in_manager(struct api *api, struct varlink_call *call,
 				     const char *job_name, json_t *parameters)
 {
@@ -99,7 +102,10 @@ void method_site_complete_pairing(struct varlink_call *call, json_t *parameters,
 			      parameters, start_pairing_with_key);
 }
 
-/* Returns the call that still needs a reply, or NULL if its client has disconnected. */
+/*
+ * Clears the state of the pairing in progress. Returns the call that still needs a reply, or NULL
+ * if its client has disconnected.
+ */
 static struct varlink_call *end_pairing(struct api *api)
 {
 	struct varlink_call *call = api->site_pairing.call;
@@ -110,7 +116,10 @@ static struct varlink_call *end_pairing(struct api *api)
 	return call;
 }
 
-/* `parameters` are those of PeerTalk, with the other site's reply, or NULL after a timeout. */
+/*
+ * Ends a failed pairing and has the manager report the reason to the client. `parameters` are those
+ * of the PeerTalk call with the other site's reply, or NULL after a timeout.
+ */
 static void fail_pairing(struct api *api, const json_t *parameters)
 {
 	json_t *p = json_pack("{s:s, s:o*}", "address", api->site_pairing.key.address, "talk",
@@ -171,7 +180,10 @@ static void track_site_connectivity(struct api *api, const struct site_config *s
 	context_log_event(api->ctx, connected ? EVENT_SITE_CONNECTED : EVENT_SITE_LOST, 0, 0, text);
 }
 
-/* Needed after `keygen --rotate`, before the old key is dropped. */
+/*
+ * Re-encrypts a site's secret with the current cluster key if it was encrypted with the previous
+ * one. This must happen after `keygen --rotate`, before the old key is dropped.
+ */
 static void reencrypt_site_secret(struct api *api, const struct site_config *site)
 {
 	uint8_t secret[SITE_SECRET_BYTES];

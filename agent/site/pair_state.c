@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Tracks the states of volume pairs ("States of a pair" in docs/design/volumes.md). The node that
- * has the volume observes the state and announces it to the others in events.
+ * Tracks the state of each volume's replication to another site, called a pair ("States of a pair"
+ * in docs/design/volumes.md). The node that uses the volume observes the state and announces it to
+ * the other nodes in events.
  */
 #include "agent/api/internal.h"
 
@@ -12,14 +13,17 @@
 #include <string.h>
 
 /*
- * Delay before reporting a cut link or a split: the link may still be connecting, and the replicas
- * may not have been compared yet.
+ * Delay before reporting a lost link or a possible split brain. The link may still be connecting,
+ * and the replicas may not have been compared yet.
  */
 #define STATE_DEBOUNCE_US (3 * USEC_PER_SEC)
 
 /* ---- lookups ---- */
 
-/* Resets the entry if the volume has a new pair, to which the old pair's state does not apply. */
+/*
+ * Resets the runtime state `live` if its volume has been paired anew, because the state of the old
+ * site replication does not apply. Returns `live`.
+ */
 static struct pair_runtime *reset_if_pair_replaced(const struct api *api, struct pair_runtime *live)
 {
 	const struct pair_config *pair = pair_find_by_volume_id(api->ctx->config, live->id);
@@ -88,11 +92,11 @@ struct pair_term pair_newest_remote_term(struct api *api, const struct pair_conf
 		       : newest;
 }
 
-/* ---- the node that has the volume ---- */
+/* ---- on the node that uses the volume ---- */
 
 /*
- * Returns whether there is a split, assuming that `ours` and `theirs` say which replicas were
- * written standalone.
+ * Returns whether the two sites are in split brain. `ours` and `theirs` say whether the local and
+ * the remote replica have been written without the other.
  */
 static bool is_split_brain(const struct pair_runtime *live, const struct pair_local_state *local,
 			   bool ours, bool theirs)
@@ -129,7 +133,8 @@ static enum pair_state observe_pair_state(struct api *api, const struct pair_con
 	if (pair_detect_split(live, report, local) != PAIR_SPLIT_NONE)
 		return PAIR_STATE_SPLIT;
 	if (pair->until_s && pair->accept_loss && !pair->source && !report->connected)
-		return PAIR_STATE_CUT; /* so that take_over_if_site_lost() need not wait */
+		/* report the lost link, so that take_over_if_site_lost() need not wait */
+		return PAIR_STATE_CUT;
 	if (pair->until_s || moves)
 		return PAIR_STATE_SWITCHING;
 	if (pair->paused || (live->has_remote && live->remote_config.paused))
@@ -169,7 +174,10 @@ static enum event_id event_for_pair_state(enum pair_state state)
 	}
 }
 
-/* Example: "osaka cannot be reached. The copy lacks at least the last 1.5 s" */
+/*
+ * Formats the event text for a state of a site replication, for example "osaka cannot be reached.
+ * The copy lacks at least the last 1.5 s".
+ */
 static void format_pair_state_text(const struct pair_config *pair, enum pair_state state,
 				   uint64_t complete_us, char text[static EVENT_TEXT_SIZE])
 {
@@ -277,8 +285,8 @@ void pair_apply_event(struct api *api, const struct event *event, const struct e
 }
 
 /*
- * Returns true if no node has the volume, because its group is down or failed to start. No node
- * then observes the pair.
+ * Returns true if no node uses the volume, because its group is down or failed to start. No node
+ * then observes the state of its site replication.
  */
 static bool is_volume_inactive(const struct api *api, uint16_t resource)
 {

@@ -2,8 +2,8 @@
 /*
  * Decides, for each volume with a replica on this node, whether it may be used and whether it is
  * replicated to the other site (docs/design/volumes.md, Y3 to Y9). The inputs are the configuration
- * and the other site's messages. The node that has the volume also executes the next step of the
- * switch protocol (agent/site/proxy/terms.c).
+ * and the other site's messages. The node that uses the volume also executes the next step of the
+ * switchover protocol between the sites (agent/site/proxy/terms.c).
  */
 #include "agent/api/internal.h"
 
@@ -16,15 +16,16 @@
 
 /* The state of one paired volume at one moment. */
 struct pair_snapshot {
-	uint8_t volume; /* index */
+	uint8_t volume; /* the volume's index in the configuration */
 	uint32_t id;
 	const struct pair_config *pair;
 	struct pair_runtime *live;
-	bool here;   /* this node has the volume */
-	bool frozen; /* its writes are suspended, and another node may get the volume (U2) */
-	const struct volume_pair_report *report; /* NULL: not `here`, or no report yet */
+	bool here;   /* the volume is promoted on this node */
+	bool frozen; /* writes are suspended, and another node may take the volume over (U2) */
+	/* NULL if `here` is false or there is no report yet */
+	const struct volume_pair_report *report;
 	struct core_volume_info info;
-	struct pair_local_state local; /* without `report`, only the part from the configuration */
+	struct pair_local_state local; /* if `report` is NULL, only the configured fields are set */
 };
 
 /* ---- collecting the state ---- */
@@ -68,9 +69,9 @@ bool pair_get_local_side(struct api *api, const struct pair_config *pair,
 /* ---- whether the volume may be used here ---- */
 
 /*
- * A cluster that has just started does not know whether the other site was made the source
- * meanwhile, so it waits to hear from that site. A cluster that is already running does not wait
- * (Y5).
+ * Returns whether the volume no longer has to wait for the other site after start-up. A cluster
+ * that has just started does not know whether the other site was made the source meanwhile, so it
+ * waits to hear from that site. A cluster that is already running does not wait (Y5).
  */
 static bool is_startup_wait_over(const struct api *api, const struct pair_snapshot *snap,
 				 ha_time now)
@@ -82,7 +83,10 @@ static bool is_startup_wait_over(const struct api *api, const struct pair_snapsh
 
 	if (resource != UINT16_MAX)
 		core_get_group_info(api->ctx->core, config->resources[resource].group, now, &group);
-	/* A node that is only about to start the volume has not waited either. */
+	/*
+	 * The wait is over if the volume is online on another node. A node that is only about to
+	 * start it may still be waiting itself.
+	 */
 	if (group.current != NODE_NONE && group.current != api->ctx->self &&
 	    core_get_resource_state(api->ctx->core, resource, group.current) == RESOURCE_ONLINE)
 		return true;
@@ -95,8 +99,9 @@ static bool is_startup_wait_over(const struct api *api, const struct pair_snapsh
 }
 
 /*
- * If an administrator has made both sites the source, neither stops because of that. But neither
- * starts with stale data.
+ * Returns whether this site may use the volume. If an administrator has made both sites the source,
+ * a site that already uses the volume keeps it, but a site with an older term does not start on its
+ * stale data.
  */
 static bool should_serve_volume(struct api *api, const struct pair_snapshot *snap, ha_time now)
 {
@@ -116,7 +121,10 @@ static bool has_same_replication_mode(const struct pair_config *pair,
 	return pair->mode == remote->mode && pair->wait_when_cut == remote->wait_when_cut;
 }
 
-/* For a pair that replicates only at snapshots, the source decides when to connect. */
+/*
+ * Returns whether data should be replicated now. That is always so, except in the mode
+ * SnapshotsOnly, in which the source requests replication for each snapshot.
+ */
 static bool is_replication_due(const struct pair_snapshot *snap)
 {
 	return snap->pair->mode != PAIR_SNAPSHOTS_ONLY ||
@@ -125,8 +133,8 @@ static bool is_replication_due(const struct pair_snapshot *snap)
 }
 
 /*
- * An established link can change between Sync and Async, but DRBD needs the same mode at both sites
- * to connect.
+ * Returns whether the two sites' replication modes allow a connection. An established link can
+ * change between Sync and Async, but DRBD needs the same mode at both sites to connect.
  */
 static bool are_modes_compatible(const struct pair_snapshot *snap, bool connected)
 {
@@ -142,7 +150,8 @@ static bool may_connect_sites(const struct pair_snapshot *snap)
 	const struct pair_runtime *live = snap->live;
 	bool connected = snap->report && snap->report->connected;
 
-	if (!live->has_remote) /* this daemon has just started: change nothing */
+	/* nothing is known of the other site yet, so keep the current state */
+	if (!live->has_remote)
 		return connected;
 	return !snap->pair->paused && !live->remote_config.paused &&
 	       are_modes_compatible(snap, connected) && is_replication_due(snap) &&
@@ -159,7 +168,8 @@ static void send_pair_directive(struct api *api, const struct pair_snapshot *sna
 
 	if (site < 0)
 		return;
-	memset(&to, 0, sizeof to); /* the struct is compared bytewise */
+	/* clear the padding too, because the struct is compared bytewise */
+	memset(&to, 0, sizeof to);
 	to.kind = VOLUME_MESSAGE_PAIR;
 	to.id = snap->id;
 	/* Keep serving until the volume's users have stopped. */
@@ -175,9 +185,12 @@ static void send_pair_directive(struct api *api, const struct pair_snapshot *sna
 	explicit_bzero(to.secret, sizeof to.secret);
 }
 
-/* ---- the next step ---- */
+/* ---- the next step of a switchover between sites ---- */
 
-/* The mode with more changes wins. If both have as many, the source's mode wins. */
+/*
+ * Returns whether this site must adopt the other site's replication mode. The mode that has been
+ * changed more often wins. If the counts are equal, the source's mode wins.
+ */
 static bool is_local_mode_outdated(const struct pair_snapshot *snap)
 {
 	const struct pair_report *remote = &snap->live->remote_config;
@@ -196,7 +209,7 @@ static void start_next_pair_job(struct api *api, const struct pair_snapshot *sna
 
 	if (!snap->report || !live->has_remote || manager_is_changing_config(api->manager))
 		return;
-	/* otherwise the switch would suspend I/O for long (Y6) */
+	/* switch over only when in sync, or I/O would be suspended for a long time (Y6) */
 	theirs.eligible &= snap->report->in_sync;
 	step = pair_next_step(&snap->local, &theirs);
 	if (step != PAIR_IDLE && step != PAIR_SPLIT)
@@ -238,8 +251,9 @@ static void snapshot_received_data(struct api *api, const struct pair_snapshot *
 /* ---- all volumes ---- */
 
 /*
- * A volume has no device while a snapshot is being restored. With VOLUME_ROLLBACK_NONE, a current
- * user keeps its device.
+ * Returns whether the volume should have a block device. It has none while a snapshot is being
+ * restored. If the restore is VOLUME_ROLLBACK_NONE, which changes no data, a service that already
+ * uses the device keeps it.
  */
 static bool should_have_device(const struct api *api, uint8_t index)
 {
@@ -293,10 +307,14 @@ void pair_update_all(struct api *api, ha_time now)
 		snap = collect_pair_snapshot(api, i, pair);
 		send_pair_directive(api, &snap, now);
 		if (!snap.here) {
-			snap.live->has_remote = false; /* another node handles this pair */
+			/* the node that uses the volume handles its site replication */
+			snap.live->has_remote = false;
 			continue;
 		}
-		/* otherwise its connections, and their data, could outlive its ownership */
+		/*
+		 * do not replicate a frozen volume, whose connections could keep sending data after
+		 * another node has taken it over
+		 */
 		if (!snap.frozen)
 			carried[n++] = volume->id;
 		if (snap.report)

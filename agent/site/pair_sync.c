@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * The messages about volume pairs between two sites. Any node sends the data from the
- * configuration; the two nodes that have the volume also exchange their observations
- * (docs/design/volumes.md, Y7a). Everything is repeated periodically, so no single message matters.
+ * The messages about replicated volumes (pairs) that two sites exchange. Any node sends the data
+ * from the configuration; the two nodes that use the volume also exchange their observations
+ * (docs/design/volumes.md, Y7a). Everything is repeated periodically, so the loss of a message is
+ * harmless.
  */
 #include "agent/api/internal.h"
 
@@ -14,12 +15,18 @@
 #include <string.h>
 
 #define MESSAGE_INTERVAL_MS 500
-/* a remote node may have an outdated configuration */
+/*
+ * how long the other site must omit a pair before it is ended here, because a remote node may have
+ * an outdated configuration
+ */
 #define PAIR_GONE_TIMEOUT_US (30 * USEC_PER_SEC)
 
 /* ---- JSON encoding ---- */
 
-/* Returns the data that any node can send, or NULL if the volume no longer exists. */
+/*
+ * Returns the JSON description of a site replication as far as it follows from the configuration,
+ * so that any node can send it. Returns NULL if the volume no longer exists.
+ */
 static json_t *pair_config_to_json(const struct api *api, const struct pair_config *pair)
 {
 	const struct config *config = api->ctx->config;
@@ -141,7 +148,10 @@ json_t *pair_list_to_json(const struct api *api, const struct site_config *site)
 
 /* ---- which site is the source ---- */
 
-/* The site link notices a site that has lost power sooner than DRBD does. */
+/*
+ * Returns whether the other site's messages still arrive. This detects a site that has lost power
+ * sooner than DRBD does.
+ */
 static bool is_remote_site_connected(struct api *api, const struct pair_config *pair)
 {
 	const struct remote_site_state *site_state = pair_get_remote_site(api, pair);
@@ -150,8 +160,9 @@ static bool is_remote_site_connected(struct api *api, const struct pair_config *
 }
 
 /*
- * A site that still sends data is alive and may write, even if this node has no messages from it.
- * DRBD notices a site that has lost power within 8 s.
+ * Returns whether both the other site's messages and its DRBD link are lost. A site that still
+ * sends data is alive and may write, even if this node gets no messages from it. DRBD notices a
+ * site that has lost power within 8 s.
  */
 static bool is_remote_site_lost(struct api *api, const struct pair_config *pair,
 				enum pair_state state)
@@ -169,8 +180,8 @@ static void start_forced_takeover(struct api *api, const struct volume_config *v
 }
 
 /*
- * Takes the volume over if a switch is waiting for the other site, that site has been lost since,
- * and data loss was accepted. Returns true if it did.
+ * Takes the volume over if a switchover is waiting for the other site, that site has been lost
+ * since, and the administrator has accepted data loss. Returns true if it has started the takeover.
  */
 static bool take_over_if_site_lost(struct api *api, const struct volume_config *volume)
 {
@@ -201,7 +212,7 @@ void pair_move_source(struct api *api, const struct volume_config *volume, bool 
 		start_forced_takeover(api, volume, pair);
 }
 
-/* ---- used pairing keys, ended pairs, expired switches ---- */
+/* ---- used pairing keys, ended site replications, expired switchovers ---- */
 
 static void bind_pair_if_key_used(struct api *api, const struct volume_config *volume,
 				  const struct pair_config *pair)
@@ -223,8 +234,8 @@ static void bind_pair_if_key_used(struct api *api, const struct volume_config *v
 }
 
 /*
- * Ends a pair that the other site has not listed for some time, although it is connected and its
- * messages are valid.
+ * Ends a site replication that the other site has not listed for PAIR_GONE_TIMEOUT_US, although
+ * that site is connected and its messages are valid.
  */
 static void end_pair_if_gone_remotely(struct api *api, const struct volume_config *volume,
 				      const struct pair_config *pair, ha_time now)
@@ -268,7 +279,7 @@ void pair_reconcile_with_remote(struct api *api, ha_time now)
 	}
 }
 
-/* ---- between the nodes that have the volume ---- */
+/* ---- between the nodes that use the volume ---- */
 
 static json_t *pair_status_to_json(struct api *api, const struct pair_config *pair, uint32_t id)
 {
@@ -278,7 +289,7 @@ static json_t *pair_status_to_json(struct api *api, const struct pair_config *pa
 	struct pair_local_state local;
 
 	if (!msg || !pair_get_local_side(api, pair, &local))
-		return msg; /* the rest is not known yet */
+		return msg; /* this node has no observations of the replica yet */
 	(void)json_object_update_new(
 		msg, json_pack("{s:b, s:b, s:b, s:b, s:b}", "able", report->consistent, "wants",
 			       !pair->source && pair->until_s, "alone", local.diverged, "written",

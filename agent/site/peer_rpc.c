@@ -2,8 +2,8 @@
 /*
  * The RPCs between sites (docs/design/volumes.md, Y2). The site proxy asks this daemon for the next
  * message (PeerTalk), sends it to a daemon of the other site (PeerPair, PeerHello), and returns the
- * reply with its next PeerTalk. Other sites can call no other methods, and each acts only for
- * itself.
+ * reply with its next PeerTalk. Another site can call only the Peer methods, and only on its own
+ * behalf.
  */
 #include "agent/api/internal.h"
 
@@ -17,7 +17,7 @@
 #include <string.h>
 #include <sys/random.h>
 
-/* between configuration changes that a site triggers */
+/* minimum interval between configuration changes that another site triggers */
 #define UPDATE_INTERVAL_MIN_US (30 * USEC_PER_SEC)
 
 static const char *get_string_param(const json_t *parameters, const char *name)
@@ -28,8 +28,9 @@ static const char *get_string_param(const json_t *parameters, const char *name)
 /* ---- describing this cluster ---- */
 
 /*
- * Lists the configured address first and then those of the nodes, because it may be a floating IP
- * that is down.
+ * Returns the addresses at which another site can reach this cluster. The configured site address
+ * comes first. The nodes' addresses follow, because the site address may be a floating IP that is
+ * down.
  */
 static json_t *local_addresses_to_json(const struct config *config)
 {
@@ -100,7 +101,7 @@ static json_t *build_hello_message(struct api *api, const struct site_config *si
 
 	if (site_client_decrypt_secret(api->sites, site->secret, secret) >= 0)
 		hex_encode(secret, SITE_SECRET_BYTES, tag);
-	tag[2 * SITE_TAG_BYTES] = '\0'; /* the rest is secret */
+	tag[2 * SITE_TAG_BYTES] = '\0'; /* send only the tag at the start; the rest is secret */
 	explicit_bzero(secret, sizeof secret);
 	(void)json_object_set_new(msg, "tag", json_string(tag));
 	return msg;
@@ -113,7 +114,10 @@ static void reply_with_next_message(const struct api *api, struct varlink_call *
 					 (int)site_role_message_interval_ms(api)));
 }
 
-/* Only our own site proxy may call this. Only root can set that origin. */
+/*
+ * Returns whether the caller is this node's own site proxy, and otherwise rejects the call. The
+ * proxy is recognized by its origin name, which only root can set.
+ */
 static bool check_caller_is_site_proxy(struct varlink_call *call)
 {
 	const char *origin = varlink_call_origin(call);
@@ -154,7 +158,7 @@ void method_peer_talk(struct varlink_call *call, json_t *parameters, void *userd
 	i = site_find_by_id(config, (uint32_t)id);
 	if (i >= 0 && !first && !site_role_on_demote_reply(api, &config->sites[i], parameters))
 		handle_hello_reply(api, (uint32_t)id, parameters);
-	config = api->ctx->config; /* that may have activated another configuration */
+	config = api->ctx->config;
 	i = site_find_by_id(config, (uint32_t)id);
 	demote = i < 0 || json_object_get(parameters, "error")
 			 ? NULL
@@ -171,8 +175,9 @@ void method_peer_talk(struct varlink_call *call, json_t *parameters, void *userd
 /* ---- PeerPair, PeerHello ---- */
 
 /*
- * Each caller that has the pairing key gets a secret of its own, as often as it asks. The first one
- * to use its secret becomes the other site, and all other secrets are then worthless.
+ * Handles PeerPair. Each caller that has the pairing key gets a new secret, as often as it asks.
+ * The first caller to use its secret becomes the paired site, and all other secrets are then
+ * worthless.
  */
 void method_peer_pair(struct varlink_call *call, json_t *, void *userdata)
 {
@@ -265,10 +270,12 @@ void method_peer_hello(struct varlink_call *call, json_t *parameters, void *user
 		  (site->cluster_uuid ? site_address_changed(site, msg)
 				      : add_encrypted_secret(api, site, msg));
 	if (changes)
-		/* so that the site cannot keep us busy */
+		/*
+		 * limit the rate, so that the other site cannot keep this cluster busy with
+		 * configuration changes
+		 */
 		remote->change_at = ha_time_add(now, UPDATE_INTERVAL_MIN_US);
 	site_role_on_message(api, site, parameters);
-	/* that may have activated another configuration */
 	i = site_identify_caller(api, call, "site-");
 	if (i >= 0)
 		api_reply_or_oom(call, build_site_status_message(api, &api->ctx->config->sites[i]));

@@ -16,15 +16,16 @@
 
 #define STATUS_VALID_MAX_US USEC_PER_SEC /* longest validity of a SiteStatus reply */
 #define SITE_REACHABLE_US   SITE_TIMEOUT_US
-#define FORWARD_TIMEOUT_US  (20 * USEC_PER_SEC) /* for the other site's reply */
+#define FORWARD_TIMEOUT_US  (20 * USEC_PER_SEC) /* how long to wait for the other site's reply */
 #define MESSAGE_INTERVAL_MS 1000
-#define PEER_LEASE_MAX_US   (3600 * USEC_PER_SEC) /* a longer lease is ignored */
+/* a longer promise of the other site to stay passive is ignored */
+#define PEER_LEASE_MAX_US (3600 * USEC_PER_SEC)
 
 /* ---- messages between sites ---- */
 
 /*
- * Returns false while the other site is not yet the source of every volume whose group runs only at
- * the active site (Z10).
+ * Returns whether the other site has become the replication source of every volume whose group runs
+ * only at the active site (Z10).
  */
 static bool are_site_volumes_released(const struct config *config)
 {
@@ -41,8 +42,9 @@ static bool are_site_volumes_released(const struct config *config)
 }
 
 /*
- * Formats our request for the other site's promise to stay passive (Z12). `at_us` is meaningful
- * only to this incarnation of this node, so the request names both.
+ * Formats this site's request for the other site's promise to stay passive (Z12). The timestamp
+ * `at_us` is meaningful only to this incarnation of this node, so the request also contains the
+ * node and its incarnation.
  */
 static void format_lease_request(const struct api *api, uint64_t at_us, char ret[SITE_REQUEST_SIZE])
 {
@@ -54,8 +56,8 @@ static void format_lease_request(const struct api *api, uint64_t at_us, char ret
 }
 
 /*
- * Returns when this incarnation of this node sent the request `text`, or ZERO if it did not send
- * it.
+ * Returns when this incarnation of this node sent the request `text`, or HA_TIME_ZERO if the
+ * request came from another node or incarnation.
  */
 static ha_time parse_lease_request_time(const struct api *api, const char *text)
 {
@@ -98,7 +100,10 @@ void site_role_add_to_message(struct api *api, const struct site_config *site, j
 	(void)json_object_set_new(msg, "role", role);
 }
 
-/* The interval is shorter while one site depends on the other's promise to stay active. */
+/*
+ * The interval is shorter while one site can stay active only because the other promises to stay
+ * passive.
+ */
 unsigned int site_role_message_interval_ms(const struct api *api)
 {
 	uint64_t lease_ms = api->ctx->config->site.lease_us / USEC_PER_MSEC,
@@ -113,8 +118,8 @@ unsigned int site_role_message_interval_ms(const struct api *api)
 }
 
 /*
- * Saves the other site's lease request, to be answered in our next message, and parses the lease
- * that it grants us.
+ * Reads the other site's part of the exchange of promises to stay passive. Its request is saved, to
+ * be answered in this site's next message, and the promise that it gives is stored in `report`.
  */
 static void parse_peer_site_lease(struct api *api, const struct site_config *site,
 				  const json_t *role, struct peer_site_report *report)
@@ -225,7 +230,10 @@ bool site_role_on_demote_reply(struct api *api, const struct site_config *site,
 	return true;
 }
 
-/* Volumes of groups that run only at the active site must have their source at that site (Z10). */
+/*
+ * Moves the replication source of each volume whose group runs only at the active site to that site
+ * (Z10).
+ */
 static void move_volumes_to_active_site(struct api *api, ha_time now)
 {
 	const struct config *config = api->ctx->config;
@@ -236,7 +244,7 @@ static void move_volumes_to_active_site(struct api *api, ha_time now)
 	core_get_site_info(api->ctx->core, now, &info);
 	if (!self.quorate || self.view.coordinator != api->ctx->self ||
 	    (info.role != SITE_ACTIVE && info.role != SITE_LEAVING))
-		return; /* the other site takes care of it */
+		return; /* only the coordinator of the active site moves volumes */
 	for (uint8_t i = 0; i < config->n_pairs; i++) {
 		int volume = config_find_volume(config, config->pairs[i].name);
 		uint16_t r = volume < 0 ? UINT16_MAX
@@ -248,8 +256,9 @@ static void move_volumes_to_active_site(struct api *api, ha_time now)
 }
 
 /*
- * The other site became unreachable just before the request was forwarded. A client that has
- * accepted data loss need not repeat its command.
+ * Handles a promote request that the other site has not answered in time, because that site became
+ * unreachable just before the request was forwarded. If the client has accepted data loss, this
+ * site is promoted anyway, so that the client need not repeat its command.
  */
 static void on_remote_demotion_timeout(struct api *api)
 {
@@ -322,7 +331,7 @@ void method_site_change_role(struct varlink_call *call, json_t *parameters, void
 	promote |= toggle && !is_site_active(&info);
 	command.kind = promote ? REQUEST_SITE_PROMOTE : REQUEST_SITE_DEMOTE;
 	command.force = promote && force;
-	if (toggle) /* of two simultaneous switches, one is rejected (Z9) */
+	if (toggle) /* of two simultaneous switchovers, one must be rejected (Z9) */
 		command.value =
 			core_get_request_revision(ctx->core, (const struct request *)&command);
 	newest = info.peer_report.term > info.term ? info.peer_report.term : info.term;

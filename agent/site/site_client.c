@@ -25,11 +25,12 @@
 
 struct site_client {
 	struct daemon_context *ctx;
-	char program[PATH_MAX]; /* "": it is not installed */
+	char program[PATH_MAX]; /* path of the proxy program; "" if it is not installed */
 	char *argv[2];
 	struct hb_keys keys;
-	struct site_key pairing_key; /* uuid "": none */
-	/* IDs of the replicated volumes, in stable slots; 0: free */
+	/* key of a pairing in progress; its uuid is "" if there is none */
+	struct site_key pairing_key;
+	/* IDs of the replicated volumes, each of which keeps its slot; 0: the slot is free */
 	uint32_t volumes[SITE_VOLUMES_MAX];
 	struct site_transfer_stats reports[SITE_VOLUMES_MAX];
 	struct supervised_helper process;
@@ -83,7 +84,10 @@ void site_client_derive_etcd_secret(const struct site_client *p, const struct si
 
 /* ---- settings ---- */
 
-/* Addresses that cannot be parsed are skipped. */
+/*
+ * Copies the site's addresses into the proxy settings `link`. Addresses that cannot be parsed are
+ * skipped.
+ */
 static void fill_site_addresses(const struct site_config *site, struct site_link *link)
 {
 	char text[SITE_ENDPOINT_SIZE];
@@ -152,8 +156,8 @@ static void fill_volume_settings(const struct config *config, uint32_t id,
 }
 
 /*
- * The proxy listens on all addresses, because the one that other sites use may be a floating IP or
- * be translated by NAT.
+ * Returns the wildcard address on which the proxy listens. It cannot bind to the address that other
+ * sites use, which may be a floating IP or be translated by NAT.
  */
 static struct sockaddr_storage listen_address(const struct config *config)
 {
@@ -244,13 +248,16 @@ struct site_client *site_client_free(struct site_client *p)
 {
 	if (!p)
 		return NULL;
-	supervise_close_socket(&p->process); /* this makes it exit */
+	supervise_close_socket(&p->process); /* closing the socket makes the proxy exit */
 	explicit_bzero(p, sizeof *p);
 	free(p);
 	return NULL;
 }
 
-/* If the proxy is not reading, closing its input makes it exit. */
+/*
+ * Sends the current settings to a running proxy. If the proxy is not reading, or is no longer
+ * needed, its socket is closed, which makes it exit.
+ */
 static void resend_proxy_settings(struct site_client *p)
 {
 	if (p->process.fd >= 0 && (!p->ctx->config->site.address || send_proxy_settings(p) < 0))

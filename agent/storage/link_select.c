@@ -2,11 +2,15 @@
 /* Selects the link that connects the two replicas of a volume (docs/design/volumes.md, U9b). */
 #include "agent/storage/link_select.h"
 
-/* nodes that have just met see each other on one link first */
+/*
+ * delay before leaving a link that does not work, because nodes that have just met see each other
+ * on one link first
+ */
 #define LINK_SETTLE_US (500 * USEC_PER_MSEC)
 /* a better link must work this long before it is used */
-#define FAILBACK_US	   (30 * USEC_PER_SEC)
-#define CONNECT_TIMEOUT_US (10 * USEC_PER_SEC) /* DRBD needs some seconds */
+#define FAILBACK_US (30 * USEC_PER_SEC)
+/* a link is abandoned if DRBD does not connect on it within this time */
+#define CONNECT_TIMEOUT_US (10 * USEC_PER_SEC)
 #define AVOID_US	   (3600 * USEC_PER_SEC)
 
 static bool link_mask_has(uint8_t mask, uint8_t link)
@@ -22,7 +26,7 @@ static void update_working_links(struct link_selection *l, uint8_t working, ha_t
 	l->working = working;
 }
 
-/* Returns the current link if the mask has none. */
+/* Returns the best of the links in `mask`, or the current link if the mask contains none. */
 static uint8_t best_link_in_mask(const struct link_selection *l, const struct link_select_input *f,
 				 uint8_t mask)
 {
@@ -65,7 +69,10 @@ static uint8_t reevaluate_link(struct link_selection *l, const struct link_selec
 	return ha_time_since(now, l->working_since[best]) >= FAILBACK_US ? best : l->link;
 }
 
-/* The peer's choice is unknown. It is usually the best link on which we receive heartbeats. */
+/*
+ * Guesses which link the peer has selected, since the nodes do not exchange their choices. It is
+ * usually the best link on which this node receives heartbeats.
+ */
 static uint8_t guess_peer_link(const struct link_selection *l, const struct link_select_input *f)
 {
 	return f->receiving ? best_link_in_mask(l, f, f->receiving) : l->preferred;
@@ -92,8 +99,8 @@ bool link_select_update(struct link_selection *l, const struct link_select_input
 		if (link_mask_has(f->working, l->preferred) || !link_mask_has(f->working, l->link))
 			l->link = l->preferred;
 		/*
-		 * DRBD may still be connected, and disconnecting would make writes wait for this
-		 * daemon.
+		 * After a restart of the daemon, keep the previous link: DRBD may still be
+		 * connected on it, and disconnecting would make writes wait for this daemon.
 		 */
 		if (first)
 			l->link = f->previous && f->previous <= f->n ? f->previous - 1

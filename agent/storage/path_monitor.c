@@ -30,7 +30,7 @@ static bool on_path_report(void *userdata)
 
 	if (n <= 0)
 		return n < 0 && (errno == EAGAIN || errno == EINTR);
-	if (!s->configured) /* resource indexes have changed */
+	if (!s->configured) /* ignore the report, because resource indexes have changed */
 		return true;
 	text[n] = '\0';
 	path_report_parse(text, &s->report);
@@ -84,7 +84,10 @@ static bool append_disk_argument(char **argv, size_t *n, unsigned int number, co
 	return true;
 }
 
-/* Returns 0 or -ENOMEM. *ret is NULL if this node has no shared disks. */
+/*
+ * Builds the command line of the helper, with one argument per shared disk. Returns 0 or -ENOMEM.
+ * *ret is NULL if this node has no shared disks.
+ */
 static int build_helper_argv(const struct daemon_context *ctx, char ***ret)
 {
 	static const char *const flags[2][2] = {{"", "r"}, {"l", "lr"}};
@@ -142,8 +145,8 @@ static void reconfigure_helper(struct path_monitor *s, ha_time now)
 }
 
 /*
- * Returns true if the process has not reported for too long. The state of the paths is then
- * unknown.
+ * Starts the helper if that is due, and terminates it if it has stopped reporting. Returns true if
+ * there has been no report for too long, so that the state of the paths is unknown.
  */
 static bool supervise_helper(struct path_monitor *s, ha_time now)
 {
@@ -168,7 +171,11 @@ static bool is_resource_active_here(const struct path_monitor *s, uint16_t resou
 	return core_get_resource_state(s->ctx->core, resource, s->ctx->self) != RESOURCE_OFFLINE;
 }
 
-/* A dependency may provide the disk, for example by an iSCSI login. */
+/*
+ * Returns whether the resource's disk should be present now. If the resource has dependencies, one
+ * of them may provide the disk, for example by an iSCSI login, so the disk is expected only while
+ * the resource is active.
+ */
 static bool is_disk_expected(const struct path_monitor *s, uint16_t resource)
 {
 	return s->ctx->config->resources[resource].n_deps == 0 ||
@@ -191,8 +198,8 @@ const char *path_monitor_resource_blocker(const struct path_monitor *s, uint16_t
 }
 
 /*
- * Tells the core when a group loses or regains access to its disks, and pauses its checks meanwhile
- * (E21).
+ * Tells the core when a group loses or regains access to its disks, and pauses the group's health
+ * checks while access is lost (E21).
  */
 static void report_group_storage_access(struct path_monitor *s, uint16_t group, ha_time now)
 {
@@ -300,7 +307,8 @@ void path_monitor_update(struct path_monitor *s, ha_time now)
 	if (!s->configured)
 		return;
 	stale = supervise_helper(s, now);
-	if (s->argv && !s->current && !stale) /* until the first report, the last state stands */
+	/* keep the last known state until the first report arrives */
+	if (s->argv && !s->current && !stale)
 		return;
 	if (!stale)
 		log_changed_disk_paths(s);
@@ -311,7 +319,10 @@ void path_monitor_update(struct path_monitor *s, ha_time now)
 		report_group_storage_access(s, g, now);
 }
 
-/* Each run of the daemon, and each `server start`, announces the node's paths from the start. */
+/*
+ * Returns whether `event` clears a node's known disk paths. After each start of the daemon, and
+ * after each `server start`, the node announces its paths anew.
+ */
 static bool event_resets_paths(const struct event *event)
 {
 	return event->id == EVENT_AGENT_STARTED || event->id == EVENT_AGENT_RESUMED;
@@ -328,8 +339,8 @@ void path_monitor_on_local_event(struct path_monitor *s, const struct event *eve
 /* ---- events of all nodes ---- */
 
 /*
- * Returns an unused entry. A disk with failed paths may replace a healthy one. Returns NULL if none
- * is left.
+ * Returns an unused entry in the node's list of disks. If the list is full, a disk with `failed`
+ * paths gets the entry of a healthy disk. Returns NULL if no entry is available.
  */
 static struct disk_paths *find_free_disk_slot(struct node_storage *node, bool failed)
 {

@@ -14,27 +14,32 @@
 
 struct path_monitor {
 	struct daemon_context *ctx;
-	ha_time *check_at; /* set to request a call of path_monitor_update() */
+	ha_time *check_at; /* this module sets *check_at to request a path_monitor_update() */
 	struct supervised_helper process;
-	char **argv;	   /* allocated; NULL: this node has no shared disks */
-	bool configured;   /* `argv` matches the configuration */
-	bool current;	   /* `report` is from the process that runs now */
-	ha_time report_at; /* of the last report, or when the process was first started */
+	char **argv;	 /* the helper's arguments, allocated; NULL if there are no shared disks */
+	bool configured; /* `argv` matches the configuration */
+	bool current;	 /* `report` is from the helper process that is running now */
+	ha_time report_at; /* time of the last report, or when the process was first started */
 	ha_time ended_at;  /* when the process was last terminated for not reporting */
 	struct storage_report report;
-	ha_time used_since[RESOURCES_MAX]; /* ZERO: the resource is offline here */
+	/* when each resource became active here; zero if it is offline */
+	ha_time used_since[RESOURCES_MAX];
 
 	bool paused[GROUPS_MAX]; /* the group has lost a disk here (rule E21) */
-	bool pause_changed;	 /* cleared by the caller */
+	bool pause_changed;	 /* `paused` has changed; the caller clears this flag */
 
 	/* The state that this node's events have announced in its current incarnation. */
 	struct disk_paths announced[DISK_PATHS_DISKS_MAX];
 	char announced_problem[EVENT_TEXT_SIZE];
 
-	struct node_storage nodes[NODES_MAX]; /* according to the events of all nodes */
+	/* each node's storage state, according to its events */
+	struct node_storage nodes[NODES_MAX];
 };
 
-/* `storage` must be zeroed. Borrows `ctx` and `check_at`. */
+/*
+ * Initializes `storage`, which must be zeroed. It keeps the pointers `ctx` and `check_at`, but does
+ * not own them.
+ */
 void path_monitor_init(struct path_monitor *storage, struct daemon_context *ctx, ha_time *check_at);
 void path_monitor_destroy(struct path_monitor *storage);
 /* Call this before the configuration changes. */
@@ -42,15 +47,19 @@ void path_monitor_reload(struct path_monitor *storage);
 /* Call this at least once per second. Supervises the process and reports changes. */
 void path_monitor_update(struct path_monitor *storage, ha_time now);
 /*
- * Returns why the resource cannot start here, or cannot keep running if its group is `here`;
- * otherwise NULL. The text is valid until the next report.
+ * Returns the storage problem that keeps the resource from starting on this node or, if `here` says
+ * that its group runs here, from continuing to run. Returns NULL if there is none. The text is
+ * valid until the next report.
  */
 const char *path_monitor_resource_blocker(const struct path_monitor *storage, uint16_t resource,
 					  bool here);
 
-/* Called with each event of this node. */
+/* Call this with each event of this node, so that the paths are announced again after a restart. */
 void path_monitor_on_local_event(struct path_monitor *storage, const struct event *event);
-/* Called with the events of all nodes, in their order. */
+/*
+ * Updates the known storage state of the event's origin node. Call this with the events of all
+ * nodes, in order.
+ */
 void path_monitor_apply_event(struct path_monitor *storage, const struct event *event);
 
 #endif

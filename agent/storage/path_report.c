@@ -7,7 +7,10 @@
 #include <stdio.h>
 #include <string.h>
 
-/* Succeeds only if something follows the number. */
+/*
+ * Parses the next space-separated field as a number of at most `max`, and advances *rest. Returns
+ * false if it is invalid or if no further field follows.
+ */
 static bool parse_number_field(char **rest, uint64_t max, uint64_t *ret)
 {
 	const char *field = strsep(rest, " ");

@@ -8,15 +8,19 @@
 #include "include/ipc/disk.h"
 #include "include/event.h"
 
-/* Targets are numbered like their resources, and the quorum disk comes last. */
+/*
+ * The index of the quorum disk in storage_report.targets. All other entries have the index of their
+ * resource.
+ */
 #define STORAGE_QUORUM_TARGET RESOURCES_MAX
 
 struct storage_target {
-	uint8_t access;		       /* enum storage_access */
-	bool blocked;		       /* `problem` prevents a start */
-	uint64_t silent_us;	       /* if `access` is not STORAGE_AVAILABLE */
-	char no_path[EVENT_TEXT_SIZE]; /* which disk has no path, or none that answers; or "" */
-	char problem[EVENT_TEXT_SIZE]; /* or "" */
+	uint8_t access; /* enum storage_access */
+	bool blocked;	/* `problem` keeps the resource from starting */
+	/* how long the disk has not answered, unless `access` is STORAGE_AVAILABLE */
+	uint64_t silent_us;
+	char no_path[EVENT_TEXT_SIZE]; /* message about a disk without a working path, or "" */
+	char problem[EVENT_TEXT_SIZE]; /* message about any other problem, or "" */
 };
 
 struct storage_report {
@@ -24,7 +28,10 @@ struct storage_report {
 	struct storage_target targets[STORAGE_QUORUM_TARGET + 1];
 };
 
-/* Modifies `text`. Lines that are unknown or malformed are skipped. */
+/*
+ * Parses a report into *ret, modifying `text` in the process. Unknown or malformed lines are
+ * skipped.
+ */
 void path_report_parse(char *text, struct storage_report *ret);
 
 #endif

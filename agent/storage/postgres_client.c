@@ -16,7 +16,7 @@
 
 #define CONNECT_US (20 * USEC_PER_MSEC)
 
-/* The fields of the directive that change at run time. */
+/* The fields of a supervisor's directive (struct postgres_directive) that change at run time. */
 struct directive_state {
 	uint32_t chosen, change;
 	uint8_t working_links; /* one bit per link */
@@ -27,11 +27,12 @@ struct directive_state {
 struct pg_replica {
 	struct databases *client;
 	uint32_t id; /* 0: the slot is free */
-	int fd;	     /* socket to its supervisor; -1: none */
+	int fd;	     /* socket to the replica's supervisor; -1: not connected */
 	sd_event_source *source;
 	ha_time connect_at;
-	struct postgres_report report;	    /* REPLICA_UNKNOWN: no report yet */
-	struct replica_directive directive; /* from the core */
+	/* its replica_state is REPLICA_UNKNOWN until the first report */
+	struct postgres_report report;
+	struct replica_directive directive; /* what the core currently allows this replica to do */
 	struct directive_state last_sent;
 	bool needs_resend; /* the whole directive must be sent again */
 };
@@ -56,7 +57,10 @@ static bool has_local_replica(const struct daemon_context *ctx,
 	return memchr(database_nodes(ctx->config, database), ctx->self, VOLUME_REPLICAS);
 }
 
-/* The database must have a replica on this node. */
+/*
+ * Returns the node that has the database's other replica. The database must have a replica on this
+ * node.
+ */
 static uint8_t other_replica_node(const struct daemon_context *ctx,
 				  const struct database_config *database)
 {
@@ -65,7 +69,10 @@ static uint8_t other_replica_node(const struct daemon_context *ctx,
 	return nodes[nodes[0] == ctx->self];
 }
 
-/* Returns NULL if the database was removed or no longer has a replica here. */
+/*
+ * Returns the configuration of the replica's database, or NULL if the database was removed or no
+ * longer has a replica here.
+ */
 static const struct database_config *find_database_config(const struct pg_replica *replica)
 {
 	const struct daemon_context *ctx = replica->client->ctx;
@@ -88,8 +95,8 @@ static struct pg_replica *find_replica_by_id(const struct databases *d, uint32_t
 /* ---- from the supervisor ---- */
 
 /*
- * Each directive is reported as executed at once, because there is no link that must be cut first
- * (U21).
+ * Posts the replica's state to the core. The core's latest replica directive is always reported as
+ * applied, because, unlike with DRBD, no replication link must be cut first (U21).
  */
 static void post_replica_state(const struct pg_replica *replica)
 {
@@ -143,7 +150,10 @@ static void disconnect_supervisor(struct pg_replica *replica)
 		(void)close(TAKE_FD(replica->fd));
 }
 
-/* If the supervisor exits, its server has stopped too, but the state of its data is unchanged. */
+/*
+ * Handles a report from a supervisor, or the loss of its connection. If the supervisor has exited,
+ * its PostgreSQL server has stopped too, but the state of the data is unchanged.
+ */
 static int on_supervisor_message(sd_event_source *, int, uint32_t, void *userdata)
 {
 	struct pg_replica *replica = userdata;
@@ -181,7 +191,8 @@ static struct directive_state compute_directive_state(const struct pg_replica *r
 	core_get_volume_info(ctx->core, config_database_volume_index(ctx->config, database), &info);
 	known = self.view.epoch && info.desired.version.epoch == self.view.epoch &&
 		!info.maybe_stale;
-	if (!known) /* keep the current state, and overwrite no data */
+	/* without current cluster state, keep the last directive and overwrite no data */
+	if (!known)
 		return (struct directive_state){
 			.working_links = replica->last_sent.working_links,
 			.chosen = replica->last_sent.chosen,
@@ -204,7 +215,10 @@ static struct directive_state compute_directive_state(const struct pg_replica *r
 		.change = replica->directive.resume_io ? replica->directive.report_seq : 0};
 }
 
-/* Working links come first, and among them those that clients do not use (U9b). */
+/*
+ * Fills in the addresses for replication. The peer's addresses on working links come first, and
+ * among those the links that clients do not use (U9b).
+ */
 static void fill_replication_addresses(const struct daemon_context *ctx, uint8_t other,
 				       uint8_t working_links, struct postgres_directive *ret)
 {
@@ -268,8 +282,8 @@ static void connect_to_supervisor(struct pg_replica *replica,
 }
 
 /*
- * Administrators restore backups while the group is stopped, so the data is unknown until the next
- * supervisor reports.
+ * Marks the state of an in-sync replica as unknown while its group is stopped, until the next
+ * supervisor reports. An administrator may restore a backup during that time.
  */
 static void reset_stopped_replica_state(struct pg_replica *replica,
 					const struct database_config *database, ha_time now)

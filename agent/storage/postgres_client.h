@@ -3,9 +3,9 @@
 #define HF_AGENT_STORAGE_POSTGRES_CLIENT_H
 
 /*
- * The daemon's side of the local PostgreSQL replicas (docs/design/postgres.md). It sends the core's
- * state and directives to their supervisors, and posts their reports to the core. Nothing here
- * blocks.
+ * The daemon's side of the local PostgreSQL replicas (docs/design/postgres.md). It tells the
+ * supervisor of each replica what the core allows that replica to do (its directive), and posts the
+ * supervisors' reports to the core. Nothing here blocks.
  */
 
 #include "agent/daemon/context.h"
@@ -23,7 +23,10 @@ void databases_reload(struct databases *databases);
 
 /* Executes CORE_ACTION_VOLUME for a database. */
 void databases_apply_directive(struct databases *databases, const struct core_action *action);
-/* Call this after stepping the core. Connects to new supervisors and sends them any changes. */
+/*
+ * Connects to new supervisors and sends them any changes. Call this after the core has processed
+ * events.
+ */
 void databases_update_supervisors(struct databases *databases, ha_time now);
 
 /* Returns the last report of the local supervisor of database `id`, or NULL. */

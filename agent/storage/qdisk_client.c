@@ -14,7 +14,10 @@
 #include <string.h>
 #include <sys/socket.h>
 
-/* Short, because the groups depend on the next reply while this node runs without its peer. */
+/*
+ * Delays before the helper is restarted. They are short, because the groups depend on the helper's
+ * next reply while this node runs without its peer.
+ */
 #define PAUSE_FIRST_US (50 * USEC_PER_MSEC)
 #define PAUSE_MAX_US   USEC_PER_SEC
 
@@ -22,12 +25,13 @@
 
 struct qdisk_client {
 	struct daemon_context *ctx;
-	char program[PATH_MAX]; /* "": it is not installed */
+	char program[PATH_MAX]; /* path of the helper program; "" if it is not installed */
 	char *arguments[N_ARGUMENTS + 1];
 	struct supervised_helper process;
-	uint32_t cycle; /* the outstanding I/O cycle; 0: none */
+	uint32_t cycle; /* number of the I/O cycle that awaits a reply; 0: none */
 	char problem[QDISK_TEXT_SIZE];
-	struct durable_state persisted; /* as on the local disk */
+	/* copy of the state that was last written to the local disk */
+	struct durable_state persisted;
 	/*
 	 * The newest message, and the peer state decoded from it. Events for the core point into
 	 * both.
@@ -78,8 +82,9 @@ static void complete_io_cycle(struct qdisk_client *l)
 }
 
 /*
- * A node that cannot read another node's decisions must not continue without them, so the cycle
- * fails (B12).
+ * Passes the state that another node has saved on the quorum disk to the core. If it cannot be
+ * decoded, the I/O cycle fails, because this node must not continue without knowing the other
+ * node's decisions (B12).
  */
 static void post_peer_state(struct qdisk_client *l)
 {
@@ -97,7 +102,10 @@ static void post_peer_state(struct qdisk_client *l)
 	fail_io_cycle(l, -EBADMSG, errmsg);
 }
 
-/* One message at a time: the core's event points into it, and the next one overwrites it. */
+/*
+ * Reads and handles one message from the helper. Only one is read at a time, because the event for
+ * the core points into the message buffer.
+ */
 static bool on_helper_message(void *userdata)
 {
 	struct qdisk_client *l = userdata;
@@ -108,7 +116,7 @@ static bool on_helper_message(void *userdata)
 		return n < 0 && (errno == EAGAIN || errno == EINTR);
 	reply->text[sizeof reply->text - 1] = '\0';
 	if (n < (ssize_t)sizeof *reply || !l->cycle || reply->cycle != l->cycle)
-		return true; /* for a cycle that has already failed */
+		return true; /* ignore a reply for an I/O cycle that has already failed */
 	if (reply->kind == QDISK_REPLY_RECORDS && n == sizeof l->message)
 		post_peer_state(l);
 	else if (reply->kind == QDISK_REPLY_DONE)
@@ -119,7 +127,7 @@ static bool on_helper_message(void *userdata)
 
 /* ---- I/O cycles ---- */
 
-/* Returns how many bytes of `task` are used. */
+/* Builds the helper's request for one I/O cycle in l->task, and returns its length in bytes. */
 static size_t build_io_task(struct qdisk_client *l, const struct core_action *a)
 {
 	const struct qdisk_task task = {
@@ -206,7 +214,7 @@ const char *qdisk_client_last_error(const struct qdisk_client *l)
 
 /* ---- life cycle ---- */
 
-/* Returns NULL if out of memory. */
+/* Returns "NAME=VALUE" in allocated memory, or NULL if out of memory. */
 static char *format_key_value(const char *name, const char *value)
 {
 	char *ret;
@@ -214,7 +222,10 @@ static char *format_key_value(const char *name, const char *value)
 	return asprintf(&ret, "%s=%s", name, value) < 0 ? NULL : ret;
 }
 
-/* None of the arguments changes while the daemon runs. */
+/*
+ * Builds the helper's command line. This is done only once, because none of the arguments changes
+ * while the daemon runs.
+ */
 static int build_helper_argv(struct qdisk_client *l)
 {
 	const struct config *config = l->ctx->config;

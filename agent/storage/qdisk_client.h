@@ -3,9 +3,9 @@
 #define HF_AGENT_STORAGE_QDISK_CLIENT_H
 
 /*
- * The daemon's side of the quorum disk (docs/design/disk.md). `holdfast-disk quorum` does the I/O
- * that the core requests, and may hang in it indefinitely. Nothing here waits for it; the core is
- * told what it has read, or that it has exited.
+ * The daemon's side of the quorum disk (docs/design/disk.md). The helper `holdfast-disk quorum`
+ * does the I/O that the core requests, and may hang in that I/O indefinitely. Nothing here waits
+ * for the helper. The core is told what the helper has read, or that it has exited.
  */
 
 #include "agent/daemon/context.h"
@@ -15,7 +15,10 @@ struct qdisk_client;
 _must_check_ int qdisk_client_new(struct daemon_context *ctx, struct qdisk_client **ret);
 struct qdisk_client *qdisk_client_free(struct qdisk_client *link);
 
-/* Records the state that has just been written to this node's local disk. */
+/*
+ * Remembers the durable state that has just been written to this node's local disk, so that it can
+ * be copied to the quorum disk.
+ */
 void qdisk_client_set_local_state(struct qdisk_client *link, const struct durable_state *state);
 /* Executes CORE_ACTION_DISK. */
 void qdisk_client_start_cycle(struct qdisk_client *link, const struct core_action *action);

@@ -48,7 +48,10 @@ void replica_links_allow_connect(struct replica_links *links, const struct daemo
 	links->volume[find_or_add_volume_slot(links, ctx, id)].may_connect = may_connect;
 }
 
-/* In these states the replica is present, so only the link can prevent a connection. */
+/*
+ * Returns whether a replica in this state is present, so that only a link problem could keep it
+ * from connecting.
+ */
 static bool replica_can_connect(uint8_t state)
 {
 	return state == REPLICA_CONSISTENT || state == REPLICA_OUTDATED || state == REPLICA_PARTIAL;

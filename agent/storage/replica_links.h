@@ -13,8 +13,9 @@
 
 struct replica_links {
 	struct {
-		uint32_t id;	  /* 0: the slot is free */
-		bool may_connect; /* from struct replica_directive */
+		uint32_t id; /* 0: the slot is free */
+		/* the core allows the replica to connect (struct replica_directive) */
+		bool may_connect;
 		struct link_selection choice;
 	} volume[VOLUMES_MAX];
 	ha_time checked_at;
@@ -25,7 +26,10 @@ uint8_t replica_links_get(struct replica_links *links, const struct daemon_conte
 			  uint32_t id);
 void replica_links_allow_connect(struct replica_links *links, const struct daemon_context *ctx,
 				 uint32_t id, bool may_connect);
-/* `report` is that of the local replica, or NULL. Returns true if the link has changed. */
+/*
+ * Selects the link for the volume with this `index` again, and returns true if the link has
+ * changed. `report` is the last report on the local replica, or NULL.
+ */
 bool replica_links_select(struct replica_links *links, const struct daemon_context *ctx,
 			  uint8_t index, const struct volume_report *report);
 

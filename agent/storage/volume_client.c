@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
  * Connects the core with the helper `holdfast-volume watch`. The daemon sends the helper the
- * settings of each local replica, the core's directives, and commands. It posts the helper's
- * reports to the core, logs events for them, and keeps them for the status.
+ * settings of each local replica, the core's replica directives, and commands. It posts the
+ * helper's reports to the core, logs events for them, and keeps them for the status.
  */
 #include "agent/storage/volume_client.h"
 
@@ -25,11 +25,14 @@
 #define PAUSE_FIRST_US	      (100 * USEC_PER_MSEC)
 #define PAUSE_MAX_US	      (10 * USEC_PER_SEC)
 #define DISCONNECT_TIMEOUT_MS 2500
-/* between events for different problems of one replica */
+/* minimum interval between events when one problem of a replica replaces another */
 #define PROBLEM_LOG_INTERVAL_US (60 * USEC_PER_SEC)
 #define PENDING_COMMANDS_MAX	32
 #define LINK_CHECK_INTERVAL_US	(100 * USEC_PER_MSEC)
-#define RELEASE_GRACE_US	(5 * USEC_PER_SEC) /* for a directive that may still arrive */
+/*
+ * how long a stopping group waits for permission to resume suspended writes before they are aborted
+ */
+#define RELEASE_GRACE_US (5 * USEC_PER_SEC)
 
 struct snapshots {
 	uint8_t n;
@@ -38,21 +41,22 @@ struct snapshots {
 
 /* The state of one local replica. */
 struct volume_replica {
-	struct volume_report report; /* id 0: no report */
+	struct volume_report report; /* the helper's last report; its id is 0 if there is none */
 	struct snapshots snapshots;
 	char logged_problem[VOLUME_PROBLEM_SIZE]; /* the problem in the last event; "": none */
 	ha_time logged_at;
-	ha_time frozen_at; /* since when writes are suspended; HA_TIME_ZERO: they are not */
+	ha_time frozen_at; /* when writes were suspended; HA_TIME_ZERO if they are not */
 };
 
 /* The local end of a volume that may be paired with one at another site. */
 struct pair_endpoint {
-	uint32_t id;			  /* of the volume; 0: the slot is free */
-	bool wanted;			  /* this site should use the volume */
-	bool reported_serving;		  /* the core was told that this site serves it */
-	bool sent;			  /* `pair` was sent to the helper */
-	struct volume_pair pair;	  /* the desired state */
-	struct volume_pair_report report; /* id 0: no report */
+	uint32_t id;		 /* ID of the volume; 0: the slot is free */
+	bool wanted;		 /* this site should use the volume */
+	bool reported_serving;	 /* the core was told that this site may use the volume */
+	bool sent;		 /* `pair` was sent to the helper */
+	struct volume_pair pair; /* the desired state */
+	/* the helper's last report; its id is 0 if there is none */
+	struct volume_pair_report report;
 };
 
 struct pending_volume_command {
@@ -64,15 +68,15 @@ struct pending_volume_command {
 
 struct volumes {
 	struct daemon_context *ctx;
-	struct proxy_secret secret; /* for the links between replicas */
-	char program[PATH_MAX];	    /* "": not needed so far, or not installed */
+	struct proxy_secret secret; /* authenticates the connections between replicas */
+	char program[PATH_MAX]; /* path of the helper; "": not needed so far, or not installed */
 	char directory_arg[PATH_MAX + 16];
 	char *argv[4];
 	struct supervised_helper process;
 	char problem[VOLUME_PROBLEM_SIZE];
 	struct volume_replica replicas[VOLUMES_MAX];
 	struct replica_links links;
-	/* links are checked until then, even if nothing else wakes the daemon */
+	/* until this time, the daemon wakes up periodically to check the replication links */
 	ha_time check_links_until;
 	struct pair_endpoint endpoints[VOLUMES_MAX];
 	uint32_t last_command;
@@ -100,7 +104,10 @@ static int local_replica_position(const struct daemon_context *ctx,
 	return -1;
 }
 
-/* Also true for a replica that is being created, or has not been removed yet. */
+/*
+ * Returns whether this node has a replica of the volume, including one that is being created or has
+ * not been removed yet.
+ */
 static bool has_local_replica(const struct daemon_context *ctx, const struct volume_config *volume)
 {
 	return config_get_replica_role(ctx->config, volume, ctx->self) != CONFIG_REPLICA_NONE;
@@ -162,8 +169,8 @@ static bool is_pair_already_sent(const struct pair_endpoint *endpoint,
 }
 
 /*
- * Drops the endpoints of volumes that no longer have a replica here. The helper does the same, so
- * one that returns must be sent again.
+ * Drops the site replication endpoints of volumes that no longer have an active replica here. The
+ * helper does the same, so the endpoint must be sent again if the replica returns.
  */
 static void drop_obsolete_endpoints(struct volumes *v)
 {
@@ -179,7 +186,10 @@ static void drop_obsolete_endpoints(struct volumes *v)
 	}
 }
 
-/* A restarted helper needs all endpoints again, and the old reports are void. */
+/*
+ * Marks all site replication endpoints as unsent and discards their reports, because a restarted
+ * helper knows none of them.
+ */
 static void reset_endpoints(struct volumes *v)
 {
 	for (size_t i = 0; i < VOLUMES_MAX; i++) {
@@ -188,9 +198,7 @@ static void reset_endpoints(struct volumes *v)
 	}
 }
 
-/*
- * Returns the value reported to the core for whether services at this site may use the volume (Y5).
- */
+/* Returns whether services at this site may use the volume, as it is reported to the core (Y5). */
 static bool site_may_use_volume(struct volumes *v, uint8_t volume)
 {
 	const struct volume_config *config = &v->ctx->config->volumes[volume];
@@ -204,7 +212,10 @@ static bool site_may_use_volume(struct volumes *v, uint8_t volume)
 		return endpoint->wanted;
 	if (endpoint->report.id)
 		return endpoint->report.up && endpoint->report.serves;
-	/* Running services continue while the helper restarts. */
+	/*
+	 * There is no report because the helper is restarting. Keep the previous answer, so that
+	 * running services continue.
+	 */
 	core_get_volume_info(v->ctx->core, volume, &info);
 	return !info.at_other_site;
 }
@@ -259,7 +270,9 @@ static void fill_link_secret(const struct proxy_secret *secret, uint32_t id,
 		(void)snprintf(s->secret + 2 * i, 3, "%02x", digest[i]);
 }
 
-/* Fills in all fields except `index` and `n`. */
+/*
+ * Builds the helper's settings for one local replica. The caller sets the fields `index` and `n`.
+ */
 static void build_replica_settings(struct volumes *v, uint8_t index, struct volume_settings *ret)
 {
 	const struct daemon_context *ctx = v->ctx;
@@ -328,7 +341,10 @@ static int send_all_replica_settings(struct volumes *v)
 
 /* ---- reports from the helper ---- */
 
-/* The core does not know replicas that are moving in or out, so those are not reported (U17). */
+/*
+ * Posts the state of a local replica to the core. A replica that is being moved to or from this
+ * node is not reported, because the core does not know of it (U17).
+ */
 static void post_replica_state(struct volumes *v, uint8_t index, const struct volume_report *r)
 {
 	const struct volume_config *volume = &v->ctx->config->volumes[index];
@@ -359,8 +375,8 @@ static void post_replica_state(struct volumes *v, uint8_t index, const struct vo
 }
 
 /*
- * The start and the end of a problem are logged at once. A problem that replaces another one is
- * rate-limited.
+ * Returns when a change of the replica's problem should be logged. The start and the end of a
+ * problem are logged at once, but a problem that replaces another one is rate-limited.
  */
 static ha_time problem_event_due_at(const struct volume_replica *replica)
 {
@@ -386,7 +402,10 @@ static void log_replica_problem(struct volumes *v, struct volume_replica *replic
 				  (uint64_t)index, 0, problem);
 }
 
-/* Growth is logged by the node that has the volume promoted, or by every node if none has. */
+/*
+ * Logs that the volume has grown. Only the node where the volume is promoted logs this, or every
+ * node if it is promoted nowhere.
+ */
 static void log_volume_growth(struct daemon_context *ctx, uint8_t index, uint64_t before,
 			      const struct volume_report *r)
 {
@@ -395,8 +414,9 @@ static void log_volume_growth(struct daemon_context *ctx, uint8_t index, uint64_
 }
 
 /*
- * Both nodes notice a split brain; the one with the first replica logs it. A split in the very
- * first report has been logged before.
+ * Logs the start or the end of a split brain. Both nodes notice it, but only the node with the
+ * first replica logs it. A split brain in the very first report has already been logged by an
+ * earlier daemon.
  */
 static void log_split_brain_change(struct daemon_context *ctx, uint8_t index, uint8_t before,
 				   uint8_t now)
@@ -418,15 +438,16 @@ static void handle_replica_report(struct volumes *v, struct volume_report *repor
 
 	report->problem[sizeof report->problem - 1] = '\0';
 	if (index < 0 || !replica || report->replica_state >= REPLICA_STATE_COUNT_)
-		return; /* the volume was configured until a moment ago */
-	/* A replica that is moving in or out does not count. */
+		return; /* the volume has just been removed from the configuration */
+	/* Log no events for a replica that is being moved to or from this node. */
 	if (local_replica_position(v->ctx, &v->ctx->config->volumes[index]) >= 0) {
 		log_volume_growth(v->ctx, (uint8_t)index, replica->report.bytes, report);
 		log_split_brain_change(v->ctx, (uint8_t)index, replica->report.replica_state,
 				       report->replica_state);
 	}
 	replica->report = *report;
-	if (report->replica_state != REPLICA_UNKNOWN) /* otherwise only the problem is valid */
+	/* with REPLICA_UNKNOWN, only the report's `problem` is valid */
+	if (report->replica_state != REPLICA_UNKNOWN)
 		post_replica_state(v, (uint8_t)index, report);
 	if (!report->promoted || !report->frozen)
 		replica->frozen_at = HA_TIME_ZERO;
@@ -435,7 +456,10 @@ static void handle_replica_report(struct volumes *v, struct volume_report *repor
 	log_replica_problem(v, replica, clock_boottime());
 }
 
-/* Posts the state again if it has changed whether this site serves the volume. */
+/*
+ * Posts the replica's state to the core again if this site's permission to use the volume has
+ * changed.
+ */
 static void repost_if_serving_changed(struct volumes *v, const struct pair_endpoint *endpoint)
 {
 	int index = find_local_volume_index(v, endpoint->id);
@@ -480,8 +504,9 @@ static void handle_snapshot_report(struct volumes *v, struct volume_snapshot *sn
 }
 
 /*
- * Applies a completed command to the cached list. The client will look for the snapshot at once,
- * but the helper's list arrives later. `bytes` is the volume's size.
+ * Applies a completed snapshot command to the cached list of snapshots. This is needed because the
+ * client looks for the snapshot at once, but the helper's new list arrives later. `bytes` is the
+ * volume's size.
  */
 static void update_snapshot_list(struct snapshots *s, const struct volume_command *command,
 				 uint64_t bytes)
@@ -570,7 +595,10 @@ static void on_helper_exited(void *userdata, uint64_t pause_us, const char *errm
 	context_log_event(v->ctx, EVENT_VOLUMES_ENDED, pause_us, 0, errmsg);
 }
 
-/* The helper is not started until this node has a replica. */
+/*
+ * Finds the helper's executable once this node has a replica. The helper is not started before
+ * that.
+ */
 static void locate_helper_if_needed(struct volumes *v)
 {
 	if (v->program[0] || count_local_replicas(v->ctx) == 0)
@@ -663,7 +691,10 @@ static void refresh_replica_after_reload(struct volumes *v, uint8_t index, struc
 	    CONFIG_REPLICA_OUTGOING)
 		r->replica_state = REPLICA_UNKNOWN; /* only a new report can confirm its removal */
 	else if (r->replica_state != REPLICA_UNKNOWN && (volume->purged_s || volume->to))
-		/* to the core, a new name or replica is a new volume */
+		/*
+		 * post the state again, because the core treats a renamed volume, or one with a new
+		 * replica, as a new volume
+		 */
 		post_replica_state(v, index, r);
 }
 
@@ -681,7 +712,7 @@ void volumes_reload(struct volumes *v)
 	drop_obsolete_endpoints(v);
 	locate_helper_if_needed(v);
 	if (v->process.fd >= 0 && send_all_replica_settings(v) < 0)
-		/* it is not reading; end of input makes it exit */
+		/* the helper is not reading; closing the socket makes it exit */
 		supervise_close_socket(&v->process);
 	/*
 	 * For the first local replica, the helper starts now and gets its settings from
@@ -740,7 +771,10 @@ static bool must_release_suspended_writes(const struct volumes *v,
 	       ha_time_since(now, replica->frozen_at) >= RELEASE_GRACE_US;
 }
 
-/* Services that use a volume cannot be stopped while its writes are suspended (U7). */
+/*
+ * Aborts the suspended writes of a volume whose group must stop, because services cannot be stopped
+ * while their writes are suspended (U7).
+ */
 static void release_suspended_writes(struct volumes *v, struct volume_replica *replica, ha_time now)
 {
 	const struct volume_command command = {.type = VOLUME_ABORT_IO, .id = replica->report.id};
@@ -752,7 +786,10 @@ static void release_suspended_writes(struct volumes *v, struct volume_replica *r
 		replica->frozen_at = HA_TIME_NEVER; /* do this only once */
 }
 
-/* Switches links if the one between the replicas has failed, or a better one works again (U9b). */
+/*
+ * Selects another replication link if the current one has failed, or if a better one works again
+ * (U9b).
+ */
 static void reselect_replica_links(struct volumes *v, ha_time now)
 {
 	const struct config *config = v->ctx->config;
@@ -769,7 +806,8 @@ static void reselect_replica_links(struct volumes *v, ha_time now)
 		    !replica_links_select(&v->links, v->ctx, i, volumes_get_report(v, id)))
 			continue;
 		changed = true;
-		if (position == 0) /* both nodes switch, but only the first one logs it */
+		/* both nodes change the link, but only the first replica's node logs it */
+		if (position == 0)
 			context_log_event(v->ctx, EVENT_VOLUME_LINK, i,
 					  replica_links_get(&v->links, v->ctx, id) + 1U, "");
 	}

@@ -4,8 +4,9 @@
 
 /*
  * The daemon's side of the local replicas of volumes (docs/design/volumes.md). The helper
- * `holdfast-volume watch` manages them. It receives the settings and the core's directives, and
- * reports DRBD's state for the core and the status. Nothing here waits for it.
+ * `holdfast-volume watch` manages the replicas. It receives their settings and what the core allows
+ * each of them to do (its directive), and reports DRBD's state for the core and the status. Nothing
+ * here waits for the helper.
  */
 
 #include "agent/daemon/context.h"
@@ -16,8 +17,8 @@ struct volumes;
 _must_check_ int volumes_new(struct daemon_context *ctx, const struct hb_keys *keys,
 			     struct volumes **ret);
 /*
- * `left`: the node has left gracefully. This then waits briefly until the other replicas know that
- * this one disconnects.
+ * Frees `volumes` and returns NULL. If `left` says that the node has left the cluster gracefully,
+ * it first waits briefly until the other replicas know that the local ones are disconnecting.
  */
 struct volumes *volumes_free(struct volumes *volumes, bool left);
 /* Call this after the key file was reloaded. */
@@ -29,17 +30,20 @@ void volumes_reload(struct volumes *volumes);
 void volumes_apply_directive(struct volumes *volumes, const struct core_action *action);
 
 /*
- * Sets the site replication of a local volume. Call this repeatedly; only changes are sent.
- * `wanted`: services at this site should use the volume.
+ * Sets the desired state of a local volume's site replication. Call this repeatedly; only changes
+ * are sent to the helper. `wanted` says that services at this site should use the volume.
  */
 void volumes_set_pair_state(struct volumes *volumes, const struct volume_pair *pair, bool wanted);
 /*
- * Returns the state of the local end of the volume's pair, on the node that has it promoted, or
- * NULL if unknown.
+ * Returns the state of the local end of the volume's site replication, or NULL if it is unknown. It
+ * is known only on the node where the volume is promoted.
  */
 const struct volume_pair_report *volumes_get_pair_report(struct volumes *volumes, uint32_t id);
 
-/* Returns true if the volume is promoted here and its `rollback` snapshot is restored (U14a). */
+/*
+ * Returns true if the volume is promoted here and the snapshot that was requested in
+ * volume_pair.rollback has been restored (U14a).
+ */
 bool volumes_is_snapshot_restored(struct volumes *volumes, uint32_t id);
 
 /* Returns the last report on the local replica of volume `id`, or NULL. */
@@ -50,11 +54,14 @@ const struct volume_snapshot *volumes_get_snapshot(const struct volumes *volumes
 /* Returns why the helper is not running, or "". */
 const char *volumes_helper_error(const struct volumes *volumes);
 
-/* `problem` is the error message if `ok` is false. */
+/*
+ * Callback for the result of volumes_send_command(). If the command has failed, `problem` is the
+ * error message.
+ */
 typedef void volumes_done_fn(void *userdata, bool good, const char *problem);
 /*
- * Sends a command for the local replica, filling in its kind and number. On -errno it was not sent,
- * and `done` is not called.
+ * Sends a command for the local replica to the helper, filling in its kind and number. Returns 0,
+ * or -errno if the command was not sent; `done` is then not called.
  */
 _must_check_ int volumes_send_command(struct volumes *volumes, const struct volume_command *command,
 				      volumes_done_fn *done, void *userdata);

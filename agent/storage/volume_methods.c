@@ -11,7 +11,7 @@
 #include <stdio.h>
 #include <string.h>
 
-/* Returns -1 for an unknown step. */
+/* Returns the enum volume_command_type for the step `name`, or -1 if the name is unknown. */
 static int parse_volume_step_name(const char *name)
 {
 	for (size_t i = 0; i < sizeof volume_step_names / sizeof *volume_step_names; i++)

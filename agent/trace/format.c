@@ -22,7 +22,10 @@ static void serialize_name(struct codec *c, char name[NAME_SIZE])
 	codec_bytes(c, (uint8_t *)name, n);
 }
 
-/* A count above its limit fails the codec, because nothing after it can be interpreted. */
+/*
+ * Returns `n` if it is at most `limit`. Otherwise marks the codec as failed and returns 0, because
+ * nothing after an invalid count can be interpreted.
+ */
 static uint16_t check_count_limit(struct codec *c, uint16_t n, uint16_t limit)
 {
 	c->failed = c->failed || n > limit;
@@ -219,7 +222,7 @@ void trace_serialize_config(struct codec *c, struct core_config *config, bool *o
 
 /* ---- events and the durable state ---- */
 
-/* The same encoding as in the state file, without the trailing zeros. */
+/* The encoding is the same as in the state file, but without the trailing zeros. */
 void trace_serialize_durable_state(struct codec *c, struct durable_state *durable)
 {
 	uint8_t payload[STATE_PAYLOAD_BYTES] = {0};
@@ -281,7 +284,7 @@ static void serialize_time(struct codec *c, struct trace_scratch *, struct core_
 	codec_u64(c, &((ha_time *)field)->us);
 }
 
-/* One time per node. */
+/* Encodes or decodes an array with one timestamp per node. */
 static void serialize_node_times(struct codec *c, struct trace_scratch *scratch,
 				 struct core_event *, void *field)
 {
@@ -328,7 +331,8 @@ static void serialize_text(struct codec *c, struct trace_scratch *scratch, struc
 }
 
 /*
- * The heartbeat must be the last field of the entry, because its body does not encode its length.
+ * Encodes or decodes a heartbeat. It must be the last field of the entry, because its body does not
+ * encode its length.
  */
 static void serialize_heartbeat(struct codec *c, struct trace_scratch *scratch,
 				struct core_event *event, void *)
@@ -368,7 +372,10 @@ static void serialize_disk_heartbeat(struct codec *c, struct qdisk_heartbeat *be
 	codec_bits_end(c, &flags);
 }
 
-/* One per node. After a failed I/O cycle there are none. */
+/*
+ * Encodes or decodes each node's heartbeat on the quorum disk. The event for a failed I/O cycle has
+ * none.
+ */
 static void serialize_disk_heartbeats(struct codec *c, struct trace_scratch *scratch,
 				      struct core_event *event, void *)
 {
@@ -381,7 +388,10 @@ static void serialize_disk_heartbeats(struct codec *c, struct trace_scratch *scr
 		event->disk.slots = beats;
 }
 
-/* The records must be the last field of the entry. */
+/*
+ * Encodes or decodes the state that another node has saved on the quorum disk. It must be the last
+ * field of the entry.
+ */
 static void serialize_disk_records(struct codec *c, struct trace_scratch *scratch,
 				   struct core_event *event, void *)
 {

@@ -11,8 +11,9 @@
 #include "lib/util/codec.h"
 
 #define TRACE_MAGIC	   "HFtraceL"
-#define TRACE_HEADER_BYTES 5		/* kind, length of the body */
-#define TRACE_ENTRY_MAX	   (160 * 1024) /* the largest configuration needs 110 KiB */
+#define TRACE_HEADER_BYTES 5 /* an entry's header: its kind and the length of its body */
+/* maximum entry size; the largest configuration needs 110 KiB */
+#define TRACE_ENTRY_MAX (160 * 1024)
 
 enum trace_kind { TRACE_KIND_CONFIG = 1, TRACE_KIND_DURABLE, TRACE_KIND_EVENT, TRACE_KIND_SENT };
 
@@ -20,12 +21,12 @@ enum trace_kind { TRACE_KIND_CONFIG = 1, TRACE_KIND_DURABLE, TRACE_KIND_EVENT, T
  * Context for encoding and decoding events, and storage for the data that decoded events point to.
  */
 struct trace_scratch {
-	struct hb_limits limits; /* of the newest configuration */
+	struct hb_limits limits; /* object counts of the newest configuration */
 	struct heartbeat_records rows;
 	struct heartbeat vector;
 	char text[UINT8_MAX + 1];
 	struct qdisk_heartbeat beats[NODES_MAX];
-	struct durable_state durable; /* of another node, on the quorum disk */
+	struct durable_state durable; /* another node's state, as read from the quorum disk */
 };
 
 /* Encodes or decodes a configuration and `orphans`, one flag per resource. Sets *ret_limits. */

@@ -106,8 +106,11 @@ bool etcd_is_reachable(const struct config *config, char errmsg[static ETCD_TEXT
 
 	if (!config_get_paired_site(config) || program_find_executable(ETCD_PROGRAM, program) < 0 ||
 	    socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, fds) < 0)
-		return true; /* etcd is not used then either, which is reported elsewhere */
-	/* any secret will do for this request */
+		/*
+		 * skip the test: the daemon could not use etcd either, which is reported elsewhere
+		 */
+		return true;
+	/* a read-only request works with any nonzero secret */
 	memset(settings.secret, 1, sizeof settings.secret);
 	if (etcd_send_settings(fds[0], config, &settings) >= 0 &&
 	    send(fds[0], &round, sizeof round, MSG_NOSIGNAL) >= 0 &&
@@ -213,7 +216,7 @@ static char *check_config_on_this_node(const char *text, const char *changes,
 	if (!report)
 		return NULL;
 	if (config_load_validated_text(text, &config, report) < 0)
-		return strdup(""); /* the daemon would not have asked to save such a text */
+		return strdup(""); /* report nothing: the daemon saves only texts that are valid */
 	if (history)
 		warn_if_change_reverted(config, history, report);
 	probe_tiebreakers(config, tiebreakers, report);
@@ -221,7 +224,8 @@ static char *check_config_on_this_node(const char *text, const char *changes,
 	if (!(tiebreakers & TIEBREAKER_DISK))
 		config_check_quorum_device(config, report);
 	config_check_local_machine(config, 0, report);
-	config_validate(config, report); /* last, so that warnings cannot crowd out an error */
+	/* do this last, so that its warnings cannot crowd out an error */
+	config_validate(config, report);
 	config_report_sort(report);
 	(void)config_free(config);
 	return config_report_to_lines(report);
@@ -234,7 +238,10 @@ static int save_and_check_pending(char *const *args, const char *text,
 	_cleanup_free_ char *found = NULL;
 	int r;
 
-	/* The text was validated before, but without this node's own watchdog and paths. */
+	/*
+	 * Validate the text again, because this node's own watchdog and paths have been substituted
+	 * into it since.
+	 */
 	if (config_text_has_error(text, errmsg))
 		return reply_error("%s", errmsg);
 	r = write_file_in_dir(args[0], CONFIG_PENDING, text);
@@ -368,8 +375,8 @@ static char *merge_with_admin_file(const char *path, const char *text)
 }
 
 /*
- * The marker of the applied configuration is written first. A new file without it would look as if
- * it had been edited by hand.
+ * Writes the configuration file, together with config.applied and config.managed. config.applied is
+ * written first, because a new file without it would look as if it had been edited by hand.
  */
 static int install_config_file(char *const *args, const char *text, bool managed)
 {

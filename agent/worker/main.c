@@ -28,9 +28,9 @@ static int dispatch_job(int argc, char **argv)
 }
 
 /*
- * A monitor must be able to report the loss of the disk that holds this program, so no page of the
- * program may need to be read then. The daemon locks the libraries in memory
- * (agent/node/realtime.c).
+ * Locks this program's code and data in memory. A monitor must be able to report the loss of the
+ * disk that holds the program, so no page may have to be read from that disk then. The daemon locks
+ * the shared libraries (agent/node/realtime.c).
  */
 static int mlock_executable(struct dl_phdr_info *program, size_t, void *)
 {
@@ -51,7 +51,7 @@ int main(int argc, char **argv)
 	}
 	if (argc > 2)
 		log_set_level(LOG_LEVEL_DEBUG);
-	/* otherwise the process is named after a file descriptor */
+	/* set the process name, which would otherwise be that of a file descriptor */
 	(void)prctl(PR_SET_NAME, WORKER_PROGRAM);
 	(void)dl_iterate_phdr(mlock_executable, NULL);
 	proc_run_fork_server(dispatch_job);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * The worker's side of agent/node/prereq_client.c: checks for programs, devices, units and free
- * space. It may block.
+ * The worker's side of agent/node/prereq_client.c: checks for programs, devices, systemd units and
+ * free space. These checks may block.
  */
 #include "agent/node/prereq_client.h"
 
@@ -11,7 +11,7 @@
 #include <sys/statvfs.h>
 #include <systemd/sd-bus.h>
 
-#define FREE_SPACE_MIN	 (1 << 20) /* bytes */
+#define FREE_SPACE_MIN	 (1 << 20) /* a file system with fewer free bytes counts as full */
 #define SYSTEMD_BUS_NAME "org.freedesktop.systemd1"
 #define SYSTEMD_BUS_PATH "/org/freedesktop/systemd1"
 
@@ -29,7 +29,8 @@ static void check_device_exists(const char *number, const char *path, FILE *repl
 }
 
 /*
- * Counts only the space available to ordinary users, because a database cannot use root's reserve.
+ * Reports a file system that has no free space or inodes. Only the space available to ordinary
+ * users counts, because a database cannot use root's reserve.
  */
 static void check_free_space(const char *number, const char *path, FILE *reply)
 {
@@ -44,8 +45,8 @@ static void check_free_space(const char *number, const char *path, FILE *reply)
 }
 
 /*
- * Returns "not-found", "masked", "loaded" and so on, or NULL if systemd does not respond. The
- * caller frees it.
+ * Returns the load state of a systemd unit, such as "not-found", "masked" or "loaded", or NULL if
+ * systemd does not respond. The caller frees it.
  */
 static char *get_unit_load_state(sd_bus *bus, const char *unit)
 {

@@ -10,7 +10,10 @@
 #include <strings.h>
 #include <syslog.h>
 
-/* Returns the node given with -h, or else the local node. */
+/*
+ * Fetches the status into c->status, and returns the name of the node given with -h, or else of the
+ * local node.
+ */
 static const char *get_target_node(struct compat *c)
 {
 	struct cli trying = cli_copy_nonfatal(&c->cli);
@@ -24,10 +27,10 @@ static const char *get_target_node(struct compat *c)
 /* ---- clpgrp ---- */
 
 /*
- * Used when no group is named: applies to all groups that can start on this node, or that run on
- * it.
+ * Implements clpgrp without a group name. It starts all stopped groups that can run on node `self`,
+ * or it stops or moves all groups that run there.
  */
-static int change_all_groups(struct compat *c, const char *self, const char *verb)
+static int start_stop_or_move_all_groups(struct compat *c, const char *self, const char *verb)
 {
 	bool start = strcmp(verb, "start") == 0;
 	const json_t *group;
@@ -52,19 +55,19 @@ static int start_stop_or_move_group(struct compat *c, const char *self, const ch
 {
 	if (compat_has_option(c, 's'))
 		return name ? compat_run(c, "group", "start", name, self, "--wait")
-			    : change_all_groups(c, self, "start");
+			    : start_stop_or_move_all_groups(c, self, "start");
 	if (compat_has_option(c, 't'))
 		return name ? compat_run(c, "group", "stop", name, "--wait")
-			    : change_all_groups(c, self, "stop");
+			    : start_stop_or_move_all_groups(c, self, "stop");
 	return name ? compat_run(c, "group", "move", name, "--wait", c->options.value['a'])
-		    : change_all_groups(c, self, "move");
+		    : start_stop_or_move_all_groups(c, self, "move");
 }
 
 /*
- * Prints only the node name, which scripts compare with their host name. The line is empty if the
- * object is not running.
+ * Prints the name of the node on which a group or resource runs, or an empty line if it is not
+ * running. Nothing else is printed, because scripts compare the output with their host name.
  */
-static int print_current_node(struct compat *c, const char *kind)
+static int print_node_running_object(struct compat *c, const char *kind)
 {
 	const char *name = c->options.name;
 	const json_t *row = field_find_by_name(c->status, kind, name);
@@ -88,7 +91,7 @@ static int run_clpgrp(struct compat *c)
 		compat_usage_error(c);
 	self = get_target_node(c);
 	return compat_has_option(c, 'n')
-		       ? print_current_node(c, "groups")
+		       ? print_node_running_object(c, "groups")
 		       : compat_report_success(start_stop_or_move_group(c, self, c->options.name));
 }
 
@@ -104,14 +107,14 @@ static int run_clprsc(struct compat *c)
 		compat_usage_error(c);
 	self = get_target_node(c);
 	if (compat_has_option(c, 'n'))
-		return print_current_node(c, "resources");
+		return print_node_running_object(c, "resources");
 	if (compat_has_option(c, 't'))
 		return compat_report_success(compat_run(c, "resource", "stop", name, "--wait"));
 	if (compat_has_option(c, 's'))
 		return compat_report_success(
 			compat_run(c, "resource", "start", name, "--wait", "--server", self));
 	if (!field_find_by_name(c->status, "resources", name))
-		return print_current_node(c, "resources");
+		return print_node_running_object(c, "resources");
 	text_printf(stdout, "%s\n",
 		    field_get_string(field_find_by_name(c->status, "resources", name), "status"));
 	return CLI_OK;
@@ -161,7 +164,11 @@ static int run_clpcl(struct compat *c)
 	if (compat_has_option(c, 'S') || compat_has_option(c, 'R'))
 		return compat_report_success(
 			compat_run(c, "cluster", compat_has_option(c, 'S') ? "suspend" : "resume"));
-	if (side) /* Holdfast has none of these auxiliary services. */
+	/*
+	 * The options --ib, --web and --alert select CLUSTERPRO services that Holdfast does not
+	 * have.
+	 */
+	if (side)
 		return compat_report_success(CLI_OK);
 	code = compat_has_option(c, 's') ? CLI_OK : start_or_stop_service(c, "Stop");
 	return code || compat_has_option(c, 't') ? code : start_or_stop_service(c, "Start");
@@ -184,7 +191,7 @@ static int run_clpstdn(struct compat *c)
 
 /* ---- clpmonctrl ---- */
 
-static int apply_monitor_option(struct compat *c, const char *name, const char *self)
+static int run_monitor_control_action(struct compat *c, const char *name, const char *self)
 {
 	int code = CLI_OK;
 
@@ -200,7 +207,10 @@ static int apply_monitor_option(struct compat *c, const char *name, const char *
 	return code;
 }
 
-/* Scripts search for "Resource" and take the third word. */
+/*
+ * Prints a monitor's restart and failover counts on node `self`. The format is fixed: scripts
+ * search for "Resource" and take the third word as the monitor's name.
+ */
 static void print_monitor_counters(const json_t *monitor, const char *self)
 {
 	const json_t *row;
@@ -235,7 +245,7 @@ static int run_clpmonctrl(struct compat *c)
 		if (compat_has_option(c, 'v'))
 			print_monitor_counters(monitor, self);
 		else
-			code = apply_monitor_option(c, name, self);
+			code = run_monitor_control_action(c, name, self);
 	}
 	return compat_has_option(c, 'v') ? code : compat_report_success(code);
 }

@@ -16,10 +16,10 @@ struct compat_options {
 };
 
 struct compat {
-	const char *command; /* "clpgrp" */
+	const char *command; /* Name under which the program was invoked, such as "clpgrp". */
 	struct compat_options options;
 	struct cli cli;	      /* Used for queries to the agent. */
-	const json_t *status; /* Set once the target node's name has been looked up. */
+	const json_t *status; /* The cluster status; NULL until get_target_node() has fetched it. */
 };
 
 struct long_option {
@@ -29,12 +29,12 @@ struct long_option {
 };
 
 struct compat_command {
-	const char *name, *letters; /* as for getopt(3) */
+	const char *name, *letters; /* `letters` is an option string for getopt(3). */
 	const struct long_option *options;
 	int (*run)(struct compat *c);
 	const char *usage;
 };
-extern const struct compat_command compat_commands[]; /* ended by a NULL name */
+extern const struct compat_command compat_commands[]; /* Terminated by an entry with a NULL name. */
 
 static inline bool compat_has_option(const struct compat *c, char letter)
 {

@@ -20,7 +20,7 @@ int compat_run_holdfast(struct compat *c, const char *const *args)
 	while (*args && n < WORDS_MAX)
 		argv[n++] = *args++;
 	argv[n] = NULL;
-	code = (int)cli_run_in_child((char **)argv, devnull, devnull, stderr);
+	code = (int)cli_run_command_line_in_child((char **)argv, devnull, devnull, stderr);
 	(void)fclose(devnull);
 	return code;
 }
@@ -42,7 +42,10 @@ void compat_usage_error(const struct compat *c)
 	_exit(CLI_FAILED);
 }
 
-/* A name may appear before or after options, as in "-s failover1 -h server1". */
+/*
+ * Parses the options and at most one object name, which may appear between options, as in "-s
+ * failover1 -h server1". Returns false if the command line is invalid.
+ */
 static bool parse_compat_options(const struct compat_command *command, int argc, char **argv,
 				 struct compat_options *ret)
 {

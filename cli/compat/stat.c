@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * clpstat prints a single block and nothing else. Its exit status tells whether the block could be
- * shown, not whether the cluster is healthy.
+ * The clpstat command, which prints one status view and nothing else. Its exit status tells whether
+ * the view could be shown, not whether the cluster is healthy.
  */
 #include "cli/call.h"
 #include "cli/compat/compat.h"
@@ -12,7 +12,10 @@
 
 /* ---- Tiebreakers and fencing ---- */
 
-/* Arbiter reachability is known only for this node. */
+/*
+ * Prints which nodes reach each arbiter and the quorum disk. For arbiters, this is known only for
+ * the queried node.
+ */
 static void print_tiebreaker_matrix(const struct render *render, const json_t *status)
 {
 	const json_t *arbiters = field_get_array(status, "arbiters"), *server, *arbiter;
@@ -56,7 +59,7 @@ static void render_partition_status(const struct render *render, const json_t *s
 	render_cluster_line(render, status);
 	render_server_list(render, status);
 	print_tiebreaker_matrix(render, status);
-	render_closing_rule(render);
+	render_closing_separator_line(render);
 }
 
 static void render_fencing_status(const struct render *render, const json_t *status)
@@ -79,14 +82,14 @@ static void render_fencing_status(const struct render *render, const json_t *sta
 			: works ? 'o'
 				: 'x');
 	}
-	render_closing_rule(render);
+	render_closing_separator_line(render);
 }
 
 /* ---- Adjustments for existing scripts ---- */
 
 /*
- * With --local, groups and resources have their status on this node; `current` still names the node
- * that runs them.
+ * Marks the groups or resources that run on other nodes as "Offline", because --local shows their
+ * status on this node. The field `current` still names the node that runs them.
  */
 static void mark_remote_objects_offline(json_t *status, const char *kind)
 {
@@ -99,7 +102,10 @@ static void mark_remote_objects_offline(json_t *status, const char *kind)
 						  json_string("Offline"));
 }
 
-/* "clpstat --rsc fip1 | grep IP" must print one line with just the address. */
+/*
+ * Adds an "IP Address" setting to each floating IP resource, because scripts expect "clpstat --rsc
+ * fip1 | grep IP" to print one line with just the address.
+ */
 static void add_floating_ip_addresses(struct compat *c, json_t *status)
 {
 	const json_t *reply = call_agent(&c->cli, "GetSettings",
@@ -132,12 +138,15 @@ static const struct view {
 	{render_heartbeat_map, 0, 'n'},
 	{render_partition_status, 0, 'p'},
 	{render_fencing_status, 0, 'f'},
-	/* The configuration view of fencing is the same as its status view. */
+	/*
+	 * --fnc asks for the fencing configuration, but shows the same view as -f (fencing status).
+	 */
 	{render_fencing_status, 0, 'F'},
 	{render_config_list, RENDER_ALL, 'i'},
 	{render_config_list, RENDER_CLUSTER, 'C'},
 	{render_config_list, RENDER_SERVERS, 'S'},
-	{render_config_list, RENDER_SERVERS, 'V'}, /* Holdfast has no server groups. */
+	/* --svg lists the nodes, because Holdfast has no server groups. */
+	{render_config_list, RENDER_SERVERS, 'V'},
 	{render_config_list, RENDER_HEARTBEATS, 'H'},
 	{render_config_list, RENDER_GROUPS, 'G'},
 	{render_config_list, RENDER_RESOURCES, 'R'},

@@ -53,8 +53,8 @@ static int load_file_for_transfer(struct new_node *s, const char *path)
 }
 
 /*
- * Called only after the new machine has authenticated. Administrators may have added password files
- * under their own names.
+ * Loads the cluster key and all password files for transfer, including any that administrators have
+ * added. Called only after the new machine has authenticated.
  */
 static int load_secret_files(struct new_node *s)
 {
@@ -64,7 +64,7 @@ static int load_secret_files(struct new_node *s)
 	if (r < 0 || glob(SETUP_DIRECTORY "/*" SETUP_SECRET, 0, NULL, &found) != 0)
 		return r;
 	for (size_t i = 0; i < found.gl_pathc && r >= 0; i++)
-		if (install_is_allowed_file(strrchr(found.gl_pathv[i], '/') + 1))
+		if (install_is_allowed_file_name(strrchr(found.gl_pathv[i], '/') + 1))
 			r = load_file_for_transfer(s, found.gl_pathv[i]);
 		else
 			log_warning("%s has a strange name, and is not copied", found.gl_pathv[i]);
@@ -95,7 +95,10 @@ static int load_cluster_config(struct new_node *s)
 	return 0;
 }
 
-/* Two machines with the same name would compete for its addresses. */
+/*
+ * Checks that the local daemon runs and that the node to be replaced is no longer reachable.
+ * Otherwise the old and the new machine would compete for the same addresses.
+ */
 static int check_old_node_is_gone(struct new_node *s)
 {
 	struct varlink_client *client = NULL;
@@ -124,7 +127,7 @@ static int check_old_node_is_gone(struct new_node *s)
 	return r;
 }
 
-/* ---- the new machine ---- */
+/* ---- The new machine ---- */
 
 static int check_replacement_addresses(struct new_node *s)
 {
@@ -144,7 +147,7 @@ static int check_replacement_addresses(struct new_node *s)
 }
 
 /* Formats the new machine's address on each heartbeat network as a list of quoted strings. */
-static int format_new_node_links(struct new_node *s, char *ret, size_t size)
+static int format_new_node_link_addresses(struct new_node *s, char *ret, size_t size)
 {
 	int self = config_find_node(s->config, s->self.name);
 	const struct node_config *node = &s->config->nodes[self < 0 ? 0 : self];
@@ -174,8 +177,8 @@ static int format_new_node_links(struct new_node *s, char *ret, size_t size)
 }
 
 /*
- * Builds the configuration with the new node, which goes first to the new machine and then to all
- * others.
+ * Builds the configuration that includes the new node. It is installed on the new machine first,
+ * and then applied on all other nodes.
  */
 static int add_node_to_config(struct new_node *s)
 {
@@ -184,7 +187,7 @@ static int add_node_to_config(struct new_node *s)
 	_cleanup_free_ char *next = NULL;
 	struct config *config = NULL;
 	char links[LINKS_MAX * (INET6_ADDRSTRLEN + 4)], entry[sizeof links + 2 * NAME_SIZE];
-	int r = format_new_node_links(s, links, sizeof links);
+	int r = format_new_node_link_addresses(s, links, sizeof links);
 
 	if (r < 0)
 		return r;
@@ -231,7 +234,10 @@ static int validate_new_machine(struct new_node *s, const struct join_connection
 	return s->is_addition ? add_node_to_config(s) : check_replacement_addresses(s);
 }
 
-/* A rejected machine only uses up its code; a new one is issued. */
+/*
+ * Invites machines until an acceptable one has joined. If a machine is rejected, its join code is
+ * used up and a new code is shown.
+ */
 static int wait_for_new_machine(struct new_node *s)
 {
 	struct join_connection joiner = {0};

@@ -19,10 +19,10 @@
 /* ---- Settings ---- */
 
 /*
- * The value will become a line of a file or a quoted string in one, so unsafe characters are
- * rejected.
+ * Copies a BMC setting to `ret`, or returns -EINVAL if it is empty, too long or contains unsafe
+ * characters. The value will be written to a file, either as a whole line or as a quoted string.
  */
-static int copy_validated_value(const char *text, const char *field, char *ret, size_t size)
+static int copy_setting_if_safe(const char *text, const char *field, char *ret, size_t size)
 {
 	if (!text || !*text || strlen(text) >= size)
 		return -EINVAL;
@@ -34,12 +34,15 @@ static int copy_validated_value(const char *text, const char *field, char *ret, 
 	return 0;
 }
 
-static int copy_optional_value(const char *text, char *ret, size_t size)
+static int copy_optional_setting(const char *text, char *ret, size_t size)
 {
-	return text && *text ? copy_validated_value(text, "", ret, size) : 0;
+	return text && *text ? copy_setting_if_safe(text, "", ret, size) : 0;
 }
 
-/* Uses the option if it was given, and prompts otherwise. */
+/*
+ * Reads one BMC setting from its command-line option, or prompts for it if the option was not
+ * given.
+ */
 static int prompt_bmc_field(const struct setup_options *options, const char *option,
 			    const char *text, char *ret, size_t size)
 {
@@ -48,7 +51,7 @@ static int prompt_bmc_field(const struct setup_options *options, const char *opt
 
 	if (!value && options->interactive && prompt_read_line(text, false, line) >= 0)
 		value = line;
-	return copy_validated_value(value, option, ret, size);
+	return copy_setting_if_safe(value, option, ret, size);
 }
 
 static int prompt_bmc_password(const struct setup_options *options, struct bmc *bmc,
@@ -68,7 +71,7 @@ static int prompt_bmc_password(const struct setup_options *options, struct bmc *
 			"the password of the BMC is missing. Write it to a file that only "
 			"root can read: --bmc-password FILE");
 	if (r >= 0)
-		r = copy_validated_value(line, "password", bmc->password, sizeof bmc->password);
+		r = copy_setting_if_safe(line, "password", bmc->password, sizeof bmc->password);
 	if (r == -EINVAL && !*errmsg)
 		(void)snprintf(errmsg, SETUP_ERRMSG_SIZE,
 			       "the password of the BMC is empty or too long");
@@ -81,12 +84,12 @@ static int parse_protocol_options(const struct setup_options *options, struct bm
 {
 	const char *protocol = setup_get_option(options, "bmc-protocol");
 
-	if (copy_optional_value(setup_get_option(options, "bmc-pin"), bmc->pin, sizeof bmc->pin) <
+	if (copy_optional_setting(setup_get_option(options, "bmc-pin"), bmc->pin, sizeof bmc->pin) <
 	    0)
 		return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
 				  "--bmc-pin takes one pin: sha256//BASE64");
-	if (copy_optional_value(setup_get_option(options, "bmc-system"), bmc->system,
-				sizeof bmc->system) < 0)
+	if (copy_optional_setting(setup_get_option(options, "bmc-system"), bmc->system,
+				  sizeof bmc->system) < 0)
 		return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
 				  "--bmc-system takes a path such as /redfish/v1/Systems/1");
 	if (protocol && strcmp(protocol, "redfish") != 0 && strcmp(protocol, "ipmi") != 0)
@@ -98,7 +101,7 @@ static int parse_protocol_options(const struct setup_options *options, struct bm
 					  "--bmc-pin and --bmc-system apply to Redfish only");
 		protocol = "redfish";
 	}
-	return copy_optional_value(protocol, bmc->protocol, sizeof bmc->protocol);
+	return copy_optional_setting(protocol, bmc->protocol, sizeof bmc->protocol);
 }
 
 int bmc_prompt_settings(const struct setup_options *options, struct bmc *ret,
@@ -133,8 +136,8 @@ const char *bmc_fence_agent_name(const struct bmc *bmc)
 }
 
 /*
- * Returns the exit status of a fence agent, or -errno. `captured` receives its output or an error
- * message.
+ * Runs a fence agent with `input` on its standard input, and returns its exit status or -errno.
+ * `captured` receives its output or an error message.
  */
 static int run_fence_agent(const char *agent, const char *input, char captured[SETUP_ERRMSG_SIZE])
 {
@@ -224,7 +227,7 @@ int bmc_test_access(struct bmc *bmc, char errmsg[SETUP_ERRMSG_SIZE])
 	int r = query_power_state(bmc, captured);
 
 	if (r != IS_ON && r != IS_OFF && !bmc_is_redfish(bmc)) {
-		/* Many BMCs need this workaround. */
+		/* Retry with an IPMI workaround flag that many BMCs need. */
 		(void)snprintf(bmc->flags, sizeof bmc->flags, "opensesspriv");
 		r = query_power_state(bmc, captured);
 	}
@@ -260,7 +263,7 @@ json_t *bmc_to_json(const struct bmc *bmc)
 
 static int copy_optional_field(const json_t *json, const char *name, char *ret, size_t size)
 {
-	return copy_optional_value(json_string_value(json_object_get(json, name)), ret, size);
+	return copy_optional_setting(json_string_value(json_object_get(json, name)), ret, size);
 }
 
 int bmc_from_json(const json_t *json, struct bmc *ret)
@@ -272,9 +275,9 @@ int bmc_from_json(const json_t *json, struct bmc *ret)
 		return 0;
 	if (json_unpack((json_t *)json, "{s:s, s:s, s:s}", "ip", &ip, "username", &username,
 			"password", &password) < 0 ||
-	    copy_validated_value(ip, "ip", ret->ip, sizeof ret->ip) < 0 ||
-	    copy_validated_value(username, "username", ret->username, sizeof ret->username) < 0 ||
-	    copy_validated_value(password, "password", ret->password, sizeof ret->password) < 0 ||
+	    copy_setting_if_safe(ip, "ip", ret->ip, sizeof ret->ip) < 0 ||
+	    copy_setting_if_safe(username, "username", ret->username, sizeof ret->username) < 0 ||
+	    copy_setting_if_safe(password, "password", ret->password, sizeof ret->password) < 0 ||
 	    copy_optional_field(json, "flags", ret->flags, sizeof ret->flags) < 0 ||
 	    copy_optional_field(json, "protocol", ret->protocol, sizeof ret->protocol) < 0 ||
 	    copy_optional_field(json, "system", ret->system, sizeof ret->system) < 0 ||

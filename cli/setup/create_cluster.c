@@ -22,15 +22,19 @@
 
 #define CALL_US	       (30 * USEC_PER_SEC)
 #define CLOCK_LIMIT_US (5 * (int64_t)USEC_PER_SEC)
-/* Close to the combined ping rate of both nodes with PLAN_FAST_DETECTION. */
+/*
+ * Ping interval for testing the arbiter. It is close to the combined ping rate of both nodes when
+ * detection_time is PLAN_FAST_DETECTION.
+ */
 #define FAST_PING_MS	   24
 #define FAST_REPLY_PERCENT 95
 
 struct setup_state {
 	const struct setup_options *options;
 	struct cluster_plan plan;
-	struct varlink_client *client[NODES_MAX]; /* Indexed by node; NULL for the local one. */
-	uint64_t node_count;			  /* Number of nodes that the cluster will have. */
+	/* Connections to the joined machines, indexed by node; NULL for the local one. */
+	struct varlink_client *client[NODES_MAX];
+	uint64_t node_count; /* Number of nodes that the cluster will have. */
 	char gateway[INET6_ADDRSTRLEN], interface[IF_NAMESIZE];
 	char errmsg[SETUP_ERRMSG_SIZE];
 };
@@ -102,8 +106,11 @@ static int parse_and_test_arbiter(struct cluster_plan *plan, const char *answer,
 	return 0;
 }
 
-/* Returns the address on the gateway's interface, or else the first address. */
-static const struct machine_address *get_advertised_address(const struct setup_state *setup)
+/*
+ * Returns the local address that the join command shows: the one on the default gateway's
+ * interface, or else the first one.
+ */
+static const struct machine_address *get_address_for_join_command(const struct setup_state *setup)
 {
 	const struct machine *self = &setup->plan.node[0];
 
@@ -128,7 +135,7 @@ static int prompt_floating_ip(struct setup_state *setup)
 				 parse_floating_ip};
 
 	if (!setup_get_option(setup->options, "ip") &&
-	    network_find_free_address(get_advertised_address(setup), q.default_answer) < 0)
+	    network_find_free_address(get_address_for_join_command(setup), q.default_answer) < 0)
 		q.default_answer[0] = '\0';
 	return prompt_until_valid(setup->options, &q, &setup->plan, setup->errmsg);
 }
@@ -144,7 +151,8 @@ static int prompt_arbiter(struct setup_state *setup)
 		bmc, "", parse_and_test_arbiter};
 	struct sockaddr_storage gateway;
 
-	if (setup->node_count > 2) { /* With more than two nodes, the majority continues. */
+	/* More than two nodes need no arbiter, because the majority continues. */
+	if (setup->node_count > 2) {
 		setup->plan.fence = bmc;
 		return 0;
 	}
@@ -173,7 +181,7 @@ static int prompt_cluster_settings(struct setup_state *setup)
 	return r;
 }
 
-/* ---- the other machines ---- */
+/* ---- The joining machines ---- */
 
 static int call_joined_node(struct setup_state *setup, uint8_t node, const char *method,
 			    json_t *parameters, json_t **ret)
@@ -213,7 +221,10 @@ static void warn_about_clock_skew(const struct machine *machine)
 		machine->name, text, ahead_us < 0 ? "behind" : "ahead of");
 }
 
-/* Takes ownership of the joiner's connection. If it is rejected, the reason is in setup->errmsg. */
+/*
+ * Checks a joining machine and adds it to the plan. Takes ownership of its connection. If the
+ * machine is rejected, returns a negative errno and leaves the reason in setup->errmsg.
+ */
 static int admit_joiner(struct setup_state *setup, struct join_connection *joiner)
 {
 	const struct cluster_plan *plan = &setup->plan;
@@ -235,22 +246,28 @@ static int admit_joiner(struct setup_state *setup, struct join_connection *joine
 	return r;
 }
 
-/* A rejected machine only uses up its code; setup continues. */
+/*
+ * Shows a join code and waits for one machine. If that machine is rejected, its code is used up but
+ * setup continues.
+ */
 static int invite_next_node(struct setup_state *setup)
 {
 	struct join_connection joiner = {0};
 	int r = join_invite_machine(
 		setup->node_count == 2 ? "the other node" : "one of the other nodes",
-		get_advertised_address(setup)->text, SETUP_PORT, &joiner, setup->errmsg);
+		get_address_for_join_command(setup)->text, SETUP_PORT, &joiner, setup->errmsg);
 
 	if (r >= 0 && admit_joiner(setup, &joiner) < 0)
 		log_err("%s", setup->errmsg);
 	return r;
 }
 
-/* ---- tests ---- */
+/* ---- Testing links and BMCs ---- */
 
-/* Both sides send at the same time. */
+/*
+ * Tests every heartbeat link to `node`. This machine and that node send probes to each other at the
+ * same time.
+ */
 static int probe_node_links(struct setup_state *setup, uint8_t node,
 			    struct link_probe probe[LINKS_MAX])
 {
@@ -309,9 +326,12 @@ static int test_heartbeat_links(struct setup_state *setup, uint8_t node)
 	return r;
 }
 
-/* A BMC is tested from another machine, since that machine will have to fence it. */
-static int run_bmc_step_from_peer(struct setup_state *setup, uint8_t node, bmc_step_fn *step,
-				  const char *method)
+/*
+ * Runs `step` on the BMC of `node` from a different machine, because that is where fencing will be
+ * executed. For the first machine's own BMC, this calls `method` on the second machine.
+ */
+static int run_bmc_check_from_other_node(struct setup_state *setup, uint8_t node, bmc_step_fn *step,
+					 const char *method)
 {
 	struct bmc *bmc = &setup->plan.node[node].bmc;
 	json_t *reply = NULL;
@@ -330,14 +350,15 @@ static int run_bmc_step_from_peer(struct setup_state *setup, uint8_t node, bmc_s
 static int test_node_bmc(struct setup_state *setup, uint8_t node)
 {
 	const struct machine *machine = &setup->plan.node[node];
-	int r = run_bmc_step_from_peer(setup, node, bmc_detect_protocol,
-				       SETUP_INTERFACE "DetectBmc");
+	int r = run_bmc_check_from_other_node(setup, node, bmc_detect_protocol,
+					      SETUP_INTERFACE "DetectBmc");
 
 	if (r >= 0)
 		r = bmc_confirm_certificate(setup->options, &machine->bmc, machine->name,
 					    setup->errmsg);
 	if (r >= 0)
-		r = run_bmc_step_from_peer(setup, node, bmc_test_access, SETUP_INTERFACE "TestBmc");
+		r = run_bmc_check_from_other_node(setup, node, bmc_test_access,
+						  SETUP_INTERFACE "TestBmc");
 	if (r >= 0)
 		(void)printf("BMC of %s: answers (%s)\n", machine->name,
 			     bmc_is_redfish(&machine->bmc) ? "Redfish" : "IPMI");
@@ -362,7 +383,7 @@ static int test_links_and_bmcs(struct setup_state *setup)
 	return r;
 }
 
-/* ---- files ---- */
+/* ---- Generating and distributing the files ---- */
 
 static int generate_cluster_key(json_t *files, char errmsg[SETUP_ERRMSG_SIZE])
 {
@@ -400,7 +421,10 @@ static int generate_config_file(const struct cluster_plan *plan, json_t *files,
 	return json_object_set_new(files, SETUP_CONFIG, json_string(text));
 }
 
-/* Every node gets all passwords, because it may have to fence any other node. */
+/*
+ * Adds one password file per BMC to `files`. Every node gets all of them, because it may have to
+ * fence any other node.
+ */
 static void add_bmc_password_files(const struct cluster_plan *plan, json_t *files)
 {
 	char name[32], line[SETUP_ANSWER_SIZE + 1];
@@ -413,7 +437,8 @@ static void add_bmc_password_files(const struct cluster_plan *plan, json_t *file
 }
 
 /*
- * The other machines write first, because they undo their files if the connection closes before
+ * Generates the key, the configuration and the password files, and writes them on all machines. The
+ * other machines write first, because they remove the files again if the connection closes before
  * they are told to start.
  */
 static int write_files_on_all_nodes(struct setup_state *setup)
@@ -437,8 +462,8 @@ static int write_files_on_all_nodes(struct setup_state *setup)
 }
 
 /*
- * The cluster now exists, so a failure is not rolled back but must be repaired on the affected
- * node.
+ * Starts holdfastd on all nodes. The cluster exists at this point, so a failure is not rolled back;
+ * the administrator must repair it on the affected node.
  */
 static int start_all_nodes(struct setup_state *setup)
 {

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Writes the files and starts the service once all machines have agreed. */
+/*
+ * Installs the files of the new cluster and starts the service, once all machines have passed the
+ * checks.
+ */
 #include "cli/setup/internal.h"
 
 #include "include/proc.h"
@@ -17,7 +20,7 @@
 
 /* ---- files ---- */
 
-bool install_is_allowed_file(const char *name)
+bool install_is_allowed_file_name(const char *name)
 {
 	size_t n =
 		strspn(name, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-.");
@@ -32,7 +35,7 @@ static int install_one_file(const char *name, const char *text, char errmsg[SETU
 	char path[64];
 	int r;
 
-	if (!install_is_allowed_file(name) || !text)
+	if (!install_is_allowed_file_name(name) || !text)
 		return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
 				  "the other machine sent an invalid file");
 	(void)snprintf(path, sizeof path, SETUP_DIRECTORY "/%s", name);
@@ -51,7 +54,7 @@ static void restore_previous_file(const char *name)
 
 	(void)snprintf(path, sizeof path, SETUP_DIRECTORY "/%s", name);
 	(void)snprintf(previous, sizeof previous, "%s.previous", path);
-	if (install_is_allowed_file(name) && rename(previous, path) < 0)
+	if (install_is_allowed_file_name(name) && rename(previous, path) < 0)
 		(void)unlink(path);
 }
 
@@ -87,7 +90,10 @@ int install_files(const json_t *files, char errmsg[SETUP_ERRMSG_SIZE])
 
 /* ---- System commands ---- */
 
-/* Stores one line of the command's output in `captured`. */
+/*
+ * Runs a command and returns its exit status or -errno. Stores the first line of its output in
+ * `captured`.
+ */
 static int run_system_command(char *const argv[], char captured[SETUP_ERRMSG_SIZE])
 {
 	struct proc_program program = {.name = argv[0], .argv = argv, .timeout_us = PROGRAM_US};

@@ -3,9 +3,9 @@
 #define HF_CLI_SETUP_INTERNAL_H
 
 /*
- * Creates a cluster from machines that are not in one. `holdfast setup` on the first machine
- * prompts the user and makes the decisions. `holdfast join` on each other machine executes its
- * requests. See docs/design/channel.md, Joining.
+ * Creates a cluster from machines that do not belong to one. `holdfast setup` runs on the first
+ * machine, prompts the user and makes the decisions. `holdfast join` runs on each other machine and
+ * executes the first machine's requests. See docs/design/channel.md, Joining.
  */
 
 #include "include/ipc/proxy.h"
@@ -19,31 +19,32 @@
 
 #define SETUP_DIRECTORY "/etc/holdfast"
 #define SETUP_CONFIG	"holdfast.conf"
-#define SETUP_NEXT	"holdfast.conf.next" /* The configuration with one more node. */
-#define SETUP_SECRET	".secret"	     /* Suffix of password files. */
-#define SETUP_KEY	"key"
-/* TCP. This is the proxy's port, which firewalls must allow anyway. */
+/* File for the configuration that includes a node being added. */
+#define SETUP_NEXT   "holdfast.conf.next"
+#define SETUP_SECRET ".secret" /* Suffix of password files. */
+#define SETUP_KEY    "key"
+/* TCP port for joining. It is the TLS proxy's port, which firewalls must allow anyway. */
 #define SETUP_PORT 7411
-/* TCP. Used instead where a running cluster occupies SETUP_PORT. */
+/* TCP port for joining a running cluster, whose proxy already occupies SETUP_PORT. */
 #define SETUP_PORT_RUNNING   7413
-#define SETUP_HEARTBEAT_PORT 7410 /* UDP */
+#define SETUP_HEARTBEAT_PORT 7410 /* UDP port for heartbeats. */
 #define SETUP_CODE_US	     (600 * USEC_PER_SEC)
 #define SETUP_ERRMSG_SIZE    640 /* Size of an error message buffer. */
 #define SETUP_ANSWER_SIZE    256
 
-/* ---- The join code that the user types; pure functions ---- */
+/* ---- The join code that the user types (no I/O) ---- */
 
-/* A code has 60 bits and is written like "k7qm-x2vd-9ahr". */
+/* Buffer size for a join code, which has 60 random bits and is written like "k7qm-x2vd-9ahr". */
 #define CODE_SIZE 15
 void join_code_format(uint64_t random, char ret[CODE_SIZE]);
 /*
- * Normalizes a typed code, accepting capital letters, missing dashes and l for 1. Returns 0 or
- * -EINVAL.
+ * Normalizes a join code that the user has typed. Capital letters, missing dashes and the letter l
+ * in place of the digit 1 are accepted. Returns 0 or -EINVAL.
  */
 _must_check_ int join_code_parse(const char *text, char ret[CODE_SIZE]);
 /*
- * Derives the key. This is deliberately slow, so that an attacker cannot try all codes while one is
- * valid.
+ * Derives the secret for the TLS connection from a join code. This is deliberately slow, so that an
+ * attacker cannot try all codes during the time in which a code is valid.
  */
 void join_code_derive_key(const char code[CODE_SIZE], uint8_t ret[PROXY_SECRET_BYTES]);
 
@@ -53,7 +54,7 @@ struct setup_options {
 	char *const *argv; /* NULL-terminated list of "name=value". */
 	bool interactive;  /* Prompts can be answered on standard input. */
 };
-/* Returns NULL if the option was not given. */
+/* Returns the value of the option `name`, or NULL if it was not given. */
 const char *setup_get_option(const struct setup_options *options, const char *name);
 
 struct cluster_plan;
@@ -65,8 +66,9 @@ struct setup_prompt {
 	int (*parse)(struct cluster_plan *plan, const char *answer, char why[SETUP_ERRMSG_SIZE]);
 };
 /*
- * Takes the answer from the option, the user or the default, and prompts again while it is invalid.
- * Returns 0, or -errno with a message in `errmsg`.
+ * Obtains the answer to a prompt from its command-line option, from the user or from the default.
+ * An interactive user is asked again until the answer is valid. Returns 0, or -errno with a message
+ * in `errmsg`.
  */
 _must_check_ int prompt_until_valid(const struct setup_options *options,
 				    const struct setup_prompt *prompt, struct cluster_plan *plan,
@@ -84,7 +86,10 @@ struct machine_address {
 	char text[INET6_ADDRSTRLEN];
 	uint8_t prefix;
 	char interface[IF_NAMESIZE];
-	/* Bit i is set if address i uses the same device, like a bond and its VLAN. */
+	/*
+	 * Bit i is set if the machine's address number i uses the same network device as this one,
+	 * as a bond and its VLAN do.
+	 */
 	uint16_t shares;
 };
 
@@ -94,8 +99,9 @@ struct bmc {
 	char flags[32];	  /* Workarounds that the BMC needs. */
 	char protocol[8]; /* "redfish", "ipmi", or "" until it is detected */
 	/*
-	 * Redfish only; empty if unset. The fingerprint is set only if bmc_detect_protocol()
-	 * fetched the pin.
+	 * For Redfish only: the path of the system, the pinned public key and the certificate's
+	 * fingerprint. Each is empty if unset. The fingerprint is set only if bmc_detect_protocol()
+	 * fetched the public key.
 	 */
 	char system[256], pin[64], fingerprint[100];
 };
@@ -105,15 +111,19 @@ struct machine {
 	uint8_t n_addresses;
 	struct machine_address address[ADDRESSES_MAX];
 	struct bmc bmc;
-	/* For a joined machine: its own end of the connection, and the end on the first machine. */
+	/*
+	 * For a machine that has joined: its own IP address in the join connection, and that of the
+	 * first machine.
+	 */
 	char remote_address[INET6_ADDRSTRLEN], local_address[INET6_ADDRSTRLEN];
-	int64_t ahead_us;	 /* How far its clock is ahead of ours. */
-	uint8_t link[LINKS_MAX]; /* Index of its address on each link. */
+	int64_t ahead_us; /* How far its clock is ahead of ours. */
+	/* For each heartbeat link, the index into `address` of the address that the link uses. */
+	uint8_t link[LINKS_MAX];
 };
 
 /*
- * Describes the local machine. With `require_unconfigured`, it must not be in a cluster. Returns 0,
- * or -errno with a message.
+ * Collects the name and addresses of the local machine. If `require_unconfigured` is set, fails if
+ * the machine already belongs to a cluster. Returns 0, or -errno with a message.
  */
 _must_check_ int machine_inspect_local(bool require_unconfigured, struct machine *ret,
 				       char errmsg[SETUP_ERRMSG_SIZE]);
@@ -129,9 +139,9 @@ _must_check_ int machine_from_json(const json_t *json, struct machine *ret);
 _must_check_ int bmc_prompt_settings(const struct setup_options *options, struct bmc *ret,
 				     char errmsg[SETUP_ERRMSG_SIZE]);
 /*
- * Detects the protocol unless it was given: Redfish if the BMC offers it, otherwise IPMI. Also
- * fetches the pin of a Redfish BMC unless it was given. Sends no credentials. Returns 0, or -EIO
- * with a message.
+ * Detects the BMC's protocol unless the user gave it: Redfish if the BMC offers it, and otherwise
+ * IPMI. For Redfish, also fetches the public key to pin, unless the user gave it. Sends no
+ * credentials. Returns 0, or -EIO with a message.
  */
 _must_check_ int bmc_detect_protocol(struct bmc *bmc, char errmsg[SETUP_ERRMSG_SIZE]);
 /*
@@ -144,7 +154,7 @@ _must_check_ int bmc_confirm_certificate(const struct setup_options *options, co
  * Tests that the BMC can be used from this machine, and determines the workarounds that it needs.
  */
 _must_check_ int bmc_test_access(struct bmc *bmc, char errmsg[SETUP_ERRMSG_SIZE]);
-/* bmc_detect_protocol() or bmc_test_access() */
+/* The type of bmc_detect_protocol() and bmc_test_access(). */
 typedef int bmc_step_fn(struct bmc *bmc, char why[SETUP_ERRMSG_SIZE]);
 bool bmc_is_redfish(const struct bmc *bmc);
 const char *bmc_fence_agent_name(const struct bmc *bmc);
@@ -154,39 +164,43 @@ _must_check_ int bmc_from_json(const json_t *json, struct bmc *ret);
 /* ---- network.c: floating IPs ---- */
 
 /*
- * Finds an unused address in the same network and formats it with its prefix. Returns 0 or -ENOENT.
+ * Finds an unused IP address in the network of `local`, and writes it to `ret` with the prefix
+ * length. Returns 0 or -ENOENT.
  */
 _must_check_ int network_find_free_address(const struct machine_address *local,
 					   char ret[SETUP_ANSWER_SIZE]);
 /*
- * Checks an address such as "10.0.0.100/24"; the prefix is optional. Returns -EINVAL if it is
- * malformed or in use.
+ * Checks that an address such as "10.0.0.100/24" can serve as a floating IP; the prefix length is
+ * optional. Returns -EINVAL if it is malformed or in use.
  */
 _must_check_ int network_check_address_free(const char *address, char errmsg[SETUP_ERRMSG_SIZE]);
 
-/* ---- The planned cluster; pure functions ---- */
+/* ---- The plan of the new cluster (no I/O) ---- */
 
 struct cluster_plan {
 	char cluster[NAME_SIZE];
-	char address[SETUP_ANSWER_SIZE]; /* the floating IP; "": none */
-	char arbiter[INET6_ADDRSTRLEN];	 /* "": none */
+	char address[SETUP_ANSWER_SIZE]; /* The floating IP, or "" if there is none. */
+	char arbiter[INET6_ADDRSTRLEN];	 /* The arbiter's address, or "" if there is none. */
 	bool arbiter_is_fast; /* The arbiter replies fast enough for a short detection time. */
 	bool fence;	      /* Nodes are fenced through their BMCs. */
 	uint8_t n_nodes, n_links;
 	char skipped
-		/* Reason why a common network is not used as a link; empty if all are used. */
+		/*
+		 * Explains why a network that all nodes share is not used for heartbeats; empty if
+		 * all such networks are used.
+		 */
 		[SETUP_ANSWER_SIZE];
-	struct machine node[NODES_MAX]; /* the first one is this machine */
+	struct machine node[NODES_MAX]; /* node[0] is the local machine. */
 };
 /*
- * Chooses as links the networks that all nodes share, each on a separate interface. Returns -ENOENT
- * if there is none.
+ * Chooses the heartbeat links from the networks that all nodes share, such that each link has its
+ * own interface. Returns -ENOENT if the nodes share no network.
  */
 _must_check_ int plan_choose_links(struct cluster_plan *plan);
 void plan_drop_link(struct cluster_plan *plan, uint8_t link);
 const char *plan_get_link_address(const struct cluster_plan *plan, uint8_t node, uint8_t link);
 bool plan_is_same_network(const struct machine_address *a, const struct machine_address *b);
-/* The detection time for floating IPs if the arbiter is fast enough. */
+/* The detection_time that is configured for floating IPs if the arbiter replies fast enough. */
 /* With this value, a two-node cluster recovers within 430 ms (A9). */
 #define PLAN_FAST_DETECTION "240ms"
 /* Returns the text of holdfast.conf, which the caller frees, or NULL if out of memory. */
@@ -199,15 +213,19 @@ struct link_probe {
 	bool reachable;
 };
 #define PROBE_US (5 * USEC_PER_SEC)
-/* Sends and receives probes on all links at once. The other machine must do the same. */
+/*
+ * Tests all `n` links at once by exchanging probe datagrams, and sets `reachable` for those that
+ * work. The other machine must call this at the same time.
+ */
 void network_probe_links(struct link_probe *probe, uint8_t n, uint64_t cookie);
 
 /* ---- TLS in an unprivileged process ---- */
 
 /*
- * tunnel_spawn() starts the tunnel process and returns our end of its socket, or -errno. The first
- * line is "ok" or "error ID MESSAGE", followed by the peer's data. `tcp` is an accepted connection
- * that is not yet authenticated, or -1 to connect to `to`.
+ * tunnel_spawn() starts the TLS tunnel process and returns our end of a socket connected to it, or
+ * -errno. On that socket, the process first sends the line "ok" or "error ID MESSAGE", and then
+ * relays the peer's data. `tcp` is an accepted connection that is not yet authenticated, or -1 to
+ * connect to the address `to`.
  */
 int tunnel_main(void);
 _must_check_ int tunnel_spawn(int tcp, const struct sockaddr_storage *to,
@@ -225,13 +243,17 @@ _must_check_ int join_invite_machine(const char *target, const char *address, ui
 				     struct join_connection *ret, char errmsg[SETUP_ERRMSG_SIZE]);
 _must_check_ int join_call_machine(struct varlink_client *client, const char *method,
 				   json_t *parameters, json_t **ret);
-/* Formats the result `r` of a failed call to machine `name` into `errmsg`, and returns `r`. */
+/*
+ * Writes a message to `errmsg` for the error `r` of a failed call to the machine `name`, and
+ * returns `r`.
+ */
 int join_format_call_error(const struct varlink_client *client, const char *name, int r,
 			   char errmsg[SETUP_ERRMSG_SIZE]);
 void join_reject_machine(struct varlink_client *client, const char *errmsg);
 /*
- * Has a joining machine describe itself, and runs the checks that apply to every joiner. Takes
- * ownership of `parameters`, which are passed to Describe.
+ * Calls the Describe method of a joining machine, stores the description in *ret, and runs the
+ * checks that every joining machine must pass. Takes ownership of `parameters`, which are passed to
+ * Describe.
  */
 _must_check_ int join_fetch_machine_info(const struct join_connection *joiner, json_t *parameters,
 					 const struct machine *self, struct machine *ret,
@@ -240,10 +262,10 @@ _must_check_ int join_fetch_machine_info(const struct join_connection *joiner, j
 /* ---- install.c ---- */
 
 /*
- * Returns true for the file names that another machine may write here: the key, the configuration
- * and passwords.
+ * Returns whether another machine may write a file of this name to /etc/holdfast. Only the cluster
+ * key, the configuration and password files are allowed.
  */
-bool install_is_allowed_file(const char *name);
+bool install_is_allowed_file_name(const char *name);
 /*
  * Writes the files to /etc/holdfast, either all or none. Previous versions are kept next to them.
  */

@@ -17,13 +17,15 @@
 #include <sys/wait.h>
 #include <sysexits.h>
 
-#define IDLE_TIMEOUT_US (3600 * USEC_PER_SEC) /* Allows time for other machines to join. */
+/* Time to wait for the next request. It is long because other machines may have to join first. */
+#define IDLE_TIMEOUT_US (3600 * USEC_PER_SEC)
 #define HELLO_US	(30 * USEC_PER_SEC)
 
 struct joiner {
 	const struct setup_options *options;
-	struct relay relay; /* Its remote end is the tunnel process, which speaks TLS. */
-	pid_t tunnel;	    /* PID of the tunnel process, or 0. */
+	/* Connection to the tunnel process, which speaks TLS with the first machine. */
+	struct relay relay;
+	pid_t tunnel; /* PID of the tunnel process, or 0. */
 	struct machine self;
 	json_t *files; /* Files that are written but not yet in use. */
 	bool started, refused;
@@ -34,7 +36,7 @@ struct joiner {
 
 typedef json_t *joiner_method_fn(struct joiner *joiner, const json_t *parameters);
 
-static json_t *handle_describe(struct joiner *joiner, const json_t *parameters)
+static json_t *handle_describe_machine(struct joiner *joiner, const json_t *parameters)
 {
 	const char *cluster = json_string_value(json_object_get(parameters, "cluster"));
 
@@ -70,7 +72,8 @@ static json_t *handle_probe_links(struct joiner *, const json_t *parameters)
 	return json_pack("{s:o}", "heard", results);
 }
 
-static json_t *run_bmc_step(struct joiner *joiner, const json_t *parameters, bmc_step_fn *step)
+static json_t *run_requested_bmc_check(struct joiner *joiner, const json_t *parameters,
+				       bmc_step_fn *step)
 {
 	struct bmc bmc;
 
@@ -83,12 +86,12 @@ static json_t *run_bmc_step(struct joiner *joiner, const json_t *parameters, bmc
 
 static json_t *handle_detect_bmc(struct joiner *joiner, const json_t *parameters)
 {
-	return run_bmc_step(joiner, parameters, bmc_detect_protocol);
+	return run_requested_bmc_check(joiner, parameters, bmc_detect_protocol);
 }
 
 static json_t *handle_test_bmc(struct joiner *joiner, const json_t *parameters)
 {
-	return run_bmc_step(joiner, parameters, bmc_test_access);
+	return run_requested_bmc_check(joiner, parameters, bmc_test_access);
 }
 
 static json_t *handle_write_files(struct joiner *joiner, const json_t *parameters)
@@ -113,7 +116,7 @@ static json_t *handle_write_files(struct joiner *joiner, const json_t *parameter
 	return json_object();
 }
 
-/* From now on the files are kept, even if the service fails to start. */
+/* Starts holdfastd. From this point on the installed files are kept, even if the start fails. */
 static json_t *handle_start_service(struct joiner *joiner, const json_t *)
 {
 	joiner->started = true;
@@ -133,7 +136,7 @@ static const struct {
 	const char *name;
 	joiner_method_fn *method;
 } methods[] = {
-	{SETUP_INTERFACE "Describe", handle_describe},
+	{SETUP_INTERFACE "Describe", handle_describe_machine},
 	{SETUP_INTERFACE "Probe", handle_probe_links},
 	{SETUP_INTERFACE "TestBmc", handle_test_bmc},
 	{SETUP_INTERFACE "Write", handle_write_files},
@@ -202,7 +205,10 @@ static int parse_setup_address(const char *text, struct sockaddr_storage *ret)
 	return 0;
 }
 
-/* The code is typed or read from a file, because every local user can see command lines. */
+/*
+ * Reads the join code from the terminal or from a file. It is never an argument, because every
+ * local user can see command lines.
+ */
 static int read_join_code(struct joiner *joiner, char ret[CODE_SIZE])
 {
 	const char *path = setup_get_option(joiner->options, "code");
@@ -247,7 +253,7 @@ static int connect_to_first_machine(struct joiner *joiner, const char *address)
 				  "cannot connect: %s", strerror(-relay->remote.fd));
 	relay_set_timeout(relay, HELLO_US);
 	n = relay_read_line(relay, &relay->remote, '\n', &line);
-	if (n == 2) /* "ok" */
+	if (n == 2) /* The tunnel process sent the line "ok". */
 		return 0;
 	if (n < 0)
 		return set_errmsg(joiner->errmsg, SETUP_ERRMSG_SIZE, (int)n, "cannot connect: %s",
@@ -256,7 +262,10 @@ static int connect_to_first_machine(struct joiner *joiner, const char *address)
 	return set_errmsg(joiner->errmsg, SETUP_ERRMSG_SIZE, -EACCES, "%s", line + skip);
 }
 
-/* The tunnel dies with this process, so wait until it has forwarded our last reply. */
+/*
+ * Closes the connection and waits until the tunnel process has forwarded our last reply and exited.
+ * It would otherwise be killed when this process exits.
+ */
 static void close_tunnel(struct joiner *joiner)
 {
 	cleanup_closep(&joiner->relay.remote.fd);

@@ -1,9 +1,12 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
+ * Formats and parses join codes, and derives the connection key from them.
+ *
  * An attacker that sees the first packet of a connection can test guesses of its key offline. A
  * code therefore has 60 bits and each guess costs 2^17 hash rounds, so an attack needs 2^76 rounds
- * within the ten minutes that the code is valid. Afterwards the code is useless, even for
- * decrypting a recording, because the session keys come from an ephemeral key exchange.
+ * on average within the ten minutes for which the code is valid. Afterwards the code is useless,
+ * even for decrypting recorded traffic, because the session keys come from an ephemeral key
+ * exchange.
  */
 #include "cli/setup/internal.h"
 
@@ -15,7 +18,7 @@
 #define ROUNDS (1U << 17)
 #define SALT   "holdfast join 1"
 
-/* Omits letters that are easily confused. */
+/* The 32 digits of a join code. Letters that are easily confused are omitted. */
 static const char alphabet[] = "0123456789abcdefghjkmnpqrstvwxyz";
 
 void join_code_format(uint64_t random, char ret[CODE_SIZE])

@@ -19,15 +19,16 @@
 #include <sys/wait.h>
 
 /*
- * Any host can connect, including an attacker that only wants to block others. Each connection
- * therefore gets its own process, and the oldest is closed when there are too many.
+ * Maximum number of connections that are not yet authenticated. Any host can connect, including an
+ * attacker that only wants to block others. Each connection therefore gets its own process, and the
+ * oldest is closed when the limit is reached.
  */
 
 #define PENDING_MAX 16
 #define REPLY_US    (USEC_PER_SEC)
 
 struct pending_conn {
-	int fd; /* -1: none */
+	int fd; /* Socket to the tunnel process, or -1 if the slot is free. */
 	pid_t pid;
 	char remote_address[INET6_ADDRSTRLEN], local_address[INET6_ADDRSTRLEN];
 };
@@ -40,7 +41,7 @@ struct join_listener {
 	struct log_ratelimit reject_log_limit;
 };
 
-/* ---- the port ---- */
+/* ---- The listening socket ---- */
 
 static int open_listen_socket(int family, uint16_t port, int *ret)
 {
@@ -110,9 +111,12 @@ static void accept_pending_conn(struct join_listener *listener)
 	listener->n++;
 }
 
-/* Returns 1 if the peer has authenticated with the key. */
-static int check_tunnel_result(struct join_listener *listener, struct pending_conn *conn,
-			       struct join_connection *ret)
+/*
+ * Reads the result of the TLS handshake from a connection's tunnel process. Returns 1 and fills
+ * `ret` if the peer has the right key, and 0 otherwise.
+ */
+static int check_joiner_authenticated(struct join_listener *listener, struct pending_conn *conn,
+				      struct join_connection *ret)
 {
 	char error[VARLINK_HOST_ERROR_SIZE] = "";
 	unsigned int suppressed;
@@ -129,7 +133,10 @@ static int check_tunnel_result(struct join_listener *listener, struct pending_co
 	return 0;
 }
 
-/* Returns 1 when a machine has authenticated and is stored in `ret`. */
+/*
+ * Waits for activity on the listening socket and the pending connections. Returns 1 and fills `ret`
+ * if a machine has authenticated, and 0 otherwise.
+ */
 static int poll_join_listener(struct join_listener *listener, ha_time until,
 			      struct join_connection *ret)
 {
@@ -141,7 +148,8 @@ static int poll_join_listener(struct join_listener *listener, ha_time until,
 	if (poll(p, PENDING_MAX + 1, ha_time_poll_timeout_ms(until, clock_boottime())) <= 0)
 		return 0;
 	for (size_t i = 0; i < PENDING_MAX; i++)
-		if (p[i].revents && check_tunnel_result(listener, &listener->pending[i], ret))
+		if (p[i].revents &&
+		    check_joiner_authenticated(listener, &listener->pending[i], ret))
 			return 1;
 	if (p[PENDING_MAX].revents)
 		accept_pending_conn(listener);
@@ -149,8 +157,8 @@ static int poll_join_listener(struct join_listener *listener, ha_time until,
 }
 
 /*
- * Waits for the first machine that has the key. Returns 0, or -ETIMEDOUT or another -errno with a
- * message.
+ * Waits for the first machine that authenticates with `key`. Returns 0 on success. Otherwise
+ * returns -ETIMEDOUT or another -errno, with a message in `errmsg`.
  */
 static int wait_for_joiner(uint16_t port, const uint8_t key[PROXY_SECRET_BYTES],
 			   struct join_connection *ret, char errmsg[SETUP_ERRMSG_SIZE])
@@ -237,7 +245,7 @@ void join_reject_machine(struct varlink_client *client, const char *errmsg)
 {
 	json_t *reply = NULL;
 
-	/* Best effort; the peer also notices the closed connection. */
+	/* Errors are ignored, because the peer also notices when the connection closes. */
 	(void)!varlink_client_call(client, SETUP_INTERFACE "Refuse",
 				   json_pack("{s:s}", "why", errmsg), USEC_PER_SEC, &reply);
 	json_decref(reply);

@@ -41,7 +41,8 @@ static void collect_ipv4_address(struct machine *machine, const struct ifaddrs *
 }
 
 /*
- * Each line, such as "fd00...01 02 40 00 80 eth0", has address, index, prefix, scope and flags.
+ * Adds the global IPv6 addresses from /proc/net/if_inet6. Each line, such as "fd00...01 02 40 00 80
+ * eth0", holds the address, interface index, prefix length, scope, flags and interface name.
  * Temporary (RFC 8981) and unusable addresses are skipped.
  */
 static void collect_ipv6_addresses(struct machine *machine)
@@ -70,7 +71,7 @@ static void collect_ipv6_addresses(struct machine *machine)
 		(void)fclose(file);
 }
 
-static int find_shared_devices(struct machine *machine)
+static int mark_addresses_sharing_a_device(struct machine *machine)
 {
 	int interfaces[ADDRESSES_MAX] = {0};
 	char device[NET_DEVICE_SIZE];
@@ -135,8 +136,8 @@ static int read_host_name(struct machine *machine, char errmsg[SETUP_ERRMSG_SIZE
 }
 
 /*
- * A machine that was removed from the cluster in its configuration file may join that or any other
- * cluster.
+ * Returns whether the local configuration file marks this machine as removed from its cluster. Such
+ * a machine may join that cluster again, or any other.
  */
 static bool was_removed_from_cluster(void)
 {
@@ -180,7 +181,7 @@ int machine_inspect_local(bool require_unconfigured, struct machine *ret,
 	if (ret->n_addresses == 0)
 		return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, -ENETDOWN,
 				  "no interface has an address. Connect this machine to a network");
-	r = find_shared_devices(ret);
+	r = mark_addresses_sharing_a_device(ret);
 	if (r < 0)
 		return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, r, "cannot read the interfaces: %s",
 				  strerror(-r));
@@ -217,7 +218,7 @@ static int address_from_json(const json_t *json, struct machine_address *ret)
 {
 	const char *text, *interface;
 	struct sockaddr_storage address;
-	int prefix, shares = 0; /* older versions do not send it */
+	int prefix, shares = 0; /* `shares` is optional, because older versions do not send it. */
 
 	if (json_unpack((json_t *)json, "{s:s, s:i, s:s, s?i}", "address", &text, "prefix", &prefix,
 			"interface", &interface, "shares", &shares) < 0 ||

@@ -12,7 +12,7 @@
 #include <sys/stat.h>
 #include <sysexits.h>
 
-/* The PATH of a root shell opened by su(1) lacks the system directories. */
+/* Appends the system directories to PATH, which lacks them in a root shell opened by su(1). */
 static void append_system_dirs_to_path(void)
 {
 	const char *path = getenv("PATH");

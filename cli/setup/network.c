@@ -17,17 +17,19 @@
 #include <stdio.h>
 #include <string.h>
 
-/* ---- heartbeats ---- */
+/* ---- Testing the heartbeat links ---- */
 
 /*
- * Probes have the size, addresses and ports of heartbeats, so they reveal a firewall or network
- * that would drop those. Each probe holds a cookie that only a machine with the join code can know,
- * and a flag that the sender has received from its peer.
+ * Probe datagrams use the same size, addresses and ports as heartbeats, so a firewall or network
+ * that would drop heartbeats also drops the probes. Each probe holds a cookie that only a machine
+ * with the join code can know, and a flag that tells whether the sender has received a probe from
+ * its peer.
  */
 
-#define PACKET_BYTES	  1232 /* the largest heartbeat */
+#define PACKET_BYTES	  1232 /* Size of the largest heartbeat. */
 #define PROBE_INTERVAL_US (100 * USEC_PER_MSEC)
-#define EXTRA_PROBES	  3 /* Sent after success so that the peer also learns of it. */
+/* Probes sent after all links work, so that the peer also learns that they do. */
+#define EXTRA_PROBES 3
 
 struct probe_packet {
 	uint64_t cookie;
@@ -53,7 +55,10 @@ static int open_probe_socket(const struct link_probe *probe)
 	return TAKE_FD(fd);
 }
 
-/* ECONNREFUSED only means that the peer was not ready for an earlier probe, so keep reading. */
+/*
+ * Reads all queued probes from one link's socket. ECONNREFUSED is ignored, because it only means
+ * that the peer was not yet listening when an earlier probe arrived.
+ */
 static void receive_probes(int fd, struct link_probe *probe, uint64_t cookie, bool *peer_sees_us)
 {
 	struct probe_packet packet;
@@ -111,8 +116,8 @@ void network_probe_links(struct link_probe *probe, uint8_t n, uint64_t cookie)
 #define LIMIT_US   (5 * USEC_PER_SEC)
 
 /* Waits until all probes have a result or the time is up. */
-static void collect_probe_results(struct net *net, struct net_event *results, uint16_t n,
-				  unsigned int left)
+static void collect_address_query_results(struct net *net, struct net_event *results, uint16_t n,
+					  unsigned int left)
 {
 	ha_time end = ha_time_add(clock_boottime(), LIMIT_US);
 	struct pollfd p = {.fd = net_fd(net), .events = POLLIN};
@@ -132,9 +137,12 @@ static void collect_probe_results(struct net *net, struct net_event *results, ui
 	}
 }
 
-/* Probes all addresses in parallel. */
-static int probe_addresses(const struct net_fip_config *addresses, uint16_t n,
-			   struct net_event *results)
+/*
+ * Queries in parallel whether each of the `n` IP addresses is in use, and stores the outcomes in
+ * `results`.
+ */
+static int query_addresses_in_use(const struct net_fip_config *addresses, uint16_t n,
+				  struct net_event *results)
 {
 	const struct net_query request = {.wait_us = REPLY_US};
 	unsigned int pending = 0;
@@ -149,14 +157,14 @@ static int probe_addresses(const struct net_fip_config *addresses, uint16_t n,
 		results[i].error = r;
 		pending += r >= 0;
 	}
-	collect_probe_results(net, results, n, pending);
+	collect_address_query_results(net, results, n, pending);
 	(void)net_free(net);
 	return 0;
 }
 
 /*
- * Searches from the top of the network, because static and DHCP addresses usually start at the
- * bottom.
+ * Searches downwards from the highest addresses of the network, because static and DHCP addresses
+ * are usually assigned from the lowest.
  */
 int network_find_free_address(const struct machine_address *local, char ret[SETUP_ANSWER_SIZE])
 {
@@ -172,7 +180,7 @@ int network_find_free_address(const struct machine_address *local, char ret[SETU
 	for (uint32_t i = 0; i < CANDIDATES; i++)
 		address[i] = (struct net_fip_config){.family = AF_INET,
 						     .address.v4.s_addr = htonl(last - i)};
-	if (probe_addresses(address, CANDIDATES, result) < 0)
+	if (query_addresses_in_use(address, CANDIDATES, result) < 0)
 		return -ENOENT;
 	for (uint32_t i = 0; i < CANDIDATES; i++) {
 		if (result[i].query_result != NET_QUERY_FREE ||
@@ -210,7 +218,7 @@ int network_check_address_free(const char *address, char errmsg[SETUP_ERRMSG_SIZ
 	if (r < 0)
 		return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, r,
 				  "\"%.100s\" is not an address such as 10.0.0.100/24", address);
-	r = probe_addresses(&fip, 1, &result);
+	r = query_addresses_in_use(&fip, 1, &result);
 	if (r < 0 || result.error < 0)
 		return set_errmsg(
 			errmsg, SETUP_ERRMSG_SIZE, -EINVAL,

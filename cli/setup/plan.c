@@ -22,8 +22,9 @@ bool plan_is_same_network(const struct machine_address *a, const struct machine_
 }
 
 /*
- * An identical address on both machines is skipped, because it belongs to a host-local network for
- * containers or virtual machines.
+ * Returns the index of the machine's address that is in the same network as `first`, an address of
+ * the first machine, or -ENOENT. An address that is identical on both machines is skipped, because
+ * it belongs to a host-local network for containers or virtual machines.
  */
 static int find_address_on_network(const struct machine *machine,
 				   const struct machine_address *first)
@@ -41,7 +42,10 @@ static int find_address_on_network(const struct machine *machine,
 	return -ENOENT;
 }
 
-/* Two addresses of one interface fail together. */
+/*
+ * Returns whether a link that was already chosen uses the same interface as this address. Two such
+ * links would fail together.
+ */
 static bool has_link_on_interface(const struct cluster_plan *plan, const struct machine *machine,
 				  int address)
 {
@@ -53,8 +57,9 @@ static bool has_link_on_interface(const struct cluster_plan *plan, const struct 
 }
 
 /*
- * Two interfaces on one device also fail together. This is not obvious, so it is reported to the
- * administrator.
+ * Returns whether this address depends on the same network device as a link that was already
+ * chosen, so that both would fail together. This is not obvious to the administrator, so an
+ * explanation is stored in plan->skipped.
  */
 static bool shares_device_with_link(struct cluster_plan *plan, const struct machine *machine,
 				    int address)
@@ -74,7 +79,7 @@ static bool shares_device_with_link(struct cluster_plan *plan, const struct mach
 	return false;
 }
 
-static void try_add_link(struct cluster_plan *plan, uint8_t address)
+static void try_address_as_heartbeat_link(struct cluster_plan *plan, uint8_t address)
 {
 	int found[NODES_MAX] = {address};
 
@@ -104,7 +109,7 @@ int plan_choose_links(struct cluster_plan *plan)
 		for (uint8_t i = 0; i < first->n_addresses && plan->n_links < LINKS_MAX; i++)
 			if (pass ||
 			    strcmp(first->address[i].text, plan->node[1].local_address) == 0)
-				try_add_link(plan, i);
+				try_address_as_heartbeat_link(plan, i);
 	return plan->n_links ? 0 : -ENOENT;
 }
 
@@ -121,7 +126,7 @@ const char *plan_get_link_address(const struct cluster_plan *plan, uint8_t node,
 	return plan->node[node].address[plan->node[node].link[link]].text;
 }
 
-/* ---- the file ---- */
+/* ---- Formatting holdfast.conf ---- */
 
 static void print_fence_devices(const struct cluster_plan *plan, FILE *out)
 {

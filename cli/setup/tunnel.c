@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Data from unauthenticated hosts is parsed by an unprivileged process. It speaks the same TLS as
- * the node proxy, with a key that both sides derive from the join code. The process is re-executed
- * so that its memory never holds other secrets, such as the cluster key.
+ * The TLS tunnel for joining a cluster. It runs as an unprivileged process because it parses data
+ * from unauthenticated hosts. It speaks the same TLS as the node proxy, with a key that both sides
+ * derive from the join code. The process is started with exec() so that its memory never holds
+ * other secrets, such as the cluster key.
  */
 #include "agent/proxy/internal.h"
 #include "cli/setup/internal.h"
@@ -37,7 +38,10 @@ struct tunnel {
 	struct tls_key key;
 };
 
-/* The identity reveals nothing about the key, but lets a wrong key be recognized. */
+/*
+ * Builds the TLS pre-shared key and its identity string. The identity is derived from the key, so
+ * it lets the peer recognize a wrong key but reveals nothing about the key.
+ */
 static void make_tunnel_psk(const uint8_t key[PROXY_SECRET_BYTES], struct tls_key *ret)
 {
 	static const char *const labels[] = {"identity", NULL};
@@ -64,7 +68,7 @@ static int find_tunnel_psk(struct relay *relay, const char *identity, size_t n,
 	return 0;
 }
 
-/* ---- to the first machine ---- */
+/* ---- Connecting to the first machine ---- */
 
 static int connect_to_first_machine(struct tunnel *tunnel, const struct sockaddr_storage *to)
 {
@@ -105,7 +109,7 @@ static int connect_to_first_machine(struct tunnel *tunnel, const struct sockaddr
 	return r;
 }
 
-/* ---- the process ---- */
+/* ---- The tunnel process ---- */
 
 static bool drop_privileges(void)
 {
@@ -142,7 +146,10 @@ int tunnel_main(void)
 	return EXIT_SUCCESS;
 }
 
-/* Keeps only the two sockets and the parameter file open. */
+/*
+ * Executes the tunnel process in a forked child. Apart from standard error, only the two sockets
+ * and the parameter file stay open.
+ */
 static _Noreturn void exec_tunnel_process(int local, int tcp, int task)
 {
 	char *argv[] = {(char *)"holdfast-setup", (char *)"tunnel", NULL};

@@ -11,7 +11,8 @@
 #include <sys/resource.h>
 
 #define PREDICTION_SIZE 256
-#define CPU_LIMIT_S	5 /* CPU time limit with the "briefly" option. */
+/* CPU time limit in seconds, which applies if the option "briefly" is given. */
+#define CPU_LIMIT_S 5
 
 struct simulation {
 	struct config *config;
@@ -40,8 +41,8 @@ static void parse_node_fault_option(struct simulation *p, const char *option, ch
 	*(*option == 'd' ? &p->scenario.down : &p->scenario.leave) |= node_bit(node);
 }
 
-/* "A,B" disconnects these two nodes; "A" isolates that node. */
-static void parse_cut_option(struct simulation *p, const char *option, char *text)
+/* Parses --cut. "A,B" disconnects these two nodes from each other; "A" isolates that node. */
+static void parse_network_cut_option(struct simulation *p, const char *option, char *text)
 {
 	char *second = text, *first = strsep(&second, ",");
 	uint8_t a = find_node_or_exit(p, option, first);
@@ -73,8 +74,8 @@ static uint8_t find_monitor_node(const struct simulation *p, uint16_t monitor)
 	return (uint8_t)node_mask_first(p->config->monitors[monitor].nodes);
 }
 
-/* "MONITOR" or "MONITOR@NODE" */
-static void parse_fail_option(struct simulation *p, const char *option, char *text)
+/* Parses one item of --fail: "MONITOR" or "MONITOR@NODE". */
+static void parse_monitor_failure_option(struct simulation *p, const char *option, char *text)
 {
 	struct simulate_scenario *q = &p->scenario;
 	char *node = text, *name = strsep(&node, "@");
@@ -89,7 +90,7 @@ static void parse_fail_option(struct simulation *p, const char *option, char *te
 		node ? find_node_or_exit(p, option, node) : find_monitor_node(p, (uint16_t)m);
 }
 
-/* "GROUP" or "GROUP@NODE" */
+/* Parses one item of --move, --start or --stop: "GROUP" or "GROUP@NODE". */
 static void parse_group_command_option(struct simulation *p, const char *option, char *text)
 {
 	struct simulate_scenario *q = &p->scenario;
@@ -126,8 +127,8 @@ static void parse_scenario_option(struct simulation *p, char *argument)
 	} rows[] = {
 		{"down", true, parse_node_fault_option},
 		{"leave", true, parse_node_fault_option},
-		{"cut", false, parse_cut_option},
-		{"fail", true, parse_fail_option},
+		{"cut", false, parse_network_cut_option},
+		{"fail", true, parse_monitor_failure_option},
 		{"move", true, parse_group_command_option},
 		{"stop", true, parse_group_command_option},
 		{"start", true, parse_group_command_option},
@@ -162,7 +163,10 @@ static json_t *read_state_from_stdin(void)
 	return root;
 }
 
-/* `path` names a configuration to use instead of the one in the state, or is NULL. */
+/*
+ * Loads the configuration from the file `path`, or from the input `state` if `path` is NULL. Exits
+ * if it has errors.
+ */
 static struct config *load_config(const char *path, const json_t *state)
 {
 	static struct config_report report;
@@ -221,8 +225,8 @@ static void describe_group_stop(const struct simulation *p, uint16_t group,
 }
 
 /*
- * Describes the expected outage. The time that the group's programs need is unknown, so it is only
- * mentioned.
+ * Describes how long the group is expected to be out of service. The time that its services need to
+ * start and stop is unknown, so the text mentions it without a number.
  */
 static void describe_group_outage(const struct simulation *p, uint16_t group, char *text,
 				  size_t size)
@@ -238,8 +242,8 @@ static void describe_group_outage(const struct simulation *p, uint16_t group, ch
 }
 
 /*
- * Returns a sentence for confirmation prompts about what will happen to the group, or "" if nothing
- * will.
+ * Returns a sentence about what will happen to the group, for use in confirmation prompts. Returns
+ * "" if the group is not affected.
  */
 static const char *describe_group_outcome(const struct simulation *p, uint16_t group,
 					  char text[PREDICTION_SIZE])
@@ -360,7 +364,10 @@ int simulate_main(int argc, char **argv)
 		json |= strcmp(argv[i], "json") == 0;
 		if (strncmp(argv[i], "config=", strlen("config=")) == 0)
 			path = argv[i] + strlen("config=");
-		/* Used by callers that serve many clients and cannot wait long. */
+		/*
+		 * "briefly" limits the CPU time. It is for callers that serve many clients and
+		 * cannot wait long.
+		 */
 		if (strcmp(argv[i], "briefly") == 0)
 			processor = (struct rlimit){CPU_LIMIT_S, CPU_LIMIT_S};
 	}

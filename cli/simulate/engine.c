@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Runs the cores of all nodes on one virtual clock. */
+/*
+ * The engine of `holdfast simulate`. It runs the decision state machine (the core) of every node on
+ * one virtual clock.
+ */
 #include "cli/simulate/simulate.h"
 #include "cli/tool/tools.h"
 
@@ -7,14 +10,18 @@
 #include <string.h>
 #include <sys/queue.h>
 
-/* Heartbeat intervals before time 0, so that all nodes reach each other. */
+/*
+ * Number of heartbeat intervals that are simulated before the faults occur at time 0, so that all
+ * nodes have reached each other by then.
+ */
 #define WARMUP_HEARTBEATS 6
 /*
- * The arbiter is silent for the first of these; otherwise two nodes would split before their first
- * contact.
+ * Number of heartbeat intervals at the start of the simulation during which the arbiter does not
+ * reply. Otherwise two nodes would act as separate partitions before their first contact.
  */
 #define CONNECT_HEARTBEATS 3
-#define QUIET_ROUNDS	   20 /* The simulation ends after this many timeouts without an event. */
+/* The simulation ends after this many heartbeat timeouts pass without a logged event. */
+#define QUIET_ROUNDS 20
 
 /* An event that will be delivered to a core. */
 struct scheduled_event {
@@ -22,16 +29,26 @@ struct scheduled_event {
 	uint64_t at;
 	struct core_event event;
 	uint8_t node; /* The target node or, for a heartbeat, its sender. */
-	/* For a fence action, the node that is then off; NODE_NONE for a power-on. */
+	/*
+	 * For a fence operation: the node that it powers off, or NODE_NONE if it powers a node on.
+	 */
 	uint8_t target;
-	uint64_t round; /* Generation of the monitor command; results of older ones are ignored. */
-	bool states;	/* For a quorum disk round: also deliver the other nodes' stored states. */
+	/*
+	 * For a monitor result: how many times the monitor had been started or stopped. A result
+	 * with an outdated count is ignored.
+	 */
+	uint64_t round;
+	/*
+	 * For a quorum disk read: also deliver the states that the other nodes have stored on the
+	 * disk.
+	 */
+	bool states;
 	struct heartbeat vector;
 	struct heartbeat_records *rows; /* Storage for the heartbeat's records, or NULL. */
 };
 
 struct sim_node {
-	struct core *core; /* NULL: down */
+	struct core *core; /* The node's state machine, or NULL if the node is down. */
 	uint64_t round[MONITORS_MAX];
 };
 
@@ -41,7 +58,7 @@ struct simulator {
 	struct simulate_result *result;
 	ha_time now, zero;
 	ha_time connected_at; /* Time by which all running nodes reach each other. */
-	bool faults_active;   /* time 0 has passed */
+	bool faults_active;   /* Time 0 has passed, so the scenario's faults are in effect. */
 	node_mask arbiter_lost;
 	uint64_t last_event_us;
 	TAILQ_HEAD(entries, scheduled_event) entries; /* Sorted by time, then by insertion order. */
@@ -52,7 +69,8 @@ struct simulator {
 	struct { /* The quorum disk, which always works and is reachable from every node. */
 		struct qdisk_heartbeat beats[NODES_MAX];
 		struct qdisk_poison_pill orders[NODES_MAX];
-		struct durable_state *states[NODES_MAX]; /* NULL: none was written */
+		/* The state that each node has written to the disk, or NULL. */
+		struct durable_state *states[NODES_MAX];
 	} disk;
 };
 
@@ -82,7 +100,7 @@ static void free_scheduled_event(struct scheduled_event *e)
 
 /* ---- Heartbeats ---- */
 
-static const void *copy_records(void *to, const void *rows, size_t bytes)
+static const void *copy_heartbeat_records(void *to, const void *rows, size_t bytes)
 {
 	return bytes ? memcpy(to, rows, bytes) : to;
 }
@@ -95,7 +113,8 @@ static void send_heartbeat(struct simulator *w, uint8_t from)
 
 	e->vector = *v;
 	e->rows = check_alloc(malloc(sizeof *e->rows));
-#define COPY(name, n) e->vector.name = copy_records(e->rows->name, v->name, v->n * sizeof *v->name)
+#define COPY(name, n) \
+	e->vector.name = copy_heartbeat_records(e->rows->name, v->name, v->n * sizeof *v->name)
 	COPY(desired_groups, n_groups);
 	COPY(observed_groups, n_groups);
 	COPY(observed_resources, n_resources);
@@ -115,8 +134,8 @@ static bool can_receive_from(const struct simulator *w, uint8_t node, uint8_t fr
 /* ---- Simulated drivers ---- */
 
 /*
- * The arbiter replies to the nodes that reach it in the real cluster, unless the scenario isolates
- * them.
+ * Schedules the arbiter's reply to a ping. The arbiter replies to the nodes that can reach it in
+ * the real cluster, unless the scenario isolates them.
  */
 static void simulate_arbiter_ping(struct simulator *w, uint8_t node, uint32_t operation)
 {
@@ -139,7 +158,10 @@ static bool is_group_running_on(const struct simulator *w, uint8_t node, uint16_
 	return info.state == GROUP_ONLINE && info.current == node;
 }
 
-/* A node that is not isolated replies for the addresses of the groups that it runs. */
+/*
+ * Schedules the result of a probe for a group's floating IPs. The probe is answered if another node
+ * runs the group and neither node is isolated.
+ */
 static void simulate_address_probe(struct simulator *w, uint8_t node, const struct core_action *a)
 {
 	struct core_event event = {
@@ -181,7 +203,10 @@ static bool is_monitor_failing(const struct simulator *w, uint8_t node, uint16_t
 	return false;
 }
 
-/* A started monitor reports its result after the time that the real one would need. */
+/*
+ * Schedules the first result of a monitor that has just started. A failing monitor reports after
+ * its initial wait and all retries, as the real one would.
+ */
 static void schedule_monitor_result(struct simulator *w, uint8_t node, uint16_t monitor)
 {
 	const struct monitor_config *m = &w->config->monitors[monitor];
@@ -199,7 +224,7 @@ static uint64_t get_resource_op_time_us(const struct simulator *w, uint16_t reso
 						  : w->scenario->times.program_us;
 }
 
-static void record_event(struct simulator *w, const struct event *event)
+static void add_event_to_result(struct simulator *w, const struct event *event)
 {
 	struct simulate_result *a = w->result;
 
@@ -228,7 +253,8 @@ static void simulate_state_write(struct simulator *w, uint8_t node)
 }
 
 /*
- * Returns false if the action powers off the node, in which case its remaining actions are dropped.
+ * Simulates one action that a node's core has requested. Returns false if the action powers off the
+ * node, in which case the caller drops the node's remaining actions.
  */
 static bool execute_core_action(struct simulator *w, uint8_t node, const struct core_action *a)
 {
@@ -255,7 +281,7 @@ static bool execute_core_action(struct simulator *w, uint8_t node, const struct 
 				     get_resource_op_time_us(w, a->resource.resource));
 		break;
 	case CORE_ACTION_EVENT:
-		record_event(w, &a->event);
+		add_event_to_result(w, &a->event);
 		break;
 	case CORE_ACTION_SCRIPT:
 		done = (struct core_event){.type = CORE_EVENT_SCRIPT_DONE,
@@ -272,7 +298,10 @@ static bool execute_core_action(struct simulator *w, uint8_t node, const struct 
 		    a->power.action == FINAL_PANIC)
 			return false;
 		break;
-	/* Every device works. A node that is powered on again does not rejoin. */
+	/*
+	 * Every fence device works in the simulation. A node that is powered on again does not
+	 * rejoin.
+	 */
 	case CORE_ACTION_FENCE:
 		if (a->fence.command == FENCE_COMMAND_ON_IF_OFF)
 			break;
@@ -370,7 +399,7 @@ static void dispatch_scheduled_event(struct simulator *w, struct scheduled_event
 	} else if (e->event.type == CORE_EVENT_DISK) {
 		deliver_qdisk_read(w, e);
 	} else {
-		/* The fence action takes effect only if its executor is still running. */
+		/* The target is powered off only if the node that fences it is still running. */
 		if (e->event.type == CORE_EVENT_FENCE_DONE && w->nodes[e->node].core &&
 		    e->target != NODE_NONE)
 			power_off_node(w, e->target);
@@ -378,7 +407,7 @@ static void dispatch_scheduled_event(struct simulator *w, struct scheduled_event
 	}
 }
 
-/* ---- time ---- */
+/* ---- Advancing the virtual clock ---- */
 
 static uint8_t find_next_core_deadline(const struct simulator *w, ha_time *ret_at)
 {
@@ -432,7 +461,7 @@ static void advance_clock_until(struct simulator *w, ha_time until)
 }
 
 /* Returns the node that reports the group as online on itself, or NODE_NONE. */
-static uint8_t find_group_node(const struct simulator *w, uint16_t group)
+static uint8_t find_node_where_group_is_online(const struct simulator *w, uint16_t group)
 {
 	for (uint8_t n = 0; n < w->config->n_nodes; n++)
 		if (is_group_running_on(w, n, group))
@@ -445,7 +474,7 @@ static void update_group_outages(struct simulator *w)
 	struct simulate_result *a = w->result;
 
 	for (uint16_t g = 0; g < w->config->n_groups; g++) {
-		a->after[g] = find_group_node(w, g);
+		a->after[g] = find_node_where_group_is_online(w, g);
 		if (a->after[g] == NODE_NONE)
 			a->outage_us[g] = UINT64_MAX;
 		else if (a->outage_us[g] == UINT64_MAX)
@@ -453,7 +482,10 @@ static void update_group_outages(struct simulator *w)
 	}
 }
 
-/* If there is no alternative, a group may end up on a node that clients cannot reach (G16, A24). */
+/*
+ * Marks the groups that have ended up on a node that clients cannot reach, which can happen if no
+ * other node is eligible (G16, A24).
+ */
 static void mark_unreachable_groups(struct simulator *w)
 {
 	struct simulate_result *a = w->result;
@@ -469,7 +501,10 @@ static void mark_unreachable_groups(struct simulator *w)
 	}
 }
 
-/* Any running node accepts the commands and forwards them. */
+/*
+ * Submits the scenario's group commands to the first running node. Any node accepts them and
+ * forwards them.
+ */
 static void submit_group_commands(struct simulator *w)
 {
 	const struct simulate_scenario *q = w->scenario;
@@ -494,7 +529,7 @@ static void inject_scenario_faults(struct simulator *w)
 	unsigned int n;
 
 	for (uint16_t g = 0; g < w->config->n_groups; g++)
-		w->result->before[g] = find_group_node(w, g);
+		w->result->before[g] = find_node_where_group_is_online(w, g);
 	w->zero = w->now;
 	w->faults_active = true;
 	w->last_event_us = w->now.us;
@@ -509,7 +544,7 @@ static void inject_scenario_faults(struct simulator *w)
 	update_group_outages(w);
 }
 
-static uint64_t get_settle_time_us(const struct simulator *w)
+static uint64_t get_required_quiet_time_us(const struct simulator *w)
 {
 	uint64_t us = QUIET_ROUNDS * w->config->timing.timeout_us;
 
@@ -527,7 +562,7 @@ static uint64_t get_settle_time_us(const struct simulator *w)
 static void run_until_stable(struct simulator *w)
 {
 	ha_time end = ha_time_add(w->zero, w->scenario->horizon_us);
-	uint64_t quiet = get_settle_time_us(w);
+	uint64_t quiet = get_required_quiet_time_us(w);
 
 	for (;;) {
 		ha_time until = ha_time_add((ha_time){w->last_event_us}, quiet);
@@ -540,7 +575,7 @@ static void run_until_stable(struct simulator *w)
 	w->result->end_us = ha_time_since(w->now, w->zero);
 }
 
-/* ---- life cycle ---- */
+/* ---- Creating and freeing the simulator ---- */
 
 static int create_node_cores(struct simulator *w, const struct core_sim_state *seed)
 {
@@ -553,7 +588,8 @@ static int create_node_cores(struct simulator *w, const struct core_sim_state *s
 		config_to_core(w->config, n, core);
 		core->offload_interval_us = 0;
 		for (uint8_t k = 0; k < core->n_nodes; k++)
-			core->nodes[k].unverified_levels = 0; /* every device works here */
+			/* Every fence device works in the simulation. */
+			core->nodes[k].unverified_levels = 0;
 		core->n_volumes = 0; /* The simulation does not know which replicas are in sync. */
 		r = core_new_from_sim_state(core, seed, w->now, &w->nodes[n].core);
 	}

@@ -57,11 +57,14 @@ static node_mask names_to_node_mask(const struct reader *r, const json_t *names)
 	return mask;
 }
 
-/* ---- servers and view ---- */
+/* ---- Nodes and membership ---- */
 
 static void load_node_states(struct reader *r, const json_t *status)
 {
-	/* An unresponsive node counts as up; its agent is assumed to continue. */
+	/*
+	 * A node whose daemon is unresponsive ("stalled") counts as up, on the assumption that the
+	 * daemon will resume.
+	 */
 	static const struct state_mapping up[] = {{"member", 1},   {"stalled", 1},     {"heard", 1},
 						  {"isolated", 1}, {"quarantined", 1}, {NULL, 0}};
 	static const struct state_mapping offline[] = {{"stopped", 1}, {"stopping", 1}, {NULL, 0}};
@@ -182,7 +185,10 @@ static void load_group_state(struct reader *r, const json_t *group, uint16_t g)
 	load_unmet_prerequisites(r, group, g);
 }
 
-/* Sets defaults for new groups and resources, and for state that the status does not include. */
+/*
+ * Sets default states. They remain in effect for groups and resources that are new in the simulated
+ * configuration, and for anything that the status reply does not include.
+ */
 static void set_default_states(struct reader *r)
 {
 	for (uint16_t g = 0; g < r->config->n_groups; g++) {

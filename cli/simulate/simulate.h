@@ -14,11 +14,12 @@
 #include <jansson.h>
 
 struct simulate_times {
-	uint64_t network_us; /* one way */
-	uint64_t disk_us;    /* one write of the state */
-	uint64_t address_us; /* start or stop of a floating IP */
-	uint64_t program_us; /* Start or stop of a program, an OCF agent or a unit. */
-	uint64_t fence_us;   /* Time until one fencing level is confirmed. */
+	uint64_t network_us; /* One-way network latency. */
+	uint64_t disk_us;    /* Time for one write of a node's persistent state. */
+	uint64_t address_us; /* Time to start or stop a floating IP. */
+	/* Time to start or stop a program, an OCF resource or a systemd unit. */
+	uint64_t program_us;
+	uint64_t fence_us; /* Time until the devices of one fencing level confirm the operation. */
 };
 
 #define SIMULATE_FAILS_MAX    16
@@ -39,14 +40,15 @@ struct simulate_scenario {
 		uint8_t node;
 	} fail[SIMULATE_FAILS_MAX]; /* Monitors that fail permanently on a node. */
 	uint8_t n_commands;
+	/* Group commands that are issued at the start of the scenario. */
 	struct {
 		uint8_t kind; /* REQUEST_GROUP_START, _STOP or _MOVE */
-		uint8_t node; /* NODE_NONE: the best one */
+		uint8_t node; /* Target node, or NODE_NONE to let the cluster choose. */
 		uint16_t group;
-	} command[SIMULATE_COMMANDS_MAX]; /* commands given at time 0 */
+	} command[SIMULATE_COMMANDS_MAX];
 };
 
-/* One event of one node. `at_us` counts from time 0. */
+/* One logged event of one node. `at_us` is the time since the faults were injected. */
 struct simulate_line {
 	uint64_t at_us;
 	struct event event;
@@ -57,15 +59,16 @@ struct simulate_result {
 	struct simulate_line *lines; /* Owned by the caller. */
 	bool settled;		     /* The cluster became stable before the time limit. */
 	uint64_t end_us;
-	/* Node on which each group is online, or NODE_NONE. */
+	/* Node on which each group is online before and after the scenario, or NODE_NONE. */
 	uint8_t before[GROUPS_MAX], after[GROUPS_MAX];
 	/*
 	 * Time from the start until the group was online again: 0 if it never went down, UINT64_MAX
 	 * if it did not recover.
 	 */
 	uint64_t outage_us[GROUPS_MAX];
-	bool unreachable[GROUPS_MAX]; /* online on `after`, but clients cannot reach that node */
-	node_mask up;		      /* Nodes that are up at the end. */
+	/* The group is online on the node in `after`, but clients cannot reach that node. */
+	bool unreachable[GROUPS_MAX];
+	node_mask up; /* Nodes that are up at the end. */
 };
 
 /*
@@ -78,8 +81,8 @@ _must_check_ int simulate_run_scenario(const struct config *config,
 				       struct simulate_result *ret);
 
 /*
- * Converts a status reply into a seed for core_new_from_sim_state(). Returns NULL on success, or an
- * error message.
+ * Converts a status reply into the initial state for core_new_from_sim_state(). Returns NULL on
+ * success, or an error message.
  */
 _must_check_ const char *simulate_load_status(const struct config *config, const json_t *status,
 					      struct core_sim_state *ret);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* holdfast config check, diff and apply --offline. */
+/* Implements `holdfast config check`, `config diff` and `config apply --offline`. */
 #include "cli/tool/tools.h"
 
 #include "include/config.h"
@@ -19,14 +19,14 @@
 
 /* ---- check: report all problems of a file ---- */
 
-static json_t *span_to_json(const struct config_span *span)
+static json_t *time_estimate_to_json(const struct config_span *span)
 {
 	return json_pack("{s:I, s:I, s:I}", "best_us", (json_int_t)span->best_us, "typical_us",
 			 (json_int_t)span->typical_us, "worst_us", (json_int_t)span->worst_us);
 }
 
-static json_t *groups_to_json(const struct config *config,
-			      const struct config_failover_times *times)
+static json_t *group_failover_times_to_json(const struct config *config,
+					    const struct config_failover_times *times)
 {
 	json_t *groups = json_array();
 
@@ -35,7 +35,8 @@ static json_t *groups_to_json(const struct config *config,
 		bool programs;
 		uint64_t limit = config_group_max_start_us(config, i, &programs);
 		json_int_t wait = group->n_start_after ? (json_int_t)group->start_wait_us : 0;
-		json_t *outage = group->n_nodes < 2 ? json_null() : span_to_json(&times->takeover);
+		json_t *outage =
+			group->n_nodes < 2 ? json_null() : time_estimate_to_json(&times->takeover);
 
 		(void)json_array_append_new(
 			groups, json_pack("{s:s, s:b, s:o, s:I, s:I, s:b}", "name", group->name,
@@ -46,19 +47,21 @@ static json_t *groups_to_json(const struct config *config,
 	return groups;
 }
 
-static json_t *budget_to_json(const struct config *config)
+static json_t *failover_times_to_json(const struct config *config)
 {
 	struct config_failover_times times;
 
 	config_compute_failover_times(config, &times);
-	return json_pack("{s:o, s:o, s:o, s:o, s:o, s:I, s:o}", "detection",
-			 span_to_json(&times.detection), "view", span_to_json(&times.view), "lease",
-			 span_to_json(&times.lease), "fenced", span_to_json(&times.fenced),
-			 "takeover", span_to_json(&times.takeover), "alone_us",
-			 (json_int_t)times.solo_start_us, "groups", groups_to_json(config, &times));
+	return json_pack(
+		"{s:o, s:o, s:o, s:o, s:o, s:I, s:o}", "detection",
+		time_estimate_to_json(&times.detection), "view", time_estimate_to_json(&times.view),
+		"lease", time_estimate_to_json(&times.lease), "fenced",
+		time_estimate_to_json(&times.fenced), "takeover",
+		time_estimate_to_json(&times.takeover), "alone_us", (json_int_t)times.solo_start_us,
+		"groups", group_failover_times_to_json(config, &times));
 }
 
-/* `config` is NULL if the file has errors. */
+/* Prints the result of the check as JSON. `config` is NULL if the file has errors. */
 static int print_check_json(const char *path, const struct config *config,
 			    const struct config_report *report)
 {
@@ -72,7 +75,7 @@ static int print_check_json(const char *path, const struct config *config,
 		(void)snprintf(hash, sizeof hash, "%016" PRIx64, config->hash);
 		(void)json_object_set_new(root, "hash", json_string(hash));
 		(void)json_object_set_new(root, "config", json_string(resolved));
-		(void)json_object_set_new(root, "budget", budget_to_json(config));
+		(void)json_object_set_new(root, "budget", failover_times_to_json(config));
 	}
 	if (!root || json_dumpf(root, stdout, JSON_INDENT(2)) < 0) {
 		json_decref(root);
@@ -95,8 +98,8 @@ static int print_check_text(const struct config *config, bool print)
 }
 
 /* Runs this machine's fence agents and resource agents to validate their parameters. */
-static void check_with_external_agents(const struct config *config, bool needs_disks,
-				       struct config_report *report)
+static void validate_with_fence_and_ocf_agents(const struct config *config, bool needs_disks,
+					       struct config_report *report)
 {
 	fence_check_device_parameters(config, report);
 	resource_check_quorum_disk(config, false, report);
@@ -105,7 +108,10 @@ static void check_with_external_agents(const struct config *config, bool needs_d
 	config_report_sort(report);
 }
 
-/* Reports changes that are not allowed relative to this machine's active configuration. */
+/*
+ * Reports storage settings in `config` that must not be changed from this machine's active
+ * configuration, which is read from `path`.
+ */
 static void check_against_active_config(const char *path, const struct config *config,
 					struct config_report *report)
 {
@@ -118,7 +124,10 @@ static void check_against_active_config(const char *path, const struct config *c
 	(void)config_free(present);
 }
 
-/* Validates only the text, so the result is the same on any machine. */
+/*
+ * Loads and validates a configuration file without inspecting this machine, so that the result is
+ * the same everywhere.
+ */
 static int load_without_host_checks(const char *path, struct config **ret,
 				    struct config_report *report)
 {
@@ -151,8 +160,8 @@ int config_check_main(int argc, char **argv)
 		config_check_quorum_device(config, &report);
 		if (argc > 3)
 			check_against_active_config(argv[3], config, &report);
-		check_with_external_agents(config, strcmp(argv[0], "check-without-disks") != 0,
-					   &report);
+		validate_with_fence_and_ocf_agents(
+			config, strcmp(argv[0], "check-without-disks") != 0, &report);
 	}
 	if (config && report.errors > 0) {
 		config = config_free(config);
@@ -186,8 +195,11 @@ static bool is_agent_running(const struct config *config)
 	return r >= 0;
 }
 
-/* Carries over the agent-managed section of the old file. Returns NULL if out of memory. */
-static char *merge_managed_section(const char *path, const char *text)
+/*
+ * Returns `text` combined with the section of the old file at `path` that holdfastd maintains.
+ * Returns NULL if out of memory.
+ */
+static char *keep_daemon_managed_section(const char *path, const char *text)
 {
 	_cleanup_free_ char *old = NULL;
 	size_t n = 0;
@@ -228,16 +240,16 @@ int config_install_main(int argc, char **argv)
 	if (is_agent_running(config))
 		log_err("holdfastd runs on this node: apply it without --offline");
 	else
-		merged = merge_managed_section(path, text);
+		merged = keep_daemon_managed_section(path, text);
 	if (merged)
 		code = replace_config_file(path, merged);
 	(void)config_free(config);
 	return code;
 }
 
-/* ---- diff: two texts as JSON on standard input, lines as JSON on standard output ---- */
+/* ---- diff: compare two configuration texts, with JSON input and output ---- */
 
-static int load_config_field(const json_t *input, const char *which, struct config **ret)
+static int load_config_from_json_field(const json_t *input, const char *which, struct config **ret)
 {
 	_cleanup_free_ struct config_report *report = calloc(1, sizeof *report);
 	const char *text = json_string_value(json_object_get(input, which));
@@ -280,8 +292,8 @@ int config_diff_main(int argc, char **)
 
 	if (!input)
 		return EX_USAGE;
-	if (load_config_field(input, "from", &from) >= 0 &&
-	    load_config_field(input, "to", &to) >= 0)
+	if (load_config_from_json_field(input, "from", &from) >= 0 &&
+	    load_config_from_json_field(input, "to", &to) >= 0)
 		code = print_differences(from, to);
 	(void)config_free(from);
 	(void)config_free(to);

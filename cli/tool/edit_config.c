@@ -9,7 +9,10 @@
 
 #define ERRMSG_SIZE 600
 
-/* Verifies that the textual edit has changed no other node. */
+/*
+ * Returns whether the configurations `from` and `to` list the same nodes, except that node `name`
+ * is marked as removed in `to`.
+ */
 static bool are_other_nodes_unchanged(const struct config *from, const struct config *to,
 				      const char *name)
 {
@@ -52,8 +55,9 @@ static const struct volume_config *find_volume_on_node(const struct config *conf
 /*
  * Tells the user how to move the node's replica elsewhere, or how to get a node that can hold it.
  */
-static void format_replica_advice(const struct config *config, const struct volume_config *volume,
-				  const char *name, char errmsg[ERRMSG_SIZE])
+static void format_move_replica_first_error(const struct config *config,
+					    const struct volume_config *volume, const char *name,
+					    char errmsg[ERRMSG_SIZE])
 {
 	const char *to = NULL;
 
@@ -77,8 +81,8 @@ static void format_replica_advice(const struct config *config, const struct volu
 }
 
 /*
- * Returns the text as it will be once the agents have dropped the node's purged volumes, and
- * appends their IDs to `ids`.
+ * Returns the configuration text without the purged volumes that have a replica on node `name`, as
+ * it will be once the agents have dropped them. Appends the IDs of these volumes to `ids`.
  */
 static char *drop_purged_volumes(const char *text, const struct config *config, const char *name,
 				 json_t *ids)
@@ -101,7 +105,7 @@ static char *drop_purged_volumes(const char *text, const struct config *config, 
 	return check_alloc(config_replace_managed_part(text, managed));
 }
 
-/* Returns the new text, or NULL with a message in `errmsg`. */
+/* Returns the configuration text with node `name` removed, or NULL with a message in `errmsg`. */
 static char *remove_node_from_config(const char *text, const char *name, json_t *reply,
 				     char errmsg[ERRMSG_SIZE])
 {
@@ -119,7 +123,7 @@ static char *remove_node_from_config(const char *text, const char *name, json_t 
 	}
 	(void)json_object_set_new(reply, "purged", purged);
 	if (volume)
-		format_replica_advice(from, volume, name, errmsg);
+		format_move_replica_first_error(from, volume, name, errmsg);
 	else if (!from || (next && parse_config_text(next, &to, problem) < 0))
 		(void)snprintf(errmsg, ERRMSG_SIZE,
 			       "without %s the configuration has an error: %.500s", name, problem);
@@ -140,8 +144,9 @@ static char *remove_node_from_config(const char *text, const char *name, json_t 
 /* ---- Volume storage ---- */
 
 /*
- * Inserts "vg0" or "vg0/pool" as the storage before the agent-managed section. Returns "" if no
- * change is needed, or if this cluster cannot have volumes, which the agent will report.
+ * Returns the configuration text with a `storage` setting for `location` ("vg0" or "vg0/pool"),
+ * inserted before the section that holdfastd maintains. Returns "" if no change is needed. Also
+ * returns "" if this cluster cannot have volumes, which the agent will report later.
  */
 static char *set_volume_storage(const char *text, const char *location, json_t *,
 				char errmsg[ERRMSG_SIZE])
@@ -193,9 +198,12 @@ static char *add_group_to_config(const char *text, const char *group, json_t *,
 	return TAKE_PTR(next);
 }
 
-/* ---- the command line ---- */
+/* ---- Entry points of the subcommands ---- */
 
-/* `make` may add fields to the reply. */
+/*
+ * Reads the JSON input, calls `make` with the configuration text and the value of the field `key`,
+ * and prints the edited text or an error as JSON. `make` may add fields to the reply.
+ */
 static int run_config_edit(int argc, const char *key, const char *error,
 			   char *(*make)(const char *text, const char *value, json_t *reply,
 					 char errmsg[ERRMSG_SIZE]))

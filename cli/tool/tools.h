@@ -6,8 +6,8 @@
 #include <sysexits.h>
 
 /*
- * Exits if an allocation has failed; this program has nothing to clean up. Other fatal errors use
- * errx().
+ * Returns `memory`, or exits if it is NULL because an allocation has failed. This program has
+ * nothing to clean up, so other fatal errors simply use errx().
  */
 static inline void *check_alloc(void *memory)
 {
@@ -22,40 +22,47 @@ static inline void *check_alloc(void *memory)
  */
 
 /*
- * check FILE [--print|--json|--file|"" [PRESENT]]: every problem on standard error as "file:line:
- * error: text", the time budget on standard output; with --print the resolved configuration
- * instead, with --json one object with all of it, with --file the same without asking this machine.
- * PRESENT: a file with what holdfastd here runs with. Called as "check-without-disks", it only
- * warns of a shared disk that does not exist.
+ * `check FILE [--print|--json|--file|"" [PRESENT]]` validates a configuration file. It prints each
+ * problem to standard error as "file:line: error: text", and the expected failover times to
+ * standard output.
+ *
+ * --print prints the resolved configuration instead of the times. --json prints all results as one
+ * JSON object. --file is like --json but skips the checks that inspect this machine. PRESENT is a
+ * file with the configuration that the local holdfastd is running. If the subcommand is called as
+ * `check-without-disks`, a missing shared disk is only a warning.
  */
 #define CHECK_EXIT_ERRORS 2
 int config_check_main(int argc, char **argv);
 /*
- * diff reads {"from": TEXT, "to": TEXT} from standard input and prints {"differences": [LINE,
- * ...]}.
+ * The subcommand `diff` reads two configurations as {"from": TEXT, "to": TEXT} from standard input,
+ * and prints {"differences": [LINE, ...]}.
  */
 int config_diff_main(int argc, char **argv);
 /*
- * remove reads {"text": TEXT, "node": NAME} from standard input and prints {"text": TEXT} without
- * that node.
+ * The subcommand `remove` reads {"text": TEXT, "node": NAME} from standard input, and prints
+ * {"text": TEXT} with that node removed from the configuration.
  */
 int edit_remove_node_main(int argc, char **argv);
 /*
- * storage reads {"text": TEXT, "storage": "GROUP" or "GROUP/POOL"} and prints the text with that
- * volume storage. The result is "" if TEXT already has it or cannot have volumes.
+ * The subcommand `storage` reads {"text": TEXT, "storage": "GROUP" or "GROUP/POOL"}, and prints the
+ * configuration with that LVM volume group as the storage for volumes. The result is "" if the
+ * configuration already has this setting or cannot have volumes.
  */
 int edit_set_storage_main(int argc, char **argv);
-/* group reads {"text": TEXT, "group": ENTRY} and prints the text with that group added. */
+/*
+ * The subcommand `group` reads {"text": TEXT, "group": ENTRY}, and prints the configuration with
+ * that group added.
+ */
 int edit_add_group_main(int argc, char **argv);
 /*
- * install FILE [CONFIG] validates FILE and replaces CONFIG with it, provided that no agent is
- * running.
+ * The subcommand `install FILE [CONFIG]` validates FILE and replaces CONFIG with it, provided that
+ * no agent is running.
  */
 int config_install_main(int argc, char **argv);
 
 /*
- * simulate [json] [OPTION=VALUE]... takes the options of `holdfast simulate`, and reads {"config":
- * TEXT, "status": STATUS} from standard input.
+ * The subcommand `simulate [json] [OPTION=VALUE]...` takes the options of `holdfast simulate`, and
+ * reads {"config": TEXT, "status": STATUS} from standard input.
  */
 int simulate_main(int argc, char **argv);
 

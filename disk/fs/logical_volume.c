@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * `lvchange -ay` leaves the table of an active volume as it is. `lvchange --refresh` reloads it,
- * but thin pools, snapshots, caches and RAID keep their own metadata in the kernel across a reload.
- * So mappings that were active while another node had the volume are removed. dmsetup does that,
- * because the volume group's metadata may no longer describe them.
+ * Activates logical volumes that another node may have changed. `lvchange -ay` leaves the table of
+ * an active volume as it is. `lvchange --refresh` reloads it, but thin pools, snapshots, caches and
+ * RAID keep their own metadata in the kernel across a reload. Mappings that were active while
+ * another node used the volume are therefore removed. That is done with dmsetup, because the volume
+ * group's metadata may no longer describe them.
  */
 #include "disk/fs/logical_volume.h"
 
@@ -18,8 +19,9 @@
 #include <sys/file.h>
 #include <time.h>
 
-#define DEVICES_FILE  "/etc/lvm/devices/system.devices"
-#define NEW_LUN_TRIES 10 /* multipathd creates the map after udev has finished */
+#define DEVICES_FILE "/etc/lvm/devices/system.devices"
+/* attempts to find a new LUN; multipathd creates its map only after udev has finished */
+#define NEW_LUN_TRIES 10
 #define NEW_LUN_NS    500000000L
 
 static int run_command(const char *const argv[])
@@ -27,8 +29,11 @@ static int run_command(const char *const argv[])
 	return run_system_program((char *const *)(uintptr_t)argv);
 }
 
-/* Replicated volumes are hidden from LVM, since their writes may wait. If the command fails that
- * way, the volume group may be on one of them. */
+/*
+ * Runs lvchange, at first with Holdfast's replicated volumes hidden from LVM, because I/O to them
+ * may block. If that fails, the volume group may be on such a volume, so the command is repeated
+ * without hiding them.
+ */
 bool lv_run_lvchange(const char *volume, const char *option)
 {
 	return run_command((const char *[]){"lvchange", option, volume, "--config",
@@ -82,7 +87,7 @@ int lv_lock_volume_group(const char *volume, const char *beside)
 
 /* ---- mappings ---- */
 
-/* Appends a part of a mapping's name, in which LVM doubles each hyphen. */
+/* Appends `part` to a device-mapper name, doubling each hyphen as LVM does. */
 static void append_escaped_name(char name[static SYSFS_TEXT_SIZE], const char *part)
 {
 	size_t n = strlen(name);
@@ -95,7 +100,9 @@ static void append_escaped_name(char name[static SYSFS_TEXT_SIZE], const char *p
 	name[n] = '\0';
 }
 
-/* The name of the mapping of volume `name` in the same group as `volume`. */
+/*
+ * Builds the device-mapper name of the logical volume `name` in the same volume group as `volume`.
+ */
 static void format_mapping_name(const char *volume, const char *name,
 				char ret[static SYSFS_TEXT_SIZE])
 {
@@ -108,7 +115,10 @@ static void format_mapping_name(const char *volume, const char *name,
 	append_escaped_name(ret, name);
 }
 
-/* Finds an LVM mapping by its name; links in /dev may be missing or stale. */
+/*
+ * Finds the kernel name of an LVM mapping from its device-mapper name. It searches sysfs, because
+ * the links in /dev may be missing or stale.
+ */
 static bool find_mapping_by_name(const char *wanted, char ret[static DISK_NAME_SIZE])
 {
 	_cleanup_list_ struct sysfs_list all = sysfs_list_directory("", "");
@@ -137,8 +147,11 @@ static bool find_volume_mapping(const char *volume, char ret[static DISK_NAME_SI
 
 enum layer { LAYER_POOL, LAYER_PVMOVE };
 
-/* The active mappings of this kind in the volume's group. LVM reserves both kinds of name. */
-static void find_shared_layers(const char *volume, enum layer kind, struct disk_list *ret)
+/*
+ * Lists the active thin pool or pvmove mappings in the volume's LVM volume group. They can be
+ * recognized by name, because LVM reserves "pvmove" and "_tdata".
+ */
+static void find_pool_or_pvmove_mappings(const char *volume, enum layer kind, struct disk_list *ret)
 {
 	_cleanup_list_ struct sysfs_list all = sysfs_list_directory("", "");
 	char prefix[SYSFS_TEXT_SIZE], label[SYSFS_TEXT_SIZE];
@@ -156,12 +169,12 @@ static void find_shared_layers(const char *volume, enum layer kind, struct disk_
 	}
 }
 
-bool lv_group_has_shared_layer(const char *volume)
+bool lv_group_has_thin_pool_or_pvmove(const char *volume)
 {
 	struct disk_list pools, moves;
 
-	find_shared_layers(volume, LAYER_POOL, &pools);
-	find_shared_layers(volume, LAYER_PVMOVE, &moves);
+	find_pool_or_pvmove_mappings(volume, LAYER_POOL, &pools);
+	find_pool_or_pvmove_mappings(volume, LAYER_PVMOVE, &moves);
 	return pools.n + moves.n > 0;
 }
 
@@ -175,7 +188,7 @@ static int remove_mapping_and_holders(const char *name, struct disk_list *rest,
 	int n = 0;
 
 	if (!*sysfs_read_text(name, "dm/name", label))
-		return 0; /* already removed, as a holder of another one */
+		return 0; /* it was already removed, as a mapping above another one */
 	if (!sysfs_dm_uuid_has_prefix(name, "LVM-"))
 		return set_errmsg(errmsg, DISK_ERRMSG_SIZE, -EBUSY,
 				  "cannot refresh the logical volume: %.40s is mapped on it",
@@ -197,8 +210,10 @@ static int remove_mapping_and_holders(const char *name, struct disk_list *rest,
 	return n + 1;
 }
 
-/* Removes the mappings in `rest` and all LVM mappings connected to them. A mapping that is in use
- * stays: it belongs to a volume that this node has mounted, so it is current. */
+/*
+ * Removes the mappings in `rest` and all LVM mappings connected to them. A mapping that is in use
+ * stays: it belongs to a volume that this node has mounted, so it is up to date.
+ */
 static int remove_unused_mappings(struct disk_list *rest, char errmsg[static DISK_ERRMSG_SIZE])
 {
 	char name[DISK_NAME_SIZE];
@@ -218,7 +233,10 @@ static int remove_unused_mappings(struct disk_list *rest, char errmsg[static DIS
 	return n;
 }
 
-/* Adds the volume's thin pool if it is active, which it can be while the volume is not. */
+/*
+ * Adds the volume's thin pool to `mappings` if the pool is active. It can be active even while the
+ * volume is not.
+ */
 static int add_thin_pool_mapping(const char *volume, struct disk_list *mappings,
 				 char errmsg[static DISK_ERRMSG_SIZE])
 {
@@ -231,7 +249,8 @@ static int add_thin_pool_mapping(const char *volume, struct disk_list *mappings,
 	char name[DISK_NAME_SIZE];
 
 	if (proc_run_command(&program, &output) != 0) {
-		argv[5] = NULL; /* as in lv_run_lvchange() */
+		/* try again without hiding replicated volumes, as lv_run_lvchange() does */
+		argv[5] = NULL;
 		output.n = 0;
 		if (proc_run_command(&program, &output) != 0)
 			return set_errmsg(errmsg, DISK_ERRMSG_SIZE, -EIO,
@@ -253,20 +272,20 @@ int lv_remove_mappings(const char *volume, char errmsg[static DISK_ERRMSG_SIZE])
 	char name[DISK_NAME_SIZE];
 	int r;
 
-	find_shared_layers(volume, LAYER_PVMOVE, &mappings);
-	find_shared_layers(volume, LAYER_POOL, &pools);
+	find_pool_or_pvmove_mappings(volume, LAYER_PVMOVE, &mappings);
+	find_pool_or_pvmove_mappings(volume, LAYER_POOL, &pools);
 	r = pools.n > 0 ? add_thin_pool_mapping(volume, &mappings, errmsg) : 0;
 	if (find_volume_mapping(volume, name))
 		(void)disk_list_add(&mappings, name);
 	return r < 0 ? r : remove_unused_mappings(&mappings, errmsg);
 }
 
-int lv_remove_shared_layers(const char *volume, char errmsg[static DISK_ERRMSG_SIZE])
+int lv_remove_thin_pools_and_pvmoves(const char *volume, char errmsg[static DISK_ERRMSG_SIZE])
 {
 	struct disk_list mappings, pools;
 
-	find_shared_layers(volume, LAYER_PVMOVE, &mappings);
-	find_shared_layers(volume, LAYER_POOL, &pools);
+	find_pool_or_pvmove_mappings(volume, LAYER_PVMOVE, &mappings);
+	find_pool_or_pvmove_mappings(volume, LAYER_POOL, &pools);
 	for (size_t i = 0; i < pools.n; i++)
 		(void)disk_list_add(&mappings, pools.name[i]);
 	return remove_unused_mappings(&mappings, errmsg);
@@ -274,7 +293,10 @@ int lv_remove_shared_layers(const char *volume, char errmsg[static DISK_ERRMSG_S
 
 /* ---- activation ---- */
 
-/* A table cannot be loaded while a physical volume is missing, or smaller here than LVM expects. */
+/*
+ * Runs lvchange. If that fails, rescans the disks and runs it again, because a table cannot be
+ * loaded while a physical volume is missing, or appears smaller on this node than LVM expects.
+ */
 static int lvchange_with_rescan(const char *volume, const char *option,
 				char errmsg[static DISK_ERRMSG_SIZE])
 {
@@ -293,7 +315,11 @@ static int lvchange_with_rescan(const char *volume, const char *option,
 			  option[1] == 'a' ? "activate" : "refresh", option);
 }
 
-/* A volume that was renamed on another node is active here under its previous name. */
+/*
+ * Returns whether the volume's mapping is among the devices that existed before the activation.
+ * This detects a volume that was renamed on another node and was still active here under its
+ * previous name.
+ */
 static bool was_mapping_active(const struct sysfs_list *before, const char *volume)
 {
 	char name[DISK_NAME_SIZE];
@@ -338,11 +364,15 @@ static int reload_lvs_recursively(const char *name, char errmsg[static DISK_ERRM
 	int r, n = 0;
 
 	if (!*sysfs_read_text(name, "dm/name", mapping))
-		return 0; /* a disk, or DRBD, whose backing volume is local */
+		/* not a mapping: a disk, or a DRBD device, whose backing volume is not shared */
+		return 0;
 	if (sysfs_dm_uuid_has_prefix(name, "LVM-")) {
 		(void)snprintf(volume, sizeof volume, "/dev/mapper/%s", mapping);
-		/* A plain volume is not removed: after a failure the resource would lack its
-		 * device, and nothing would activate it again. */
+		/*
+		 * Only refresh a plain logical volume, without removing its mapping. If the
+		 * activation failed after a removal, the resource would lack its device, and
+		 * nothing would activate it again.
+		 */
 		r = has_lvm_layer_below(name) ? lv_activate(volume, errmsg)
 					      : lvchange_with_rescan(volume, "--refresh", errmsg);
 		return r < 0 ? r : 1;

@@ -14,39 +14,46 @@
 bool lv_run_lvchange(const char *volume, const char *option);
 
 /*
- * Like disk_list_add_volume_group(), but scans for new LUNs if this node lacks a physical volume.
+ * Lists the disks of the volume's LVM volume group, like disk_list_add_volume_group(), but scans
+ * for new LUNs if this node lacks a physical volume.
  */
 _must_check_ int lv_find_disks(const char *volume, struct disk_list *ret,
 			       char errmsg[static DISK_ERRMSG_SIZE]);
 
 /*
- * Keeps other starts and stops in the volume group from calling lv_remove_mappings() between an
- * activation and its mount. The lock file is next to the file `beside`. Returns a descriptor whose
- * closing releases the lock, or -1 if no lock can be created.
+ * Locks the LVM volume group on this node, so that no other start or stop calls
+ * lv_remove_mappings() between the activation of a volume and its mount. The lock file is in the
+ * same directory as the file `beside`. Returns a descriptor whose closing releases the lock, or -1
+ * if no lock can be created.
  */
 int lv_lock_volume_group(const char *volume, const char *beside);
 /*
- * Whether a thin pool or a pvmove is active in the volume group. Otherwise lv_remove_mappings()
- * affects no other volume, and the lock may be released after the activation.
+ * Returns whether a thin pool or a pvmove is active in the LVM volume group. If neither is,
+ * lv_remove_mappings() affects no other volume, and the volume group's lock may be released right
+ * after the activation.
  */
-bool lv_group_has_shared_layer(const char *volume);
+bool lv_group_has_thin_pool_or_pvmove(const char *volume);
 
-/* Removes the mappings of the volume, and of a thin pool or pvmove that it may share with other
- * volumes, unless they are in use on this node. Returns how many it removed. */
+/*
+ * Removes the device-mapper mappings of the logical volume, and of any thin pool or pvmove that it
+ * may share with other volumes, unless they are in use on this node. Returns the number of mappings
+ * removed.
+ */
 _must_check_ int lv_remove_mappings(const char *volume, char errmsg[static DISK_ERRMSG_SIZE]);
 
 /*
- * Like lv_remove_mappings(), for a node that cannot read LVM metadata: removes every unused thin
- * pool and pvmove of the volume's group.
+ * Removes the mappings of every unused thin pool and pvmove in the volume's LVM volume group. This
+ * replaces lv_remove_mappings() on a node that cannot read the LVM metadata.
  */
-_must_check_ int lv_remove_shared_layers(const char *volume, char errmsg[static DISK_ERRMSG_SIZE]);
+_must_check_ int lv_remove_thin_pools_and_pvmoves(const char *volume,
+						  char errmsg[static DISK_ERRMSG_SIZE]);
 
 /* Activates the volume according to the metadata on the disks, whether or not it was active. */
 _must_check_ int lv_activate(const char *volume, char errmsg[static DISK_ERRMSG_SIZE]);
 
 /*
- * For a device that Holdfast does not activate: reloads the device, or each device below it, that
- * is a logical volume. Returns their number.
+ * Reloads every logical volume among `device` and the devices below it, and returns their number.
+ * This is for a device that Holdfast does not activate itself.
  */
 _must_check_ int lv_reload_backing_volumes(const char *device,
 					   char errmsg[static DISK_ERRMSG_SIZE]);

@@ -38,7 +38,8 @@
 #define FREE_PAUSE_US 50000
 
 /*
- * Returns -EBUSY if the device is mounted, or opened exclusively by a container or another program.
+ * Opens the device exclusively and drops its cached data. Returns 0, -EBUSY if the device is
+ * mounted or is opened exclusively by a container or another program, or another -errno.
  */
 static int try_exclusive_open_and_flush(const char *device)
 {
@@ -92,7 +93,7 @@ static int create_mount_point(const char *path)
 	return 0;
 }
 
-/* Whether mount `id` at `path` is covered by another mount. */
+/* Returns whether the mount with this ID at `path` is covered by another mount. */
 static bool is_mount_point_hidden(const char *path, int id)
 {
 	struct statx st;
@@ -102,8 +103,11 @@ static bool is_mount_point_hidden(const char *path, int id)
 	return st.stx_mask & STATX_MNT_ID && st.stx_mnt_id != (uint64_t)id;
 }
 
-/* XFS shuts down after a failed log write. The mount options stay, but stat(2) fails. */
-static bool point_is_shut_down(const char *path)
+/*
+ * Returns whether the file system at `path` has shut down, as XFS does after a failed log write.
+ * The mount options do not show that, but stat(2) fails.
+ */
+static bool is_filesystem_shut_down(const char *path)
 {
 	struct statx st;
 
@@ -112,11 +116,12 @@ static bool point_is_shut_down(const char *path)
 }
 
 /*
- * Builds a path to a hidden mount point, which is valid while the returned descriptor is open.
- * `around` is the mount point of its parent mount. Returns -errno on failure.
+ * Builds a path to a mount point that another mount hides. Returns a descriptor that must stay open
+ * while the path is used, or -errno. `around` is the mount point of the hidden mount's parent.
  *
- * No path leads to a directory that is covered by a mount. But a non-recursive clone of the parent
- * mount exposes the directory and yields its file handle, which can be opened without a path.
+ * No ordinary path leads to a directory that is covered by a mount. But a non-recursive clone of
+ * the parent mount exposes the directory and yields its file handle, which can be opened without a
+ * path.
  */
 static int open_hidden_mount_point(const char *around, const char *path, char ret[static PATH_MAX])
 {
@@ -143,19 +148,24 @@ static int open_hidden_mount_point(const char *around, const char *path, char re
 	return fd;
 }
 
-/* ---- the mount record in the run directory, which outlasts the links to the device ---- */
+/* ---- the mount record, which names the device even after its udev links have gone ---- */
 
 #define RECORD_MAX 8192
 #define BOOT_ID	   "/proc/sys/kernel/random/boot_id"
 
-/* Describes what this node has mounted. Valid until the next reboot. */
+/*
+ * The contents of the file that records which device this node has mounted for a resource. The file
+ * is valid until the next reboot.
+ */
 struct mount_record {
-	char *text; /* allocated; NULL: there is no record */
+	char *text; /* the allocated contents of the file; NULL: there is no valid file */
 	const char *device;
 	struct scsi_pr_node node; /* as in struct mount_spec, without `fenced` */
 };
 
-/* Returns an allocated string, which is empty if the kernel provides no boot ID. */
+/*
+ * Returns the kernel's boot ID as an allocated string, which is empty if the kernel provides none.
+ */
 static char *read_boot_id(void)
 {
 	char *text = NULL;
@@ -192,11 +202,14 @@ static void mount_record_read(const char *path, struct mount_record *ret)
 	ret->node.nodes = strsep(&rest, "\n");
 	if (ret->node.nodes && boot && strcmp(written, boot) == 0)
 		return;
-	mount_record_free(ret); /* it is from before a reboot */
+	mount_record_free(ret); /* the file was written before the last reboot */
 	*ret = (struct mount_record){0};
 }
 
-/* Returns 0 or -errno. */
+/*
+ * Writes the file that records the mounted device and the identity under which its disks are
+ * reserved. Returns 0 or -errno.
+ */
 static int mount_record_write(const char *path, const char *device, const struct scsi_pr_node *node)
 {
 	_cleanup_free_ char *boot = read_boot_id(), *text = NULL;
@@ -208,22 +221,23 @@ static int mount_record_write(const char *path, const char *device, const struct
 			    node->nodes)
 		 : -1;
 	if (n < 0) {
-		text = NULL; /* undefined after a failure */
+		text = NULL; /* asprintf() leaves the pointer undefined on failure */
 		return -ENOMEM;
 	}
 	return file_write_atomic(path, text, (size_t)n, NULL);
 }
 
-/* The state of one operation. */
+/* The state of one mount, unmount or check of a file system. */
 struct mount_op {
 	const struct mount_spec *spec;
 	struct libmnt_cache *cache;
-	struct libmnt_table *mounts; /* as last read */
+	struct libmnt_table *mounts; /* the mount table, as last read */
 	char *device;		     /* `spec->device`, resolved; NULL: it does not exist */
 	struct mount_record record;
-	bool mounted_by_us; /* we have mounted it, and not released it since */
-	bool urgent;	    /* kill its users at once */
-	bool no_path; /* stop: a map has no path, so LVM and SCSI commands would fail or hang */
+	bool mounted_by_us; /* Holdfast has mounted the device, and has not released it since */
+	bool urgent;	    /* kill the processes that use the file system at once */
+	/* for a stop: a multipath map has no path, so LVM and SCSI commands would fail or hang */
+	bool no_path;
 	struct disk_list disks;
 	char *errmsg;
 };
@@ -246,7 +260,10 @@ static bool reload_mount_table(struct mount_op *w)
 	       mnt_table_parse_file(w->mounts, "/proc/self/mountinfo") == 0;
 }
 
-/* The record is written before mounting, so that a stop always knows about the mount. */
+/*
+ * Records the device in the run directory. This is done before mounting, so that a later stop
+ * always knows about the mount.
+ */
 static bool save_mount_record(struct mount_op *w)
 {
 	int r = mount_record_write(w->spec->record_path, w->device, &w->spec->node);
@@ -257,9 +274,9 @@ static bool save_mount_record(struct mount_op *w)
 }
 
 /*
- * While the device is mounted, its link or tag may resolve to another device or to none, because
- * udev removes links when a path fails. The record therefore takes precedence as long as its device
- * is in use.
+ * Returns whether the device that was recorded at the mount is still in use. If so, it takes
+ * precedence over the configured link or tag, which may now resolve to another device or to none,
+ * because udev removes links when a path fails.
  */
 static bool is_recorded_device_in_use(const struct mount_op *w)
 {
@@ -302,7 +319,7 @@ static struct libmnt_fs *find_mount_at_target(const struct mount_op *w)
 	return mnt_table_find_target(w->mounts, w->spec->mount_point, MNT_ITER_BACKWARD);
 }
 
-/* Whether another file system covers our mount point. */
+/* Returns whether another file system covers our mount point. */
 static bool is_our_mount_hidden(const struct mount_op *w)
 {
 	struct libmnt_fs *existing = find_mount_at_target(w);
@@ -322,8 +339,8 @@ static bool has_mount_option(const char *options, const char *name)
 /* ---- the backing disks (docs/design/disk.md, Reservations) ---- */
 
 /*
- * Finds the disks below the device or, with `lvm`, those of its volume group, which need not be
- * active.
+ * Finds the disks below the device. With `lvm`, finds those of its volume group instead, which need
+ * not be active.
  */
 static bool find_backing_disks(struct mount_op *w)
 {
@@ -335,7 +352,10 @@ static bool find_backing_disks(struct mount_op *w)
 			     : disk_list_add_backing(&w->disks, w->device, w->errmsg)) >= 0;
 }
 
-/* The quorum disk must not be on a disk that is reserved for one node (rule E10). */
+/*
+ * Returns whether one of the file system's disks also holds the quorum disk. That is an error,
+ * because such a disk must not be reserved for one node (rule E10).
+ */
 static bool shares_quorum_disk(struct mount_op *w)
 {
 	struct disk_list quorum = {0};
@@ -343,7 +363,8 @@ static bool shares_quorum_disk(struct mount_op *w)
 	const char *same;
 
 	if (!*w->spec->quorum || disk_list_add_backing(&quorum, w->spec->quorum, errmsg) < 0)
-		return false; /* it is not attached here, so it cannot be one of these disks */
+		/* the quorum disk is not attached here, so it is none of these disks */
+		return false;
 	same = disk_list_find_common(&w->disks, &quorum);
 	if (same)
 		set_errmsg(w,
@@ -352,12 +373,16 @@ static bool shares_quorum_disk(struct mount_op *w)
 	return same;
 }
 
-/* Reserves the disks for this node, if the resource wants that (rule E3). */
+/*
+ * Takes the SCSI reservation of the disks for this node, if the resource is configured to use one
+ * (rule E3).
+ */
 static bool reserve_backing_disks(struct mount_op *w)
 {
 	if (!*w->spec->node.cluster)
 		return true;
-	if (w->device) /* flush now: failed writes must not succeed later */
+	/* flush first, so that writes that the disk has rejected cannot succeed later */
+	if (w->device)
 		(void)try_exclusive_open_and_flush(w->device);
 	if (w->device && btrfs_is_multi_device(w->device)) {
 		set_errmsg(w,
@@ -380,8 +405,8 @@ static struct reserved_set make_reserved_set(const struct mount_op *w,
 }
 
 /*
- * Checks that the disks of the mount are still reserved for this node (E6). With `update`, the
- * reservations follow changes of the volume group (E34).
+ * Checks that the disks of the mount are still reserved for this node (E6). If `update` is set, the
+ * reservations are also adjusted to disks that have joined or left the LVM volume group (E34).
  */
 static enum scsi_pr_result check_reservations(struct mount_op *w, bool update)
 {
@@ -399,8 +424,8 @@ static enum scsi_pr_result check_reservations_readonly(struct mount_op *w)
 }
 
 /*
- * The reservation is kept while a previous owner may have writes queued, which the disk would
- * otherwise accept (E8).
+ * Releases the SCSI reservations of the disks. They are kept as long as a previous owner may have
+ * writes queued, which the disks would otherwise accept (E8).
  */
 static void release_backing_disks(struct mount_op *w)
 {
@@ -442,7 +467,7 @@ static bool resolve_device_again(struct mount_op *w)
 {
 	free(w->device);
 	w->device = NULL;
-	mnt_unref_cache(w->cache); /* it caches the targets of links */
+	mnt_unref_cache(w->cache); /* drop libmount's cache, which holds the old targets of links */
 	if (!load_mounts_and_device(w))
 		return false;
 	if (w->device && access(w->device, F_OK) == 0)
@@ -452,8 +477,9 @@ static bool resolve_device_again(struct mount_op *w)
 }
 
 /*
- * Old mappings are removed before the disks are reserved, because a thin pool or a RAID volume may
- * write its stale metadata when it is removed. Activation may write too (E31).
+ * Reserves the disks of a logical volume and activates it. Old mappings are removed before the
+ * reservation, because a thin pool or a RAID volume may write its stale metadata when it is
+ * removed. The activation comes after the reservation, because it may write too (E31).
  */
 static bool prepare_logical_volume(struct mount_op *w)
 {
@@ -473,9 +499,9 @@ static bool prepare_logical_volume(struct mount_op *w)
 }
 
 /*
- * The device may be a logical volume although Holdfast does not activate it. Only its current table
- * shows which disks to reserve, and their previous owner can change it until they are reserved
- * (E31).
+ * Reserves the disks of a device that Holdfast does not activate. The device may still be a logical
+ * volume. Its table is then reloaded before the reservation, to learn which disks to reserve, and
+ * again after it, because the previous owner can change the volume until then (E31).
  */
 static bool prepare_device(struct mount_op *w)
 {
@@ -491,8 +517,8 @@ static bool prepare_device(struct mount_op *w)
 }
 
 /*
- * Refreshes the disks that the file system will really use, and checks that they accept writes
- * (E30, E33).
+ * Refreshes the kernel's view of the disks that the file system will really use, and checks that
+ * they accept writes (E30, E33).
  */
 static bool verify_backing_disks(struct mount_op *w)
 {
@@ -512,7 +538,7 @@ static bool verify_backing_disks(struct mount_op *w)
 	if (reserved && reserved_set_save(&set, &w->disks, w->errmsg) < 0)
 		return false;
 	if (is_device_replicated(w->device))
-		return true; /* the disks below are local */
+		return true; /* the disks below a DRBD device are not shared */
 	if (!refreshed && refresh_sizes_and_partitions(&below, w->errmsg) < 0)
 		return false;
 	for (size_t i = 0; i < below.n && !has_mount_option(w->spec->options, "ro"); i++)
@@ -536,7 +562,10 @@ static bool detect_filesystem_type(struct mount_op *w, char **ret)
 	return *ret != NULL;
 }
 
-/* Of the exit codes of fsck(8), 1 means "repaired", and 2 concerns only the root file system. */
+/*
+ * Runs fsck if it is enabled and needed, and returns whether the file system may be mounted. The
+ * exit codes 1 (errors repaired) and 2 (which concerns only the root file system) count as success.
+ */
 static bool run_fsck_if_needed(struct mount_op *w, const char *filesystem)
 {
 	char program[32];
@@ -565,8 +594,8 @@ static enum mount_result mount_filesystem(struct mount_op *w, const char *filesy
 	    mnt_context_set_fstype(context, filesystem) == 0 &&
 	    mnt_context_set_options(context, *v->options ? v->options : NULL) == 0 &&
 	    /*
-	     * Otherwise libmount would mount a write-protected disk read-only, and the service
-	     * would start.
+	     * Forbid libmount's fallback of mounting a write-protected disk read-only, after which
+	     * the service would start.
 	     */
 	    mnt_context_enable_rwonly_mount(context, !has_mount_option(v->options, "ro")) == 0) {
 		r = mnt_context_mount(context);
@@ -578,8 +607,11 @@ static enum mount_result mount_filesystem(struct mount_op *w, const char *filesy
 	return r == 0 ? MOUNT_DONE : MOUNT_FAILED;
 }
 
-/* The kernel may list a btrfs with several devices under any one of them. */
-static bool record_kernel_source_name(struct mount_op *w)
+/*
+ * Updates the mount record if the mount table names another device than the one that was mounted.
+ * The kernel may list a btrfs with several devices under any one of them.
+ */
+static bool record_device_from_mount_table(struct mount_op *w)
 {
 	struct libmnt_fs *existing = reload_mount_table(w) ? find_mount_at_target(w) : NULL;
 	const char *source = existing ? mnt_fs_get_source(existing) : NULL;
@@ -613,7 +645,7 @@ static enum mount_result fsck_and_mount(struct mount_op *w)
 	if (!run_fsck_if_needed(w, filesystem) || !save_mount_record(w) ||
 	    mount_filesystem(w, filesystem) != MOUNT_DONE)
 		return MOUNT_FAILED;
-	return record_kernel_source_name(w) ? MOUNT_DONE : MOUNT_FAILED;
+	return record_device_from_mount_table(w) ? MOUNT_DONE : MOUNT_FAILED;
 }
 
 static enum mount_result prepare_storage_and_mount(struct mount_op *w)
@@ -625,9 +657,12 @@ static enum mount_result prepare_storage_and_mount(struct mount_op *w)
 
 	if (!(v->lvm ? prepare_logical_volume(w) : prepare_device(w)))
 		return MOUNT_FAILED;
-	if (lock >= 0 && !lv_group_has_shared_layer(v->device))
-		(void)flock(lock, LOCK_UN); /* fsck may take a long time */
-	/* A partition that was updated may have another device number. */
+	if (lock >= 0 && !lv_group_has_thin_pool_or_pvmove(v->device))
+		(void)flock(lock, LOCK_UN); /* unlock early, because fsck may take a long time */
+	/*
+	 * Resolve the device again, because a partition that was updated may have a new device
+	 * number.
+	 */
 	if (!verify_backing_disks(w) || !resolve_device_again(w))
 		return MOUNT_FAILED;
 	existing = find_mount_at_target(w);
@@ -652,8 +687,11 @@ static enum mount_result prepare_storage_and_mount(struct mount_op *w)
 
 static bool has_gone_read_only(const struct mount_spec *spec, struct libmnt_fs *fs);
 
-/* Our mount is still there, and the kernel has given its file system up after I/O errors. */
-static bool has_failed(const struct mount_spec *spec)
+/*
+ * Returns whether Holdfast's mount still exists, but the kernel has made its file system read-only
+ * or shut it down after I/O errors.
+ */
+static bool has_mount_failed_with_io_errors(const struct mount_spec *spec)
 {
 	char ignored[MOUNT_ERRMSG_SIZE];
 	_cleanup_(mount_op_free) struct mount_op w = {.spec = spec, .errmsg = ignored};
@@ -661,18 +699,19 @@ static bool has_failed(const struct mount_spec *spec)
 	return load_mounts_and_device(&w) && w.mounted_by_us &&
 	       is_mount_of_our_device(&w, find_mount_at_target(&w)) &&
 	       (has_gone_read_only(spec, find_mount_at_target(&w)) ||
-		point_is_shut_down(spec->mount_point));
+		is_filesystem_shut_down(spec->mount_point));
 }
 
 /*
- * Whether an existing mount is unusable. An earlier stop may have left it, and since then another
- * node has had the disk (E6) or its I/O was failed (E14). Or another mount hides it (G31).
+ * Returns whether a mount that an earlier stop has left behind is unusable. That is so if another
+ * node has reserved the disk since then (E6), if the mount's I/O was made to fail (E14), or if
+ * another mount hides it (G31).
  */
 static bool is_stale_mount(const struct mount_spec *spec, char errmsg[static MOUNT_ERRMSG_SIZE])
 {
 	_cleanup_(mount_op_free) struct mount_op w = {.spec = spec, .errmsg = errmsg};
 
-	return has_failed(spec) ||
+	return has_mount_failed_with_io_errors(spec) ||
 	       (load_mounts_and_device(&w) &&
 		((w.mounted_by_us && check_reservations_readonly(&w) == SCSI_PR_TAKEN) ||
 		 is_our_mount_hidden(&w)));
@@ -684,13 +723,19 @@ enum mount_result mount_start(const struct mount_spec *spec, char errmsg[static 
 	enum mount_result result;
 
 	if (is_stale_mount(spec, errmsg) && mount_stop(spec, errmsg) != MOUNT_DONE &&
-	    has_failed(spec))
+	    has_mount_failed_with_io_errors(spec))
 		return MOUNT_FAILED;
 	errmsg[0] = '\0';
-	/* If this fails, so does writing the note, which reports it. */
+	/*
+	 * Ignore an error here. Writing the mount record would then fail too, and that error is
+	 * reported.
+	 */
 	(void)!queueing_create_journal(spec->record_path);
 	result = prepare_storage_and_mount(&w);
-	/* Another start or stop on the same disk may have run concurrently. */
+	/*
+	 * Check the reservation again, because a start or stop of another resource on the same disk
+	 * may have run concurrently.
+	 */
 	if (result == MOUNT_DONE && w.disks.n &&
 	    scsi_pr_check_held(&w.disks, &spec->node, errmsg) != SCSI_PR_OK)
 		return MOUNT_FAILED;
@@ -707,8 +752,9 @@ static void report_killed_users(struct mount_op *w, const struct proc_users *use
 }
 
 /*
- * Whether `fs` is another file system that is also mounted elsewhere, such as /dev or /proc in a
- * chroot, or a directory from another disk. Its users are unrelated to our file system.
+ * Returns whether `fs` is not our file system and is also mounted elsewhere, such as /dev or /proc
+ * in a chroot, or a directory from another disk. The processes that use it have nothing to do with
+ * our file system.
  */
 static bool is_foreign_bind_mount(const struct mount_op *w, struct libmnt_fs *fs)
 {
@@ -739,8 +785,8 @@ static const char *find_path_to_mount(const struct mount_op *w, struct libmnt_fs
 }
 
 /*
- * Terminates the users of the mount, because the stop has a timeout and a file system that stays
- * mounted is worse. Returns true once it is no longer mounted there.
+ * Unmounts `fs`, terminating the processes that use it, because a file system that stays mounted
+ * past the stop timeout is worse. Returns true once it is no longer mounted there.
  */
 static bool unmount_killing_users(struct mount_op *w, struct libmnt_fs *fs)
 {
@@ -756,12 +802,18 @@ static bool unmount_killing_users(struct mount_op *w, struct libmnt_fs *fs)
 			break; /* another process has unmounted it */
 		if (errno == EBUSY && statx(AT_FDCWD, target, AT_STATX_DONT_SYNC | AT_NO_AUTOMOUNT,
 					    STATX_TYPE, &st) == 0) {
-			/* just unmounted: this is the directory below, whose users must survive */
+			/*
+			 * Another process has just unmounted it. This is the directory underneath,
+			 * whose users must not be killed.
+			 */
 			if (st.stx_attributes_mask & ~st.stx_attributes & STATX_ATTR_MOUNT_ROOT)
 				break;
 			users.device = makedev(st.stx_dev_major, st.stx_dev_minor);
 		} else if (errno == EIO && is_mount_of_our_device(w, fs)) {
-			/* see point_is_shut_down() */
+			/*
+			 * The file system has shut down, so statx() fails; see
+			 * is_filesystem_shut_down().
+			 */
 			users.device = mnt_fs_get_devno(fs);
 		} else {
 			set_errmsg(w, "cannot unmount %.40s: %.32s", target, strerror(errno));
@@ -778,8 +830,9 @@ static bool unmount_killing_users(struct mount_op *w, struct libmnt_fs *fs)
 }
 
 /*
- * Containers may still have the device mounted in their own namespaces, and processes may have
- * files open after a lazy unmount. They are terminated only if Holdfast has mounted the device.
+ * Terminates the processes that keep the device busy after the unmount: containers that have it
+ * mounted in their own namespaces, and processes with open files after a lazy unmount. This is done
+ * only if Holdfast has mounted the device. Returns false if the device stays busy.
  */
 static bool kill_remaining_device_users(struct mount_op *w)
 {
@@ -805,7 +858,10 @@ static bool kill_remaining_device_users(struct mount_op *w)
 	return true;
 }
 
-/* Mounts within or on top of `top` must be removed first. */
+/*
+ * Returns the mount to remove next in order to unmount `top`. Mounts within or on top of `top` come
+ * first.
+ */
 static struct libmnt_fs *find_next_mount_to_remove(const struct mount_op *w, struct libmnt_fs *top)
 {
 	struct libmnt_iter *i = mnt_new_iter(MNT_ITER_BACKWARD);
@@ -826,7 +882,8 @@ static struct libmnt_fs *find_next_mount_to_remove(const struct mount_op *w, str
 }
 
 /*
- * A mount that others have made elsewhere is left alone: with a wrong device name, it could be this
+ * Removes all mounts of the device, and returns whether that succeeded. A mount that was made
+ * outside Holdfast on another mount point is left alone: with a wrong device name, it could be this
  * node's root file system. The stop then fails, because the device is not free.
  */
 static bool unmount_all_of_device(struct mount_op *w)
@@ -842,7 +899,8 @@ static bool unmount_all_of_device(struct mount_op *w)
 			return false;
 		}
 		fs = find_next_mount_to_remove(w, top);
-		if (mnt_fs_get_id(fs) == last) { /* its path leads to another mount */
+		/* still there after the unmount, so its path leads to another mount */
+		if (mnt_fs_get_id(fs) == last) {
 			set_errmsg(w, "another mount hides %.64s", mnt_fs_get_target(fs));
 			return false;
 		}
@@ -853,21 +911,25 @@ static bool unmount_all_of_device(struct mount_op *w)
 	return true;
 }
 
-/* Rule E31: lvchange can leave a thin pool or a pvmove active, and both write on their own. */
-static bool remove_shared_lvm_layers(struct mount_op *w)
+/*
+ * Removes the mappings of a thin pool or a pvmove that lvchange has left active, because both write
+ * to the disks on their own (rule E31).
+ */
+static bool remove_thin_pools_and_pvmoves(struct mount_op *w)
 {
 	_cleanup_close_ int lock = -1;
 
-	if (!lv_group_has_shared_layer(w->spec->device))
+	if (!lv_group_has_thin_pool_or_pvmove(w->spec->device))
 		return true;
 	lock = lv_lock_volume_group(w->spec->device, w->spec->record_path);
-	return (w->no_path ? lv_remove_shared_layers : lv_remove_mappings)(w->spec->device,
-									   w->errmsg) >= 0;
+	return (w->no_path ? lv_remove_thin_pools_and_pvmoves : lv_remove_mappings)(w->spec->device,
+										    w->errmsg) >= 0;
 }
 
 /*
- * LVM cannot find a volume that has lost its disk, and other nodes are waiting, so fall back to the
- * device mapper.
+ * Deactivates the logical volume. If lvchange fails, as it does for a volume that has lost its
+ * disk, the mapping is removed directly through the device mapper, because other nodes are waiting
+ * for the stop.
  */
 static bool deactivate_logical_volume(struct mount_op *w)
 {
@@ -875,14 +937,17 @@ static bool deactivate_logical_volume(struct mount_op *w)
 		return true;
 	if ((!w->no_path && lv_run_lvchange(w->spec->device, "-an")) || !w->device ||
 	    dm_volume_remove(w->device) >= 0)
-		return remove_shared_lvm_layers(w);
+		return remove_thin_pools_and_pvmoves(w);
 	set_errmsg(w, "cannot deactivate the logical volume");
 	return false;
 }
 
-/* The disks on which this resource can have I/O queued. An LVM command writes to all disks of a
- * reserved volume group, not only to those below the file system. */
-static struct disk_list disks_in_use(const struct mount_op *w)
+/*
+ * Returns the disks on which this resource can have I/O queued. These include all disks of a
+ * reserved volume group, because an LVM command writes to all of them, not only to those below the
+ * file system.
+ */
+static struct disk_list list_disks_with_possible_io(const struct mount_op *w)
 {
 	struct disk_list disks = {0};
 	char ignored[MOUNT_ERRMSG_SIZE];
@@ -890,21 +955,24 @@ static struct disk_list disks_in_use(const struct mount_op *w)
 	if (w->device && disk_list_add_backing(&disks, w->device, ignored) < 0)
 		disks.n = 0;
 	if (w->record.node.cluster && *w->record.node.cluster)
-		reserved_set_add_to(w->spec->record_path, &disks);
+		reserved_set_list_saved_disks(w->spec->record_path, &disks);
 	return disks;
 }
 
 static bool is_blocked_by_pathless_map(const struct mount_op *w)
 {
-	const struct disk_list disks = disks_in_use(w);
+	const struct disk_list disks = list_disks_with_possible_io(w);
 
 	return queueing_would_block_lvm(&disks);
 }
 
-/* Rule E14. The unmount does not wait for the writes of an LVM command, or of a thin pool. */
+/*
+ * Makes the I/O fail that multipath has queued for the resource's disks (rule E14). That is needed
+ * even after the unmount, which does not wait for the writes of an LVM command or of a thin pool.
+ */
 static bool fail_queued_io(struct mount_op *w)
 {
-	const struct disk_list disks = disks_in_use(w);
+	const struct disk_list disks = list_disks_with_possible_io(w);
 	char errmsg[MOUNT_ERRMSG_SIZE];
 
 	if (queueing_disable(w->spec->record_path, &disks, errmsg) >= 0)
@@ -913,8 +981,11 @@ static bool fail_queued_io(struct mount_op *w)
 	return false;
 }
 
-/* Rule E13: MOUNT_DONE means that this node has no write left for the disk, in any cache or queue.
- * The kernel releases the device only when all I/O of the file system has completed or failed. */
+/*
+ * Unmounts the file system and releases its disks. MOUNT_DONE means that this node has no write
+ * left for the disks in any cache or queue (rule E13). That holds because the kernel releases the
+ * device only when all I/O of the file system has completed or failed.
+ */
 static enum mount_result unmount_and_release(struct mount_op *w)
 {
 	char ignored[MOUNT_ERRMSG_SIZE];
@@ -922,8 +993,8 @@ static enum mount_result unmount_and_release(struct mount_op *w)
 	if (!load_mounts_and_device(w))
 		return MOUNT_FAILED;
 	/*
-	 * If the disk was taken, its users read stale data from memory and their writes are lost,
-	 * so kill them at once.
+	 * If another node has taken the disk's reservation, the processes that use the file system
+	 * read stale data from memory and their writes are lost, so kill them at once.
 	 */
 	w->urgent = w->spec->urgent || (w->mounted_by_us && !is_blocked_by_pathless_map(w) &&
 					check_reservations_readonly(w) == SCSI_PR_TAKEN);
@@ -932,9 +1003,12 @@ static enum mount_result unmount_and_release(struct mount_op *w)
 	w->no_path = is_blocked_by_pathless_map(w);
 	if ((w->no_path && !fail_queued_io(w)) || !deactivate_logical_volume(w))
 		return MOUNT_FAILED;
-	(void)unlink(w->spec->record_path); /* ENOENT if it was not mounted */
+	(void)unlink(w->spec->record_path); /* fails with ENOENT if the device was not mounted */
 	release_backing_disks(w);
-	/* The daemon may exit right after this stop. If it stays, it retries after a failure. */
+	/*
+	 * Restore multipath queueing now, because the daemon may exit right after this stop. If
+	 * this fails and the daemon keeps running, it tries again.
+	 */
 	(void)queueing_restore(w->spec->record_path, true, ignored);
 	return MOUNT_DONE;
 }
@@ -945,13 +1019,16 @@ enum mount_result mount_fail_queued_io(const struct mount_spec *spec,
 	_cleanup_(mount_op_free) struct mount_op w = {.spec = spec, .errmsg = errmsg};
 
 	errmsg[0] = '\0';
-	/* not load_mounts_and_device(), which opens and flushes the device */
+	/*
+	 * Read only the mount record. load_mounts_and_device() would open and flush the device,
+	 * which could block.
+	 */
 	mount_record_read(spec->record_path, &w.record);
 	if (w.record.device)
-		/* an older version may have mounted it */
+		/* The journal may be missing if an older version of Holdfast mounted the device. */
 		(void)!queueing_create_journal(spec->record_path);
 	w.device = w.record.device ? strdup(w.record.device) : mnt_resolve_spec(spec->device, NULL);
-	w.disks = disks_in_use(&w);
+	w.disks = list_disks_with_possible_io(&w);
 	return queueing_disable(spec->record_path, &w.disks, errmsg) < 0 ? MOUNT_FAILED
 									 : MOUNT_DONE;
 }
@@ -985,8 +1062,8 @@ enum mount_result mount_probe(const struct mount_spec *spec, char errmsg[static 
 }
 
 /*
- * ext4 and others become read-only after a disk error. Since Linux 6.15 they still show the option
- * "rw".
+ * Returns whether the file system has become read-only or has shut down, as ext4 and others do
+ * after a disk error. Since Linux 6.15 they still show the option "rw" in that state.
  */
 static bool has_gone_read_only(const struct mount_spec *spec, struct libmnt_fs *fs)
 {
@@ -996,7 +1073,7 @@ static bool has_gone_read_only(const struct mount_spec *spec, struct libmnt_fs *
 	       (has_mount_option(options, "ro") && !has_mount_option(spec->options, "ro"));
 }
 
-/* Reads from the device itself, not from the cache. */
+/* Checks that a block can be read from the device itself, bypassing the page cache. */
 static bool check_device_readable(struct mount_op *w)
 {
 	int r = read_first_block(w->device);
@@ -1017,7 +1094,8 @@ enum mount_result mount_check_health(const struct mount_spec *spec, bool read,
 	if (!load_mounts_and_device(&w))
 		return MOUNT_FAILED;
 	fs = find_mount_at_target(&w);
-	if (fs && (!w.device || access(w.device, F_OK) < 0)) { /* perhaps only its link has gone */
+	/* perhaps only the device's udev link has gone */
+	if (fs && (!w.device || access(w.device, F_OK) < 0)) {
 		free(w.device);
 		w.device = strdup(mnt_fs_get_source(fs));
 	}
@@ -1036,7 +1114,7 @@ enum mount_result mount_check_health(const struct mount_spec *spec, bool read,
 		set_errmsg(&w, "it has become read-only, as after an error of the disk");
 		return MOUNT_GONE;
 	}
-	if (point_is_shut_down(spec->mount_point)) {
+	if (is_filesystem_shut_down(spec->mount_point)) {
 		set_errmsg(&w, "the file system has shut down, as after an error of the disk");
 		return MOUNT_GONE;
 	}
@@ -1060,7 +1138,7 @@ enum mount_result mount_test_reservation(const struct mount_spec *spec,
 
 #define MOUNTS "/proc/self/mountinfo"
 
-/* Hashes the lines whose source is a device. Returns 0 or -errno. */
+/* Hashes the lines of the mount table whose source is a device. Returns 0 or -errno. */
 static int hash_block_device_mounts(FILE *f, uint64_t *ret)
 {
 	_cleanup_free_ char *line = NULL;
@@ -1093,7 +1171,7 @@ int mount_wait_for_change(const char *old_hash)
 		if (r < 0 || strcmp(now, old_hash) != 0)
 			break;
 		if (poll(&change, 1, -1) < 0 &&
-		    errno != EINTR) /* also reports changes since the read */
+		    errno != EINTR) /* poll() also reports changes made since the table was read */
 			r = -errno;
 	}
 	if (f)

@@ -4,8 +4,8 @@
 
 /*
  * Mounts, checks and unmounts a file system that one node at a time may use. An unmount also
- * terminates its users. Each call may block as long as the disk does, so the caller of this program
- * must set a timeout.
+ * terminates the processes that use the file system. Each call may block as long as the disk does,
+ * so the caller of this program must set a timeout.
  */
 
 #include "include/ipc/disk.h"
@@ -19,24 +19,26 @@
 struct mount_spec {
 	const char *device; /* a path, or UUID=, LABEL=, PARTUUID=, PARTLABEL= */
 	const char *mount_point;
-	const char *filesystem;	 /* "": detect the type */
-	const char *options;	 /* as for mount(8) */
-	const char *record_path; /* file that names the device until it is released */
+	const char *filesystem; /* "": detect the type */
+	const char *options;	/* as for mount(8) */
+	/* file in which the mounted device is recorded until it has been released */
+	const char *record_path;
 	/*
-	 * If the cluster name is empty, the disks are not reserved (E1). `fenced` is used in either
-	 * case.
+	 * This node's identity for SCSI reservations. If its cluster name is empty, the disks are
+	 * not reserved (E1). Its field `fenced` is used in either case.
 	 */
 	struct scsi_pr_node node;
-	const char *quorum; /* the quorum disk, which must stay writable for all nodes */
+	const char *quorum; /* path of the quorum disk, which must not be reserved for one node */
 	/*
 	 * For a stop: the nodes, separated by commas, that may still have writes queued for the
 	 * disks. NULL or "" if there are none.
 	 */
 	const char *unconfirmed;
-	bool lvm;	  /* a logical volume that is active only where it is used */
-	bool check;	  /* run fsck before mounting */
-	bool urgent;	  /* stop: kill its users at once */
-	bool non_hosting; /* the group never runs here, so any mount is not ours */
+	bool lvm; /* the device is a logical volume that is active only on the node that uses it */
+	bool check;  /* run fsck before mounting */
+	bool urgent; /* for a stop: kill the processes that use the file system at once */
+	/* the group never runs on this node, so Holdfast has made no mount here */
+	bool non_hosting;
 };
 
 #define MOUNT_ERRMSG_SIZE DISK_ERRMSG_SIZE
@@ -50,14 +52,15 @@ enum mount_result {
 };
 
 /*
- * `errmsg` receives a message for the administrator, without final punctuation. After a success it
- * holds a remark, or "".
+ * Mount and unmount the file system. `errmsg` receives a message for the administrator, without
+ * final punctuation. After a success it holds a remark, or "".
  */
 enum mount_result mount_start(const struct mount_spec *spec, char errmsg[static MOUNT_ERRMSG_SIZE]);
 enum mount_result mount_stop(const struct mount_spec *spec, char errmsg[static MOUNT_ERRMSG_SIZE]);
 /*
- * Fails the I/O that is queued for the disks for lack of a path (E14). `errmsg` names a map whose
- * queueing this call turned off, or is "". Never waits for a disk.
+ * Makes the I/O fail that multipath has queued for the disks because they have no path (E14).
+ * `errmsg` names a multipath map whose queueing this call turned off, or is "". This function never
+ * waits for a disk.
  */
 enum mount_result mount_fail_queued_io(const struct mount_spec *spec,
 				       char errmsg[static MOUNT_ERRMSG_SIZE]);
@@ -85,19 +88,19 @@ _must_check_ int mount_wait_for_change(const char *old_hash);
 /* ---- superblock.c ---- */
 
 /*
- * The mount replays the journal, so ext needs fsck only after errors. Returns true for other file
- * systems.
+ * Returns whether fsck should run before the mount. An ext file system needs it only after errors,
+ * because the mount replays the journal. For other file systems, the result is always true.
  */
 bool ext_needs_fsck(const char *device);
 /*
- * The multi-mount protection of ext4 delays the takeover from a node that died with the file system
- * mounted. This skips the delay if the last writer is in the list `fenced`, or if `fenced` is NULL,
- * which means that no other node can write. Returns 0 if the protection was cleared or is not in
- * use, or -errno if the mount may be slow.
+ * Clears the multi-mount protection (MMP) of ext4, which delays the takeover from a node that died
+ * with the file system mounted. It is cleared only if the last writer is in the list `fenced`, or
+ * if `fenced` is NULL, which means that no other node can write. Returns 0 if the protection was
+ * cleared or is not in use, or -errno if the mount may be slow.
  */
 int ext_clear_mmp_if_safe(const char *device, const char *fenced);
 
-/* Whether the device belongs to a btrfs file system with several devices. */
+/* Returns whether the device belongs to a btrfs file system with several devices. */
 bool btrfs_is_multi_device(const char *device);
 
 /* Runs a system program. Returns the result of proc_run_command(). */

@@ -23,7 +23,10 @@ static int run_command(const char *const argv[])
 	return run_system_program((char *const *)(uintptr_t)argv);
 }
 
-/* A timeout is not a failure: the caller checks the result that it needs. */
+/*
+ * Waits up to 10 seconds for udev to process its events. A timeout is ignored, because the caller
+ * checks for the result that it needs.
+ */
 static void wait_for_udev(void)
 {
 	(void)run_command((const char *[]){"udevadm", "settle", "--timeout=10", NULL});
@@ -31,7 +34,7 @@ static void wait_for_udev(void)
 
 /* ---- size ---- */
 
-/* The first of `devices` that does not have this size; NULL if all have it. */
+/* Returns the first of `devices` whose size is not `sectors`, or NULL if there is none. */
 static const char *find_size_mismatch(const struct disk_list *devices, uint64_t sectors)
 {
 	for (size_t i = 0; i < devices->n; i++)
@@ -65,7 +68,7 @@ static int refresh_disk_size(const char *disk, char errmsg[static DISK_ERRMSG_SI
 	actual = scsi_read_capacity(disk);
 	if (actual == 0 || find_size_mismatch(&paths, actual))
 		rescan_scsi_paths(&paths);
-	if (actual == 0) /* the kernel has other ways to query the size */
+	if (actual == 0) /* READ CAPACITY failed, but the kernel has other ways to query the size */
 		actual = sysfs_read_number(paths.name[0], "size");
 	stale = find_size_mismatch(&paths, actual);
 	if (stale)
@@ -88,7 +91,10 @@ static int refresh_disk_size(const char *disk, char errmsg[static DISK_ERRMSG_SI
 
 /* ---- partitions ---- */
 
-/* Another node may have rewritten the partition table that is in the page cache. */
+/*
+ * Drops the device's page cache, which may hold a partition table that another node has since
+ * rewritten.
+ */
 static void drop_page_cache(const char *device)
 {
 	_cleanup_close_ int fd = open(device, O_RDONLY | O_CLOEXEC);
@@ -97,9 +103,12 @@ static void drop_page_cache(const char *device)
 		(void)ioctl(fd, BLKFLSBUF, 0);
 }
 
-/* The partitions of a multipath map are mappings. kpartx reloads only those that differ. It renames
- * them unless it is given the delimiter with which they were created. */
-static int refresh_mapped_partitions(const char *disk, char errmsg[static DISK_ERRMSG_SIZE])
+/*
+ * Rereads the partition table of a multipath map, whose partitions are device-mapper mappings.
+ * kpartx reloads only the partitions that have changed. It must be given the delimiter with which
+ * they were created, or it would rename them.
+ */
+static int refresh_multipath_partitions(const char *disk, char errmsg[static DISK_ERRMSG_SIZE])
 {
 	_cleanup_list_ struct sysfs_list holders = sysfs_list_directory(disk, "holders");
 	char map[SYSFS_TEXT_SIZE], partition[SYSFS_TEXT_SIZE] = "", device[PATH_MAX];
@@ -126,8 +135,11 @@ static int refresh_mapped_partitions(const char *disk, char errmsg[static DISK_E
 	return 0;
 }
 
-/* Whether the kernel has this partition of `disk` as the table describes it. With NULL, whether it
- * has any. */
+/*
+ * Returns whether the kernel has the partition `wanted` of `disk`, with the start and size that the
+ * partition table gives. If `wanted` is NULL, returns whether the kernel has any partition of the
+ * disk.
+ */
 static bool kernel_has_partition(const char *disk, blkid_partition wanted)
 {
 	_cleanup_list_ struct sysfs_list entries = sysfs_list_directory(disk, "");
@@ -149,7 +161,10 @@ static bool kernel_has_partition(const char *disk, blkid_partition wanted)
 	return false;
 }
 
-/* partx deletes and recreates a partition, so it is run only for those that differ. */
+/*
+ * Updates the kernel's partitions of a disk from its partition table. partx is run only for the
+ * partitions that differ, because it deletes and recreates them.
+ */
 static int refresh_kernel_partitions(const char *disk, char errmsg[static DISK_ERRMSG_SIZE])
 {
 	char device[PATH_MAX], number[16];
@@ -195,7 +210,7 @@ int refresh_sizes_and_partitions(const struct disk_list *disks,
 
 		r = refresh_disk_size(disk, errmsg);
 		if (r == 0)
-			r = disk_is_multipath(disk) ? refresh_mapped_partitions(disk, errmsg)
+			r = disk_is_multipath(disk) ? refresh_multipath_partitions(disk, errmsg)
 						    : refresh_kernel_partitions(disk, errmsg);
 	}
 	return r;
@@ -214,7 +229,8 @@ bool refresh_scan_for_luns(void)
 	for (size_t i = 0; i < hosts.gl_pathc; i++) {
 		(void)snprintf(file, sizeof file, "/sys/class/scsi_host%s/scan",
 			       strrchr(hosts.gl_pathv[i], '/'));
-		(void)sysfs_write(file, "- - -"); /* another adapter may reach the LUN */
+		/* ignore errors: another adapter may reach the LUN */
+		(void)sysfs_write(file, "- - -");
 	}
 	globfree(&hosts);
 	wait_for_udev();

@@ -10,8 +10,8 @@
 #include "include/scsi_pr.h"
 
 /*
- * Brings the size and the partitions of each disk up to date (E30). Returns 0, or -errno and
- * `errmsg` if something is known to be stale and cannot be updated.
+ * Updates the kernel's view of the size and the partitions of each disk (E30). Returns 0, or -errno
+ * and `errmsg` if a size or partition is known to be out of date and cannot be updated.
  */
 _must_check_ int refresh_sizes_and_partitions(const struct disk_list *disks,
 					      char errmsg[static DISK_ERRMSG_SIZE]);

@@ -20,7 +20,7 @@
 #define SUPER_MAGIC	0xEF53
 #define STATE_VALID	1
 #define STATE_ERRORS	2
-#define LOG_SIZE_MAX	6 /* blocks of 64 KiB */
+#define LOG_SIZE_MAX	6 /* largest valid s_log_block_size, which stands for blocks of 64 KiB */
 #define INCOMPAT_MMP	0x0100
 #define MMP_MAGIC	0x004D4D50
 #define MMP_SEQ_CLEAN	0xFF4D4D50
@@ -38,8 +38,8 @@ static uint32_t read_le32(const uint8_t *at)
 }
 
 /*
- * Reads `n` bytes at offset `at`, bypassing the page cache, because another node has written them.
- * The range must not cross a multiple of BLOCK.
+ * Reads `n` bytes at offset `at`. The page cache is bypassed, because another node may have written
+ * the data. The range must not cross a multiple of BLOCK.
  */
 static int read_direct_range(int fd, uint64_t at, uint8_t *ret, size_t n)
 {
@@ -59,7 +59,10 @@ struct super {
 	uint8_t bytes[SUPER_SIZE];
 };
 
-/* Returns 1 for ext2, ext3 or ext4, 0 for another file system, or -errno. */
+/*
+ * Opens the device and reads its superblock. Returns 1 for ext2, ext3 or ext4, 0 for another file
+ * system, or -errno.
+ */
 static int open_ext_superblock(const char *device, struct super *ret)
 {
 	int r;
@@ -89,12 +92,14 @@ bool ext_needs_fsck(const char *device)
 }
 
 struct mmp_owner {
-	char name[MMP_NAME_SIZE + 1];  /* "": not mounted, or MMP is off */
-	uint8_t sequence[MMP_NAME_AT]; /* changes with each write */
-	unsigned int interval_s;       /* maximum time between writes */
+	/* the host that has it mounted; "": none, or multi-mount protection is off */
+	char name[MMP_NAME_SIZE + 1];
+	/* the start of the MMP block, which changes with each write */
+	uint8_t sequence[MMP_NAME_AT];
+	unsigned int interval_s; /* maximum time between two writes of the MMP block */
 };
 
-/* Reads which host wrote the MMP block last. */
+/* Reads which host last wrote the block of ext4's multi-mount protection (MMP). */
 static int read_mmp_owner(const char *device, struct mmp_owner *ret)
 {
 	_cleanup_(close_ext_superblock) struct super super;
@@ -137,8 +142,9 @@ static bool is_in_comma_list(const char *name, const char *list)
 }
 
 /*
- * The owner was fenced, but may have been powered on again. The file system can be mounted there
- * even though its holdfastd is unreachable.
+ * Returns whether the host that has the file system mounted is still updating its MMP block. That
+ * host was fenced, but may have been powered on again and have mounted the file system, even though
+ * its holdfastd is unreachable.
  */
 static bool is_mmp_owner_alive(const char *device, const struct mmp_owner *owner)
 {

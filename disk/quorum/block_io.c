@@ -13,7 +13,10 @@
 #include <sys/ioctl.h>
 #include <sys/sysmacros.h>
 
-/* A pair with a damaged bank is read this many times, because a write to it may be in progress. */
+/*
+ * How often a record is read if one of its two copies (banks) appears damaged. The damage may only
+ * be a write in progress.
+ */
 #define READ_ATTEMPTS 3
 
 static const char *describe_io_error(int r)
@@ -92,20 +95,21 @@ int qdisk_read_label(struct qdisk_device *disk)
 	return 0;
 }
 
-/* ---- pairs of adjacent banks ---- */
+/* ---- reading the two adjacent copies (banks) of a record ---- */
 
 /*
- * Returns the address of a bank in `data` after read_bank_pairs(). The buffer holds all slots, or
- * the pair of one state.
+ * Returns the address of bank `i` in the buffer `data` after read_bank_pairs(). The buffer holds
+ * the heartbeat slots of all nodes, or both banks of one node's saved state.
  */
-static uint8_t *bank_in_buffer(struct qdisk_device *m, enum qdisk_record_kind kind, unsigned int i)
+static uint8_t *get_bank_address_in_buffer(struct qdisk_device *m, enum qdisk_record_kind kind,
+					   unsigned int i)
 {
 	return m->data + (qdisk_bank_offset(kind, 0, i) - qdisk_bank_offset(kind, 0, 0));
 }
 
 /*
- * Reads both banks of `n` nodes, starting at `node`. A bank with an unreadable sector appears as
- * damaged.
+ * Reads both copies (banks) of the records of `n` nodes, starting at `node`. A bank with an
+ * unreadable sector is made to look damaged.
  */
 static int read_bank_pairs(struct qdisk_device *m, enum qdisk_record_kind kind, unsigned int node,
 			   unsigned int n)
@@ -118,10 +122,10 @@ static int read_bank_pairs(struct qdisk_device *m, enum qdisk_record_kind kind, 
 	if (r != -ENODATA)
 		return r;
 	for (unsigned int i = 0; i < 2 * n; i++) {
-		r = qdisk_read(m, qdisk_bank_offset(kind, node, i), bank_in_buffer(m, kind, i),
-			       one);
+		r = qdisk_read(m, qdisk_bank_offset(kind, node, i),
+			       get_bank_address_in_buffer(m, kind, i), one);
 		if (r == -ENODATA)
-			memset(bank_in_buffer(m, kind, i), 0xff, QDISK_BLOCK);
+			memset(get_bank_address_in_buffer(m, kind, i), 0xff, QDISK_BLOCK);
 		else if (r < 0)
 			return r;
 	}
@@ -129,8 +133,8 @@ static int read_bank_pairs(struct qdisk_device *m, enum qdisk_record_kind kind, 
 }
 
 /*
- * Finds the newest record of a pair in `data`. Returns the number of damaged banks; if there are
- * any, the pair must be read again (B2a).
+ * Finds the newer valid record in a pair of banks that was read into `data`. Returns the number of
+ * damaged banks; if there are any, the pair must be read again (B2a).
  */
 static unsigned int select_newest_bank(struct qdisk_device *m, enum qdisk_record_kind kind,
 				       unsigned int pair, struct qdisk_newest *ret)
@@ -139,7 +143,7 @@ static unsigned int select_newest_bank(struct qdisk_device *m, enum qdisk_record
 
 	*ret = (struct qdisk_newest){.status = QDISK_RECORD_EMPTY};
 	for (unsigned int i = 0; i < 2; i++) {
-		const uint8_t *bytes = bank_in_buffer(m, kind, 2 * pair + i);
+		const uint8_t *bytes = get_bank_address_in_buffer(m, kind, 2 * pair + i);
 		struct qdisk_record record;
 		enum qdisk_record_status found =
 			qdisk_decode_record(m->label.id, kind, bytes, &record);

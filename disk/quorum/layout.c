@@ -10,9 +10,12 @@
 #include <stdio.h>
 
 #define VERSION 1U
-/* Only the first sector of each block is used, because a disk writes a sector atomically. */
+/*
+ * Size of an encoded record or label. It fills only the first sector of its block, because a disk
+ * writes one sector atomically.
+ */
 #define RECORD_BYTES 512
-#define RECORD_LOAD  (RECORD_BYTES - 4) /* without its checksum */
+#define RECORD_LOAD  (RECORD_BYTES - 4) /* size of a record without its checksum */
 
 static void codec_name_field(struct codec *c, char name[NAME_SIZE])
 {

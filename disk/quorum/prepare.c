@@ -25,7 +25,10 @@
 #define SECTOR	   512
 #define POLL_NS	   200000000L
 #define TIMEOUT_US (5 * USEC_PER_SEC) /* assumed if the writer has not recorded its timeout */
-/* limit on watching for a writer, unless it may write less often */
+/*
+ * Upper limit of the time for which the disk is watched for writes by a node. It is exceeded only
+ * for a node whose timeout is so long that it may write less often.
+ */
 #define WATCH_US	(60 * USEC_PER_SEC)
 #define ANNOUNCE_WAIT_S 10
 
@@ -90,8 +93,8 @@ static int open_device_exclusively(struct qdisk_device *m, struct stat *ret)
 }
 
 /*
- * Returns how long to watch the slots for a writer. A running node writes five times in each
- * timeout.
+ * Returns how long to watch the disk in order to notice a node that is writing heartbeats. A
+ * running node writes five times per timeout period.
  */
 static uint64_t writer_watch_time_us(const struct qdisk_newest slots[NODES_MAX])
 {
@@ -109,7 +112,7 @@ static uint64_t writer_watch_time_us(const struct qdisk_newest slots[NODES_MAX])
 	return longest / 2 > WATCH_US ? longest / 2 : WATCH_US;
 }
 
-static int reject_if_node_writes(struct qdisk_device *m)
+static int reject_if_a_node_is_writing(struct qdisk_device *m)
 {
 	const struct timespec pause = {.tv_nsec = POLL_NS};
 	struct qdisk_newest before[NODES_MAX], now[NODES_MAX];
@@ -149,7 +152,10 @@ static const char *get_blkid_value(blkid_probe probe, const char *name)
 	return blkid_probe_lookup_value(probe, name, &value, NULL) == 0 ? value : NULL;
 }
 
-/* Evaluates one signature that libblkid has found. */
+/*
+ * Returns an error if a file system or partition signature that libblkid has found forbids
+ * formatting the device.
+ */
 static int reject_found_signature(struct qdisk_device *m, blkid_probe probe, bool force)
 {
 	const char *table = get_blkid_value(probe, "PTTYPE"),
@@ -192,8 +198,8 @@ static int reject_known_signatures(struct qdisk_device *m, bool force)
 }
 
 /*
- * Raw database volumes and the like have no signature. Records of an earlier quorum disk are
- * tolerated.
+ * Returns an error if the area to be overwritten contains anything but zeros and records of an
+ * earlier quorum disk. This protects raw database volumes and other data without a signature.
  */
 static int reject_unknown_data(struct qdisk_device *m)
 {
@@ -229,7 +235,7 @@ static int reject_if_not_empty(struct qdisk_device *m, bool force)
 				  "version. To make it anew: --force",
 				  m->device);
 	if (r >= 0)
-		r = reject_if_node_writes(m);
+		r = reject_if_a_node_is_writing(m);
 	else if (r == -ENOENT || r == -EBADMSG)
 		r = 0;
 	if (r >= 0)
@@ -239,7 +245,10 @@ static int reject_if_not_empty(struct qdisk_device *m, bool force)
 
 /* ---- changes ---- */
 
-/* The label is written last, because the disk is not used without it. */
+/*
+ * Zeroes the area of the quorum disk and writes its label. The label comes last, so that no node
+ * uses a partly initialized disk.
+ */
 static int zero_area_and_write_label(struct qdisk_device *m, struct qdisk_label *label)
 {
 	int r = 0;
@@ -285,7 +294,7 @@ int qdisk_wipe_label(struct qdisk_device *disk)
 	if (r >= 0)
 		r = qdisk_read_label(disk);
 	if (r >= 0)
-		r = reject_if_node_writes(disk);
+		r = reject_if_a_node_is_writing(disk);
 	if (r >= 0 || r == -EBADMSG) /* a damaged label is wiped, too */
 		r = qdisk_write(disk, 0, memset(chunk, 0, QDISK_BLOCK), QDISK_BLOCK);
 	qdisk_close(disk);

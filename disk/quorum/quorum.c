@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * I/O cycles on the quorum disk (docs/design/disk.md, B1 to B3). Any call may hang forever. This
- * process then hangs too, and its lock keeps a successor from writing. holdfastd treats a missing
- * reply as a failure.
+ * Reads and writes the quorum disk for holdfastd (docs/design/disk.md, B1 to B3). Any I/O call may
+ * hang forever. This process then hangs too, and its lock file keeps a replacement process from
+ * writing. holdfastd treats a missing reply as a failure.
  */
 #include "disk/quorum/quorum.h"
 
@@ -16,15 +16,19 @@
 #include <sys/socket.h>
 #include <time.h>
 
-/* Attempts to get the lock and the disk, which an exiting predecessor may still hold. */
+/*
+ * Number of attempts to acquire the lock file and to open the disk. A previous process that is
+ * exiting may still hold them.
+ */
 #define TRIES  10
 #define TRY_NS 50000000L
 
-/* The bank and serial number of the next write. */
+/* Which of a record's two copies (banks) is written next, and with which serial number. */
 struct next_write {
 	uint64_t serial; /* 0: not known yet */
 	unsigned int bank;
-	uint64_t written; /* the last serial known to be on the disk; 0: none by this process */
+	/* the last serial number that this process has written successfully; 0: none */
+	uint64_t written;
 };
 
 struct qdisk_worker {
@@ -39,7 +43,7 @@ struct qdisk_worker {
 
 /* ---- before anything is written ---- */
 
-/* Returns false if the attempts are used up. */
+/* Sleeps before the next attempt. Returns false if all attempts are used up. */
 static bool pause_before_retry(int *tries)
 {
 	const struct timespec pause = {.tv_nsec = TRY_NS};
@@ -64,7 +68,10 @@ static int acquire_writer_lock(struct qdisk_worker *w)
 	return 0;
 }
 
-/* O_EXCL prevents mounting or formatting the disk on this node. */
+/*
+ * Opens the quorum disk with O_EXCL, which prevents it from being mounted or formatted on this
+ * node.
+ */
 static int open_disk_exclusively(struct qdisk_worker *w)
 {
 	int r, tries = 0;
@@ -73,14 +80,18 @@ static int open_disk_exclusively(struct qdisk_worker *w)
 		r = qdisk_open(&w->disk, O_RDWR | O_EXCL);
 	while (r == -EBUSY && pause_before_retry(&tries));
 	w->slot.serial = w->state.serial = 0;
-	/* `disk init` on another node has notified only that node's udev. */
+	/*
+	 * The udev link may be missing, because `disk init` on another node has notified only that
+	 * node's udev.
+	 */
 	if (r == -ENOENT && !w->udev_triggered &&
 	    strncmp(w->disk.device, UDEV_LINKS, strlen(UDEV_LINKS)) == 0) {
 		w->udev_triggered = true;
 		udev_trigger_all_devices();
 	}
 	/*
-	 * Flush what a failed write has left in the disk's cache, before the other bank is written.
+	 * Flush anything that a failed write has left in the disk's cache, before the other copy of
+	 * that record is written.
 	 */
 	if (r >= 0 && fdatasync(w->disk.fd) < 0)
 		return qdisk_fail(&w->disk, -errno, "cannot write to %.48s: %s", w->disk.device,
@@ -101,12 +112,18 @@ int qdisk_verify_identity(struct qdisk_device *disk, const struct qdisk_settings
 	return 0;
 }
 
-/* Done in every cycle, because the disk may have been overwritten or replaced. */
+/*
+ * Checks that the device still has this cluster's label. This is done in every I/O cycle, because
+ * the disk may have been overwritten or replaced.
+ */
 static int verify_label(struct qdisk_worker *w)
 {
 	int r = qdisk_read_label(&w->disk);
 
-	/* it was a quorum disk, so do not advise `disk init` on its new contents */
+	/*
+	 * Replace the usual advice to run `disk init`: the device used to be the quorum disk, and
+	 * may now hold other data.
+	 */
 	if (r == -ENOENT)
 		return qdisk_fail(&w->disk, r,
 				  "%.40s is another disk, or its label was overwritten",
@@ -114,7 +131,7 @@ static int verify_label(struct qdisk_worker *w)
 	return r < 0 ? r : qdisk_verify_identity(&w->disk, w->quorum);
 }
 
-static int prepare_cycle(struct qdisk_worker *w)
+static int lock_open_and_verify_disk(struct qdisk_worker *w)
 {
 	int r = w->lock < 0 ? acquire_writer_lock(w) : 0;
 
@@ -126,8 +143,9 @@ static int prepare_cycle(struct qdisk_worker *w)
 /* ---- writes ---- */
 
 /*
- * Never overwrites the bank of the last completed write. Skips one serial number, which an
- * incomplete write may have used.
+ * Determines the bank and the serial number for the next write of a record. The bank with the last
+ * completed write is never overwritten. One serial number is skipped, because an incomplete write
+ * may have used it.
  */
 static int find_next_bank(struct qdisk_worker *w, enum qdisk_record_kind kind, unsigned int node,
 			  struct next_write *next)
@@ -168,7 +186,8 @@ static int write_task_records(struct qdisk_worker *w, const struct qdisk_task *t
 {
 	struct qdisk_record state = {0}, pill = {.pill = task->pill},
 			    slot = {.heartbeat = task->heartbeat};
-	struct next_write shared_next = {0}; /* not cached, because other nodes also write there */
+	/* the position is not cached, because other nodes also write poison pills */
+	struct next_write shared_next = {0};
 	uint8_t self = w->quorum->node;
 	int r = task->state ? write_record(w, QDISK_KIND_STATE, self, &w->state, &state) : 0;
 
@@ -181,7 +200,10 @@ static int write_task_records(struct qdisk_worker *w, const struct qdisk_task *t
 
 /* ---- reads ---- */
 
-/* A damaged record may hide a write that can no longer be read, so the cycle fails (B2a). */
+/*
+ * Fails the I/O cycle because of a damaged record, which may hide a write that can no longer be
+ * read (B2a).
+ */
 static int fail_damaged_record(struct qdisk_worker *w, const char *what, unsigned int node)
 {
 	return qdisk_fail(&w->disk, -EBADMSG, "%s of node %u on %.40s is damaged", what, node + 1,
@@ -189,8 +211,8 @@ static int fail_damaged_record(struct qdisk_worker *w, const char *what, unsigne
 }
 
 /*
- * Whether the disk has lost writes to our slot. The two banks are written alternately, with serials
- * that are 1 or 2 apart (B3b).
+ * Returns whether the disk has lost writes to this node's heartbeat slot. Normally the slot's two
+ * banks are written alternately, with serial numbers that are 1 or 2 apart (B3b).
  */
 static bool has_lost_writes(const struct qdisk_worker *w, const struct qdisk_newest *slot)
 {
@@ -202,8 +224,9 @@ static bool has_lost_writes(const struct qdisk_worker *w, const struct qdisk_new
 }
 
 /*
- * A node can tolerate damage to its own slot. It only has to assume that a disk lock of its
- * previous incarnation is still valid (B9).
+ * Reads the disk heartbeats of all nodes. A damaged slot of another node is an error. Damage to
+ * this node's own slot is tolerated, but the node must then assume that a disk lock of its previous
+ * incarnation is still valid (B9).
  */
 static int read_heartbeats(struct qdisk_worker *w, struct qdisk_heartbeat heartbeats[NODES_MAX])
 {
@@ -224,7 +247,10 @@ static int read_heartbeats(struct qdisk_worker *w, struct qdisk_heartbeat heartb
 	return r;
 }
 
-/* A damaged poison pill counts as none, because it proves nothing either way (B13). */
+/*
+ * Reads the poison pill addressed to this node. A damaged one counts as none, because it does not
+ * show whether a pill was written (B13).
+ */
 static int read_poison_pill(struct qdisk_worker *w, struct qdisk_poison_pill *ret)
 {
 	struct qdisk_newest last;
@@ -237,7 +263,10 @@ static int read_poison_pill(struct qdisk_worker *w, struct qdisk_poison_pill *re
 
 /* ---- messages with holdfastd ---- */
 
-/* Errors are ignored: a closed socket is noticed when the next task is read. */
+/*
+ * Sends a reply to holdfastd. Errors are ignored, because a closed socket is noticed when the next
+ * task is read.
+ */
 static void send_reply(int socket, const struct qdisk_reply *reply, const uint8_t *state)
 {
 	struct iovec part[2] = {{(void *)(uintptr_t)reply, sizeof *reply},
@@ -271,7 +300,7 @@ static int send_peer_states(struct qdisk_worker *w, int socket, uint32_t cycle)
 static void run_io_cycle(struct qdisk_worker *w, int socket, const struct qdisk_task *task)
 {
 	struct qdisk_reply reply = {.cycle = task->cycle, .kind = QDISK_REPLY_DONE};
-	int r = prepare_cycle(w);
+	int r = lock_open_and_verify_disk(w);
 
 	w->timeout_us = task->timeout_us;
 	if (r >= 0)
@@ -291,7 +320,10 @@ static void run_io_cycle(struct qdisk_worker *w, int socket, const struct qdisk_
 	send_reply(socket, &reply, NULL);
 }
 
-/* The state of a task is received directly into the write buffer. Returns 0 at EOF. */
+/*
+ * Receives a task from holdfastd. If the task carries a saved state, that goes directly into the
+ * write buffer. Returns the size of the message, 0 at EOF, or -errno.
+ */
 static ssize_t receive_task(struct qdisk_worker *w, int socket, struct qdisk_task *ret)
 {
 	struct iovec part[2] = {{ret, sizeof *ret}, {w->out + QDISK_BLOCK, STATE_SLOT_BYTES}};

@@ -12,7 +12,8 @@
 #include <string.h>
 
 struct names {
-	char by_node[NODES_MAX][NAME_SIZE]; /* as recorded by the nodes themselves */
+	/* the names that the nodes have written into their own slots */
+	char by_node[NODES_MAX][NAME_SIZE];
 };
 
 static void collect_node_names(struct names *names, const struct qdisk_newest slots[NODES_MAX])
@@ -94,7 +95,7 @@ static json_t *record_to_json(enum qdisk_record_kind kind, const struct qdisk_re
 
 /* ---- all records ---- */
 
-/* Returns NULL if the bank was never written. */
+/* Reads one bank and converts it to JSON. Returns NULL if the bank was never written. */
 static json_t *bank_to_json(struct qdisk_device *m, enum qdisk_record_kind kind, uint64_t at,
 			    const struct names *names)
 {
@@ -135,7 +136,10 @@ static json_t *all_banks_to_json(struct qdisk_device *m, const struct names *nam
 	return banks;
 }
 
-/* The slots were read one by one, so that a lost sector hides no other node. */
+/*
+ * Converts the heartbeat slots of all nodes to JSON. `result` has the outcome of each read; the
+ * slots are read one by one, so that an unreadable sector affects only one node.
+ */
 static json_t *node_slots_to_json(const struct qdisk_newest slots[NODES_MAX],
 				  const int result[NODES_MAX], const struct names *names)
 {

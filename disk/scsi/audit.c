@@ -16,13 +16,16 @@
 #include <stdio.h>
 #include <string.h>
 
-#define OUTPUT_SIZE	 ((size_t)1 << 20) /* `multipath -t` prints an entry for each map */
+/* limit on a tool's output; large, because `multipath -t` has an entry for each map */
+#define OUTPUT_SIZE	 ((size_t)1 << 20)
 #define QUORUM_DEFAULT_S 5
-#define QUORUM_MAX_S	 600 /* the largest value that the configuration accepts */
-#define STALL_MARGIN_S	 2   /* for the retry on another path, and for scheduling */
-#define STALL_ADVISED_S	 30
-#define QUEUE_ADVISED_S	 60 /* covers the restart of a typical controller */
-#define RECONFIGURE	 "/etc/multipath.conf, then run: multipathd reconfigure"
+#define QUORUM_MAX_S	 600 /* the longest quorum disk timeout that the configuration accepts */
+/* added to the I/O stall after a path failure, for the retry and for scheduling */
+#define STALL_MARGIN_S	2
+#define STALL_ADVISED_S 30
+/* recommended time to queue I/O without a path; covers a typical controller restart */
+#define QUEUE_ADVISED_S 60
+#define RECONFIGURE	"/etc/multipath.conf, then run: multipathd reconfigure"
 
 static void report_finding(const struct audit *a, enum disk_finding kind, const char *format, ...)
 	__attribute__((format(printf, 3, 4)));
@@ -60,9 +63,10 @@ static int capture_command_output(const struct audit *a, const char *const argv[
 /* ---- timeouts ---- */
 
 /*
- * A node that runs alone keeps its quorum while half of its disk lock remains (docs/design/disk.md,
- * B10), and an I/O cycle begins when a fifth has passed (B4). A cycle may therefore stall for three
- * tenths of the timeout.
+ * Returns the shortest quorum disk timeout that tolerates an I/O stall of `stall_s` seconds. A node
+ * that runs alone keeps its quorum while half of its disk lock remains (docs/design/disk.md, B10),
+ * and an I/O cycle begins when a fifth of the lock has passed (B4). A cycle may therefore stall for
+ * three tenths of the timeout.
  */
 static uint64_t min_quorum_timeout_s(uint64_t stall_s)
 {
@@ -139,7 +143,10 @@ static void check_quorum_timeout(const struct audit *a, unsigned int stall_s)
 
 /* ---- the device and its paths ---- */
 
-/* Kernel names and the names that user_friendly_names makes up depend on the order of discovery. */
+/*
+ * Returns whether the device name depends on the order in which disks are discovered. That is true
+ * of kernel names, and of the names that multipath's user_friendly_names generates.
+ */
 static bool has_unstable_name(const char *device)
 {
 	static const char friendly[] = "/dev/mapper/mpath";
@@ -212,7 +219,7 @@ static void add_and_check_device(const struct audit *a, struct stack *stack)
 /* ---- multipathd ---- */
 
 struct multipath_output {
-	char *maps;   /* NULL: multipathd does not respond */
+	char *maps;   /* multipathd's list of maps; NULL: multipathd does not respond */
 	char *daemon; /* the configuration that multipathd has loaded, or NULL */
 	char *files;  /* the configuration that mpathpersist will read, or NULL */
 };
@@ -225,7 +232,10 @@ static void check_map_queueing(const struct audit *a, const struct stack_lun *lu
 	enum multipath_queueing queueing =
 		multipath_queueing_parse(output->maps, lun->name, &checks);
 	uint64_t limit_s = a->timeout_us / USEC_PER_SEC, queue_s;
-	/* The other nodes wait for the stop (rule E13), even if E14 cannot fail the queue. */
+	/*
+	 * The other nodes wait for this node's stop (rule E13), even if the queued I/O cannot be
+	 * made to fail (E14). Queueing should therefore end within stop_timeout.
+	 */
 	bool must_stop = limit_s > 0;
 
 	(void)multipath_conf_parse(output->daemon ?: "", lun->wwid, &settings);
@@ -239,7 +249,7 @@ static void check_map_queueing(const struct audit *a, const struct stack_lun *lu
 			"multipath -a %s; multipathd reconfigure",
 			lun->map, lun->wwid);
 	else if (a->quorum)
-		return; /* a hung cycle is as safe as a failed one (B1) */
+		return; /* on the quorum disk, I/O that hangs is as safe as I/O that fails (B1) */
 	else if (queueing == MULTIPATH_QUEUE_FOREVER)
 		report_finding(
 			a, DISK_FINDING_ADVICE,
@@ -262,7 +272,10 @@ static void check_map_queueing(const struct audit *a, const struct stack_lun *lu
 			       lun->map, (unsigned long long)queue_s, advised);
 }
 
-/* mpathpersist reads the files, and multipathd registers the paths that return (rule E9). */
+/*
+ * Checks that "reservation_key file" is set both in the configuration files, which mpathpersist
+ * reads, and in the running multipathd, which registers the paths that return (rule E9).
+ */
 static void check_reservation_key(const struct audit *a, const struct stack_lun *lun,
 				  const struct multipath_output *output)
 {
@@ -333,7 +346,10 @@ struct logical_volume {
 	char group[LVM_NAME_SIZE], name[LVM_NAME_SIZE];
 };
 
-/* With --readonly, LVM takes no lock and repairs no metadata, which another node may own. */
+/*
+ * Runs an LVM reporting command for the volume group. With --readonly, LVM takes no lock and does
+ * not repair the metadata, which another node may own.
+ */
 static int query_lvm(const struct audit *a, const struct logical_volume *volume,
 		     const char *program, const char *fields, char **ret)
 {
@@ -344,8 +360,12 @@ static int query_lvm(const struct audit *a, const struct logical_volume *volume,
 	return capture_command_output(a, argv, ret);
 }
 
-/* Whether activation/auto_activation_volume_list of lvm.conf allows it. Tags are not resolved. */
-static bool list_allows_autoactivation(const struct audit *a, const struct logical_volume *volume)
+/*
+ * Returns whether activation/auto_activation_volume_list in lvm.conf allows the volume to be
+ * activated automatically. Tags are not resolved.
+ */
+static bool lvm_conf_allows_autoactivation(const struct audit *a,
+					   const struct logical_volume *volume)
 {
 	static const char *const argv[] = {"lvmconfig", "activation/auto_activation_volume_list",
 					   NULL};
@@ -353,7 +373,7 @@ static bool list_allows_autoactivation(const struct audit *a, const struct logic
 	_cleanup_free_ char *list = NULL;
 
 	if (capture_command_output(a, argv, &list) != 0)
-		return true; /* it is not set */
+		return true; /* the list is not set, so all volumes are allowed */
 	(void)snprintf(group, sizeof group, "\"%s\"", volume->group);
 	(void)snprintf(both, sizeof both, "\"%s/%s\"", volume->group, volume->name);
 	return strstr(list, group) || strstr(list, both);
@@ -374,7 +394,7 @@ static void check_logical_volume(const struct audit *a, const struct logical_vol
 {
 	_cleanup_free_ char *rows = NULL;
 	int r = query_lvm(a, volume, "lvs", "lv_name,lv_autoactivation,vg_autoactivation", &rows);
-	bool has_property = r == 0; /* LVM has it since 2.03.12 */
+	bool has_property = r == 0; /* LVM has the autoactivation property since version 2.03.12 */
 	const char *row;
 
 	if (r > 0)
@@ -397,7 +417,7 @@ static void check_logical_volume(const struct audit *a, const struct logical_vol
 		return;
 	}
 	if ((has_property && strcmp(row, "enabled|enabled") != 0) ||
-	    !list_allows_autoactivation(a, volume))
+	    !lvm_conf_allows_autoactivation(a, volume))
 		return;
 	report_finding(
 		a, DISK_FINDING_ADVICE,
@@ -410,7 +430,7 @@ static void check_logical_volume(const struct audit *a, const struct logical_vol
 		volume->group);
 }
 
-static void add_volume_group(const struct audit *a, struct stack *stack)
+static void add_and_check_volume_group(const struct audit *a, struct stack *stack)
 {
 	struct logical_volume volume;
 	_cleanup_free_ char *devices = NULL;
@@ -451,13 +471,16 @@ unsigned int audit_storage_stack(const struct audit *a)
 {
 	struct stack stack = {0};
 	const char *first_map = NULL;
-	/* multipathd and LVM refuse other users, which says nothing about the node. */
+	/*
+	 * multipathd and LVM answer only root, so for other users a failure would say nothing about
+	 * the node.
+	 */
 	bool may_query = geteuid() == 0 || *sysfs_root;
 
 	if (!a->lvm)
 		add_and_check_device(a, &stack);
 	else if (may_query)
-		add_volume_group(a, &stack);
+		add_and_check_volume_group(a, &stack);
 	for (size_t i = 0; i < stack.n; i++) {
 		check_lun_paths(a, &stack.lun[i]);
 		if (!first_map && *stack.lun[i].map)

@@ -20,7 +20,10 @@ struct audit {
 	/* The timeout of the quorum disk, or the stop_timeout of a resource; 0: none is set yet. */
 	uint64_t timeout_us;
 	uint64_t tool_limit_us;
-	/* Receives each finding: one line that names the object and the fix, valid for the call. */
+	/*
+	 * Receives each finding as one line that names the object and the fix. `text` is valid only
+	 * during the call.
+	 */
 	void (*report)(enum disk_finding kind, const char *text, void *userdata);
 	void *userdata;
 };

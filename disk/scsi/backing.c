@@ -102,7 +102,10 @@ struct descent {
 
 static int collect_backing_disks(const char *name, void *userdata);
 
-/* The sysfs directory of a partition is inside that of its disk. */
+/*
+ * Collects the backing disks of the device that contains this partition. That device is the parent
+ * directory of the partition in sysfs.
+ */
 static int collect_partition_parent(const char *partition, struct descent *above)
 {
 	char link[PATH_MAX], path[PATH_MAX];
@@ -198,7 +201,7 @@ int disk_list_add_vg_with_timeout(struct disk_list *disks, const char *volume, u
 		return set_errmsg(errmsg, DISK_ERRMSG_SIZE, -EIO,
 				  "cannot find the volume group %.48s", group);
 	while ((device = strsep(&rest, " \t\n"))) {
-		if (*device && *device != '/') /* "[unknown]" */
+		if (*device && *device != '/') /* LVM prints "[unknown]" for a missing disk */
 			return set_errmsg(errmsg, DISK_ERRMSG_SIZE, -ENODEV,
 					  "a disk of volume group %.48s is missing", group);
 		r = *device ? disk_list_add_backing(disks, device, errmsg) : 0;
@@ -223,7 +226,10 @@ struct ascent {
 
 static int is_device_tree_in_use(const char *name, void *userdata);
 
-/* Skips the entries of a disk's directory that are not partitions. */
+/*
+ * Returns 1 if this entry of a disk's sysfs directory is a partition that is in use. Other entries
+ * are skipped.
+ */
 static int is_partition_in_use(const char *name, void *userdata)
 {
 	const struct ascent *disk = userdata;
@@ -257,7 +263,8 @@ static int is_device_tree_in_use(const char *name, void *userdata)
 }
 
 /*
- * Retries, because another process that runs the same test opens the disk exclusively for a moment.
+ * Returns whether anything on the disk is in use. A positive result is checked again, because
+ * another process that runs the same test opens the disk exclusively for a moment.
  */
 bool disk_is_in_use(const char *name)
 {

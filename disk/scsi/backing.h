@@ -6,7 +6,7 @@
 
 #include "include/scsi_pr.h"
 
-/* Whether anything on this disk is mounted or opened exclusively on this node. */
+/* Returns whether anything on this disk is mounted or opened exclusively on this node. */
 bool disk_is_in_use(const char *name);
 bool disk_is_multipath(const char *name);
 /* Counts the paths of a multipath device, including failed ones. */
@@ -14,14 +14,17 @@ unsigned int disk_count_paths(const char *name);
 /* Returns a disk that is in both lists, or NULL. */
 const char *disk_list_find_common(const struct disk_list *a, const struct disk_list *b);
 bool disk_list_contains(const struct disk_list *disks, const char *name);
-/* Adds a name unless it is already there. Returns 0, or -E2BIG. */
+/* Adds a disk name to the list, unless it is already there. Returns 0 or -E2BIG. */
 int disk_list_add(struct disk_list *disks, const char *name);
 
 #define LVM_GROUP_SIZE 128
 /* Extracts the name of the volume group from the path of a logical volume. */
 void lvm_volume_group_name(const char *volume, char ret[static LVM_GROUP_SIZE]);
-/* The argument of --config, in static memory. It hides replicated volumes, and turns off LVM's
- * hints: they record which disks were physical volumes, and another node may have changed that. */
+/*
+ * Returns the value for the option --config of LVM commands, in static memory. It hides Holdfast's
+ * replicated volumes from LVM. It also turns off LVM's hints, which cache which disks are physical
+ * volumes, because another node may have changed that.
+ */
 const char *lvm_config_argument(void);
 /* Like disk_list_add_volume_group(), with a timeout in microseconds; 0 means none. */
 _must_check_ int disk_list_add_vg_with_timeout(struct disk_list *disks, const char *volume,

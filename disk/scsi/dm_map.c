@@ -16,14 +16,17 @@
 #include <sys/stat.h>
 
 #define REPLY_SIZE 16384
-#define DEPTH_MAX  8 /* of internal logical volumes */
+#define DEPTH_MAX  8 /* maximum nesting depth of internal logical volumes */
 
 struct reply {
 	struct dm_ioctl header;
 	char data[REPLY_SIZE];
 };
 
-/* The parameters of the map's target, as `dmsetup status` or `dmsetup table` prints them. */
+/*
+ * Queries the parameters of a device-mapper target, as `dmsetup status` or `dmsetup table` prints
+ * them.
+ */
 static int query_dm_target(dev_t device, uint32_t flags, struct reply *reply, const char **ret_text)
 {
 	_cleanup_close_ int fd = open("/dev/mapper/control", O_RDWR | O_CLOEXEC);
@@ -45,7 +48,11 @@ static int query_dm_target(dev_t device, uint32_t flags, struct reply *reply, co
 	return 0;
 }
 
-/* A path is "MAJOR:MINOR A" or "MAJOR:MINOR F". A path group has an "A" too, after a number. */
+/*
+ * Counts the active paths in the status line of a multipath target. A path appears as "MAJOR:MINOR
+ * A" if active, or "MAJOR:MINOR F" if failed. The colon distinguishes it from a path group, whose
+ * state may also be "A".
+ */
 unsigned int dm_map_count_working_paths(const char *status)
 {
 	unsigned int n = 0;
@@ -94,7 +101,7 @@ int dm_map_for_each(int (*each)(const char *name))
 
 /* ---- logical volumes ---- */
 
-/* Whether `name` is an unused device of the volume group that `uuid` belongs to. */
+/* Returns whether `name` is an unused device of the LVM volume group that `uuid` belongs to. */
 static bool is_unused_internal_volume(const char *name, const char *uuid)
 {
 	const size_t group = strlen("LVM-") + 32;
@@ -106,12 +113,12 @@ static bool is_unused_internal_volume(const char *name, const char *uuid)
 }
 
 /*
- * The mirror of a pvmove and the legs of a RAID volume write on their own, so they are removed as
- * well.
+ * Removes a device-mapper mapping and the unused internal volumes below it. Those must go too,
+ * because the mirror of a pvmove and the legs of a RAID volume write on their own.
  */
 static int remove_mapping_tree(const char *device, unsigned int depth)
 {
-	/* udev workers may be waiting for a map without paths */
+	/* Do not wait for udev, whose workers may be blocked on a multipath map without paths. */
 	const char *argv[] = {"dmsetup", "remove", "--retry", "--noudevsync", device, NULL};
 	char path[PATH_MAX], name[DISK_NAME_SIZE], uuid[SYSFS_TEXT_SIZE] = "";
 	_cleanup_list_ struct sysfs_list below = {0};

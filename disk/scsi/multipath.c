@@ -2,7 +2,7 @@
 /*
  * Sends reservation commands over all paths of a disk (docs/design/disk.md, E9). It uses
  * mpathpersist, which also informs multipathd, so that a returning path is registered before it is
- * used. This file handles the cases that both of them miss.
+ * used. This file also handles the cases that mpathpersist and multipathd miss.
  */
 #include "disk/scsi/backing.h"
 #include "disk/scsi/scsi.h"
@@ -20,8 +20,10 @@
 #define BAD_CONFIG 1 /* exit status of mpathpersist: multipath.conf has another key, or none */
 
 /*
- * multipathd appends keys without syncing the file. After a power cut it may contain zeros, past
- * which multipathd cannot read, so that it rejects every key from then on.
+ * Replaces NUL bytes in multipathd's file of reservation keys with newlines. Returns 1 if the file
+ * was repaired, 0 if it was intact, or -errno. multipathd appends keys without syncing the file, so
+ * after a power failure it may contain zeros. multipathd cannot read past them, and would reject
+ * every key from then on.
  */
 int multipath_repair_prkeys_file(const char *path)
 {
@@ -45,7 +47,10 @@ int multipath_repair_prkeys_file(const char *path)
 	return fsync(fd) < 0 ? -errno : repaired;
 }
 
-/* The first line of the output has the cause, sometimes after a timestamp and " | ". */
+/*
+ * Returns the cause of an error from the output of mpathpersist. It is on the first line, sometimes
+ * after a timestamp and " | ".
+ */
 static const char *extract_error_cause(char *printed)
 {
 	const char *bar;
@@ -91,8 +96,8 @@ static int run_mpathpersist(const struct scsi_disk *disk, const struct scsi_pr_c
 }
 
 /*
- * Whether fewer paths are registered than exist. A path may have appeared during the registration;
- * a failed path also counts as missing.
+ * Returns whether `key` is registered on fewer paths than the disk has. That happens if a path has
+ * appeared during the registration. A failed path also counts as unregistered.
  */
 static bool has_unregistered_path(const struct scsi_disk *disk, uint64_t key)
 {

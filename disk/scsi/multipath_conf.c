@@ -41,7 +41,10 @@ struct parser {
 	struct multipath_settings *settings;
 	unsigned int depth;
 	bool in_defaults, in_multipaths, saw_defaults;
-	/* The current entry of "multipaths"; its wwid may follow its key. */
+	/*
+	 * The state of the current entry in the section "multipaths". It is evaluated at the end of
+	 * the entry, because the wwid may follow the reservation key.
+	 */
 	bool entry_matches;
 	enum multipath_key entry_key;
 };

@@ -14,7 +14,8 @@ enum multipath_key {
 
 struct multipath_settings {
 	enum multipath_key key;
-	bool key_is_per_map; /* set in the section "multipaths", which overrides "defaults" */
+	/* the key is set in the section "multipaths", which overrides "defaults" */
+	bool key_is_per_map;
 	unsigned int polling_interval_s; /* at least 1 */
 };
 
@@ -35,8 +36,11 @@ enum multipath_queueing {
 	MULTIPATH_QUEUE_FOREVER, /* no_path_retry queue */
 };
 
-/* What the map `device` ("dm-3") does with I/O when it has no path. `ret_checks` is the N of
- * no_path_retry; it is 0 if there is none, or while the map counts down. */
+/*
+ * Returns what the multipath map `device` (such as "dm-3") does with I/O when it has no path.
+ * *ret_checks receives the N of "no_path_retry N". It is 0 if there is no such limit, or if the map
+ * has no path now and is counting down.
+ */
 enum multipath_queueing multipath_queueing_parse(const char *text, const char *device,
 						 unsigned int *ret_checks);
 

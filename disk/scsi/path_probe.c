@@ -21,10 +21,20 @@
 #include <sys/ioctl.h>
 
 #define PROMPT_US \
-	(5 * USEC_PER_SEC) /* HANDOVER_US in agent/core/group/storage_loss.c relies on this */
-/* A busy disk can take many seconds, so a missing reply fails a path only after this time. */
+	/* \
+	 * A path counts as responsive if it has answered a probe this recently. HANDOVER_US in \
+	 * agent/core/group/storage_loss.c relies on this value. \
+	 */      \
+	(5 * USEC_PER_SEC)
+/*
+ * A path counts as failed if a probe has had no reply for this long. A busy disk can take many
+ * seconds to reply.
+ */
 #define SILENT_US (45 * USEC_PER_SEC)
-/* A command that times out makes the kernel reset the device, so this must not be short. */
+/*
+ * Timeout of the SCSI command that probes a path. It must not be short, because the kernel resets
+ * the device when a command times out.
+ */
 #define COMMAND_TIMEOUT_MS 60000
 #define BLOCK_SIZE	   4096
 #define STACK_SIZE	   (256 * 1024)
@@ -34,10 +44,12 @@ enum probe_state { PROBE_IDLE, PROBE_RUNNING, PROBE_GOOD, PROBE_FAILED };
 struct path {
 	struct path *next;
 	char name[DISK_NAME_SIZE];
-	atomic_int probe; /* enum probe_state; a thread uses this structure while it is RUNNING */
+	/* enum probe_state; while it is PROBE_RUNNING, a thread uses this structure */
+	atomic_int probe;
 	ha_time probe_started, seen;
-	ha_time answered; /* the start of the last good probe, or when the path was first seen */
-	bool failed;	  /* it was found down, and has not answered since */
+	/* when the last successful probe began, or when the path was first seen */
+	ha_time answered;
+	bool failed; /* the path was found down, and has not answered since */
 };
 
 static struct path *paths;
@@ -48,8 +60,8 @@ bool path_reply_is_good(unsigned int status, const uint8_t *sense, size_t n)
 {
 	struct sg_scsi_sense_hdr header;
 
-	if (status !=
-	    SAM_STAT_CHECK_CONDITION) /* this includes a busy disk and a reservation conflict */
+	/* any other status, even busy or reservation conflict, shows that the path works */
+	if (status != SAM_STAT_CHECK_CONDITION)
 		return true;
 	if (!sg_scsi_normalize_sense(sense, (int)n, &header))
 		return false;
@@ -128,8 +140,11 @@ static struct path *find_or_add_path(const char *name, ha_time now)
 	return paths = path;
 }
 
-/* SCSI says "blocked" while the transport reconnects, and "transport-offline" once it has given up.
- * "quiesce" is a short pause of a working device. NVMe says "live". */
+/*
+ * Returns whether the kernel considers the transport of a path to be up. The SCSI state is
+ * "blocked" while the transport reconnects, and "transport-offline" once it has given up; "quiesce"
+ * is a short pause of a working device. For NVMe, the working state is "live".
+ */
 static bool transport_is_up(const char *name)
 {
 	char state[SYSFS_TEXT_SIZE];
@@ -162,9 +177,13 @@ static void add_path_to_count(const char *name, ha_time now, struct path_count *
 
 	if (!path)
 		return;
-	if (path->seen.us != now.us) /* several targets can share a disk */
+	/* update each path only once, although several resources can share a disk */
+	if (path->seen.us != now.us)
 		collect_and_restart_probe(path, now);
-	/* If this process was delayed, the age of the last answer is not the path's fault. */
+	/*
+	 * Judge the path's response time only by a probe that was already running. Otherwise a
+	 * delay of this process would be blamed on the path.
+	 */
 	probing = path->probe_started.us != now.us;
 	count->total++;
 	count->answered = ha_time_max(count->answered, path->answered);

@@ -22,11 +22,12 @@
 #include <sys/socket.h>
 #include <sys/wait.h>
 
-#define REPORT_MS	 1000
-#define INSPECT_US	 (30 * USEC_PER_SEC)
-#define INSPECT_SOON_US	 (5 * USEC_PER_SEC) /* while something is wrong */
+#define REPORT_MS  1000
+#define INSPECT_US (30 * USEC_PER_SEC)
+/* interval of the check of takeover prerequisites while there is a problem */
+#define INSPECT_SOON_US	 (5 * USEC_PER_SEC)
 #define INSPECT_LIMIT_US (120 * USEC_PER_SEC)
-/* multipathd may be absent for this long, as during a restart */
+/* How long multipathd may be absent, as during a restart, before it is reported as stopped. */
 #define RESTART_US (3 * USEC_PER_SEC)
 #define LABEL_SIZE 40
 
@@ -34,25 +35,32 @@ struct target {
 	uint64_t number;
 	const char *device;
 	bool lvm, reservation;
-	struct disk_list below; /* the disks below the device, when it last existed */
-	bool watched;		/* one of them had paths */
-	ha_time answered;	/* when all of them last had a working path */
+	/* the disks below the device, as of the last time that it existed */
+	struct disk_list below;
+	bool watched;	  /* at least one of the disks in `below` has had paths to watch */
+	ha_time answered; /* when every disk in `below` last had a working path */
 
-	struct takeover_needs takeover; /* of the last inspection */
-	struct takeover_needs *result;	/* shared with the child process */
-	pid_t inspector;		/* 0: none is running */
-	ha_time inspected;		/* when the last one began; ZERO: another one is due */
+	struct takeover_needs takeover; /* result of the last check of takeover prerequisites */
+	/* result of the running check, in memory shared with its child process */
+	struct takeover_needs *result;
+	pid_t inspector;   /* the child process that checks the takeover prerequisites; 0: none */
+	ha_time inspected; /* when the last such check began; HA_TIME_ZERO: another one is due */
 	bool has_problem;
 };
 
 /* The combined path state of a set of disks. */
 struct summary {
-	/* disks with paths; without a working one; without a prompt one */
+	/*
+	 * The number of disks that are watched (`n`), that have no working path (`lost`), and that
+	 * have no working path that answered recently (`silent`).
+	 */
 	unsigned int n, lost, silent;
 	bool multipath;
-	bool answering;		/* every lost disk has a path that answers */
-	ha_time answered;	/* of the first lost disk */
-	char label[LABEL_SIZE]; /* of the first lost disk, or else of the first silent one */
+	/* each disk without a working path has an unused path that answers probes */
+	bool answering;
+	ha_time answered; /* when the disk named in `label` last answered */
+	/* name of the first disk without a working path, or else of the first silent one */
+	char label[LABEL_SIZE];
 };
 
 struct report {
@@ -68,7 +76,8 @@ struct report {
 static void report_disk_once(struct report *report, const char *disk, const char *label,
 			     const struct path_count *count)
 {
-	unsigned int total = count->total ?: 1; /* a map can outlive all of its paths */
+	/* report at least one path, because a map can outlive all of its paths */
+	unsigned int total = count->total ?: 1;
 	char wwid[SYSFS_TEXT_SIZE];
 	uint32_t id;
 
@@ -110,9 +119,9 @@ static void summarize_disk_paths(struct report *report, const struct disk_list *
 	}
 }
 
-/* ---- inspections ---- */
+/* ---- checks of takeover prerequisites ---- */
 
-static void finish_inspection(struct target *t)
+static void collect_takeover_check(struct target *t)
 {
 	int status;
 
@@ -121,16 +130,21 @@ static void finish_inspection(struct target *t)
 	t->inspector = 0;
 	if (!WIFEXITED(status) || WEXITSTATUS(status) != 0)
 		return;
-	/* LVM does not find a volume group on disks without paths, which must still be watched. */
+	/*
+	 * Keep the previous list of disks. LVM does not find a volume group on disks without paths,
+	 * but those disks must still be watched.
+	 */
 	if (*t->result->lvm_problem && t->result->group.n < t->takeover.group.n)
 		t->result->group = t->takeover.group;
 	t->takeover = *t->result;
 }
 
 /*
- * A hung inspection is not killed: its LVM command could not exit, and such commands would pile up.
+ * Starts a child process that checks the prerequisites of a takeover, if a check is due, and
+ * returns whether it was. A hung check is not killed and replaced, because its LVM command could
+ * not exit, and such commands would pile up.
  */
-static bool start_inspection(struct target *t, ha_time now, int fd)
+static bool start_takeover_check(struct target *t, ha_time now, int fd)
 {
 	uint64_t interval_us = t->has_problem ? INSPECT_SOON_US : INSPECT_US;
 	pid_t pid;
@@ -141,8 +155,10 @@ static bool start_inspection(struct target *t, ha_time now, int fd)
 	t->inspected = now;
 	pid = fork();
 	if (pid == 0) {
-		(void)dup2(STDERR_FILENO, fd); /* the daemon must see the end of its socket */
-		(void)close_range(STDERR_FILENO + 1, UINT_MAX, 0); /* paths that are being probed */
+		/* close the socket here, so that the daemon sees EOF if the parent exits */
+		(void)dup2(STDERR_FILENO, fd);
+		/* close the path devices that probe threads have open */
+		(void)close_range(STDERR_FILENO + 1, UINT_MAX, 0);
 		takeover_check_prerequisites(t->device, t->lvm, t->reservation, t->result);
 		_exit(0);
 	}
@@ -150,7 +166,10 @@ static bool start_inspection(struct target *t, ha_time now, int fd)
 	return true;
 }
 
-/* Changes when a disk or map appears or disappears. */
+/*
+ * Returns a hash of the names of all block devices, which changes when a disk or a multipath map
+ * appears or disappears.
+ */
 static uint32_t hash_disk_names(void)
 {
 	DIR *all = opendir(SYSFS_BLOCK);
@@ -165,10 +184,13 @@ static uint32_t hash_disk_names(void)
 	return sum;
 }
 
-/* ---- targets ---- */
+/* ---- watched devices ---- */
 
-/* udev removes the links to a disk whose paths have failed, so the last known disks stay in force.
- * A logical volume without a device is merely inactive. Returns whether the device exists. */
+/*
+ * Updates the list of disks below the device, and returns whether the device exists. If it does
+ * not, the last known disks are kept, because udev removes the links to a disk whose paths have
+ * failed. The exception is a logical volume, which has no device while it is inactive.
+ */
 static bool update_backing_disks(struct target *t)
 {
 	struct disk_list below = {0};
@@ -184,7 +206,10 @@ static bool update_backing_disks(struct target *t)
 
 static void report_lost_disk(struct report *report, const struct target *t, const struct summary *s)
 {
-	/* A path that answers without being in use does not end the outage. */
+	/*
+	 * Find when the outage began. It does not end when a path answers that multipath is not
+	 * using.
+	 */
 	ha_time since = s->answered.us ? ha_time_min(s->answered, t->answered) : t->answered;
 
 	(void)fprintf(report->out, "%s %" PRIu64 " %" PRIu64 " disk %s has no working path\n",
@@ -192,7 +217,10 @@ static void report_lost_disk(struct report *report, const struct target *t, cons
 		      ha_time_since(report->now, since) / (uint64_t)USEC_PER_MSEC, s->label);
 }
 
-/* Returns whether there is a problem. */
+/*
+ * Reports a problem that would prevent or endanger a takeover of the device by this node. Returns
+ * whether there is one.
+ */
 static bool report_takeover_problem(struct report *report, const struct target *t, bool exists,
 				    bool multipath)
 {
@@ -214,8 +242,11 @@ static bool report_takeover_problem(struct report *report, const struct target *
 	return *text;
 }
 
-/* Returns whether the disks that the device itself needs have a path. */
-static bool report_target(struct report *report, struct target *t)
+/*
+ * Reports lost paths and takeover problems of one device. Returns whether every disk directly below
+ * the device has a working path.
+ */
+static bool report_device_path_state(struct report *report, struct target *t)
 {
 	bool exists = update_backing_disks(t);
 	struct summary below, group;
@@ -264,13 +295,13 @@ static bool parse_target(char *text, struct target *ret)
 struct path_watch {
 	struct target *targets;
 	size_t n;
-	size_t next;		 /* the first target to consider for an inspection */
-	uint32_t disk_names;	 /* hash_disk_names() */
-	ha_time multipathd_seen; /* when it was last seen running */
+	size_t next; /* index of the device whose takeover prerequisites are considered first */
+	uint32_t disk_names;	 /* the last result of hash_disk_names() */
+	ha_time multipathd_seen; /* when multipathd was last seen running */
 	int fd;
 };
 
-static void check_all_targets(struct path_watch *w, struct report *report)
+static void check_all_watched_devices(struct path_watch *w, struct report *report)
 {
 	uint32_t disk_names = hash_disk_names();
 	size_t first = w->next;
@@ -282,12 +313,15 @@ static void check_all_targets(struct path_watch *w, struct report *report)
 	for (size_t k = 0; k < w->n; k++) {
 		struct target *t = &w->targets[(first + k) % w->n];
 
-		finish_inspection(t);
+		collect_takeover_check(t);
 		if (disk_names != w->disk_names && !t->inspector)
 			t->inspected = HA_TIME_ZERO;
-		/* LVM would hang on a lost disk, and hold its lock against the stop. */
-		if (report_target(report, t) && !started &&
-		    start_inspection(t, report->now, w->fd)) {
+		/*
+		 * Do not check a device with a lost disk: LVM would hang on it while holding a lock
+		 * that the stop of the resource needs.
+		 */
+		if (report_device_path_state(report, t) && !started &&
+		    start_takeover_check(t, report->now, w->fd)) {
 			started = true;
 			w->next = first + k + 1;
 		}
@@ -308,7 +342,7 @@ static int run_report_loop(struct path_watch *w)
 		if (!report.out)
 			return DISK_FAILED;
 		(void)fputc('\n', report.out); /* an empty message would look like EOF */
-		check_all_targets(w, &report);
+		check_all_watched_devices(w, &report);
 		(void)fclose(report.out);
 		if (send(w->fd, text, strnlen(text, sizeof text), MSG_DONTWAIT | MSG_NOSIGNAL) <
 			    0 &&

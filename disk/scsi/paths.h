@@ -10,18 +10,22 @@
 #include "include/scsi_pr.h"
 #include "lib/util/time.h"
 
-/* Reports on the NULL-terminated `targets` to the socket `fd` until its peer closes it. Returns an
- * exit status, or -1 if a target is malformed. */
+/*
+ * Periodically reports the state of the devices in `targets`, a NULL-terminated array, on the
+ * socket `fd`, until the daemon closes it. Returns an exit status, or -1 if an element of `targets`
+ * is malformed.
+ */
 int paths_run_monitor(char **targets, int fd);
 
 /* ---- path_probe.c ---- */
 
 struct path_count {
-	unsigned int total;   /* paths that the kernel knows */
-	unsigned int working; /* those that can carry I/O */
+	unsigned int total;   /* number of paths that the kernel knows */
+	unsigned int working; /* number of paths that can carry I/O */
 	bool prompt;	      /* a working path has answered a recent probe */
-	bool answering;	      /* any path has answered, even one that the map does not use */
-	ha_time answered;     /* when the disk last answered */
+	/* some path has answered a recent probe, even if multipath does not use it */
+	bool answering;
+	ha_time answered; /* when the disk last answered */
 };
 
 /*
@@ -32,21 +36,29 @@ struct path_count {
 bool paths_probe_and_count(const char *disk, ha_time now, struct path_count *ret);
 /* Forgets the paths that paths_probe_and_count() has not seen at `now`. */
 void paths_prune_unseen(ha_time now);
-/* Whether the reply to TEST UNIT READY shows that the path leads to a usable disk. */
+/* Returns whether the reply to TEST UNIT READY shows that the path leads to a usable disk. */
 bool path_reply_is_good(unsigned int status, const uint8_t *sense, size_t n);
 
 /* ---- takeover.c ---- */
 
 struct takeover_needs {
-	struct disk_list group;		    /* the disks of the volume group; none without LVM */
-	char lvm_problem[DISK_ERRMSG_SIZE]; /* why `group` is incomplete; or "" */
-	char problem[DISK_ERRMSG_SIZE];	    /* why the disks cannot be reserved; or "" */
+	struct disk_list group; /* the disks of the volume group; none without LVM */
+	/* why the list in `group` is incomplete; "": it is complete */
+	char lvm_problem[DISK_ERRMSG_SIZE];
+	char problem[DISK_ERRMSG_SIZE]; /* why the disks cannot be reserved; "": they can */
 };
 
-/* Runs LVM and multipath-tools, so it can wait as long as a disk does. Changes nothing. */
+/*
+ * Checks whether this node could take over the device: that its volume group is complete and that
+ * its disks can be reserved. It changes nothing, but runs LVM and multipath-tools, so it can block
+ * as long as a disk does.
+ */
 void takeover_check_prerequisites(const char *device, bool lvm, bool reservation,
 				  struct takeover_needs *ret);
-/* Does not connect to multipathd, because systemd would then start it. */
+/*
+ * Returns whether multipathd is running. It does not connect to multipathd's socket, because
+ * systemd would then start it.
+ */
 bool multipathd_is_running(void);
 
 #endif

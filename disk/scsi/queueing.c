@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Fails the I/O that dm-multipath queues on a map without a working path, and restores the
- * administrator's setting afterwards (docs/disk-stop.md, E14 and E15).
+ * Makes the I/O fail that dm-multipath queues on a map without a working path, and restores the
+ * administrator's queueing setting afterwards (docs/disk-stop.md, E14 and E15).
  */
 #include "disk/scsi/queueing.h"
 
@@ -41,7 +41,10 @@ static bool journal_contains_map(const struct journal *journal, const char *name
 	return false;
 }
 
-/* Opens, locks and reads the journal. -ENOENT: there is none, or a stop has just removed it. */
+/*
+ * Opens, locks and reads the journal of maps whose queueing is off. Returns -ENOENT if there is
+ * none, or if a stop has just removed it.
+ */
 static int journal_open(const char *record_path, int flags, struct journal *ret)
 {
 	char text[DISK_LIST_MAX * DISK_NAME_SIZE + 1], *rest = text, *name;
@@ -100,8 +103,9 @@ static bool send_dm_message(const char *message, const struct dm_map *map)
 /* ---- disabling and restoring ---- */
 
 /*
- * The kernel is told first, because multipathd may be stopped, or busy with the failed paths. But
- * multipathd must know as well, or its next path check turns queueing on again.
+ * Turns queueing off on a multipath map. The kernel is told first, because multipathd may be
+ * stopped, or busy with the failed paths. multipathd is told as well, or its next path check would
+ * turn queueing on again.
  */
 static bool disable_map_queueing(const struct dm_map *map)
 {
@@ -145,13 +149,18 @@ int queueing_disable(const char *record_path, const struct disk_list *disks,
 	return added;
 }
 
-/* Only multipathd knows whether the setting is "queue" or a number of retries. */
+/*
+ * Asks multipathd to restore the configured queueing of a map, because only multipathd knows
+ * whether that is "queue" or a number of retries. Returns 1 on success, 0 if the map no longer
+ * exists, or -errno.
+ */
 static int restore_map_queueing(const char *name, char text[static DISK_ERRMSG_SIZE])
 {
 	struct dm_map map;
 	int r = dm_map_read(name, &map);
 
-	if (r == -ENXIO) /* a map that is created again has the configured setting */
+	/* the map is gone; if it is created again, it gets the configured setting */
+	if (r == -ENXIO)
 		return 0;
 	if (r < 0)
 		return set_errmsg(text, DISK_ERRMSG_SIZE, r, "cannot read map %s: %.40s", name,
@@ -160,7 +169,8 @@ static int restore_map_queueing(const char *name, char text[static DISK_ERRMSG_S
 		(void)snprintf(text, DISK_ERRMSG_SIZE, "map %.80s", map.alias);
 		return 1;
 	}
-	if (!map.queueing) /* it did queue, or it would not be in the journal */
+	/* fall back to the kernel: queueing was on, or the map would not be in the journal */
+	if (!map.queueing)
 		(void)send_dm_message("queue_if_no_path", &map);
 	return set_errmsg(text, DISK_ERRMSG_SIZE, -EIO,
 			  "multipathd does not restore queueing on map %.48s", map.alias);

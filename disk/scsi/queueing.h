@@ -3,8 +3,8 @@
 #define HF_DISK_SCSI_QUEUEING_H
 
 /*
- * Fails the I/O that dm-multipath queues on a map without a working path, and restores the
- * administrator's setting afterwards (docs/disk-stop.md, E14 and E15).
+ * Makes the I/O fail that dm-multipath queues on a map without a working path, and restores the
+ * administrator's queueing setting afterwards (docs/disk-stop.md, E14 and E15).
  *
  * A journal in the run directory lists the maps whose queueing is off, one kernel name per line.
  * Its path is that of the resource's mount record plus DISK_QUEUEING_SUFFIX. It exists from the
@@ -14,32 +14,35 @@
 
 #include "include/scsi_pr.h"
 
-/* Creates the journal if it is missing. Returns -errno. */
+/* Creates the journal of the resource if it is missing. Returns 0 or -errno. */
 _must_check_ int queueing_create_journal(const char *record_path);
 
 /*
- * Turns queueing off on each map of `disks` that has no working path. Does nothing without a
- * journal. Returns the number of maps that this call added to the journal, and `text` names the
- * last one; or -errno, and `text` has the reason.
+ * Turns queueing off on each multipath map in `disks` that has no working path. Does nothing if the
+ * resource has no journal. On success, returns the number of maps that this call added to the
+ * journal, and `text` names the last one. On failure, returns -errno, and `text` has the reason.
  */
 _must_check_ int queueing_disable(const char *record_path, const struct disk_list *disks,
 				  char text[static DISK_ERRMSG_SIZE]);
 
 /*
- * Restores the configured setting of the maps in the journal, and empties it; with `end`, removes
- * it. Returns the number of maps, and `text` names the last one; or -errno, `text` has the reason,
- * and the journal stays for another attempt.
+ * Restores the configured queueing setting of the maps in the journal. The journal is then emptied,
+ * or removed if `end` is set. On success, returns the number of maps, and `text` names the last
+ * one. On failure, returns -errno, `text` has the reason, and the journal stays for another
+ * attempt.
  */
 int queueing_restore(const char *record_path, bool end, char text[static DISK_ERRMSG_SIZE]);
 
-/* Whether a map of `disks` has no working path, or any map of this node holds I/O for lack of one.
- * LVM commands read all maps, and would then fail or hang. */
+/*
+ * Returns whether an LVM command would fail or hang. That is so if a map in `disks` has no working
+ * path, or if any map on this node is queueing I/O for lack of one, because LVM reads all maps.
+ */
 bool queueing_would_block_lvm(const struct disk_list *disks);
 
 /* ---- dm_map.c: the kernel's view, which needs neither multipathd nor a working path ---- */
 
 struct dm_map {
-	char alias[128]; /* its name in /dev/mapper */
+	char alias[128]; /* the map's name in /dev/mapper */
 	unsigned int working_paths;
 	bool queueing; /* queue_if_no_path is in force */
 };
@@ -49,10 +52,12 @@ struct dm_map {
  * multipath map, or another -errno.
  */
 _must_check_ int dm_map_read(const char *name, struct dm_map *ret);
-/* Lists the kernel names of this node's multipath maps; stops at the first nonzero result of
- * `each`, and returns it. */
+/*
+ * Calls `each` with the kernel name of every multipath map on this node. Stops at the first nonzero
+ * result of `each`, and returns it.
+ */
 int dm_map_for_each(int (*each)(const char *name));
-/* The number of paths that the status line of a multipath target shows as active. */
+/* Returns the number of paths that the status line of a multipath target shows as active. */
 unsigned int dm_map_count_working_paths(const char *status);
 
 /*

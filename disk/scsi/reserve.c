@@ -16,8 +16,8 @@
 #include <stdio.h>
 #include <time.h>
 
-#define REPEATS_MAX 7	 /* consecutive commands without effect; takes 6.3 s */
-#define PAUSE_MS    100U /* after the first attempt; then it doubles */
+#define REPEATS_MAX 7 /* limit on repeating a command that has no effect; the attempts take 6.3 s */
+#define PAUSE_MS    100U /* pause after the first attempt; it doubles with each further one */
 #define REPAIRS_MAX 3
 
 static uint64_t local_node_key(const struct scsi_pr_node *node)
@@ -27,13 +27,19 @@ static uint64_t local_node_key(const struct scsi_pr_node *node)
 
 /* ---- owners of keys ---- */
 
-/* Ignores the epoch. */
+/*
+ * Returns whether two reservation keys belong to the same node. The epoch, in their lower 32 bits,
+ * is ignored.
+ */
 static bool is_same_node_key(uint64_t a, uint64_t b)
 {
 	return a >> 32 == b >> 32;
 }
 
-/* Finds the node in a comma-separated list that a key belongs to. */
+/*
+ * Finds the node to which a reservation key belongs in a comma-separated list of node names.
+ * Returns false if it belongs to none.
+ */
 static bool find_key_owner_name(const char *cluster, const char *list, uint64_t key,
 				char ret[static 32])
 {
@@ -48,7 +54,10 @@ static bool find_key_owner_name(const char *cluster, const char *list, uint64_t 
 	return false;
 }
 
-/* Returns the subject for the message "... has taken the disk". */
+/*
+ * Returns the name of the node that owns a reservation key, or a description of an unknown owner,
+ * for use in an error message.
+ */
 static const char *describe_key_owner(const struct scsi_pr_node *node, uint64_t key,
 				      char buf[static 64])
 {
@@ -67,8 +76,8 @@ static bool is_epoch_newer(uint32_t epoch, uint32_t than)
 }
 
 /*
- * Returns a key that must not be preempted, or 0. That is a key of another cluster or of a newer
- * epoch, unless its node is fenced (E4).
+ * Returns a registered key that this node must not preempt, or 0 if there is none. Such a key
+ * belongs to another cluster, or has a newer epoch and belongs to a node that is not fenced (E4).
  */
 static uint64_t find_unpreemptable_key(const struct scsi_pr_node *node,
 				       const struct scsi_pr_state *state)
@@ -100,7 +109,7 @@ static bool find_registered_node_key(const struct scsi_pr_state *state, uint64_t
 
 /* ---- commands ---- */
 
-/* An operation on one disk. */
+/* The state of a reservation operation on one disk. */
 struct pr_operation {
 	const struct scsi_pr_node *node;
 	const char *victim; /* the node to lock out; NULL: none */
@@ -109,7 +118,7 @@ struct pr_operation {
 	struct scsi_pr_state state;
 	struct scsi_pr_command last;
 	unsigned int repeats;	      /* how many times in a row `last` was sent */
-	char error[DISK_ERRMSG_SIZE]; /* the error that it returned */
+	char error[DISK_ERRMSG_SIZE]; /* the error message from the last command */
 	char *errmsg;
 };
 
@@ -121,8 +130,8 @@ static int open_and_read_reservation(struct pr_operation *op)
 }
 
 /*
- * Sends a command and reads the state back. Returns -EIO if repeated attempts have no effect, or if
- * the disk does not respond.
+ * Sends a reservation command and reads the disk's reservation state back. Returns -EIO if repeated
+ * attempts have no effect, or if the disk does not respond.
  */
 static int send_command_and_reread(struct pr_operation *op, struct scsi_pr_command cmd)
 {
@@ -150,8 +159,8 @@ static int send_command_and_reread(struct pr_operation *op, struct scsi_pr_comma
 }
 
 /*
- * Determines the next command towards our key being the only one and holding the reservation.
- * Returns false if that is the case already.
+ * Determines the next command that is needed to make `key` the only registered key and the holder
+ * of the reservation. Returns false if no command is needed.
  */
 static bool next_acquire_command(const struct scsi_pr_state *state, uint64_t key,
 				 struct scsi_pr_command *ret)
@@ -173,7 +182,7 @@ static bool next_acquire_command(const struct scsi_pr_state *state, uint64_t key
 
 /* ---- one disk ---- */
 
-/* Sends commands for as long as `find` returns one. */
+/* Sends the reservation commands that the callback `find` chooses, until it returns false. */
 static enum scsi_pr_result send_commands_until_done(struct pr_operation *op,
 						    bool (*find)(const struct pr_operation *op,
 								 struct scsi_pr_command *ret))
@@ -200,7 +209,7 @@ static enum scsi_pr_result release_disk(struct pr_operation *op)
 		       : send_commands_until_done(op, next_release_command);
 }
 
-static enum scsi_pr_result fail_as_taken(struct pr_operation *op, uint64_t blocking_key)
+static enum scsi_pr_result fail_as_reserved_by_other(struct pr_operation *op, uint64_t blocking_key)
 {
 	struct pr_operation end = {
 		.node = op->node, .name = op->name, .disk.fd = -1, .errmsg = op->error};
@@ -215,8 +224,8 @@ static enum scsi_pr_result fail_as_taken(struct pr_operation *op, uint64_t block
 }
 
 /*
- * Whether this node has lost its key while the disk is still in use here. With a new key, its
- * rejected writes would reach the disk after all (E6).
+ * Returns whether this node has lost its registration while the disk is still in use here. It must
+ * then not register again, because its rejected writes would reach the disk after all (E6).
  */
 static bool is_preempted_but_in_use(const struct pr_operation *op)
 {
@@ -233,7 +242,7 @@ static bool is_preempted_but_in_use(const struct pr_operation *op)
 static enum scsi_pr_result acquire_reservation(struct pr_operation *op)
 {
 	const uint64_t key = local_node_key(op->node);
-	/* Always register first, because a path may have appeared since the last time. */
+	/* Always register first, because a path may have appeared since the last registration. */
 	struct scsi_pr_command cmd = {.action = SCSI_REGISTER, .action_key = key};
 	uint64_t other;
 
@@ -242,16 +251,19 @@ static enum scsi_pr_result acquire_reservation(struct pr_operation *op)
 	do {
 		other = find_unpreemptable_key(op->node, &op->state);
 		if (other)
-			return fail_as_taken(op, other);
+			return fail_as_reserved_by_other(op, other);
 		if (send_command_and_reread(op, cmd) < 0)
 			return SCSI_PR_FAILED;
 	} while (next_acquire_command(&op->state, key, &cmd));
 	return SCSI_PR_OK;
 }
 
-/* Preempting our own key removes the registrations of sessions that no longer exist, and moves the
- * reservation to a live session without a gap. It also unregisters our other paths for a moment, so
- * it is not done while the disk is in use. */
+/*
+ * Preempts this node's own key and then acquires the reservation again. The preemption removes the
+ * registrations of sessions that no longer exist, and moves the reservation to a live session
+ * without a gap. It also unregisters this node's other paths for a moment, so it is skipped while
+ * the disk is in use.
+ */
 static enum scsi_pr_result purge_keys_and_reacquire(struct pr_operation *op)
 {
 	const uint64_t key = local_node_key(op->node);
@@ -264,8 +276,9 @@ static enum scsi_pr_result purge_keys_and_reacquire(struct pr_operation *op)
 }
 
 /*
- * After a reboot this node's sessions have new identifiers, and a path may reject writes although
- * the disk lists our key for it (E33).
+ * Registers this node again until every path to the disk accepts writes. After a reboot this node's
+ * sessions have new identifiers, so a path may reject writes although the disk lists the node's key
+ * (E33).
  */
 static enum scsi_pr_result repair_path_registrations(struct pr_operation *op)
 {
@@ -312,8 +325,8 @@ static enum scsi_pr_result reserve_disk(struct pr_operation *op)
 }
 
 /*
- * Unlike reserve_disk(), this preempts no other node: the cluster has not decided that this node
- * may have the disk (E34).
+ * Reserves a disk only if no other node is registered on it. Unlike reserve_disk(), this preempts
+ * no other node, because the cluster has not assigned the disk to this node (E34).
  */
 static enum scsi_pr_result reserve_unclaimed_disk(struct pr_operation *op)
 {
@@ -323,7 +336,7 @@ static enum scsi_pr_result reserve_unclaimed_disk(struct pr_operation *op)
 		return SCSI_PR_FAILED;
 	for (size_t i = 0; i < op->state.n; i++)
 		if (!is_same_node_key(op->state.key[i], local_node_key(op->node)))
-			return fail_as_taken(op, op->state.key[i]);
+			return fail_as_reserved_by_other(op, op->state.key[i]);
 	result = acquire_reservation(op);
 	return result == SCSI_PR_OK ? repair_path_registrations(op) : result;
 }
@@ -350,7 +363,10 @@ static enum scsi_pr_result check_disk_reservation(struct pr_operation *op)
 
 /* ---- for fence agents ---- */
 
-/* Registers this node, and creates the shared reservation if there is none (E11). */
+/*
+ * Determines the next command that is needed to register this node and to create the shared
+ * reservation if there is none (E11). Returns false if no command is needed.
+ */
 static bool next_join_command(const struct pr_operation *op, struct scsi_pr_command *ret)
 {
 	uint64_t local_key = local_node_key(op->node);
@@ -381,7 +397,10 @@ static enum scsi_pr_result join_shared_reservation(struct pr_operation *op)
 	return send_commands_until_done(op, next_join_command);
 }
 
-/* Whether only registered nodes can write, and the victim is not registered. */
+/*
+ * Returns whether the node to be fenced is unable to write: it is not registered, and the
+ * reservation admits only registered nodes.
+ */
 static bool is_victim_locked_out(const struct pr_operation *op, uint64_t *ret_key)
 {
 	uint64_t victim = scsi_pr_make_key(op->node->cluster, op->victim, 0);
@@ -390,7 +409,10 @@ static bool is_victim_locked_out(const struct pr_operation *op, uint64_t *ret_ke
 	       op->state.type == SCSI_WRITE_REGISTRANTS;
 }
 
-/* Preempting needs a key of ours, which is registered first (E12). */
+/*
+ * Determines the next command that is needed to lock the victim out, or returns false if none is.
+ * This node registers first, because only a registered node can preempt a key (E12).
+ */
 static bool next_preempt_command(const struct pr_operation *op, struct scsi_pr_command *ret)
 {
 	uint64_t local_key = local_node_key(op->node), victim = 0;
@@ -405,7 +427,7 @@ static bool next_preempt_command(const struct pr_operation *op, struct scsi_pr_c
 	return true;
 }
 
-static enum scsi_pr_result preempt_victim(struct pr_operation *op)
+static enum scsi_pr_result preempt_fenced_node_key(struct pr_operation *op)
 {
 	return open_and_read_reservation(op) < 0
 		       ? SCSI_PR_FAILED
@@ -444,7 +466,10 @@ static enum scsi_pr_result apply_to_each_disk(
 	return result;
 }
 
-/* Reads the reservation, and tests for the commands that a failover needs. */
+/*
+ * Checks that the disk's reservation can be read, and that it supports the commands that a failover
+ * needs.
+ */
 static enum scsi_pr_result test_disk_support(struct pr_operation *op)
 {
 	return open_and_read_reservation(op) < 0 ||
@@ -518,7 +543,7 @@ enum scsi_pr_result scsi_pr_preempt_node(const struct disk_list *disks,
 					 const struct scsi_pr_node *node, const char *victim,
 					 char errmsg[static DISK_ERRMSG_SIZE])
 {
-	return apply_to_each_disk(preempt_victim, disks, node, victim, errmsg);
+	return apply_to_each_disk(preempt_fenced_node_key, disks, node, victim, errmsg);
 }
 
 enum scsi_pr_result scsi_pr_check_node_fenced(const struct disk_list *disks,

@@ -12,20 +12,28 @@
 #include <limits.h>
 #include <sys/stat.h>
 
-#define LVM_BACKUPS  "/etc/lvm/backup/"
-#define LVM_LIMIT_US (UINT64_C(8) * 1000000) /* well below the timeout of the health check */
+#define LVM_BACKUPS "/etc/lvm/backup/"
+/* timeout of an LVM command; well below that of the health check */
+#define LVM_LIMIT_US (UINT64_C(8) * 1000000)
 #define LINE_SIZE    (DISK_NAME_SIZE + SYSFS_TEXT_SIZE + 2)
 #define STAMP_SIZE   64
 #define RECORD_SIZE  (STAMP_SIZE + DISK_LIST_MAX * LINE_SIZE)
 #define CHECK_TRIES  3
 
-/* The file has the stamp on its first line, then one line for each disk. */
+/*
+ * The saved list of reserved disks. Its file has `stamp` on the first line, followed by one line
+ * for each disk.
+ */
 struct record {
-	char stamp[STAMP_SIZE]; /* of the volume group when its disks were last listed */
+	/* change stamp of the volume group when its disks were last listed */
+	char stamp[STAMP_SIZE];
 	struct disk_list disks;
 };
 
-/* The kernel reuses names, so the line also has the identity of the disk. */
+/*
+ * Formats the line for one disk in the saved list. It has the disk's unique ID as well as its name,
+ * because the kernel reuses names.
+ */
 static const char *format_disk_line(const char *name, char buf[static LINE_SIZE])
 {
 	char identity[SYSFS_TEXT_SIZE];
@@ -36,8 +44,11 @@ static const char *format_disk_line(const char *name, char buf[static LINE_SIZE]
 	return buf;
 }
 
-/* Running LVM every second would cost too much. LVM replaces its backup file whenever this node
- * changes the volume group. */
+/*
+ * Builds a stamp that changes whenever this node modifies the volume group. It is taken from LVM's
+ * backup file, which LVM replaces at each change, because running LVM every second would cost too
+ * much.
+ */
 static void read_vg_change_stamp(const char *volume, char ret[static STAMP_SIZE])
 {
 	char group[LVM_GROUP_SIZE], path[PATH_MAX];
@@ -50,7 +61,10 @@ static void read_vg_change_stamp(const char *volume, char ret[static STAMP_SIZE]
 		       (intmax_t)st.st_mtim.tv_sec, st.st_mtim.tv_nsec);
 }
 
-/* Omits disks that no longer exist. False if there is no record. */
+/*
+ * Loads the saved list of reserved disks, omitting those that no longer exist. Returns false if
+ * there is no list.
+ */
 static bool load_disk_record(const struct reserved_set *set, struct record *ret)
 {
 	_cleanup_free_ char *text = NULL;
@@ -100,7 +114,7 @@ int reserved_set_save(const struct reserved_set *set, const struct disk_list *di
 	return save_disk_record(set, &record, errmsg);
 }
 
-void reserved_set_add_to(const char *note, struct disk_list *disks)
+void reserved_set_list_saved_disks(const char *note, struct disk_list *disks)
 {
 	struct record record;
 
@@ -117,8 +131,11 @@ static struct disk_list make_single_disk_list(const char *name)
 	return one;
 }
 
-/* Reserves a new disk with the key of a recorded one. That this node still holds the recorded disk
- * shows that no other node has had the volume group since the start. */
+/*
+ * Reserves a disk that has joined the volume group, using the key of a disk that is already
+ * reserved. If this node still holds that disk, no other node can have had the volume group since
+ * the resource started.
+ */
 static enum scsi_pr_result reserve_new_disk(const struct reserved_set *set, struct record *record,
 					    const char *name, char errmsg[static DISK_ERRMSG_SIZE])
 {
@@ -134,8 +151,11 @@ static enum scsi_pr_result reserve_new_disk(const struct reserved_set *set, stru
 	return save_disk_record(set, record, errmsg) < 0 ? SCSI_PR_FAILED : SCSI_PR_OK;
 }
 
-/* The file system does not depend on these disks yet, or any longer, so a failure here is logged
- * and does not fail the health check. */
+/*
+ * Reserves the disks that have joined the volume group, and releases those that have left it. The
+ * file system does not depend on either kind, so a failure is only logged and does not fail the
+ * health check.
+ */
 static void sync_with_volume_group(const struct reserved_set *set, struct record *record,
 				   const struct disk_list *below)
 {
@@ -183,7 +203,8 @@ static enum scsi_pr_result check_recorded_disks(const struct reserved_set *set,
 	enum scsi_pr_result result;
 	struct record record;
 
-	if (!load_disk_record(set, &record)) { /* an older version has started the resource */
+	/* no list of disks: an older version of Holdfast started the resource */
+	if (!load_disk_record(set, &record)) {
 		result = scsi_pr_check_held(below, set->node, errmsg);
 		record.disks = *below;
 		if (result == SCSI_PR_OK && update && save_disk_record(set, &record, errmsg) < 0)
@@ -218,8 +239,10 @@ enum scsi_pr_result reserved_set_check(const struct reserved_set *set, bool upda
 	enum scsi_pr_result result = SCSI_PR_FAILED;
 	struct disk_list previous = {0};
 
-	/* pvmove replaces mappings while sysfs is being read: a failure counts only if the disks
-	 * below the device are the same afterwards. */
+	/*
+	 * Repeat a failed check if the disks below the device have changed meanwhile, because
+	 * pvmove can replace mappings while sysfs is being read.
+	 */
 	for (int i = 0; result != SCSI_PR_OK && i < CHECK_TRIES; i++) {
 		struct disk_list below = {0};
 

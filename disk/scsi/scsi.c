@@ -23,18 +23,19 @@
 #define COMMAND_READ	 0x5e /* PERSISTENT RESERVE IN */
 #define READ_KEYS	 0
 #define READ_RESERVATION 1
-/* of a reply: the generation, and the number of bytes that follow */
+/* Size of the header of a reply, which holds the generation and the number of bytes that follow. */
 #define HEADER_SIZE	      8
 #define REPLY_SIZE	      (HEADER_SIZE + 8 * SCSI_KEYS_MAX)
 #define RESERVATION_SIZE      16
 #define PARAMETERS_SIZE	      24
 #define FLAG_APTPL	      1
 #define PREEMPT_WITHOUT_ABORT 4
-#define TIMEOUT_S	      60 /* of one command */
+#define TIMEOUT_S	      60 /* timeout of one SCSI command */
 #define TRIES		      250
-#define PAUSE_NS	      20000000L /* 5 s in total */
-#define NO_REPLY	      (-1)
-#define LOST_MAX	      3 /* unanswered commands tolerated on a multipath device */
+/* pause between attempts, which gives 5 s for all of them */
+#define PAUSE_NS 20000000L
+#define NO_REPLY (-1)
+#define LOST_MAX 3 /* unanswered commands tolerated on a multipath device */
 
 int scsi_open(const char *name, struct scsi_disk *ret, char errmsg[static DISK_ERRMSG_SIZE])
 {
@@ -54,7 +55,8 @@ void scsi_close(const struct scsi_disk *disk)
 }
 
 /*
- * The disk does not know the command, or accepts no SCSI commands at all, like many virtual disks.
+ * Returns whether the status means that the disk does not know the command, or accepts no SCSI
+ * commands at all, like many virtual disks.
  */
 static bool is_unsupported_status(int status)
 {
@@ -79,7 +81,10 @@ static int format_scsi_error(const struct scsi_disk *disk, int status,
 
 /* ---- reading ---- */
 
-/* A failure that may clear: a unit attention, or a busy disk. */
+/*
+ * Returns whether the status is a failure that may clear by itself, such as a unit attention or a
+ * busy disk.
+ */
 static bool is_transient_status(int status)
 {
 	return status == SG_LIB_CAT_UNIT_ATTENTION || status == SG_LIB_CAT_NOT_READY ||
@@ -88,7 +93,8 @@ static bool is_transient_status(int status)
 }
 
 /*
- * Returns 0, the sense category, the error of a device that accepts no such commands, or NO_REPLY.
+ * Converts the outcome of a SCSI command to one status. That is 0 on success, and otherwise the
+ * sense category, the error of a device that accepts no SCSI commands, or NO_REPLY.
  */
 static int classify_command_result(const struct sg_pt_base *command, int n, int category)
 {
@@ -100,8 +106,9 @@ static int classify_command_result(const struct sg_pt_base *command, int n, int 
 }
 
 /*
- * sg_ll_persistent_reserve_in() is usable only from sg3_utils 1.47 on. Earlier versions report
- * success when the disk was not reached and nothing was read (findings/).
+ * Sends PERSISTENT RESERVE IN. This does not use sg_ll_persistent_reserve_in(), because before
+ * sg3_utils 1.47 that function reports success when the disk was not reached and nothing was read
+ * (see findings/).
  */
 static int send_pr_in(int fd, int service_action, uint8_t *ret)
 {
@@ -122,7 +129,10 @@ static int send_pr_in(int fd, int service_action, uint8_t *ret)
 	return status;
 }
 
-/* Returns the number of bytes after the header, or -errno. */
+/*
+ * Sends PERSISTENT RESERVE IN, and repeats it after transient failures. Returns the number of bytes
+ * in the reply after its header, or -errno.
+ */
 static int send_pr_in_with_retries(const struct scsi_disk *disk, int service_action, uint8_t *ret,
 				   char errmsg[DISK_ERRMSG_SIZE])
 {
@@ -147,8 +157,8 @@ static int send_pr_in_with_retries(const struct scsi_disk *disk, int service_act
 }
 
 /*
- * The reservation is read last: if the disk loses its state in between, the result shows no
- * reservation.
+ * Reads the registered keys, and then the reservation. In this order, the result shows no
+ * reservation if the disk loses its state between the two reads.
  */
 int scsi_read_pr_state(const struct scsi_disk *disk, bool keys, struct scsi_pr_state *ret,
 		       char errmsg[static DISK_ERRMSG_SIZE])
@@ -193,8 +203,9 @@ int scsi_send_pr_command(const struct scsi_disk *disk, const struct scsi_pr_comm
 }
 
 /*
- * Preempts a key that is not registered, which only causes a conflict. A disk fails the test only
- * if it supports PREEMPT but not PREEMPT AND ABORT; other errors are ignored here.
+ * Tests for PREEMPT AND ABORT by preempting a key that is not registered, which only causes a
+ * conflict. A disk fails the test only if it supports PREEMPT but not PREEMPT AND ABORT; other
+ * errors are ignored here.
  */
 int scsi_test_preempt_abort(const struct scsi_disk *disk, uint64_t key,
 			    char errmsg[static DISK_ERRMSG_SIZE])
@@ -217,14 +228,17 @@ int scsi_test_preempt_abort(const struct scsi_disk *disk, uint64_t key,
 /* ---- checks before a mount ---- */
 
 #define CHECK_TIMEOUT_MS 10000
-#define CHECK_TRIES	 8 /* each pending unit attention fails one command */
-#define STATUS_CHECK	 0x02
-#define STATUS_CONFLICT	 0x18
-#define CAPACITY_SIZE	 32
-#define SECTOR		 512
+/* attempts of a command; each pending unit attention makes one attempt fail */
+#define CHECK_TRIES	8
+#define STATUS_CHECK	0x02
+#define STATUS_CONFLICT 0x18
+#define CAPACITY_SIZE	32
+#define SECTOR		512
 
-/* Sends a command that transfers no data to the disk. Returns 0, a category of sg_lib.h, or
- * NO_REPLY. */
+/*
+ * Sends a SCSI command that transfers no data to the disk. Returns 0, a sense category from
+ * sg_lib.h, or NO_REPLY.
+ */
 static int send_sg_io_command(const char *name, uint8_t *command, uint8_t length, uint8_t *ret,
 			      unsigned int size)
 {
@@ -269,12 +283,14 @@ uint64_t scsi_read_capacity(const char *name)
 }
 
 /*
- * SBC defines WRITE(10) with a transfer length of 0 to write nothing and to be no error, yet it is
- * subject to reservations. No other write command may be used here: a length of 0 means 256 blocks
- * for WRITE(6), and the whole disk for WRITE SAME. The command has no data buffer.
+ * Tests whether each path accepts writes by sending WRITE(10) with a transfer length of 0 and no
+ * data buffer. The SCSI Block Commands standard defines that to write nothing and to be no error,
+ * yet it is subject to reservations. No other write command may be used here: a length of 0 means
+ * 256 blocks for WRITE(6), and the whole disk for WRITE SAME.
  *
- * Only an explicit refusal counts. A path that does not answer, or is in ALUA standby, is left to
- * multipath, and a disk may reject the empty write as an illegal request.
+ * Only a reservation conflict or write protection fails the test. A path that does not answer, or
+ * is in ALUA standby, is left to multipath, and a disk may reject the empty write as an illegal
+ * request.
  */
 int scsi_check_writable(const char *name, char errmsg[static DISK_ERRMSG_SIZE])
 {

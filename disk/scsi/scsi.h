@@ -13,7 +13,7 @@ struct scsi_disk {
 	bool multipath;
 	char path[DISK_NAME_SIZE + sizeof "/dev/"];
 };
-/* `name` is a kernel name. Returns 0, or -errno and `errmsg`. */
+/* Opens the disk with the kernel name `name`, such as "sdb". Returns 0, or -errno and `errmsg`. */
 _must_check_ int scsi_open(const char *name, struct scsi_disk *ret,
 			   char errmsg[static DISK_ERRMSG_SIZE]);
 void scsi_close(const struct scsi_disk *disk);
@@ -25,7 +25,7 @@ enum scsi_pr_type {
 
 /* The reservation and the registrations, as the disk reports them. */
 struct scsi_pr_state {
-	uint8_t type;	 /* of the reservation: an enum scsi_pr_type, or another value */
+	uint8_t type;	 /* type of the reservation: an enum scsi_pr_type, or another value */
 	uint64_t holder; /* key of the reservation holder */
 	size_t n;
 	uint64_t key[SCSI_KEYS_MAX]; /* registered keys, one entry for each path */
@@ -37,7 +37,8 @@ _must_check_ int scsi_read_pr_state(const struct scsi_disk *disk, bool keys,
 
 enum scsi_pr_action {
 	SCSI_RESERVE = 1,
-	SCSI_PREEMPT = 5,  /* removes `action_key`, and aborts its pending commands */
+	/* PREEMPT AND ABORT: unregisters `action_key` and aborts its pending commands */
+	SCSI_PREEMPT = 5,
 	SCSI_REGISTER = 6, /* replaces our registration with `action_key`; 0 unregisters */
 };
 struct scsi_pr_command {
@@ -47,12 +48,15 @@ struct scsi_pr_command {
 	bool aptpl; /* ask that a registration survives a power loss */
 };
 /*
- * Sends PERSISTENT RESERVE OUT. The result proves nothing; only scsi_read_pr_state() does (E3).
- * Returns 0, or -errno and `errmsg`.
+ * Sends PERSISTENT RESERVE OUT. Returns 0, or -errno and `errmsg`. The result does not prove
+ * whether the command took effect; only scsi_read_pr_state() does (E3).
  */
 int scsi_send_pr_command(const struct scsi_disk *disk, const struct scsi_pr_command *cmd,
 			 char errmsg[static DISK_ERRMSG_SIZE]);
-/* The same for a multipath device. */
+/*
+ * multipath_send_pr_command() is like scsi_send_pr_command(), for a multipath device. It runs this
+ * program.
+ */
 #define MULTIPATH_PROGRAM "mpathpersist"
 int multipath_send_pr_command(const struct scsi_disk *disk, const struct scsi_pr_command *cmd,
 			      char errmsg[static DISK_ERRMSG_SIZE]);
@@ -69,7 +73,7 @@ int multipath_repair_prkeys_file(const char *path);
 _must_check_ int scsi_test_preempt_abort(const struct scsi_disk *disk, uint64_t key,
 					 char errmsg[static DISK_ERRMSG_SIZE]);
 
-/* The size that the disk itself reports, in units of 512 bytes; 0 if it does not. */
+/* Returns the size that the disk itself reports, in units of 512 bytes, or 0 if it reports none. */
 uint64_t scsi_read_capacity(const char *name);
 /*
  * Asks each running path of a disk whether it would accept a write, without writing (E33). Returns

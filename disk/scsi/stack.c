@@ -12,12 +12,15 @@
 #include <sys/sysmacros.h>
 
 #define DEPTH_MAX   8
-#define SECONDS_MAX 86400 /* longer timeouts, such as multipath's "infinity", count as none */
+#define SECONDS_MAX 86400 /* a longer timeout, such as multipath's "infinity", counts as no limit */
 #define MAP_PREFIX  "mpath-"
 
 /* ---- timeouts of one path ---- */
 
-/* Returns 0 if the attribute does not exist, and STACK_FOREVER for "off" and "-1". */
+/*
+ * Reads a timeout in seconds from a sysfs attribute. Returns 0 if the attribute does not exist, and
+ * STACK_FOREVER for "off" and "-1".
+ */
 static unsigned int read_sysfs_seconds(const char *class, const char *name, const char *file)
 {
 	char text[SYSFS_TEXT_SIZE];
@@ -45,8 +48,11 @@ static bool find_sysfs_ancestor(const char *device, const char *prefix,
 	return at;
 }
 
-/* After recv_tmo of silence the initiator sends a NOP-Out, and waits ping_tmo for the answer.
- * Without NOP-Outs only the timeout of a SCSI command reveals the failure. */
+/*
+ * Returns how many seconds the iSCSI initiator needs to detect that a path has failed. After
+ * recv_tmo of silence it sends a NOP-Out, and waits ping_tmo for the answer. If NOP-Outs are off,
+ * only the timeout of a SCSI command reveals the failure.
+ */
 static unsigned int iscsi_failure_detect_s(const char *session, unsigned int command_s)
 {
 	char connection[STACK_NAME_SIZE + 16];
@@ -58,7 +64,10 @@ static unsigned int iscsi_failure_detect_s(const char *session, unsigned int com
 	ping = read_sysfs_seconds("iscsi_connection", connection, "ping_tmo");
 	if (idle && ping)
 		return add_seconds_saturating(idle, ping);
-	/* The error handler then tries an abort and two resets before it drops the session. */
+	/*
+	 * After the command has timed out, the SCSI error handler tries an abort and two resets
+	 * before it drops the session.
+	 */
 	command_s = add_seconds_saturating(
 		command_s, read_sysfs_seconds("iscsi_session", session, "abort_tmo"));
 	command_s = add_seconds_saturating(
@@ -193,8 +202,8 @@ int stack_add_device(struct stack *stack, const char *device)
 	if (S_ISBLK(st.st_mode))
 		(void)snprintf(link, sizeof link, "/sys/dev/block/%u:%u", major(st.st_rdev),
 			       minor(st.st_rdev));
-	else if (!*sysfs_root ||
-		 !S_ISREG(st.st_mode)) /* a test tree has files with the kernel's names */
+	/* in a fake tree for tests, regular files stand for devices */
+	else if (!*sysfs_root || !S_ISREG(st.st_mode))
 		return -ENOTBLK;
 	if (realpath(link, path)) /* a container may hide sysfs */
 		collect_luns_below(stack, strrchr(path, '/') + 1, 0);

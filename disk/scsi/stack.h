@@ -16,14 +16,15 @@
 
 #define STACK_NAME_SIZE 32
 #define STACK_LUNS_MAX	64
-#define STACK_FOREVER	0xffffffffU /* as a number of seconds */
+#define STACK_FOREVER	0xffffffffU /* a number of seconds that means "no limit" */
 
 enum stack_transport { STACK_OTHER, STACK_ISCSI, STACK_FIBRE_CHANNEL };
 
 /* How long I/O waits on a path that has failed before the kernel returns it to multipath. */
 struct stack_stall {
-	unsigned int seconds;  /* 0: unknown, because the path is not a SCSI device */
-	unsigned int detect_s; /* the part of that time until the failure is detected */
+	/* the whole wait; 0: unknown, because the path is not a SCSI device */
+	unsigned int seconds;
+	unsigned int detect_s; /* the part of `seconds` that passes until the failure is detected */
 	enum stack_transport transport;
 	char path[STACK_NAME_SIZE];
 };
@@ -31,27 +32,35 @@ struct stack_stall {
 /* A multipath map, or a disk that is used without one. */
 struct stack_lun {
 	char name[STACK_NAME_SIZE];
-	char map[SYSFS_TEXT_SIZE];  /* its name in /dev/mapper; "": not a map */
-	char wwid[SYSFS_TEXT_SIZE]; /* of a map */
-	/* Without a map: the name of the map that has claimed this disk as a path, or "". */
+	/* name of the multipath map in /dev/mapper; "": the LUN is a plain disk */
+	char map[SYSFS_TEXT_SIZE];
+	char wwid[SYSFS_TEXT_SIZE]; /* WWID of the multipath map */
+	/* For a plain disk: the name of the multipath map that uses this disk as a path, or "". */
 	char claimed_by[SYSFS_TEXT_SIZE];
-	/* Paths of the map, working or not. Without a map: disks with the same WWID, at least 1. */
+	/*
+	 * For a multipath map, the number of its paths, working or not. For a plain disk, the
+	 * number of disks with the same WWID, which is at least 1.
+	 */
 	unsigned int n_paths;
-	struct stack_stall stall; /* of the slowest path */
+	struct stack_stall stall; /* how long I/O stalls on the path that is slowest to fail */
 };
 
 struct stack {
-	struct stack_lun lun[STACK_LUNS_MAX]; /* further ones are ignored */
+	struct stack_lun lun[STACK_LUNS_MAX]; /* LUNs beyond STACK_LUNS_MAX are ignored */
 	size_t n;
 	bool has_logical_volume;
 };
 
-/* Adds the LUNs below the path `device` to `stack`, which starts zeroed. Returns -ENOTBLK, or the
- * -errno of stat(2). */
+/*
+ * Adds the LUNs below the device with the path `device` to `stack`, which must initially be zeroed.
+ * Returns 0, -ENOTBLK, or the -errno of stat(2).
+ */
 _must_check_ int stack_add_device(struct stack *stack, const char *device);
 
-/* The longest stall that the failure of one path causes on any map of the stack, in seconds.
- * 0: there is no map, or its timeouts are unknown. */
+/*
+ * Returns the longest time in seconds for which the failure of one path stalls I/O on any multipath
+ * map of the stack. Returns 0 if there is no map, or if its timeouts are unknown.
+ */
 unsigned int stack_max_stall_s(const struct stack *stack);
 
 #endif

@@ -16,20 +16,35 @@
 /* A prefix for the paths that these functions read: "" unless a test has built a fake tree. */
 extern const char *sysfs_root;
 
-/* Returns `buf` with the path of a file or directory of a device of any class, such as "block". */
+/*
+ * Builds in `buf` the sysfs path of a file or directory of the device `name` in a device class such
+ * as "block". Returns `buf`.
+ */
 const char *sysfs_path(const char *class, const char *name, const char *file,
 		       char buf[static PATH_MAX]);
-/* As sysfs_read_text(), for a device of another class, such as "iscsi_session". */
+/* Like sysfs_read_text(), for a device of another class, such as "iscsi_session". */
 const char *sysfs_class_text(const char *class, const char *name, const char *attribute,
 			     char buf[static SYSFS_TEXT_SIZE]);
-/* Returns `buf` with the first line of an attribute such as "dm/uuid"; "" if it cannot be read. */
+/*
+ * Reads the first line of a block device's attribute, such as "dm/uuid", into `buf`. Returns `buf`,
+ * which is "" if the attribute cannot be read.
+ */
 const char *sysfs_read_text(const char *name, const char *attribute,
 			    char buf[static SYSFS_TEXT_SIZE]);
-/* A decimal attribute; 0 if it cannot be read. Sizes and offsets are in units of 512 bytes. */
+/*
+ * Returns the value of a decimal attribute, or 0 if it cannot be read. Sizes and offsets are in
+ * units of 512 bytes.
+ */
 uint64_t sysfs_read_number(const char *name, const char *attribute);
-/* Whether the device is a mapping whose UUID begins with `prefix`, such as "LVM-". */
+/*
+ * Returns whether the device is a device-mapper device whose UUID begins with `prefix`, such as
+ * "LVM-".
+ */
 bool sysfs_dm_uuid_has_prefix(const char *name, const char *prefix);
-/* Returns `buf` with the name that an administrator knows: that of the mapping, or else `name`. */
+/*
+ * Stores in `buf` the name by which an administrator knows the device: its device-mapper name if it
+ * has one, or else `name`. Returns `buf`.
+ */
 const char *sysfs_display_name(const char *name, char buf[static SYSFS_TEXT_SIZE]);
 /*
  * Finds the kernel name of the device at `path`. Returns false if the path is not a block device.
@@ -42,14 +57,19 @@ struct sysfs_list {
 	struct dirent **entry;
 	int n;
 };
-/* The sorted entries of a device's subdirectory, such as "slaves"; empty if it cannot be read. With
- * two empty strings, all block devices. The caller frees it with sysfs_list_free(). */
+/*
+ * Returns the sorted entries of a device's sysfs subdirectory, such as "slaves". The list is empty
+ * if the directory cannot be read. If both arguments are "", lists all block devices. The caller
+ * frees the list with sysfs_list_free().
+ */
 struct sysfs_list sysfs_list_directory(const char *name, const char *directory);
 void sysfs_list_free(const struct sysfs_list *list);
 #define _cleanup_list_ _cleanup_(sysfs_list_free)
 
-/* The SCSI devices through which a disk is reached: the paths of a multipath map, or the disk
- * itself. Paths that the kernel has blocked or taken offline are omitted. */
+/*
+ * Lists the SCSI devices through which a disk is reached: the paths of a multipath map, or the disk
+ * itself. Paths that the kernel has blocked or taken offline are omitted.
+ */
 void sysfs_list_running_paths(const char *disk, struct disk_list *ret);
 
 #endif

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Checks the prerequisites of a start other than a working path (docs/storage-paths.md, E24). */
+/*
+ * Checks the prerequisites for starting a disk resource on this node, other than a working path to
+ * the disk (docs/storage-paths.md, E24).
+ */
 #include "disk/scsi/backing.h"
 #include "disk/scsi/multipath_conf.h"
 #include "disk/scsi/paths.h"
@@ -30,7 +33,7 @@ bool multipathd_is_running(void)
 	return fcntl(fd, F_GETLK, &lock) < 0 || lock.l_type != F_UNLCK;
 }
 
-/* Returns the allocated output, or NULL if the command fails. */
+/* Runs a command and returns its output as an allocated string, or NULL if the command fails. */
 static char *capture_command_output(const char *const argv[])
 {
 	_cleanup_free_ char *text = malloc(CONFIG_SIZE);
@@ -44,7 +47,11 @@ static char *capture_command_output(const char *const argv[])
 	return TAKE_PTR(text);
 }
 
-/* A configuration that cannot be read proves nothing, and must not keep a group from this node. */
+/*
+ * Returns whether the multipath configuration that the command `argv` prints lacks "reservation_key
+ * file" for one of the disks. If the configuration cannot be read, returns false, so that the group
+ * is not banned from this node without evidence.
+ */
 static bool lacks_reservation_key_file(const char *const argv[], const struct disk_list *disks)
 {
 	_cleanup_free_ char *config = capture_command_output(argv);
@@ -61,7 +68,11 @@ static bool lacks_reservation_key_file(const char *const argv[], const struct di
 	return false;
 }
 
-/* mpathpersist reads the files, and multipathd registers the paths that return (rule E9). */
+/*
+ * Returns why the multipath disks among `disks` cannot be reserved, or "" if they can. The settings
+ * must be right both in the files, which mpathpersist reads, and in the running multipathd, which
+ * registers the paths that return (rule E9).
+ */
 static const char *find_reservation_problem(const struct disk_list *disks)
 {
 	static const char *const files[] = {"multipath", "-t", NULL};

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * The public device of a volume is a device-mapper device on top of DRBD (U1). It keeps its name,
- * and can be taken away from a process that does not close it.
+ * Manages the public device of a volume, which is the device that services use. It is a
+ * device-mapper device on top of DRBD (U1), so it keeps its name, and can be taken away from a
+ * process that does not close it.
  */
 #include "disk/volume/volume.h"
 
@@ -22,8 +23,8 @@
 #define SYS_BLOCK "/sys/class/block/"
 #define SECTOR	  512
 /*
- * Retries before the users of a busy device are terminated, because udev briefly opens each new
- * device.
+ * Pause and number of attempts before the processes that hold a busy device are terminated. udev
+ * briefly opens each new device.
  */
 #define BUSY_PAUSE_NS  20000000L
 #define BUSY_TRIES     10
@@ -45,7 +46,7 @@ bool dm_device_exists(const struct volume *v)
 
 #define LINK_SIZE (sizeof VOLUME_DEVICES + NAME_SIZE)
 
-/* The path that is used in the configuration. */
+/* Builds the path of the link by which the configuration refers to the volume's device. */
 static void format_public_link_path(const struct volume *v, char ret[static LINK_SIZE])
 {
 	(void)snprintf(ret, LINK_SIZE, VOLUME_DEVICES "%s", v->name);
@@ -69,7 +70,7 @@ static bool create_public_link(struct volume_op *w)
 	for (char *slash = strchr(link + strlen("/dev/"), '/'); slash;
 	     slash = strchr(slash + 1, '/')) {
 		*slash = '\0';
-		/* errors other than EEXIST show when the link is created */
+		/* Ignore errors. Any other than EEXIST will make the creation of the link fail. */
 		(void)mkdir(link, 0755);
 		*slash = '/';
 	}
@@ -86,7 +87,10 @@ static void remove_public_link(const struct volume *v)
 	(void)unlink(link);
 }
 
-/* DRBD's device may be smaller while the peer has not been enlarged yet. */
+/*
+ * Builds the device-mapper table that maps the volume onto its DRBD device. The size is limited to
+ * that of the DRBD device, which may be smaller while the peer's replica has not been enlarged yet.
+ */
 static void format_linear_table(const struct volume *v, uint64_t capacity_kib, char ret[static 80])
 {
 	uint64_t bytes = v->size;
@@ -96,7 +100,10 @@ static void format_linear_table(const struct volume *v, uint64_t capacity_kib, c
 	(void)snprintf(ret, 80, "0 %" PRIu64 " linear %s 0", bytes / SECTOR, v->device);
 }
 
-/* The table has the form "0 SECTORS linear 147:7207 0". */
+/*
+ * Returns whether the volume's device-mapper device maps to this DRBD device. Its table has the
+ * form "0 SECTORS linear 147:7207 0".
+ */
 static bool maps_to_this_drbd_device(struct volume_op *w)
 {
 	char device[16];
@@ -107,14 +114,17 @@ static bool maps_to_this_drbd_device(struct volume_op *w)
 	       strstr(w->output, device);
 }
 
-/* The users of the device only notice that their writes pause for a moment. */
+/*
+ * Replaces the table of the volume's device-mapper device. Processes that use the device only
+ * notice a short pause of their writes.
+ */
 static bool reload_dm_table(struct volume_op *w, const char *error_prefix, const char *table)
 {
 	return RUN_TOOL(w, error_prefix, "dmsetup", "load", w->v->dm_name, "--table", table) &&
 	       RUN_TOOL(w, error_prefix, "dmsetup", "resume", "--noudevsync", w->v->dm_name);
 }
 
-/* Whether a sysfs file such as "/sys/class/block/dm-3/dm/name" contains `name`. */
+/* Returns whether a sysfs file such as "/sys/class/block/dm-3/dm/name" contains `name`. */
 static bool sysfs_name_matches(const char *file, const char *name)
 {
 	_cleanup_close_ int fd = open(file, O_RDONLY | O_CLOEXEC);
@@ -127,8 +137,8 @@ static bool sysfs_name_matches(const char *file, const char *name)
 }
 
 /*
- * Creates the link in /dev/mapper. udev would do so only after it has probed this device and
- * DRBD's.
+ * Creates the device's link in /dev/mapper without waiting for udev, which would first probe both
+ * this device and the DRBD device.
  */
 static bool create_mapper_link(struct volume_op *w)
 {
@@ -152,7 +162,10 @@ static bool create_mapper_link(struct volume_op *w)
 	return dm_device_exists(w->v) || volume_op_fail(w, "its device has no name");
 }
 
-/* Does not wait for udev, which can take seconds on a busy machine. */
+/*
+ * Creates the volume's device-mapper device. It does not wait for udev, which can take seconds on a
+ * busy machine.
+ */
 static bool create_dm_device(struct volume_op *w, const char *error_prefix, const char *table)
 {
 	return RUN_TOOL(w, error_prefix, "dmsetup", "create", w->v->dm_name, "--noudevsync",
@@ -197,8 +210,9 @@ bool dm_device_grow(struct volume_op *w)
 }
 
 /*
- * The marker file exists while writes are suspended, and is locked by the process that suspended
- * them.
+ * Opens and locks the marker file that exists while the volume's writes are suspended. The process
+ * that suspended them holds the lock. Returns a descriptor, or -1 if the file cannot be opened or
+ * locked.
  */
 static int lock_suspend_marker(const struct volume *v, int flags, char ret_path[static PATH_MAX])
 {
@@ -211,7 +225,7 @@ static int lock_suspend_marker(const struct volume *v, int flags, char ret_path[
 	return fd;
 }
 
-void dm_device_resume_if_abandoned(struct volume_op *w)
+void dm_device_resume_if_left_suspended(struct volume_op *w)
 {
 	char path[PATH_MAX];
 	_cleanup_close_ int fd = lock_suspend_marker(w->v, 0, path);
@@ -221,7 +235,11 @@ void dm_device_resume_if_abandoned(struct volume_op *w)
 		(void)unlink(path);
 }
 
-/* The parent reads our output, and closes our standard input when all snapshots are done. */
+/*
+ * Suspends writes to the volume while snapshots are taken. It prints "held" once they are
+ * suspended, and resumes them when the parent process closes standard input, or after
+ * SUSPEND_MAX_MS.
+ */
 int dm_device_suspend_for_snapshot(struct volume_op *w)
 {
 	struct pollfd input = {.fd = STDIN_FILENO, .events = POLLIN};
@@ -249,10 +267,11 @@ int dm_device_suspend_for_snapshot(struct volume_op *w)
 }
 
 /*
- * Processes that still have the device open get I/O errors from now on, and can never write to the
- * volume after a later start.
+ * Cuts off a device that cannot be removed, by giving it an error table and another name. Processes
+ * that still have it open get I/O errors from now on, and can never write to the volume after a
+ * later start.
  */
-static bool fence_off_busy_device(struct volume_op *w)
+static bool make_busy_device_fail_all_io(struct volume_op *w)
 {
 	static const char error_prefix[] = "its device is in use, and cannot be removed";
 	char name[80];
@@ -300,5 +319,5 @@ bool dm_device_remove(struct volume_op *w, bool urgent)
 	remove_public_link(w->v);
 	/* A removal whose command timed out may have completed afterwards. */
 	return dm_device_retry_killing_users(w, path, urgent, remove_dm_device) ||
-	       !dm_device_exists(w->v) || fence_off_busy_device(w);
+	       !dm_device_exists(w->v) || make_busy_device_fail_all_io(w);
 }

@@ -18,14 +18,16 @@
 #define VERSION_FILE  "/sys/module/drbd/version"
 #define PROC_DRBD     "/proc/drbd"
 #define PROC_DRBD_MAX (1U << 20)
-#define NO_METADATA   1 /* exit status of drbdmeta; 255 in some versions */
+/* exit status of drbdmeta if the disk has no metadata; 255 in some versions */
+#define NO_METADATA 1
 
 #define POLL_NS	   20000000L
-#define POLL_TRIES 250 /* polls while waiting for a state */
+#define POLL_TRIES 250 /* maximum number of polls while waiting for a DRBD state */
 /*
- * The first row is for the link within the cluster, which is lost after ping-int plus ping-timeout,
- * 2.5 s (U16). The second is for the link between sites, where writes never time out: holdfast-site
- * accepts the data at once, and detects a slow link itself (Y3).
+ * DRBD's network timing options. The first row is for the connection within the cluster, which
+ * counts as lost after ping-int plus ping-timeout, or 2.5 s (U16). The second row is for the
+ * connection between sites, where writes never time out: holdfast-site accepts the data at once,
+ * and detects a slow link itself (Y3).
  */
 static const char *const timing[][5] = {
 	{"--timeout=15", "--ping-int=2", "--ping-timeout=5", "--connect-int=3", "--ko-count=7"},
@@ -41,10 +43,16 @@ static const char *const timing[][5] = {
  */
 #define RESYNC "--c-min-rate=20480", "--c-max-rate=1048576"
 #define FILL   "--c-fill-target=2048"
-/* More data are in flight between sites, where a round trip takes longer. */
+/*
+ * The resync fill target between sites. It allows more data in flight, because a round trip takes
+ * longer there.
+ */
 #define SITE_FILL "--c-fill-target=8192"
 
-/* Returns the first digit of the version as a character, or 0 if it is unknown. */
+/*
+ * Returns the first digit of the DRBD kernel module's version as a character, or 0 if it is
+ * unknown.
+ */
 static char read_major_version(void)
 {
 	_cleanup_close_ int fd = open(VERSION_FILE, O_RDONLY | O_CLOEXEC);
@@ -63,7 +71,7 @@ bool drbd_is_version_84(void)
 	return read_major_version() == '8';
 }
 
-/* The node IDs of DRBD 9. */
+/* Return the DRBD 9 node IDs of this node and of its peer. */
 static const char *local_node_id(const struct volume *v)
 {
 	return *v->first == '1' ? "0" : "1";
@@ -80,7 +88,10 @@ static const char *protocol_option(const struct volume *v, bool force_sync)
 								     : "--protocol=C";
 }
 
-/* Between sites, DRBD does not decide which side may continue. */
+/*
+ * Returns DRBD's fencing option. Within the cluster, DRBD suspends writes when it loses its peer.
+ * Between sites it does not, because DRBD does not decide which site may continue.
+ */
 static const char *fencing_option(const struct volume *v)
 {
 	return v->is_site_resource ? "--fencing=dont-care" : "--fencing=resource-and-stonith";
@@ -138,7 +149,10 @@ static uint64_t read_device_size_kib(const struct volume *v)
 	return parse_u64(text, 0, UINT64_MAX, &sectors) < 0 ? 0 : sectors / 2;
 }
 
-/* DRBD 8.4 shows the state in /proc/drbd, which saves running a program during a start. */
+/*
+ * Reads the resource's state from /proc/drbd if possible, which saves running a program during a
+ * start. Only DRBD 8.4 shows it there.
+ */
 bool drbd_query_state_fast(struct volume_op *w, struct drbd_state *ret)
 {
 	_cleanup_free_ char *text = NULL;
@@ -152,7 +166,10 @@ bool drbd_query_state_fast(struct volume_op *w, struct drbd_state *ret)
 	return ret->size_kib || drbd_query_state(w, ret);
 }
 
-/* Returns "CURRENT:BITMAP:HISTORY:...", where zeros mean none, or "" if the query fails. */
+/*
+ * Returns DRBD's data generation UUIDs as "CURRENT:BITMAP:HISTORY:...", or "" if the query fails. A
+ * UUID of zeros is not set.
+ */
 static const char *read_generation_uuids(struct volume_op *w)
 {
 	const struct volume *v = w->v;
@@ -165,7 +182,7 @@ static const char *read_generation_uuids(struct volume_op *w)
 	return r == 0 ? w->output : "";
 }
 
-bool drbd_is_ahead(struct volume_op *w, const struct drbd_state *d, bool *ret)
+bool drbd_was_written_without_peer(struct volume_op *w, const struct drbd_state *d, bool *ret)
 {
 	const char *bitmap;
 
@@ -188,7 +205,10 @@ bool drbd_has_fresh_metadata(struct volume_op *w)
 
 /* ---- up and down ---- */
 
-/* DRBD 9: the peer gets its secret later, in drbd_connect(). */
+/*
+ * Creates the peer and its network path in DRBD 9. The shared secret is set later, in
+ * drbd_connect().
+ */
 static bool create_peer_and_path(struct volume_op *w)
 {
 	const struct volume *v = w->v;
@@ -226,7 +246,10 @@ bool drbd_create_metadata(struct volume_op *w)
 			is_drbd_9() ? "1" : NULL);
 }
 
-/* The first 16 hexadecimal digits of the pair's UUID. */
+/*
+ * Extracts the first 16 hexadecimal digits of the UUID that identifies the volume's site
+ * replication.
+ */
 static void format_pair_uuid_prefix(const struct volume *v, char ret[static 17])
 {
 	size_t n = 0;
@@ -237,7 +260,7 @@ static void format_pair_uuid_prefix(const struct volume *v, char ret[static 17])
 	ret[n] = '\0';
 }
 
-int drbd_check_pair_metadata(struct volume_op *w)
+int drbd_check_site_metadata_uuid(struct volume_op *w)
 {
 	const struct volume *v = w->v;
 	char mark[17];
@@ -254,7 +277,7 @@ int drbd_check_pair_metadata(struct volume_op *w)
 	return -1;
 }
 
-bool drbd_tag_metadata_with_pair(struct volume_op *w)
+bool drbd_write_site_metadata_uuid(struct volume_op *w)
 {
 	const struct volume *v = w->v;
 	char mark[17];
@@ -276,8 +299,9 @@ static bool attach_backing_disk(struct volume_op *w)
 	const char *format = is_drbd_9() ? "v09" : "v08";
 
 	/*
-	 * A reinstalled system does not know the previous size of the disk, and this command then
-	 * fails without output. The next command fails if the metadata are in the wrong place.
+	 * Ignore a failure of check-resize without output, which occurs when a reinstalled system
+	 * does not know the previous size of the disk. If the metadata are really in the wrong
+	 * place, the next command fails.
 	 */
 	if (!RUN_TOOL(w, error_prefix, "drbdmeta", v->minor, format, v->backing, "internal",
 		      "check-resize") &&
@@ -312,7 +336,10 @@ bool drbd_bring_up(struct volume_op *w)
 		return false;
 	if (create_resource(w) && attach_backing_disk(w))
 		return true;
-	/* Do not leave the resource half configured. This keeps the error message. */
+	/*
+	 * Do not leave the resource half configured. This call does not overwrite the error
+	 * message.
+	 */
 	(void)volume_op_run_tool(w, TOOL_TIMEOUT_US, ARGV("drbdsetup", "down", w->v->resource));
 	return false;
 }
@@ -322,7 +349,10 @@ bool drbd_take_down(struct volume_op *w)
 	return RUN_TOOL(w, "cannot take DRBD down", "drbdsetup", "down", w->v->resource);
 }
 
-/* Any helper but ours would abort every resync, and prevent every promotion (U9). */
+/*
+ * Makes the kernel use holdfast-drbd as DRBD's usermode helper. Any other helper would abort every
+ * resync, and prevent every promotion (U9).
+ */
 static bool install_usermode_helper(struct volume_op *w)
 {
 	int r = drbd_helper_install(w->v->directory);
@@ -346,7 +376,10 @@ static bool has_configured_addresses(const struct volume *v, const struct drbd_p
 	return strcmp(path->local, v->here) == 0 && strcmp(path->remote, v->there) == 0;
 }
 
-/* DRBD 9 keeps the secret and the addresses of a peer even while it is disconnected. */
+/*
+ * Updates the peer's shared secret and addresses in DRBD 9, which keeps the old ones even while the
+ * peer is disconnected.
+ */
 static bool update_peer_settings(struct volume_op *w)
 {
 	static const char error_prefix[] = "cannot change the addresses of its connection";
@@ -400,8 +433,9 @@ static bool run_disconnect(struct volume_op *w, const char *here, const char *th
 }
 
 /*
- * A failed disconnect is ignored if there is no connection. A connection with other addresses than
- * the configured ones is closed by the addresses that DRBD reports.
+ * Disconnects from the peer. A failure is ignored if there is no connection. If the connection uses
+ * other addresses than the configured ones, the command is repeated with the addresses that DRBD
+ * reports.
  */
 bool drbd_disconnect(struct volume_op *w, bool force)
 {
@@ -477,8 +511,9 @@ static bool wait_for_drbd_state(struct volume_op *w, bool (*condition)(const str
 }
 
 /*
- * The disk must be idle first, because a completion after the detach crashes the kernel. It must be
- * detached before writes resume, or DRBD would record on it that it has continued standalone.
+ * Detaches the local disk and then resumes the suspended writes. The disk must be idle first,
+ * because I/O that completes after the detach crashes the kernel. It must be detached before writes
+ * resume, or DRBD would record on it that it has continued without its peer.
  */
 bool drbd_detach_and_resume_io(struct volume_op *w)
 {
@@ -539,8 +574,8 @@ bool drbd_wait_connected(struct volume_op *w)
 }
 
 /*
- * Rewrites the first block synchronously. DRBD makes the other site complete all earlier writes
- * before that one (Y3b).
+ * Flushes all writes to the other site by rewriting the first block synchronously. DRBD makes the
+ * other site complete all earlier writes before that one (Y3b).
  */
 bool drbd_flush_to_remote_site(struct volume_op *w)
 {
@@ -576,7 +611,10 @@ bool drbd_new_current_uuid(struct volume_op *w)
 			"new-current-uuid", w->v->minor);
 }
 
-/* The added space holds no data on either side, so it is not synchronized. */
+/*
+ * Enlarges the DRBD device. The added space holds no data on either side, so it is not
+ * resynchronized.
+ */
 bool drbd_resize(struct volume_op *w)
 {
 	return RUN_TOOL(w, "cannot be enlarged", "drbdsetup", "resize", w->v->minor,

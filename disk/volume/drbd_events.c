@@ -37,7 +37,7 @@ static const struct keyword disks[] = {{"Diskless", DRBD_DISKLESS},
 				       {"UpToDate", DRBD_UP_TO_DATE},
 				       {0}};
 
-/* All other connection states are transitions between these two. */
+/* DRBD's two stable connection states. All others count as DRBD_CONNECTING. */
 static const struct keyword links[] = {
 	{"StandAlone", DRBD_STANDALONE}, {"Connected", DRBD_CONNECTED}, {0}};
 
@@ -76,7 +76,10 @@ uint32_t drbd_parse_resource_name(const char *name, bool *ret_site)
 	return parse_u64(number, 1, UINT32_MAX, &id) < 0 ? 0 : (uint32_t)id;
 }
 
-/* DRBD 8.4 also shows replication states here, which imply a connection. */
+/*
+ * Parses a connection state. DRBD 8.4 may give a replication state instead, which implies that it
+ * is connected.
+ */
 static enum drbd_link_state parse_link_state(const char *token)
 {
 	if (lookup_keyword(resyncs, token, -1) >= 0)
@@ -84,7 +87,7 @@ static enum drbd_link_state parse_link_state(const char *token)
 	return (enum drbd_link_state)lookup_keyword(links, token, DRBD_CONNECTING);
 }
 
-/* Working replication ends a split brain. */
+/* Sets the replication state, and clears the split-brain flag if replication is working. */
 static void set_resync_state(struct drbd_state *d, enum drbd_resync_state resync)
 {
 	d->resync = resync;
@@ -121,7 +124,10 @@ static void apply_event_field(struct drbd_state *d, enum object object, const ch
 		d->split |= strcmp(value, "split-brain") == 0;
 }
 
-/* DRBD 8.4 destroys a connection on disconnect, and DRBD 9 when it is deleted. */
+/*
+ * Updates the state after DRBD has destroyed one of its objects. DRBD 8.4 destroys a connection on
+ * disconnect, and DRBD 9 when the connection is deleted.
+ */
 static void apply_destroy_event(struct drbd_state *d, enum object object)
 {
 	if (object == RESOURCE)
@@ -151,7 +157,7 @@ enum drbd_event_result drbd_apply_event_line(char *line,
 
 	if (strcmp(action, "exists") == 0 && strcmp(object_name, "-") == 0)
 		return DRBD_EVENT_INITIAL_DONE;
-	if (strcmp(action, "-") == 0) /* "- skipped 3" */
+	if (strcmp(action, "-") == 0) /* a line such as "- skipped 3" */
 		return DRBD_EVENT_LOST;
 	while (object != OBJECTS && (token = strsep(&line, " "))) {
 		char *value = strchr(token, ':');
@@ -176,8 +182,8 @@ enum drbd_event_result drbd_apply_event_line(char *line,
 }
 
 /*
- * DRBD 8.4 prints "_this_host { address ipv4 10.0.0.1:7507; }". DRBD 9 omits the braces and
- * "address".
+ * Extracts the addresses and the secret from the output of `drbdsetup show`. DRBD 8.4 prints
+ * "_this_host { address ipv4 10.0.0.1:7507; }". DRBD 9 omits the braces and the word "address".
  */
 void drbd_parse_show_addresses(char *text, struct drbd_path *ret)
 {
@@ -204,9 +210,9 @@ void drbd_parse_show_addresses(char *text, struct drbd_path *ret)
 }
 
 /*
- * A line looks like "7201: cs:Connected ro:Secondary/Primary ds:UpToDate/UpToDate C r-----". The
- * states of both sides are followed by the protocol, if there is a connection, and by 's' if I/O is
- * suspended or 'r' if not.
+ * Parses a device's line in /proc/drbd, such as "7201: cs:Connected ro:Secondary/Primary
+ * ds:UpToDate/UpToDate C r-----". The states of both sides are followed by the protocol, if there
+ * is a connection, and by 's' if I/O is suspended or 'r' if not.
  */
 bool drbd_parse_proc_entry(const char *text, const char *minor, struct drbd_state *ret)
 {

@@ -4,7 +4,7 @@
 
 /*
  * Parses the output of `drbdsetup events2` for DRBD 8.4 and 9, which is the full state followed by
- * each change. Resources that are not Holdfast's are ignored. Pure.
+ * each change. DRBD resources that are not Holdfast's are ignored. This module does no I/O.
  */
 
 #include <stdbool.h>
@@ -17,8 +17,8 @@ enum drbd_disk_state {
 	DRBD_DISK_FAILED,
 	DRBD_INCONSISTENT,
 	DRBD_OUTDATED,
-	DRBD_DISK_UNKNOWN, /* of the peer, while not connected */
-	DRBD_CONSISTENT,   /* has not met the peer since it was attached */
+	DRBD_DISK_UNKNOWN, /* the state of the peer's disk while there is no connection */
+	DRBD_CONSISTENT, /* the disk has not been compared with the peer's since it was attached */
 	DRBD_UP_TO_DATE,
 };
 
@@ -36,23 +36,24 @@ enum drbd_resync_state {
 	RESYNC_OTHER
 };
 
-/* The state of one resource on this node. All zeros: it does not exist. */
+/* The state of one DRBD resource on this node. It is all zeros if the resource does not exist. */
 struct drbd_state {
 	bool up;
-	bool promoted, peer_promoted; /* Primary here; Primary on the peer, as far as is known */
-	bool frozen;		      /* I/O is suspended until the peer's fate is known */
-	bool split; /* split brain: both sides were written, and will not connect */
-	bool idle;  /* no requests are pending on the disk; needs --statistics */
+	/* this node is Primary; the peer is Primary, as far as is known */
+	bool promoted, peer_promoted;
+	bool frozen; /* I/O is suspended because the peer was lost and may still be running */
+	bool split;  /* split brain: both sides were written, and will not connect */
+	bool idle;   /* no requests are pending on the disk; needs --statistics */
 	enum drbd_disk_state disk, peer_disk;
 	enum drbd_link_state link;
 	enum drbd_resync_state resync;
-	uint64_t behind_kib; /* out of sync; needs --statistics */
-	uint64_t size_kib;   /* of the device; needs --statistics */
+	uint64_t behind_kib; /* amount of data that is out of sync; needs --statistics */
+	uint64_t size_kib;   /* size of the DRBD device; needs --statistics */
 };
 
 enum drbd_event_result {
 	DRBD_EVENT_IGNORED,
-	DRBD_EVENT_CHANGE,	 /* of the resource that `find` returned last */
+	DRBD_EVENT_CHANGE, /* the line has changed the state that the callback `find` returned */
 	DRBD_EVENT_INITIAL_DONE, /* the initial state is complete */
 	DRBD_EVENT_LOST,	 /* events were lost; the state must be read again */
 };
@@ -64,8 +65,8 @@ enum drbd_event_result {
 uint32_t drbd_parse_resource_name(const char *name, bool *ret_site);
 
 /*
- * Applies one line, which is modified in place. `find` returns the state to update for a resource,
- * or NULL to ignore it.
+ * Applies one line of `drbdsetup events2` to the state of a resource. The line is modified in
+ * place. `find` returns the state to update for a resource, or NULL to ignore that resource.
  */
 enum drbd_event_result drbd_apply_event_line(char *line,
 					     struct drbd_state *(*find)(uint32_t id, bool site,
@@ -73,8 +74,8 @@ enum drbd_event_result drbd_apply_event_line(char *line,
 					     void *userdata);
 
 /*
- * The addresses that DRBD currently uses for a connection. The configuration may have changed
- * since, and DRBD 8.4 needs the current addresses to disconnect.
+ * struct drbd_path holds the addresses that DRBD currently uses for a connection. They may differ
+ * from the configured ones, and DRBD 8.4 needs the current ones to disconnect.
  */
 #define DRBD_TOKEN_SIZE 72
 struct drbd_path {

@@ -16,13 +16,14 @@
 #include <sys/file.h>
 
 #define PARAMETER      "/sys/module/drbd/parameters/usermode_helper"
-#define PARAMETER_SIZE 80 /* the kernel's limit */
+#define PARAMETER_SIZE 80 /* the kernel's limit on the length of the helper's path */
 #define PROGRAM	       "holdfast-drbd"
 #define MINOR	       "minor-"
 
 /* Exit statuses of fence-peer. */
 #define PEER_IS_OUTDATED 4
-#define PEER_UNKNOWN	 1 /* "helper broken": I/O stays suspended, and promotion fails */
+/* DRBD treats this as a broken helper: I/O stays suspended, and promotion fails */
+#define PEER_UNKNOWN 1
 
 /* ---- for holdfast-volume ---- */
 
@@ -44,7 +45,7 @@ int drbd_helper_install(const char *directory)
 	now[strcspn(now, "\n")] = '\0';
 	if (strcmp(now, link) == 0 && access(link, X_OK) == 0)
 		return 0;
-	(void)unlink(link); /* after an update the program may be elsewhere */
+	(void)unlink(link); /* replace the link, because an update may have moved the program */
 	if (symlink(program, link) < 0 || pwrite(fd, link, strlen(link), 0) < 0)
 		return -errno;
 	return 1;
@@ -92,7 +93,10 @@ static uint32_t find_volume_by_minor(const char *directory, const char *object, 
 	return (uint32_t)id;
 }
 
-/* The file is locked only during a standalone promotion. */
+/*
+ * Returns whether another process holds the lock of drbd_helper_lock_standalone(). That is so only
+ * while it promotes the replica without its peer.
+ */
 static bool is_standalone_lock_held(const char *directory, uint32_t id)
 {
 	char path[PATH_MAX];

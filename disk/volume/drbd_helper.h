@@ -8,25 +8,27 @@
 #include "lib/util/cleanup.h"
 
 /*
- * The minor number of a volume's device is this + id % VOLUME_PORTS. That of its inter-site device
- * is VOLUME_PORTS higher.
+ * The minor number of a volume's DRBD device is VOLUME_MINOR_BASE + id % VOLUME_PORTS. The minor
+ * number of its inter-site DRBD device is higher by VOLUME_PORTS.
  */
 #define VOLUME_MINOR_BASE 7200
 
 /*
- * Makes the kernel run holdfast-drbd, through a link in this directory. Returns 1 if that is a
- * change, 0 if not, or -errno.
+ * Sets DRBD's usermode helper to holdfast-drbd, through a link in `directory`. Returns 1 if the
+ * setting was changed, 0 if it was already right, or -errno.
  */
 _must_check_ int drbd_helper_install(const char *directory);
 /*
- * Returns a lock descriptor or -errno. While this process keeps it open, the helper tells the
- * kernel that the peer is outdated, which allows promoting the local replica.
+ * Allows the local replica to be promoted without its peer. Returns a lock descriptor or -errno.
+ * While this process keeps the descriptor open, the usermode helper tells the kernel that the peer
+ * is outdated.
  */
 _must_check_ int drbd_helper_lock_standalone(const char *directory, const char *id);
 
 /*
- * Returns the exit status for the kernel's request about "hf-ID" or "minor-N", or -ENOENT if the
- * resource is not ours. *ret_site is set if it is the inter-site resource.
+ * Handles a request from the kernel about the DRBD resource `object`, which is "hf-ID" or
+ * "minor-N". Returns the helper's exit status, or -ENOENT if the resource is not Holdfast's.
+ * *ret_site is set if it is a volume's inter-site resource.
  */
 _must_check_ int drbd_helper_handle_request(const char *directory, const char *request,
 					    const char *object, uint32_t *ret_id, bool *ret_site);

@@ -19,12 +19,12 @@
 
 /* Result codes of DRBD. */
 #define REPLY_OK	    101
-#define REPLY_STATE_CHANGED 4 /* 1 to 4: successful state change */
+#define REPLY_STATE_CHANGED 4 /* the codes 1 to 4 mean a successful state change */
 #define REPLY_MISSING	    INT32_MIN
 
 enum { CONNECT = 10, NET_OPTIONS = 29 };
 enum { CONTEXT = 2, OPTIONS = 5 };
-/* Attributes of the context. */
+/* The netlink attributes that identify the resource and the connection. */
 enum { RESOURCE = 2, LOCAL_ADDRESS = 3, PEER_ADDRESS = 4, PEER_NODE_ID = 6 };
 
 static const struct {
@@ -40,8 +40,8 @@ static const struct {
 };
 
 /*
- * Errors that an administrator can act on. They are printed first, because only the first line is
- * reported.
+ * Messages for the DRBD errors that an administrator can act on. Such a message is printed first,
+ * because only the first line of the output is reported.
  */
 static const struct {
 	int32_t code;
@@ -56,7 +56,10 @@ struct drbd_header {
 	int32_t code; /* result code in a reply */
 };
 
-/* Each of these functions returns 0 if it has added its part to the message. */
+/*
+ * Adds an address such as "ipv4:10.0.0.1:7507" to a netlink message. Like the following functions,
+ * it returns 0 on success.
+ */
 
 static int put_address_attr(struct nl_msg *m, int type, const char *text)
 {
@@ -90,7 +93,8 @@ static int put_option_attr(struct nl_msg *m, const char *arg)
 			return nla_put_string(m, options[i].type, value);
 		if (options[i].is == FLAG)
 			return nla_put_u8(m, options[i].type, 1);
-		if (options[i].is == PROTOCOL) /* "A" is 1 */
+		/* the protocols A, B and C are encoded as 1, 2 and 3 */
+		if (options[i].is == PROTOCOL)
 			return nla_put_u32(m, options[i].type, (uint32_t)(*value - 'A' + 1));
 		return parse_u64(value, 0, UINT32_MAX, &number) < 0
 			       ? -EINVAL
@@ -100,7 +104,8 @@ static int put_option_attr(struct nl_msg *m, const char *arg)
 }
 
 /*
- * "connect RESOURCE LOCAL_ADDRESS PEER_ADDRESS OPTION..." or "net-options RESOURCE NODE OPTION..."
+ * Builds a netlink request from the drbdsetup arguments "connect RESOURCE LOCAL_ADDRESS
+ * PEER_ADDRESS OPTION..." or "net-options RESOURCE NODE OPTION...".
  */
 static int build_drbd_request(struct nl_msg *m, char **args)
 {
@@ -133,7 +138,7 @@ static int build_drbd_request(struct nl_msg *m, char **args)
 
 #define REPLY_SIZE 8192
 
-/* Returns NULL and sets errno on failure. */
+/* Sends a netlink request and returns the reply. On failure, returns NULL and sets errno. */
 static struct nlmsghdr *netlink_round_trip(int fd, struct nl_msg *request, void *reply)
 {
 	struct nlmsghdr *h = reply;

@@ -8,23 +8,33 @@
 #include <stdio.h>
 #include <string.h>
 
-/* The replica is not fully created yet, so its contents may be overwritten. */
+/*
+ * The LVM tag of a replica that is not fully created yet, and whose contents may therefore be
+ * overwritten.
+ */
 #define TAG_UNFINISHED "holdfast_making"
-/* Followed by the number of the move for which the replica got new metadata. */
+/*
+ * Prefix of the LVM tag that has the number of the replica move (to another node) for which the
+ * replica got new metadata.
+ */
 #define TAG_MOVED "holdfast_moved_"
 /*
- * One tag for each size in bytes that the volume has had. The inter-site metadata may be at any of
- * them.
+ * Prefix of the LVM tags that record each size in bytes that the volume has had. The metadata of
+ * the inter-site DRBD resource may lie at the position for any of these sizes.
  */
-#define TAG_SIZE	"holdfast_size_"
-#define LVM_EXIT_FAILED 5 /* for a missing volume, and for any other failure */
+#define TAG_SIZE "holdfast_size_"
+/* LVM's exit status for a missing volume, and also for any other failure */
+#define LVM_EXIT_FAILED 5
 #define SECTOR		512
 
 uint64_t volume_size_with_metadata(uint64_t bytes)
 {
 	uint64_t sectors = bytes / SECTOR, total = sectors;
 
-	/* The size of the metadata depends on the total size, which includes them. */
+	/*
+	 * Iterate, because the size of the metadata depends on the total size, which includes the
+	 * metadata.
+	 */
 	for (int i = 0; i < 3; i++)
 		total = sectors + (total + (1 << 18) - 1) / (1 << 18) * 8 + 72;
 	return total * SECTOR;
@@ -39,13 +49,14 @@ static void format_lv_path(const struct volume *v, const char *snapshot, char re
 
 struct lv_info {
 	bool exists, unfinished;
-	bool predates_move; /* left from before the move that brings a replica here */
+	/* the logical volume is older than the move that brought a replica to this node */
+	bool predates_move;
 	uint64_t bytes;
 	size_t n_sizes;
 	uint64_t sizes[LVM_SIZES];
 };
 
-/* `tags` is a comma-separated list. */
+/* Collects the volume's earlier sizes from `tags`, a comma-separated list of LVM tags. */
 static void parse_size_tags(char *tags, struct lv_info *lv)
 {
 	char *tag;
@@ -73,9 +84,9 @@ static bool is_output_empty(const struct volume_op *w)
 }
 
 /*
- * `name` is that of a snapshot, or "" for the replica itself. With --select, lvs distinguishes a
- * missing volume from an unreadable volume group; with a name it would fail in the same way for
- * both.
+ * Queries the logical volume of the snapshot `name`, or of the replica itself if `name` is "". It
+ * uses `lvs --select`, which distinguishes a missing volume from an unreadable volume group. Given
+ * a volume name, lvs would fail in the same way for both.
  */
 static bool query_logical_volume(struct volume_op *w, const char *name, struct lv_info *ret)
 {
@@ -144,8 +155,9 @@ static bool create_replica_lv(struct volume_op *w, const char *size)
 }
 
 /*
- * An old replica must not keep its metadata. DRBD would misjudge what it lacks, because the owner's
- * bitmap has meanwhile tracked another replica (U17).
+ * Marks a logical volume that is left from an earlier replica on this node as unfinished, so that
+ * it gets new metadata. With the old metadata, DRBD would misjudge which blocks it lacks, because
+ * the owner's bitmap has meanwhile tracked another replica (U17).
  */
 bool lvm_invalidate_old_replica(struct volume_op *w, bool *ret)
 {
@@ -160,7 +172,10 @@ bool lvm_invalidate_old_replica(struct volume_op *w, bool *ret)
 	       RUN_TOOL(w, "cannot prepare the copy", "lvchange", "--addtag", TAG_UNFINISHED, path);
 }
 
-/* Also tags the replica with its first size, and with the move that it belongs to. */
+/*
+ * Removes the "unfinished" tag from a new replica. Also tags it with its first size, and with the
+ * number of the replica move that created it, if any.
+ */
 static bool tag_replica_finished(struct volume_op *w, const char *path, const char *size)
 {
 	static const char error_prefix[] = "cannot make the copy";
@@ -177,7 +192,7 @@ static bool tag_replica_finished(struct volume_op *w, const char *path, const ch
 bool lvm_ensure_replica(struct volume_op *w)
 {
 	static const char error_prefix[] = "cannot make the copy";
-	/* two layers of DRBD: within the cluster, and between sites */
+	/* Leave room for the metadata of two DRBD layers: within the cluster, and between sites. */
 	uint64_t bytes = volume_size_with_metadata(volume_size_with_metadata(w->v->size));
 	char size[32], path[192], tag[48];
 	struct lv_info lv;
@@ -235,7 +250,9 @@ bool lvm_activate_snapshot(struct volume_op *w, const char *name, char ret[stati
 			"--ignoreactivationskip", path);
 }
 
-/* Whether LVM works but does not know the volume group, so that no replica can exist in it. */
+/*
+ * Returns whether LVM works but does not know the volume group, so that no replica can exist in it.
+ */
 static bool is_volume_group_missing(struct volume_op *w)
 {
 	char select[VOLUME_LVM_SIZE + 16];
@@ -247,8 +264,9 @@ static bool is_volume_group_missing(struct volume_op *w)
 }
 
 /*
- * LVM exits with the same status whether the volume is missing or in use. A `name` of "" means the
- * replica itself.
+ * Removes the snapshot `name`, or the replica itself if `name` is "". A volume that is already
+ * missing counts as removed. That needs a second query, because lvremove exits with the same status
+ * whether the volume is missing or in use.
  */
 bool lvm_remove_snapshot(struct volume_op *w, const char *name)
 {
@@ -347,7 +365,10 @@ bool lvm_get_free_space(struct volume_op *w, uint64_t *ret_bytes, uint64_t *ret_
 	return true;
 }
 
-/* A thin volume always fits, because it allocates space only when it is written. */
+/*
+ * Returns whether there is space to enlarge the volume to `bytes`. A thin volume always fits,
+ * because it allocates space only when it is written.
+ */
 bool lvm_has_space_to_grow(struct volume_op *w, uint64_t bytes)
 {
 	uint64_t needed = volume_size_with_metadata(volume_size_with_metadata(bytes)), all, left;

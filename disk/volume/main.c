@@ -27,7 +27,10 @@
 #include <time.h>
 
 #define EXIT_USAGE 64
-/* A start waits this long for holdfastd to send the volume's site replication settings. */
+/*
+ * Poll interval and number of polls while a start waits for holdfastd to send the volume's site
+ * replication settings.
+ */
 #define PAIR_WAIT_NS	20000000L
 #define PAIR_WAIT_TRIES 1000
 
@@ -48,8 +51,8 @@ static bool print_replication_state(struct volume_op *w)
 	struct drbd_state d, site;
 	bool ahead, site_ahead;
 
-	dm_device_resume_if_abandoned(w);
-	return drbd_query_state(w, &d) && drbd_is_ahead(w, &d, &ahead) &&
+	dm_device_resume_if_left_suspended(w);
+	return drbd_query_state(w, &d) && drbd_was_written_without_peer(w, &d, &ahead) &&
 	       printf("state %d %" PRIu64 "\n", ahead, d.behind_kib) > 0 &&
 	       site_query_drbd(w, &site, &site_ahead) &&
 	       printf("site %d %" PRIu64 "\n", site_ahead, site.behind_kib) > 0;
@@ -66,8 +69,11 @@ static bool print_space_and_snapshots(struct volume_op *w)
 	return lvm_print_snapshots(w);
 }
 
-/* DRBD must release an old replica before it gets new metadata. */
-static bool discard_replica_before_move(struct volume_op *w)
+/*
+ * If a replica is moved to this node and an older one still exists here, takes DRBD down on the old
+ * one, so that it can get new metadata.
+ */
+static bool release_obsolete_replica(struct volume_op *w)
 {
 	struct drbd_state d;
 	bool recreate;
@@ -83,7 +89,7 @@ static bool discard_replica_before_move(struct volume_op *w)
 
 static bool create_and_attach_replica(struct volume_op *w)
 {
-	return discard_replica_before_move(w) && lvm_ensure_replica(w) && drbd_bring_up(w);
+	return release_obsolete_replica(w) && lvm_ensure_replica(w) && drbd_bring_up(w);
 }
 
 static bool connect_to_peer(struct volume_op *w)
@@ -101,7 +107,10 @@ static bool disconnect_gracefully(struct volume_op *w)
 	return drbd_disconnect(w, false);
 }
 
-/* Whether DRBD has marked blocks as written only here, or would not replicate the next write. */
+/*
+ * Returns whether DRBD has marked blocks as written only on this node, or would not replicate the
+ * next write.
+ */
 static bool has_unreplicated_writes(const struct drbd_state *d)
 {
 	return d->disk == DRBD_UP_TO_DATE && !d->peer_promoted &&
@@ -109,11 +118,12 @@ static bool has_unreplicated_writes(const struct drbd_state *d)
 }
 
 /*
- * If connected, copies everything to the peer. Otherwise starts a new data generation, so that DRBD
- * copies the marked blocks at the next connection (U11c). The step queries the state itself,
- * because events report the two disks separately.
+ * Makes DRBD 8.4 replicate writes for which it has not begun a resync (U11c). If connected, it
+ * copies everything to the peer. Otherwise it starts a new data generation, so that DRBD copies the
+ * marked blocks at the next connection. The function queries DRBD's state itself, because DRBD's
+ * events report the local disk and the peer's separately.
  */
-static bool force_missed_resync(struct volume_op *w)
+static bool resync_writes_that_drbd_missed(struct volume_op *w)
 {
 	struct drbd_state d;
 	bool ahead;
@@ -126,7 +136,7 @@ static bool force_missed_resync(struct volume_op *w)
 		return true;
 	if (d.link == DRBD_CONNECTED && d.resync != RESYNC_OFF)
 		return d.resync != RESYNC_ESTABLISHED || drbd_invalidate_peer(w);
-	return drbd_is_ahead(w, &d, &ahead) &&
+	return drbd_was_written_without_peer(w, &d, &ahead) &&
 	       (ahead || (drbd_disconnect(w, true) && drbd_new_current_uuid(w)));
 }
 
@@ -138,7 +148,8 @@ static bool enlarge_all_layers(struct volume_op *w)
 	if (!lvm_ensure_replica(w) || !drbd_query_state(w, &d))
 		return false;
 	if (!d.promoted)
-		return true; /* the promoted node resizes DRBD */
+		/* only the node where the volume is promoted resizes the DRBD device */
+		return true;
 	if (d.size_kib * 1024 < needed && d.link != DRBD_CONNECTED)
 		return volume_op_fail(w, "it is enlarged when the other copy is connected");
 	if (d.size_kib * 1024 < needed && (!drbd_resize(w) || !drbd_query_state(w, &d)))
@@ -148,7 +159,10 @@ static bool enlarge_all_layers(struct volume_op *w)
 		       : volume_op_fail(w, "the other copy is not enlarged yet");
 }
 
-/* DRBD 8.4 has no event for a new size. */
+/*
+ * Enlarges the volume and prints the new sizes for the watcher, because DRBD 8.4 sends no event
+ * when a size changes.
+ */
 static bool enlarge_and_print_sizes(struct volume_op *w)
 {
 	struct drbd_state d, site;
@@ -173,7 +187,7 @@ static bool configure_site_if_promoted(struct volume_op *w)
 {
 	struct drbd_state d;
 
-	return drbd_query_state(w, &d) && (!d.promoted || site_apply_pair_settings(w, &d));
+	return drbd_query_state(w, &d) && (!d.promoted || site_apply_replication_settings(w, &d));
 }
 
 static bool remove_site_snapshot(struct volume_op *w)
@@ -200,7 +214,7 @@ static bool check_snapshot_usable(struct volume_op *w, const char *name)
 		volume_op_fail(w, "it is not known how large the volume was at snapshot %s", name));
 }
 
-/* The data that will be overwritten are first saved as a snapshot. */
+/* Lets the peer overwrite the local replica, after saving the local data as the snapshot `name`. */
 static bool discard_local_data(struct volume_op *w, const char *name)
 {
 	struct drbd_state d;
@@ -217,14 +231,14 @@ static bool discard_local_data(struct volume_op *w, const char *name)
 /* Which locks a step takes against other processes; see volume_op_lock(). */
 enum locks {
 	LOCKS_BOTH,
-	LOCKS_NONE,	     /* it only queries, or only touches the logical volume */
-	LOCKS_UNFREEZE,	     /* it resumes or aborts suspended writes (U9c) */
-	LOCKS_UNFREEZE_SITE, /* the same, for writes that wait for the other site */
+	LOCKS_NONE,	     /* the step only queries, or touches only the logical volume */
+	LOCKS_UNFREEZE,	     /* the step resumes or aborts suspended writes (U9c) */
+	LOCKS_UNFREEZE_SITE, /* the step resumes or aborts writes that wait for the other site */
 };
 
 static const struct {
 	bool (*run)(struct volume_op *w);
-	/* alternative to `run`; usually takes a snapshot name */
+	/* Used instead of `run` by steps that take an argument, usually the name of a snapshot. */
 	bool (*run_named)(struct volume_op *w, const char *name);
 	enum locks locks;
 } steps[STEP_COUNT_] = {
@@ -236,7 +250,7 @@ static const struct {
 	[STEP_REMOVE] = {.run = purge_replica},
 	[STEP_GROW] = {.run = enlarge_and_print_sizes},
 	[STEP_SKIP_INITIAL_SYNC] = {.run = drbd_skip_initial_sync},
-	[STEP_RESYNC] = {.run = force_missed_resync},
+	[STEP_RESYNC] = {.run = resync_writes_that_drbd_missed},
 	[STEP_CONNECT] = {.run = connect_to_peer},
 	[STEP_READDRESS] = {.run = drbd_disconnect_if_readdressed},
 	[STEP_FORCE_DISCONNECT] = {.run = force_disconnect, .locks = LOCKS_UNFREEZE},
@@ -306,18 +320,20 @@ static bool parse_argument(const char *arg, struct arguments *a)
 }
 
 /*
- * Returns the exit status, or -1 for an unknown action. Actions that take no lock here never wait
- * for another process.
+ * Runs the action given on the command line. Returns the exit status, or -1 for an unknown action.
+ * Actions that take no lock here never wait for another process.
  */
 static int dispatch_action(struct volume_op *w, const char *action, const struct arguments *a)
 {
 	if (strcmp(action, "start") == 0)
-		return volume_op_lock(w, TOOL_LONG_TIMEOUT_US) ? sim_volume_promote(w, &a->options)
-							       : DISK_FAILED;
+		return volume_op_lock(w, TOOL_LONG_TIMEOUT_US)
+			       ? volume_start_resource(w, &a->options)
+			       : DISK_FAILED;
 	if (strcmp(action, "stop") == 0) {
 		volume_unblock_before_stop(w);
-		return volume_op_lock(w, TOOL_LONG_TIMEOUT_US) ? sim_volume_demote(w, &a->options)
-							       : DISK_FAILED;
+		return volume_op_lock(w, TOOL_LONG_TIMEOUT_US)
+			       ? volume_stop_resource(w, &a->options)
+			       : DISK_FAILED;
 	}
 	if (strcmp(action, "find") == 0)
 		return volume_probe_in_use(w);
@@ -325,7 +341,10 @@ static int dispatch_action(struct volume_op *w, const char *action, const struct
 		return volume_check_health(w);
 	if (strcmp(action, "hold") == 0)
 		return dm_device_suspend_for_snapshot(w);
-	/* fails if an older snapshot exists, which is the better one */
+	/*
+	 * This fails if the snapshot already exists. That is intended, because the older snapshot
+	 * is the better one.
+	 */
 	if (strcmp(action, "keep") == 0)
 		return lvm_create_snapshot(w, CONSISTENT_SNAPSHOT) ? 0 : DISK_FAILED;
 	if (strcmp(action, "keep-site") == 0)
@@ -337,8 +356,8 @@ static int dispatch_action(struct volume_op *w, const char *action, const struct
 }
 
 /*
- * A start waits for the site replication settings, because another site may be using the volume
- * (Y5).
+ * Reads the volume's settings file. For a start, waits until it contains the site replication
+ * settings, because another site may be using the volume (Y5).
  */
 static int load_volume_settings(const char *action, const struct arguments *a, struct volume *ret)
 {
@@ -354,14 +373,15 @@ static int load_volume_settings(const char *action, const struct arguments *a, s
 	return r;
 }
 
-/* /lib/drbd contains the internal programs of drbd-utils, such as drbdsetup-84. */
+/* Adds /lib/drbd to PATH. It contains the internal programs of drbd-utils, such as drbdsetup-84. */
 static void add_drbd_dir_to_path(void)
 {
 	const char *path = getenv("PATH");
 	char more[PATH_MAX];
 
 	if (path && snprintf(more, sizeof more, "%s:/lib/drbd", path) < (int)sizeof more)
-		(void)setenv("PATH", more, 1); /* on ENOMEM, the commands are merely slower */
+		/* if this fails, the DRBD commands are merely slower */
+		(void)setenv("PATH", more, 1);
 }
 
 static int run_volume_action(const char *action, const struct arguments *a)
@@ -401,7 +421,8 @@ int main(int argc, char **argv)
 		if (!parse_argument(argv[i], &a))
 			return EXIT_USAGE;
 	if (argc > 1 && a.directory) {
-		(void)mkdir(a.directory, 0700); /* errors other than EEXIST show when it is used */
+		/* any error other than EEXIST will show when the directory is used */
+		(void)mkdir(a.directory, 0700);
 		if (strcmp(argv[1], "watch") == 0)
 			r = volume_run_watcher(a.directory, STDIN_FILENO) < 0 ? DISK_FAILED : 0;
 		else if (a.id)

@@ -17,8 +17,9 @@
 #define EXIT_USAGE 64
 
 /*
- * The peer or the other site is about to overwrite this replica, so its last consistent state is
- * saved if there is space (U14). A failure must not prevent the resync.
+ * Takes a snapshot of the replica's last consistent state, if there is space, before the peer or
+ * the other site overwrites it in a resync (U14). A failure is ignored, because it must not prevent
+ * the resync.
  */
 static void snapshot_before_resync(const char *directory, uint32_t id, bool site)
 {

@@ -43,46 +43,55 @@ const char *replica_step_to_string(enum replica_step step)
 /* ---- choosing the next step ---- */
 
 /*
- * Completes a stop that failed. Other nodes have not waited for it (U10), and nothing else retries
- * it.
+ * Returns the step that completes a failed stop of the volume, if there was one. Other nodes have
+ * not waited for that stop (U10), and nothing else retries it.
  */
-static enum replica_step plan_finish_stop(const struct replica *c)
+static enum replica_step plan_retry_of_failed_stop(const struct replica *c)
 {
 	return c->listed && c->stop_abandoned && c->drbd.promoted ? STEP_FINISH_STOP : STEP_NONE;
 }
 
 /*
- * The volume is no longer used, or this node is leaving. A promoted replica must be stopped first.
+ * Returns the next step for taking the replica down, because the volume is no longer used or this
+ * node is leaving. A promoted replica must be stopped first.
  */
 static enum replica_step plan_teardown(const struct replica *c)
 {
-	if (c->needs_resync) /* this process may exit soon, so DRBD must record it */
+	/* record the missed writes in DRBD now, because this process may exit soon */
+	if (c->needs_resync)
 		return STEP_RESYNC;
 	if (c->drbd.promoted)
-		return plan_finish_stop(c);
+		return plan_retry_of_failed_stop(c);
 	if (c->drbd.up)
 		return STEP_DOWN;
 	return c->listed && c->settings.target_state == VOLUME_PURGED && !c->removed ? STEP_REMOVE
 										     : STEP_NONE;
 }
 
-/* The directive must respond to the current state, and not to an older one (U4). */
-static bool may_resume_standalone(const struct replica *c)
+/*
+ * Returns whether the core allows the blocked writes to continue without the peer. The permission
+ * counts only if it responds to the replica's current state, and not to an older one (U4).
+ */
+static bool may_resume_writes_without_peer(const struct replica *c)
 {
 	return c->drbd.promoted && c->drbd.frozen && c->directive.allow_standalone &&
 	       c->directive.change == c->change;
 }
 
 /*
- * Disconnect first. Otherwise the peer could return and be lost again before the kernel gets the
- * command to continue without it.
+ * Returns the next step towards resuming writes without the peer. DRBD is disconnected first.
+ * Otherwise the peer could return and be lost again before the kernel gets the command to continue
+ * without it.
  */
 static enum replica_step plan_resume_io(const struct replica *c)
 {
 	return c->drbd.link == DRBD_STANDALONE ? STEP_RESUME_IO : STEP_FORCE_DISCONNECT;
 }
 
-/* Closes a connection that the directive does not allow. A promotion may be waiting for that. */
+/*
+ * Returns the step that closes the connection to the peer if the core does not allow one. A
+ * promotion may be waiting for that.
+ */
 static enum replica_step plan_disconnect(const struct replica *c)
 {
 	if (!c->directive.number || c->directive.link || c->drbd.link == DRBD_STANDALONE)
@@ -105,7 +114,10 @@ static enum replica_step plan_connection_step(const struct replica *c)
 		return STEP_NONE;
 	if (plan_is_resync_stuck(d) && !c->peer_removed)
 		return STEP_RESYNC;
-	/* The promoted side marks the removed replica as outdated, so that no write blocks. */
+	/*
+	 * The peer's replica has been removed. Disconnect gracefully, which marks that replica as
+	 * outdated, so that no write blocks.
+	 */
 	if (c->peer_removed && d->promoted && d->link == DRBD_CONNECTED)
 		return STEP_DISCONNECT;
 	if (c->addresses_changed && d->link != DRBD_STANDALONE)
@@ -133,7 +145,10 @@ static bool is_replica_too_small(const struct replica *c)
 				     needs_drbd_resize(&c->pair.drbd, c->settings.bytes)));
 }
 
-/* A promoted replica that has lost its disk may reattach it only while the peer can update it. */
+/*
+ * Returns whether the local disk may be attached. A promoted replica that has lost its disk may
+ * reattach it only while the peer can bring it up to date.
+ */
 static bool may_attach_disk(const struct drbd_state *d)
 {
 	return !d->promoted || (d->link == DRBD_CONNECTED && d->peer_disk == DRBD_UP_TO_DATE);
@@ -149,9 +164,11 @@ static enum replica_step plan_maintenance_step(const struct replica *c)
 	step = plan_connection_step(c);
 	if (step != STEP_NONE)
 		return step;
-	if (d->promoted && d->frozen) /* a directive to resume is imminent, and LVM is slow (U9c) */
+	/* start no slow LVM step now: permission to resume writes is imminent (U9c) */
+	if (d->promoted && d->frozen)
 		return STEP_NONE;
-	if (!c->snapshots_listed) /* first, so that a hung LVM blocks the step that can be killed */
+	/* list before growing, so that a hung LVM blocks only a step that can be killed */
+	if (!c->snapshots_listed)
 		return STEP_LIST;
 	if (is_replica_too_small(c))
 		return STEP_GROW;
@@ -162,8 +179,9 @@ static enum replica_step plan_maintenance_step(const struct replica *c)
 }
 
 /*
- * The local data may be from a replica before the move, and are then worthless (U17). A promoted
- * replica is never in that state.
+ * Returns whether a replica has been moved to this node and has not been given new metadata yet.
+ * Any local data are then left from an earlier replica, and are worthless (U17). This is never true
+ * of a promoted replica.
  */
 static bool needs_new_metadata(const struct replica *c)
 {
@@ -179,12 +197,12 @@ enum replica_step plan_next_replica_step(const struct replica *replica)
 		return plan_teardown(replica);
 	if (needs_new_metadata(replica))
 		return STEP_UP;
-	if (may_resume_standalone(replica))
+	if (may_resume_writes_without_peer(replica))
 		return plan_resume_io(replica);
 	if (plan_disconnect(replica) != STEP_NONE)
 		return plan_disconnect(replica);
-	if (plan_finish_stop(replica) != STEP_NONE)
-		return plan_finish_stop(replica);
+	if (plan_retry_of_failed_stop(replica) != STEP_NONE)
+		return plan_retry_of_failed_stop(replica);
 	if (replica->needs_resync)
 		return STEP_RESYNC;
 	return replica->queried ? plan_maintenance_step(replica) : STEP_QUERY;
@@ -197,8 +215,9 @@ static bool is_peer_in_sync(const struct drbd_state *d)
 }
 
 /*
- * The sites also connect after a split brain, until one discards its data. DRBD accepts that option
- * only when it begins to connect, and not while promoted, so an earlier attempt is ended first.
+ * Returns the next step for the connection between the sites. They try to connect even after a
+ * split brain, until one of them discards its data. DRBD accepts the option to discard only when it
+ * begins to connect, and not while promoted, so an earlier connection attempt is ended first.
  */
 static enum replica_step plan_site_link_step(const struct site_replication *p)
 {
@@ -225,8 +244,8 @@ enum replica_step plan_next_site_step(const struct replica *replica)
 	    d->link != DRBD_CONNECTED && p->snapshot_wall_us)
 		return STEP_SITE_RESTORE;
 	/*
-	 * Replication is paused. STEP_SITE_CONFIGURE would wait for a program that hangs in the
-	 * blocked writes (U9c).
+	 * Replication was paused while writes are blocked, so disconnect first. STEP_SITE_CONFIGURE
+	 * would wait for a program that hangs in the blocked writes (U9c).
 	 */
 	if (d->frozen && !p->desired.wait && !p->desired.link)
 		return STEP_SITE_DISCONNECT;
@@ -247,12 +266,12 @@ enum replica_step plan_next_site_step(const struct replica *replica)
 }
 
 /*
- * A directive does not count as executed while a step runs, because that step may be for an older
- * one.
+ * Returns whether the core's newest instructions for the replica have been carried out. That is
+ * never assumed while a step is running, because the step may be for older instructions.
  */
 static bool is_directive_executed(const struct replica *c)
 {
-	return !c->busy && !may_resume_standalone(c) &&
+	return !c->busy && !may_resume_writes_without_peer(c) &&
 	       (c->directive.link || c->drbd.link == DRBD_STANDALONE);
 }
 
@@ -267,7 +286,7 @@ static uint8_t derive_replica_state(const struct replica *c)
 	switch (d->disk) {
 	case DRBD_DISKLESS:
 		if (c->settings.target_state != VOLUME_IN_USE && !c->removed)
-			return REPLICA_OUTDATED; /* it exists, but cannot be used */
+			return REPLICA_OUTDATED; /* the replica still exists, but cannot be used */
 		return d->up ? REPLICA_FAILED : REPLICA_NONE;
 	case DRBD_DISK_FAILED:
 		return REPLICA_FAILED;
@@ -281,7 +300,8 @@ static uint8_t derive_replica_state(const struct replica *c)
 	case DRBD_DISK_TRANSIENT:
 	case DRBD_DISK_UNKNOWN:
 	default:
-		return c->reported_state; /* a transient state; keep the last one */
+		/* a transient disk state; repeat the last reported state */
+		return c->reported_state;
 	}
 }
 
@@ -294,7 +314,10 @@ static uint8_t resync_percent(const struct drbd_state *d, uint64_t total_kib)
 	return left < total_kib ? (uint8_t)(100 - left * 100 / total_kib) : 0;
 }
 
-/* DRBD's devices are larger than the volume, because LVM rounds sizes up. */
+/*
+ * Returns the size in bytes up to which the volume can be used. The size of the DRBD device is only
+ * an upper limit, because LVM rounds sizes up.
+ */
 static uint64_t usable_volume_size(const struct replica *c)
 {
 	uint64_t device = (c->pair.drbd.up ? &c->pair.drbd : &c->drbd)->size_kib * 1024;
@@ -329,8 +352,8 @@ void plan_build_replica_report(const struct replica *replica, struct volume_repo
 }
 
 /*
- * Repeats the last report until the settings are applied, so that holdfastd never sees half a
- * change.
+ * Builds the report on the replication to another site. While new settings are being applied, the
+ * last report is repeated, so that holdfastd never sees a half-applied change.
  */
 bool plan_build_site_report(const struct replica *replica, struct volume_pair_report *ret)
 {
@@ -343,7 +366,8 @@ bool plan_build_site_report(const struct replica *replica, struct volume_pair_re
 		memcpy(ret, &p->last_report, sizeof *ret);
 		return true;
 	}
-	memset(ret, 0, sizeof *ret); /* it is compared with memcmp() */
+	/* clear the padding too, because reports are compared with memcmp() */
+	memset(ret, 0, sizeof *ret);
 	ret->kind = VOLUME_MESSAGE_PAIR_REPORT;
 	ret->id = replica->settings.id;
 	ret->percent = 100;
@@ -355,7 +379,7 @@ bool plan_build_site_report(const struct replica *replica, struct volume_pair_re
 	ret->serves = d->promoted;
 	ret->connected = d->link == DRBD_CONNECTED && d->resync != RESYNC_OFF;
 	ret->in_sync = is_peer_in_sync(d) && d->disk == DRBD_UP_TO_DATE;
-	/* A promoted side may write at any time. */
+	/* A promoted site counts as having newer data, because it may write at any time. */
 	ret->ahead = !ret->in_sync && (d->promoted || p->ahead);
 	ret->written = !ret->in_sync && p->ahead_known && p->ahead;
 	ret->consistent = d->disk >= DRBD_OUTDATED;

@@ -31,7 +31,7 @@ static bool is_flag_set(const char *flag)
 	return *flag == '1';
 }
 
-/* Calls `act` with the inter-site resource as the current volume. */
+/* Calls `act` with w->v temporarily set to the inter-site DRBD resource `site`. */
 static bool run_on_site_resource(struct volume_op *w, const struct volume *site,
 				 bool (*act)(struct volume_op *w))
 {
@@ -56,7 +56,10 @@ static bool query_site_resource(struct volume_op *w, const struct volume *site,
 	return known;
 }
 
-/* Returns false if the inter-site resource does not exist on this node. */
+/*
+ * Describes the volume's inter-site DRBD resource in *ret. Returns false if that resource does not
+ * exist on this node.
+ */
 static bool find_site_resource(const struct volume *v, struct volume *ret)
 {
 	volume_make_site_resource(v, ret);
@@ -70,7 +73,7 @@ static bool query_site_state_and_ahead(struct volume_op *w, const struct volume 
 	bool known;
 
 	w->v = site;
-	known = drbd_query_state(w, ret) && drbd_is_ahead(w, ret, ret_ahead);
+	known = drbd_query_state(w, ret) && drbd_was_written_without_peer(w, ret, ret_ahead);
 	w->v = v;
 	return known;
 }
@@ -87,7 +90,10 @@ bool site_query_drbd(struct volume_op *w, struct drbd_state *ret, bool *ret_ahea
 
 /* ---- the backing device ---- */
 
-/* Sizes the mapping for a volume of `bytes`. Only a new device has to wait for udev. */
+/*
+ * Creates or resizes the dm-linear device under the inter-site resource, for a volume of `bytes`.
+ * Only the creation has to wait for udev.
+ */
 static bool map_site_backing_device(struct volume_op *w, const struct volume *site, uint64_t bytes)
 {
 	static const char error_prefix[] = "cannot prepare the copy for another site";
@@ -108,14 +114,15 @@ static int check_site_metadata(struct volume_op *w, const struct volume *site)
 	int found;
 
 	w->v = site;
-	found = drbd_check_pair_metadata(w);
+	found = drbd_check_site_metadata_uuid(w);
 	w->v = v;
 	return found;
 }
 
 /*
- * The metadata follow the size that the volume had when they were written, so try all earlier sizes
- * too. `capacity` is that of the replicas. Returns the result of drbd_check_pair_metadata().
+ * Searches for the metadata of the inter-site resource. Their position depends on the size that the
+ * volume had when they were written, so all earlier sizes are tried too. `capacity` is the size of
+ * the replicas in bytes. Returns 1 if the metadata were found, 0 if not, or -1 on error.
  */
 static int search_site_metadata(struct volume_op *w, const struct volume *site, uint64_t capacity)
 {
@@ -138,12 +145,14 @@ static int search_site_metadata(struct volume_op *w, const struct volume *site, 
 	return 0;
 }
 
-/* For a new pair. All data will have to be copied. */
+/*
+ * Creates the metadata for a new replication to another site. All data will then have to be copied.
+ */
 static bool create_site_metadata(struct volume_op *w, const struct volume *site)
 {
 	return map_site_backing_device(w, site, w->v->size) &&
 	       run_on_site_resource(w, site, drbd_create_metadata) &&
-	       run_on_site_resource(w, site, drbd_tag_metadata_with_pair);
+	       run_on_site_resource(w, site, drbd_write_site_metadata_uuid);
 }
 
 int site_lock_for_restore(struct volume_op *w)
@@ -164,7 +173,7 @@ static bool bring_up_site_resource(struct volume_op *w, const struct volume *sit
 {
 	_cleanup_close_ int lock = site_lock_for_restore(w);
 	int found = lock < 0 ? -1 : search_site_metadata(w, site, capacity),
-	    r = volume_record_pair_uuid(w->v);
+	    r = volume_save_replication_uuid(w->v);
 
 	if (r < 0)
 		return volume_op_fail(w, "cannot write to %.40s: %.32s", w->v->directory,
@@ -176,8 +185,8 @@ static bool bring_up_site_resource(struct volume_op *w, const struct volume *sit
 /* ---- source and target roles ---- */
 
 /*
- * `primary --force` is safe here, because the daemons have established that this site's data are
- * authoritative.
+ * Promotes the inter-site resource, with `primary --force` if its metadata are new or outdated.
+ * That is safe, because the daemons have established that this site's data are authoritative.
  */
 static bool promote_site_resource(struct volume_op *w, const struct drbd_state *d)
 {
@@ -208,8 +217,8 @@ static bool become_source_site(struct volume_op *w)
 }
 
 /*
- * Demotes this end once the other site has all writes. If disconnected, DRBD records the missing
- * ones.
+ * Demotes the inter-site resource once the other site has received all writes. If the sites are
+ * disconnected, DRBD records which writes the other site lacks.
  */
 static bool flush_and_demote(struct volume_op *w)
 {
@@ -221,7 +230,10 @@ static bool flush_and_demote(struct volume_op *w)
 		 dm_device_retry_killing_users(w, w->v->device, false, drbd_demote)));
 }
 
-/* The writes that the other site lacks are copied when the volume is next in use. */
+/*
+ * Demotes the inter-site resource without waiting for the other site. The writes that it lacks are
+ * copied when the volume is next in use.
+ */
 static bool demote_without_flush(struct volume_op *w)
 {
 	struct drbd_state d;
@@ -231,16 +243,16 @@ static bool demote_without_flush(struct volume_op *w)
 }
 
 /*
- * The public device is first remapped directly onto the replicas, so that its users are not
- * disturbed.
+ * Ends the replication to another site by removing the inter-site resource. The device that
+ * services use is first remapped directly onto the replicas, so that they are not disturbed.
  */
-static bool dissolve_pair(struct volume_op *w, const struct drbd_state *lower, bool serves)
+static bool end_site_replication(struct volume_op *w, const struct drbd_state *lower, bool serves)
 {
 	return (!serves || dm_device_map_and_publish(w, lower->size_kib)) &&
 	       site_remove_resource(w, false);
 }
 
-bool site_apply_pair_settings(struct volume_op *w, const struct drbd_state *lower)
+bool site_apply_replication_settings(struct volume_op *w, const struct drbd_state *lower)
 {
 	bool serves = is_flag_set(w->v->serves) || !is_flag_set(w->v->told);
 	struct volume site;
@@ -250,10 +262,10 @@ bool site_apply_pair_settings(struct volume_op *w, const struct drbd_state *lowe
 	if (!serves && !dm_device_remove(w, false))
 		return false;
 	if (!*w->v->pair)
-		return dissolve_pair(w, lower, serves);
-	/* One pair has ended and another begun, and the resource still belongs to the first. */
-	if (find_site_resource(w->v, &site) && !volume_pair_uuid_matches(w->v) &&
-	    !dissolve_pair(w, lower, serves))
+		return end_site_replication(w, lower, serves);
+	/* Remove an inter-site resource that still belongs to an earlier site replication. */
+	if (find_site_resource(w->v, &site) && !volume_replication_uuid_matches(w->v) &&
+	    !end_site_replication(w, lower, serves))
 		return false;
 	if (!query_site_resource(w, &site, &d) ||
 	    ((!d.up || d.disk == DRBD_DISKLESS) &&
@@ -280,7 +292,7 @@ static bool take_down_site_resource(struct volume_op *w)
 {
 	struct drbd_state d;
 
-	/* udev may have it open */
+	/* The removal of the backing device is retried, because udev may have it open. */
 	return drbd_query_state(w, &d) && (!d.up || drbd_take_down(w)) &&
 	       dm_device_retry_killing_users(w, w->v->backing, false, remove_site_backing_device);
 }
@@ -308,8 +320,9 @@ static bool connect_discarding_data(struct volume_op *w)
 }
 
 /*
- * Saves data that the other site never had and will overwrite. The name contains the first digits
- * of DRBD's generation UUID, so that repeated attempts create only one snapshot.
+ * Takes a snapshot of local data that the other site never received and is about to overwrite. The
+ * name contains the first digits of DRBD's generation UUID, so that repeated attempts create only
+ * one snapshot.
  */
 static void snapshot_diverged_data(struct volume_op *w, const char *uuids)
 {
@@ -333,13 +346,13 @@ bool site_connect_resource(struct volume_op *w)
 	if (!site_query_drbd(w, &d, &lost))
 		return false;
 	(void)snprintf(uuids, sizeof uuids, "%.7s",
-		       w->output); /* DRBD's, read by site_query_drbd() */
+		       w->output); /* DRBD's generation UUIDs, as read by site_query_drbd() */
 	if (!d.up || d.link != DRBD_STANDALONE)
 		return true;
 	volume_make_site_resource(w->v, &site);
 	/*
-	 * Discard even if this side is no longer ahead, as after an interrupted attempt. Otherwise
-	 * the sites would find the same split brain again.
+	 * Discard the local data even if DRBD no longer shows local writes, as after an interrupted
+	 * attempt. Otherwise the sites would find the same split brain again.
 	 */
 	discard = is_flag_set(w->v->discard) && !d.promoted;
 	if (discard && lost)
@@ -348,7 +361,10 @@ bool site_connect_resource(struct volume_op *w)
 				    discard ? connect_discarding_data : connect_keeping_data);
 }
 
-/* Writes must not wait for a site that is deliberately disconnected. */
+/*
+ * Disconnects from the other site and resumes blocked writes, which must not wait for a site that
+ * is deliberately disconnected.
+ */
 static bool disconnect_and_resume_io(struct volume_op *w)
 {
 	struct drbd_state d;
@@ -396,8 +412,10 @@ bool site_abort_blocked_writes(struct volume_op *w)
 }
 
 /*
- * DRBD detects no split brain if the source of a resync was disconnected before it learned of the
- * end, and kept writing. The only sign is then that this side is ahead.
+ * Takes snapshots before a resync from the other site overwrites the volume: of the last consistent
+ * state, and of any writes that the other site never received. Such writes can exist although DRBD
+ * detects no split brain, if this site was the source of a resync, was disconnected before it
+ * learned that the resync had ended, and kept writing.
  */
 bool site_snapshot_before_resync(struct volume_op *w)
 {
@@ -425,8 +443,9 @@ bool site_is_inconsistent(struct volume_op *w)
 }
 
 /*
- * Copies from the beginning to the end, where the metadata are. Until those are restored, they mark
- * the data as inconsistent, so an interrupted restore starts again.
+ * Restores the snapshot SITE_SNAPSHOT over inconsistent data. The metadata are at the end of the
+ * device and are copied last. Until then they mark the data as inconsistent, so an interrupted
+ * restore starts again.
  */
 bool site_restore_snapshot(struct volume_op *w)
 {

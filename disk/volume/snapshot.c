@@ -10,12 +10,13 @@
 #include <unistd.h>
 
 #define CHUNK_SIZE (4 << 20)
-#define UNIT	   (64 << 10) /* unit of comparison; unchanged units use no space in the pool */
-#define ALIGN	   4096
+/* bytes compared at a time; equal pieces are not written, and use no space in the pool */
+#define UNIT  (64 << 10)
+#define ALIGN 4096
 
 /* ---- mounting ---- */
 
-/* A mount would hide the contents of the directory. */
+/* Returns whether `path` is an empty directory. A mount would hide any contents. */
 static bool is_empty_directory(const char *path)
 {
 	DIR *directory = opendir(path);
@@ -30,7 +31,10 @@ static bool is_empty_directory(const char *path)
 	return n == 0;
 }
 
-/* XFS refuses to mount a file system whose UUID is already mounted, so it needs "nouuid". */
+/*
+ * Returns whether the device holds XFS. Its snapshots need the mount option "nouuid", because XFS
+ * refuses to mount a file system whose UUID is already mounted.
+ */
 static bool is_xfs(const char *device)
 {
 	_cleanup_close_ int fd = open(device, O_RDONLY | O_CLOEXEC);
@@ -56,8 +60,8 @@ bool snapshot_mount_readonly(struct volume_op *w, const char *name)
 /* ---- rolling back ---- */
 
 /*
- * Bypasses the page cache, so as not to evict the service's data. In-memory file systems do not
- * support O_DIRECT.
+ * Opens a file with O_DIRECT, so that copying does not evict the service's data from the page
+ * cache. Falls back to a normal open on in-memory file systems, which do not support O_DIRECT.
  */
 static int open_direct(const char *path, int flags)
 {
@@ -128,10 +132,10 @@ static bool write_snapshot_to_volume(struct volume_op *w, const char *from, uint
 }
 
 /*
- * Writes through DRBD, so that the other replica receives the data like any other write. A second
- * attempt skips the blocks that are already written. The public device link is created here at the
- * end, because the cluster starts the users as soon as the configuration shows the rollback as
- * done.
+ * Rolls the volume back to the snapshot `name`. The data are written through DRBD, so that the
+ * other replica receives them like any other write. A second attempt skips the blocks that are
+ * already written. At the end, this function creates the link to the volume's device, because the
+ * cluster starts the services as soon as the configuration shows the rollback as done.
  */
 bool snapshot_roll_back_volume(struct volume_op *w, const char *name)
 {

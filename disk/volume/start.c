@@ -8,7 +8,10 @@
 
 /* ---- start ---- */
 
-/* Checks that the conditions under which the cluster made its decision still hold. */
+/*
+ * Checks that DRBD is still in the state on which the cluster based its decision to promote this
+ * replica.
+ */
 static bool check_promotion_preconditions(struct volume_op *w, const struct drbd_state *d,
 					  const struct start_stop_options *options)
 {
@@ -22,7 +25,10 @@ static bool check_promotion_preconditions(struct volume_op *w, const struct drbd
 	return !d->peer_promoted || volume_op_fail(w, "it is still in use on the other node");
 }
 
-/* Writes must not be withheld from a peer that believes that it is up to date (U11c). */
+/*
+ * Starts a full resync if the peer is connected and inconsistent but DRBD 8.4 has not begun one.
+ * Otherwise writes would be withheld from a peer that believes that it is up to date (U11c).
+ */
 static bool restart_stuck_resync(struct volume_op *w, const struct drbd_state *d)
 {
 	return !plan_is_resync_stuck(d) || !drbd_is_version_84() || drbd_invalidate_peer(w);
@@ -39,7 +45,7 @@ static bool promote_replica(struct volume_op *w, const struct start_stop_options
 	return drbd_promote(w, options->force);
 }
 
-int sim_volume_promote(struct volume_op *w, const struct start_stop_options *options)
+int volume_start_resource(struct volume_op *w, const struct start_stop_options *options)
 {
 	struct drbd_state d;
 
@@ -52,18 +58,19 @@ int sim_volume_promote(struct volume_op *w, const struct start_stop_options *opt
 			    !restart_stuck_resync(w, &d) || !promote_replica(w, options)))
 		return DISK_FAILED;
 	/*
-	 * The start also fails if only the device cannot be created, and the volume is then stopped
-	 * before another node may have it. The exception is inconsistent data from another site,
-	 * which get their device once they are consistent again.
+	 * The start fails even if only the volume's device cannot be created; the volume is then
+	 * stopped before another node may use it. The exception is a volume with inconsistent data
+	 * from another site, which gets its device once the data are consistent again.
 	 */
-	return site_apply_pair_settings(w, &d) || site_is_inconsistent(w) ? 0 : DISK_FAILED;
+	return site_apply_replication_settings(w, &d) || site_is_inconsistent(w) ? 0 : DISK_FAILED;
 }
 
 /* ---- stop ---- */
 
 /*
- * The blocked writes complete successfully here, although they are not replicated. Their processes
- * are therefore killed first, and the other site must be disconnected (U7, Y3c).
+ * Ends the writes that DRBD has suspended, without making them persistent. They complete
+ * successfully on this node although they are not replicated, so the writing processes are killed
+ * first, and the other site must be disconnected (U7, Y3c).
  */
 bool volume_abort_blocked_writes(struct volume_op *w)
 {
@@ -80,8 +87,9 @@ void volume_unblock_before_stop(struct volume_op *w)
 
 	w->unfreezes_site = true;
 	/*
-	 * Blocked I/O within the cluster is ended first, by VOLUME_ABORT_IO. Any failure here
-	 * recurs in the stop.
+	 * Abort only the writes that wait for the other site. Writes that wait for the peer within
+	 * the cluster are ended first, by VOLUME_ABORT_IO. Errors are ignored, because they recur
+	 * in the stop itself.
 	 */
 	if (volume_op_lock(w, TOOL_LONG_TIMEOUT_US) && w->io_lock < 0 && drbd_query_state(w, &d) &&
 	    !d.frozen)
@@ -110,7 +118,7 @@ static int remove_devices_and_demote(struct volume_op *w, const struct start_sto
 	return d.promoted || dm_device_exists(w->v) ? DISK_FAILED : 0;
 }
 
-int sim_volume_demote(struct volume_op *w, const struct start_stop_options *options)
+int volume_stop_resource(struct volume_op *w, const struct start_stop_options *options)
 {
 	int r;
 
@@ -124,7 +132,7 @@ int sim_volume_demote(struct volume_op *w, const struct start_stop_options *opti
 bool volume_finish_abandoned_stop(struct volume_op *w)
 {
 	return !volume_has_stop_marker(w->v) ||
-	       sim_volume_demote(w, &(struct start_stop_options){.urgent = true}) == 0;
+	       volume_stop_resource(w, &(struct start_stop_options){.urgent = true}) == 0;
 }
 
 /* ---- probe and health check ---- */
@@ -138,7 +146,10 @@ int volume_probe_in_use(struct volume_op *w)
 	return d.promoted || dm_device_exists(w->v) ? 0 : DISK_GONE;
 }
 
-/* A volume needs no public device while another site uses it, or during a rollback. */
+/*
+ * Returns whether the device that services use is missing although it should exist. A volume needs
+ * none while another site uses it, or during a rollback.
+ */
 static bool is_public_device_missing(const struct volume *v)
 {
 	bool passive = *v->pair || (*v->told == '1' && *v->serves == '0');
@@ -150,7 +161,7 @@ int volume_check_health(struct volume_op *w)
 {
 	struct drbd_state d;
 
-	dm_device_resume_if_abandoned(w);
+	dm_device_resume_if_left_suspended(w);
 	if (!drbd_query_state_fast(w, &d))
 		return DISK_FAILED;
 	if (!d.promoted)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Finds and kills the users of a volume whose writes are blocked (U7). */
+/* Finds and kills the processes that use a volume whose writes are blocked (U7). */
 #include "disk/volume/volume.h"
 
 #include <fcntl.h>
@@ -9,14 +9,17 @@
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
 
-/* Enough to find and kill all users. Those that are blocked in a write exit only when it ends. */
+/*
+ * Number of rounds of killing, which is enough to find all processes. The rounds must be limited,
+ * because a process that is blocked in a write exits only when the write ends.
+ */
 #define KILL_ROUNDS 12
 
 #define TARGETS "/sys/kernel/config/target/core/*/*/udev_path"
 #define EXPORTS "/proc/fs/nfsd/exports"
 #define MOUNTS	"/proc/self/mountinfo"
 
-/* Whether another device, such as a logical volume, is built on it. */
+/* Returns whether another device, such as a logical volume, is stacked on this device. */
 static bool has_stacked_devices(dev_t device)
 {
 	char pattern[64];
@@ -30,7 +33,7 @@ static bool has_stacked_devices(dev_t device)
 	return any;
 }
 
-/* Whether a line of a file begins with a path that leads to the device. */
+/* Returns whether a line of `file` begins with a path that leads to the device. */
 static bool file_lists_device(const char *file, dev_t device)
 {
 	_cleanup_free_ char *line = NULL;
@@ -48,7 +51,7 @@ static bool file_lists_device(const char *file, dev_t device)
 	return found;
 }
 
-/* Whether an iSCSI or Fibre Channel target in the kernel uses it. */
+/* Returns whether an iSCSI or Fibre Channel target in the kernel exports the device. */
 static bool is_exported_as_scsi_target(dev_t device)
 {
 	bool found = false;
@@ -61,7 +64,7 @@ static bool is_exported_as_scsi_target(dev_t device)
 	return found;
 }
 
-/* Whether a directory at or below `path` is exported. */
+/* Returns whether NFS exports a directory at or below `path`. */
 static bool is_exported_by_nfs(const char *path)
 {
 	_cleanup_free_ char *line = NULL;

@@ -27,23 +27,30 @@ struct volume {
 	char here[ADDRESS_SIZE], there[ADDRESS_SIZE]; /* local and peer address, in DRBD's syntax */
 	char peer[NAME_SIZE];			      /* the other node */
 	char secret[VOLUME_LVM_SIZE];
-	uint64_t size;	/* `bytes` as a number */
-	char moved[24]; /* number of the move that brought this replica here (U17); "0": none */
-	char first[2];	/* "1" on exactly one of the two nodes */
-	char link[4];	/* saved for the next daemon */
-	/* Site replication, from struct volume_pair. Flags are "1" if set. */
-	char told[2];		     /* holdfastd has sent these settings */
-	char pair[VOLUME_PAIR_SIZE]; /* "": not paired */
+	uint64_t size; /* `bytes` as a number */
+	/* number of the move that brought this replica to this node (U17); "0": none */
+	char moved[24];
+	char first[2]; /* "1" on exactly one of the two nodes; determines the DRBD node ID */
+	char link[4];  /* which cluster link DRBD uses; saved for the next daemon */
+	/*
+	 * The settings of the replication to another site, from struct volume_pair. A flag is "1"
+	 * if it is set.
+	 */
+	char told[2];		     /* holdfastd has sent the site replication settings */
+	char pair[VOLUME_PAIR_SIZE]; /* UUID of the site replication; "": the volume has none */
 	char serves[2], sync[2], wait[2], discard[2], site_first[2];
 	char site_secret[VOLUME_LVM_SIZE];
-	/* Derived from the above. */
+	/* The remaining fields are derived from those above, and are not saved. */
 	char resource[24];   /* "hf-7", also the name of the logical volume */
-	char minor[12];	     /* of the DRBD device */
-	char device[24];     /* /dev/drbd7207 */
-	char backing[160];   /* /dev/vg0/hf-7 */
-	char dm_name[48];    /* device-mapper name of the public device */
+	char minor[12];	     /* minor number of the DRBD device */
+	char device[24];     /* path of the DRBD device, such as /dev/drbd7207 */
+	char backing[160];   /* path of DRBD's backing device, such as /dev/vg0/hf-7 */
+	char dm_name[48];    /* device-mapper name of the device that services use */
 	char directory[128]; /* VOLUME_RUN_SUBDIR below the run directory */
-	/* describes the inter-site resource; see volume_make_site_resource() */
+	/*
+	 * This structure describes the volume's inter-site DRBD resource; see
+	 * volume_make_site_resource().
+	 */
 	bool is_site_resource;
 };
 
@@ -53,68 +60,81 @@ void volume_init_from_settings(const struct volume_settings *settings,
 			       const struct volume_pair *pair, const char *directory,
 			       struct volume *ret);
 /*
- * Describes the inter-site resource "hf-7-site" as a volume, so that the DRBD functions work on it
- * too. Its backing device belongs to the device mapper.
+ * Describes the inter-site DRBD resource "hf-7-site" as a struct volume, so that the DRBD functions
+ * work on it too. Its backing device is a device-mapper device.
  */
 void volume_make_site_resource(const struct volume *volume, struct volume *ret);
 /* Writes the settings file. Returns 0 or -errno. */
 _must_check_ int volume_write_settings(const struct volume *volume);
 /*
- * Reads the settings file. With -ENOENT, only the fields that follow from the ID and the name are
- * set.
+ * Reads the volume's settings file. Returns 0 or -errno. If the result is -ENOENT, only the fields
+ * that follow from the ID and the name are set.
  */
 _must_check_ int volume_read_settings(const char *directory, const char *id, const char *name,
 				      struct volume *ret);
 void volume_remove_run_files(const struct volume *volume);
-/* The stop marker exists if a stop has begun, has not succeeded, and no start has followed. */
+/*
+ * Set and test the stop marker, a file that exists if a stop of the volume has begun, has not
+ * succeeded, and no start has followed.
+ */
 void volume_set_stop_marker(const struct volume *volume, bool stopping);
 bool volume_has_stop_marker(const struct volume *volume);
-/* Whether the stop marker exists and no process is working on the volume. */
+/* Returns whether a stop of the volume is incomplete and no process is working on the volume. */
 bool volume_is_stop_abandoned(const char *directory, uint32_t id);
-/* Records that the inter-site resource belongs to the current pair. Returns 0 or -errno. */
-_must_check_ int volume_record_pair_uuid(const struct volume *volume);
-/* Returns false if the inter-site resource was created for another pair. */
-bool volume_pair_uuid_matches(const struct volume *volume);
+/*
+ * Records that the inter-site DRBD resource belongs to the currently configured site replication.
+ * Returns 0 or -errno.
+ */
+_must_check_ int volume_save_replication_uuid(const struct volume *volume);
+/*
+ * Returns false if the inter-site DRBD resource was created for another site replication than the
+ * configured one.
+ */
+bool volume_replication_uuid_matches(const struct volume *volume);
 
 /* ---- Locks and tools ---- */
 
 struct volume_op {
 	const struct volume *v;
 	/*
-	 * Each tool gets the lock as its standard input. The next holder therefore knows that no
-	 * tool of an earlier, possibly killed, process is still running in the kernel.
+	 * Descriptor of the volume's lock. Each tool inherits it as its standard input, so the next
+	 * holder knows that no tool of an earlier, possibly killed, process is still running in the
+	 * kernel.
 	 */
 	int lock;
 	/*
-	 * Replaces `lock` for tools that may block on the volume's writes. A step that unblocks
-	 * them (`unfreezes`) does not take this lock, which would deadlock (U9c).
+	 * Descriptor of a second lock, which is passed instead of `lock` to tools that may block on
+	 * the volume's suspended writes. A step that unblocks those writes (`unfreezes`) does not
+	 * take this lock, because that would deadlock (U9c).
 	 */
 	int io_lock;
 	bool unfreezes;
 	/*
-	 * The step ends the wait for the other site (Y9). Its tools may hang in the replicas below,
-	 * so they get io_lock as usual, but run without it if another process holds it.
+	 * Set if the step unblocks writes that wait for the other site (Y9). Its tools may still
+	 * hang on the replicas within the cluster, so they get `io_lock` as usual, but they run
+	 * without it if another process holds it.
 	 */
 	bool unfreezes_site;
 	bool timed_out;		     /* the last tool was killed by its timeout */
 	bool force;		     /* proceed even if data are lost */
 	const char *path;	     /* where to mount a snapshot; may be NULL */
 	char errmsg[PROC_TEXT_SIZE]; /* describes the last failure */
-	/* names the processes that a stop has terminated; "": none */
+	/* A message that names the processes that a stop has terminated; "": there were none. */
 	char killed_text[PROC_TEXT_SIZE];
-	char output[16384]; /* of the last tool, NUL-terminated */
+	char output[16384]; /* output of the last tool, NUL-terminated */
 };
 
 /* Takes the locks of the volume, waiting for at most `limit_us`. */
 bool volume_op_lock(struct volume_op *work, uint64_t limit_us);
 void volume_op_unlock(struct volume_op *work);
 
-#define TOOL_TIMEOUT_US	     (10 * USEC_PER_SEC) /* for one tool; the next is for slow ones */
+/* timeout of one tool; TOOL_LONG_TIMEOUT_US is for slow tools */
+#define TOOL_TIMEOUT_US	     (10 * USEC_PER_SEC)
 #define TOOL_LONG_TIMEOUT_US (60 * USEC_PER_SEC)
 
 /*
- * The option with the shared secret. A command that contains it is sent over netlink, without
- * running a program.
+ * The drbdsetup option that passes the shared secret. A command that contains it is sent over
+ * netlink instead of running drbdsetup.
  */
 #define DRBD_SECRET "--shared-secret="
 /* Runs a tool. Returns its exit status or -errno, like proc_run_command(). */
@@ -145,68 +165,84 @@ bool drbd_is_version_84(void);
 /* Queries the full state of the resource. */
 bool drbd_query_state(struct volume_op *work, struct drbd_state *ret);
 /*
- * Faster, but leaves out `split`, `idle` and `behind_kib`. `frozen` is also set if an administrator
- * has suspended I/O.
+ * Like drbd_query_state(), but faster. It does not fill in `split`, `idle` and `behind_kib`, and
+ * sets `frozen` also if an administrator has suspended I/O.
  */
 bool drbd_query_state_fast(struct volume_op *work, struct drbd_state *ret);
 /*
- * Sets *ret if there is a bitmap UUID, which means that the replica was written without its peer
+ * Sets *ret to whether the replica was written without its peer, which DRBD shows by a bitmap UUID
  * (U8).
  */
-bool drbd_is_ahead(struct volume_op *work, const struct drbd_state *state, bool *ret);
-/* Only for a replica that holds no data yet. */
+bool drbd_was_written_without_peer(struct volume_op *work, const struct drbd_state *state,
+				   bool *ret);
+/* Writes new DRBD metadata. Use this only for a replica that holds no data yet. */
 bool drbd_create_metadata(struct volume_op *work);
 /*
- * Checks whether the inter-site metadata belong to this pair; if not, all data must be copied
- * again. Returns 1 if they do, 0 if not, or -1 on error.
+ * Checks whether the metadata of the inter-site resource belong to the configured site replication.
+ * If they do not, all data must be copied again. Returns 1 if they do, 0 if not, or -1 on error.
  */
-int drbd_check_pair_metadata(struct volume_op *work);
-bool drbd_tag_metadata_with_pair(struct volume_op *work);
+int drbd_check_site_metadata_uuid(struct volume_op *work);
+bool drbd_write_site_metadata_uuid(struct volume_op *work);
 /* Brings the resource up with its disk, but does not connect it. */
 bool drbd_bring_up(struct volume_op *work);
 bool drbd_take_down(struct volume_op *work);
-/* With `discard`, this replica is overwritten regardless of its contents. */
+/*
+ * Connects to the peer. If `discard` is set, the peer overwrites this replica regardless of its
+ * contents.
+ */
 bool drbd_connect(struct volume_op *work, bool discard);
 /*
- * With `force`, the peer is not informed. Without it, the peer may continue standalone, and this
- * replica becomes outdated.
+ * Disconnects from the peer. If `force` is set, the peer is not informed. Otherwise the peer may
+ * continue standalone, and this replica becomes outdated.
  */
 bool drbd_disconnect(struct volume_op *work, bool force);
 /* Disconnects if the connection uses other addresses than the configured ones. */
 bool drbd_disconnect_if_readdressed(struct volume_op *w);
 bool drbd_promote(struct volume_op *work, bool force);
 bool drbd_demote(struct volume_op *work);
-/* Whether the metadata were just created, and the replica has never met a peer. */
+/*
+ * Returns whether the metadata were just created, and the replica has never been connected to a
+ * peer.
+ */
 bool drbd_has_fresh_metadata(struct volume_op *work);
 /*
- * Selects synchronous replication to the other site if the pair is configured so, or with
- * `force_sync`.
+ * Sets the DRBD protocol towards the other site. It is synchronous if the site replication is
+ * configured so or `force_sync` is set, and asynchronous otherwise.
  */
 bool drbd_set_protocol(struct volume_op *work, bool force_sync);
 /* Sets whether writes block while the other site is disconnected (Y9). */
 bool drbd_set_fencing_policy(struct volume_op *work);
-/* Waits a few seconds for the connection. */
+/* Waits a few seconds for DRBD to connect to the other site. */
 bool drbd_wait_connected(struct volume_op *work);
 /*
  * Ensures that the other site has all writes on its disk. The volume must have no active writers.
  */
 bool drbd_flush_to_remote_site(struct volume_op *work);
 /*
- * Waits until another party has closed the connection, because disconnecting from here may hang
- * (Y3c).
+ * Waits until the connection to the other site has been closed by another process, because
+ * disconnecting from this one may hang (Y3c).
  */
 bool drbd_wait_disconnected(struct volume_op *work);
-/* Lets the blocked writes complete. */
+/* Resumes I/O, so that the writes that DRBD has suspended complete. */
 bool drbd_resume_io(struct volume_op *work);
-/* The same for writes that must not persist: the disk is detached first (U7). */
+/*
+ * Like drbd_resume_io(), but detaches the disk first, so that the suspended writes do not persist
+ * (U7).
+ */
 bool drbd_detach_and_resume_io(struct volume_op *work);
 /* Declares two empty, connected replicas consistent. */
 bool drbd_skip_initial_sync(struct volume_op *work);
-/* DRBD 8.4: begins a full resync to the peer. */
+/* Begins a full resync to the peer. For DRBD 8.4 only. */
 bool drbd_invalidate_peer(struct volume_op *work);
-/* DRBD 8.4, while disconnected: makes the generation UUIDs show standalone writes. */
+/*
+ * Starts a new data generation, so that DRBD's UUIDs show that the replica was written without its
+ * peer. For DRBD 8.4 only, while disconnected.
+ */
 bool drbd_new_current_uuid(struct volume_op *work);
-/* On the promoted node: grows the device as far as both replicas allow. */
+/*
+ * Enlarges the DRBD device as far as both replicas allow. Call this on the node where the volume is
+ * promoted.
+ */
 bool drbd_resize(struct volume_op *work);
 
 /* ---- LVM ---- */
@@ -219,66 +255,81 @@ bool lvm_get_size_history(struct volume_op *work, uint64_t ret[static LVM_SIZES]
 
 /* Creates the replica, completes an interrupted creation, or enlarges it. */
 bool lvm_ensure_replica(struct volume_op *work);
-/* Sets *ret if lvm_ensure_replica() will write new metadata over an old replica. */
+/*
+ * Marks a logical volume that is left from an earlier replica for reinitialization. Sets *ret if
+ * lvm_ensure_replica() will write new metadata over it.
+ */
 bool lvm_invalidate_old_replica(struct volume_op *work, bool *ret);
-/* Whether the volume group has enough space to enlarge the volume to `bytes`. */
+/* Returns whether the volume group has enough space to enlarge the volume to `bytes`. */
 bool lvm_has_space_to_grow(struct volume_op *w, uint64_t bytes);
 #define LVM_PATH 200
 /* Removes the replica with all its snapshots. */
 bool lvm_remove_replica(struct volume_op *work);
 bool lvm_create_snapshot(struct volume_op *work, const char *name);
 bool lvm_remove_snapshot(struct volume_op *work, const char *name);
-/* Returns the size of the volume when the snapshot was made, or 0 if that is not recorded. */
+/*
+ * Stores in *ret the size that the volume had when the snapshot was made, or 0 if that is not
+ * recorded.
+ */
 bool lvm_get_snapshot_size(struct volume_op *work, const char *name, uint64_t *ret);
 /* Activates a snapshot, and returns its device in `ret`. */
 bool lvm_activate_snapshot(struct volume_op *work, const char *name, char ret[static LVM_PATH]);
 /* Prints lines "snapshot NAME SECONDS BYTES" to standard output. */
 bool lvm_print_snapshots(struct volume_op *work);
 /*
- * Returns the size and free space of the volume group or thin pool, or false if they are unknown.
+ * Gets the size and the free space, in bytes, of the volume group or thin pool. Returns false if
+ * they are unknown.
  */
 bool lvm_get_free_space(struct volume_op *work, uint64_t *ret_bytes, uint64_t *ret_free);
 
-/* ---- The public device (U1) ---- */
+/* ---- The public device, which is the device that services use (U1) ---- */
 
 bool dm_device_exists(const struct volume *volume);
-/*
- * Whether the link below VOLUME_DEVICES exists: the device was published, and not withdrawn since.
- */
+/* Returns whether the link to the volume's device exists in VOLUME_DEVICES. */
 bool dm_device_is_published(const struct volume *volume);
 /*
- * Maps the public device onto this DRBD device, even while it is in use. `capacity_kib` is DRBD's
- * size, or 0 if unknown.
+ * Maps the device that services use onto this DRBD device, even while it is in use, and creates its
+ * link in VOLUME_DEVICES. `capacity_kib` is the size of the DRBD device, or 0 if unknown.
  */
 bool dm_device_map_and_publish(struct volume_op *work, uint64_t capacity_kib);
-/* The same, without creating the public link. */
+/* Like dm_device_map_and_publish(), but does not create the link. */
 bool dm_device_map(struct volume_op *work, uint64_t capacity_kib);
-/* Removes the public device, and terminates its users; with `urgent`, at once. */
+/*
+ * Removes the device that services use, and terminates the processes that have it open. If `urgent`
+ * is set, they are killed at once.
+ */
 bool dm_device_remove(struct volume_op *work, bool urgent);
 bool dm_device_grow(struct volume_op *work);
 /*
- * Calls `act` until it succeeds, and terminates the processes that have the device `path` open.
- * Fails if the kernel uses the device, or if it does not exist.
+ * Calls `act` until it succeeds, terminating the processes that have the device `path` open if
+ * necessary. Fails if the kernel itself uses the device, or if the device does not exist.
  */
 bool dm_device_retry_killing_users(struct volume_op *work, const char *path, bool urgent,
 				   bool (*act)(struct volume_op *work));
 /* Resumes writes that a killed dm_device_suspend_for_snapshot() has left suspended. */
-void dm_device_resume_if_abandoned(struct volume_op *work);
+void dm_device_resume_if_left_suspended(struct volume_op *work);
 /* Suspends writes until standard input is closed, for at most 2 s (U14). Returns an exit status. */
 int dm_device_suspend_for_snapshot(struct volume_op *work);
 #define DM_PATH_SIZE 80
 void dm_device_path(const struct volume *volume, char ret[static DM_PATH_SIZE]);
 
-/* ---- The inter-site resource, below the public device (Y3 to Y9) ---- */
+/* ---- The inter-site DRBD resource, which lies below the public device (Y3 to Y9) ---- */
 
 /*
  * Applies the latest site replication settings on the node where the volume is promoted, and
- * creates or removes the public device accordingly. `lower` is the state of the local replica.
+ * creates or removes the device that services use accordingly. `lower` is the DRBD state of the
+ * local replica.
  */
-bool site_apply_pair_settings(struct volume_op *work, const struct drbd_state *lower);
-/* Whether the volume has its device and no site replication, so that there is nothing to set up. */
+bool site_apply_replication_settings(struct volume_op *work, const struct drbd_state *lower);
+/*
+ * Returns whether the volume has its device and no site replication, so that there is nothing to
+ * set up.
+ */
 bool site_needs_no_setup(const struct volume *volume);
-/* Takes the inter-site resource down. No device may be stacked on it any more. */
+/*
+ * Takes the inter-site DRBD resource down. The device on top of it must already have been removed
+ * or remapped.
+ */
 bool site_remove_resource(struct volume_op *work, bool urgent);
 /* Queries the state of the inter-site resource, if it exists. */
 bool site_query_drbd(struct volume_op *work, struct drbd_state *ret, bool *ret_ahead);
@@ -289,67 +340,82 @@ bool site_disconnect_resource(struct volume_op *work);
  */
 bool site_flush_writes(struct volume_op *work);
 bool site_wait_disconnected(struct volume_op *work);
-/* Ends the writes that wait for the other site, and kills the writers. */
+/* Kills the processes whose writes wait for the other site, and then releases those writes. */
 bool site_abort_blocked_writes(struct volume_op *work);
 /*
- * Called before the other site overwrites the local data. Saves them as a snapshot if they are
- * consistent.
+ * Saves the local data as a snapshot, if they are consistent, before a resync from the other site
+ * overwrites them.
  */
 bool site_snapshot_before_resync(struct volume_op *work);
-/* Whether a resync from the other site is incomplete. */
+/*
+ * Returns whether the local data are inconsistent because a resync from the other site is
+ * incomplete.
+ */
 bool site_is_inconsistent(struct volume_op *work);
 /*
- * Replaces the inconsistent data with the saved snapshot (Y7). This may take hours, and blocks no
- * other step.
+ * Replaces inconsistent data with the snapshot that was taken before the resync (Y7). This may take
+ * hours, and does not block other operations on the volume.
  */
 bool site_restore_snapshot(struct volume_op *work);
 /*
- * Excludes a second restore, and a start of the resource during one. Returns a lock descriptor, or
- * -1 if another process holds the lock.
+ * Takes the lock that prevents a second restore of a snapshot, and a start of the inter-site
+ * resource during a restore. Returns a lock descriptor, or -1 if another process holds the lock.
  */
 int site_lock_for_restore(struct volume_op *work);
-/* Grows all layers above the replica to the configured size. */
+/* Enlarges all devices that are stacked on the replica to the volume's configured size. */
 bool site_grow_resource(struct volume_op *work);
 
 /* ---- Using snapshots (U14a) ---- */
 
-/* Mounts the snapshot read-only on the operation's `path`. */
+/* Mounts the snapshot `name` read-only on work->path. */
 bool snapshot_mount_readonly(struct volume_op *work, const char *name);
 /* Writes the snapshot's data into the volume, which must be promoted here and unused. */
 bool snapshot_roll_back_volume(struct volume_op *work, const char *name);
 
-/* ---- Users ---- */
+/* ---- Processes that use the volume ---- */
 
 /*
- * Kills all users of the volume or of a file system on it, including blocked writers. Fails if the
- * kernel itself may be using it, because it would acknowledge the writes to its clients.
+ * Kills all processes that use the volume or a file system on it, including those blocked in a
+ * write. Fails if the kernel itself may be using the volume, as for NFS or iSCSI, because the
+ * kernel would acknowledge the aborted writes to its clients.
  */
 bool volume_kill_users(struct volume_op *work);
 
 /* ---- Operations of a resource of type volume. An int result is an exit status. ---- */
 
 struct start_stop_options {
-	bool standalone; /* the peer is disconnected, and the replica record says so (U6) */
-	bool force;	 /* start although the replica is not consistent (U12) */
-	bool urgent;	 /* stop: kill the users at once */
+	/* start without the peer, which the cluster has recorded as disconnected (U6) */
+	bool standalone;
+	bool force;  /* start although the replica is not consistent (U12) */
+	bool urgent; /* for a stop: kill the processes that use the volume at once */
 };
-int sim_volume_promote(struct volume_op *work, const struct start_stop_options *options);
-int sim_volume_demote(struct volume_op *work, const struct start_stop_options *options);
+int volume_start_resource(struct volume_op *work, const struct start_stop_options *options);
+int volume_stop_resource(struct volume_op *work, const struct start_stop_options *options);
 /*
- * Called before a stop waits for the locks. Ends the writes that wait for the other site and kills
- * the writers, because a tool that hangs in them holds io_lock (U9c).
+ * Kills the processes whose writes wait for the other site, and releases those writes. A stop calls
+ * this before it waits for the volume's locks, because a tool that hangs in such a write holds
+ * io_lock (U9c).
  */
 void volume_unblock_before_stop(struct volume_op *work);
-/* Completes an unfinished stop, unless the volume was started since. */
+/*
+ * Completes a stop of the volume that failed or was killed, unless the volume has been started
+ * since.
+ */
 bool volume_finish_abandoned_stop(struct volume_op *work);
 int volume_probe_in_use(struct volume_op *work);
 int volume_check_health(struct volume_op *work);
-/* Ends writes that wait for a directive that will not come, and kills the writers (U7). */
+/*
+ * Kills the processes whose writes DRBD has suspended, and ends those writes. This is used when the
+ * core will not allow them to continue without the peer (U7).
+ */
 bool volume_abort_blocked_writes(struct volume_op *work);
 
 /* ---- `holdfast-volume watch` ---- */
 
-/* Runs until holdfastd closes the socket. Returns 0 or -errno. */
+/*
+ * Manages all replicas on this node until holdfastd closes the socket `daemon_fd`. Returns 0 or
+ * -errno.
+ */
 _must_check_ int volume_run_watcher(const char *directory, int daemon_fd);
 
 #endif

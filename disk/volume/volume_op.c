@@ -2,10 +2,10 @@
 /*
  * Support for the processes that work on one volume:
  *
- *   - Its settings file in the run directory, which `holdfast-volume watch` writes.
- *     Only root can read it, because it contains the secret of the link.
- *   - The files next to it: the pair's UUID, the stop marker, and the locks.
- *   - Running the tools of LVM, DRBD and the device mapper, with locks and timeouts.
+ * - The volume's settings file in the run directory, which `holdfast-volume watch` writes. Only
+ *   root can read it, because it contains DRBD's shared secret.
+ * - The files next to it: the UUID of the site replication, the stop marker, and the locks.
+ * - Running the tools of LVM, DRBD and the device mapper, with locks and timeouts.
  */
 #include "disk/volume/volume.h"
 
@@ -67,13 +67,13 @@ static void format_drbd_address(const struct sockaddr_storage *address, unsigned
 	}
 }
 
-/* Fills in the names and paths that follow from the volume's id, name and group. */
+/* Fills in the names and paths that follow from the volume's ID, name and LVM volume group. */
 static void derive_device_names(struct volume *v, const char *directory)
 {
 	uint64_t id;
 
 	if (parse_u64(v->id, 1, UINT32_MAX, &id) < 0)
-		id = 0; /* matches no resource */
+		id = 0; /* an invalid ID becomes 0, which matches no DRBD resource */
 	if (parse_u64(v->bytes, 0, UINT64_MAX / 2, &v->size) < 0)
 		v->size = 0;
 	(void)snprintf(v->directory, sizeof v->directory, "%s", directory);
@@ -85,7 +85,7 @@ static void derive_device_names(struct volume *v, const char *directory)
 	(void)snprintf(v->dm_name, sizeof v->dm_name, "holdfast-%s", v->name);
 }
 
-static void copy_pair_settings(const struct volume_pair *p, struct volume *v)
+static void copy_site_replication_settings(const struct volume_pair *p, struct volume *v)
 {
 	const struct {
 		char *flag;
@@ -112,7 +112,7 @@ void volume_make_site_resource(const struct volume *v, struct volume *ret)
 	(void)snprintf(ret->minor, sizeof ret->minor, "%" PRIu64,
 		       VOLUME_MINOR_BASE + VOLUME_PORTS + id % VOLUME_PORTS);
 	(void)snprintf(ret->device, sizeof ret->device, "/dev/drbd%s", ret->minor);
-	/* Names chosen by users cannot begin with '+'. */
+	/* This name cannot collide with that of a volume, which cannot begin with '+'. */
 	(void)snprintf(ret->backing, sizeof ret->backing, "/dev/mapper/holdfast-+%" PRIu64, id);
 	loopback.sin_addr.s_addr = htonl(VOLUME_LOOPBACK + (uint32_t)(id % VOLUME_PORTS));
 	format_drbd_address((const struct sockaddr_storage *)&loopback, VOLUME_SITE_PORT,
@@ -142,7 +142,7 @@ void volume_init_from_settings(const struct volume_settings *s, const struct vol
 	(void)snprintf(ret->moved, sizeof ret->moved, "%" PRIu64, s->moved);
 	ret->first[0] = s->first ? '1' : '0';
 	(void)snprintf(ret->link, sizeof ret->link, "%u", s->link);
-	copy_pair_settings(pair, ret);
+	copy_site_replication_settings(pair, ret);
 	derive_device_names(ret, directory);
 }
 
@@ -200,9 +200,9 @@ int volume_read_settings(const char *directory, const char *id, const char *name
 	return 0;
 }
 
-/* ---- which pair the inter-site resource belongs to ---- */
+/* ---- which site replication the inter-site DRBD resource belongs to ---- */
 
-int volume_record_pair_uuid(const struct volume *v)
+int volume_save_replication_uuid(const struct volume *v)
 {
 	char path[PATH_MAX];
 
@@ -210,7 +210,7 @@ int volume_record_pair_uuid(const struct volume *v)
 	return file_write_atomic(path, v->pair, strlen(v->pair), NULL);
 }
 
-bool volume_pair_uuid_matches(const struct volume *v)
+bool volume_replication_uuid_matches(const struct volume *v)
 {
 	_cleanup_free_ char *text = NULL;
 	char path[PATH_MAX];
@@ -218,7 +218,10 @@ bool volume_pair_uuid_matches(const struct volume *v)
 	size_t n;
 
 	format_volume_file_path(v, ".pair", path);
-	/* Without the file, an earlier version of Holdfast has created the resource. */
+	/*
+	 * If the file is missing, an earlier version of Holdfast has created the resource; assume
+	 * that it matches.
+	 */
 	return file_load(path, sizeof v->pair, &text, &n, &mode) < 0 || strcmp(text, v->pair) == 0;
 }
 
@@ -235,7 +238,8 @@ void volume_set_stop_marker(const struct volume *v, bool stopping)
 		return;
 	}
 	fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
-	if (fd >= 0) /* without the marker, a failed stop is not completed later */
+	/* ignore an error, which only means that a failed stop is not completed later */
+	if (fd >= 0)
 		(void)close(fd);
 }
 
@@ -304,8 +308,8 @@ static bool acquire_lock_file(struct volume_op *w, const char *kind, ha_time unt
 }
 
 /*
- * Takes io-lock first. A process that waits for it must not hold the other lock, which is needed to
- * unblock the writes.
+ * Takes the volume's locks, the I/O lock first. A process that waits for the I/O lock must not hold
+ * the other lock, which is needed to unblock the writes.
  */
 bool volume_op_lock(struct volume_op *w, uint64_t limit_us)
 {
@@ -338,7 +342,10 @@ static bool is_lvm_tool(const char *program)
 	return strncmp(program, "lv", 2) == 0 || strncmp(program, "vg", 2) == 0;
 }
 
-/* Built only once, because this process runs a single step. */
+/*
+ * Returns the value for the option --config of LVM commands. It is built only once, because this
+ * process performs a single operation.
+ */
 static const char *get_lvm_config_argument(void)
 {
 	static const char times[] = "report{time_format=\"%s\"} ";
@@ -355,8 +362,8 @@ static bool is_read_only_tool(const char *program)
 }
 
 /*
- * Returns the lock that a tool gets as standard input, and thus holds for as long as it hangs in
- * the kernel, or 0 for none (U9c).
+ * Returns the lock descriptor that a tool inherits as its standard input, or 0 for none. The tool
+ * thus holds the lock for as long as it hangs in the kernel (U9c).
  */
 static int select_lock_for_tool(const struct volume_op *w, const char *program)
 {
@@ -371,7 +378,9 @@ static int select_lock_for_tool(const struct volume_op *w, const char *program)
 }
 
 /*
- * With the 8.4 module, drbdsetup of drbd-utils 9 merely runs drbdsetup-84, which doubles the time.
+ * Returns the program to run for a tool. With the DRBD 8.4 module, drbdsetup is replaced by
+ * drbdsetup-84, because the drbdsetup of drbd-utils 9 would merely run that program, which doubles
+ * the time.
  */
 static const char *resolve_tool_name(const char *name)
 {
@@ -398,15 +407,18 @@ int volume_op_run_tool(struct volume_op *w, uint64_t limit_us, const char *const
 	const char *args[ARGUMENTS + 3] = {resolve_tool_name(argv[0])};
 	size_t n = 1;
 	const struct proc_program program = {.argv = (char *const *)(uintptr_t)args,
-					     /* Every user can read the arguments of a program. */
+					     /*
+					      * Send a secret over netlink, because every user can
+					      * read the arguments of a program.
+					      */
 					     .entry = has_secret_argument(argv) ? drbd_netlink_main
 										: NULL,
 					     .name = "drbd",
 					     .input = select_lock_for_tool(w, argv[0]),
 					     .timeout_us = limit_us};
 	/*
-	 * LVM prints many warnings, for example about our filter if it has a devices file. They
-	 * must not be parsed as output.
+	 * Discard the standard error of LVM queries. LVM prints many warnings, for example about
+	 * our filter if it has a devices file, and they must not be parsed as output.
 	 */
 	struct proc_output output = {.discard_stderr = is_read_only_tool(argv[0]),
 				     .data = w->output,
@@ -427,8 +439,8 @@ int volume_op_run_tool(struct volume_op *w, uint64_t limit_us, const char *const
 }
 
 /*
- * Returns the first line or, for a line like "7207: State change failed: (-2) Need access to
- * UpToDate data", the text after the error number.
+ * Extracts the error message from a tool's output. That is the first line or, for a line like
+ * "7207: State change failed: (-2) Need access to UpToDate data", the text after the error number.
  */
 static const char *extract_tool_error(char *output)
 {
@@ -439,7 +451,10 @@ static const char *extract_tool_error(char *output)
 	return number ? number + 2 : line;
 }
 
-/* LVM waits for its locks. DRBD's metadata are 32 MiB for each TiB, and are written all at once. */
+/*
+ * Returns whether a tool needs the long timeout. LVM tools wait for LVM's locks, and drbdmeta
+ * writes 32 MiB of metadata for each TiB of the volume.
+ */
 static bool is_slow_tool(const char *program)
 {
 	return is_lvm_tool(program) || strcmp(program, "drbdmeta") == 0;

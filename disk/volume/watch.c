@@ -25,17 +25,22 @@
 #include <stdio.h>
 #include <string.h>
 
-/* Space for the current volumes, and for previous ones that are still being taken down. */
+/*
+ * Size of the table of volumes. It has room for the current volumes, and for removed ones that are
+ * still being taken down.
+ */
 #define SLOTS_MAX	(2 * VOLUMES_MAX)
 #define EVENTS_PAUSE_US USEC_PER_SEC
 #define LINE_SIZE	1024
-#define SUSPENDS_MAX	8 /* volumes suspended at the same time */
-#define OUTPUT_SIZE	8192
+/* maximum number of volumes whose writes are suspended at the same time */
+#define SUSPENDS_MAX 8
+#define OUTPUT_SIZE  8192
 
-#define STEP_LIMIT_US  (300 * USEC_PER_SEC) /* each tool has a shorter timeout */
+/* timeout of a whole step; each tool within it has a shorter one */
+#define STEP_LIMIT_US  (300 * USEC_PER_SEC)
 #define PAUSE_FIRST_US USEC_PER_SEC
 #define PAUSE_MAX_US   (60 * USEC_PER_SEC)
-/* a disk that works for this long counts as healthy */
+/* A replica's disk counts as healthy again once it has stayed attached for this long. */
 #define DISK_STABLE_US	 (300 * USEC_PER_SEC)
 #define SETTLE_US	 (200 * USEC_PER_MSEC)
 #define LIST_INTERVAL_US (300 * USEC_PER_SEC) /* maximum age of the reported free space */
@@ -43,12 +48,12 @@
 #define STOP_CHECK_US	 (5 * USEC_PER_SEC) /* maximum delay in noticing a failed stop */
 #define START_US	 (3 * USEC_PER_SEC) /* delay of STEP_SITE_CONFIGURE after a promotion */
 
-/* The reason for rejecting a command while writes are blocked (U9c). */
+/* The message with which a command is rejected while the volume's writes are blocked (U9c). */
 #define WRITES_WAIT "writes to it wait just now: try again"
 
 /*
- * A step that failed or has just run is not repeated before `retry_at`. Other steps are not
- * affected.
+ * The delay before a step is repeated. A step that has failed or has just run is not started again
+ * before `retry_at`. Other steps are not affected.
  */
 struct retry {
 	enum replica_step step;
@@ -59,7 +64,7 @@ struct retry {
 /* The progress of a resync. */
 struct progress {
 	ha_time at;
-	uint64_t kib; /* remaining at that time */
+	uint64_t kib; /* amount of data that remained to be copied at the time `at` */
 	uint64_t left_us;
 };
 
@@ -71,42 +76,54 @@ struct volume_state {
 
 	struct volume_report last_report;
 	enum replica_step running_step;
-	bool preempted; /* that step was killed for one that writes or a takeover wait for */
+	/* `running_step` was killed for a step that blocked writes or a takeover need */
+	bool preempted;
 	/*
-	 * DRBD has reported a change of the link to the peer, or to the other site, since the step
-	 * began.
+	 * Whether DRBD has reported a change of the connection to the peer, or to the other site,
+	 * since the running step began.
 	 */
 	bool link_changed, site_link_changed;
-	uint64_t creating_for_move; /* settings.moved when the newest STEP_UP began */
+	/* the number of the replica move (settings.moved) when the last STEP_UP began */
+	uint64_t creating_for_move;
 	struct proc_watch child;
 	struct proc_output output;
 	char printed[OUTPUT_SIZE];
-	/* runs STEP_SITE_RESTORE or STEP_ROLL_BACK, in parallel to other steps */
+	/*
+	 * The process that runs STEP_SITE_RESTORE or STEP_ROLL_BACK, in parallel with other steps.
+	 */
 	struct proc_watch restorer;
-	char restored[NAME_SIZE]; /* the snapshot of STEP_ROLL_BACK; "" for STEP_SITE_RESTORE */
-	bool pair_changed;	  /* replica.pair.desired has changed since the step began */
-	/* for the steps of plan_next_replica_step() and plan_next_site_step() */
+	/* the snapshot that STEP_ROLL_BACK restores; "" for STEP_SITE_RESTORE */
+	char restored[NAME_SIZE];
+	/* the site replication settings have changed since the running step began */
+	bool pair_changed;
+	/*
+	 * Retry delays for the steps on the replica (`retry`) and for those on the site replication
+	 * (`pair_retry`).
+	 */
 	struct retry retry, pair_retry;
-	ha_time up_at; /* end of the last STEP_UP */
+	ha_time up_at; /* when the last STEP_UP ended */
 	char problem[PROC_TEXT_SIZE], pair_problem[PROC_TEXT_SIZE];
-	struct volume_command command;	     /* number 0: none */
-	struct volume_command pending_abort; /* a VOLUME_ABORT_IO that runs next; number 0: none */
-	bool runs_command;		     /* the running step executes `command` */
-	ha_time queried_at;		     /* end of the last STEP_QUERY */
+	/* the pending command from holdfastd; its `number` is 0 if there is none */
+	struct volume_command command;
+	/* a VOLUME_ABORT_IO command that runs next; `number` 0: none */
+	struct volume_command pending_abort;
+	bool runs_command;  /* the running step executes `command` */
+	ha_time queried_at; /* when the last STEP_QUERY ended */
 	struct progress progress, pair_progress;
-	ha_time listed_at;	 /* end of the last STEP_LIST */
-	ha_time stop_checked_at; /* last check for an abandoned stop */
+	ha_time listed_at;	 /* when the last STEP_LIST ended */
+	ha_time stop_checked_at; /* when the last check for an incomplete stop was made */
 	uint64_t pool_bytes, pool_free;
 };
 
 /* A process that suspends the writes of one volume for a snapshot. */
 struct io_suspend {
-	uint32_t id; /* of the volume */
+	uint32_t id; /* ID of the volume */
 	struct proc_watch child;
 	struct proc_output output;
 	char printed[256];
-	int resume_fd;		 /* pipe to the child, closed to resume writes; -1: none */
-	uint32_t suspend_number; /* numbers of the commands that await a reply; 0: none */
+	int resume_fd; /* pipe to the child, closed to resume writes; -1: none */
+	/* this and `resume_number` identify commands that await a reply; 0: none */
+	uint32_t suspend_number;
 	uint32_t resume_number;
 };
 
@@ -114,19 +131,20 @@ struct volume_watcher {
 	int daemon_fd;
 	const char *directory;
 	struct volume_state *volumes[SLOTS_MAX];
-	struct proc_watch events; /* drbdsetup events2 */
+	struct proc_watch events; /* the process that runs `drbdsetup events2` */
 	struct proc_output output;
 	char line[LINE_SIZE]; /* the incomplete current line */
 	size_t filled;
-	bool has_settings;	    /* holdfastd has listed all volumes */
-	bool has_drbd_state;	    /* DRBD's initial state is complete */
-	bool mixed;		    /* changes arrived before that, so it may be partly stale */
-	struct volume_state *found; /* the volume that the current line is about */
-	bool site;		    /* the line is about its inter-site resource */
-	struct drbd_state before;   /* the state before that line */
+	bool has_settings;   /* holdfastd has listed all volumes */
+	bool has_drbd_state; /* DRBD's initial state has been read completely */
+	/* change events arrived during the initial state, which may thus be partly stale */
+	bool mixed;
+	struct volume_state *found; /* the volume that the current line of DRBD events is about */
+	bool site;		  /* the current line is about that volume's inter-site resource */
+	struct drbd_state before; /* the DRBD state before the current line was applied */
 	ha_time events_at;
 	struct io_suspend suspends[SUSPENDS_MAX];
-	bool leaving; /* reply once all volumes are down */
+	bool leaving; /* the node is leaving; reply to holdfastd once all volumes are down */
 };
 
 static struct volume_state *find_volume_state(const struct volume_watcher *w, uint32_t id)
@@ -160,7 +178,10 @@ static bool is_resyncing(const struct drbd_state *d)
 	return d->resync == RESYNC_TARGET || d->resync == RESYNC_SOURCE;
 }
 
-/* Promoted and connected, but the peer gets no writes because no resync has begun (U11c). */
+/*
+ * Returns whether the replica is promoted and connected, but its peer receives no writes because
+ * DRBD has not begun a resync (U11c).
+ */
 static bool is_withholding_writes(const struct drbd_state *d)
 {
 	return d->promoted && d->disk == DRBD_UP_TO_DATE && d->peer_disk == DRBD_INCONSISTENT &&
@@ -185,8 +206,11 @@ static void reply_to_command(int daemon_fd, uint32_t number, const char *problem
 	send_to_daemon(daemon_fd, &done, sizeof done);
 }
 
-/* Based on the clock, so that no number of an earlier process is reused. */
-static uint32_t next_change_number(const struct replica *c)
+/*
+ * Returns the number for the next reported state change. It is based on the clock, so that no
+ * number of an earlier watcher process is reused.
+ */
+static uint32_t next_state_change_number(const struct replica *c)
 {
 	uint32_t now = (uint32_t)(clock_boottime().us / USEC_PER_MSEC);
 
@@ -210,7 +234,8 @@ static void report_replica_if_changed(struct volume_state *v)
 					 : REPORT_STATE_CHANGED;
 	if (difference == REPORT_UNCHANGED)
 		return;
-	report.change = difference == REPORT_STATE_CHANGED ? next_change_number(c) : c->change;
+	report.change =
+		difference == REPORT_STATE_CHANGED ? next_state_change_number(c) : c->change;
 	c->change = report.change;
 	c->executed_directive = report.directive;
 	c->reported_state = report.replica_state;
@@ -234,7 +259,10 @@ static void report_site_if_changed(struct volume_state *v)
 	send_to_daemon(v->daemon_fd, &report, sizeof report);
 }
 
-/* The state of the volume is unknown, because DRBD does not work on this node. */
+/*
+ * Reports to holdfastd that the state of the replica is unknown, because DRBD does not work on this
+ * node.
+ */
 static void report_drbd_unavailable(struct volume_state *v, const char *problem)
 {
 	struct volume_report unknown = {.kind = VOLUME_MESSAGE_REPORT,
@@ -297,7 +325,7 @@ static struct retry *get_retry_for_step(struct volume_state *v, enum replica_ste
 	return is_site_step(step) ? &v->pair_retry : &v->retry;
 }
 
-static void back_off_step(struct volume_state *v, enum replica_step step)
+static void delay_step_retry(struct volume_state *v, enum replica_step step)
 {
 	struct retry *r = get_retry_for_step(v, step);
 
@@ -312,8 +340,8 @@ static void reset_backoff(struct retry *r)
 }
 
 /*
- * Clears an expired backoff even if its step is not next. Otherwise next_volume_deadline() would
- * stay in the past.
+ * Clears a retry delay that has expired. This is needed even if the delayed step is not the next
+ * one, or next_volume_deadline() would keep returning a time in the past.
  */
 static void expire_backoff(struct retry *r)
 {
@@ -321,16 +349,17 @@ static void expire_backoff(struct retry *r)
 		r->step = STEP_NONE;
 }
 
-/* Returns the step, or STEP_NONE while it is backed off. */
+/* Returns `step`, or STEP_NONE if its retry delay has not expired yet. */
 static enum replica_step step_unless_backed_off(struct volume_state *v, enum replica_step step)
 {
 	return step == get_retry_for_step(v, step)->step ? STEP_NONE : step;
 }
 
 /*
- * Records the end of STEP_UP. Returns true if the previous one ended less than DISK_STABLE_US ago.
+ * Records that STEP_UP has just attached the disk. Returns true if it already did so less than
+ * DISK_STABLE_US ago, which suggests that the disk keeps failing.
  */
-static bool record_up_and_check_flapping(struct volume_state *v)
+static bool record_attach_and_check_flapping(struct volume_state *v)
 {
 	ha_time before = v->up_at;
 
@@ -338,7 +367,7 @@ static bool record_up_and_check_flapping(struct volume_state *v)
 	return ha_time_since(v->up_at, before) < DISK_STABLE_US;
 }
 
-/* A successful step is not repeated at once, because DRBD has yet to report its effect. */
+/* Briefly delays the repetition of a successful step, because DRBD has yet to report its effect. */
 static void delay_step_repeat(struct volume_state *v, enum replica_step step)
 {
 	*get_retry_for_step(v, step) =
@@ -347,15 +376,21 @@ static void delay_step_repeat(struct volume_state *v, enum replica_step step)
 
 /* ---- simultaneous snapshots (U14) ---- */
 
-/* Closes the child's input, which makes it resume the writes. */
-static void release_suspend(struct io_suspend *h)
+/*
+ * Closes the standard input of the suspending child process, which makes it resume the volume's
+ * writes.
+ */
+static void resume_suspended_writes(struct io_suspend *h)
 {
 	if (h->resume_fd >= 0)
 		(void)close(h->resume_fd);
 	h->resume_fd = -1;
 }
 
-/* Returns NULL if the volume is not suspended. */
+/*
+ * Returns the entry of the process that has suspended the volume's writes, or NULL if there is
+ * none.
+ */
 static struct io_suspend *find_volume_suspend(struct volume_watcher *w, uint32_t id)
 {
 	for (size_t i = 0; i < SUSPENDS_MAX; i++)
@@ -412,7 +447,7 @@ static void poll_suspend_process(const struct volume_watcher *w, struct io_suspe
 	}
 	if (h->child.pid > 0)
 		return;
-	release_suspend(h);
+	resume_suspended_writes(h);
 	proc_find_failure_reason(h->printed, h->output.n, DISK_REASON, errmsg);
 	if (!proc_succeeded(&h->child.result) && !*errmsg)
 		(void)snprintf(errmsg, sizeof errmsg, "%s", h->child.result.text);
@@ -447,8 +482,8 @@ static void save_volume_settings(const struct volume_state *v)
 static void apply_volume_settings(struct volume_state *v, const struct volume_settings *settings)
 {
 	/*
-	 * The first settings also count as a change of addresses, because an earlier process may
-	 * have connected.
+	 * The first settings that this process receives also count as a change of addresses,
+	 * because an earlier process may have connected with other ones.
 	 */
 	for (size_t i = 0; i < 2; i++)
 		v->replica.addresses_changed |= memcmp(&v->replica.settings.replica[i].address,
@@ -463,7 +498,10 @@ static void apply_volume_settings(struct volume_state *v, const struct volume_se
 	save_volume_settings(v);
 }
 
-/* Only the end of the list shows which volumes are no longer in it. */
+/*
+ * Handles the end of holdfastd's list of volumes. Only now is it known which volumes are no longer
+ * listed.
+ */
 static void finish_settings_list(struct volume_watcher *w)
 {
 	w->has_settings = true;
@@ -494,7 +532,7 @@ static void on_directive_message(struct volume_state *v, const struct volume_dir
 	v->replica.directive = *directive;
 }
 
-static void on_pair_message(struct volume_state *v, const struct volume_pair *pair)
+static void on_site_replication_message(struct volume_state *v, const struct volume_pair *pair)
 {
 	struct site_replication *p = &v->replica.pair;
 	bool same = p->desired.kind && p->desired.serves == pair->serves &&
@@ -503,9 +541,11 @@ static void on_pair_message(struct volume_state *v, const struct volume_pair *pa
 		    strcmp(p->desired.rollback, pair->rollback) == 0;
 
 	if (*pair->uuid && strcmp(p->desired.uuid, pair->uuid) != 0)
-		p->last_report.kind = 0; /* that report was about another pair */
+		p->last_report.kind = 0; /* the last report was about another site replication */
 	if (pair->link && !p->desired.link)
-		/* holdfastd knows of the split brain, and wants to connect */
+		/*
+		 * Clear the split-brain flag: holdfastd knows of it, and wants to connect anyway.
+		 */
 		p->drbd.split = false;
 	if (!*pair->rollback)
 		p->rolled_back_to[0] = '\0';
@@ -516,7 +556,10 @@ static void on_pair_message(struct volume_state *v, const struct volume_pair *pa
 	save_volume_settings(v);
 }
 
-/* The reply to a command is a struct volume_done. */
+/*
+ * Accepts a command from holdfastd, or rejects it if another one is pending. Each command is
+ * answered with a struct volume_done.
+ */
 static void queue_volume_command(struct volume_state *v, const struct volume_command *cmd)
 {
 	if (cmd->type == VOLUME_KEEP) {
@@ -524,7 +567,9 @@ static void queue_volume_command(struct volume_state *v, const struct volume_com
 		reset_backoff(&v->retry);
 		reply_to_command(v->daemon_fd, cmd->number, "");
 	} else if (cmd->type == VOLUME_ABORT_IO && v->command.number && !v->pending_abort.number) {
-		/* keep it, because holdfastd does not repeat this command */
+		/*
+		 * Queue an abort behind the pending command, because holdfastd does not repeat it.
+		 */
 		v->pending_abort = *cmd;
 	} else if (v->command.number) {
 		reply_to_command(v->daemon_fd, cmd->number, "busy with it: try again");
@@ -542,7 +587,7 @@ static void on_resume_command(struct volume_watcher *w, const struct volume_comm
 		return;
 	}
 	h->resume_number = cmd->number;
-	release_suspend(h);
+	resume_suspended_writes(h);
 }
 
 static void on_command_message(struct volume_watcher *w, const struct volume_command *cmd)
@@ -567,7 +612,7 @@ static void on_command_message(struct volume_watcher *w, const struct volume_com
 	}
 }
 
-/* Returns false if holdfastd has exited. */
+/* Receives and handles one message from holdfastd. Returns false if holdfastd has exited. */
 static bool receive_daemon_message(struct volume_watcher *w)
 {
 	union message m;
@@ -585,15 +630,15 @@ static bool receive_daemon_message(struct volume_watcher *w)
 		on_directive_message(v, &m.directive);
 	else if (n == sizeof m.pair && m.kind == VOLUME_MESSAGE_PAIR &&
 		 (v = find_volume_state(w, m.pair.id)))
-		on_pair_message(v, &m.pair);
+		on_site_replication_message(v, &m.pair);
 	return n > 0;
 }
 
 /* ---- events from DRBD ---- */
 
 /*
- * Called when DRBD has reported a change, which is already applied to v->replica.drbd. Adjusts the
- * backoffs, and invalidates the state that a step has to query again.
+ * Reacts to a change of DRBD's state, which has already been applied to v->replica.drbd. Adjusts
+ * the retry delays, and marks the information that must be queried again.
  */
 static void on_drbd_state_change(struct volume_state *v, const struct drbd_state *before)
 {
@@ -604,18 +649,25 @@ static void on_drbd_state_change(struct volume_state *v, const struct drbd_state
 		v->link_changed = true;
 	c->peer_removed &= d->link != DRBD_STANDALONE;
 	/*
-	 * Writes may be reaching only this replica, and no DRBD state shows that after the next
-	 * connection. A resync makes up for them (U11c).
+	 * If writes are reaching only this replica, remember to resync, because no DRBD state will
+	 * show that after the next connection (U11c).
 	 */
 	c->needs_resync |= is_withholding_writes(d) && drbd_is_version_84();
 	c->needs_resync &= d->up && !is_resyncing(d);
-	if (!d->promoted) /* its next user may write, so a rollback would have to be repeated */
+	/* the volume may be written before its next promotion, so forget the rollback */
+	if (!d->promoted)
 		c->pair.rolled_back_to[0] = '\0';
-	/* Just promoted and not paired: the running start creates the device itself. */
+	/*
+	 * After the promotion of a volume without site replication, delay STEP_SITE_CONFIGURE,
+	 * because the running start creates the device itself.
+	 */
 	if (d->promoted && !before->promoted && !*c->pair.desired.uuid)
 		v->pair_retry = (struct retry){.step = STEP_SITE_CONFIGURE,
 					       .retry_at = ha_time_add(clock_boottime(), START_US)};
-	/* Once connected, STEP_CONNECT need not wait after the next disconnect. */
+	/*
+	 * The connection has succeeded, so STEP_CONNECT need not be delayed after the next
+	 * disconnect.
+	 */
 	if (d->link == DRBD_CONNECTED && d->resync != RESYNC_OFF && v->retry.step == STEP_CONNECT)
 		reset_backoff(&v->retry);
 	if (is_resyncing(d) && d->resync != before->resync) {
@@ -634,8 +686,9 @@ static void on_drbd_state_change(struct volume_state *v, const struct drbd_state
 		c->was_in_sync = d->resync == RESYNC_ESTABLISHED && d->disk == DRBD_UP_TO_DATE &&
 				 d->peer_disk == DRBD_UP_TO_DATE;
 	/*
-	 * Demoted or attached while disconnected: this replica may have been written standalone.
-	 * Only its UUIDs show that, so it is not reported until STEP_QUERY has read them.
+	 * A replica that was demoted or attached while disconnected may have been written without
+	 * its peer. Only DRBD's UUIDs show that, so nothing is reported until STEP_QUERY has read
+	 * them.
 	 */
 	if (!d->promoted && d->link != DRBD_CONNECTED &&
 	    (before->promoted ||
@@ -643,10 +696,10 @@ static void on_drbd_state_change(struct volume_state *v, const struct drbd_state
 		c->ahead_unknown = true;
 	c->ahead_unknown &= d->up; /* a resource that is down cannot be queried */
 	/*
-	 * STEP_QUERY is due for a disconnected replica that was just demoted, lost its peer while
-	 * they were not in sync, or changed its disk state. It is not due after merely losing a
-	 * peer that was in sync: the replica has not continued standalone, and a takeover must not
-	 * wait for the step.
+	 * Schedule STEP_QUERY for a disconnected replica that was just demoted, that lost its peer
+	 * while the two were not in sync, or whose disk state has changed. No query is needed after
+	 * merely losing a peer that was in sync: the replica has not been written since, and a
+	 * takeover must not wait for a query.
 	 */
 	if (!d->promoted && d->link != DRBD_CONNECTED &&
 	    (before->promoted || (before->link == DRBD_CONNECTED && !c->was_in_sync) ||
@@ -668,7 +721,10 @@ static void on_site_drbd_state_change(struct volume_state *v, const struct drbd_
 	if (is_resyncing(d) && d->resync != before->resync) {
 		p->resync_total_kib = d->behind_kib;
 		v->pair_progress = (struct progress){0};
-		/* the helper has added a snapshot */
+		/*
+		 * List the snapshots again, because holdfast-drbd takes one before an incoming
+		 * resync.
+		 */
 		v->replica.snapshots_listed &= d->resync != RESYNC_TARGET;
 	}
 	if (d->promoted != before->promoted || d->resync != before->resync ||
@@ -676,7 +732,7 @@ static void on_site_drbd_state_change(struct volume_state *v, const struct drbd_
 		p->queried = p->ahead_known = false;
 }
 
-static struct drbd_state *select_event_target(uint32_t id, bool site, void *userdata)
+static struct drbd_state *find_drbd_state_for_event(uint32_t id, bool site, void *userdata)
 {
 	struct volume_watcher *w = userdata;
 	struct drbd_state *state;
@@ -690,7 +746,10 @@ static struct drbd_state *select_event_target(uint32_t id, bool site, void *user
 	return state;
 }
 
-/* The new reader prints the full state again. */
+/*
+ * Kills `drbdsetup events2`, and schedules its restart after `pause_us`. The new process prints the
+ * full state again.
+ */
 static void restart_event_reader(struct volume_watcher *w, uint64_t pause_us)
 {
 	proc_watch_kill(&w->events);
@@ -701,7 +760,7 @@ static void restart_event_reader(struct volume_watcher *w, uint64_t pause_us)
 static void handle_event_line(struct volume_watcher *w, char *line)
 {
 	bool first = strncmp(line, "exists ", 7) == 0;
-	enum drbd_event_result result = drbd_apply_event_line(line, select_event_target, w);
+	enum drbd_event_result result = drbd_apply_event_line(line, find_drbd_state_for_event, w);
 
 	if (result == DRBD_EVENT_CHANGE) {
 		w->mixed |= !first && !w->has_drbd_state;
@@ -838,10 +897,10 @@ static void begin_step(struct volume_state *v, enum replica_step step)
 	if (step == STEP_UP)
 		v->creating_for_move = v->replica.settings.moved;
 	if (step == STEP_QUERY)
-		/* cleared again if the state changes meanwhile */
+		/* These flags are cleared again if DRBD's state changes while the query runs. */
 		v->replica.queried = v->replica.pair.queried = true;
 	if (step == STEP_READDRESS || step == STEP_CONNECT)
-		/* set again if new addresses arrive meanwhile */
+		/* The flag is set again if new addresses arrive while the step runs. */
 		v->replica.addresses_changed = false;
 	if (step == STEP_SITE_CONNECT)
 		v->replica.pair.discarding = v->replica.pair.desired.discard;
@@ -862,14 +921,20 @@ static enum replica_step step_for_command(const struct volume_state *v)
 	return v->command.number ? steps[v->command.type] : STEP_NONE;
 }
 
-/* DRBD reports the progress of a resync only on request, so STEP_QUERY is repeated. */
+/*
+ * Returns whether STEP_QUERY must be repeated to follow a resync, whose progress DRBD reports only
+ * on request.
+ */
 static bool needs_progress_query(const struct volume_state *v)
 {
 	return v->retry.step != STEP_QUERY &&
 	       (is_resyncing(&v->replica.drbd) || is_resyncing(&v->replica.pair.drbd));
 }
 
-/* No process is started for STEP_SITE_CONFIGURE if there is nothing to set up. */
+/*
+ * Returns the next step for the site replication. STEP_SITE_CONFIGURE is skipped, to save a
+ * process, if there is nothing to set up.
+ */
 static enum replica_step next_site_step(struct volume_state *v)
 {
 	enum replica_step step = step_unless_backed_off(v, plan_next_site_step(&v->replica));
@@ -885,7 +950,10 @@ static enum replica_step next_site_step(struct volume_state *v)
 		       : step;
 }
 
-/* No event reports a stop that failed or was killed, so its marker file is polled. */
+/*
+ * Checks periodically whether a stop of the volume has failed or was killed. No event reports that,
+ * so the stop's marker file is polled.
+ */
 static void check_for_abandoned_stop(struct volume_state *v, ha_time now)
 {
 	if (ha_time_since(now, v->stop_checked_at) < STOP_CHECK_US)
@@ -895,14 +963,14 @@ static void check_for_abandoned_stop(struct volume_state *v, ha_time now)
 				    volume_is_stop_abandoned(v->directory, v->replica.settings.id);
 }
 
-/* Blocked writes or a takeover are waiting for this step. */
+/* Returns whether this is a step that blocked writes or a takeover wait for. */
 static bool is_urgent_step(enum replica_step step)
 {
 	return step == STEP_RESUME_IO || step == STEP_FORCE_DISCONNECT;
 }
 
 /* Returns the step that releases writes waiting for the other site, if one is due. */
-static enum replica_step site_unfreeze_step(struct volume_state *v)
+static enum replica_step step_to_unblock_site_writes(struct volume_state *v)
 {
 	enum replica_step step = step_unless_backed_off(v, plan_next_site_step(&v->replica));
 
@@ -913,16 +981,17 @@ static enum replica_step site_unfreeze_step(struct volume_state *v)
 }
 
 /*
- * Kills a query that may hang ahead of a step that cannot wait (U9c). STEP_LIST makes LVM read all
- * disks of the machine, any of which may hang. STEP_QUERY waits for the I/O lock, which a tool that
- * hangs in blocked writes may hold.
+ * Kills a running query step if it may hang and thereby delay an urgent step (U9c). STEP_LIST makes
+ * LVM read all disks of the machine, any of which may hang. STEP_QUERY waits for the I/O lock,
+ * which a tool that hangs in blocked writes may hold.
  */
 static void preempt_blocking_query(struct volume_state *v)
 {
 	bool stops = step_for_command(v) == STEP_ABORT_IO || v->pending_abort.number;
 	bool frozen = v->replica.drbd.frozen || v->replica.pair.drbd.frozen;
 	enum replica_step next = step_unless_backed_off(v, plan_next_replica_step(&v->replica));
-	bool unfreezes = stops || is_urgent_step(next) || site_unfreeze_step(v) != STEP_NONE;
+	bool unfreezes =
+		stops || is_urgent_step(next) || step_to_unblock_site_writes(v) != STEP_NONE;
 
 	if (v->preempted ||
 	    !((v->running_step == STEP_LIST && (unfreezes || next == STEP_RESYNC)) ||
@@ -933,8 +1002,9 @@ static void preempt_blocking_query(struct volume_state *v)
 }
 
 /*
- * Returns the step of the command that may begin now. While writes are blocked, that is only the
- * command that ends them. The removal of a snapshot waits, and all others are rejected (U9c).
+ * Returns the step for the pending command, or STEP_NONE if it may not begin now. While writes are
+ * blocked, only the command that aborts them may begin. The removal of a snapshot then waits, and
+ * all other commands are rejected (U9c).
  */
 static enum replica_step next_command_step(struct volume_state *v)
 {
@@ -965,8 +1035,9 @@ static void begin_next_step(struct volume_state *v)
 	expire_backoff(&v->pair_retry);
 	v->runs_command = !is_urgent_step(step) && next_command_step(v) != STEP_NONE;
 	step = v->runs_command ? step_for_command(v) : step_unless_backed_off(v, step);
-	if ((step == STEP_QUERY || step == STEP_LIST) && site_unfreeze_step(v) != STEP_NONE)
-		step = site_unfreeze_step(v);
+	if ((step == STEP_QUERY || step == STEP_LIST) &&
+	    step_to_unblock_site_writes(v) != STEP_NONE)
+		step = step_to_unblock_site_writes(v);
 	if (step == STEP_NONE)
 		step = next_site_step(v);
 	if (step == STEP_NONE && needs_progress_query(v) &&
@@ -981,8 +1052,8 @@ static void begin_next_step(struct volume_state *v)
 /* ---- the end of a step ---- */
 
 /*
- * Records the remaining data of a resync, and estimates the time from the rate since the last
- * query.
+ * Records how much data a resync still has to copy, and estimates the remaining time from the rate
+ * since the last query.
  */
 static void update_resync_progress(struct progress *p, uint64_t left_kib, struct drbd_state *d,
 				   uint64_t *total_kib)
@@ -1010,7 +1081,7 @@ static void parse_query_output(struct volume_state *v)
 		return;
 	v->replica.ahead = ahead;
 	v->replica.ever_queried = true;
-	/* stays set if the state has changed meanwhile */
+	/* The result is still unknown if DRBD's state has changed while the query ran. */
 	v->replica.ahead_unknown &= !v->replica.queried;
 	v->queried_at = clock_boottime();
 	update_resync_progress(&v->progress, left_kib, &v->replica.drbd,
@@ -1019,7 +1090,7 @@ static void parse_query_output(struct volume_state *v)
 	if (!site || sscanf(site, "site %d %" SCNu64, &ahead, &left_kib) != 2)
 		return;
 	p->ahead = ahead;
-	p->ahead_known = p->queried; /* false if the state has changed meanwhile */
+	p->ahead_known = p->queried; /* false if DRBD's state has changed while the query ran */
 	update_resync_progress(&v->pair_progress, left_kib, &p->drbd, &p->resync_total_kib);
 }
 
@@ -1051,14 +1122,14 @@ static void apply_step_success(struct volume_state *v, enum replica_step step)
 		c->removed = true;
 	if (step == STEP_FINISH_STOP)
 		c->stop_abandoned = false;
-	/* DRBD's event may arrive later. Until then, assume that it is connecting. */
+	/* DRBD's event may arrive later. Until then, assume that DRBD is connecting. */
 	if (step == STEP_CONNECT && !v->link_changed)
 		c->drbd.link = DRBD_CONNECTING;
 	if (step == STEP_SITE_CONNECT && !v->site_link_changed && c->pair.drbd.up)
 		c->pair.drbd.link = DRBD_CONNECTING;
 	/*
-	 * The step may have changed the UUIDs. It is repeated if the state has changed since it
-	 * ran.
+	 * The resync step may have changed DRBD's UUIDs, so query them again. If DRBD's state has
+	 * changed since the step ran, the step is repeated instead.
 	 */
 	if (step == STEP_RESYNC && c->needs_resync && !v->link_changed &&
 	    !is_withholding_writes(&c->drbd))
@@ -1084,7 +1155,8 @@ static void on_step_exit(struct volume_state *v)
 	v->replica.busy = false;
 	if (step == STEP_QUERY && (v->preempted || !ok))
 		v->replica.queried = v->replica.pair.queried = false;
-	if (v->preempted) /* killed by preempt_blocking_query(); not a failure, and planned again */
+	/* a step that preempt_blocking_query() killed has not failed, and is planned again */
+	if (v->preempted)
 		return;
 	if (ok)
 		apply_step_success(v, step);
@@ -1101,12 +1173,12 @@ static void on_step_exit(struct volume_state *v)
 	if (!ok || (step != STEP_QUERY && step != STEP_LIST))
 		(void)snprintf(problem, sizeof v->problem, "%s", ok ? "" : errmsg);
 	/*
-	 * Also back off after these steps: the peer may reject the connection or the disk fail
-	 * again, which shows only later.
+	 * Delay the repetition of a failed step, and also of the successful steps below. Their
+	 * failure shows only later, when the peer rejects the connection or the disk fails again.
 	 */
 	if (!ok || step == STEP_CONNECT || step == STEP_SITE_CONNECT || step == STEP_RESYNC ||
-	    (step == STEP_UP && record_up_and_check_flapping(v)))
-		back_off_step(v, step);
+	    (step == STEP_UP && record_attach_and_check_flapping(v)))
+		delay_step_retry(v, step);
 	else if (step != STEP_QUERY)
 		delay_step_repeat(v, step);
 }
@@ -1130,16 +1202,16 @@ static void poll_restore_process(struct volume_state *v)
 		       *v->restored ? "cannot restore its snapshot"
 				    : "cannot go back to its last complete copy",
 		       v->restorer.result.text);
-	back_off_step(v, *v->restored ? STEP_ROLL_BACK : STEP_SITE_RESTORE);
+	delay_step_retry(v, *v->restored ? STEP_ROLL_BACK : STEP_SITE_RESTORE);
 }
 
 /* ---- the loop ---- */
 
 /*
  * Collects the results of the volume's processes, reports changes, and begins the next step.
- * `known`: the initial state from DRBD and holdfastd is complete.
+ * `known` says whether the initial state has been received from both DRBD and holdfastd.
  */
-static void advance_volume(struct volume_state *v, bool known)
+static void poll_volume_and_begin_next_step(struct volume_state *v, bool known)
 {
 	poll_restore_process(v);
 	if (v->running_step != STEP_NONE) {
@@ -1156,7 +1228,7 @@ static void advance_volume(struct volume_state *v, bool known)
 		begin_next_step(v);
 }
 
-/* Returns the latest time at which advance_volume() must run. */
+/* Returns the latest time at which the volume must be processed again. */
 static ha_time next_volume_deadline(const struct volume_state *v, bool known)
 {
 	ha_time due = v->replica.pair.restoring ? v->restorer.deadline : HA_TIME_NEVER;
@@ -1174,8 +1246,8 @@ static ha_time next_volume_deadline(const struct volume_state *v, bool known)
 	return due;
 }
 
-/* Whether the volume is no longer listed, and no work remains for it. */
-static bool is_volume_finished(const struct volume_state *v)
+/* Returns whether holdfastd no longer lists the volume, and no work remains for it. */
+static bool is_volume_unlisted_and_idle(const struct volume_state *v)
 {
 	return !v->replica.listed && v->running_step == STEP_NONE && !v->replica.pair.restoring &&
 	       plan_next_replica_step(&v->replica) == STEP_NONE;
@@ -1190,7 +1262,7 @@ static void free_unlisted_volumes(struct volume_watcher *w)
 
 		if (!v || v->replica.listed)
 			continue;
-		if (!is_volume_finished(v))
+		if (!is_volume_unlisted_and_idle(v))
 			busy = true;
 		else if (!v->replica.drbd.up) {
 			free(v);
@@ -1250,7 +1322,8 @@ int volume_run_watcher(const char *directory, int daemon_fd)
 			poll_suspend_process(&w, &w.suspends[i]);
 		for (size_t i = 0; i < SLOTS_MAX; i++)
 			if (w.volumes[i])
-				advance_volume(w.volumes[i], w.has_drbd_state && w.has_settings);
+				poll_volume_and_begin_next_step(w.volumes[i],
+								w.has_drbd_state && w.has_settings);
 		free_unlisted_volumes(&w);
 		wait_for_events(&w);
 	}

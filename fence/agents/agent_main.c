@@ -255,15 +255,18 @@ void fence_print_help(const struct fence_args *args, FILE *out)
 	}
 }
 
-#define ARENA_SIZE   (FENCE_INPUT_MAX + 4096)
-#define REPEAT_ON_US (5 * USEC_PER_SEC) /* an "on" without effect is repeated after this */
-#define FAIL_US	     USEC_PER_SEC	/* avoids flooding a failing BMC with sessions */
-#define SPARE_US     (2 * USEC_PER_SEC) /* margin in the deadline for everything else */
+#define ARENA_SIZE (FENCE_INPUT_MAX + 4096)
+/* a power-on command without effect is repeated after this time */
+#define REPEAT_ON_US (5 * USEC_PER_SEC)
+/* pause after an error, so as not to flood a failing BMC with sessions */
+#define FAIL_US USEC_PER_SEC
+/* margin that is added to the timeouts to give the overall deadline */
+#define SPARE_US (2 * USEC_PER_SEC)
 
 struct fence_agent_state {
 	const struct fence_driver *driver;
-	struct secret_arena arena; /* input and secrets */
-	struct secret_arena state; /* the driver's state */
+	struct secret_arena arena; /* protected memory for standard input and secrets */
+	struct secret_arena state; /* protected memory for the driver's state */
 	struct fence_args args;
 	struct fence_sequence sequence;
 	void *device;
@@ -305,7 +308,8 @@ static int read_stdin_parameters(struct fence_agent_state *p, struct fence_error
 }
 
 /*
- * Reads them from the command line or from standard input. Returns 1 if nothing remains to be done.
+ * Reads the agent's parameters from the command line or from standard input. Returns 0, -errno, or
+ * 1 if the request (such as --help or metadata) has already been answered.
  */
 static int read_parameters(struct fence_agent_state *p, int argc, char **argv,
 			   struct fence_error *error)
@@ -353,7 +357,8 @@ static void init_power_sequence(struct fence_agent_state *p)
 		.trace = fence_args_get_bool(a, "verbose") ? trace_to_stderr : NULL,
 		.userdata = p,
 	};
-	if (p->sequence.timing.poll_us < 10 * USEC_PER_MSEC) /* never a busy loop */
+	/* a minimum pause, so that polling is never a busy loop */
+	if (p->sequence.timing.poll_us < 10 * USEC_PER_MSEC)
 		p->sequence.timing.poll_us = 10 * USEC_PER_MSEC;
 }
 
@@ -384,7 +389,10 @@ static int run_off_action(struct fence_agent_state *p, enum fence_power_command 
 	return FENCE_EXIT_OK;
 }
 
-/* Off must be confirmed. Whether the node comes back does not matter for fencing. */
+/*
+ * Runs the action `reboot`. It succeeds once the node is confirmed to be off; whether the node
+ * comes back does not matter for fencing.
+ */
 static int run_reboot_action(struct fence_agent_state *p, enum fence_power_command how,
 			     struct fence_error *error)
 {
@@ -482,7 +490,10 @@ static int run_certificate_action(struct fence_agent_state *p, enum fence_power_
 	return run_driver_query(p, p->driver->certificate, error);
 }
 
-/* The validation has already been done. */
+/*
+ * Runs the action `validate-all`, which has nothing to do: the parameters were validated when they
+ * were read.
+ */
 static int run_validate_action(struct fence_agent_state *, enum fence_power_command,
 			       struct fence_error *)
 {
@@ -492,13 +503,13 @@ static int run_validate_action(struct fence_agent_state *, enum fence_power_comm
 /* ---- all actions ---- */
 
 static const struct {
-	/* Returns an exit code, or -errno with the reason in `error`. */
+	/* Runs the action. Returns an exit code, or -errno with the reason in `error`. */
 	int (*run)(struct fence_agent_state *p, enum fence_power_command how,
 		   struct fence_error *error);
 	enum fence_power_command how;
-	unsigned int waits; /* how many times it waits for a power state */
-	bool off;	    /* interrupts the node, so `delay` applies */
-	bool on;	    /* switches power on, with retries */
+	unsigned int waits; /* how many times the action waits for a power state */
+	bool off;	    /* the action interrupts the node, so the parameter `delay` applies */
+	bool on;	    /* the action powers the node on, with retries */
 } actions[FENCE_ACTION_COUNT] = {
 	[FENCE_ACTION_VALIDATE] = {.run = run_validate_action},
 	[FENCE_ACTION_STATUS] = {.run = run_status_action},

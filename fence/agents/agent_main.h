@@ -20,7 +20,7 @@
 enum fence_exit {
 	FENCE_EXIT_OK = 0,
 	FENCE_EXIT_FAILED = 1,
-	FENCE_EXIT_STATUS_OFF = 2, /* only for `status` */
+	FENCE_EXIT_STATUS_OFF = 2, /* returned only by the action `status` */
 };
 
 enum fence_power {
@@ -29,7 +29,9 @@ enum fence_power {
 	FENCE_POWER_OFF,
 };
 
-/* Zero means "not confirmed", so that is the default. */
+/*
+ * Whether a node is confirmed to be off. The value 0 means "not confirmed", so that is the default.
+ */
 enum fence_confirmation {
 	FENCE_NOT_CONFIRMED = 0,
 	FENCE_CONFIRMED_OFF = 1,
@@ -82,51 +84,59 @@ enum fence_kind {
 	FENCE_KIND_STRING,
 	FENCE_KIND_BOOLEAN,
 	FENCE_KIND_INTEGER,
-	FENCE_KIND_SECOND, /* seconds, up to three decimals */
+	FENCE_KIND_SECOND, /* a number of seconds, with up to three decimals */
 	FENCE_KIND_SELECT,
 };
 
 struct fence_param {
 	const char *name;
-	const char *old_name; /* its obsolete name in fence-agents; NULL: none */
-	char letter;	      /* short option; 0: none */
+	/* the parameter's obsolete name in the package fence-agents; NULL: none */
+	const char *old_name;
+	char letter; /* short option; 0: none */
 	enum fence_kind kind;
-	bool secret; /* not allowed on the command line; has NAME_file, and is wiped */
+	bool secret; /* a secret: wiped after use, not allowed on the command line, has NAME_file */
 	const char *default_value; /* NULL: none */
-	const char *options;	   /* of FENCE_KIND_SELECT: "a|b|c" */
-	uint64_t min, max;	   /* of FENCE_KIND_INTEGER */
+	const char *options;	   /* the choices for FENCE_KIND_SELECT, as "a|b|c" */
+	uint64_t min, max;	   /* the valid range for FENCE_KIND_INTEGER */
 	const char *text;
 };
 
 struct fence_args;
 
 /*
- * These return the value that was passed, or else the default. The name must be in the driver's
- * table.
+ * The following functions return the value that was passed for a parameter, or else its default.
+ * `name` must be in the driver's parameter table.
  */
-/* NULL: no value and no default */
+/* Returns NULL if the parameter has neither a value nor a default. */
 const char *fence_args_get_string(const struct fence_args *args, const char *name);
-/* false if the default applies */
+/* Returns whether a value was passed for the parameter. */
 bool fence_args_is_set(const struct fence_args *args, const char *name);
 bool fence_args_get_bool(const struct fence_args *args, const char *name);
 uint64_t fence_args_get_integer(const struct fence_args *args, const char *name);
-/* index into its options */
+/* Returns the index of the parameter's value in its list of options. */
 unsigned int fence_args_get_choice(const struct fence_args *args, const char *name);
 uint64_t fence_args_get_duration_us(const struct fence_args *args, const char *name);
 enum fence_action fence_args_get_action(const struct fence_args *args);
 
-/* An action that prints lines to `out`. It gives up at `until`. */
+/*
+ * A driver function that queries the device and prints lines to `out`. It gives up at the time
+ * `until`.
+ */
 typedef int fence_query_fn(void *device, ha_time until, FILE *out, struct fence_error *error);
 
 struct fence_driver {
 	const char *name;
 	const char *short_text;
 	const char *long_text;
-	/* In addition to the common parameters. One with the same name replaces a common one. */
+	/*
+	 * The driver's own parameters, in addition to the common ones. A parameter with the name of
+	 * a common one replaces it.
+	 */
 	const struct fence_param *params;
 	size_t n_params;
-	unsigned int actions; /* FENCE_ACTION_BIT() of the actions besides FENCE_ACTIONS_ALWAYS */
-	/* of the driver's state, which is zeroed at first and wiped at the end */
+	/* the supported actions besides FENCE_ACTIONS_ALWAYS, as FENCE_ACTION_BIT() flags */
+	unsigned int actions;
+	/* Size of the driver's state, which is initially zeroed and is wiped at the end. */
 	size_t device_size;
 	/*
 	 * Validates the parameters together, and stores the settings in `device`. Does no device
@@ -134,45 +144,56 @@ struct fence_driver {
 	 */
 	int (*check)(const struct fence_args *args, void *device, struct fence_error *error);
 	/*
-	 * Each call of this and the next function uses a new session, and gives up at `until`.
-	 * `read` sets *ret_power only to a state that the device has reported; a missing reply is
-	 * an error.
+	 * Reads the power state. It sets *ret_power only to a state that the device has reported; a
+	 * missing reply is an error. Each call of this function and of `send_command` uses a new
+	 * session, and gives up at the time `until`.
 	 */
 	int (*read)(void *device, ha_time until, enum fence_power *ret_power,
 		    struct fence_error *error);
-	/* Returns 1 if switching on is unnecessary, regardless of any reading. */
+	/*
+	 * Sends a power command. Returns 0 if it was accepted, -errno on failure, or 1 if it is
+	 * unnecessary to power the node on, whatever its state reads.
+	 */
 	int (*send_command)(void *device, enum fence_power_command order, ha_time until,
 			    struct fence_error *error);
 	/*
-	 * The driver cuts a node off from storage, and that node runs `on` itself when it returns.
+	 * Set if the driver cuts a node off from storage instead of powering it off. The fenced
+	 * node then runs the action `on` itself when it returns.
 	 */
 	bool isolates;
-	/* May be NULL. `list` prints NAME,ALIAS lines to `out`. */
+	/* Implements the action `list` by printing NAME,ALIAS lines. May be NULL. */
 	fence_query_fn *list;
 	/*
 	 * Required with FENCE_ACTION_IDENTIFY. Prints the lines uuid=TEXT, serial=TEXT and
 	 * name=TEXT as the device reports them, and omits those that it does not have.
 	 */
 	fence_query_fn *identify;
-	/* Required with FENCE_ACTION_CERTIFICATE. */
+	/*
+	 * Implements the action `certificate`. Required if the driver supports
+	 * FENCE_ACTION_CERTIFICATE.
+	 */
 	fence_query_fn *certificate;
-	/* If NULL, `monitor` reads the power state. */
+	/* Implements the action `monitor`. If this is NULL, that action reads the power state. */
 	int (*monitor)(void *device, ha_time until, struct fence_error *error);
 	/*
-	 * Replaces the sequence of commands and readings, for devices that cannot be read back. May
-	 * be NULL.
+	 * Powers the node off and returns whether that is confirmed. It replaces the usual sequence
+	 * of commands and readings, for devices whose state cannot be read back. May be NULL.
 	 */
 	enum fence_confirmation (*off)(void *device, ha_time until, struct fence_error *error);
 	/*
-	 * May be NULL. True if the device reported "powering off" before its present "off". Such a
-	 * device does not announce off early, so the second reading needs no pause by default.
+	 * Returns whether the device reported "powering off" before its present "off". Such a
+	 * device does not report "off" prematurely, so by default no pause is needed before the
+	 * second, confirming reading. May be NULL.
 	 */
 	bool (*saw_transition)(const void *device);
-	/* May be NULL. Releases what the device holds; called last, also if `check` failed. */
+	/*
+	 * Releases the resources of the driver's state. It is called last, even if `check` has
+	 * failed. May be NULL.
+	 */
 	void (*close)(void *device);
 };
 
-/* Each is defined in the file of that name. */
+/* The drivers. Each is defined in the file named after it, such as ipmi.c. */
 extern const struct fence_driver fence_ipmi_driver, fence_modbus_driver, fence_redfish_driver,
 	fence_scsi_driver, fence_script_driver;
 

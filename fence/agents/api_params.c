@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* The parameters of a fence agent: tables, parsing and validation. Pure. */
+/* The parameters of a fence agent: their tables, parsing and validation. */
 #include "fence/agents/api_internal.h"
 
 #include "lib/util/parse.h"
@@ -11,7 +11,10 @@
 #include <string.h>
 #include <strings.h>
 
-/* The parameters of every driver. Names, letters and defaults follow fence-agents. */
+/*
+ * The parameters that every driver has. Their names, short options and defaults follow the package
+ * fence-agents.
+ */
 /* clang-format off */
 static const struct fence_param common_params[] = {
 	{.name = "action", .old_name = "option", .letter = 'o', .text = "What to do"},
@@ -143,7 +146,10 @@ bool fence_args_is_set(const struct fence_args *args, const char *name)
 	return args->values[i] != NULL;
 }
 
-/* Accepts the same spellings as fence-agents. Returns -EINVAL for any other. */
+/*
+ * Parses a boolean in the spellings that the package fence-agents accepts. Returns -EINVAL for any
+ * other text.
+ */
 static int parse_boolean(const char *s, bool *ret_flag)
 {
 	static const char *const yes[] = {"1", "yes", "on", "true"};
@@ -160,7 +166,7 @@ static int parse_boolean(const char *s, bool *ret_flag)
 
 static int fence_parse_seconds(const char *s, uint64_t *ret_us)
 {
-	char text[24]; /* the digits and a unit, for the common parser */
+	char text[24]; /* the digits followed by a unit, as parse_duration_us() expects */
 	size_t n = strlen(s);
 
 	if (n > 0 && s[n - 1] == 's') /* Pacemaker's users write "20s" */
@@ -220,7 +226,10 @@ unsigned int fence_args_get_choice(const struct fence_args *args, const char *na
 					       fence_args_get_string(args, name));
 }
 
-/* The error names the parameter, but never shows the value of a secret. */
+/*
+ * Checks one value against the type and range of its parameter. The error names the parameter, but
+ * never shows the value of a secret.
+ */
 static int check_param_value(const struct fence_param *p, const char *value,
 			     struct fence_error *error)
 {
@@ -259,7 +268,7 @@ static int check_param_value(const struct fence_param *p, const char *value,
 	return fence_set_error(error, true, "%s has no kind", p->name);
 }
 
-/* Returns the first error. */
+/* Checks the values of all parameters, and returns the first error. */
 static int check_all_param_values(const struct fence_args *args, struct fence_error *error)
 {
 	for (size_t i = 0; i < args->n; i++) {
@@ -277,7 +286,10 @@ int fence_args_validate(struct fence_args *args, struct fence_error *error)
 	const char *text = fence_args_get_string(args, "action");
 	unsigned int a = FENCE_ACTION_NONE + 1;
 
-	/* fence-agents default to reboot, but an omission must not switch anything off */
+	/*
+	 * The action has no default. In the package fence-agents it defaults to reboot, but an
+	 * omission must not power a node off.
+	 */
 	if (!text)
 		return fence_set_error(error, true,
 				       "action is missing (off, on, reboot, status, ...)");
@@ -293,7 +305,10 @@ int fence_args_validate(struct fence_args *args, struct fence_error *error)
 
 /* ---- standard input: NAME=VALUE lines, whose text never appears in messages ---- */
 
-/* Parameters that cluster managers pass along, and that an agent need not know. */
+/*
+ * Returns whether this is a parameter that cluster managers pass to every fence agent, and that the
+ * agent need not know.
+ */
 static bool is_cluster_manager_param(const char *name)
 {
 	static const char *const known[] = {"agent",  "name",	      "nodename",
@@ -368,7 +383,10 @@ int fence_args_parse_stdin(struct fence_args *args, char *text, size_t n, struct
 
 /* ---- command-line options; secrets are rejected, because every user can see them ---- */
 
-/* "power-timeout=5" matches power_timeout. */
+/*
+ * Returns whether a long option is for the parameter `name`. For example, "power-timeout=5" matches
+ * power_timeout.
+ */
 static bool option_matches_name(const char *option, const char *name)
 {
 	size_t n = name ? strlen(name) : 0;
@@ -408,7 +426,7 @@ static int set_param_from_option(struct fence_args *args, const struct fence_par
 			       p->name, p->name);
 }
 
-/* Returns false if the argument is neither --help nor --version. */
+/* Handles --help and --version. Returns false if the argument is neither of them. */
 static bool print_help_or_version(const struct fence_args *args, const char *arg)
 {
 	if (strcmp(arg, "-h") == 0 || strcmp(arg, "--help") == 0)
@@ -421,8 +439,8 @@ static bool print_help_or_version(const struct fence_args *args, const char *arg
 }
 
 /*
- * Returns the value within the same argument, which may be empty, or NULL if the next argument is
- * the value.
+ * Returns the value of an option if it is part of the same argument, as in "--name=value" or
+ * "-nvalue". The value may be empty. Returns NULL if the next argument is the value.
  */
 static char *get_inline_option_value(char *arg)
 {
@@ -447,10 +465,10 @@ int fence_args_parse_argv(struct fence_args *args, int argc, char **argv, bool *
 		*ret_stop = print_help_or_version(args, argv[i]);
 		if (*ret_stop)
 			break;
-		if (!p) /* do not print it: it may be a misplaced password */
+		if (!p) /* do not print the argument: it may be a misplaced password */
 			return fence_set_error(error, true, "argument %d is no option, see --help",
 					       i);
-		/* This is the only option without a value. -vv is the same as -v. */
+		/* `verbose` is the only option without a value. -vv is the same as -v. */
 		value = strcmp(p->name, "verbose") == 0 ? yes : get_inline_option_value(argv[i]);
 		if (!value && i + 1 == argc)
 			return fence_set_error(error, true, "option %.64s needs a value", argv[i]);

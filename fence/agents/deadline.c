@@ -14,14 +14,17 @@
 #define SESSION_MIN_US (50 * USEC_PER_MSEC)
 
 /*
- * The only global variables of the drivers, for the signal handler. `child` is the process group to
- * kill.
+ * State for the signal handler; these are the only global variables of the drivers. `child` is the
+ * process group to kill.
  */
 static volatile pid_t child;
 static volatile sig_atomic_t off_confirmed;
 static char deadline_message[128];
 
-/* Must be async-signal-safe, because it can interrupt a library anywhere. */
+/*
+ * Kills the running program and exits, at the deadline or on a termination signal. It must be
+ * async-signal-safe, because it can interrupt a library anywhere.
+ */
 static void on_fatal_signal(int signal)
 {
 	if (child > 0)

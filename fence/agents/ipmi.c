@@ -11,7 +11,7 @@
 
 struct ipmi {
 	struct fence_ipmi_settings settings;
-	int cipher; /* the suite that worked in this run; -1: none yet */
+	int cipher; /* the cipher suite that has worked in this run; -1: none yet */
 };
 
 #define STACK_WIPED   (64U * 1024)
@@ -26,7 +26,7 @@ static int ipmi_init_settings(const struct fence_args *args, void *device,
 	return fence_ipmi_parse_settings(args, &ipmi->settings, error);
 }
 
-/* Whether retrying cannot help. */
+/* Returns whether a libfreeipmi error is one that retrying cannot fix. */
 static bool is_permanent_error(int number)
 {
 	switch (number) {
@@ -63,7 +63,7 @@ static int fail_session_open(const struct ipmi *ipmi, ipmi_ctx_t ctx, int cipher
 		number == IPMI_ERR_IPMI_ERROR ? " (it may not know the cipher suite)" : "");
 }
 
-/* Returns 0 if the session is open, or else the library's error number. */
+/* Tries to open a session with the BMC. Returns 0 on success, or libfreeipmi's error number. */
 static int try_open_session(const struct ipmi *ipmi, ipmi_ctx_t ctx, int cipher, unsigned int ms)
 {
 	const struct fence_ipmi_settings *s = &ipmi->settings;
@@ -92,7 +92,10 @@ static int try_open_session(const struct ipmi *ipmi, ipmi_ctx_t ctx, int cipher,
 	return r < 0 ? ipmi_ctx_errnum(ctx) : 0;
 }
 
-/* The library leaves passwords in its dead stack frames, just below ours. */
+/*
+ * Overwrites the unused stack below the caller's frame, where libfreeipmi has left copies of the
+ * password.
+ */
 static __attribute__((noinline)) void wipe_stack(void)
 {
 	char dead[STACK_WIPED];
@@ -110,7 +113,10 @@ static void close_session(ipmi_ctx_t *ctx)
 	wipe_stack();
 }
 
-/* BMCs react to an unknown cipher suite with all kinds of errors, or not at all. */
+/*
+ * Returns whether an error may be due to a cipher suite that the BMC does not know. BMCs react to
+ * that with all kinds of errors, or not at all.
+ */
 static bool may_be_cipher_suite_error(int number)
 {
 	switch (number) {
@@ -128,8 +134,9 @@ static bool may_be_cipher_suite_error(int number)
 }
 
 /*
- * Opens a new session. The automatic choice is suite 17, and then 3 if the BMC rejects 17 or, as
- * some do, ignores it. The suite that worked is remembered for later sessions.
+ * Opens a new session with the BMC. Unless a cipher suite is configured, it tries suite 17, and
+ * then suite 3 if the BMC rejects or ignores 17. The suite that worked is remembered for later
+ * sessions.
  */
 static int open_session(struct ipmi *ipmi, ha_time until, ipmi_ctx_t *ret,
 			struct fence_error *error)
@@ -240,8 +247,9 @@ static int ipmi_send_chassis_control(void *device, enum fence_power_command comm
 }
 
 /*
- * The command is optional, and BMCs refuse it with various codes. A BMC that is busy or starting,
- * or that does not respond, is an error nevertheless.
+ * Returns whether the reply shows that the BMC does not support Get System GUID. The command is
+ * optional, and BMCs refuse it with various codes. A BMC that is busy, is starting or does not
+ * respond counts as an error instead.
  */
 static bool is_guid_unsupported(fiid_obj_t reply)
 {

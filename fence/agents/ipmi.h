@@ -19,14 +19,15 @@ struct fence_ipmi_settings {
 	const char *password;		 /* NULL: none */
 	unsigned char kg[FENCE_IPMI_KG_MAX];
 	unsigned int kg_bytes;
-	uint8_t privilege;	/* as in the specification: 2 user, 3 operator, 4 administrator */
-	uint8_t authentication; /* of LAN 1.5, as in the specification */
-	int cipher;		/* -1: automatic */
+	uint8_t privilege; /* IPMI privilege level: 2 user, 3 operator, 4 administrator */
+	/* authentication type for IPMI 1.5, numbered as in the specification */
+	uint8_t authentication;
+	int cipher; /* IPMI 2.0 cipher suite; -1: choose automatically */
 	unsigned int workarounds;
 	uint64_t login_us;
 };
 
-/* Parses and validates the parameters; pure. `ret` keeps pointers into the arguments. */
+/* Parses and validates the parameters, without any I/O. `ret` keeps pointers into `args`. */
 _must_check_ int fence_ipmi_parse_settings(const struct fence_args *args,
 					   struct fence_ipmi_settings *ret,
 					   struct fence_error *error);

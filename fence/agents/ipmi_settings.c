@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* The parameters of the IPMI driver, and their translation for libfreeipmi. Pure. */
+/*
+ * The parameters of the IPMI driver, and their translation for libfreeipmi. This file does no I/O.
+ */
 #include "fence/agents/ipmi.h"
 
 #include "lib/util/parse.h"
@@ -47,7 +49,8 @@ const struct fence_param fence_ipmi_params[FENCE_IPMI_PARAMS] = {
 
 struct workaround_flag {
 	const char *name;
-	unsigned int lan_1_5, lan_2_0, in_band; /* 0: not applicable to this interface */
+	/* the flag's bit for each interface; 0: it does not apply there */
+	unsigned int lan_1_5, lan_2_0, in_band;
 };
 
 static const struct workaround_flag flags[] = {
@@ -137,7 +140,10 @@ static int parse_kg_key(const char *text, struct fence_ipmi_settings *s, struct 
 	return 0;
 }
 
-/* Accepts the cipher suites that libfreeipmi knows, except 0, which needs no password. */
+/*
+ * Parses the parameter `cipher`. It accepts the cipher suites that libfreeipmi knows, except suite
+ * 0, which needs no password.
+ */
 static int parse_cipher_suite(const char *text, struct fence_ipmi_settings *s,
 			      struct fence_error *error)
 {
@@ -194,7 +200,10 @@ static int parse_host(const struct fence_args *args, struct fence_ipmi_settings 
 	return 0;
 }
 
-/* The arrays follow the order of the options in the parameter table. */
+/*
+ * Translates the parameters `privlvl` and `auth` to IPMI's values. The arrays follow the order of
+ * the options in the parameter table.
+ */
 static void parse_privilege_and_auth(const struct fence_args *args, struct fence_ipmi_settings *s)
 {
 	static const uint8_t levels[] = {IPMI_PRIVILEGE_LEVEL_USER, IPMI_PRIVILEGE_LEVEL_OPERATOR,

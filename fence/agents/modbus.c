@@ -34,7 +34,7 @@ static void close_session(modbus_t **ctx)
 	*ctx = NULL;
 }
 
-/* The timeout is at most `us`, and ends no later than `until`. */
+/* Sets the response timeout to `us`, or to the time left until `until` if that is shorter. */
 static void set_response_timeout(modbus_t *ctx, ha_time until, uint64_t us)
 {
 	uint64_t left = fence_remaining_us(until, us);
@@ -74,7 +74,10 @@ static int open_session(struct modbus *m, ha_time until, modbus_t **ret, struct 
 	return 0;
 }
 
-/* An exception in which the device rejects the request is permanent. */
+/*
+ * Records the failure to read or write an outlet. The error is permanent if the device has rejected
+ * the request with a Modbus exception.
+ */
 static int fail_outlet_access(struct modbus *m, const char *what, unsigned int address,
 			      struct fence_error *error)
 {
@@ -114,7 +117,8 @@ static int read_outlet(struct modbus *m, modbus_t *ctx, unsigned int address, ui
 }
 
 /*
- * The result is off only if every outlet reads off. A value that is neither on nor off is an error.
+ * Reads the power state of the node's outlets. It is off only if every outlet is off. A value that
+ * is neither on nor off is an error.
  */
 static int modbus_read_power_state(void *device, ha_time until, enum fence_power *ret_power,
 				   struct fence_error *error)
@@ -129,7 +133,8 @@ static int modbus_read_power_state(void *device, ha_time until, enum fence_power
 	for (size_t i = 0; i < m->settings.n; i++) {
 		unsigned int address = m->settings.outlets[i].read;
 		enum fence_power power;
-		uint16_t value = m->settings.read_on; /* never default to off */
+		/* initialized to on, so that a missed read never counts as off */
+		uint16_t value = m->settings.read_on;
 
 		set_response_timeout(ctx, until, m->settings.shell_us);
 		r = read_outlet(m, ctx, address, &value, error);
@@ -179,7 +184,8 @@ static int modbus_switch_outlets(void *device, enum fence_power_command command,
 			first = r;
 			*error = failure;
 		}
-		close_session(&ctx); /* its state is unknown, so use a new session for the rest */
+		/* the session's state is unknown, so use a new one for the other outlets */
+		close_session(&ctx);
 		r = open_session(m, until, &ctx, &failure);
 		if (r < 0)
 			break;
@@ -217,7 +223,8 @@ static int modbus_check_reachable(void *device, ha_time until, struct fence_erro
 		return r;
 	set_response_timeout(ctx, until, m->settings.shell_us);
 	r = read_outlet(m, ctx, 0, &value, error);
-	return r < 0 && error->final ? 0 : r; /* "no such address" is a response too */
+	/* the exception "illegal address" also shows that the device responds */
+	return r < 0 && error->final ? 0 : r;
 }
 
 const struct fence_driver fence_modbus_driver = {

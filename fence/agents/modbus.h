@@ -4,7 +4,8 @@
 
 #include "fence/agents/agent_main.h"
 
-#define FENCE_MODBUS_OUTLETS 16 /* for one server; `outlets` may define more */
+/* maximum number of outlets of one node; the parameter `outlets` may name more */
+#define FENCE_MODBUS_OUTLETS 16
 
 enum fence_modbus_table {
 	FENCE_MODBUS_COIL,
@@ -19,7 +20,7 @@ struct fence_modbus_outlet {
 };
 
 struct fence_modbus_settings {
-	const char *ip; /* NULL: serial */
+	const char *ip; /* address of the device; NULL: it is on a serial line */
 	char port[8];
 	const char *serial;
 	int baud, data_bits, stop_bits, unit;
@@ -28,7 +29,7 @@ struct fence_modbus_settings {
 	uint16_t write_on, write_off;
 	uint16_t read_on, read_off, read_mask;
 	struct fence_modbus_outlet outlets[FENCE_MODBUS_OUTLETS];
-	size_t n;	   /* 0: no outlet was requested (monitor, list) */
+	size_t n; /* number of outlets; 0 is allowed for the actions `monitor` and `list` */
 	const char *names; /* the parameter `outlets`, or NULL */
 	uint64_t login_us, shell_us;
 };
@@ -36,13 +37,16 @@ struct fence_modbus_settings {
 #define FENCE_MODBUS_PARAMS 19
 extern const struct fence_param fence_modbus_params[FENCE_MODBUS_PARAMS];
 
-/* Parses and validates the parameters; pure. `ret` keeps pointers into the arguments. */
+/* Parses and validates the parameters, without any I/O. `ret` keeps pointers into `args`. */
 _must_check_ int fence_modbus_parse_settings(const struct fence_args *args,
 					     struct fence_modbus_settings *ret,
 					     struct fence_error *error);
-/* Formats NAME,ADDRESSES for the next name in *names, and advances it. Returns false at the end. */
+/*
+ * Formats the line NAME,ADDRESSES for the next named outlet in *names, and advances *names past it.
+ * Returns false at the end of the list.
+ */
 bool fence_modbus_next_outlet_name(const char **names, char *line, size_t size);
-/* Interprets the value that was read from one outlet. */
+/* Translates the value that was read from one outlet to on, off or unknown. */
 enum fence_power fence_modbus_value_to_power(const struct fence_modbus_settings *s, uint16_t value);
 
 #endif

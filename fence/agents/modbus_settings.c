@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * The parameters of the Modbus driver. Pure.
+ * The parameters of the Modbus driver. This file does no I/O.
  *
- * An outlet is WRITE[/READ], two 0-based addresses. `plug` is a list of outlets and names.
- * `outlets` defines the names as NAME:OUTLET[+OUTLET...],...
+ * An outlet is given as WRITE[/READ]: the 0-based address that switches it, and optionally the one
+ * from which its state is read. The parameter `plug` is a list of outlets and names. The parameter
+ * `outlets` defines the names, as a comma-separated list of NAME:OUTLET[+OUTLET...].
  */
 #include "fence/agents/modbus.h"
 
@@ -68,7 +69,7 @@ static int parse_register_address(const char **at, const char *ends, uint32_t *r
 	return 0;
 }
 
-/* Parses WRITE[/READ], up to one of `ends`. */
+/* Parses an outlet of the form WRITE[/READ], up to one of the characters in `ends`. */
 static int parse_outlet(const char **at, const char *ends, uint32_t offset,
 			struct fence_modbus_outlet *ret)
 {
@@ -158,7 +159,7 @@ static int parse_plug_parameter(struct fence_modbus_settings *s, const char *plu
 	return 0;
 }
 
-/* Validates all of `outlets`, including names that `plug` does not use. */
+/* Validates the whole parameter `outlets`, including the names that `plug` does not use. */
 static int check_outlet_names(const char *names, uint32_t offset, struct fence_error *error)
 {
 	while (names && *names) {
@@ -254,7 +255,7 @@ static int parse_transport(const struct fence_args *args, struct fence_modbus_se
 	s->data_bits = (int)fence_args_get_integer(args, "data_bits");
 	s->stop_bits = (int)fence_args_get_integer(args, "stop_bits");
 	s->unit = (int)fence_args_get_integer(args, "unit");
-	/* 0 is the broadcast address, which gets no reply */
+	/* Unit 0 is not allowed, because it is the broadcast address, which gets no reply. */
 	if (s->serial && (s->unit < 1 || s->unit > 247))
 		return fence_set_error(error, true, "unit=%d: a serial line has 1 to 247", s->unit);
 	return 0;

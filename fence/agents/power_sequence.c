@@ -14,17 +14,20 @@
 
 #include <string.h>
 
-#define READINGS_OFF   2	    /* each in its own session */
-#define SESSION_MIN_US USEC_PER_SEC /* for a session that begins shortly before the deadline */
+/* consecutive readings of off, each in its own session, that confirm a power-off */
+#define READINGS_OFF 2
+/* minimum time allowed for a session, even shortly before the deadline */
+#define SESSION_MIN_US USEC_PER_SEC
 
 struct off_attempt {
 	struct fence_sequence *act;
 	enum fence_power_command how;
 	ha_time until;
 	ha_time command_due;
-	unsigned int off_readings; /* consecutive readings of off */
-	unsigned int flipped;	   /* how often it was on again after off */
-	bool accepted;		   /* at least one command was accepted */
+	unsigned int off_readings; /* number of consecutive readings that reported off */
+	/* how often the power was read as on again after it was read as off */
+	unsigned int flipped;
+	bool accepted; /* at least one command was accepted */
 };
 
 static ha_time get_current_time(const struct fence_sequence *seq)
@@ -101,7 +104,10 @@ int fence_sequence_read_power(struct fence_sequence *seq, enum fence_power *ret_
 				ret_power, error);
 }
 
-/* A rejected command is not fatal by itself, because the node may already be off. */
+/*
+ * Sends the power-off command if it is due. A rejected command is not fatal by itself, because the
+ * node may already be off.
+ */
 static int send_off_if_due(struct off_attempt *off, struct fence_error *error)
 {
 	struct fence_sequence *seq = off->act;
@@ -117,9 +123,9 @@ static int send_off_if_due(struct off_attempt *off, struct fence_error *error)
 		return 0;
 	}
 	/*
-	 * An accepted command is not repeated. A slow device queues each one, and the remaining
-	 * ones would cut the node's power while it boots. A second soft-off or cycle would undo the
-	 * first.
+	 * Do not repeat an accepted command. A slow device queues every copy, and the extra ones
+	 * would cut the node's power while it boots. A second soft-off or power cycle would undo
+	 * the first.
 	 */
 	off->command_due = HA_TIME_NEVER;
 	if (!off->accepted)
@@ -128,7 +134,10 @@ static int send_off_if_due(struct off_attempt *off, struct fence_error *error)
 	return 0;
 }
 
-/* Returns 1 if off is confirmed, 0 if not yet, or a negative value after a permanent error. */
+/*
+ * Sends the power-off command if it is due, and reads the power state once. Returns 1 if the node
+ * is confirmed to be off, 0 if not yet, or a negative value after a permanent error.
+ */
 static int poll_for_off_once(struct off_attempt *off, struct fence_error *error)
 {
 	struct fence_sequence *seq = off->act;

@@ -3,21 +3,22 @@
 #define HF_FENCE_AGENTS_POWER_SEQUENCE_H
 
 /*
- * The sequence of power commands and readings. Pure: the device, the clock and sleeping are
- * injected.
+ * Sends power commands to a fence device and confirms them by reading the power state. This module
+ * does no I/O itself: the caller supplies the driver, the clock and the sleep function.
  */
 
 #include "fence/agents/agent_main.h"
 
 struct fence_timing {
-	uint64_t power_timeout_us; /* for a state to be reached */
-	uint64_t power_wait_us;	   /* after a command, before the first reading */
-	uint64_t poll_us;	   /* between readings that do not show the target state */
-	uint64_t fail_us;	   /* after a command or a reading has failed */
-	uint64_t confirm_us;	   /* between the two readings that confirm off */
-	uint64_t repeat_on_us;	   /* an "on" without effect is repeated after this */
-	unsigned int retry_on;	   /* further attempts to power on */
-	bool always_confirm_wait;  /* even if the driver's saw_transition() is true */
+	uint64_t power_timeout_us; /* how long to wait for a power state to be reached */
+	uint64_t power_wait_us;	   /* pause between a command and the first reading */
+	uint64_t poll_us;	   /* pause between readings that do not show the target state */
+	uint64_t fail_us;	   /* pause after a command or a reading has failed */
+	uint64_t confirm_us; /* pause between the two readings that confirm that the power is off */
+	uint64_t repeat_on_us; /* a power-on command without effect is repeated after this time */
+	unsigned int retry_on; /* number of further attempts to power on */
+	/* pause for `confirm_us` even if the driver's saw_transition() returns true */
+	bool always_confirm_wait;
 };
 
 struct fence_sequence {
@@ -32,18 +33,18 @@ struct fence_sequence {
 };
 
 /*
- * Sends `how` (OFF, SOFT or CYCLE), and reads the state until two consecutive readings, in separate
- * sessions, report off. For CYCLE, off followed by on is enough, because power was lost. Any other
- * outcome is FENCE_NOT_CONFIRMED, with the reason in `error`.
+ * Sends the command `how` (OFF, SOFT or CYCLE), and reads the power state until two consecutive
+ * readings, in separate sessions, report off. For CYCLE, off followed by on is enough, because
+ * power was lost. Any other outcome is FENCE_NOT_CONFIRMED, with the reason in `error`.
  */
 _must_check_ enum fence_confirmation fence_sequence_power_off(struct fence_sequence *seq,
 							      enum fence_power_command how,
 							      struct fence_error *error);
-/* Sends "on", and reads the state until it is on. */
+/* Sends the power-on command, and reads the power state until it is on. */
 _must_check_ int fence_sequence_power_on(struct fence_sequence *seq, struct fence_error *error);
 /*
- * For RESET and DIAG: succeeds if the command was accepted and the device still responds. That
- * confirms nothing about the node.
+ * Sends FENCE_CMD_RESET or FENCE_CMD_DIAG. Succeeds if the command was accepted and the device
+ * still responds. That does not confirm that the node has stopped.
  */
 _must_check_ int fence_sequence_send_unconfirmed(struct fence_sequence *seq,
 						 enum fence_power_command command,

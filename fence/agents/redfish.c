@@ -13,31 +13,37 @@
 #include <string.h>
 
 #define TASK_POLL_US USEC_PER_SEC
-/* copies of a command that the BMC may have executed despite an error */
+/*
+ * Maximum number of attempts of a command that reported an error, but that the BMC may have
+ * executed nevertheless.
+ */
 #define MAYBE_DELIVERED_MAX 2
-#define PAGES_MAX	    64 /* of a collection */
+#define PAGES_MAX	    64 /* maximum number of pages that are read from a collection */
 
-/* The last command. */
+/* The state of the last power command. */
 struct command {
 	enum fence_power_command type;
 	enum redfish_reset reset;
 	bool accepted;
-	bool unavailable;	       /* the BMC has answered it with 503 */
-	bool done;		       /* the power state has shown its effect */
-	unsigned int maybe_delivered;  /* attempts that failed but may have reached the system */
+	bool unavailable; /* the BMC has answered the command with HTTP status 503 */
+	bool done;	  /* a reading of the power state has shown the command's effect */
+	/* number of attempts that failed but may have reached the system */
+	unsigned int maybe_delivered;
 	struct fence_error last_error; /* the error of the last attempt */
-	char task[REDFISH_PATH_SIZE];  /* its task monitor; "": none */
+	char task[REDFISH_PATH_SIZE];  /* path of the command's Redfish task monitor; "": none */
 	ha_time task_due;
 };
 
 struct redfish {
 	struct redfish_client client;
 	char ca_file[FENCE_PATH_SIZE];
-	char path[REDFISH_PATH_SIZE]; /* of the system; "": not discovered yet */
-	struct redfish_system system; /* as last read */
+	/* path of the computer system on the BMC; "": not discovered yet */
+	char path[REDFISH_PATH_SIZE];
+	struct redfish_system system; /* the computer system as it was last read */
 	bool has_system;
 	struct command command;
-	bool saw_powering_off; /* PoweringOff was read, and only that or Off since */
+	/* the state PoweringOff was read, and only PoweringOff or Off since then */
+	bool saw_powering_off;
 };
 
 static int redfish_init_settings(const struct fence_args *args, void *device,
@@ -71,7 +77,10 @@ static void redfish_close(void *device)
 
 /* ---- reading ---- */
 
-/* A query ends before the deadline of the program does, so that its error can name the BMC. */
+/*
+ * Returns the deadline of one query. It is earlier than the deadline of the whole program, so that
+ * a timeout can be reported with the name of the BMC.
+ */
 static ha_time query_deadline(const struct redfish *rf, ha_time until)
 {
 	const struct redfish_settings *s = &rf->client.settings;
@@ -91,7 +100,10 @@ static int get_json_resource(struct redfish *rf, const char *path, ha_time until
 	return r;
 }
 
-/* The standard path of the collection saves a request. Otherwise the service root names it. */
+/*
+ * Fetches the collection of computer systems. Its standard path is tried first, which saves a
+ * request. If that fails, the path is taken from the service root.
+ */
 static int get_systems_collection(struct redfish *rf, ha_time until, struct redfish_reply *reply,
 				  struct fence_error *error)
 {
@@ -145,14 +157,20 @@ static int report_failed_task(struct redfish *rf, const struct redfish_reply *re
 
 	rf->command = (struct command){.type = command.type};
 	redfish_reply_message(&rf->client, reply, message);
-	/* The next fencing level should not wait for a command that has failed. */
+	/*
+	 * Make the error permanent (except for power-on), so that the next fencing level is tried
+	 * at once.
+	 */
 	return fence_set_error(error, command.type != FENCE_CMD_ON,
 			       "BMC %.80s accepted %s for %.100s, but its task failed: %s",
 			       rf->client.settings.host, redfish_reset_name(command.reset),
 			       rf->path, message[0] ? message : "no reason given");
 }
 
-/* A task monitor that cannot be read is dropped: the power state decides. */
+/*
+ * Polls the Redfish task of the last command, and returns an error if the task has failed. If the
+ * task monitor cannot be read, it is no longer polled, and the power state alone decides.
+ */
 static int poll_task_monitor(struct redfish *rf, ha_time until, struct fence_error *error)
 {
 	struct command *command = &rf->command;
@@ -185,17 +203,24 @@ static int redfish_read_power_state(void *device, ha_time until, enum fence_powe
 	if (r < 0)
 		return r;
 	state = rf->system.state;
-	/* A BMC that is still starting can report a default instead of the real state. */
+	/*
+	 * Do not trust "Off" after HTTP 503: a BMC that is still starting can report a default
+	 * instead of the real state.
+	 */
 	if (state == REDFISH_STATE_OFF && command->unavailable)
 		return fence_set_error(error, false, "%s", command->last_error.text);
 	if (state == (wants_on ? REDFISH_STATE_ON : REDFISH_STATE_OFF))
 		command->done = command->accepted || command->maybe_delivered > 0;
-	else if (command->done && state != REDFISH_STATE_UNKNOWN) /* a new command is needed */
+	/* the power state has changed back, so a new command is needed */
+	else if (command->done && state != REDFISH_STATE_UNKNOWN)
 		*command = (struct command){.type = command->type};
 	r = poll_task_monitor(rf, query_deadline(rf, until), error);
 	if (r < 0)
 		return r;
-	/* A system in transition has power, but a command to power it on is not complete yet. */
+	/*
+	 * A transitional state counts as on, because the system has power. But it does not complete
+	 * a command to power on.
+	 */
 	if (state == REDFISH_STATE_UNKNOWN ||
 	    (wants_on && state != REDFISH_STATE_ON && state != REDFISH_STATE_OFF))
 		return fence_set_error(
@@ -208,7 +233,7 @@ static int redfish_read_power_state(void *device, ha_time until, enum fence_powe
 	return 0;
 }
 
-static bool redfish_saw_transition(const void *device)
+static bool redfish_saw_powering_off(const void *device)
 {
 	return ((const struct redfish *)device)->saw_powering_off;
 }
@@ -236,7 +261,10 @@ static int check_reset_type_offered(const struct redfish *rf, enum redfish_reset
 	return 0;
 }
 
-/* Nothing replaces ForceOff: the power button toggles, and a hung node ignores a shutdown. */
+/*
+ * Returns the Redfish ResetType for a command. There is no fallback for ForceOff, because the power
+ * button only toggles the power, and a hung node ignores a graceful shutdown.
+ */
 static enum redfish_reset choose_reset_type(const struct redfish *rf, enum fence_power_command type)
 {
 	static const enum redfish_reset resets[] = {
@@ -282,7 +310,10 @@ static int post_reset_action(struct redfish *rf, ha_time until, struct fence_err
 		command->task_due = ha_time_add(clock_boottime(), TASK_POLL_US);
 		return 0;
 	}
-	/* iDRAC answers 409 and iLO 400 if the system is in that state already. */
+	/*
+	 * If the system is already in the requested state, Dell's iDRAC answers 409 and HPE's iLO
+	 * answers 400.
+	 */
 	if (r >= 0 && (reply.status == 400 || reply.status == 409) &&
 	    is_already_in_target_state(rf, command->type))
 		return 0;
@@ -298,9 +329,9 @@ static int post_reset_action(struct redfish *rf, ha_time until, struct fence_err
 }
 
 /*
- * A slow BMC queues commands, and a leftover ForceOff would cut the power of the node while it
- * boots. A command that the BMC has received is therefore not sent again until its effect has been
- * read.
+ * Sends a power command, unless the BMC has already received it and its effect has not been read
+ * yet. A slow BMC queues commands, and a leftover ForceOff would cut the power of the node while it
+ * boots.
  */
 static int redfish_send_power_command(void *device, enum fence_power_command type, ha_time until,
 				      struct fence_error *error)
@@ -309,7 +340,10 @@ static int redfish_send_power_command(void *device, enum fence_power_command typ
 	struct command *command = &rf->command;
 	int r;
 
-	/* A repeated On does no harm, and some BMCs ignore it just after ForceOff. */
+	/*
+	 * Power-on may always be repeated: that does no harm, and some BMCs ignore it just after
+	 * ForceOff.
+	 */
 	if (command->type != type || type == FENCE_CMD_ON)
 		*command = (struct command){.type = type};
 	if (command->accepted || command->done)
@@ -333,7 +367,10 @@ static int redfish_send_power_command(void *device, enum fence_power_command typ
 
 /* ---- queries ---- */
 
-/* Also reports a BMC that could not power the system off, before a failover depends on it. */
+/*
+ * Implements the action `monitor`. Besides reading the power state, it checks that the BMC offers
+ * ForceOff, so that its absence is noticed before a failover depends on it.
+ */
 static int redfish_check_can_power_off(void *device, ha_time until, struct fence_error *error)
 {
 	struct redfish *rf = device;
@@ -420,7 +457,7 @@ const struct fence_driver fence_redfish_driver = {
 	.check = redfish_init_settings,
 	.read = redfish_read_power_state,
 	.send_command = redfish_send_power_command,
-	.saw_transition = redfish_saw_transition,
+	.saw_transition = redfish_saw_powering_off,
 	.list = redfish_list_systems,
 	.identify = redfish_print_identity,
 	.certificate = redfish_show_certificate,

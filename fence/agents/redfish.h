@@ -11,23 +11,26 @@
 
 #include <jansson.h>
 
-#define REDFISH_HOST_SIZE 280		  /* bytes of "host:port" */
-#define REDFISH_PATH_SIZE 256		  /* bytes of a path on the BMC */
-#define REDFISH_TEXT_SIZE 128		  /* bytes kept of a text from the BMC */
-#define REDFISH_BODY_MAX  (1024U * 1024U) /* bytes of a reply; a system has about 10 KiB */
+#define REDFISH_HOST_SIZE 280 /* size of the string "host:port" */
+#define REDFISH_PATH_SIZE 256 /* maximum size of a URL path on the BMC */
+#define REDFISH_TEXT_SIZE 128 /* maximum size kept of a text from the BMC */
+/* maximum size of a reply; a ComputerSystem resource has about 10 KiB */
+#define REDFISH_BODY_MAX (1024U * 1024U)
 
 /* ---- redfish_settings.c ---- */
 
-/* In the order of the options of the parameter `auth`. */
+/* The authentication methods, in the order of the options of the parameter `auth`. */
 enum redfish_auth { REDFISH_AUTH_AUTO, REDFISH_AUTH_BASIC, REDFISH_AUTH_SESSION };
 
 struct redfish_settings {
-	char host[REDFISH_HOST_SIZE];	/* "host:port" as in a URL */
-	char root[REDFISH_PATH_SIZE];	/* the service root, without a trailing slash */
-	char system[REDFISH_PATH_SIZE]; /* likewise; "": the BMC must have exactly one system */
+	char host[REDFISH_HOST_SIZE]; /* "host:port" as in a URL */
+	char root[REDFISH_PATH_SIZE]; /* the service root, without a trailing slash */
+	/* path of the system, without a trailing slash; "": the BMC must have exactly one */
+	char system[REDFISH_PATH_SIZE];
 	const char *username, *password;
 	const char *ca_file; /* NULL: the system's trust store, unless `pin` or `insecure` is set */
-	const char *pin;     /* as CURLOPT_PINNEDPUBLICKEY takes it; NULL: none */
+	/* the pinned public key, in the format of CURLOPT_PINNEDPUBLICKEY; NULL: none */
+	const char *pin;
 	bool insecure;
 	enum redfish_auth auth;
 	uint64_t connect_us, reply_us;
@@ -36,7 +39,10 @@ struct redfish_settings {
 #define FENCE_REDFISH_PARAMS 15
 extern const struct fence_param fence_redfish_params[FENCE_REDFISH_PARAMS];
 
-/* `ret` keeps pointers into `args`, and is written on success only. Every error is final. */
+/*
+ * Parses and validates the parameters. `ret` is written only on success, and keeps pointers into
+ * `args`. Every error is permanent.
+ */
 _must_check_ int redfish_parse_settings(const struct fence_args *args, struct redfish_settings *ret,
 					struct fence_error *error);
 
@@ -49,15 +55,19 @@ _must_check_ int redfish_parse_settings(const struct fence_args *args, struct re
  */
 _must_check_ int redfish_link_to_path(const char *host, const char *link,
 				      char ret[REDFISH_PATH_SIZE]);
-/* Whether `path` belongs to another member of the collection that contains `system`. */
+/* Returns whether `path` belongs to another member of the collection that contains `system`. */
 bool redfish_is_other_system(const char *system, const char *path);
 
 /*
- * Parses `n` bytes, which it may modify. Returns a JSON object that the caller owns, or NULL if the
- * body is not one or has an ambiguous power state. The functions below accept NULL.
+ * Parses the body of a reply, which it may modify. Returns a JSON object that the caller owns, or
+ * NULL if the body is not a JSON object or has an ambiguous power state. The functions below accept
+ * NULL.
  */
 json_t *redfish_parse_body(char *body, size_t n);
-/* The string `key` of `object`, owned by `object`; NULL if there is none or it contains a NUL. */
+/*
+ * Returns the string member `key` of `object`, or NULL if there is none or it contains a NUL. The
+ * string belongs to `object`.
+ */
 const char *redfish_get_string(const json_t *object, const char *key);
 
 enum redfish_state {
@@ -85,27 +95,39 @@ const char *redfish_reset_name(enum redfish_reset reset);
 /* A ComputerSystem resource. All texts are printable; "" means that the BMC sent none. */
 struct redfish_system {
 	enum redfish_state state;
-	char state_text[REDFISH_TEXT_SIZE]; /* the state as reported, for messages */
-	char reset[REDFISH_PATH_SIZE];	    /* target of the reset action; "": no usable one */
-	unsigned int resets; /* bits of enum redfish_reset; all if the BMC lists no values */
+	/* the power state as the BMC reported it, for messages */
+	char state_text[REDFISH_TEXT_SIZE];
+	/* path to which the reset action is posted; "": there is no usable one */
+	char reset[REDFISH_PATH_SIZE];
+	/* supported reset types, as bits of enum redfish_reset; all if the BMC lists none */
+	unsigned int resets;
 	char uuid[REDFISH_TEXT_SIZE], serial[REDFISH_TEXT_SIZE], name[REDFISH_TEXT_SIZE];
 };
 
 /*
- * Interprets the reply of `host` to a GET of `path`. Fails if it describes anything but the
- * computer system at that path: a chassis and the BMC itself have a power state too.
+ * Parses the reply of `host` to a GET of `path`. Fails unless the reply describes the computer
+ * system at that path, because a chassis and the BMC itself have a power state too.
  */
 _must_check_ int redfish_system_parse(const json_t *json, const char *host, const char *path,
 				      struct redfish_system *ret, struct fence_error *error);
-/* The path of the only member of a collection of systems. Fails unless there is exactly one. */
+/*
+ * Extracts the path of the only member of a collection of systems. Fails unless there is exactly
+ * one member.
+ */
 _must_check_ int redfish_get_only_system(const json_t *json, const char *host,
 					 char ret[REDFISH_PATH_SIZE], struct fence_error *error);
 
-/* The most specific message of an error reply or a task, printable; "" if there is none. */
+/*
+ * Extracts the most specific message from an error reply or a task, as printable text. `ret` is ""
+ * if there is none.
+ */
 void redfish_extract_message(const json_t *json, char ret[REDFISH_TEXT_SIZE]);
-/* Whether an error reply says that the BMC has no free session. */
+/* Returns whether an error reply says that the BMC has no free session. */
 bool redfish_is_session_limit(const json_t *json);
-/* Whether the reply of a task monitor, with this HTTP status, says that the operation failed. */
+/*
+ * Returns whether the reply of a Redfish task monitor, with this HTTP status, says that the
+ * operation has failed.
+ */
 bool redfish_task_failed(long status, const json_t *json);
 
 #endif

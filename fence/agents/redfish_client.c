@@ -25,7 +25,7 @@ struct transfer {
 	size_t n;
 	bool too_long;
 	bool is_command;
-	unsigned int attempts; /* times that libcurl was about to send the request */
+	unsigned int attempts; /* how many times libcurl has been about to send the request */
 	char error[CURL_ERROR_SIZE];
 };
 
@@ -46,8 +46,9 @@ static size_t on_body_data(char *data, size_t size, size_t count, void *userdata
 }
 
 /*
- * libcurl silently repeats a request when a reused connection closes. A command may already have
- * been executed by then, so abort and let the caller decide.
+ * Called by libcurl before it sends a request; aborts any second attempt to send a command. libcurl
+ * silently repeats a request when a reused connection closes, but the BMC may already have executed
+ * the command, so the caller must decide.
  */
 static int on_before_request(void *userdata, char *, char *, int, int)
 {
@@ -66,7 +67,10 @@ static bool configure_tls_trust(CURL *curl, const struct redfish_settings *s)
 	(void)curl_easy_setopt(curl, CURLOPT_CAPATH, NULL);
 	if (curl_easy_setopt(curl, CURLOPT_CAINFO, s->ca_file) != CURLE_OK)
 		return false;
-	/* A pin identifies the BMC by itself. Factory certificates have no valid issuer or name. */
+	/*
+	 * Without a CA file, skip the checks of issuer and host name, which factory certificates
+	 * fail. A pinned public key identifies the BMC by itself.
+	 */
 	if (!s->ca_file) {
 		(void)curl_easy_setopt(curl, CURLOPT_SSL_VERIFYPEER, 0L);
 		(void)curl_easy_setopt(curl, CURLOPT_SSL_VERIFYHOST, 0L);
@@ -95,7 +99,10 @@ static int open_curl_handle(struct redfish_client *client, struct fence_error *e
 	return 0;
 }
 
-/* The value of a header of the last reply, valid until the next call; NULL if there is none. */
+/*
+ * Returns the value of a header of the last reply, or NULL if there is none. It is valid until the
+ * next call.
+ */
 static const char *get_reply_header(const struct redfish_client *client, const char *name)
 {
 	struct curl_header *found;
@@ -105,7 +112,7 @@ static const char *get_reply_header(const struct redfish_client *client, const c
 		       : NULL;
 }
 
-/* Returns NULL if memory is short. */
+/* Builds the list of HTTP headers for a request. Returns NULL if memory is short. */
 static struct curl_slist *build_request_headers(const char *token, bool has_body)
 {
 	char line[REDFISH_TOKEN_SIZE + 16];
@@ -248,7 +255,10 @@ static int send_single_request(struct redfish_client *client, const struct redfi
 
 /* ---- redirects ---- */
 
-/* After 302 or 303 a POST may have been executed, so it is not sent again. */
+/*
+ * Returns whether the HTTP status is a redirect to follow. A POST is not sent again after 302 or
+ * 303, because it may have been executed.
+ */
 static bool is_redirect(long status, bool post)
 {
 	return status == 301 || status == 307 || status == 308 ||
@@ -296,7 +306,10 @@ void redfish_reply_message(const struct redfish_client *client, const struct red
 	const char *password = client->settings.password;
 	_cleanup_free_ char *full_text = reply->json ? json_dumps(reply->json, JSON_COMPACT) : NULL;
 
-	/* The whole reply is searched, because the message may be cut within the password. */
+	/*
+	 * Search the whole reply for the password, because the extracted message may be truncated
+	 * in the middle of it.
+	 */
 	redfish_extract_message(reply->json, ret);
 	if (password && password[0] &&
 	    (!full_text || strstr(full_text, password) || strstr(ret, password)))
@@ -402,15 +415,19 @@ static int open_login_session(struct redfish_client *client, ha_time until,
 		return r;
 	if (reply.status / 100 == 2)
 		return store_session_token(client, &reply, error);
-	/* iLO answers a wrong password with 400. Repeating it would lock the account. */
+	/*
+	 * HPE's iLO answers a wrong password with 400. Treat that as a permanent error, because
+	 * repeated logins would lock the account.
+	 */
 	if (reply.status == 400 && !redfish_is_session_limit(reply.json))
 		reply.status = 401;
 	return redfish_fail_with_reply(client, "the login", &reply, error);
 }
 
 /*
- * HTTP Basic authentication comes first: it saves three requests, works while all sessions of the
- * BMC are taken, and leaves no session behind if this program is killed.
+ * Sends a request, and opens a Redfish session only if HTTP Basic authentication is rejected or
+ * disabled. Basic authentication saves three requests, works while all sessions of the BMC are in
+ * use, and leaves no session behind if this program is killed.
  */
 int redfish_send_request(struct redfish_client *client, const struct redfish_request *request,
 			 struct redfish_reply *reply, struct fence_error *error)
@@ -428,10 +445,11 @@ int redfish_send_request(struct redfish_client *client, const struct redfish_req
 			return r;
 		if (auth == REDFISH_AUTH_BASIC || redfish_is_session_limit(reply->json))
 			return redfish_fail_with_reply(client, request->path, reply, error);
-		client->token[0] = '\0'; /* it has expired */
+		client->token[0] = '\0'; /* any session token has expired */
 	}
 	r = open_login_session(client, request->until, error);
-	if (r < 0 && basic && error->final) /* the 401 is the more useful error */
+	/* report the original HTTP 401, which is more useful than the failed login */
+	if (r < 0 && basic && error->final)
 		return redfish_fail_with_reply(client, request->path, reply, error);
 	if (r < 0)
 		return r;
@@ -448,7 +466,8 @@ void redfish_client_close(struct redfish_client *client)
 		const struct redfish_request request = {
 			.path = client->session, .until = ha_time_add(clock_boottime(), LOGOUT_US)};
 		_cleanup_(redfish_reply_clear) struct redfish_reply reply = {0};
-		struct fence_error ignored; /* the session then expires on the BMC */
+		/* if the logout fails, the session expires on the BMC */
+		struct fence_error ignored;
 
 		(void)curl_easy_setopt(client->curl, CURLOPT_CUSTOMREQUEST, "DELETE");
 		(void)send_following_redirects(client, &request, CREDENTIALS_TOKEN, &reply,
@@ -475,7 +494,10 @@ static char *get_server_certificate(CURL *curl)
 	return NULL;
 }
 
-/* SHA-256 of the SubjectPublicKeyInfo in base64 (RFC 7469). Free it with gnutls_free(). */
+/*
+ * Computes the SHA-256 hash of the certificate's SubjectPublicKeyInfo, in base64 (RFC 7469). Free
+ * the result with gnutls_free().
+ */
 static bool hash_public_key(gnutls_x509_crt_t certificate, gnutls_datum_t *ret)
 {
 	unsigned char hash[SHA256_BYTES];
@@ -533,7 +555,10 @@ int redfish_print_certificate(struct redfish_client *client, ha_time until, FILE
 	r = open_curl_handle(client, error);
 	if (r < 0)
 		return r;
-	/* libcurl has the certificate only after a full handshake, also behind a redirect. */
+	/*
+	 * libcurl provides the certificate only after a full TLS handshake, so force one for every
+	 * request, including those after a redirect.
+	 */
 	(void)curl_easy_setopt(client->curl, CURLOPT_CERTINFO, 1L);
 	(void)curl_easy_setopt(client->curl, CURLOPT_FORBID_REUSE, 1L);
 	(void)curl_easy_setopt(client->curl, CURLOPT_SSL_SESSIONID_CACHE, 0L);

@@ -8,44 +8,52 @@
 
 #include <curl/curl.h>
 
-#define REDFISH_TOKEN_SIZE 2048 /* bytes of a session token; some are JSON web tokens */
+#define REDFISH_TOKEN_SIZE 2048 /* maximum size of a session token; some are long JSON web tokens */
 
-/* Zero it and fill in `settings`; the first request connects. */
+/*
+ * The connection to one BMC. The caller zeroes it and fills in `settings`; the first request
+ * connects.
+ */
 struct redfish_client {
 	struct redfish_settings settings;
 	CURL *curl;
-	bool use_session;		 /* the BMC has rejected HTTP Basic authentication */
-	bool no_reuse;			 /* it has closed a connection during a command */
+	bool use_session; /* the BMC has rejected HTTP Basic authentication */
+	/* the BMC has closed a connection during a command, so commands use new ones */
+	bool no_reuse;
 	char token[REDFISH_TOKEN_SIZE];	 /* "": no session is open */
 	char session[REDFISH_PATH_SIZE]; /* path of the open session */
 };
 
 struct redfish_request {
 	const char *path;
-	const char *body;   /* JSON text of a POST; NULL: a GET */
-	const char *system; /* a redirect must not lead to a sibling of this path; NULL: no limit */
-	ha_time until;	    /* the request is abandoned then */
+	const char *body; /* JSON text of a POST; NULL: a GET */
+	/* path of the system; a redirect to another system is rejected; NULL: no check */
+	const char *system;
+	ha_time until; /* the time at which the request is abandoned */
 };
 
 /* What is known about a request that got no reply. */
 enum redfish_delivery {
 	REDFISH_NOT_SENT,
-	REDFISH_MAYBE_LOST, /* the BMC closed a reused connection, perhaps without reading it */
+	/* the BMC closed a reused connection, perhaps without reading the request */
+	REDFISH_MAYBE_LOST,
 	REDFISH_SENT,
 };
 
 struct redfish_reply {
-	long status;			  /* HTTP status */
-	json_t *json;			  /* NULL: the body is not a JSON object */
-	char location[REDFISH_PATH_SIZE]; /* "": no Location header that names this BMC */
+	long status;  /* HTTP status */
+	json_t *json; /* NULL: the body is not a JSON object */
+	/* path from the Location header; "": none, or it names another host */
+	char location[REDFISH_PATH_SIZE];
 	enum redfish_delivery delivery;
 };
 void redfish_reply_clear(struct redfish_reply *reply);
 
 /*
- * Sends an authenticated request, and follows redirects within the BMC. Returns 0 for a reply of
- * any status but 401. `reply` must be zeroed or hold an earlier reply; the caller clears it, also
- * after an error. Errors name the BMC, and are final for wrong certificates and credentials.
+ * Sends an authenticated request, and follows redirects within the BMC. Returns 0 for a reply with
+ * any HTTP status but 401. `reply` must be zeroed or hold an earlier reply, and the caller must
+ * clear it, even after an error. Error messages name the BMC. Errors due to a wrong certificate or
+ * wrong credentials are marked as permanent.
  */
 _must_check_ int redfish_send_request(struct redfish_client *client,
 				      const struct redfish_request *request,
@@ -58,8 +66,9 @@ void redfish_reply_message(const struct redfish_client *client, const struct red
 			   char ret[REDFISH_TEXT_SIZE]);
 
 /*
- * Prints the pin, fingerprint and subject of the certificate of a Redfish service. It verifies
- * nothing and therefore sends no credentials. `client` must be unused, and cannot be used again.
+ * Prints the public key pin, the fingerprint and the subject of the BMC's TLS certificate. It does
+ * not verify the certificate, and therefore sends no credentials. `client` must be unused, and
+ * cannot be used again.
  */
 _must_check_ int redfish_print_certificate(struct redfish_client *client, ha_time until, FILE *out,
 					   struct fence_error *error);

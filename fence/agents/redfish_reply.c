@@ -12,7 +12,7 @@
 
 /* ---- links ---- */
 
-/* Whether the `n` bytes at `authority` name `host`, which always includes its port. */
+/* Returns whether the `n` bytes at `authority` name `host`. `host` always includes its port. */
 static bool authority_matches_host(const char *host, const char *authority, size_t n)
 {
 	return n > 0 && strncasecmp(host, authority, n) == 0 &&
@@ -52,7 +52,10 @@ static size_t length_without_slash(const char *path)
 	return n > 0 && path[n - 1] == '/' ? n - 1 : n;
 }
 
-/* BMCs differ in trailing slashes, and iLO ignores case. */
+/*
+ * Returns whether two paths name the same resource. A trailing slash and case are ignored, because
+ * BMCs differ in the former, and HPE's iLO ignores the latter.
+ */
 static bool is_same_path(const char *a, const char *b)
 {
 	size_t n = length_without_slash(a);
@@ -122,7 +125,10 @@ static bool has_prefix(const char *text, const char *prefix)
 	return text && strncmp(text, prefix, strlen(prefix)) == 0;
 }
 
-/* Copies a string up to its first NUL, with which some BMCs pad inventory data. */
+/*
+ * Copies a JSON string member as printable text. It stops at the first NUL, with which some BMCs
+ * pad inventory data.
+ */
 static void copy_printable_member(char ret[REDFISH_TEXT_SIZE], const json_t *object,
 				  const char *key)
 {
@@ -265,7 +271,10 @@ int redfish_get_only_system(const json_t *json, const char *host, char ret[REDFI
 
 /* ---- errors and tasks ---- */
 
-/* An error reply has its messages in "error"; a task has them in "Messages". */
+/*
+ * Returns the array of messages in a reply. An error reply has them in "error", and a task in
+ * "Messages".
+ */
 static const json_t *get_message_array(const json_t *json)
 {
 	const json_t *error = json_object_get(json, "error");
@@ -281,7 +290,7 @@ void redfish_extract_message(const json_t *json, char ret[REDFISH_TEXT_SIZE])
 	const json_t *message = json_array_get(messages, error ? 0 : json_array_size(messages) - 1);
 
 	copy_printable_member(ret, message, "Message");
-	if (!ret[0]) /* iLO sends only the identifier */
+	if (!ret[0]) /* HPE's iLO sends only the message ID */
 		copy_printable_member(ret, message, "MessageId");
 	if (!ret[0])
 		copy_printable_member(ret, error, "message");
@@ -289,7 +298,10 @@ void redfish_extract_message(const json_t *json, char ret[REDFISH_TEXT_SIZE])
 
 static bool is_session_limit_id(const char *id)
 {
-	/* The DMTF base registry, and iDRAC's own. */
+	/*
+	 * These message IDs are from the DMTF base registry, except the last, which is from Dell's
+	 * iDRAC.
+	 */
 	return id && (strstr(id, "SessionLimitExceeded") || strstr(id, "CreateLimitReached") ||
 		      strstr(id, "RAC0218"));
 }
@@ -307,7 +319,10 @@ bool redfish_is_session_limit(const json_t *json)
 
 bool redfish_task_failed(long status, const json_t *json)
 {
-	/* When the operation has ended, the monitor returns the reply of the operation itself. */
+	/*
+	 * When the operation has ended, the task monitor returns the HTTP status of the operation
+	 * itself.
+	 */
 	return status == 400 || status == 409 || status == 500 ||
 	       member_equals(json, "TaskState", "Exception") ||
 	       member_equals(json, "TaskState", "Killed") ||

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Parameters of the Redfish driver. Pure. */
+/* The parameters of the Redfish driver. This file does no I/O. */
 #include "fence/agents/redfish.h"
 
 #include <string.h>
@@ -36,8 +36,8 @@ const struct fence_param fence_redfish_params[FENCE_REDFISH_PARAMS] = {
 	{.name = "method", .letter = 'm', .kind = FENCE_KIND_SELECT, .default_value = "onoff",
 	 .options = "onoff|cycle", .text = "How to reboot: off and on, or a power cycle"},
 	/*
-	 * These override common defaults: replies are slower than with IPMI, and polls need no
-	 * login.
+	 * The next two parameters override common defaults, because Redfish replies are slower than
+	 * IPMI's, and polling the power state needs no new login.
 	 */
 	{.name = "shell_timeout", .kind = FENCE_KIND_SECOND, .default_value = "10",
 	 .text = "Wait X seconds for the reply to a request"},
@@ -51,7 +51,11 @@ static bool consists_of(const char *text, size_t n, const char *characters)
 	return n > 0 && strspn(text, characters) >= n;
 }
 
-/* "fd00::1", "[fd00::1]" or "fe80::1%eth0". A URL needs brackets, and "%25" before the zone. */
+/*
+ * Formats an IPv6 address such as "fd00::1", "[fd00::1]" or "fe80::1%eth0", with the port, for use
+ * in a URL. A URL needs brackets, and "%25" before the zone. Returns false if the address is
+ * malformed.
+ */
 static bool format_ipv6_authority(const char *ip, unsigned int port, char ret[REDFISH_HOST_SIZE])
 {
 	size_t n = strlen(ip), address;
@@ -110,7 +114,10 @@ static int parse_uri_parameter(const struct fence_args *args, const char *name,
 	return 0;
 }
 
-/* libcurl would interpret any other text as a file name. */
+/*
+ * Returns whether the text is a list of public key pins of the form sha256//BASE64. libcurl would
+ * interpret any other text as a file name.
+ */
 static bool is_pin_list(const char *text)
 {
 	static const char prefix[] = "sha256//";

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
  * fence_holdfast_scsi cuts a node off from shared disks by SCSI-3 persistent reservations
- * (docs/design/disk.md, E11 and E12). A node counts as "on" if it can write to at least one of
- * them.
+ * (docs/design/disk.md, E11 and E12). A node counts as "on" if it can write to at least one of the
+ * disks.
  */
 #include "fence/agents/agent_main.h"
 
@@ -117,7 +117,8 @@ static int scsi_register_or_preempt(void *device, enum fence_power_command comma
 		return r;
 	done = command == FENCE_CMD_ON ? scsi_pr_register_node(&disks, &s->node, errmsg)
 				       : scsi_pr_preempt_node(&disks, &s->node, s->target, errmsg);
-	if (done == SCSI_PR_TAKEN) /* a resource holds the disk; ours reserve it at their start */
+	/* a resource holds the disk exclusively; Holdfast resources reserve it when they start */
+	if (done == SCSI_PR_TAKEN)
 		(void)fprintf(stderr, "%s\n", errmsg);
 	return done == SCSI_PR_FAILED ? fence_set_error(error, false, "%s", errmsg)
 				      : done == SCSI_PR_TAKEN;

@@ -16,11 +16,14 @@
 #include <string.h>
 #include <sys/uio.h>
 
-#define EXIT_OFF 2 /* exit code of the action "status" */
+#define EXIT_OFF 2 /* exit code with which the action "status" reports that the power is off */
 
 /* ---- result lines ---- */
 
-/* The text may be truncated within a character, or may not be UTF-8 at all. */
+/*
+ * Converts text to a JSON string, replacing invalid UTF-8. The text may have been truncated within
+ * a character, or may not be UTF-8 at all.
+ */
 static json_t *to_clean_json_string(const char *text, size_t size)
 {
 	char copy[FENCE_TEXT];
@@ -36,13 +39,13 @@ static void print_json_line(struct fence_runner *runner, json_t *line)
 	json_decref(line);
 	if (!text)
 		return;
-	text[n] = '\n'; /* replaces the NUL */
+	text[n] = '\n'; /* the newline replaces the terminating NUL */
 	if (file_write_all(runner->out, text, n + 1) < 0)
 		runner->aborted = true;
 	free(text);
 }
 
-void fence_runner_print_step(struct fence_runner *runner, size_t i, const char *step)
+void fence_runner_print_device_result(struct fence_runner *runner, size_t i, const char *step)
 {
 	const struct fence_result *r = &runner->result[i];
 	const char *plug = runner->unit[i].plug;
@@ -59,8 +62,8 @@ void fence_runner_print_step(struct fence_runner *runner, size_t i, const char *
 				  to_clean_json_string(r->serial, sizeof r->serial)));
 }
 
-void fence_runner_print_final(struct fence_runner *runner, const char *result,
-			      const struct fence_end *end)
+void fence_runner_print_final_result(struct fence_runner *runner, const char *result,
+				     const struct fence_end *end)
 {
 	print_json_line(runner,
 			json_pack("{s:s, s:s, s:I, s:o}", "result", result, "state",
@@ -71,7 +74,10 @@ void fence_runner_print_final(struct fence_runner *runner, const char *result,
 
 /* ---- one agent ---- */
 
-/* Keeps the identifiers, and describes the machine in the text of the result. */
+/*
+ * Stores the UUID and the serial number that the action "identify" has printed, and describes the
+ * machine in the text of the result.
+ */
 static void parse_identity_output(struct fence_runner *runner, size_t i)
 {
 	struct fence_result *r = &runner->result[i];
@@ -88,7 +94,10 @@ static void parse_identity_output(struct fence_runner *runner, size_t i)
 	memcpy(r->text, text, sizeof text);
 }
 
-/* In the fence agent interface, 0 is success. For a reading, 0 means on and 2 means off. */
+/*
+ * Sets a device's result from the exit of its agent. In the fence agent interface, exit code 0 is
+ * success. For the action "status", 0 means that the power is on and 2 that it is off.
+ */
 static void evaluate_agent_exit(struct fence_runner *runner, size_t i,
 				const struct fence_agent_call *action)
 {
@@ -103,7 +112,7 @@ static void evaluate_agent_exit(struct fence_runner *runner, size_t i,
 	if (reads && r->ok) {
 		r->power = FENCE_READ_ON;
 	} else if (reads && exited && end.code == EXIT_OFF &&
-		   fence_output_allows_off(&runner->output[i])) {
+		   fence_output_consistent_with_off(&runner->output[i])) {
 		r->power = FENCE_READ_OFF;
 		r->ok = true;
 	}
@@ -123,8 +132,9 @@ static void evaluate_agent_exit(struct fence_runner *runner, size_t i,
 }
 
 /*
- * The caller closes *ret_fd once the agent is started. The input fits into a pipe, which unlike a
- * memfd is never swapped out.
+ * Creates a pipe that contains the agent's whole input. The caller closes *ret_fd once the agent is
+ * started. A pipe is used because the input contains secrets, and a pipe, unlike a memfd, is never
+ * swapped out.
  */
 static int create_agent_input_pipe(const struct fence_agent_call *action, const char *body,
 				   int *ret_fd)
@@ -177,7 +187,10 @@ static bool device_is_busy(const struct fence_runner *runner, size_t i)
 	return false;
 }
 
-/* Returns false if no agent is running or waiting. */
+/*
+ * Starts the agents that are waiting and whose device is free. Returns false if no agent is running
+ * or waiting.
+ */
 static bool start_waiting_agents(struct fence_runner *runner, const struct fence_agent_call *action)
 {
 	bool running = false;
@@ -189,7 +202,7 @@ static bool start_waiting_agents(struct fence_runner *runner, const struct fence
 		start_agent(runner, action, i);
 		if (runner->process[i].pid <= 0) {
 			evaluate_agent_exit(runner, i, action);
-			fence_runner_print_step(runner, i, action->name);
+			fence_runner_print_device_result(runner, i, action->name);
 		}
 	}
 	for (size_t i = 0; i < runner->n; i++)
@@ -201,7 +214,8 @@ static void wait_for_agent_events(struct fence_runner *runner)
 {
 	struct pollfd fds[2 + 2 * FENCE_LEVEL_DEVICES_MAX] = {
 		{.fd = runner->signals, .events = POLLIN},
-		{.fd = runner->out}, /* POLLERR: the reader has gone */
+		/* POLLERR here means that the reader of the results has gone */
+		{.fd = runner->out},
 	};
 	ha_time at = HA_TIME_NEVER;
 	nfds_t n = 2;
@@ -233,7 +247,7 @@ static void collect_finished_agents(struct fence_runner *runner,
 		if (p->pid > 0)
 			continue;
 		evaluate_agent_exit(runner, i, action);
-		fence_runner_print_step(runner, i, action->name);
+		fence_runner_print_device_result(runner, i, action->name);
 	}
 }
 

@@ -15,8 +15,9 @@
 /* ---- UUIDs ---- */
 
 /*
- * Firmware encodes one UUID in four ways: as RFC 4122 does, with the first three fields in
- * little-endian order (SMBIOS), and each of these reversed (IPMI specifies the first reversed).
+ * Converts a UUID to one of the four byte orders that firmware uses. These are the order of RFC
+ * 4122, that of SMBIOS (the first three fields in little-endian order), and each of the two
+ * reversed. IPMI specifies the reverse of RFC 4122.
  */
 static void reorder_uuid_bytes(const uint8_t uuid[FENCE_UUID_SIZE], unsigned int order,
 			       uint8_t ret[FENCE_UUID_SIZE])
@@ -39,7 +40,8 @@ static bool is_same_uuid_any_order(const uint8_t a[FENCE_UUID_SIZE],
 		reorder_uuid_bytes(b, order, other);
 		if (memcmp(a, other, sizeof other) == 0)
 			return true;
-		reorder_uuid_bytes(a, order, other); /* the last order is not its own inverse */
+		/* also try the other direction: the fourth order is not its own inverse */
+		reorder_uuid_bytes(a, order, other);
 		if (memcmp(b, other, sizeof other) == 0)
 			return true;
 	}
@@ -53,7 +55,7 @@ static bool has_uuid(const struct fence_identity *identity)
 	return memcmp(identity->uuid, none, sizeof none) != 0;
 }
 
-/* Expects 32 hexadecimal digits. Dashes, braces and blanks are ignored. */
+/* Parses a UUID of 32 hexadecimal digits. Dashes, braces and blanks are ignored. */
 static bool parse_uuid(const char *text, uint8_t ret[FENCE_UUID_SIZE])
 {
 	size_t n = 0;
@@ -72,7 +74,10 @@ static bool parse_uuid(const char *text, uint8_t ret[FENCE_UUID_SIZE])
 	return n == (size_t)2 * FENCE_UUID_SIZE;
 }
 
-/* Values that many machines have because the vendor never set one. */
+/*
+ * Returns whether the UUID is a placeholder that many machines share because the vendor never set
+ * one.
+ */
 static bool is_placeholder_uuid(const uint8_t uuid[FENCE_UUID_SIZE])
 {
 	static const char *const known[] = {
@@ -90,7 +95,10 @@ static bool is_placeholder_uuid(const uint8_t uuid[FENCE_UUID_SIZE])
 
 /* ---- serial numbers ---- */
 
-/* A hash of the letters and digits, in lower case; 0 for a placeholder. */
+/*
+ * Returns a hash of the letters and digits of a serial number, ignoring case. Returns 0 for a
+ * placeholder such as "Not Specified".
+ */
 static uint64_t hash_serial_number(const char *text)
 {
 	/* clang-format off */
@@ -137,7 +145,7 @@ struct fence_identity fence_identity_read_dmi(const char *directory)
 
 	for (size_t i = 0; i < sizeof files / sizeof *files; i++) {
 		(void)snprintf(path, sizeof path, "%s/%s", directory, files[i]);
-		/* a missing file means unknown */
+		/* If the file is missing, the identifier stays empty, which means unknown. */
 		(void)file_read_line(path, text[i], sizeof text[i]);
 	}
 	return fence_identity_parse(text[0], text[1], text[2]);
@@ -170,8 +178,10 @@ static node_mask find_nodes_with_serial(const struct fence_identity *nodes, uint
 }
 
 /*
- * `same`: the nodes that have the identifier of the device. `unique`: the target has an identifier
- * of that kind which no other node has. Containers and cloned virtual machines share theirs.
+ * Decides from one kind of identifier whether a fence device controls the node `target`. `same` is
+ * the set of nodes that have the identifier that the device reports. `unique` says that the target
+ * has an identifier of this kind that no other node has; containers and cloned virtual machines
+ * share theirs.
  */
 static enum fence_match evaluate_identifier_match(node_mask same, bool unique, uint8_t target,
 						  uint8_t *ret_node)
@@ -192,7 +202,10 @@ enum fence_match fence_identity_match(const struct fence_identity *device,
 	*ret_node = NODE_NONE;
 	if (!fence_identity_is_known(device))
 		return FENCE_MATCH_NOT_REPORTED;
-	/* The UUID decides if it can: the blades of one chassis may share a serial number. */
+	/*
+	 * The UUID takes precedence over the serial number, which the blades of one chassis may
+	 * share.
+	 */
 	if (has_uuid(device))
 		match = evaluate_identifier_match(find_nodes_with_uuid(nodes, device),
 						  find_nodes_with_uuid(nodes, &nodes[target]) ==

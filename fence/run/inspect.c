@@ -22,7 +22,10 @@ static void report_problem(const char *problem, void *userdata)
 			  i->device->name, problem);
 }
 
-/* Returns the argument `plugs` of fence_metadata_check_device(). */
+/*
+ * Returns 0 if no fencing level names a plug of the device, 1 if some of those that use the device
+ * do, and 2 if all do.
+ */
 static unsigned int classify_plug_usage(const struct config *config, uint8_t device)
 {
 	unsigned int with = 0, without = 0;
@@ -55,8 +58,8 @@ static int read_agent_metadata(struct inspection *i, struct fence_metadata *meta
 	if (r >= 0) {
 		r = fence_metadata_read(path, meta, errmsg);
 		/*
-		 * Without metadata, the "off" of a third-party agent would never count
-		 * (fence/run/level.c).
+		 * A third-party agent without readable metadata is unusable, because its "off"
+		 * would never count as confirmed (fence/run/level.c).
 		 */
 		i->unusable = r < 0 && fence_unit_classify_agent(agent) == FENCE_UNIT_THIRD_PARTY;
 	}

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Executes a fence operation on one level of devices, and decides whether it succeeded. Any doubt
- * counts as a failure (X7a).
+ * Executes a fence operation on the devices of one fencing level, and decides whether it succeeded.
+ * Any doubt counts as a failure (X7a).
  */
 #include "fence/run/level.h"
 
@@ -21,16 +21,18 @@
 #include <sysexits.h>
 
 #define ARENA_SIZE (256U * 1024)
-#define PAUSE_MS   500 /* between polls of the power state */
+#define PAUSE_MS   500 /* pause between polls of the power state */
 
 struct level_run {
 	const struct fence_task *task;
 	struct fence_runner *runner;
-	struct fence_metadata *meta; /* of one unit at a time */
+	struct fence_metadata *meta; /* the agent metadata that were read last */
 	struct fence_metadata_reader reader[FENCE_LEVEL_DEVICES_MAX];
 	struct fence_end end;
-	unsigned int identifies;		     /* units whose agents offer "identify" */
-	uint64_t status_us[FENCE_LEVEL_DEVICES_MAX]; /* duration of the last check's "status" */
+	/* bit mask of the devices whose agent offers the action "identify" */
+	unsigned int identifies;
+	/* how long the action "status" took on each device in the last check */
+	uint64_t status_us[FENCE_LEVEL_DEVICES_MAX];
 };
 
 /* ---- result texts ---- */
@@ -52,7 +54,10 @@ static void append_result_text(struct level_run *level, size_t i, const char *te
 		       text);
 }
 
-/* Appends the errors of the units that failed in the last step, and returns false. */
+/*
+ * Appends the errors of the devices in `mask` that failed in the last action to the result text,
+ * and returns false.
+ */
 static bool fail_with_unit_errors(struct level_run *level, unsigned int mask, const char *step)
 {
 	struct fence_runner *runner = level->runner;
@@ -74,7 +79,7 @@ static bool fail_with_text(struct level_run *level, size_t i, const char *text)
 	return false;
 }
 
-/* ---- steps ---- */
+/* ---- running actions on the devices ---- */
 
 static bool run_action_on_units(struct level_run *level, const char *action, unsigned int mask)
 {
@@ -84,7 +89,7 @@ static bool run_action_on_units(struct level_run *level, const char *action, uns
 	       fail_with_unit_errors(level, mask, action);
 }
 
-/* The units that cut off storage rather than power. */
+/* Returns the bit mask of the devices that cut off storage rather than power. */
 static unsigned int storage_units_mask(const struct fence_runner *runner)
 {
 	unsigned int mask = 0;
@@ -95,7 +100,7 @@ static unsigned int storage_units_mask(const struct fence_runner *runner)
 	return mask;
 }
 
-static unsigned int readable_units_mask(const struct fence_runner *runner)
+static unsigned int units_with_status_mask(const struct fence_runner *runner)
 {
 	unsigned int mask = 0;
 
@@ -109,16 +114,19 @@ static bool read_all_power_states(struct level_run *level)
 {
 	const struct fence_agent_call status = {.name = "status",
 						.extra = "",
-						.mask = readable_units_mask(level->runner),
+						.mask = units_with_status_mask(level->runner),
 						.reads = true};
 
 	return fence_runner_run_action(level->runner, &status);
 }
 
-/* The level is off only if the last readings of all readable units say so. */
+/*
+ * Returns the combined power state of the fencing level. It is off only if every device that can
+ * report its state last reported off.
+ */
 static enum fence_power_reading combine_power_states(const struct fence_runner *runner)
 {
-	unsigned int mask = readable_units_mask(runner);
+	unsigned int mask = units_with_status_mask(runner);
 	enum fence_power_reading all = mask ? FENCE_READ_OFF : FENCE_READ_UNKNOWN;
 
 	for (size_t i = 0; i < runner->n; i++) {
@@ -132,11 +140,14 @@ static enum fence_power_reading combine_power_states(const struct fence_runner *
 	return all;
 }
 
-/* Succeeds once all units report off in the same poll, which must follow the last command. */
+/*
+ * Polls the power state until all devices report off in the same round, and returns false if that
+ * does not happen by `until`. Call this after the last power-off command.
+ */
 static bool poll_until_all_off(struct level_run *level, ha_time until)
 {
 	struct fence_runner *runner = level->runner;
-	/* Keep each unit's last valid reading, because the final poll may time out. */
+	/* Keep each device's last valid reading, because the final poll may time out. */
 	bool on[FENCE_LEVEL_DEVICES_MAX] = {false};
 
 	for (;;) {
@@ -157,7 +168,7 @@ static bool poll_until_all_off(struct level_run *level, ha_time until)
 	for (size_t i = 0; i < runner->n; i++)
 		if (on[i])
 			append_result_text(level, i, "told to switch off, but still on");
-	return fail_with_unit_errors(level, readable_units_mask(runner), "status");
+	return fail_with_unit_errors(level, units_with_status_mask(runner), "status");
 }
 
 static size_t first_unit_with_same_agent(const struct fence_runner *runner, size_t i)
@@ -170,8 +181,9 @@ static size_t first_unit_with_same_agent(const struct fence_runner *runner, size
 }
 
 /*
- * Our own agents are known to switch power, so "off" does not wait for their metadata. The periodic
- * check does read them.
+ * Returns whether the agent metadata must be read for device `i`. They are read once for each
+ * agent. Holdfast's own agents are known to switch power, so theirs are read only in the periodic
+ * check, and do not delay fencing.
  */
 static bool needs_metadata(const struct level_run *level, size_t i)
 {
@@ -183,10 +195,10 @@ static bool needs_metadata(const struct level_run *level, size_t i)
 }
 
 /*
- * Records the capabilities of unit i from the metadata that were read last. Returns why the unit is
- * unusable, or NULL.
+ * Records the capabilities of device `i` from the agent metadata that were read last. Returns why
+ * the device is unusable, or NULL.
  */
-static const char *apply_unit_metadata(struct level_run *level, size_t i)
+static const char *evaluate_device_metadata(struct level_run *level, size_t i)
 {
 	const struct fence_unit *unit = &level->runner->unit[i];
 
@@ -196,7 +208,10 @@ static const char *apply_unit_metadata(struct level_run *level, size_t i)
 	return fence_metadata_unusable_reason(level->meta, unit->device, unit->plug);
 }
 
-/* The metadata show whether an agent switches power. They are read while the agent is working. */
+/*
+ * Starts reading the metadata of the agents in the background, in parallel with the fence action.
+ * The metadata show whether an agent really switches power.
+ */
 static void start_metadata_reads(struct level_run *level)
 {
 	struct fence_runner *runner = level->runner;
@@ -209,8 +224,8 @@ static void start_metadata_reads(struct level_run *level)
 }
 
 /*
- * Checks all units that use the agent of unit i. Returns false, and appends the reasons, if any is
- * unusable.
+ * Checks all devices that use the same agent as device `i` against that agent's metadata. If any is
+ * unusable, appends the reasons to the result text and returns false.
  */
 static bool check_units_against_metadata(struct level_run *level, size_t i)
 {
@@ -219,7 +234,7 @@ static bool check_units_against_metadata(struct level_run *level, size_t i)
 
 	for (size_t k = i; k < runner->n; k++) {
 		const char *reason = first_unit_with_same_agent(runner, k) == i
-					     ? apply_unit_metadata(level, k)
+					     ? evaluate_device_metadata(level, k)
 					     : NULL;
 
 		if (reason)
@@ -229,8 +244,9 @@ static bool check_units_against_metadata(struct level_run *level, size_t i)
 }
 
 /*
- * Whether all third-party agents cut off what their devices are configured to cut off; false in
- * case of doubt. Also false unless the action has `succeeded`.
+ * Collects the agents' metadata. Returns true only if the action has `succeeded` and the metadata
+ * show that every third-party agent cuts off what its device is configured to cut off (power or
+ * storage).
  */
 static bool verify_agents_by_metadata(struct level_run *level, bool succeeded)
 {
@@ -263,15 +279,15 @@ static bool send_off_and_confirm(struct level_run *level)
 	if (!run_action_on_units(level, "off", all_units_mask(runner)))
 		return false;
 	/*
-	 * Our own agents have already read "off" twice. With several devices, one may be on again,
-	 * so those are polled.
+	 * Holdfast's own agents have already read "off" twice, so a single such device needs no
+	 * polling. Several devices are polled together, because one of them may be on again.
 	 */
 	if (runner->n == 1 && runner->unit[0].kind != FENCE_UNIT_THIRD_PARTY) {
 		level->end.power = FENCE_READ_OFF;
 		return true;
 	}
-	if (!readable_units_mask(runner)) {
-		/* scripts cannot be read back, so their exit status decides */
+	if (!units_with_status_mask(runner)) {
+		/* A script cannot report the power state, so its exit status decides. */
 		level->end.power = FENCE_READ_OFF;
 		return true;
 	}
@@ -288,7 +304,10 @@ static bool power_off_level(struct level_run *level)
 	return true;
 }
 
-/* A node restores its own storage access, but never its own power (X14). */
+/*
+ * Runs the action "on". For this node itself, only its storage access is restored; for another
+ * node, only its power (X14).
+ */
 static bool power_on_level(struct level_run *level)
 {
 	const struct fence_task *task = level->task;
@@ -307,14 +326,15 @@ static bool query_level_status(struct level_run *level)
 	bool ok = read_all_power_states(level);
 
 	level->end.power = combine_power_states(level->runner);
-	if (!readable_units_mask(level->runner))
+	if (!units_with_status_mask(level->runner))
 		return fail_with_text(level, 0, "a script cannot tell whether the power is on");
-	return ok || fail_with_unit_errors(level, readable_units_mask(level->runner), "status");
+	return ok || fail_with_unit_errors(level, units_with_status_mask(level->runner), "status");
 }
 
 /*
- * For our own agents `monitor` is the same as `status` and is skipped, except that the Redfish
- * agent also checks for ForceOff.
+ * Runs the actions "monitor" and "status" on the devices. "monitor" is skipped for Holdfast's own
+ * agents, where it is the same as "status", except for the Redfish agent, which also checks that
+ * ForceOff is offered.
  */
 static bool monitor_level_devices(struct level_run *level)
 {
@@ -327,11 +347,11 @@ static bool monitor_level_devices(struct level_run *level)
 			monitor.mask |= 1U << i;
 	if (monitor.mask && !fence_runner_run_action(runner, &monitor))
 		return fail_with_unit_errors(level, monitor.mask, "monitor");
-	if (readable_units_mask(runner) && !query_level_status(level))
+	if (units_with_status_mask(runner) && !query_level_status(level))
 		return false;
 	for (size_t i = 0; i < runner->n; i++)
 		level->status_us[i] =
-			readable_units_mask(runner) & 1U << i ? runner->result[i].took_us : 0;
+			units_with_status_mask(runner) & 1U << i ? runner->result[i].took_us : 0;
 	return true;
 }
 
@@ -345,9 +365,10 @@ static bool identify_level_devices(struct level_run *level)
 }
 
 /*
- * Adds a failed step "timing" for each unit whose timeout is too short to confirm "off".
- * That takes up to four sessions, each as long as a "status": the agents of fence-agents read the
- * state, switch, and read it again, and then we read it. Ours need three.
+ * Reports a failed check named "timing" for each device whose timeout is too short to confirm a
+ * power-off. That takes up to four sessions, each as long as the action "status": the agents of the
+ * package fence-agents read the state, switch, and read it again, and then Holdfast reads it once
+ * more. Holdfast's own agents need three sessions.
  */
 static bool check_timeouts_sufficient(struct level_run *level)
 {
@@ -370,20 +391,26 @@ static bool check_timeouts_sufficient(struct level_run *level)
 			       (double)level->status_us[i] / USEC_PER_SEC,
 			       (double)needed_us / USEC_PER_SEC,
 			       (unsigned int)(needed_us * 3 / 2 / USEC_PER_SEC + 1));
-		fence_runner_print_step(runner, i, "timing");
+		fence_runner_print_device_result(runner, i, "timing");
 		ok = fail_with_text(level, i, r->text);
 	}
 	return ok;
 }
 
-/* Detects in advance a device whose "off" would not count. */
+/*
+ * Runs the periodic check of the devices, which detects in advance a device that could not confirm
+ * a power-off.
+ */
 static bool run_periodic_check(struct level_run *level)
 {
 	start_metadata_reads(level);
 	if (!verify_agents_by_metadata(level, monitor_level_devices(level)) ||
 	    !identify_level_devices(level))
 		return false;
-	/* The failed step marks the device, but the readings of a slow device are still true. */
+	/*
+	 * A timeout that is too short is reported for the device, but does not fail the check,
+	 * because the readings of a slow device are still valid.
+	 */
 	(void)check_timeouts_sufficient(level);
 	return true;
 }
@@ -403,7 +430,7 @@ static bool read_unit_metadata(struct level_run *level, size_t i)
 			       r->text, sizeof r->text);
 	if (ret >= 0)
 		return true;
-	fence_runner_print_step(level->runner, i, "metadata");
+	fence_runner_print_device_result(level->runner, i, "metadata");
 	return fail_with_text(level, i, r->text);
 }
 
@@ -436,22 +463,23 @@ static bool test_level_devices(struct level_run *level)
 			ok = false;
 			continue;
 		}
-		reason = apply_unit_metadata(level, i);
+		reason = evaluate_device_metadata(level, i);
 		if (reason)
 			record_parameter_problem(reason, &context);
 		level->task->check(level->meta, runner->unit[i].device,
 				   runner->unit[i].plug ? 2 : 0, record_parameter_problem,
 				   &context);
 		ok = ok && runner->result[i].ok;
-		fence_runner_print_step(runner, i, "metadata");
+		fence_runner_print_device_result(runner, i, "metadata");
 	}
 	return ok && monitor_level_devices(level) && identify_level_devices(level) &&
 	       check_timeouts_sufficient(level);
 }
 
 /*
- * Finds a way to do the operation with one call of a single device's agent: an action of that name,
- * or a reboot with method=cycle. Returns false if the agent has neither.
+ * Chooses one agent action that performs a reset, power cycle or diagnostic interrupt on a single
+ * device: the action of that name, or a reboot with method=cycle. Returns false if the agent offers
+ * neither.
  */
 static bool choose_single_agent_action(struct level_run *level, enum fence_meta_action wanted,
 				       struct fence_agent_call *ret)
@@ -464,8 +492,9 @@ static bool choose_single_agent_action(struct level_run *level, enum fence_meta_
 	if (fence_metadata_has_action(level->meta, wanted))
 		return true;
 	/*
-	 * Agents report a rejected cycle as a success, so another node is cycled by off and on,
-	 * with readings.
+	 * Do not use method=cycle to power-cycle another node, because agents report a rejected
+	 * cycle as a success. The caller powers it off and on instead, and confirms each by a
+	 * reading.
 	 */
 	if (wanted == FENCE_META_CYCLE && level->task->self != level->task->target)
 		return false;
@@ -478,7 +507,7 @@ static bool choose_single_agent_action(struct level_run *level, enum fence_meta_
 	return true;
 }
 
-/* All devices are off before any is switched on. */
+/* Power-cycles the target node. All devices are confirmed off before any is switched on again. */
 static bool power_off_then_on(struct level_run *level)
 {
 	if (level->task->self == level->task->target)
@@ -512,7 +541,7 @@ static bool reset_cycle_or_diag(struct level_run *level, enum fence_meta_action 
 	return power_off_then_on(level);
 }
 
-static bool dispatch_operation(struct level_run *level)
+static bool run_fence_operation(struct level_run *level)
 {
 	switch (level->task->op) {
 	case FENCE_OP_OFF:
@@ -571,13 +600,16 @@ static bool prepare_level_units(struct level_run *level, bool inband)
 		runner->result[i] = (struct fence_result){0};
 		fence_redact_last_line(errmsg, strlen(errmsg), &runner->secrets,
 				       runner->result[i].text, sizeof runner->result[i].text);
-		fence_runner_print_step(runner, i, "prepare");
+		fence_runner_print_device_result(runner, i, "prepare");
 		append_result_text(level, i, runner->result[i].text);
 	}
 	return ok;
 }
 
-/* A node can reach its own BMC without a network. */
+/*
+ * Returns whether this node is operating on itself and can reach its own BMC through /dev/ipmi0,
+ * without a network.
+ */
 static bool can_use_inband_bmc(struct level_run *level)
 {
 	const struct fence_task *task = level->task;
@@ -587,14 +619,14 @@ static bool can_use_inband_bmc(struct level_run *level)
 	       access("/dev/ipmi0", F_OK) == 0;
 }
 
-static bool run_level_with_fallback(struct level_run *level)
+static bool run_inband_or_over_network(struct level_run *level)
 {
 	const struct fence_task *task = level->task;
 
 	if (!prepare_level_units(level, false))
 		return false;
 	if (can_use_inband_bmc(level) && prepare_level_units(level, true)) {
-		if (dispatch_operation(level))
+		if (run_fence_operation(level))
 			return true;
 		if (level->runner->aborted || !prepare_level_units(level, false))
 			return false;
@@ -602,7 +634,7 @@ static bool run_level_with_fallback(struct level_run *level)
 			clock_boottime(),
 			fence_op_timeout_us(task->config, task->target, task->level, task->op));
 	}
-	return dispatch_operation(level);
+	return run_fence_operation(level);
 }
 
 static int open_signalfd(void)
@@ -630,18 +662,18 @@ static int run_task_and_print_result(const struct fence_task *task, struct fence
 	runner->until = ha_time_add(
 		begin, fence_op_timeout_us(task->config, task->target, task->level, task->op));
 	runner->signals = open_signalfd();
-	ok = meta && runner->signals >= 0 && run_level_with_fallback(&level);
+	ok = meta && runner->signals >= 0 && run_inband_or_over_network(&level);
 	if (runner->aborted)
 		(void)snprintf(level.end.text, sizeof level.end.text, "was stopped");
 	proc_kill_tree(getpid());
 	level.end.took_us = ha_time_since(clock_boottime(), begin);
 	if (!ok && task->op == FENCE_OP_OFF && level.end.power == FENCE_READ_OFF)
 		level.end.power = FENCE_READ_UNKNOWN;
-	fence_runner_print_final(runner,
-				 !ok			    ? "failed"
-				 : task->op == FENCE_OP_OFF ? "confirmed"
-							    : "done",
-				 &level.end);
+	fence_runner_print_final_result(runner,
+					!ok			   ? "failed"
+					: task->op == FENCE_OP_OFF ? "confirmed"
+								   : "done",
+					&level.end);
 	if (runner->signals >= 0)
 		(void)close(runner->signals);
 	return ok ? EXIT_SUCCESS : EXIT_FAILURE;
@@ -720,7 +752,8 @@ int fence_level_run_argv(int argc, char **argv, fence_metadata_check_fn *check_f
 	    strcmp(argv[3], "--node") != 0)
 		return EX_USAGE;
 	r = config_text_load(argv[CONFIG], &text, &(mode_t){0}, report);
-	if (r >= 0) /* this is the active configuration, which has been checked */
+	/* skip validation: this is the active configuration, which has already been checked */
+	if (r >= 0)
 		r = config_load_validated_text(text, &config, report);
 	if (r < 0) {
 		log_err("%s: %s", argv[CONFIG], config_report_first_error(report, errmsg));

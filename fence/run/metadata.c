@@ -10,7 +10,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#define READ_US (15 * USEC_PER_SEC) /* enough for a Python agent on a loaded machine */
+/* timeout of the metadata query; enough for a Python agent on a loaded machine */
+#define READ_US (15 * USEC_PER_SEC)
 
 /* ---- the XML ---- */
 
@@ -27,7 +28,7 @@ static const char *const action_names[FENCE_META_ACTION_COUNT_] = {
 	[FENCE_META_IDENTIFY] = "identify",
 };
 
-/* If the name is too long, rejects the document and returns false. */
+/* Copies a name from the metadata. If it is too long, aborts the parsing and returns false. */
 static bool copy_name_checked(struct reader *reader, char to[FENCE_METADATA_NAME], const char *from)
 {
 	if (strlen(from) >= FENCE_METADATA_NAME) {
@@ -157,11 +158,16 @@ int fence_metadata_parse(const char *text, size_t n, struct fence_metadata *ret,
 
 /* ---- queries ---- */
 
-/* Agents for a single machine list `plug` too, but only as an alias of `ip`, with port_as_ip. */
+/*
+ * Returns whether the agent ignores the parameter `plug` for this device. Agents for a single
+ * machine list `plug` too, but only as an alias of `ip` that takes effect with port_as_ip.
+ */
 static bool agent_ignores_plug(const struct fence_metadata *meta,
 			       const struct fence_device_config *device)
 {
-	/* These two do select a machine by the plug, although their metadata say otherwise. */
+	/*
+	 * These two agents do select a machine by the plug, although their metadata say otherwise.
+	 */
 	if (config_fence_agent_is(device, "fence_vmware") ||
 	    config_fence_agent_is(device, "fence_powerman"))
 		return false;
@@ -215,8 +221,9 @@ bool fence_metadata_has_option(const struct fence_metadata *meta,
 /* ---- running agents ---- */
 
 /*
- * The action is passed both as an argument and on standard input. An agent that reads only its
- * input would otherwise run its default action, which is usually a reboot.
+ * Starts the agent in the background to print its metadata. The action is passed both as an
+ * argument and on standard input. An agent that reads only its input would otherwise run its
+ * default action, which is usually a reboot.
  */
 void fence_metadata_read_start(struct fence_metadata_reader *reader, const char *path,
 			       uint64_t limit_us)
@@ -235,7 +242,9 @@ void fence_metadata_read_start(struct fence_metadata_reader *reader, const char 
 					     .timeout_us = limit_us,
 					     .dies_with_parent = true};
 
-	/* Warnings of an interpreter must not end up in the XML. */
+	/*
+	 * Keep standard error separate, so that an interpreter's warnings do not end up in the XML.
+	 */
 	reader->output = (struct proc_output){.inherit_stderr = true,
 					      .data = malloc(FENCE_METADATA_MAX),
 					      .size = FENCE_METADATA_MAX,

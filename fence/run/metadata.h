@@ -4,7 +4,7 @@
 
 /*
  * The metadata of a fence agent, in the XML format of FenceAgentAPI.md. The functions in the first
- * part are pure.
+ * part of this header do no I/O.
  */
 
 #include "include/config.h"
@@ -37,7 +37,8 @@ struct fence_meta_param {
 	char name[FENCE_METADATA_NAME], obsoletes[FENCE_METADATA_NAME];
 	bool required, deprecated, has_default;
 	enum fence_meta_kind kind;
-	uint16_t first_option, n_options; /* range in fence_metadata.options */
+	/* the parameter's choices, as a range in fence_metadata.options */
+	uint16_t first_option, n_options;
 };
 
 #define FENCE_META_PARAMS_MAX  256
@@ -46,26 +47,31 @@ struct fence_meta_param {
 struct fence_metadata {
 	uint16_t n_params, n_options;
 	unsigned int actions; /* bit mask of enum fence_meta_action */
-	bool isolates; /* it cuts off access rather than power; a returning node needs "on" */
+	/* the agent cuts off access rather than power; a returning node must run "on" */
+	bool isolates;
 	struct fence_meta_param params[FENCE_META_PARAMS_MAX];
 	char options[FENCE_META_OPTIONS_MAX][FENCE_METADATA_NAME];
 };
 
-/* Returns 0, -ENOMEM, or -EBADMSG with a message in `errmsg`. *ret is written only on success. */
+/*
+ * Parses the XML metadata of a fence agent. Returns 0, -ENOMEM, or -EBADMSG with a message in
+ * `errmsg`. *ret is written only on success.
+ */
 _must_check_ int fence_metadata_parse(const char *xml, size_t n, struct fence_metadata *ret,
 				      char errmsg[FENCE_METADATA_ERRMSG_SIZE]);
 bool fence_metadata_has_action(const struct fence_metadata *meta, enum fence_meta_action action);
 /* Returns the parameter of this name, or NULL. */
 const struct fence_meta_param *fence_metadata_find_param(const struct fence_metadata *meta,
 							 const char *name);
-/* Whether `value` is among the choices of `param`. */
+/* Returns whether `value` is among the choices of `param`. */
 bool fence_metadata_has_option(const struct fence_metadata *meta,
 			       const struct fence_meta_param *param, const char *value);
 
 typedef void (*fence_metadata_report_fn)(const char *problem, void *userdata);
 /*
  * Reports every problem with the parameters of a device: unknown names, invalid values, and missing
- * required ones. `plugs` is 0 if no use of the device names a plug, 1 if some do, and 2 if all do.
+ * required parameters. `plugs` is 0 if no fencing level names a plug of the device, 1 if some of
+ * those that use the device do, and 2 if all do.
  */
 typedef void fence_metadata_check_fn(const struct fence_metadata *meta,
 				     const struct fence_device_config *device, unsigned int plugs,
@@ -75,14 +81,14 @@ fence_metadata_check_fn fence_metadata_check_device;
 /*
  * Returns why a device with this agent cannot fence a node as configured, or NULL. An agent that
  * does not switch power, or that ignores its plug, never confirms that a node is off. `plug` is set
- * if a level names a plug of the device.
+ * if a fencing level names a plug of the device.
  */
 const char *fence_metadata_unusable_reason(const struct fence_metadata *meta,
 					   const struct fence_device_config *device, bool plug);
 
 /* ---- The following functions run the agent, and may block ---- */
 
-/* Reads the metadata in the background, while other work is done. */
+/* The state of a metadata query that runs in the background. */
 struct fence_metadata_reader {
 	struct proc_watch process;
 	struct proc_output output;

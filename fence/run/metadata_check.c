@@ -123,7 +123,10 @@ static bool is_parameter_set(const struct param_check *check, const char *name)
 	return check->plugs == 2 && strcmp(name, "plug") == 0;
 }
 
-/* Whether it is set under its name, its obsolete name, or as NAME_file or NAME_script. */
+/*
+ * Returns whether the parameter is set under its name, under its obsolete name, or as NAME_file or
+ * NAME_script.
+ */
 static bool is_set_under_any_name(const struct param_check *check,
 				  const struct fence_meta_param *param)
 {

@@ -10,7 +10,10 @@
 
 static const char blank[] = "***";
 
-/* Ignores trailing white space, such as the CR of a foreign file, because agents strip it. */
+/*
+ * Returns the length of a secret without trailing white space, such as the CR of a Windows file.
+ * Agents strip that white space before they might print the secret.
+ */
 static size_t trimmed_secret_length(const char *secret)
 {
 	size_t n = strlen(secret);
@@ -20,7 +23,7 @@ static size_t trimmed_secret_length(const char *secret)
 	return n;
 }
 
-/* Returns the length of the longest secret that begins here, or 0. */
+/* Returns the length of the longest secret that begins at `s`, or 0 if there is none. */
 static size_t match_secret_at(const struct fence_secrets *secrets, const char *s, size_t n)
 {
 	size_t longest = 0;
@@ -34,7 +37,7 @@ static size_t match_secret_at(const struct fence_secrets *secrets, const char *s
 	return longest;
 }
 
-/* Returns the start of that line, and its length in *ret_n. */
+/* Returns the start of the last line that is not blank, and stores its length in *ret_n. */
 static const char *find_last_nonblank_line(const char *data, size_t n, size_t *ret_n)
 {
 	size_t begin;
@@ -107,7 +110,7 @@ static bool is_word_character(const char *data, size_t n, size_t i)
 	return i < n && (isalnum((unsigned char)data[i]) || data[i] == '_');
 }
 
-bool fence_output_allows_off(const struct proc_output *output)
+bool fence_output_consistent_with_off(const struct proc_output *output)
 {
 	const char *data = output->data;
 	size_t n = output->n;

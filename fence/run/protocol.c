@@ -44,13 +44,14 @@ uint64_t fence_op_timeout_us(const struct config *config, uint8_t target, uint8_
 	uint64_t us = config_fence_level_timeout_us(config, target, level);
 
 	switch (op) {
-	case FENCE_OP_RESET: /* metadata are read first, and off and on may follow */
+	/* these read the metadata first, and may need both a power-off and a power-on */
+	case FENCE_OP_RESET:
 	case FENCE_OP_CYCLE:
 	case FENCE_OP_DIAG:
 		return METADATA_US + 2 * us;
 	case FENCE_OP_TEST:
 		return METADATA_US + 3 * us * FENCE_TEST_TIMEOUT_FACTOR;
-	case FENCE_OP_CHECK: /* monitor, status and identify */
+	case FENCE_OP_CHECK: /* runs the three actions monitor, status and identify */
 		return 3 * us;
 	case FENCE_OP_OFF:
 	case FENCE_OP_ON:
@@ -63,7 +64,10 @@ uint64_t fence_op_timeout_us(const struct config *config, uint8_t target, uint8_
 
 /* ---- result lines ---- */
 
-/* Fails if the string does not fit. An absent or null member yields "". */
+/*
+ * Copies the string member `key` of a JSON object, and returns false if it is not a string or does
+ * not fit. An absent or null member yields "".
+ */
 static bool read_string_member(const json_t *line, const char *key, char *to, size_t size)
 {
 	const json_t *value = json_object_get(line, key);

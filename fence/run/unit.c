@@ -31,7 +31,7 @@ enum fence_unit_kind fence_unit_classify_agent(const char *agent)
 	if (strcmp(name, "fence_holdfast_script") == 0)
 		return FENCE_UNIT_SCRIPT;
 	if (strcmp(name, "fence_holdfast_scsi") ==
-	    0) /* it does not switch power, as its metadata say */
+	    0) /* treated as third-party, because it does not switch power, as its metadata say */
 		return FENCE_UNIT_THIRD_PARTY;
 	return is_holdfast_agent(agent) ? FENCE_UNIT_OWN : FENCE_UNIT_THIRD_PARTY;
 }
@@ -67,7 +67,7 @@ int fence_unit_find_agent(const char *agent, char ret_path[PATH_MAX], char *errm
 
 /* ---- parameters ---- */
 
-/* Builds the agent's input in the arena. */
+/* Builds the agent's standard input in the protected memory for secrets. */
 struct input_builder {
 	struct secret_arena *arena;
 	size_t begin;
@@ -100,8 +100,9 @@ static bool pair_has_name(const char *pair, const char *name)
 }
 
 /*
- * These are not passed on: the action, a plug that the level overrides, and the BMC's address for
- * in-band access.
+ * Returns whether a configured parameter must not be passed to the agent. That applies to the
+ * action, to a plug that the fencing level overrides, and, for in-band access, to the BMC's
+ * address.
  */
 static bool is_parameter_omitted(const struct fence_unit *unit,
 				 const struct fence_unit_target *target, const char *pair)
@@ -142,7 +143,7 @@ static void append_agent_parameters(const struct fence_unit *unit,
 
 #define fail_invalid(why, ...) set_errmsg(why, SECRET_ERRMSG_SIZE, -EINVAL, __VA_ARGS__)
 
-/* Reads the first line of the file directly into the arena. */
+/* Reads the first line of a file directly into the protected memory for secrets. */
 static int read_secret_file(const char *path, struct secret_arena *arena, const char **ret,
 			    char errmsg[SECRET_ERRMSG_SIZE])
 {
@@ -160,8 +161,8 @@ static int read_secret_file(const char *path, struct secret_arena *arena, const 
 }
 
 /*
- * Reads the value of each "name=file". The input lines are added later, because they must be
- * contiguous in the arena.
+ * Reads the secret for each configured "name=file" into the arena. The agent's input lines are
+ * built afterwards, because they must be contiguous in the arena.
  */
 static int load_secrets(const struct fence_unit *unit, struct secret_arena *arena,
 			struct fence_secrets *secrets, const char **values,

@@ -3,8 +3,9 @@
 #define HF_FENCE_RUN_UNIT_H
 
 /*
- * A unit is one device or plug of a level, prepared for its fence agent with program, parameters
- * and secrets. Preparing it reads files, so only processes that may block do so.
+ * A fence unit is one device, or one plug of a device, in a fencing level, together with the agent
+ * program, parameters and secrets needed to operate it. Preparing a unit reads files, so only
+ * processes that may block do so.
  */
 
 #include "include/config.h"
@@ -13,20 +14,22 @@
 
 enum fence_unit_kind {
 	FENCE_UNIT_THIRD_PARTY,
-	FENCE_UNIT_OWN,	   /* fence_holdfast_*: its `off` is confirmed by two readings */
+	FENCE_UNIT_OWN, /* a fence_holdfast_* agent, which confirms a power-off by two readings */
 	FENCE_UNIT_SCRIPT, /* fence_holdfast_script: only its exit status is available */
 };
 
-#define FENCE_INPUT_MAX	 (32U * 1024)	    /* fits into a pipe, so that writing it never blocks */
-#define FENCE_OUTPUT_MAX (4U * 1024 * 1024) /* more than any fence agent prints */
+/* maximum size of an agent's input; it fits into a pipe, so writing never blocks */
+#define FENCE_INPUT_MAX (32U * 1024)
+/* limit on an agent's output; more than any fence agent prints */
+#define FENCE_OUTPUT_MAX (4U * 1024 * 1024)
 extern char *const fence_environment[4];
 
 struct fence_unit {
 	const struct fence_device_config *device;
-	const char *plug; /* NULL: none */
+	const char *plug; /* the plug (outlet) of the device; NULL: none */
 	enum fence_unit_kind kind;
 	char path[PATH_MAX];
-	const char *body; /* the agent's input after the action line; in the arena */
+	const char *body; /* the agent's input after the action line, stored in the secret arena */
 };
 
 enum fence_unit_kind fence_unit_classify_agent(const char *agent);
@@ -36,11 +39,12 @@ enum fence_unit_kind fence_unit_classify_agent(const char *agent);
 _must_check_ int fence_unit_find_agent(const char *agent, char ret_path[PATH_MAX], char *errmsg,
 				       size_t size);
 /*
- * The context for fence_unit_prepare(), which fills in `path`, `kind` and `body` of a unit whose
- * device and plug are set, and adds its secrets. It returns 0, or -errno with a message.
+ * The context for fence_unit_prepare(). That function takes a unit whose `device` and `plug` are
+ * set, fills in `path`, `kind` and `body`, and adds the unit's secrets to `secrets`. It returns 0,
+ * or -errno with a message.
  *
- * `nodename` is the target node, and `self` is this node. With `inband`, the node uses its own BMC,
- * and the address of the unit is left out.
+ * The field `nodename` is the node to fence, and `self` is this node. If `inband` is set, this node
+ * uses its own BMC directly, and the device's network address is not passed to the agent.
  */
 struct fence_unit_target {
 	const char *nodename, *self;
@@ -49,7 +53,10 @@ struct fence_unit_target {
 _must_check_ int fence_unit_prepare(struct fence_unit *unit, const struct fence_unit_target *target,
 				    struct secret_arena *arena, struct fence_secrets *secrets,
 				    char errmsg[SECRET_ERRMSG_SIZE]);
-/* Whether the unit uses our IPMI agent, which can reach the local BMC without a network. */
+/*
+ * Returns whether the device uses Holdfast's IPMI agent, which can reach the local BMC without a
+ * network.
+ */
 bool fence_unit_supports_inband(const struct fence_unit *unit);
 
 #endif

@@ -3,9 +3,10 @@
 #define HF_HB_BPF_FILTER_H
 
 /*
- * The lease filter (docs/design/kernel.md, rules K3, K12 and K17). It drops packets to or from a
- * protected address while this node has no lease, and ARP and ND for a muted address. Nearly all
- * packets are cleared by the hint bitmap, at the cost of two loads and a test.
+ * The lease filter (docs/design/kernel.md, rules K3, K12 and K17). While this node has no valid
+ * lease, it drops packets to or from the floating IPs. It also always drops ARP and neighbour
+ * discovery packets for a muted address, which is one that this node must not answer for. A bitmap
+ * of address hashes lets nearly all other packets pass after only two loads and a test.
  */
 
 #include "hb/bpf/lease.h"
@@ -14,13 +15,14 @@
 struct {
 	__uint(type, BPF_MAP_TYPE_HASH);
 	__uint(max_entries, 512);
-	__type(key, __u8[16]); /* IPv4 as ::ffff:a.b.c.d */
+	__type(key, __u8[16]); /* An IPv6 address, or an IPv4 address in the form ::ffff:a.b.c.d. */
 	__type(value, __u32);  /* enum kernel_address_rule */
 } hf_addresses SEC(".maps");
 
 enum filter_direction {
-	FILTER_IN,  /* packets to the address, and requests for it */
-	FILTER_OUT, /* packets from the address, and announcements of it */
+	FILTER_IN, /* Incoming: checks packets sent to an address, and ARP or ND requests for it. */
+	/* Outgoing: checks packets sent from an address, and ARP or ND announcements of it. */
+	FILTER_OUT,
 };
 
 PACKET_INLINE __u64 filter_now_us(void)
@@ -28,14 +30,18 @@ PACKET_INLINE __u64 filter_now_us(void)
 	return bpf_ktime_get_boot_ns() / 1000;
 }
 
-/* Takes the four words of an address. Not inlined, because most packets never get here. */
+/*
+ * Returns whether packets of an address must be dropped because it is a floating IP and this node
+ * has no valid lease. `a` to `d` are the four 32-bit words of the address. The function is not
+ * inlined, because most packets never reach it.
+ */
 PACKET_GLOBAL int filter_is_address_blocked(const struct kernel_state *s, __u32 a, __u32 b, __u32 c,
 					    __u32 d);
 PACKET_GLOBAL int filter_is_address_blocked(const struct kernel_state *s, __u32 a, __u32 b, __u32 c,
 					    __u32 d)
 {
 	__u32 key[4] = {a, b, c, d};
-	/* without a state there is no lease */
+	/* A missing state map counts as having no lease. */
 	int valid = s && lease_is_valid_at(s, filter_now_us());
 	const __u32 *rule = valid ? NULL : bpf_map_lookup_elem(&hf_addresses, key);
 
@@ -43,8 +49,9 @@ PACKET_GLOBAL int filter_is_address_blocked(const struct kernel_state *s, __u32 
 }
 
 /*
- * The same for ARP and ND, which are also blocked for muted addresses. Other packets of a muted
- * address pass, because this node may be routing them (K17).
+ * Returns whether ARP and neighbour discovery packets for an address must be dropped. They are
+ * dropped for a floating IP while there is no valid lease, and always for a muted address. Other
+ * packets of a muted address are not filtered, because this node may be routing them (rule K17).
  */
 PACKET_GLOBAL int filter_is_arp_nd_blocked(const struct kernel_state *s, __u32 a, __u32 b, __u32 c,
 					   __u32 d);
@@ -63,7 +70,7 @@ PACKET_GLOBAL int filter_is_arp_nd_blocked(const struct kernel_state *s, __u32 a
 	return rule && *rule >= min_rule;
 }
 
-PACKET_INLINE int filter_has_hint_bit(const struct kernel_state *s, __u32 tail)
+PACKET_INLINE int filter_may_match_address(const struct kernel_state *s, __u32 tail)
 {
 	__u32 class = kernel_hint_class(tail);
 
@@ -72,7 +79,7 @@ PACKET_INLINE int filter_has_hint_bit(const struct kernel_state *s, __u32 tail)
 
 PACKET_INLINE int filter_blocks_v4_address(const struct kernel_state *s, __u32 address)
 {
-	return filter_has_hint_bit(s, address) &&
+	return filter_may_match_address(s, address) &&
 	       filter_is_address_blocked(s, 0, 0, PACKET_BE32(0xffff), address);
 }
 
@@ -80,12 +87,12 @@ PACKET_INLINE int filter_blocks_v6_address(const struct kernel_state *s, const _
 {
 	__u32 a = address[0], b = address[1], c = address[2], d = address[3];
 
-	return filter_has_hint_bit(s, d) && filter_is_address_blocked(s, a, b, c, d);
+	return filter_may_match_address(s, d) && filter_is_address_blocked(s, a, b, c, d);
 }
 
 PACKET_INLINE int filter_blocks_arp_for(const struct kernel_state *s, __u32 address)
 {
-	return filter_has_hint_bit(s, address) &&
+	return filter_may_match_address(s, address) &&
 	       filter_is_arp_nd_blocked(s, 0, 0, PACKET_BE32(0xffff), address);
 }
 
@@ -93,7 +100,7 @@ PACKET_INLINE int filter_blocks_nd_for(const struct kernel_state *s, const __u32
 {
 	__u32 a = address[0], b = address[1], c = address[2], d = address[3];
 
-	return filter_has_hint_bit(s, d) && filter_is_arp_nd_blocked(s, a, b, c, d);
+	return filter_may_match_address(s, d) && filter_is_arp_nd_blocked(s, a, b, c, d);
 }
 
 PACKET_INLINE int filter_drops_ipv4(const struct kernel_state *s, enum filter_direction direction,
@@ -138,8 +145,8 @@ PACKET_INLINE int filter_drops_arp(const struct kernel_state *s, enum filter_dir
 	__builtin_memcpy(&address, direction == FILTER_IN ? arp->target : arp->sender,
 			 sizeof(address));
 	/*
-	 * An incoming announcement of the address is not a request for it, and must reach the hosts
-	 * behind us.
+	 * Let an incoming gratuitous ARP pass. It is not a request for the address, and must reach
+	 * the hosts behind this node.
 	 */
 	return (direction == FILTER_OUT || address != sender) && filter_blocks_arp_for(s, address);
 }

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * The BPF programs (docs/design/kernel.md). Those at tc ingress and egress answer probes and
- * enforce the lease on floating IPs, whether or not the agent runs. A further one enforces it for
- * systemd units. They use only packet data and the UAPI, so one object loads on every kernel from
- * 5.14 on. A user-space build defines HF_BPF_SHIM and includes tests/fuzz/bpf_shim.h first.
+ * The BPF programs (docs/design/kernel.md). The programs at tc ingress and egress answer liveness
+ * probes from peers and block floating IPs while the node has no lease, whether or not the daemon
+ * is running. A cgroup program likewise blocks the traffic of systemd units. All of them use only
+ * packet data and the stable kernel UAPI, so one object file loads on every kernel from 5.14 on. To
+ * compile them for user space, define HF_BPF_SHIM and include tests/fuzz/bpf_shim.h first.
  */
 #ifndef HF_BPF_SHIM
 #include <stddef.h>
@@ -41,7 +42,10 @@ int hf_ingress(struct __sk_buff *skb)
 
 	if (!s || !packet_parse_ethernet(skb, &p))
 		return TC_ACT_UNSPEC;
-	/* Frames for other hardware addresses do not reach our IP stack, so let them pass. */
+	/*
+	 * Do not filter frames for other MAC addresses, because they never reach this node's IP
+	 * stack.
+	 */
 	if (filter_drops_packet(s, FILTER_IN, &p) && skb->pkt_type != PACKET_OTHERHOST)
 		return count_and_drop_packet(s, KERNEL_COUNT_DROPPED_IN);
 	if (packet_may_be_probe(s, &p))
@@ -61,8 +65,8 @@ int hf_egress(struct __sk_buff *skb)
 }
 
 /*
- * Attached to the cgroup of a unit (rule K18). Filters all of its traffic, on any address and
- * interface.
+ * Blocks all network traffic of a systemd unit, on any address and interface, while the node has no
+ * valid lease. It is attached to the unit's cgroup (rule K18).
  */
 SEC("cgroup/skb")
 int hf_unit(struct __sk_buff *skb)
@@ -80,8 +84,9 @@ int hf_unit(struct __sk_buff *skb)
 }
 
 /*
- * Devices without a link-layer header. The position of skb->data varies between tunnel types and
- * kernel versions, so the headers are copied into a buffer, starting at the network header.
+ * The size, in 32-bit words, of the buffer for packet headers on devices without a link-layer
+ * header. On these, the position of skb->data varies between tunnel types and kernel versions, so
+ * the headers are copied into a buffer, starting at the network header.
  */
 #define L3_HEADER_WORDS ((PACKET_IPV6_BYTES + PACKET_ND_BYTES) / 4)
 
@@ -95,8 +100,9 @@ PACKET_INLINE int load_l3_headers(struct __sk_buff *skb, struct l3_headers *head
 }
 
 /*
- * If the longer read fails, only the IP header is loaded: such a packet is too short for a probe or
- * a solicitation.
+ * Copies the headers of a packet from a device without a link-layer header, and describes the
+ * packet in *ret. Returns 0 if it is not an IP packet. If the packet is too short to be a probe or
+ * a neighbour solicitation, only the IP header is copied.
  */
 PACKET_INLINE int parse_l3_packet(struct __sk_buff *skb, struct l3_headers *headers,
 				  struct packet *ret)
@@ -112,7 +118,10 @@ PACKET_INLINE int parse_l3_packet(struct __sk_buff *skb, struct l3_headers *head
 					    load_l3_headers(skb, headers, PACKET_IPV6_BYTES));
 }
 
-/* Replies are written at offsets from skb->data, so the IP header must start there. */
+/*
+ * Returns whether the IP header starts at skb->data. A probe can be answered only if it does,
+ * because the reply is written at offsets from skb->data.
+ */
 PACKET_INLINE int is_ip_header_at_data(struct __sk_buff *skb, const struct l3_headers *headers)
 {
 	__u32 words[PACKET_IPV4_BYTES / 4], differ = 0;

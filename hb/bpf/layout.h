@@ -3,12 +3,16 @@
 #define HF_HB_BPF_LAYOUT_H
 
 /*
- * The data that the BPF programs and the agent share: the probe datagram and the state map. This is
- * compiled for BPF, the agent and the simulator, so it uses only fixed-width types, no pointers and
- * no implicit padding. docs/design/kernel.md explains the fields and defines the K rules.
+ * The data that the BPF programs and the daemon share: the probe datagram and the state map. This
+ * header is compiled for BPF, the daemon and the simulator, so it uses only fixed-width types, no
+ * pointers and no implicit padding. docs/design/kernel.md explains the fields and defines the rules
+ * whose numbers start with K.
  */
 
-/* Version of struct kernel_state. Maps of another version are not adopted. */
+/*
+ * The layout version of struct kernel_state. A new daemon does not reuse a map with another
+ * version.
+ */
 #define KERNEL_ABI	    1
 #define KERNEL_NODES_MAX    32
 #define KERNEL_LINKS_MAX    8
@@ -21,13 +25,19 @@
 enum kernel_probe_type { KERNEL_PROBE = 1, KERNEL_REPLY = 2 };
 
 enum kernel_probe_flag {
-	/* A grant for lease_us, counted from `token` in a probe and from `stamp` in a reply. */
+	/*
+	 * The sender grants the receiver a lease of `lease_us`. The lease starts at the time in
+	 * `token` if this is a probe, and at `stamp` if it is a reply.
+	 */
 	KERNEL_FLAG_GRANT = 0x01,
-	KERNEL_FLAG_OUTSIDE =
-		0x02,		 /* Probe: the prober has installed a view without the responder. */
-	KERNEL_FLAG_GONE = 0x04, /* Reply: no agent process is running. */
-	KERNEL_FLAG_LEASED = 0x08, /* Reply: the responder's lease is valid. */
-	/* Reply: no lease from a view up to the prober's can become valid again. */
+	/* In a probe: the sender has installed a membership view that excludes the receiver. */
+	KERNEL_FLAG_OUTSIDE = 0x02,
+	KERNEL_FLAG_GONE = 0x04,   /* In a reply: the responding node has no running daemon. */
+	KERNEL_FLAG_LEASED = 0x08, /* In a reply: the responding node's lease is valid. */
+	/*
+	 * In a reply: the responding node's floating IPs are blocked, and no lease from the
+	 * prober's view or an earlier one can become valid again.
+	 */
 	KERNEL_FLAG_FIPS_BLOCKED = 0x10,
 };
 
@@ -39,65 +49,103 @@ struct kernel_probe {
 	__u8 flags; /* enum kernel_probe_flag, as bits */
 	__u8 pad[3];
 	__u64 incarnation; /* The prober's incarnation. */
-	__u64 stamp;	   /* The prober's timestamp, in microseconds. */
-	__u64 lease_epoch; /* The prober's lease epoch. */
-	__u64 installed;   /* epoch of the prober's installed view; 0: none */
+	/* The time on the prober's clock, in microseconds, at which it sent the probe. */
+	__u64 stamp;
+	/* The epoch of the view from which the prober's lease dates, or 0 if it has no lease. */
+	__u64 lease_epoch;
+	/* The epoch of the prober's installed membership view, or 0 if it has none. */
+	__u64 installed;
 	__u64 to_incarnation;
 	__u64 token;
 	__u64 lease_us;
 	__u64 to_lease_epoch;
-	__u64 progress; /* In a probe: the timeout of the wake-up timer, in microseconds (K21). */
-	__u64 age_us;	/* In a probe: the age of its token (K22). */
+	/*
+	 * In a probe: the timeout in microseconds after which the receiver's kernel wakes its
+	 * daemon if no further probe arrives (rule K21).
+	 */
+	__u64 progress;
+	/* In a probe: how long ago, in microseconds, the prober received `token` (rule K22). */
+	__u64 age_us;
 };
 
 /*
- * Tokens, grants and the agent's lease each pack a generation and a time into one word, so that
- * they are read and written atomically.
+ * The number of low bits that hold the time in a packed 64-bit word. Tokens, grants and the
+ * daemon's lease each pack a lease generation and a time into one word, so that they can be read
+ * and written atomically.
  */
 #define KERNEL_TIME_BITS 52
-#define KERNEL_TIME_MASK ((1ULL << KERNEL_TIME_BITS) - 1) /* Microseconds on the boot-time clock. */
+/* Extracts the time, in microseconds of CLOCK_BOOTTIME, from a packed word. */
+#define KERNEL_TIME_MASK ((1ULL << KERNEL_TIME_BITS) - 1)
 
 enum kernel_count {
 	KERNEL_COUNT_ANSWERED,
-	KERNEL_COUNT_SIZE, /* our magic and port, not our size */
+	/* Dropped: the packet has a probe's port and magic number, but the wrong size. */
+	KERNEL_COUNT_SIZE,
 	KERNEL_COUNT_VERSION,
 	KERNEL_COUNT_CLUSTER,
-	KERNEL_COUNT_KEY, /* unknown key id */
+	KERNEL_COUNT_KEY, /* Dropped: the probe is signed with an unknown key. */
 	KERNEL_COUNT_MAC,
-	KERNEL_COUNT_SENDER, /* not a configured peer on this link, or not from or to its address */
-	KERNEL_COUNT_FORMAT, /* authentic but malformed */
+	/*
+	 * Dropped: the sender is not a configured peer, or the addresses are not those of the link.
+	 */
+	KERNEL_COUNT_SENDER,
+	KERNEL_COUNT_FORMAT, /* Dropped: the probe is correctly signed but malformed. */
 	KERNEL_COUNT_REPLAY,
-	KERNEL_COUNT_UNVERIFIED, /* answered, but it did not name our incarnation (D1) */
-	KERNEL_COUNT_GRANT,	 /* a grant was accepted */
-	/* a grant was ignored: it is for another lease, or the lease has expired (K4) */
+	/* The probe was answered, but it did not name this node's current incarnation (rule D1). */
+	KERNEL_COUNT_UNVERIFIED,
+	KERNEL_COUNT_GRANT, /* A lease grant from a peer was accepted. */
+	/*
+	 * A lease grant was ignored, because it is for an earlier lease or the lease has already
+	 * expired (rule K4).
+	 */
 	KERNEL_COUNT_LAPSED,
-	KERNEL_COUNT_GRANTED,	 /* a grant was issued on behalf of our agent (K8) */
-	KERNEL_COUNT_REFUSAL,	 /* a refusal was accepted (K5) */
-	KERNEL_COUNT_DROPPED_IN, /* packets to a floating IP without a lease */
+	/* The kernel granted a lease to a peer on behalf of this node's daemon (rule K8). */
+	KERNEL_COUNT_GRANTED,
+	/* The lease was ended because a peer reported a newer view without this node (rule K5). */
+	KERNEL_COUNT_REFUSAL,
+	/* An incoming packet for a floating IP was dropped because the node has no lease. */
+	KERNEL_COUNT_DROPPED_IN,
 	KERNEL_COUNT_DROPPED_OUT,
 	KERNEL_COUNT_COUNT_
 };
 
 struct kernel_peer {
-	/* written by the agent */
-	/* The peer's incarnation to which the kernel may grant on our behalf (K8); 0 for none. */
+	/* Fields that the daemon writes. */
+	/*
+	 * The incarnation of this peer to which the kernel may grant leases on the daemon's behalf
+	 * (rule K8), or 0 if it may not grant any.
+	 */
 	__u64 grant_incarnation;
-	__u64 grant_excluded; /* The newest epoch accepted here that excludes the peer (L8). */
+	/*
+	 * The epoch of the newest view that this node has accepted and that excludes the peer (rule
+	 * L8).
+	 */
+	__u64 grant_excluded;
 	__u32 votes;
-	__u32 configured; /* Nonzero for a node of the cluster other than this one. */
-	/* network byte order, IPv4 as ::ffff:a.b.c.d; all 0: none on that link */
+	/* Nonzero if this entry stands for a node of the cluster other than the local one. */
+	__u32 configured;
+	/*
+	 * The peer's address on each link, in network byte order, with IPv4 as ::ffff:a.b.c.d. All
+	 * zeros means that it has no address on that link.
+	 */
 	__u8 address[KERNEL_LINKS_MAX][16];
-	/* written by the kernel */
-	__u64 granted_at; /* Arrival time of the newest probe that got a grant, in microseconds. */
-	__u64 grant;	  /* its newest grant to us: generation << 52 | until */
+	/* Fields that the BPF programs write. */
+	/*
+	 * The arrival time, in microseconds, of the peer's newest probe that the kernel answered
+	 * with a grant.
+	 */
+	__u64 granted_at;
+	/* The peer's newest lease grant to this node, packed as generation << 52 | expiry time. */
+	__u64 grant;
 	__u64 seen_incarnation;
 	__u64 seen_stamp[KERNEL_LINKS_MAX];
 };
 
 /*
- * The hint bitmap lets most packets skip the lookup in hf_addresses. The last four bytes of an
- * address hash to one of 1024 classes. The agent sets the bit of a class before it adds an address
- * to hf_addresses, and clears it only when no address of that class remains.
+ * The size, in 64-bit words, of the hint bitmap, which lets most packets skip the lookup in the map
+ * hf_addresses. The last four bytes of an address are hashed to select one of its 1024 bits. The
+ * daemon sets that bit before it adds the address to hf_addresses, and clears it only when no
+ * address with the same hash remains.
  */
 #define KERNEL_HINT_WORDS 16
 
@@ -106,10 +154,12 @@ static inline __attribute__((always_inline, unused)) __u32 kernel_hint_class(__u
 	return tail * 0x9e3779b1U >> 22;
 }
 
-/* The values in hf_addresses. */
+/* How the lease filter treats an address. These are the values in the map hf_addresses. */
 enum kernel_address_rule {
-	KERNEL_ADDRESS_LEASED = 1, /* Reachable only while the lease is valid (K3). */
-	KERNEL_ADDRESS_MUTED = 2,  /* Never answers ARP or ND (K17). */
+	/* The address is reachable only while the node's lease is valid (rule K3). */
+	KERNEL_ADDRESS_LEASED = 1,
+	/* The node never answers ARP or neighbour discovery for the address (rule K17). */
+	KERNEL_ADDRESS_MUTED = 2,
 };
 
 struct kernel_key {
@@ -118,36 +168,57 @@ struct kernel_key {
 	__u32 present;
 };
 
-/* The one element of the map "hf_state" (BPF_F_MMAPABLE). */
+/*
+ * The state that the daemon shares with the BPF programs. It is the only element of the
+ * memory-mapped (BPF_F_MMAPABLE) map "hf_state".
+ */
 struct kernel_state {
 	__u32 abi;
 	__u32 bytes; /* Size of this struct. */
-	/* Written by the agent: configuration. */
+	/* Configuration, which the daemon writes. */
 	__u64 cluster_id;
 	__u8 self, n_nodes, n_links;
-	__u8 muted; /* At least one address is muted (K17). */
-	__u16 port; /* host byte order */
-	/* The agent has exited after stopping everything, so units are not filtered (K18). */
+	/* Nonzero if at least one address has the rule KERNEL_ADDRESS_MUTED (rule K17). */
+	__u8 muted;
+	__u16 port; /* The UDP port for probes, in host byte order. */
+	/*
+	 * Nonzero if the daemon has stopped all resources and exited. The traffic of systemd units
+	 * is then no longer filtered (rule K18).
+	 */
 	__u16 released;
 	__u32 votes_self, votes_total;
 	__u8 address[KERNEL_LINKS_MAX][16]; /* This node's address on each link. */
 	struct kernel_key key[KERNEL_KEYS_MAX];
-	/* Written by the agent: current state. */
-	__u64 incarnation; /* 0 until an agent has started; no probe is answered before that. */
+	/* Current state, which the daemon writes. */
+	/*
+	 * The daemon's incarnation. It is 0 until a daemon has started, and no probe is answered
+	 * while it is 0.
+	 */
+	__u64 incarnation;
 	__u64 lease_epoch;
-	__u64 installed;      /* epoch of the installed view */
-	__u64 lease;	      /* The agent's lease, as generation << 52 | until (K2). */
-	__u64 grant_lease_us; /* Duration of the grants that the kernel issues on our behalf. */
-	__u64 progress;	      /* Sequence number of the last heartbeat sent. */
-	__u64 progress_at;    /* When it was sent, in microseconds. */
-	__u64 hint[KERNEL_HINT_WORDS]; /* bit class % 64 of word class / 64 */
-	/* written by the kernel */
-	/* generation << 52 | 1 for the generation that was refused (K5); 0 for none. */
+	__u64 installed; /* The epoch of the installed membership view. */
+	/*
+	 * The lease that the daemon has published, packed as generation << 52 | expiry time (rule
+	 * K2).
+	 */
+	__u64 lease;
+	/* The duration of the lease grants that the kernel issues on the daemon's behalf. */
+	__u64 grant_lease_us;
+	__u64 progress;	   /* Sequence number of the last heartbeat sent. */
+	__u64 progress_at; /* When the last heartbeat was sent, in microseconds. */
+	/* The bitmap of address hashes. Hash value h is bit h % 64 of word h / 64. */
+	__u64 hint[KERNEL_HINT_WORDS];
+	/* Fields that the BPF programs write. */
+	/*
+	 * The lease generation that was ended because a newer view excludes this node (rule K5),
+	 * packed as generation << 52 | 1. It is 0 if there is none.
+	 */
 	__u64 refused;
-	__u64 refused_epoch; /* The newest view that is known to exclude us. */
-	__u64 refused_by;    /* The node that reported that view. */
+	__u64 refused_epoch; /* The epoch of the newest view that is known to exclude this node. */
+	__u64 refused_by;    /* The node that reported the view `refused_epoch`. */
 	struct kernel_peer peer[KERNEL_NODES_MAX];
-	__u64 count[KERNEL_COUNT_COUNT_]; /* enum kernel_count; atomic */
+	/* Counters, indexed by enum kernel_count and updated atomically. */
+	__u64 count[KERNEL_COUNT_COUNT_];
 };
 
 #endif

@@ -3,15 +3,15 @@
 #define HF_HB_BPF_LEASE_H
 
 /*
- * The kernel's decisions about probes and leases (docs/design/kernel.md, rules K1 to K9). They work
- * on plain memory, without a packet, so that BPF, the simulator, the unit tests and the fuzzer
- * share this source. The including file must define __u8 to __u64 and whatever else hb/bpf/layout.h
- * needs.
+ * The decisions that the BPF programs make about probes and leases (docs/design/kernel.md, rules K1
+ * to K9). The functions work on plain memory, without a packet, so that BPF, the simulator, the
+ * unit tests and the fuzzer can share this source. The including file must define __u8 to __u64 and
+ * whatever else hb/bpf/layout.h needs.
  *
- * Several CPUs run this code concurrently with the agent. Each word that a decision depends on is
- * accessed once and atomically (LEASE_READ, LEASE_WRITE). Ordering matters only in
- * lease_try_delegated_grant(). Elsewhere a lost update only loses a grant, which the next one
- * replaces.
+ * Several CPUs run this code concurrently with the daemon. Each word on which a decision depends is
+ * accessed once and atomically (LEASE_READ, LEASE_WRITE). Memory ordering matters only in
+ * lease_try_delegated_grant(). Elsewhere, a lost update only loses one lease grant, which the next
+ * grant replaces.
  */
 
 #include "hb/bpf/layout.h"
@@ -23,14 +23,21 @@
 #define LEASE_COUNT(s, what)	 __sync_fetch_and_add(&(s)->count[what], 1)
 
 #define LEASE_INLINE static inline __attribute__((always_inline))
-/* In BPF not static: see PACKET_GLOBAL in hb/bpf/packet.h. */
+/*
+ * Marks a function that is global in BPF, so that the verifier checks it only once, and inline
+ * elsewhere. See PACKET_GLOBAL in hb/bpf/packet.h.
+ */
 #ifdef __bpf__
 #define LEASE_GLOBAL __attribute__((noinline))
 #else
 #define LEASE_GLOBAL LEASE_INLINE
 #endif
 
-#define LEASE_US_MAX (1ULL << 42) /* 50 days; the timeout multiplier can lengthen leases. */
+/*
+ * The longest lease grant that is accepted, about 50 days. It is this large because an
+ * administrator can lengthen leases with the timeout multiplier.
+ */
+#define LEASE_US_MAX (1ULL << 42)
 
 LEASE_INLINE __u64 lease_unpack_generation(__u64 packed)
 {
@@ -43,8 +50,8 @@ LEASE_INLINE __u64 lease_unpack_time(__u64 packed)
 }
 
 /*
- * Returns true if this node and its unexpired grants make up a majority of the votes (rule K3,
- * second half).
+ * Returns whether this node and the peers whose grants to it have not expired together have a
+ * majority of the votes (rule K3, second half).
  */
 LEASE_INLINE int lease_has_grant_quorum(const struct kernel_state *s, __u64 generation, __u64 now)
 {
@@ -60,31 +67,33 @@ LEASE_INLINE int lease_has_grant_quorum(const struct kernel_state *s, __u64 gene
 }
 
 /*
- * Returns true if this generation was refused, or if a newer view than the agent's excludes us
- * (rule K5).
+ * Returns whether a lease of this generation has been ended by a peer's report, or whether a view
+ * newer than the daemon's is known to exclude this node (rule K5).
  */
-LEASE_INLINE int lease_is_refused(const struct kernel_state *s, __u64 generation)
+LEASE_INLINE int lease_is_ended_by_newer_view(const struct kernel_state *s, __u64 generation)
 {
 	return LEASE_READ(s->refused) == (generation << KERNEL_TIME_BITS | 1) ||
 	       LEASE_READ(s->installed) < LEASE_READ(s->refused_epoch);
 }
 
 /*
- * The lease is valid until the time that the agent wrote, and beyond it while a quorum's grants
- * last (K3).
+ * Returns whether this node's lease is valid at the time `now`. It is valid until the expiry time
+ * that the daemon has published, and beyond that for as long as grants from a quorum last (rule
+ * K3).
  */
 LEASE_GLOBAL int lease_is_valid_at(const struct kernel_state *s, __u64 now);
 LEASE_GLOBAL int lease_is_valid_at(const struct kernel_state *s, __u64 now)
 {
 	__u64 packed = s ? LEASE_READ(s->lease) : 0, generation = lease_unpack_generation(packed);
 
-	if (lease_unpack_time(packed) == 0 || lease_is_refused(s, generation))
+	if (lease_unpack_time(packed) == 0 || lease_is_ended_by_newer_view(s, generation))
 		return 0;
 	return lease_unpack_time(packed) > now || lease_has_grant_quorum(s, generation, now);
 }
 
 /*
- * Returns the token that peers echo in their grants. A grant with an older generation is void (K1).
+ * Returns a token, made of the lease generation and the current time, that peers echo in their
+ * lease grants. A grant that echoes an older generation is void (rule K1).
  */
 LEASE_INLINE __u64 lease_make_token(const struct kernel_state *s, __u64 now)
 {
@@ -93,8 +102,8 @@ LEASE_INLINE __u64 lease_make_token(const struct kernel_state *s, __u64 now)
 }
 
 /*
- * Atomically raises *number to at least `minimum`, with a full barrier. Returns 0 if it keeps
- * losing the race.
+ * Atomically raises *number to at least `minimum`, with a full memory barrier. Returns 1 on
+ * success, or 0 if concurrent updates made all attempts fail.
  */
 LEASE_INLINE int lease_atomic_max(__u64 *number, __u64 minimum)
 {
@@ -111,14 +120,15 @@ LEASE_INLINE int lease_atomic_max(__u64 *number, __u64 minimum)
 }
 
 /*
- * Handles a probe from a quorum that has installed a newer view without us (rule K5). The lease
- * ends even if the agent is not running, and so does any lease from an older view that the agent
- * writes later. Returns 1 if that is now permanently the case (Q6).
+ * Ends this node's lease if the probe reports that a quorum has installed a newer view without this
+ * node (rule K5). That works even if the daemon is not running, and also voids any lease from an
+ * older view that the daemon publishes later. Returns 1 if no such lease can become valid again
+ * (rule Q6).
  */
-LEASE_INLINE int lease_apply_refusal(struct kernel_state *s, const struct kernel_probe *p)
+LEASE_INLINE int lease_end_if_excluded_by_view(struct kernel_state *s, const struct kernel_probe *p)
 {
 	__u64 packed = LEASE_READ(s->lease), installed = LEASE_READ(s->installed);
-	int was = lease_is_refused(s, lease_unpack_generation(packed));
+	int was = lease_is_ended_by_newer_view(s, lease_unpack_generation(packed));
 
 	if (!(p->flags & KERNEL_FLAG_OUTSIDE) || p->installed <= installed)
 		return 0;
@@ -134,8 +144,8 @@ LEASE_INLINE int lease_apply_refusal(struct kernel_state *s, const struct kernel
 }
 
 /*
- * Grants are accepted only while the lease is valid, because after a gap other nodes may have taken
- * over (K4).
+ * Records the lease grant in a probe, if it has one. A grant is accepted only while the lease is
+ * still valid, because other nodes may have taken over during a gap (rule K4).
  */
 LEASE_INLINE void lease_apply_grant(struct kernel_state *s, struct kernel_peer *peer,
 				    const struct kernel_probe *p, __u64 now)
@@ -151,7 +161,11 @@ LEASE_INLINE void lease_apply_grant(struct kernel_state *s, struct kernel_peer *
 		LEASE_COUNT(s, KERNEL_COUNT_LAPSED);
 		return;
 	}
-	from = p->age_us < now - from ? from + p->age_us : now; /* rule K22 */
+	/*
+	 * The grant starts at the token's time plus the token's age, but no later than now (rule
+	 * K22).
+	 */
+	from = p->age_us < now - from ? from + p->age_us : now;
 	until = generation << KERNEL_TIME_BITS | ((from + p->lease_us) & KERNEL_TIME_MASK);
 	if (lease_unpack_generation(LEASE_READ(peer->grant)) != generation ||
 	    LEASE_READ(peer->grant) < until)
@@ -159,7 +173,10 @@ LEASE_INLINE void lease_apply_grant(struct kernel_state *s, struct kernel_peer *
 	LEASE_COUNT(s, KERNEL_COUNT_GRANT);
 }
 
-/* The prober's lease must not predate a view that excluded it (rule L8). */
+/*
+ * Returns whether the prober's lease epoch permits a grant. It does not if the lease is older than
+ * a view that excluded the prober (rule L8).
+ */
 LEASE_INLINE int lease_epoch_allows_grant(const struct kernel_peer *peer,
 					  const struct kernel_probe *p)
 {
@@ -167,12 +184,17 @@ LEASE_INLINE int lease_epoch_allows_grant(const struct kernel_peer *peer,
 }
 
 /*
- * Decides whether to grant the prober's timestamp on behalf of our agent (rules K8, K9). To revoke,
- * the agent clears the incarnation and then reads granted_at, with a full barrier in between. We do
- * the same in reverse, so either the agent sees our time or we see the revocation. The agent may
- * also have delegated again meanwhile, after a view without the prober. L8 is therefore checked
- * again after the incarnation, which the agent stores after the epoch. The no-op compare-and-swap
- * is the barrier.
+ * Decides whether the kernel grants the prober a lease on the daemon's behalf (rules K8, K9), and
+ * returns 1 if it does.
+ *
+ * This races with the daemon revoking that permission. The daemon clears grant_incarnation and then
+ * reads granted_at, with a full barrier in between. This function writes granted_at and then reads
+ * grant_incarnation, with a no-op compare-and-swap as the barrier. So either the daemon sees the
+ * new grant, or this function sees the revocation.
+ *
+ * The daemon may also have renewed the permission meanwhile, after a view without the prober. Rule
+ * L8 is therefore checked again after reading grant_incarnation, which the daemon stores after the
+ * epoch.
  */
 LEASE_INLINE int lease_try_delegated_grant(struct kernel_state *s, struct kernel_peer *peer,
 					   const struct kernel_probe *p, __u64 now)
@@ -188,7 +210,10 @@ LEASE_INLINE int lease_try_delegated_grant(struct kernel_state *s, struct kernel
 	return 1;
 }
 
-/* Returns true unless the probe is newer than all earlier ones from this peer on this link. */
+/*
+ * Returns whether the probe is a replay, that is, not newer than all earlier probes from this peer
+ * on this link.
+ */
 LEASE_INLINE int lease_is_probe_replayed(const struct kernel_peer *peer,
 					 const struct kernel_probe *p)
 {
@@ -209,9 +234,9 @@ LEASE_INLINE void lease_record_probe_seen(struct kernel_peer *peer, const struct
 
 /*
  * Processes an authenticated probe that arrived at `now` (in microseconds), and turns it into the
- * reply in place. Returns 0 if there is no reply. `gone` means that no agent process is running.
- * The caller has checked the MAC, cluster ID, type and addresses, and that from, to and link are
- * valid for this node.
+ * reply in place. Returns 1 if the reply is to be sent, and otherwise 0. `gone` means that no
+ * daemon is running on this node. The caller has checked the MAC, cluster ID, type and addresses,
+ * and that the fields `from`, `to` and `link` are valid for this node.
  */
 LEASE_INLINE int lease_process_probe(struct kernel_state *s, struct kernel_probe *p, int gone,
 				     __u64 now)
@@ -228,7 +253,7 @@ LEASE_INLINE int lease_process_probe(struct kernel_state *s, struct kernel_probe
 	}
 	lease_record_probe_seen(peer, p);
 	if (p->to_incarnation == incarnation) {
-		flags |= lease_apply_refusal(s, p) ? KERNEL_FLAG_FIPS_BLOCKED : 0;
+		flags |= lease_end_if_excluded_by_view(s, p) ? KERNEL_FLAG_FIPS_BLOCKED : 0;
 		lease_apply_grant(s, peer, p, now);
 		if (lease_try_delegated_grant(s, peer, p, now))
 			flags |= KERNEL_FLAG_GRANT;

@@ -19,7 +19,10 @@
 #define PACKET_IPV6_BYTES     40
 #define PACKET_UDP_BYTES      8
 #define PACKET_ARP_BYTES      28
-#define PACKET_ND_BYTES	      24 /* ICMPv6 type to the end of the target */
+/*
+ * The size of a neighbour discovery message from its ICMPv6 type to the end of its target address.
+ */
+#define PACKET_ND_BYTES 24
 
 #define PACKET_UDP	 17
 #define PACKET_ICMPV6	 58
@@ -73,7 +76,9 @@ struct packet_nd {
 	__u32 target[4];
 };
 
-/* The addresses are not aligned. */
+/*
+ * An ARP packet for IPv4 over Ethernet. The addresses are byte arrays because they are not aligned.
+ */
 struct packet_arp {
 	__u16 link_type, protocol;
 	__u8 link_bytes, protocol_bytes;
@@ -91,22 +96,22 @@ struct packet_arp {
  */
 struct packet {
 	struct __sk_buff *skb;
-	__u32 network; /* offset of the network header */
+	__u32 network; /* The offset of the network header within the packet. */
 	__u16 type;    /* EtherType of the network header, in host byte order. */
 	const char *headers;
 };
 
 /*
- * Forces a new load each time, because the verifier does not accept a copy that the compiler has
- * cached.
+ * Reads skb->data or skb->data_end anew on each use. The BPF verifier would not accept a copy of
+ * the pointer that the compiler had cached.
  */
 #define PACKET_POINTER(x) ((const char *)(long)*(const volatile __typeof__(x) *)&(x))
 
 /*
  * Returns a pointer to `bytes` bytes at `offset` from the start of the packet, or NULL if the
- * packet is too short. Invalidates earlier pointers. Headers that a driver left in fragments are
- * pulled in; that is rare, and the IP stack would do it next anyway. Request no more than the
- * headers, since fragments usually start after them.
+ * packet is too short. The call invalidates earlier pointers into the packet. If a driver has left
+ * the bytes in fragments, they are pulled into the linear part of the skb; that is rare, and the IP
+ * stack would do it next anyway. Request only headers, because the payload is usually in fragments.
  */
 PACKET_INLINE const char *packet_pull_bytes(struct __sk_buff *skb, __u32 offset, __u32 bytes)
 {
@@ -120,7 +125,10 @@ PACKET_INLINE const char *packet_pull_bytes(struct __sk_buff *skb, __u32 offset,
 	return data + bytes <= PACKET_POINTER(skb->data_end) ? data : NULL;
 }
 
-/* The same, with `offset` counted from the network header. */
+/*
+ * Returns a pointer to `bytes` bytes at `offset` from the network header, or NULL if the packet is
+ * too short. See packet_pull_bytes().
+ */
 PACKET_INLINE const void *packet_header_at(const struct packet *p, __u32 offset, __u32 bytes)
 {
 	return p->headers ? p->headers + offset

@@ -3,9 +3,10 @@
 #define HF_HB_BPF_PROBE_H
 
 /*
- * The probe responder (docs/design/kernel.md, Datagram). It validates an incoming probe and
- * rewrites it into the reply. Packets for other ports or addresses are left alone, invalid probes
- * are counted by reason and dropped, and replies are passed on to the agent.
+ * Answers liveness probes from peers inside the kernel (docs/design/kernel.md, Datagram). The
+ * responder validates an incoming probe and rewrites it into the reply. Packets for other ports or
+ * addresses are left alone, invalid probes are counted by reason and dropped, and replies from
+ * peers are passed on to the daemon.
  */
 
 #include "hb/bpf/filter.h"
@@ -14,17 +15,20 @@
 #include "hb/bpf/wakeup_timer.h"
 #endif
 
-#define PROBE_UDP_BYTES	 (PACKET_UDP_BYTES + KERNEL_PROBE_BYTES)
-#define PROBE_HOPS	 64
-#define PROBE_FRAGMENTED 0x3fff /* more fragments, or an offset */
-#define PROBE_FIELDS	 10	/* Number of 64-bit fields, starting with `incarnation`. */
+#define PROBE_UDP_BYTES (PACKET_UDP_BYTES + KERNEL_PROBE_BYTES)
+#define PROBE_HOPS	64
+/*
+ * The bits of the IPv4 fragment field that mark a fragment: the More Fragments flag and the offset.
+ */
+#define PROBE_FRAGMENTED 0x3fff
+#define PROBE_FIELDS	 10 /* Number of 64-bit fields, starting with `incarnation`. */
 #define PROBE_FLAGS	 (KERNEL_FLAG_GRANT | KERNEL_FLAG_OUTSIDE)
 
 struct probe_mac {
 	__u64 halves[2];
 };
 
-/* The probe as it is in the datagram, big-endian. */
+/* The wire format of a probe. All numbers are big-endian. */
 struct probe_wire {
 	__u32 magic;
 	__u8 version, type, from, to;
@@ -44,18 +48,27 @@ union probe_buffer {
 	__u64 words[KERNEL_PROBE_BYTES / 8];
 };
 
-/* The header fields that are needed later. */
+/*
+ * The fields of a probe's IP and UDP headers that are needed to validate it and to build the reply.
+ */
 struct probe_headers {
-	__u32 network, transport; /* offsets */
+	/* The offsets of the IP header and the UDP header in the packet. */
+	__u32 network, transport;
 	__u32 source[4], destination[4];
-	__u16 source_port, sum; /* as in the packet */
+	__u16 source_port, sum; /* The UDP source port and checksum, in network byte order. */
 	__u8 hops, protocol;
-	__u8 v6, exact; /* exact: the packet has exactly the sizes and headers of a probe */
+	/*
+	 * `exact` is set if the packet has exactly the size and the headers that a probe must have.
+	 */
+	__u8 v6, exact;
 };
 
 typedef __u64 __attribute__((may_alias)) probe_word;
 
-/* Compares 64 bits at a time; addresses in the state map are aligned to eight bytes. */
+/*
+ * Returns whether `address` equals a configured address that is not all zeros. It compares 64 bits
+ * at a time, which is possible because addresses in the state map are aligned to eight bytes.
+ */
 PACKET_INLINE int probe_addresses_equal(const __u8 configured[16], const __u32 address[4])
 {
 	const probe_word *a = (const void *)configured, *b = (const void *)address;
@@ -76,7 +89,10 @@ PACKET_INLINE int probe_load_ipv4_header(struct __sk_buff *skb, struct probe_hea
 	h->destination[3] = ip.destination;
 	h->hops = ip.ttl;
 	h->protocol = ip.protocol;
-	/* IP options such as source routes could send the reply elsewhere. */
+	/*
+	 * Reject packets with IP options, because an option such as a source route could send the
+	 * reply elsewhere.
+	 */
 	h->exact = ip.version_words == 0x45 && !(ip.fragment & PACKET_BE16(PROBE_FRAGMENTED)) &&
 		   ip.bytes == PACKET_BE16(PACKET_IPV4_BYTES + PROBE_UDP_BYTES);
 	return 1;
@@ -97,7 +113,9 @@ PACKET_INLINE int probe_load_ipv6_header(struct __sk_buff *skb, struct probe_hea
 	return 1;
 }
 
-/* Returns 0 if the packet is not for our port. */
+/*
+ * Reads the IP and UDP headers into *h. Returns 0 if the packet is not addressed to the probe port.
+ */
 PACKET_INLINE int probe_load_headers(struct __sk_buff *skb, const struct kernel_state *s,
 				     struct probe_headers *h)
 {
@@ -114,7 +132,10 @@ PACKET_INLINE int probe_load_headers(struct __sk_buff *skb, const struct kernel_
 	return 1;
 }
 
-/* Packets that we only route or bridge are not for us. */
+/*
+ * Returns whether the packet is addressed to one of this node's link addresses, as opposed to being
+ * only routed or bridged through this node.
+ */
 PACKET_INLINE int probe_is_for_us(const struct __sk_buff *skb, const struct kernel_state *s,
 				  const struct probe_headers *h)
 {
@@ -126,7 +147,10 @@ PACKET_INLINE int probe_is_for_us(const struct __sk_buff *skb, const struct kern
 	return 0;
 }
 
-/* The probe must come from a configured peer, from its address to ours on that link. */
+/*
+ * Returns whether the probe comes from a configured peer, and was sent from that peer's address to
+ * this node's address on the link that the probe names.
+ */
 PACKET_INLINE int probe_is_from_peer(const struct kernel_state *s, const struct probe_headers *h,
 				     const struct probe_wire *w)
 {
@@ -140,7 +164,10 @@ PACKET_INLINE int probe_is_from_peer(const struct kernel_state *s, const struct 
 	       probe_addresses_equal(s->address[link], h->destination);
 }
 
-/* Never reply to a multicast or broadcast frame, or to one with such a source address. */
+/*
+ * Returns whether the frame is addressed to this host alone and has a unicast source address.
+ * Multicast and broadcast frames must never be answered.
+ */
 PACKET_INLINE int probe_is_unicast(struct __sk_buff *skb, const struct probe_headers *h)
 {
 	__u8 mac = 0;
@@ -158,7 +185,10 @@ PACKET_INLINE const struct kernel_key *probe_find_key(const struct kernel_state 
 	return NULL;
 }
 
-/* Returns 0 only for a NULL argument, which the verifier requires us to check. */
+/*
+ * Computes the message authentication code of a probe or reply, and returns 1. It returns 0 only if
+ * an argument is NULL, a check that the BPF verifier requires.
+ */
 PACKET_GLOBAL int probe_compute_mac(const union probe_buffer *b, const struct kernel_key *key,
 				    struct probe_mac *ret);
 PACKET_GLOBAL int probe_compute_mac(const union probe_buffer *b, const struct kernel_key *key,
@@ -179,12 +209,15 @@ PACKET_GLOBAL int probe_apply_lease_rules(struct kernel_state *s, struct kernel_
 }
 
 /*
- * Not inlined, so that its stack space is released on return. The kernel allows 512 bytes for a
- * whole call chain, and Linux 6.1 rounds each frame up to 32 bytes.
+ * Marks a function that must not be inlined, so that its stack space is released on return. The
+ * kernel allows 512 bytes for a whole call chain, and Linux 6.1 rounds each frame up to 32 bytes.
  */
 #define PROBE_NOINLINE static __attribute__((noinline))
 
-/* Returns true if a process has the UDP socket that the probe is addressed to. */
+/*
+ * Returns whether the daemon is running, judging by whether a UDP socket is bound to the address
+ * and port to which the probe was sent.
+ */
 PROBE_NOINLINE int probe_is_agent_listening(struct __sk_buff *skb, const struct probe_headers *h)
 {
 	struct bpf_sock_tuple t = {};
@@ -272,9 +305,10 @@ PROBE_NOINLINE int probe_swap_addresses(struct __sk_buff *skb, const struct prob
 }
 
 /*
- * Writes the reply and adjusts the UDP checksum by `difference`. The helper leaves a checksum alone
- * that the device will compute (CHECKSUM_PARTIAL). If the packet has no UDP checksum, the
- * whole-packet checksum that a device may have computed (CHECKSUM_COMPLETE) is updated instead.
+ * Writes the reply into the packet and adjusts the UDP checksum by `difference`.
+ * bpf_l4_csum_replace() leaves the checksum alone if the device will compute it (CHECKSUM_PARTIAL).
+ * If the packet has no UDP checksum, the whole-packet checksum that a device may have computed
+ * (CHECKSUM_COMPLETE) is updated instead.
  */
 PACKET_INLINE int probe_store_reply(struct __sk_buff *skb, const struct probe_headers *h,
 				    union probe_buffer *b, __u32 difference)
@@ -292,8 +326,8 @@ PACKET_INLINE int count_and_drop_packet(struct kernel_state *s, enum kernel_coun
 }
 
 /*
- * Checks everything except the type and the MAC. Returns TC_ACT_OK to continue; a rejected probe is
- * counted.
+ * Checks the version, cluster ID and sender of a probe, but not its type or MAC. Returns TC_ACT_OK
+ * if they are valid. Otherwise it counts the probe as dropped and returns TC_ACT_SHOT.
  */
 PACKET_INLINE int probe_check_origin(struct __sk_buff *skb, struct kernel_state *s,
 				     const struct probe_headers *h, const struct probe_wire *w)
@@ -324,7 +358,11 @@ PACKET_INLINE int probe_authenticate_and_reply(struct __sk_buff *skb, struct ker
 	if (p.type != KERNEL_PROBE || b->wire.zero || p.flags & ~PROBE_FLAGS || !p.incarnation)
 		return count_and_drop_packet(s, KERNEL_COUNT_FORMAT);
 	if (!probe_apply_lease_rules(s, &p, !probe_is_agent_listening(skb, h)))
-		return TC_ACT_SHOT; /* Any counter has already been updated. */
+		/*
+		 * There is no reply. lease_process_probe() has already updated any counter that
+		 * applies.
+		 */
+		return TC_ACT_SHOT;
 	if (b->wire.progress && p.flags & KERNEL_FLAG_GRANT)
 		arm_wakeup_timer(b->wire.from, PACKET_BE64(b->wire.progress));
 	sum = bpf_csum_diff((__be32 *)b, sizeof(*b), NULL, 0, 0);
@@ -338,8 +376,9 @@ PACKET_INLINE int probe_authenticate_and_reply(struct __sk_buff *skb, struct ker
 }
 
 /*
- * Handles a packet that appears to be for our port. `network` is the offset of the IP header, which
- * is 0 without a link-layer header. Not inlined, because most packets never get here.
+ * Validates and answers a packet that may be a probe, and returns the tc verdict. `network` is the
+ * offset of the IP header, which is 0 on a device without a link-layer header. The function is not
+ * inlined, because most packets never reach it.
  */
 static __attribute__((noinline)) int probe_receive(struct __sk_buff *skb, struct kernel_state *s,
 						   __u32 network, int v6)
@@ -359,7 +398,10 @@ static __attribute__((noinline)) int probe_receive(struct __sk_buff *skb, struct
 	return r == TC_ACT_OK ? probe_authenticate_and_reply(skb, s, &h, &b) : r;
 }
 
-/* A fast pre-check. IPv4 packets with options are left to probe_receive(). */
+/*
+ * Quickly tests whether a packet may be a probe, that is, a UDP packet for the probe port. The port
+ * of an IPv4 packet with options is not examined here; probe_receive() does that.
+ */
 PACKET_INLINE int packet_may_be_probe(const struct kernel_state *s, const struct packet *p)
 {
 	__u32 at = p->type == PACKET_IPV4 ? PACKET_IPV4_BYTES : PACKET_IPV6_BYTES;

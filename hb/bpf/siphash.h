@@ -61,7 +61,8 @@ SIPHASH_INLINE void siphash_128(const __u64 *words, __u32 n, const __u64 key[2],
 
 	for (__u32 i = 0; i < n; i++)
 		siphash_absorb_word(&s, SIPHASH_LE64(words[i]));
-	siphash_absorb_word(&s, (__u64)n << 59); /* the length in bytes, in the top byte */
+	/* The final word has the message length, in bytes, in its top byte. */
+	siphash_absorb_word(&s, (__u64)n << 59);
 	s.v2 ^= 0xee;
 	ret[0] = siphash_finalize_half(&s);
 	s.v1 ^= 0xdd;

@@ -3,9 +3,10 @@
 #define HF_HB_BPF_WAKEUP_TIMER_H
 
 /*
- * The timer that wakes an idle agent (docs/design/kernel.md, rule K21). Each probe from a prober
- * restarts the timer, and on expiry it writes to a ring buffer that the agent polls. Both maps
- * belong to one process: they are never adopted, and the timers end with that process.
+ * The BPF timers that wake an idle daemon when a peer's probes stop arriving
+ * (docs/design/kernel.md, rule K21). Each probe restarts the timer for its sender. When a timer
+ * expires, it writes to a ring buffer that the daemon polls. Both maps belong to one daemon
+ * process: a later daemon never reuses them, and the timers end with that process.
  */
 
 #include "hb/bpf/wakeup_timer_layout.h"
@@ -16,7 +17,7 @@
 struct {
 	__uint(type, BPF_MAP_TYPE_ARRAY);
 	__uint(max_entries, KERNEL_NODES_MAX);
-	__type(key, __u32); /* node */
+	__type(key, __u32); /* The index of the peer node. */
 	__type(value, struct kernel_wakeup_timer);
 } hf_alarms SEC(".maps");
 
@@ -25,7 +26,10 @@ struct {
 	__uint(max_entries, 4096);
 } hf_bell SEC(".maps");
 
-/* Set by the loader. If it is 0, the verifier never sees the timer calls, which need Linux 5.15. */
+/*
+ * The loader sets this to nonzero if the kernel supports BPF timers (Linux 5.15). If it is 0, the
+ * verifier treats the timer calls as dead code.
+ */
 const volatile __u32 hf_timers SEC(".rodata.timers") = 0;
 
 static int on_wakeup_timer(void *map, __u32 *node, struct kernel_wakeup_timer *entry)
@@ -38,9 +42,10 @@ static int on_wakeup_timer(void *map, __u32 *node, struct kernel_wakeup_timer *e
 }
 
 /*
- * Records the time only if the timer was started, because the agent relies on it to go idle. The
- * clock is read before the timer starts: the wake-up comes only once, so the agent must then find
- * the probe overdue.
+ * Restarts a peer's wake-up timer, so that it expires after `us` microseconds. `set_at` is updated
+ * only if the timer has really started, because the daemon relies on it when it goes idle. The
+ * clock is read before the timer starts, so that the daemon, which is woken only once, is certain
+ * to find the probe overdue.
  */
 static __attribute__((noinline)) void arm_wakeup_timer(__u32 node, __u64 us)
 {

@@ -10,7 +10,7 @@
  */
 struct kernel_wakeup_timer {
 	struct bpf_timer timer;
-	__u64 set_at; /* us; 0: never */
+	__u64 set_at; /* When the timer was last started, in microseconds, or 0 if it never was. */
 };
 
 #endif

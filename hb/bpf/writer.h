@@ -3,9 +3,9 @@
 #define HF_HB_BPF_WRITER_H
 
 /*
- * The agent's updates to the state map (docs/design/kernel.md, rules K1, K2, K7 to K10). The BPF
- * programs keep answering probes meanwhile, and rely on the order of these stores. This file is
- * included by the loader and the simulator, and is never compiled for BPF.
+ * The daemon's updates to the BPF state map (docs/design/kernel.md, rules K1, K2, K7 to K10). The
+ * BPF programs keep answering probes during an update, and rely on the order of these stores. This
+ * file is included by the loader and the simulator, and is never compiled for BPF.
  */
 
 #include "hb/bpf/lease.h"
@@ -14,8 +14,8 @@
 #define LEASE_GENERATION_MASK (~0ULL >> KERNEL_TIME_BITS)
 
 /*
- * Stops answering probes, revokes all delegations and ends the lease. Earlier grants and tokens
- * become void (rule K10).
+ * Makes the kernel stop answering probes and granting leases on the daemon's behalf, and ends this
+ * node's lease. Earlier grants and tokens become void (rule K10).
  */
 LEASE_INLINE void lease_reset_state(struct kernel_state *s)
 {
@@ -33,8 +33,9 @@ LEASE_INLINE void lease_reset_state(struct kernel_state *s)
 }
 
 /*
- * Publishes the agent's lease (rules K1, K2). `until` is in microseconds; 0 means no lease. Every
- * intermediate state that the kernel can observe is safe.
+ * Writes the daemon's lease to the state map (rules K1, K2). `until` is the expiry time in
+ * microseconds, or 0 for no lease. The stores are ordered so that every intermediate state that a
+ * BPF program can observe is safe.
  */
 LEASE_INLINE void lease_publish(struct kernel_state *s, __u64 generation, __u64 until, __u64 epoch,
 				__u64 installed)
@@ -42,9 +43,12 @@ LEASE_INLINE void lease_publish(struct kernel_state *s, __u64 generation, __u64 
 	generation &= LEASE_GENERATION_MASK;
 	if (until > KERNEL_TIME_MASK)
 		until = KERNEL_TIME_MASK;
-	/* Generations wrap around, so clear an old refusal that would match the new one. */
+	/*
+	 * Lease generations wrap around, so clear a stale `refused` value that would wrongly end
+	 * the new generation.
+	 */
 	if (generation != lease_unpack_generation(LEASE_READ(s->lease)) &&
-	    lease_is_refused(s, generation))
+	    lease_is_ended_by_newer_view(s, generation))
 		LEASE_WRITE(s->refused, 0);
 	LEASE_WRITE(s->lease_epoch, epoch);
 	LEASE_WRITE(s->installed, installed);
@@ -53,9 +57,10 @@ LEASE_INLINE void lease_publish(struct kernel_state *s, __u64 generation, __u64 
 }
 
 /*
- * Sets the peers to which the kernel may grant on our behalf (rules K8, K9). All arrays are indexed
- * by node. It first revokes all changed delegations, then reads ret_granted_at for the peers
- * without a delegation, and finally writes the new delegations.
+ * Sets the peers to which the kernel may grant leases on the daemon's behalf (rules K8, K9). All
+ * arrays are indexed by node. The function first revokes each permission that changes. For each
+ * peer that has no permission afterwards, it then stores the time of the last grant in
+ * ret_granted_at. Finally it writes the new permissions.
  */
 LEASE_INLINE void lease_set_delegations(struct kernel_state *s,
 					const __u64 incarnation[KERNEL_NODES_MAX],
@@ -77,7 +82,10 @@ LEASE_INLINE void lease_set_delegations(struct kernel_state *s,
 		LEASE_WRITE(s->peer[n].grant_incarnation, incarnation[n]);
 }
 
-/* Call this before adding `address` to hf_addresses (rule K12). */
+/*
+ * Sets the bit for `address` in the hint bitmap, which tells the lease filter to look the address
+ * up. Call this before adding the address to hf_addresses (rule K12).
+ */
 LEASE_INLINE void lease_set_hint_bit(struct kernel_state *s, const __u8 address[16])
 {
 	__u32 tail, class;
@@ -89,8 +97,8 @@ LEASE_INLINE void lease_set_hint_bit(struct kernel_state *s, const __u8 address[
 }
 
 /*
- * Rebuilds the hint bitmap from the `n` addresses of 16 bytes each that remain in hf_addresses
- * (rule K12).
+ * Rebuilds the hint bitmap from the addresses that remain in hf_addresses (rule K12). `addresses`
+ * holds `n` addresses of 16 bytes each.
  */
 LEASE_INLINE void lease_rebuild_hints(struct kernel_state *s, const __u8 *addresses, __u32 n)
 {
@@ -108,8 +116,8 @@ LEASE_INLINE void lease_rebuild_hints(struct kernel_state *s, const __u8 *addres
 }
 
 /*
- * Returns when the grant of peer `n` in the current generation expires, or 0 if there is none (rule
- * K7).
+ * Returns the expiry time of the lease grant from peer `n`, or 0 if that peer has made no grant for
+ * the current lease generation (rule K7).
  */
 LEASE_INLINE __u64 lease_get_grant_expiry(const struct kernel_state *s, __u32 n)
 {

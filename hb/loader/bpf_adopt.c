@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Adopts the BPF maps of a previous agent (rule K10). Nothing is pinned: we find the programs that
- * are still attached to the interfaces, and the maps through those programs.
+ * Takes over the BPF maps of a previous daemon (rule K10). Nothing is pinned in the BPF file
+ * system. Instead, the loader finds the programs that are still attached to the interfaces, and
+ * reaches the maps through them.
  */
 #include "hb/loader/bpf_load.h"
 #include "lib/util/clock.h"
@@ -17,7 +18,7 @@
 struct maps {
 	int state_fd, addresses_fd;
 	__u32 state_id;
-	bool usable; /* The state map has a layout that we can write. */
+	bool usable; /* The state map has the type and size that this daemon expects. */
 };
 
 struct search {
@@ -93,14 +94,21 @@ __u32 loader_get_state_map_id(__u32 program)
 	return r < 0 || !maps.usable ? 0 : maps.state_id;
 }
 
-/* Only the first set of maps can keep its lease, because the others are discarded (rule K16). */
+/*
+ * Returns whether the lease in an inherited state map can stay in force across a hot restart (rule
+ * K16). It must still be valid and belong to the incarnation being continued. Only the first state
+ * map found qualifies, because the others are discarded.
+ */
 static bool can_keep_lease(const struct search *search, const struct kernel_state *s)
 {
 	return search->keep && search->adopted_id == 0 && s->incarnation == search->keep &&
 	       lease_is_valid_at(s, clock_boottime().us);
 }
 
-/* Returns NULL if the map has a different layout or cannot be mapped. */
+/*
+ * Maps a previous daemon's state map into memory. Returns NULL if it has a different layout or
+ * cannot be mapped.
+ */
 static struct kernel_state *mmap_inherited_state(int fd)
 {
 	struct kernel_state *s = mmap(NULL, sizeof *s, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
@@ -113,8 +121,11 @@ static struct kernel_state *mmap_inherited_state(int fd)
 	return NULL;
 }
 
-/* Returns false if the map has a different layout. */
-static bool reset_or_keep_state(const struct search *search, int fd)
+/*
+ * Resets a previous daemon's state map, unless its lease can be kept. Returns false if the map has
+ * a different layout.
+ */
+static bool reset_state_unless_lease_kept(const struct search *search, int fd)
 {
 	struct kernel_state *s = mmap_inherited_state(fd);
 
@@ -128,7 +139,7 @@ static bool reset_or_keep_state(const struct search *search, int fd)
 	return true;
 }
 
-static void copy_protected_addresses(int from_fd, int to_fd)
+static void copy_address_map_entries(int from_fd, int to_fd)
 {
 	uint8_t key[16], *last = NULL;
 	const __u32 one = 1;
@@ -146,13 +157,16 @@ static void adopt_or_merge_maps(struct search *search, struct maps *maps)
 {
 	struct inherited_maps *inherited = search->inherited;
 	bool reset = maps->usable && maps->addresses_fd >= 0 &&
-		     reset_or_keep_state(search, maps->state_fd);
+		     reset_state_unless_lease_kept(search, maps->state_fd);
 
 	if (reset && search->adopted_id == 0) {
 		search->adopted_id = maps->state_id;
-		/* Merge addresses found earlier next to state maps of another layout. */
+		/*
+		 * Carry over the addresses found earlier in programs whose state map could not be
+		 * reused.
+		 */
 		if (inherited->addresses_fd >= 0)
-			copy_protected_addresses(inherited->addresses_fd, maps->addresses_fd);
+			copy_address_map_entries(inherited->addresses_fd, maps->addresses_fd);
 		cleanup_closep(&inherited->addresses_fd);
 		inherited->state_fd = TAKE_FD(maps->state_fd);
 		inherited->addresses_fd = TAKE_FD(maps->addresses_fd);
@@ -160,7 +174,7 @@ static void adopt_or_merge_maps(struct search *search, struct maps *maps)
 	}
 	inherited->others = true;
 	if (inherited->addresses_fd >= 0 && maps->addresses_fd >= 0)
-		copy_protected_addresses(maps->addresses_fd, inherited->addresses_fd);
+		copy_address_map_entries(maps->addresses_fd, inherited->addresses_fd);
 	else if (maps->addresses_fd >= 0)
 		inherited->addresses_fd = TAKE_FD(maps->addresses_fd);
 }
@@ -193,7 +207,10 @@ int loader_adopt_maps(uint64_t keep, struct inherited_maps *ret, char error[HB_E
 	return r < 0 ? r : 0;
 }
 
-/* Probes are then answered with the information that this node has no lease (rule K16). */
+/*
+ * Ends the lease in a previous daemon's state map. The BPF programs keep answering probes, but
+ * report that this node has no lease (rule K16).
+ */
 static void end_lease_in_map(int fd)
 {
 	struct kernel_state *s = mmap_inherited_state(fd);
@@ -218,7 +235,10 @@ static int clear_maps_at_hook(const struct iface_hook *hook, void *addresses_too
 	r = id < 0 ? id : open_program_maps((__u32)id, &maps);
 	if (r >= 0 && maps.usable)
 		end_lease_in_map(maps.state_fd);
-	/* The hint bits may stay set; they only cost a lookup. */
+	/*
+	 * Delete the addresses. Their bits in the hint bitmap may stay set, which only costs a
+	 * needless lookup.
+	 */
 	for (unsigned int i = 0; r >= 0 && i < max_deletes && maps.addresses_fd >= 0; i++) {
 		if (bpf_map_get_next_key(maps.addresses_fd, NULL, key) < 0)
 			break;

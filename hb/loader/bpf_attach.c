@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Keeps the programs attached to all interfaces. Checking one interface costs several system calls,
- * and there may be hundreds. Each scan therefore checks only new and changed interfaces, plus a few
- * others in rotation.
+ * Keeps the BPF programs attached to all interfaces. Checking one interface costs several system
+ * calls, and there may be hundreds of interfaces. Each scan therefore checks only the new and
+ * changed ones, plus a few others in rotation.
  */
 #include "hb/loader/bpf_load.h"
 #include "lib/util/clock.h"
@@ -12,10 +12,11 @@
 #include <stdio.h>
 #include <string.h>
 
-#define ROTATION_BATCH 4 /* Unchanged interfaces that each scan checks. */
+#define ROTATION_BATCH 4 /* The number of unchanged interfaces that each scan checks. */
 /*
- * Another program may also insist on running first. That contest cannot be won, so we give up after
- * a few moves.
+ * The maximum number of times per MOVES_WINDOW_US that our BPF program is moved ahead of other
+ * programs on an interface. Other software may also insist on running first, and the two would
+ * otherwise displace each other forever.
  */
 #define MOVES_MAX	5
 #define MOVES_WINDOW_US (10 * 60 * USEC_PER_SEC)
@@ -64,9 +65,12 @@ static void record_move_to_front(struct kernel_interface *i, ha_time now)
 	i->moved_first = true;
 }
 
-/* Returns true if a program had to be attached. */
-static bool sync_interface_programs(struct hb_bpf *kernel, const struct kernel_link *link,
-				    struct kernel_interface *i)
+/*
+ * Attaches the BPF programs to an interface, or detaches them if it is a port of a bridge or bond.
+ * Returns true if a program had to be attached.
+ */
+static bool attach_or_detach_on_interface(struct hb_bpf *kernel, const struct kernel_link *link,
+					  struct kernel_interface *i)
 {
 	ha_time now = clock_boottime();
 	struct attach_context s = {.kernel = kernel,
@@ -112,7 +116,7 @@ static bool is_interface_changed(const struct hb_bpf *kernel, int index)
 	return kernel->touched_more;
 }
 
-static bool is_check_due(const struct hb_bpf *kernel, unsigned int position, int index)
+static bool is_interface_recheck_due(const struct hb_bpf *kernel, unsigned int position, int index)
 {
 	return (position >= kernel->rotation && position - kernel->rotation < ROTATION_BATCH) ||
 	       is_interface_changed(kernel, index);
@@ -123,8 +127,11 @@ void hb_bpf_defer_container_ports(struct hb_bpf *kernel, const struct hb_bpf_def
 	kernel->deferral = *deferral;
 }
 
-/* A container runtime may still move a new veth away, or add an ingress qdisc to it, which our
- * clsact qdisc would prevent (K13a). */
+/*
+ * Returns whether the interface is a container's veth that appeared so recently that attaching to
+ * it must wait. The container runtime may still move it to another namespace, or add an ingress
+ * qdisc to it, which our clsact qdisc would prevent (rule K13a).
+ */
 static bool is_new_container_port(const struct hb_bpf *kernel, const struct kernel_link *link,
 				  const struct kernel_interface *i)
 {
@@ -135,7 +142,11 @@ static bool is_new_container_port(const struct hb_bpf *kernel, const struct kern
 	       ha_time_since(clock_boottime(), i->seen_at) < kernel->deferral.us;
 }
 
-/* Returns the number of interfaces that needed attaching, or -errno if they could not be listed. */
+/*
+ * Lists the interfaces and attaches the BPF programs where they are missing. Unless `all` is set,
+ * only the interfaces that are due for a check are examined. Returns the number of interfaces that
+ * needed attaching, or -errno if listing failed.
+ */
 static int scan_interfaces(struct hb_bpf *kernel, bool all, char error[HB_ERROR_SIZE])
 {
 	struct kernel_interfaces now = {};
@@ -158,8 +169,8 @@ static int scan_interfaces(struct hb_bpf *kernel, bool all, char error[HB_ERROR_
 		memcpy(i->name, link->name, sizeof i->name);
 		i->deferred = !all && is_new && is_new_container_port(kernel, link, i);
 		if (!i->deferred && (all || is_new || i->is_port != link->is_port ||
-				     is_check_due(kernel, k, link->index)))
-			attached += sync_interface_programs(kernel, link, i);
+				     is_interface_recheck_due(kernel, k, link->index)))
+			attached += attach_or_detach_on_interface(kernel, link, i);
 		i->is_port = link->is_port;
 	}
 	loader_free_links(&links);

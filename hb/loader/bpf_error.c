@@ -20,7 +20,10 @@
 /* libbpf's print callback has no user argument, so its last message is stored here. */
 static _Thread_local char libbpf_message[LIBBPF_MESSAGE_SIZE];
 
-/* Recognizes the lines that merely surround the actual error. */
+/*
+ * Returns whether a line of libbpf's log is empty or generic text that merely surrounds the actual
+ * error.
+ */
 static bool is_boilerplate_line(const char *line)
 {
 	static const char *const frames[] = {
@@ -75,11 +78,15 @@ static bool has_capability(unsigned int capability)
 	struct __user_cap_data_struct data[_LINUX_CAPABILITY_U32S_3] = {};
 
 	if (syscall(SYS_capget, &header, data) < 0)
-		return true; /* Assume that we have it. */
+		/* If the capabilities cannot be read, assume that this one is present. */
+		return true;
 	return data[capability / 32].effective >> capability % 32 & 1;
 }
 
-/* Describes the first missing capability, or returns NULL. */
+/*
+ * Returns a message that names the first required capability that this process lacks, or NULL if it
+ * has them all.
+ */
 static const char *find_missing_capability(void)
 {
 	if (!has_capability(CAP_NET_ADMIN))
@@ -131,10 +138,13 @@ int loader_format_error(char error[HB_ERROR_SIZE], int r, const char *step)
 	const char *missing = r == -EPERM || r == -EACCES ? find_missing_capability() : NULL;
 	char cause[CAUSE_SIZE] = "";
 
-	if (missing) { /* No further explanation is needed. */
+	if (missing) { /* The missing capability fully explains the error. */
 		return set_errmsg(error, HB_ERROR_SIZE, -EPERM, "%s: %s", step, missing);
 	}
-	/* For a program, EACCES comes from the verifier and is not about permissions. */
+	/*
+	 * When a program is loaded, EACCES means that the verifier has rejected it, not that
+	 * permission is missing.
+	 */
 	if (r == -EACCES)
 		r = -EINVAL;
 	switch (-r) {

@@ -16,9 +16,9 @@
 #include <string.h>
 #include <sys/syscall.h>
 
-/* ---- tc: filters in the clsact qdisc; foreign filters are left alone ---- */
+/* ---- tc: filters in the clsact qdisc; filters of other programs are left alone ---- */
 
-/* libbpf reads `sz` bytes. */
+/* Builds libbpf's description of a tc hook. `sz` tells libbpf the size of the struct. */
 static struct bpf_tc_hook make_tc_hook(const struct iface_hook *hook)
 {
 	return (struct bpf_tc_hook){.sz = sizeof(struct bpf_tc_hook),
@@ -35,15 +35,17 @@ static struct bpf_tc_opts make_tc_filter_opts(__u32 handle)
 /* ---- querying ---- */
 
 struct search {
-	const struct iface_hook *hook; /* NULL: any filter counts */
+	/* The hook being searched, or NULL if any filter counts as a match. */
+	const struct iface_hook *hook;
 	struct hook_state *state;
-	bool taken[KERNEL_TC_HANDLES]; /* The handle is used by a foreign filter. */
-	bool found;		       /* The hook has at least one filter. */
+	/* For each of our possible tc handles, whether another program's filter uses it. */
+	bool taken[KERNEL_TC_HANDLES];
+	bool found; /* The hook has at least one filter. */
 };
 
 /*
- * Called for filters of our priority. Returns true if the handle and name also identify the filter
- * as ours.
+ * Examines a tc filter that has Holdfast's priority. If its handle and program name also show that
+ * it is ours, records it in the hook's state and returns true.
  */
 static bool record_our_filter(struct search *search, __u32 handle, __u32 id, const char *name)
 {
@@ -77,7 +79,10 @@ static void parse_filter_options(const struct rtattr *options, __u32 *ret_id, co
 	}
 }
 
-/* Filters are dumped in the order in which they run. */
+/*
+ * Records one filter from a netlink dump of a tc hook, and counts the filters that run before ours.
+ * The kernel dumps filters in the order in which they run.
+ */
 static int record_dumped_filter(const struct nlmsghdr *m, void *arg)
 {
 	const struct tcmsg *t = NLMSG_DATA(m);
@@ -143,12 +148,12 @@ static int query_tc_hook(const struct iface_hook *hook, struct hook_state *ret)
 	return 0;
 }
 
-/* ---- changes ---- */
+/* ---- attaching and removing tc filters ---- */
 
 /*
- * A foreign `ingress` qdisc takes the place of clsact and has a single filter list for both
- * directions. An egress filter added there would see incoming packets. Returns -ENOTUNIQ in that
- * case.
+ * Returns -ENOTUNIQ if the interface has no separate egress hook, and otherwise 0 or another
+ * -errno. That happens if another program has installed an `ingress` qdisc in place of clsact. It
+ * has a single filter list, so an egress filter added there would see incoming packets.
  */
 static int check_separate_egress_hook(const struct iface_hook *hook)
 {
@@ -167,7 +172,10 @@ static int check_separate_egress_hook(const struct iface_hook *hook)
 	return state_in.id && state_in.id == state_out.id ? -ENOTUNIQ : 0;
 }
 
-/* Returns -ENOTUNIQ if the interface has no separate egress hook. */
+/*
+ * Attaches a program as a tc filter, replacing our previous one if there is one. Returns 0 or
+ * -errno, which is -ENOTUNIQ if the interface has no separate egress hook.
+ */
 static int attach_tc_filter(const struct iface_hook *hook, const struct hook_state *state,
 			    int program_fd)
 {
@@ -200,8 +208,9 @@ static int remove_tc_filter(const struct iface_hook *hook, __u32 handle)
 }
 
 /*
- * A new filter runs before all others of its priority. Attach one under our other handle, then
- * remove the old one.
+ * Makes our tc filter run before all others of its priority. The kernel puts a new filter first, so
+ * the program is attached again under the other of our two handles, and the old filter is then
+ * removed.
  */
 static int move_tc_filter_first(const struct iface_hook *hook, const struct hook_state *state,
 				int program_fd)
@@ -232,16 +241,17 @@ static int detach_tc_filter_and_qdisc(const struct iface_hook *hook, __u32 handl
 /* ---- tcx ---- */
 
 /*
- * tcx (Linux 6.6) runs before all tc filters and needs no qdisc. Programs are attached without a
- * BPF link, so that they outlive the agent as filters do. We use raw system calls, because libbpf
- * and the kernel headers of Debian 12 predate tcx.
+ * The tcx hooks (Linux 6.6) run before all tc filters and need no qdisc. Programs are attached to
+ * them without a BPF link, so that they outlive the daemon just as tc filters do. Raw system calls
+ * are used, because libbpf and the kernel headers of Debian 12 predate tcx.
  */
 
-#define TCX_INGRESS 46 /* enum bpf_attach_type */
+#define TCX_INGRESS 46 /* This and the next value are from the kernel's enum bpf_attach_type. */
 #define TCX_EGRESS  47
-#define TCX_REPLACE (1U << 2) /* BPF_F_... */
-#define TCX_BEFORE  (1U << 3) /* Without a reference program: before all others. */
-#define TCX_MAX	    64	      /* programs at a hook */
+#define TCX_REPLACE (1U << 2) /* The kernel's flag BPF_F_REPLACE. */
+/* The kernel's flag BPF_F_BEFORE. Without a reference program, it means before all others. */
+#define TCX_BEFORE (1U << 3)
+#define TCX_MAX	   64 /* The maximum number of programs attached to one tcx hook. */
 
 /* These two structs mirror union bpf_attr of Linux 6.6. */
 struct tcx_attach {
@@ -276,8 +286,8 @@ static int call_bpf_syscall(int command, void *attr, size_t size)
 }
 
 /*
- * Returns 1 if the program is ours, 0 if it is not or has just been unloaded, or -errno if we may
- * not inspect it.
+ * Returns 1 if the BPF program with this ID is Holdfast's, 0 if it is not or has just been
+ * unloaded, or -errno if it cannot be inspected.
  */
 static int is_our_program(__u32 id)
 {
@@ -305,7 +315,10 @@ int loader_query_tcx_hook(const struct iface_hook *hook, __u32 known, struct hoo
 	*ret = (struct hook_state){.tcx = true};
 	if (r == -ENODEV || r == -ENOENT)
 		return 0;
-	/* This happens in containers, where we cannot have attached anything at tcx either. */
+	/*
+	 * EPERM occurs in containers. Holdfast cannot have attached a tcx program there either, so
+	 * report tcx as unsupported.
+	 */
 	if (r == -EPERM)
 		return -EINVAL;
 	for (__u32 i = 0; r >= 0 && i < query.n && i < TCX_MAX; i++) {
@@ -351,8 +364,10 @@ int loader_attach_tcx(const struct iface_hook *hook, const struct hook_state *st
 }
 
 /*
- * Moves our program ahead of all others without leaving the hook unfiltered. A program can be
- * attached to a hook only once, so our program for the other device type serves as a placeholder.
+ * Moves our program ahead of all others on a tcx hook without leaving the hook unfiltered. The same
+ * program cannot be attached to a hook twice, so a placeholder covers the gap. The placeholder is
+ * our other program for that direction: the one for devices without a link-layer header, or vice
+ * versa.
  */
 static int move_tcx_program_first(const struct iface_hook *hook, const struct hook_state *state,
 				  int program_fd, int placeholder_fd)
@@ -425,7 +440,10 @@ int loader_for_each_hook(kernel_hook_f *f, void *arg, char error[HB_ERROR_SIZE])
 	return failure < 0 ? failure : n;
 }
 
-/* `known` is the ID of a program known to be ours, or 0. */
+/*
+ * Finds our program on a hook, through tcx if the kernel supports it and otherwise through tc.
+ * `known` is the ID of a program that is known to be ours, or 0.
+ */
 static int query_hook_state(const struct iface_hook *hook, __u32 known, struct hook_state *ret)
 {
 	int r = loader_query_tcx_hook(hook, known, ret);
@@ -433,7 +451,10 @@ static int query_hook_state(const struct iface_hook *hook, __u32 known, struct h
 	return r == -EINVAL ? query_tc_hook(hook, ret) : r;
 }
 
-/* On a kernel with tcx, a veth may have our filter at tc instead (K13a). */
+/*
+ * Returns whether our program is attached to the hook as a tc filter. Even on a kernel with tcx,
+ * that can be the case on a veth interface (rule K13a).
+ */
 static bool has_tc_filter(const struct iface_hook *hook, struct hook_state *ret)
 {
 	return query_tc_hook(hook, ret) >= 0 && ret->id &&
@@ -493,13 +514,20 @@ static int detach_our_programs(const struct iface_hook *hook, const struct hook_
 	return r >= 0 && state->id ? detach_hook_program(hook, state, false) : r;
 }
 
-/* Returns KERNEL_HOOK_..., or -errno. */
+/*
+ * Makes sure that our current program is attached to the hook and runs before all others. Returns a
+ * KERNEL_HOOK_... value that says what had to be done, or -errno.
+ */
 static int ensure_attached_first(const struct iface_hook *hook, const struct hook_state *state,
 				 const struct hook_programs *programs)
 {
 	int r = 0;
 
-	if (state->spare) /* It was left by an agent that was killed during a move. */
+	/*
+	 * Remove a second program of ours, left by a daemon that was killed while moving its
+	 * program to the front.
+	 */
+	if (state->spare)
 		r = detach_hook_program(hook, state, true);
 	if (r >= 0 && state->id == programs->id && state->id && !state->n_ahead)
 		return KERNEL_HOOK_KEPT;
@@ -513,12 +541,13 @@ static int ensure_attached_first(const struct iface_hook *hook, const struct hoo
 }
 
 /*
- * Attaching at tcx, and deleting an interface with a program there, each wait for an RCU grace
- * period under the rtnl lock. tc does neither, so a container port is filtered there, as long as no
- * other program runs earlier at tcx and tc has room (K13a).
+ * Attaches our program on a kernel that supports tcx. tcx is normally used, but it is slow for a
+ * container's veth: attaching there, and later deleting the interface, each wait for an RCU grace
+ * period under the RTNL lock. Such an interface therefore gets a tc filter instead, provided that
+ * no other program would run earlier at tcx and the tc filter can be attached (rule K13a).
  */
-static int attach_on_tcx_kernel(const struct iface_hook *hook, const struct hook_state *tcx,
-				const struct hook_programs *programs)
+static int attach_choosing_tc_or_tcx(const struct iface_hook *hook, const struct hook_state *tcx,
+				     const struct hook_programs *programs)
 {
 	struct hook_state tc = {0};
 	int r = -EOPNOTSUPP, removed = 0;
@@ -547,7 +576,7 @@ int loader_attach_hook(const struct iface_hook *hook, const struct hook_programs
 			r == -EEXIST ? "another program has the place of our packet filter"
 				     : "cannot read the packet filters",
 			error);
-	r = state.tcx ? attach_on_tcx_kernel(hook, &state, programs)
+	r = state.tcx ? attach_choosing_tc_or_tcx(hook, &state, programs)
 		      : ensure_attached_first(hook, &state, programs);
 	return r < 0 ? format_hook_error(hook, r, "cannot attach our program", error) : r;
 }
@@ -558,7 +587,11 @@ int loader_detach_hook(const struct iface_hook *hook, void *, char error[HB_ERRO
 	int r = query_hook_state(hook, 0, &state);
 
 	loader_reset_libbpf_log();
-	if (r == -EEXIST) /* Both handles belong to foreign filters. */
+	/*
+	 * Other programs' filters use both of our tc handles, so there is nothing of ours to
+	 * detach.
+	 */
+	if (r == -EEXIST)
 		return 0;
 	if (r >= 0)
 		r = detach_our_programs(hook, &state);

@@ -10,13 +10,18 @@
 #include <string.h>
 #include <sys/socket.h>
 
-#define REPLY_BYTES	  32768
-#define NOTIFICATIONS_MAX 64 /* messages read at once; the rest waits */
-#define DUMP_TRIES	  3  /* Attempts for a dump that is interrupted by changes. */
+#define REPLY_BYTES 32768
+/* The maximum number of netlink datagrams read in one call. The rest wait for the next call. */
+#define NOTIFICATIONS_MAX 64
+/* The maximum number of attempts at a netlink dump that concurrent changes keep interrupting. */
+#define DUMP_TRIES 3
 
 /* ---- dumps ---- */
 
-/* Processes one datagram. Returns 1 if more follow, 0 at the end, or -errno. */
+/*
+ * Calls `f` for each message in one datagram of a netlink dump. Returns 1 if more datagrams follow,
+ * 0 at the end of the dump, or -errno.
+ */
 static int process_dump_datagram(const char *reply, size_t n, kernel_message_f *f, void *arg)
 {
 	const struct nlmsghdr *m = (const struct nlmsghdr *)(const void *)reply;
@@ -57,8 +62,8 @@ int loader_netlink_dump(const struct nlmsghdr *request, kernel_message_f *f, voi
 /* ---- interfaces ---- */
 
 /*
- * An ifb is treated like a port, because its packets return to the interface that they were
- * redirected from.
+ * Returns whether the interface is a port of a bridge or bond, or an ifb device. Neither kind needs
+ * the BPF programs; the packets of an ifb return to the interface from which they were redirected.
  */
 static bool is_port_or_ifb(const struct rtattr *info)
 {
@@ -128,7 +133,11 @@ static int clear_container_port_flag(const struct nlmsghdr *m, void *arg)
 	return 0;
 }
 
-/* If the addresses cannot be read, no veth counts as a container port: that only costs time. */
+/*
+ * Determines which veth interfaces lead to containers, judging by their having no address other
+ * than link-local ones. If the addresses cannot be read, none is marked, which only makes attaching
+ * slower.
+ */
 static void find_container_ports(struct kernel_links *links)
 {
 	const struct {

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Loads the programs of the BPF datapath (docs/design/kernel.md), and sets it up and tears it
- * down. */
+/*
+ * Loads the BPF programs that answer probes and enforce the lease (docs/design/kernel.md), and
+ * unloads them again.
+ */
 #include "hb/loader/bpf_load.h"
 
 #include "hb/bpf/wakeup_timer_layout.h"
@@ -19,14 +21,17 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-/* ---- the agent's side of the wake-up timer in hb/bpf/wakeup_timer.h (rule K21) ---- */
+/* ---- the daemon's side of the wake-up timer in hb/bpf/wakeup_timer.h (rule K21) ---- */
 
 static int discard_wakeup_record(void *, void *, size_t)
 {
 	return 0;
 }
 
-/* Requires an object that was loaded with timers enabled. */
+/*
+ * Opens the ring buffer through which the BPF timers wake the daemon. The BPF object must have been
+ * loaded with timers enabled.
+ */
 static int open_wakeup_ring(struct hb_bpf *kernel)
 {
 	kernel->timers_fd = bpf_object__find_map_fd_by_name(kernel->object, "hf_alarms");
@@ -45,7 +50,7 @@ int hb_bpf_wakeup_fd(const struct hb_bpf *kernel)
 
 void hb_bpf_ack_wakeup(struct hb_bpf *kernel)
 {
-	/* fails only if discard_wakeup_record() does */
+	/* This could fail only if discard_wakeup_record() did, which it never does. */
 	(void)ring_buffer__consume(kernel->wakeup_ring);
 }
 
@@ -59,7 +64,7 @@ ha_time hb_bpf_timer_armed_at(const struct hb_bpf *kernel, uint8_t node)
 	return (ha_time){alarm.set_at};
 }
 
-/* ---- the programs embedded in the agent (hb/bpf/object.h) ---- */
+/* ---- the BPF programs embedded in the daemon (hb/bpf/object.h) ---- */
 
 static const char *const PROGRAM_NAMES[PROGRAM_COUNT_] = {
 	[PROGRAM_INGRESS] = "hf_ingress",
@@ -96,8 +101,9 @@ static int reuse_map_fd(struct bpf_object *object, const char *name, int fd)
 }
 
 /*
- * Selects either the unit program or all the others. Verifying the unit program takes a sixth of
- * the total time, which every start of the agent would otherwise spend.
+ * Tells libbpf to load either only the program that filters systemd units, or all the other
+ * programs. The former is loaded on demand, because verifying it takes a sixth of the total time
+ * and would slow down every start of the daemon.
  */
 static void select_programs_to_load(struct bpf_object *object, bool unit)
 {
@@ -108,7 +114,10 @@ static void select_programs_to_load(struct bpf_object *object, bool unit)
 			program, (strcmp(bpf_program__name(program), UNIT_NAME) == 0) == unit);
 }
 
-/* Loads the program for units, on the same maps. */
+/*
+ * Loads the BPF program that filters the traffic of systemd units. It shares the maps of the
+ * programs that are already loaded.
+ */
 static int load_unit_program(struct hb_bpf *kernel, char error[HB_ERROR_SIZE])
 {
 	struct bpf_object *object = bpf_object__open_mem(hb_bpf_object, hb_bpf_object_bytes, NULL);
@@ -186,9 +195,10 @@ static int load_bpf_object(struct hb_bpf *kernel, int state_fd, int addresses_fd
 }
 
 /*
- * Loads the programs using the given maps, or new ones for -1. This alone decides whether the node
- * can use heartbeat offload: without timers no probe ever arms one, and the core stays awake (rule
- * K21).
+ * Loads the BPF programs with timer support if possible, and otherwise without. It reuses the given
+ * maps, or creates new ones where a descriptor is -1. The outcome determines whether the daemon can
+ * sleep during heartbeat offload: without timers, no probe ever arms a wake-up, and so the core
+ * stays awake (rule K21).
  */
 static int load_with_timer_fallback(struct hb_bpf *kernel, int state_fd, int addresses_fd,
 				    char error[HB_ERROR_SIZE])
@@ -210,9 +220,12 @@ int hb_bpf_get_program_info(const struct hb_bpf *kernel, unsigned int index,
 	return 0;
 }
 
-/* ---- units whose packets pass only while this node has a lease (rule K18) ---- */
+/* ---- systemd units whose packets pass only while this node has a lease (rule K18) ---- */
 
-/* Programs attached to a cgroup and its ancestors; this is the kernel's limit per cgroup. */
+/*
+ * The maximum number of BPF programs to list for a cgroup, including those inherited from its
+ * ancestors. It equals the kernel's limit for one cgroup.
+ */
 #define ATTACHED_MAX 64
 
 int hb_bpf_pin_unit_filter(struct hb_bpf *kernel, const char *path, char error[HB_ERROR_SIZE])
@@ -224,7 +237,10 @@ int hb_bpf_pin_unit_filter(struct hb_bpf *kernel, const char *path, char error[H
 		if (r < 0)
 			return r;
 	}
-	/* A unit that starts in between gets no filter, which is detected after its start. */
+	/*
+	 * Replace the pinned program. A systemd unit that starts between these two calls gets no
+	 * filter, which is detected after it has started.
+	 */
 	if (unlink(path) < 0 && errno != ENOENT)
 		return loader_format_error(error, -errno, "cannot replace its BPF program");
 	if (bpf_obj_pin(kernel->unit_fd, path) < 0)
@@ -233,14 +249,18 @@ int hb_bpf_pin_unit_filter(struct hb_bpf *kernel, const char *path, char error[H
 }
 
 /*
- * Compares state maps, because a unit that outlived an agent has that agent's program, on the maps
- * that we still use.
+ * Returns 1 if the lease filter is in effect on the cgroup in this direction, 0 if not, or -errno.
+ * The filter is recognized by its state map, not by its program ID, because a systemd unit that has
+ * outlived a previous daemon still has that daemon's program, which uses the same maps.
  */
 static int has_unit_filter_at(int cgroup_fd, enum bpf_attach_type direction, __u32 state)
 {
 	__u32 ids[ATTACHED_MAX], n = ATTACHED_MAX;
 
-	/* Include programs inherited from ancestors: part of the unit may have its own cgroup. */
+	/*
+	 * Include programs inherited from ancestors, because part of the systemd unit may be in a
+	 * child cgroup.
+	 */
 	if (bpf_prog_query(cgroup_fd, direction, BPF_F_QUERY_EFFECTIVE, NULL, ids, &n) < 0)
 		return -errno;
 	for (__u32 i = 0; i < n; i++)
@@ -268,7 +288,7 @@ void hb_bpf_release_units(struct hb_bpf *kernel)
 
 /* ---- setup and teardown ---- */
 
-/* Returns after all BPF programs that were running have finished. */
+/* Waits until all BPF programs that are currently executing have finished. */
 static void wait_for_running_programs(void)
 {
 	(void)syscall(SYS_membarrier, MEMBARRIER_CMD_GLOBAL, 0, 0);
@@ -284,7 +304,10 @@ int hb_bpf_detach_all(char error[HB_ERROR_SIZE])
 	return r;
 }
 
-/* Replaces a program that uses other maps than ours, or detaches it if that fails (K10). */
+/*
+ * Replaces the program that a previous daemon has left at a hook, because it may use other maps
+ * than ours. If that fails, detaches the old program (rule K10).
+ */
 static int replace_or_detach_program(const struct iface_hook *hook, void *arg,
 				     char error[HB_ERROR_SIZE])
 {
@@ -352,11 +375,14 @@ int hb_bpf_new(const struct hb_bpf_config *config, struct hb_bpf **ret, char err
 	}
 	hb_bpf_free(kernel);
 	if (config->resume_incarnation)
-		/* The attached programs keep filtering the addresses until the next attempt. */
+		/*
+		 * On a hot restart, leave the old programs attached, so that they keep filtering
+		 * the floating IPs until the next attempt.
+		 */
 		return r;
 	/*
-	 * Without an agent to renew the lease, the programs would only block the protected
-	 * addresses.
+	 * Detach any old programs. Without a daemon to renew the lease, they would do nothing but
+	 * block the floating IPs.
 	 */
 	if (hb_bpf_detach_all(ignored) < 0)
 		loader_reset_libbpf_log();

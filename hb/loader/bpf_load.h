@@ -2,7 +2,7 @@
 #ifndef HF_HB_LOADER_BPF_LOAD_H
 #define HF_HB_LOADER_BPF_LOAD_H
 
-/* Internal interfaces of the BPF loader. docs/design/kernel.md has the rules. */
+/* Internal interfaces of the BPF loader. The rule numbers refer to docs/design/kernel.md. */
 
 #include "include/hb_bpf.h"
 
@@ -11,21 +11,22 @@
 #include <linux/types.h>
 #include <net/if.h>
 
-/* these need the types included above */
+/* This header must come last, because it needs the types that are included above. */
 #include "hb/bpf/writer.h"
 
 /*
- * Our tc filters are identified by one of two handles. Priority 1 puts them ahead of foreign
- * filters.
+ * Holdfast's tc filters are identified by one of two consecutive handles. Their priority of 1 puts
+ * them ahead of the filters of other programs.
  */
 #define KERNEL_TC_HANDLE   0x4846 /* "HF" */
 #define KERNEL_TC_HANDLES  2
 #define KERNEL_TC_PRIORITY 1
-/* Environment variable that simulates a kernel without tcx. */
-#define KERNEL_NO_TCX	     "HOLDFAST_NO_TCX"
-#define KERNEL_NO_TIMERS     "HOLDFAST_NO_TIMERS" /* The same for BPF timers. */
+/* If this environment variable is set, the loader behaves as if the kernel had no tcx. */
+#define KERNEL_NO_TCX "HOLDFAST_NO_TCX"
+/* If this environment variable is set, the loader behaves as if the kernel had no BPF timers. */
+#define KERNEL_NO_TIMERS     "HOLDFAST_NO_TIMERS"
 #define KERNEL_TOUCHED_MAX   32
-#define KERNEL_ADDRESSES_MAX 512 /* elements of hf_addresses */
+#define KERNEL_ADDRESSES_MAX 512 /* The capacity of the BPF map hf_addresses. */
 #define KERNEL_STATE_NAME    "hf_state"
 #define KERNEL_ADDRESS_NAME  "hf_addresses"
 #define KERNEL_PROGRAM_NAME  "hf_" /* Prefix of the names of all our programs. */
@@ -44,7 +45,8 @@ enum kernel_program {
 
 struct kernel_address {
 	uint8_t key[16]; /* The key in hf_addresses. */
-	bool ours;	 /* this process protected it */
+	/* This process has added the address to the lease filter, as opposed to inheriting it. */
+	bool ours;
 	bool muted;
 };
 
@@ -52,14 +54,23 @@ struct kernel_address {
 struct kernel_interface {
 	int index;
 	char name[IF_NAMESIZE];
-	bool is_port;	 /* A port, which gets no programs (struct kernel_link). */
+	/* The interface is a port of a bridge or bond, and so gets no BPF programs. */
+	bool is_port;
 	bool deferred;	 /* Attaching is postponed; see hb_bpf_defer_container_ports(). */
 	ha_time seen_at; /* When it was first seen. */
-	int failure;	 /* -errno unless both programs are active; `problem` has the reason. */
+	/*
+	 * 0 if the ingress and egress programs are both active; otherwise -errno, with the reason
+	 * in `problem`.
+	 */
+	int failure;
 	int reported_failure; /* The `failure` that hb_bpf_next_attach_change() last returned. */
-	/* Our program had to be moved ahead of foreign ones again; not reported yet. */
+	/*
+	 * Our program had to be moved ahead of other programs again, and that has not been reported
+	 * yet.
+	 */
 	bool moved_first;
-	uint8_t n_moves; /* Number of such moves since `moves_since`. */
+	/* How often our program has been moved to the front since `moves_since`. */
+	uint8_t n_moves;
 	ha_time moves_since;
 	char problem[HB_PROBLEM_SIZE];
 };
@@ -71,17 +82,25 @@ struct kernel_interfaces {
 
 struct hb_bpf {
 	struct bpf_object *object;
-	int state_fd, addresses_fd; /* Owned by `object`. */
+	int state_fd, addresses_fd; /* These descriptors belong to `object`, which closes them. */
 	int program_fd[PROGRAM_COUNT_];
 	struct ring_buffer *wakeup_ring; /* NULL if BPF timers are not available. */
-	int timers_fd, wakeup_fd;	 /* Owned by `object`. */
-	int unit_fd;			 /* the program for cgroups of units; -1: not loaded yet */
+	int timers_fd, wakeup_fd; /* These descriptors belong to `object`, which closes them. */
+	/*
+	 * The BPF program that filters the traffic of systemd units, or -1 if it is not loaded yet.
+	 */
+	int unit_fd;
 	struct hb_bpf_program_info program[PROGRAM_COUNT_];
 	struct kernel_interfaces interfaces;
-	unsigned int rotation; /* The interface with which the next rotating check starts. */
 	/*
-	 * Interfaces that changed since the last check. `touched_more` means that the list is
-	 * incomplete.
+	 * The position in `interfaces` at which the next scan continues to recheck unchanged
+	 * interfaces.
+	 */
+	unsigned int rotation;
+	/*
+	 * The netlink socket for interface notifications, and the indexes of the interfaces that
+	 * have changed since the last scan. `touched_more` means that further interfaces have
+	 * changed that are not in the list.
 	 */
 	int notify_fd;
 	int touched[KERNEL_TOUCHED_MAX];
@@ -89,8 +108,12 @@ struct hb_bpf {
 	bool touched_more;
 	char notify_buffer[8192];
 	struct hb_bpf_deferral deferral;
-	struct kernel_state *state; /* the map, shared with the programs */
-	uint64_t lease_number;	    /* The lease to which the current generation belongs. */
+	/* The memory-mapped state map, which is shared with the BPF programs. */
+	struct kernel_state *state;
+	/*
+	 * The core's number for the lease that the current generation in the state map stands for.
+	 */
+	uint64_t lease_number;
 	bool has_lease_number;
 	unsigned int n_addresses;
 	/* A copy of the contents of hf_addresses. */
@@ -101,15 +124,18 @@ struct hb_bpf {
 
 /* Starts capturing libbpf's messages instead of printing them, and discards earlier ones. */
 void loader_reset_libbpf_log(void);
-/* Formats "step: reason; likely cause; libbpf's message". Returns `r`. */
+/*
+ * Writes an error message of the form "step: reason; likely cause; libbpf's message" for the error
+ * code `r`. Returns `r`.
+ */
 int loader_format_error(char error[HB_ERROR_SIZE], int r, const char *step);
 
 /* ---- hb/loader/bpf_links.c ---- */
 
 typedef int kernel_message_f(const struct nlmsghdr *message, void *arg);
 /*
- * Calls `f` for each message of a dump until it fails. Returns -EINTR if a change interrupted the
- * dump.
+ * Sends a netlink dump request and calls `f` for each message of the reply, stopping if `f` fails.
+ * Returns -EINTR if a concurrent change interrupted the dump.
  */
 _must_check_ int loader_netlink_dump(const struct nlmsghdr *request, kernel_message_f *f,
 				     void *arg);
@@ -117,14 +143,18 @@ _must_check_ int loader_netlink_dump(const struct nlmsghdr *request, kernel_mess
 struct kernel_link {
 	int index;
 	char name[IF_NAMESIZE];
-	bool link_layer; /* it has Ethernet headers */
+	bool link_layer; /* Packets on this interface have Ethernet headers. */
 	/*
-	 * No traffic starts or ends here: it is a port of a bridge, bond or switch, and that master
-	 * has the programs.
+	 * The interface is a port of a bridge, bond or virtual switch. No traffic starts or ends on
+	 * it, so the BPF programs are attached to its master device instead.
 	 */
 	bool is_port;
 	bool veth;
-	bool container_port; /* a veth without an address other than link-local ones (K13a) */
+	/*
+	 * The interface is a veth that has only link-local addresses, and so presumably leads to a
+	 * container (rule K13a).
+	 */
+	bool container_port;
 };
 struct kernel_links {
 	struct kernel_link *link;
@@ -138,50 +168,57 @@ _must_check_ int loader_open_notifications(void);
 
 /* ---- hb/loader/bpf_hook.c ---- */
 
-/* One direction of one interface. */
+/* A place where a BPF program can be attached: the ingress or the egress side of one interface. */
 struct iface_hook {
 	int index;
 	char name[IF_NAMESIZE];
 	bool link_layer;
-	bool veth, container_port; /* as in struct kernel_link */
+	bool veth, container_port; /* These flags are copied from struct kernel_link. */
 	bool egress;
 };
 
 /* The programs that are attached to a hook. */
 struct hook_state {
 	bool tcx;
-	unsigned int n_ahead; /* Number of foreign programs that run before ours. */
-	/* Our program. If there is none, `id` is 0 and, for tc, `handle` is a free one. */
+	unsigned int n_ahead; /* The number of other software's programs that run before ours. */
+	/*
+	 * The ID and tc handle of our program. If it is not attached, `id` is 0 and, for tc,
+	 * `handle` is one that is free to use.
+	 */
 	__u32 id, handle;
-	__u32 spare, spare_handle; /* A second, redundant program of ours. */
+	/* The ID and tc handle of a second, redundant program of ours, if one is attached. */
+	__u32 spare, spare_handle;
 };
 
 /* The program to attach to a hook. */
 struct hook_programs {
 	__u32 id;
 	int fd;
-	/* Another program for the same direction, which holds the position during a move. */
+	/*
+	 * Another of our programs for the same direction. It filters the traffic while the main
+	 * program is being moved to the front.
+	 */
 	int placeholder_fd;
-	/* Ours may be moved to the front again if foreign programs precede it. */
+	/* Whether our program may be moved to the front again if other programs run before it. */
 	bool may_move_first;
 };
 
 typedef int kernel_hook_f(const struct iface_hook *hook, void *arg, char error[HB_ERROR_SIZE]);
 /*
- * Calls `f` for ingress and then egress. Returns 1 on success, 0 if the interface is gone, or
- * -errno.
+ * Calls `f` for the ingress hook and then the egress hook of an interface. Returns 1 on success, 0
+ * if the interface is gone, or -errno.
  */
 _must_check_ int loader_for_both_hooks(const struct kernel_link *link, kernel_hook_f *f, void *arg,
 				       char error[HB_ERROR_SIZE]);
 /*
- * Calls `f` for both hooks of every interface except loopback. Returns the number of interfaces
- * without a failure, or the first failure with the message that `f` wrote. An interface that has
- * disappeared is not a failure.
+ * Calls `f` for both hooks of every interface except loopback. Returns the number of interfaces for
+ * which `f` succeeded or, if it failed for any, the first -errno together with its message. An
+ * interface that has disappeared does not count as a failure.
  */
 _must_check_ int loader_for_each_hook(kernel_hook_f *f, void *arg, char error[HB_ERROR_SIZE]);
 /*
- * Returns the ID of our program at the hook, 0 if there is none, or -EEXIST if foreign filters use
- * our handles.
+ * Returns the ID of our BPF program at the hook, 0 if there is none, or -EEXIST if other programs'
+ * tc filters use both of our handles.
  */
 _must_check_ int loader_get_hook_program_id(const struct iface_hook *hook);
 enum { KERNEL_HOOK_KEPT, KERNEL_HOOK_ATTACHED, KERNEL_HOOK_MOVED_FIRST };
@@ -196,16 +233,25 @@ _must_check_ int loader_attach_hook(const struct iface_hook *hook,
 _must_check_ int loader_detach_hook(const struct iface_hook *hook, void *unused,
 				    char error[HB_ERROR_SIZE]);
 
-/* `known` is the ID of a program known to be ours. Returns -EINVAL if the kernel has no tcx. */
+/*
+ * Finds our program at a tcx hook and stores the result in *ret. `known` is the ID of a program
+ * that is known to be ours, or 0. Returns -EINVAL if the kernel has no tcx.
+ */
 _must_check_ int loader_query_tcx_hook(const struct iface_hook *hook, __u32 known,
 				       struct hook_state *ret);
-/* Attaches ahead of all other programs, or replaces our existing one. */
+/*
+ * Attaches a program to a tcx hook, either in place of our existing program or, if there is none,
+ * ahead of all others.
+ */
 _must_check_ int loader_attach_tcx(const struct iface_hook *hook, const struct hook_state *state,
 				   int program_fd);
 
 /* ---- hb/loader/bpf_attach.c ---- */
 
-/* As loader_attach_hook(), with the program of `kernel` for that hook. */
+/*
+ * Chooses the loaded program that fits the hook's direction and device type, and attaches it with
+ * loader_attach_hook().
+ */
 _must_check_ int loader_attach_program(struct hb_bpf *kernel, const struct iface_hook *hook,
 				       bool may_move_first, char error[HB_ERROR_SIZE]);
 
@@ -217,17 +263,19 @@ _must_check_ int loader_attach_program(struct hb_bpf *kernel, const struct iface
  */
 __u32 loader_get_state_map_id(__u32 program);
 
-/* The maps that previous agents left active. */
+/* The BPF maps of the programs that previous daemons have left attached. */
 struct inherited_maps {
 	int state_fd, addresses_fd; /* The maps to reuse; -1 if there are none. */
-	bool others;		    /* Some attached programs use other maps. */
-	bool kept;		    /* state_fd was not reset, so its lease continues. */
+	bool others; /* Some attached programs use maps other than these, and must be replaced. */
+	bool kept;   /* The state map was not reset, so the lease in it continues. */
 };
 
 /*
- * Finds the maps of attached programs and resets them all (rule K10). This must happen first, even
- * if loading our programs fails afterwards. Addresses protected in further sets of maps are merged
- * into the first set. A map in which the incarnation `keep` has a valid lease is not reset (K16).
+ * Finds the maps of the programs that previous daemons have left attached, and resets each state
+ * map, which ends its lease (rule K10). This must be done before loading new programs, even if that
+ * then fails. If there are several sets of maps, their filtered addresses are merged into the first
+ * set. As an exception, a state map in which the incarnation `keep` has a valid lease is not reset
+ * (rule K16).
  */
 _must_check_ int loader_adopt_maps(uint64_t keep, struct inherited_maps *ret,
 				   char error[HB_ERROR_SIZE]);
@@ -235,11 +283,16 @@ void loader_close_inherited_maps(struct inherited_maps *inherited);
 
 /* ---- hb/loader/bpf_maps.c ---- */
 
-/* Maps state_fd into memory and reads the protected addresses. */
+/*
+ * Maps the state map into memory, and reads the addresses that the lease filter currently covers.
+ */
 _must_check_ int loader_mmap_state(struct hb_bpf *kernel, char error[HB_ERROR_SIZE]);
 /* Writes the cluster configuration into the state map. No probe is answered meanwhile. */
 void loader_configure_state(struct hb_bpf *kernel, const struct hb_bpf_config *config);
-/* Continues with the lease that is already in the map (rule K16). */
+/*
+ * Takes over a state map whose lease continues across a hot restart, and updates the configuration
+ * in it (rule K16).
+ */
 void loader_resume_state(struct hb_bpf *kernel, const struct hb_bpf_config *config);
 
 #endif

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * The agent's access to the BPF maps. The state map is shared memory; only the address map needs
+ * The daemon's access to the BPF maps. The state map is shared memory; only the address map needs
  * system calls.
  */
 #include "hb/loader/bpf_load.h"
@@ -16,7 +16,10 @@
 
 static const struct sockaddr_storage NO_ADDRESS;
 
-/* Writes all zeros if there is no address. */
+/*
+ * Converts a socket address to the 16-byte form used in the BPF maps. The result is all zeros if
+ * there is no address.
+ */
 static void sockaddr_to_map_address(const struct sockaddr_storage *from, __u8 ret[16])
 {
 	const struct sockaddr_in *v4 = (const struct sockaddr_in *)from;
@@ -57,8 +60,9 @@ static uint32_t sum_votes(const struct hb_bpf_config *config)
 }
 
 /*
- * The BPF programs may be running. The total is raised first and lowered last, so that they never
- * see a false majority.
+ * Writes the nodes, votes and addresses to the state map while the BPF programs may be running. If
+ * the total number of votes rises, it is written first; if it falls, it is written last. The
+ * programs thus never see a false majority.
  */
 static void write_cluster_config(struct kernel_state *s, const struct hb_bpf_config *config)
 {
@@ -88,7 +92,10 @@ void loader_configure_state(struct hb_bpf *kernel, const struct hb_bpf_config *c
 	struct kernel_state *s = kernel->state;
 
 	if (s->cluster_id != config->cluster_id || s->self != config->self) {
-		/* The counters and replay state belong to another cluster or node. */
+		/*
+		 * Clear the counters and the per-peer state, because they belong to another cluster
+		 * or node.
+		 */
 		memset(s->peer, 0, sizeof s->peer);
 		memset(s->count, 0, sizeof s->count);
 	}
@@ -128,7 +135,10 @@ void hb_bpf_set_keys(struct hb_bpf *kernel, const struct hb_keys *keys)
 	struct hb_probe_keys derived;
 
 	hb_probe_keys_derive(keys, &derived);
-	/* Write the second slot first, so that a key moving there is never missing. */
+	/*
+	 * Write the second key slot first, so that a key that moves from the first slot to the
+	 * second is never missing.
+	 */
 	for (uint8_t i = HB_KEYS_MAX; i-- > 0;)
 		write_key_slot(&kernel->state->key[i], &derived, i);
 	explicit_bzero(&derived, sizeof derived);
@@ -158,7 +168,10 @@ void hb_bpf_set_lease(struct hb_bpf *kernel, uint64_t number, ha_time until, uin
 	struct kernel_state *s = kernel->state;
 	__u64 generation = lease_unpack_generation(LEASE_READ(s->lease));
 
-	/* A lease that this process has not seen begin gets a new generation, without grants. */
+	/*
+	 * Start a new generation, which voids earlier grants, unless this is the same lease that
+	 * this process last published.
+	 */
 	if (!kernel->has_lease_number || number != kernel->lease_number)
 		generation++;
 	kernel->lease_number = number;
@@ -183,8 +196,8 @@ void hb_bpf_delegate_grants(struct hb_bpf *kernel, const struct delegation *dele
 
 bool hb_bpf_is_lease_refused(const struct hb_bpf *kernel)
 {
-	return lease_is_refused(kernel->state,
-				lease_unpack_generation(LEASE_READ(kernel->state->lease)));
+	return lease_is_ended_by_newer_view(
+		kernel->state, lease_unpack_generation(LEASE_READ(kernel->state->lease)));
 }
 
 void hb_bpf_read_lease(const struct hb_bpf *kernel, ha_time now, struct hb_bpf_lease *ret)
@@ -196,20 +209,24 @@ void hb_bpf_read_lease(const struct hb_bpf *kernel, ha_time now, struct hb_bpf_l
 				     .valid = lease_is_valid_at(s, now.us)};
 	for (unsigned int n = 0; n < NODES_MAX; n++)
 		ret->until[n] = (ha_time){lease_get_grant_expiry(s, n)};
-	if (!lease_is_refused(s, generation))
+	if (!lease_is_ended_by_newer_view(s, generation))
 		return;
-	LEASE_BARRIER(); /* the BPF program wrote the next two fields before the refusal */
+	/*
+	 * The BPF program writes the next two fields before it marks the lease as ended, so read
+	 * them afterwards.
+	 */
+	LEASE_BARRIER();
 	ret->refused_epoch = LEASE_READ(s->refused_epoch);
 	ret->refused_by = (uint8_t)LEASE_READ(s->refused_by);
 	/*
-	 * Stores of another CPU may become visible out of order. A refusal always comes from a
-	 * newer epoch than the installed one.
+	 * Another CPU's store to refused_epoch may not be visible yet. The view that excludes this
+	 * node is always newer than the installed one, so report at least the next epoch.
 	 */
 	if (ret->refused_epoch <= LEASE_READ(s->installed))
 		ret->refused_epoch = LEASE_READ(s->installed) + 1;
 }
 
-/* ---- protected addresses ---- */
+/* ---- addresses that the lease filter covers ---- */
 
 static __u32 address_hint_class(const uint8_t key[16])
 {
@@ -219,7 +236,11 @@ static __u32 address_hint_class(const uint8_t key[16])
 	return kernel_hint_class(tail);
 }
 
-/* Recomputes the hint bitmap. It is exact, because only the agent changes the address map. */
+/*
+ * Recomputes the bitmap of address hashes that tells the lease filter which addresses to look up.
+ * The cached list of addresses is sufficient for that, because only the daemon changes the address
+ * map.
+ */
 static void write_hint_bitmap(struct hb_bpf *kernel)
 {
 	__u64 hint[KERNEL_HINT_WORDS] = {};
@@ -274,7 +295,10 @@ static int set_address_rule(struct hb_bpf *kernel, int family, const void *ip,
 	if (!make_address_key(family, ip, key))
 		return -EAFNOSUPPORT;
 	a = find_protected_address(kernel, key);
-	/* Held addresses are protected repeatedly, because their interface may change. */
+	/*
+	 * Skip the update if the address already has this rule. That is common, because a held
+	 * floating IP is registered repeatedly in case its interface has changed.
+	 */
 	if (a && (a->ours || a->muted) && a->muted == (rule == KERNEL_ADDRESS_MUTED))
 		return 0;
 	if (!a) {
@@ -283,7 +307,10 @@ static int set_address_rule(struct hb_bpf *kernel, int family, const void *ip,
 		a = &kernel->address[kernel->n_addresses++];
 		*a = (struct kernel_address){};
 		memcpy(a->key, key, sizeof key);
-		/* Set the hint first: an address without one is never looked up. */
+		/*
+		 * Set the address's bit in the hint bitmap first, because the filter never looks up
+		 * an address whose bit is clear.
+		 */
 		write_hint_bitmap(kernel);
 	}
 	a->ours = true;
@@ -313,7 +340,10 @@ static void delete_address_entry(struct hb_bpf *kernel, struct kernel_address *a
 {
 	int r = bpf_map_delete_elem(kernel->addresses_fd, a->key);
 
-	/* On any other error the address stays protected and keeps its hint. */
+	/*
+	 * If the deletion fails for another reason, the filter still covers the address, so keep it
+	 * in the cached list and the hint bitmap.
+	 */
 	if (r >= 0 || r == -ENOENT)
 		remove_cached_address(kernel, a);
 }

@@ -32,8 +32,8 @@ void rx_record_datagram(struct rx_position *s, const struct datagram_id *id)
 }
 
 /*
- * Advances the window by `step`. Returns the number of sequences that leave it without having
- * arrived.
+ * Advances the window by `step` sequence numbers. Returns the number of heartbeats that drop out of
+ * the window without having arrived.
  */
 static uint64_t advance_link_window(struct link_window *w, uint64_t step)
 {
@@ -110,8 +110,9 @@ enum rx_order event_window_record_message(struct event_msg_window *w, const stru
 }
 
 /*
- * Only consecutive replies end the lossy state, because a link that loses 90 % still delivers
- * single ones.
+ * Records that a probe is being sent, and updates whether the link counts as lossy. The link
+ * recovers only after several consecutive replies, because even a link that loses 90% of its
+ * packets delivers an occasional reply.
  */
 void probe_loss_record_send(struct probe_loss *loss)
 {
@@ -132,7 +133,7 @@ void rtt_add_sample(struct rtt *rtt, const struct peer_entry *entry, ha_time arr
 	rtt->echoed = entry->stamp;
 	us = us > entry->age_us ? us - entry->age_us : 0;
 	if (us == 0)
-		us = 1; /* 0 stands for no sample */
+		us = 1; /* Use at least 1, because 0 means that there is no sample. */
 	rtt->us[rtt->next] = us < UINT32_MAX ? (uint32_t)us : UINT32_MAX;
 	rtt->next = (uint16_t)((rtt->next + 1) % RTT_SAMPLES);
 	if (rtt->n < RTT_SAMPLES)

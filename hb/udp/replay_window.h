@@ -4,60 +4,81 @@
 
 /*
  * Receive windows, which distinguish new datagrams from duplicates and replays, and link
- * statistics. Pure.
+ * statistics. These functions perform no I/O.
  */
 
 #include "include/hb.h"
 
-/* Identifies one datagram of a sender. The parts of a heartbeat share incarnation and sequence. */
+/*
+ * Identifies one datagram of a sender. A large heartbeat is split into several datagrams, called
+ * parts, which share the incarnation and the sequence number.
+ */
 struct datagram_id {
 	uint64_t incarnation, sequence;
 	uint16_t part;
 };
 
-/* The newest heartbeat and the parts of it that have arrived. Incarnation 0 means none yet. */
+/*
+ * Identifies a sender's newest heartbeat, and records which of its datagrams (parts) have arrived.
+ * An incarnation of 0 means that none has arrived yet.
+ */
 struct rx_position {
 	uint64_t incarnation, sequence;
 	uint64_t parts[HB_PARTS_MAX / 64];
 };
 
 enum rx_order {
-	RX_OLDER,     /* belongs to an older heartbeat */
-	RX_DUPLICATE, /* this part has already arrived */
-	RX_NEW_PART,  /* another part of the newest heartbeat */
-	RX_NEWER,     /* belongs to a newer heartbeat */
+	RX_OLDER,     /* The datagram belongs to a heartbeat older than the newest one. */
+	RX_DUPLICATE, /* This datagram of the newest heartbeat has already arrived. */
+	RX_NEW_PART,  /* The datagram is a further part of the newest heartbeat. */
+	RX_NEWER,     /* The datagram belongs to a heartbeat newer than any received so far. */
 };
 
 enum rx_order rx_classify_datagram(const struct rx_position *s, const struct datagram_id *id);
-/* Records a datagram whose order is RX_NEW_PART or RX_NEWER. */
+/*
+ * Records the arrival of a datagram that rx_classify_datagram() has classified as RX_NEW_PART or
+ * RX_NEWER.
+ */
 void rx_record_datagram(struct rx_position *s, const struct datagram_id *id);
 
 /*
- * The window of a single link, on which sequence numbers are consecutive unless datagrams are lost.
+ * The receive window for one link to one peer. On a single link, heartbeat sequence numbers are
+ * consecutive unless datagrams are lost.
  */
-#define LINK_WINDOW 16 /* A gap counts as lost after this many further sequence numbers. */
+/* A missing heartbeat counts as lost once the sequence number has advanced by this much. */
+#define LINK_WINDOW 16
 
 struct link_window {
 	struct rx_position newest;
-	/* Bit i: sequence newest.sequence - i has arrived, or predates this window. */
+	/*
+	 * Bit i is set if the heartbeat with sequence number newest.sequence - i has arrived, or
+	 * was sent before the window started.
+	 */
 	uint32_t seen;
 };
 
 enum link_order {
-	LINK_REPLAY,	/* An older datagram that has already arrived, or is outside the window. */
-	LINK_DUPLICATE, /* A repeated part of the link's newest heartbeat. */
-	LINK_REORDERED, /* fills a gap */
+	/*
+	 * The datagram is from an older heartbeat that has already arrived or is too old for the
+	 * window.
+	 */
+	LINK_REPLAY,
+	LINK_DUPLICATE, /* The datagram repeats a part of the newest heartbeat on this link. */
+	LINK_REORDERED, /* The datagram is from an older heartbeat that was still missing. */
 	LINK_NEW,
 };
 
 /*
- * Records the datagram, and adds to *lost the number of sequences that leave the window without
- * having arrived.
+ * Records a datagram in the link's window and returns its classification. Adds to *lost the number
+ * of heartbeats that drop out of the window without having arrived.
  */
 enum link_order link_window_record_datagram(struct link_window *w, const struct datagram_id *id,
 					    uint64_t *lost);
 
-/* Event messages are accepted once each, in any order, within a window of 64 sequence numbers. */
+/*
+ * The receive window for messages that carry event log entries. Each message is accepted once, in
+ * any order, within a window of 64 sequence numbers.
+ */
 struct event_msg_window {
 	uint64_t incarnation, newest;
 	uint64_t seen;
@@ -65,22 +86,33 @@ struct event_msg_window {
 
 enum rx_order event_window_record_message(struct event_msg_window *w, const struct datagram_id *id);
 
-/* Whether a link loses most of the probes to a peer's kernel, in either direction (rule D10). */
+/*
+ * Tracks whether a link loses most of the probes to a peer's kernel, or their replies (rule D10).
+ */
 struct probe_loss {
-	/* Bit i is set if the probe sent i + 1 before the newest one got no reply. */
+	/*
+	 * The results of the eight probes before the newest one, the latest in bit 0. A set bit
+	 * means that there was no reply.
+	 */
 	uint8_t missed;
 	bool pending; /* The newest probe has no reply yet. */
 	bool lossy;
 };
 
-/* Notes that a probe is sent. The previous one counts as missed if `pending` is still set. */
+/*
+ * Records that a new probe is being sent. The previous probe counts as missed if it has not been
+ * answered.
+ */
 void probe_loss_record_send(struct probe_loss *loss);
 
-/* Round-trip times, the newest 128. */
+/* The number of most recent round-trip times that are kept for each link. */
 #define RTT_SAMPLES 128
 
 struct rtt {
-	ha_time echoed; /* The newest of our timestamps that has yielded a sample. */
+	/*
+	 * The newest of our timestamps that a peer has echoed and that has been used for a sample.
+	 */
+	ha_time echoed;
 	uint16_t n, next;
 	uint32_t us[RTT_SAMPLES];
 };

@@ -20,12 +20,14 @@
 /* ---- address validation and sockets ---- */
 
 /*
- * Queued datagrams are stale after one timeout, so a larger buffer would not help after a stall.
- * This size holds the largest heartbeat (about 100 datagrams) from several peers at once.
+ * The size of each socket's send and receive buffer. It holds the largest heartbeat (about 100
+ * datagrams) from several peers at once. A larger buffer would not help after the daemon has
+ * stalled, because datagrams older than the heartbeat timeout are discarded.
  */
 #define BUFFER_BYTES (1024 * 1024)
-#define DSCP_CS6     0xc0 /* network control */
-#define PRIORITY     6	  /* TC_PRIO_INTERACTIVE: the highest that needs no privilege */
+#define DSCP_CS6     0xc0 /* The DSCP class for network control traffic. */
+/* TC_PRIO_INTERACTIVE, the highest socket priority that needs no privilege. */
+#define PRIORITY 6
 
 /*
  * Copies the address and sets its port. Returns its length, or 0 for AF_UNSPEC and unknown
@@ -59,7 +61,10 @@ static bool is_loopback_address(const union udp_address *a)
 	return IN6_IS_ADDR_LOOPBACK(&a->v6.sin6_addr);
 }
 
-/* Such an address does not identify one host; binding to it could listen on all interfaces. */
+/*
+ * Returns whether the address fails to identify a single host, as unspecified, multicast and
+ * broadcast addresses do. Binding to such an address could listen on all interfaces.
+ */
 static bool is_not_host_address(const union udp_address *a)
 {
 	const struct in6_addr *v6 = &a->v6.sin6_addr;
@@ -98,8 +103,8 @@ static int check_link_address(const struct hb_udp_config *config, uint8_t node, 
 }
 
 /*
- * Two nodes with the same address could not be distinguished, and one node cannot bind an address
- * twice.
+ * Checks that no earlier node or link has the same address. Two nodes with the same address could
+ * not be told apart, and one node cannot bind the same address twice.
  */
 static int check_address_unique(const struct hb_udp_config *config, uint8_t node, uint8_t link,
 				char error[HB_ERROR_SIZE])
@@ -152,13 +157,14 @@ static int check_udp_config(const struct hb_udp_config *config, char error[HB_ER
 }
 
 struct option {
-	int family; /* AF_UNSPEC: any */
+	int family; /* The address family to which the option applies, or AF_UNSPEC for all. */
 	int level, name, value;
 };
 
 /*
- * All these options are best effort; heartbeats work without them. The order matters, because
- * setting the DSCP also sets the priority.
+ * The options that are set on each heartbeat socket. Failures are ignored, because heartbeats work
+ * without these options. The order matters, because setting the DSCP also changes the socket
+ * priority.
  */
 static const struct option SOCKET_OPTIONS[] = {
 	{AF_INET, IPPROTO_IP, IP_TOS, DSCP_CS6},
@@ -169,10 +175,13 @@ static const struct option SOCKET_OPTIONS[] = {
 	{AF_INET6, IPPROTO_IPV6, IPV6_MTU_DISCOVER, IPV6_PMTUDISC_OMIT},
 	{AF_UNSPEC, SOL_SOCKET, SO_RCVBUF, BUFFER_BYTES},
 	{AF_UNSPEC, SOL_SOCKET, SO_SNDBUF, BUFFER_BYTES},
-	/* Exceed the system limit if we have CAP_NET_ADMIN. */
+	/* These variants can exceed the system's limit on buffer sizes, but need CAP_NET_ADMIN. */
 	{AF_UNSPEC, SOL_SOCKET, SO_RCVBUFFORCE, BUFFER_BYTES},
 	{AF_UNSPEC, SOL_SOCKET, SO_SNDBUFFORCE, BUFFER_BYTES},
-	/* Shows how long a datagram waited while we were not scheduled. */
+	/*
+	 * Receive timestamps show how long a datagram waited in the socket while the daemon was not
+	 * scheduled.
+	 */
 	{AF_UNSPEC, SOL_SOCKET, SO_TIMESTAMPNS, 1},
 };
 
@@ -186,7 +195,7 @@ static void set_socket_options(int fd, int family)
 	}
 }
 
-/* Returns a bound descriptor. */
+/* Opens a UDP socket bound to this node's address on the link. Returns the descriptor or -errno. */
 static int open_bound_socket(const struct udp_link *link)
 {
 	_cleanup_close_ int fd = -1;
@@ -199,15 +208,16 @@ static int open_bound_socket(const struct udp_link *link)
 	set_socket_options(fd, family);
 	if (family == AF_INET6 && setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &on, sizeof on) < 0)
 		return -errno;
-	/* SO_REUSEADDR is not set, so that a second agent on this node fails to bind. */
+	/* SO_REUSEADDR is not set, so that a second daemon on this node fails to bind. */
 	if (bind(fd, &link->address.any, link->address_bytes) < 0)
 		return -errno;
 	return TAKE_FD(fd);
 }
 
 /*
- * Returns -errno with a message on a fatal error. Otherwise returns 0, with either the link's `fd`
- * or its `error` set.
+ * Tries to open the socket of one link. Returns -errno with a message only if the system is out of
+ * descriptors or memory. Otherwise returns 0, and either the link's `fd` is open or its `error`
+ * says why not.
  */
 static int try_open_link(struct hb_udp *udp, uint8_t link, char error[HB_ERROR_SIZE])
 {
@@ -244,9 +254,9 @@ static int try_open_link(struct hb_udp *udp, uint8_t link, char error[HB_ERROR_S
  * occasionally.
  */
 
-#define MESSAGES_MAX 64 /* Per call. */
+#define MESSAGES_MAX 64 /* The maximum number of ICMP messages read from one socket in one call. */
 
-/* ---- messages ---- */
+/* ---- parsing ICMP errors ---- */
 
 struct ip_header_fields {
 	uint8_t protocol;
@@ -273,7 +283,11 @@ static bool is_icmp_prohibited(bool v6, uint8_t code)
 	return code == ICMP_NET_ANO || code == ICMP_HOST_ANO || code == ICMP_PKT_FILTERED;
 }
 
-/* Routers send such errors too, but only an error from the host itself shows that it is running. */
+/*
+ * Returns whether an ICMP packet says that a peer rejects our datagrams. Routers send such errors
+ * too, but only one from the destination host itself counts, because only that shows that the host
+ * is running.
+ */
 bool udp_parse_icmp_rejection(const uint8_t *data, size_t n, const union udp_address *from,
 			      struct udp_port_rejection *ret)
 {
@@ -358,12 +372,21 @@ static void read_icmp_rejections(struct hb_udp *udp, ha_time now)
 	}
 }
 
-/* A peer that has not been seen for this many timeouts is ignored when choosing the signing key. */
+/*
+ * When the signing key is chosen, a peer is ignored if nothing has been received from it for this
+ * many heartbeat timeouts.
+ */
 #define KEY_INFO_TIMEOUTS 4
-/* Additional time if the peer has offered heartbeat offload. */
+/*
+ * The extra time before a peer is ignored in the choice of the signing key, if it has offered
+ * heartbeat offload and so sends heartbeats less often.
+ */
 #define KEY_INFO_OFFLOAD_US USEC_PER_SEC
 
-/* Slots for datagrams that await delivery, plus one `last` and one `unverified` slot per peer. */
+/*
+ * Returns the number of datagram buffers to allocate. That covers the datagrams waiting to be
+ * returned to the caller, plus each peer's `last` and `unverified` buffers.
+ */
 static size_t rx_slot_count(const struct hb_limits *limits)
 {
 	return 64 + (size_t)limits->n_nodes * (4 + 2);
@@ -438,7 +461,8 @@ int hb_udp_new(const struct hb_udp_config *config, struct hb_udp **ret, char err
 	udp->keys = config->keys;
 	hb_probe_keys_derive(&udp->keys, &udp->probe_keys);
 	/*
-	 * Start above the numbers that a previous process of the same incarnation used
+	 * Start the sequence numbers of event messages at the current time. They are then above
+	 * those that the previous daemon used before a hot restart, which keeps the incarnation
 	 * (docs/design/kernel.md, K16).
 	 */
 	udp->event_sequence = clock_boottime().us;
@@ -488,7 +512,7 @@ int hb_udp_reopen_links(struct hb_udp *udp)
 	for (uint8_t k = 0; k < udp->n_links; k++) {
 		if (udp->link[k].fd >= 0 || udp->link[k].address_bytes == 0)
 			continue;
-		/* If it stays closed, the link statistics show the reason. */
+		/* If the socket still cannot be opened, the link statistics show the reason. */
 		if (try_open_link(udp, k, error) >= 0 && udp->link[k].fd >= 0)
 			opened++;
 	}
@@ -502,7 +526,8 @@ void hb_udp_set_object_limits(struct hb_udp *udp, const struct hb_limits *limits
 	udp->limits.n_monitors = limits->n_monitors;
 	udp->limits.n_volumes = limits->n_volumes;
 	udp->limits.objects_hash = limits->objects_hash;
-	udp->tx = (struct hb_tx_state){}; /* Its state refers to records by their old indexes. */
+	/* Reset the send state, because it refers to records by their old indexes. */
+	udp->tx = (struct hb_tx_state){};
 }
 
 void hb_udp_set_timing(struct hb_udp *udp, uint64_t timeout_us, uint32_t late_percent)
@@ -516,13 +541,16 @@ void hb_udp_set_keys(struct hb_udp *udp, const struct hb_keys *keys)
 	udp->keys = *keys;
 	hb_probe_keys_derive(keys, &udp->probe_keys);
 	for (uint8_t n = 0; n < udp->limits.n_nodes; n++)
-		/* Until its next heartbeat shows otherwise. */
+		/*
+		 * Assume that the peer lacks the new key until its next heartbeat shows otherwise.
+		 */
 		udp->peer[n].knows_newest_key = false;
 }
 
 /*
- * During a key rotation, the file with two keys reaches the nodes one at a time. We sign with the
- * second (old) key until every reachable peer has shown that it accepts the first.
+ * Chooses the key with which outgoing datagrams are signed. During a key rotation, the file with
+ * two keys reaches the nodes one at a time. This node therefore signs with the second (old) key
+ * until every reachable peer has shown that it accepts the first (new) one.
  */
 void udp_choose_signing_key(struct hb_udp *udp, ha_time now)
 {
@@ -540,7 +568,10 @@ void udp_choose_signing_key(struct hb_udp *udp, ha_time now)
 	}
 }
 
-/* The datagrams of one sendmmsg() call, and the path on which each is counted. */
+/*
+ * The datagrams for one sendmmsg() call. `path` points to the peer and link in whose statistics
+ * each one is counted.
+ */
 struct outgoing {
 	struct mmsghdr messages[2 * NODES_MAX];
 	struct udp_path *path[2 * NODES_MAX];
@@ -558,7 +589,10 @@ static void add_to_send_batch(struct outgoing *all, struct udp_path *path, struc
 	all->path[all->n++] = path;
 }
 
-/* Messages from index `probes` on are counted as probes. */
+/*
+ * Sends a batch of datagrams and updates the link statistics. Those from index `probes` on are
+ * counted as probes.
+ */
 static void send_batch(int fd, struct outgoing *all, unsigned int probes)
 {
 	unsigned int at = 0;
@@ -575,8 +609,8 @@ static void send_batch(int fd, struct outgoing *all, unsigned int probes)
 		if (r > 0)
 			continue;
 		/*
-		 * The first remaining message failed. If the buffer is full, all others would fail
-		 * too.
+		 * Count the first remaining datagram as failed. If the socket buffer is full, the
+		 * rest would fail too, so they are not tried.
 		 */
 		full = full || errno == EAGAIN;
 		all->path[at++]->stats.send_errors++;
@@ -611,7 +645,10 @@ static void send_on_all_links(struct hb_udp *udp, size_t n, node_mask to)
 	}
 }
 
-/* Older versions cannot decode continuation parts. */
+/*
+ * Returns whether all peers whose version is known can decode heartbeat datagrams that omit the
+ * per-peer entries. Older versions of Holdfast cannot.
+ */
 static bool peers_accept_continuation(const struct hb_udp *udp)
 {
 	for (uint8_t n = 0; n < udp->limits.n_nodes; n++)
@@ -670,7 +707,11 @@ void hb_udp_send_event_msg(struct hb_udp *udp, uint8_t peer, const void *data, s
 	send_on_all_links(udp, (size_t)r, node_bit(peer));
 }
 
-/* An old result is ignored, because an idle node (K21) sends no probes that could correct it. */
+/*
+ * Returns whether a link to a peer is currently losing most probes. A result older than the
+ * heartbeat timeout is ignored, because an idle node (rule K21) sends no probes that could correct
+ * it.
+ */
 static bool is_path_lossy(const struct hb_udp *udp, const struct udp_path *path)
 {
 	return path->loss.lossy && ha_time_since(clock_boottime(), path->probed) < udp->timeout_us;

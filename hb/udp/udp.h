@@ -15,7 +15,7 @@
 #include <sys/socket.h>
 #include <time.h>
 
-#define RX_BATCH 32 /* Datagrams per recvmmsg() call. */
+#define RX_BATCH 32 /* The maximum number of datagrams read by one recvmmsg() call. */
 
 union udp_address {
 	struct sockaddr any;
@@ -29,7 +29,7 @@ struct udp_slot {
 	struct udp_slot *next;
 	uint16_t n;
 	uint8_t link;
-	uint8_t key; /* index of the key that signed it */
+	uint8_t key; /* The index of the cluster key with which the datagram was signed. */
 	uint8_t data[HB_DATAGRAM_MAX];
 };
 
@@ -40,23 +40,30 @@ struct udp_queue {
 /* One link to one peer. */
 struct udp_path {
 	union udp_address address;
-	socklen_t address_bytes; /* 0: the peer has no such link */
+	/* The length of `address`, or 0 if the peer has no address on this link. */
+	socklen_t address_bytes;
 	struct link_window window;
 	ha_time arrived; /* Arrival time of the newest heartbeat on this link. */
-	bool offload;	 /* That heartbeat offered offload, so the next one may come late (K20). */
+	/*
+	 * The newest heartbeat offered heartbeat offload, so a long gap before the next one does
+	 * not count as late (rule K20).
+	 */
+	bool offload;
 	struct rtt rtt;
 	struct hb_link_stats stats;
 	/* Timestamps of the newest BPF probe sent, and of the newest one answered. */
 	ha_time probed, replied;
 	struct probe_loss loss;
 	/*
-	 * The newest probe reply. It awaits delivery if its bit in the peer's `reply_links` is set.
+	 * The newest probe reply on this link. It has yet to be returned to the caller if the
+	 * link's bit in the peer's `reply_links` is set.
 	 */
 	struct bpf_probe_reply reply;
 };
 
 /*
- * Identifies a heartbeat whose part 0 has arrived. Its later parts may omit the per-peer entries.
+ * Identifies a heartbeat whose first datagram has arrived. Its later datagrams may omit the
+ * per-peer entries, which are then taken from the first.
  */
 struct heartbeat_id {
 	uint64_t incarnation, sequence;
@@ -64,48 +71,72 @@ struct heartbeat_id {
 };
 
 struct udp_peer {
-	/* Advanced only by heartbeats that echo our incarnation. */
+	/* The peer's newest heartbeat, counting only those that echo this node's incarnation. */
 	struct rx_position newest;
-	ha_time newest_stamp; /* on the peer's clock */
-	/* An incarnation that two runs of the peer have used; 0 if none. */
+	ha_time newest_stamp; /* The timestamp of that newest heartbeat, on the peer's clock. */
+	/*
+	 * An incarnation number that two different runs of the peer's daemon have used, or 0 if
+	 * none has been detected.
+	 */
 	uint64_t duplicate_incarnation;
 	struct event_msg_window event_window;
-	struct heartbeat_id received_part0;  /* The newest heartbeat whose part 0 was received. */
-	struct peer_entry echo;		     /* That heartbeat's entry about this node. */
-	struct heartbeat_id delivered_part0; /* The newest heartbeat whose part 0 was delivered. */
+	/* The newest heartbeat whose first datagram has been received. */
+	struct heartbeat_id received_part0;
+	struct peer_entry echo; /* The entry about this node in the heartbeat `received_part0`. */
+	/* The newest heartbeat whose first datagram has been returned to the caller. */
+	struct heartbeat_id delivered_part0;
 	struct peer_entry entries[NODES_MAX];
 
-	struct udp_queue pending; /* Parts of the newest heartbeat that await delivery. */
-	/* A copy of the newest complete datagram that was queued; NULL if there is none yet. */
+	/* Datagrams of the newest heartbeat that have yet to be returned to the caller. */
+	struct udp_queue pending;
+	/*
+	 * A copy of the newest queued datagram that can be decoded on its own, or NULL if there is
+	 * none yet.
+	 */
 	struct udp_slot *last;
-	/* Links that received only a duplicate; `last` is delivered again for each. */
+	/*
+	 * A bit for each link on which a heartbeat arrived that had already come over another link.
+	 * `last` is returned to the caller again for each, to show that the link works.
+	 */
 	uint8_t repeated;
-	uint8_t reply_links; /* Links with a probe reply that awaits delivery. */
+	/* A bit for each link with a probe reply that has yet to be returned to the caller. */
+	uint8_t reply_links;
 
 	/*
-	 * The newest heartbeat that does not echo our incarnation, and the earliest time to deliver
-	 * one.
+	 * The peer's newest heartbeat that does not echo this node's incarnation, with its ID and
+	 * arrival time. Such heartbeats are rate-limited: the next may be returned to the caller at
+	 * `unverified_from`.
 	 */
 	struct udp_slot *unverified;
 	struct datagram_id unverified_id;
 	ha_time unverified_arrived, unverified_from;
 
-	uint8_t minor;	       /* Its minor protocol version; 0 if not yet known. */
-	bool knows_newest_key; /* it accepts our first key */
-	bool offload;	       /* Its newest heartbeat offers offload. */
-	ha_time key_seen_at;   /* When we last learned which keys it has; zero for never. */
+	uint8_t minor; /* The peer's minor protocol version, or 0 if it is not known yet. */
+	/* The peer has shown that it accepts our first, that is newest, cluster key. */
+	bool knows_newest_key;
+	/*
+	 * The peer's newest heartbeat offers heartbeat offload, so it may send heartbeats less
+	 * often.
+	 */
+	bool offload;
+	/* When a heartbeat last showed which cluster keys the peer has, or zero if none has. */
+	ha_time key_seen_at;
 
 	struct udp_path path[LINKS_MAX];
 };
 
 struct udp_link {
 	union udp_address address;
-	socklen_t address_bytes; /* 0: we have no such link */
+	/* The length of `address`, or 0 if this node has no address on this link. */
+	socklen_t address_bytes;
 	int fd;
-	int error; /* Why the socket is closed, as -errno. */
+	int error; /* If the socket could not be opened, the reason as -errno. */
 	/* When the socket was last empty. No queued datagram is older than that. */
 	ha_time drained_at;
-	/* Probes to send with the next datagrams, and their recipients. */
+	/*
+	 * The encoded probes that will be sent together with the next datagram, indexed by node.
+	 * `probing` is the set of nodes that have one.
+	 */
 	uint8_t probe[NODES_MAX][HB_PROBE_BYTES];
 	node_mask probing;
 };
@@ -130,31 +161,41 @@ struct hb_udp {
 	struct hb_keys keys;
 	struct hb_probe_keys probe_keys; /* Derived from `keys`. */
 	uint64_t dropped[HB_DROP_REASON_COUNT_];
-	/* The earliest time to examine another datagram from an unknown address. */
+	/*
+	 * The earliest time at which another datagram from an unknown address is authenticated for
+	 * diagnostics.
+	 */
 	ha_time unknown_peer_at;
-	int icmp_fd[2]; /* For IPv4 and IPv6; -1 if not open. */
+	/* Raw sockets that receive ICMP errors, for IPv4 and IPv6. Each is -1 if it is not open. */
+	int icmp_fd[2];
 	struct udp_link link[LINKS_MAX];
 
-	/* sending */
-	uint64_t incarnation; /* From the newest heartbeat sent; 0 if none was sent. */
-	uint64_t safety_hash; /* From the same heartbeat. */
+	/* State for sending. */
+	/*
+	 * This node's incarnation, taken from the newest heartbeat sent, or 0 if none has been
+	 * sent.
+	 */
+	uint64_t incarnation;
+	uint64_t safety_hash; /* This node's safety hash, taken from the newest heartbeat sent. */
 	uint64_t event_sequence;
 	struct hb_tx_state tx;
 	uint8_t out[HB_DATAGRAM_MAX];
 
-	/* receiving */
+	/* State for receiving. */
 	bool delivering;
-	uint8_t first_link;    /* where the next drain starts */
-	struct udp_slot *free; /* slots in no queue */
+	uint8_t first_link;    /* The link whose socket is read next. */
+	struct udp_slot *free; /* The list of unused datagram buffers. */
 	unsigned int n_free;
-	struct udp_slot *delivered; /* The slot that was last returned to the caller. */
+	/* The buffer of the datagram that was last returned to the caller. */
+	struct udp_slot *delivered;
 	struct udp_queue event_queue;
 	struct heartbeat_records records;
 	struct hb_decoded decoded;
 	struct udp_rx_batch in;
-	struct udp_slot *slots; /* The allocation that holds all slots. */
+	struct udp_slot *slots; /* The single allocation that holds all datagram buffers. */
 
-	struct udp_peer peer[]; /* limits.n_nodes entries; our own is unused. */
+	/* One entry for each of the limits.n_nodes nodes. This node's own entry is unused. */
+	struct udp_peer peer[];
 };
 
 /* ---- hb/udp/udp_rx.c ---- */
@@ -176,7 +217,10 @@ struct udp_arrival {
 /* Processes a probe reply that came from the address of `node`. */
 enum hb_drop_reason udp_receive_probe_reply(struct hb_udp *udp, uint8_t node,
 					    const struct udp_arrival *a);
-/* Gets the next probe reply that awaits delivery. Returns false if there is none. */
+/*
+ * Stores in *ret the next probe reply that has not been returned to the caller yet. Returns false
+ * if there is none.
+ */
 bool udp_next_probe_reply(struct hb_udp *udp, struct hb_udp_message *ret);
 
 /* ---- hb/udp/udp.c ---- */
@@ -184,11 +228,14 @@ bool udp_next_probe_reply(struct hb_udp *udp, struct hb_udp_message *ret);
 /* An ICMP error that says that a host does not accept datagrams on a port. */
 struct udp_port_rejection {
 	uint16_t port;
-	bool firewall; /* A firewall rejects them. Otherwise no process is listening. */
+	/*
+	 * True if a firewall rejects the datagrams, false if no process is listening on the port.
+	 */
+	bool firewall;
 };
 /*
- * Returns true if the ICMP packet is such an error from the destination host itself. `data` is as
- * read from a raw socket. Pure.
+ * Returns whether an ICMP packet is an error in which the destination host itself rejects a UDP
+ * datagram, and if so fills in *ret. `data` is the packet as read from a raw socket.
  */
 bool udp_parse_icmp_rejection(const uint8_t *data, size_t n, const union udp_address *from,
 			      struct udp_port_rejection *ret);

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
  * Sends probes to the peers' BPF responders over the heartbeat sockets, and receives the replies
- * (docs/design/kernel.md). Only the newest reply per peer and link is kept until it is delivered,
- * so a flood of replayed ones can neither consume memory nor displace it.
+ * (docs/design/kernel.md). Only the newest reply for each peer and link is kept until the caller
+ * fetches it, so a flood of replayed replies can neither consume memory nor displace the genuine
+ * one.
  */
 #include "hb/udp/udp.h"
 
@@ -58,7 +59,10 @@ enum hb_drop_reason udp_receive_probe_reply(struct hb_udp *udp, uint8_t node,
 	    ha_time_since(a->now, a->at) > udp->timeout_us)
 		return HB_DROP_STALE;
 	path->stats.probe_replies++;
-	/* Probes that were sent before the peer's programs were attached do not count as lost. */
+	/*
+	 * Reset the loss statistics for a new incarnation of the peer, so that probes sent before
+	 * its BPF programs were attached do not count as lost.
+	 */
 	if (reply.from_incarnation != path->reply.from_incarnation)
 		path->loss = (struct probe_loss){0};
 	path->loss.pending = false;

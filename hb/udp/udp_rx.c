@@ -1,31 +1,38 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * The receive path of the UDP transport. A datagram must come from a peer's address on its link,
- * have a valid HMAC and format, and name that peer as its sender. It is then handled by type:
+ * The receive path of the UDP transport. A datagram must come from a peer's address on
+ * its link, have a valid HMAC and format, and name that peer as its sender. Accepted
+ * messages are queued until hb_udp_receive() delivers them to the caller:
  *
- * - A heartbeat that echoes our incarnation must not be a replay on its link. If it is the
- *   peer's newest, it is queued, and replaces queued ones if it has all records. If it has
- *   already arrived on another link, the newest heartbeat is delivered again for this link.
- * - A heartbeat that does not echo it (sent before the peer saw us, or recorded before we
- *   started) advances no window. Only the newest per peer is kept, and these are delivered
- *   at a limited rate.
- * - An event message must be addressed to our incarnation, and is accepted only once.
- * - A probe reply goes to hb/udp/udp_probe.c.
+ * - A heartbeat that echoes this node's incarnation is "verified". Unless it is a replay
+ *   on its link, it is queued if it is the peer's newest, and it replaces the queued
+ *   ones if it contains all records. If it has already arrived on another link, the
+ *   peer's newest heartbeat is delivered again for this link.
+ * - A heartbeat without that echo is "unverified": it was sent before the peer heard
+ *   from this node, or recorded before this daemon started. It advances no receive
+ *   window. Only each peer's newest is kept, and these are delivered at a limited rate.
+ * - An event message must be addressed to this node's incarnation, and is accepted once.
+ * - A probe reply is handled in hb/udp/udp_probe.c.
  *
- * A datagram that waited in the socket for longer than `timeout` is outdated: it advances
- * the windows but is not delivered. Together with the limit on each drain, this absorbs
- * the backlog after a stall without a burst of work.
+ * A datagram that waited in the socket for longer than the heartbeat timeout advances
+ * the receive windows but is not delivered. Together with the limit on the datagrams
+ * read at once, this absorbs the backlog after a stall without a burst of work.
  */
 #include "hb/udp/udp.h"
 #include "lib/util/address.h"
 #include "lib/util/clock.h"
 
-#define DRAIN_MAX		 1024 /* Datagrams read per drain. */
+/* The maximum number of datagrams read from the sockets before any are returned to the caller. */
+#define DRAIN_MAX		 1024
 #define UNKNOWN_PEER_INTERVAL_US USEC_PER_SEC
-#define EVENT_MSGS_MAX		 32 /* Maximum that can await delivery. */
 /*
- * Heartbeats that do not echo our incarnation are delivered at most this often per timeout and
- * peer.
+ * Reading from the sockets pauses while this many event messages are waiting to be returned to the
+ * caller.
+ */
+#define EVENT_MSGS_MAX 32
+/*
+ * The maximum number of a peer's heartbeats that do not echo this node's incarnation and are still
+ * returned to the caller within one heartbeat timeout.
  */
 #define UNVERIFIED_PER_TIMEOUT 32
 
@@ -59,7 +66,10 @@ static void release_slot(struct hb_udp *udp, struct udp_slot *slot)
 	udp->n_free++;
 }
 
-/* The caller has ensured that a slot is free. */
+/*
+ * Copies a received datagram into an unused buffer and returns that buffer. The caller must ensure
+ * that one is available.
+ */
 static struct udp_slot *copy_to_new_slot(struct hb_udp *udp, const struct udp_arrival *a)
 {
 	struct udp_slot *slot = udp->free;
@@ -78,8 +88,11 @@ static bool is_arrival_stale(const struct hb_udp *udp, const struct udp_arrival 
 	return ha_time_since(a->now, a->at) > udp->timeout_us;
 }
 
-/* A heartbeat with all records makes earlier ones redundant. */
-static bool has_all_records(const struct hb_udp *udp, const struct heartbeat *v)
+/*
+ * Returns whether a heartbeat contains the records of all groups, resources, monitors, volumes and
+ * nodes. Such a heartbeat makes earlier ones redundant.
+ */
+static bool heartbeat_has_all_records(const struct hb_udp *udp, const struct heartbeat *v)
 {
 	const struct hb_limits *limits = &udp->limits;
 
@@ -103,9 +116,12 @@ static bool is_datagram_newer(const struct datagram_id *a, const struct datagram
 	return a->sequence > b->sequence;
 }
 
-/* A heartbeat without our echo is useless once a newer one has the echo. */
-static void drop_superseded_unverified(struct hb_udp *udp, struct udp_peer *peer,
-				       const struct datagram_id *newest)
+/*
+ * Discards a queued heartbeat that does not echo this node's incarnation, once a heartbeat has
+ * arrived that does echo it and is at least as new.
+ */
+static void drop_outdated_unverified_heartbeat(struct hb_udp *udp, struct udp_peer *peer,
+					       const struct datagram_id *newest)
 {
 	if (!peer->unverified || is_datagram_newer(&peer->unverified_id, newest))
 		return;
@@ -117,7 +133,11 @@ static void queue_heartbeat_part(struct hb_udp *udp, struct udp_peer *peer,
 				 const struct udp_arrival *a)
 {
 	enqueue_slot(&peer->pending, copy_to_new_slot(udp, a));
-	if (udp->decoded.continuation) /* A continuation cannot be delivered again on its own. */
+	/*
+	 * Do not keep a continuation datagram for repeated delivery, because it cannot be used
+	 * without the first datagram of its heartbeat.
+	 */
+	if (udp->decoded.continuation)
 		return;
 	if (!peer->last) {
 		peer->last = copy_to_new_slot(udp, a);
@@ -148,7 +168,10 @@ static void update_arrival_stats(struct hb_udp *udp, struct udp_path *path,
 		path->stats.late++;
 	if (!udp->decoded.continuation)
 		path->offload = heartbeat_offload_probers(&udp->decoded.heartbeat.header) != 0;
-	/* The link was down, so restart the measurement. */
+	/*
+	 * This is the first heartbeat since the link came up, so restart the statistics on gaps
+	 * between heartbeats.
+	 */
 	if (path->arrived.us == 0 || gap >= udp->timeout_us) {
 		path->stats.reachable_since = a->at;
 		path->stats.gap_us_max = 0;
@@ -160,8 +183,8 @@ static void update_arrival_stats(struct hb_udp *udp, struct udp_path *path,
 }
 
 /*
- * The heartbeat has already arrived on another link. A link that lags by more than a timeout does
- * not count as working.
+ * Handles a heartbeat that has already arrived on another link, and notes that this link works too.
+ * A link that lags behind by more than the heartbeat timeout does not count as working.
  */
 static void record_duplicate_heartbeat(struct hb_udp *udp, struct udp_peer *peer,
 				       const struct udp_arrival *a)
@@ -204,9 +227,9 @@ static void accept_heartbeat_part(struct hb_udp *udp, struct udp_peer *peer,
 		peer->echo = udp->decoded.heartbeat.header.peer[udp->self];
 	}
 	if (order == RX_NEWER) {
-		if (has_all_records(udp, &udp->decoded.heartbeat))
+		if (heartbeat_has_all_records(udp, &udp->decoded.heartbeat))
 			drop_pending_parts(udp, peer);
-		drop_superseded_unverified(udp, peer, id);
+		drop_outdated_unverified_heartbeat(udp, peer, id);
 		peer->newest_stamp = udp->decoded.heartbeat.header.stamp;
 	}
 	if (is_arrival_stale(udp, a))
@@ -216,8 +239,8 @@ static void accept_heartbeat_part(struct hb_udp *udp, struct udp_peer *peer,
 }
 
 /*
- * This is a replay, or the peer has an old state and receives from no node that could inform it
- * (P6).
+ * Counts a heartbeat that was dropped as outdated. It is either a replay, or comes from a peer that
+ * was started with an old copy of its state and hears from no node that could tell it so (rule P6).
  */
 static void count_replay_drop(struct hb_udp *udp, struct udp_peer *peer,
 			      const struct udp_arrival *a)
@@ -228,13 +251,14 @@ static void count_replay_drop(struct hb_udp *udp, struct udp_peer *peer,
 }
 
 /*
- * Within one incarnation, sequence number and timestamp rise together. If they disagree, the peer
- * was restarted from an old state directory and reuses an incarnation. Its heartbeats must be
- * dropped: ours then keep echoing its previous run, by which it detects that it has lost state
- * (P6).
+ * Returns whether the heartbeat shows that the peer is reusing an incarnation number, as it does
+ * after a restart from an old state directory. Within one incarnation, the sequence number and the
+ * timestamp rise together, so reuse is detected when one rises and the other falls. The peer's
+ * heartbeats must then be dropped. Our heartbeats keep echoing its previous run, from which it
+ * learns that it has lost its state (rule P6).
  */
-static bool is_duplicate_incarnation(const struct udp_peer *peer, const struct datagram_id *id,
-				     ha_time stamp)
+static bool peer_reuses_incarnation(const struct udp_peer *peer, const struct datagram_id *id,
+				    ha_time stamp)
 {
 	if (id->incarnation != peer->newest.incarnation || id->sequence == peer->newest.sequence)
 		return false;
@@ -247,7 +271,7 @@ static void receive_verified_heartbeat(struct hb_udp *udp, struct udp_peer *peer
 {
 	struct udp_path *path = &peer->path[a->link];
 
-	if (is_duplicate_incarnation(peer, id, udp->decoded.heartbeat.header.stamp))
+	if (peer_reuses_incarnation(peer, id, udp->decoded.heartbeat.header.stamp))
 		peer->duplicate_incarnation = id->incarnation;
 	if (id->incarnation < peer->newest.incarnation ||
 	    id->incarnation == peer->duplicate_incarnation) {
@@ -273,8 +297,8 @@ static void receive_verified_heartbeat(struct hb_udp *udp, struct udp_peer *peer
 }
 
 /*
- * The peer does not echo our incarnation: it does not receive from us, or mistakes us for another
- * node.
+ * Records in the link statistics that the peer's heartbeat does not echo this node's incarnation.
+ * Either the peer does not receive our heartbeats, or it mistakes this node for another.
  */
 static void record_missing_echo(const struct hb_udp *udp, struct hb_link_stats *stats, ha_time at)
 {
@@ -286,7 +310,9 @@ static void record_missing_echo(const struct hb_udp *udp, struct hb_link_stats *
 }
 
 /*
- * Keeps only the newest, because a replayed datagram is never newer than the peer's current ones.
+ * Handles a heartbeat that does not echo this node's incarnation and might therefore be a replay.
+ * Only the peer's newest such heartbeat is kept, because a replayed one is never newer than the
+ * peer's current ones.
  */
 static void receive_unverified_heartbeat(struct hb_udp *udp, struct udp_peer *peer,
 					 const struct udp_arrival *a, const struct datagram_id *id)
@@ -321,7 +347,11 @@ static void receive_heartbeat(struct hb_udp *udp, struct udp_peer *peer,
 	uint64_t echo;
 
 	if (d->continuation && !matches_heartbeat_id(&d->heartbeat.header, &peer->received_part0))
-		return; /* Its part 0 was lost. The records will be sent again. */
+		/*
+		 * The first datagram of this heartbeat was lost, so ignore this one. Its records
+		 * will be sent again.
+		 */
+		return;
 	if (d->continuation)
 		*own = peer->echo;
 	echo = own->incarnation;
@@ -381,7 +411,10 @@ static enum hb_drop_reason receive_peer_message(struct hb_udp *udp, uint8_t node
 	enum hb_drop_reason reason = hb_wire_decode(&(struct hb_datagram){a->data, a->n},
 						    &udp->limits, &udp->keys, &udp->records, d);
 
-	/* It is another node's datagram, or our own, reflected to us. */
+	/*
+	 * The sender named in the datagram is not the node at this address. It may be our own
+	 * datagram, reflected back.
+	 */
 	if (reason == HB_OK && d->from != node)
 		reason = HB_DROP_SENDER;
 	if (reason != HB_OK) {
@@ -397,8 +430,9 @@ static enum hb_drop_reason receive_peer_message(struct hb_udp *udp, uint8_t node
 }
 
 /*
- * Detects a node that sends from an address other than its configured one, for diagnostics. This
- * costs at most one HMAC per second.
+ * Handles a datagram from an unknown address, which is always dropped. For diagnostics, it checks
+ * whether the sender is a node that uses an address other than its configured one. At most one HMAC
+ * per second is computed for that.
  */
 static enum hb_drop_reason receive_from_unknown_address(struct hb_udp *udp,
 							const struct udp_arrival *a,
@@ -434,9 +468,10 @@ static enum hb_drop_reason dispatch_datagram(struct hb_udp *udp, const struct ud
 }
 
 /*
- * Returns when the kernel received the datagram, on the clock of `now`, but no earlier than
- * `earliest`. The kernel's timestamp uses the wall clock, which may have been stepped since.
- * Without the bound, a step would make all queued datagrams look that much older.
+ * Returns the time at which the kernel received the datagram, converted to the clock of `now`, but
+ * no earlier than `earliest`. The kernel's timestamp uses the wall clock, which may have been
+ * adjusted since. Without the lower bound, a forward jump of that clock would make all queued
+ * datagrams look older than they are.
  */
 static ha_time compute_arrival_time(struct msghdr *message, uint64_t wall_us, ha_time earliest,
 				    ha_time now)
@@ -516,12 +551,16 @@ static void drain_all_sockets(struct hb_udp *udp, ha_time now)
 		more |= (uint8_t)(udp->link[k].fd >= 0 ? 1U << k : 0);
 	while (more && left > 0) {
 		uint8_t k = udp->first_link;
-		unsigned int max = udp->n_free / 2, n; /* One datagram may need two slots. */
+		/* Processing one datagram may use up two buffers. */
+		unsigned int max = udp->n_free / 2, n;
 
 		max = max < RX_BATCH ? max : RX_BATCH;
 		max = max < left ? max : left;
 		if (max == 0 || count_queued_event_msgs(udp) >= EVENT_MSGS_MAX)
-			/* The rest stays in the socket until the queued ones are delivered. */
+			/*
+			 * Leave the remaining datagrams in the sockets until the caller has fetched
+			 * the queued ones.
+			 */
 			return;
 		udp->first_link = (uint8_t)((k + 1) % udp->n_links);
 		if (!(more & 1U << k))
@@ -535,8 +574,12 @@ static void drain_all_sockets(struct hb_udp *udp, ha_time now)
 	}
 }
 
-/* Returns the peer's unverified heartbeat if the rate limit allows it. */
-static struct udp_slot *dequeue_unverified(struct hb_udp *udp, struct udp_peer *peer, ha_time now)
+/*
+ * Takes the queued heartbeat of this peer that does not echo this node's incarnation. Returns NULL
+ * if there is none, if it is stale, or if the rate limit for such heartbeats has been reached.
+ */
+static struct udp_slot *dequeue_unverified_heartbeat(struct hb_udp *udp, struct udp_peer *peer,
+						     ha_time now)
 {
 	struct udp_slot *slot = peer->unverified;
 
@@ -551,7 +594,10 @@ static struct udp_slot *dequeue_unverified(struct hb_udp *udp, struct udp_peer *
 	return slot;
 }
 
-/* Returns the next slot to decode, or NULL, and sets `link` and `repeated` in *ret. */
+/*
+ * Returns the next queued datagram to decode for the caller, or NULL if there is none. Sets
+ * ret->link and ret->repeated.
+ */
 static const struct udp_slot *next_slot_to_deliver(struct hb_udp *udp, ha_time now,
 						   struct hb_udp_message *ret)
 {
@@ -559,7 +605,8 @@ static const struct udp_slot *next_slot_to_deliver(struct hb_udp *udp, ha_time n
 	for (uint8_t n = 0; n < udp->limits.n_nodes; n++) {
 		struct udp_peer *peer = &udp->peer[n];
 
-		udp->delivered = dequeue_unverified(udp, peer, now) ?: dequeue_slot(&peer->pending);
+		udp->delivered = dequeue_unverified_heartbeat(udp, peer, now)
+					 ?: dequeue_slot(&peer->pending);
 		if (udp->delivered)
 			break;
 		if (peer->repeated) {
@@ -577,11 +624,11 @@ static const struct udp_slot *next_slot_to_deliver(struct hb_udp *udp, ha_time n
 }
 
 /*
- * Completes a continuation with the per-peer entries of the part 0 delivered before it. Returns
- * false if that part 0 belongs to another heartbeat.
+ * Fills in the per-peer entries that a continuation datagram omits, using those saved from the
+ * first datagram of the heartbeat. Returns false if the saved entries belong to another heartbeat.
  */
-static bool restore_peer_entries(const struct hb_udp *udp, struct udp_peer *peer,
-				 struct hb_decoded *d)
+static bool fill_in_omitted_peer_entries(const struct hb_udp *udp, struct udp_peer *peer,
+					 struct hb_decoded *d)
 {
 	struct heartbeat *v = &d->heartbeat;
 
@@ -597,15 +644,19 @@ static bool restore_peer_entries(const struct hb_udp *udp, struct udp_peer *peer
 	return true;
 }
 
-static bool decode_slot(struct hb_udp *udp, const struct udp_slot *slot, struct hb_decoded *ret)
+static bool decode_queued_datagram(struct hb_udp *udp, const struct udp_slot *slot,
+				   struct hb_decoded *ret)
 {
-	/* It was decoded on arrival, but the list of objects may have changed since. */
+	/*
+	 * Decoding succeeded on arrival, but can fail now if a configuration reload has changed the
+	 * groups, resources or other objects.
+	 */
 	if (wire_decode_authenticated(slot->data, slot->n, &udp->limits, &udp->records, ret) !=
 	    HB_OK)
 		return false;
 	ret->key = slot->key;
 	return ret->type != HB_MESSAGE_HEARTBEAT ||
-	       restore_peer_entries(udp, &udp->peer[ret->from], ret);
+	       fill_in_omitted_peer_entries(udp, &udp->peer[ret->from], ret);
 }
 
 int hb_udp_receive(struct hb_udp *udp, ha_time now, struct hb_udp_message *ret)
@@ -619,14 +670,14 @@ int hb_udp_receive(struct hb_udp *udp, ha_time now, struct hb_udp_message *ret)
 		udp->delivering = true;
 	}
 	while ((slot = next_slot_to_deliver(udp, now, ret))) {
-		if (decode_slot(udp, slot, &ret->decoded))
+		if (decode_queued_datagram(udp, slot, &ret->decoded))
 			return 1;
 		release_slot(udp, udp->delivered);
 		udp->delivered = NULL;
 	}
 	/*
-	 * Deliver probe replies after heartbeats: a reply tells whether the agent that sent the
-	 * newest heartbeat is still making progress (K11).
+	 * Deliver probe replies after heartbeats, because a reply shows whether the daemon that
+	 * sent the newest heartbeat is still making progress (rule K11).
 	 */
 	if (udp_next_probe_reply(udp, ret))
 		return 1;

@@ -15,7 +15,7 @@
 #define KEY_FILE_MAX 4096
 #define KEY_DIGITS   (2 * HB_KEY_BYTES)
 
-/* Context for error messages. */
+/* The line of the key file that is being parsed, and the buffer for an error message. */
 struct parse_position {
 	unsigned int line;
 	char *error;
@@ -157,7 +157,8 @@ int hb_keys_load(const char *path, struct hb_keys *ret, char error[HB_ERROR_SIZE
 	size_t n;
 	int r;
 
-	fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK); /* a FIFO must not block us */
+	/* O_NONBLOCK keeps open() from blocking if the path is a FIFO. */
+	fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
 	if (fd < 0)
 		return format_file_error(error, path, "cannot open the key file", -errno);
 	r = check_key_file_perms(fd, path, error);

@@ -16,7 +16,10 @@ static const char HEADER[] =
 	"# heartbeat comes from a member; whoever has it can forge them. With two keys both\n"
 	"# are accepted, and the first one is used once every node has it.\n";
 
-/* The file gets its name only when it is complete, and only if that name does not exist yet. */
+/*
+ * Creates a file with this content, or fails with -EEXIST if `path` exists. The file is written
+ * under a temporary name first, so it never appears incomplete.
+ */
 static int create_file_exclusive(const char *path, const char *text, size_t n)
 {
 	char temp_path[PATH_MAX];
@@ -27,7 +30,10 @@ static int create_file_exclusive(const char *path, const char *text, size_t n)
 	r = file_write_atomic(temp_path, text, n, NULL);
 	if (r >= 0 && link(temp_path, path) < 0)
 		r = -errno;
-	/* If this fails, the leftover has mode 0600 like the key file itself. */
+	/*
+	 * If removing the temporary file fails, the key is not exposed, because that file also has
+	 * mode 0600.
+	 */
 	(void)unlink(temp_path);
 	return r < 0 ? r : file_sync_parent_dir(path);
 }

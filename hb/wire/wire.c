@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Encodes and decodes datagrams, which consist of a header, a body and an HMAC
- * (docs/design/wire.md). Pure.
+ * Encodes and decodes heartbeat and event datagrams, which consist of a header, a body and an HMAC
+ * (docs/design/wire.md). These functions perform no I/O.
  */
 #include "hb/internal.h"
 #include "lib/util/digest.h"
@@ -61,7 +61,10 @@ static void codec_datagram_header(struct codec *c, struct header *h)
 	codec_u8(c, &h->type);
 }
 
-/* Writes header and HMAC around `body_bytes` of body. Returns the datagram's length. */
+/*
+ * Completes a datagram whose body of `body_bytes` bytes is already in `out`, by writing the header
+ * before it and the HMAC after it. Returns the datagram's length.
+ */
 static size_t add_header_and_hmac(const struct header *fields, size_t body_bytes,
 				  const struct hb_limits *limits, const struct hb_keys *keys,
 				  uint8_t out[HB_DATAGRAM_MAX])
@@ -94,14 +97,17 @@ size_t hb_wire_encode_heartbeat(const struct heartbeat *v, const struct hb_limit
 				   n, limits, keys, out);
 }
 
-/* Covers all fields except the payload, which fills the rest of the body. */
+/*
+ * Encodes or decodes all fields of an event message except the payload, which fills the rest of the
+ * body.
+ */
 static void codec_event_msg_header(struct codec *c, const struct hb_limits *limits,
 				   struct hb_event_msg *msg)
 {
 	codec_u8(c, &msg->from);
 	wire_codec_bounded_u64(c, &msg->incarnation);
 	wire_codec_bounded_u64(c, &msg->sequence);
-	codec_zeros(c, 2); /* A heartbeat has its part number here. */
+	codec_zeros(c, 2); /* These bytes are unused. In a heartbeat they hold the part number. */
 	codec_u8(c, &msg->to);
 	wire_codec_bounded_u64(c, &msg->to_incarnation);
 	codec_validate(c, msg->from < limits->n_nodes && msg->to < limits->n_nodes &&
@@ -171,7 +177,7 @@ enum hb_drop_reason wire_decode_authenticated(const uint8_t *data, size_t n,
 	}
 }
 
-/* Returns keys->n if there is no such key. */
+/* Returns the index of the cluster key with this ID, or keys->n if there is none. */
 static uint8_t find_key_index(const struct hb_keys *keys, uint32_t id)
 {
 	uint8_t i = 0;
@@ -191,7 +197,11 @@ static enum hb_drop_reason check_datagram_header(const struct hb_datagram *d,
 	codec_datagram_header(&r, ret);
 	if (ret->magic != WIRE_MAGIC)
 		return HB_DROP_MAGIC;
-	if (ret->major > WIRE_MAJOR) /* Any minor version is accepted; its additions are skipped. */
+	/*
+	 * Only the major version is checked. The additions of a newer minor version are skipped
+	 * when decoding.
+	 */
+	if (ret->major > WIRE_MAJOR)
 		return HB_DROP_VERSION;
 	if (ret->major < WIRE_MAJOR_NO_SITES)
 		return HB_DROP_OLD_VERSION;

@@ -1,11 +1,15 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* The body of a heartbeat datagram: its origin and its sections (docs/design/wire.md). Pure. */
+/*
+ * Encodes and decodes the body of a heartbeat datagram, which consists of the sender's identity and
+ * a series of sections (docs/design/wire.md). A heartbeat that is too large for one datagram is
+ * split into several, called parts. These functions perform no I/O.
+ */
 #include "hb/internal.h"
 
 #include "include/request.h"
 #include "lib/util/hash.h"
 
-/* ---- the sections in every part: header, peers, request and replies ---- */
+/* ---- the sections in every datagram: header, peers, request and replies ---- */
 
 static inline void codec_node_mask(struct codec *c, const struct hb_limits *limits, node_mask *mask)
 {
@@ -14,8 +18,8 @@ static inline void codec_node_mask(struct codec *c, const struct hb_limits *limi
 }
 
 /*
- * The coordinator of a view must be one of its members. An empty view means that there is none, or
- * that it was discarded (V6).
+ * Encodes or decodes a membership view. Its coordinator must be one of its members. A view without
+ * members means that the node has no view, or has discarded it (rule V6).
  */
 static inline void codec_view(struct codec *c, const struct hb_limits *limits, struct view *view)
 {
@@ -91,15 +95,19 @@ static inline void codec_heartbeat_header(struct codec *c, const struct hb_limit
 	codec_u64(c, &header->durable_digest);
 	codec_u64(c, &header->observed_digest);
 	codec_u8(c, &header->mode);
-	/* NODE_MODE_UNKNOWN means never seen, which no node reports about itself. */
+	/*
+	 * Reject NODE_MODE_UNKNOWN. It stands for a node that has never been seen, so no node
+	 * reports it about itself.
+	 */
 	codec_validate(c, header->mode > NODE_MODE_UNKNOWN && header->mode < NODE_MODE_COUNT_);
 	codec_header_flags(c, header);
 	codec_validate(c, sites || !header->etcd_ok);
 }
 
 /*
- * A continuation omits the per-peer entries, which part 0 has. With many nodes they would leave
- * little space for records.
+ * Encodes or decodes what the sender reports about each of its peers. If `continuation` is set, the
+ * per-peer entries are omitted, because the first datagram of the heartbeat has them and, with many
+ * nodes, they would leave little space for records.
  */
 static inline void codec_peer_entries(struct codec *c, const struct hb_limits *limits,
 				      struct heartbeat_header *header, bool continuation)
@@ -140,7 +148,10 @@ static bool request_has_force_flag(uint8_t kind)
 	       kind == REQUEST_NODE_REBOOT || kind == REQUEST_SITE_PROMOTE;
 }
 
-/* The value must be below `limit`, or 0 if the request does not use this operand. */
+/*
+ * Encodes or decodes one 16-bit operand of a request. If the request uses the operand (`named`),
+ * its value must be below `limit`; otherwise it must be 0.
+ */
 static void codec_request_operand(struct codec *c, bool named, uint16_t *v, unsigned int limit)
 {
 	uint16_t none = 0;
@@ -149,12 +160,16 @@ static void codec_request_operand(struct codec *c, bool named, uint16_t *v, unsi
 	codec_validate(c, *v < (named ? limit : 1));
 }
 
-/* Fields that a request of this kind does not use are sent as 0. */
+/*
+ * Encodes or decodes a request that a node forwards to the coordinator. Fields that this kind of
+ * request does not use are sent as 0.
+ */
 static void codec_request(struct codec *c, const struct hb_limits *limits, struct request *request)
 {
 	enum request_object_type object_type;
 	uint16_t objects;
-	bool force; /* The force flag is stored in the `ratio` field. */
+	/* Whether this kind of request has a force flag, which is carried in the `ratio` field. */
+	bool force;
 
 	codec_request_id(c, &request->id);
 	codec_u8(c, &request->kind);
@@ -171,7 +186,10 @@ static void codec_request(struct codec *c, const struct hb_limits *limits, struc
 				      object_type == REQUEST_ON_MONITOR ||
 				      object_type == REQUEST_ON_VOLUME,
 			      &request->object, objects);
-	/* The coordinator rejects a multiplier or time that is out of range (REPLY_BAD_VALUE). */
+	/*
+	 * The timeout multiplier and its duration are not range-checked here. The coordinator
+	 * rejects invalid values with REPLY_BAD_VALUE.
+	 */
 	codec_request_operand(c, force || request->kind == REQUEST_RATIO_SET, &request->ratio,
 			      force ? 2 : UINT16_MAX + 1);
 	codec_u64(c, &request->value);
@@ -195,7 +213,10 @@ static void codec_request_reply(struct codec *c, const struct hb_limits *limits,
 				  reply->code < REPLY_CODE_COUNT_);
 }
 
-/* With very many nodes, fewer replies are sent so that the largest record still fits. */
+/*
+ * Returns how many replies to requests one datagram may carry. With very many nodes the limit is
+ * lower, so that the largest record still fits.
+ */
 static unsigned int max_replies_per_part(const struct heartbeat_header *header)
 {
 	size_t used = WIRE_ORIGIN_BYTES + SECTION_BYTES + HB_HEADER_BYTES + SECTION_BYTES +
@@ -209,7 +230,10 @@ static unsigned int max_replies_per_part(const struct heartbeat_header *header)
 	return n < HB_REPLIES_PER_PART ? (unsigned int)n : HB_REPLIES_PER_PART;
 }
 
-/* Replies that do not fit are sent in later parts, in rotation. */
+/*
+ * Encodes as many of the replies to requests as one datagram may carry. The rest are sent in later
+ * datagrams, in rotation.
+ */
 static void encode_replies(struct codec *c, const struct heartbeat_header *header,
 			   const struct hb_limits *limits, struct hb_cursor *cursor)
 {
@@ -239,7 +263,10 @@ static void decode_replies(struct codec *c, const struct hb_limits *limits,
 	ret->n_replies = c->failed ? 0 : (uint8_t)n;
 }
 
-/* Encodes the header, peers and request, and the replies from cursor->reply on. */
+/*
+ * Encodes the header, peers and request sections of a heartbeat, followed by the replies starting
+ * at index cursor->reply.
+ */
 static _codec_fast_ void encode_header_sections(struct codec *c,
 						const struct heartbeat_header *header,
 						const struct hb_limits *limits,
@@ -264,7 +291,7 @@ static _codec_fast_ void encode_header_sections(struct codec *c,
 	c->failed = c->failed || w.failed;
 }
 
-/* Every node ID in the header must be within `limits`. */
+/* Returns whether every node ID in the heartbeat header is below limits->n_nodes. */
 static bool are_node_ids_in_range(const struct heartbeat_header *header,
 				  const struct hb_limits *limits)
 {
@@ -285,8 +312,8 @@ static void restrict_view_to_our_nodes(struct view *view, const struct hb_limits
 }
 
 /*
- * The sender has more or fewer nodes than we do, so only information about nodes that we also have
- * is kept (J1).
+ * Adapts the header from a sender whose configuration has more or fewer nodes than ours. Only the
+ * information about nodes that this node also knows is kept (rule J1).
  */
 static void restrict_header_to_our_nodes(struct heartbeat_header *header,
 					 const struct hb_limits *limits)
@@ -394,7 +421,10 @@ static inline void codec_node_entry(struct codec *c, const struct hb_limits *lim
 			       desired->power < POWER_ACTION_COUNT_);
 }
 
-/* Most monitors are healthy and were never suspended, and take only one byte. */
+/*
+ * Encodes or decodes the record of one monitor. Optional fields are omitted, so that a healthy
+ * monitor that has never been suspended takes only one byte.
+ */
 static inline void codec_monitor_entry(struct codec *c, const struct hb_limits *limits,
 				       struct monitor_desired *desired,
 				       struct monitor_observed *observed)
@@ -430,15 +460,19 @@ static inline void codec_monitor_entry(struct codec *c, const struct hb_limits *
 }
 
 /*
- * NODE_NONE and epoch 0 belong together. A record with only one of them is still encoded, so that
- * the receiver rejects it.
+ * Returns whether the record contains a request to fence the node. A valid request has both an
+ * executor and an epoch. A record with only one of them also counts, so that it is encoded and the
+ * receiver rejects it.
  */
 static bool has_fence_request(const struct fence_target_record *record)
 {
 	return record->executor != NODE_NONE || record->executor_epoch;
 }
 
-/* A fence request names a node and the epoch of a view. Unset parts of the record are omitted. */
+/*
+ * Encodes or decodes the fencing record of one node. If fencing has been requested, the record
+ * names the executing node and the epoch of a view. Fields that are not set are omitted.
+ */
 static inline void codec_fence_entry(struct codec *c, const struct hb_limits *limits,
 				     struct fence_target_record *record)
 {
@@ -495,7 +529,10 @@ static inline void codec_volume_entry(struct codec *c, const struct hb_limits *l
 			observed->maybe_stale < MAYBE_STALE_COUNT_);
 }
 
-/* When decoding, the record is stored in the buffer that the caller provided. */
+/*
+ * Encodes or decodes the i-th record of a section. A decoded record is stored in the caller's
+ * buffer, to which `v` points.
+ */
 static inline void codec_record_by_type(struct codec *c, enum wire_section type,
 					const struct hb_limits *limits, const struct heartbeat *v,
 					unsigned int i)
@@ -525,7 +562,10 @@ static inline void codec_record_by_type(struct codec *c, enum wire_section type,
 	}
 }
 
-/* The fence section is sent only if some record in it is not empty. */
+/*
+ * Returns whether any fencing record of the heartbeat is not empty. Only then is the fence section
+ * sent.
+ */
 static bool has_fence_information(const struct heartbeat *v)
 {
 	for (unsigned int i = 0; i < v->n_fences; i++) {
@@ -539,16 +579,17 @@ static bool has_fence_information(const struct heartbeat *v)
 }
 
 /*
- * Points to the first index and the count of a section's records in a heartbeat, and gives their
- * limit.
+ * Describes which records of one section a heartbeat holds. `first` and `n` point to the
+ * heartbeat's fields for the first index and the count, and `limit` is the number of such objects
+ * in the configuration.
  */
 struct range {
 	uint16_t *first, *n;
 	uint16_t limit;
 };
 
-static struct range get_section_range(enum wire_section type, const struct hb_limits *limits,
-				      struct heartbeat *v)
+static struct range get_section_record_range(enum wire_section type, const struct hb_limits *limits,
+					     struct heartbeat *v)
 {
 	switch ((unsigned int)type) {
 	case SECTION_GROUPS:
@@ -572,10 +613,13 @@ static unsigned int count_section_records(enum wire_section type, const struct h
 {
 	return type == SECTION_FENCES && !has_fence_information(v)
 		       ? 0
-		       : *get_section_range(type, limits, codec_unconst(v)).n;
+		       : *get_section_record_range(type, limits, codec_unconst(v)).n;
 }
 
-/* Returns the first selected record from `i` on, or `n`. */
+/*
+ * Returns the index of the first record from `i` on that is in the set `only`, or `n` if there is
+ * none. If `only` is NULL, all records count.
+ */
 static unsigned int next_selected_record(const struct hb_record_set *only, enum wire_section type,
 					 unsigned int i, unsigned int n)
 {
@@ -589,7 +633,7 @@ static inline bool encode_record_section(struct codec *c, enum wire_section type
 					 const struct hb_limits *limits, const struct heartbeat *v,
 					 struct hb_cursor *cursor)
 {
-	struct range range = get_section_range(type, limits, codec_unconst(v));
+	struct range range = get_section_record_range(type, limits, codec_unconst(v));
 	unsigned int n = count_section_records(type, limits, v);
 	unsigned int first = next_selected_record(cursor->only, type, cursor->record, n), i = first;
 	struct codec w = *c;
@@ -613,7 +657,10 @@ static inline bool encode_record_section(struct codec *c, enum wire_section type
 		return false;
 	wire_section_end(&w, length);
 	*c = w;
-	/* The records of a section in one part are contiguous. */
+	/*
+	 * A section can hold only consecutive records, so any after a gap must go into the next
+	 * datagram.
+	 */
 	cursor->record = (uint16_t)next_selected_record(cursor->only, type, i, n);
 	return cursor->record >= n;
 }
@@ -637,15 +684,15 @@ static const struct record_version *get_record_version(enum wire_section type,
 }
 
 /*
- * Hashes the part of record `i` that this node is the source of: its observed state, and the
- * desired state if this node wrote it.
+ * Returns a hash of those parts of record `i` that originate on this node: the observed state, and
+ * the desired state if this node wrote it as the coordinator.
  */
-static uint32_t hash_own_record_part(enum wire_section type, const struct hb_limits *limits,
-				     const struct heartbeat *v, unsigned int i)
+static uint32_t hash_locally_written_state(enum wire_section type, const struct hb_limits *limits,
+					   const struct heartbeat *v, unsigned int i)
 {
 	/*
-	 * For records that start with the desired state: the size of the observed state that
-	 * follows.
+	 * The encoded size of the observed state, for the record types in which it follows the
+	 * desired state.
 	 */
 	static const size_t own[SECTION_END_] = {[SECTION_GROUPS] = 11, [SECTION_VOLUMES] = 22};
 	const struct record_version *version = get_record_version(type, v, i);
@@ -669,7 +716,7 @@ static uint32_t hash_own_record_part(enum wire_section type, const struct hb_lim
 static inline void decode_records(struct codec *c, enum wire_section type,
 				  const struct hb_limits *limits, struct heartbeat *ret)
 {
-	struct range range = get_section_range(type, limits, ret);
+	struct range range = get_section_record_range(type, limits, ret);
 	unsigned int max, n = 0;
 
 	codec_u16(c, range.first);
@@ -718,7 +765,10 @@ static _codec_fast_ bool decode_record_section(const uint8_t *data, size_t n, un
 
 /* ---- the whole body ---- */
 
-/* Each part has space for at least one record of any type, so the cursor always advances. */
+/*
+ * Each datagram must have space for at least one record of any type, so that encoding always makes
+ * progress.
+ */
 _Static_assert(HB_BODY_MAX - WIRE_ORIGIN_BYTES - (SECTION_BYTES + HB_HEADER_BYTES) -
 			       (SECTION_BYTES + PEERS_FIXED_BYTES + NODES_MAX * PEER_BYTES) -
 			       (SECTION_BYTES + REQUEST_BYTES) -
@@ -726,7 +776,8 @@ _Static_assert(HB_BODY_MAX - WIRE_ORIGIN_BYTES - (SECTION_BYTES + HB_HEADER_BYTE
 		       SECTION_BYTES + RECORDS_FIXED_BYTES + GROUP_RECORD_MAX,
 	       "the largest head, one answer and one row fit");
 
-static void codec_body_origin(struct codec *c, struct heartbeat_header *header, uint16_t *part)
+static void codec_sender_and_sequence(struct codec *c, struct heartbeat_header *header,
+				      uint16_t *part)
 {
 	codec_u8(c, &header->node);
 	wire_codec_bounded_u64(c, &header->incarnation);
@@ -737,7 +788,8 @@ static void codec_body_origin(struct codec *c, struct heartbeat_header *header, 
 }
 
 /*
- * With very many nodes this section is omitted, because it would not fit together with the largest
+ * Returns the encoded size of the section with the sender's MAC addresses, or 0 if it is omitted.
+ * It is omitted in clusters with very many nodes, where it would not fit together with the largest
  * record.
  */
 static size_t mac_section_size(const struct heartbeat_header *header)
@@ -771,7 +823,7 @@ _codec_fast_ size_t hb_wire_body_encode(const struct heartbeat *v, const struct 
 	size_t reserved = mac_section_size(&v->header);
 	struct codec c = codec_writer(out, size > reserved ? size - reserved : 0);
 
-	codec_body_origin(&c, codec_unconst(&v->header), &cursor->part);
+	codec_sender_and_sequence(&c, codec_unconst(&v->header), &cursor->part);
 	encode_header_sections(&c, &v->header, limits, cursor);
 	if (c.failed)
 		return 0;
@@ -797,8 +849,8 @@ bool wire_is_continuation(const uint8_t *body, size_t n)
 }
 
 /*
- * The indexes in these sections refer to different objects if the sender's configuration differs
- * (rule C3).
+ * Returns whether a section refers to groups, resources, monitors or volumes by index. Such a
+ * section cannot be interpreted if the sender's configuration lists different objects (rule C3).
  */
 static bool section_has_object_indexes(unsigned int type)
 {
@@ -812,8 +864,9 @@ static bool decode_section(const uint8_t *data, size_t n, unsigned int type,
 	if (type == SECTION_MACS)
 		return decode_mac_section(data, n, &ret->header);
 	/*
-	 * Skip sections of a newer minor version, and those that depend on nodes or objects that
-	 * differ from ours. The header must come first, or the heartbeat is rejected at the end.
+	 * Skip a section that a newer minor version has added, or that refers to nodes or objects
+	 * while the sender's configuration lists different ones. If the header section has not come
+	 * first, decode_all_sections() rejects the heartbeat.
 	 */
 	if (type >= SECTION_END_ ||
 	    (type > SECTION_PEERS && ret->header.n_peers != limits->n_nodes) ||
@@ -824,8 +877,9 @@ static bool decode_section(const uint8_t *data, size_t n, unsigned int type,
 }
 
 /*
- * Section types must ascend. That detects duplicates, and lets a newer minor version append its own
- * sections.
+ * Decodes all sections of a heartbeat, and returns false if any is invalid or a required one is
+ * missing. The section types must be in ascending order, which rules out duplicates and lets a
+ * newer minor version append sections of its own.
  */
 static bool decode_all_sections(struct codec *c, const struct hb_limits *limits,
 				struct heartbeat *ret)
@@ -852,7 +906,7 @@ _codec_fast_ bool hb_wire_body_decode(const uint8_t *data, size_t n, const struc
 	struct codec c = codec_reader(data, n);
 	uint16_t part;
 
-	codec_body_origin(&c, &ret->header, &part);
+	codec_sender_and_sequence(&c, &ret->header, &part);
 	if (c.failed || ret->header.node >= limits->n_nodes)
 		return false;
 	ret->header.request = (struct request){};
@@ -880,11 +934,15 @@ _codec_fast_ bool hb_wire_body_decode(const uint8_t *data, size_t n, const struc
 /* ---- choosing the records for each recipient ---- */
 
 /*
- * Each part repeats the header, so with many nodes little space is left for records, and sending
- * all records to all nodes would overload them. Peers that lack records therefore get all of them.
- * The others get changed records, immediately and with the next few heartbeats. In addition, each
- * periodic heartbeat carries one part of a rotation through all records, which repairs any
- * remaining loss. Pure.
+ * The three ways in which records are sent, in the order in which they are used for one heartbeat.
+ * Every datagram repeats the header, so with many nodes little space is left for records, and
+ * always sending all records to all nodes would overload them.
+ *
+ * - STAGE_FULL: peers that lack records get all of them.
+ * - STAGE_CHANGED: the other peers get the changed records, immediately and again with
+ *   the next few heartbeats.
+ * - STAGE_ROTATION: with each periodic heartbeat, those peers also get the next datagram
+ *   of a continuous cycle through all records, which repairs any remaining loss.
  */
 
 enum stage { STAGE_FULL, STAGE_CHANGED, STAGE_ROTATION, STAGE_END_ };
@@ -896,13 +954,14 @@ static bool is_record_set_empty(const struct hb_record_set *records)
 	return memcmp(records, &none, sizeof none) == 0;
 }
 
-static void mark_changed_in_section(struct hb_tx_state *t, enum wire_section type,
-				    const struct heartbeat *v, const struct hb_limits *limits)
+static void mark_changed_records_in_section(struct hb_tx_state *t, enum wire_section type,
+					    const struct heartbeat *v,
+					    const struct hb_limits *limits)
 {
 	unsigned int s = type - SECTION_GROUPS, n = count_section_records(type, limits, v);
 
 	for (unsigned int i = 0; i < n; i++) {
-		uint32_t hash = hash_own_record_part(type, limits, v, i);
+		uint32_t hash = hash_locally_written_state(type, limits, v, i);
 
 		if (hash == t->last_sent[s][i])
 			continue;
@@ -920,9 +979,13 @@ static void track_changed_records(struct hb_tx_state *t, const struct heartbeat 
 		hash64_mix(hash64_mix(h->desired_digest, h->observed_digest), h->installed.epoch);
 
 	for (unsigned int type = SECTION_GROUPS; type < SECTION_END_; type++)
-		/* No digest covers the fence records, but there are few of them. */
+		/*
+		 * Skip the comparison if the digests show that no record has changed. The fencing
+		 * records are always compared, because no digest covers them and there are few of
+		 * them.
+		 */
 		if (type == SECTION_FENCES || digest != t->digest || !t->initialized)
-			mark_changed_in_section(t, type, v, limits);
+			mark_changed_records_in_section(t, type, v, limits);
 	t->digest = digest;
 	t->initialized = true;
 	t->recent = (struct hb_record_set){};
@@ -935,7 +998,7 @@ static void track_changed_records(struct hb_tx_state *t, const struct heartbeat 
 void hb_tx_plan_heartbeat(struct hb_tx_state *t, const struct heartbeat *v,
 			  const struct hb_limits *limits, const struct hb_tx_targets *targets)
 {
-	/* If all records fit into one part, every peer gets them all. */
+	/* If all records fit into one datagram, every peer gets them all. */
 	node_mask full = t->fits_one_part ? targets->to : targets->to & targets->full;
 	node_mask others = targets->to & ~full;
 	bool changed = false;
@@ -956,7 +1019,10 @@ void hb_tx_plan_heartbeat(struct hb_tx_state *t, const struct heartbeat *v,
 	t->changed[t->period] = (struct hb_record_set){};
 }
 
-/* Returns true if the last part completed the current stage. */
+/*
+ * Returns whether the datagram that was encoded last has completed the current stage of sending
+ * (enum stage).
+ */
 static bool is_tx_stage_finished(struct hb_tx_state *t)
 {
 	const struct hb_cursor *c = t->stage == STAGE_ROTATION ? &t->rotation : &t->parts;
@@ -977,7 +1043,10 @@ struct hb_cursor *hb_tx_next_part(struct hb_tx_state *t, node_mask *ret_to)
 
 	while (t->stage < STAGE_END_ && (!t->to[t->stage] || is_tx_stage_finished(t))) {
 		if (t->stage == STAGE_FULL)
-			/* The remaining stages go to other peers, whose part numbers start at 0. */
+			/*
+			 * The remaining stages send to other peers, so the numbering of datagrams
+			 * restarts at 0.
+			 */
 			t->part = 0;
 		t->stage++;
 		t->n = 0;

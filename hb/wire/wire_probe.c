@@ -1,13 +1,15 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Encodes probes for the BPF responder and decodes its replies (docs/design/kernel.md, Datagram).
- * Pure. */
+/*
+ * Encodes probes for the BPF responder and decodes its replies (docs/design/kernel.md, Datagram).
+ * These functions perform no I/O.
+ */
 #include "hb/internal.h"
 #include "include/hb_bpf.h"
 #include "lib/util/digest.h"
 
 #include <linux/types.h>
 
-/* these need the types included above */
+/* These headers must come last, because they need the types that are included above. */
 #include "hb/bpf/layout.h"
 #include "hb/bpf/siphash.h"
 
@@ -43,7 +45,7 @@ static void compute_probe_mac(const uint8_t *data, const uint64_t key[2], __u64 
 	siphash_128(words, SIGNED_WORDS, k, ret);
 }
 
-/* All fields except the MAC. */
+/* All fields of a probe or reply datagram except its message authentication code. */
 struct datagram {
 	uint32_t magic;
 	uint8_t version;
@@ -90,7 +92,7 @@ void hb_probe_encode(const struct hb_probe_route *route, const struct bpf_probe_
 		.version = KERNEL_VERSION,
 		.cluster_id = route->cluster_id,
 		.key = keys->id[sign],
-		/* The remaining fields are used only in replies. */
+		/* The fields that are not set here are used only in replies. */
 		.body = {.type = KERNEL_PROBE,
 			 .from = route->from,
 			 .to = route->to,
@@ -129,7 +131,8 @@ static bool is_probe_mac_valid(const uint8_t *data, const uint64_t key[2])
 
 	compute_probe_mac(data, key, mac);
 	memcpy(theirs, data + KERNEL_SIGNED_BYTES, sizeof theirs);
-	return ((mac[0] ^ theirs[0]) | (mac[1] ^ theirs[1])) == 0; /* in constant time */
+	/* Compare without branches, so that the time taken reveals nothing about the MAC. */
+	return ((mac[0] ^ theirs[0]) | (mac[1] ^ theirs[1])) == 0;
 }
 
 static enum hb_drop_reason authenticate_probe(const uint8_t *data, uint32_t id,

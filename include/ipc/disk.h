@@ -12,12 +12,15 @@
 #define DISK_REASON "reason: "
 /* Path of the mount record, formatted from the run directory and the resource name. */
 #define DISK_MOUNT_RECORD_FORMAT "%s/mounted-%s"
-/* Suffix to that path for the list of multipath maps whose queueing is turned off (E15). */
+/*
+ * Suffix to the mount record's path. That file lists the multipath maps whose queueing is turned
+ * off (E15).
+ */
 #define DISK_QUEUEING_SUFFIX ":queueing"
 /* Exit statuses. */
 #define DISK_FAILED 1
-#define DISK_GONE   7 /* not mounted, or no longer usable */
-#define DISK_IN_USE 8 /* used by others, on another mount point */
+#define DISK_GONE   7 /* the disk is not mounted, or no longer usable */
+#define DISK_IN_USE 8 /* the disk is in use outside the cluster, on another mount point */
 
 /* `holdfast-disk audit` prints one line for each finding: one of these, a space, and the text. */
 enum disk_finding {

@@ -4,8 +4,8 @@
 
 /*
  * Interface of `holdfast-etcd`, the helper that uses etcd to decide which of two sites is active
- * (docs/design/sites.md). The agent sends one struct per message, and gets a reply to every message
- * except the settings.
+ * (docs/design/sites.md). The daemon sends one struct per message, and gets a reply to every
+ * message except the settings.
  */
 
 #include "include/config.h"
@@ -19,10 +19,12 @@
 
 enum etcd_kind { ETCD_SETTINGS, ETCD_ROUND, ETCD_FAILOVER };
 
-/* Sent first, and again after each change. Unset strings are empty. */
+/*
+ * The helper's settings. They are sent first, and again after each change. Unset strings are empty.
+ */
 struct etcd_settings {
 	uint32_t kind;
-	uint64_t timeout_us; /* Time limit for one round, however etcd behaves. */
+	uint64_t timeout_us; /* Time limit for one request to the helper, however etcd behaves. */
 	char url[ETCD_MEMBERS_MAX][ETCD_URL_SIZE];
 	char ca[ETCD_PATH_SIZE], certificate[ETCD_PATH_SIZE], key[ETCD_PATH_SIZE];
 	char user[ETCD_USER_SIZE], password_file[ETCD_PATH_SIZE];
@@ -30,14 +32,19 @@ struct etcd_settings {
 	char site[2][SITE_UUID_SIZE]; /* UUIDs of the local and the remote cluster. */
 	/* Secret shared by both sites; all zero if it cannot be read. */
 	uint8_t secret[SITE_SECRET_BYTES];
-	uint64_t writer; /* Unique for each incarnation of each agent. */
-	bool fails_over; /* site.failover */
-	uint64_t hold_s; /* Minimum time from the last switch to an automatic one. */
-	uint8_t limit;	 /* Maximum number of consecutive automatic switches. */
+	/* Identifies the writer of a record; unique for each incarnation of each daemon. */
+	uint64_t writer;
+	bool fails_over; /* Automatic failover between the sites is configured (site.failover). */
+	uint64_t hold_s; /* Minimum time from the last site switchover to an automatic one. */
+	uint8_t limit;	 /* Maximum number of consecutive automatic site switchovers. */
 };
 
 struct etcd_round {
-	uint32_t kind; /* ETCD_ROUND performs CORE_ACTION_SITE; ETCD_FAILOVER writes `off`. */
+	/*
+	 * ETCD_ROUND performs CORE_ACTION_SITE. ETCD_FAILOVER stores `off`, which turns automatic
+	 * failover off or on.
+	 */
+	uint32_t kind;
 	uint32_t round;
 	bool write, off;
 	struct site_record record;
@@ -53,7 +60,7 @@ struct etcd_reply {
 	char text[ETCD_TEXT_SIZE];
 };
 
-/* ---- Encoding of the record in etcd; pure functions ---- */
+/* ---- Encoding of the site record in etcd, without I/O ---- */
 
 /* etcd's counters for a key. They advance with every write, by any client. */
 struct etcd_key_version {
@@ -62,25 +69,25 @@ struct etcd_key_version {
 
 struct etcd_state {
 	struct site_record record;
-	/* Counters of the record and of the `off` flag. */
+	/* Counters of the site record, and of the flag that turns automatic failover off. */
 	struct etcd_key_version version, off_version;
 	uint64_t since_s;
-	uint64_t automatic; /* Number of consecutive automatic switches. */
+	uint64_t automatic; /* Number of consecutive automatic site switchovers. */
 	bool off;
 	/* Reason why the record is unreadable or the request failed; otherwise empty. */
 	char errmsg[ETCD_TEXT_SIZE];
 };
 
 /*
- * Builds the transaction that performs `round` and reads back the current values, even if the write
- * fails. `known` is the state last read and `now_s` is wall-clock time. The caller frees the
- * result, which is NULL if out of memory.
+ * Builds the etcd transaction that performs the request `round` and reads back the current values,
+ * even if the write fails. `known` is the state last read and `now_s` is wall-clock time. The
+ * caller frees the result, which is NULL if out of memory.
  */
 char *etcd_format_txn(const struct etcd_settings *settings, const struct etcd_round *round,
 		      const struct etcd_state *known, uint64_t now_s);
 /*
- * Stores the current state in *ret. Returns 1 if the write succeeded, 0 if nothing was written, or
- * -EBADMSG if `text` is not a transaction reply.
+ * Parses etcd's reply to a transaction, and stores the current state in *ret. Returns 1 if the
+ * write succeeded, 0 if nothing was written, or -EBADMSG if `text` is not a transaction reply.
  */
 _must_check_ int etcd_parse_txn_reply(const struct etcd_settings *settings, const char *text,
 				      struct etcd_state *ret);

@@ -16,17 +16,20 @@
 
 #define MANAGER_PROGRAM "holdfast-manager"
 
-/* One-byte messages that the manager sends on that socket. */
+/* One-byte messages that the manager sends back on its standard input, which is a socket. */
 enum manager_notification {
 	MANAGER_READY = 'r',
-	/* for the status fast path; `refreshes` in struct shm_seqlock signals completion */
+	/*
+	 * Asks holdfastd to refresh the status snapshot, for the manager's cached status.
+	 * `refreshes` in struct shm_seqlock signals completion.
+	 */
 	MANAGER_WANTS_REFRESH = 'b',
 };
 
 enum manager_memory {
 	MANAGER_SHM_STATUS, /* struct status_shm */
-	MANAGER_SHM_CORE,   /* the core begins at MANAGER_CORE_OFFSET */
-	MANAGER_SHM_EVENTS, /* for event_ring_open() */
+	MANAGER_SHM_CORE,   /* the core's state, which begins at MANAGER_CORE_OFFSET */
+	MANAGER_SHM_EVENTS, /* the event ring, for event_ring_open() */
 	MANAGER_SHM_COUNT
 };
 #define MANAGER_CORE_OFFSET 4096
@@ -35,10 +38,10 @@ enum manager_memory {
 enum request_queue {
 	QUEUE_ADMIN,	     /* short queries of administrators, which `config apply` needs */
 	QUEUE_SHORT,	     /* short queries of other users */
-	QUEUE_LONG,	     /* events, timelines, settings */
+	QUEUE_LONG,	     /* long queries: events, timelines and settings */
 	QUEUE_JOB,	     /* jobs and commands, until they move to another queue */
 	QUEUE_CONFIG_CHANGE, /* configuration changes, one at a time */
-	QUEUE_VOLUME_STEPS,  /* steps on the replicas of a volume, one job at a time */
+	QUEUE_VOLUME_STEPS,  /* operations on the replicas of a volume, one job at a time */
 	QUEUE_CYCLE,	     /* the periodic cycle for automatic work */
 	QUEUE_PEER_CHECK,    /* the check that commands reach the peers */
 	QUEUE_WAITING,	     /* waiting for the cluster or the client, without a time limit */
@@ -49,9 +52,9 @@ enum request_queue {
 struct command {
 	struct request;
 	uint8_t code;	/* enum reply_code */
-	uint8_t from;	/* the node that ran its group before */
+	uint8_t from;	/* the node that ran the command's group before */
 	bool wait;	/* the client waits for its completion */
-	bool submitted; /* the core has seen it; otherwise holdfastd rejected it directly */
+	bool submitted; /* the command reached the core; if false, holdfastd rejected it directly */
 };
 
 struct manager_request {
@@ -65,33 +68,42 @@ struct manager_request {
 	uint32_t uid;
 	uint32_t id;		/* the volume or site of an internal job */
 	struct command command; /* for the method "command" */
-	uint64_t config_number; /* of the configuration that the command's indexes refer to */
+	/* number of the configuration to which the command's indexes refer */
+	uint64_t config_number;
 };
 
 /*
- * Messages that a request's process sends on its control socket. The process exits when the socket
- * closes, and vice versa.
+ * Messages that the process which serves a request sends on its control socket. The process exits
+ * when the socket closes, and the socket closes when the process exits.
  */
 enum manager_msg_kind {
 	MANAGER_MSG_ACCEPTED,	  /* the process is working on the request */
 	MANAGER_MSG_REPLY_BEGINS, /* from now on, the client may have received part of the reply */
 	MANAGER_MSG_REPLY_ENDS,	  /* the reply is complete */
-	/* `text` is for `systemctl status`; `number` is 0 if the cluster is healthy */
+	/*
+	 * Reports the cluster's health. `text` is for `systemctl status`, and `number` is 0 if the
+	 * cluster is healthy.
+	 */
 	MANAGER_MSG_HEALTH,
 	MANAGER_MSG_VOLUME_GROWN, /* volume `id` now has `number` bytes */
 	MANAGER_MSG_PEER_CHECK,	  /* `text` says why commands cannot reach node `id`, or is "" */
-	/* last message: holdfastd continues the call, using `number` or `key` */
+	/*
+	 * The process's last message: the call is valid, and holdfastd continues it, using `number`
+	 * or `key`.
+	 */
 	MANAGER_MSG_VALIDATED,
 	/*
-	 * holdfastd replies to the following with a uint64_t, after updating the status snapshot.
+	 * holdfastd replies to this and the following messages with a uint64_t, after updating the
+	 * status snapshot.
 	 */
 	MANAGER_MSG_REFRESH,
 	MANAGER_MSG_ENTER_QUEUE, /* the reply comes when the request may run in queue `number` */
 	/*
-	 * kind `job`, object `text` and `id`, target value `number`; the reply is the job's number
+	 * A job of kind `job` begins, for the object with the name `text` and the ID `id`, and with
+	 * the target value `number`. The reply is the job's number.
 	 */
 	MANAGER_MSG_JOB_BEGINS,
-	MANAGER_MSG_JOB_ENDS, /* job `number`; `text` says why it failed, or is "" */
+	MANAGER_MSG_JOB_ENDS, /* job `number` has ended; `text` says why it failed, or is "" */
 };
 
 struct manager_msg {

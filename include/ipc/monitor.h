@@ -15,8 +15,8 @@
 #include <systemd/sd-event.h>
 
 /*
- * Checks are numbered: first the configured monitors, then one for each resource. The latter is the
- * built-in check of a type with `has_monitor`.
+ * The number of checks. They are numbered with the configured monitors first, followed by one for
+ * each resource, which is the built-in check of a type with `has_monitor`.
  */
 #define MONITOR_CHECKS_MAX (MONITORS_MAX + RESOURCES_MAX)
 static inline uint16_t monitor_count_checks(const struct config *config)
@@ -43,8 +43,9 @@ struct monitors;
 
 struct monitors_config {
 	sd_event *event;
-	int64_t priority;	/* of the event sources */
-	struct proc_jobs *jobs; /* of a fork server that maps "monitor" to monitor_process_main() */
+	int64_t priority; /* priority of the sd-event sources */
+	/* the jobs of a fork server that maps "monitor" to monitor_process_main() */
+	struct proc_jobs *jobs;
 	/*
 	 * The configuration, and the text from which the process parses it. Both are borrowed and
 	 * must stay valid.
@@ -68,7 +69,7 @@ struct monitors_config {
 
 #define MONITOR_RESULTS_MAX 64
 
-/* Starts the process; on_process_died() reports a failure of that. Returns 0 or -ENOMEM. */
+/* Starts the monitor process. If that fails, on_process_died() reports it. Returns 0 or -ENOMEM. */
 _must_check_ int monitor_new(const struct monitors_config *config, struct monitors **ret);
 /*
  * Stops the process gracefully, which may take a moment longer. No result follows. The event loop
@@ -76,13 +77,14 @@ _must_check_ int monitor_new(const struct monitors_config *config, struct monito
  */
 struct monitors *monitor_free(struct monitors *monitors);
 /*
- * Replaces the process with one for a new configuration. Monitors of the same name keep their
- * commands. Both configurations must be valid during the call. On -ENOMEM nothing has changed.
+ * Replaces the monitor process with one for a new configuration. Monitors of the same name keep
+ * their commands. Both configurations must be valid during the call. On -ENOMEM nothing has
+ * changed.
  */
 _must_check_ int monitor_reconfigure(struct monitors *monitors, const struct config *config,
 				     const char *text);
 
-/* Execute CORE_ACTION_MONITOR and CORE_ACTION_RATIO. */
+/* These execute CORE_ACTION_MONITOR and CORE_ACTION_RATIO. */
 void monitor_set_running(struct monitors *monitors, uint16_t monitor, bool run, bool failing);
 void monitor_set_timeout_ratio(struct monitors *monitors, uint16_t ratio);
 
@@ -99,7 +101,10 @@ void monitor_run_timers(struct monitors *monitors, ha_time now);
 
 /* Reads the configuration from standard input, and calls monitor_run_event_loop(). */
 int monitor_process_main(int argc, char **argv);
-/* Runs the checks as commanded on standard output, a SOCK_SEQPACKET. Returns only on failure. */
+/*
+ * Runs the checks according to the commands that arrive on standard output, which is a
+ * SOCK_SEQPACKET socket. Returns only on failure.
+ */
 int monitor_run_event_loop(const struct config *config);
 
 #endif

@@ -18,21 +18,25 @@
 #define OCF_ENV_RESOURCE "OCF_RESOURCE_INSTANCE"
 #define OCF_ENV_STATE	 "HOLDFAST_STATE_DIRECTORY"
 #define OCF_ENV_RUN	 "HOLDFAST_RUN_DIRECTORY"
-/* For --step only. */
+/* The following variables are set only for --step. */
 #define OCF_ENV_SOCKET	   "HOLDFAST_SOCKET"
 #define OCF_ENV_NODE	   "OCF_RESKEY_CRM_meta_on_node"
 #define OCF_ENV_NODES	   "HOLDFAST_NODES" /* the nodes of the group, separated by spaces */
 #define OCF_ENV_PROMOTABLE "OCF_RESKEY_CRM_meta_promotable"
 #define OCF_ENV_MONITOR	   "HOLDFAST_MONITOR_MS"
-/* the reason that the last reconciliation returned */
+/* The reason for waiting that the previous reconciliation returned. */
 #define OCF_ENV_WAIT_REASON "HOLDFAST_WAITS"
 
 /* Prefix of the line on standard error that gives the reason for a failure. */
 #define OCF_REASON "ocf-exit-reason:"
 
-#define OCF_VALUES_MAX (30U * 1024) /* bytes for each resource; fits into one RPC after quoting */
+/* Maximum bytes of attributes for each resource. They fit into one RPC after quoting. */
+#define OCF_VALUES_MAX (30U * 1024)
 
-/* Exit statuses of a reconciliation (G48). Any other status means that the instance has failed. */
+/*
+ * Exit statuses of a reconciliation, the periodic check and repair of a clone instance (G48). Any
+ * other status means that the instance has failed.
+ */
 enum reconcile_result {
 	RECONCILE_READY = 0,
 	RECONCILE_NO_PROMOTION = 100,

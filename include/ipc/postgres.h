@@ -20,27 +20,33 @@
 
 #define POSTGRES_PROGRAM "holdfast-postgres"
 /*
- * Below the run directory. It contains the socket NAME.sock, for root only, and a directory NAME
- * owned by the server's user.
+ * The supervisors' directory, below the run directory. For each database it contains the socket
+ * NAME.sock, for root only, and a directory NAME owned by the server's user.
  */
 #define POSTGRES_DIRECTORY    "postgres"
 #define POSTGRES_MESSAGE_SIZE 2048
-#define POSTGRES_TEXT_SIZE    96 /* the same as for an event */
+#define POSTGRES_TEXT_SIZE    96 /* Size of a problem text; the same as that of an event's text. */
 #define POSTGRES_SECRET_SIZE  33
 
-/* What the replica may do now. holdfastd sends it after connecting, and after each change. */
+/*
+ * An instruction that says what the local replica may do now. holdfastd sends it after connecting,
+ * and after each change.
+ */
 struct postgres_directive {
 	char peer[NAME_SIZE]; /* the node that has the other replica */
 	/* The addresses of the peer, best first, and of this node. Unused entries are "". */
 	char peer_addresses[LINKS_MAX][INET6_ADDRSTRLEN],
 		local_addresses[LINKS_MAX][INET6_ADDRSTRLEN];
-	/* hexadecimal; authenticates the replicas to each other */
+	/* The secret, in hexadecimal, with which the replicas authenticate to each other. */
 	char secret[POSTGRES_SECRET_SIZE];
 	uint32_t timeout_ms; /* how long writes wait for a hung standby */
 	bool peer_is_member; /* the peer is a member of the cluster */
 	bool follow;	     /* the database was last assigned to the peer (U23) */
 	bool stale;	     /* the replica record does not list this replica as current (U3) */
-	/* number of the command by which an administrator chose the data (U12); 0: none */
+	/*
+	 * The number of the request by which an administrator chose which replica's data to use
+	 * (U12), or 0.
+	 */
 	uint32_t chosen;
 	bool newest_unknown; /* the cluster does not know which replica is the newest (U11) */
 	/*
@@ -52,20 +58,21 @@ struct postgres_directive {
 };
 
 /*
- * The state of the replica. The supervisor sends it after the first directive, and after each
- * change.
+ * The state of the local replica. The supervisor sends it after the first postgres_directive, and
+ * after each change.
  */
 struct postgres_report {
 	char peer[NAME_SIZE];  /* the node that `in_sync` refers to */
 	uint8_t replica_state; /* enum replica_state */
 	uint8_t percent;       /* progress of a resync; otherwise 0 */
-	uint32_t change;       /* changes whenever `peer` or one of the next four fields does */
+	/* a counter that changes whenever `peer` or one of the next four fields does */
+	uint32_t change;
 	bool promoted;
 	bool in_sync;	      /* the other replica has, and will have, every acknowledged commit */
 	bool frozen;	      /* commits are blocked */
 	bool ahead;	      /* this replica may have acknowledged commits that the other lacks */
 	int64_t behind_bytes; /* WAL that the standby lacks; -1: unknown */
-	char problem[POSTGRES_TEXT_SIZE]; /* for the administrator; "": none */
+	char problem[POSTGRES_TEXT_SIZE]; /* a problem to show to the administrator; "": none */
 };
 
 /*

@@ -3,8 +3,8 @@
 #define HF_IPC_PROXY_H
 
 /*
- * Interface of `holdfast-channel`, the node proxy that the agent starts as a separate process. It
- * forwards Varlink connections to the agents of other nodes over TLS 1.3, with keys derived from
+ * Interface of `holdfast-channel`, the node proxy that the daemon starts as a separate process. It
+ * forwards Varlink connections to the daemons of other nodes over TLS 1.3, with keys derived from
  * the cluster key. See docs/design/channel.md.
  */
 
@@ -38,7 +38,7 @@ struct proxy_node {
 };
 
 /*
- * The agent sends these settings as one message on the proxy's standard input, at startup and
+ * The daemon sends these settings as one message on the proxy's standard input, at startup and
  * whenever keys, groups or paths change. Both programs must come from the same build.
  */
 struct proxy_settings {
@@ -47,9 +47,9 @@ struct proxy_settings {
 	uint8_t self, n_nodes, n_links;
 	uint8_t n_secrets; /* The first secret is the current one; all are accepted. */
 	uint16_t port;
-	/* The proxy listens on VARLINK_PEER_SOCKET in the same directory. */
+	/* The daemon's socket. The proxy listens on VARLINK_PEER_SOCKET in the same directory. */
 	char agent_socket[PROXY_PATH_SIZE];
-	/* System group for each access level, as on the agent's socket. */
+	/* System group for each access level, as on the daemon's socket. */
 	char group[VARLINK_ACCESS_COUNT_][PROXY_GROUP_SIZE];
 	struct proxy_secret secret[PROXY_SECRETS_MAX];
 	struct proxy_node node[NODES_MAX];

@@ -14,20 +14,23 @@
 
 /* The disk heartbeat in the slot of one node. All zeros: the node has not written yet. */
 struct qdisk_heartbeat {
-	uint64_t incarnation; /* of the daemon that wrote it */
+	uint64_t incarnation; /* incarnation of the daemon that wrote the slot */
 	uint64_t number;      /* counts the writes of that incarnation, from 1 */
 	/* The disk lock (B5 to B9). */
-	uint64_t claim;	  /* unique among the nodes; 0: none */
+	uint64_t claim;	  /* the node's bid for the lock, unique among the nodes; 0: none */
 	uint64_t lock_us; /* duration of the lock that this write acquires or renews; 0: none */
-	uint64_t renewal; /* increases with each such write */
-	/* upper bound on the epoch of its views and records in an even split (B12) */
+	uint64_t renewal; /* increases with each write that acquires or renews the lock */
+	/*
+	 * An upper bound on the epochs of the views and records that the node creates in an even
+	 * split (B12).
+	 */
 	uint64_t epoch;
-	/* The same state as in its network heartbeat (B4). */
+	/* The remaining fields repeat the state in the node's network heartbeat (B4). */
 	uint64_t installed;  /* epoch of its view; 0: none */
 	node_mask reachable; /* the nodes that it reaches over the network */
 	uint8_t mode;	     /* enum node_mode */
-	bool empty;	     /* it has no lease, and all its resources are stopped */
-	bool eligible;	     /* nothing prevents it from running the groups */
+	bool empty;	     /* the node has no lease, and all its resources are stopped */
+	bool eligible;	     /* nothing prevents the node from running the groups */
 };
 
 /* A request to one node to end a given incarnation (B13). All zeros: none. */
@@ -38,10 +41,10 @@ struct qdisk_poison_pill {
 
 /* The state of the quorum disk as seen by one node. */
 enum qdisk_state {
-	QDISK_STATE_NONE, /* none is configured */
+	QDISK_STATE_NONE, /* no quorum disk is configured */
 	QDISK_STATE_STARTING,
 	QDISK_STATE_OK,
-	QDISK_STATE_LOST,	   /* it does not respond, or not in time */
+	QDISK_STATE_LOST,	   /* the disk does not respond, or not in time */
 	QDISK_STATE_SLOT_CONFLICT, /* another writer uses this node's slot (B3) */
 	QDISK_STATE_COUNT_
 };
@@ -67,8 +70,9 @@ struct qdisk_task {
 };
 
 enum qdisk_reply_kind {
-	QDISK_REPLY_RECORDS, /* followed by the state of `node`, STATE_SLOT_BYTES */
-	QDISK_REPLY_DONE,    /* the last reply of a cycle */
+	/* followed by the stored state of `node`, which is STATE_SLOT_BYTES long */
+	QDISK_REPLY_RECORDS,
+	QDISK_REPLY_DONE, /* the last reply of a cycle */
 };
 
 #define QDISK_TEXT_SIZE 96
@@ -79,7 +83,7 @@ struct qdisk_reply {
 	uint8_t node;
 	int32_t result;		       /* 0, or -errno if the cycle is incomplete */
 	char text[QDISK_TEXT_SIZE];    /* describes a failure */
-	struct qdisk_poison_pill pill; /* addressed to this node */
+	struct qdisk_poison_pill pill; /* the poison pill addressed to this node, if any */
 	struct qdisk_heartbeat heartbeats[NODES_MAX];
 };
 

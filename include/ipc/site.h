@@ -11,16 +11,16 @@
 #include "include/ipc/proxy.h"
 #include "include/hb.h"
 
-#define SITES_MAX	   4 /* Not counting the local site. */
+#define SITES_MAX	   4 /* Maximum number of remote sites. */
 #define SITE_PROGRAM	   "holdfast-site"
 #define SITE_PORT	   7412
 #define SITE_SECRET_BYTES  32
 #define SITE_UUID_SIZE	   37
-#define SITE_ENDPOINT_SIZE 56 /* An address with a port, as text. */
+#define SITE_ENDPOINT_SIZE 56 /* Size of an address with a port, as text. */
 #define SITE_ADDRESSES_MAX LINKS_MAX
 #define SITE_KEY_VALID_S   (24 * 3600)
 
-/* ---- Keys and secrets; pure functions (Y1, Y2) ---- */
+/* ---- Keys and secrets; these functions do no I/O (Y1, Y2) ---- */
 
 /* Formats random bytes as a version 4 UUID. */
 void site_format_uuid(const uint8_t random[16], char ret[SITE_UUID_SIZE]);
@@ -32,7 +32,7 @@ bool site_is_valid_uuid(const char *text);
  * -EINVAL.
  */
 _must_check_ int site_parse_endpoint(const char *text, struct sockaddr_storage *ret);
-/* The port is left out if it is SITE_PORT. */
+/* Formats an address and a port as text. The port is left out if it is SITE_PORT. */
 void site_format_endpoint(const char *address, uint16_t port, char ret[SITE_ENDPOINT_SIZE]);
 
 /* A pairing key, which is generated at one site and entered at the other. */
@@ -41,7 +41,7 @@ struct site_key {
 	char uuid[SITE_UUID_SIZE];    /* UUID of the site pair. */
 	char cluster[SITE_UUID_SIZE]; /* UUID of the issuing cluster. */
 	char name[NAME_SIZE];	      /* Name of the issuing cluster. */
-	/* Its address, with a port only if that is not the default. */
+	/* Address of the issuing cluster, with a port only if that is not the default. */
 	char address[SITE_ENDPOINT_SIZE];
 	char password[17];
 	char username[27]; /* Derived from all other fields, so it also serves as a checksum. */
@@ -55,7 +55,10 @@ void site_key_derive_credentials(struct site_key *key, const uint8_t seed[SITE_S
 void site_key_derive_username(const struct site_key *key, char ret[sizeof key->username]);
 /* Returns the key as text, which the caller frees, or NULL if out of memory. */
 char *site_key_format(const struct site_key *key);
-/* Returns -EINVAL for a damaged key and -EBADMSG for an intact key of another kind. */
+/*
+ * Parses a pairing key. Returns -EINVAL for a damaged key and -EBADMSG for an intact key of another
+ * kind.
+ */
 _must_check_ int site_key_parse(const char *text, struct site_key *ret);
 
 /*
@@ -86,13 +89,15 @@ void site_derive_secret(const uint8_t seed[SITE_SECRET_BYTES], const uint8_t tag
 void site_encrypt_secret(const struct hb_keys *keys, const uint8_t random[16],
 			 const uint8_t secret[SITE_SECRET_BYTES], char ret[SITE_ENCRYPTED_SIZE]);
 /*
- * Returns 0 on success, or 1 if the secret was encrypted with a key that is being retired and must
- * be re-encrypted. Returns -EINVAL if it is damaged or the key is unknown.
+ * Decrypts a site's secret. Returns 0 on success, or 1 if it was encrypted with a key that is being
+ * retired and must be re-encrypted. Returns -EINVAL if it is damaged or the key is unknown.
  */
 _must_check_ int site_decrypt_secret(const struct hb_keys *keys, const char *text,
 				     uint8_t ret[SITE_SECRET_BYTES]);
 
-/* ---- Choice of the source site for a volume pair; pure functions (Y5 to Y7) ---- */
+/*
+ * ---- Choice of the source site for a replicated volume; these functions do no I/O (Y5 to Y7) ----
+ */
 
 /*
  * The term number increases whenever a site is made the source. The highest term wins, whichever
@@ -120,19 +125,21 @@ struct pair_remote_state {
 	bool eligible;	   /* The site could use the volume. */
 	bool wants_source; /* The site was told to become the source by a graceful switchover. */
 	bool diverged;
-	bool resigns; /* In a split brain, the site was told that our data wins. */
+	bool resigns; /* The other site was told that our data wins the split brain. */
 };
 
 /* The next state change to store. Each step is written atomically to the cluster's disks. */
 enum pair_step {
-	PAIR_IDLE,    /* Nothing to do. */
-	PAIR_PROMOTE, /* Adopt the remote term, which names us; the other site has stopped. */
+	PAIR_IDLE, /* Nothing to do. */
+	/* Adopt the remote term, which makes this site the source; the other site has stopped. */
+	PAIR_PROMOTE,
 	/* Adopt the remote term: the other site took over, and we have not written since. */
 	PAIR_YIELD,
-	PAIR_LEAVE,	    /* Set `leaving`; local users of the volume must stop. */
-	PAIR_CANCEL_LEAVE,  /* Clear `leaving`, because a handover is not possible now. */
-	PAIR_HAND_OVER,	    /* Start a new term that names the other site, and clear `leaving`. */
-	PAIR_RESOLVE_SPLIT, /* Start a new term that names us and ends a split brain. */
+	PAIR_LEAVE,	   /* Set `leaving`; local users of the volume must stop. */
+	PAIR_CANCEL_LEAVE, /* Clear `leaving`, because a handover is not possible now. */
+	PAIR_HAND_OVER,	   /* Start a new term that names the other site, and clear `leaving`. */
+	/* Start a new term that makes this site the source and ends a split brain. */
+	PAIR_RESOLVE_SPLIT,
 	PAIR_SPLIT, /* Both replicas were written; wait for an administrator to choose one. */
 	PAIR_STEP_COUNT_
 };
@@ -162,7 +169,7 @@ static inline bool pair_may_serve(const struct pair_local_state *own, bool peer_
 /* ---- The site proxy ---- */
 
 /*
- * The origin, as passed to the Lower method, of the proxy processes that poll the agent for
+ * The origin name, as passed to the Lower method, of the proxy processes that poll the daemon for
  * messages to send.
  */
 #define SITE_SYNC_ORIGIN "talk"
@@ -174,21 +181,23 @@ enum site_state {
 };
 
 struct site_link {
-	uint32_t id; /* The agent's ID for the site. */
+	uint32_t id; /* The daemon's ID for the site. */
 	char uuid[SITE_UUID_SIZE];
 	uint8_t state;	/* enum site_state */
 	bool made_here; /* The pairing key was issued by this site. */
 	uint8_t n_addresses;
 	struct sockaddr_storage address[SITE_ADDRESSES_MAX]; /* with ports */
 	uint8_t secret[SITE_SECRET_BYTES];
-	/* Derived from the pairing key while that is offered or in use. */
+	/*
+	 * The initial shared secret, derived from the pairing key while that is offered or in use.
+	 */
 	uint8_t bootstrap_secret[SITE_SECRET_BYTES];
 };
 
 /* A volume pair whose data this node sends or receives (Y3). */
 #define SITE_VOLUMES_MAX 64
 struct site_volume {
-	uint32_t id;		   /* The agent's ID for the local volume; 0 marks a free entry. */
+	uint32_t id;		   /* The daemon's ID for the local volume; 0 marks a free entry. */
 	char uuid[SITE_UUID_SIZE]; /* UUID of the pair. */
 	uint8_t site;		   /* Index into site_settings.site. */
 	uint32_t loopback; /* Loopback address shared by DRBD and the proxy, in host byte order. */
@@ -196,7 +205,10 @@ struct site_volume {
 	uint16_t proxy_port; /* Port on which the proxy listens for DRBD. */
 };
 
-/* Like struct proxy_settings, sent as one message at startup and after each change. */
+/*
+ * The site proxy's settings. Like struct proxy_settings, they are sent as one message at startup
+ * and after each change.
+ */
 struct site_settings {
 	uint32_t size;
 	uint32_t
@@ -222,7 +234,7 @@ struct site_transfer_stats {
 	 */
 	bool full;
 	uint64_t written; /* Bytes received from the local DRBD. */
-	uint64_t queued;  /* Bytes of those that are not sent yet. */
+	uint64_t queued;  /* The part of `written` that has not been sent yet. */
 	uint64_t behind;  /* Lower bound on bytes written remotely that have not arrived. */
 	/* All remote writes up to this wall-clock time have arrived (Y8); 0 if unknown. */
 	uint64_t complete_us;

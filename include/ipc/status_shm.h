@@ -50,7 +50,7 @@ struct shm_watchdog {
 };
 
 enum arbiter_state {
-	ARBITER_UNKNOWN, /* the first probe is still outstanding */
+	ARBITER_UNKNOWN, /* the first ping is still outstanding */
 	ARBITER_REACHABLE,
 	ARBITER_UNREACHABLE,
 };
@@ -60,9 +60,9 @@ struct arbiter_info {
 	enum arbiter_state state;
 	bool is_local; /* the address belongs to this node */
 	uint64_t since_wall_us;
-	uint64_t rtt_us; /* of the latest reply */
+	uint64_t rtt_us; /* round-trip time of the latest reply */
 	uint64_t n_probes, n_replies;
-	unsigned int percent; /* share of the recent periodic probes that were answered */
+	unsigned int percent; /* share of the recent periodic pings that were answered */
 };
 
 /* ---- other nodes ---- */
@@ -77,13 +77,15 @@ struct network_problems {
 
 /* How far the fencing of a node is verified, according to all reachable nodes. */
 struct fence_summary {
-	uint8_t verification;	     /* enum fence_verification */
-	char fault[FENCE_TEXT];	     /* why a level is not trusted; "": no fault was observed */
-	char on_failure[FENCE_TEXT]; /* why this node could not power it on again, or "" */
+	uint8_t verification;	/* enum fence_verification */
+	char fault[FENCE_TEXT]; /* why a fencing level is not trusted; "": no fault was observed */
+	/* why this node could not power the fenced node on again, or "" */
+	char on_failure[FENCE_TEXT];
 };
 
 /* A node's report about its paths to shared disks (docs/storage-paths.md, E20). */
-#define NODE_DISKS_MAX 32 /* beyond this number, disks with failed paths are preferred */
+/* Maximum number of disks reported. If there are more, those with failed paths are preferred. */
+#define NODE_DISKS_MAX 32
 struct node_storage {
 	struct disk_paths disks[NODE_DISKS_MAX];
 	char problem[EVENT_TEXT_SIZE]; /* "": none */
@@ -92,8 +94,9 @@ struct node_storage {
 struct shm_node {
 	/* why commands cannot reach the node; "": they can */
 	char command_error[STATUS_SHM_TEXT_SIZE];
-	bool off_disk;		       /* a member that has not written to the quorum disk */
-	uint64_t fence_failed_wall_us; /* when the latest power-off failed; 0: it did not */
+	bool off_disk; /* the node is a member, but has not written to the quorum disk */
+	/* when the latest attempt to power it off failed; 0: it did not fail */
+	uint64_t fence_failed_wall_us;
 	char fence_failure[FENCE_TEXT];
 	struct fence_summary fence;
 	struct hb_link_stats links[LINKS_MAX]; /* as of `links_at` */
@@ -103,7 +106,10 @@ struct shm_node {
 
 enum fence_device_state { FENCE_DEVICE_UNKNOWN, FENCE_DEVICE_NORMAL, FENCE_DEVICE_ERROR };
 
-/* A fence device (and plug, if any) in one level of a target, with the result of its last check. */
+/*
+ * A fence device (and plug, if any) in one fencing level of a target, with the result of its last
+ * check.
+ */
 struct fence_device {
 	uint8_t target, level;
 	char target_name[NAME_SIZE], device[NAME_SIZE], plug[NAME_SIZE];
@@ -120,7 +126,8 @@ struct fence_device {
  * struct prereq_message holds a node's last message about an unmet prerequisite of a group. With
  * node NODE_NONE, it holds why the group last failed to start or stop on any node.
  */
-#define PREREQ_MESSAGES_MAX 64 /* beyond this number, only the kind is shown */
+/* Maximum number of messages kept. Beyond it, only the kind of problem is shown. */
+#define PREREQ_MESSAGES_MAX 64
 struct prereq_message {
 	uint16_t group;
 	uint8_t node;
@@ -133,30 +140,34 @@ struct prereq_message {
  */
 #define REPLICA_PROBLEMS_MAX (VOLUMES_MAX * VOLUME_REPLICAS)
 struct replica_problem {
-	uint32_t id; /* of the volume; 0: none */
+	uint32_t id; /* ID of the volume; 0: none */
 	uint8_t node;
 	char text[EVENT_TEXT_SIZE];
 };
 
 struct shm_monitor {
 	struct monitor_stats stats;
-	uint64_t wall_us; /* of its last result on this node; 0: none yet */
+	/* wall-clock time of the monitor's last result on this node; 0: none yet */
+	uint64_t wall_us;
 	char text[EVENT_TEXT_SIZE];
 };
 
 /* A job is an operation that continues after its client has disconnected (docs/design/volumes.md,
  * H1). */
-#define JOBS_MAX 256 /* only the newest are kept */
+#define JOBS_MAX 256 /* Maximum number of jobs; only the newest are kept. */
 enum job_state { JOB_RUNNING, JOB_SUCCEEDED, JOB_FAILED, JOB_STATE_COUNT_ };
 struct job {
-	/* number of its first event * NODES_MAX + index of the node that started it */
+	/*
+	 * The job's number: that of its first event times NODES_MAX, plus the index of the node
+	 * that started it.
+	 */
 	uint64_t number;
 	uint8_t kind;	/* enum job_kind */
 	uint8_t state;	/* enum job_state */
-	uint32_t id;	/* of the volume or site */
+	uint32_t id;	/* ID of the volume or site */
 	uint64_t value; /* target value, such as a size */
 	uint64_t uid;
-	uint64_t incarnation; /* of the node that started it */
+	uint64_t incarnation; /* incarnation of the node that started the job */
 	bool reached;	      /* an event has reported that the target value was reached */
 	bool process_running; /* the local process that started it is still running */
 	char from[NAME_SIZE]; /* the requester's node */
@@ -168,18 +179,20 @@ struct job {
 /* ---- volumes ---- */
 
 struct shm_pair {
-	uint8_t state;	      /* enum pair_state */
-	bool consistent;      /* the local data is consistent, or can be made so */
-	bool paused_remotely; /* as reported by the node that has the volume at the other site */
-	uint64_t newest_term; /* newest known term of the other site */
+	uint8_t state;	 /* enum pair_state */
+	bool consistent; /* the local data is consistent, or can be made so */
+	/* replication is paused, according to the node that has the volume at the other site */
+	bool paused_remotely;
+	uint64_t newest_term;		  /* newest known term of the other site */
 	uint64_t since_us, complete_us;	  /* wall clock; 0: unknown */
 	struct volume_pair_report report; /* `up` is false if this node does not have the volume */
 };
 
 struct shm_volume {
-	struct volume_report report; /* of the local replica; id 0: no report */
-	uint64_t deleted_us;	     /* how long this daemon has seen the volume as deleted */
-	/* how long creating a replica that is moving here has been failing */
+	/* the report of the local replica; its id is 0 if there is none */
+	struct volume_report report;
+	uint64_t deleted_us; /* how long this daemon has seen the volume as deleted */
+	/* How long the creation of a replica that is moving to this node has been failing. */
 	uint64_t create_failed_us;
 	struct shm_pair pair;
 	uint8_t n_snapshots;
@@ -195,12 +208,16 @@ struct shm_volume {
  */
 struct shm_seqlock {
 	uint64_t status_seq, core_seq;
-	ha_time iteration_at;	   /* the core's state is valid for this time */
-	ha_time next_iteration_at; /* and stays valid until this time, unless input arrives */
-	uint64_t config_number;	   /* of the configuration that the core uses */
-	uint64_t event_count;	   /* incremented for each event */
-	uint64_t refreshes;	   /* incremented after each refresh for MANAGER_WANTS_REFRESH */
-	/* the status fast path needs no refresh before this time; ZERO: invalidated */
+	ha_time iteration_at; /* the time for which the core's state is valid */
+	/* the core's state stays valid until this time, unless input arrives */
+	ha_time next_iteration_at;
+	uint64_t config_number; /* number of the configuration that the core uses */
+	uint64_t event_count;	/* incremented for each event */
+	uint64_t refreshes;	/* incremented after each refresh for MANAGER_WANTS_REFRESH */
+	/*
+	 * The manager's cached status needs no refresh before this time. ZERO if it was
+	 * invalidated.
+	 */
 	ha_time valid_until;
 };
 
@@ -209,7 +226,10 @@ struct status_shm {
 	uint64_t core_size; /* sizeof the core in this build of holdfastd */
 	struct varlink_groups groups;
 
-	/* When the rest was written, and the seqlock fields at that time. */
+	/*
+	 * When the following fields and the link statistics were written. The next line holds the
+	 * wall-clock time and the seqlock's counters at `at`.
+	 */
 	ha_time at, links_at;
 	uint64_t wall_us, config_number, event_count;
 
@@ -217,17 +237,19 @@ struct status_shm {
 	bool realtime, memory_locked;
 	bool changing; /* a local job is changing the configuration */
 	uint64_t late_us_max, events_lost;
-	/* of the configuration; pending_hash 0: none is pending */
+	/*
+	 * When the configuration was applied, and the hash of a pending one (0 if there is none).
+	 */
 	uint64_t applied_wall_us, pending_hash;
 	char config_problem[STATUS_SHM_TEXT_SIZE], disk_problem[STATUS_SHM_TEXT_SIZE];
 	struct shm_counters dropped; /* dropped heartbeat datagrams */
 	struct shm_bpf bpf;
 	struct shm_watchdog watchdog;
 	struct etcd_reply etcd;
-	uint32_t failovers[GROUPS_MAX]; /* as seen by this daemon */
+	uint32_t failovers[GROUPS_MAX]; /* failovers of each group, as seen by this daemon */
 	/* when the built-in check last found the resource running; ZERO: never */
 	ha_time check_passed_at[RESOURCES_MAX];
-	bool blind_monitors[RESOURCES_MAX];   /* see resources_monitor_is_blind() */
+	bool blind_monitors[RESOURCES_MAX];   /* see resources_monitor_always_running() */
 	int64_t database_behind[VOLUMES_MAX]; /* replication lag in bytes; -1: unknown */
 	struct prereq_message prereq_messages[PREREQ_MESSAGES_MAX];
 	struct replica_problem replica_problems[REPLICA_PROBLEMS_MAX];
@@ -242,7 +264,7 @@ struct status_shm {
 	char warnings[66][STATUS_SHM_TEXT_SIZE];
 	struct fence_device devices[NODES_MAX * FENCE_LEVELS_MAX * FENCE_LEVEL_DEVICES_MAX];
 	struct job jobs[JOBS_MAX];	/* newest first */
-	char text[2 * CONFIG_FILE_MAX]; /* of the configuration */
+	char text[2 * CONFIG_FILE_MAX]; /* the text of the configuration */
 };
 
 #endif

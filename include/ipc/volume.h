@@ -15,13 +15,14 @@
 #include <sys/socket.h>
 
 #define VOLUME_PROGRAM "holdfast-volume"
-/* Where a volume is in use, its device is this directory plus its name. */
+/* On the node that uses a volume, its device is this directory plus the volume's name. */
 #define VOLUME_DEVICES "/dev/holdfast/volume/"
 /*
- * Below the run directory: the files that `holdfast-volume watch` writes for the other invocations.
+ * The directory, below the run directory, for the files that `holdfast-volume watch` writes for the
+ * other invocations.
  */
 #define VOLUME_RUN_SUBDIR "volumes"
-/* In that directory, the settings file of a volume is its ID plus this suffix. */
+/* In VOLUME_RUN_SUBDIR, the settings file of a volume is named by its ID plus this suffix. */
 #define VOLUME_SETTINGS_SUFFIX ".volume"
 
 /*
@@ -46,7 +47,7 @@
 #define VOLUME_PROXY_PORT 291
 
 #define VOLUME_LVM_SIZE	    64
-#define VOLUME_PAIR_SIZE    37 /* a UUID as text */
+#define VOLUME_PAIR_SIZE    37 /* Size of a UUID as text. */
 #define VOLUME_PROBLEM_SIZE 160
 
 /*
@@ -96,10 +97,11 @@ struct volume_settings {
 		char name[NAME_SIZE];
 		struct sockaddr_storage address; /* the port is ignored */
 	} replica[2];				 /* [0]: this node */
-	char secret[VOLUME_LVM_SIZE];		 /* of the replication link; letters and digits */
+	char secret[VOLUME_LVM_SIZE]; /* secret of the replication link; letters and digits */
 	/*
-	 * Nonzero if the replica was moved to this node. It gets new metadata once for each such
-	 * number, regardless of what an earlier replica has left (U17).
+	 * Nonzero if the replica was moved to this node; the value identifies the move. The replica
+	 * gets new metadata once for each move, regardless of what an earlier replica has left
+	 * (U17).
 	 */
 	uint64_t moved;
 	bool first; /* set on exactly one of the two nodes */
@@ -128,7 +130,7 @@ struct volume_pair {
 	 * the site where the volume is in use.
 	 */
 	char uuid[VOLUME_PAIR_SIZE];
-	bool first; /* set only at the site that created the key of the two sites */
+	bool first; /* set only at the site that issued the key that paired the two sites */
 	bool link;  /* connect to the other site */
 	bool sync;  /* each write waits for the other site (protocol C) */
 	bool wait;  /* writes wait while the link is down (Y9) */
@@ -137,7 +139,7 @@ struct volume_pair {
 	 * without the other site. They are kept as a snapshot if possible.
 	 */
 	bool discard;
-	char secret[VOLUME_LVM_SIZE]; /* shared by both sites; letters and digits */
+	char secret[VOLUME_LVM_SIZE]; /* the secret shared by both sites; letters and digits */
 	/*
 	 * For an unpaired volume: the snapshot to roll back to on the node where it is promoted, or
 	 * "" (U14a). The device is not available meanwhile.
@@ -146,8 +148,8 @@ struct volume_pair {
 };
 
 /*
- * A value of `rollback` that names no snapshot. The data stay, but the users of the volume start
- * only once it has its device, as after the end of a pair.
+ * A value of volume_pair.rollback that names no snapshot. The data is kept, but the users of the
+ * volume start only once it has its device, as after the end of a site replication.
  */
 #define VOLUME_ROLLBACK_NONE "+now"
 
@@ -159,16 +161,16 @@ struct volume_pair_report {
 	uint8_t kind;
 	bool up; /* the inter-site resource exists here; if not, ignore the rest */
 	uint32_t id;
-	bool serves;	/* it has its device, or may still be written to */
-	bool connected; /* to the other site */
+	bool serves;	/* the volume has its device here, or may still be written to */
+	bool connected; /* DRBD is connected to the other site */
 	/*
-	 * Connected and identical. If this site does not serve the volume, the other site has every
-	 * write on its disk.
+	 * Both sites are connected and have identical data. If this site does not serve the volume,
+	 * the other site has every write on its disk.
 	 */
 	bool in_sync;
-	bool ahead;	  /* it was or may have been written here since it was last in sync */
-	bool written;	  /* DRBD's generation UUIDs confirm such writes */
-	bool consistent;  /* not partially overwritten by a resync */
+	bool ahead;   /* the volume was or may have been written here since it was last in sync */
+	bool written; /* DRBD's generation UUIDs confirm such writes */
+	bool consistent;  /* the local data is not partly overwritten by a resync */
 	bool split;	  /* split brain: both sides were written, and do not connect */
 	bool frozen;	  /* writes wait for the other site */
 	bool rolled_back; /* volume_pair.rollback is complete; valid even without `up` */
@@ -180,25 +182,25 @@ struct volume_pair_report {
 };
 
 /*
- * What DRBD may do until the next directive; from CORE_ACTION_VOLUME (struct replica_directive).
- * DRBD does not connect before the first one. Every directive is acknowledged in a report, even if
- * it requires no action, unless a newer one has arrived.
+ * An instruction on what DRBD may do until the next one, from CORE_ACTION_VOLUME (struct
+ * replica_directive). DRBD does not connect before the first one. Every instruction is acknowledged
+ * in a report, even if it requires no action, unless a newer one has arrived.
  */
 struct volume_directive {
 	uint8_t kind;
 	uint32_t id;
 	uint32_t number;
-	uint32_t change; /* of the report that it responds to */
+	uint32_t change; /* `change` of the volume_report to which this responds */
 	/*
-	 * Writes need not wait for the other replica. Void if there is a newer report, or a change
-	 * to report (U4).
+	 * Writes need not wait for the other replica. This is ignored if there is a newer report,
+	 * or a change that has yet to be reported (U4).
 	 */
 	bool allow_standalone;
 	bool link;    /* may connect to the other replica; otherwise disconnect */
 	bool leaving; /* disconnect gracefully, because this node is leaving (U16) */
 	/*
 	 * The cluster has no record that the volume was ever used (U11b). Two empty replicas then
-	 * count as consistent; otherwise their data are lost.
+	 * count as consistent. Without this flag, they mean that the data is lost.
 	 */
 	bool never_used;
 };
@@ -215,9 +217,10 @@ struct volume_report {
 	 */
 	uint8_t replica_state;
 	uint32_t id;
-	uint32_t change;    /* new for each change of the replicas' state; not for mere progress */
-	uint32_t directive; /* number of the newest directive that was executed; 0: none */
-	bool promoted;	    /* on this node */
+	/* a counter of changes in the replicas' state, not including resync progress */
+	uint32_t change;
+	uint32_t directive; /* number of the newest volume_directive that was executed; 0: none */
+	bool promoted;	    /* the replica is promoted on this node */
 	bool peer_promoted; /* the other replica is promoted, as far as is known */
 	bool frozen;	    /* writes are blocked */
 	bool ahead;	    /* its generation UUIDs show writes without the other replica (U8) */
@@ -226,9 +229,11 @@ struct volume_report {
 	uint8_t percent;       /* progress of a resync in either direction; otherwise 100 */
 	uint64_t behind_bytes; /* remaining data of the resync */
 	uint64_t left_us;      /* estimated remaining time; 0: unknown */
-	uint64_t bytes; /* size of the device; where not in use, the size that fits; 0: unknown */
-	uint64_t pool_bytes, pool_free;	   /* of the volume group or thin pool; 0: unknown */
-	char problem[VOLUME_PROBLEM_SIZE]; /* for the administrator; "": none */
+	/* size of the device or, on a node that does not use it, the size that fits; 0: unknown */
+	uint64_t bytes;
+	/* size and free space of the volume group or thin pool; 0: unknown */
+	uint64_t pool_bytes, pool_free;
+	char problem[VOLUME_PROBLEM_SIZE]; /* a problem to show to the administrator; "": none */
 };
 
 enum volume_command_type {
@@ -249,8 +254,9 @@ enum volume_command_type {
 	VOLUME_DISCARD,
 	VOLUME_KEEP,
 	/*
-	 * Ends writes that are blocked and will get no directive, because this node has lost the
-	 * group or its lease. The users of the volume cannot be stopped before that (U7).
+	 * Fails writes that are blocked and will never be allowed to continue, because this node
+	 * has lost the group or its lease. The users of the volume cannot be stopped before that
+	 * (U7).
 	 */
 	VOLUME_ABORT_IO,
 	/*
@@ -269,9 +275,9 @@ struct volume_command {
 	uint8_t kind;
 	uint8_t type; /* enum volume_command_type */
 	uint32_t id;
-	uint32_t number;      /* echoed in the reply; above 0 */
-	bool force;	      /* VOLUME_DISCARD: even if there is no space for the snapshot */
-	char name[NAME_SIZE]; /* of a snapshot; for VOLUME_CHECK_SPACE, a number */
+	uint32_t number; /* echoed in the reply; above 0 */
+	bool force; /* for VOLUME_DISCARD: proceed even if there is no space for the snapshot */
+	char name[NAME_SIZE]; /* name of a snapshot; for VOLUME_CHECK_SPACE, a number */
 	char path[VOLUME_PATH_SIZE];
 };
 
@@ -292,8 +298,8 @@ struct volume_snapshot {
 	uint32_t id;
 	char name[NAME_SIZE];
 	uint64_t created_wall_us;
-	uint64_t bytes; /* size of the volume at that time */
+	uint64_t bytes; /* size of the volume when the snapshot was taken */
 };
-#define VOLUME_SNAPSHOTS_MAX 32 /* for each replica */
+#define VOLUME_SNAPSHOTS_MAX 32 /* Maximum number of snapshots of each replica. */
 
 #endif

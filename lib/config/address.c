@@ -8,7 +8,10 @@
 #include <errno.h>
 #include <string.h>
 
-/* Explains why this address cannot belong to a host, or returns NULL if it can. */
+/*
+ * Returns a message that explains why this address cannot belong to a host, or NULL if the address
+ * is usable.
+ */
 static const char *host_address_problem(int family, const union config_address *address)
 {
 	uint32_t v4 = ntohl(address->v4.s_addr);
@@ -99,7 +102,10 @@ static void print_links(struct config_slot *slot)
 
 /* ---- monitor targets ---- */
 
-/* Stores the canonical form, so that different spellings of an address compare equal. */
+/*
+ * Parses an IP address and stores it in canonical text form, so that different spellings of an
+ * address compare equal.
+ */
 static int parse_canonical_address(const struct config_slot *slot, const char *text,
 				   struct config_errmsg *errmsg)
 {
@@ -198,7 +204,10 @@ static int parse_http_url(const struct config_slot *slot, const char *text,
 	return config_set_text(slot, text);
 }
 
-/* The query string may contain a token, so it is treated as a secret. */
+/*
+ * Prints a URL. The query string may contain an access token, so it is hidden whenever secrets are
+ * hidden.
+ */
 static void print_url(struct config_slot *slot)
 {
 	const char *url = *(char *const *)slot->field;
@@ -211,7 +220,7 @@ static void print_url(struct config_slot *slot)
 		config_put_text(slot, shown);
 }
 
-/* ---- members of etcd ---- */
+/* ---- etcd endpoints ---- */
 
 static int parse_etcd_endpoint(const struct config_slot *slot, const char *text,
 			       struct config_errmsg *errmsg)

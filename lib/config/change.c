@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Determines what it takes to replace one configuration with another. */
+/*
+ * Compares two configurations to find out what a reload requires, such as stopping resources or
+ * restarting the daemon.
+ */
 #include "lib/config/change.h"
 #include "include/config_tiebreakers.h"
 #include "include/ipc/volume.h"
@@ -99,7 +102,8 @@ static bool string_lists_equal(char *const *a, char *const *b)
 }
 
 /*
- * Compares all connection settings, because a wrong certificate is as harmful as a wrong address.
+ * Returns whether all settings for the connection to etcd are equal. Credentials are included,
+ * because a wrong certificate is as harmful as a wrong address.
  */
 static bool etcd_settings_equal(const struct local_site_config *a,
 				const struct local_site_config *b)
@@ -127,10 +131,11 @@ unsigned int config_changed_tiebreakers(const struct config *from, const struct 
 /* ---- resources that must stop ---- */
 
 /*
- * These keys say how a resource is operated, not which object it is. A broken stop program can thus
- * be corrected.
+ * Returns whether the key describes how a resource is operated, as opposed to which object it
+ * manages. Changing such a key does not make it a different resource, so an administrator can
+ * correct a broken stop program.
  */
-static bool is_method_key(const char *key)
+static bool is_resource_operation_key(const char *key)
 {
 	static const char *const keys[] = {"depends", "start",	 "stop",  "user",
 					   "secrets", "promote", "demote"};
@@ -142,12 +147,13 @@ static bool is_method_key(const char *key)
 }
 
 /*
- * If the unit, file system or address changed, stopping the new one would not stop the one that was
- * started (C4).
+ * Returns whether the new values describe a different object, such as another systemd unit, file
+ * system or address. Stopping the resource with the new values would then not stop the object that
+ * was started (rule C4).
  */
 static bool is_different_resource(const struct key_values *from, const struct key_values *to)
 {
-	for_each_value(name, from) if (!is_method_key(name) &&
+	for_each_value(name, from) if (!is_resource_operation_key(name) &&
 				       strcmp(next_string(name), config_find_value(to, name)) !=
 					       0) return true;
 	return false;
@@ -162,7 +168,7 @@ enum config_resource_change config_classify_change(const struct config *from,
 	if (!config_get_item(from, CONFIG_RESOURCE, resource, &items[0]) ||
 	    !config_find_item(to, CONFIG_RESOURCE, &items[0], &items[1]))
 		return CONFIG_RESOURCE_REMOVED;
-	/* If we run out of memory, assume that it changed. */
+	/* If memory runs out, assume that the resource has changed. */
 	if (config_collect_values(from, CONFIG_RESOURCE, items[0].object, KEYS_NOT_LIVE, &a) < 0 ||
 	    config_collect_values(to, CONFIG_RESOURCE, items[1].object, KEYS_NOT_LIVE, &b) < 0)
 		return CONFIG_RESOURCE_CHANGED;
@@ -202,7 +208,10 @@ static int print_restart_key_changes(const struct config *from, const struct con
 	return 0;
 }
 
-/* Existing nodes must keep their IDs; new nodes are appended (docs/design/protocol.md, J1). */
+/*
+ * Returns whether every existing node keeps its ID, which is the case if new nodes are only
+ * appended (docs/design/protocol.md, J1).
+ */
 static bool are_node_ids_preserved(const struct config *from, const struct config *to)
 {
 	for (uint8_t n = 0; n < from->n_nodes; n++)
@@ -235,8 +244,9 @@ char *config_list_restart_reasons(const struct config *from, const struct config
 			"fencing of equal halves: a node now has fencing devices, or has none\n",
 			out);
 	/*
-	 * Where lease expiry does not confirm that a node is down, no node waits for a watchdog
-	 * (docs/design/protocol.md, J9).
+	 * A change in whether failover waits for watchdogs, or in how long it waits, requires a
+	 * restart. In a takeover mode in which lease expiry does not confirm that a node is down,
+	 * no node waits for a watchdog (docs/design/protocol.md, J9).
 	 */
 	if (!takeover && (config_relies_on_watchdogs(from) != config_relies_on_watchdogs(to) ||
 			  (config_relies_on_watchdogs(to) &&
@@ -261,8 +271,11 @@ char *config_list_restart_reasons(const struct config *from, const struct config
 
 /* ---- location of volume replicas ---- */
 
-/* The LVM volume group may simply have been renamed. */
-static bool exists_in_volume_group(const struct volume_config *volume, const char *group)
+/*
+ * Returns whether the logical volume behind `volume` exists in the LVM volume group `group`. It
+ * does if the volume group has merely been renamed.
+ */
+static bool volume_exists_in_lvm_group(const struct volume_config *volume, const char *group)
 {
 	char path[sizeof "/dev//hf-" + VOLUME_LVM_SIZE + 12];
 
@@ -281,7 +294,7 @@ void config_check_storage_change(const struct config *from, const struct config 
 		const struct volume_config *volume = &from->volumes[i];
 
 		if ((node != NODE_NONE && !memchr(volume->nodes, node, volume->n_nodes)) ||
-		    exists_in_volume_group(volume, is))
+		    volume_exists_in_lvm_group(volume, is))
 			continue;
 		config_report_error(
 			report, to->storage.line,
@@ -322,7 +335,8 @@ static int copy_local_field(const struct config_key *key, struct config *config,
 	char *const *theirs = config_get_field(key, (struct config *)(uintptr_t)local);
 	char *copy;
 
-	if (!key->type->free) { /* A number, which is not allocated. */
+	/* The field is a number, so there is no allocated string to duplicate. */
+	if (!key->type->free) {
 		bool same = memcmp(mine, theirs, key->type->width) == 0;
 
 		memcpy(mine, theirs, key->type->width);

@@ -8,7 +8,10 @@
 
 #include <string.h>
 
-/* Alternating NUL-terminated key names and printed values. An unset key has the value "". */
+/*
+ * The keys of one object with their printed values, stored as alternating NUL-terminated strings.
+ * An unset key has the value "".
+ */
 struct key_values {
 	char *text;
 	size_t size;
@@ -28,8 +31,8 @@ static inline const char *next_string(const char *text)
 /* Selects the keys to compare. */
 enum key_filter {
 	KEYS_ALL,
-	KEYS_NOT_LIVE,	   /* All except those that may change while a resource runs. */
-	KEYS_NEED_RESTART, /* Only those that a running process cannot change. */
+	KEYS_NOT_LIVE,	   /* All keys except those that may change while a resource runs. */
+	KEYS_NEED_RESTART, /* Only the keys whose change requires a restart of the daemon. */
 };
 
 #define for_each_value(name, values)                                                            \
@@ -39,19 +42,23 @@ enum key_filter {
 _must_check_ int config_collect_values(const struct config *config, enum config_section section,
 				       const void *object, enum key_filter filter,
 				       struct key_values *ret);
-/* Returns "" if the key is not set. */
+/* Returns the printed value of `key`, or "" if the key is not set. */
 const char *config_find_value(const struct key_values *values, const char *key);
 
 /*
- * An object with its name. `owner` is the group of a resource, the node of a fencing level, or
- * NULL.
+ * A configuration object together with its name. `owner` is the name of the group for a resource,
+ * the name of the node for a fencing level, and NULL for other objects.
  */
 struct config_item {
 	const char *name, *owner;
 	const void *object;
 };
 
-/* Return false if `i` is out of range, or if no object has the name and owner of `like`. */
+/*
+ * config_get_item() stores the i-th object of a section in *ret, and returns false if `i` is out of
+ * range. config_find_item() stores the object that has the name and owner of `like`, and returns
+ * false if there is none.
+ */
 bool config_get_item(const struct config *c, enum config_section section, size_t i,
 		     struct config_item *ret);
 bool config_find_item(const struct config *config, enum config_section section,

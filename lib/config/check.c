@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Validation across values: names and addresses must be unique, a majority must be possible, and
- * every takeover needs a mechanism that guarantees that the lost node has stopped (protocol.md Q1).
+ * Validation that involves more than one value: names and addresses must be unique, a majority must
+ * be possible, and every takeover needs a mechanism that guarantees that the lost node has stopped
+ * (protocol.md, rule Q1).
  */
 #include "lib/config/internal.h"
 #include "include/config_tiebreakers.h"
@@ -21,8 +22,8 @@
 /* ---- colocation ---- */
 
 /*
- * Marks `group` and, transitively, all groups that must be online on the same node before it can
- * start.
+ * Sets the entry in `colocated` for `group` and, transitively, for all groups that must be online
+ * on the same node before `group` can start.
  */
 static void collect_colocated_groups(const struct config *config, uint16_t group,
 				     bool colocated[GROUPS_MAX])
@@ -103,8 +104,8 @@ static void check_group_colocation(const struct config *config, uint16_t i,
 }
 
 /*
- * Clone instances also start on nodes where nothing else of the group runs, so a clone may depend
- * only on clones (rule G40).
+ * Checks that a clone depends only on other clones, because its instances also start on nodes where
+ * no other resource of the group runs (rule G40).
  */
 static void check_clone_dependencies(const struct config *config, uint16_t i,
 				     struct config_report *report)
@@ -173,7 +174,8 @@ static void check_monitor_final_action(const struct monitor_config *monitor,
  * A monitor that controls placement must also work on nodes where its group does not run (rules M8,
  * M9).
  */
-static void check_monitor_gate(const struct monitor_config *monitor, struct config_report *report)
+static void check_placement_monitor(const struct monitor_config *monitor,
+				    struct config_report *report)
 {
 	if (monitor->gate && (monitor->timing || monitor->type == MONITOR_FIP))
 		config_error(report, CONFIG_MONITOR, monitor,
@@ -195,7 +197,10 @@ static void check_monitor_watchdog(const struct config *config, uint16_t index,
 {
 	const struct monitor_config *monitor = &config->monitors[index];
 
-	/* The watchdog is fed once per interval, after a successful check. */
+	/*
+	 * The monitor feeds its watchdog only once per interval, after a successful check, so the
+	 * timeout must be longer than the interval.
+	 */
 	if (monitor->watchdog && monitor->timeout_us < monitor->interval_us + USEC_PER_SEC)
 		config_error(report, CONFIG_MONITOR, monitor,
 			     "watchdog = \"%.100s\" could reset a healthy node. Set timeout at "
@@ -225,7 +230,7 @@ static void check_monitor_settings(const struct config *config, uint16_t i,
 
 	check_monitor_nodes(config, monitor, report);
 	check_monitor_final_action(monitor, report);
-	check_monitor_gate(monitor, report);
+	check_placement_monitor(monitor, report);
 	check_monitor_watchdog(config, i, report);
 	if (monitor->http_status > 0 && monitor->http_status < 100)
 		config_error(report, CONFIG_MONITOR, monitor,
@@ -300,7 +305,8 @@ static void check_quorum_disk(const struct config *config, struct config_report 
 /* ---- arbiter (protocol.md, rule A1) ---- */
 
 /*
- * With more than two nodes or with fencing, the arbiter has no vote and only guides placement (rule
+ * Reports a configured arbiter that this cluster cannot use. With more than two nodes or with
+ * fencing, an arbiter is accepted, but it has no vote and only guides the placement of groups (rule
  * A23).
  */
 static void check_arbiter_applicable(const struct config *config, struct config_report *report)
@@ -323,8 +329,8 @@ static void check_arbiter_applicable(const struct config *config, struct config_
 }
 
 /*
- * Describes why the address cannot be an arbiter, or returns NULL if it can. The text, followed by
- * *name, completes a sentence.
+ * Returns a phrase that says why the address cannot be an arbiter, or NULL if the address is
+ * usable. The caller appends *name, the node or resource that has the address, to the phrase.
  */
 static const char *arbiter_address_problem(const struct config *config, const char *address,
 					   const char **name)
@@ -352,7 +358,10 @@ static const char *arbiter_address_problem(const struct config *config, const ch
 	return NULL;
 }
 
-/* Rule A20: the ping rate has a fixed limit, so a short timeout leaves room for few pings. */
+/*
+ * Warns if the heartbeat timeout is so short that only a few pings of the arbiter fit into it. The
+ * ping rate has a fixed upper limit (rule A20).
+ */
 static void check_arbiter_ping_rate(const struct config *config, struct config_report *report)
 {
 	if (!config_has_arbiter(config) || config->timing.timeout_us >= 3 * ARBITER_PING_GAP_US)
@@ -404,8 +413,8 @@ static void check_unique_names(const struct config *config, enum config_section 
 /* ---- nodes ---- */
 
 /*
- * Returns an earlier node that has the same address, or `node` itself if an earlier link has it, or
- * NULL.
+ * Returns the node that already uses the address of this link, or NULL if there is none. The result
+ * is either an earlier node or, if one of its earlier links has the address, `node` itself.
  */
 static const struct node_config *find_duplicate_link(const struct config *config,
 						     const struct node_config *node, uint8_t link)
@@ -490,7 +499,10 @@ static struct votes count_votes(const struct config *config)
 	return votes;
 }
 
-/* Returns true if one half can continue after an even split. */
+/*
+ * Returns whether a tie-breaker lets one half of the cluster continue after the votes have split
+ * evenly.
+ */
 static bool has_even_split_tiebreaker(const struct config *config)
 {
 	return config_fencing_breaks_tie(config) || config_has_quorum_disk(config);
@@ -515,7 +527,7 @@ static void check_quorum_votes(const struct config *config, struct config_report
 		return;
 	if (config->arbiters && config->takeover == TAKEOVER_LEASE &&
 	    config_count_nodes(config) == 2)
-		return; /* check_arbiter() reports any problem. */
+		return; /* For this kind of cluster, check_arbiter() reports any problems. */
 	if (votes.voters == 2 && config->takeover == TAKEOVER_FENCE &&
 	    config_relies_on_leases(config) && !has_even_split_tiebreaker(config))
 		config_report_error(
@@ -599,10 +611,10 @@ static void check_lease_enforcement(const struct config *config, uint16_t i,
 }
 
 /*
- * The exposed process of the API server has the operate permission, which must not lead to root
- * access.
+ * Checks that admin_group differs from the Unix groups with fewer permissions. The network-facing
+ * process of the API server has the operate permission, which must not give it root access.
  */
-static void check_access_groups(const struct config *config, struct config_report *report)
+static void check_admin_group_is_separate(const struct config *config, struct config_report *report)
 {
 	static const char *const keys[VARLINK_ACCESS_ADMIN] = {
 		[VARLINK_ACCESS_VIEW] = "view_group", [VARLINK_ACCESS_OPERATE] = "operate_group"};
@@ -634,7 +646,8 @@ void config_check_each_field(const struct config *config, enum config_section se
 		}
 }
 
-static void run_type_check(const struct config_slot *slot, struct config_report *report)
+static void validate_field_by_value_type(const struct config_slot *slot,
+					 struct config_report *report)
 {
 	if (slot->key->type->check)
 		slot->key->type->check(slot, report);
@@ -646,19 +659,22 @@ static void check_parsed_parts(const struct config *config, unsigned int parts,
 	if (parts & CHECK_CLUSTER) {
 		config_check_timing(config, report);
 		config_check_watchdog(config, report);
-		check_access_groups(config, report);
+		check_admin_group_is_separate(config, report);
 	}
 	if (parts & CHECK_NODES) {
 		check_unique_names(config, CONFIG_NODE, report);
 		check_unique_names(config, CONFIG_DEVICE, report);
-		config_check_each_field(config, CONFIG_DEVICE, run_type_check, report);
-		config_check_each_field(config, CONFIG_CLUSTER, run_type_check, report);
+		config_check_each_field(config, CONFIG_DEVICE, validate_field_by_value_type,
+					report);
+		config_check_each_field(config, CONFIG_CLUSTER, validate_field_by_value_type,
+					report);
 		check_all_nodes(config, report);
 		check_quorum_disk(config, report);
 	}
 	if (parts & CHECK_MONITORS) {
 		check_unique_names(config, CONFIG_MONITOR, report);
-		config_check_each_field(config, CONFIG_MONITOR, run_type_check, report);
+		config_check_each_field(config, CONFIG_MONITOR, validate_field_by_value_type,
+					report);
 		check_all_monitors(config, report);
 	}
 	if ((parts & CHECK_NODES) && (parts & CHECK_GROUPS)) {
@@ -675,7 +691,7 @@ static void check_parsed_parts(const struct config *config, unsigned int parts,
 	check_unique_names(config, CONFIG_VOLUME, report);
 	for (uint16_t i = 0; i < config->n_groups; i++)
 		check_lease_enforcement(config, i, report);
-	config_check_each_field(config, CONFIG_RESOURCE, run_type_check, report);
+	config_check_each_field(config, CONFIG_RESOURCE, validate_field_by_value_type, report);
 	for (uint16_t i = 0; i < config->n_resources; i++)
 		if (config->resources[i].type->check)
 			config->resources[i].type->check(config, i, report);

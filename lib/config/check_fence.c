@@ -20,8 +20,8 @@ static bool node_has_failover_groups(const struct config *config, uint8_t node)
 /* ---- devices ---- */
 
 /*
- * The metadata of these agents does not reveal that they only cut the network. Any value of
- * network_fencing enables it, even "0".
+ * Rejects fence agents that only cut off the network, which their metadata does not reveal. For
+ * fence_azure_arm, any value of network_fencing, even "0", selects that mode.
  */
 static void check_device_cuts_power(const struct fence_device_config *device,
 				    struct config_report *report)
@@ -55,7 +55,10 @@ static void check_scsi_cluster_name(const struct config *config,
 			     config->cluster_name);
 }
 
-/* Without one of these keys, fence_pve takes the name of the target for the Proxmox host. */
+/*
+ * Checks that a fence_pve device says which Proxmox host to use. Without one of these parameters,
+ * fence_pve assumes that the Proxmox host has the name of the node to be fenced.
+ */
 static void check_proxmox_host_set(const struct fence_device_config *device,
 				   struct config_report *report)
 {
@@ -81,12 +84,12 @@ static void check_fence_device(const struct config *config, uint8_t i, struct co
 	check_scsi_cluster_name(config, device, report);
 }
 
-/* ---- levels ---- */
+/* ---- fencing levels ---- */
 
-/* The machine or outlet that one device of a level acts on. */
+/* The machine or power outlet on which one device of a fencing level acts. */
 struct target {
 	const struct fence_device_config *device;
-	const char *plug, *address, *port; /* NULL if not set. */
+	const char *plug, *address, *port; /* Each is NULL if the parameter is not set. */
 };
 
 static const char *first_set_parameter(const struct fence_device_config *device,
@@ -120,7 +123,10 @@ static bool strings_equal(const char *a, const char *b)
 	return strcmp(a ? a : "", b ? b : "") == 0;
 }
 
-/* "/redfish/v1/Systems/1/" and "/redfish/v1/Systems/1" are the same. */
+/*
+ * Compares two paths and ignores a trailing slash, so that "/redfish/v1/Systems/1/" equals
+ * "/redfish/v1/Systems/1".
+ */
 static bool paths_equal(const char *a, const char *b)
 {
 	size_t n = strlen(a), k = strlen(b);
@@ -131,8 +137,9 @@ static bool paths_equal(const char *a, const char *b)
 }
 
 /*
- * Returns true if both devices select a machine behind their address, and the selections differ. If
- * only one selects a machine, the other agent's default could be the same machine.
+ * Returns whether both fence devices have a parameter that selects one of several machines behind
+ * their address, and the two values differ. If only one device has the parameter, the default of
+ * the other could be the same machine, so the result is false.
  */
 static bool selects_different_machines(const struct target *a, const struct target *b)
 {
@@ -155,7 +162,7 @@ static bool selects_different_machines(const struct target *a, const struct targ
 	return false;
 }
 
-/* Returns true if an action on one target certainly affects the other. */
+/* Returns whether fencing one of the two targets would certainly affect the other as well. */
 static bool is_same_fence_target(const struct target *a, const struct target *b)
 {
 	if (!strings_equal(a->plug, b->plug))
@@ -174,8 +181,8 @@ struct node_target {
 	struct target target;
 };
 
-static void check_target_not_shared(const struct node_target *a, const struct node_target *b,
-				    struct config_report *report)
+static void check_fence_target_not_shared(const struct node_target *a, const struct node_target *b,
+					  struct config_report *report)
 {
 	const struct fence_device_config *da = a->target.device, *db = b->target.device;
 
@@ -202,8 +209,8 @@ static void check_target_not_shared(const struct node_target *a, const struct no
 								  : "plug");
 }
 
-static void check_levels_disjoint(const struct config *config, const struct node_target *a,
-				  const struct node_target *b, struct config_report *report)
+static void check_levels_share_no_outlet(const struct config *config, const struct node_target *a,
+					 const struct node_target *b, struct config_report *report)
 {
 	struct fence_outlet of_a[FENCE_LEVEL_DEVICES_MAX], of_b[FENCE_LEVEL_DEVICES_MAX];
 	uint8_t n_a = config_list_fence_outlets(config, a->level, of_a);
@@ -215,7 +222,7 @@ static void check_levels_disjoint(const struct config *config, const struct node
 
 			x.target = resolve_outlet_target(&of_a[i]);
 			y.target = resolve_outlet_target(&of_b[k]);
-			check_target_not_shared(&x, &y, report);
+			check_fence_target_not_shared(&x, &y, report);
 		}
 }
 
@@ -224,7 +231,7 @@ static void check_nodes_fenced_separately(const struct config *config, const str
 {
 	for (uint8_t i = 0; i < a->n_fence_levels; i++)
 		for (uint8_t k = 0; k < b->n_fence_levels; k++)
-			check_levels_disjoint(
+			check_levels_share_no_outlet(
 				config, &(struct node_target){a, &a->fence[i], {NULL}},
 				&(struct node_target){b, &b->fence[k], {NULL}}, report);
 }

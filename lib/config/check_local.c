@@ -41,7 +41,10 @@ static int try_load_bpf_program(void)
 	long fd;
 
 	if (geteuid() != 0)
-		/* Unprivileged users are always refused, which says nothing about the agent. */
+		/*
+		 * The kernel always refuses unprivileged users, so the test would not show whether
+		 * the daemon can load programs.
+		 */
 		return 0;
 	fd = syscall(SYS_bpf, BPF_PROG_LOAD, &attr, sizeof attr);
 	if (fd < 0)
@@ -80,7 +83,10 @@ void config_check_quorum_device(const struct config *config, struct config_repor
 
 /* ---- reachability of the arbiters; these checks block ---- */
 
-/* Together with a running holdfastd, the node sends fewer than 50 pings a second (rule A20). */
+/*
+ * The time between two pings of this check. It keeps the node below 50 pings per second even if
+ * holdfastd is pinging at the same time (rule A20).
+ */
 #define CHECK_PING_GAP_MS 70
 
 static bool is_local_address(const struct sockaddr_storage *to)
@@ -138,8 +144,11 @@ void config_ping_arbiters(const struct config *config, bool must_answer,
 				    "the address in arbiter");
 }
 
-/* If this machine lacks the interface, assume that it supports neighbour discovery on the nodes. */
-static bool can_probe_fip(const struct ifaddrs *all, const struct net_fip_config *fip)
+/*
+ * Returns whether the interface of the floating IP supports ARP or neighbour discovery. If this
+ * machine lacks the interface, assume that the interface on the nodes does.
+ */
+static bool fip_interface_has_arp_or_nd(const struct ifaddrs *all, const struct net_fip_config *fip)
 {
 	for (const struct ifaddrs *i = all; i; i = i->ifa_next)
 		if (strcmp(i->ifa_name, fip->interface) == 0)
@@ -161,7 +170,7 @@ void config_check_fips_probeable(const struct config *config, struct config_repo
 			if (config->resources[i].group != g || !config->resources[i].fip)
 				continue;
 			last = &config->resources[i];
-			any |= can_probe_fip(all, last->fip);
+			any |= fip_interface_has_arp_or_nd(all, last->fip);
 		}
 		if (last && !any)
 			config_report_error(
@@ -177,7 +186,11 @@ void config_check_fips_probeable(const struct config *config, struct config_repo
 
 /* ---- files named in the configuration ---- */
 
-/* The key's related field, if any, names the user that runs the command; the default is root. */
+/*
+ * Warns if a configured command is not executable, or if it runs as root from a path with unsafe
+ * permissions. The key's auxiliary field, if any, names the user that runs the command; the default
+ * is root.
+ */
 static void check_command_executable(const struct config_slot *slot, struct config_report *report)
 {
 	char *const *argv = *(char ***)slot->field;
@@ -267,8 +280,8 @@ static void check_field_on_machine(const struct config_slot *slot, struct config
 }
 
 /*
- * This is only a warning, because no service depends on these scripts. They are rejected when they
- * are run.
+ * Warns if the script directory has unsafe permissions. This is not an error, because no service
+ * depends on the scripts, and an attempt to run one of them is rejected anyway.
  */
 static void check_script_dir_perms(const struct config *config, struct config_report *report)
 {

@@ -16,7 +16,7 @@ static bool groups_can_share_node(const struct config *config, uint16_t a, uint1
 }
 
 /* Returns true if `group` runs only where `other` runs, and stops before it (rule G21). */
-static bool group_follows_group(const struct config *config, uint16_t group, uint16_t other)
+static bool group_runs_only_with_group(const struct config *config, uint16_t group, uint16_t other)
 {
 	bool colocated[GROUPS_MAX] = {false}, again = true;
 
@@ -37,8 +37,8 @@ static bool group_follows_group(const struct config *config, uint16_t group, uin
 	return colocated[other];
 }
 
-static void check_mount_pair(const struct config *config, const struct config_mounts *m,
-			     uint16_t inner, uint16_t outer, struct config_report *report)
+static void check_mount_point_conflict(const struct config *config, const struct config_mounts *m,
+				       uint16_t inner, uint16_t outer, struct config_report *report)
 {
 	const struct resource_config *r = &config->resources[inner];
 	const struct resource_config *outer_resource = &config->resources[outer];
@@ -56,7 +56,7 @@ static void check_mount_pair(const struct config *config, const struct config_mo
 			     "another one, or keep the groups on different nodes (exclusions)",
 			     outer_resource->name, config->groups[outer_resource->group].name);
 	if (config_path_is_inside(m->path[inner], m->path[outer]) &&
-	    !group_follows_group(config, r->group, outer_resource->group))
+	    !group_runs_only_with_group(config, r->group, outer_resource->group))
 		config_error(
 			report, CONFIG_RESOURCE, r,
 			"%.100s is on the file system of group \"%s\" (resource \"%s\"), which "
@@ -73,5 +73,5 @@ void config_check_mounts(const struct config *config, struct config_report *repo
 	for (uint16_t i = 0; m && i < config->n_resources; i++)
 		for (uint16_t k = 0; m->path[i] && k < config->n_resources; k++)
 			if (k != i && m->path[k])
-				check_mount_pair(config, m, i, k, report);
+				check_mount_point_conflict(config, m, i, k, report);
 }

@@ -10,7 +10,10 @@
 /* ---- heartbeats and leases ---- */
 
 struct bound {
-	const char *key, *other; /* The limit is derived from the key `other`. */
+	/*
+	 * `key` is the key being checked, and `other` is the key from which its limit is derived.
+	 */
+	const char *key, *other;
 	uint64_t value, limit, other_value;
 	bool is_upper;
 	const char *reason;
@@ -34,7 +37,8 @@ static void check_timing_bound(const struct config *config, const struct bound *
 		bound->other, format_duration(other, bound->other_value), bound->reason);
 }
 
-static void check_late_warning(const struct config *config, struct config_report *report)
+static void check_late_heartbeat_threshold(const struct config *config,
+					   struct config_report *report)
 {
 	const struct timing_config *t = &config->timing;
 	uint64_t minimum = t->interval_us * 100 / t->timeout_us + 1;
@@ -78,7 +82,7 @@ void config_check_timing(const struct config *config, struct config_report *repo
 
 	for (size_t i = 0; i < sizeof bounds / sizeof *bounds; i++)
 		check_timing_bound(config, &bounds[i], report);
-	check_late_warning(config, report);
+	check_late_heartbeat_threshold(config, report);
 }
 
 /* ---- the watchdog ---- */

@@ -8,7 +8,10 @@
 
 #include <string.h>
 
-/* The ID must have been assigned, and must not map to the TCP port of another volume. */
+/*
+ * Checks that the volume's ID has been allocated (it is at most last_id), and that it does not map
+ * to the TCP port of another volume.
+ */
 static void check_volume_id(const struct config *config, const struct volume_config *volume,
 			    struct config_report *report)
 {
@@ -54,8 +57,8 @@ static void check_site_replication(const struct config *config, const struct pai
 }
 
 /*
- * The record of which replica is in sync must never diverge, which an arbiter cannot guarantee
- * (rule U11).
+ * Rejects replicated volumes in a cluster that uses an arbiter. The nodes must never disagree about
+ * which replica is in sync, and an arbiter cannot guarantee that (rule U11).
  */
 static void check_no_arbiter_with_volumes(const struct config *config, struct config_report *report)
 {
@@ -68,7 +71,10 @@ static void check_no_arbiter_with_volumes(const struct config *config, struct co
 			config->n_volumes ? "volume" : "database");
 }
 
-/* At least one node must be able to run the group and have a replica of the volume. */
+/*
+ * Checks that at least one node can both run the resource's group and access a local replica of its
+ * volume.
+ */
 static void check_group_has_replica_node(const struct config *config,
 					 const struct resource_config *r,
 					 struct config_report *report)

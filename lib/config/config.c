@@ -31,7 +31,11 @@ struct config *config_free(struct config *config)
 		     i++)
 			free_object_fields(CONFIG_LEVEL, object);
 	for (enum config_section s = CONFIG_FILE; s < CONFIG_SECTION_COUNT_; s++)
-		if (!config_section_is_list(s)) /* The section may have been parsed only in part. */
+		/*
+		 * Free the fields unconditionally, because the section may have been parsed only in
+		 * part.
+		 */
+		if (!config_section_is_list(s))
 			free_object_fields(s, config);
 		else
 			for (size_t i = 0;
@@ -63,10 +67,11 @@ static void set_default_u32(uint32_t *field, uint32_t v)
 }
 
 /*
- * The default is short (250 ms) if a needless failover is cheap and only our BPF programs have to
- * respond in time: floating IPs only, with quorum by majority. Otherwise it is 1 s, because
- * starting programs or fencing takes seconds anyway, and a large cluster would send too many
- * heartbeats. Individually configured times also assume 1 s.
+ * Returns the default detection time. It is 250 ms for a small cluster that runs only floating IPs
+ * and has quorum by majority, because a needless failover is cheap there and only the BPF programs
+ * have to respond in time. Otherwise it is 1 s, because starting services or fencing takes seconds
+ * anyway, and a large cluster would send too many heartbeats. It is also 1 s if the file sets the
+ * interval, timeout or lease explicitly.
  */
 static uint64_t default_detection_us(const struct config *config)
 {
@@ -85,8 +90,8 @@ static uint64_t default_detection_us(const struct config *config)
 }
 
 /*
- * A few heartbeats per timeout are enough, because a missing one is requested again immediately
- * (protocol.md, D6).
+ * Returns the default heartbeat interval. A few heartbeats per timeout are enough, because a node
+ * immediately asks its peer for a heartbeat that is overdue (protocol.md, D6).
  */
 static uint64_t default_interval_us(uint64_t detection_us)
 {
@@ -103,9 +108,9 @@ void config_derive_timing(struct timing_config *t)
 	set_default_u64(&t->timeout_us, d);
 	set_default_u64(&t->stall_timeout_us, MAX(SECONDS(5), t->timeout_us));
 	/*
-	 * The lease is longer than the failure timeout, so that a node with late heartbeats hits
-	 * failure detection before its lease expires. It is only slightly longer, because a
-	 * takeover waits for it.
+	 * The lease is longer than the heartbeat timeout, so that a node whose heartbeats are late
+	 * is detected as failed before its lease expires. It is only slightly longer, because a
+	 * takeover has to wait for the lease to expire.
 	 */
 	set_default_u64(&t->lease_us, d + MAX(t->interval_us, d / 5));
 	set_default_u64(&t->lease_margin_us, MAX(MS(2), t->lease_us / 20));

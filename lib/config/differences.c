@@ -9,7 +9,10 @@ struct report {
 	size_t n, dropped;
 };
 
-/* Starts a line about an object. Returns false if the line limit has been reached. */
+/*
+ * Prints the beginning of a line that describes a difference in an object. Returns false, and
+ * prints nothing, if the maximum number of lines has been reached.
+ */
 static bool start_difference_line(struct report *report, enum config_section section,
 				  const struct config_item *item)
 {

@@ -25,8 +25,8 @@ static bool token_is_name(const char *at, const char *word)
 }
 
 /*
- * Compares the string token from `at` to `end` with `text`. A token that is concatenated with a
- * following string does not match.
+ * Returns whether the quoted string token from `at` to `end` equals `text`. A token that is
+ * concatenated with a following string does not match.
  */
 static bool token_is_string(const char *at, const char *end, const char *text)
 {
@@ -37,14 +37,19 @@ static bool token_is_string(const char *at, const char *end, const char *text)
 }
 
 struct entry {
-	const char *begin, *end; /* The extent including the braces; NULL if there is no entry. */
+	/*
+	 * The start and end of the list entry in the text, including its braces. Both are NULL if
+	 * there is no entry.
+	 */
+	const char *begin, *end;
 };
 
 struct scan {
-	const char *list;      /* "nodes" or "groups" */
-	const char *open;      /* The opening bracket of the list. */
-	const char *name;      /* The entry to find; NULL for the last one. */
-	const char *last_name; /* The most recent name token; "" after its value. */
+	const char *list; /* The name of the list to search: "nodes" or "groups". */
+	const char *open; /* The opening bracket of the list. */
+	const char *name; /* The name of the entry to find, or NULL to find the last entry. */
+	/* The most recently scanned key name, or "" once its string value has been scanned. */
+	const char *last_name;
 	int depth;
 	bool inside;  /* The scan is inside the list. */
 	bool matches; /* The current entry is the one to find. */
@@ -92,7 +97,10 @@ static struct scan scan_list_for_entry(const char *text, const char *list, const
 	return s;
 }
 
-/* Also finds nothing if the list is in an included file. */
+/*
+ * Returns the entry of the node `name`, or the last entry if `name` is NULL. The result is empty if
+ * there is no such entry, or if the list of nodes is in an included file.
+ */
 static struct entry find_node_entry(const char *text, const char *name)
 {
 	struct scan s = scan_list_for_entry(text, "nodes", name);
@@ -139,7 +147,11 @@ char *config_text_add_group(const char *text, const char *entry)
 		return NULL;
 	if (s.closed)
 		at = s.found.end ? s.found.end : s.open + 1;
-	else /* There is no list yet, so create it before the managed part. */
+	/*
+	 * There is no list of groups yet, so create one before the part of the file that Holdfast
+	 * writes itself.
+	 */
+	else
 		at = text + strlen(text) - strlen(managed);
 	if (asprintf(&more, "%s\n\t%s%s",
 		     !s.closed	   ? "\ngroups = ("

@@ -12,12 +12,16 @@
 #include <string.h>
 #include <sys/param.h>
 
-/* A changed heartbeat is sent immediately, so a view change takes a few one-way trips on a LAN. */
+/*
+ * The typical duration of a view change. A node sends a heartbeat as soon as its state changes, so
+ * a view change takes only a few one-way trips on a LAN.
+ */
 #define VIEW_TYPICAL_US (2 * USEC_PER_MSEC)
 
 /*
- * `after` counts from the last heartbeat received, which was sent up to one interval before the
- * failure.
+ * Returns the best, typical and worst time from a node's failure until a timer of length `after`
+ * expires. The timer starts at the last heartbeat received, which was sent up to one interval
+ * before the failure.
  */
 static struct config_span span_after_last_heartbeat(uint64_t after, uint64_t interval)
 {
@@ -28,11 +32,17 @@ static struct config_span span_after_last_heartbeat(uint64_t after, uint64_t int
 	};
 }
 
-/* A BMC or PDU needs a few seconds. The status shows how long the last fencing took. */
+/*
+ * Estimates of how long fencing takes: a BMC or PDU needs a few seconds. The cluster status shows
+ * how long the last fencing actually took.
+ */
 #define FENCE_BEST_US	 (1 * USEC_PER_SEC)
 #define FENCE_TYPICAL_US (5 * USEC_PER_SEC)
 
-/* Uses the node that takes longest to fence (rules X7 and X10). */
+/*
+ * Computes how long it takes until a failed node has been fenced, assuming the node that is slowest
+ * to fence (rules X7 and X10).
+ */
 static void compute_fence_times(const struct config *config, struct config_failover_times *times)
 {
 	bool tie = config_fencing_breaks_tie(config) && config_is_even_split_possible(config);
@@ -55,26 +65,36 @@ static void compute_fence_times(const struct config *config, struct config_failo
 	fenced->best_us += first < FENCE_BEST_US ? first : FENCE_BEST_US;
 	fenced->typical_us += first < FENCE_TYPICAL_US ? first : FENCE_TYPICAL_US;
 	if (tie) {
-		/* The lost node is usually the one that runs more groups. */
+		/*
+		 * The priority delay normally applies, because the failed node is usually the one
+		 * that runs more groups.
+		 */
 		fenced->typical_us += config->fencing.priority_us;
 		fenced->worst_us += config->fencing.priority_us + delay;
 	}
 	times->last_level = *fenced;
-	/* A level that does not respond uses up its whole timeout. */
+	/*
+	 * Each fencing level that does not respond uses up its whole timeout before the next one is
+	 * tried.
+	 */
 	times->last_level.typical_us += before;
 	times->last_level.worst_us += last;
 	fenced->worst_us += first;
 }
 
 /*
- * Acquiring the disk lock takes two I/O cycles, and may first have to wait for one. Each can take
- * as long as the interval between cycles.
+ * Estimates for the lock on the quorum disk. Acquiring the lock takes two rounds of disk I/O, and
+ * may first have to wait for a round that is in progress. In the worst case, each round takes as
+ * long as the interval between rounds.
  */
 #define ROUND_TYPICAL_US    (10 * USEC_PER_MSEC)
 #define CLAIM_ROUNDS	    3
 #define LOCK_TIMEOUT_ROUNDS 5
 
-/* Returns true if losing one node can leave exactly half of the votes, so that the disk decides. */
+/*
+ * Returns whether losing one node can leave exactly half of the votes, so that the quorum disk
+ * decides whether the remaining nodes continue.
+ */
 static bool qdisk_breaks_tie(const struct config *config)
 {
 	uint32_t total = 0, most = 0;
@@ -87,8 +107,8 @@ static bool qdisk_breaks_tie(const struct config *config)
 }
 
 /*
- * The node that did not run the groups waits briefly before it claims the disk
- * (docs/design/disk.md, B10a).
+ * Adds the delays caused by the quorum disk. The node that did not run the groups waits briefly
+ * before it claims the disk lock (docs/design/disk.md, B10a).
  */
 static void compute_qdisk_times(const struct config *config, struct config_failover_times *times)
 {
@@ -98,7 +118,7 @@ static void compute_qdisk_times(const struct config *config, struct config_failo
 
 	times->view.typical_us += 2 * t->interval_us + 2 * ROUND_TYPICAL_US;
 	times->view.worst_us += 2 * t->interval_us + claim;
-	/* B6, 1 */
+	/* The wait for another node's disk lock to expire (rule B6, item 1). */
 	times->disk_lock_wait_us = hold + hold * t->drift_ppm / 1000000 + t->lease_margin_us;
 	times->solo_start_us =
 		MAX(t->startup_wait_us, times->disk_lock_wait_us + t->timeout_us + claim) +
@@ -118,8 +138,13 @@ static bool all_groups_have_fip(const struct config *config)
 	return true;
 }
 
-/* Rules A5, A6: `rounds` probe rounds, of which the last one is the claim, and at least a lease. */
-static uint64_t probe_duration_us(const struct timing_config *t, uint64_t lease, uint64_t rounds)
+/*
+ * Returns how long a node probes for a floating IP before it takes the address over (rules A5, A6).
+ * Probing lasts for `rounds` rounds, of which the last one claims the address, and for at least the
+ * length of a lease.
+ */
+static uint64_t fip_probing_duration_us(const struct timing_config *t, uint64_t lease,
+					uint64_t rounds)
 {
 	uint64_t round = pair_probe_interval_us(t->timeout_us), claim = MAX(round, t->interval_us);
 	uint64_t before = lease > claim ? (lease - claim + round - 1) / round : 0;
@@ -128,14 +153,15 @@ static uint64_t probe_duration_us(const struct timing_config *t, uint64_t lease,
 }
 
 /*
- * Probing starts with the first overdue heartbeat (rule A9). In the worst case only the other node
- * notices the loss, and reports it one timeout later.
+ * Computes the takeover times of a two-node cluster with an arbiter. Probing for the floating IPs
+ * starts when the first heartbeat is overdue (rule A9). In the worst case, only the peer notices
+ * the loss of heartbeats, and reports it one timeout later.
  */
 static void compute_arbiter_times(const struct config *config, uint64_t lease,
 				  struct config_failover_times *times)
 {
 	const struct timing_config *t = &config->timing;
-	uint64_t probing = probe_duration_us(t, lease, PAIR_ROUNDS_CLEAN);
+	uint64_t probing = fip_probing_duration_us(t, lease, PAIR_ROUNDS_CLEAN);
 	uint64_t sweep = MAX(PAIR_ROUNDS_CLEAN, PAIR_ROUNDS_A_GROUP * config->n_groups);
 	uint64_t noticed = all_groups_have_fip(config) ? 0 : t->timeout_us; /* rule A5 */
 
@@ -143,7 +169,7 @@ static void compute_arbiter_times(const struct config *config, uint64_t lease,
 	times->lease.typical_us = noticed + probing + t->interval_us * 3 / 4;
 	times->lease.worst_us = t->timeout_us + probing + 2 * t->interval_us;
 	times->solo_start_us = t->startup_wait_us + t->timeout_us +
-			       probe_duration_us(t, lease, sweep) + 3 * t->interval_us;
+			       fip_probing_duration_us(t, lease, sweep) + 3 * t->interval_us;
 }
 
 void config_compute_failover_times(const struct config *config, struct config_failover_times *ret)
@@ -153,11 +179,13 @@ void config_compute_failover_times(const struct config *config, struct config_fa
 	struct config_failover_times times = {0};
 
 	times.detection = span_after_last_heartbeat(t->timeout_us, t->interval_us);
-	/* The previous check may have run just before the timeout. */
+	/*
+	 * In the worst case, the periodic check for timeouts ran just before the timeout expired.
+	 */
 	times.detection.worst_us += t->interval_us;
 	times.view = times.detection;
 	times.view.typical_us += VIEW_TYPICAL_US;
-	/* The proposal and the acceptance are each lost once. */
+	/* The worst case assumes that the view proposal and its acceptance are each lost once. */
 	times.view.worst_us += 2 * t->interval_us;
 	if (qdisk_breaks_tie(config))
 		compute_qdisk_times(config, &times);
@@ -166,7 +194,10 @@ void config_compute_failover_times(const struct config *config, struct config_fa
 		compute_arbiter_times(config, lease, &times);
 	times.takeover.best_us = MAX(times.view.best_us, times.lease.best_us);
 	times.takeover.typical_us = MAX(times.view.typical_us, times.lease.typical_us);
-	/* The assignment to the new owner is lost once. */
+	/*
+	 * The worst case assumes that the heartbeat that assigns the group to its new owner is lost
+	 * once.
+	 */
 	times.takeover.worst_us = MAX(times.view.worst_us, times.lease.worst_us) + t->interval_us;
 	if (config->takeover == TAKEOVER_FENCE) {
 		compute_fence_times(config, &times);
@@ -178,7 +209,8 @@ void config_compute_failover_times(const struct config *config, struct config_fa
 
 uint64_t config_group_max_start_us(const struct config *config, uint16_t group, bool *ret_programs)
 {
-	uint64_t end[RESOURCES_MAX] = {0}, last = 0; /* dependencies have lower indexes */
+	/* One pass is enough, because a resource's dependencies have lower indexes. */
+	uint64_t end[RESOURCES_MAX] = {0}, last = 0;
 
 	*ret_programs = false;
 	for (uint16_t i = 0; i < config->n_resources; i++) {
@@ -203,7 +235,7 @@ static void print_ms(uint64_t us, FILE *out)
 	(void)fprintf(out, " %9" PRIu64 ".%" PRIu64, tenths / 10, tenths % 10);
 }
 
-static void print_span_columns(const char *label, const struct config_span *span, FILE *out)
+static void print_best_typical_worst(const char *label, const struct config_span *span, FILE *out)
 {
 	(void)fprintf(out, "  %-46s", label);
 	print_ms(span->best_us, out);
@@ -211,9 +243,10 @@ static void print_span_columns(const char *label, const struct config_span *span
 	print_ms(span->worst_us, out);
 }
 
-static void print_span_line(const char *label, const struct config_span *span, FILE *out)
+static void print_best_typical_worst_line(const char *label, const struct config_span *span,
+					  FILE *out)
 {
-	print_span_columns(label, span, out);
+	print_best_typical_worst(label, span, out);
 	(void)fputc('\n', out);
 }
 
@@ -226,19 +259,20 @@ static void print_node_failure_times(const struct config *config,
 		      "typical", "worst");
 	(void)snprintf(label, sizeof label, "other nodes notice it (timeout %s)",
 		       format_duration(text, config->timing.timeout_us));
-	print_span_line(label, &times->detection, out);
-	print_span_line("they have formed a cluster without it", &times->view, out);
+	print_best_typical_worst_line(label, &times->detection, out);
+	print_best_typical_worst_line("they have formed a cluster without it", &times->view, out);
 	if (config->takeover == TAKEOVER_FENCE) {
-		print_span_line("its first fencing level has confirmed it off", &times->fenced,
-				out);
-		print_span_line("or its last level, if all others fail", &times->last_level, out);
+		print_best_typical_worst_line("its first fencing level has confirmed it off",
+					      &times->fenced, out);
+		print_best_typical_worst_line("or its last level, if all others fail",
+					      &times->last_level, out);
 	} else {
-		print_span_line(config_has_arbiter(config)
-					? "probes for its IPs have gone unanswered"
-					: "its lease has expired",
-				&times->lease, out);
+		print_best_typical_worst_line(config_has_arbiter(config)
+						      ? "probes for its IPs have gone unanswered"
+						      : "its lease has expired",
+					      &times->lease, out);
 	}
-	print_span_line("its groups start on other nodes", &times->takeover, out);
+	print_best_typical_worst_line("its groups start on other nodes", &times->takeover, out);
 	if (config->takeover == TAKEOVER_FENCE)
 		(void)fprintf(
 			out,
@@ -258,7 +292,7 @@ static void print_group_downtime(const struct config *config, uint16_t i,
 		(void)fprintf(out, "  %-46s no other node can run this group\n", group->name);
 		return;
 	}
-	print_span_columns(group->name, &times->takeover, out);
+	print_best_typical_worst(group->name, &times->takeover, out);
 	if (programs)
 		(void)fprintf(out, "  + start of its programs, at most %s",
 			      format_duration(text, limit));
@@ -272,7 +306,10 @@ static void print_group_names(const struct config *config, const uint16_t *group
 		(void)fprintf(out, "%s %s", k ? "," : "", config->groups[groups[k]].name);
 }
 
-/* Waits for other groups add to these times, because rule G13 also applies to failovers. */
+/*
+ * Prints which groups wait for other groups before they start. These waits add to the failover
+ * times, because start ordering (rule G13) also applies to failovers.
+ */
 static void print_start_waits(const struct config *config, FILE *out)
 {
 	const struct group_config *group;

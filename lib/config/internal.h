@@ -3,9 +3,10 @@
 #define HF_LIB_CONFIG_INTERNAL_H
 
 /*
- * Internal interfaces of the configuration code. A text passes through these stages: pre-check
- * (lib/util/conftext.h), libconfig, parsing by the key tables and sorting of resources, derivation
- * of defaults, validation, printing and hashing. holdfastd skips the pre-check and the validation
+ * Internal interfaces of the configuration code. The text of a configuration file passes through
+ * these stages, in order: the syntax pre-check (lib/util/conftext.h); libconfig; parsing according
+ * to the key tables; sorting of resources; derivation of defaults; validation; and finally
+ * printing, from which the hashes are computed. holdfastd skips the pre-check and the validation
  * (include/config_values.h).
  */
 
@@ -53,7 +54,10 @@ extern const struct config_type config_type_quorum_loss, config_type_start_final
 	config_type_stop_final, config_type_monitor_final;
 extern const struct config_type config_type_fence_action, config_type_fence_agent,
 	config_type_fence_parameters, config_type_fence_secrets, config_type_uses;
-/* References to other objects, stored as an array of indexes with a count, or as a bit set. */
+/*
+ * Value types for keys that name other objects. The references are stored either as an array of
+ * indexes with a count, or as a bit set.
+ */
 extern const struct config_type config_type_members, config_type_groups, config_type_depends,
 	config_type_node_mask, config_type_group_bits, config_type_target, config_type_recovery,
 	config_type_watched;
@@ -61,7 +65,10 @@ extern const struct config_type config_type_members, config_type_groups, config_
 /* ---- objects and their keys ---- */
 
 bool config_section_is_list(enum config_section section);
-/* Appends an object to a list and returns it. The list must not be full. */
+/*
+ * Appends an object to the list of `section` in `parent`, and returns the new object. The list must
+ * not be full.
+ */
 void *config_object_add(void *parent, enum config_section section);
 void config_set_line(enum config_section section, void *object, unsigned int line);
 
@@ -78,11 +85,13 @@ extern const struct config_monitor_type config_monitor_types[MONITOR_TYPE_COUNT_
 /* A key table: either the common keys of a section, or the keys of one type within it. */
 struct config_keys {
 	enum config_section section;
-	const char *location; /* Describes the position in the file, for messages. */
-	const char *type;     /* NULL for the common keys. */
+	/* Describes, for error messages, where in the file these keys belong. */
+	const char *location;
+	/* The name of the resource or monitor type, or NULL for the common keys of the section. */
+	const char *type;
 	const struct config_key *keys;
 };
-/* Returns the i-th key table, or false if `i` is out of range. */
+/* Stores the i-th key table in *ret. Returns false if `i` is out of range. */
 bool config_get_key_table(size_t i, struct config_keys *ret);
 /*
  * Iterates over the keys of an object: first those of its section, then those of its type. Pass
@@ -97,9 +106,15 @@ const struct config_key *config_key_find(enum config_section section, const void
 void *config_get_field(const struct config_key *key, void *object);
 struct config_slot config_make_slot(const struct config *config, enum config_section section,
 				    const struct config_key *key, const void *object);
-/* The line of a key of `cluster`; 0: not set there. */
+/*
+ * Returns the number of the line that sets the key `name` in the `cluster` section, or 0 if the
+ * file does not set that key.
+ */
 unsigned int config_cluster_key_line(const struct config *config, const char *name);
-/* Produces a hint for the error message about an unknown key. */
+/*
+ * A config_key_guess function writes a hint of at most this many bytes, which is added to the error
+ * message about an unknown key.
+ */
 #define CONFIG_HINT_SIZE 100
 typedef void config_key_guess(enum config_section section, const void *object, const char *name,
 			      char ret[CONFIG_HINT_SIZE]);
@@ -109,14 +124,23 @@ void config_print_key(const struct config_printer *printer, const struct config_
 
 /* ---- loading stages ---- */
 
-/* Hooks that are used only for text that has not been validated yet. */
+/*
+ * Callbacks that validate a configuration while it is loaded. They are not used for text that has
+ * already been validated.
+ */
 struct config_checker {
 	config_key_guess *guess_key;
-	/* `parts` are the parts of the configuration that were parsed without errors. */
+	/*
+	 * Validates the configuration. `parts` is the mask (CHECK_...) of the parts that were
+	 * parsed without errors.
+	 */
 	void (*check)(const struct config *config, unsigned int parts,
 		      struct config_report *report);
 };
-/* Runs all stages from libconfig on. `checker` may be NULL. Returns like config_load_text(). */
+/*
+ * Builds a configuration from `text` by running all loading stages except the syntax pre-check.
+ * `checker` may be NULL to skip validation. The return values are those of config_load_text().
+ */
 _must_check_ int config_build_from_text(const char *text, const struct config_checker *checker,
 					struct config **ret, struct config_report *report);
 /*
@@ -132,13 +156,22 @@ _must_check_ int config_parse(const char *text, const struct config_checker *che
  */
 bool config_check_cycle(const struct config *config, enum config_section section, const char *key,
 			struct config_report *report);
-/* Sorts the resources of each group, dependencies first, else in the order of the file. */
+/*
+ * Sorts the resources of each group so that every resource follows its dependencies. Otherwise the
+ * order of the file is kept.
+ */
 void config_sort_resources(struct config *config, struct config_report *report);
 /* Fills in config->databases. Call it after the resources have been sorted. */
 void config_collect_databases(struct config *config, struct config_report *report);
-/* Derives the times that the file does not set from timing.detection_us. Pure. */
+/*
+ * Derives from timing.detection_us a default for each timing value that the file does not set. The
+ * function has no other effects.
+ */
 void config_derive_timing(struct timing_config *timing);
-/* Fills hash, safety_hash and objects_hash. 0 or -ENOMEM. */
+/*
+ * Computes the fields `hash`, `safety_hash` and `objects_hash` of the configuration. Returns 0 or
+ * -ENOMEM.
+ */
 _must_check_ int config_compute_hashes(struct config *config);
 
 #define CHECK_CLUSTER  1u
@@ -161,13 +194,19 @@ bool config_path_is_inside(const char *path, const char *outer);
 void config_add_mount_dependencies(struct config *config, struct config_report *report);
 void config_check_mounts(const struct config *config, struct config_report *report);
 
-/* Checks devices, levels and delays. The groups must have been parsed. */
+/*
+ * Validates the fence devices, fencing levels and fencing delays. The groups must have been parsed
+ * already.
+ */
 void config_check_fencing(const struct config *config, struct config_report *report);
 void config_check_watchdog(const struct config *config, struct config_report *report);
 void config_check_sites(const struct config *config, struct config_report *report);
 /* Checks volumes and the resources that use them. The groups must have been parsed. */
 void config_check_volumes(const struct config *config, struct config_report *report);
-/* Calls `check` for each value of each object. */
+/*
+ * config_check_each_field() calls a function of this type for each value of each object in a
+ * section.
+ */
 typedef void config_field_check(const struct config_slot *slot, struct config_report *report);
 void config_check_each_field(const struct config *config, enum config_section section,
 			     config_field_check *check, struct config_report *report);
@@ -191,14 +230,20 @@ static inline bool exclusion_has_group(const struct exclusion_config *exclusion,
 /* Returns true if the votes can be split into two equal halves. */
 bool config_is_even_split_possible(const struct config *config);
 /*
- * Returns the minimum lease_margin for this watchdog (rule W3), or 0 if failover does not wait for
- * it.
+ * Returns the smallest lease_margin that is safe with this watchdog (rule W3), or 0 if a failover
+ * does not wait for the watchdog to reset the node.
  */
 uint64_t config_watchdog_margin_us(const struct config *config,
 				   const struct watchdog_config *watchdog);
-/* Returns the time beyond the site lease that a site allows its nodes for stopping. */
+/*
+ * Returns the extra time after the end of the site lease that a site allows its nodes for stopping
+ * their groups.
+ */
 uint64_t config_site_margin_us(const struct config *config);
-/* The kinds of resources in a group that only the agent stops when the lease expires. */
+/*
+ * The kinds of resources in a group whose stop at lease expiry depends on the daemon alone, so that
+ * they would keep running if the daemon hung.
+ */
 struct config_unenforced {
 	bool addresses, programs;
 };

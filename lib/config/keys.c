@@ -8,7 +8,7 @@
 #define STRINGIFY_(x) #x
 #define STRINGIFY(x)  STRINGIFY_(x)
 #define LIST(s, f, n) AT(s, f), AUX_AT(s, n)
-#define ID_MAX	      999999999 /* nine digits */
+#define ID_MAX	      999999999 /* The largest ID that has nine digits. */
 
 /* clang-format off */
 static const struct config_key file[] = {
@@ -323,7 +323,7 @@ static const struct config_key own_site[] = {
 	{.name = NULL},
 };
 
-/* ---- sections written by the agents ---- */
+/* ---- sections that Holdfast writes itself ---- */
 
 static const struct config_key managed[] = {
 	{KEY("uuid", text), AT(config, managed.uuid), .required = true,

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Lookups in the key tables of sections and types, and the value type of the key `type`. */
+/*
+ * Finds keys in the key tables of sections, resource types and monitor types. Also parses and
+ * prints the `type` key of resources and monitors.
+ */
 #include "lib/config/internal.h"
 #include "include/resource.h"
 
@@ -52,7 +55,8 @@ void *config_get_field(const struct config_key *key, void *object)
 struct config_slot config_make_slot(const struct config *config, enum config_section section,
 				    const struct config_key *key, const void *object)
 {
-	void *at = (void *)(uintptr_t)object; /* Slots are used for both reading and writing. */
+	/* Casts away const, because the same slot structure serves both parsing and printing. */
+	void *at = (void *)(uintptr_t)object;
 
 	return (struct config_slot){.config = config,
 				    .section = section,
@@ -72,7 +76,7 @@ unsigned int config_cluster_key_line(const struct config *config, const char *na
 
 /* ---- the key `type` ---- */
 
-/* Returns NULL if `i` is out of range. */
+/* Returns the name of the i-th monitor type or resource type, or NULL if `i` is out of range. */
 static const char *get_type_name(enum config_section section, size_t i)
 {
 	if (section == CONFIG_MONITOR)

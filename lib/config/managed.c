@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * The managed part at the end of the file, which the agents write: its text, and the groups that it
- * implies. Administrators change it through commands such as `holdfast volume create`.
+ * Handles the managed part of the configuration file, which is the part at the end that Holdfast
+ * writes itself, and creates the implicit groups for the volumes listed there. Administrators
+ * change this part through commands such as `holdfast volume create`.
  */
 #include "lib/config/read.h"
 
@@ -9,7 +10,7 @@
 
 #define MANAGED_START "managed = {"
 
-/* ---- as text ---- */
+/* ---- the text of the managed part ---- */
 
 /* Returns the start of the managed part, or the end of the text if there is none. */
 static const char *find_managed_part(const char *text)
@@ -97,7 +98,7 @@ static void add_string_setting(config_setting_t *parent, const char *key, const 
 		(void)config_setting_set_string(setting, text);
 }
 
-static void add_implicit_volume_group(config_setting_t *groups, const config_setting_t *volume)
+static void add_implicit_group_for_volume(config_setting_t *groups, const config_setting_t *volume)
 {
 	const char *name = lookup_string_or_empty(volume, "name");
 	const config_setting_t *nodes = config_setting_get_member(volume, "nodes");
@@ -131,6 +132,6 @@ void config_add_implicit_groups(config_setting_t *root)
 		if (*lookup_string_or_empty(volume, "name") &&
 		    !*lookup_string_or_empty(volume, "deleted") &&
 		    !has_resource_for_volume(groups, lookup_string_or_empty(volume, "name")))
-			add_implicit_volume_group(groups, volume);
+			add_implicit_group_for_volume(groups, volume);
 	}
 }

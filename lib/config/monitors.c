@@ -83,7 +83,10 @@ static const struct config_key disk_keys[] = {
 };
 /* clang-format on */
 
-/* For services that do not respond at once when they have started. */
+/*
+ * The default delay before the first check, for monitors of services that do not respond
+ * immediately after they have started.
+ */
 #define FIRST_WAIT SECONDS(10)
 
 const struct config_monitor_type config_monitor_types[MONITOR_TYPE_COUNT_ + 1] = {

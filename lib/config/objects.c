@@ -10,12 +10,16 @@
 static const struct {
 	const char *word;
 	/*
-	 * `size` is 0 for a section that occurs once; its keys are stored directly in struct
-	 * config.
+	 * The offset of the section's array, the size of one element, the offset of the element
+	 * count, and the offset of an object's line number. `size` is 0 for a section that occurs
+	 * only once; its keys are stored directly in struct config.
 	 */
 	size_t array, size, count, line;
 	uint8_t width; /* Size of the count field in bytes. */
-	/* Offset of a string that is set if the section is present; 0 if it is always present. */
+	/*
+	 * The offset of a string field that is non-NULL if the section is present in the file. 0
+	 * means that the section always counts as present.
+	 */
 	size_t there;
 } layouts[CONFIG_SECTION_COUNT_] = {
 #define ONE(w) .word = (w)
@@ -195,7 +199,7 @@ static const char *lookup_object_name(void *userdata, enum event_name_kind kind,
 struct event_names config_event_names(const struct config *config)
 {
 	return (struct event_names){
-		/* The callback only reads it. */
+		/* Casting away const is safe, because the callback only reads the configuration. */
 		.name = lookup_object_name,
 		.userdata = (void *)(uintptr_t)config,
 	};

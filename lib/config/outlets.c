@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Expands a fencing level into the outlets that it acts on. */
+/*
+ * Expands a fencing level into the list of outlets on which it acts. An outlet is a fence device
+ * together with one of its plugs.
+ */
 #include "include/config.h"
 
 #include <string.h>
@@ -28,7 +31,8 @@ struct outlets {
 };
 
 /*
- * `plug` is `length` bytes long. Duplicates are skipped. Returns false if the outlet does not fit.
+ * Adds an outlet to the list unless it is already there. `plug` is `length` bytes long. Returns
+ * false if the list is full or the plug name is too long.
  */
 static bool add_outlet(struct outlets *outlets, const struct fence_device_config *device,
 		       const char *plug, size_t length)
@@ -48,7 +52,10 @@ static bool add_outlet(struct outlets *outlets, const struct fence_device_config
 	return true;
 }
 
-/* Also returns false for an empty entry, for which an agent might act on its default outlet. */
+/*
+ * Adds one outlet for each plug in a delimited list. Returns false if an outlet cannot be added or
+ * an entry is empty, because a fence agent might treat an empty plug as its default outlet.
+ */
 static bool add_outlets_from_list(struct outlets *outlets, const struct fence_device_config *device,
 				  const char *list, const char *separator)
 {

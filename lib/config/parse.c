@@ -18,7 +18,7 @@ struct object {
 	/* NULL if the block is absent, so that all keys have their defaults. */
 	const config_setting_t *setting;
 	void *dest;
-	char label[80]; /* "node \"n1\"" */
+	char label[80]; /* Names the object in error messages, for example: node "n1". */
 };
 
 #define OBJECTS_MAX                                                                                \
@@ -28,7 +28,7 @@ struct object {
 struct parser {
 	struct config *config;
 	struct config_report *report;
-	const struct config_checker *checker; /* May be NULL. */
+	const struct config_checker *checker; /* NULL if the text is not to be validated. */
 	size_t n, n_read;
 	struct object objects[OBJECTS_MAX];
 };
@@ -93,8 +93,9 @@ static void report_unknown_key(struct parser *parser, const struct object *objec
 }
 
 /*
- * The type determines which other keys an object has. Returns false if it is missing or unknown; no
- * other key is read then.
+ * Reads the `type` key of a resource or monitor, which determines the other keys that the object
+ * can have. Returns false if the type is missing or unknown, in which case the caller reads no
+ * other key.
  */
 static bool read_type_key(struct parser *parser, const struct object *object)
 {
@@ -180,7 +181,11 @@ static void allocate_object(struct parser *parser, struct object *object,
 			(uint16_t)((struct group_config *)parent->dest - parser->config->groups);
 }
 
-/* `i` is the position in the list, counted from 1, or 0 for a section that occurs once. */
+/*
+ * Registers one object, and recursively the objects nested in it, so that their keys can be read
+ * later. `i` is the object's position in its list, counted from 1, or 0 for a section that occurs
+ * only once.
+ */
 static void register_object(struct parser *parser, const struct object *parent,
 			    const struct config_key *key, const config_setting_t *setting, int i)
 {
@@ -284,8 +289,8 @@ static node_mask default_monitor_nodes(const struct config *config, uint16_t gro
 }
 
 /*
- * A monitor checks either always or only while its target is online. By default the target is also
- * the object that it recovers.
+ * Derives the defaults of a monitor that depend on its other keys. A monitor checks either all the
+ * time or only while its target is online, and by default its recovery acts on that same target.
  */
 static void derive_monitor_defaults(struct parser *parser, const struct object *object)
 {
@@ -316,9 +321,12 @@ static void derive_monitor_defaults(struct parser *parser, const struct object *
 						 config_get_monitor_group(parser->config, m));
 }
 
-/* A list that names only removed nodes must not silently turn into the default of all nodes. */
-static void check_not_all_nodes_removed(struct parser *parser, const struct object *object,
-					bool any)
+/*
+ * Reports an error if the `nodes` key lists only removed nodes. The resulting empty list would
+ * otherwise silently be replaced by the default, which is all nodes.
+ */
+static void reject_list_of_only_removed_nodes(struct parser *parser, const struct object *object,
+					      bool any)
 {
 	const config_setting_t *nodes = get_member_setting(object, "nodes");
 
@@ -349,14 +357,17 @@ static void read_object(struct parser *parser, const struct object *object)
 		node->votes = 0;
 	}
 	if (parser->report->errors == before && object->section == CONFIG_GROUP)
-		check_not_all_nodes_removed(parser, object, group->n_nodes);
+		reject_list_of_only_removed_nodes(parser, object, group->n_nodes);
 	if (parser->report->errors == before && object->section == CONFIG_MONITOR)
-		check_not_all_nodes_removed(parser, object, monitor->nodes);
+		reject_list_of_only_removed_nodes(parser, object, monitor->nodes);
 	if (object->section == CONFIG_AGENT)
 		set_default_socket_path(parser);
 	if (object->section == CONFIG_GROUP && group->n_nodes == 0)
 		set_default_group_nodes(parser->config, group);
-	/* After an error, this would only report the same problem again in other words. */
+	/*
+	 * Skip the defaults if the monitor already has an error, because deriving them would report
+	 * the same problem a second time.
+	 */
 	if (object->section == CONFIG_MONITOR && parser->report->errors == before)
 		derive_monitor_defaults(parser, object);
 }
@@ -367,7 +378,7 @@ static void read_object(struct parser *parser, const struct object *object)
  * Reads the file in parts, each of which may refer to earlier ones. Returns the mask of the parts
  * that are free of errors and can be validated.
  */
-static unsigned int read_all_parts(struct parser *parser, const config_setting_t *root)
+static unsigned int parse_all_sections(struct parser *parser, const config_setting_t *root)
 {
 	static const struct {
 		unsigned int check;
@@ -429,7 +440,7 @@ int config_parse(const char *text, const struct config_checker *checker, struct 
 	if (r < 0)
 		return r;
 	config_add_implicit_groups(config_root_setting(&tree));
-	*ret_parts = read_all_parts(parser, config_root_setting(&tree));
+	*ret_parts = parse_all_sections(parser, config_root_setting(&tree));
 	config_destroy(&tree);
 	return 0;
 }

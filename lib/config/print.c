@@ -7,7 +7,10 @@
 
 #include <string.h>
 
-/* `value` is in printed form, such as "[ \"n1\" ]". */
+/*
+ * Returns whether `value` equals the key's default. `value` is in printed form, with quotes and
+ * brackets, such as [ "n1" ].
+ */
 static bool is_default_value(const struct config_key *key, const char *value)
 {
 	const char *c = key->default_value;
@@ -19,8 +22,8 @@ static bool is_default_value(const struct config_key *key, const char *value)
 }
 
 /* Discards the output since `start` if it shows the key's default value. */
-static void unprint_if_default(const struct config_printer *p, const struct config_key *key,
-			       long start)
+static void discard_output_if_default(const struct config_printer *p, const struct config_key *key,
+				      long start)
 {
 	const char *value;
 
@@ -45,7 +48,7 @@ void config_print_key(const struct config_printer *p, const struct config_key *k
 	start = p->omit_defaults ? ftell(p->out) : 0;
 	config_print_field(&slot);
 	if (p->omit_defaults)
-		unprint_if_default(p, key, start);
+		discard_output_if_default(p, key, start);
 }
 
 static void print_object_keys(const struct config_printer *p, enum config_section section,
@@ -57,7 +60,7 @@ static void print_object_keys(const struct config_printer *p, enum config_sectio
 		config_print_key(p, key, object, depth);
 }
 
-/* ---- objects within others ---- */
+/* ---- nested objects ---- */
 
 #define TABS "\t\t\t\t"
 
@@ -83,7 +86,10 @@ static const void *get_child_object(const struct config_printer *p, const struct
 	return NULL;
 }
 
-/* "key = { ... };", or "key = ( { ... }, { ... } );"; nothing if there are no such objects. */
+/*
+ * Prints the objects nested under `key`, as "key = { ... };" or "key = ( { ... }, { ... } );".
+ * Prints nothing if there are no such objects.
+ */
 static void print_child_objects(const struct config_printer *p, const struct config_key *key,
 				const void *parent, int depth)
 {
@@ -110,7 +116,7 @@ static void print_child_objects(const struct config_printer *p, const struct con
 		(void)fprintf(p->out, "%.*s);\n", depth, TABS);
 }
 
-/* ---- as a text ---- */
+/* ---- printing to a string ---- */
 
 char *config_print_with_options(struct config_printer *p, enum config_section section,
 				const void *object)
@@ -128,7 +134,10 @@ char *config_print_with_options(struct config_printer *p, enum config_section se
 		if (!p->managed_only || key->section >= CONFIG_MANAGED)
 			print_child_objects(p, key, p->config, 0);
 	if (fclose(p->out) == 0) {
-		/* A discarded default may still be in the buffer after the end. */
+		/*
+		 * Terminate the string, because the text of a discarded default value may remain in
+		 * the buffer beyond `size`.
+		 */
 		p->text[size] = '\0';
 		return p->text;
 	}

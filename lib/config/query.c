@@ -13,7 +13,10 @@ bool config_has_quorum_disk(const struct config *config)
 	return config->quorum_disk.device;
 }
 
-/* The conditions under which an arbiter has a vote (protocol.md, rule A1). */
+/*
+ * Returns whether an arbiter is configured and the cluster meets the conditions under which it acts
+ * as the tie-breaker (protocol.md, rule A1).
+ */
 bool config_has_arbiter(const struct config *config)
 {
 	const struct node_config *a = config_get_present_node(config, 0),
@@ -58,7 +61,10 @@ bool config_relies_on_leases(const struct config *config)
 	return leases;
 }
 
-/* Like config_relies_on_leases(), for one group. */
+/*
+ * Returns whether the safety of this group depends on nodes stopping it when a lease expires. This
+ * is config_relies_on_leases() for a single group.
+ */
 static bool group_relies_on_leases(const struct config *config, uint16_t group)
 {
 	const struct group_config *g = &config->groups[group];
@@ -102,12 +108,12 @@ uint64_t config_fence_level_timeout_us(const struct config *config, uint8_t node
 	return longest;
 }
 
-/* ---- resources that only the agent or a watchdog stops ---- */
+/* ---- resources that only the daemon or a watchdog can stop ---- */
 
 /*
- * Returns true if the kernel cuts this resource off when the lease expires (rule K18). That is not
- * enough if two nodes can hold a lease at once (A5), or if the group must stop while the node's
- * lease continues (Z3).
+ * Returns whether it is enough that the kernel cuts this resource off when the node's lease expires
+ * (rule K18). It is not enough with an arbiter, where two nodes can hold a lease at once (rule A5),
+ * or if the group must stop with the site lease while the node's own lease continues (rule Z3).
  */
 static bool is_cut_off_at_lease_expiry(const struct config *config,
 				       const struct resource_config *resource)
@@ -117,9 +123,12 @@ static bool is_cut_off_at_lease_expiry(const struct config *config,
 	       !config_group_needs_site_lease(config, resource->group);
 }
 
-/* Finds the unenforced resources of a group, assuming that no node has a watchdog. */
-static struct config_unenforced unenforced_without_watchdog(const struct config *config,
-							    uint16_t group)
+/*
+ * Returns which kinds of resources in a group would keep running after the lease has expired if the
+ * daemon hung and no node had a watchdog.
+ */
+static struct config_unenforced find_resources_needing_watchdog(const struct config *config,
+								uint16_t group)
 {
 	struct config_unenforced found = {false, false};
 
@@ -134,7 +143,10 @@ static struct config_unenforced unenforced_without_watchdog(const struct config 
 		if (!resource->fip)
 			found.programs = true;
 		else if (config->kernel_support == KERNEL_SUPPORT_OFF)
-			/* Otherwise the BPF filter drops their packets (K3). */
+			/*
+			 * With the BPF datapath, floating IPs are safe, because the lease filter
+			 * drops their packets (rule K3).
+			 */
 			found.addresses = true;
 	}
 	return found;
@@ -151,28 +163,34 @@ bool config_waits_for_watchdogs(const struct config *config)
 	for (uint16_t i = 0; i < config->n_resources; i++)
 		isolated |= resource_is_isolated(&config->resources[i]);
 	for (uint16_t g = 0; isolated && g < config->n_groups; g++) {
-		struct config_unenforced found = unenforced_without_watchdog(config, g);
+		struct config_unenforced found = find_resources_needing_watchdog(config, g);
 
 		/*
-		 * This holds even if the administrator has accepted the risk: with a watchdog there
-		 * is none.
+		 * Failover waits for the watchdogs even if the administrator has set
+		 * accept_split_brain_risk, because a watchdog removes that risk.
 		 */
 		if (found.addresses || found.programs)
 			return true;
 	}
-	return !isolated; /* The watchdog takes addresses down where BPF cannot (K15). */
+	/*
+	 * The watchdog's reset removes floating IPs where the BPF lease filter cannot block them
+	 * (rule K15).
+	 */
+	return !isolated;
 }
 
 /*
- * A node that held a lease when it last fed its watchdog must be reset before the other nodes stop
- * waiting for that lease (rule W3). The watchdog's clock can drift too.
+ * Returns the smallest safe lease_margin for this watchdog, or 0 if none is needed. A node that
+ * held a lease when it last fed its watchdog must be reset before the other nodes stop waiting for
+ * that lease (rule W3). The result allows for drift of the watchdog's clock.
  */
 uint64_t config_watchdog_margin_us(const struct config *config,
 				   const struct watchdog_config *watchdog)
 {
 	/*
-	 * Twice the timeout: the kernel grants one more period when the last descriptor is closed
-	 * without the magic character, as when the agent is killed and systemd holds no copy.
+	 * Allow twice the timeout, because the kernel restarts the watchdog timer when the last
+	 * descriptor is closed without the magic character. That happens if the daemon is killed
+	 * and systemd holds no copy of the descriptor.
 	 */
 	uint64_t us = 2 * watchdog->timeout_us;
 
@@ -190,12 +208,12 @@ bool config_watchdog_enforces(const struct config *config)
 
 struct config_unenforced config_find_unenforced(const struct config *config, uint16_t group)
 {
-	struct config_unenforced found = unenforced_without_watchdog(config, group);
+	struct config_unenforced found = find_resources_needing_watchdog(config, group);
 
 	/*
-	 * The watchdog resets the node before any takeover (W3), which also removes its addresses.
-	 * With an arbiter, however, both nodes may continue on their own, so programs can run twice
-	 * without any node hanging (A1).
+	 * The watchdog resets the node before any takeover (rule W3), which also removes its
+	 * floating IPs. With an arbiter, however, each node may continue without the other, so
+	 * services can run on both although neither node hangs (rule A1).
 	 */
 	if (config_watchdog_enforces(config))
 		found = (struct config_unenforced){.programs = found.programs &&
@@ -212,7 +230,7 @@ bool config_is_group_unenforced(const struct config *config, uint16_t group)
 
 bool config_group_needs_watchdog(const struct config *config, uint16_t group)
 {
-	struct config_unenforced found = unenforced_without_watchdog(config, group);
+	struct config_unenforced found = find_resources_needing_watchdog(config, group);
 
 	return config->watchdog.device && !config->groups[group].accept_split_brain_risk &&
 	       (found.addresses || found.programs);
@@ -221,7 +239,7 @@ bool config_group_needs_watchdog(const struct config *config, uint16_t group)
 bool config_relies_on_watchdogs(const struct config *config)
 {
 	for (uint16_t i = 0; i < config->n_groups; i++) {
-		struct config_unenforced found = unenforced_without_watchdog(config, i);
+		struct config_unenforced found = find_resources_needing_watchdog(config, i);
 
 		if ((found.addresses || found.programs) &&
 		    !config->groups[i].accept_split_brain_risk)
@@ -263,7 +281,10 @@ uint64_t config_site_margin_us(const struct config *config)
 	return config->watchdog.device && watchdog > margin ? watchdog : margin;
 }
 
-/* The same calculation as in agent/core/site/site_role.c, with a timeout multiplier of 1. */
+/*
+ * Returns how long a site waits before it takes over from an unreachable active site. The
+ * calculation is that of agent/core/site/site_role.c, with a timeout multiplier of 1.
+ */
 uint64_t config_site_takeover_wait_us(const struct config *config)
 {
 	const struct timing_config *t = &config->timing;

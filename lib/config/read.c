@@ -45,7 +45,10 @@ int config_text_load_input(const char *path, char **ret_text, mode_t *ret_mode,
 	return load_text_file(path, true, ret_text, ret_mode, report);
 }
 
-/* Quotes the offending line, unless it may contain a secret. */
+/*
+ * Reports a libconfig syntax error. The message quotes the offending line, unless that line may
+ * contain a secret.
+ */
 static void report_syntax_error(const char *text, const config_t *tree,
 				struct config_report *report)
 {

@@ -10,7 +10,7 @@
 
 /* ---- lists of names, stored as an array of indexes with a count, or as a bit set ---- */
 
-static uint8_t *slot_bytes(const struct config_slot *slot)
+static uint8_t *slot_field_as_bytes(const struct config_slot *slot)
 {
 	return slot->field;
 }
@@ -20,7 +20,7 @@ static bool slot_has_bit(const struct config_slot *slot, size_t i)
 	uint8_t width = slot->key->type->width;
 
 	return width ? config_load_number(slot->field, width) >> i & 1
-		     : slot_bytes(slot)[i / 8] >> i % 8 & 1;
+		     : slot_field_as_bytes(slot)[i / 8] >> i % 8 & 1;
 }
 
 static void slot_set_bit(const struct config_slot *slot, size_t i)
@@ -31,7 +31,8 @@ static void slot_set_bit(const struct config_slot *slot, size_t i)
 		config_store_number(slot->field, width,
 				    config_load_number(slot->field, width) | UINT64_C(1) << i);
 	else
-		slot_bytes(slot)[i / 8] = (uint8_t)(slot_bytes(slot)[i / 8] | 1U << i % 8);
+		slot_field_as_bytes(slot)[i / 8] =
+			(uint8_t)(slot_field_as_bytes(slot)[i / 8] | 1U << i % 8);
 }
 
 static uint8_t *slot_count_field(const struct config_slot *slot)
@@ -44,7 +45,7 @@ static bool slot_has_reference(const struct config_slot *slot, size_t index)
 	const uint8_t *n = slot_count_field(slot), width = slot->key->type->width;
 
 	for (uint8_t i = 0; n && i < *n; i++)
-		if (config_load_number(slot_bytes(slot) + i * width, width) == index)
+		if (config_load_number(slot_field_as_bytes(slot) + i * width, width) == index)
 			return true;
 	return !n && slot_has_bit(slot, index);
 }
@@ -54,7 +55,7 @@ static void slot_add_reference(const struct config_slot *slot, size_t index)
 	uint8_t *n = slot_count_field(slot), width = slot->key->type->width;
 
 	if (n)
-		config_store_number(slot_bytes(slot) + (*n)++ * width, width, index);
+		config_store_number(slot_field_as_bytes(slot) + (*n)++ * width, width, index);
 	else
 		slot_set_bit(slot, index);
 }
@@ -95,10 +96,10 @@ static void print_references(struct config_slot *slot)
 
 	for (uint8_t i = 0; n && i < *n; i++)
 		config_put_list_element(
-			slot,
-			config_get_object(slot->config, type->section,
-					  config_load_number(slot_bytes(slot) + i * type->width,
-							     type->width)));
+			slot, config_get_object(slot->config, type->section,
+						config_load_number(slot_field_as_bytes(slot) +
+									   i * type->width,
+								   type->width)));
 	for (size_t i = 0; !n && (name = config_get_object(slot->config, type->section, i)); i++)
 		if (slot_has_bit(slot, i))
 			config_put_list_element(slot, name);

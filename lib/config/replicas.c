@@ -91,7 +91,10 @@ void config_collect_databases(struct config *config, struct config_report *repor
 
 /* ---- replication links ---- */
 
-/* Addresses with a shorter common prefix are assumed to be in different networks. */
+/*
+ * Two addresses whose common prefix is shorter than this number of bits are assumed to be in
+ * different networks.
+ */
 #define SAME_NETWORK_BITS 16
 
 static unsigned int common_prefix_bits(const struct sockaddr_storage *link,
@@ -114,7 +117,7 @@ static unsigned int common_prefix_bits(const struct sockaddr_storage *link,
  * Returns a mask with bit k set if, judging by the addresses, clients reach a floating IP through
  * link k.
  */
-static uint8_t find_client_links(const struct config *config, uint8_t node)
+static uint8_t find_links_shared_with_clients(const struct config *config, uint8_t node)
 {
 	uint8_t mask = 0;
 
@@ -138,7 +141,7 @@ static uint8_t find_client_links(const struct config *config, uint8_t node)
 uint8_t config_rank_replica_links(const struct config *config, const struct volume_config *volume,
 				  uint8_t ret[static LINKS_MAX])
 {
-	uint8_t clients = find_client_links(config, volume->nodes[0]), n = 0;
+	uint8_t clients = find_links_shared_with_clients(config, volume->nodes[0]), n = 0;
 	int first = config->storage.link - 1;
 
 	if (first >= 0)

@@ -8,7 +8,10 @@
 #include <stdarg.h>
 #include <string.h>
 
-/* A message may quote the file, and only printable ASCII may reach a terminal or JSON. */
+/*
+ * Replaces each byte that is not printable ASCII with '?'. A message may quote the configuration
+ * file, and arbitrary bytes must not reach a terminal or JSON output.
+ */
 static void replace_non_ascii(char *text)
 {
 	for (; *text; text++)

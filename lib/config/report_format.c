@@ -45,7 +45,10 @@ char *config_report_to_lines(const struct config_report *report)
 	for (size_t i = 0; i < report->n; i++)
 		(void)fprintf(out, "%c %u %s\n", report->problem[i].warning ? 'w' : 'e',
 			      report->problem[i].line, report->problem[i].text);
-	/* All the problems listed so far may be warnings. */
+	/*
+	 * If the report was truncated, all the listed problems may be warnings, so add an error
+	 * line to show that validation failed.
+	 */
 	if (report->truncated && report->errors)
 		(void)fputs("e 0 there are more problems\n", out);
 	if (fclose(out) == 0)

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Value types for agent parameters and secrets. A secret is always stored in its own file, never in
- * the configuration.
+ * Value types for the parameters and secrets of resource agents and fence agents. A secret is
+ * always stored in its own file, never in the configuration.
  */
 #include "lib/config/internal.h"
 
@@ -12,8 +12,9 @@
 #define VALUE_LEN_MAX 1023
 
 /*
- * Certain substrings and suffixes mark a name as secret, unless it ends in a suffix such as
- * "_file", which only says where the secret is stored.
+ * Returns whether a parameter name suggests a secret value, judging by substrings such as "passw"
+ * and suffixes such as "_key". A name that ends in a suffix such as "_file" is not secret, because
+ * its value only says where the secret is stored.
  */
 bool config_is_secret_name(const char *name, size_t n)
 {
@@ -22,7 +23,10 @@ bool config_is_secret_name(const char *name, size_t n)
 	static const char *const ends[] = {"_key", "-key", "_kg", "-kg", "k_g"};
 	static const char *const files[] = {"_file", "_script", "_path",
 					    "-file", "-script", "-path"};
-	/* Large enough for a whole line, which callers also pass. */
+	/*
+	 * The buffer is this large because some callers pass a whole line of the file instead of a
+	 * name.
+	 */
 	char text[CONFIG_TEXT_MAX + 1];
 
 	(void)snprintf(text, sizeof text, "%.*s", (int)(n < sizeof text ? n : sizeof text - 1),
@@ -54,12 +58,14 @@ bool config_contains_secret(const char *text)
 		if (n > 0 && s[1] && config_is_secret_name(s - n, n))
 			return true;
 	}
-	/* user:password@host */
+	/* Detects credentials in a URL, in the form user:password@host. */
 	return url && memchr(url + 3, '@', strcspn(url + 3, "/"));
 }
 
 /*
- * Fence agents have stricter rules: Holdfast sets some of their parameters, and values are shorter.
+ * Returns whether the key holds the parameters or secrets of a fence agent. These follow stricter
+ * rules than those of resource agents: some names are reserved for Holdfast, and the values must be
+ * shorter.
  */
 static bool is_fence_agent_key(const struct config_slot *slot)
 {
@@ -71,7 +77,10 @@ static bool is_fence_agent_key(const struct config_slot *slot)
 static int parse_parameter_name(const struct config_slot *slot, const char *text,
 				struct config_errmsg *errmsg)
 {
-	/* Holdfast passes these itself with every fence action. */
+	/*
+	 * These parameter names are reserved, because Holdfast passes them to the fence agent with
+	 * every action.
+	 */
 	static const char *const ours[] = {"action", "option", "nodename"};
 	static const char allowed[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
 				      "0123456789_-";
@@ -91,7 +100,10 @@ static int parse_parameter_name(const struct config_slot *slot, const char *text
 	return (int)n;
 }
 
-/* `text` is "name=value". */
+/*
+ * Validates one agent parameter, given as "name=value", and appends it to the list. Rejects a
+ * parameter that appears to contain a secret.
+ */
 static int parse_parameter(const struct config_slot *slot, const char *text,
 			   struct config_errmsg *errmsg)
 {
@@ -132,7 +144,10 @@ static int parse_secret_path(const struct config_slot *slot, const char *text,
 	return config_append_string(slot, text);
 }
 
-/* Hides all parameters of resource agents, because we cannot know which of them are secret. */
+/*
+ * Prints a group of parameters as { name = "value"; ... }. When secrets are hidden, all parameter
+ * values of a resource agent are hidden, because there is no way to tell which of them are secret.
+ */
 static void print_name_value_group(struct config_slot *slot)
 {
 	char *const *entries = *(char *const *const *)slot->field;
@@ -163,7 +178,10 @@ static bool has_parameter_named(char *const *entries, const char *entry)
 	return false;
 }
 
-/* The related field of `secrets` is `parameters`. */
+/*
+ * Reports each name that appears in both `secrets` and `parameters`. The slot is that of `secrets`,
+ * whose auxiliary field holds `parameters`.
+ */
 static void check_secrets_not_duplicated(const struct config_slot *slot,
 					 struct config_report *report)
 {

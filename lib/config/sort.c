@@ -64,7 +64,10 @@ bool config_check_cycle(const struct config *config, enum config_section section
 	while (!graph.remaining[start])
 		start++;
 	while (left-- > 0)
-		/* After this many steps we are certainly inside the cycle. */
+		/*
+		 * Following one dependency for each remaining object is certain to end inside the
+		 * cycle.
+		 */
 		start = first_remaining_dependency(&graph, start);
 	at = start;
 	do {
@@ -99,8 +102,9 @@ static bool are_dependencies_placed(const struct resource_config *resource,
 }
 
 /*
- * Places the first resource of the group whose dependencies are all placed. Always taking the first
- * one preserves the order of the file wherever the dependencies allow.
+ * Appends to the start order the first resource of the group whose dependencies are already in that
+ * order. Returns false if no resource is left. Always taking the first one preserves the order of
+ * the file wherever the dependencies allow.
  */
 static bool place_next_resource(const struct config *config, uint16_t group,
 				struct sequence *sequence)
@@ -160,9 +164,9 @@ void config_sort_resources(struct config *config, struct config_report *report)
 
 /*
  * A file system must be mounted before, and unmounted after, the mounts and programs inside it.
- * Otherwise the inner mount is hidden and data goes to the wrong disk. Within a group, this order
- * is derived from the paths; between groups it must be configured (lib/config/check_mounts.c, rule
- * G31).
+ * Otherwise the inner mount is hidden and data goes to the wrong disk. Within a group, the
+ * functions below derive this order from the paths. Between groups, the administrator must
+ * configure it (lib/config/check_mounts.c, rule G31).
  */
 
 void config_free_mounts(struct config_mounts **m)

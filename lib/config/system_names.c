@@ -25,7 +25,10 @@ bool config_is_valid_interface(const char *text)
 	       strcmp(text, "..") != 0;
 }
 
-/* Stores the name as a character array, a string or a list element, depending on the key's type. */
+/*
+ * Validates the name of a network interface, and stores it in a character array, an allocated
+ * string or a list, depending on the key's type.
+ */
 static int parse_interface(const struct config_slot *slot, const char *text,
 			   struct config_errmsg *errmsg)
 {
@@ -63,7 +66,7 @@ static const char *const unit_suffixes[] = {".service", ".socket", ".mount", ".a
 #define SUFFIXES_STARTABLE 8
 #define SUFFIXES_ALL	   (sizeof unit_suffixes / sizeof *unit_suffixes)
 
-/* At least one character must precede the suffix. */
+/* Returns whether the unit name ends in `suffix` and has at least one character before it. */
 static bool unit_has_suffix(const char *text, const char *suffix)
 {
 	size_t n = strlen(text), k = strlen(suffix);

@@ -21,8 +21,9 @@ static uint64_t hash_text(uint64_t hash, const char *text)
 }
 
 /*
- * Hashes the settings that define votes, down confirmation and heartbeats. Nodes that differ in
- * them must not form a view (rule C3).
+ * Hashes the settings that determine the votes, how a node is confirmed to be down, and how
+ * heartbeats are exchanged. Nodes that differ in these settings must not be members of the same
+ * view (rule C3).
  */
 static uint64_t compute_safety_hash(const struct config *config)
 {
@@ -32,11 +33,15 @@ static uint64_t compute_safety_hash(const struct config *config)
 	hash = hash64_u64(hash, config->takeover);
 	hash = hash64_u64(hash, config_fencing_breaks_tie(config));
 	/*
-	 * With two different disks, both halves could win the vote. The lock's timeout is stored on
-	 * the disk, so it need not be hashed.
+	 * The ID of the quorum disk is included because, with two different disks, both halves of a
+	 * split cluster could win the disk's vote. The timeout of the disk lock is stored on the
+	 * disk itself, so it need not be hashed.
 	 */
 	hash = hash_text(hash, config->quorum_disk.id);
-	/* Each node must wait longer than the watchdog of any other node takes (rule W3). */
+	/*
+	 * The lease margin is included because, before a takeover, each node must wait longer than
+	 * the watchdog of any other node takes to reset it (rule W3).
+	 */
 	hash = hash64_u64(hash,
 			  config_relies_on_watchdogs(config) ? config->timing.lease_margin_us : 0);
 	hash = hash64_u64(hash, config->n_links);
@@ -50,7 +55,10 @@ static uint64_t compute_safety_hash(const struct config *config)
 	return hash;
 }
 
-/* Hashes the order of objects, which gives the indexes on the wire their meaning (rule C3). */
+/*
+ * Hashes the names and order of the groups, resources, monitors and volumes. Heartbeats refer to
+ * these objects by index, so nodes must agree on the order (rule C3).
+ */
 static uint64_t compute_objects_hash(const struct config *config)
 {
 	uint64_t hash = hash64_u64(HASH64_INIT, config->n_groups);
@@ -67,7 +75,7 @@ static uint64_t compute_objects_hash(const struct config *config)
 		hash = hash_text(hash, config->monitors[i].name);
 	for (uint8_t i = 0; i < config->n_volumes; i++) {
 		hash = hash_text(hash, config->volumes[i].name);
-		/* Distinguishes a new volume that reuses the name. */
+		/* The ID distinguishes a new volume from an earlier one with the same name. */
 		hash = hash64_u64(hash, config->volumes[i].id);
 	}
 	for (uint8_t i = 0; i < config->n_databases; i++)
@@ -76,8 +84,9 @@ static uint64_t compute_objects_hash(const struct config *config)
 }
 
 /*
- * Keys with default values are omitted, so a later version that adds a key computes the same hash
- * as long as that key is not set.
+ * Computes the three configuration hashes. Keys that have their default value are left out of the
+ * hashed text, so a later version of Holdfast that adds a key computes the same hash as long as
+ * that key is not set.
  */
 int config_compute_hashes(struct config *config)
 {
@@ -93,7 +102,7 @@ int config_compute_hashes(struct config *config)
 	return 0;
 }
 
-/* ---- for core_new() ---- */
+/* ---- building the configuration that core_new() takes ---- */
 
 static void fencing_to_core(const struct config *config, struct core_config *ret)
 {
@@ -123,7 +132,10 @@ static void monitor_to_core(const struct config *config, const struct monitor_co
 {
 	memcpy(ret, monitor, sizeof *ret);
 	ret->gated_group = config_get_monitor_group(config, monitor);
-	/* Nodes do not run their checks simultaneously. */
+	/*
+	 * Nodes do not run a monitor at the same moment, so one node's result can lag behind
+	 * another's by a whole interval.
+	 */
 	ret->lag_us = monitor->interval_us + USEC_PER_SEC;
 	/* A monitor that controls placement triggers no recovery (rules M8, M9). */
 	if (ret->gate) {
@@ -135,7 +147,10 @@ static void monitor_to_core(const struct config *config, const struct monitor_co
 				 (monitor->before_final ? 1 << RECOVERY_FINAL : 0));
 }
 
-/* Each configuration object starts with the struct that the core uses. */
+/*
+ * Copies the groups, resources, monitors and exclusions into the core's configuration. memcpy()
+ * works because each configuration struct begins with the corresponding struct of the core.
+ */
 static void objects_to_core(const struct config *config, struct core_config *ret)
 {
 	ret->n_groups = config->n_groups;
@@ -207,9 +222,10 @@ static void site_to_core(const struct config *config, struct core_config *ret)
 }
 
 /*
- * Returns 0 if heartbeat offload is not worthwhile because heartbeats are infrequent
- * (docs/design/kernel.md, K19). An agent that hangs while idle is detected later by this period, so
- * it must be small compared with stall_timeout.
+ * Returns the longer heartbeat interval that applies during heartbeat offload, when kernel probes
+ * replace most heartbeats. Returns 0 if heartbeats are already so infrequent that offload is not
+ * worthwhile (docs/design/kernel.md, K19). This interval delays the detection of a daemon that
+ * hangs while idle, so it must be small compared with stall_timeout.
  */
 static uint64_t compute_offload_period_us(const struct core_config *core)
 {

@@ -157,9 +157,12 @@ static void print_char_array(struct config_slot *slot)
 	config_put_text(slot, slot->field);
 }
 
-/* Storage clients choose account names, and some need more than an object name allows. */
-static int parse_account_name(const struct config_slot *slot, const char *text,
-			      struct config_errmsg *errmsg)
+/*
+ * Parses the name of a storage account. Storage clients choose these names, so the rules are less
+ * strict than those for other object names.
+ */
+static int parse_storage_account_name(const struct config_slot *slot, const char *text,
+				      struct config_errmsg *errmsg)
 {
 	if (!*text || strlen(text) >= ACCOUNT_SIZE)
 		return config_set_errmsg(errmsg, "a name must have 1 to %d bytes",
@@ -314,8 +317,8 @@ static void print_duration(struct config_slot *slot)
 			format_duration(text, load_slot_number(slot) * slot->key->type->unit));
 }
 
-static int parse_failovers(const struct config_slot *slot, const char *text,
-			   struct config_errmsg *errmsg)
+static int parse_failover_count(const struct config_slot *slot, const char *text,
+				struct config_errmsg *errmsg)
 {
 	const struct config_key *key = slot->key;
 	uint64_t v = FAILOVERS_NODES;
@@ -329,7 +332,7 @@ static int parse_failovers(const struct config_slot *slot, const char *text,
 	return 0;
 }
 
-static void print_failovers(struct config_slot *slot)
+static void print_failover_count(struct config_slot *slot)
 {
 	if (load_slot_number(slot) == FAILOVERS_NODES)
 		config_put_text(slot, "nodes");
@@ -358,8 +361,8 @@ static const char *const gates[] = {
 	[LOCATION_PREFERRED] = "prefer",
 };
 
-static int parse_gate(const struct config_slot *slot, const char *text,
-		      struct config_errmsg *errmsg)
+static int parse_location_constraint(const struct config_slot *slot, const char *text,
+				     struct config_errmsg *errmsg)
 {
 	for (size_t i = 0; i < sizeof gates / sizeof *gates; i++)
 		if (strcmp(text, gates[i]) == 0) {
@@ -369,7 +372,7 @@ static int parse_gate(const struct config_slot *slot, const char *text,
 	return config_set_errmsg(errmsg, "must be true, false or \"prefer\"");
 }
 
-static void print_gate(struct config_slot *slot)
+static void print_location_constraint(struct config_slot *slot)
 {
 	uint64_t gate = load_slot_number(slot);
 
@@ -414,7 +417,9 @@ void config_print_keyword(struct config_slot *slot)
 	config_put_text(slot, slot->key->type->choices[load_slot_number(slot)]);
 }
 
-/* Keyword i is stored as the bit 1 << i. */
+/*
+ * Adds one keyword to a set of keywords. The i-th keyword of the type is stored as the bit 1 << i.
+ */
 static int parse_keyword_set(const struct config_slot *slot, const char *text,
 			     struct config_errmsg *errmsg)
 {
@@ -437,7 +442,7 @@ static void print_keyword_set(struct config_slot *slot)
 
 /* ---- final actions ---- */
 
-/* The allowed actions depend on the key's type. */
+/* Returns whether a key of this value type accepts `action` as its final action. */
 static bool is_final_action_allowed(const struct config_type *type, enum final_action action)
 {
 	if (type == &config_type_quorum_loss)
@@ -510,7 +515,7 @@ static void print_final_action(struct config_slot *slot)
 							.print = print_final_action
 
 TYPE(name, STRING("a name in quotes"), .parse = parse_name_value, .print = print_char_array);
-TYPE(account_name, STRING("a name in quotes"), .parse = parse_account_name,
+TYPE(account_name, STRING("a name in quotes"), .parse = parse_storage_account_name,
      .print = print_char_array);
 TYPE(comment, STRING("a text in quotes"), .parse = parse_comment, .print = print_char_array);
 TYPE(path, STRING("a path in quotes"), .parse = parse_path, TEXT);
@@ -528,11 +533,11 @@ TYPE(duration, DURATION(8, 1));
 TYPE(duration_ms, DURATION(4, 1000));
 TYPE(duration_s, DURATION(4, 1000000));
 TYPE(failovers, .expect = "a number, or \"nodes\"", .kinds = KIND_STRING | KIND_NUMBER, .width = 1,
-     .parse = parse_failovers, .print = print_failovers);
+     .parse = parse_failover_count, .print = print_failover_count);
 TYPE(bool, .expect = "true or false, without quotes", .kinds = KIND_BOOL, .parse = parse_bool,
      .print = print_bool);
 TYPE(gate, .expect = "true, false or \"prefer\"", .kinds = KIND_BOOL | KIND_STRING, .width = 1,
-     .parse = parse_gate, .print = print_gate);
+     .parse = parse_location_constraint, .print = print_location_constraint);
 TYPE(takeover, WORD(sizeof(enum takeover), "fence", "lease"));
 TYPE(failover, WORD(1, "auto", "manual"));
 TYPE(failback, WORD(1, "manual", "auto"));

@@ -65,7 +65,7 @@ static void print_timestamp(struct config_slot *slot)
 		config_put_text(slot, text);
 }
 
-/* Follows LVM's rules for names. */
+/* Parses the name of an LVM volume group or thin pool, following LVM's rules for names. */
 static int parse_lvm_name(const struct config_slot *slot, const char *text,
 			  struct config_errmsg *errmsg)
 {

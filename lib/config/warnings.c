@@ -60,8 +60,9 @@ bool config_get_key_table(size_t i, struct config_keys *ret)
 }
 
 /*
- * Scores how far `name` is from `key`; lower is closer. Returns 0 if the key is the name with a
- * prefix word, 1 if the key starts with the name, and otherwise 1 plus the edit distance.
+ * Scores how different the unknown name `name` is from the valid key `key`; a lower score is a
+ * closer match. Returns 0 if `key` ends in an underscore followed by `name`, 1 if `key` starts with
+ * `name`, and otherwise 1 plus the edit distance.
  */
 static size_t key_name_distance(const char *name, const char *key)
 {
@@ -129,7 +130,10 @@ static bool has_secret_argument(char *const *argv)
 	return false;
 }
 
-/* Every user on a machine can read the arguments of its processes. */
+/*
+ * Warns if the arguments of a configured command appear to contain a secret, because every user on
+ * a machine can read the arguments of its processes.
+ */
 static void warn_secret_in_command(const struct config_slot *slot, struct config_report *report)
 {
 	char *const *argv = *(char ***)slot->field;
@@ -141,7 +145,10 @@ static void warn_secret_in_command(const struct config_slot *slot, struct config
 			       argv[0]);
 }
 
-/* Finds a node that can run groups but has no fencing device, and so cannot reach its own BMC. */
+/*
+ * Returns a node that can run groups but has no fence device, and therefore cannot reach its own
+ * BMC, or NULL if there is none.
+ */
 static const struct node_config *find_node_without_fencing(const struct config *config)
 {
 	for (uint8_t i = 0; i < config->n_nodes; i++)
@@ -172,7 +179,8 @@ static void warn_unusable_final_action(const struct config_slot *slot, struct co
 			       slot->key->name, final_action_to_string(action), reason);
 }
 
-static void warn_about_field(const struct config_slot *slot, struct config_report *report)
+static void warn_about_command_or_final_action(const struct config_slot *slot,
+					       struct config_report *report)
 {
 	const struct config_type *type = slot->key->type;
 
@@ -185,9 +193,13 @@ static void warn_about_field(const struct config_slot *slot, struct config_repor
 
 /* ---- groups ---- */
 
-/* The group that this one follows may move to a node where this one cannot run (rule G21). */
-static void warn_colocation_node_gap(const struct config *config, const struct group_config *group,
-				     struct config_report *report)
+/*
+ * Warns if this group is colocated with another group that can move to a node on which this group
+ * cannot run (rule G21).
+ */
+static void warn_colocated_group_lacks_node(const struct config *config,
+					    const struct group_config *group,
+					    struct config_report *report)
 {
 	for (uint8_t k = 0; !group->start_wait_continue && k < group->n_start_after; k++) {
 		const struct group_config *other = &config->groups[group->start_after[k]];
@@ -235,13 +247,14 @@ static void warn_about_group(const struct config *config, uint16_t i, struct con
 		config_warning(report, CONFIG_GROUP, group,
 			       "start_after_same_node = true has no effect without start_after");
 	if (group->start_same_node)
-		warn_colocation_node_gap(config, group, report);
+		warn_colocated_group_lacks_node(config, group, report);
 	warn_wait_for_manual_group(config, i, report);
 }
 
 /*
- * Groups are not balanced automatically: each starts on the first node of its list. With only two
- * groups, an active and a standby node is usually the intent, so we warn from three on.
+ * Warns if all groups start on the same node. Groups are not balanced automatically: each starts on
+ * the first node of its list. With only two groups, the administrator usually intends one active
+ * and one standby node, so the warning needs at least three groups.
  */
 static void warn_groups_not_spread(const struct config *config, struct config_report *report)
 {
@@ -284,9 +297,9 @@ static void warn_exclusion_too_few_nodes(const struct config *config,
 
 /* ---- monitors ---- */
 
-static void warn_critical_on_only_node(const struct config *config,
-				       const struct monitor_config *monitor,
-				       struct config_report *report)
+static void warn_critical_monitor_no_failover(const struct config *config,
+					      const struct monitor_config *monitor,
+					      struct config_report *report)
 {
 	for (uint16_t i = 0; monitor->critical && i < config->n_groups; i++) {
 		const struct group_config *group = &config->groups[i];
@@ -305,7 +318,7 @@ static void warn_critical_on_only_node(const struct config *config,
 static void warn_about_monitor(const struct config *config, const struct monitor_config *monitor,
 			       struct config_report *report)
 {
-	warn_critical_on_only_node(config, monitor, report);
+	warn_critical_monitor_no_failover(config, monitor, report);
 	if (monitor->recovery == RECOVER_NOTHING && monitor->restarts)
 		config_warning(report, CONFIG_MONITOR, monitor,
 			       "restarts has no effect without recovery. Set recovery to a group, "
@@ -383,7 +396,10 @@ static void warn_about_fencing(const struct config *config, struct config_report
 		warn_mutual_fencing_race(config, report);
 }
 
-/* This is only a warning, because the watchdogs of other nodes may need the margin. */
+/*
+ * Warns if lease_margin is longer than the lease although this node's watchdog does not require
+ * that. It is not an error, because the watchdogs of other nodes may need the margin.
+ */
 static void warn_long_lease_margin(const struct config *config, struct config_report *report)
 {
 	const struct timing_config *t = &config->timing;
@@ -400,7 +416,10 @@ static void warn_long_lease_margin(const struct config *config, struct config_re
 
 /* ---- sites ---- */
 
-/* An attacker who can write to etcd can prevent both sites from being active. */
+/*
+ * Warns if etcd is used without encryption or without authentication. An attacker who can write to
+ * etcd can stop the groups at both sites.
+ */
 static void warn_insecure_etcd(const struct local_site_config *site, struct config_report *report)
 {
 	for (size_t i = 0; i < ETCD_MEMBERS_MAX && site->etcd && site->etcd[i]; i++) {
@@ -444,9 +463,11 @@ void config_add_warnings(const struct config *config, unsigned int parts,
 	if (parts & CHECK_CLUSTER)
 		warn_long_lease_margin(config, report);
 	if (parts & CHECK_NODES)
-		config_check_each_field(config, CONFIG_CLUSTER, warn_about_field, report);
+		config_check_each_field(config, CONFIG_CLUSTER, warn_about_command_or_final_action,
+					report);
 	if (parts & CHECK_MONITORS)
-		config_check_each_field(config, CONFIG_MONITOR, warn_about_field, report);
+		config_check_each_field(config, CONFIG_MONITOR, warn_about_command_or_final_action,
+					report);
 	for (uint16_t i = 0; parts & CHECK_MONITORS && i < config->n_monitors; i++)
 		warn_about_monitor(config, &config->monitors[i], report);
 	if ((parts & CHECK_NODES) && (parts & CHECK_GROUPS)) {
@@ -457,7 +478,8 @@ void config_add_warnings(const struct config *config, unsigned int parts,
 		return;
 	for (uint16_t i = 0; i < config->n_groups; i++)
 		warn_about_group(config, i, report);
-	config_check_each_field(config, CONFIG_RESOURCE, warn_about_field, report);
+	config_check_each_field(config, CONFIG_RESOURCE, warn_about_command_or_final_action,
+				report);
 	for (uint8_t i = 0; i < config->n_exclusions; i++)
 		warn_exclusion_too_few_nodes(config, &config->exclusions[i], report);
 	warn_groups_not_spread(config, report);

@@ -13,13 +13,13 @@
 #define TOKEN_SIZE    192
 
 /*
- * The output buffer of event_format_message(). Once something has not fitted, nothing more is
+ * The output buffer of event_format_message(). Once a piece of text has not fitted, nothing more is
  * appended.
  */
 struct message_buffer {
 	char *buf;
 	size_t size;
-	size_t at; /* less than `size`, unless that is 0 */
+	size_t at; /* number of bytes written; less than `size`, unless that is 0 */
 	bool full;
 	const struct event *event;
 	const struct event_names *names;
@@ -71,7 +71,7 @@ static void append_duration(struct message_buffer *out, uint64_t us)
 	append_string(out, us == UINT64_MAX ? "an unknown time" : format_time_span(text, us));
 }
 
-/* Uses the C library's description, always in English. */
+/* Appends the C library's description of an errno value, always in English. */
 static void append_errno_text(struct message_buffer *out, uint64_t value)
 {
 	const char *text = value <= INT_MAX ? strerrordesc_np((int)value) : NULL;
@@ -235,7 +235,10 @@ static void append_prefixed_event_text(struct message_buffer *out, const char *b
 	append_sanitized_text(out, text, n);
 }
 
-/* Without a group or a resource, the recovery target is the whole node. */
+/*
+ * Appends the target of a monitor's recovery: a resource, a group or, if the event names neither,
+ * every group of the node.
+ */
 static void append_recovery_target(struct message_buffer *out)
 {
 	if (out->event->resource != UINT16_MAX) {
@@ -302,7 +305,7 @@ static void append_selected_alternative(struct message_buffer *out, uint64_t val
 	append_sanitized_text(out, words, n);
 }
 
-/* Links are shown numbered from 1, as in `status` and `config check`. */
+/* Appends a link's number. Links are shown numbered from 1, as in `status` and `config check`. */
 static void append_link_number(struct message_buffer *out, uint64_t link)
 {
 	append_padded_number(out, link + 1, 1);
@@ -393,8 +396,8 @@ DEFINE_TABLE_APPENDER(
 	[JOB_VOLUME_MOVE] = "moving a copy of volume")
 
 /*
- * Appends the whole sentence, because its wording depends on whether the group runs on the node or
- * only could not.
+ * Appends a whole sentence about an unmet prerequisite, because its wording depends on whether the
+ * group runs on the node or merely could not run there.
  */
 static void append_unmet_prereq(struct message_buffer *out, uint64_t value)
 {
@@ -417,7 +420,8 @@ static void append_unmet_prereq(struct message_buffer *out, uint64_t value)
 }
 
 /*
- * Adds the command that starts the group if only a request can, or the command that shows details.
+ * Appends why a group is not started. Adds the command that starts it if only a request can, or the
+ * command that shows details.
  */
 static void append_block_reason(struct message_buffer *out, uint64_t value)
 {
@@ -565,7 +569,10 @@ bool event_is_about_volume(const struct event *event)
 	return event->id >= 700 && event->id < EVENT_VOLUMES_ENDED;
 }
 
-/* A wait that ends by itself is less severe than one that needs an administrator. */
+/*
+ * Returns the event's severity. It can depend on the first argument: for example, a wait that ends
+ * by itself is less severe than one that needs an administrator.
+ */
 enum event_severity event_get_severity(const struct event *event)
 {
 	static const enum event_severity checks[FENCE_CHECK_COUNT_] = {

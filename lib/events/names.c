@@ -110,7 +110,7 @@ DEFINE_ENUM_TO_STRING(resource_state_to_string, resource_state, state, RESOURCE_
 DEFINE_ENUM_TO_STRING(monitor_status_to_string, monitor_status, status, MONITOR_STATUS_COUNT_, "?",
 		      "offline", "normal", "caution", "error", "suspended", "unused")
 
-/* Returns the names that the configuration uses. */
+/* Returns the name that the configuration uses for a final action. */
 const char *final_action_to_string(enum final_action action)
 {
 	static const char *const names[FINAL_ACTION_COUNT_] = {

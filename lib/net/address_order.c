@@ -1,23 +1,27 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Keeps the node's own addresses as the source of its connections (rule G27). For IPv4, the kernel
- * uses the first address of the interface or of the destination's subnet. Floating IPs must
- * therefore come after the node's own addresses, as secondaries. As such they also create no route,
- * and their removal affects no other address. The order needs repair when a program removes the
- * node's addresses and adds them again.
+ * Makes sure that the node's outgoing connections use its own addresses, not a floating IP, as
+ * their source (rule G27). For IPv4, the kernel uses the first address of the interface or of the
+ * destination's subnet. Floating IPs must therefore come after the node's own addresses, as
+ * secondary addresses. A secondary address also creates no route, and its removal affects no other
+ * address. The order must be repaired when another program removes the node's addresses and adds
+ * them again.
  */
 #include "lib/net/internal.h"
 
 #include <linux/if_addr.h>
 
 /*
- * After this many moves we pause: the event loop has other work, and another program may be
- * competing for the last position.
+ * The maximum number of addresses to reorder before pausing. The event loop has other work, and
+ * another program may be competing to put its own address last.
  */
 #define MOVES_MAX 16
 #define PAUSE_US  (20 * USEC_PER_MSEC)
 
-/* Kernels before 5.18 do not store IFA_PROTO, so set the mark ourselves. */
+/*
+ * Marks the table entries of held floating IPs with NET_ADDRESS_PROTO. Kernels before 5.18 do not
+ * store this mark (IFA_PROTO) themselves.
+ */
 static void mark_our_addresses(const struct net *net, struct net_table *t)
 {
 	for (size_t i = 0; i < t->n_addresses; i++)
@@ -29,8 +33,9 @@ static void mark_our_addresses(const struct net *net, struct net_table *t)
 }
 
 /*
- * Returns true if `entry` precedes the node's first own address in its subnet (`in_subnet`), or
- * else the first own primary address on its link.
+ * Returns whether `entry` is listed before the node's first own address. If `in_subnet` is set,
+ * only own addresses in the same subnet count; otherwise all own primary addresses on the interface
+ * count.
  */
 static bool precedes_node_address(const struct net_table *t, const struct net_address *entry,
 				  bool in_subnet)
@@ -51,15 +56,15 @@ static bool precedes_node_address(const struct net_table *t, const struct net_ad
 	return false;
 }
 
-static bool is_misordered(const struct net_table *t, const struct net_address *entry)
+static bool fip_precedes_node_address(const struct net_table *t, const struct net_address *entry)
 {
 	return precedes_node_address(t, entry, true) ||
 	       (!(entry->flags & IFA_F_SECONDARY) && precedes_node_address(t, entry, false));
 }
 
 /*
- * Removes the address and adds it again, which puts it last. The same address with another prefix
- * serves as a placeholder in between.
+ * Moves an address to the end of its interface's list by removing it and adding it again. To avoid
+ * an outage in between, the same address is added temporarily with another prefix length.
  */
 static void move_address_to_end(struct net *net, const struct fip *f,
 				const struct net_address *entry)
@@ -73,7 +78,7 @@ static void move_address_to_end(struct net *net, const struct fip *f,
 	if (fip_remove_address_entry(net, entry, entry->flags & IFA_F_SECONDARY) < 0 ||
 	    netlink_address_add(&net->netlink, &f->address, false) >= 0)
 		(void)fip_remove_address_entry(net, &placeholder, true);
-	/* Otherwise the placeholder stays until the next check. */
+	/* If the address could not be added again, the placeholder stays until the next check. */
 }
 
 static const struct net_address *find_fip_entry(const struct net_table *t, const struct fip *f,
@@ -89,7 +94,10 @@ static const struct net_address *find_fip_entry(const struct net_table *t, const
 	return NULL;
 }
 
-/* Returns whether something was changed. */
+/*
+ * Corrects the position and the prefix length of one floating IP on its interface. Returns whether
+ * anything was changed.
+ */
 static bool fix_fip_order_and_prefix(struct net *net, struct fip *f, const struct net_table *t,
 				     bool secondary)
 {
@@ -97,7 +105,8 @@ static bool fix_fip_order_and_prefix(struct net *net, struct fip *f, const struc
 
 	f->address.prefix = fip_choose_prefix(t, f);
 	entry = find_fip_entry(t, f, true);
-	if (entry && !(entry->flags & IFA_F_SECONDARY) != secondary && is_misordered(t, entry)) {
+	if (entry && !(entry->flags & IFA_F_SECONDARY) != secondary &&
+	    fip_precedes_node_address(t, entry)) {
 		move_address_to_end(net, f, entry);
 		return true;
 	}
@@ -123,8 +132,8 @@ void net_fix_address_order(struct net *net, ha_time now)
 	}
 	mark_our_addresses(net, &t);
 	/*
-	 * Handle secondary addresses first: removing a primary promotes the next address of its
-	 * subnet, which by then is not one of ours.
+	 * Move the secondary addresses first. Removing a primary address promotes the next address
+	 * of its subnet, and after the first pass that next address is no longer a floating IP.
 	 */
 	for (int pass = 0; pass < 2; pass++)
 		for (size_t i = 0; i < net->fips_used && left > 0; i++)

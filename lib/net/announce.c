@@ -7,9 +7,10 @@
 #include <stdio.h>
 
 /*
- * Milliseconds between the announcements of one series (docs/networks.md); config.refresh_s applies
- * afterwards. The short intervals cover a lost or throttled packet. The first minute covers a
- * switch port that has a carrier but does not forward yet, for up to 50 s with spanning tree.
+ * The intervals, in milliseconds, between the announcements that follow the start of a floating IP
+ * (docs/networks.md). After this series, the interval is config.refresh_s. The short intervals make
+ * up for a lost or throttled packet. The series lasts for more than a minute because a switch port
+ * can have a carrier without forwarding, for up to 50 s with spanning tree.
  */
 /* clang-format off */
 static const uint16_t series_ms[] = {
@@ -21,8 +22,11 @@ static const uint16_t series_ms[] = {
 };
 /* clang-format on */
 #define SERIES_STEPS (sizeof(series_ms) / sizeof(series_ms[0]))
-#define EARLY_STEPS  5 /* up to 3 s */
-/* Retry interval after the series, if no announcement could be sent. */
+#define EARLY_STEPS  5 /* The number of announcements that make up the first 3 s of a series. */
+/*
+ * The interval between further attempts if the whole series has ended without any announcement
+ * being sent.
+ */
 #define ANNOUNCE_RETRY_US USEC_PER_SEC
 
 /* One rate limit for all addresses: 500 packets a second, after a burst that is large enough to
@@ -30,12 +34,18 @@ static const uint16_t series_ms[] = {
 #define PACKET_US 2000ULL
 #define BURST_US  (PACKET_US * 2 * NET_FIPS_MAX)
 
-/* Unicast copies in one round, shared by all addresses. Each address gets the minimum. */
+/*
+ * The maximum number of unicast copies in one round of announcements, shared among all addresses on
+ * an interface. Each address may send at least UNICAST_MIN copies.
+ */
 #define UNICAST_MAX	 32
 #define UNICAST_MIN	 2
 #define STEP_PACKETS_MAX (3 + UNICAST_MAX)
 
-/* How long a copy of the kernel's neighbour table is used, early and later in a series. */
+/*
+ * How long the cached copy of the kernel's neighbour table stays valid: briefly during the first
+ * announcements of a series, and longer afterwards.
+ */
 #define NEIGHBOURS_EARLY_US (500 * USEC_PER_MSEC)
 #define NEIGHBOURS_LATER_US (10 * USEC_PER_SEC)
 
@@ -68,8 +78,9 @@ static struct sock_packet make_arp_packet(const struct net *net, const struct fi
 }
 
 /*
- * Builds both forms of gratuitous ARP, because hosts differ in which one they accept, or one IPv6
- * advertisement. Returns the number of packets.
+ * Builds the packets of one announcement and returns their number. For IPv4 these are a gratuitous
+ * ARP request and a gratuitous ARP reply, because some hosts accept only one of the two. For IPv6
+ * it is one neighbour advertisement.
  */
 static size_t build_announcement_packets(const struct net *net, const struct fip *f,
 					 const struct net_link *link, struct sock_packet ret[2])
@@ -161,7 +172,10 @@ static void refresh_neighbour_cache(struct net *net, const struct fip *f, ha_tim
 	uint64_t valid_us =
 		f->announce_step < EARLY_STEPS ? NEIGHBOURS_EARLY_US : NEIGHBOURS_LATER_US;
 
-	/* A cache that predates the address would lack the neighbours on its interface. */
+	/*
+	 * Also refresh a cache that was filled before the floating IP was added, because it lacks
+	 * the neighbours on that address's interface.
+	 */
 	if (ha_time_since(now, net->neighbours_at) < valid_us &&
 	    ha_time_before(f->added_at, net->neighbours_at))
 		return;
@@ -171,12 +185,14 @@ static void refresh_neighbour_cache(struct net *net, const struct fip *f, ha_tim
 }
 
 /*
- * A bridge with neigh_suppress does not flood gratuitous ARP or unsolicited advertisements to its
- * VXLAN port, but forwards them to a known unicast address. The gateway gets a copy in each round;
- * the other neighbours take turns. Returns the number of copies.
+ * Builds unicast copies of an announcement for individual neighbours, and returns their number. A
+ * bridge with neigh_suppress does not flood gratuitous ARP or unsolicited advertisements to its
+ * VXLAN port, but it does forward them to a known unicast address. The gateway gets a copy in every
+ * round; the other neighbours take turns.
  */
-static size_t build_unicast_copies(const struct net *net, struct fip *f,
-				   const struct sock_packet *template_pkt, struct sock_packet *ret)
+static size_t build_unicast_announcements(const struct net *net, struct fip *f,
+					  const struct sock_packet *template_pkt,
+					  struct sock_packet *ret)
 {
 	const uint8_t *gateway = gateway_get_mac(net, f);
 	size_t share = UNICAST_MAX / (count_held_fips_on_link(net, template_pkt->link) ?: 1), n = 0;
@@ -201,12 +217,13 @@ static size_t build_unicast_copies(const struct net *net, struct fip *f,
 }
 
 /*
- * Such a bridge does flood an ARP reply whose target differs from its sender, and a host updates an
- * existing entry from any ARP packet (RFC 826). That reaches hosts that this node has never talked
- * to. IPv6 has no equivalent. Returns the number of packets.
+ * Builds a broadcast ARP reply whose target address differs from its sender address, and returns
+ * the number of packets (0 or 1). Unlike gratuitous ARP, such a reply is flooded even by a bridge
+ * with neigh_suppress, so it reaches hosts that this node has never talked to. A host updates an
+ * existing ARP entry from any ARP packet (RFC 826). IPv6 has no equivalent.
  */
-static size_t build_plain_arp_reply(const struct net *net, const struct fip *f,
-				    const struct net_link *link, struct sock_packet *ret)
+static size_t build_non_gratuitous_arp_reply(const struct net *net, const struct fip *f,
+					     const struct net_link *link, struct sock_packet *ret)
 {
 	const struct net_address *own =
 		table_find_subnet_address(&net->table, link->index, &f->address.ip);
@@ -218,11 +235,15 @@ static size_t build_plain_arp_reply(const struct net *net, const struct fip *f,
 	return 1;
 }
 
-/* ---- the series ---- */
+/* ---- the series of announcements ---- */
 
-/* Queues the packets of the current step. When many addresses start together, each is announced in
- * one form of ARP before any is announced in the other. Returns the number of packets. */
-static size_t queue_step_packets(struct net *net, struct fip *f, const struct net_link *link)
+/*
+ * Queues the packets of the next announcement in the series, and returns their number. The first
+ * announcement is split in two, so that when many addresses start together, each gets its
+ * gratuitous ARP request before any gets its gratuitous ARP reply.
+ */
+static size_t queue_announcement_packets(struct net *net, struct fip *f,
+					 const struct net_link *link)
 {
 	struct sock *s = socket_for_fip(net, f);
 	struct sock_packet *packets;
@@ -241,8 +262,8 @@ static size_t queue_step_packets(struct net *net, struct fip *f, const struct ne
 		n = build_announcement_packets(net, f, link, packets);
 	}
 	if (f->announce_step > 0 && f->announce_step < SERIES_STEPS) {
-		n += build_plain_arp_reply(net, f, link, &packets[n]);
-		n += build_unicast_copies(net, f, &packets[0], &packets[n]);
+		n += build_non_gratuitous_arp_reply(net, f, link, &packets[n]);
+		n += build_unicast_announcements(net, f, &packets[0], &packets[n]);
 	}
 	s->n_queued += n;
 	return n;
@@ -256,9 +277,10 @@ static void charge_rate_limit(struct net *net, size_t packets, ha_time now)
 }
 
 /*
- * Reserves the next free time under the rate limit, so that addresses are served in the order in
- * which they became due. The reservation is for as many packets as the previous step had. Returns
- * false if that time is in the future; announce_at is then set to it.
+ * Reserves a send time under the rate limit for the next announcement, so that addresses are served
+ * in the order in which they became due. It reserves as many packets as the previous announcement
+ * had. Returns true if the announcement may be sent now; otherwise sets f->announce_at to the
+ * reserved time and returns false.
  */
 static bool reserve_rate_limit_slot(struct net *net, struct fip *f, ha_time now)
 {
@@ -275,8 +297,11 @@ static bool reserve_rate_limit_slot(struct net *net, struct fip *f, ha_time now)
 	return false;
 }
 
-/* Counts the packets that a step has sent beyond its reservation against the rate limit. */
-static void charge_excess_packets(struct net *net, struct fip *f, size_t packets, ha_time now)
+/*
+ * Counts against the rate limit those packets of an announcement that exceed the number reserved
+ * for it.
+ */
+static void charge_unreserved_packets(struct net *net, struct fip *f, size_t packets, ha_time now)
 {
 	size_t reserved = f->announce_reserved;
 
@@ -292,7 +317,8 @@ static void start_announcement_series(struct fip *f, bool check_gateway, ha_time
 	f->second_arp_pending = false;
 	f->announce_step = 0;
 	f->check_gateway = check_gateway;
-	if (f->announce_reserved == 0) /* Otherwise it keeps its reserved time. */
+	/* An announcement that has already reserved a send time keeps that time. */
+	if (f->announce_reserved == 0)
 		f->announce_at = now;
 }
 
@@ -337,7 +363,7 @@ static ha_time next_announcement_time(struct fip *f, ha_time now)
 	uint64_t refresh_us = f->config.refresh_s * USEC_PER_SEC, us;
 
 	if (f->second_arp_pending)
-		return now; /* in the next dispatch */
+		return now; /* Send the second ARP packet in the next call of net_dispatch(). */
 	if (f->announce_step < SERIES_STEPS) {
 		us = series_ms[f->announce_step++] * USEC_PER_MSEC;
 		return ha_time_add(now, refresh_us && refresh_us < us ? refresh_us : us);
@@ -355,18 +381,22 @@ void announce_queue_due(struct net *net, struct fip *f, ha_time now)
 		return;
 	link = table_find_link(&net->table, f->address.link);
 	if (!link || !net_link_is_running(link) || !net_link_uses_arp(link)) {
-		f->announce_at = HA_TIME_NEVER; /* until the link comes back */
+		/* Suspend announcements until the interface is usable again. */
+		f->announce_at = HA_TIME_NEVER;
 		f->announce_reserved = 0;
 		return;
 	}
 	if (!reserve_rate_limit_slot(net, f, now))
 		return;
-	/* The first announcement ends an outage, so it does not wait for these lookups. */
+	/*
+	 * Look up the gateway and the neighbours only from the second announcement on. The first
+	 * one ends the clients' outage and must not be delayed.
+	 */
 	if (f->announce_step == 1 && f->check_gateway)
 		gateway_start_probing(net, f, now);
 	if (f->announce_step > 0 && f->announce_step < SERIES_STEPS)
 		refresh_neighbour_cache(net, f, now);
-	charge_excess_packets(net, f, queue_step_packets(net, f, link), now);
+	charge_unreserved_packets(net, f, queue_announcement_packets(net, f, link), now);
 	f->announce_at = next_announcement_time(f, now);
 }
 
@@ -399,7 +429,8 @@ int dad_send_probe_to(struct net *net, const struct fip *f, const struct net_lin
 	}
 	local = claims ? NULL : table_find_link_local(&net->table, link->index);
 	/*
-	 * If we probed from ::, the other holder would reply to all nodes and attract our clients.
+	 * Without a link-local source address, do not probe for an address that this node holds. A
+	 * probe from :: would make another holder reply to all nodes and so attract our clients.
 	 */
 	if (!local && f->state == FIP_HELD)
 		return -EADDRNOTAVAIL;
@@ -458,7 +489,10 @@ void neighbours_flush_unresolved(struct net *net)
 	if (count_held_fips_on_link(net, u.link) == 0 ||
 	    netlink_dump_neighbours(&net->netlink, collect_unresolved_neighbour, &u) < 0)
 		return;
-	/* An entry that was resolved meanwhile is simply resolved again. */
+	/*
+	 * Deleting an entry that has been resolved in the meantime is harmless: the kernel resolves
+	 * it again.
+	 */
 	for (size_t i = 0; i < u.n; i++)
 		(void)!netlink_neighbour_delete(&net->netlink, u.link, &u.ip[i]);
 }

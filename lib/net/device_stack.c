@@ -1,11 +1,17 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Which devices an interface depends on: the parent of a VLAN, the ports of a bond or bridge. */
+/*
+ * Determines the lower devices on which a network interface depends, such as the parent of a VLAN
+ * or the ports of a bond or bridge.
+ */
 #include "lib/net/internal.h"
 
 #include <net/if.h>
 #include <stdio.h>
 
-#define STACK_MAX 64 /* further devices, typically guests on a bridge, are ignored */
+/*
+ * The maximum number of devices considered. Any others, typically guests on a bridge, are ignored.
+ */
+#define STACK_MAX 64
 
 /* An interface and the devices below it, in breadth-first order. */
 struct stack {
@@ -43,8 +49,11 @@ static void copy_device_name(char ret[static NET_DEVICE_SIZE], const char *name)
 	(void)snprintf(ret, NET_DEVICE_SIZE, "%s", name);
 }
 
-/* In a container, the common parent of two macvlan interfaces is known only by its number. */
-static bool have_same_foreign_parent(const struct net_link *a, const struct net_link *b)
+/*
+ * Returns whether both interfaces have the same parent device in another network namespace. For
+ * example, inside a container the parent of two macvlan interfaces is known only by its index.
+ */
+static bool share_parent_in_other_netns(const struct net_link *a, const struct net_link *b)
 {
 	return a->parent && a->parent_namespace && a->parent == b->parent &&
 	       a->parent_namespace == b->parent_namespace;
@@ -60,7 +69,7 @@ bool net_find_shared_device(const struct net *net, int a, int b, char ret[static
 		for (size_t k = 0; k < second.n; k++) {
 			const struct net_link *x = first.links[i], *y = second.links[k];
 
-			if (x != y && !have_same_foreign_parent(x, y))
+			if (x != y && !share_parent_in_other_netns(x, y))
 				continue;
 			copy_device_name(ret, x == y ? x->name : "(on the host)");
 			return true;

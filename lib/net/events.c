@@ -50,7 +50,10 @@ int net_next_event(struct net *net, struct net_event *ret)
 
 		net->events_at = (at + 1) % EVENTS_SIZE;
 		if (--net->events_n == 0)
-			/* Restart at the front, so that few pages are ever touched. */
+			/*
+			 * The ring buffer is empty, so restart at index 0 to keep the number of
+			 * memory pages in use small.
+			 */
 			net->events_at = 0;
 		if (net->dropped[at])
 			continue;

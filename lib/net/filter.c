@@ -48,7 +48,10 @@ static void emit_return(struct filter *f, uint32_t bytes)
 	emit_instruction(f, (struct sock_filter)BPF_STMT(BPF_RET | BPF_K, bytes));
 }
 
-/* Compares the accumulator with all of `tails`. */
+/*
+ * Emits instructions that accept the packet if the BPF accumulator equals one of the `n` values in
+ * `tails`.
+ */
 static void emit_address_comparisons(struct filter *f, const uint32_t *tails, size_t n)
 {
 	while (n > 0) {
@@ -63,7 +66,11 @@ static void emit_address_comparisons(struct filter *f, const uint32_t *tails, si
 	}
 }
 
-/* Accepts solicitations only from ::, which are probes. All others come from clients. */
+/*
+ * Emits instructions that reject everything except neighbour advertisements and duplicate address
+ * probes, and then load the last 32 bits of the target address. A solicitation is a probe only if
+ * its source is ::; other solicitations come from clients.
+ */
 static void emit_nd_prologue(struct filter *f)
 {
 	const uint8_t source_size = 4 * 3; /* Length of the loop below, in instructions. */
@@ -89,7 +96,10 @@ void filter_build_arp_nd(struct filter *ret, int family, const uint32_t *tails, 
 	ret->n = 0;
 	if (n > 0 && family == AF_INET) {
 		emit_load(ret, BPF_W, ARP_SENDER_AT);
-		/* Without a sender address it is a probe, so match its target. */
+		/*
+		 * An ARP packet whose sender address is 0 is a probe, so compare its target address
+		 * instead.
+		 */
 		emit_jump_if_equal(ret, 0, 0, 1);
 		emit_load(ret, BPF_W, ARP_TARGET_AT);
 	} else if (n > 0) {

@@ -3,10 +3,10 @@
 #define HF_LIB_NET_FILTER_H
 
 /*
- * Builds classic BPF socket filters that accept only messages which claim or probe one of our
- * addresses. Ordinary ARP and ND traffic, including clients that resolve our addresses, then does
- * not wake the agent. The filters compare only the last 32 bits of an address; the receiver
- * compares all of it. Pure.
+ * Builds classic BPF socket filters that accept only ARP and neighbour discovery messages that
+ * claim or probe one of this node's floating IPs. Ordinary traffic, such as clients resolving these
+ * addresses, then does not wake the daemon. A filter compares only the last 32 bits of an address,
+ * so the receiver must compare the whole address. These functions perform no I/O.
  */
 
 #include "include/net.h"
@@ -15,7 +15,10 @@
 #include <stddef.h>
 
 #define FILTER_ADDRESSES_MAX (NET_FIPS_MAX + NET_GATEWAYS_MAX)
-/* One comparison per address, two instructions per block, and a fixed overhead. */
+/*
+ * The maximum number of instructions in a filter: one for each address, two for each block of 200
+ * addresses, and a fixed overhead.
+ */
 #define FILTER_SIZE (FILTER_ADDRESSES_MAX + 2 * (FILTER_ADDRESSES_MAX / 200 + 1) + 32)
 
 struct filter {

@@ -1,14 +1,16 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * The life cycle of one floating IP on this node; lib/net/internal.h lists its states.
+ * The life cycle of one floating IP on this node; lib/net/internal.h lists its states. The file has
+ * these sections:
  *
- * 1. Choosing its interface and prefix.
- * 2. Stopping: it is removed synchronously, and the removal is verified.
- * 3. Starting: unless the core knows that the address is free, we probe for another host
- *    that has it. Then the address is queued.
- * 4. Adding: after the agent's step, all queued addresses are added and announced.
- * 5. Maintenance: the address stays on its interface, or is marked absent because of the
- *    interface, the subnet or a program that removes it. It is restored as soon as the
+ * 1. Choosing the interface and the prefix length.
+ * 2. Stopping: the address is removed synchronously, and the removal is verified.
+ * 3. Starting: unless the core knows that the address is free, the node probes for
+ *    another host that has it. The address is then queued.
+ * 4. Adding: once the daemon has carried out the core's current actions, all queued
+ *    addresses are added and announced together.
+ * 5. Maintenance: an address that disappears, because its interface or subnet changed
+ *    or another program removed it, is marked absent. It is restored as soon as the
  *    cause is gone (rule G26).
  * 6. Claims: other hosts that use the address are detected.
  *
@@ -25,8 +27,12 @@
 #define REFRESH_MAX_S	86400
 #define CHECK_MAX_MS	60000
 #define BATCH_WINDOW_US USEC_PER_MSEC
-#define CLAIMS_MAX	64 /* Per dispatch; the rest waits for the next one. */
-/* Removal attempts; a link can have the same address with several prefixes. */
+/* The maximum number of ARP or ND messages read from a socket in one net_dispatch(). */
+#define CLAIMS_MAX 64
+/*
+ * The maximum number of attempts to remove an address. Several can be needed, because an interface
+ * can have the same address with different prefix lengths.
+ */
 #define ROUNDS_MAX 8
 
 /* ---- 1. choosing the interface ---- */
@@ -40,8 +46,9 @@ uint8_t fip_choose_prefix(const struct net_table *t, const struct fip *f)
 	const uint8_t bits = net_ip_bits(f->address.ip.family), configured = f->config.prefix;
 
 	/*
-	 * A different prefix length would create a separate subnet with its own route. A /32
-	 * creates no route.
+	 * Use the prefix length of the node's own address in this subnet, because a different
+	 * length would create a separate subnet with its own route. A configured /32 is kept,
+	 * because it creates no route.
 	 */
 	if (own && (!configured || (f->address.ip.family == AF_INET && configured != bits)))
 		return own->prefix;
@@ -50,7 +57,10 @@ uint8_t fip_choose_prefix(const struct net_table *t, const struct fip *f)
 	return f->address.prefix ? f->address.prefix : bits;
 }
 
-/* The link that has the subnet of the floating IP; `current` is preferred. */
+/*
+ * Returns an interface that has an address in the floating IP's subnet, preferring `current`, or
+ * NULL if there is none.
+ */
 static struct net_link *find_link_by_subnet(const struct net *net, const struct fip *f,
 					    const struct net_link *current)
 {
@@ -64,8 +74,10 @@ static struct net_link *find_link_by_subnet(const struct net *net, const struct 
 }
 
 /*
- * An interface that became a port of a bridge or bond has no addresses, so the floating IP follows
- * its subnet. An interface that was only renamed, or lost its own addresses, keeps the floating IP.
+ * Finds the interface on which the floating IP belongs. If the configured interface has become a
+ * port of a bridge or bond, the floating IP moves to the interface that now has its subnet. An
+ * interface that was only renamed, or has lost its own addresses, keeps the floating IP. Returns 0,
+ * or -errno with a message in `ret_text`.
  */
 static int find_target_link(const struct net *net, const struct fip *f, struct net_link **ret_link,
 			    char ret_text[NET_TEXT_SIZE])
@@ -105,7 +117,8 @@ static int find_target_link(const struct net *net, const struct fip *f, struct n
 }
 
 /*
- * Prefers the name used in the configuration, so that the administrator recognizes it in messages.
+ * Sets the interface name that messages about this floating IP show. The name from the
+ * configuration is preferred, so that the administrator recognizes it.
  */
 static void set_link_display_name(const struct net *net, struct fip *f, const struct net_link *link)
 {
@@ -150,9 +163,10 @@ bool fip_is_ignored_on_link(const struct net *net, const struct net_fip_config *
 /* ---- 2. stopping: verified removal that does not affect other addresses ---- */
 
 /*
- * Without promote_secondaries, removing a primary address also removes the other addresses of its
- * subnet. Ours can be primary, for example after the node's own address was removed and added
- * again. Promotion is therefore enabled during the removal.
+ * Removes one address entry without affecting other addresses. Unless promote_secondaries is
+ * enabled, the kernel removes all addresses of a subnet together with its primary address. A
+ * floating IP can be the primary, for example after the node's own address was removed and added
+ * again, so that setting is enabled for the duration of the removal.
  */
 int fip_remove_address_entry(struct net *net, const struct net_address *entry, bool current)
 {
@@ -172,7 +186,10 @@ int fip_remove_address_entry(struct net *net, const struct net_address *entry, b
 	if (promote) {
 		int restored = netlink_link_set_promote(&net->netlink, entry->link, false);
 
-		/* If it stays enabled, more addresses survive, which is harmless. */
+		/*
+		 * A failure leaves promote_secondaries enabled, which is harmless: it only makes
+		 * more addresses survive a removal.
+		 */
 		(void)restored;
 	}
 	return r;
@@ -185,7 +202,7 @@ struct search {
 	struct net_address entry;
 };
 
-static int match_dumped_address(const struct nlmsghdr *message, void *arg)
+static int find_address_in_dump(const struct nlmsghdr *message, void *arg)
 {
 	struct search *search = arg;
 	struct net_address entry;
@@ -221,10 +238,14 @@ int fip_remove_address_verified(struct net *net, int link, const struct net_ip *
 	const struct net_address *known = table_find_address(&net->table, link, ip);
 	int r;
 
-	if (known) /* This saves one dump. The dump below verifies the result. */
+	/*
+	 * Removing the cached entry right away saves one netlink dump. The loop below verifies the
+	 * result.
+	 */
+	if (known)
 		(void)fip_remove_address_entry(net, known, current);
 	for (int i = 0; i < ROUNDS_MAX; i++) {
-		r = netlink_dump_addresses(&net->netlink, ip->family, link, match_dumped_address,
+		r = netlink_dump_addresses(&net->netlink, ip->family, link, find_address_in_dump,
 					   &search);
 		if (r < 0 && r != -ENODEV)
 			return r;
@@ -239,7 +260,10 @@ int fip_remove_address_verified(struct net *net, int link, const struct net_ip *
 	return -EBUSY;
 }
 
-/* For a floating IP that is stopped before it was added. */
+/*
+ * Removes a floating IP from the queue of addresses to add, because it was stopped while it was
+ * waiting there.
+ */
 static void remove_from_add_queue(struct net *net, const struct fip *f)
 {
 	size_t kept = 0, n = net->n_adding;
@@ -263,7 +287,8 @@ int net_fip_stop(struct net *net, uint16_t fip)
 	fip_query_finish(net, f, NET_QUERY_UNCONFIRMED, "");
 	if (f->state == FIP_ADDING)
 		remove_from_add_queue(net, f);
-	f->state = FIP_STOPPING; /* Never restore it from now on, even if the removal fails. */
+	/* In this state the address is never restored, even if the removal below fails. */
+	f->state = FIP_STOPPING;
 	f->dirty = false;
 	net->filters_stale = true;
 	routes_remove_all(net, f);
@@ -275,7 +300,8 @@ int net_fip_stop(struct net *net, uint16_t fip)
 		snprintf(net_queue_event(net, f, NET_EVENT_ROUTE_RESTORED, 0), NET_TEXT_SIZE,
 			 "restored %u of the node's routes, which had this address as their source",
 			 net->routes_restored - restored);
-		net->unfinished = true; /* Make the caller fetch the event. */
+		/* Request an immediate dispatch, so that the caller fetches the event. */
+		net->unfinished = true;
 	}
 	*f = (struct fip){.state = FIP_IDLE};
 	return 0;
@@ -298,8 +324,8 @@ static void fail_fip_start(struct net *net, struct fip *f, int error, const char
 	snprintf(net_queue_event(net, f, NET_EVENT_FAILED, error), NET_TEXT_SIZE, "%s", text);
 }
 
-/* The address is ready, and waits for net_add_pending_fips(). */
-static void enqueue_for_adding(struct net *net, struct fip *f)
+/* Queues the floating IP, so that the next net_add_pending_fips() adds it to its interface. */
+static void queue_fip_for_batch_add(struct net *net, struct fip *f)
 {
 	set_fip_state(net, f, FIP_ADDING);
 	net->adding[net->n_adding++] = (uint16_t)(f - net->fips);
@@ -342,7 +368,8 @@ static bool can_probe_on_link(const struct net *net, const struct fip *f)
 }
 
 /*
- * When many addresses start together, only the first drains the netlink socket. Later messages
+ * Reads pending netlink notifications, unless another floating IP was started just before. When
+ * many addresses start together, only the first needs to read them, because later notifications
  * concern only the other addresses of the batch.
  */
 static void drain_netlink_once_per_batch(struct net *net, ha_time now)
@@ -365,7 +392,7 @@ static void begin_fip_start(struct net *net, struct fip *f, bool known_free, ha_
 		return;
 	}
 	if (chosen < 0 || known_free || !f->config.check_ms || !can_probe_on_link(net, f)) {
-		enqueue_for_adding(net, f);
+		queue_fip_for_batch_add(net, f);
 		return;
 	}
 	set_fip_state(net, f, FIP_CHECKING);
@@ -452,7 +479,10 @@ int net_fip_start(struct net *net, uint16_t fip, const struct net_fip_config *co
 
 /* ---- 4. adding ---- */
 
-/* `again_at` is the time of the next attempt; HA_TIME_ZERO means as soon as anything changes. */
+/*
+ * Records that a held floating IP is not on its interface, and why. `again_at` is the time of the
+ * next attempt to add it; HA_TIME_ZERO means as soon as an interface or address changes.
+ */
 static void mark_fip_absent(struct fip *f, int error, const char *text, ha_time again_at)
 {
 	f->absent_error = error;
@@ -462,8 +492,9 @@ static void mark_fip_absent(struct fip *f, int error, const char *text, ha_time 
 }
 
 /*
- * Returns 1 if an interface was chosen, 0 if the address is absent for now, or -errno if there can
- * never be an interface.
+ * Chooses the interface for a floating IP, and marks the address absent if there is none. Returns 1
+ * if an interface was chosen, 0 if none is available at the moment, or -EINVAL if the configuration
+ * can never match one.
  */
 static int choose_link_or_mark_absent(struct net *net, struct fip *f)
 {
@@ -495,7 +526,10 @@ static int adopt_existing_address(struct net *net, const struct fip *f)
 	return r < 0 ? r : netlink_address_add(&net->netlink, &f->address, false);
 }
 
-/* Updates the table without waiting for the kernel's notification, which only adds the flags. */
+/*
+ * Records that the address has been added, and starts announcing it. The cached table is updated
+ * without waiting for the kernel's notification, which would only supply the address flags.
+ */
 static void record_address_added(struct net *net, struct fip *f, ha_time now)
 {
 	const struct net_link *link = table_find_link(&net->table, f->address.link);
@@ -513,7 +547,10 @@ static void record_address_added(struct net *net, struct fip *f, ha_time now)
 	dad_restart_probes(f, now); /* Keep probing, to detect a duplicate that appears late. */
 }
 
-/* `r` is the kernel's reply to the request that added the address. */
+/*
+ * Completes an attempt to add the address. `r` is the kernel's reply. An address that already
+ * exists is adopted; after any other error the address is removed again. Returns 0 or -errno.
+ */
 static int handle_add_result(struct net *net, struct fip *f, int r, ha_time now)
 {
 	if (r == -EEXIST)
@@ -526,7 +563,10 @@ static int handle_add_result(struct net *net, struct fip *f, int r, ha_time now)
 	return r;
 }
 
-/* Adds a batch of addresses. The guard is called first, so that no address is ever unguarded. */
+/*
+ * Adds a batch of addresses and stores each result in `ret`. The guard callback runs first, so that
+ * the BPF lease filter covers each address before the address exists.
+ */
 static void add_address_batch(struct net *net, struct fip *const *fips, size_t n, int *ret,
 			      ha_time now)
 {
@@ -552,7 +592,11 @@ static void add_address_batch(struct net *net, struct fip *const *fips, size_t n
 			ret[i] = handle_add_result(net, fips[i], answers[n_results++], now);
 }
 
-/* Adds the routes of an address that was added with result `r`; if they fail, removes it again. */
+/*
+ * Installs the routes of a floating IP, and removes the address again if that fails. `r` is the
+ * result of adding the address; if it is negative, only an error message is recorded. Returns 0 or
+ * -errno.
+ */
 static int add_routes_or_roll_back(struct net *net, struct fip *f, int r)
 {
 	char ip[NET_IP_STRLEN];
@@ -570,8 +614,8 @@ static int add_routes_or_roll_back(struct net *net, struct fip *f, int r)
 }
 
 /*
- * Queues the event that ends a start. Unless `r` is negative, we now hold the address, even if it
- * is absent.
+ * Queues the event that reports the result `r` of starting a floating IP. Unless `r` is negative,
+ * the node now holds the floating IP, even if the address is temporarily absent from its interface.
  */
 static void report_start_result(struct net *net, struct fip *f, int r, ha_time now)
 {
@@ -580,7 +624,11 @@ static void report_start_result(struct net *net, struct fip *f, int r, ha_time n
 
 	if (r < 0) {
 		fail_fip_start(net, f, r, f->absent_reason);
-		f->address.link = left; /* A later stop must still remove it. */
+		/*
+		 * The address may still be on the interface, in which case a later stop must remove
+		 * it.
+		 */
+		f->address.link = left;
 		return;
 	}
 	if (f->absent_error) {
@@ -628,26 +676,32 @@ bool net_add_pending_fips(struct net *net, ha_time now)
 /* ---- 5. maintenance ---- */
 
 /*
- * A removal this soon after the address was added comes from the same command or from a loop, so
- * the address is restored with exponential backoff.
+ * If another program removes the address within this time after it was added, the removal probably
+ * comes from the same command or from a loop. The address is then restored with exponential
+ * backoff.
  */
 #define REPEAT_REMOVAL_US (100 * USEC_PER_MSEC)
 #define BACKOFF_MIN_US	  (10 * USEC_PER_MSEC)
 #define BACKOFF_MAX_US	  (60 * USEC_PER_SEC)
 /*
- * Maximum backoff after the kernel refused the address. NetworkManager disables IPv6 for some
- * hundred milliseconds.
+ * The maximum delay before another attempt after the kernel has refused to add the address. It is
+ * short because a typical cause, NetworkManager disabling IPv6, lasts only a few hundred
+ * milliseconds.
  */
 #define REFUSED_BACKOFF_MAX_US USEC_PER_SEC
-/* After this many removals, each within QUIET_US of the last, further ones are not reported. */
+/*
+ * The number of consecutive removals by other programs that are reported as events. The count is
+ * reset once the address has stayed in place for QUIET_US.
+ */
 #define REMOVALS_REPORTED 5
 #define QUIET_US	  (60 * USEC_PER_SEC)
 
 /*
- * Adds the address on the link chosen in `to`. The guard is called first, so that the address is
- * never unguarded.
+ * Adds the address to the interface chosen in `to`. The guard callback runs first, so that the BPF
+ * lease filter covers the address before the address exists.
  */
-static int add_guarded_address(struct net *net, struct fip *f, const struct fip *to, ha_time now)
+static int add_address_with_lease_filter(struct net *net, struct fip *f, const struct fip *to,
+					 ha_time now)
 {
 	struct net_guard_request one = {.config = &f->config, .link = to->address.link};
 
@@ -662,7 +716,10 @@ static int add_guarded_address(struct net *net, struct fip *f, const struct fip 
 				 now);
 }
 
-/* Another program removed the address. Decides when to restore it and whether to report that. */
+/*
+ * Records that another program has removed the address, and decides when to restore it and whether
+ * to emit an event for that.
+ */
 static void record_external_removal(struct fip *f, ha_time now)
 {
 	uint64_t assigned_us = ha_time_since(now, f->added_at);
@@ -685,7 +742,8 @@ static void report_fip_restored(struct net *net, struct fip *f, int was_away)
 	char ip[NET_IP_STRLEN];
 
 	if (removed && f->suppress_event) {
-		f->announced = true; /* the announcement gets no event either */
+		/* This also suppresses the event for the announcement that follows. */
+		f->announced = true;
 		return;
 	}
 	snprintf(net_queue_event(net, f, NET_EVENT_REPAIRED, 0), NET_TEXT_SIZE, "%s %s %s%s",
@@ -694,8 +752,8 @@ static void report_fip_restored(struct net *net, struct fip *f, int was_away)
 }
 
 /*
- * Removes the address from an interface that is no longer the right one. The removal is verified
- * before the address is added elsewhere.
+ * Removes the address from an interface on which it no longer belongs. Returns whether the removal
+ * has been verified, which is required before the address is added elsewhere.
  */
 static bool remove_from_old_link(struct net *net, struct fip *f, ha_time now)
 {
@@ -717,8 +775,9 @@ static bool remove_from_old_link(struct net *net, struct fip *f, ha_time now)
 }
 
 /*
- * Queries the kernel, because it reports lost IPv6 addresses before it reports that the link went
- * down.
+ * Returns whether the interface is down or gone. This asks the kernel instead of the cached table,
+ * because the kernel notifies us of lost IPv6 addresses before it notifies us that the interface
+ * went down.
  */
 static bool is_link_going_down(struct net *net, int index)
 {
@@ -734,7 +793,8 @@ static bool restore_missing_address(struct net *net, struct fip *f, const struct
 	char ip[NET_IP_STRLEN], text[NET_TEXT_SIZE];
 	int r, away;
 
-	if (is_link_going_down(net, to->address.link)) { /* The notification has not arrived yet. */
+	/* The cached table does not show yet that the interface is down. */
+	if (is_link_going_down(net, to->address.link)) {
 		snprintf(text, sizeof(text), "%s: interface %s is down",
 			 net_ip_format(ip, &f->address.ip), to->name);
 		mark_fip_absent(f, -ENETDOWN, text, HA_TIME_ZERO);
@@ -745,7 +805,7 @@ static bool restore_missing_address(struct net *net, struct fip *f, const struct
 	if (!ha_time_reached(f->readd_at, now))
 		return false;
 	away = f->absent_error;
-	r = add_guarded_address(net, f, to, now);
+	r = add_address_with_lease_filter(net, f, to, now);
 	if (r >= 0) {
 		report_fip_restored(net, f, away);
 		return true;
@@ -809,7 +869,7 @@ void fip_run_state_machine(struct net *net, struct fip *f, ha_time now)
 	switch (f->state) {
 	case FIP_CHECKING:
 		if (ha_time_reached(f->check_end, now) || !can_probe_on_link(net, f))
-			enqueue_for_adding(net, f);
+			queue_fip_for_batch_add(net, f);
 		else
 			dad_send_due_probe(net, f, now);
 		return;
@@ -823,8 +883,11 @@ void fip_run_state_machine(struct net *net, struct fip *f, ha_time now)
 	}
 }
 
-/* Returns true if the guard confirms that the kernel still enforces the lease for this address. */
-static bool is_lease_enforced_by_guard(const struct net *net, const struct fip *f)
+/*
+ * Returns whether the guard callback confirms that the BPF lease filter still covers this address,
+ * so that the address needs no finite lifetime.
+ */
+static bool is_guarded_by_lease_filter(const struct net *net, const struct fip *f)
 {
 	struct net_guard_request one = {.config = &f->config, .link = f->address.link};
 
@@ -833,7 +896,10 @@ static bool is_lease_enforced_by_guard(const struct net *net, const struct fip *
 	return one.result > 0;
 }
 
-/* A failed renewal shows up later, as the loss of the address when its lifetime ends. */
+/*
+ * Renews the kernel lifetime of the address once a third of it has passed. A failure is not
+ * reported here; it is noticed when the lifetime ends and the address disappears.
+ */
 void fip_renew_lifetime(struct net *net, struct fip *f, ha_time now)
 {
 	uint64_t third_us = f->config.lifetime_s * USEC_PER_SEC / 3;
@@ -842,7 +908,7 @@ void fip_renew_lifetime(struct net *net, struct fip *f, ha_time now)
 	    ha_time_since(now, f->renewed_at) < third_us ||
 	    !table_find_address(&net->table, f->address.link, &f->address.ip))
 		return; /* A missing address is restored and reported elsewhere. */
-	if (is_lease_enforced_by_guard(net, f)) {
+	if (is_guarded_by_lease_filter(net, f)) {
 		f->renewed_at = now;
 		return;
 	}
@@ -863,7 +929,11 @@ static ha_time fip_state_deadline(const struct fip *f)
 		at = ha_time_min(at, f->probe_at);
 	if (f->state == FIP_CHECKING)
 		return ha_time_min(at, f->check_end);
-	if (f->absent_error) /* Any other change that could restore it sets `dirty`. */
+	/*
+	 * Only the retry needs a timer: any other change that could restore the address sets
+	 * `dirty`.
+	 */
+	if (f->absent_error)
 		return f->readd_at.us ? f->readd_at : HA_TIME_NEVER;
 	if (f->remote_dup.interval_us)
 		at = ha_time_min(at, f->remote_dup.at);
@@ -908,7 +978,10 @@ static void handle_address_claim(struct net *net, struct fip *f, const struct pa
 		return;
 	f->quiet_until = ha_time_add(now, DEFEND_INTERVAL_US);
 	if (link && announce_send_now(net, f, link) < 0)
-		/* The defence is important, so retry as soon as possible. */
+		/*
+		 * The announcement that defends the address could not be sent, so try again as soon
+		 * as possible.
+		 */
 		announce_restart_series(f, now);
 	if (!is_new)
 		return;
@@ -917,10 +990,12 @@ static void handle_address_claim(struct net *net, struct fip *f, const struct pa
 		 "%s is also claimed on %s by %s", ip, f->name, mac);
 }
 
-static void dispatch_claim(struct net *net, const struct packet_claim *claim, int link, ha_time now)
+static void dispatch_received_arp_or_nd(struct net *net, const struct packet_claim *claim, int link,
+					ha_time now)
 {
 	if (table_is_local_mac(&net->table, claim->mac))
-		return; /* It came from another of our interfaces on the same network. */
+		/* Ignore a packet from another interface of this node on the same network. */
+		return;
 	if (gateway_handle_reply(net, claim, link, now))
 		announce_restart_on_link(net, link, now);
 	for (size_t i = 0; i < net->fips_used; i++) {
@@ -940,7 +1015,7 @@ bool fip_receive_claims(struct net *net, struct sock *s, ha_time now)
 		if (sock_receive_claim(s, &claim, &link) == 0)
 			return true;
 		if (link > 0)
-			dispatch_claim(net, &claim, link, now);
+			dispatch_received_arp_or_nd(net, &claim, link, now);
 	}
 	return false;
 }

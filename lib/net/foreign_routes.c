@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Routes that Holdfast did not add (rule G36). They must survive the removal of a floating IP that
- * they use as their source, and they serve as templates for the routes of the key `source`.
+ * Handles foreign routes, which are routes that Holdfast did not add (rule G36). A foreign route
+ * that has a floating IP as its source address must survive the removal of that address. Foreign
+ * routes also serve as templates for the routes that the configuration key `source` adds.
  */
 #include "lib/net/internal.h"
 
@@ -11,8 +12,11 @@
 #include <linux/rtnetlink.h>
 #include <string.h>
 
-/* The result of a scan is reused for this multiple of the time that the scan took, so that removing
- * hundreds of addresses on a router does not read its table hundreds of times. */
+/*
+ * The result of scanning the routing table stays valid for this many times the duration of the
+ * scan. This keeps a router with a large table from scanning it once for each of hundreds of
+ * removed addresses.
+ */
 #define REUSE_FACTOR 10
 
 /* ---- routes that name a floating IP as their source ---- */
@@ -22,7 +26,10 @@ static unsigned int hash_source_address(const uint8_t address[4])
 	return (address[3] + 31U * address[2] + 127U * address[1]) % (64 * SOURCE_WORDS);
 }
 
-/* Returns true if the message is a foreign route with an IPv4 source address. */
+/*
+ * Returns whether the message describes a route that Holdfast did not add and that has an IPv4
+ * source address. The parsed route is stored in *ret.
+ */
 static bool is_foreign_route_with_source(const struct nlmsghdr *message,
 					 struct net_kernel_route *ret)
 {
@@ -64,7 +71,10 @@ void foreign_routes_save(struct net *net, const struct net_ip *ip, struct saved_
 	if (ip->family != AF_INET || (ha_time_before(began, net->route_sources_until) &&
 				      !(net->route_sources[class / 64] >> class % 64 & 1)))
 		return;
-	/* If the scan fails, the address is removed anyway: two nodes holding it would be worse. */
+	/*
+	 * If the scan fails, the caller still removes the address, because having it on two nodes
+	 * would be worse than losing a route.
+	 */
 	if (netlink_scan_routes(AF_INET, 0, save_route_using_source, ret) < NETLINK_SCAN_SMALL)
 		return;
 	memcpy(net->route_sources, ret->sources, sizeof ret->sources);
@@ -72,7 +82,7 @@ void foreign_routes_save(struct net *net, const struct net_ip *ip, struct saved_
 		clock_boottime(), REUSE_FACTOR * ha_time_since(clock_boottime(), began));
 }
 
-static int drop_surviving_route(const struct nlmsghdr *message, void *arg)
+static int forget_saved_route_if_present(const struct nlmsghdr *message, void *arg)
 {
 	const struct saved_routes *saved = arg;
 
@@ -84,8 +94,9 @@ static int drop_surviving_route(const struct nlmsghdr *message, void *arg)
 }
 
 /*
- * A subnet route created by the kernel gets the node's own address in that subnet as its source,
- * and is dropped if there is none. Other routes let the kernel choose the source.
+ * Adds a saved route again, without the removed address as its source. A subnet route that the
+ * kernel had created gets the node's own address in that subnet as its source, and is not restored
+ * if there is no such address. For any other route, the kernel chooses the source.
  */
 static void restore_foreign_route(struct net *net, const struct nlmsghdr *message,
 				  const struct net_kernel_route *route,
@@ -109,12 +120,13 @@ void foreign_routes_restore(struct net *net, struct saved_routes *saved)
 	struct net_kernel_route route;
 
 	/*
-	 * Routes survive in tables other than the interface's, and if the node still has the
-	 * address with another prefix. If the scan fails, a duplicate is better than a missing
-	 * route.
+	 * Skip the saved routes that still exist. The kernel keeps a route if it is in another
+	 * routing table than the interface's, or if the node still has the address with another
+	 * prefix length. A failed scan is ignored, because a duplicate route is better than a
+	 * missing one.
 	 */
 	if (saved->n > 0)
-		(void)netlink_scan_routes(AF_INET, 0, drop_surviving_route, saved);
+		(void)netlink_scan_routes(AF_INET, 0, forget_saved_route_if_present, saved);
 	/*
 	 * On-link routes come first, because a gateway must be reachable before its route is added.
 	 * The kernel inserts each route before equal ones, so adding in reverse preserves their

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Probes the default gateway to learn whether announcements got through. Announcements are not
- * acknowledged, and a carrier does not show that the switch forwards. A reply to ARP or to a
- * neighbour solicitation does, however long the network was down (docs/networks.md). The reply only
- * decides when to announce, never which node owns an address.
+ * Probes the default gateway to learn whether the announcements of floating IPs have reached the
+ * network. Announcements are not acknowledged, and a carrier does not prove that the switch
+ * forwards packets. The gateway's reply to an ARP request or neighbour solicitation does prove it,
+ * however long the network was down (docs/networks.md). The reply affects only when addresses are
+ * announced, never which node owns them.
  */
 #include "lib/net/internal.h"
 
@@ -11,21 +12,27 @@
 
 #define PROBE_US	(500 * USEC_PER_MSEC)
 #define UNRESPONSIVE_US (2 * USEC_PER_SEC)
-/* addresses that are announced together share one route lookup */
+/*
+ * How long the result of looking up the gateway is reused, so that addresses that are announced
+ * together need only one route lookup.
+ */
 #define LOOKUP_US USEC_PER_SEC
 
-static bool gateway_serves_fip(const struct gateway *g, const struct fip *f)
+static bool gateway_matches_fip_interface(const struct gateway *g, const struct fip *f)
 {
 	return g->link && g->link == f->address.link && g->family == f->address.ip.family;
 }
 
-/* Returns the entry of this address, or else the oldest idle one, or NULL. */
+/*
+ * Returns the gateway entry for the floating IP's interface and address family. If there is none,
+ * reuses the oldest entry that is not being probed. Returns NULL if all entries are busy.
+ */
 static struct gateway *find_or_allocate_gateway(struct net *net, const struct fip *f)
 {
 	struct gateway *oldest = NULL;
 
 	for (struct gateway *g = net->gateways; g < net->gateways + NET_GATEWAYS_MAX; g++) {
-		if (gateway_serves_fip(g, f))
+		if (gateway_matches_fip_interface(g, f))
 			return g;
 		if (!g->waiting && (!oldest || ha_time_before(g->looked_up, oldest->looked_up)))
 			oldest = g;
@@ -41,11 +48,17 @@ static void stop_probing_gateway(struct net *net, struct gateway *g)
 	g->waiting = false;
 }
 
-/* The default gateway on the interface of `from`; without a family if there is none. */
+/*
+ * Returns the address of the default gateway on the interface of `from`. The family of the result
+ * is AF_UNSPEC if there is no gateway.
+ */
 static struct net_ip find_default_gateway(struct net *net, const struct net_address *from)
 {
-	/* Retired and reserved addresses, which only a default route leads to (RFC 7526, RFC 9637).
-	 * One lookup avoids the dump of a table that may have a million routes. */
+	/*
+	 * These addresses are deprecated or reserved (RFC 7526, RFC 9637), so only a default route
+	 * leads to them. Looking one up finds the default gateway without dumping a table that may
+	 * have a million routes.
+	 */
 	static const uint8_t remote4[4] = {192, 88, 99, 1}, remote6[16] = {0x3f, 0xff, [15] = 1};
 	const int family = from->ip.family;
 	const struct net_ip remote = net_ip_from(family, family == AF_INET ? remote4 : remote6);
@@ -85,18 +98,19 @@ void gateway_start_probing(struct net *net, const struct fip *f, ha_time now)
 	net->filters_stale = true;
 }
 
-/* A floating IP that is in place on the gateway's interface, or NULL. */
+/* Returns a floating IP that is currently assigned to the gateway's interface, or NULL. */
 static const struct fip *find_fip_on_gateway_link(const struct net *net, const struct gateway *g)
 {
 	for (const struct fip *f = net->fips; f < net->fips + net->fips_used; f++)
-		if (f->state == FIP_HELD && !f->absent_error && gateway_serves_fip(g, f))
+		if (f->state == FIP_HELD && !f->absent_error && gateway_matches_fip_interface(g, f))
 			return f;
 	return NULL;
 }
 
 /*
- * A router ignores an ARP request from outside its subnet. The floating IP is the preferred sender,
- * because a router that ignores gratuitous ARP still learns from a request for its own address.
+ * Returns the sender address for a probe of the gateway. It should be in the gateway's subnet,
+ * because a router ignores ARP requests from outside it. The floating IP is preferred, because even
+ * a router that ignores gratuitous ARP learns the sender of a request for its own address.
  */
 static const struct net_ip *choose_probe_source(const struct net *net, const struct gateway *g,
 						const struct fip *f)
@@ -136,11 +150,15 @@ static void probe_gateway(struct net *net, struct gateway *g, ha_time now)
 	const struct fip *f = find_fip_on_gateway_link(net, g);
 
 	if (!f || !link || !net_link_is_running(link)) {
-		stop_probing_gateway(net, g); /* the return of the link begins a new series */
+		/*
+		 * Probing resumes with the announcements that are sent when the interface is back.
+		 */
+		stop_probing_gateway(net, g);
 		return;
 	}
 	if (ha_time_since(now, g->looked_up) >= 10 * LOOKUP_US) {
-		refresh_gateway_address(net, g, f, now); /* the route may have been corrected */
+		/* The default route may have been corrected in the meantime. */
+		refresh_gateway_address(net, g, f, now);
 		if (!g->waiting)
 			return;
 	}
@@ -154,7 +172,10 @@ static void probe_gateway(struct net *net, struct gateway *g, ha_time now)
 
 void gateway_send_due_probes(struct net *net, ha_time now)
 {
-	/* The reply would be dropped; the next dispatch updates the filters. */
+	/*
+	 * Do not probe while the socket filters are stale, because they would drop the reply. The
+	 * next net_dispatch() updates them.
+	 */
 	if (net->filters_stale)
 		return;
 	for (struct gateway *g = net->gateways; g < net->gateways + NET_GATEWAYS_MAX; g++)
@@ -166,7 +187,10 @@ ha_time gateway_deadline(const struct net *net)
 {
 	ha_time at = HA_TIME_NEVER;
 
-	if (net->filters_stale) /* The filter update has its own deadline. */
+	/*
+	 * No probe is sent until the socket filters have been updated, which has its own deadline.
+	 */
+	if (net->filters_stale)
 		return at;
 	for (const struct gateway *g = net->gateways; g < net->gateways + NET_GATEWAYS_MAX; g++)
 		if (g->waiting)
@@ -204,7 +228,7 @@ size_t gateway_list_address_tails(const struct net *net, int family, uint32_t re
 const uint8_t *gateway_get_mac(const struct net *net, const struct fip *f)
 {
 	for (const struct gateway *g = net->gateways; g < net->gateways + NET_GATEWAYS_MAX; g++)
-		if (gateway_serves_fip(g, f) && g->has_mac)
+		if (gateway_matches_fip_interface(g, f) && g->has_mac)
 			return g->mac;
 	return NULL;
 }

@@ -6,68 +6,93 @@
 #include "lib/net/netlink.h"
 #include "lib/net/sock.h"
 
-/* DEFEND_INTERVAL of RFC 5227: at most one conflict event and one defence in this time. */
+/*
+ * The minimum time between two reactions to an address conflict, each of which is a conflict event
+ * and a defending announcement. This is DEFEND_INTERVAL of RFC 5227.
+ */
 #define DEFEND_INTERVAL_US (10 * USEC_PER_SEC)
 #define PROBES		   3
 /*
- * Bounds of the growing interval between probes for a remote duplicate, which is another host that
- * also has the address.
+ * The shortest and longest interval between probes of a remote duplicate, that is, another host
+ * that also has the floating IP. The interval doubles while that host keeps replying.
  */
 #define REMOTE_DUP_MIN_US   (5 * USEC_PER_MSEC)
 #define REMOTE_DUP_MAX_US   USEC_PER_SEC
 #define REMOTE_DUP_REPLY_US (20 * USEC_PER_MSEC)
 
 /*
- * The states of a floating IP:
+ * The states of a floating IP, with the condition for each transition:
  *
- *     IDLE -> CHECKING      start
- *     IDLE -> ADDING        start, if the address is known to be free or cannot be probed
- *     CHECKING -> ADDING    no host replied, or probing became impossible
- *     CHECKING -> IDLE      another host has the address
- *     ADDING -> HELD        net_add_pending_fips(); back to IDLE if the kernel refuses the address
- *     HELD -> IDLE          stop; the state is STOPPING until the removal succeeds
+ *   IDLE -> CHECKING    it is started
+ *   IDLE -> ADDING      it is started, and is known to be free or cannot be probed
+ *   CHECKING -> ADDING  no host replied, or probing became impossible
+ *   CHECKING -> IDLE    another host has the address
+ *   ADDING -> HELD      net_add_pending_fips() adds it
+ *   ADDING -> IDLE      the kernel refuses the address
+ *   HELD -> IDLE        it is stopped (the state is STOPPING until removal succeeds)
  *
- * A held address is either on its interface, or absent for a recorded reason.
+ * In the state HELD, the address is either on its interface or temporarily absent,
+ * in which case `absent_reason` says why.
  */
 enum fip_state {
 	FIP_IDLE,
-	FIP_CHECKING, /* Probes have been sent; the address is not assigned yet. */
-	FIP_ADDING,   /* Ready; the next net_add_pending_fips() adds it in a batch. */
+	/* Probing for another host with this address; it is not on the interface yet. */
+	FIP_CHECKING,
+	/* The address is queued, and the next net_add_pending_fips() adds it as part of a batch. */
+	FIP_ADDING,
 	FIP_HELD,
 	FIP_STOPPING, /* The removal failed; the next net_fip_stop() tries again. */
 };
 
-/* The space that a message has for an interface name next to an IPv6 address. */
+/*
+ * The buffer size for an interface name in messages, chosen so that a message also has room for an
+ * IPv6 address.
+ */
 #define FIP_NAME_SIZE 32
 
-/* A running query of net_fip_start_query(). It is independent of the floating IP's state. */
+/*
+ * The state of a query, started by net_fip_start_query(), of whether another host has a floating
+ * IP. It is independent of that floating IP's `enum fip_state`.
+ */
 struct query_state {
 	bool active;
-	bool claims;	/* Send RFC 5227 probes instead of neutral requests. */
-	bool disturbed; /* The link changed, so replies may have been lost. */
+	/*
+	 * Send RFC 5227 probes, which signal that this node will take the address, instead of plain
+	 * requests.
+	 */
+	bool claims;
+	bool disturbed; /* The interface changed during the query, so replies may have been lost. */
 	unsigned int probes_left;
 	uint64_t gap_us;
-	ha_time at;			/* Time of the next probe, or of the end of the query. */
-	char contender[NET_MAC_STRLEN]; /* A host that is also probing for the address. */
-	char foreign[NET_MAC_STRLEN];	/* A host other than `peer` that has replied. */
+	ha_time at; /* Time of the next probe, or of the end of the query. */
+	/* The MAC address of another host that is also probing for the address, or "". */
+	char contender[NET_MAC_STRLEN];
+	/* The MAC address of a replying host that is not listed in `peer`, or "". */
+	char foreign[NET_MAC_STRLEN];
 	struct mac_list peer;
 	uint16_t peer_index;
 };
 
-/* Another host that also has the floating IP (lib/net/remote_dup.c). */
+/*
+ * Tracks a remote duplicate, which is another host that also has the floating IP
+ * (lib/net/remote_dup.c).
+ */
 struct remote_dup_state {
 	uint64_t interval_us; /* Interval between probes; 0 if there is no duplicate. */
 	ha_time at;
 	bool probed, replied;
-	/* Advances with each defending announcement, to limit their rate. */
+	/*
+	 * Limits the rate of the announcements that defend the address: each one moves this time
+	 * further into the future.
+	 */
 	ha_time rate_limit_until;
-	ha_time last_seen; /* HA_TIME_ZERO if never. */
+	ha_time last_seen; /* When the duplicate was last seen, or HA_TIME_ZERO if it never was. */
 	uint8_t mac[NET_MAC_SIZE];
 	bool reported; /* NET_EVENT_CONFLICT has been sent. */
 	bool watched;  /* The address is probed periodically to detect duplicates. */
 };
 
-/* A local duplicate that we removed. */
+/* Records when Holdfast removed a floating IP that another program had added to this node. */
 struct removal {
 	struct net_ip ip;
 	ha_time at;
@@ -76,49 +101,79 @@ struct removal {
 
 struct fip {
 	enum fip_state state;
-	bool dirty; /* The table changed, so process this floating IP immediately. */
+	/* An interface or address changed, so run this floating IP's state machine immediately. */
+	bool dirty;
 	struct net_fip_config config;
 	struct net_address address; /* .link is 0 until an interface has been chosen. */
 	/* Interface name for messages; kept after the interface is gone. */
 	char name[FIP_NAME_SIZE];
-	int absent_error; /* -errno if it is held but not assigned; 0 if it is assigned. */
+	/*
+	 * 0 while the address is on its interface; otherwise -errno, which says why it is absent.
+	 */
+	int absent_error;
 	char absent_reason[NET_TEXT_SIZE];
 	uint8_t mac[NET_MAC_SIZE]; /* The MAC address that was announced. */
 
-	bool running;	/* State of the link when it was last examined. */
+	/* Whether the interface was up and had a carrier when it was last examined. */
+	bool running;
 	bool announced; /* At least one announcement of the current series was sent. */
-	/* One of the two forms of ARP was sent; the other follows immediately. */
+	/*
+	 * The gratuitous ARP request has been sent, and the gratuitous ARP reply is due
+	 * immediately.
+	 */
 	bool second_arp_pending;
-	bool suppress_event; /* Emit no event when it is next restored. */
+	bool suppress_event; /* Emit no event the next time the address is restored. */
 	unsigned int announce_step;
-	bool announce_urgent;	     /* just added: the first announcement is not rate-limited */
-	bool check_gateway;	     /* This series also probes the gateway. */
-	uint8_t announce_packets;    /* sent in the previous step */
-	uint8_t announce_reserved;   /* packets that are already counted against the rate limit */
-	unsigned int next_neighbour; /* the next one to get a unicast copy */
+	/* The address was just added, so its first announcement bypasses the rate limit. */
+	bool announce_urgent;
+	/* The current series of announcements also probes the default gateway. */
+	bool check_gateway;
+	/* The number of packets that the previous announcement consisted of. */
+	uint8_t announce_packets;
+	/* The number of packets of the next announcement already counted against the rate limit. */
+	uint8_t announce_reserved;
+	/* The index of the neighbour that gets the next unicast copy of an announcement. */
+	unsigned int next_neighbour;
 	unsigned int probes_left;
 	ha_time announce_at;
 	ha_time probe_at;
 	ha_time check_end;
-	ha_time renewed_at;  /* When its lifetime was last renewed. */
+	ha_time renewed_at;  /* When the address's lifetime in the kernel was last renewed. */
 	ha_time quiet_until; /* No conflict event is sent before this time. */
 	ha_time added_at;
-	/* While absent: the earliest time to add it again; HA_TIME_ZERO for as soon as possible. */
+	/*
+	 * The earliest time at which an absent address is added again. HA_TIME_ZERO means as soon
+	 * as possible.
+	 */
 	ha_time readd_at;
-	/* The delay before `readd_at`; grows while it keeps being removed or refused. */
+	/*
+	 * The current delay before the address is added again. It grows while another program keeps
+	 * removing the address or the kernel keeps refusing it.
+	 */
 	uint64_t backoff_us;
-	unsigned int removals; /* Removals by other programs since the last quiet period. */
+	/*
+	 * How often other programs have removed the address since it last stayed in place for
+	 * QUIET_US.
+	 */
+	unsigned int removals;
 	struct query_state query;
 	struct remote_dup_state remote_dup;
 
-	bool routes_due; /* Verify its routes at `routes_at`. */
+	bool routes_due; /* A check of this floating IP's routes is scheduled for `routes_at`. */
 	bool routes_renew;
 	char routes_errmsg[NET_TEXT_SIZE]; /* Describes a missing route, or is "". */
 	ha_time routes_at;
-	ha_time source_at; /* the routes of the key `source` are derived again then */
+	/*
+	 * When the routes that make this address the source address (key `source`) are next
+	 * recomputed.
+	 */
+	ha_time source_at;
 };
 
-/* One fip_run_state_machine() or one received claim produces at most this many events. */
+/*
+ * The maximum number of events that one call of fip_run_state_machine(), or one received ARP or
+ * neighbour discovery message, can produce.
+ */
 #define FIP_EVENTS_MAX 5
 #define EVENTS_SIZE    ((size_t)FIP_EVENTS_MAX * NET_FIPS_MAX)
 
@@ -126,10 +181,14 @@ struct fip {
 struct routes {
 	struct net_route *list;
 	uint8_t n;
-	/* Number of configured routes. Those of the key `source` follow them in `list`. */
+	/*
+	 * The number of explicitly configured routes, which come first in `list`. They are followed
+	 * by the routes derived for the configuration key `source`.
+	 */
 	uint8_t configured;
 };
-#define SOURCE_ROUTES 2 /* to the subnet, and the default route */
+/* The key `source` adds up to two routes: a subnet route and a default route. */
+#define SOURCE_ROUTES 2
 #define SOURCE_WORDS  8
 
 /* A host in the kernel's neighbour table on the interface of a floating IP. */
@@ -141,14 +200,19 @@ struct neighbour {
 
 /* The default gateway of one interface and address family (gateway.c). */
 struct gateway {
-	int link; /* 0: the entry is unused */
+	int link; /* The interface index, or 0 if this entry is unused. */
 	uint8_t family;
-	struct net_ip ip; /* family 0: there is no gateway */
+	/* The gateway's address. Its family is 0 if the interface has no gateway. */
+	struct net_ip ip;
 	ha_time looked_up;
-	bool waiting;	     /* A reply is outstanding. */
-	unsigned int probes; /* sent since `since` */
+	bool waiting;	     /* The gateway is being probed and has not replied yet. */
+	unsigned int probes; /* The number of probes sent since the time `since`. */
 	ha_time since, probe_at;
-	uint64_t recovered_us; /* Delay of a late reply that has not been reported yet, or 0. */
+	/*
+	 * How long the gateway was unresponsive before it replied, or 0 if no such recovery remains
+	 * to be reported.
+	 */
+	uint64_t recovered_us;
 	bool has_mac;
 	uint8_t mac[NET_MAC_SIZE];
 };
@@ -158,32 +222,39 @@ struct net {
 	struct sock arp;
 	struct sock nd;
 	int epoll;
-	net_guard_fn *guard; /* may be NULL */
+	/* Puts addresses under the BPF lease filter before they are added. May be NULL. */
+	net_guard_fn *guard;
 	void *guard_userdata;
-	net_lease_fn *has_lease; /* may be NULL */
+	net_lease_fn *has_lease; /* Returns whether this node holds a valid lease. May be NULL. */
 	void *lease_userdata;
 	struct net_table table;
-	bool table_stale;    /* Netlink messages were lost, so a new dump is needed. */
-	bool filters_stale;  /* the set of addresses changed */
-	bool sources_stale;  /* the order of addresses may have changed */
-	ha_time sources_at;  /* The order of addresses is not checked before this time. */
-	ha_time retry_at;    /* When to retry a failed dump or filter update. */
-	bool unfinished;     /* The last dispatch left work undone. */
-	bool claims_pending; /* That work includes unread ARP or ND messages. */
-	bool addresses_changed, links_changed; /* Pending events. */
-	int recovered_link; /* the link that has just got its carrier back; 0: none */
+	bool table_stale; /* Netlink messages were lost, so a new dump is needed. */
+	/* The set of addresses has changed, so the socket filters must be rebuilt. */
+	bool filters_stale;
+	/* The order of the addresses on an interface may have changed and must be checked. */
+	bool sources_stale;
+	ha_time sources_at; /* The order of addresses is not checked before this time. */
+	ha_time retry_at;   /* When to retry a failed dump or filter update. */
+	/* The last net_dispatch() left work undone and must be called again at once. */
+	bool unfinished;
+	bool claims_pending; /* ARP or neighbour discovery messages are still waiting to be read. */
+	/* NET_EVENT_ADDRESSES_CHANGED or NET_EVENT_LINKS_CHANGED is waiting to be delivered. */
+	bool addresses_changed, links_changed;
+	/* The index of an interface that has just regained its carrier, or 0. */
+	int recovered_link;
 
 	ha_time started_at; /* when a floating IP was last started */
-	ha_time watch_at;   /* Time of the next round of probes for remote duplicates. */
-	size_t watch_next;  /* The floating IP with which that round starts. */
+	/* When the next round of probes for other hosts that have our floating IPs is due. */
+	ha_time watch_at;
+	size_t watch_next; /* The position in `fips` at which the next round of probes starts. */
 	struct removal removals[REMOVALS_MAX]; /* A ring buffer; `n_removals` is the total count. */
 	size_t n_removals;
 
-	/* The packets sent so far use up the rate limit until this time. */
+	/* The time until which the announcements sent so far have used up the rate limit. */
 	ha_time announce_budget_at;
 	struct neighbour neighbours[NEIGHBOURS_MAX];
 	size_t n_neighbours;
-	ha_time neighbours_at; /* when they were read */
+	ha_time neighbours_at; /* When `neighbours` was last read from the kernel. */
 	struct gateway gateways[NET_GATEWAYS_MAX];
 
 	struct fip fips[NET_FIPS_MAX];
@@ -192,23 +263,33 @@ struct net {
 	size_t n_adding;
 	struct routes routes[NET_FIPS_MAX];
 	/*
-	 * For large routing tables: one bit per hash value of the source addresses in their routes.
+	 * A bitmap of the hashed source addresses of all routes, filled by the last scan of a large
+	 * routing table. A clear bit means that no route uses the address, so a scan can be
+	 * skipped.
 	 */
 	uint64_t route_sources[SOURCE_WORDS];
 	ha_time route_sources_until;
-	unsigned int routes_restored; /* by foreign_routes_restore(), in total */
+	/* The total number of routes that foreign_routes_restore() has restored. */
+	unsigned int routes_restored;
 	struct net_event events[EVENTS_SIZE];
-	bool dropped[EVENTS_SIZE]; /* The event was cancelled by a stop. */
+	/* The event at the same index was cancelled because its floating IP was stopped. */
+	bool dropped[EVENTS_SIZE];
 	size_t events_at, events_n;
 };
 
-/* Call this immediately before each send, because a netlink request may have blocked. */
+/*
+ * Returns whether this node holds a valid lease. Call it immediately before sending each packet,
+ * because the lease may have expired while a netlink request blocked.
+ */
 static inline bool net_has_lease(const struct net *net)
 {
 	return !net->has_lease || net->has_lease(net->lease_userdata);
 }
 
-/* lib/net/events.c: the event queue that net_next_event() reads */
+/*
+ * Returns whether the event queue, which net_next_event() reads, has room for the events of one
+ * more floating IP (lib/net/events.c).
+ */
 bool net_event_queue_has_space(const struct net *net);
 /* Queues an event and returns its text buffer of NET_TEXT_SIZE bytes. */
 char *net_queue_event(struct net *net, const struct fip *f, enum net_event_type type, int error);
@@ -218,8 +299,8 @@ void net_queue_query_result(struct net *net, const struct fip *f, enum net_query
 void net_cancel_fip_events(struct net *net, uint16_t fip);
 
 /*
- * lib/net/netlink_monitor.c: applies pending netlink messages to the table. Returns false if more
- * are waiting.
+ * Applies pending netlink notifications to the cached table of interfaces and addresses
+ * (lib/net/netlink_monitor.c). Returns false if more notifications are waiting.
  */
 bool net_drain_notifications(struct net *net);
 _must_check_ int net_resync_table(struct net *net);
@@ -227,15 +308,27 @@ _must_check_ int net_resync_table(struct net *net);
 _must_check_ int net_dump_addresses_to_table(struct net *net, struct net_table *table);
 _must_check_ int net_update_socket_filters(struct net *net);
 
-/* lib/net/address_order.c: reorders floating IPs after the node's own addresses. */
+/*
+ * Moves floating IPs behind the node's own addresses on each interface, so that the kernel does not
+ * choose them as source addresses (lib/net/address_order.c).
+ */
 void net_fix_address_order(struct net *net, ha_time now);
 
 /* announce.c */
-/* Begins a series of announcements, with a NET_EVENT_ANNOUNCED. */
+/*
+ * Begins a new series of announcements for the floating IP. The first announcement that is sent
+ * produces a NET_EVENT_ANNOUNCED.
+ */
 void announce_restart_series(struct fip *f, ha_time now);
-/* The same for an address that was just added. */
+/*
+ * Begins a series of announcements for an address that was just added. The first announcement is
+ * exempt from the rate limit.
+ */
 void announce_new_address(struct fip *f, ha_time now);
-/* Begins a series for each address on `link`, without events and without a gateway check. */
+/*
+ * Begins a new series of announcements for each floating IP on the interface `link`. These series
+ * emit no events and do not probe the gateway.
+ */
 void announce_restart_on_link(struct net *net, int link, ha_time now);
 /* Sends one announcement now. */
 _must_check_ int announce_send_now(struct net *net, const struct fip *f,
@@ -243,7 +336,10 @@ _must_check_ int announce_send_now(struct net *net, const struct fip *f,
 /* Queues the packets that are due. They are sent in a batch, at the latest by announce_flush(). */
 void announce_queue_due(struct net *net, struct fip *f, ha_time now);
 void announce_flush(struct net *net);
-/* Probes for the address. With `claims`, the probe signals that we are about to take it. */
+/*
+ * Sends an ARP or neighbour discovery probe that asks whether another host has the address. If
+ * `claims` is set, the probe also signals that this node is about to take the address.
+ */
 _must_check_ int dad_send_probe(struct net *net, const struct fip *f, const struct net_link *link,
 				bool claims);
 /* Like dad_send_probe(), but to one hardware address, or to all hosts if `mac` is NULL. */
@@ -258,14 +354,22 @@ void dad_send_due_probe(struct net *net, struct fip *f, ha_time now);
 void neighbours_flush_unresolved(struct net *net);
 
 /* gateway.c */
-/* Probes the gateway of this address's interface until it answers. */
+/*
+ * Starts probing the default gateway on the floating IP's interface. The probes are repeated until
+ * the gateway answers.
+ */
 void gateway_start_probing(struct net *net, const struct fip *f, ha_time now);
 void gateway_send_due_probes(struct net *net, ha_time now);
 ha_time gateway_deadline(const struct net *net);
-/* Returns true if the packet is a late answer: announcements on `link` may have been lost. */
+/*
+ * Handles an ARP or neighbour discovery packet that may be a gateway's reply. Returns true if the
+ * gateway has replied only after several probes, which means that earlier announcements on `link`
+ * may have been lost.
+ */
 bool gateway_handle_reply(struct net *net, const struct packet_claim *claim, int link, ha_time now);
 /*
- * Writes net_ip_last_32_bits() of each gateway whose answer is awaited, and returns their number.
+ * Stores in `ret` the last 32 bits of the address of each gateway whose reply is outstanding, for
+ * use in a socket filter. Returns the number of gateways.
  */
 size_t gateway_list_address_tails(const struct net *net, int family,
 				  uint32_t ret[NET_GATEWAYS_MAX]);
@@ -273,17 +377,23 @@ size_t gateway_list_address_tails(const struct net *net, int family,
 const uint8_t *gateway_get_mac(const struct net *net, const struct fip *f);
 
 /*
- * lib/net/remote_dup.c: other hosts that have an address we hold, and may attract its clients.
- * Returns true if the duplicate has not been reported yet.
+ * Records that another host has claimed a floating IP that this node holds, and may be attracting
+ * its clients (lib/net/remote_dup.c). Returns true if this duplicate has not been reported yet.
  */
 bool remote_dup_record_claim(struct fip *f, const struct packet_claim *claim, ha_time now);
 void remote_dup_probe_and_defend(struct net *net, struct fip *f, const struct net_link *link,
 				 ha_time now);
 bool remote_dup_is_watched(const struct fip *f);
-/* Probes for some of the watched addresses if a round is due. */
+/*
+ * Sends the next round of probes for other hosts that have one of this node's floating IPs, if a
+ * round is due. Each round covers only some of the addresses.
+ */
 void remote_dup_probe_round(struct net *net, ha_time now);
 
-/* lib/net/remote_dup.c: queries of net_fip_start_query() */
+/*
+ * Starts a query of whether another host has the floating IP, on behalf of net_fip_start_query()
+ * (lib/net/remote_dup.c).
+ */
 void fip_query_start(struct net *net, struct fip *f, const struct net_query *query, ha_time now);
 void fip_query_advance(struct net *net, struct fip *f, ha_time now);
 ha_time fip_query_deadline(const struct fip *f);
@@ -293,61 +403,77 @@ void fip_query_finish(struct net *net, struct fip *f, enum net_query_result resu
 		      const char *text);
 
 /* route.c */
-/* Replaces the stored routes with a copy of those in `config`. */
+/* Replaces the routes stored for the floating IP with a copy of those in `config`. */
 _must_check_ int routes_copy_from_config(struct net *net, const struct fip *f,
 					 const struct net_fip_config *config);
-/* Installs all routes and rules. On failure installs none, and returns -errno with a message. */
+/*
+ * Installs all routes and routing rules of the floating IP. If one fails, none stays installed, and
+ * the function returns -errno with a message in `ret_text`.
+ */
 _must_check_ int routes_install_all(struct net *net, struct fip *f, char ret_text[NET_TEXT_SIZE]);
 void routes_remove_all(struct net *net, struct fip *f);
 /*
- * Schedules all routes for reinstallation. While the address was absent, they were deleted or lost
- * their source.
+ * Schedules all routes of the floating IP for reinstallation. While the address was absent, the
+ * kernel deleted them or cleared their source address.
  */
 void routes_schedule_reinstall(struct fip *f);
 /*
- * Schedules a check of the routes after a change. With `only_missing`, only retries routes that are
- * known to be missing.
+ * Schedules a check of the routes of all floating IPs after a change in the network configuration.
+ * If `only_missing` is set, only the routes that are known to be missing are tried again.
  */
 void routes_schedule_check(struct net *net, bool only_missing);
 void routes_repair_if_due(struct net *net, struct fip *f, ha_time now);
-/* Removes all our routes and rules that no held floating IP uses. */
+/*
+ * Removes each route and routing rule that Holdfast added and that no held floating IP uses any
+ * more.
+ */
 _must_check_ int routes_remove_orphans(struct net *net);
 
-/* foreign_routes.c */
+/*
+ * Copies of routes that other programs added with a floating IP as their source address, saved
+ * while that address is removed (foreign_routes.c).
+ */
 struct saved_routes {
 	struct net_ip address;
 	struct nlmsghdr **list;
 	size_t n;
 	uint64_t sources[SOURCE_WORDS];
 };
-/* Call before removing `ip`: saves the foreign routes that have it as their source. */
+/*
+ * Saves the routes of other programs that have `ip` as their source address. Call this before
+ * removing `ip`, because the kernel deletes such routes together with the address.
+ */
 void foreign_routes_save(struct net *net, const struct net_ip *ip, struct saved_routes *ret);
 /*
- * Call after the removal: restores the routes that the kernel deleted, without that source, and
- * frees the list.
+ * Restores the saved routes that the kernel deleted together with the address, now without that
+ * source address, and frees the list. Call this after the address has been removed.
  */
 void foreign_routes_restore(struct net *net, struct saved_routes *saved);
-/* The routes that make `f` the source address. Returns their number, or -errno. */
+/*
+ * Stores in `ret` the routes that make the floating IP the source address of outgoing connections.
+ * Returns their number, or -errno.
+ */
 int foreign_routes_derive_source(const struct fip *f, struct net_route ret[static SOURCE_ROUTES]);
 
 /* fip.c */
 /*
- * Chooses the interface, and sets address.link, address.prefix and name. Returns -ENODEV or
- * -ENETDOWN if there is none at the moment, or -EINVAL if there can never be one, with a message in
- * *ret_text.
+ * Chooses the interface for a floating IP, and sets f->address.link, f->address.prefix and f->name.
+ * Returns -ENODEV or -ENETDOWN if no suitable interface is available at the moment, or -EINVAL if
+ * the configuration can never match one. On failure, `ret_text` holds a message.
  */
 _must_check_ int fip_choose_link(const struct net *net, struct fip *f,
 				 char ret_text[NET_TEXT_SIZE]);
 /*
- * Returns true if the floating IP on `link` (which may be NULL) belongs to another program and is
- * harmless: the link has no ARP (net_link_is_noarp()), and we would not choose it.
+ * Returns whether a copy of the floating IP on `link` can be ignored as a harmless address of
+ * another program. That is the case if the interface does not use ARP (net_link_is_noarp()) and
+ * Holdfast would not choose it for this address. `link` may be NULL.
  */
 bool fip_is_ignored_on_link(const struct net *net, const struct net_fip_config *config,
 			    const struct net_link *link);
 uint8_t fip_choose_prefix(const struct net_table *t, const struct fip *f);
 /*
- * Removes exactly this address entry, without affecting others. `current` means that the table
- * reflects all messages from the kernel.
+ * Removes exactly this address entry from its interface, without affecting other addresses.
+ * `current` says whether the cached table has been updated with all pending netlink notifications.
  */
 int fip_remove_address_entry(struct net *net, const struct net_address *entry, bool current);
 /*
@@ -355,8 +481,8 @@ int fip_remove_address_entry(struct net *net, const struct net_address *entry, b
  */
 _must_check_ int fip_remove_address_verified(struct net *net, int link, const struct net_ip *ip);
 /*
- * Check that `config` is valid and, in the second case, that it can be started as number `fip`.
- * Return 0 or -errno.
+ * fip_check_config() checks that `config` is valid. fip_check_start() also checks that the floating
+ * IP can be started in slot `fip`. Both store the address in *ret_ip, and return 0 or -errno.
  */
 _must_check_ int fip_check_config(const struct net_fip_config *config, struct net_ip *ret_ip);
 _must_check_ int fip_check_start(const struct net *net, uint16_t fip,

@@ -36,7 +36,11 @@ bool net_ip_is_host(const struct net_ip *ip)
 {
 	static const uint8_t zero[15];
 
-	if (ip->family == AF_INET) /* 0/8, 127/8, and 224/3 with the broadcast address */
+	/*
+	 * Reject 0.0.0.0/8, loopback (127.0.0.0/8), and 224.0.0.0/3, which includes multicast and
+	 * broadcast.
+	 */
+	if (ip->family == AF_INET)
 		return ip->bytes[0] != 0 && ip->bytes[0] != 127 && ip->bytes[0] < 224;
 	if (ip->bytes[0] == 0xff)
 		return false;

@@ -2,14 +2,20 @@
 #ifndef HF_LIB_NET_IP_H
 #define HF_LIB_NET_IP_H
 
-/* One IP address of either family, in network byte order. Pure. */
+/*
+ * A type for an IPv4 or IPv6 address in network byte order, with helper functions that perform no
+ * I/O.
+ */
 
 #include <netinet/in.h>
 #include <stdbool.h>
 #include <stdint.h>
 #include <string.h>
 
-/* Eight groups of four digits. INET6_ADDRSTRLEN also allows for a notation that is never used. */
+/*
+ * The buffer size for an address in text form: at most eight groups of four digits.
+ * INET6_ADDRSTRLEN is larger because it allows for a notation that is never used here.
+ */
 #define NET_IP_STRLEN  40
 #define NET_MAC_SIZE   6
 #define NET_MAC_STRLEN 18
@@ -53,11 +59,11 @@ uint32_t net_ip_last_32_bits(const struct net_ip *ip);
 bool net_ip_same_subnet(const struct net_ip *a, const struct net_ip *b, uint8_t prefix);
 bool net_ip_is_link_local(const struct net_ip *ip);
 /*
- * Returns false for loopback, multicast, broadcast and unspecified addresses, which cannot be
- * floating IPs.
+ * Returns whether the address can belong to a host and thus be a floating IP. Loopback, multicast,
+ * broadcast and unspecified addresses cannot.
  */
 bool net_ip_is_host(const struct net_ip *ip);
-/* Both return `buf`. */
+/* These two functions write an IP address or a MAC address to `buf` as text, and return `buf`. */
 char *net_ip_format(char buf[NET_IP_STRLEN], const struct net_ip *ip);
 char *net_mac_format(char buf[NET_MAC_STRLEN], const uint8_t mac[NET_MAC_SIZE]);
 

@@ -1,19 +1,24 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Local duplicates: floating IPs on this node that net_fip_start() did not add (rule G24). They
- * were left by a previous agent or added by other programs.
+ * Handles local duplicates, which are floating IPs that are present on this node although
+ * net_fip_start() did not add them (rule G24). They were either left by a previous daemon or added
+ * by another program.
  */
 #include "lib/net/internal.h"
 
 #include <linux/if_addr.h>
 #include <stdio.h>
 
-/* ---- left by a previous agent ---- */
+/* ---- addresses left by a previous daemon ---- */
 
-/* The only address of an interface that the configuration does not name may be the node's own,
- * configured by mistake (rule G24). */
-static bool may_be_orphan(const struct net *net, const struct net_table *now,
-			  const struct net_address *entry, const struct net_fip_config *config)
+/*
+ * Returns whether an address that equals a configured floating IP may be removed as a leftover. It
+ * is kept if it is the only address of an interface that the configuration does not name, because
+ * it may be the node's own address that was configured as a floating IP by mistake (rule G24).
+ */
+static bool may_be_leftover_fip(const struct net *net, const struct net_table *now,
+				const struct net_address *entry,
+				const struct net_fip_config *config)
 {
 	const struct net_link *link = table_find_link(&net->table, entry->link);
 
@@ -22,9 +27,9 @@ static bool may_be_orphan(const struct net *net, const struct net_table *now,
 		link == table_find_link_by_name(&net->table, config->interface));
 }
 
-static bool is_configured_orphan(const struct net *net, const struct net_table *now,
-				 const struct net_address *entry, const struct net_fip_config *list,
-				 size_t n)
+static bool is_leftover_of_configured_fip(const struct net *net, const struct net_table *now,
+					  const struct net_address *entry,
+					  const struct net_fip_config *list, size_t n)
 {
 	for (size_t i = 0; i < n; i++) {
 		struct net_ip ip;
@@ -33,7 +38,7 @@ static bool is_configured_orphan(const struct net *net, const struct net_table *
 			continue;
 		ip = net_ip_from(list[i].family, &list[i].address);
 		if (net_ip_equal(&ip, &entry->ip))
-			return may_be_orphan(net, now, entry, &list[i]);
+			return may_be_leftover_fip(net, now, entry, &list[i]);
 	}
 	return false;
 }
@@ -57,7 +62,7 @@ bool net_kernel_has_ifa_proto(struct net *net)
 	if (net_dump_addresses_to_table(net, &now) < 0)
 		return false;
 	for (size_t i = 0; i < now.n_addresses; i++)
-		/* If supported, the kernel sets it at least on the loopback address. */
+		/* A kernel that supports IFA_PROTO sets it at least on the loopback address. */
 		if (now.addresses[i].proto)
 			return true;
 	return false;
@@ -75,24 +80,25 @@ int net_remove_orphans(struct net *net, const struct net_fip_config *list, size_
 		const struct net_address *entry = &now.addresses[i];
 
 		if (entry->proto != NET_ADDRESS_PROTO &&
-		    !is_configured_orphan(net, &now, entry, list, n))
+		    !is_leftover_of_configured_fip(net, &now, entry, list, n))
 			continue;
 		if (belongs_to_active_fip(net, entry))
 			continue;
 		r = fip_remove_address_verified(net, entry->link, &entry->ip);
 		if (r < 0)
-			failed = r; /* Still remove the others. */
+			/* Remember the error, but go on to remove the other addresses. */
+			failed = r;
 		else
 			removed++;
 	}
 	return failed < 0 ? failed : removed;
 }
 
-/* ---- added by other programs ---- */
+/* ---- addresses added by other programs ---- */
 
 /*
- * After this many removals within the window, the address is left alone: an endless fight between
- * two programs is pointless.
+ * If Holdfast has removed a duplicate address REMOVAL_LIMIT times within this window, it stops
+ * removing it, to avoid an endless conflict with the program that keeps adding it.
  */
 #define REMOVAL_WINDOW_US (3600 * USEC_PER_SEC)
 #define REMOVAL_LIMIT	  5
@@ -112,7 +118,8 @@ static enum net_local_dup classify_local_dup(const struct net *net, const struct
 	const struct net_link *configured = table_find_link_by_name(&net->table, config->interface);
 
 	if (!link || entry->flags & (IFA_F_TENTATIVE | IFA_F_DADFAILED))
-		return NET_LOCAL_DUP_NONE; /* it is not in use */
+		/* The kernel does not use this address, so it is harmless. */
+		return NET_LOCAL_DUP_NONE;
 	if (link == configured)
 		return NET_LOCAL_DUP_REMOVABLE;
 	if (entry->ip.family == AF_INET6 && net_ip_is_link_local(&entry->ip))
@@ -123,7 +130,10 @@ static enum net_local_dup classify_local_dup(const struct net *net, const struct
 							 : NET_LOCAL_DUP_REMOVABLE;
 }
 
-/* Returns the most severe case among all interfaces. */
+/*
+ * Looks for copies of the floating IP on all interfaces. Returns the class of the most severe one,
+ * and stores its table entry in *ret.
+ */
 static enum net_local_dup find_worst_local_dup(const struct net *net,
 					       const struct net_fip_config *config,
 					       const struct net_address **ret)

@@ -12,7 +12,7 @@
 #include <string.h>
 #include <sys/epoll.h>
 
-#define STEPS_MAX 64 /* Floating IPs processed per dispatch. */
+#define STEPS_MAX 64 /* The maximum number of floating IPs that one net_dispatch() processes. */
 #define RETRY_US  (100 * USEC_PER_MSEC)
 
 static int add_fd_to_epoll(int epoll, int fd)
@@ -177,7 +177,9 @@ int net_fip_start_query(struct net *net, uint16_t fip, const struct net_fip_conf
 	return 0;
 }
 
-/* The floating IP that is held with this address and this configured interface. */
+/*
+ * Returns the held floating IP that has this address and this configured interface name, or NULL.
+ */
 static const struct fip *find_held_fip(const struct net *net, const struct net_ip *ip,
 				       const char *interface)
 {

@@ -16,12 +16,21 @@
 #include <netlink/socket.h>
 #include <sys/socket.h>
 
-/* The kernel sends datagrams of at most 32 KiB. One that does not fit counts as lost. */
+/*
+ * The size of the receive buffer. The kernel sends datagrams of at most 32 KiB; a datagram that
+ * does not fit is treated as lost.
+ */
 #define BUFFER_SIZE	    65536
 #define MONITOR_BUFFER_SIZE (1 << 20)
-/* The kernel replies during emit_heartbeat(), so this timeout is only a safeguard. */
+/*
+ * How long to wait for the reply to a request. This is only a safeguard, because the kernel queues
+ * its reply before the send system call returns.
+ */
 #define REPLY_TIMEOUT_S 2
-/* A dump is repeated if the table changed while it ran. */
+/*
+ * The maximum number of attempts at a dump. A dump must be repeated if the kernel's table changed
+ * while it ran.
+ */
 #define DUMP_TRIES 8
 
 static void msg_freep(struct nl_msg **msg)
@@ -73,7 +82,10 @@ static int open_notification_socket(struct nl_sock **ret)
 	r = open_route_socket(ret);
 	if (r < 0)
 		return r;
-	/* Best effort: with a small buffer we only fall back to dumps earlier. */
+	/*
+	 * Try to enlarge the receive buffer. If that fails, it merely overflows sooner, which is
+	 * handled by a full dump.
+	 */
 	(void)setsockopt(nl_socket_get_fd(*ret), SOL_SOCKET, SO_RCVBUFFORCE, &size, sizeof(size));
 	if (nl_socket_set_nonblocking(*ret) < 0)
 		return -EIO;
@@ -130,11 +142,11 @@ int netlink_monitor_fd(const struct netlink *n)
 }
 
 struct reply_state {
-	netlink_fn fn; /* may be NULL */
+	netlink_fn fn; /* The callback for each message of the reply. May be NULL. */
 	void *arg;
 	/*
-	 * The first error. Reading continues to the end, because an unfinished dump blocks the next
-	 * one.
+	 * 0, or the first error that occurred. The reply is read to its end even after an error,
+	 * because an unfinished dump would block the next one.
 	 */
 	int result;
 	bool done;
@@ -188,7 +200,10 @@ static int netlink_request(struct netlink *n, struct nl_msg *msg, netlink_fn fn,
 			return size;
 		h = (struct nlmsghdr *)n->buffer;
 		for (; nlmsg_ok(h, size); h = nlmsg_next(h, &size))
-			/* Other messages belong to an abandoned request. */
+			/*
+			 * A message with another sequence number is a late reply to an abandoned
+			 * request.
+			 */
 			if (h->nlmsg_seq == n->sequence)
 				process_reply_message(&reply, h);
 	}
@@ -215,7 +230,10 @@ static struct nl_msg *alloc_message(int type, int flags, void *header, size_t si
 	return msg && nlmsg_append(msg, header, size, NLMSG_ALIGNTO) >= 0 ? TAKE_PTR(msg) : NULL;
 }
 
-/* Sends a request that is only acknowledged, and frees it. A NULL message yields -ENOMEM. */
+/*
+ * Sends a request whose only reply is an acknowledgement, and frees the message. Returns 0 or
+ * -errno, which is -ENOMEM if `msg` is NULL.
+ */
 static int send_request_and_free(struct netlink *n, struct nl_msg *msg)
 {
 	int r = msg ? netlink_request(n, msg, NULL, NULL) : -ENOMEM;
@@ -242,8 +260,8 @@ static int put_broadcast_attribute(struct nl_msg *msg, const struct net_address 
 }
 
 /*
- * Without IFA_ADDRESS, the kernel would delete the first entry with this address, regardless of its
- * prefix.
+ * Builds a request to add or delete an address. It always includes IFA_ADDRESS, because the kernel
+ * would otherwise delete the first entry with this address regardless of its prefix length.
  */
 static struct nl_msg *build_address_message(int type, int flags, const struct net_address *a)
 {
@@ -265,7 +283,10 @@ static struct nl_msg *build_add_address_message(const struct net_address *a, boo
 	const int flags = NLM_F_CREATE | (replace ? NLM_F_REPLACE : NLM_F_EXCL);
 	_cleanup_msg_ struct nl_msg *msg = build_address_message(RTM_NEWADDR, flags, a);
 	const uint32_t valid = a->lifetime_s ? a->lifetime_s : UINT32_MAX;
-	/* IPv6: never chosen as the source of this node's own connections */
+	/*
+	 * A preferred lifetime of 0 marks an IPv6 address as deprecated, so that the kernel never
+	 * chooses it as the source of this node's own connections.
+	 */
 	const uint32_t preferred = a->ip.family == AF_INET6 ? 0 : valid;
 	struct ifa_cacheinfo life = {.ifa_valid = valid, .ifa_prefered = preferred};
 	uint32_t ifa_flags = (a->lifetime_s ? 0 : IFA_F_PERMANENT) |
@@ -311,7 +332,10 @@ static int serialize_add_batch(struct netlink *n, const struct net_address *cons
 	return (int)size;
 }
 
-/* The kernel processes all requests before emit_heartbeat() returns, and replies in order. */
+/*
+ * Sends the `count` requests that are in the buffer, and stores the result of each in `ret`. The
+ * kernel processes all of them before the send system call returns, and replies in order.
+ */
 static int send_batch_request(struct netlink *n, size_t size, size_t count, int *ret)
 {
 	const uint32_t first = n->sequence + 1;
@@ -331,7 +355,11 @@ static int send_batch_request(struct netlink *n, size_t size, size_t count, int 
 
 			if (i >= count || h->nlmsg_type != NLMSG_ERROR ||
 			    nlmsg_datalen(h) < (int)sizeof(*ret))
-				continue; /* It belongs to an abandoned request. */
+				/*
+				 * This is not a result for the current batch; it belongs to an
+				 * abandoned request.
+				 */
+				continue;
 			memcpy(&ret[i], nlmsg_data(h), sizeof(*ret));
 			done |= i + 1 == count;
 		}
@@ -490,7 +518,7 @@ int netlink_monitor_read(struct netlink *n, netlink_fn fn, void *arg)
 	if (got > BUFFER_SIZE)
 		return -ENOBUFS;
 	if (from.nl_pid != 0)
-		return 1; /* not from the kernel */
+		return 1; /* Ignore a datagram that does not come from the kernel. */
 	size = (int)got;
 	for (; nlmsg_ok(h, size); h = nlmsg_next(h, &size)) {
 		int r = fn(h, arg);
@@ -501,7 +529,7 @@ int netlink_monitor_read(struct netlink *n, netlink_fn fn, void *arg)
 	return 1;
 }
 
-/* ---- routes and rules, which share their header and most attributes ---- */
+/* ---- routes and routing rules, whose messages share the header and most attributes ---- */
 
 _Static_assert(sizeof(struct rtmsg) == sizeof(struct fib_rule_hdr) &&
 		       (int)RTA_DST == (int)FRA_DST && (int)RTA_TABLE == (int)FRA_TABLE &&
@@ -514,7 +542,7 @@ static int put_u32_if_set(struct nl_msg *msg, int type, uint32_t value)
 	return value ? nla_put(msg, type, sizeof value, &value) : 0;
 }
 
-/* Adds nothing for a prefix of length 0. */
+/* Appends the address of a prefix as a netlink attribute, unless the prefix length is 0. */
 static int put_prefix_attribute(struct nl_msg *msg, int type, const struct net_prefix *prefix)
 {
 	return prefix->length ? nla_put(msg, type, (int)net_ip_size(prefix->family), prefix->bytes)
@@ -600,11 +628,17 @@ int netlink_dump_routes(struct netlink *n, const struct net_route *like, netlink
 	if (!msg || (!like->rule && put_u32_if_set(msg, RTA_TABLE, like->table) < 0))
 		return -ENOMEM;
 	r = netlink_dump(n, msg, fn, arg);
-	/* The table does not exist, or the family does not, as with ipv6.disable=1. */
+	/*
+	 * Treat a missing routing table, or a missing address family as with ipv6.disable=1, as an
+	 * empty result.
+	 */
 	return r == -ENOENT || r == -EAFNOSUPPORT ? 0 : r;
 }
 
-/* An unfinished dump blocks its socket, so the scan has a socket of its own. */
+/*
+ * The scan uses a temporary socket of its own, because it may stop before the end of the dump, and
+ * an unfinished dump blocks its socket.
+ */
 int netlink_scan_routes(int family, uint32_t table, netlink_fn fn, void *arg)
 {
 	struct rtmsg body = {.rtm_family = (uint8_t)family, .rtm_type = RTN_UNICAST};
@@ -627,14 +661,21 @@ int netlink_scan_routes(int family, uint32_t table, netlink_fn fn, void *arg)
 		if (size < 0)
 			return size;
 		for (; nlmsg_ok(h, size); h = nlmsg_next(h, &size), count++) {
-			h->nlmsg_flags &= (uint16_t)~NLM_F_DUMP_INTR; /* tables keep changing */
+			/*
+			 * Accept an inconsistent dump, because routing tables can change
+			 * constantly.
+			 */
+			h->nlmsg_flags &= (uint16_t)~NLM_F_DUMP_INTR;
 			process_reply_message(&reply, h);
 		}
 	}
 	return reply.result < 0 && reply.result != -ENOENT ? reply.result : count;
 }
 
-/* The kernel reports flags such as RTNH_F_LINKDOWN, and refuses them in a request. */
+/*
+ * Clears state flags such as RTNH_F_LINKDOWN in each next hop of a multipath route. The kernel
+ * includes them in a dump but rejects them in a request.
+ */
 static void clear_nexthop_state_flags(struct nlattr *multipath)
 {
 	struct rtnexthop *hop = nla_data(multipath);
@@ -646,7 +687,11 @@ static void clear_nexthop_state_flags(struct nlattr *multipath)
 	}
 }
 
-/* A route that uses a nexthop object is reported with the contents of that object as well. */
+/*
+ * Returns whether a route attribute describes the next hop. For a route that uses a nexthop object,
+ * the kernel reports these attributes in addition to the object's ID, and a copy of the route must
+ * omit them.
+ */
 static bool is_next_hop_attribute(int type)
 {
 	return type == RTA_OIF || type == RTA_GATEWAY || type == RTA_VIA || type == RTA_MULTIPATH ||

@@ -21,20 +21,20 @@ struct netlink {
 	struct nl_sock *request;
 	struct nl_sock *monitor;
 	uint32_t sequence;
-	uint8_t *buffer; /* one datagram from the kernel */
+	uint8_t *buffer; /* The receive buffer, which holds one datagram from the kernel. */
 };
 
 /*
- * Callback for each message of a reply. A dump first calls it with NULL, which means that earlier
- * results must be discarded; this repeats if the dump restarts. After a negative return value, the
- * rest of the reply is skipped and the request returns that value.
+ * The callback that receives each message of a reply. At the start of a dump, and again whenever
+ * the dump restarts, it is called with NULL and must discard its earlier results. If it returns a
+ * negative value, the rest of the reply is skipped and the request returns that value.
  */
 typedef int (*netlink_fn)(const struct nlmsghdr *message, void *arg);
 
 _must_check_ int netlink_open(struct netlink *ret);
 /* Like netlink_open(), but without the notification socket. */
 _must_check_ int netlink_open_requests(struct netlink *ret);
-/* Safe to call on a zero-initialized struct. */
+/* Closes the netlink sockets. It is safe to call on a zero-initialized struct. */
 void netlink_close(struct netlink *n);
 int netlink_monitor_fd(const struct netlink *n);
 
@@ -46,79 +46,94 @@ int netlink_monitor_fd(const struct netlink *n);
 _must_check_ int netlink_address_add(struct netlink *n, const struct net_address *address,
 				     bool replace);
 /*
- * Adds up to NETLINK_BATCH_MAX new addresses in one request. ret[i] is as for
- * netlink_address_add().
+ * Adds up to NETLINK_BATCH_MAX new addresses in one request. ret[i] receives the result for the
+ * i-th address, with the same values that netlink_address_add() returns.
  */
 void netlink_address_add_batch(struct netlink *n, const struct net_address *const *addresses,
 			       size_t count, int *ret);
-/* Returns -EADDRNOTAVAIL or -ENODEV if the address did not exist. */
+/* Deletes an address. Returns -EADDRNOTAVAIL or -ENODEV if the address did not exist. */
 _must_check_ int netlink_address_delete(struct netlink *n, const struct net_address *address);
-/* All addresses of `family` (AF_UNSPEC: both) on `link` (0: all); may report more than that. */
+/*
+ * Calls `fn` for each address of `family` (AF_UNSPEC for both) on the interface `link` (0 for all).
+ * Older kernels do not filter, so `fn` may also see other addresses.
+ */
 _must_check_ int netlink_dump_addresses(struct netlink *n, int family, int link, netlink_fn fn,
 					void *arg);
 _must_check_ int netlink_dump_links(struct netlink *n, netlink_fn fn, void *arg);
-/* The kernel's neighbour (ARP and ND) table. */
+/* These two functions delete an entry from, and dump, the kernel's neighbour (ARP and ND) table. */
 _must_check_ int netlink_neighbour_delete(struct netlink *n, int link, const struct net_ip *ip);
 _must_check_ int netlink_dump_neighbours(struct netlink *n, netlink_fn fn, void *arg);
-/* Returns -ENODEV if there is no such link. */
+/*
+ * Asks the kernel for the current state of an interface. Returns -ENODEV if there is no such
+ * interface.
+ */
 _must_check_ int netlink_link_get(struct netlink *n, int index, struct net_link *ret);
 /* Sets promote_secondaries of IPv4 on one link. */
 _must_check_ int netlink_link_set_promote(struct netlink *n, int index, bool on);
 
 /*
- * Reads one datagram from the notification socket. Returns 1, 0 if none is pending, -ENOBUFS if
- * notifications were lost, or a negative result of `fn`.
+ * Reads one datagram from the notification socket and calls `fn` for each message in it. Returns 1
+ * if a datagram was read, 0 if none is pending, -ENOBUFS if notifications were lost, or a negative
+ * result of `fn`.
  */
 _must_check_ int netlink_monitor_read(struct netlink *n, netlink_fn fn, void *arg);
 
 /*
- * Our own routes and rules (NET_ROUTE_PROTO). These functions need a fully specified `route`: the
- * family in `to`, and `from`, `table` and `metric` as the kernel stores them.
+ * The following functions handle the routes and routing rules that Holdfast owns, which are marked
+ * with NET_ROUTE_PROTO. They need a fully specified `route`: `to` must carry the address family,
+ * and `from`, `table` and `metric` must have the values that the kernel stores.
  */
 /*
- * Adds a route through `link`, or lets the kernel choose if it is 0. Returns -EEXIST if the route
- * exists.
+ * Adds a route through the interface `link`. If `link` is 0, the kernel chooses the interface.
+ * Returns -EEXIST if the route already exists.
  */
 _must_check_ int netlink_route_add(struct netlink *n, const struct net_route *route, int link,
 				   int flags);
 _must_check_ int netlink_route_delete(struct netlink *n, const struct net_route *route);
 /*
- * Dumps our routes or rules with the family and table (0 for all) of `like`. The kernel walks all
- * routes, but returns only ours.
+ * Calls `fn` for each of Holdfast's routes or rules that has the address family and routing table
+ * of `like`. Table 0 selects all tables. The kernel still walks all routes to find them.
  */
 _must_check_ int netlink_dump_routes(struct netlink *n, const struct net_route *like, netlink_fn fn,
 				     void *arg);
-/* A unicast route of any origin. */
+/* A unicast route in the kernel's table, whether Holdfast added it or not. */
 struct net_kernel_route {
 	struct net_route route;
-	int link; /* 0: `route` does not describe its next hop, as with several gateways */
+	/*
+	 * The outgoing interface, or 0 if `route` cannot represent the next hop, as with multiple
+	 * gateways.
+	 */
+	int link;
 	uint8_t protocol;
-	bool on_link; /* its scope is link or host */
+	bool on_link; /* The route's scope is link or host, so it needs no gateway. */
 };
 /*
  * Calls `fn` for the unicast routes of `family` in `table` (0: all tables), never with NULL. A
  * router may have a million routes, so the scan ends after about NETLINK_SCAN_MAX of them. Returns
  * how many were read, or -errno.
  */
-#define NETLINK_SCAN_MAX   10000
-#define NETLINK_SCAN_SMALL 200 /* a scan of fewer routes costs no more than any other request */
+#define NETLINK_SCAN_MAX 10000
+/* A scan of fewer routes than this is as cheap as any other netlink request. */
+#define NETLINK_SCAN_SMALL 200
 int netlink_scan_routes(int family, uint32_t table, netlink_fn fn, void *arg);
 /*
- * Adds the IPv4 route in `message`, which comes from a scan, with `source` (NULL for none). Returns
- * 0 or -errno.
+ * Adds a copy of the IPv4 route in `message`, which netlink_scan_routes() has delivered, with
+ * `source` as its source address (NULL for none). Returns 0 or -errno.
  */
 _must_check_ int netlink_route_copy(struct netlink *n, const struct nlmsghdr *message,
 				    const struct net_ip *source);
 /*
- * Attaches a filter that drops all route notifications except deletions of our own. A router may
- * have a million routes that change constantly.
+ * Attaches a socket filter that drops all route notifications except those about the deletion of
+ * Holdfast's own routes. On a router, a million constantly changing routes would otherwise flood
+ * the socket.
  */
 _must_check_ int netlink_attach_route_filter(int fd);
 
 /* Where the kernel sends packets for one destination. */
 struct net_next_hop {
 	int link;
-	struct net_ip address; /* the gateway, or the destination itself */
+	/* The gateway's address, or the destination itself if it is directly reachable. */
+	struct net_ip address;
 	/* The source address that the kernel chose; AF_UNSPEC if there is none. */
 	struct net_ip source;
 };
@@ -135,7 +150,10 @@ _must_check_ int netlink_next_hop_get(struct netlink *n, const struct net_ip *de
  */
 _must_check_ int netlink_parse_next_hop(const struct nlmsghdr *message, struct net_next_hop *ret);
 
-/* Pure parsers. They return -EBADMSG for a malformed message and -ENOMSG for an irrelevant one. */
+/*
+ * The following functions parse one netlink message and have no side effects. They return -EBADMSG
+ * for a malformed message and -ENOMSG for an irrelevant one.
+ */
 _must_check_ int netlink_parse_route(const struct nlmsghdr *message, struct net_route *ret);
 _must_check_ int netlink_parse_kernel_route(const struct nlmsghdr *message,
 					    struct net_kernel_route *ret);
@@ -145,7 +163,10 @@ _must_check_ int netlink_parse_link(const struct nlmsghdr *message, struct net_l
  * Returns the nth alternative name of a link, counted from 0, or NULL. It points into the message.
  */
 const char *netlink_parse_alias(const struct nlmsghdr *message, unsigned int nth);
-/* Also returns -ENOMSG if the hardware address is not known yet. */
+/*
+ * Parses a neighbour entry into its IP address and MAC address. Returns -ENOMSG if the MAC address
+ * is not known yet.
+ */
 _must_check_ int netlink_parse_neighbour(const struct nlmsghdr *message,
 					 struct sockaddr_storage *ret_address,
 					 uint8_t ret_mac[NET_MAC_SIZE]);

@@ -6,10 +6,16 @@
 #include <errno.h>
 #include <linux/rtnetlink.h>
 
-/* How many messages are read at once; the rest waits for the next dispatch. */
+/*
+ * The maximum number of netlink datagrams read in one call. The rest wait for the next
+ * net_dispatch().
+ */
 #define DRAIN_MAX 64
 
-/* Marks the floating IPs that are on this link, or could now be added to it. */
+/*
+ * Schedules a re-evaluation of the floating IPs that are on this interface or could now be added to
+ * it. `named` says that the interface has gained a name.
+ */
 static void mark_fips_dirty_on_link(struct net *net, int link, bool named)
 {
 	for (size_t i = 0; i < net->fips_used; i++) {
@@ -23,8 +29,8 @@ static void mark_fips_dirty_on_link(struct net *net, int link, bool named)
 }
 
 /*
- * Marks the floating IPs with this address or in its subnet. The order of addresses matters only on
- * a link that has one of ours.
+ * Schedules a re-evaluation of the floating IPs that equal this address or are in its subnet. Also
+ * schedules a check of the address order if the interface carries a floating IP.
  */
 static void mark_fips_dirty_in_subnet(struct net *net, const struct net_address *address)
 {
@@ -38,7 +44,7 @@ static void mark_fips_dirty_in_subnet(struct net *net, const struct net_address 
 	}
 }
 
-/* Returns how many alternative names the link has. */
+/* Stores the alternative names of an interface in the table. Returns their number, or -errno. */
 static int store_link_aliases(struct net_table *table, const struct nlmsghdr *message, int link)
 {
 	const char *name;
@@ -95,7 +101,7 @@ static int apply_address_message(struct net *net, const struct nlmsghdr *message
 		net->addresses_changed = true;
 	} else {
 		r = table_put_address(&net->table, &address);
-		if (r > 0) /* It is new, not just a renewed lifetime. */
+		if (r > 0) /* The address is new; the message does not merely renew its lifetime. */
 			net->addresses_changed = true;
 	}
 	mark_fips_dirty_in_subnet(net, &address);
@@ -132,8 +138,8 @@ static int apply_netlink_message(const struct nlmsghdr *message, void *arg)
 		/* After a parse error or an allocation failure, resynchronize with a dump. */
 		net->table_stale = true;
 	/*
-	 * The kernel removes routes together with a link or an address, and does not always report
-	 * it.
+	 * Check the routes of the floating IPs, because the kernel removes routes together with an
+	 * interface or address and does not always send a notification for them.
 	 */
 	if (r != -ENOMSG)
 		routes_schedule_check(net, message->nlmsg_type == RTM_NEWADDR);
@@ -195,9 +201,10 @@ int net_resync_table(struct net *net)
 	int r;
 
 	/*
-	 * Pending messages are older than the dump, so process them first. Messages that arrive
-	 * during the dump are applied later, which is harmless: a repair finds the address already
-	 * present, and the last message is correct.
+	 * Process the pending notifications first, because they are older than the dump.
+	 * Notifications that arrive during the dump are applied afterwards. That is harmless: an
+	 * unnecessary repair finds the address already present, and the last notification always
+	 * describes the current state.
 	 */
 	(void)net_drain_notifications(net);
 	r = netlink_dump_links(&net->netlink, collect_dumped_link, &dumped);

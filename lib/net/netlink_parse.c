@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Parsers for netlink messages from the kernel (lib/net/netlink.h). Pure. */
+/* Parsers for netlink messages from the kernel (lib/net/netlink.h). They perform no I/O. */
 #include "lib/net/netlink.h"
 #include "lib/util/address.h"
 
@@ -13,16 +13,22 @@
 #include <netlink/attr.h>
 #include <netlink/msg.h>
 
-/* IPV6 "forwarding" is the first value of IFLA_INET6_CONF (DEVCONF_FORWARDING; its header cannot
- * be included beside that of libc). */
+/*
+ * The index of the IPv6 "forwarding" setting in the IFLA_INET6_CONF array. The kernel calls it
+ * DEVCONF_FORWARDING, in a header that conflicts with those of libc.
+ */
 #define INET6_CONF_FORWARDING 0
 /*
- * From <linux/if_bonding.h>, which also conflicts with libc. Higher values mean waiting for
- * updelay.
+ * The MII status of a bond port whose link is down. Higher values mean that the port is waiting for
+ * its updelay to pass. The value is copied from <linux/if_bonding.h>, which conflicts with the
+ * headers of libc.
  */
 #define BOND_LINK_DOWN 2
 
-/* The parsers of libnl take non-const pointers although they do not modify the message. */
+/*
+ * Casts away const for the parsers of libnl, which take non-const pointers although they do not
+ * modify the message.
+ */
 static struct nlmsghdr *unconst_message(const struct nlmsghdr *message)
 {
 	return (struct nlmsghdr *)message;
@@ -86,7 +92,10 @@ int netlink_parse_address(const struct nlmsghdr *message, struct net_address *re
 	return 0;
 }
 
-/* Value number `index` of the array of 32-bit values at IFLA_AF_SPEC / `family` / `conf`. */
+/*
+ * Returns one per-interface setting: element `index` of the array of 32-bit values in the nested
+ * attribute IFLA_AF_SPEC, `family`, `conf`. Returns 0 if it is missing.
+ */
 static uint32_t read_devconf_value(struct nlattr *spec, int family, int conf, size_t index)
 {
 	struct nlattr *of_family, *array;
@@ -105,7 +114,10 @@ static struct nlattr *find_nested_attribute(struct nlattr *outer, int type)
 	return outer ? nla_find(nla_data(outer), nla_len(outer), type) : NULL;
 }
 
-/* IFLA_INFO_KIND or IFLA_INFO_SLAVE_KIND; "" if there is none. */
+/*
+ * Copies the string attribute `type`, which is IFLA_INFO_KIND or IFLA_INFO_SLAVE_KIND, into `ret`.
+ * Stores "" if the attribute is missing.
+ */
 static void read_link_kind(struct nlattr *info, int type, char ret[TABLE_NAME_SIZE])
 {
 	struct nlattr *kind = find_nested_attribute(info, type);
@@ -143,7 +155,8 @@ static void read_link_parent(struct nlattr *const tb[], struct net_link *link)
 	else if (strcmp(kind, "bridge") == 0)
 		link->kind = LINK_BRIDGE;
 	else if (strcmp(kind, "veth") == 0 || strcmp(kind, "netkit") == 0)
-		return; /* IFLA_LINK is the peer */
+		/* For these devices, IFLA_LINK names the other end of the pair, not a parent. */
+		return;
 	else if (strcmp(kind, "vxlan") == 0)
 		parent = find_nested_attribute(
 			find_nested_attribute(tb[IFLA_LINKINFO], IFLA_INFO_DATA), IFLA_VXLAN_LINK);
@@ -310,7 +323,10 @@ static uint32_t read_route_mtu(struct nlattr *metrics)
 	return mtu;
 }
 
-/* A rule has most attributes of a route (netlink.c). */
+/*
+ * Reads the attributes that are specific to a routing rule. The caller reads those that rules share
+ * with routes.
+ */
 static void read_rule_attributes(struct nlattr *const tb[], const struct rtmsg *body,
 				 struct net_route *r)
 {
@@ -349,7 +365,8 @@ int netlink_parse_route(const struct nlmsghdr *message, struct net_route *ret)
 
 	if (!parse_header_and_attrs(message, &body, sizeof body, tb, FRA_PROTOCOL))
 		return -EBADMSG;
-	if (r.rule) /* a rule has its protocol as an attribute */
+	/* A routing rule carries its protocol in an attribute instead of in the header. */
+	if (r.rule)
 		body.rtm_protocol = tb[FRA_PROTOCOL] && nla_len(tb[FRA_PROTOCOL]) > 0
 					    ? nla_get_u8(tb[FRA_PROTOCOL])
 					    : 0;

@@ -16,10 +16,14 @@
 
 #define IPV6_HEADER_SIZE 40
 #define IPV6_NEXT_ICMP	 58
-#define ND_HOP_LIMIT	 255 /* a router cannot have forwarded it (RFC 4861 section 7.1) */
+/*
+ * The required hop limit, which proves that no router has forwarded the packet (RFC 4861 section
+ * 7.1).
+ */
+#define ND_HOP_LIMIT	 255
 #define ND_SOLICITATION	 135
 #define ND_ADVERTISEMENT 136
-#define ND_BODY_SIZE	 24 /* ICMPv6 header, flags, target */
+#define ND_BODY_SIZE	 24 /* The size of the ICMPv6 header, the flags and the target address. */
 #define ND_OPTION_UNIT	 8
 #define ND_OPTION_SOURCE 1
 #define ND_OPTION_TARGET 2
@@ -35,8 +39,9 @@ static const uint8_t ip6_all_nodes[16] = {0xff, 0x02, [15] = 1};
 static const uint8_t ip6_solicited[13] = {0xff, 0x02, [11] = 1, 0xff};
 
 /*
- * A query is a probe whose target hardware address equals the sender's. Hosts ignore that field and
- * reply as usual, while our nodes recognize that it is not a claim.
+ * Builds an ARP packet. PACKET_ARP_QUERY is encoded as an ARP probe whose target hardware address
+ * equals the sender's. Other hosts ignore that field and reply as usual, while Holdfast nodes can
+ * tell from it that the sender does not intend to take the address.
  */
 void packet_build_arp(uint8_t ret[PACKET_ARP_SIZE], enum packet_arp_form form,
 		      const struct net_ip *ip, const uint8_t mac[NET_MAC_SIZE])
@@ -69,14 +74,18 @@ void packet_build_arp_request(uint8_t ret[PACKET_ARP_SIZE], const struct net_ip 
 }
 
 /*
- * Ones' complement sum of the ICMPv6 message and its pseudo header. It is 0 if the message has a
- * correct checksum, and is the checksum if that field is zero.
+ * Computes the ICMPv6 checksum over the message and its pseudo header. If the packet's checksum
+ * field is zero, the result is the value to store there. For a received packet with a correct
+ * checksum, the result is 0.
  */
 static uint16_t nd_checksum(const uint8_t *packet, size_t size)
 {
 	uint32_t sum = (uint32_t)(size - IPV6_HEADER_SIZE) + IPV6_NEXT_ICMP;
 
-	for (size_t i = 8; i < size; i++) /* the two addresses, then the message */
+	/*
+	 * Sum the source and destination addresses, which start at offset 8, and then the message.
+	 */
+	for (size_t i = 8; i < size; i++)
 		sum += i & 1 ? packet[i] : (uint32_t)packet[i] << 8;
 	while (sum >> 16)
 		sum = (sum & 0xffff) + (sum >> 16);
@@ -130,7 +139,8 @@ size_t packet_build_solicitation(uint8_t ret[PACKET_ND_SIZE], const struct net_i
 	memcpy(group + 13, target->bytes + 13, 3);
 	put_ipv6_header(&w, source ? source->bytes : ip6_any, group);
 	put_nd_body(&w, ND_SOLICITATION, 0, target);
-	if (source) /* must not be there when the source is :: (RFC 4861 section 4.3) */
+	/* The option must be omitted if the source address is :: (RFC 4861 section 4.3). */
+	if (source)
 		put_link_address_option(&w, ND_OPTION_SOURCE, mac);
 	put_nd_checksum(ret, size);
 	return size;

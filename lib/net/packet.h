@@ -4,7 +4,8 @@
 
 /*
  * Builds and parses the ARP (RFC 826, RFC 5227) and neighbour discovery (RFC 4861) messages that
- * floating IPs need. The kernel adds and strips the link-layer header. Pure.
+ * floating IPs need. The kernel adds and strips the link-layer header. These functions perform no
+ * I/O.
  */
 
 #include "lib/net/ip.h"
@@ -13,7 +14,8 @@
 #include <stddef.h>
 
 #define PACKET_ARP_SIZE 28
-#define PACKET_ND_SIZE	72 /* IPv6 header, solicitation or advertisement, one option */
+/* The size of an IPv6 header plus a neighbour solicitation or advertisement with one option. */
+#define PACKET_ND_SIZE 72
 
 enum packet_arp_form {
 	PACKET_ARP_PROBE, /* Asks for the owner of an address that we are about to claim. */
@@ -23,11 +25,17 @@ enum packet_arp_form {
 	PACKET_ARP_ANNOUNCE_REPLY,
 };
 
-/* A claim of or a probe for an address, received from another host. */
+/*
+ * The content of an ARP or neighbour discovery message in which another host says that it has an
+ * address, or probes whether the address is free.
+ */
 struct packet_claim {
 	struct net_ip ip;
-	bool probe;   /* True if the host asks whether the address is free, false if it holds it. */
-	bool has_mac; /* If false, use the source address of the frame. */
+	bool probe; /* True if the host asks whether the address is free, false if it holds it. */
+	/*
+	 * Whether the message contained a MAC address. If not, use the source address of the frame.
+	 */
+	bool has_mac;
 	uint8_t mac[NET_MAC_SIZE];
 };
 
@@ -35,21 +43,28 @@ void packet_build_arp(uint8_t ret[PACKET_ARP_SIZE], enum packet_arp_form form,
 		      const struct net_ip *ip, const uint8_t mac[NET_MAC_SIZE]);
 /* Replaces the target IPv4 address of a packet that packet_build_arp() has written. */
 void packet_set_arp_target(uint8_t packet[PACKET_ARP_SIZE], const struct net_ip *target);
-/* An ordinary request for the hardware address of `target`. */
+/* Builds an ordinary ARP request for the hardware address of `target`. */
 void packet_build_arp_request(uint8_t ret[PACKET_ARP_SIZE], const struct net_ip *target,
 			      const struct net_ip *source, const uint8_t mac[NET_MAC_SIZE]);
-/* Solicitation for `target`; `source` NULL: from ::, as in duplicate address detection. Returns
- * its size, which is smaller than PACKET_ND_SIZE in that case. */
+/*
+ * Builds a neighbour solicitation for `target` and returns its size. If `source` is NULL, the
+ * source address is ::, as in duplicate address detection, and the packet is shorter than
+ * PACKET_ND_SIZE.
+ */
 size_t packet_build_solicitation(uint8_t ret[PACKET_ND_SIZE], const struct net_ip *target,
 				 const struct net_ip *source, const uint8_t mac[NET_MAC_SIZE]);
-/* Unsolicited advertisement to all nodes, with override. `router`: this node forwards IPv6. */
+/*
+ * Builds an unsolicited neighbour advertisement to all nodes, with the Override flag set. `router`
+ * says whether this node forwards IPv6 packets.
+ */
 void packet_build_advertisement(uint8_t ret[PACKET_ND_SIZE], const struct net_ip *target,
 				const uint8_t mac[NET_MAC_SIZE], bool router);
-/* Link address of the multicast group that a solicitation for `target` goes to. */
+/* Computes the MAC address of the solicited-node multicast group for `target`. */
 void packet_solicited_mac(uint8_t ret[NET_MAC_SIZE], const struct net_ip *target);
 
 /*
- * Return -EBADMSG for a malformed packet, and -ENOMSG for one that is neither a claim nor a probe.
+ * These two functions parse a received ARP or neighbour discovery packet. They return -EBADMSG if
+ * it is malformed, and -ENOMSG if it neither claims nor probes an address.
  */
 _must_check_ int packet_parse_arp(const uint8_t *data, size_t size, struct packet_claim *ret);
 _must_check_ int packet_parse_nd(const uint8_t *data, size_t size, struct packet_claim *ret);

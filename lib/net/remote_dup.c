@@ -9,7 +9,10 @@
 
 #include <stdio.h>
 
-/* Interval and size of a round of probes. This costs each host on the network only a few bytes. */
+/*
+ * The interval between two rounds of probes for duplicates, and the maximum number of addresses
+ * probed in one round. At this rate, each host on the network receives very little traffic.
+ */
 #define WATCH_US  (500 * USEC_PER_MSEC)
 #define WATCH_MAX 10
 /*
@@ -18,7 +21,7 @@
  */
 #define DEFEND_GAP_US	(250 * USEC_PER_MSEC)
 #define DEFEND_BURST_US (8 * DEFEND_GAP_US)
-/* How long a duplicate is reported after it was last seen. */
+/* How long a remote duplicate continues to be reported after it was last seen. */
 #define REMEMBER_US (5 * USEC_PER_SEC)
 
 static bool has_recent_remote_dup(const struct fip *f, ha_time now)
@@ -37,7 +40,10 @@ bool remote_dup_record_claim(struct fip *f, const struct packet_claim *claim, ha
 	memcpy(r->mac, claim->mac, sizeof(r->mac));
 	r->replied = true;
 	r->reported = r->reported && known;
-	/* It announced itself again, which diverts clients to it. */
+	/*
+	 * The claim is not a reply to our probe, so the other host has announced the address and
+	 * diverted clients to itself. Probe it again soon.
+	 */
 	if (!r->interval_us || !r->probed) {
 		ha_time at = ha_time_add(now, ahead > DEFEND_BURST_US ? ahead - DEFEND_BURST_US
 								      : REMOTE_DUP_MIN_US);
@@ -56,7 +62,10 @@ static void probe_remote_dup(struct net *net, struct fip *f, const struct net_li
 	f->remote_dup.at = ha_time_add(now, REMOTE_DUP_REPLY_US);
 }
 
-/* Announces the address as soon as the duplicate stops replying, to win its clients back. */
+/*
+ * Probes another host that has this floating IP. As soon as that host stops replying, announces the
+ * address so that the clients return to this node.
+ */
 void remote_dup_probe_and_defend(struct net *net, struct fip *f, const struct net_link *link,
 				 ha_time now)
 {
@@ -80,7 +89,10 @@ void remote_dup_probe_and_defend(struct net *net, struct fip *f, const struct ne
 	r->rate_limit_until = ha_time_add(ha_time_max(r->rate_limit_until, now), DEFEND_GAP_US);
 }
 
-/* Addresses with a known duplicate are probed separately. */
+/*
+ * Returns whether the floating IP takes part in the periodic rounds of probes for duplicates. An
+ * address with a known duplicate does not, because it is probed on its own schedule.
+ */
 bool remote_dup_is_watched(const struct fip *f)
 {
 	return f->state == FIP_HELD && f->remote_dup.watched && !f->remote_dup.interval_us;
@@ -162,11 +174,12 @@ void fip_query_finish(struct net *net, struct fip *f, enum net_query_result resu
 	net_queue_query_result(net, f, result, text);
 	f->query = (struct query_state){.active = false};
 	if (f->state == FIP_IDLE)
-		f->address.link = 0; /* so that a stop has nothing to do */
+		/* The address was never added, so leave a later stop nothing to remove. */
+		f->address.link = 0;
 	net->filters_stale = true;
 }
 
-static void fail_query(struct net *net, struct fip *f, const char *reason)
+static void finish_query_as_unconfirmed(struct net *net, struct fip *f, const char *reason)
 {
 	char ip[NET_IP_STRLEN], text[NET_TEXT_SIZE];
 
@@ -175,7 +188,10 @@ static void fail_query(struct net *net, struct fip *f, const char *reason)
 	fip_query_finish(net, f, NET_QUERY_UNCONFIRMED, text);
 }
 
-/* It is not known which of the peer's interfaces is on this link, so each one gets a probe. */
+/*
+ * Sends a unicast probe to each MAC address of the peer node, because it is not known which of the
+ * peer's interfaces is on this network.
+ */
 static void probe_all_peer_macs(struct net *net, const struct fip *f)
 {
 	const struct net_link *link = table_find_link(&net->table, f->address.link);
@@ -201,14 +217,17 @@ void fip_query_start(struct net *net, struct fip *f, const struct net_query *que
 		fip_query_finish(net, f, NET_QUERY_UNCONFIRMED, text);
 	/* Update the filters before replies can arrive. */
 	else if (net_update_socket_filters(net) < 0)
-		fail_query(net, f, "answers cannot be received");
+		finish_query_as_unconfirmed(net, f, "answers cannot be received");
 	else if (query->listen && query->unicast)
 		probe_all_peer_macs(net, f);
 	else
 		fip_query_advance(net, f, now);
 }
 
-/* The address is free only if all probes were sent and the wait after the last one has passed. */
+/*
+ * Sends the next probe of a running query, or finishes the query. The address counts as free only
+ * if all probes have been sent and the wait after the last one has passed without a reply.
+ */
 void fip_query_advance(struct net *net, struct fip *f, ha_time now)
 {
 	const struct net_link *link = table_find_link(&net->table, f->address.link);
@@ -217,15 +236,18 @@ void fip_query_advance(struct net *net, struct fip *f, ha_time now)
 	if (!query->active || !(query->disturbed || ha_time_reached(query->at, now)))
 		return;
 	if (!link || !net_link_is_running(link))
-		fail_query(net, f, "there is no link");
+		finish_query_as_unconfirmed(net, f, "there is no link");
 	else if (!net_link_uses_arp(link))
-		fail_query(net, f, "nobody can be asked");
+		finish_query_as_unconfirmed(net, f, "nobody can be asked");
 	else if (query->disturbed)
-		fail_query(net, f, "the link has changed");
+		finish_query_as_unconfirmed(net, f, "the link has changed");
 	else if (query->probes_left > 0 && dad_send_probe(net, f, link, query->claims) < 0)
-		fail_query(net, f, "the question could not be sent");
+		finish_query_as_unconfirmed(net, f, "the question could not be sent");
 	else if (query->probes_left > 0) {
-		/* This only supplements the broadcast, so a failure is tolerable. */
+		/*
+		 * Also send a unicast probe to the peer node. It only supplements the broadcast, so
+		 * a failure is tolerable.
+		 */
 		if (query->peer.n > 0)
 			(void)!dad_send_probe_to(
 				net, f, link, query->claims,
@@ -254,7 +276,11 @@ void fip_query_handle_claim(struct net *net, struct fip *f, const struct packet_
 	char mac[NET_MAC_STRLEN];
 
 	net_mac_format(mac, claim->mac);
-	if (claim->probe) /* The current holder may still reply, so keep waiting. */
+	/*
+	 * Another host is only probing. Keep waiting, because a current holder of the address may
+	 * still reply.
+	 */
+	if (claim->probe)
 		memcpy(f->query.contender, mac, sizeof(mac));
 	else if (f->query.peer.n > 0 && !mac_list_has(&f->query.peer, claim->mac))
 		memcpy(f->query.foreign, mac, sizeof(mac));
@@ -262,7 +288,10 @@ void fip_query_handle_claim(struct net *net, struct fip *f, const struct packet_
 		fip_query_finish(net, f, NET_QUERY_IN_USE, mac);
 }
 
-/* The link where this floating IP is or would go, if that link uses ARP or ND. */
+/*
+ * Returns the interface on which this floating IP is or would be placed. Returns NULL if there is
+ * none, or if that interface uses neither ARP nor neighbour discovery.
+ */
 static const struct net_link *find_probeable_link(const struct net *net,
 						  const struct net_fip_config *config)
 {

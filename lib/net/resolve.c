@@ -2,10 +2,10 @@
 /*
  * Refreshes the kernel's neighbour entry for a next hop (rule A21).
  *
- * We send the broadcast request ourselves, and the kernel learns from the reply. Deleting the entry
- * would have the same effect, but would also stop the traffic of clients while a router that still
- * forwards is too busy to answer ARP. It would also wait for the kernel's RTNL lock, and remove a
- * static entry.
+ * Holdfast broadcasts the ARP request or neighbour solicitation itself, and the kernel updates its
+ * entry from the reply. Deleting the entry would also refresh it, but has three drawbacks. It would
+ * interrupt client traffic through a router that still forwards but is too busy to answer ARP, it
+ * would have to wait for the kernel's RTNL lock, and it would remove a static entry.
  */
 #include "lib/net/internal.h"
 

@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Routes and rules that accompany a floating IP. Adding an existing route has no effect, so they
- * are repaired by adding them again after any change.
+ * Manages the routes and routing rules that accompany a floating IP. Adding a route that already
+ * exists has no effect, so they are repaired simply by adding them all again after any network
+ * change.
  *
- * Foreign routes are never modified. For IPv4 the kernel keeps several routes to one destination:
- * ours takes precedence, and the others apply again when it is gone. For IPv6 it keeps one route
- * per metric, so ours uses a metric of its own.
+ * Routes that Holdfast did not add are never modified. For IPv4, the kernel keeps several routes to
+ * one destination: Holdfast's takes precedence, and the others apply again when it is gone. For
+ * IPv6, the kernel keeps one route per metric, so Holdfast's route uses a metric of its own.
  */
 #include "lib/net/internal.h"
 
@@ -13,11 +14,20 @@
 #include <linux/rtnetlink.h>
 #include <stdio.h>
 
-#define METRIC_V6     128 /* Lower than the default metrics of the kernel and of other programs. */
-#define RULE_PRIORITY 30000 /* before the main table */
-/* Limits the work caused by a program that keeps removing a route. */
+/* The default metric of our IPv6 routes, lower than those of the kernel and other programs. */
+#define METRIC_V6 128
+/* The priority of our first routing rule, which puts it before the rule for the main table. */
+#define RULE_PRIORITY 30000
+/*
+ * The minimum time between two repairs of a floating IP's routes. It limits the work caused by a
+ * program that keeps removing a route.
+ */
 #define REPAIR_INTERVAL_US USEC_PER_SEC
-/* We get no notifications about foreign routes, so poll them. */
+/*
+ * How often the routes for the configuration key `source` are derived again from the node's own
+ * routes. Polling is needed because the daemon gets no notifications about routes that it did not
+ * add.
+ */
 #define SOURCE_REFRESH_US (5 * USEC_PER_SEC)
 #define TEXT_SHOWN	  50
 
@@ -47,7 +57,8 @@ static struct net_route fill_route_defaults(const struct net *net, const struct 
 		r.table = RT_TABLE_MAIN;
 	if (!r.metric && v6)
 		r.metric = METRIC_V6;
-	if (r.rule && link) /* Rules do not support alternative interface names. */
+	/* A routing rule cannot match an alternative interface name, so use the primary name. */
+	if (r.rule && link)
 		(void)snprintf(r.interface, sizeof r.interface, "%s", link->name);
 	return r;
 }
@@ -109,7 +120,7 @@ static bool fip_has_route(const struct net *net, const struct fip *f, const stru
 	return false;
 }
 
-/* Finds another held floating IP that has the same route. */
+/* Returns a held floating IP other than `f` that has the same route, or NULL. */
 static struct fip *find_fip_sharing_route(struct net *net, const struct fip *f,
 					  const struct net_route *r)
 {
@@ -138,8 +149,8 @@ static int match_dumped_route(const struct nlmsghdr *message, void *arg)
 }
 
 /*
- * Returns true if the kernel has this route with our protocol. It was left by a previous agent, or
- * lost its source when the address was removed.
+ * Returns whether the kernel already has this route, marked as Holdfast's. Such a route was either
+ * left by a previous daemon or lost its source address when the floating IP was removed.
  */
 static bool kernel_has_our_route(struct net *net, const struct net_route *r)
 {
@@ -152,8 +163,8 @@ static bool kernel_has_our_route(struct net *net, const struct net_route *r)
 /* ---- one route or rule ---- */
 
 /*
- * Returns 1 if the route was added, 0 if it existed, or -errno. With `renew`, an outdated version
- * of the route is replaced.
+ * Adds one route or routing rule of a floating IP. If `renew` is set, an outdated version of the
+ * route is replaced. Returns 1 if the route was added, 0 if it already existed, or -errno.
  */
 static int install_route(struct net *net, const struct fip *f, const struct net_route *route,
 			 bool renew)
@@ -187,8 +198,8 @@ static void remove_route_unless_shared(struct net *net, const struct fip *f,
 	}
 	k = netlink_route_delete(&net->netlink, &r);
 	/*
-	 * Usually the route is already gone. If it remains, it is useless without the address, and
-	 * net_remove_orphans() removes it.
+	 * Ignore errors, which usually mean that the route is already gone. A route that remains
+	 * has no effect without the address, and net_remove_orphans() removes it later.
 	 */
 	(void)k;
 }
@@ -239,8 +250,11 @@ int routes_copy_from_config(struct net *net, const struct fip *f,
 	return 0;
 }
 
-/* Rule G36: derives the routes of the key `source` from those of the node, and removes the ones
- * that no longer follow from them. Returns whether there is a new one. */
+/*
+ * Derives from the node's own routes the routes that make the floating IP the source address
+ * (configuration key `source`, rule G36), and removes previously derived routes that no longer
+ * apply. Returns whether there is a new route to install.
+ */
 static bool update_source_routes(struct net *net, struct fip *f)
 {
 	struct routes *routes = &net->routes[f - net->fips];
@@ -261,7 +275,10 @@ static bool update_source_routes(struct net *net, struct fip *f)
 	routes->n = (uint8_t)(routes->configured + n);
 	for (int i = 0; i < n_old; i++) {
 		const struct net_route route = fill_route_defaults(net, f, &old[i]);
-		/* is_same_kernel_route() ignores the gateway of an IPv6 route */
+		/*
+		 * Compare the gateways separately, because is_same_kernel_route() ignores them for
+		 * IPv6 routes.
+		 */
 		bool moved =
 			!prefixes_equal(&old[i].via, &routes->list[routes->configured + i].via);
 
@@ -329,7 +346,10 @@ void routes_repair_if_due(struct net *net, struct fip *f, ha_time now)
 	}
 	if (!f->routes_due || !ha_time_reached(f->routes_at, now))
 		return;
-	/* The event for the restored address covers its routes. */
+	/*
+	 * Routes that are reinstalled because their address was restored get no event of their own;
+	 * the event for the address covers them.
+	 */
 	known = f->routes_renew && !f->routes_errmsg[0];
 	for_each_route(r, net, f)
 	{
@@ -375,11 +395,12 @@ static int replace_fip_routes(struct net *net, uint16_t fip, const struct net_fi
 		return k;
 	}
 	f->config.source = config->source;
-	if (f->state == FIP_HELD) { /* Add the new routes first, so that there is no gap. */
+	/* Add the new routes before removing the old ones, so that traffic is not interrupted. */
+	if (f->state == FIP_HELD) {
 		(void)update_source_routes(net, f);
 		routes_schedule_reinstall(f);
 		for_each_route(r, net, f) if (install_route(net, f, r, true) < 0) f->routes_due =
-			true; /* The retry reports the error. */
+			true; /* The error is reported when the route is tried again. */
 		for (uint8_t i = 0; i < old.n; i++) {
 			const struct net_route was = fill_route_defaults(net, f, &old.list[i]);
 
@@ -406,7 +427,7 @@ int net_fip_reconfigure(struct net *net, uint16_t fip, const struct net_fip_conf
 	return replace_fip_routes(net, fip, config);
 }
 
-/* ---- routes left by a previous agent ---- */
+/* ---- routes left by a previous daemon ---- */
 
 struct orphan_routes {
 	struct net *net;

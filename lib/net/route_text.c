@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Parses and formats routes and rules in the syntax of ip-route(8) and ip-rule(8). Pure. */
+/*
+ * Parses and formats routes and routing rules in the syntax of ip-route(8) and ip-rule(8). These
+ * functions perform no I/O.
+ */
 #include "include/net.h"
 #include "lib/net/ip.h"
 #include "lib/util/parse.h"
@@ -10,7 +13,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#define WORD_SIZE   (NET_IFNAME_MAX + 1) /* Longer than any valid token. */
+/* The size of a token buffer, which is larger than any valid token. */
+#define WORD_SIZE   (NET_IFNAME_MAX + 1)
 #define TABLE_MAIN  254
 #define TABLE_LOCAL 255
 
@@ -150,7 +154,7 @@ static int parse_suppress_option(const char *text, struct net_route *r,
 	return k;
 }
 
-/* "1", "0x10" or "0x10/0xf0" */
+/* Parses a firewall mark with an optional mask, such as "1", "0x10" or "0x10/0xf0". */
 static int parse_fwmark_option(const char *text, struct net_route *r,
 			       char errmsg[static NET_ROUTE_ERRMSG_SIZE])
 {
@@ -187,7 +191,7 @@ static const struct keyword {
 	{"suppress_prefixlength", RULE, parse_suppress_option},
 	{"priority", RULE, parse_metric_option},
 	{"table", ROUTE | RULE, parse_table_option},
-	{"lookup", RULE, parse_table_option}, /* as `ip rule` shows it */
+	{"lookup", RULE, parse_table_option}, /* `ip rule` prints "lookup" for "table". */
 };
 #define KEYWORD_COUNT (sizeof keywords / sizeof *keywords)
 
@@ -203,8 +207,8 @@ static const char *next_token(const char **text, char ret[static WORD_SIZE])
 	return ret;
 }
 
-static int reject_unknown_keyword(const char *name, unsigned int of,
-				  char errmsg[static NET_ROUTE_ERRMSG_SIZE])
+static int reject_unknown_route_keyword(const char *name, unsigned int of,
+					char errmsg[static NET_ROUTE_ERRMSG_SIZE])
 {
 	int n = snprintf(errmsg, NET_ROUTE_ERRMSG_SIZE, "\"%s\" is not known here. There are",
 			 name);
@@ -234,7 +238,7 @@ static int parse_keyword_and_value(const char *name, const char **text, struct n
 	       (!(keywords[i].applies_to & of) || strcmp(keywords[i].name, name) != 0))
 		i++;
 	if (i == KEYWORD_COUNT)
-		return reject_unknown_keyword(name, of, errmsg);
+		return reject_unknown_route_keyword(name, of, errmsg);
 	if (*seen & 1U << i)
 		return reject_route(errmsg, "\"%s\" is there twice", name);
 	*seen |= 1U << i;
@@ -345,7 +349,7 @@ char *net_route_format(char buf[static NET_ROUTE_STRLEN], const struct net_route
 	buf[0] = '\0';
 	if (r->rule) {
 		append_rule_options(buf, r);
-		return memmove(buf, buf + 1, strlen(buf)); /* without the first blank */
+		return memmove(buf, buf + 1, strlen(buf)); /* Remove the leading blank. */
 	}
 	append_text(buf, "%s", r->to.family ? format_prefix(text, &r->to) : "default");
 	append_prefix_option(buf, "via", &r->via);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * One packet socket for ARP and one for neighbour discovery, each serving all links of the
- * namespace.
+ * Packet sockets for ARP and neighbour discovery. There is one of each, serving all interfaces of
+ * the network namespace.
  */
 #include "lib/net/sock.h"
 #include "lib/net/filter.h"
@@ -12,7 +12,7 @@
 #include <linux/pkt_sched.h>
 #include <sys/socket.h>
 
-/* Larger than any message that packet_parse_nd() needs. */
+/* The size of the receive buffer, which is larger than any message that packet_parse_nd() needs. */
 #define RECEIVE_SIZE 2048
 
 static uint16_t socket_ethertype(const struct sock *s)
@@ -33,8 +33,8 @@ static int attach_address_filter(int fd, int family, const uint32_t *tails, size
 	if (errno != ENOMEM)
 		return -errno;
 	/*
-	 * The filter exceeds net.core.optmem_max. Waking up too often is better than missing
-	 * packets.
+	 * The filter is larger than net.core.optmem_max allows, so run without a filter. Waking up
+	 * too often is better than missing packets.
 	 */
 	(void)setsockopt(fd, SOL_SOCKET, SO_DETACH_FILTER, &none, sizeof(none));
 	return 0;
@@ -138,12 +138,16 @@ int sock_receive_claim(struct sock *s, struct packet_claim *ret_claim, int *ret_
 	if (got < 0 && errno != ENETDOWN && errno != EINTR)
 		return 0;
 	*ret_link = 0;
-	/* ENETDOWN is reported once when a link goes down; netlink reports that too. */
+	/*
+	 * The socket reports ENETDOWN once when an interface goes down. Ignore that, because
+	 * netlink reports it too.
+	 */
 	if (got < 0)
 		return 1;
 	/*
-	 * PACKET_OTHERHOST (seen only in promiscuous mode) includes frames of VLANs that are not
-	 * configured here, where another host may legitimately use the same address.
+	 * Ignore our own packets and those addressed to other hosts. The latter are seen only in
+	 * promiscuous mode, and include frames of VLANs that are not configured on this node, where
+	 * another host may legitimately use the same address.
 	 */
 	if (from.sll_pkttype == PACKET_OUTGOING || from.sll_pkttype == PACKET_OTHERHOST)
 		return 1;

@@ -3,10 +3,11 @@
 #define HF_LIB_NET_SOCK_H
 
 /*
- * One packet socket for ARP and one for neighbour discovery, each serving all links of the
- * namespace. Packet sockets are used instead of ICMPv6 sockets because duplicate address detection
- * must send from ::, and because they report the sender's link address. A socket receives nothing
- * before its first sock_listen_for_addresses(), so an unused address family costs nothing.
+ * Packet sockets for ARP and neighbour discovery. There is one of each, serving all interfaces of
+ * the network namespace. Packet sockets are used instead of ICMPv6 sockets because duplicate
+ * address detection must send from the address ::, and because they report the sender's MAC
+ * address. A socket receives nothing before the first call of sock_listen_for_addresses(), so an
+ * unused address family costs nothing.
  */
 
 #include "lib/net/packet.h"
@@ -18,13 +19,13 @@ struct sock_packet {
 	bool sent;
 	uint8_t size;
 	uint8_t packet[PACKET_ND_SIZE];
-	uint16_t fip; /* The floating IP that it announces. */
+	uint16_t fip; /* The index of the floating IP that this packet announces. */
 };
 
 #define SOCK_BATCH_MAX 64
 
 struct sock {
-	int family; /* AF_INET: ARP; AF_INET6: ND */
+	int family; /* AF_INET for the ARP socket, AF_INET6 for the neighbour discovery socket. */
 	int fd;
 	bool listening;
 	size_t n_queued; /* Packets waiting to be sent as a batch. */
@@ -33,19 +34,25 @@ struct sock {
 
 _must_check_ int sock_open(struct sock *ret, int family);
 void sock_close(struct sock *s);
-/* From now on receives claims and probes of these addresses only (net_ip_last_32_bits). */
+/*
+ * Makes the socket receive only the packets that claim or probe one of `n` addresses. `tails` holds
+ * the last 32 bits of each address (net_ip_last_32_bits()).
+ */
 _must_check_ int sock_listen_for_addresses(struct sock *s, const uint32_t *tails, size_t n);
-/* Sends without waiting; -EAGAIN or -ENOBUFS if the link's queue is full. */
+/*
+ * Sends one packet without blocking. Returns -EAGAIN or -ENOBUFS if the interface's queue is full.
+ */
 _must_check_ int sock_send(struct sock *s, int link, const uint8_t dest[NET_MAC_SIZE],
 			   const void *packet, size_t size);
 /*
- * Like sock_send(), for up to SOCK_BATCH_MAX packets. Needs one system call unless a packet fails.
- * Sets `sent` in each packet.
+ * Sends up to SOCK_BATCH_MAX packets without blocking, and records in each packet's `sent` field
+ * whether it was sent. This takes a single system call unless a packet fails.
  */
 void sock_send_batch(struct sock *s, struct sock_packet *packets, size_t n);
 /*
- * Returns 0 if no packet is pending, otherwise 1. *ret_link is then the link index if *ret_claim is
- * valid, and 0 if the packet was ignored.
+ * Reads one packet from the socket. Returns 0 if none is pending, and otherwise 1. If the packet
+ * claims or probes an address, *ret_claim describes it and *ret_link is the interface index. If the
+ * packet was ignored, *ret_link is 0.
  */
 _must_check_ int sock_receive_claim(struct sock *s, struct packet_claim *ret_claim, int *ret_link);
 

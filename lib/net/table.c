@@ -104,7 +104,10 @@ size_t table_drop_aliases(struct net_table *t, int link)
 	return n - kept;
 }
 
-/* The same address may be on one link twice, with different prefixes. */
+/*
+ * Returns the entry with the same interface, address and prefix length, or NULL. The prefix length
+ * matters because an interface can have the same address twice with different lengths.
+ */
 static struct net_address *find_exact_address(const struct net_table *t,
 					      const struct net_address *entry)
 {
@@ -190,7 +193,10 @@ const struct net_address *table_find_on_other_link(const struct net_table *t, in
 	return NULL;
 }
 
-/* Returns true if `a` is a better match than `b`. Both subnets contain the address. */
+/*
+ * Given two addresses whose subnets both contain the address being looked up, returns whether `a`
+ * is a better match than `b`.
+ */
 static bool is_better_subnet_match(const struct net_table *t, const struct net_address *a,
 				   const struct net_address *b)
 {

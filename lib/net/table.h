@@ -3,8 +3,9 @@
 #define HF_LIB_NET_TABLE_H
 
 /*
- * A cache of the links and addresses in this network namespace. It grows as large as the kernel's
- * table, which only the administrator can fill. No I/O.
+ * A cache of the interfaces (links) and addresses in this network namespace. Its size is not
+ * limited, because it mirrors kernel tables that only the administrator can fill. These functions
+ * perform no I/O.
  */
 
 #include "lib/net/ip.h"
@@ -19,7 +20,7 @@
 
 enum link_kind {
 	LINK_OTHER,
-	LINK_BOND, /* or team */
+	LINK_BOND, /* A bond or a team device. */
 	LINK_BRIDGE,
 };
 
@@ -30,28 +31,50 @@ struct net_link {
 	char name[TABLE_NAME_SIZE];
 	uint8_t mac[NET_MAC_SIZE];
 	bool has_mac;
-	bool port;    /* It is a port of a bridge or bond, which owns the addresses. */
-	bool router;  /* forwards IPv6 */
-	bool promote; /* promote_secondaries when the link was read; changes are not notified. */
+	/* The interface is a port of a bridge or bond, so its addresses belong on that device. */
+	bool port;
+	bool router; /* IPv6 forwarding is enabled on the interface. */
+	/*
+	 * The promote_secondaries setting as last read. It may be stale, because the kernel does
+	 * not notify changes.
+	 */
+	bool promote;
 
 	uint8_t kind;	  /* enum link_kind */
-	bool port_failed; /* the bond does not use this port, whatever its carrier */
-	int master;	  /* index; 0: none */
-	int parent;	  /* index of the device below a VLAN, macvlan or tunnel; 0: none */
-	uint32_t parent_namespace; /* 1 + the ID of the parent's namespace; 0: this one */
+	bool port_failed; /* The bond does not use this port, even if the port has a carrier. */
+	/* The index of the master device, such as a bond or bridge, or 0 if there is none. */
+	int master;
+	/* The index of the device underneath a VLAN, macvlan or tunnel, or 0 if there is none. */
+	int parent;
+	/*
+	 * The ID of the parent's network namespace plus 1, or 0 if the parent is in this namespace.
+	 */
+	uint32_t parent_namespace;
 };
 
 struct net_address {
 	int link;
 	struct net_ip ip;
-	struct net_ip subnet; /* any address of the subnet; the peer of a point-to-point link */
+	/*
+	 * An address that identifies the subnet. On a point-to-point link, it is the peer's
+	 * address.
+	 */
+	struct net_ip subnet;
 	uint8_t prefix;
-	uint8_t proto;	     /* IFA_PROTO; 0 if the kernel does not support it. */
-	uint32_t flags;	     /* IFA_F_... */
-	uint32_t lifetime_s; /* The lifetime with which we add it; 0 for permanent. */
+	/*
+	 * The IFA_PROTO value, which tells who added the address, or 0 if the kernel does not
+	 * support it.
+	 */
+	uint8_t proto;
+	uint32_t flags; /* IFA_F_... */
+	/*
+	 * The lifetime in seconds with which Holdfast adds the address, or 0 for a permanent
+	 * address.
+	 */
+	uint32_t lifetime_s;
 };
 
-/* An alternative name. */
+/* An alternative name of a network interface. */
 struct net_alias {
 	int link;
 	char name[TABLE_ALIAS_SIZE];
@@ -69,48 +92,52 @@ struct net_table {
 /* Frees the table's arrays. A zero-initialized table is empty. */
 void table_free_entries(struct net_table *t);
 
-/* Return 1 if the entry was added, 0 if it was replaced, or -ENOMEM. */
+/*
+ * These two functions insert or replace an entry. They return 1 if it was inserted, 0 if it
+ * replaced an existing entry, or -ENOMEM.
+ */
 _must_check_ int table_put_link(struct net_table *t, const struct net_link *link);
 _must_check_ int table_put_address(struct net_table *t, const struct net_address *address);
-/* Append an entry that is known to be new. Return 0 or -ENOMEM. */
+/* These functions append an entry that the caller knows to be new. They return 0 or -ENOMEM. */
 _must_check_ int table_append_link(struct net_table *t, const struct net_link *link);
 _must_check_ int table_append_address(struct net_table *t, const struct net_address *address);
 _must_check_ int table_append_alias(struct net_table *t, int link, const char *name);
-/* Returns the number of aliases removed. */
+/* Removes all alternative names of an interface from the table, and returns how many there were. */
 size_t table_drop_aliases(struct net_table *t, int link);
-/* Also drops the link's addresses and aliases. */
+/* Removes an interface from the table, together with its addresses and alternative names. */
 void table_drop_link(struct net_table *t, int index);
 void table_drop_address(struct net_table *t, const struct net_address *address);
 
-/* The results are valid until the table changes. */
+/* The following lookups return pointers into the table, which are valid until the table changes. */
 struct net_link *table_find_link(const struct net_table *t, int index);
-/* Matches the primary name and all alternative names. */
+/* Returns the interface whose primary name or one of whose alternative names is `name`, or NULL. */
 struct net_link *table_find_link_by_name(const struct net_table *t, const char *name);
 const struct net_address *table_find_address(const struct net_table *t, int link,
 					     const struct net_ip *ip);
 /*
- * Finds the same address on any link except `link`, or returns NULL. Foreign addresses on links
- * without ARP are ignored (net_link_is_noarp()).
+ * Returns an entry for the same address on any interface except `link`, or NULL. An address that
+ * another program has put on an interface without ARP (net_link_is_noarp()) is ignored.
  */
 const struct net_address *table_find_on_other_link(const struct net_table *t, int link,
 						   const struct net_ip *ip);
 /*
- * Finds an address of the node (neither `ip` itself nor marked as ours) whose subnet contains `ip`,
- * or returns NULL. If `link` is 0, all links that are up and not ports are searched. Prefers the
- * longest prefix, then a running link, then the lowest index.
+ * Returns one of the node's own addresses whose subnet contains `ip`, or NULL. Floating IPs and
+ * `ip` itself do not count as own addresses. If `link` is 0, all interfaces that are up and are not
+ * bond or bridge ports are searched. The longest prefix wins, then an interface with a carrier,
+ * then the lowest interface index.
  */
 const struct net_address *table_find_subnet_address(const struct net_table *t, int link,
 						    const struct net_ip *ip);
 const struct net_address *table_find_link_local(const struct net_table *t, int link);
 bool table_is_local_mac(const struct net_table *t, const uint8_t mac[NET_MAC_SIZE]);
 /*
- * Returns true if the link has no other address of this family, apart from link-local ones and
- * ours. The address is then most likely the node's own.
+ * Returns whether this is the only address of its family on the interface, not counting link-local
+ * addresses and floating IPs. Such an address is most likely the node's own.
  */
 bool table_is_sole_address(const struct net_table *t, const struct net_address *address);
 /*
- * Returns true if this is a primary IPv4 address with secondaries, which the kernel removes with it
- * unless promotion is enabled.
+ * Returns whether this is a primary IPv4 address that has secondary addresses. The kernel removes
+ * those together with the primary unless promote_secondaries is enabled.
  */
 bool table_has_secondaries(const struct net_table *t, const struct net_address *address);
 

@@ -23,7 +23,8 @@
 #define LINE_SIZE (2 * PATH_MAX)
 /* Symbolic link in the run directory that points to the base directory. */
 #define HOME_LINK "cgroups"
-#define MOVED_MAX 64 /* Processes moved per round. */
+/* The maximum number of processes that are moved to another cgroup in one pass. */
+#define MOVED_MAX 64
 
 /* ---- locating cgroups ---- */
 
@@ -42,7 +43,7 @@ static bool find_cgroup2_mount(char point[static PATH_MAX], char top[static PATH
 	return found;
 }
 
-/* `process` is a PID or "self". */
+/* Reads the cgroup path of a process from /proc. `process` is a PID in text form, or "self". */
 static bool read_process_cgroup(const char *process, char path[static PATH_MAX])
 {
 	char line[LINE_SIZE];
@@ -110,16 +111,16 @@ static int create_and_open_dir(int at, const char *name)
 }
 
 /*
- * Seccomp filters cannot inspect the arguments of clone3() and therefore often block it, as in
- * containers and in units with RestrictNamespaces=. Where it is allowed, a call without arguments
- * fails with EINVAL.
+ * Returns whether the clone3() system call is permitted. Seccomp filters cannot inspect its
+ * arguments and therefore often block it, for example in containers and in systemd units with
+ * RestrictNamespaces=. Where it is permitted, a call without arguments fails with EINVAL.
  */
 static bool is_clone3_allowed(void)
 {
 	return syscall(SYS_clone3, NULL, 0) >= 0 || errno == EINVAL;
 }
 
-/* Stores "" if the path cannot be determined. */
+/* Stores the path to which the descriptor refers, or "" if it cannot be determined. */
 static void get_fd_path(int dir_fd, char ret[static PATH_MAX])
 {
 	char link[32];
@@ -147,7 +148,7 @@ int cgroup_open_base_dir(const char *run_directory)
 	(void)snprintf(name, sizeof name, "resources-%lx-%lx", (unsigned long)st.st_dev,
 		       (unsigned long)st.st_ino);
 	home = create_and_open_dir(cgroup_path, name);
-	/* The file is missing before Linux 5.14. */
+	/* cgroup.kill is required, but does not exist before Linux 5.14. */
 	if (home >= 0 && faccessat(home, "cgroup.kill", W_OK, 0) < 0)
 		return -EOPNOTSUPP;
 	if (home < 0)
@@ -293,12 +294,19 @@ bool cgroup_process_has_left(const char *name, pid_t pid)
 	return length < n || strcmp(path + length - n, name) != 0;
 }
 
-/* A listed PID may have been reused since, so membership is checked once a pidfd is held. */
-static bool signal_member(const char *name, pid_t pid, int number)
+/*
+ * Signals a process if it is still in the cgroup, and returns whether the signal was sent. The PID
+ * may have been reused since the cgroup was listed, so membership is checked again after a pidfd
+ * has been opened.
+ */
+static bool signal_process_if_in_cgroup(const char *name, pid_t pid, int number)
 {
 	_cleanup_close_ int pidfd = pidfd_open(pid, 0);
 
-	/* We are out of descriptors; the process must not be counted as gone. */
+	/*
+	 * No pidfd is available, for example for lack of descriptors. Fall back to kill(), so that
+	 * the process is not mistaken for one that has exited.
+	 */
 	if (pidfd < 0 && errno != ESRCH)
 		return kill(pid, number) == 0;
 	return pidfd >= 0 && !cgroup_process_has_left(name, pid) &&
@@ -315,7 +323,7 @@ unsigned int cgroup_signal(int home, const char *name, int number)
 		return 0;
 	while (fscanf(processes, "%d", &pid) == 1) /* NOLINT(cert-err34-c) */
 		/* 0 stands for a process in another PID namespace. */
-		n += pid > 0 && signal_member(name, pid, number);
+		n += pid > 0 && signal_process_if_in_cgroup(name, pid, number);
 	(void)fclose(processes);
 	return n;
 }
@@ -349,8 +357,11 @@ static bool is_path_within_cgroup(const char *path, const char *cgroup)
 	return strncmp(path, cgroup, n) == 0 && (path[n] == '/' || path[n] == '\0');
 }
 
-/* A process that is missed here is killed with the cgroup after the grace period. */
-static void terminate_member(pid_t pid, void *cgroup)
+/*
+ * Sends SIGTERM to a process if it is still in the cgroup. Failures are ignored, because the whole
+ * cgroup is killed after the grace period.
+ */
+static void sigterm_process_if_in_cgroup(pid_t pid, void *cgroup)
 {
 	_cleanup_close_ int pidfd = pidfd_open(pid, 0);
 	char path[PATH_MAX];
@@ -362,7 +373,7 @@ static void terminate_member(pid_t pid, void *cgroup)
 	(void)pidfd_send_signal(pidfd, SIGCONT, NULL, 0);
 }
 
-static bool wait_until_empty(int events, uint64_t limit_us)
+static bool wait_until_cgroup_empty(int events, uint64_t limit_us)
 {
 	ha_time until = ha_time_add(clock_boottime(), limit_us);
 	struct pollfd change = {.fd = events, .events = POLLPRI};
@@ -375,8 +386,11 @@ static bool wait_until_empty(int events, uint64_t limit_us)
 	return true;
 }
 
-/* A cgroup that contains the caller also contains holdfastd, so it cannot belong to a resource. */
-static bool contains_self(const char *path)
+/*
+ * Returns whether the calling process is in the cgroup `path` or below it. Such a cgroup also
+ * contains holdfastd, so it cannot belong to a resource.
+ */
+static bool cgroup_contains_this_process(const char *path)
 {
 	char cgroup_path[PATH_MAX];
 
@@ -386,7 +400,7 @@ static bool contains_self(const char *path)
 
 int cgroup_open_by_path(const char *path)
 {
-	return contains_self(path) ? -EINVAL : open_cgroup_by_path(path);
+	return cgroup_contains_this_process(path) ? -EINVAL : open_cgroup_by_path(path);
 }
 
 bool proc_cgroup_is_populated(const char *path, char ret_process[static PROC_NAME_SIZE])
@@ -412,20 +426,20 @@ void proc_cgroup_terminate(const char *path, uint64_t grace_us)
 
 	if (events < 0)
 		return;
-	cgroup_for_each_process(cgroup, ".", terminate_member, &path);
-	if (wait_until_empty(events, grace_us))
+	cgroup_for_each_process(cgroup, ".", sigterm_process_if_in_cgroup, &path);
+	if (wait_until_cgroup_empty(events, grace_us))
 		return;
 	cgroup_kill(cgroup, ".");
-	(void)wait_until_empty(events, PROC_KILL_GRACE_US);
+	(void)wait_until_cgroup_empty(events, PROC_KILL_GRACE_US);
 }
 
-/* ---- adopting the cgroups of a previous agent ---- */
+/* ---- adopting the cgroups of a previous daemon ---- */
 
 /*
- * Moves the processes of a cgroup into our cgroup of the same name. Processes forked meanwhile are
- * caught in the next round.
+ * Moves the processes of the cgroup `name` from the old base directory `from` to the cgroup of the
+ * same name in `home`. The move is repeated to catch processes that were forked meanwhile.
  */
-static void migrate_cgroup(int home, int from, const char *name)
+static void move_processes_from_old_cgroup(int home, int from, const char *name)
 {
 	_cleanup_close_ int dir_fd = create_cgroup(home, name);
 	_cleanup_close_ int to = open_cgroup_file(home, name, "cgroup.procs", O_WRONLY);
@@ -436,14 +450,20 @@ static void migrate_cgroup(int home, int from, const char *name)
 		unsigned int n = cgroup_list_pids(from, name, processes, MOVED_MAX);
 
 		moved = 0;
-		/* Skip 0 (a process in another PID namespace): writing 0 would move ourselves. */
+		/*
+		 * Skip PID 0, which stands for a process in another PID namespace. Writing 0 would
+		 * move this process instead.
+		 */
 		for (unsigned int i = 0; i < n; i++)
 			moved += processes[i] > 0 && dprintf(to, "%d", processes[i]) > 0;
 	} while (moved > 0);
 	cgroup_remove(from, name);
 }
 
-/* Compares inode numbers only, because the two may have been opened through different mounts. */
+/*
+ * Returns whether two descriptors refer to the same cgroup. Only the inode numbers are compared,
+ * because the descriptors may have been opened through different mounts.
+ */
 static bool is_same_cgroup(int a, int b)
 {
 	struct stat st[2];
@@ -458,14 +478,15 @@ static void migrate_all_cgroups(int home, DIR *old_dir)
 
 	while ((entry = readdir(old_dir)))
 		if (entry->d_type == DT_DIR && entry->d_name[0] != '.')
-			migrate_cgroup(home, dirfd(old_dir), entry->d_name);
+			move_processes_from_old_cgroup(home, dirfd(old_dir), entry->d_name);
 	get_fd_path(dirfd(old_dir), path);
 	(void)rmdir(path);
 }
 
 /*
- * A previous agent that was started differently, for example by hand instead of by systemd, had its
- * base directory below another cgroup. Move its processes into ours.
+ * Moves the processes that a previous daemon has left into this daemon's base directory. That is
+ * needed if the previous daemon was started differently, for example by hand instead of by systemd,
+ * and thus had its base directory below another cgroup.
  */
 static void adopt_previous_cgroups(int home, const char *run_directory)
 {

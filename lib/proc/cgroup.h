@@ -3,9 +3,10 @@
 #define HF_LIB_PROC_CGROUP_H
 
 /*
- * Cgroups (v2) that track all processes a program starts, regardless of session or parent. They are
- * created in a base directory (`home`) below the cgroup of this process, outlive this process, and
- * need no controller. A name is "NAME", or "NAME/PART" for a child cgroup.
+ * Manages cgroups (v2) that track all processes that a program starts, regardless of their session
+ * or parent. The cgroups are created in a base directory below the cgroup of this process; the
+ * parameter `home` is a descriptor of that directory. They outlive this process and need no
+ * controller. A cgroup's name is "NAME", or "NAME/PART" for a child cgroup.
  */
 
 #include "lib/util/cleanup.h"
@@ -17,22 +18,23 @@
 #define CGROUP_NAME_SIZE 80
 
 /*
- * Opens the base directory, creating it if necessary. Its name is unique to the run directory.
- * Processes left by a previous agent are moved into it, wherever that agent was started. Returns
- * the descriptor, or -errno if cgroups cannot be used.
+ * Opens the base directory for Holdfast's cgroups, creating it if necessary. Each run directory
+ * gets a base directory of its own. Processes left by a previous daemon are moved into it, even if
+ * that daemon ran in another cgroup. Returns the descriptor, or -errno if cgroups cannot be used.
  */
 _must_check_ int cgroup_open_base_dir(const char *run_directory);
 /* Closes the base directory, and removes it if it is empty. */
 void cgroup_close_base_dir(int home);
 
 /*
- * Forks a process into the cgroup, creating the cgroup if necessary. Returns like fork(), but
- * -errno on failure.
+ * Forks a process into the cgroup, creating the cgroup if necessary. Returns the child's PID in the
+ * parent, 0 in the child, or -errno.
  */
 _must_check_ pid_t cgroup_fork(int home, const char *name);
 /*
- * Opens cgroup.events, to be polled for POLLPRI; cgroup_is_populated() clears the event. Returns
- * -errno if the cgroup does not exist.
+ * Opens the cgroup's cgroup.events file, which signals changes with POLLPRI. Calling
+ * cgroup_is_populated() clears a pending event. Returns the descriptor, or -errno if the cgroup
+ * does not exist.
  */
 _must_check_ int cgroup_open_events(int home, const char *name);
 /* Returns true if the cgroup contains a process. `events` comes from cgroup_open_events(). */
@@ -47,15 +49,21 @@ unsigned int cgroup_list_pids(int home, const char *name, pid_t *ret, unsigned i
 /* Calls `visit` for each process in the cgroup and in the cgroups below it. */
 void cgroup_for_each_process(int home, const char *name, void (*visit)(pid_t pid, void *userdata),
 			     void *userdata);
-/* Opens a cgroup by its path, as for proc_cgroup_is_populated(). -errno. */
+/*
+ * Opens the cgroup with this path, in the form that proc_cgroup_is_populated() takes. Returns a
+ * directory descriptor, or -errno.
+ */
 _must_check_ int cgroup_open_by_path(const char *path);
 /* Moves a process into the cgroup. Returns false if the kernel refuses. */
 bool cgroup_move_process(int home, const char *name, pid_t pid);
-/* The cgroup of a process, as /proc shows it. Returns false if the process is gone. */
+/*
+ * Stores the path of a process's cgroup, as /proc/PID/cgroup shows it. Returns false if the process
+ * is gone.
+ */
 bool cgroup_get_process_path(pid_t pid, char ret[static PATH_MAX]);
 /*
- * Returns true if the process is now in a different cgroup. An exiting process does not count as
- * having left.
+ * Returns whether the process is no longer in the cgroup `name` but in another one. A process that
+ * is exiting does not count as having left.
  */
 bool cgroup_process_has_left(const char *name, pid_t pid);
 /*

@@ -19,13 +19,22 @@
 #include <sys/sysmacros.h>
 #include <time.h>
 
-#define PATH_SIZE	32
-#define ROUND_NS	50000000L
-#define TERM_ROUNDS	100 /* Rounds between SIGTERM and SIGKILL. */
-#define KILL_ROUNDS	10  /* Rounds between two scans for remaining processes. */
-#define EMPTY_SCANS_MAX 3   /* Killed processes can take a while to release the device. */
+#define PATH_SIZE   32
+#define ROUND_NS    50000000L
+#define TERM_ROUNDS 100 /* The number of 50 ms polling rounds between SIGTERM and SIGKILL. */
+/* The number of polling rounds between two scans for processes that have survived SIGKILL. */
+#define KILL_ROUNDS 10
+/*
+ * Give up after this many scans have found no process. Killed processes can take a while to release
+ * the device.
+ */
+#define EMPTY_SCANS_MAX 3
 
-/* XFS fails stat(2) once it has shut down after I/O errors. Its file system ID is the device. */
+/*
+ * Returns whether the file is on an XFS file system on `device`. This is a fallback for an XFS that
+ * has shut down after I/O errors: stat(2) then fails, but the file system ID from statfs(2) still
+ * equals the device number.
+ */
 static bool is_on_failed_xfs(int dir, const char *name, dev_t device)
 {
 	_cleanup_close_ int fd = openat(dir, name, O_PATH | O_CLOEXEC);
@@ -38,7 +47,11 @@ static bool is_on_failed_xfs(int dir, const char *name, dev_t device)
 	return id[0] == device;
 }
 
-/* Uses cached attributes only, because the file may be on a network file system that hangs. */
+/*
+ * Returns whether the file is stored on the device or, for PROC_USERS_OF_DEVICE, is the device
+ * itself. Only cached attributes are used, because the file may be on a network file system that
+ * hangs.
+ */
 static bool is_file_on_device(int dir, const char *name, const struct proc_users *users)
 {
 	struct statx st;
@@ -98,7 +111,10 @@ static bool process_uses_device(pid_t pid, const struct proc_users *users)
 		       major(users->device), minor(users->device));
 	if (mounts)
 		return file_mentions_device(format_proc_path(pid, "mountinfo", path), number);
-	/* Files that are mapped but no longer open, such as libraries. */
+	/*
+	 * The `maps` file reveals files that are still mapped although no longer open, such as
+	 * libraries.
+	 */
 	return is_file_on_device(AT_FDCWD, format_proc_path(pid, "cwd", path), users) ||
 	       is_file_on_device(AT_FDCWD, format_proc_path(pid, "root", path), users) ||
 	       is_file_on_device(AT_FDCWD, format_proc_path(pid, "exe", path), users) ||
@@ -117,17 +133,23 @@ static void append_process_name(pid_t pid, const char *number, char names[static
 			       number);
 }
 
-/* The process may have exited since it was found, and another may have its PID. So the check is
- * repeated once a pidfd identifies the process. */
+/*
+ * Signals a process that was found to use the device. It may have exited since, and its PID may
+ * have been reused, so the check is repeated after a pidfd has been opened.
+ */
 static void signal_device_user(pid_t pid, const struct proc_users *users, int signal)
 {
 	_cleanup_close_ int pidfd = pidfd_open(pid, 0);
 
 	if (pidfd >= 0 && process_uses_device(pid, users))
-		(void)pidfd_send_signal(pidfd, signal, NULL, 0); /* -ESRCH: it has exited */
+		/* Fails with ESRCH if the process has exited. */
+		(void)pidfd_send_signal(pidfd, signal, NULL, 0);
 }
 
-/* Returns the number of processes found. Their names are appended to `names` unless it is NULL. */
+/*
+ * Signals all processes that use the device, and returns their number. Their names are appended to
+ * `names` unless it is NULL.
+ */
 static int signal_all_device_users(const struct proc_users *users, int signal, char *names)
 {
 	DIR *all = opendir("/proc");

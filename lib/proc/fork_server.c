@@ -28,8 +28,9 @@ int proc_fork_server_open(const struct proc_fork_server *fork_server)
 }
 
 /*
- * Returns only on failure, with a positive error number. A missing executable is looked up again,
- * because it may have been installed since.
+ * Replaces this process with the fork server's executable. Returns only on failure, with a positive
+ * error number. If the executable was missing earlier, it is looked up again, because it may have
+ * been installed since.
  */
 static int exec_fork_server(const struct start_args *start)
 {
@@ -44,8 +45,9 @@ static int exec_fork_server(const struct start_args *start)
 }
 
 /*
- * While the executable cannot be run, this process stays alive, retries for each job, and reports
- * the error.
+ * The main function of the child that becomes a fork server. If the executable cannot be run, the
+ * child stays alive, tries again for each job that arrives, and reports the error as that job's
+ * result.
  */
 static _Noreturn void fork_server_child_main(int socket, void *userdata)
 {

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* The helper process "holdfast-exec", which forks programs for the agent. */
+/* The helper process "holdfast-exec", which forks programs for the daemon. */
 #include "lib/proc/helper.h"
 
 #include "lib/proc/cgroup.h"
@@ -23,33 +23,39 @@
 #include <syslog.h>
 #include <systemd/sd-journal.h>
 
-#define MEMBERS_MAX    8
-#define STDERR_MAX     (256 * 1024) /* Bytes of standard error that are kept; the rest is lost. */
-#define STDERR_POLL_MS 50	    /* Interval at which that limit is enforced. */
+#define MEMBERS_MAX 8
+/* The maximum number of bytes kept of a program's standard error; the rest is discarded. */
+#define STDERR_MAX (256 * 1024)
+/* How often the size of captured standard error is checked against STDERR_MAX. */
+#define STDERR_POLL_MS 50
 
-/* A process that was in a cgroup when it began to be watched. */
+/* A process that was in a job's cgroup when the helper started to watch that cgroup. */
 struct member {
 	pid_t pid;
 	int fd; /* A pidfd, which shows whether the PID still refers to this process. */
 };
 
 /*
- * The helper's state of a job: a program and then the processes left in its cgroup, or only a
- * watched cgroup.
+ * The helper's state for one job. A job either runs a program and then waits for the processes left
+ * in its cgroup, or only waits for an existing cgroup to become empty.
  */
 struct process {
 	struct process *next;
 	uint32_t job;
-	pid_t pid; /* Also the process group; 0 once the program has exited. */
+	pid_t pid; /* The program's PID and process group ID, or 0 once the program has exited. */
 	int failure_fd;
-	bool aborted; /* We signalled it, so its whole process group must be killed. */
+	/*
+	 * The helper has signalled the program, so its whole process group is killed when it exits.
+	 */
+	bool aborted;
 	bool dies_with_agent, kill_remaining, reason_on_success;
-	char cgroup[CGROUP_NAME_SIZE]; /* "": none */
+	char cgroup[CGROUP_NAME_SIZE]; /* The name of the job's cgroup, or "" if it has none. */
 	int events;		       /* The cgroup.events file of the cgroup. */
 	struct member members[MEMBERS_MAX];
 	unsigned int n_members;
-	char *name, *reason_prefix; /* Set only if standard error is captured. */
-	int stderr_fd;		    /* Captured standard error; -1 if it is not captured. */
+	/* Both strings are set only if the program's standard error is captured. */
+	char *name, *reason_prefix;
+	int stderr_fd; /* Captured standard error; -1 if it is not captured. */
 	struct proc_result result;
 };
 
@@ -57,7 +63,7 @@ struct helper {
 	int socket, signals;
 	int cgroups;	  /* The base directory; negative if cgroups are unavailable. */
 	int cgroup_epoll; /* An epoll descriptor for the cgroups that we are waiting on. */
-	/* Set in a fork server; NULL if jobs execute programs. */
+	/* The function that a fork server calls for each job, or NULL if jobs execute programs. */
 	int (*job_main)(int argc, char **argv);
 	struct process *processes;
 	char command[PROC_COMMAND_MAX];
@@ -70,7 +76,7 @@ static void send_report(const struct helper *h, const struct proc_report *report
 	do
 		n = send(h->socket, report, sizeof *report, MSG_NOSIGNAL);
 	while (n < 0 && errno == EINTR);
-	/* Any other error means that the agent is gone, which the main loop sees as EOF. */
+	/* Any other error means that the daemon is gone, which the main loop sees as EOF. */
 }
 
 static void report_job_result(const struct helper *h, const struct process *p, bool more)
@@ -81,10 +87,10 @@ static void report_job_result(const struct helper *h, const struct process *p, b
 /* ---- capturing standard error, which may contain the reason for a failure ---- */
 
 /*
- * Captures standard error in a memfd. With a pipe, a daemon that the program leaves behind could
- * block or get SIGPIPE. The file cannot be given its final size in advance, because gawk sets
- * O_APPEND for all processes that share it. If we are out of memory, standard error goes to the
- * journal.
+ * Sets up a memfd to capture the program's standard error. A pipe is not used, because a background
+ * process that the program leaves behind could block on it or get SIGPIPE. The memfd cannot be
+ * given its maximum size in advance, because gawk sets O_APPEND, which affects all processes that
+ * share the file. If memory runs out, standard error goes to the journal instead.
  */
 static void capture_stderr(struct process *p, const struct proc_program *program)
 {
@@ -97,8 +103,11 @@ static void capture_stderr(struct process *p, const struct proc_program *program
 		p->stderr_fd = TAKE_FD(fd);
 }
 
-/* Seals the file against growth once it is full, or on the `last` call. */
-static void cap_stderr_file(int fd, bool last)
+/*
+ * Limits the memfd that captures standard error to STDERR_MAX bytes. The file is sealed against
+ * growth once it exceeds that size, or unconditionally if `last` is set.
+ */
+static void limit_captured_stderr_size(int fd, bool last)
 {
 	struct stat st;
 	bool full = fstat(fd, &st) < 0 || st.st_size > STDERR_MAX;
@@ -106,10 +115,17 @@ static void cap_stderr_file(int fd, bool last)
 	if (full || last)
 		(void)fcntl(fd, F_ADD_SEALS, F_SEAL_GROW);
 	if (full && ftruncate(fd, STDERR_MAX) < 0)
-		return; /* The memory is freed when the last writer closes the file. */
+		/*
+		 * If truncation fails, the excess memory is freed when the last writer closes the
+		 * file.
+		 */
+		return;
 }
 
-/* Connects to the journal, which can be slow. Falls back to the agent's standard error. */
+/*
+ * Returns a descriptor that writes to the journal, or the daemon's standard error if the journal is
+ * unavailable. Connecting can be slow.
+ */
 static int open_journal_stream(const char *name)
 {
 	char identifier[64];
@@ -120,7 +136,10 @@ static int open_journal_stream(const char *name)
 	return fd < 0 ? STDERR_FILENO : fd;
 }
 
-/* Writes from a grandchild, so that we never have to wait for the journal. */
+/*
+ * Writes text to the journal. A grandchild process does the writing, so that the helper never has
+ * to wait for the journal.
+ */
 static void forward_to_journal(const char *name, const char *text, size_t n)
 {
 	pid_t pid = fork();
@@ -135,8 +154,8 @@ static void forward_to_journal(const char *name, const char *text, size_t n)
 }
 
 /*
- * After the program has exited, extracts the reason from its standard error and forwards the text
- * to the journal.
+ * After the program has exited, extracts the reason for a failure from its captured standard error,
+ * and forwards the whole text to the journal.
  */
 static void collect_stderr(struct process *p)
 {
@@ -144,7 +163,7 @@ static void collect_stderr(struct process *p)
 	char reason[PROC_TEXT_SIZE];
 	ssize_t n;
 
-	cap_stderr_file(p->stderr_fd, true);
+	limit_captured_stderr_size(p->stderr_fd, true);
 	n = text ? pread(p->stderr_fd, text, STDERR_MAX, 0) : 0;
 	if (n <= 0)
 		return;
@@ -158,7 +177,10 @@ static void collect_stderr(struct process *p)
 
 /* ---- commands ---- */
 
-/* Output goes to the journal or to the agent's standard error, unless it is redirected. */
+/*
+ * Executes the job's program in the forked child. Output that the job does not redirect goes to the
+ * journal or to the daemon's standard error.
+ */
 static _Noreturn void exec_job_program(const struct proc_program *program, pid_t parent,
 				       int stderr_fd, int failure_fd)
 {
@@ -176,8 +198,8 @@ static void process_free(const struct helper *h, struct process *p)
 	if (p->cgroup[0])
 		cgroup_remove(h->cgroups, p->cgroup);
 	/*
-	 * Remove it explicitly: a newly forked child may hold a copy, which would keep it in the
-	 * epoll set.
+	 * Remove the descriptor from the epoll set explicitly. Closing it is not enough, because a
+	 * newly forked child may still hold a copy.
 	 */
 	if (p->events >= 0)
 		(void)epoll_ctl(h->cgroup_epoll, EPOLL_CTL_DEL, p->events, NULL);
@@ -241,9 +263,12 @@ static void record_cgroup_members(const struct helper *h, struct process *p)
 	}
 }
 
-/* The cgroup is empty, but not all of its processes have ended: they have moved to another cgroup,
- * and have no reaper because it was killed or because an older version started them. */
-static bool has_escaped_member(const struct process *p)
+/*
+ * Returns whether a process that was in the job's cgroup is still alive in another cgroup. That can
+ * happen if no holdfast-reaper process tracks it, because the reaper was killed or because an older
+ * version of Holdfast started the process.
+ */
+static bool has_process_escaped_from_cgroup(const struct process *p)
 {
 	for (unsigned int i = 0; i < p->n_members; i++) {
 		struct pollfd ended = {.fd = p->members[i].fd, .events = POLLIN};
@@ -255,7 +280,10 @@ static bool has_escaped_member(const struct process *p)
 	return false;
 }
 
-/* Returns 0 if the cgroup is already empty and the job is complete, otherwise 1. */
+/*
+ * Starts a job that only waits for a cgroup to become empty. Returns 0 if the cgroup is empty
+ * already and the job is thus complete, and otherwise 1.
+ */
 static int start_cgroup_watch(struct helper *h, struct process *p)
 {
 	p->result.outcome = PROC_EXITED;
@@ -286,7 +314,10 @@ static int start_job(struct helper *h, uint32_t job, const struct proc_program *
 	return r;
 }
 
-/* Returns false if the list is too long or a string is not terminated. */
+/*
+ * Reads `n` NUL-terminated strings from a command into `ret`, and advances *at past them. Returns
+ * false if the list is too long or a string is not terminated.
+ */
 static bool parse_string_list(char **at, const char *end, size_t n,
 			      char *ret[static PROC_STRINGS_MAX + 1])
 {
@@ -352,7 +383,7 @@ static void handle_signal_command(struct helper *h, const struct proc_command *c
 	}
 }
 
-/* Returns false if the agent is gone. */
+/* Receives and carries out one command from the daemon. Returns false if the daemon is gone. */
 static bool receive_command(struct helper *h)
 {
 	struct passed_fds passed;
@@ -389,13 +420,19 @@ static bool receive_command(struct helper *h)
 
 /* ---- job completion ---- */
 
-/* Returns true if the job must still wait for processes in its cgroup. */
+/*
+ * Reaps a job's program after it has exited, and reports its result. Returns true if the job must
+ * still wait for processes in its cgroup.
+ */
 static bool on_program_exit(struct helper *h, struct process *p, const siginfo_t *si)
 {
 	siginfo_t reaped;
 	bool more = false;
 
-	/* The program is still a zombie, so its PID cannot name another process group yet. */
+	/*
+	 * Kill the process group before reaping the program. While the program is a zombie, its PID
+	 * cannot be reused for another process group.
+	 */
 	if (p->aborted)
 		/* Fails with ESRCH if the group has no other member. */
 		(void)kill(-p->pid, SIGKILL);
@@ -422,7 +459,7 @@ static bool poll_job_finished(struct helper *h, struct process *p)
 	if (p->pid == 0) {
 		if (cgroup_is_populated(p->events))
 			return false;
-		p->result.left_processes |= has_escaped_member(p);
+		p->result.left_processes |= has_process_escaped_from_cgroup(p);
 		report_job_result(h, p, false);
 		return true;
 	}
@@ -430,7 +467,10 @@ static bool poll_job_finished(struct helper *h, struct process *p)
 	       si.si_pid == p->pid && !on_program_exit(h, p, &si);
 }
 
-/* One signal or epoll event can stand for many exits, so check every job. */
+/*
+ * Checks every job for completion and frees those that have finished. All are checked because one
+ * SIGCHLD or epoll event can stand for many exits.
+ */
 static void reap_finished_jobs(struct helper *h)
 {
 	struct signalfd_siginfo ignored;
@@ -453,24 +493,28 @@ static void reap_finished_jobs(struct helper *h)
 /* ---- main loop ---- */
 
 /*
- * Called when the agent is gone. The next agent reverses interrupted starts and stops. A program
- * that is still running could undo that, and a service could then run on two nodes.
+ * Kills the running programs that must not outlive the daemon, once the daemon is gone. The next
+ * daemon cleans up after interrupted resource starts and stops. A start or stop program that kept
+ * running could undo that cleanup, and a service could then run on two nodes.
  */
-static void kill_pending_operations(const struct helper *h)
+static void kill_jobs_that_die_with_daemon(const struct helper *h)
 {
 	for (const struct process *p = h->processes; p; p = p->next)
 		if (p->dies_with_agent && p->pid > 0)
 			(void)program_signal_group(p->pid, SIGKILL);
 }
 
-/* Returns the timeout for the next poll(), in milliseconds. */
-static int cap_all_stderr_files(const struct helper *h, bool last)
+/*
+ * Enforces the size limit on the captured standard error of all running programs. Returns the
+ * timeout in milliseconds for the next poll(), or -1 if no output is being captured.
+ */
+static int limit_all_captured_stderr_sizes(const struct helper *h, bool last)
 {
 	int wait_ms = -1;
 
 	for (const struct process *p = h->processes; p; p = p->next)
 		if (p->stderr_fd >= 0 && p->pid > 0) {
-			cap_stderr_file(p->stderr_fd, last);
+			limit_captured_stderr_size(p->stderr_fd, last);
 			wait_ms = STDERR_POLL_MS;
 		}
 	return wait_ms;
@@ -483,13 +527,13 @@ static _Noreturn void run_helper_loop(struct helper *h)
 			       {.fd = h->cgroup_epoll, .events = POLLIN}};
 
 	for (;;) {
-		if (poll(fds, 3, cap_all_stderr_files(h, false)) < 0 && errno != EINTR)
+		if (poll(fds, 3, limit_all_captured_stderr_sizes(h, false)) < 0 && errno != EINTR)
 			_exit(1);
 		if (fds[1].revents || fds[2].revents)
 			reap_finished_jobs(h);
 		if (fds[0].revents && !receive_command(h)) {
-			kill_pending_operations(h);
-			(void)cap_all_stderr_files(h, true);
+			kill_jobs_that_die_with_daemon(h);
+			(void)limit_all_captured_stderr_sizes(h, true);
 			/* All other programs keep running until they exit by themselves. */
 			_exit(0);
 		}

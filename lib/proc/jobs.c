@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * The agent's side of running programs: commands to the helper, timeouts, grace periods and
- * delivery of results.
+ * The daemon's side of running programs: it sends commands to the helper process, enforces timeouts
+ * and grace periods, and delivers results.
  */
 #include "include/proc.h"
 
@@ -21,18 +21,22 @@
 #include <sys/socket.h>
 #include <sys/wait.h>
 
-/* Each resource or monitor can have one operation, one stuck operation and one watched cgroup. */
-#define JOBS_MAX	  (3 * (RESOURCES_MAX + MONITORS_MAX))
-#define REPORTS_MAX	  16 /* Reports read per wake-up. */
+/*
+ * The maximum number of jobs. Each resource or monitor can have three: a running operation, an
+ * operation that could not be killed, and a watched cgroup.
+ */
+#define JOBS_MAX (3 * (RESOURCES_MAX + MONITORS_MAX))
+/* The maximum number of messages read from the helper in one iteration of the event loop. */
+#define REPORTS_MAX	  16
 #define TIMER_ACCURACY_US USEC_PER_MSEC
 
 /*
- * The phases of a job:
+ * The phases of a job, with the condition for each transition:
  *
- *     running -> terminating   timeout or abort, or the program has exited and left
- *                              processes in its cgroup; SIGTERM is sent
- *     terminating -> killed    the grace period has passed; SIGKILL is sent
- *     killed -> stuck          the grace period has passed; the result is delivered
+ *   running -> terminating  The job times out or is aborted, or its program exits and
+ *                           leaves processes in the cgroup. SIGTERM is sent.
+ *   terminating -> killed   The grace period has passed. SIGKILL is sent.
+ *   killed -> stuck         A second grace period has passed. A failure is reported.
  *
  * A job that finishes in one of the first three phases delivers its result then. A stuck
  * job that finishes later is simply freed.
@@ -57,11 +61,18 @@ struct job {
 struct proc_jobs {
 	sd_event *event;
 	int64_t priority;
-	/* If its argv is empty, the helper is a fork of this process. */
+	/*
+	 * The fork server that runs the jobs. If its argv is empty, a fork of this process
+	 * (holdfast-exec) runs them instead.
+	 */
 	struct proc_fork_server fork_server;
-	int file;     /* The executable of the fork server, or -errno. */
-	pid_t helper; /* 0 if there is none. If `socket` is closed, it may have exited already. */
-	int cgroups;  /* The cgroup base directory, or -errno. */
+	int file; /* A descriptor of the fork server's executable, or -errno. */
+	/*
+	 * The helper's PID, or 0 if there is none. If `socket` is closed, the helper may have
+	 * exited already.
+	 */
+	pid_t helper;
+	int cgroups; /* The cgroup base directory, or -errno. */
 	int socket;
 	sd_event_source *source, *timer;
 	struct job *list;
@@ -79,7 +90,10 @@ static void send_signal_command(struct proc_jobs *jobs, const struct job *job, i
 				 : file_send_with_fds(jobs->socket, &command, sizeof command,
 						      (struct passed_fds){0});
 
-	if (r < 0) /* The next phase, or the death of the helper, recovers from this. */
+	/*
+	 * Only warn: the job still ends, through its next timeout or because the helper has died.
+	 */
+	if (r < 0)
 		log_warning("cannot signal a program: %s", strerror(-r));
 }
 
@@ -158,7 +172,7 @@ static void kill_job(struct proc_jobs *jobs, struct job *job, ha_time now)
 	job->due = ha_time_add(now, PROC_KILL_GRACE_US);
 }
 
-static void escalate_job(struct proc_jobs *jobs, struct job *job, ha_time now)
+static void escalate_job_termination(struct proc_jobs *jobs, struct job *job, ha_time now)
 {
 	const struct proc_result stuck = {.outcome = PROC_STUCK,
 					  .aborted = true,
@@ -185,12 +199,12 @@ static int on_job_timer(sd_event_source *, uint64_t, void *userdata)
 	/* Iteration is safe: a callback can only add jobs, at the front of the list. */
 	for (struct job *job = jobs->list; job; job = job->next)
 		if (ha_time_reached(job->due, now))
-			escalate_job(jobs, job, now);
+			escalate_job_termination(jobs, job, now);
 	arm_job_timer(jobs);
 	return 0;
 }
 
-/* Returns NULL if the job has completed. */
+/* Returns the job with this number, or NULL if that job has already completed. */
 static struct job *find_job(const struct proc_jobs *jobs, uint32_t number)
 {
 	struct job *job = jobs->list;
@@ -207,9 +221,12 @@ void proc_job_abort(struct proc_jobs *jobs, uint32_t number)
 	if (!job)
 		return;
 	if (job->phase == PHASE_RUNNING)
-		escalate_job(jobs, job, clock_boottime());
+		escalate_job_termination(jobs, job, clock_boottime());
 	else if (job->phase == PHASE_TERMINATING && job->exited && !job->aborted)
-		/* The remaining processes get no more time. */
+		/*
+		 * The program has exited, so kill the processes that it left without waiting for
+		 * the grace period.
+		 */
 		kill_job(jobs, job, clock_boottime());
 	arm_job_timer(jobs);
 }
@@ -253,20 +270,23 @@ static void handle_job_report(struct proc_jobs *jobs, const struct proc_report *
 
 static int start_helper(struct proc_jobs *jobs);
 
-/* The helper ends by itself when its socket is closed. */
+/* Closes the helper's socket, which makes the helper exit by itself. */
 static void stop_helper(struct proc_jobs *jobs)
 {
 	jobs->source = sd_event_source_disable_unref(jobs->source);
 	cleanup_closep(&jobs->socket);
 	jobs->socket = -1;
 	if (jobs->helper > 0 && waitpid(jobs->helper, NULL, WNOHANG) != 0)
-		/* Otherwise the next start reaps it, or init does after we exit. */
+		/*
+		 * If the helper has not exited yet, its PID is kept so that it is reaped when the
+		 * next helper starts. If this process exits first, init reaps it.
+		 */
 		jobs->helper = 0;
 }
 
 /*
- * Fails all jobs. Their programs may still be running, and reporting a failure causes a stop to
- * follow.
+ * Handles the unexpected exit of the helper by failing all jobs. Their programs may still be
+ * running, but reporting a failure causes the affected resources to be stopped.
  */
 static void on_helper_died(struct proc_jobs *jobs)
 {
@@ -278,7 +298,10 @@ static void on_helper_died(struct proc_jobs *jobs)
 		       fork_server ? fork_server : "the process that starts programs");
 	log_err("%s unexpectedly. Starting it again", lost.result.text);
 	stop_helper(jobs);
-	/* A fork server might keep exiting immediately, so it is restarted only by the next job. */
+	/*
+	 * Restart holdfast-exec at once. A fork server is restarted only when the next job needs
+	 * it, because it might otherwise exit and be restarted in a tight loop.
+	 */
 	r = fork_server ? 0 : start_helper(jobs);
 	if (r < 0)
 		log_err("cannot start the process that starts programs: %s", strerror(-r));
@@ -350,7 +373,10 @@ static int create_job_set(sd_event *event, int64_t priority, const char *run_dir
 		r = sd_event_add_time(event, &jobs->timer, CLOCK_BOOTTIME, UINT64_MAX,
 				      TIMER_ACCURACY_US, on_job_timer, jobs);
 	if (r >= 0)
-		/* Process results before timeouts. */
+		/*
+		 * Give the timer a lower priority, so that a result that has arrived is handled
+		 * before a timeout.
+		 */
 		r = sd_event_source_set_priority(jobs->timer, priority + 1);
 	if (r < 0) {
 		(void)proc_jobs_free(jobs);
@@ -430,7 +456,10 @@ int proc_job_start(struct proc_jobs *jobs, const struct proc_program *program, p
 	return (int)jobs->last_number;
 }
 
-/* This is a job without a program. It never kills the processes in the cgroup. */
+/*
+ * Starts a job that runs no program and completes when the cgroup is empty. This job never kills
+ * the processes in the cgroup.
+ */
 int proc_job_watch_cgroup(struct proc_jobs *jobs, const char *cgroup, proc_done_fn *done,
 			  void *userdata)
 {

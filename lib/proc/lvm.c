@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Builds the device filter for LVM commands. LVM has two filters and reads a device only if it
- * passes both. A filter on the command line replaces the one in lvm.conf, so we use the filter that
- * the administrator has not set. If both are set, we prepend our patterns to the administrator's.
- * Our patterns never end with "a|.*|", because one accepted name of a device, such as /dev/dm-3,
- * overrides the rejection of its other names.
+ * Builds the device filter for LVM commands. LVM has two filter settings, `filter` and
+ * `global_filter`, and reads a device only if it passes both. A filter on the command line replaces
+ * the one in lvm.conf, so Holdfast uses the setting that the administrator has left unset. If both
+ * are set, it prepends its patterns to the administrator's. Its patterns never end with the
+ * catch-all "a|.*|", because LVM uses a device if any one of its names, such as /dev/dm-3, is
+ * accepted.
  */
 #include "include/lvm.h"
 
@@ -56,7 +57,10 @@ void lvm_build_filter_config(const char *minors, char ret[static LVM_FILTER_SIZE
 		       key, minors, minors, n ? "," : "", n, n ? admin_patterns : "");
 }
 
-/* Copies up to the first single "-", and returns the position after it. */
+/*
+ * Copies one component of a device-mapper name, which ends at a single "-", into `ret`, and turns
+ * each "--" into "-". Returns the position of the next component.
+ */
 static const char *unescape_mapper_name(const char *at, char ret[static LVM_NAME_SIZE])
 {
 	size_t n = 0;

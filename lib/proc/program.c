@@ -18,9 +18,14 @@
 #include <sys/resource.h>
 #include <sys/stat.h>
 
-#define EXIT_NOT_RUN 127 /* The status that a shell uses in the same situation. */
+/* The exit status if the program cannot be executed. Shells use the same value. */
+#define EXIT_NOT_RUN 127
 #define FAILURE_FD   3
-#define MEMLOCK_MAX  (8U << 20) /* bytes; the default of the kernel and of systemd */
+/*
+ * The limit on locked memory for child programs, in bytes. It is the default of the kernel and
+ * systemd.
+ */
+#define MEMLOCK_MAX (8U << 20)
 
 static _Noreturn void exit_with_error(int fd, const char *failed_step)
 {
@@ -41,11 +46,14 @@ static void lower_rlimit(unsigned int resource, rlim_t max)
 		return;
 	limit.rlim_cur = MIN(limit.rlim_cur, max);
 	limit.rlim_max = MIN(limit.rlim_max, max);
-	(void)setrlimit(resource, &limit); /* lowering needs no privilege */
+	(void)setrlimit(resource, &limit); /* Lowering a limit needs no privilege. */
 }
 
-/* The unit raises these limits for holdfastd. A service that inherited them could preempt the
- * heartbeats or pin all memory, even as an unprivileged user. */
+/*
+ * Lowers the limits on real-time priority and locked memory, which the systemd unit raises for
+ * holdfastd. A service that inherited them could preempt the sending of heartbeats or lock all
+ * memory, even as an unprivileged user.
+ */
 static void drop_daemon_limits(void)
 {
 	lower_rlimit(RLIMIT_RTPRIO, 0);
@@ -63,12 +71,15 @@ void proc_reset_attributes(void)
 		(void)signal(s, SIG_DFL);
 	(void)sigemptyset(&none);
 	(void)sigprocmask(SIG_SETMASK, &none, NULL);
-	/* These calls matter only if the agent itself was started with non-default values. */
+	/*
+	 * Restore the normal scheduling policy and priority, in case the daemon was started with
+	 * others.
+	 */
 	(void)sched_setscheduler(0, SCHED_OTHER, &param);
 	(void)setpriority(PRIO_PROCESS, 0, 0);
 	drop_daemon_limits();
 	(void)umask(022);
-	/* The agent may be exempt from the OOM killer, but its children must not be. */
+	/* The daemon may be exempt from the OOM killer, but its children must not be. */
 	fd = open("/proc/self/oom_score_adj", O_WRONLY | O_CLOEXEC);
 	if (fd >= 0) {
 		if (write(fd, "0", 1) < 0)
@@ -88,8 +99,8 @@ static bool redirect_stdio(const int fds[3])
 }
 
 /*
- * Also sets the user's groups. Returns NULL on success, otherwise a description of the failed step,
- * with errno set.
+ * Changes to the UID, GID and supplementary groups of the named user. Returns NULL on success, and
+ * otherwise a description of the step that failed, with errno set.
  */
 static const char *switch_to_user(const char *name)
 {
@@ -108,8 +119,8 @@ static const char *switch_to_user(const char *name)
 }
 
 /*
- * Adds the secrets to the environment. Nothing is freed, because the process is about to execute
- * the program.
+ * Builds the program's environment, including the secrets read from their files. Returns false on
+ * failure. Nothing is freed, because the process is about to execute the program.
  */
 static bool build_environment(const struct proc_program *program, char *const **ret)
 {
@@ -148,7 +159,8 @@ static bool build_environment(const struct proc_program *program, char *const **
 	return true;
 }
 
-static _Noreturn void call_entry_function(const struct proc_program *program, char *const *env)
+static _Noreturn void run_function_instead_of_exec(const struct proc_program *program,
+						   char *const *env)
 {
 	char name[16];
 	int argc = 0;
@@ -187,13 +199,14 @@ void program_exec(const struct proc_program *program, pid_t parent, const int fd
 	failed_step = program->user ? switch_to_user(program->user) : NULL;
 	if (failed_step)
 		exit_with_error(FAILURE_FD, failed_step);
-	if (program->dies_with_parent) { /* Set this after switching users, which would clear it. */
+	/* Set the parent-death signal only now, because switching users clears it. */
+	if (program->dies_with_parent) {
 		(void)prctl(PR_SET_PDEATHSIG, SIGKILL);
 		if (getppid() != parent) /* The parent died before prctl() took effect. */
 			_exit(EXIT_NOT_RUN);
 	}
 	if (program->entry)
-		call_entry_function(program, env);
+		run_function_instead_of_exec(program, env);
 	if (strcmp(path, PROC_SELF) == 0)
 		path = "/proc/self/exe";
 	(void)execve(path, program->argv, env);
@@ -202,7 +215,10 @@ void program_exec(const struct proc_program *program, pid_t parent, const int fd
 
 int program_signal_group(pid_t pid, int number)
 {
-	/* Right after the fork it may not have made its own group yet. */
+	/*
+	 * Fall back to the process itself, because right after fork() it may not have created its
+	 * process group yet.
+	 */
 	return kill(-pid, number) < 0 ? kill(pid, number) : 0;
 }
 

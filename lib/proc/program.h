@@ -6,7 +6,8 @@
 
 #include "include/proc.h"
 
-#define PROGRAM_ERRMSG_SIZE 96 /* Maximum number of bytes written to `failure_fd`. */
+/* The maximum length of the error message that program_exec() writes to `failure_fd`. */
+#define PROGRAM_ERRMSG_SIZE 96
 
 /*
  * Executes the program with `fds` as standard input (-1 for /dev/null), output and error. On

@@ -17,9 +17,12 @@
 #include <sys/prctl.h>
 #include <sys/wait.h>
 
-#define EXIT_NOT_RUN   127
-#define ANCESTORS_MAX  1000
-#define RECLAIM_ROUNDS 4 /* a process may fork while it is being moved */
+#define EXIT_NOT_RUN  127
+#define ANCESTORS_MAX 1000
+/*
+ * The maximum number of passes over escaped processes. A process may fork while it is being moved.
+ */
+#define RECLAIM_ROUNDS 4
 
 /* ---- the proxy and the reaper ---- */
 
@@ -44,7 +47,7 @@ static void close_fds_except_one(int fd)
 		_exit(EXIT_NOT_RUN);
 }
 
-static _Noreturn void run_proxy(pid_t reaper, int fd)
+static _Noreturn void relay_program_exit_status(pid_t reaper, int fd)
 {
 	struct outcome outcome;
 	sigset_t none;
@@ -56,7 +59,11 @@ static _Noreturn void run_proxy(pid_t reaper, int fd)
 		(void)waitpid(reaper, NULL, 0);
 	if (WIFEXITED(outcome.status))
 		_exit(WEXITSTATUS(outcome.status));
-	(void)prctl(PR_SET_DUMPABLE, 0); /* the program has dumped its own core */
+	/*
+	 * Do not dump core when re-raising the signal below; the program has already dumped its
+	 * own.
+	 */
+	(void)prctl(PR_SET_DUMPABLE, 0);
 	(void)signal(WTERMSIG(outcome.status), SIG_DFL);
 	(void)kill(getpid(), WTERMSIG(outcome.status));
 	(void)sigfillset(&none);
@@ -90,7 +97,10 @@ static int wait_for_program(pid_t program, pid_t proxy)
 		else
 			aborted |= sigwaitinfo(&signals, NULL) == SIGTERM;
 	}
-	/* The program is still a zombie, so its ID cannot name another process group yet. */
+	/*
+	 * Kill the process group before reaping the program. While the program is a zombie, its PID
+	 * cannot be reused for another process group.
+	 */
 	if (aborted)
 		(void)kill(-program, SIGKILL);
 	(void)waitpid(program, &status, 0);
@@ -108,7 +118,11 @@ static _Noreturn void run_reaper(pid_t program, pid_t proxy, int fd)
 		;
 	outcome.descendants = reaped == 0;
 	if (write(0, &outcome, sizeof outcome) < 0)
-		errno = 0; /* the proxy was killed; the descendants still need tracking */
+		/*
+		 * The write fails if the proxy was killed. Carry on, because the descendants still
+		 * need tracking.
+		 */
+		errno = 0;
 	(void)close(0);
 	while (waitpid(-1, NULL, __WALL) > 0 || errno == EINTR)
 		;
@@ -132,7 +146,7 @@ pid_t reaper_interpose(pid_t parent, bool ends_with_parent, int failure_fd)
 	if (reaper < 0)
 		exit_with_fork_error(failure_fd);
 	if (reaper > 0)
-		run_proxy(reaper, fds[0]);
+		relay_program_exit_status(reaper, fds[0]);
 	reaper = getpid();
 	if (setsid() < 0 || prctl(PR_SET_CHILD_SUBREAPER, 1) < 0)
 		exit_with_fork_error(failure_fd);
@@ -152,10 +166,11 @@ struct task {
 	pid_t pid, parent;
 	uint8_t relation;
 	bool reaper;
-	bool dns; /* see is_shared_podman_helper() */
+	/* The process is Podman's DNS server, aardvark-dns; see is_shared_podman_helper(). */
+	bool dns;
 };
 
-/* All processes of the machine, sorted by ID. */
+/* All processes of the machine, sorted by PID. */
 struct tasks {
 	struct task *list;
 	size_t n, size;
@@ -166,7 +181,11 @@ static void free_task_list(const struct tasks *tasks)
 	free(tasks->list);
 }
 
-/* Unlike stat and cmdline, status takes no lock that a process can hold while its disk hangs. */
+/*
+ * Reads the name and the parent of a process from /proc/PID/status. Returns false if the process
+ * has exited. Unlike reading `stat` or `cmdline`, this takes no lock that the process could be
+ * holding while its disk hangs.
+ */
 static bool read_task_status(pid_t pid, struct task *ret)
 {
 	char path[32], text[2048];
@@ -238,8 +257,11 @@ static void mark_cgroup_member(pid_t pid, void *userdata)
 		task->relation = MEMBER;
 }
 
-/* Podman starts these helpers with the first container and moves them to scopes of their own,
- * because all containers of the machine or of a user depend on them. */
+/*
+ * Returns whether the process is a Podman helper that all containers of the machine or of a user
+ * share. Podman starts these with the first container and moves them to systemd scopes of their
+ * own, so they do not count as part of the resource.
+ */
 static bool is_shared_podman_helper(const struct task *task)
 {
 	char path[PATH_MAX];
@@ -248,8 +270,11 @@ static bool is_shared_podman_helper(const struct task *task)
 			     (strstr(path, "/podman-pause-") || strstr(path, "/rootless-netns-")));
 }
 
-/* Propagates the relation from parents to children, until nothing changes. */
-static void find_descendants(const struct tasks *tasks)
+/*
+ * Classifies each process outside the cgroup by its ancestry: a descendant of a cgroup member is
+ * marked ESCAPED, or SHARED if it is a shared Podman helper.
+ */
+static void mark_escaped_descendants(const struct tasks *tasks)
 {
 	for (bool changed = true; changed;) {
 		changed = false;
@@ -271,10 +296,13 @@ struct reclaim_counts {
 	unsigned int owned, moved, shared;
 };
 
-/* The scan takes long enough for an ID to be reused, so the ancestry is checked again once a pidfd
- * is held. Returns whether the process was moved. */
-static bool reclaim_task(int home, const char *name, const struct tasks *tasks, pid_t pid,
-			 int signal)
+/*
+ * Moves an escaped process back into the cgroup, and returns whether it was moved. The PID may have
+ * been reused during the scan of /proc, so the ancestry is checked again after a pidfd has been
+ * opened.
+ */
+static bool move_process_back_to_cgroup(int home, const char *name, const struct tasks *tasks,
+					pid_t pid, int signal)
 {
 	_cleanup_close_ int pidfd = pidfd_open(pid, 0);
 	const struct task *parent;
@@ -285,7 +313,10 @@ static bool reclaim_task(int home, const char *name, const struct tasks *tasks, 
 	if (!parent || (parent->relation != MEMBER && parent->relation != ESCAPED))
 		return false;
 	moved = cgroup_move_process(home, name, pid);
-	/* logind may move a process again before the cgroup is killed */
+	/*
+	 * Send SIGKILL directly even to a moved process, because logind may move it out again
+	 * before the cgroup is killed.
+	 */
 	if (!moved || signal == SIGKILL)
 		(void)(pidfd < 0 ? kill(pid, signal) : pidfd_send_signal(pidfd, signal, NULL, 0));
 	return moved;
@@ -300,14 +331,14 @@ static struct reclaim_counts reclaim_escaped_once(int home, const char *name, in
 		/* The cgroup is known to be populated, so assume one process. */
 		return (struct reclaim_counts){.owned = 1};
 	cgroup_for_each_process(home, name, mark_cgroup_member, &tasks);
-	find_descendants(&tasks);
+	mark_escaped_descendants(&tasks);
 	for (const struct task *task = tasks.list; task < tasks.list + tasks.n; task++) {
 		counts.owned += task->relation == MEMBER && !task->reaper;
 		counts.shared += task->relation == SHARED;
 		if (task->relation != ESCAPED)
 			continue;
 		counts.owned++;
-		counts.moved += reclaim_task(home, name, &tasks, task->pid, signal);
+		counts.moved += move_process_back_to_cgroup(home, name, &tasks, task->pid, signal);
 	}
 	return counts;
 }
@@ -324,11 +355,15 @@ unsigned int reaper_reclaim_escaped(int home, const char *name, int signal)
 		counts = reclaim_escaped_once(home, name, signal);
 	while (counts.moved > 0 && ++rounds < RECLAIM_ROUNDS);
 	if (counts.owned == 0 && counts.shared > 0)
-		cgroup_kill(home, name); /* the reapers would wait for the shared helpers */
+		/*
+		 * Only reapers remain. Kill them, or they would keep waiting for the shared Podman
+		 * helpers.
+		 */
+		cgroup_kill(home, name);
 	return counts.owned;
 }
 
-static void check_pid_untracked(pid_t pid, void *found)
+static void flag_process_without_reaper(pid_t pid, void *found)
 {
 	struct task task;
 
@@ -344,6 +379,6 @@ bool proc_cgroup_has_untracked(const char *path)
 	bool found = false;
 
 	if (cgroup >= 0)
-		cgroup_for_each_process(cgroup, ".", check_pid_untracked, &found);
+		cgroup_for_each_process(cgroup, ".", flag_process_without_reaper, &found);
 	return found;
 }

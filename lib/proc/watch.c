@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Runs a program under the direct supervision of the calling process, which may block. */
+/*
+ * Runs a program as a direct child of the calling process, without the helper process. This is for
+ * callers that are allowed to block.
+ */
 #include "include/proc.h"
 
 #include "lib/proc/program.h"
@@ -18,8 +21,8 @@
 #define READS_PER_CALL 8
 #define READ_BYTES     8192
 /*
- * After this much output in one iteration we pause, which throttles a program that floods its
- * output.
+ * If a program writes this many bytes between two polls, the reader pauses briefly. That throttles
+ * a program that floods its output.
  */
 #define FLOOD_BYTES    (2 * READ_BYTES)
 #define FLOOD_PAUSE_NS (20 * 1000 * 1000)
@@ -197,7 +200,10 @@ static void describe_kill_reason(struct proc_watch *watch)
 			       (double)watch->timeout_us / USEC_PER_SEC);
 }
 
-/* Returns true if the program has exited. */
+/*
+ * Collects the program's result and releases its resources if it has exited. Returns whether it
+ * has.
+ */
 static bool reap_program(struct proc_watch *watch)
 {
 	siginfo_t si = {0}, reaped;
@@ -206,7 +212,10 @@ static bool reap_program(struct proc_watch *watch)
 	    si.si_pid != watch->pid)
 		return false;
 	read_program_output(watch);
-	/* The program is still a zombie, so its PID cannot name another process group yet. */
+	/*
+	 * Kill the process group before reaping the program. While the program is a zombie, its PID
+	 * cannot be reused for another process group.
+	 */
 	(void)kill(-watch->pid, SIGKILL);
 	(void)waitid(P_PID, (id_t)watch->pid, &reaped, WEXITED | WNOHANG);
 	program_decode_exit(&si, watch->failure_fd, &watch->result);
@@ -225,7 +234,8 @@ void proc_watch_process_events(struct proc_watch *watch)
 	read_program_output(watch);
 	if (reap_program(watch))
 		return;
-	if (watch->result.aborted && expired) { /* It is stuck in the kernel. */
+	/* The program has survived SIGKILL, so it is stuck in the kernel. */
+	if (watch->result.aborted && expired) {
 		watch->result.outcome = PROC_STUCK;
 		describe_kill_reason(watch);
 		close_watch(watch);
@@ -254,7 +264,8 @@ void proc_watch_wait(struct proc_watch *watch)
 }
 
 /*
- * Walks the tree, because a program may have created its own sessions. Each process is stopped
+ * Kills a process and all its descendants. It walks the process tree instead of signalling a
+ * process group, because a program may have created sessions of its own. Each process is stopped
  * first, so that it cannot fork again or react to the death of its children.
  */
 void proc_kill_tree(pid_t pid)

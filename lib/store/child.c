@@ -12,12 +12,12 @@
 #include <unistd.h>
 
 /*
- * The store process, which performs the writes that the agent must not wait for. It keeps no state
- * between messages, so it can be replaced at any time. It exits when the agent's end of the socket
- * is closed, after finishing the pending writes. Only SIGKILL ends it earlier.
+ * The store process performs the disk writes that the daemon must not wait for. It keeps no state
+ * between messages, so it can be replaced at any time. When the daemon's end of the socket is
+ * closed, it finishes the pending writes and exits. Only SIGKILL ends it earlier.
  */
 
-/* Blocks all signals, and drops the scheduling priority inherited from a real-time agent. */
+/* Blocks all signals, and drops any real-time scheduling priority inherited from the daemon. */
 static void drop_realtime_and_signals(void)
 {
 	const struct sched_param normal = {0};
@@ -36,13 +36,19 @@ static bool send_write_result(const struct store_child *child, uint32_t kind, in
 	return send(child->socket, &reply, sizeof reply, MSG_NOSIGNAL) == sizeof reply;
 }
 
-/* One message of each kind can be pending. Both are received, and the state is written first. */
+/*
+ * The pending write requests: at most one for the state and one for events. Both are received
+ * before either is carried out, so that the state can be written first.
+ */
 struct write_requests {
 	bool has_state, has_events;
 	struct store_message state, events;
 };
 
-/* Returns false if the agent has closed its end. */
+/*
+ * Receives the pending write requests without blocking. Returns false if the daemon has closed its
+ * end of the socket.
+ */
 static bool receive_write_requests(const struct store_child *child, struct write_requests *work)
 {
 	work->has_state = work->has_events = false;

@@ -5,8 +5,6 @@
 #include <errno.h>
 #include <string.h>
 
-/* Encoding of the records and the header of the event ring file. Pure. */
-
 #define RING_VERSION 2U
 
 static bool is_valid_node_index(uint8_t node)
@@ -83,7 +81,8 @@ void codec_ring_record(struct codec *c, struct ring_record *record)
 	const uint8_t *start = c->at;
 	struct event_record *er = &record->record;
 	struct event *event = &er->event;
-	uint64_t here_us = (uint64_t)er->local_us; /* in two's complement */
+	/* The signed value is encoded in two's complement. */
+	uint64_t here_us = (uint64_t)er->local_us;
 
 	codec_magic(c, "HFev");
 	codec_u16(c, &event->id);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* The in-memory event log, and its lookup by number and by origin. */
+/* The in-memory event log, with lookups by event number and by originating node. */
 #include "lib/store/internal.h"
 
 #include <errno.h>
@@ -10,21 +10,25 @@
 #include <sys/syscall.h>
 
 /*
- * The in-memory ring of the newest event records, in order of arrival. The numbers of each origin
- * increase with the index, but are interleaved with those of other origins. To allow a binary
- * search, each block of records stores the newest number of every origin so far. All memory is
+ * The newest event records are kept in a ring, in order of arrival. Each record carries a number
+ * assigned by its origin, the node on which the event occurred. The numbers of one origin increase
+ * along the ring, but are interleaved with those of other origins. To allow a binary search, an
+ * index stores, for each block of records, the newest number of every origin so far. All memory is
  * allocated once. The records are in a memfd, which other processes can read at any time; see
  * event_ring_open().
  */
 
-#define BLOCK_RECORDS 32 /* records */
+#define BLOCK_RECORDS 32 /* The number of event records covered by one index block. */
 
 struct event_block {
-	/* The newest number of each origin up to the end of this block. */
+	/* For each originating node, its highest event number up to the end of this block. */
 	uint64_t newest[NODES_MAX];
 };
 
-/* Allocates all pages now, because a failed page fault would later kill the agent. */
+/*
+ * Creates and maps the memfd that holds the event ring. All pages are allocated now, because
+ * running out of memory at a later page fault would kill the daemon.
+ */
 static int create_shared_ring(struct event_memory *memory)
 {
 	size_t size = event_ring_size_bytes(memory->capacity);
@@ -109,7 +113,7 @@ void event_memory_append(struct event_memory *memory, const struct event_record 
 	__atomic_store_n(&memory->ring->next, memory->next, __ATOMIC_RELEASE);
 }
 
-/* Binary search; numbers increase with the index. */
+/* Uses a binary search, which works because event numbers increase with the index. */
 uint64_t event_memory_find_above(const struct event_memory *memory, uint64_t number)
 {
 	uint64_t low = memory->first, high = memory->next;
@@ -133,8 +137,8 @@ uint64_t event_memory_origin_newest(const struct event_memory *memory, uint8_t o
 }
 
 /*
- * Returns the first block that contains a number of `origin` above `after`. Such a block must
- * exist.
+ * Returns the first index block that covers an event from the node `origin` with a number above
+ * `after`. The caller guarantees that such a block exists.
  */
 static uint64_t find_block_for_origin(struct event_memory *memory, uint8_t origin, uint64_t after)
 {
@@ -166,7 +170,10 @@ const struct event_record *event_memory_origin_next(struct event_memory *memory,
 			    record->origin_number > after)
 				return record;
 		}
-		/* The origin's records in this block have left the ring: try the next one. */
+		/*
+		 * The node's records in this block have already been overwritten, so continue with
+		 * the next block.
+		 */
 		after = get_index_block(memory, block)->newest[origin];
 	}
 	return NULL;

@@ -3,9 +3,11 @@
 #define HF_LIB_STORE_INTERNAL_H
 
 /*
- * Internal interfaces of the store, also used by its tests. The layers, from the bottom: pure
- * codecs, files accessed through a table of system calls, the child process, and the parent.
- * docs/design/disk-formats.md describes the files and why the order of writes is safe.
+ * Internal interfaces of the store, which keeps the node's durable state and event log on disk. Its
+ * tests also use this header. The layers, from the bottom, are: codecs without I/O, files that are
+ * accessed through a table of system calls, the child process that writes them, and the parent's
+ * interface. docs/design/disk-formats.md describes the files and explains why the order of writes
+ * is safe.
  */
 
 #include "include/store.h"
@@ -17,7 +19,10 @@
 
 /* ---- system calls on the state directory; tests replace them to simulate disk failures ---- */
 
-/* All return -errno on failure. */
+/*
+ * The file operations through which the store accesses its directory. Those with a result return
+ * -errno on failure.
+ */
 struct store_io {
 	int (*open)(void *userdata, const char *name, int flags);
 	ssize_t (*pread)(void *userdata, int fd, void *buf, size_t n, uint64_t offset);
@@ -39,12 +44,13 @@ void store_io_init(struct store_io *io, const int *directory_fd);
 /* A file opened through a struct store_io. Use store_file_close() with _cleanup_(). */
 struct store_file {
 	const struct store_io *io;
-	int fd; /* -1: none */
+	int fd; /* The descriptor, or -1 if no file is open. */
 };
 void store_file_close(const struct store_file *file);
 
 /*
- * Transfer exactly `n` bytes. Return -EIO at the end of the file, or if a write makes no progress.
+ * These two functions read or write exactly `n` bytes at `offset`. They return 0 or -errno, which
+ * is -EIO if a read reaches the end of the file or a write makes no progress.
  */
 _must_check_ int store_io_read(const struct store_io *io, int fd, void *buf, size_t n,
 			       uint64_t offset);
@@ -55,8 +61,8 @@ _must_check_ int store_io_commit_rename(const struct store_io *io, int fd, const
 					const char *to);
 
 /*
- * Both macros format an error message and evaluate to `r`. store_fail() appends the description of
- * `r`.
+ * Both macros write a message to the buffer `error` and evaluate to the error code `r`.
+ * store_fail() appends the strerror() text of `r` to the message.
  */
 #define store_error(error, r, ...) set_errmsg(error, STORE_ERROR_SIZE, r, __VA_ARGS__)
 #define store_fail(error, r, what) store_error(error, r, "%s: %s", what, strerror(-(r)))
@@ -67,24 +73,32 @@ _must_check_ int store_io_commit_rename(const struct store_io *io, int fd, const
 #define STATE_FILE_BYTES (STATE_SLOTS * STATE_SLOT_BYTES)
 #define STATE_FILE_NEW	 STATE_FILE ".new"
 #define STATE_VERSION	 6U
-/* The oldest readable version. It is also written as long as it can represent the state. */
+/*
+ * The oldest version of the state file format that can be read. It is also the version written,
+ * unless the state needs the newer format.
+ */
 #define STATE_VERSION_NO_SITES 5U
 
 enum slot_condition {
 	SLOT_DAMAGED, /* A sector is corrupt. */
 	/* Intact, but with a version or values that this program does not support. */
 	SLOT_UNSUPPORTED,
-	SLOT_TORN, /* Valid sectors from more than one write. */
+	/* An interrupted write: all sectors are valid, but they come from different writes. */
+	SLOT_TORN,
 	SLOT_VALID,
 };
 
 struct slot_info {
 	enum slot_condition condition;
-	unsigned int sector; /* SLOT_DAMAGED: the first bad one */
-	uint32_t version;    /* SLOT_UNSUPPORTED */
-	/* The newest generation among the valid sectors; 0 if there is none. */
+	unsigned int sector; /* For SLOT_DAMAGED, the index of the first corrupt sector. */
+	uint32_t version;    /* For SLOT_UNSUPPORTED, the format version that was found. */
+	/*
+	 * The highest generation, which is the number of a write, among the valid sectors, or 0 if
+	 * no sector is valid.
+	 */
 	uint64_t generation;
-	uint64_t base; /* The base recorded in that sector. */
+	/* The generation that was the last one known to be on disk when that sector was written. */
+	uint64_t base;
 };
 void state_slot_inspect(const uint8_t in[STATE_SLOT_BYTES], struct slot_info *ret);
 
@@ -95,20 +109,24 @@ void state_slot_inspect(const uint8_t in[STATE_SLOT_BYTES], struct slot_info *re
 struct salvaged_values {
 	uint64_t generation, incarnation, epoch_reserve, lease_max_us;
 };
-/* Returns false if the sector is corrupt. */
+/*
+ * Extracts the recoverable values from one sector of a damaged state file. Returns false if the
+ * sector itself is corrupt.
+ */
 bool state_salvage_sector(const uint8_t in[STATE_SECTOR_BYTES], struct salvaged_values *ret);
 
 /* Returns true if state_decode_slot() would accept the encoded state. */
 bool state_is_valid(const struct durable_state *state);
 
 /*
- * The slot that holds the confirmed state, which determines where the next write goes. All zero if
- * there is no file.
+ * Tracks which of the state file's two slots holds the newest state that is known to be on disk.
+ * The next write goes to the other slot. All fields are zero if there is no file.
  */
 struct state_position {
-	uint64_t confirmed; /* generation; 0: none */
-	unsigned int slot;  /* The slot that holds it. */
-	bool dir_synced;    /* The file's directory entry is known to be on disk. */
+	/* The generation of the newest state known to be on disk, or 0 if there is none. */
+	uint64_t confirmed;
+	unsigned int slot; /* The slot that holds that generation. */
+	bool dir_synced;   /* The file's directory entry is known to be on disk. */
 };
 
 struct state_target {
@@ -121,20 +139,24 @@ void state_record_write_result(struct state_position *position, const struct sta
 			       uint64_t generation, int result);
 
 /*
- * Reads the newer valid slot and returns 1. Returns 0 and zeroes *ret if there is no file (first
- * start). Any corrupt sector could mean a forgotten promise, and yields -EBADMSG with recovery
- * instructions in `error`. One torn slot is normal after a power cut, as that write was never
- * confirmed. It is accepted if the other slot holds the state confirmed before it. `ret_position`
- * may be NULL.
+ * Loads the state from the newer valid slot of the state file, and returns 1. If there is no file,
+ * as on the first start, zeroes *ret and returns 0. If any sector is corrupt, the node may have
+ * forgotten an epoch that it promised, so the function returns -EBADMSG with recovery instructions
+ * in `error`. One torn slot is normal after a power cut, because that write was never confirmed. It
+ * is accepted if the other slot holds the state that was confirmed before that write.
+ * `ret_position` may be NULL.
  */
 _must_check_ int state_file_load(const struct store_io *io, struct durable_state *ret,
 				 struct state_position *ret_position, char error[STORE_ERROR_SIZE]);
 /*
- * Rewrites and syncs the loaded slot, which may have been only in the page cache. This must be done
- * before the other slot is written.
+ * Rewrites and syncs the slot from which the state was loaded, because its content may have reached
+ * only the page cache. This must be done before the other slot is overwritten.
  */
 _must_check_ int state_file_resync_slot(const struct store_io *io, struct state_position *position);
-/* Writes and syncs; creates the file if there is none. */
+/*
+ * Writes `state` to the slot given by `target` and syncs it. Creates the state file if it does not
+ * exist.
+ */
 _must_check_ int state_file_write(const struct store_io *io, const struct state_target *target,
 				  const struct durable_state *state);
 /* Creates a file with `state` in both slots, replacing any existing one. */
@@ -146,45 +168,61 @@ _must_check_ int state_file_create(const struct store_io *io, const struct durab
 #define RING_HEADER_BYTES 4096
 #define EVENTS_FILE_NEW	  EVENTS_FILE ".new"
 
-/* A record with its position in the ring file. */
+/* An event record together with its position in the ring file. */
 struct ring_record {
 	struct event_record record;
-	uint64_t sequence; /* Consecutive from 1 in each file; determines the slot. */
-	/* All sequences up to this one were on disk before this record was written. */
+	/*
+	 * The record's sequence number, counted from 1 in each file. It determines the record's
+	 * slot.
+	 */
+	uint64_t sequence;
+	/* The highest sequence number that was known to be on disk when this record was written. */
 	uint64_t confirmed;
 };
 void codec_ring_record(struct codec *c, struct ring_record *record);
 void event_record_sanitize(struct event_record *record);
 
 void ring_header_encode(uint32_t records, uint8_t out[RING_HEADER_BYTES]);
-/* Returns -EBADMSG if the header is damaged, or -EPROTONOSUPPORT for another version. */
+/*
+ * Decodes the header of the event ring file, and stores its number of slots in *ret_records.
+ * Returns -EBADMSG if the header is damaged, or -EPROTONOSUPPORT if it has another format version.
+ */
 _must_check_ int ring_header_decode(const uint8_t in[RING_HEADER_BYTES], uint32_t *ret_records);
 
-/* A ring file as it was read: `n` records, oldest first. */
+/* The contents of an event ring file after loading. `items` holds `n` records, oldest first. */
 struct ring_image {
 	uint32_t records; /* Number of slots in the file. */
 	uint32_t n;
-	uint64_t confirmed; /* Records after this sequence may be only in the page cache. */
-	uint64_t last;	    /* sequence of the newest record; 0: none */
-	uint32_t dropped;   /* torn records of the last batch */
+	/*
+	 * The highest sequence number known to be on disk. Later records may be only in the page
+	 * cache.
+	 */
+	uint64_t confirmed;
+	uint64_t last; /* The sequence number of the newest record, or 0 if there is none. */
+	/* The number of records that were discarded because the last write was interrupted. */
+	uint32_t dropped;
 	struct event_record *items;
 };
 void ring_image_free_items(struct ring_image *image);
 
 /*
- * Returns 1, 0 if there is no file, or -errno (-EBADMSG if it is damaged) with a message in
- * `error`.
+ * Loads the event ring file. Returns 1 on success, 0 if there is no file, or -errno with a message
+ * in `error`. A damaged file yields -EBADMSG.
  */
 _must_check_ int ring_file_load(const struct store_io *io, struct ring_image *ret,
 				char error[STORE_ERROR_SIZE]);
-/* Replaces the file with a new one. The items get the sequences 1 to n, where n <= records. */
+/*
+ * Replaces the event ring file with a new one that has `records` slots. The `n` items, which must
+ * all fit, get the sequence numbers 1 to n.
+ */
 _must_check_ int ring_file_create(const struct store_io *io, uint32_t records,
 				  const struct event_record *items, uint32_t n);
 
 struct ring_batch {
 	uint32_t records; /* Number of slots in the file. */
-	uint32_t n;	  /* 1..STORE_BATCH */
-	uint64_t first;	  /* Sequence of the first record; all earlier ones are confirmed. */
+	uint32_t n;	  /* The number of records in the batch, from 1 to STORE_BATCH. */
+	/* The sequence number of the first record. All earlier records are known to be on disk. */
+	uint64_t first;
 	struct event_record items[STORE_BATCH];
 };
 _must_check_ int ring_file_write_batch(const struct store_io *io, const struct ring_batch *batch);
@@ -193,9 +231,14 @@ _must_check_ int ring_file_write_batch(const struct store_io *io, const struct r
 
 /* The layout of the memfd that holds the records. */
 struct event_ring {
-	uint64_t record_size; /* A different size indicates an incompatible build. */
+	/* The size of one record. A reader that expects another size is an incompatible build. */
+	uint64_t record_size;
 	uint64_t capacity;
-	uint64_t next;	  /* Index of the next record, which overwrites the oldest one. */
+	/*
+	 * The index of the next record to be written. Once the ring is full, it overwrites the
+	 * oldest one.
+	 */
+	uint64_t next;
 	uint32_t wakeups; /* A futex on which readers wait for records. */
 	struct event_record items[];
 };
@@ -209,7 +252,7 @@ struct event_memory {
 	uint32_t capacity, n_blocks;
 	/* The stored records have the indexes first to next - 1, oldest first. */
 	uint64_t first, next;
-	/* Records and blocks that event_memory_origin_next() has examined. */
+	/* Counts the records and index blocks that event_memory_origin_next() has examined. */
 	uint64_t search_steps;
 	struct event_ring *ring; /* Shared with other processes; `items` points into it. */
 	struct event_record *items;
@@ -218,15 +261,21 @@ struct event_memory {
 };
 _must_check_ int event_memory_new(uint32_t capacity, struct event_memory **ret);
 struct event_memory *event_memory_free(struct event_memory *memory);
-/* Returns NULL if the index is not in memory. */
+/* Returns the event record with this index, or NULL if the ring does not hold it. */
 const struct event_record *event_memory_get_record(const struct event_memory *memory,
 						   uint64_t index);
 void event_memory_append(struct event_memory *memory, const struct event_record *record);
-/* See store_wake_event_readers(). */
+/* Wakes the processes that are waiting for new event records; see store_wake_event_readers(). */
 void event_memory_wake_readers(struct event_memory *memory);
-/* Index of the first record with a number above `number`; `next` if there is none. */
+/*
+ * Returns the index of the first event record whose number is above `number`, or memory->next if
+ * there is none.
+ */
 uint64_t event_memory_find_above(const struct event_memory *memory, uint64_t number);
-/* See store_newest_from_origin() and store_next_from_origin(). */
+/*
+ * These two functions look up events by the node on which they originated. They implement
+ * store_newest_from_origin() and store_next_from_origin().
+ */
 uint64_t event_memory_origin_newest(const struct event_memory *memory, uint8_t origin);
 const struct event_record *event_memory_origin_next(struct event_memory *memory, uint8_t origin,
 						    uint64_t after);
@@ -234,14 +283,15 @@ const struct event_record *event_memory_origin_next(struct event_memory *memory,
 /* ---- lock ---- */
 
 /*
- * Opens and locks the lock file. Waits briefly if only the store process of a dead agent holds the
- * lock.
+ * Opens and locks the lock file of the state directory. If the previous daemon is dead and only its
+ * store process still holds the lock, waits briefly for that process to exit.
  */
 _must_check_ int store_lock_directory(int directory_fd, const char *name, int *ret_fd,
 				      char error[STORE_ERROR_SIZE]);
 /*
- * Writes the PIDs of the holders into the lock file, for the error message of a second agent.
- * `child` may be 0. This can block on the disk, so after start-up only the store process calls it.
+ * Writes the PIDs of the daemon and its store process into the lock file, so that a second daemon
+ * can name them in its error message. `child` may be 0. The write can block on the disk, so after
+ * start-up only the store process calls this.
  */
 void store_write_lock_holder(int lock_fd, pid_t agent, pid_t child);
 
@@ -250,8 +300,9 @@ void store_write_lock_holder(int lock_fd, pid_t agent, pid_t child);
 enum store_message_kind { STORE_MESSAGE_STATE = 1, STORE_MESSAGE_EVENTS };
 
 /*
- * Both processes run the same program, so messages are plain structs. At most one of each kind is
- * in flight, so a socket buffer for two messages never blocks.
+ * A write request from the daemon to the store process. Both run the same executable, so the
+ * message is a plain struct. At most one message of each kind is in flight, so sending never blocks
+ * if the socket buffer holds two.
  */
 struct store_message {
 	uint32_t kind; /* enum store_message_kind */
@@ -264,7 +315,10 @@ struct store_message {
 	};
 };
 
-/* An event message is truncated after its last record, because the union is as large as a state. */
+/*
+ * Returns the number of bytes to send for a message. A batch of events is cut off after its last
+ * record, because the union is as large as the whole durable state.
+ */
 static inline size_t store_message_size(const struct store_message *m)
 {
 	size_t n = m->events.n < STORE_BATCH ? m->events.n : STORE_BATCH;
@@ -286,11 +340,11 @@ struct store_child {
 	const struct store_io *io;
 };
 /*
- * Forks a process that runs store_child_main_loop() with its own `child->socket`. Returns like
- * proc_fork_helper().
+ * Forks the store process, which runs store_child_main_loop() with its end of a new socket as
+ * `child->socket`. Returns its PID and stores the parent's end in *ret_fd, or returns -errno.
  */
 _must_check_ pid_t store_spawn_child(const struct store_child *child, int *ret_fd);
-/* Serves until the parent is gone or has shut the socket down. */
+/* Carries out write requests until the parent has exited or shut the socket down. */
 void store_child_main_loop(const struct store_child *child) __attribute__((noreturn));
 /* Processes the pending messages. Returns false if the parent has closed its end. */
 bool store_child_process_requests(const struct store_child *child);

@@ -13,7 +13,10 @@
 #include <time.h>
 #include <unistd.h>
 
-/* The real system calls of the store. */
+/*
+ * Opens a regular file in the state directory. This and the following io_ functions are the real
+ * implementations of struct store_io.
+ */
 
 static int io_open_regular_file(void *userdata, const char *name, int flags)
 {
@@ -153,23 +156,23 @@ int store_io_commit_rename(const struct store_io *io, int fd, const char *from, 
 /* ---- the lock ---- */
 
 /*
- * The lock prevents two agents from using one state directory. The agent and the store process
- * share it, so it outlasts a killed agent until the last write has finished. Only the flock
- * matters; the text in the file is informational.
+ * The lock prevents two daemons from using the same state directory. The daemon and its store
+ * process share the lock, so if the daemon is killed, it stays held until the last write has
+ * finished. Only the flock() matters; the text in the file is informational.
  */
 
 #define WAIT_STEP_NS (20 * 1000 * 1000)
-#define WAIT_STEPS   250 /* 5 s */
+#define WAIT_STEPS   250 /* The number of 20 ms waits for the lock, 5 s in total. */
 
 /*
- * The lock file has one line, "agent %10d store %10d". Its length is fixed, so the file never needs
- * truncating.
+ * The positions of the two PIDs in the lock file, whose only line is "agent %10d store %10d". The
+ * line has a fixed length, so the file never needs truncating.
  */
 #define AGENT_PID_OFFSET 6
 #define STORE_PID_OFFSET 23
 
 struct holder {
-	int64_t agent, store; /* process ids; 0: not known */
+	int64_t agent, store; /* The PIDs of the daemon and its store process, or 0 if unknown. */
 };
 
 static struct holder read_lock_holder(int fd)
@@ -180,7 +183,7 @@ static struct holder read_lock_holder(int fd)
 
 	if (n > STORE_PID_OFFSET) {
 		text[n] = '\0';
-		/* 0 if it is not a number. */
+		/* strtol() yields 0, meaning unknown, if the text is not a number. */
 		holder.agent = strtol(text + AGENT_PID_OFFSET, NULL, 10);
 		holder.store = strtol(text + STORE_PID_OFFSET, NULL, 10);
 	}
@@ -223,7 +226,10 @@ int store_lock_directory(int directory_fd, const char *name, int *ret_fd,
 		r = -errno;
 		if (r != -EWOULDBLOCK && r != -EINTR)
 			return store_error(error, r, "cannot lock '%s': %s", name, strerror(-r));
-		/* A store process whose agent died ends by itself, after its last write. */
+		/*
+		 * Keep waiting only if the lock holder's daemon is dead. Its store process then
+		 * exits by itself after its last write.
+		 */
 		holder = read_lock_holder(fd);
 		if (step == WAIT_STEPS || is_process_alive(holder.agent))
 			return format_lock_busy_error(&holder, name, error);
@@ -239,8 +245,8 @@ void store_write_lock_holder(int lock_fd, pid_t agent, pid_t child)
 	int n = snprintf(text, sizeof text, "agent %10d store %10d\n", (int)agent, (int)child);
 
 	/*
-	 * A failure, such as a full disk, only makes the error message of a second agent less
-	 * precise.
+	 * Ignore a failure, such as a full disk. It only makes the error message of a second daemon
+	 * less precise.
 	 */
 	if (n > 0 && pwrite(lock_fd, text, (size_t)n, 0) < 0)
 		return;

@@ -16,12 +16,14 @@
 #include <unistd.h>
 
 /*
- * The agent's side of the store process. It never blocks on the child: one state and one batch of
- * events can be in flight, and everything else stays in memory until the reply arrives.
+ * The daemon never blocks on the store process. One state write and one batch of events can be in
+ * flight at a time, and everything else stays in memory until the reply arrives.
  */
 
-#define SOCKET_MESSAGES	 4 /* Twice the number that can be in flight. */
-#define STARTS_MAX	 5 /* Child starts per STARTS_WINDOW_US, in case it keeps dying. */
+/* The number of messages that the socket buffer must hold: twice as many as can be in flight. */
+#define SOCKET_MESSAGES 4
+/* The maximum number of child starts per STARTS_WINDOW_US, in case the child keeps dying. */
+#define STARTS_MAX	 5
 #define STARTS_WINDOW_US (10 * USEC_PER_SEC)
 #define REAP_WAIT_US	 (200 * USEC_PER_MSEC) /* Time to wait for a killed child. */
 #define REAP_STEP_NS	 (1000 * 1000)
@@ -34,11 +36,17 @@ static void reap_if_exited(pid_t *pid)
 		*pid = 0; /* It has exited, or was reaped elsewhere (ECHILD). */
 }
 
-/* The limit is the kernel's default for unprivileged processes (net.core.wmem_max, doubled). */
+/*
+ * The messages must fit in the largest socket buffer that an unprivileged process can get by
+ * default, which is twice net.core.wmem_max.
+ */
 _Static_assert(SOCKET_MESSAGES * sizeof(struct store_message) <= 2 * 212992,
 	       "a message is too large for the socket buffers of an untuned system");
 
-/* With too small a buffer, a state could be delayed behind events. */
+/*
+ * Enlarges the socket's send buffer to hold SOCKET_MESSAGES messages. With a smaller buffer, a
+ * state write could be delayed behind a batch of events. Returns 0 or -errno.
+ */
 static int ensure_socket_buffer(int fd)
 {
 	const int want = SOCKET_MESSAGES * (int)sizeof(struct store_message);
@@ -100,7 +108,8 @@ int store_start_child(struct store *store)
 	if (r >= 0 && epoll_ctl(store->epoll_fd, EPOLL_CTL_ADD, ours, &interest) < 0)
 		r = -errno;
 	if (r < 0) {
-		store->zombie = pid; /* it ends when `ours` is closed */
+		/* The child exits when `ours` is closed, and is reaped later. */
+		store->zombie = pid;
 		return r;
 	}
 	store->child = pid;
@@ -111,8 +120,8 @@ int store_start_child(struct store *store)
 /* ---- events ---- */
 
 /*
- * Counts the records that were overwritten in memory before they reached the disk. Does nothing
- * while a batch is in flight.
+ * Adds to store->lost the event records that were overwritten in memory before they reached the
+ * disk. Does nothing while a batch of events is being written.
  */
 static void count_overwritten_events(struct store *store)
 {
@@ -134,7 +143,10 @@ static void complete_event_batch(struct store *store, int result)
 	count_overwritten_events(store);
 }
 
-/* The child is gone, so no write in flight will be acknowledged. */
+/*
+ * Cleans up after the child process has died, and marks the writes in flight as failed, because
+ * they will never be acknowledged.
+ */
 static void handle_child_death(struct store *store)
 {
 	(void)epoll_ctl(store->epoll_fd, EPOLL_CTL_DEL, store->socket, NULL);
@@ -151,7 +163,8 @@ static void handle_child_death(struct store *store)
 }
 
 /*
- * Starts a child if there is none. If the child turns out to be dead, retries once with a new one.
+ * Sends a write request to the child process, starting one if there is none. If the child turns out
+ * to be dead, the request is sent once more to a new child.
  */
 static int send_to_child(struct store *store, const struct store_message *message)
 {
@@ -190,14 +203,17 @@ static void send_event_batch(struct store *store)
 		message.events.items[i] =
 			*event_memory_get_record(store->memory, store->unconfirmed + i);
 	if (send_to_child(store, &message) < 0)
-		return; /* The next append tries again. */
+		return; /* The batch is sent again when the next event is appended. */
 	store->flight_first = store->unconfirmed;
 	store->in_flight = n;
 }
 
 void store_send_events(struct store *store)
 {
-	/* Report a dead child first, because the caller may have a state to write. */
+	/*
+	 * Send no events while the child's death is unreported. The caller may have a state to
+	 * write, which must come first.
+	 */
 	if (!store->death_unreported)
 		send_event_batch(store);
 }
@@ -277,8 +293,8 @@ static int handle_child_reply(struct store *store, const struct store_reply *rep
 }
 
 /*
- * After the child has died, first fails its pending state write (returning 1), and then returns
- * -EPIPE.
+ * Reports the death of the child in up to two calls. If a state write was pending, the first call
+ * stores its failure in *ret and returns 1. The final call returns -EPIPE.
  */
 static int report_child_death(struct store *store, struct store_result *ret)
 {
@@ -321,7 +337,8 @@ static bool has_writes_in_flight(const struct store *store)
 }
 
 /*
- * Returns when all writes are acknowledged, a write fails, the child dies, or `until` is reached.
+ * Waits until all writes have been acknowledged, a write fails, the child dies, or the time `until`
+ * is reached.
  */
 static void wait_for_pending_writes(struct store *store, ha_time until)
 {

@@ -10,38 +10,56 @@
 struct store {
 	int directory_fd, lock_fd;
 	struct store_io io;
-	/* Never changes. Contains `report_fd`, and `socket` while there is a child. */
+	/*
+	 * The descriptor that the caller polls, which stays the same for the life of the store. It
+	 * watches `report_fd` and, while a child process exists, `socket`.
+	 */
 	int epoll_fd;
-	int report_fd; /* An eventfd that signals a pending report when there is no child. */
-	int socket;    /* -1: no child */
-	pid_t child;   /* 0: none */
-	pid_t zombie;  /* A previous child that has not been reaped yet, or 0. */
-	bool death_unreported; /* store_dispatch() has to return -EPIPE */
+	/*
+	 * An eventfd that becomes readable when the death of the child process has to be reported.
+	 */
+	int report_fd;
+	int socket;   /* The socket to the child process, or -1 if there is no child. */
+	pid_t child;  /* The PID of the child process, or 0 if there is none. */
+	pid_t zombie; /* A previous child that has not been reaped yet, or 0. */
+	/* The child has died, and store_dispatch() has not yet reported that with -EPIPE. */
+	bool death_unreported;
 	ha_time starts_since;
 	unsigned int starts; /* Children started since `starts_since`. */
 
-	/* state */
+	/* Fields for writing the state file. */
 	struct state_position position;
-	struct state_target target; /* Target of the write in flight. */
-	uint64_t sent_generation;   /* Generation of the write in flight, or 0. */
-	uint64_t newest_generation; /* The highest generation that was ever sent or read. */
-	bool lost_state;	    /* The write of sent_generation will never be acknowledged. */
+	struct state_target target; /* The slot to which the state write in flight goes. */
+	/* The generation of the state that is being written, or 0 if no write is in flight. */
+	uint64_t sent_generation;
+	/* The highest state generation that has been sent to the child or loaded from disk. */
+	uint64_t newest_generation;
+	/*
+	 * The child died while writing `sent_generation`, so that write will never be acknowledged.
+	 */
+	bool lost_state;
 
-	/* events; indexes are those of `memory` */
+	/* Fields for writing events. The indexes refer to positions in `memory`. */
 	uint32_t ring_records;
 	struct event_memory *memory;
 	uint64_t next_number;
-	uint64_t unconfirmed;	/* index of the oldest record that is not on disk */
-	uint64_t next_sequence; /* The sequence that this record will get. */
-	uint32_t in_flight;	/* Number of records in flight, starting at flight_first. */
+	/* The index of the oldest event record that is not known to be on disk. */
+	uint64_t unconfirmed;
+	/* The sequence number that the record at `unconfirmed` will get in the ring file. */
+	uint64_t next_sequence;
+	uint32_t in_flight; /* Number of records in flight, starting at flight_first. */
 	uint64_t flight_first;
-	bool defer_events; /* Set until the first state is on disk. */
+	/* Events are not written yet, because no state has reached the disk so far. */
+	bool defer_events;
 	uint64_t lost;
 };
 
 _must_check_ int store_create_poll_fds(struct store *store);
 _must_check_ int store_start_child(struct store *store);
-/* Sends queued records to the child, unless a batch is already in flight. */
+/*
+ * Sends the event records that are not on disk yet to the child process, unless a batch is already
+ * in flight.
+ */
 void store_send_events(struct store *store);
 
 #endif

@@ -9,9 +9,9 @@
 #include <string.h>
 
 /*
- * Manual recovery from a damaged or lost state file. The node's actual promises are unknown, so the
- * new state promises more than any other node can have seen (docs/design/disk-formats.md,
- * Recovery).
+ * After the state file has been damaged or lost, it is not known which epochs the node had
+ * promised. The new state therefore uses an epoch and an incarnation higher than any that another
+ * node can have seen (docs/design/disk-formats.md, Recovery).
  */
 
 #define KEPT_FILES_MAX 100
@@ -42,8 +42,8 @@ static uint64_t max_u64(uint64_t a, uint64_t b)
 }
 
 /*
- * Collects the highest values from all valid sectors of the old file. Returns 1, 0 if there is no
- * file, or -errno.
+ * Reads all intact sectors of the damaged state file, and stores the highest of each recoverable
+ * value in *ret. Returns 1 on success, 0 if there is no file, or -errno.
  */
 static int salvage_damaged_file(const struct store_io *io, struct salvaged_values *ret)
 {
@@ -82,7 +82,7 @@ static void build_reset_state(const struct state_reset_options *options,
 }
 
 /* Creates a hard link to the old file, so that it survives when the new file is renamed over it. */
-static int keep_damaged_file(const struct store_io *io)
+static int back_up_damaged_state_file(const struct store_io *io)
 {
 	for (int i = 1; i <= KEPT_FILES_MAX; i++) {
 		char name[32];
@@ -116,7 +116,7 @@ static int reset_state_file(const struct store_io *io, const struct state_reset_
 	build_reset_state(options, &salvaged, &state);
 	if (!state_is_valid(&state))
 		return store_fail(error, -ERANGE, "the epoch in the damaged file is too large");
-	r = found ? keep_damaged_file(io) : 0;
+	r = found ? back_up_damaged_state_file(io) : 0;
 	if (r < 0)
 		return store_fail(error, r,
 				  "cannot keep the damaged file as '" STATE_FILE ".damaged-N'");

@@ -9,14 +9,17 @@
 #include <string.h>
 
 /*
- * The event ring file. The record with sequence s is in slot (s - 1) % records. A batch is written
- * only after all earlier ones are confirmed, so a power cut can damage only the last batch: the
- * STORE_BATCH slots after the highest `confirmed` value in any record. All other slots must be
- * valid and contain the expected sequence.
+ * In the event ring file, the record with sequence number s is in slot (s - 1) % records. A batch
+ * of records is written only after all earlier batches are on disk, and each record stores the
+ * highest sequence number that was then on disk (`confirmed`). A power cut can thus damage only the
+ * last batch, which lies in the STORE_BATCH slots after the highest `confirmed` value. All other
+ * slots must be valid and contain the expected sequence number.
  */
 
-#define CREATE_RECORDS 64		/* Records per write when the file is created. */
-#define SEQUENCE_MAX   (UINT64_MAX / 2) /* so that no sum overflows */
+/* The number of records written per system call when the file is created. */
+#define CREATE_RECORDS 64
+/* The highest valid sequence number, chosen so that additions to it cannot overflow. */
+#define SEQUENCE_MAX (UINT64_MAX / 2)
 
 #define HISTORY_ONLY                                                                       \
 	"It contains only the history of events. Move it away and start holdfastd again, " \
@@ -166,10 +169,13 @@ static bool ring_has_sequence(const struct scan *scan, uint64_t sequence)
 	       record.sequence == sequence;
 }
 
-/* The last batch may have overwritten some of the oldest records, depending on how far it got. */
+/*
+ * Returns the sequence number of the oldest record in the ring file. The last batch may have
+ * overwritten some of the oldest records, depending on how much of it was written.
+ */
 static uint64_t find_oldest_sequence(const struct scan *scan)
 {
-	/* The last sequence that it can have written. */
+	/* The highest sequence number that the last batch can have written. */
 	uint64_t batch_end = scan->confirmed + STORE_BATCH;
 	uint64_t sequence = batch_end > scan->records ? batch_end - scan->records + 1 : 1;
 
@@ -201,7 +207,10 @@ static int load_confirmed_records(const struct scan *scan, struct ring_image *im
 	return 0;
 }
 
-/* Loads the records of the last batch up to the first gap. */
+/*
+ * Loads the records of the last batch, which a power cut may have interrupted, up to the first
+ * record that is missing or corrupt.
+ */
 static void load_last_batch(const struct scan *scan, struct ring_image *image)
 {
 	uint32_t present = 0, taken = 0;
@@ -229,7 +238,10 @@ static void load_last_batch(const struct scan *scan, struct ring_image *image)
 	image->dropped = present - taken;
 }
 
-/* Slots that no batch has reached must be empty, and no record may be newer than the last batch. */
+/*
+ * Checks that the slots that no write can have reached yet are empty, and that no record has a
+ * sequence number beyond the last batch.
+ */
 static int check_unwritten_slots(const struct scan *scan, char error[STORE_ERROR_SIZE])
 {
 	uint64_t batch_end = scan->confirmed + STORE_BATCH;

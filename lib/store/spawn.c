@@ -13,8 +13,8 @@ static void store_child_entry(int fd, void *userdata)
 }
 
 /*
- * This has its own file so that tests can replace it at link time, and run the store in their own
- * process.
+ * Forks the store process. This function has a file of its own so that tests can replace it at link
+ * time and run the store inside the test process.
  */
 pid_t store_spawn_child(const struct store_child *child, int *ret_fd)
 {

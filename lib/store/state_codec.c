@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Encoding of the persistent state and of the slots of the state file. Pure. */
+/*
+ * Encodes and decodes the node's durable state and the slots of the state file. These functions
+ * perform no I/O.
+ */
 #include "lib/store/internal.h"
 
 #include "include/record_codec.h"
@@ -24,14 +27,18 @@ _Static_assert(HEADER_BYTES + GROUPS_MAX * (GROUP_BYTES + RESOURCES_MAX / 8) +
 	       "a full state does not fit into a slot");
 
 /*
- * Encodes or decodes the start of the payload; see codec_durable_state(). Returns the format
- * version.
+ * Encodes or decodes the first fields of the durable state: the format version, the incarnation,
+ * the reserved epoch and the longest lease. Returns the format version.
  */
-static uint32_t codec_state_promises(struct codec *c, struct durable_state *state)
+static uint32_t codec_state_epoch_header(struct codec *c, struct durable_state *state)
 {
 	bool sites = !c->is_reader && cluster_needs_site_format(&state->cluster);
 	uint32_t version = sites ? STATE_VERSION : STATE_VERSION_NO_SITES;
-	uint32_t checksum = 0; /* A placeholder; the slot functions fill it in and verify it. */
+	/*
+	 * A placeholder for the payload's checksum, which is written and verified together with the
+	 * slot.
+	 */
+	uint32_t checksum = 0;
 
 	codec_u32(c, &version);
 	codec_validate(c, version == STATE_VERSION || version == STATE_VERSION_NO_SITES);
@@ -42,7 +49,7 @@ static uint32_t codec_state_promises(struct codec *c, struct durable_state *stat
 	return version;
 }
 
-/* Returns the number of records, or 0 if it exceeds `max`. */
+/* Encodes or decodes a count of records. Returns the count, or 0 if it exceeds `max`. */
 static unsigned int codec_record_count(struct codec *c, uint16_t *n, unsigned int max)
 {
 	codec_u16(c, n);
@@ -64,7 +71,7 @@ static void codec_volume_records(struct codec *c, struct durable_state *state)
 void codec_durable_state(struct codec *c, struct durable_state *state)
 {
 	unsigned int groups, nodes, monitors, resources;
-	uint32_t version = codec_state_promises(c, state);
+	uint32_t version = codec_state_epoch_header(c, state);
 
 	groups = codec_record_count(c, &state->n_groups, GROUPS_MAX);
 	nodes = codec_record_count(c, &state->n_nodes, NODES_MAX);
@@ -113,8 +120,8 @@ static bool is_record_header_valid(const struct record_version *version,
 }
 
 /*
- * A name must be non-empty, terminated and padded with zeros. Its characters are checked by the
- * configuration code.
+ * Returns whether a stored name is non-empty, NUL-terminated and padded with zeros. The characters
+ * themselves are not checked here; the configuration code does that.
  */
 static bool is_stored_name_valid(const char name[NAME_SIZE])
 {
@@ -324,7 +331,7 @@ bool state_salvage_sector(const uint8_t in[STATE_SECTOR_BYTES], struct salvaged_
 		return false;
 	*ret = (struct salvaged_values){.generation = sector.generation};
 	c = codec_reader(payload, sizeof payload);
-	(void)codec_state_promises(&c, &state);
+	(void)codec_state_epoch_header(&c, &state);
 	if (sector.index > 0 || c.failed)
 		return true;
 	ret->incarnation = state.incarnation;

@@ -9,11 +9,14 @@
 #include <string.h>
 
 /*
- * The state file. These invariants hold even after a power cut:
+ * The state file has two slots, which are written in turn. A state is confirmed once it is known to
+ * be on disk. These invariants hold even after a power cut:
  *
- * - The slot with the confirmed state is not overwritten until a newer state is confirmed.
- * - Hence at most one slot is torn, and the other is no older than the state that was
- *   confirmed when the torn write began (its `base`).
+ * - The slot with the confirmed state is not overwritten until a newer state is
+ *   confirmed.
+ * - Hence at most one slot is torn (partly written). The other is no older than the
+ *   state that was confirmed when the torn write began, which that write records as
+ *   its `base`.
  */
 
 #define HOW_TO_RECOVER                                                                      \
@@ -83,7 +86,10 @@ int state_file_write(const struct store_io *io, const struct state_target *targe
 	if (r < 0)
 		return r;
 	if (size != STATE_FILE_BYTES)
-		/* Another program has changed the file, so it cannot be trusted with a promise. */
+		/*
+		 * Another program has changed the file's size, so the file cannot be trusted to
+		 * store this node's promised epoch.
+		 */
 		return -EBADMSG;
 	state_encode_slot(state, target->base, slot);
 	r = store_io_write(io, file.fd, slot, sizeof slot, slot_offset(target->slot));
@@ -147,7 +153,10 @@ static int check_slot_usable(unsigned int slot, const struct slot_info *info,
 	return 0;
 }
 
-/* Which slot holds the newest state that may have been confirmed. */
+/*
+ * Chooses the slot of the state file that holds the newest completely written state, and stores its
+ * index in *ret. Returns 0, or -EBADMSG with a message if the file is damaged.
+ */
 static int choose_newest_slot(const uint8_t *image, unsigned int *ret, char error[STORE_ERROR_SIZE])
 {
 	struct slot_info info[STATE_SLOTS];

@@ -11,8 +11,8 @@
 #include <string.h>
 
 /*
- * Start-up of the store: takes the lock, starts the child and loads both files. Writing is in
- * lib/store/parent.c.
+ * At start-up, the store takes the lock, starts the child process, and loads the state file and the
+ * event file. Writing is implemented in lib/store/parent.c.
  */
 
 int store_prefix_error_with_dir(const char *directory, int r, char error[STORE_ERROR_SIZE])
@@ -53,7 +53,11 @@ static int load_and_resync_state(struct store *store, struct durable_state *ret,
 	return 1;
 }
 
-/* See STORE_NUMBER_GAP. The limit only prevents an overflow with an absurd incarnation. */
+/*
+ * Returns the number of the first event of this daemon run. It is above all numbers that earlier
+ * runs can have used; see STORE_NUMBER_GAP. `limit` only prevents an overflow if the incarnation is
+ * absurdly large.
+ */
 static uint64_t first_event_number(const struct ring_image *image, uint64_t last_incarnation)
 {
 	const uint64_t limit = UINT64_MAX / 2 / STORE_NUMBERS_PER_RUN;
@@ -65,10 +69,10 @@ static uint64_t first_event_number(const struct ring_image *image, uint64_t last
 }
 
 /*
- * Records after image->confirmed may be only in the page cache, so they are queued for writing
- * again.
+ * Copies the events loaded from the ring file into the in-memory log. Records after
+ * image->confirmed may have reached only the page cache, so they are queued to be written again.
  */
-static void load_image_into_memory(struct store *store, const struct ring_image *image)
+static void load_saved_events_into_memory(struct store *store, const struct ring_image *image)
 {
 	for (uint32_t i = 0; i < image->n; i++)
 		event_memory_append(store->memory, &image->items[i]);
@@ -81,8 +85,8 @@ static void load_image_into_memory(struct store *store, const struct ring_image 
 }
 
 /*
- * Creates a ring file of the configured size from the existing records, all of which are then
- * confirmed.
+ * Replaces the event ring file with one of the configured size that holds the newest existing
+ * records. All of these are then known to be on disk.
  */
 static int recreate_ring_file(struct store *store, struct ring_image *image,
 			      char error[STORE_ERROR_SIZE])
@@ -119,7 +123,7 @@ static int load_event_ring(struct store *store, const struct durable_state *stat
 		if (r < 0)
 			return r;
 	}
-	load_image_into_memory(store, &image);
+	load_saved_events_into_memory(store, &image);
 	store->next_number = first_event_number(&image, state->incarnation);
 	return 0;
 }
@@ -176,7 +180,8 @@ int store_new(const struct store_config *config, struct store **ret,
 	if (r >= 0)
 		r = load_and_resync_state(store, ret_state, error);
 	if (r >= 0) {
-		store->defer_events = r == 0; /* the first start */
+		/* On the first start, write no events until a state file exists. */
+		store->defer_events = r == 0;
 		r = load_event_ring(store, ret_state, error);
 	}
 	if (r < 0) {

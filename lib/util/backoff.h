@@ -5,7 +5,7 @@
 /*
  * Exponential backoff without jitter: the delay starts at `first_us` and doubles after each
  * failure, but never exceeds `max_us`. The caller keeps either the number of doublings or the
- * previous delay. Both functions are pure and cannot overflow.
+ * previous delay. Neither function has side effects, and neither can overflow.
  */
 
 #include <stdint.h>

@@ -1,7 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/*
- * Dropping of root's capabilities, for processes that untrusted peers can reach (capabilities(7)).
- */
+/* Drops root's capabilities (capabilities(7)) in processes that untrusted peers can reach. */
 #include "lib/util/capability.h"
 
 #include <errno.h>

@@ -2,9 +2,7 @@
 #ifndef HF_LIB_UTIL_CAPABILITY_H
 #define HF_LIB_UTIL_CAPABILITY_H
 
-/*
- * Dropping of root's capabilities, for processes that untrusted peers can reach (capabilities(7)).
- */
+/* Drops root's capabilities (capabilities(7)) in processes that untrusted peers can reach. */
 
 #include "lib/util/cleanup.h"
 

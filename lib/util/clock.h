@@ -3,8 +3,8 @@
 #define HF_LIB_UTIL_CLOCK_H
 
 /*
- * Access to the system clocks. No other module reads a clock. Pure code (the core and the codecs)
- * must not include this header.
+ * Access to the system clocks. No other module reads a clock. Code that must be deterministic, such
+ * as the core state machine and the codecs, must not include this header.
  */
 
 #include "lib/util/time.h"

@@ -3,21 +3,23 @@
 #define HF_LIB_UTIL_CODEC_H
 
 /*
- * Bidirectional serialization for wire and disk formats. One function lists the fields of a record
- * in order, and either encodes or decodes them, depending on the codec that it is passed:
+ * Bidirectional serialization for wire and disk formats. One function lists the fields
+ * of a record in order, and either encodes or decodes them, depending on whether it is
+ * passed a writer or a reader:
  *
- *     static void code_version(struct codec *c, struct version *v)
- *     {
- *             codec_u64(c, &v->epoch);
- *             codec_u32(c, &v->counter);
- *     }
+ *   static void codec_version(struct codec *c, struct version *v)
+ *   {
+ *           codec_u64(c, &v->epoch);
+ *           codec_u32(c, &v->counter);
+ *   }
  *
- * Numbers are big-endian. An overrun sets `failed`, which stays set, so a single test after
- * any number of calls is enough. Memory beyond the end is never accessed, and fields beyond
- * the end are read as 0. A writer never modifies the fields.
+ * Numbers are big-endian. An overrun sets `failed`, which stays set, so a single test
+ * after any number of calls is enough. Memory beyond the end is never accessed, and
+ * fields beyond the end are read as 0. A writer never modifies the fields.
  *
- * All functions are inline, so the compiler removes the test for the direction wherever it
- * is known. Mark a performance-critical function _codec_fast_ to inline all of its callees.
+ * All functions are inline, so the compiler removes the test for the direction wherever
+ * it is known. Mark a performance-critical function _codec_fast_ to inline all of its
+ * callees.
  */
 
 #include "lib/util/hash.h"
@@ -35,7 +37,8 @@ struct codec {
 	bool is_reader; /* True when decoding, false when encoding. */
 	bool failed;
 	/*
-	 * Bytes that codec_reserve() has verified; codec_advance() skips its bounds check for them.
+	 * The number of bytes that codec_reserve() has shown to be available. codec_advance() skips
+	 * its bounds check for them.
 	 */
 	size_t reserved;
 };
@@ -152,7 +155,7 @@ CODEC_NUMBER(32)
 CODEC_NUMBER(64)
 #undef CODEC_NUMBER
 
-/* A boolean, encoded as one byte that must be 0 or 1. */
+/* Encodes or decodes a boolean as one byte, which must be 0 or 1. */
 static inline void codec_bool(struct codec *c, bool *v)
 {
 	uint8_t byte = !c->is_reader && *v;
@@ -173,7 +176,7 @@ static inline void codec_bytes(struct codec *c, void *v, size_t n)
 		memcpy(c->is_reader ? v : p, c->is_reader ? p : v, n);
 }
 
-/* A constant byte string, such as the magic number of a file. */
+/* Writes or verifies a constant byte string, such as the magic number of a file. */
 static inline void codec_magic(struct codec *c, const char *bytes)
 {
 	size_t n = strlen(bytes);
@@ -184,7 +187,7 @@ static inline void codec_magic(struct codec *c, const char *bytes)
 	codec_validate(c, p && memcmp(p, bytes, n) == 0);
 }
 
-/* Zero padding. A reader fails if any of the bytes is not zero. */
+/* Writes or verifies `n` bytes of zero padding. A reader fails if any of the bytes is not zero. */
 static inline void codec_zeros(struct codec *c, size_t n)
 {
 	uint8_t *p = codec_advance(c, n), any = 0;

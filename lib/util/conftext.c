@@ -6,9 +6,11 @@
 #include <errno.h>
 #include <string.h>
 
-#define DEPTH_MAX  16
-#define KEYS_MAX   64 /* Per group; twice as many as any section defines. */
-#define DIGITS_MAX 9  /* Any number of this length fits in 31 bits. */
+#define DEPTH_MAX 16
+/* The maximum number of keys in one { } group, which is twice as many as any section defines. */
+#define KEYS_MAX 64
+/* The maximum number of digits in a number. Any number of this length fits in 31 bits. */
+#define DIGITS_MAX 9
 
 #define DIGITS	   "0123456789"
 #define NAME_START "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ*"
@@ -40,7 +42,9 @@ struct scan {
 	struct conftext_problem *problem;
 };
 
-/* Returns 0 if `at` is NULL. */
+/*
+ * Returns the number of the line of `text` that contains the position `at`, or 0 if `at` is NULL.
+ */
 static unsigned int line_number_at(const char *text, const char *at)
 {
 	unsigned int line = at != NULL;
@@ -54,7 +58,10 @@ static unsigned int line_number_at(const char *text, const char *at)
 	((scan)->problem->line = line_number_at((scan)->text, at), \
 	 set_errmsg((scan)->problem->errmsg, sizeof(scan)->problem->errmsg, -EINVAL, __VA_ARGS__))
 
-/* libconfig recognizes @include only at the start of a line, regardless of the context. */
+/*
+ * Rejects any line that starts with @include. libconfig recognizes the directive only at the start
+ * of a line, but does so regardless of the context.
+ */
 static int reject_includes(struct scan *scan)
 {
 	for (const char *at = scan->text; *at; at += strcspn(at, "\n")) {
@@ -68,7 +75,10 @@ static int reject_includes(struct scan *scan)
 	return 0;
 }
 
-/* `end` is NULL if the string is not closed. */
+/*
+ * Rejects a string that is not closed or that contains an escaped NUL. `end` is the end of the
+ * token, or NULL if the closing quote is missing.
+ */
 static int check_string_token(struct scan *scan, const char *at, const char *end)
 {
 	for (const char *c = at; *c && c != end; c++)

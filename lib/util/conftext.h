@@ -3,11 +3,17 @@
 #define HF_LIB_UTIL_CONFTEXT_H
 
 /*
- * Pre-check of configuration text before libconfig parses it. It rejects input that the library
- * would handle silently or slowly: included files (which no hash would cover), numbers that would
- * be truncated to 32 bits, strings that would be cut at a NUL, unclosed comments, huge groups
- * (whose names are compared pairwise) and unbounded nesting. Syntax checking is left to the
- * library. Pure.
+ * Checks configuration text before libconfig parses it, and rejects input that the library would
+ * mishandle silently or process slowly:
+ *
+ * - included files, which the configuration hash would not cover;
+ * - numbers that would be truncated to 32 bits;
+ * - strings that would be cut off at a NUL;
+ * - unclosed comments;
+ * - huge groups of keys, whose names libconfig compares pairwise;
+ * - unbounded nesting.
+ *
+ * Syntax checking is left to the library. These functions perform no I/O.
  */
 
 #include "lib/util/cleanup.h"

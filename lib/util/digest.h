@@ -2,7 +2,7 @@
 #ifndef HF_LIB_UTIL_DIGEST_H
 #define HF_LIB_UTIL_DIGEST_H
 
-/* Cryptographic digests: SHA-256, HMAC-SHA256 (RFC 2104) and key derivation. Pure. */
+/* Cryptographic digests: SHA-256, HMAC-SHA256 (RFC 2104) and key derivation. */
 
 #include <stddef.h>
 #include <stdint.h>

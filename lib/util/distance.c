@@ -4,7 +4,7 @@
 
 #include <string.h>
 
-#define EDIT_LENGTH_MAX 48 /* Further characters are ignored. */
+#define EDIT_LENGTH_MAX 48 /* Only this many characters of each name are compared. */
 
 static size_t min3(size_t a, size_t b, size_t c)
 {

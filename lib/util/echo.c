@@ -21,8 +21,8 @@
 #define PROTOCOL_ICMP	1
 
 /*
- * The checksum of RFC 1071, over big-endian words. It is 0 for data that includes a correct
- * checksum.
+ * Computes the Internet checksum (RFC 1071) over big-endian words. The result is 0 for data that
+ * includes a correct checksum.
  */
 static uint16_t internet_checksum(const uint8_t *data, size_t n)
 {
@@ -99,7 +99,10 @@ int echo_parse_reply(const uint8_t *data, size_t n, bool v6, bool ip_header, str
 
 /* ---- sockets ---- */
 
-/* Without a filter a raw socket would get every ICMP packet of the machine. */
+/*
+ * Restricts a raw socket to echo replies. Without a filter, it would receive every ICMP packet that
+ * reaches the machine.
+ */
 static int set_reply_filter(const struct echo_socket *s)
 {
 	struct icmp_filter v4 = {.data = ~(1U << ICMP_ECHOREPLY)};

@@ -2,7 +2,7 @@
 #ifndef HF_LIB_UTIL_ECHO_H
 #define HF_LIB_UTIL_ECHO_H
 
-/* ICMP echo requests and replies for IPv4 and IPv6. The packet functions are pure. */
+/* Sends ICMP echo requests (pings) and receives the replies, for IPv4 and IPv6. */
 
 #include "lib/util/cleanup.h"
 
@@ -14,12 +14,19 @@
 #define ECHO_SIZE 24
 
 struct echo {
-	uint16_t id; /* A ping socket substitutes its own ID. */
-	uint16_t sequence;
-	uint64_t cookie; /* Random value that the reply repeats; only the target can know it. */
 	/*
-	 * For echo_send_request(): the previous request was answered, so the kernel need not verify
-	 * the neighbour entry of the next hop (MSG_CONFIRM).
+	 * The ICMP identifier. On an unprivileged ping socket, the kernel replaces it with its own.
+	 */
+	uint16_t id;
+	uint16_t sequence;
+	/*
+	 * A random value that the reply must repeat. Only a host that has received the request can
+	 * know it.
+	 */
+	uint64_t cookie;
+	/*
+	 * Tells echo_send_request() that the previous request was answered. It then passes
+	 * MSG_CONFIRM, so that the kernel need not verify the neighbour entry of the next hop.
 	 */
 	bool confirm;
 };
@@ -32,9 +39,12 @@ void echo_build_request(const struct echo *echo, bool v6, uint8_t ret[ECHO_SIZE]
 _must_check_ int echo_parse_reply(const uint8_t *data, size_t n, bool v6, bool ip_header,
 				  struct echo *ret);
 
-/* A raw socket, or a ping socket if the process lacks the privilege for a raw one. */
+/*
+ * A socket for pings. It is a raw socket, or an unprivileged ICMP datagram socket if the process
+ * may not open a raw one.
+ */
 struct echo_socket {
-	int fd; /* -1: not open */
+	int fd; /* The descriptor, or -1 if the socket is not open. */
 	bool raw, v6;
 };
 /* Opens a non-blocking socket. On failure returns -errno and sets ret->fd to -1. */
@@ -56,8 +66,8 @@ _must_check_ int echo_receive_reply(const struct echo_socket *s, struct sockaddr
 bool echo_is_reachable(const struct sockaddr_storage *to);
 
 /*
- * A host that answers a smaller share of pings, because of rate limits or load, is an unreliable
- * arbiter.
+ * The minimum percentage of pings that a host must answer to be a reliable arbiter. A host may
+ * answer fewer because of rate limits or load.
  */
 #define ECHO_GOOD_PERCENT 80
 /*

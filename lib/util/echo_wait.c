@@ -7,10 +7,11 @@
 #include <poll.h>
 #include <sys/random.h>
 
-#define TRIES		       3
-#define TRY_MS		       400
-#define SAMPLE_REQUESTS	       20 /* Requests sent to measure the reply rate. */
-#define SAMPLE_EXTRA_INTERVALS 4  /* Further intervals to wait for late replies. */
+#define TRIES		3
+#define TRY_MS		400
+#define SAMPLE_REQUESTS 20 /* Requests sent to measure the reply rate. */
+/* The number of additional ping intervals to wait for late replies after the last request. */
+#define SAMPLE_EXTRA_INTERVALS 4
 
 static bool wait_for_reply(const struct echo_socket *s, uint64_t cookie)
 {

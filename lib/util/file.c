@@ -43,7 +43,10 @@ int file_read_all(int fd, size_t max, char **ret_text, size_t *ret_n)
 	return 0;
 }
 
-/* Takes ownership of `file`, which is the result of open(). */
+/*
+ * Reads a whole file and closes its descriptor. `file` is the unchecked result of open(), so -1
+ * makes the function return -errno.
+ */
 static int read_and_close(int file, size_t max, char **ret_text, size_t *ret_n, mode_t *ret_mode)
 {
 	_cleanup_close_ int fd = file;
@@ -142,7 +145,8 @@ static int write_temp_file(const char *path, const char *text, size_t n,
 	_cleanup_close_ int fd = -1;
 	int r;
 
-	(void)unlink(path); /* An interrupted run may have left it behind. */
+	/* Remove a temporary file that an interrupted earlier write may have left. */
+	(void)unlink(path);
 	fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600);
 	if (fd < 0)
 		return -errno;
@@ -245,7 +249,10 @@ ssize_t file_receive_with_fds(int socket, void *data, size_t size, int flags,
 	if (cmsg && cmsg->cmsg_level == SOL_SOCKET && cmsg->cmsg_type == SCM_RIGHTS) {
 		size_t bytes = cmsg->cmsg_len - CMSG_LEN(0);
 
-		/* The control buffer cannot hold more than ret->fd does. */
+		/*
+		 * This cannot overflow ret->fd, because the control buffer has room for no more
+		 * descriptors than that array.
+		 */
 		ret->n = (unsigned int)(bytes / sizeof *ret->fd);
 		memcpy(ret->fd, CMSG_DATA(cmsg), bytes);
 	}

@@ -24,8 +24,10 @@ _must_check_ int file_read_all(int fd, size_t max, char **ret_text, size_t *ret_
  */
 _must_check_ int file_load(const char *path, size_t max, char **ret_text, size_t *ret_n,
 			   mode_t *ret_mode);
-/* As file_load(), for a file that a user has named on a command line. It may be a pipe or a FIFO,
- * and this blocks until the writer closes it. Daemons must not call it. */
+/*
+ * Like file_load(), but for a file that a user has named on a command line. If that is a pipe or a
+ * FIFO, the function blocks until the writer closes it, so daemons must not call it.
+ */
 _must_check_ int file_load_input(const char *path, size_t max, char **ret_text, size_t *ret_n,
 				 mode_t *ret_mode);
 /*

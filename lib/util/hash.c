@@ -28,9 +28,9 @@ uint64_t hash64_u64(uint64_t hash, uint64_t v)
 #define POLYNOMIAL 0x82f63b78 /* The Castagnoli polynomial, bit-reversed. */
 
 /*
- * Slicing-by-8 tables. Speed matters because every persisted promise writes a state slot of 80 KiB.
- * Table 0 is the usual byte table; entry i of table k is entry i of table k - 1 followed by one
- * more zero byte.
+ * Lookup tables for computing CRC-32C eight bytes at a time (slicing-by-8). Speed matters because
+ * every write of the state file checksums a slot of 80 KiB. Table 0 is the usual byte table. Entry
+ * i of table k is the CRC of entry i of table k - 1 extended by one more zero byte.
  */
 static uint32_t crc_table[8][256];
 
@@ -59,7 +59,10 @@ uint32_t crc32c(uint32_t crc, const void *data, size_t n)
 
 		memcpy(&v, p, sizeof v);
 		v = le64toh(v) ^ crc;
-		/* Unrolled by hand: gcc -O2 does not unroll the loop, which is half as fast. */
+		/*
+		 * This is unrolled by hand, because gcc -O2 does not unroll the equivalent loop,
+		 * which runs at half the speed.
+		 */
 		crc = crc_table[7][v & 0xff] ^ crc_table[6][v >> 8 & 0xff] ^
 		      crc_table[5][v >> 16 & 0xff] ^ crc_table[4][v >> 24 & 0xff] ^
 		      crc_table[3][v >> 32 & 0xff] ^ crc_table[2][v >> 40 & 0xff] ^

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Log lines to standard error with a syslog level prefix ("<3>"), which the journal understands. */
+/*
+ * Writes log lines to standard error with a syslog level prefix ("<3>"), which the journal
+ * understands.
+ */
 #include "lib/util/log.h"
 
 #include "lib/util/utf8.h"
@@ -12,7 +15,9 @@ static enum log_level max_level = LOG_LEVEL_INFO;
 static const char *program_name = "holdfast";
 static FILE *output;
 static unsigned long dropped; /* Lines dropped since the last report. */
-/* The process that dropped them; a forked child must not report them again. */
+/*
+ * The PID of the process that dropped the lines, so that a forked child does not report them again.
+ */
 static pid_t dropped_by;
 
 void log_set_level(enum log_level level)
@@ -30,7 +35,10 @@ void log_set_output(FILE *out)
 	output = out;
 }
 
-/* A stuck reader of standard error must not block us, so we drop lines while it is not writable. */
+/*
+ * Returns whether a write to standard error would proceed without blocking. Log lines are dropped
+ * while it would not, so that a stuck reader cannot stall this process.
+ */
 static _Bool is_stderr_writable(void)
 {
 	struct pollfd p = {.fd = STDERR_FILENO, .events = POLLOUT};

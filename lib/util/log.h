@@ -3,9 +3,10 @@
 #define HF_LIB_UTIL_LOG_H
 
 /*
- * Log lines to standard error with a syslog level prefix ("<3>"), which the journal understands.
- * On a terminal the prefix is left out. A failure is logged once, by the layer that decides what
- * to do about it; pure code never logs.
+ * Writes log lines to standard error with a syslog level prefix ("<3>"), which the journal
+ * understands. On a terminal the prefix is left out. By convention, a failure is logged once, by
+ * the layer that decides how to handle it. Code without I/O, such as the core state machine, never
+ * logs.
  */
 
 #include <stdarg.h>
@@ -25,7 +26,10 @@ enum log_level {
  */
 void log_set_level(enum log_level level);
 
-/* Name of the program, printed before each line on a terminal. `name` must stay valid. */
+/*
+ * Sets the program name that is printed before each log line on a terminal. `name` is not copied
+ * and must stay valid.
+ */
 void log_set_name(const char *name);
 
 /*

@@ -2,7 +2,10 @@
 #ifndef HF_LIB_UTIL_MAC_LIST_H
 #define HF_LIB_UTIL_MAC_LIST_H
 
-/* The Ethernet addresses with which a node answers for floating IPs. */
+/*
+ * A list of the MAC addresses from which a node answers ARP and neighbour discovery requests for
+ * floating IPs.
+ */
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -12,7 +15,7 @@
 #define MAC_LIST_BYTES 6
 
 struct mac_list {
-	uint8_t n; /* 0: unknown */
+	uint8_t n; /* The number of addresses, or 0 if they are not known. */
 	uint8_t mac[MAC_LIST_MAX][MAC_LIST_BYTES];
 };
 

@@ -2,7 +2,7 @@
 #ifndef HF_LIB_UTIL_MASK_H
 #define HF_LIB_UTIL_MASK_H
 
-/* A set of nodes: bit i is the node with id i. Pure. */
+/* A set of nodes as a bit mask, in which bit i stands for the node with ID i. */
 
 #include <stdbool.h>
 #include <stdint.h>

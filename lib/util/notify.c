@@ -86,8 +86,8 @@ void notify_service_manager(struct notify *notify, const char *format, ...)
 	if (n < 0 || (size_t)n >= sizeof text)
 		return;
 	/*
-	 * A lost message is harmless: the next one supersedes it, and watchdog pings are sent often
-	 * enough.
+	 * Ignore a failure: the next status message replaces a lost one, and systemd's watchdog is
+	 * pinged often enough to tolerate a loss.
 	 */
 	if (send(notify->manager, text, (size_t)n, MSG_NOSIGNAL | MSG_DONTWAIT) < 0)
 		return;
@@ -103,7 +103,10 @@ void notify_service_manager_fd(struct notify *notify, const char *text, int fd)
 		log_warning("cannot pass a descriptor to systemd: %s", strerror(-r));
 }
 
-/* The journal's native format: NAME=value for one line, else NAME, a length and the bytes. */
+/*
+ * Appends one field in the journal's native protocol. A single-line value is written as NAME=value.
+ * A value with a newline is written as the name, a newline, a 64-bit length and the value.
+ */
 static void encode_journal_field(struct codec *w, const struct notify_field *field)
 {
 	size_t n = strlen(field->value);

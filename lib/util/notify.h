@@ -16,8 +16,8 @@
 struct notify;
 
 /*
- * Connects to $NOTIFY_SOCKET and the journal; messages for a missing one are discarded. Returns 0
- * or -ENOMEM. Free the result with notify_free().
+ * Connects to the service manager ($NOTIFY_SOCKET) and to the journal. If either is not available,
+ * messages to it are discarded. Returns 0 or -ENOMEM. Free the result with notify_free().
  */
 _must_check_ int notify_new(struct notify **ret);
 struct notify *notify_free(struct notify *notify);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Parsing of numbers and durations from users. */
+/* Parses and formats the numbers, durations, sizes and names that users enter. */
 #include "lib/util/parse.h"
 
 #include <errno.h>
@@ -28,7 +28,7 @@ static bool is_digit(char c)
 	return c >= '0' && c <= '9';
 }
 
-/* Reads digits at *s, advancing it. */
+/* Parses the decimal number at *s, and advances *s past it. Returns 0, -EINVAL or -ERANGE. */
 static int read_digits(const char **s, uint64_t *ret_value)
 {
 	uint64_t v = 0;
@@ -135,7 +135,8 @@ char *format_time_span(char buf[DURATION_STRLEN], uint64_t us)
 {
 	static const struct {
 		/*
-		 * The unit in microseconds, and the limit, in tenths of it, below which it is used.
+		 * `us` is the length of the time unit in microseconds. The unit is used for
+		 * durations of less than `tenths` tenths of it.
 		 */
 		uint64_t us, tenths;
 		const char *name;

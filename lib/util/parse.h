@@ -2,7 +2,7 @@
 #ifndef HF_LIB_UTIL_PARSE_H
 #define HF_LIB_UTIL_PARSE_H
 
-/* Parsing of numbers and durations from users. Pure. */
+/* Parses and formats the numbers, durations, sizes and names that users enter. */
 
 #include "lib/util/cleanup.h"
 
@@ -16,13 +16,17 @@
 _must_check_ int parse_u64(const char *s, uint64_t min, uint64_t max, uint64_t *ret_value);
 
 /*
- * Duration with a mandatory unit: us, ms, s, m, h or d ("500ms", "2 s", "1.5s"); a bare 0 is
- * accepted. At most 3 decimals. -EINVAL (no number or unknown unit), -ERANGE (over 365 days).
+ * Parses a duration with a unit (us, ms, s, m, h or d) and at most three decimals, such as "500ms",
+ * "2 s" or "1.5s". Only 0 may omit the unit. Returns 0, -EINVAL if the number is missing or the
+ * unit is unknown, or -ERANGE if the duration exceeds 365 days.
  */
 _must_check_ int parse_duration_us(const char *s, uint64_t *ret_us);
 
 #define DURATION_STRLEN 32
-/* Shortest exact text that parse_duration_us() reads back as the same value. Returns `buf`. */
+/*
+ * Formats a duration as the shortest text that parse_duration_us() reads back as exactly the same
+ * value. Returns `buf`.
+ */
 char *format_duration(char buf[DURATION_STRLEN], uint64_t us);
 /*
  * Formats a rounded duration for display: "300 ms", "1.5 s", "5 min", "2 h", "3 days". Returns
@@ -37,12 +41,15 @@ char *format_time_span(char buf[DURATION_STRLEN], uint64_t us);
 _must_check_ int parse_size(const char *s, uint64_t *ret_bytes);
 
 #define SIZE_STRLEN 32
-/* Shortest exact text that parse_size() reads back as the same value (whole MiB). Returns `buf`. */
+/*
+ * Formats a size, which must be a whole number of MiB, as the shortest text that parse_size() reads
+ * back as exactly the same value. Returns `buf`.
+ */
 char *format_size(char buf[SIZE_STRLEN], uint64_t bytes);
 
 /*
- * A name for a node, group, resource or monitor: 1..31 of A-Z a-z 0-9 _ - . and not starting
- * with '-' or '.'. Returns 0 or -EINVAL.
+ * Validates the name of a node, group, resource or monitor. It must have 1 to 31 characters, each a
+ * letter, a digit, '_', '-' or '.', and must not start with '-' or '.'. Returns 0 or -EINVAL.
  */
 _must_check_ int parse_object_name(const char *s);
 

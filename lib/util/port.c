@@ -37,7 +37,10 @@ static void parse_proc_address(const char *text, struct socket_entry *entry)
 	entry->port = colon ? strtoul(colon + 1, NULL, 16) : 0;
 }
 
-/* Modifies `line`. The header line contains no numbers, so it yields port 0. */
+/*
+ * Parses one line of /proc/net/udp or a similar file, modifying `line` in the process. The file's
+ * header line yields port 0.
+ */
 static struct socket_entry parse_socket_entry(char *line)
 {
 	enum { LOCAL = 1, STATE = 3, UID = 7, INODE = 9 };

@@ -13,7 +13,8 @@
 
 struct port_holder {
 	uid_t uid;
-	pid_t pid;     /* 0 if unknown; finding it requires full root privileges. */
+	/* The PID of the process, or 0 if unknown. Finding it requires full root privileges. */
+	pid_t pid;
 	char name[16]; /* Process name, or "" if unknown. */
 };
 
@@ -23,7 +24,10 @@ struct port_holder {
  */
 _must_check_ int port_find_holder(bool tcp, const struct sockaddr_storage *address,
 				  struct port_holder *ret);
-/* port_describe_holder() produces text such as "process 4711 (nc) of user bob". */
+/*
+ * The size of the buffer for port_describe_holder(), which produces text such as "process 4711 (nc)
+ * of user bob".
+ */
 #define PORT_TEXT_SIZE 96
 void port_describe_holder(const struct port_holder *holder, char ret[PORT_TEXT_SIZE]);
 

@@ -81,7 +81,10 @@ pid_t program_find_file_holder(program_match_fn *match, const void *userdata,
 		return 0;
 	(void)snprintf(path, sizeof path, "/proc/%d/comm", (int)pid);
 	(void)file_read_line(path, ret, PROGRAM_NAME_SIZE);
-	/* The name is untrusted: the owner of the process can set it. */
+	/*
+	 * Replace unprintable characters, because the owner of a process can set its name to
+	 * anything.
+	 */
 	for (char *s = ret; *s; s++)
 		if (*s < ' ' || *s > '~')
 			*s = '?';

@@ -10,8 +10,8 @@
 #include <stdbool.h>
 
 /*
- * Finds one of our executables: next to the running one in a build tree, otherwise where `make
- * install` puts it. Returns 0, -ENOENT, -EACCES if this user may not reach or execute it, or
+ * Finds one of Holdfast's executables: next to the running one in a build tree, and otherwise where
+ * `make install` puts it. Returns 0, -ENOENT, -EACCES if this user may not reach or execute it, or
  * another -errno.
  */
 _must_check_ int program_find_executable(const char *name, char ret[PATH_MAX]);
@@ -26,8 +26,8 @@ _must_check_ int program_run_and_wait(char *const argv[], int in, int out, int e
 
 enum { PROGRAM_REASON_SIZE = PATH_MAX + 100 };
 /*
- * Describes an error of these functions. For EACCES the text names the directory that this user may
- * not enter. Returns `ret`.
+ * Describes an error returned by program_find_executable() or program_run_and_wait(). For EACCES,
+ * the text names the directory that this user may not enter. Returns `ret`.
  */
 const char *program_strerror(int error, char ret[PROGRAM_REASON_SIZE]);
 

@@ -30,7 +30,10 @@ const char *program_strerror(int error, char ret[PROGRAM_REASON_SIZE])
 	return ret;
 }
 
-/* Returns 0 or a positive error number, like the posix_spawn functions. */
+/*
+ * Adds posix_spawn() file actions that redirect standard input, output and error, and close all
+ * other descriptors. Returns 0 or a positive error number, like the posix_spawn functions.
+ */
 static int set_spawn_stdio(posix_spawn_file_actions_t *files, int in, int out, int error)
 {
 	int r = posix_spawn_file_actions_adddup2(files, in, STDIN_FILENO);

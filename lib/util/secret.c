@@ -18,8 +18,9 @@
 void secret_harden_process(void)
 {
 	/*
-	 * A limit of 1, unlike 0, also suppresses dumps to a pipe (core_pattern "|"). Children
-	 * inherit the limit, whereas PR_SET_DUMPABLE is reset by execve().
+	 * Use a core size limit of 1, which, unlike 0, also suppresses core dumps to a pipe (a
+	 * core_pattern that starts with "|"). The limit is needed because children inherit it,
+	 * whereas execve() resets PR_SET_DUMPABLE.
 	 */
 	struct rlimit none = {1, 1};
 
@@ -85,8 +86,8 @@ static int check_component_perms(const char *path, const struct stat *st, bool l
 }
 
 /*
- * Checks the path and each parent directory as spelled. Symbolic links are followed; each link is
- * itself in one of the checked directories.
+ * Checks the owner and mode of `path` and of each parent directory that its text names. Symbolic
+ * links are followed. That is safe because each link is itself in one of the checked directories.
  */
 static int check_ancestor_perms(const char *path, enum path_kind kind,
 				char errmsg[SECRET_ERRMSG_SIZE])

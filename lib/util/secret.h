@@ -29,10 +29,11 @@ _must_check_ int secret_arena_open(struct secret_arena *arena, size_t size);
 void secret_arena_close(struct secret_arena *arena);
 
 /*
- * Verifies that only root can modify `path`: the file and all parent directories must belong to
- * root and not be writable by others. With `secret`, the file must not be readable by others
- * either. Returns 0 and the resolved path. Otherwise returns -EINVAL, or the -errno of a failed
- * lookup, and a message that includes the command to fix the problem.
+ * secret_check_path_perms() verifies that only root can modify `path`: the file and all its parent
+ * directories must belong to root and must not be writable by others. If `secret` is set, the file
+ * must not be readable by others either. On success, it returns 0 and stores the resolved path.
+ * Otherwise it returns -EINVAL, or the -errno of a failed lookup, with a message that includes the
+ * command to fix the problem.
  */
 #define SECRET_ERRMSG_SIZE 640
 _must_check_ int secret_check_path_perms(const char *path, bool secret, char ret_path[PATH_MAX],
@@ -42,10 +43,11 @@ _must_check_ int secret_check_path_perms(const char *path, bool secret, char ret
 _must_check_ int secret_check_dir_perms(const char *path, char errmsg[SECRET_ERRMSG_SIZE]);
 
 /*
- * Reads the first line of a file that only root can read and modify. `value` retains no other part
- * of the file and is wiped on failure. Fails like secret_check_path_perms().
+ * secret_read_file() reads the first line of a file that only root can read and modify. Nothing
+ * else from the file remains in `value`, which is wiped on failure. The errors are those of
+ * secret_check_path_perms().
  */
-#define SECRET_SIZE 514 /* 512 bytes, a newline and a NUL. */
+#define SECRET_SIZE 514 /* Room for a secret of 512 bytes, a newline and a NUL. */
 _must_check_ int secret_read_file(const char *path, char value[SECRET_SIZE],
 				  char errmsg[SECRET_ERRMSG_SIZE]);
 

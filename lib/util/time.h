@@ -31,13 +31,13 @@ static inline bool ha_time_reached(ha_time t, ha_time now)
 	return t.us <= now.us;
 }
 
-/* Saturates at HA_TIME_NEVER. */
+/* Returns the time `us` microseconds after `t`, or HA_TIME_NEVER if the sum would overflow. */
 static inline ha_time ha_time_add(ha_time t, uint64_t us)
 {
 	return us > UINT64_MAX - t.us ? HA_TIME_NEVER : (ha_time){t.us + us};
 }
 
-/* `later - earlier` in microseconds; 0 if `later` is the earlier one. */
+/* Returns `later - earlier` in microseconds, or 0 if the result would be negative. */
 static inline uint64_t ha_time_since(ha_time later, ha_time earlier)
 {
 	return later.us > earlier.us ? later.us - earlier.us : 0;

@@ -2,7 +2,7 @@
 #ifndef HF_LIB_UTIL_UTF8_H
 #define HF_LIB_UTIL_UTF8_H
 
-/* Validation and sanitizing of untrusted UTF-8 text for display or JSON. Pure. */
+/* Validates and sanitizes untrusted UTF-8 text before it is displayed or put into JSON. */
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Access to a watchdog device, used by the agent itself and by the "userspace" monitor. */
+/* Access to a watchdog device, used by the daemon itself and by monitors of type "userspace". */
 #include "lib/util/watchdog.h"
 
 #include "lib/util/file.h"
@@ -15,7 +15,10 @@
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
 
-/* The first watchdog also has this legacy device number, from when Linux supported only one. */
+/*
+ * The device number of /dev/watchdog. It is an alias of the first watchdog, and dates from when
+ * Linux supported only one.
+ */
 #define LEGACY_MAJOR	10
 #define LEGACY_MINOR	130
 #define WATCHDOG0_SYSFS "/sys/class/watchdog/watchdog0"
@@ -74,7 +77,10 @@ static bool read_sysfs_flag(const struct watchdog *w, const char *name)
 	return fd >= 0 && read(fd, &c, 1) == 1 && c == '1';
 }
 
-/* WDIOC_GETSUPPORT fails on any file that is not a watchdog. */
+/*
+ * Reads the name and capabilities of the watchdog driver. Returns -ENOTTY if the file is not a
+ * watchdog, in which case WDIOC_GETSUPPORT fails.
+ */
 static int read_device_info(struct watchdog *w)
 {
 	struct watchdog_info info = {0};
@@ -193,8 +199,8 @@ int watchdog_time_left(const struct watchdog *watchdog)
 }
 
 /*
- * Another process may keep the device open, so disable it explicitly in addition to the magic
- * close.
+ * Stops the watchdog and closes it. The magic close character alone is not enough, because another
+ * process may keep the device open, so the watchdog is also disabled explicitly.
  */
 void watchdog_close(struct watchdog *watchdog)
 {
@@ -211,11 +217,19 @@ void watchdog_close(struct watchdog *watchdog)
 
 struct holder_query {
 	const char *path;
-	bool device;	 /* If false, only the path is compared. */
-	dev_t number[2]; /* The first watchdog has two device numbers. */
+	/* Whether `number` is valid. If not, open files are matched by their path only. */
+	bool device;
+	/*
+	 * The device numbers to match. The two differ only for the first watchdog, which has an
+	 * alias.
+	 */
+	dev_t number[2];
 };
 
-/* sysfs shows the number as "MAJOR:MINOR". */
+/*
+ * Returns the device number of /dev/watchdog0, which sysfs shows as "MAJOR:MINOR", or 0 if it is
+ * unknown.
+ */
 static dev_t read_watchdog0_devno(void)
 {
 	char line[32] = "", *end;
@@ -240,7 +254,10 @@ static struct holder_query make_holder_query(const char *path)
 	return (struct holder_query){path, true, {st.st_rdev, st.st_rdev}};
 }
 
-/* Only files in /dev are examined, because stat() on a file of a dead server would hang. */
+/*
+ * Returns whether an entry in /proc/PID/fd refers to the watchdog device. Only files in /dev are
+ * examined, because stat() would hang on a network file system whose server is down.
+ */
 static bool is_link_to_watchdog(const char *target, int dir_fd, const char *name,
 				const void *userdata)
 {

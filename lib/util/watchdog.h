@@ -2,7 +2,7 @@
 #ifndef HF_LIB_UTIL_WATCHDOG_H
 #define HF_LIB_UTIL_WATCHDOG_H
 
-/* Access to a watchdog device, used by the agent itself and by the "userspace" monitor. */
+/* Access to a watchdog device, used by the daemon itself and by monitors of type "userspace". */
 
 #include "lib/util/cleanup.h"
 
@@ -10,7 +10,8 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-#define WATCHDOG_IDENTITY_SIZE 33 /* For the name that the driver reports. */
+/* The buffer size for the name that the watchdog driver reports. */
+#define WATCHDOG_IDENTITY_SIZE 33
 #define WATCHDOG_ERRMSG_SIZE   96
 
 /* The system calls, as a table so that tests can substitute a fake device. */
@@ -36,11 +37,14 @@ struct watchdog {
 };
 
 /*
- * watchdog_open() opens the device, which starts it, then sets its timeout and reads it back. A
+ * The timeout to request from a watchdog, and the range of acceptable timeouts, in seconds. A
+ * `max_s` of 0 means no upper limit.
+ *
+ * watchdog_open() opens the device, which starts it, then sets the timeout and reads it back. A
  * timeout that is already correct is not set again, because setting it feeds the watchdog. The
- * device is closed again if its timeout is below `min_s` (it would reset the node between two
- * successful checks) or above `max_s` (0: no limit). Returns -EBUSY if another process has it open,
- * or another -errno, with a message in `error`.
+ * device is closed again if its effective timeout is above `max_s`, or below `min_s`, in which case
+ * it could reset the node between two successful checks. On failure, the function returns -EBUSY if
+ * another process has the device open, or another -errno, with a message in `error`.
  */
 struct watchdog_times {
 	unsigned int timeout_s, min_s, max_s;
@@ -49,8 +53,8 @@ _must_check_ int watchdog_open(const struct watchdog_io *io, const char *path,
 			       struct watchdog_times times, struct watchdog *ret,
 			       char error[WATCHDOG_ERRMSG_SIZE]);
 /*
- * Adopts an open, running watchdog without changing it. Returns -ENOTTY if `fd` is not a watchdog,
- * and leaves `fd` open.
+ * Takes over the descriptor of a watchdog that is already running, without changing its settings.
+ * If `fd` is not a watchdog, returns -ENOTTY and leaves `fd` open.
  */
 _must_check_ int watchdog_adopt(const struct watchdog_io *io, int fd, struct watchdog *ret);
 /* Sets the timeout unless it is the one last requested. Returns 0 or -errno. */

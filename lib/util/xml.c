@@ -11,7 +11,8 @@
 
 #define DEPTH_MAX 32
 
-#if XML_MAJOR_VERSION == 2 && XML_MINOR_VERSION < 9 /* Expat 2.9 deprecates the old name. */
+/* Expat 2.9 deprecates XML_GetCurrentLineNumber(); older versions lack its replacement. */
+#if XML_MAJOR_VERSION == 2 && XML_MINOR_VERSION < 9
 #define XML_GetCurrentLineNumber64 XML_GetCurrentLineNumber
 #endif
 

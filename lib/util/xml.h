@@ -2,7 +2,7 @@
 #ifndef HF_LIB_UTIL_XML_H
 #define HF_LIB_UTIL_XML_H
 
-/* A small event-based XML reader on top of libexpat. Pure. */
+/* A small event-based XML reader on top of libexpat. It performs no I/O. */
 
 #include "lib/util/cleanup.h"
 
@@ -22,7 +22,7 @@ struct xml {
 	char *errmsg;	      /* Buffer of `errmsg_size` bytes for the error message. */
 	size_t errmsg_size;
 	unsigned int line; /* The line at which the error occurred. */
-	/* private */
+	/* The remaining fields are private to the parser. */
 	const char *root;
 	void *parser;
 	unsigned int depth;

@@ -71,7 +71,9 @@ enum varlink_access varlink_access_for_user(const struct varlink_groups *groups,
 	return (enum varlink_access)access;
 }
 
-/* The supplementary groups a client had when it connected. */
+/*
+ * Reads the supplementary groups that the client had when it connected. The caller frees *ret_gids.
+ */
 static int read_peer_groups(int fd, gid_t **ret_gids, size_t *ret_n)
 {
 	socklen_t bytes = GROUPS_INITIAL * sizeof(gid_t);
@@ -85,7 +87,8 @@ static int read_peer_groups(int fd, gid_t **ret_gids, size_t *ret_n)
 		gids = more;
 		if (getsockopt(fd, SOL_SOCKET, SO_PEERGROUPS, gids, &bytes) >= 0)
 			break;
-		if (errno == ENODATA) { /* a client without credentials has no groups either */
+		/* The socket has no peer credentials, so the client has no groups. */
+		if (errno == ENODATA) {
 			bytes = 0;
 			break;
 		}

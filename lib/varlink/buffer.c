@@ -19,7 +19,7 @@ static int reserve_space(struct varlink_buffer *b, size_t n)
 	if (b->size - b->end >= n)
 		return 0;
 	while (size < count + n)
-		size *= 2; /* callers bound count + n far below an overflow */
+		size *= 2; /* This cannot overflow, because the callers keep count + n small. */
 	if (b->start > 0 && count > 0)
 		memmove(b->data, b->data + b->start, count);
 	b->start = 0;

@@ -10,18 +10,25 @@
 #include <sys/socket.h>
 #include <sys/time.h>
 
-/* A running agent accepts at once, unless its backlog is full. */
+/*
+ * The timeout for connecting to the socket. A running daemon accepts at once, unless its backlog is
+ * full.
+ */
 #define CONNECT_TIMEOUT_S 5
 #define SEND_TIMEOUT_US	  10000000ULL
-/* The proxy times out earlier and reports the reason. */
+/*
+ * How long to wait for the proxy to connect to another node. This is only a fallback: the proxy has
+ * a shorter timeout of its own and then reports the reason.
+ */
 #define HOST_TIMEOUT_US		 120000000ULL
 #define STATUS_SOCKET_TIMEOUT_US 500000ULL
 #define REPLY_MAX		 (VARLINK_QUEUE_MAX + 4096)
 
 struct varlink_client {
 	int fd;
-	int broken; /* -errno that ended the connection */
-	bool more;  /* replies of a call with "more" are still to come */
+	int broken; /* The -errno that ended the connection, or 0 while it is usable. */
+	/* The current call was made with the "more" flag, and further replies are still to come. */
+	bool more;
 	struct varlink_buffer in;
 	size_t scanned;
 	char *error;
@@ -73,7 +80,10 @@ static ha_time deadline_after(uint64_t timeout_us)
 	return ha_time_add(clock_boottime(), timeout_us);
 }
 
-/* Returns 0 when the descriptor is ready, or -ETIMEDOUT. */
+/*
+ * Waits until the descriptor is ready for `events`. Returns 0, or -ETIMEDOUT if the deadline passes
+ * first.
+ */
 static int wait_fd_ready(int fd, short events, ha_time deadline)
 {
 	struct pollfd p = {.fd = fd, .events = events};
@@ -96,8 +106,9 @@ static int wait_fd_ready(int fd, short events, ha_time deadline)
 }
 
 /*
- * EPIPE is not an error here: the agent may have sent an error reply before closing, and the reader
- * will see either that reply or the end of the stream.
+ * Sends all `n` bytes, and returns 0 or -errno. EPIPE is not treated as an error, because the
+ * daemon may have sent an error reply before closing the connection. The next read returns either
+ * that reply or the end of the stream.
  */
 static int send_all(struct varlink_client *client, const char *data, size_t n)
 {
@@ -210,7 +221,10 @@ static int save_error_reply(struct varlink_client *client, const char *name, jso
 	return -EREMOTEIO;
 }
 
-/* Returns 1 if more replies follow, 0 for the last reply, or -errno. */
+/*
+ * Receives one reply and stores its parameters in *ret. Returns 1 if more replies follow, 0 if this
+ * is the last one, or -errno.
+ */
 static int receive_reply(struct varlink_client *client, ha_time deadline, json_t **ret)
 {
 	_cleanup_json_ json_t *message = NULL;
@@ -225,7 +239,8 @@ static int receive_reply(struct varlink_client *client, ha_time deadline, json_t
 		return r;
 	if (r < 0) {
 		/*
-		 * After a timeout, a late reply would be mistaken for the reply to the next call.
+		 * Mark the connection as unusable. After a timeout, a late reply would otherwise be
+		 * mistaken for the reply to the next call.
 		 */
 		client->broken = r;
 		return r;
@@ -272,7 +287,11 @@ static int receive_line(struct varlink_client *client, ha_time deadline, char *l
 	return 0;
 }
 
-/* Returns -EREMOTEIO or -ENXIO, with a message in `error`, if the proxy cannot reach the node. */
+/*
+ * Reads the line in which the proxy reports whether it has connected to the other node. Returns 0
+ * if it has. Otherwise returns -ENXIO for an unknown node or -EREMOTEIO for an unreachable one,
+ * with a message in `error`.
+ */
 static int receive_proxy_result(struct varlink_client *client, ha_time deadline,
 				char error[VARLINK_HOST_ERROR_SIZE])
 {
@@ -399,7 +418,8 @@ int varlink_client_call(struct varlink_client *client, const char *method, json_
 	r = receive_reply(client, deadline_after(timeout_us), &reply);
 	if (r < 0)
 		return r;
-	if (r > 0) { /* more replies than were asked for */
+	/* The server announces further replies, although the call did not ask for more than one. */
+	if (r > 0) {
 		json_decref(reply);
 		client->broken = -EBADMSG;
 		return -EBADMSG;
@@ -409,8 +429,9 @@ int varlink_client_call(struct varlink_client *client, const char *method, json_
 }
 
 /*
- * If other users can write to the directory, any of them could have created the status socket.
- * Check that its peer is the owner of the agent's socket.
+ * Returns whether the process at the other end of `fd` runs as the user who owns the daemon's
+ * socket `path`. This guards against a fake status socket, which any user who can write to the
+ * directory could have created.
  */
 static bool is_peer_socket_owner(int fd, const char *path)
 {

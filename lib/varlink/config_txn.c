@@ -17,10 +17,13 @@
 #include <sys/random.h>
 
 #define CALL_TIMEOUT_US (5 * USEC_PER_SEC)
-/* JSON-encoded size of the text in one message. */
+/*
+ * The maximum size, after JSON encoding, of the part of the configuration text that one message
+ * carries.
+ */
 #define CHUNK_BYTES	   (VARLINK_MESSAGE_MAX - 4096)
 #define PREPARE_TIMEOUT_US 40000000ULL
-/* How long to wait for a required node to accept connections. */
+/* How long to keep trying to connect to a node that must take part in the transaction. */
 #define CONNECT_RETRY_US    (10 * USEC_PER_SEC)
 #define CONNECT_INTERVAL_MS 100
 #define GROUP_TIMEOUT_US    (300 * USEC_PER_SEC)
@@ -66,8 +69,9 @@ static void format_call_error(struct txn_participant *node, const char *method, 
 }
 
 /*
- * Returns 0 and stores the reply if `ret` is not NULL, or returns -errno with a message in
- * node->error. Takes ownership of `parameters`.
+ * Calls a method on one node of the transaction. Returns 0 and, unless `ret` is NULL, stores the
+ * reply in *ret. On failure, returns -errno with a message in node->error. Takes ownership of
+ * `parameters`.
  */
 static int call_participant(struct txn_participant *node, const char *method, json_t *parameters,
 			    uint64_t timeout_us, json_t **ret)
@@ -128,8 +132,9 @@ static bool is_permanent_error(const struct varlink_client *client, int r)
 }
 
 /*
- * Calls the first node on a new connection, because the existing one may hold the reservation or
- * may have closed when the agent restarted.
+ * Calls a method on the node through which the client entered the cluster. It uses a new
+ * connection, because the existing one may hold the transaction's reservation, or may have been
+ * closed by a restart of the daemon.
  */
 static int call_entry_node(struct transaction *t, const char *method, json_t *parameters,
 			   uint64_t timeout_us, json_t **ret)
@@ -149,7 +154,9 @@ static int call_entry_node(struct transaction *t, const char *method, json_t *pa
 
 /* ---- Parallel calls to all nodes ---- */
 
-/* Runs in a thread, so it may modify only its own participant. */
+/*
+ * A function that is run for each node in a thread of its own. It may therefore modify only `node`.
+ */
 typedef void participant_fn(const struct transaction *t, struct txn_participant *node);
 
 struct participant_task {
@@ -168,12 +175,18 @@ static void *run_participant_task(void *userdata)
 	return NULL;
 }
 
-/* Uses one thread per node, since most of the time is spent waiting for replies. */
+/*
+ * Runs `fn` for all nodes in parallel, with one thread per node, because most of the time is spent
+ * waiting for replies.
+ */
 static void for_each_node_parallel(struct transaction *t, participant_fn *fn)
 {
 	struct participant_task tasks[CONFIG_TXN_NODES_MAX];
 
-	/* The threads allocate little, so more arenas would only waste memory. */
+	/*
+	 * Use a single malloc arena. The threads allocate little, so an arena for each would only
+	 * waste memory.
+	 */
 	(void)mallopt(M_ARENA_MAX, 1);
 	for (size_t i = 0; i < t->n; i++) {
 		struct participant_task *e = &tasks[i];
@@ -189,10 +202,11 @@ static void for_each_node_parallel(struct transaction *t, participant_fn *fn)
 }
 
 /*
- * A node from which the first node receives heartbeats must be reached; otherwise it would miss the
- * change.
+ * Returns whether the transaction must reach this node. That is the case for the node that the
+ * client contacted and for every node from which that one receives heartbeats, because such a node
+ * is running and would otherwise miss the change.
  */
-static bool is_node_required(const json_t *server)
+static bool must_node_take_part_in_txn(const json_t *server)
 {
 	static const char *const states[] = {"member", "stalled", "heard", "isolated",
 					     "quarantined"};
@@ -204,8 +218,9 @@ static bool is_node_required(const json_t *server)
 }
 
 /*
- * Retries because a newly started agent sends heartbeats shortly before it accepts commands from
- * other nodes.
+ * Connects to a node and fetches its configuration state. For a node that must take part, failed
+ * connections are retried for a while, because a newly started daemon sends heartbeats shortly
+ * before it accepts commands from other nodes.
  */
 static void connect_with_retry(const struct transaction *t, struct txn_participant *node)
 {
@@ -233,7 +248,7 @@ static void connect_all_nodes(struct transaction *t)
 		(void)snprintf(node->name, sizeof node->name, "%s",
 			       field_get_string(server, "name"));
 		node->self = field_get_bool(server, "self");
-		node->in_cluster = is_node_required(server);
+		node->in_cluster = must_node_take_part_in_txn(server);
 	}
 	for_each_node_parallel(t, connect_with_retry);
 }
@@ -296,7 +311,10 @@ static void prepare_node(const struct transaction *t, struct txn_participant *no
 					 PREPARE_TIMEOUT_US, &node->prepared);
 }
 
-/* Appends the strings that `into` does not contain yet. */
+/*
+ * Appends to the JSON array `into` each string of the array field `name` of `from`, unless `into`
+ * already contains it.
+ */
 static void merge_string_array(json_t *into, const json_t *from, const char *name)
 {
 	json_t *text;
@@ -306,7 +324,10 @@ static void merge_string_array(json_t *into, const json_t *from, const char *nam
 			(void)json_array_append(into, text);
 }
 
-/* A problem reported by several nodes is recorded only once. */
+/*
+ * Records an error or warning that a node has found in the new configuration. A problem that
+ * several nodes report is recorded only once.
+ */
 static void add_validation_problem(struct transaction *t, const struct txn_participant *node,
 				   const json_t *problem)
 {
@@ -335,7 +356,8 @@ static bool collect_prepare_result(struct transaction *t, struct txn_participant
 	const json_t *problem;
 
 	if (!node->client && !node->in_cluster)
-		return true; /* An absent node catches up when it returns. */
+		/* A node that is down fetches the new configuration when it rejoins. */
+		return true;
 	node->failed = !node->prepared;
 	if (node->failed) {
 		t->permanent_error |= is_permanent_error(node->client, node->result);
@@ -355,7 +377,7 @@ static bool collect_prepare_result(struct transaction *t, struct txn_participant
 	return true;
 }
 
-static void find_running_groups(struct transaction *t)
+static void find_affected_running_groups(struct transaction *t)
 {
 	json_t *name;
 
@@ -370,8 +392,8 @@ static void find_running_groups(struct transaction *t)
 }
 
 /*
- * The first reachable node serializes concurrent transactions: if it rejects the reservation, no
- * other node is contacted (C1).
+ * Reserves the first reachable node for this transaction, before any other node. This serializes
+ * concurrent transactions: one that fails to get this reservation reserves no other node (rule C1).
  */
 static int reserve_first_node(struct transaction *t)
 {
@@ -385,7 +407,11 @@ static int reserve_first_node(struct transaction *t)
 	t->permanent_error = is_permanent_error(first->client, first->result);
 	if (first->result == -EREMOTEIO && strcmp(varlink_client_error(first->client),
 						  VARLINK_INTERFACE "PermissionDenied") == 0) {
-		t->client = TAKE_PTR(first->client); /* Permissions are the same on all nodes. */
+		/*
+		 * Hand the connection with the permission error to the caller. No other node is
+		 * tried, because permissions are the same on all nodes.
+		 */
+		t->client = TAKE_PTR(first->client);
 		return set_txn_error(t, -EREMOTEIO, NULL, "%s", first->error);
 	}
 	first->failed = true;
@@ -412,7 +438,7 @@ int config_txn_prepare(struct transaction *t)
 	for_each_node_parallel(t, prepare_node);
 	for (size_t i = 0; i < t->n; i++)
 		ok = collect_prepare_result(t, &t->nodes[i]) && ok;
-	find_running_groups(t);
+	find_affected_running_groups(t);
 	t->error_id = "NotPrepared";
 	return ok ? 0 : -EINVAL;
 }
@@ -469,10 +495,12 @@ static bool is_rejected_with(const struct transaction *t, int r, const char *ans
 }
 
 /*
- * All nodes have told us that they are ready, but the coordinator learns this from heartbeats,
- * which can be lost. Retry on "not-ready".
+ * Calls a method, and repeats the call for up to 5 s while the answer is "not-ready". That answer
+ * is possible even after all nodes have told the client that they are prepared, because the
+ * coordinator learns this from heartbeats, which can be lost.
  */
-static int call_until_ready(struct transaction *t, const char *method, json_t *parameters)
+static int call_retrying_while_not_ready(struct transaction *t, const char *method,
+					 json_t *parameters)
 {
 	ha_time end = ha_time_add(clock_boottime(), 5 * USEC_PER_SEC);
 	_cleanup_json_ json_t *owned = parameters;
@@ -487,8 +515,9 @@ static int call_until_ready(struct transaction *t, const char *method, json_t *p
 }
 
 /*
- * A failed stop counts as finished once no other resource of the group is stopping. A clone must
- * also stop on the other nodes.
+ * Returns whether the cluster status shows that the group has not finished stopping. A stop that
+ * has failed counts as finished once no other resource of the group is still stopping. A clone
+ * counts as stopped only when its instances on the other nodes have stopped too.
  */
 static bool is_group_stopping(const json_t *status, const char *name)
 {
@@ -535,8 +564,12 @@ static int stop_affected_groups(struct transaction *t)
 					   "online");
 
 		if (online)
-			r = call_until_ready(t, "GroupPause", json_pack("{s:s}", "group", name));
-		/* A stop that was requested earlier may be hanging, so wait less for it. */
+			r = call_retrying_while_not_ready(t, "GroupPause",
+							  json_pack("{s:s}", "group", name));
+		/*
+		 * If the group was already told to stop before this transaction, that stop may be
+		 * hanging, so use a shorter timeout.
+		 */
 		if (r >= 0)
 			r = wait_for_group_stop(t, name, online ? GROUP_TIMEOUT_US : HANGING_US);
 	}
@@ -550,7 +583,8 @@ static int stop_affected_groups(struct transaction *t)
 
 /* ---- applying ---- */
 
-static bool must_apply_config(const struct transaction *t, const struct txn_participant *node)
+static bool is_node_expected_to_apply(const struct transaction *t,
+				      const struct txn_participant *node)
 {
 	return node->prepared && (t->restarted || node->in_cluster);
 }
@@ -559,10 +593,10 @@ static void poll_config_applied(const struct transaction *t, struct txn_particip
 {
 	int r;
 
-	if (node->applied || !must_apply_config(t, node))
+	if (node->applied || !is_node_expected_to_apply(t, node))
 		return;
 	r = t->restarted ? -ENOTCONN : fetch_config_state(node);
-	/* The agent may have restarted with the new configuration. */
+	/* Reconnect, because the daemon may have restarted with the new configuration. */
 	if (r < 0 && connect_participant(t, node) >= 0)
 		r = fetch_config_state(node);
 	node->applied = r >= 0 && field_equals(node->state, "hash", t->hash);
@@ -579,7 +613,7 @@ static int wait_until_all_applied(struct transaction *t)
 		for (size_t i = 0; i < t->n; i++) {
 			const struct txn_participant *node = &t->nodes[i];
 
-			if (must_apply_config(t, node) && !node->applied)
+			if (is_node_expected_to_apply(t, node) && !node->applied)
 				missing = node;
 		}
 		if (!missing)
@@ -591,22 +625,28 @@ static int wait_until_all_applied(struct transaction *t)
 			     missing->error, field_get_string(missing->state, "problem"));
 }
 
-/* Groups that are stopped for the change restart automatically, whatever the outcome (C7). */
-static int commit_online(struct transaction *t)
+/*
+ * Commits the configuration while the cluster is running, after stopping the affected groups. These
+ * groups restart automatically, whether the commit succeeds or not (rule C7).
+ */
+static int commit_to_running_cluster(struct transaction *t)
 {
 	int r = stop_affected_groups(t);
 
 	if (r < 0)
 		return r;
-	r = call_until_ready(
+	r = call_retrying_while_not_ready(
 		t, "ConfigCommit",
 		json_pack("{s:s, s:b}", "hash", t->hash, "leave_running", t->leave_running));
-	/* After a timeout, the nodes may still agree on the commit. */
+	/* Treat a commit that timed out as sent, because it may still take effect. */
 	t->commit_sent = r >= 0 || r == -ETIMEDOUT || is_rejected_with(t, r, "timeout");
 	return r < 0 ? r : wait_until_all_applied(t);
 }
 
-/* Returns a generation higher than any that a node knows. */
+/*
+ * Returns the generation number for the new configuration, which is higher than any that a node has
+ * reported.
+ */
 static json_int_t next_config_generation(const struct transaction *t)
 {
 	json_int_t generation = 0;
@@ -623,10 +663,10 @@ static json_int_t next_config_generation(const struct transaction *t)
 }
 
 /*
- * Installs the configuration while the cluster is stopped. The node that we contacted comes last,
- * because it proxies our connections to the others.
+ * Installs the configuration on each node while the cluster is stopped. The node that the client
+ * contacted comes last, because it proxies the connections to the others.
  */
-static int commit_offline(struct transaction *t)
+static int commit_to_stopped_cluster(struct transaction *t)
 {
 	json_int_t generation = next_config_generation(t);
 	int r = 0;
@@ -641,8 +681,9 @@ static int commit_offline(struct transaction *t)
 				json_pack("{s:s, s:I}", "hash", t->hash, "generation", generation),
 				INSTALL_TIMEOUT_US, NULL);
 			/*
-			 * An agent that has exited is checked afterwards by
-			 * wait_until_all_applied().
+			 * A reset connection is not a failure, because the daemon may have exited
+			 * in order to restart. wait_until_all_applied() checks that node
+			 * afterwards.
 			 */
 			node->failed = node->result < 0 && node->result != -ECONNRESET;
 			if (node->failed)
@@ -655,12 +696,16 @@ static int commit_offline(struct transaction *t)
 
 int config_txn_commit(struct transaction *t)
 {
-	return json_array_size(t->restart) > 0 ? commit_offline(t) : commit_online(t);
+	return json_array_size(t->restart) > 0 ? commit_to_stopped_cluster(t)
+					       : commit_to_running_cluster(t);
 }
 
 /* ---- Cleanup ---- */
 
-/* If the call fails, the node discards the text by itself after a timeout. */
+/*
+ * Tells a node to discard the configuration that it has prepared. Errors are ignored, because the
+ * node also discards it by itself after a timeout.
+ */
 static void discard_prepared_config(const struct transaction *, struct txn_participant *node)
 {
 	if (node->prepared)

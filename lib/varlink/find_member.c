@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Finds a cluster member to talk to. A node outside the cluster knows only its own state and cannot
- * run cluster commands.
+ * Finds a cluster member to which commands can be sent. A node that is not currently a member knows
+ * only its own state and cannot run cluster commands.
  */
 #include "lib/varlink/internal.h"
 #include "include/find_member.h"
@@ -13,14 +13,22 @@
 #include <stdio.h>
 #include <string.h>
 
-#define LOCAL_TIMEOUT_US (5 * USEC_PER_SEC) /* Timeout for the local agent. */
-#define SEARCH_US	 (2 * USEC_PER_SEC) /* Timeout for all candidates together. */
-/* During a membership change, no node has quorum for a moment. */
+#define LOCAL_TIMEOUT_US (5 * USEC_PER_SEC) /* The timeout for calls to the local daemon. */
+/* The total time allowed for querying the other nodes. */
+#define SEARCH_US (2 * USEC_PER_SEC)
+/*
+ * How long to keep searching if no node has quorum, because that is briefly the case during a
+ * membership change.
+ */
 #define CHANGE_US USEC_PER_SEC
 #define RETRY_MS  100
-/* Limits parallel connections, since the same user may have other clients. */
-#define CANDIDATES_MAX	     8
-#define CANDIDATE_TIMEOUT_US 500000ULL /* A node that has started to reply will finish soon. */
+/*
+ * The maximum number of nodes contacted in parallel. It is kept low because the same user may need
+ * connections for other clients.
+ */
+#define CANDIDATES_MAX 8
+/* The timeout for a node that has already started to reply, and should therefore finish soon. */
+#define CANDIDATE_TIMEOUT_US 500000ULL
 
 /* Fetches the cluster status, including the node list if `servers` is set. */
 static int query_status(struct varlink_client *client, bool servers, uint64_t timeout_us,
@@ -48,7 +56,7 @@ static bool is_quorate(struct varlink_client *client, uint64_t timeout_us)
 	return quorate;
 }
 
-/* ---- Candidates ---- */
+/* ---- querying the other nodes ---- */
 
 struct candidate {
 	const char *name;
@@ -62,8 +70,8 @@ static bool is_node_reachable(const json_t *server)
 }
 
 /* Starts connecting to other nodes, preferring those from which this node receives heartbeats. */
-static size_t connect_candidates(const char *path, const json_t *status,
-				 struct candidate candidates[CANDIDATES_MAX])
+static size_t start_connecting_to_other_nodes(const char *path, const json_t *status,
+					      struct candidate candidates[CANDIDATES_MAX])
 {
 	const json_t *server;
 	size_t n = 0;
@@ -81,9 +89,12 @@ static size_t connect_candidates(const char *path, const json_t *status,
 	return n;
 }
 
-/* Waits until the proxy reports a result for any candidate. Returns false on timeout. */
-static bool wait_for_candidate(struct candidate candidates[CANDIDATES_MAX], size_t n, ha_time until,
-			       size_t *ret)
+/*
+ * Waits until the proxy reports success or failure for the connection to any of the nodes, and
+ * stores that node's index in *ret. Returns false on timeout.
+ */
+static bool wait_for_any_node_connection(struct candidate candidates[CANDIDATES_MAX], size_t n,
+					 ha_time until, size_t *ret)
 {
 	struct pollfd fds[CANDIDATES_MAX];
 	uint64_t left_us = ha_time_since(until, clock_boottime());
@@ -105,16 +116,19 @@ static bool wait_for_candidate(struct candidate candidates[CANDIDATES_MAX], size
 	return false;
 }
 
-/* Returns -EINPROGRESS if some nodes reply but none has quorum. */
+/*
+ * Searches the other nodes for one that has quorum. Returns 1 and stores its name in ret->name,
+ * -EINPROGRESS if some nodes reply but none has quorum, or -EHOSTUNREACH if none replies.
+ */
 static int find_quorate_peer(const char *path, const json_t *status, struct varlink_member *ret)
 {
 	ha_time until = ha_time_add(clock_boottime(), SEARCH_US);
 	struct candidate candidates[CANDIDATES_MAX] = {0};
-	size_t n = connect_candidates(path, status, candidates), at;
+	size_t n = start_connecting_to_other_nodes(path, status, candidates), at;
 	char errmsg[VARLINK_HOST_ERROR_SIZE];
 	int r = -EHOSTUNREACH;
 
-	while (r < 0 && wait_for_candidate(candidates, n, until, &at)) {
+	while (r < 0 && wait_for_any_node_connection(candidates, n, until, &at)) {
 		struct candidate *t = &candidates[at];
 
 		if (varlink_client_finish_connect(t->client, CANDIDATE_TIMEOUT_US, errmsg) >= 0) {
@@ -129,7 +143,10 @@ static int find_quorate_peer(const char *path, const json_t *status, struct varl
 	return r;
 }
 
-/* If the whole cluster was stopped, every node knows the complete state. */
+/*
+ * Returns whether every node has left the cluster, as happens when the whole cluster is stopped.
+ * The local node then knows the complete state, so no member has to be found.
+ */
 static bool have_all_nodes_left(const json_t *status)
 {
 	const json_t *server;
@@ -166,7 +183,8 @@ int varlink_find_member(const char *path, struct varlink_member *ret)
 	int r = try_find_member(path, ret);
 
 	while (r == -EINPROGRESS && ha_time_before(clock_boottime(), until)) {
-		(void)poll(NULL, 0, RETRY_MS); /* a signal ends it early */
+		/* A signal may cut this pause short, which is harmless. */
+		(void)poll(NULL, 0, RETRY_MS);
 		r = try_find_member(path, ret);
 	}
 	return r == -EINPROGRESS ? -EHOSTUNREACH : r;

@@ -8,14 +8,23 @@
 
 #include <stddef.h>
 
-/* Of the VARLINK_CLIENTS_MAX slots, this many are reserved for root, which includes the proxy. */
+/*
+ * The number of the VARLINK_CLIENTS_MAX client slots that are reserved for root. The proxy that
+ * forwards connections from other nodes counts as root.
+ */
 #define VARLINK_CLIENTS_ROOT 72
-/* Slots shared by all users without access, which can only query the service description. */
+/*
+ * The number of client slots shared by all users who have no access rights. Such users can only
+ * query the service description.
+ */
 #define VARLINK_CLIENTS_NO_ACCESS_MAX 8
-/* Limits on the work done for one client before other events, above all heartbeats, are handled. */
+/*
+ * The maximum number of calls, and the maximum time, spent on one client before the event loop
+ * handles other events, above all heartbeats.
+ */
 #define VARLINK_CALLS_PER_SLICE 16
 #define VARLINK_SLICE_US	500
-#define VARLINK_ORIGIN_SIZE	32 /* a node name with its NUL */
+#define VARLINK_ORIGIN_SIZE	32 /* The buffer size for a node name, including its NUL. */
 
 static inline void varlink_json_unrefp(json_t **json)
 {
@@ -49,7 +58,7 @@ static inline size_t varlink_buffer_length(const struct varlink_buffer *b)
 
 /* ---- Access checks ---- */
 
-/* Returns the access level of a user with these groups. Pure function. */
+/* Returns the access level of the user `uid`, who is a member of the `n` Unix groups in `gids`. */
 enum varlink_access varlink_access_for_user(const struct varlink_groups *groups, uid_t uid,
 					    const gid_t *gids, size_t n);
 
@@ -64,10 +73,14 @@ struct varlink_service {
 struct varlink_session {
 	const struct varlink_service *service;
 	struct varlink_peer peer;
-	/* The user's node as set by Lower; empty for a local user. */
+	/*
+	 * The node from which a remote user is connected, as given in a call of the method Lower.
+	 * Empty for a local user.
+	 */
 	char origin[VARLINK_ORIGIN_SIZE];
 	uid_t origin_uid;
-	char requester[VARLINK_REQUESTER_SIZE]; /* User name set by Introduce, or empty. */
+	/* The user name that the client has given in a call of the method Introduce, or "". */
+	char requester[VARLINK_REQUESTER_SIZE];
 	struct varlink_buffer in, out;
 	size_t scanned;
 	struct varlink_call *call; /* The call in progress. */
@@ -79,7 +92,10 @@ struct varlink_session {
 	void (*on_change)(struct varlink_session *session);
 };
 
-/* Returns -EINVAL if the description does not start with an interface name. */
+/*
+ * Initializes the state that all sessions of a server share. Returns -EINVAL if the interface
+ * description in `config` does not start with an interface name.
+ */
 _must_check_ int varlink_service_init(struct varlink_service *service,
 				      const struct varlink_server_config *config);
 /* Returns how many bytes varlink_session_add_input() can accept now. */
@@ -92,8 +108,8 @@ _must_check_ int varlink_session_add_input(struct varlink_session *session, cons
  */
 bool varlink_session_handle_next(struct varlink_session *session);
 /*
- * Notifies the owner of a pending call that the client has disconnected, and frees the session's
- * contents.
+ * Frees the contents of a session after its client has disconnected. If a call is still pending,
+ * the code that is handling it is notified.
  */
 void varlink_session_cleanup(struct varlink_session *session);
 
@@ -119,12 +135,21 @@ size_t varlink_server_client_count(const struct varlink_server *server);
 
 _must_check_ int varlink_client_start_connect(const char *path, const char *node,
 					      struct varlink_client **ret);
-/* Becomes readable when the proxy reports the result. */
+/*
+ * Returns the client's socket. It becomes readable when the proxy reports whether the connection to
+ * the other node has succeeded.
+ */
 int varlink_client_fd(const struct varlink_client *client);
-/* Waits for the proxy's result. Errors are those of varlink_client_connect_host(). */
+/*
+ * Waits until the proxy reports whether the connection to the other node has succeeded. The errors
+ * are those of varlink_client_connect_host().
+ */
 _must_check_ int varlink_client_finish_connect(struct varlink_client *client, uint64_t timeout_us,
 					       char error[VARLINK_HOST_ERROR_SIZE]);
-/* Like varlink_client_finish_connect(), for an existing connection. Takes ownership of `fd`. */
+/*
+ * Creates a client from an existing connection to the proxy, and then waits like
+ * varlink_client_finish_connect(). Takes ownership of `fd`.
+ */
 _must_check_ int varlink_client_from_fd(int fd, uint64_t timeout_us,
 					char error[VARLINK_HOST_ERROR_SIZE],
 					struct varlink_client **ret);

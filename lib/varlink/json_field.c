@@ -57,7 +57,10 @@ bool field_get_bool(const json_t *object, const char *name)
 	return json_is_true(json_object_get(object, name));
 }
 
-/* jansson treats NULL as an empty array or object. */
+/*
+ * Returns the array field `name`, or NULL if there is none. Callers can use NULL without a check,
+ * because jansson treats it as an empty array or object.
+ */
 const json_t *field_get_array(const json_t *object, const char *name)
 {
 	const json_t *array = json_object_get(object, name);

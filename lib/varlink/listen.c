@@ -12,19 +12,19 @@
 #include <sys/socket.h>
 
 /*
- * Creates socket files without displacing another listener, and removes them only while they are
- * still ours.
+ * A listener never replaces the socket file of another live listener, and on closing it removes the
+ * file only if that is still the one that it created.
  */
 
 #define BACKLOG	       64
 #define CLOSE_TIMER_NS 1000000
 
 #ifndef SO_PASSRIGHTS
-#define SO_PASSRIGHTS 83 /* asm-generic/socket.h of Linux 6.16 */
+#define SO_PASSRIGHTS 83 /* The value from asm-generic/socket.h in Linux 6.16, for older headers. */
 #endif
 
 struct lock {
-	int fd; /* -1: not held */
+	int fd; /* The descriptor of the lock file, or -1 if the lock is not held. */
 	char path[sizeof(((struct sockaddr_un *)NULL)->sun_path) + 8];
 };
 
@@ -98,9 +98,10 @@ int varlink_status_address(const char *path, struct sockaddr_un *ret)
 }
 
 /*
- * Two agents that start at the same time could both find a stale socket, and the slower one would
- * remove the other's new socket. The lock file prevents this. Its mode is 0600 because any user
- * that can open a file can lock it, and it exists only while locked.
+ * Takes a lock that serializes the creation of the socket file at `path`. Without it, two daemons
+ * that start at the same time could both find a stale socket, and the slower one would remove the
+ * other's new socket. The lock file exists only while it is locked. Its mode is 0600, because any
+ * user who can open a file can lock it.
  */
 static int lock_socket_path(const char *path, struct lock *ret)
 {
@@ -113,7 +114,10 @@ static int lock_socket_path(const char *path, struct lock *ret)
 		return -errno;
 	if (flock(fd, LOCK_EX | LOCK_NB) < 0)
 		return errno == EWOULDBLOCK ? -EADDRINUSE : -errno;
-	/* The previous holder may have removed the file in the meantime. */
+	/*
+	 * Check that the locked file is still the one at this path, because the previous holder may
+	 * have removed it after we opened it.
+	 */
 	if (fstat(fd, &ours) < 0 || stat(ret->path, &current) < 0 || ours.st_ino != current.st_ino)
 		return -EADDRINUSE;
 	ret->fd = TAKE_FD(fd);

@@ -15,14 +15,20 @@
 #include <sys/queue.h>
 #include <sys/socket.h>
 
-/* Heartbeats and timers of the agent come first. */
+/*
+ * The event priority of client connections. It is lower than that of the daemon's heartbeats and
+ * timers.
+ */
 #define VARLINK_PRIORITY   (SD_EVENT_PRIORITY_NORMAL + 10)
 #define ACCEPTS_PER_WAKEUP 16
 #define ACCEPT_PAUSE_US	   1000000ULL /* Retry interval after running out of descriptors. */
 #define READ_BYTES	   16384
 
 struct varlink_conn {
-	/* Must be first, because session callbacks cast back to the connection. */
+	/*
+	 * This must be the first member, because session callbacks cast the session pointer back to
+	 * the connection.
+	 */
 	struct varlink_session session;
 	struct varlink_server *server;
 	int fd;
@@ -31,7 +37,7 @@ struct varlink_conn {
 	LIST_ENTRY(varlink_conn) entry;
 };
 
-/* Work done for one client since it last yielded. */
+/* Tracks the work done for one client since the server last returned to the event loop. */
 struct time_slice {
 	ha_time start;
 	unsigned int calls;
@@ -79,7 +85,7 @@ static void conn_free(struct varlink_conn *conn)
 	free(conn);
 }
 
-static void conn_drop(struct varlink_conn *conn, const char *reason)
+static void conn_log_and_close(struct varlink_conn *conn, const char *reason)
 {
 	const struct varlink_peer *peer = &conn->session.peer;
 	unsigned int suppressed;
@@ -115,8 +121,8 @@ static int conn_flush(struct varlink_conn *conn)
 }
 
 /*
- * Reads at most one buffer, limited by the session's free space. Returns -errno if the connection
- * is lost.
+ * Reads once from the client's socket, at most as much as the session's input buffer can take.
+ * Returns 0, or -errno if the connection is lost.
  */
 static int conn_read(struct varlink_conn *conn)
 {
@@ -137,7 +143,7 @@ static int conn_read(struct varlink_conn *conn)
 }
 
 /* Starts, restarts or stops the timer that limits how long replies may stay unread. */
-static int conn_update_slow_timer(struct varlink_conn *conn, bool progress)
+static int conn_update_unread_reply_timer(struct varlink_conn *conn, bool progress)
 {
 	int enabled, r;
 
@@ -170,7 +176,7 @@ static int conn_update_events(struct varlink_conn *conn, bool progress, bool aga
 	r = sd_event_source_set_enabled(conn->deferred, again ? SD_EVENT_ONESHOT : SD_EVENT_OFF);
 	if (r < 0)
 		return r;
-	return conn_update_slow_timer(conn, progress);
+	return conn_update_unread_reply_timer(conn, progress);
 }
 
 static bool is_conn_finished(const struct varlink_conn *conn)
@@ -194,8 +200,8 @@ static bool conn_handle_request(struct varlink_conn *conn, struct time_slice *sl
 }
 
 /*
- * Sends replies and handles requests until it would block or the time slice is used up; the rest is
- * deferred. May free `conn`.
+ * Sends replies and handles requests until the socket would block or the client's time slice is
+ * used up. Any remaining work is deferred to a later iteration of the event loop. May free `conn`.
  */
 static void conn_process_requests(struct varlink_conn *conn)
 {
@@ -211,28 +217,28 @@ static void conn_process_requests(struct varlink_conn *conn)
 		}
 		progress = progress || r > 0;
 		if (conn->session.overrun) {
-			conn_drop(conn, "it reads its replies too slowly");
+			conn_log_and_close(conn, "it reads its replies too slowly");
 			return;
 		}
 		again = conn_handle_request(conn, &slice);
 	}
 	if (!again && is_conn_finished(conn)) {
 		if (conn->session.close_reason)
-			conn_drop(conn, conn->session.close_reason);
+			conn_log_and_close(conn, conn->session.close_reason);
 		else
 			conn_free(conn);
 		return;
 	}
 	r = conn_update_events(conn, progress, again);
 	if (r < 0)
-		conn_drop(conn, strerror(-r));
+		conn_log_and_close(conn, strerror(-r));
 }
 
 /*
  * The client has closed the connection and cannot read replies. Requests that it has already sent
  * are still executed, for up to one time slice.
  */
-static void conn_drain_requests(struct varlink_conn *conn)
+static void conn_run_requests_after_hangup(struct varlink_conn *conn)
 {
 	struct time_slice slice = {.start = clock_boottime()};
 
@@ -249,7 +255,7 @@ static int on_conn_io(sd_event_source *, int, uint32_t revents, void *userdata)
 
 	r = conn_read(conn);
 	if (r >= 0 && (revents & (EPOLLHUP | EPOLLERR))) {
-		conn_drain_requests(conn);
+		conn_run_requests_after_hangup(conn);
 		r = -ECONNRESET;
 	}
 	if (r < 0)
@@ -267,17 +273,22 @@ static int on_conn_deferred(sd_event_source *, void *userdata)
 
 static int on_slow_client_timeout(sd_event_source *, uint64_t, void *userdata)
 {
-	conn_drop(userdata, "it does not read its replies");
+	conn_log_and_close(userdata, "it does not read its replies");
 	return 0;
 }
 
-/* Processing is deferred because the caller may still be using the call. */
+/*
+ * Schedules the connection for processing after a reply was queued or a call has ended. Processing
+ * is deferred to the event loop, because the code that triggered this callback may still be using
+ * the call.
+ */
 static void on_session_changed(struct varlink_session *session)
 {
 	struct varlink_conn *conn = (struct varlink_conn *)session;
 
 	if (sd_event_source_set_enabled(conn->deferred, SD_EVENT_ONESHOT) < 0)
-		session->overrun = true; /* The connection is closed at its next event. */
+		/* Setting `overrun` makes the server close the connection at its next event. */
+		session->overrun = true;
 }
 
 static int conn_add_sources(struct varlink_conn *conn)
@@ -307,7 +318,7 @@ static int conn_add_sources(struct varlink_conn *conn)
 	return r;
 }
 
-/* Takes ownership of `fd`. */
+/* Creates the state for a new client connection. Takes ownership of `fd`, even on failure. */
 static int conn_new(struct varlink_server *server, int fd, const struct varlink_peer *peer)
 {
 	struct varlink_conn *conn = calloc(1, sizeof(*conn));
@@ -369,12 +380,16 @@ static unsigned int count_user_connections(const struct varlink_server *server, 
 }
 
 /*
- * Keeps one user from locking out others: the user with the most connections loses one to a user
- * with fewer. The oldest idle connection is chosen, or else the oldest of all.
+ * Frees a connection slot for `peer` by closing a connection of the user who has the most, so that
+ * one user cannot lock out the others. That user's oldest idle connection is closed, or the oldest
+ * one if none is idle.
  */
 static void evict_connection(struct varlink_server *server, const struct varlink_peer *peer)
 {
-	/* The victim must have at least two more connections. */
+	/*
+	 * Only a user with at least two more connections than `peer` loses one. In the weights
+	 * below, each connection counts as 2 and being idle adds 1.
+	 */
 	unsigned int most = 2 * count_user_connections(server, peer->uid) + 4;
 	struct varlink_conn *last = NULL, *conn = NULL;
 
@@ -391,7 +406,8 @@ static void evict_connection(struct varlink_server *server, const struct varlink
 		last = conn;
 	}
 	if (last)
-		conn_drop(last, "another user needs a connection, and this one has most of them");
+		conn_log_and_close(
+			last, "another user needs a connection, and this one has most of them");
 }
 
 /* Sends the Busy error, which the client will read as the reply to its first call. */
@@ -399,7 +415,8 @@ static void send_busy_error(int fd)
 {
 	static const char busy[] = "{\"error\":\"io.holdfast.Agent.Busy\",\"parameters\":{}}";
 
-	(void)send(fd, busy, sizeof(busy), MSG_DONTWAIT | MSG_NOSIGNAL); /* best effort */
+	/* A failure is ignored, because the connection is closed anyway. */
+	(void)send(fd, busy, sizeof(busy), MSG_DONTWAIT | MSG_NOSIGNAL);
 }
 
 /*
@@ -437,8 +454,10 @@ static int on_accept(sd_event_source *source, int, uint32_t, void *userdata)
 		r = accept_client(server);
 	if (r >= 0 || r == -EAGAIN)
 		return 0;
-	/* Out of descriptors or memory. The client still waits in the queue, so the socket stays
-	 * readable: without a pause the loop would spin. */
+	/*
+	 * The process is out of descriptors or memory, so stop accepting for a while. The client is
+	 * still in the backlog and keeps the socket readable, which would make the event loop spin.
+	 */
 	log_warning("cannot accept connections of clients for now: %s", strerror(-r));
 	r = sd_event_source_set_enabled(source, SD_EVENT_OFF);
 	if (r >= 0)

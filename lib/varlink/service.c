@@ -101,8 +101,9 @@ static const char *find_method_signature(const char *description, const char *na
 }
 
 /*
- * `s` points just after the "(" of a method. Parameters have the form "NAME: TYPE", and types may
- * be nested.
+ * Returns whether a method's signature has a top-level parameter called `name`. `s` points just
+ * after the opening "(". Parameters have the form "NAME: TYPE", and a type may contain nested
+ * parentheses.
  */
 static bool signature_has_parameter(const char *s, const char *name)
 {
@@ -124,7 +125,7 @@ static bool signature_has_parameter(const char *s, const char *name)
 const char *varlink_find_unknown_parameter(const struct varlink_service *service,
 					   const char *method, const json_t *parameters)
 {
-	/* The iterator does not modify the object. */
+	/* Casting away const is safe, because the iterator does not modify the object. */
 	json_t *all = (json_t *)(uintptr_t)parameters;
 	const char *dot = strrchr(method, '.'), *described = NULL;
 

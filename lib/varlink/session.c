@@ -15,19 +15,19 @@
 
 struct varlink_call {
 	struct varlink_session *session;
-	const char *method; /* Points into the method table. */
+	const char *method; /* The method name, which points into the method table. */
 	bool more, oneway;
 };
 
 struct request {
-	const char *method; /* points into the JSON */
-	json_t *parameters; /* borrowed; NULL: none */
+	const char *method; /* The method name, which points into the parsed JSON message. */
+	json_t *parameters; /* A borrowed reference to the parameters, or NULL if there are none. */
 	bool more, oneway, upgrade;
 };
 
 /* ---- replies ---- */
 
-/* Takes ownership of `message`. */
+/* Serializes a JSON message and queues it for the client. Takes ownership of `message`. */
 static void send_message(struct varlink_session *session, json_t *message)
 {
 	_cleanup_json_ json_t *owned = message;
@@ -92,7 +92,10 @@ bool varlink_reply_more(struct varlink_call *call, json_t *parameters)
 {
 	struct varlink_session *session = call->session;
 
-	/* The client decides whether to set "more", so handlers cannot rely on it. */
+	/*
+	 * Drop this intermediate reply if the client has not set the "more" flag, which a handler
+	 * cannot take for granted.
+	 */
 	if (!call->more || session->overrun) {
 		json_decref(parameters);
 		return !session->overrun;
@@ -184,7 +187,7 @@ void varlink_handle_introduce(struct varlink_call *call, json_t *parameters, voi
 	varlink_reply(call, NULL);
 }
 
-/* ---- Lowering access ---- */
+/* ---- lowering the access level of a forwarded connection ---- */
 
 void varlink_handle_lower_access(struct varlink_call *call, json_t *parameters, void *)
 {
@@ -204,7 +207,10 @@ void varlink_handle_lower_access(struct varlink_call *call, json_t *parameters, 
 				    json_pack("{s:s}", "needs", "root"));
 		return;
 	}
-	/* "none" is used for other sites, which have their own dedicated methods. */
+	/*
+	 * The access level "none" is valid. It is used for connections from another site, which may
+	 * call only the methods meant for sites.
+	 */
 	if (wanted == VARLINK_ACCESS_NONE && (!access || strcmp(access, "none") != 0)) {
 		varlink_reply_invalid_param(call, "access");
 		return;
@@ -227,7 +233,7 @@ void varlink_handle_lower_access(struct varlink_call *call, json_t *parameters, 
 /* ---- requests ---- */
 
 /* Sends a final error to a client that violates the Varlink protocol. */
-static void reject_session(struct varlink_session *session, const char *reason)
+static void end_session_with_protocol_error(struct varlink_session *session, const char *reason)
 {
 	session->close_reason = reason;
 	varlink_buffer_free(&session->in);
@@ -247,7 +253,10 @@ static bool parse_request_flag(const json_t *message, const char *name, bool *re
 	return true;
 }
 
-/* Returns an error message, or NULL if the request is valid. */
+/*
+ * Extracts the method, parameters and flags of a request into *ret. Returns NULL on success, or an
+ * error message if the request is malformed.
+ */
 static const char *parse_request(json_t *message, struct request *ret)
 {
 	struct request request = {0};
@@ -288,7 +297,10 @@ static void reply_permission_denied(struct varlink_call *call,
 				      "group", service->group[needs]));
 }
 
-/* `parameters` is an object. */
+/*
+ * Checks the flags, access rights and parameter names of a request, and calls the method's handler.
+ * `parameters` must be a JSON object.
+ */
 static void dispatch_call(struct varlink_call *call, const struct request *request,
 			  json_t *parameters)
 {
@@ -297,7 +309,8 @@ static void dispatch_call(struct varlink_call *call, const struct request *reque
 	const struct varlink_method *method;
 	const char *unknown;
 
-	if (request->upgrade) { /* this service has no second protocol to switch to */
+	/* Reject a protocol upgrade, because this service speaks only Varlink. */
+	if (request->upgrade) {
 		varlink_reply_invalid_param(call, "upgrade");
 		return;
 	}
@@ -335,7 +348,7 @@ static void dispatch_call(struct varlink_call *call, const struct request *reque
 	method->handler(call, parameters, service->userdata);
 }
 
-/* `text` holds `n` bytes without the NUL. */
+/* Parses and dispatches one request. `text` has `n` bytes, not counting the terminating NUL. */
 static void handle_message(struct varlink_session *session, const char *text, size_t n)
 {
 	_cleanup_json_ json_t *message = NULL;
@@ -349,12 +362,13 @@ static void handle_message(struct varlink_session *session, const char *text, si
 	varlink_buffer_consume(&session->in, n + 1);
 	session->scanned = 0;
 	if (!message) {
-		reject_session(session, "the message is not JSON, or nested too deeply");
+		end_session_with_protocol_error(session,
+						"the message is not JSON, or nested too deeply");
 		return;
 	}
 	errmsg = parse_request(message, &request);
 	if (errmsg) {
-		reject_session(session, errmsg);
+		end_session_with_protocol_error(session, errmsg);
 		return;
 	}
 	call = calloc(1, sizeof(*call));
@@ -391,7 +405,7 @@ bool varlink_session_handle_next(struct varlink_session *session)
 	if (n > 0)
 		handle_message(session, session->in.data + session->in.start, n - 1);
 	else if (varlink_session_input_space(session) == 0)
-		reject_session(session, "the message is too long");
+		end_session_with_protocol_error(session, "the message is too long");
 	else
 		return false;
 	return true;
@@ -405,7 +419,7 @@ void varlink_session_cleanup(struct varlink_session *session)
 		session->on_change = NULL;
 		if (session->service->on_call_aborted)
 			session->service->on_call_aborted(call, session->service->userdata);
-		/* The callback must drop the call without replying. */
+		/* The on_call_aborted callback must forget the call without replying to it. */
 		assert(session->call == call);
 		session->call = NULL;
 		free(call);

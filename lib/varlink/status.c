@@ -48,7 +48,10 @@ json_t *status_encode_object(const struct status_field *fields, const void *obje
 	int r = json ? 0 : -1;
 
 	for (const struct status_field *f = fields; f->name; f++)
-		/* Continue after a failure, so that all nested JSON values are consumed. */
+		/*
+		 * Continue after a failure, because json_object_set_new() must still take ownership
+		 * of each nested JSON value.
+		 */
 		if (f->offset != STATUS_ALSO)
 			r |= json_object_set_new(json, f->name, encode_field_value(f, object));
 	if (r == 0)

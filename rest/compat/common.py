@@ -40,8 +40,9 @@ def fnv1a_hash(data, salt=None):
 
 
 def make_valid_name(wanted, salt=0):
-    """Converts the client's name `wanted` to a name that the daemon accepts. A nonzero `salt`
-    distinguishes objects to which the client has given the same name.
+    """Converts the name `wanted`, chosen by the client, to an object name that the daemon accepts.
+    A nonzero `salt` adds a hash suffix that distinguishes objects to which the client has given the
+    same name.
     """
     if (
         salt == 0

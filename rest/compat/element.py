@@ -38,10 +38,12 @@ WAIT_S = 25  # How long to wait for a job. Clients time out after 30 s.
 SIZE_UNIT = 4 << 20  # The daemon rounds sizes up to a multiple of this.
 ACCESS = ('readWrite', 'replicationTarget')
 MODES = ('Async', 'Sync', 'SnapshotsOnly')
-# The key in a volume's notes that holds a pairing key until the volume becomes a target.
+# Name of the entry in a volume's notes (its client metadata) that stores a pairing key until the
+# volume becomes a replication target.
 PAIRING_KEY_NOTE = 'pairingKey'
 
-# Element's QoS curve, by request size in bytes. Holdfast has no I/O limits, but clients read it.
+# Element's QoS curve, keyed by request size in bytes. Holdfast has no I/O limits, but clients
+# expect this table in replies.
 QOS_CURVE = {
     '4096': 100,
     '8192': 160,
@@ -86,7 +88,8 @@ PAIR_STATES = {
     'full': 'PausedClusterFull',
     'taken-over': 'PausedDisconnected',
 }
-# Clients act on these error names. They retry after the database errors (xDB...).
+# Maps the reason of a failure to an Element error name. Clients depend on these names; for example,
+# they retry a request after an error that starts with xDB.
 ERRORS_BY_REASON = {
     'no-method': 'xUnknownAPIMethod',
     'missing': 'xMissingParameter',
@@ -168,8 +171,8 @@ def get_api_versions(r, p):
 
 
 def get_cluster_info(r, p):
-    """There is no svip, because storage is not served over the network. The cluster has no UUID
-    before the first command for volumes or sites.
+    """Describes the cluster. The storage virtual IP (svip) is empty, because storage is not served
+    over the network. The cluster has no UUID until the first volume or site command has been run.
     """
     status, sites = r.query_daemon('GetStatus')['status'], r.query_daemon('SiteList')
     uuid = get_str(sites, 'cluster_uuid')
@@ -279,7 +282,9 @@ def add_account(r, p):
 
 
 def modify_account(r, p):
-    """Accepts an unchanged name, which clients resend. No other account property is stored."""
+    """Returns the account unchanged, because only its name is stored and that cannot be changed. A
+    request that repeats the current name is accepted, as clients send it routinely.
+    """
     found = get_account_by_id(r, p)
     if p.given.get('username', found['account']['username']) != found['account']['username']:
         raise Failure('refused', 'an account cannot get another name')
@@ -325,8 +330,8 @@ def format_volume_pair(pair):
 
 
 def format_pending_pair(key):
-    """Formats the pair of a volume that has a pairing key but is not a target yet. The key
-    identifies the remote volume.
+    """Builds the volume pair entry for a volume that has a stored pairing key but is not a
+    replication target yet. The remote volume's identity is read from the key.
     """
     try:
         fields = json.loads(bytes.fromhex(key))
@@ -383,8 +388,8 @@ def format_volume(volume):
         'volumeAccessGroups': [],
         'volumePairs': pairs,
     }
-    # The client's values take precedence over the defaults, such as the daemon's name for the
-    # volume.
+    # Values that the client has stored in the notes override the defaults. For example, the
+    # client's name for the volume replaces the daemon's.
     for key in ('name', 'accountID', 'attributes'):
         if type(notes.get(key)) is type(formatted[key]):  # noqa: E721 (a bool is not an int here)
             formatted[key] = notes[key]
@@ -393,7 +398,9 @@ def format_volume(volume):
 
 def list_volumes(r, p, account=None, status=('active', 'init', 'deleted'), paired=False):
     def listed(name, value):
-        """Tests `value` against an optional array parameter, which may hold numbers as strings."""
+        """Returns whether the array parameter `name` is absent or contains `value`. The array may
+        hold numbers as strings.
+        """
         wanted = p.get(name, list, 'an array')
         return wanted is None or value in wanted or str(value) in wanted
 
@@ -482,7 +489,9 @@ def create_thin_or_thick_volume(r, **parameters):
 
 
 def create_volume(r, p):
-    """Element allows duplicate volume names, so a duplicate gets a salted name in Holdfast."""
+    """Creates a volume. Element allows duplicate volume names but Holdfast does not, so a duplicate
+    gets a unique suffix internally.
+    """
     name, size = p.require_string('name'), p.require_id('totalSize')
     notes = {'name': name}
     update_notes_from_params(notes, p)
@@ -540,7 +549,9 @@ def modify_volumes(r, p):
 
 
 def delete_volume(r, p):
-    """Also removes the volume's pair, because clients do not do that first."""
+    """Deletes a volume. If it is paired, the pair is removed first, because clients do not do that
+    themselves.
+    """
     volume = str(p.require_id('volumeID'))
     try:
         return run_job_with_empty_result(r, 'VolumeDelete', volume=volume)
@@ -556,7 +567,9 @@ def restore_volume(r, p):
 
 
 def purge_volume(r, p):
-    """Requires a deleted volume, because the daemon would also purge a volume that is in use."""
+    """Permanently removes a volume. It must have been deleted first; this is checked here because
+    the daemon would also purge a volume that is in use.
+    """
     volume = r.get_volume(p.require_id('volumeID'))
     if not volume.get('deleted_wall_us'):
         raise Failure('refused', f'volume {volume["name"]} is not deleted: delete it first')
@@ -583,7 +596,7 @@ def list_volumes_with_snapshots(r, **about):
         r.query_daemon('VolumeSnapshots', **about)['snapshots'],
         r.query_daemon('VolumeList', **about)['volumes'],
     )
-    # two snapshots may have the same name
+    # If two snapshots of a volume have the same name, only the newer one is listed.
     newest = {
         (s['id'], s['name']): s
         for s in sorted(snapshots, key=lambda s: s.get('created_wall_us') or 0)
@@ -632,8 +645,9 @@ def list_snapshots(r, p):
 
 
 def store_snapshot_name(r, volume, name, given):
-    """Stores a snapshot name that the daemon does not accept in the volume's notes, because clients
-    search by it. If the notes are full, the snapshot only has its converted name.
+    """Stores the client's name for a snapshot in the volume's notes. This is needed if the daemon
+    does not accept that name, because clients search by it. If the notes are full, the snapshot is
+    known only by its converted name.
     """
     notes = decode_notes(volume)
     known = {s['name']: get_str(notes.get('snapshots'), s['name']) for s in volume['snapshots']}
@@ -741,15 +755,16 @@ def store_pairing_key(r, volume, key):
 
 
 def complete_volume_pairing(r, p):
-    """Pairs a volume that is a replicationTarget; setting that access is the consent to overwrite
-    its data. Many clients set it only after this call, so a valid key is stored with the volume
-    until then.
+    """Completes the pairing if the volume's access mode is replicationTarget, which is the client's
+    consent to overwrite its data. Many clients set that mode only after this call, so in that case
+    a valid key is stored with the volume and used later.
     """
     key, about = p.require_string('volumePairingKey'), str(p.require_id('volumeID'))
     try:
         volume = r.get_volume(about)
     except Failure:
-        volume = {}  # an invalid key is reported before a missing volume
+        # Continue, so that an invalid key is reported in preference to a missing volume.
+        volume = {}
     if get_str(decode_notes(volume), PAIRING_KEY_NOTE) == key:
         raise Failure(
             'refused',
@@ -767,7 +782,9 @@ def complete_volume_pairing(r, p):
 
 
 def complete_deferred_pairing(r, about):
-    """Uses the stored pairing key, now that the volume is to become a target."""
+    """Completes a pairing with the key that was stored earlier, now that the client has made the
+    volume a replication target.
+    """
     volume = r.get_volume(about)
     run_job_with_empty_result(
         r,
@@ -793,7 +810,9 @@ def modify_volume_pair(r, p):
 
 
 def remove_volume_pair(r, p):
-    """Also succeeds if there is no pair, because clients call this method as a precaution."""
+    """Removes the volume's pair or its stored pairing key. Also succeeds if there is neither,
+    because clients call this method as a precaution.
+    """
     about = str(p.require_id('volumeID'))
     try:
         return run_job_with_empty_result(r, 'PairRemove', volume=about)
@@ -845,8 +864,9 @@ COMMAND_METHODS = {
 
 
 def get_auth_requirements(r):
-    """Requires only read permission at this point, because the method is named in the request
-    body."""
+    """Returns the permission to check when the headers arrive. This is only read permission,
+    because the method is named in the request body and is checked later.
+    """
     return {'right': 'read'}
 
 
@@ -862,19 +882,22 @@ def dispatch_rpc_method(r, name, given):
     try:
         return function(r, Parameters(given or {}))
     except Failure as f:
-        # the daemon does not know the method either
+        # If the daemon does not implement the underlying method, report an unknown API method.
         raise unknown if f.reason == 'no-method' else f
 
 
 def format_log_line(name, given):
-    """Logs only the method and the object id, so that keys and secrets stay out of the log."""
+    """Returns the log line for a command. It contains only the method and the object id, so that
+    keys and secrets stay out of the log.
+    """
     ids = [get_int(given, key) for key in ('volumeID', 'clusterPairID', 'snapshotID')]
     return ' '.join([PREFIX, name, *(str(i) for i in ids if i)][:3])
 
 
 def make_http_error(status, what):
-    """Builds the response to a request that is not JSON-RPC at all. Clients search for this
-    text."""
+    """Builds an HTML error response for a request that is not valid JSON-RPC over HTTP. Clients
+    search the body for the status text.
+    """
     return {
         'status': status,
         'type': 'text/html',

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Serves the API server, which forwards the requests of storage clients here
+"""The helper program to which the API server forwards the requests of storage clients
 (rest/compat_bridge.c).
 
 Each request arrives on its own connection as one line of JSON. Until this program has responded, it
@@ -64,7 +64,9 @@ class Request:
         return volumes[0]
 
     def wait_for_job(self, job, seconds):
-        """Returns the job when it has ended, `seconds` have passed, or the request is cancelled."""
+        """Waits until the job has ended, `seconds` have passed or the client has gone, and returns
+        the job's current state.
+        """
         end, pause = time.monotonic() + seconds, JOB_POLL_S
         while True:
             found = self.query_daemon('JobGet', job=job)['job']

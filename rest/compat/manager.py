@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Implements the REST API of Hitachi Configuration Manager: paths, sessions, jobs and errors.
 
-Volumes appear as LDEVs in a single pool, and sites as remote storages.
+Volumes appear as logical devices (LDEVs) in a single pool, and other sites appear as remote storage
+systems.
 """
 import re
 
@@ -32,7 +33,7 @@ MODELS = {
     '880000': 'VSP G130',
     '882000': 'VSP G350',
     '886000': 'VSP G900',
-    # keyed by the first six digits of a storage id
+    # The keys of this table are the first six digits of a storage id.
     '900000': 'VSP 5500',
     '934000': 'VSP E590',
     '936000': 'VSP E990',
@@ -59,8 +60,8 @@ ERRORS = {
 
 
 class Call:
-    """A routed request, with the object that its path names and the base of the links in the
-    response. The base depends on which of two URL layouts the client uses.
+    """A request together with its route, the object that its path names, and the URL prefix for
+    links in the response. The prefix depends on which of two URL layouts the client uses.
     """
 
     def __init__(self, r):
@@ -80,16 +81,16 @@ def refusal_error(reason, message):
 
 # ---- jobs ----
 
-# A job that has already finished when the response is sent needs no storage, because its number
-# encodes the result.
-DONE, DONE_SHIFT = 1 << 40, 32  # the daemon's job numbers are smaller
+# A job that has already finished when the response is sent is not stored anywhere. Its number has
+# the bit DONE set and encodes the type and id of the object that it created.
+DONE, DONE_SHIFT = 1 << 40, 32  # Job numbers from the daemon are always below DONE.
 DONE_NOTHING, DONE_REMOTE, DONE_PAIR = 0, 1, 2
 JOB_KINDS = (
     ('VolumeCreate', 'POST', 'ldevs'),
     ('VolumeDelete', 'DELETE', 'ldevs'),
     ('Volume', 'PATCH', 'ldevs'),
     ('SiteRemove', 'DELETE', 'remote-storages'),
-    # matched against the beginning of the daemon's job kind
+    # The first element of each entry is matched as a prefix of the daemon's job kind.
     ('Pair', 'POST', 'ldevs'),
     ('', 'POST', 'resource-groups'),
 )
@@ -176,8 +177,8 @@ def synthesize_job(c, job):
 
 
 def parse_wait_headers(c):
-    """Returns how many seconds the client wants to wait. Such a client repeats its command if it
-    receives an unfinished job.
+    """Returns how many seconds the client wants to wait for the job to finish, according to its
+    headers. A client that asks to wait repeats its command if it receives an unfinished job.
     """
     if not c.r.headers.get('response-job-status', '').startswith('Completed'):
         return 0
@@ -186,8 +187,9 @@ def parse_wait_headers(c):
 
 
 def wait_and_format_job(c, job, given=False):
-    """`given` means that this request has started the job. The response must then not be an error,
-    because the client would repeat the command.
+    """Waits for a job as long as the client has asked, and returns its description. If `given` is
+    true, this request started the job. A failure to query the job is then not reported, because the
+    client would repeat the command.
     """
     try:
         found = (
@@ -218,12 +220,16 @@ def get_jobs(c):
 
 
 def ignore_lock_request(c):
-    """The cluster executes commands one at a time, so there is nothing to lock."""
+    """Accepts a lock or unlock request without doing anything. The cluster executes commands one at
+    a time, so no lock is needed.
+    """
     return make_finished_job(DONE_NOTHING)
 
 
 def get_empty_list(c):
-    """Clients check that no NVM subsystem uses an LDEV before they delete it."""
+    """Returns an empty list of NVM subsystems. Clients request that list to check that a volume is
+    unused before they delete it.
+    """
     return {'data': []}
 
 
@@ -326,8 +332,9 @@ def remove_site(r, uuid):
 
 
 def delete_remote_storage(c):
-    """A mutual deletion starts at the remote site, so that the client can retry here if that
-    fails."""
+    """Unregisters a remote storage system. If the client asks for deletion at both sites, the
+    remote site goes first, so that the client can repeat the request here if that step fails.
+    """
     site = find_site(c, c.object)
     if c.body.get('isMutualDeletion') is True:
         remote.call_remote_site(c.r, site_endpoint(site), 'SiteRemove', uuid=site['uuid'])
@@ -335,8 +342,9 @@ def delete_remote_storage(c):
 
 
 def register_remote_storage(c):
-    """Starts site pairing here and completes it at the remote site. A failure is rolled back
-    here."""
+    """Starts site pairing at this site and completes it at the remote site. If the remote step
+    fails, the local step is undone.
+    """
     storage, address, port = (
         get_str(c.body, 'storageDeviceId'),
         get_str(c.body, 'restServerIp'),
@@ -392,8 +400,8 @@ def serve_remote_site_call(c):
 
 
 def format_ldev(volume):
-    """Reports one port, standing for the device on a node, because clients only pair LDEVs that
-    have a port.
+    """Describes a volume as a logical device (LDEV). It is reported with one port, which stands for
+    its block device on a node, because clients only pair LDEVs that have a port.
     """
     size = get_int(volume, 'bytes')
     return {
@@ -457,7 +465,9 @@ def parse_capacity(given, size, blocks):
 
 
 def create_ldev(c):
-    """Generates a volume name, because clients do not name LDEVs but Holdfast requires a name."""
+    """Creates a volume. Its name is generated, because Holdfast requires one and clients identify
+    logical devices (LDEVs) only by number.
+    """
     size, label, pool = (
         parse_capacity(c.body, 'byteFormatCapacity', 'blockCapacity'),
         get_str(c.body, 'label'),
@@ -530,7 +540,8 @@ def get_pools(c):
 
 # ---- copy pairs and copy groups, whose names the client chooses ----
 
-# Maps the state of a pair to the status of its original source and of its replica.
+# Maps Holdfast's state of a volume pair to the Hitachi status codes of its primary and secondary
+# volume.
 PAIR_STATES = {
     'copying': ('COPY', 'COPY'),
     'active': ('PAIR', 'PAIR'),
@@ -544,13 +555,13 @@ PAIR_STATES = {
     'split': ('PSUE', 'SSWS'),
     'broken': ('PSUE', 'PSUE'),
 }
-# Removed from responses, because some clients fail on unknown members.
+# Fields that are removed from responses, because some clients fail on unknown JSON members.
 INTERNAL_FIELDS = ('ldevId', 'source', 'localDeviceGroupName', 'remoteDeviceGroupName')
 
 
 def format_copy_pair(volume, here, there):
-    """Uses the names that the client has stored with the pair. A pair that was created by other
-    means is named after its volume.
+    """Describes a replicated volume as a copy pair, using the names that the client has stored with
+    the pair. A pair that was created by other means is named after its volume.
     """
     pair, name = volume['pair'], volume['name']
     source, sync, own, other = (
@@ -559,7 +570,8 @@ def format_copy_pair(volume, here, there):
         volume['id'],
         get_int(pair, 'remote_id'),
     )
-    # After a takeover, the volume remains the secondary until replication is reversed.
+    # `first` tells whether the local volume is the primary. After a takeover, the volume in use is
+    # still reported as the secondary until replication is reversed.
     first = source != (get_str(pair, 'state') == 'taken-over')
     primary, secondary = PAIR_STATES.get(get_str(pair, 'state'), ('SMPL', 'SMPL'))
     formatted = {
@@ -597,7 +609,7 @@ def list_copy_pairs(c):
     return [
         format_copy_pair(v, here, storages[v['pair']['site_id']])
         for v in c.r.query_daemon('VolumeList')['volumes']
-        # skip pairs whose key is still unused
+        # Skip volumes whose pairing key has not been used by the other site yet.
         if v.get('pair') and v['pair'].get('site_id') in storages
     ]
 
@@ -668,8 +680,9 @@ def delete_pair(c):
 
 
 def make_local_site_source(c, accept):
-    """Skips pairs whose source is already local. Clients repeat a command after a timeout, and a
-    second switch would hand the volume back.
+    """Makes this site the replication source of the requested pairs. Pairs whose source is already
+    here are skipped, because clients repeat a command after a timeout, and a second switchover
+    would hand the volume back.
     """
     pairs = find_copy_pairs(c)
     reply = make_finished_job(DONE_PAIR, pairs[0]['ldevId'])
@@ -682,7 +695,9 @@ def make_local_site_source(c, accept):
 
 
 def split_pair(c):
-    """Pauses replication. In the mode SSWS, takes the replica into use regardless of the source."""
+    """Pauses replication. If the client requests the mode SSWS (secondary volume writable), this
+    site takes the volume over instead, even without the other site.
+    """
     if get_str(c.body.get('parameters'), 'svolOperationMode') == 'SSWS':
         return make_local_site_source(c, True)
     return send_command_to_pairs(c, 'PairModify', paused=True)
@@ -722,7 +737,7 @@ def create_copy_pair(c):
         get_str(c.body, 'remoteDeviceGroupName') or group,
     )
 
-    def names(first, second):  # each site has its own device group first
+    def names(first, second):  # Each site lists its own device group first.
         return encode_notes(
             {
                 'copyGroupName': group,
@@ -759,8 +774,9 @@ def create_copy_pair(c):
 # ---- routing ----
 
 GROUP, PAIR = '/remote-mirror-copygroups/*', '/remote-mirror-copypairs/*'
-# Method, path below "objects" without the storage, permission and handler. A route that requires
-# the permission to operate is a command, and responds with a job.
+# Each route has the HTTP methods, the path below "objects" (without the storage id), the required
+# permission and the handler. Routes that require the permission "operate" are commands and respond
+# with a job.
 ROUTES = [
     ('GET', '/configuration/version', 'none', get_api_version),
     ('GET', '/storages', 'none', get_storages),
@@ -831,7 +847,9 @@ def find_route(resource, method=None):
 
 
 def get_auth_requirements(r):
-    """Returns the permission that the request requires. A session token replaces the password."""
+    """Returns the permission that the request requires. If the request has a valid session token,
+    also returns that session's credentials, which replace the password.
+    """
     route, _ = find_route(split_storage_path(r.path)[1], r.method)
     session = sessions.touch_session(r.session) if r.session else None
     return {
@@ -846,7 +864,7 @@ def dispatch_route(c):
         raise Failure('method', f'this path does not take {c.r.method}')
     if not c.row or len(c.object) > 255 or not c.object.isprintable():
         raise refusal_error('no-object', f'there is no path "{c.r.path}"')
-    # "instance" means the storage that receives the request
+    # The storage id "instance" stands for whichever storage system receives the request.
     if c.storage not in ('', 'instance') and c.storage != local_storage_id(c.r):
         raise refusal_error(
             'no-site', f'storage {c.storage} is not served here: this is {local_storage_id(c.r)}'

@@ -67,7 +67,8 @@ def verify_peer_and_send(where, token, question):
     )
     try:
         connection.connect()
-        connection.auto_open = 0  # a second connection might reach a different server
+        # Never reconnect: a second connection might reach a different, unverified server.
+        connection.auto_open = 0
         response = post_json(connection, f'{PATH}/proof', {'session': derive_session_name(token)})
         if not hmac.compare_digest(
             get_str(response, 'proof'),

@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Sessions of Configuration Manager clients, which exchange a password for a token.
 
-Each token refers to the credentials, encrypted by the API server. The API server checks them on
-every request, so a session ends with the account, its permissions or its password.
+Each token refers to the user's credentials, which are kept encrypted by the API server. The API
+server checks them on every request, so a session stops working when the account is removed, loses
+its permissions or gets a new password.
 """
 import hmac
 import threading
@@ -14,7 +15,7 @@ from common import Failure, now_us, format_timestamp
 
 # The per-user limit keeps a client that never closes its sessions from locking out other users.
 MAX_SESSIONS, MAX_SESSIONS_PER_USER = 64, 16
-IDLE_TIMEOUT_S = 300  # the longest allowed time since the last use
+IDLE_TIMEOUT_S = 300  # Maximum time for which a session may be unused.
 MAX_LIFETIME_S = 3600  # after this time the client must log in again
 
 sessions_by_id, lock, last = {}, threading.Lock(), 0
@@ -65,7 +66,9 @@ def get_session(c):
 
 
 def create_session(c):
-    """Requires a user name and password. Otherwise a stolen token could be renewed indefinitely."""
+    """Creates a session and returns its token. The request must carry a user name and password,
+    because a stolen token could otherwise be renewed indefinitely.
+    """
     global last
     wanted = c.body.get('aliveTime', IDLE_TIMEOUT_S)
     login = c.r.query_daemon('Seal', until=int(time.time()) + MAX_LIFETIME_S)['login']
@@ -99,7 +102,7 @@ def create_session(c):
 
 
 def delete_session(c):
-    """Users may delete their own sessions, and operators may delete any session."""
+    """Ends a session. Users may end their own sessions, and operators may end any session."""
     s = find_session(c)
     if s.user != c.r.user and not c.r.operate:
         raise Failure('right', 'this session is of another user')

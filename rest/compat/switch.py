@@ -1,17 +1,20 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Site failover for clients that can only select the site at which a paired volume is used."""
+"""Switches a replicated volume between sites, for clients that can only set the volume's access
+mode at each site.
+"""
 import time
 
 from common import Failure, get_str
 
-WAIT_S = 25  # clients time out after 30 s
-HANDOVER_TIMEOUT_S = 10  # a site that does not react for this long counts as lost
+WAIT_S = 25  # How long to wait for a switchover. Clients time out after 30 s.
+HANDOVER_TIMEOUT_S = 10  # The other site is considered lost if it does not react within this time.
 POLL_INTERVAL_S = 0.2
 SWITCHING_MESSAGE = 'the volume is still changing to the other site'
 
 
 def retry_later_error(why):
-    return Failure('refused', f'{why}: try again', 'busy')  # clients retry after this error
+    # Clients repeat their request after a "busy" error.
+    return Failure('refused', f'{why}: try again', 'busy')
 
 
 def poll_volume(r, volume):
@@ -20,8 +23,8 @@ def poll_volume(r, volume):
 
 
 def wait_for_handover(r, volume):
-    """Waits for a reachable site to hand the volume over. The other site must give it up first, and
-    the volume then arrives automatically a few seconds later.
+    """Waits until the other site, which is reachable, has handed the volume over. The client must
+    first release the volume at that site; it then becomes usable here a few seconds later.
     """
     began, begun = time.monotonic(), False
     while time.monotonic() - began < (WAIT_S if begun else HANDOVER_TIMEOUT_S):
@@ -38,8 +41,8 @@ def wait_for_handover(r, volume):
 
 
 def switch_pair_source(r, volume, there):
-    """Makes the remote site the source of the paired `volume` if `there` is true, otherwise this
-    site.
+    """Makes the remote site the replication source of `volume` if `there` is true, and otherwise
+    this site.
     """
     site = next(
         (
@@ -53,10 +56,12 @@ def switch_pair_source(r, volume, there):
         wait_for_handover(r, volume)
         return
     end = time.monotonic() + HANDOVER_TIMEOUT_S
-    # While the link appears to be up, the daemon would try to ask the other site.
+    # Wait until the replication link is reported as down. Until then, the daemon would try to ask
+    # the other site for the volume.
     while not there and get_str(poll_volume(r, volume).get('pair'), 'state') == 'active':
         if time.monotonic() >= end:
             raise retry_later_error('the link to the other site is not known to be cut yet')
     r.run_job('PairSwitch', WAIT_S, volume=str(volume['id']), accept_data_loss=not there)
-    if bool(poll_volume(r, volume).get('target')) != there:  # the switch takes longer than WAIT_S
+    # The switchover has not finished within WAIT_S.
+    if bool(poll_volume(r, volume).get('target')) != there:
         raise retry_later_error(SWITCHING_MESSAGE)

@@ -21,7 +21,7 @@
 #define PROBE_SIZE     120 /* bytes */
 #define AGENT_PRIORITY 10
 
-/* includes the checksum */
+/* The ICMP echo request to send, with a precomputed checksum. */
 static unsigned char out[PROBE_SIZE] = {ICMP_ECHO, 0, 0xff - ICMP_ECHO, 0xff};
 static unsigned char in[2 * PROBE_SIZE];
 static struct sockaddr_in address[PEERS_MAX];

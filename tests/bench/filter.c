@@ -156,8 +156,9 @@ static uint32_t address_hint_class(const uint8_t ip[4])
 }
 
 /*
- * Protects `n` addresses whose hint class differs from that of both ends. With `same_class`, the
- * last address shares a class with one end.
+ * Adds `n` addresses to the lease filter whose hint class (see address_hint_class()) differs from
+ * that of both ends of the veth pair. With `same_class`, the last address has the same class as one
+ * end.
  */
 static void protect_addresses(struct hb_bpf *kernel, unsigned int n, bool same_class)
 {
@@ -206,7 +207,7 @@ static void attach_empty(struct bench *b, bool attached)
 		struct bpf_tc_opts opts = {.sz = sizeof opts, .handle = 1, .priority = 1};
 		int r;
 
-		if (!attached) { /* the program may not be attached */
+		if (!attached) { /* errors are ignored, because the program might not be attached */
 			(void)bpf_tc_detach(&hook, &opts);
 			continue;
 		}
@@ -272,7 +273,8 @@ static void benchmark_traffic(struct bench *b, enum traffic t, unsigned int roun
 
 	for (unsigned int i = 0; i < rounds; i++) {
 		for (unsigned int j = 0; j < VARIANT_COUNT_; j++) {
-			enum variant v = (i + j) % VARIANT_COUNT_; /* rotate the order */
+			/* each round starts with a different variant */
+			enum variant v = (i + j) % VARIANT_COUNT_;
 
 			set_variant(b, v);
 			ns[v][i] = measure_traffic_ns(b, t);
@@ -285,7 +287,7 @@ static void benchmark_traffic(struct bench *b, enum traffic t, unsigned int roun
 		print_variant_result(v, ns[v], ns[WITHOUT], rounds);
 }
 
-/* ---- the programs in isolation ---- */
+/* ---- the eBPF programs in isolation ---- */
 
 static void make_frame(uint8_t frame[142])
 {
@@ -301,7 +303,10 @@ static void make_frame(uint8_t frame[142])
 	memcpy(frame + 34, &udp, sizeof udp);
 }
 
-/* Returns the median duration of one run in ns, or -1 if the kernel cannot test-run it. */
+/*
+ * Returns the median duration of one run of the eBPF program `fd` in ns, or -1 if the kernel cannot
+ * test-run the program.
+ */
 static double measure_program_ns(int fd)
 {
 	uint8_t frame[142];

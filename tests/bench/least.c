@@ -46,7 +46,7 @@ static int open_listener(const char *port)
 	const int on = 1;
 
 	(void)setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
-	/* inherited by accept_view() */
+	/* Accepted sockets inherit this option. */
 	(void)setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
 	if (bind(fd, (const struct sockaddr *)&address, sizeof address) < 0 ||
 	    listen(fd, SOMAXCONN) < 0)
@@ -62,7 +62,10 @@ static void close_client(struct client *c)
 	free(c);
 }
 
-/* The TLS handshake may block, because a benchmark client connects only once. */
+/*
+ * Accepts a connection. The TLS handshake is allowed to block, because a benchmark client connects
+ * only once.
+ */
 static void accept_client(int epoll, int listener)
 {
 	struct client *c = calloc(1, sizeof *c);

@@ -5,9 +5,10 @@ The output is deterministic. The chart has its own background, so that it is leg
 """
 from xml.sax.saxutils import escape
 
-# total width, and left and right edge of the bars; the value label follows the bar
+# The total width of a chart, and the left and right edges of the area for the bars. The value label
+# follows its bar.
 WIDTH, LEFT, RIGHT = 760, 130, 620
-BAR, ROW, HEAD, GAP = 12, 20, 24, 12  # heights
+BAR, ROW, HEAD, GAP = 12, 20, 24, 12  # heights in pixels
 COMPETITORS = ('keepalived', 'Node.js', 'fence_redfish')
 STYLE = """
 text { font: 13px system-ui, sans-serif; fill: var(--text); stroke: var(--paper); stroke-width: 4; \

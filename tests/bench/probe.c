@@ -152,7 +152,7 @@ static bool reply_to_datagram(int fd, const char *name)
 	}
 	io = (struct iovec){(void *)(uintptr_t)name, strlen(name)};
 	m.msg_flags = 0;
-	(void)sendmsg(fd, &m, 0); /* the address may just have been removed */
+	(void)sendmsg(fd, &m, 0); /* errors are ignored: the address may just have been removed */
 	return true;
 }
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
  * Measures the overhead of resource monitoring beyond the cost of the resource agents. 512
- * resources are checked 5,000 times a minute by a program that does nothing but receives the
+ * resources are checked 5,000 times a minute. Each check runs a program that does nothing, with the
  * environment of an OCF agent. The result is the CPU time of the monitor process and of the
  * processes that wait for the agents. BENCH_SECONDS sets the duration (default 30).
  */
@@ -50,7 +50,7 @@ const struct resource_monitor_ops *resource_get_monitor_ops(const struct resourc
 }
 
 struct cpu_usage {
-	double monitor_s, agents_s; /* agents_s is the time of reaped children */
+	double monitor_s, agents_s; /* CPU seconds; agents_s is that of the reaped children */
 };
 
 static void add_tree_cpu_usage(pid_t pid, struct cpu_usage *spent)

@@ -21,12 +21,15 @@ ACCEPT_RISK = '''
 
 
 class DemoCluster(lib.Cluster):
-    """Subclasses provide `url` (of the service), start_cluster(), fail() and run_client()."""
+    """Base class of the demo's clusters. Subclasses provide `url` (of the service),
+    start_cluster(), fail() and run_client().
+    """
 
     url = None
 
     def __init__(self, directory, detection):
-        # A visitor causes failures in quick succession, which must not exclude a node for long.
+        # A visitor causes failures in quick succession. These settings keep a node from being
+        # excluded for a long time as a result.
         super().__init__(
             detection=detection,
             extra='flap_limit = 8; flap_window = "20s"; failure_expiry = "10s";',
@@ -57,7 +60,7 @@ monitors = ( {{ name = "web-check"; type = "http"; url = "{self.url}"; target = 
         )
 
     def server_keys(self, *addresses):
-        """Returns the keys of the resource that runs the HTTP server."""
+        """Returns the configuration keys of the resource that runs the HTTP server."""
         program = [f'{self.dir}/service', self.dir]
         return f'''type = "exec"; name = "web-server";
     start = {json.dumps([*program, 'start', str(HTTP_PORT), *addresses])};
@@ -68,7 +71,9 @@ monitors = ( {{ name = "web-check"; type = "http"; url = "{self.url}"; target = 
         return self.run_client('curl', '-q', '-sS', '--noproxy', '*', '--max-time', '5', self.url)
 
     def kill_server(self, node):
-        """The server has left the process tree of holdfastd."""
+        """Kills the node's HTTP server through its pid file, because the server is no longer a
+        descendant of holdfastd.
+        """
         with contextlib.suppress(OSError, ValueError):
             with open(f'{self.dir}/{node}/run/service.pid', encoding='ascii') as file:
                 os.unlink(file.name)
@@ -111,7 +116,9 @@ class NamespaceCluster(DemoCluster):
         self.kill_server(node)
 
     def fail(self, owner):
-        """Returns the new owner, the outage in ms, and whether two nodes ever replied at once."""
+        """Makes the owner fail. Returns the new owner, the outage in ms, and whether two nodes ever
+        replied at the same time.
+        """
         watch = self.start_watch()
         client = self.processes[-1]
         self.wait('replies', lambda: watch.replies(watch.now() - 200000))
@@ -124,7 +131,7 @@ class NamespaceCluster(DemoCluster):
         self.wait_group(successor, 'web')
         time.sleep(0.3)  # let the client see undisturbed service
         until = watch.now()
-        client.kill()  # its log would grow for as long as the cluster runs
+        client.kill()  # the client's log would otherwise grow for as long as the cluster runs
         return successor, watch.outage_ms(since, until), watch.overlap_ms(since, until) > 0
 
 
@@ -137,7 +144,8 @@ class LoopbackCluster(DemoCluster):
 
     def __init__(self, directory, detection):
         super().__init__(directory, detection)
-        # Demos in different PID namespaces can share one network, so the PID is not unique.
+        # Choose a random network. One derived from the PID would not be unique, because demos in
+        # different PID namespaces can share a network namespace.
         self.network = f'127.{1 + os.urandom(1)[0] % 254}.{os.urandom(1)[0]}'
         self.url = f'http://{self.network}.200:{HTTP_PORT}/'
 

@@ -75,7 +75,7 @@ def write(path, text, mode=0o644):
 
 
 class Refused(Exception):
-    """A democtl command that cannot be executed."""
+    """Raised for a democtl command that cannot be executed."""
 
 
 class ControlHandler(http.server.BaseHTTPRequestHandler):
@@ -135,7 +135,8 @@ class Session:
         if cluster.is_powered(node):
             if node in self.members():
                 return f'{node} is already in the cluster.'
-            cluster.power_off(node)  # for example, the reboot after `may reboot --take`
+            # the node may still be running, for example after `may reboot --take`
+            cluster.power_off(node)
         cluster.boot(node)
         cluster.wait(f'{node} to join the cluster', lambda: node in self.members())
         return f'{node} has booted and joined the cluster.'
@@ -229,7 +230,9 @@ class Session:
         )
 
     def run(self, failed, owner):
-        """Repairs the node `failed`, and executes democtl commands until a line of input."""
+        """Repairs the node `failed`, and executes democtl commands until a line arrives on standard
+        input.
+        """
         cluster = self.cluster
         self.connect_to(next(node for node in cluster.names if node not in (failed, owner)))
         self.repair_node(failed)

@@ -55,7 +55,8 @@ class Visitor:
 
     @contextlib.contextmanager
     def start(self, command):
-        """Runs `command` with a terminal as its input, on which the visitor confirms a question."""
+        """Starts `command` with a terminal as its input, on which "y" is typed to confirm a prompt.
+        """
         keyboard, terminal = os.openpty()
         os.write(keyboard, b'y\n')
         process = subprocess.Popen(
@@ -132,7 +133,9 @@ def check_break_and_repair(visitor):
 
 
 def check_web_ui(visitor, command):
-    """Runs the printed equivalent of a README command, which names another host and user."""
+    """Runs the demo's equivalent of a web UI command from the README. The demo prints that
+    equivalent, because the README names another host and user.
+    """
     if command.startswith('xdg-open'):
         url = visitor.printed('xdg-open').split()[1]
         assert '<html' in visitor.run(f'curl -sSfL --compressed --noproxy 127.0.0.1 {url}')

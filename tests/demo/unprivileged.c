@@ -34,13 +34,19 @@ uid_t geteuid(void)
 	return 0;
 }
 
-/* A replacement for a file gets the owner that stat() reported for the original. */
+/*
+ * Maps root back to the real user. When holdfastd replaces a file, it gives the new file the owner
+ * that stat() reported for the original.
+ */
 int fchown(int fd, uid_t uid, gid_t gid)
 {
 	return fchownat(fd, "", uid == 0 ? getuid() : uid, gid, AT_EMPTY_PATH);
 }
 
-/* Only root may change the configuration or relay a command from another node. */
+/*
+ * Reports the user as root in the credentials of a socket's peer, because only root may change the
+ * configuration or relay a command from another node.
+ */
 int getsockopt(int fd, int level, int name, void *value, socklen_t *length)
 {
 	int r = (int)syscall(SYS_getsockopt, fd, level, name, value, length);
@@ -51,8 +57,10 @@ int getsockopt(int fd, int level, int name, void *value, socklen_t *length)
 	return r;
 }
 
-/* holdfastd clears the environment of holdfast-channel, which checks the user IDs of its clients
- * too and therefore needs this library. */
+/*
+ * Preloads this library into executed programs too. holdfastd clears the environment of
+ * holdfast-channel, which also checks the user IDs of its clients.
+ */
 int execve(const char *path, char *const argv[], char *const env[])
 {
 	const char *library = getenv("LD_PRELOAD");
@@ -64,13 +72,16 @@ int execve(const char *path, char *const argv[], char *const env[])
 	return (int)syscall(SYS_execve, path, argv, (char *[]){preload, NULL});
 }
 
-/* holdfastd opens packet sockets, which need CAP_NET_RAW, even if it has no floating IP. */
+/*
+ * Replaces packet sockets, which need CAP_NET_RAW, with AF_INET sockets. holdfastd opens them even
+ * if it has no floating IP.
+ */
 int socket(int domain, int type, int protocol)
 {
 	return (int)syscall(SYS_socket, domain == AF_PACKET ? AF_INET : domain, type, protocol);
 }
 
-/* The highest packet priority needs a capability as well. */
+/* Ignores SO_PRIORITY, because the highest packet priority needs a capability. */
 int setsockopt(int fd, int level, int name, const void *value, socklen_t length)
 {
 	if (level == SOL_SOCKET && name == SO_PRIORITY)

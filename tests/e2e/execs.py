@@ -13,8 +13,9 @@ secrets = {}  # secret -> description, for the current test
 
 
 def record_path():
-    """Returns the path of the exec log. Only pytest sessions have one; standalone scripts do
-    not."""
+    """Returns the path of the log of executed programs. Only pytest sessions have such a log;
+    standalone scripts do not.
+    """
     return os.path.join(os.environ['HOLDFAST_TEST_SESSION'], 'execs')
 
 

@@ -37,7 +37,7 @@
 struct recording {
 	uint8_t data[RECORDED_MAX][PAYLOAD_MAX];
 	uint16_t n[RECORDED_MAX];
-	unsigned int count; /* total seen; the newest RECORDED_MAX are kept */
+	unsigned int count; /* datagrams seen in total; the newest RECORDED_MAX are kept */
 };
 
 struct datagram {
@@ -194,7 +194,7 @@ static void make_unknown_source(struct flood *f, struct datagram *d)
 	d->source = f->unknown_peer;
 }
 
-/* The length field does not match the size of the datagram. */
+/* Makes a datagram whose length field does not match its size. */
 static void make_bad_length(struct flood *f, struct datagram *d)
 {
 	pick_recorded(f, &f->from_peer, d);

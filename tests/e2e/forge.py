@@ -26,7 +26,7 @@ import time
 MASK = (1 << 64) - 1
 MAGIC = 0x48466B70
 PROBE, ANSWER = 1, 2
-PROBE_FORMAT = '>IBBBBQIBBH10Q'  # bytes 0 to 103
+PROBE_FORMAT = '>IBBBBQIBBH10Q'  # struct format of bytes 0 to 103 of a probe
 PROBE_FIELDS = (
     'magic',
     'version',
@@ -52,7 +52,7 @@ PROBE_FIELDS = (
 
 
 def siphash128(key, data):
-    """SipHash-2-4 with 16 bytes of output."""
+    """Returns the 16-byte SipHash-2-4 of `data`."""
 
     def rotate(x, n):
         return (x << n | x >> (64 - n)) & MASK
@@ -184,9 +184,9 @@ def bad_probes(seen, key, self_, peer, outsider):
         ('size', None, seen['probe'] + b'\0'),
         ('size', None, seen['probe'] + bytes(1000)),
         ('size', None, seen['probe'][:60]),
-        # the reply would go to a third party
+        # a spoofed source address, so that the reply would go to a third party
         ('sender', outsider, changed(stamp=future)),
-        # claims to come from the receiver
+        # a probe that claims to come from its receiver
         ('sender', None, changed(**{'from': self_}, stamp=future)),
         ('sender', None, changed(**{'from': 31}, stamp=future)),
         ('sender', None, changed(to=peer, stamp=future)),

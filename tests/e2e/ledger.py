@@ -114,7 +114,7 @@ class Ledger:
     def write(self, name, namespace, address, patience, pause):
         while not self.ended.wait(pause):
             with contextlib.suppress(OSError):
-                # Enter it on every attempt, because a rebooted node has a new namespace.
+                # Enter the namespace on every attempt, because a rebooted node has a new one.
                 enter_netns(namespace)
                 with contextlib.closing(Session(address, patience)) as session:
                     while not self.ended.wait(pause):

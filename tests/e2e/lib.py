@@ -77,7 +77,7 @@ STATES = {
     'Online',
     'Offline',
     'Online Pending',
-    # every status value that clients know
+    # This set contains every status value that clients know.
     'Offline Pending',
     'Online Failure',
     'Offline Failure',
@@ -166,7 +166,8 @@ def build_helper(name, *libraries):
 
 
 class Varlink:
-    """A client of the local socket that avoids starting a process for each call."""
+    """A client of the daemon's local socket. Unlike the CLI, it needs no new process for each call.
+    """
 
     def __init__(self, path):
         self.sock = socket.socket(socket.AF_UNIX)
@@ -245,7 +246,8 @@ class Watch:
         return [(t, int(n)) for t, n in self.read('#', since)]
 
     def lost(self, since, until):
-        """Returns the number of unanswered requests and the number of all requests of the client.
+        """Returns how many of the client's requests in the period were not answered, and how many
+        it sent.
 
         Requests in flight at either end of the period can cause an error of one or two.
         """
@@ -264,7 +266,9 @@ class Watch:
         return self.read('~', since + 1)
 
     def outage_ms(self, since, until):
-        """Returns the longest gap between replies to the client, excluding its own stalls."""
+        """Returns the longest gap between replies to the client in ms, excluding the time in which
+        the client itself was stalled.
+        """
         times = [t for t, sender in self.replies(since, until) if sender[0] != '=']
         edges = [since] + times + [until]
         stalls = [(t, us) for t, us in self.client_stalls() if since < t <= until]
@@ -543,8 +547,8 @@ groups = {self.groups or self.default_groups()};
 
     @staticmethod
     def cgroups():
-        """Returns the mount point and options of cgroup2. Any new mount changes the options
-        globally.
+        """Returns the mount point and the mount options of cgroup2. A new mount must repeat these
+        options, because it changes them for the whole machine.
         """
         with open('/proc/mounts', encoding='utf-8') as f:
             return next(
@@ -614,7 +618,9 @@ groups = {self.groups or self.default_groups()};
         return out
 
     def daemon_pid(self, node):
-        """Returns the pid of holdfastd once start() has set up the node's mount namespace."""
+        """Waits until start() has set up the node's mount namespace, and returns the pid of
+        holdfastd.
+        """
         pid = self.agents[node].pid
 
         def started():
@@ -634,8 +640,8 @@ groups = {self.groups or self.default_groups()};
     def is_updating_state(self, node):
         """Returns whether the daemon is in the middle of updating its state.
 
-        If it is killed then, its successor cannot resume from that state. test_hot_restart.py
-        covers this case separately.
+        If the daemon is killed at that moment, its successor cannot resume from that state.
+        test_hot_restart.py covers this case separately.
         """
         with contextlib.suppress(FileNotFoundError), open(
             f'{self.dir}/{node}/run/memory', 'rb'
@@ -666,7 +672,9 @@ groups = {self.groups or self.default_groups()};
                 self.wait('it to go on', lambda: state() != 'T')
 
     def kill_agent(self, node):
-        """Kills the daemon and its helpers. The network stack and the responder keep running."""
+        """Kills the daemon and its helpers. The node's network stack and the responder that answers
+        the client keep running.
+        """
         self.stop_between_updates(node)
         self.signal(node, signal.SIGKILL)
         self.agents[node].wait()
@@ -802,9 +810,9 @@ groups = {self.groups or self.default_groups()};
         return [f for f in os.listdir(self.dir) if f.endswith('.double')]
 
     def order(self, name, verb, node=None):
-        """Makes an action of the service fail from now on, on one node or on all.
-
-        'hang-start' makes the start hang indefinitely, and 'slow-start' delays it until repair().
+        """Makes the action `verb` of the fake service fail from now on, on one node or on
+        all.\\n\\n'hang-start' makes the start hang indefinitely, and 'slow-start' delays it until
+        repair().
         """
         with open(
             f'{self.dir}/{name}.bad-{verb}' + (f'.{node}' if node else ''), 'w', encoding='ascii'
@@ -840,7 +848,8 @@ groups = {self.groups or self.default_groups()};
             m = s and next((m for m in s['monitors'] if m['name'] == name), None)
             if not m:
                 return None
-            # The status lists only the nodes whose state differs from `elsewhere`.
+            # The status of a monitor lists only the nodes on which its state differs from the
+            # default in the field `elsewhere`.
             seen = (
                 m['status']
                 if not server
@@ -957,8 +966,8 @@ groups = {self.groups or self.default_groups()};
         return self.wait(f'{node} to be in a view of {members}', same)
 
     def wait_owner(self, among=None):
-        # A dead node can keep the address configured indefinitely; its eBPF lease filter blocks the
-        # traffic.
+        # `among` limits the search, because a dead node can keep the address configured
+        # indefinitely. Its eBPF lease filter blocks the traffic.
         def one():
             h = [n for n in self.address_owners() if among is None or n in among]
             return h[0] if len(h) == 1 else None
@@ -973,8 +982,8 @@ groups = {self.groups or self.default_groups()};
         return owner
 
     def fence_devices(self, node, of=None):
-        """Returns the fence devices of the other nodes as `node` sees them, or None without a
-        reply.
+        """Returns the fence devices of the other nodes as `node` sees them, or None if its daemon
+        does not reply.
         """
         try:
             with Varlink(self.socket(node)) as agent:
@@ -1014,12 +1023,13 @@ groups = {self.groups or self.default_groups()};
                 print(f'--- {n}.log\n' + ''.join(lines), file=sys.stderr)
         print(
             f'agents had no processor for {self.starvation_ms()} ms', file=sys.stderr
-        )  # harness/stalls.py reads this
+        )  # harness/stalls.py parses this message
 
     def starvation_ms(self):
-        """Returns the longest time, in ms, for which a daemon was not scheduled; 0 after a SIGSTOP.
+        """Returns the longest time, in ms, for which a daemon was not scheduled, or 0 if the test
+        has stopped a daemon with SIGSTOP.
 
-        This can reach a second when the hypervisor reclaims memory. The stall detector of
+        This time can reach a second when the hypervisor reclaims memory. The stall detector of
         harness/stalls.py misses such stalls, because its few pages stay resident.
         """
         longest = 0
@@ -1118,7 +1128,8 @@ def check_lost_requests(c, w, since, most):
     until, counts = w.now(), []
     c.wait('the client to send requests', lambda: len(w.questions(until)) > 1)
 
-    # A later sample includes every earlier loss, but not the replies that were only delayed.
+    # A later sample of the counters still includes every lost request, but no longer the requests
+    # whose replies were only delayed.
     def answered():
         counts.append(w.lost(since, w.now()))
         return counts[-1][0] <= most

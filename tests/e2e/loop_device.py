@@ -27,7 +27,9 @@ def loop_control(request, number):
 
 
 def attach(path, *options):
-    """Returns the name of a new loop device for the file `path`. `options` go to losetup."""
+    """Attaches the file `path` to a new loop device and returns the device's name. `options` are
+    passed to losetup.
+    """
     while True:
         number = random.SystemRandom().choice(NUMBERS)
         with contextlib.suppress(FileExistsError):

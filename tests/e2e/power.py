@@ -67,7 +67,8 @@ fi
 
 
 class Bmc:
-    """The BMC of one node. tests/fence/bmc-power defines its behaviours."""
+    """The simulated BMC of one node. tests/fence/bmc-power defines the ways in which it can behave.
+    """
 
     def __init__(self, cluster, node):
         self.cluster, self.node = cluster, node
@@ -161,7 +162,7 @@ class PoweredCluster(Cluster):
         self.boot_delay = boot_delay
         self.bmc, self.pdu = {}, None
         self.with_redfish = set()  # nodes whose BMC also serves Redfish
-        self.trouble = []  # errors in the boot thread
+        self.trouble = []  # errors that occurred in the boot thread
         self.ended = threading.Event()
         self.boot_thread = threading.Thread(target=self.boot_powered_nodes, daemon=True)
         peers.write(f'{self.dir}/bmc.secret', 'secret\n')
@@ -343,10 +344,11 @@ class PoweredCluster(Cluster):
         try:
             if time.time() - os.stat(flag).st_mtime < self.boot_delay:
                 return
-        except FileNotFoundError:  # powered off again
+        except FileNotFoundError:  # the node has been powered off again
             return
         with self.locked(node):
-            if not os.path.exists(flag):  # powered off again while this thread waited for the lock
+            # the node was powered off while this thread waited for the lock
+            if not os.path.exists(flag):
                 return
             os.unlink(flag)
             if os.path.exists(f'/run/netns/{self.ns(node)}'):
@@ -370,7 +372,9 @@ class PoweredCluster(Cluster):
         return [t for t, action in self.power_log(node) if action == 'off']
 
     def power_cuts(self, node):
-        """Like offs(), but omits the retries of a command that a slow device did not answer."""
+        """Returns the times at which the node was powered off. Unlike offs(), it omits the
+        repetitions of a command that a slow device did not answer.
+        """
         runs = itertools.groupby(self.power_log(node), key=lambda entry: entry[1])
         return [next(entries)[0] for action, entries in runs if action == 'off']
 

@@ -135,7 +135,7 @@ static void reply_to_request(int fd, const char *name)
 	m.msg_iov = answer;
 	m.msg_iovlen = 2;
 	m.msg_flags = 0;
-	(void)sendmsg(fd, &m, 0); /* the address may just have been removed */
+	(void)sendmsg(fd, &m, 0); /* errors are ignored: the address may just have been removed */
 }
 
 static int run_responder(const char *name, uint16_t port)
@@ -242,7 +242,10 @@ static void arp_request(struct arp_entry *entry, const struct probe_target *q)
 	(void)sendto(entry->fd, &arp, sizeof arp, 0, (struct sockaddr *)&to, sizeof to);
 }
 
-/* A reply fills an empty entry. Only an announcement (RFC 5227, section 2.3) changes it. */
+/*
+ * Processes the received ARP packets. A reply only fills an empty cache entry; an existing entry
+ * changes only on an announcement (RFC 5227, section 2.3).
+ */
 static void arp_receive(struct arp_entry *entry, const struct probe_target *q)
 {
 	struct ether_arp arp;
@@ -280,7 +283,10 @@ static void print_late_reply(const struct stamp *stamp)
 	       (long long)(t - stamp->replied_at));
 }
 
-/* A reply is attributed to its sender, because a router forwards a direct request to the owner. */
+/*
+ * Reads and logs the pending replies. A reply is attributed to the node that sent it and not to the
+ * node that was asked, because a node that acts as a router forwards a direct request to the owner.
+ */
 static void read_replies(int fd, bool is_direct)
 {
 	struct stamp stamp;
@@ -326,7 +332,10 @@ static void open_packet_socket(struct probe_target *q, const char *interface)
 	memcpy(q->mac, at.sll_addr, 6);
 }
 
-/* Between two such lines, replies and requests are equal in number, except for those in flight. */
+/*
+ * Reads the pending replies and prints the number of requests sent so far. Between two such lines,
+ * the log has one reply per request, except for requests that are lost or in flight.
+ */
 static void print_request_count(uint64_t n_requests, int client)
 {
 	read_replies(client, false);
@@ -334,7 +343,10 @@ static void print_request_count(uint64_t n_requests, int client)
 	(void)fflush(stdout);
 }
 
-/* Tests with many concurrent clients set a longer period. */
+/*
+ * Returns the interval between client requests. Tests with many concurrent clients lengthen it with
+ * PROBE_PERIOD_US.
+ */
 static int64_t client_period_us(void)
 {
 	const char *text = getenv("PROBE_PERIOD_US");
@@ -399,7 +411,10 @@ static int run_watcher(int argc, char **argv)
 	return 0;
 }
 
-/* Runs one process per CPU, because other load on the host may stall each CPU separately. */
+/*
+ * Implements `probe still`. It runs one process per CPU, because other load on the host may stall
+ * each CPU separately.
+ */
 static int report_cpu_stalls(void)
 {
 	long cpus = sysconf(_SC_NPROCESSORS_ONLN);
@@ -430,7 +445,9 @@ int main(int argc, char **argv)
 
 	signal(SIGTERM, on_sigterm);
 	signal(SIGINT, on_sigterm);
-	/* An overload should starve the product, not the measurement. */
+	/*
+	 * Use real-time priority, so that an overload starves the product and not the measurement.
+	 */
 	if (sched_setscheduler(0, SCHED_FIFO, &priority) < 0 && errno != EPERM)
 		perror("probe: no real-time priority");
 	(void)mlockall(MCL_CURRENT | MCL_FUTURE);

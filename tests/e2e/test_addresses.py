@@ -139,7 +139,7 @@ def test_manually_added_duplicate_is_removed(use_cluster):
     c.wait('it to be gone', lambda: not node_has_address(c, other, VIP))
     c.wait('a healthy status', lambda: c.status(owner)['verdict']['level'] == 'healthy')
 
-    def insist():  # Keep adding the address as keepalived does, which announces it each time.
+    def insist():  # Add the address again and again, announcing it each time, as keepalived does.
         add_address(c, other, f'{VIP}/24', False)
         return find_status_reason(
             c, owner, f'on {other}', 'another program keeps adding it. It is blocked'
@@ -169,8 +169,8 @@ class ClusterWithForeignHost(Eth0Cluster):
 
 
 def test_duplicate_on_other_host_is_reported(use_cluster):
-    """A duplicate on another host that does not announce it is reported within a second, and the
-    group does not move.
+    """A host outside the cluster has the floating IP but does not announce it. The duplicate is
+    reported within a second, and the group does not move.
     """
     c = use_cluster(ClusterWithForeignHost(groups=GROUPS).up())
     owner, since = start_stable_watch(c)

@@ -12,8 +12,9 @@ from test_arbiter import Pair
 
 pytestmark = pytest.mark.netns
 
-RECOVERY_S = 20  # generous, but shorter than the periodic refresh
-EARLY_SERIES_S = 1.5  # the first four announcements of a series have been sent by then
+# seconds; a generous limit, but shorter than the interval of periodic announcements
+RECOVERY_S = 20
+EARLY_SERIES_S = 1.5  # seconds by which the first four announcements of a series have been sent
 
 
 def wait_for_direct_reply(c, node):
@@ -32,8 +33,9 @@ def client_is_served_by(c, node, limit):
 
 
 def test_router_client_needs_an_announcement(cluster):
-    """Validates the test client: ordinary ARP traffic of the new owner must not update its
-    entry."""
+    """Validates the test client: ordinary ARP traffic of the new owner must not update the client's
+    ARP entry for the floating IP.
+    """
     c = cluster
     c.wait_stable()
     c.start_watch()
@@ -89,8 +91,9 @@ class DualStack(Cluster):
         return self.ip('c', f'neigh show {address}').stdout
 
     def seed_client(self, address, node):
-        """Adds a neighbour entry that the client does not verify, but updates from an
-        announcement."""
+        """Gives the client a neighbour entry that maps `address` to `node`. The client does not
+        verify the entry, but updates it from an announcement.
+        """
         self.ip('c', f'neigh replace {address} lladdr {self.macs[node]} dev eth0 nud stale')
 
 
@@ -207,7 +210,7 @@ def test_client_behind_neigh_suppress(use_cluster):
     new_owner, third = (n for n in c.names if n != owner)
 
     # The new owner has never communicated with the client, so only the IPv4 announcement can reach
-    # it.
+    # the client.
     c.seed_client(VIP, owner)
     c.cli(owner, 'group', 'move', 'web', new_owner, '--wait')
     c.wait('the ARP entry to change', lambda: c.macs[new_owner] in c.client_entry(VIP), RECOVERY_S)

@@ -29,7 +29,8 @@ GATEWAY = '10.90.0.253'
 VIPS = {'web': VIP, 'db': '10.90.0.201'}
 HEARTBEATS = 'udp dport 7410 drop'
 EVERYTHING = 'drop'
-SLACK_MS = 1000  # Allowance for the test programs and the client, which lack real-time priority.
+# Allowance in ms for delays of the test programs and the client, which lack real-time priority.
+SLACK_MS = 1000
 
 
 class Pair(Cluster):
@@ -109,8 +110,9 @@ type filter hook forward priority 0
         return result['budget']
 
     def whole(self):
-        """Returns a dict that maps each group to its node if the cluster is healthy, or else
-        None."""
+        """If the cluster is healthy, returns a dict that maps each group to its node. Otherwise
+        returns None.
+        """
         result = [self.status(n) for n in self.names]
         if any(not s or not s.get('view') or len(s['view']['members']) != 2 for s in result):
             return None
@@ -334,14 +336,17 @@ def test_pair_boot():
 @pytest.mark.root
 @pytest.mark.slow
 def test_pair_split_with_gateway_on_both_sides():
-    """This split brain cannot be prevented, but ends as soon as the nodes reconnect."""
+    """The nodes are cut off from each other, but both reach the gateway. This split brain cannot be
+    prevented, but ends as soon as the nodes reconnect.
+    """
     report(check_fault_cases('isolated:n1'))
 
 
 def test_pair_simulation_predicts_failover(use_cluster):
     """`holdfast simulate` predicts the results of the other tests in this file."""
     c = use_cluster(Pair().up())
-    if c.wait('all to be well', c.whole)['web'] != 'n1':  # n1 started later than startup_wait
+    # this happens if n1 started only after startup_wait
+    if c.wait('all to be well', c.whole)['web'] != 'n1':
         c.cli('n1', 'group', 'move', 'web', 'n1', '--wait')
         c.wait('all to be well', c.whole)
     for option, node, new_owner in (
@@ -398,10 +403,10 @@ def irregular_loss():
     ids=['rate-limit', 'random-loss'],
 )
 def test_pair_tolerates_lossy_gateway(use_cluster, detection, drops):
-    """The gateway answers a third of the pings. The status reports this, and the surviving node
-    serves without interruption.
+    """The gateway answers only a third of the pings. The status reports this, and the surviving
+    node serves without interruption.
 
-    At 25 pings per second, random loss requires the longer detection time (A20).
+    At 25 pings per second, a cluster needs the longer detection time to tolerate random loss (A20).
     """
     c = Pair(detection)
     # The short timeouts of the base class are invalid with a detection time of 1 s.
@@ -416,7 +421,8 @@ def test_pair_tolerates_lossy_gateway(use_cluster, detection, drops):
         'nft',
         f'table ip busy {{ chain input {{ type filter hook input priority 0; {rules} }}; }}',
     )
-    # The check sends only a few pings, which may all be lost or mostly be answered, so retry it.
+    # `config check` sends only a few pings. By chance all of them may be lost or most of them
+    # answered, so repeat the check until it warns.
     c.wait(
         'config check to warn',
         lambda: f'arbiter = "{GATEWAY}" answers only'
@@ -434,7 +440,7 @@ def test_pair_tolerates_lossy_gateway(use_cluster, detection, drops):
         'the other node to serve', lambda: w.answering_nodes(w.now() - 100000, w.now()) == ['n2']
     )
     since = w.now()
-    time.sleep(4)  # several leases, any of which random loss could end
+    time.sleep(4)  # observe for several lease periods; random loss could let any of them expire
     outage = w.outage_ms(since, w.now())
     check(outage < 200, f'{outage:.0f} ms without service while nothing happened')
     report(f'no break over {outage:.0f} ms')
@@ -602,7 +608,8 @@ def deliver_delayed_heartbeat(c):
     ARP, and sends it when the link returns, after the other node has taken over."""
     owner = c.wait('both nodes to agree', c.whole)['web']
     new_owner = other_node(c, owner)
-    c.run_in(owner, 'sysctl', '-qw', 'net.ipv4.neigh.eth0.mcast_solicit=100')  # keeps the queue
+    # keeps packets queued while ARP is unanswered
+    c.run_in(owner, 'sysctl', '-qw', 'net.ipv4.neigh.eth0.mcast_solicit=100')
 
     def is_resolving():
         return 'INCOMPLETE' in c.ip(owner, f'neigh show {c.address(new_owner, 0)}').stdout
@@ -613,7 +620,8 @@ def deliver_delayed_heartbeat(c):
     c.cut(owner)
     c.filter_between_nodes()
     c.wait('a heartbeat to be queued', is_resolving)
-    # Newer heartbeats normally follow within microseconds. Dropping them widens that window.
+    # Newer heartbeats normally follow the delayed one within microseconds. Drop them, so that the
+    # delayed heartbeat stays the latest one for longer.
     c.run_in(
         owner,
         'nft',
@@ -641,7 +649,9 @@ def test_pair_ignores_heartbeat_from_before_failover(use_cluster):
 @pytest.mark.timeout(0)
 @pytest.mark.parametrize('share', range(STRESS_CLUSTERS))
 def test_random_faults_under_load(use_cluster, share):
-    """RUNS random faults, or those that CASES names (such as frozen:n1), beside a busy loop."""
+    """Injects faults while a busy loop is running. The environment variable RUNS sets the number of
+    random faults; alternatively CASES names the faults (such as frozen:n1).
+    """
     seed = int(os.environ.get('SEED') or random.randrange(1 << 30))
     every = [f'{kind}:{node}' for kind in FAULTS for node in ('n1', 'n2')]
     names = os.environ.get('CASES', '').split() or random.Random(seed).choices(

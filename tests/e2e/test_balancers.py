@@ -38,7 +38,9 @@ class SitesWithApi(test_site_failover.SitesWithEtcd):
         return self
 
     def ask(self, node, path, method='GET', user=None):
-        """Sends a federation request, and returns the body and the HTTP status of the reply."""
+        """Sends a request to the /tcf/ endpoint `path`, and returns the body and the HTTP status of
+        the reply.
+        """
         reply = self.gateways[node].ask(method, f'/tcf/{path}', user=user, look=False)
         return reply.body.decode(), reply.status
 
@@ -51,8 +53,8 @@ class SitesWithApi(test_site_failover.SitesWithEtcd):
 
 
 def poll_for_two_active(w, ends, seen):
-    """Polls site A, site B and site A again. One switchover can occur between the requests, but not
-    two, so three positive replies indicate two active sites.
+    """Repeatedly asks site A, site B and site A again whether they are active. One switchover can
+    occur between the requests, but not two, so three positive replies indicate two active sites.
     """
     while not ends.is_set():
         first, there, again = (w.ask(n, 'is_active')[1] for n in ('n2', 'm2', 'n2'))
@@ -87,10 +89,11 @@ def run_documented_examples(w):
 
 
 def test_is_active_follows_site_role(use_cluster):
-    """HTTP commands switch the sites, and is_active follows, also without etcd or with a hung
-    daemon.
+    """HTTP commands change the active site, and is_active follows the change, even without etcd or
+    with a hung daemon.
     """
-    # etcd must reply within a tenth of the lease, even while other tests load the CPUs.
+    # Use a long site lease, because etcd must reply within a tenth of it, even while other tests
+    # load the CPUs.
     w = use_cluster(SitesWithApi('lease = "8s";'))
     check(200 not in w.heard().values(), 'a site is active that nobody has promoted')
     check(w.ask('n1', 'promote', 'POST')[1] == 401, 'anybody may promote')

@@ -40,7 +40,7 @@ pytestmark = pytest.mark.root
 
 STOP_DURATION_S = 5  # seconds for which a daemon is stopped
 TC_HANDLES = ('0x4846', '0x4847')  # the tc filter handles that Holdfast uses
-LEASE_MS = 360  # the lease for the detection time of these tests, 300 ms
+LEASE_MS = 360  # the lease duration that results from the 300 ms detection time of these tests
 # Allowance for scheduling delays with all nodes on one machine. It is shorter than a failover.
 SLOW_MS = 150
 FORGE = os.path.join(TOP, 'tests/e2e/forge.py')
@@ -269,8 +269,8 @@ def test_isolated_hung_owner_blocks_its_address(use_cluster):
 
 @pytest.mark.slow
 def test_kernel_grants_lease_for_hung_daemon(use_cluster):
-    """One node is down and the daemon of another is stopped. The kernel of the latter keeps
-    granting the owner's lease.
+    """One node is down and the daemon of another is stopped. The kernel under the stopped daemon
+    keeps granting the owner's lease.
     """
     c = use_cluster(make_bpf_cluster().up())
     owner, w = wait_datapath_ready(c)
@@ -307,7 +307,9 @@ def test_kernel_grants_lease_for_hung_daemon(use_cluster):
 
 
 def memory_hog_mb(most=2048):
-    """Returns a quarter of the available memory, so that the OOM killer is not triggered."""
+    """Returns how many MB the memory hog may use: a quarter of the available memory, so that the
+    OOM killer is not triggered, and at most `most`.
+    """
     with open('/proc/meminfo', encoding='ascii') as f:
         free = next(int(x.split()[1]) for x in f if x.startswith('MemAvailable'))
     return min(most, free // 4096)
@@ -355,8 +357,9 @@ def overload_run(c, seconds):
 @pytest.mark.slow
 @pytest.mark.serial
 def test_overload_causes_no_failover(use_cluster):
-    """Runs 64 busy loops and a memory hog. tests/bench/overload is the longer, comparative
-    version."""
+    """64 busy loops and a memory hog cause no failover. tests/bench/overload is a longer version of
+    this test that makes comparisons.
+    """
     c = make_bpf_cluster(stall='5s', extra=OVERLOAD)
     use_cluster(c.up())
     wait_datapath_ready(c)
@@ -426,7 +429,8 @@ def test_invalid_probes_are_dropped(use_cluster):
     check(view_epochs(c) == before and c.address_owners() == [owner], 'something happened')
     now = c.status(victim)['kernel']['counters']
     for reason, n in reported['sent'].items():
-        if reason == 'answers':  # replies are passed up to the daemon
+        # the kernel passes probe replies up to the daemon, which rejects them
+        if reason == 'answers':
             more = sum(c.status(victim)['counters']['refused'].values()) - refused
             check(more >= n, f'{more} of {n} replayed answers refused')
         else:
@@ -512,8 +516,8 @@ def test_node_without_bpf_permission(use_cluster):
     c.mend('n1')
     c.wait_stable()
     before = view_epochs(c)
-    # n1 learns from the third node's heartbeats and from its own probes that the daemon is only
-    # unresponsive.
+    # n1 learns from the third node's heartbeats and from its own probes that the stopped node is
+    # only unresponsive, and not down.
     c.freeze(heir)
     for n in c.names:
         if n != heir:
@@ -708,8 +712,8 @@ def test_tc_filters_are_restored(use_cluster):
 
 @pytest.mark.slow
 def test_ingress_qdisc(use_cluster):
-    """An ingress qdisc exists already. With tcx, the lease is still enforced. A node without tcx
-    reports the interface and the unprotected group.
+    """The interface already has an ingress qdisc. With tcx, the lease is still enforced. A node
+    without tcx reports the interface and the unprotected group.
     """
     c = use_cluster(make_bpf_cluster(stall='300ms').up(start=False))
     tcx = json.loads(c.run_in('n1', sys.executable, TCX, 'eth0').stdout)['ingress'] is not None
@@ -755,8 +759,9 @@ def test_ingress_qdisc(use_cluster):
 
 @pytest.mark.slow
 def test_missing_interface(use_cluster):
-    """A standby lacks the interface of a group. This is reported in advance, until it is
-    created."""
+    """A standby lacks the interface of a group. This is reported before any failover, until the
+    interface is created.
+    """
     c = make_bpf_cluster()
     c.groups = (
         c.default_groups()
@@ -832,8 +837,8 @@ stop = [ "/bin/true" ]; }} ); }} )'''
 
 @pytest.mark.slow
 def test_group_follows_uplinks(use_cluster):
-    """The address is on a virtual interface. The group follows its `uplinks`, and stays if no node
-    is better.
+    """The floating IP is on a virtual interface. The group moves according to the state of its
+    `uplinks`, and stays if no other node is better connected.
     """
     c = make_bpf_cluster()
     c.groups = (
@@ -877,7 +882,9 @@ def test_group_follows_uplinks(use_cluster):
 
 
 def stop_and_detach(c):
-    """Stops all daemons and runs --kernel-detach. Returns the number of programs unloaded."""
+    """Stops all daemons and runs --kernel-detach. Returns the number of eBPF programs that were
+    unloaded.
+    """
     ids = {f[2] for n in c.names for f in attached_programs(c, n)}
     for n in c.names:
         c.signal(n, signal.SIGTERM, tree=False)
@@ -937,8 +944,9 @@ def test_kernel_support_off(use_cluster):
 
 
 def test_attach_helper_is_replaced(use_cluster):
-    """holdfastd delegates attaching to a child process, and replaces that process if it dies
-    (K13)."""
+    """holdfastd attaches its eBPF programs through a child process, and replaces that process if it
+    dies (K13).
+    """
     c = use_cluster(make_bpf_cluster().up())
     owner, w = wait_datapath_ready(c)
     since = w.now()

@@ -68,7 +68,7 @@ def clone_resource(c, name='db', extra=''):
 
 
 def running_instances(c, name='db'):
-    # a start removes the pid file
+    # The pid file can be missing, because a start removes it.
     pids = {n: read_or_empty(f'{c.dir}/{name}.pid.{n}') for n in c.names}
     return {n: int(pid) for n, pid in pids.items() if is_process_alive(pid)}
 

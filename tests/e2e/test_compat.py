@@ -81,7 +81,7 @@ def test_clusterpro_commands(use_cluster):
     )
     same(standby, 'clpgrp -t web', 'Command succeeded.')
     c.wait_agreed()
-    same(standby, 'clpgrp -n web', '')  # as `[ "$node" = "" ]` expects
+    same(standby, 'clpgrp -n web', '')  # scripts test for empty output with `[ "$node" = "" ]`
     run(standby, 'clpgrp -s web -h ' + owner)
     c.wait_agreed()
     same(standby, 'clpgrp -n web', owner)

@@ -76,7 +76,9 @@ class ConfigCluster(Cluster):
         return {s['config_hash'] if s else None for s in map(self.status, nodes or self.names)}
 
     def wait_config_applied(self, generation, nodes=None):
-        """Waits until all nodes use the same configuration of this generation and have saved it."""
+        """Waits until all nodes use the same configuration, with the given generation, and have
+        saved it.
+        """
 
         def done():
             for n in nodes or self.names:
@@ -243,7 +245,9 @@ def test_apply_retries_after_lost_heartbeat(use_cluster):
 @pytest.mark.root
 @pytest.mark.slow
 def test_apply_waits_for_restarting_proxy(use_cluster):
-    """The apply waits for a member that does not accept commands yet, as just after a restart."""
+    """`config apply` waits for a member that does not accept commands yet, as is the case just
+    after a restart.
+    """
     c = use_cluster(ConfigCluster().up())
     c.wait(
         'n1 to reach n3',
@@ -289,7 +293,8 @@ def test_apply_with_read_only_config_file(use_cluster):
 @pytest.mark.root
 @pytest.mark.slow
 def test_aborted_apply_restarts_groups(use_cluster):
-    """If the apply is aborted while groups are stopping for it, the groups are started again."""
+    """If `config apply` is aborted while groups are stopping for it, the groups are started again.
+    """
     c = ConfigCluster()
     c.make_service()
     c.groups = c.default_groups().replace('resources = (', f'resources = ( {c.service("svc")},', 1)
@@ -388,7 +393,9 @@ def kill_during_apply(c):
 @pytest.mark.root
 @pytest.mark.slow
 def test_concurrent_apply_is_rejected():
-    """One of two concurrent applies is rejected before any group is stopped for it."""
+    """Of two concurrent `config apply` commands, one is rejected before any group is stopped for
+    it.
+    """
     c = ConfigCluster()
     c.make_service()
     c.groups = c.default_groups().replace('resources = (', f'resources = ( {c.service("svc")},', 1)
@@ -402,7 +409,8 @@ def test_concurrent_apply_is_rejected():
             for n, text in wanted.items():
                 with open(f'{c.dir}/new-{n}', 'w', encoding='utf-8') as f:
                     f.write(text)
-            c.order('svc', 'slow-stop')  # the winner cannot finish before the loser has begun
+            # keeps the accepted command from finishing before the other has begun
+            c.order('svc', 'slow-stop')
             both = [
                 pool.submit(
                     c.cli, n, 'config', 'apply', f'{c.dir}/new-{n}', '--stop-groups', check=False
@@ -500,7 +508,9 @@ def test_rejected_config_command_is_not_retried(use_cluster):
 @pytest.mark.root
 @pytest.mark.slow
 def test_manual_edit_causes_warning(use_cluster):
-    """Holdfast warns about a manually edited file, and about an apply based on an outdated copy."""
+    """Holdfast warns about a manually edited configuration file, and about applying a file that is
+    based on an outdated copy.
+    """
     c = use_cluster(ConfigCluster().up())
 
     def warned(node):
@@ -536,8 +546,8 @@ def test_manual_edit_causes_warning(use_cluster):
 @pytest.mark.root
 @pytest.mark.slow
 def test_config_warnings_appear_in_status(use_cluster):
-    """Suspicious settings and missing programs cause a warning on apply, and in the status for as
-    long as they persist.
+    """Suspicious settings and missing programs cause a warning from `config apply`, and one in the
+    status for as long as they persist.
     """
     c = use_cluster(ConfigCluster().up())
 
@@ -572,7 +582,7 @@ def test_returning_node_fetches_config(use_cluster):
     """
     c = use_cluster(ConfigCluster().up())
     base = c.config_text('n1')
-    # An abandoned prepare must not block later changes.
+    # A configuration that was prepared but never committed must not block later changes.
     DaemonConnection(c, 'n3').prepare(with_group(base, 'never'))
     c.kill_agent('n3')
     c.wait_members('n1', ['n1', 'n2'])
@@ -613,7 +623,7 @@ def test_returning_node_fetches_config(use_cluster):
         r.returncode == 1 and 'n2: group' in r.stdout and 'failback' in r.stdout,
         r.stdout + r.stderr,
     )
-    time.sleep(3)  # allow time for an incorrect replacement
+    time.sleep(3)  # allow time for the file to be replaced by mistake
     check(len(c.hashes()) == 2, 'a file that was changed by hand must not be replaced')
     c.apply(base, 'n1', '--stop-groups')
     c.wait_config_applied(3)
@@ -770,8 +780,8 @@ def test_vote_change_requires_stopped_cluster(use_cluster):
 @pytest.mark.root
 @pytest.mark.slow
 def test_commands_are_forwarded_between_nodes(use_cluster):
-    """With -h, every node reaches every other node. A dead proxy is restarted, and a cut link only
-    costs one attempt.
+    """With -h, every node reaches every other node. A dead proxy is restarted, and a cut link costs
+    only one failed connection attempt.
     """
     c = use_cluster(ConfigCluster(links=2).up())
     for a in c.names:

@@ -67,7 +67,8 @@ with socket.create_server(('', 7)) as s:
 '''
 
 
-# The check keeps a file in /run. /run/lock is read-only, so the check fails if it writes there.
+# Gives each node a private /run, in which the conntrackd check keeps a file. /run/lock is
+# read-only, so the check fails if it writes there.
 PRIVATE_RUN_MOUNTS = (
     'mount -t tmpfs tmpfs /run; mkdir /run/lock; mount -t tmpfs -o ro tmpfs /run/lock;'
 )
@@ -96,7 +97,9 @@ command = [ "{BIN}/holdfast-connections", "check" ]; }} )'''
         sh('ip', '-n', self.ns('c'), 'route', 'add', '10.91.0.0/24', 'via', VIP)
 
     def start_responder(self, node):
-        """Also sets up the firewall and conntrackd, before the daemon starts."""
+        """Starts the responder, and also sets up the firewall and conntrackd before the daemon
+        starts.
+        """
         super().start_responder(node)
         if node in self.witnesses:
             return
@@ -131,7 +134,7 @@ command = [ "{BIN}/holdfast-connections", "check" ]; }} )'''
         with open(f'{self.dir}/{node}/conntrackd', 'w', encoding='ascii') as f:
             f.write(text)
         with contextlib.suppress(FileNotFoundError):
-            # The manual page has systemd remove the lock file.
+            # Remove the stale lock file, as systemd does in the setup from the manual page.
             os.unlink(f'{self.dir}/{node}/conntrackd.lock')
         self.conntrackd_processes[node] = self.spawn(
             node, ['conntrackd', '-C', f'{self.dir}/{node}/conntrackd'], f'{node}.conntrackd'
@@ -187,7 +190,7 @@ def test_connections_survive_failover(use_cluster):
     """An echo session and a download survive a link cut, a power failure and a manual move."""
     c = use_cluster(
         FirewallPair(wait='10s')
-    )  # a commit takes more than the default 1 s on a busy host
+    )  # committing the connections to the kernel takes more than the default 1 s on a busy host
     c.up()
     owner = c.wait_owner()
     w = c.start_watch()
@@ -287,7 +290,8 @@ def test_conntrackd_is_cut_off_or_hangs(use_cluster):
     standby = other_node(c, owner)
     c.wait('the check to pass', lambda: run_check(c, standby).returncode == 0)
 
-    # The kernel of the new owner tracks its heartbeats, but nothing was replicated to it.
+    # The kernel of the new owner tracks the connections of its own heartbeats, but no connection
+    # was replicated to it.
     c.run_in(
         standby,
         'nft',

@@ -33,7 +33,7 @@ from test_network_managers import NetworkManagerCluster
 
 pytestmark = [pytest.mark.root, pytest.mark.slow]
 
-MAX_OUTAGE_MS = 1000  # the longest permitted outage in each direction, in ms
+MAX_OUTAGE_MS = 1000  # the longest permitted outage for the cutover and for the rollback, in ms
 TRIES = 4
 SYSTEMCTL = """#!/bin/sh
 # is-active, enable, disable, start or stop, in this order of arguments: who obeys is the test
@@ -434,7 +434,7 @@ class OldPacemaker(Old):
         return found
 
     def served(self):
-        """Returns the nodes on which the unit runs, each with its number of starts."""
+        """Returns the nodes on which the systemd unit runs, each with its number of starts."""
         output = {}
         for node in self.names:
             with open(f'{self.dir}/{node}.units', encoding='utf-8') as f:
@@ -446,9 +446,10 @@ class OldPacemaker(Old):
         }
 
     def watch_for_duplicates(self):
-        """Records when the disk or the unit is active on two nodes.
+        """Records when the disk or the systemd unit is active on two nodes.
 
-        Two consecutive samples must agree, because the resource can move while one sample is taken.
+        Two consecutive samples must both show this, because the resource can move while one sample
+        is taken.
         """
         while not self.ended:
             with contextlib.suppress(OSError):  # the cluster may be in the middle of its teardown
@@ -465,7 +466,9 @@ class OldPacemaker(Old):
         super().close()
 
     def owners(self):
-        """Returns the nodes that run the group, and checks that all its resources agree."""
+        """Returns the nodes that run the group, and checks that all its resources run on the same
+        nodes.
+        """
         found = [
             node
             for node in self.names
@@ -515,7 +518,9 @@ def follow(c, owner):
 
 @pytest.mark.serial
 def test_cutover_from_keepalived(use_cluster):
-    """In each direction, the command is killed midway and run again."""
+    """Cuts over from keepalived and rolls back. In each direction, the command is killed midway and
+    run again.
+    """
     require_dependency('daemons')
     c = use_cluster(Old())
     c.set_up()

@@ -12,8 +12,8 @@ pytestmark = pytest.mark.root
 
 
 def test_missing_device_is_refused(use_cluster):
-    """A missing device is rejected without stopping a group, and is an error only on a cluster
-    node.
+    """A configuration with a missing device is rejected without stopping a group. The missing
+    device is an error only if the check runs on a cluster node.
     """
     c = use_cluster(DiskCluster())
     c.up()
@@ -39,7 +39,8 @@ def test_missing_device_is_refused(use_cluster):
     check(c.group('n1', 'db')['current'] == owner and c.mounted() == [owner], 'the group moved')
     check(not c.events(owner, 'resource-offline'), 'a resource was stopped')
 
-    # This machine counts as a node only if the first node has its loopback address.
+    # This machine counts as a cluster node only if the first node is configured with its loopback
+    # address.
     def check_file(first_address, *options):
         addresses = iter([first_address, '203.0.113.2', '203.0.113.3'])
         new = re.sub(r'links = \[.*?\]', lambda _: f'links = [ "{next(addresses)}" ]', missing)

@@ -166,7 +166,8 @@ def test_mount_on_standby_blocks_takeover(use_cluster):
         lambda: any(e['node'] == borrower for e in c.events(owner, 'resource-found')),
     )
     c.wait('it to be unmounted', lambda: c.mounted() == [owner])
-    # All test nodes share one kernel, so this node would consider its disk in use indefinitely.
+    # Power the node off. All test nodes share one kernel, so it would otherwise consider its disk
+    # in use indefinitely.
     c.power_off(borrower)
 
 
@@ -339,14 +340,15 @@ def test_incomplete_stop(use_cluster):
     owner = c.group('n1', 'db')['current']
     target = other_node(c, owner)
 
-    # E14: queued I/O is failed while the service still hangs, before the disk's own stop. The
-    # service hangs already when the group is stopped, so that command begins no operation.
+    # E14: queued I/O is made to fail while the service still hangs, before the disk resource is
+    # stopped. The service already hangs when the group is stopped, so `group stop` begins no new
+    # operation.
     hold = pathlib.Path(c.dir, 'hold')
     hold.touch()
     stops = len(c.calls(owner, 'stop'))
     c.cli(owner, 'resource', 'stop', 'sdb')
     c.wait('the stop of the service', lambda: c.events(owner, 'resource-stopping'))
-    time.sleep(1)  # the first round passes; a delay here can only hide the defect
+    time.sleep(1)  # let the first round pass; a scheduling delay here can only hide a defect
     check(not c.calls(owner, 'unblock'), 'I/O was failed although the disk is to stay')
     c.cli(owner, 'group', 'stop', 'db')
     c.wait('queued I/O to be failed', lambda: c.calls(owner, 'unblock'))
@@ -384,7 +386,8 @@ def test_incomplete_stop(use_cluster):
     c.cli(owner, 'group', 'start', 'db')
     c.ready('db')
 
-    # The reservation outlasts a stop while the previous owner is not known to be off (E8).
+    # The reservation is kept after the group stops, as long as the previous owner is not known to
+    # be off (E8).
     lost = c.group(target, 'db')['current']
     left = other_node(c, lost)
     c.power_off(lost)
@@ -420,7 +423,8 @@ def test_takeover_after_storage_fencing(use_cluster):
     c.ready('db')
     owner = c.group('n1', 'db')['current']
     left = other_node(c, owner)
-    for n in c.names:  # This includes the standby nodes, which the reservation excludes.
+    # This includes the standby nodes, although the reservation keeps them from writing.
+    for n in c.names:
         c.wait(
             f'{n} to verify the fencing of the other nodes',
             lambda n=n: {d['verification'] for d in c.fence_devices(n) or []} == {'seen-on'},

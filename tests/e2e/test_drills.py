@@ -14,8 +14,10 @@ pytestmark = pytest.mark.netns
 
 
 def start_drill(c, at, way):
-    """Starts a drill. A node that has just joined is "Online" before it has a lease or accepts
-    commands, and a drill refuses to begin then. --force excuses a late heartbeat after that."""
+    """Starts a drill once all nodes are healthy. A node that has just joined is "Online" before it
+    has a lease or accepts commands, and a drill refuses to begin at that time. --force lets the
+    drill begin even if a heartbeat is late afterwards.
+    """
     c.wait(
         'all nodes to be healthy',
         lambda: all(c.status(n)['verdict']['level'] == 'healthy' for n in c.names),
@@ -40,7 +42,9 @@ def start_drill(c, at, way):
 
 
 def goes_on(c, drill):
-    """Fails with the output of a drill that has given up."""
+    """Returns True unless the drill has failed, in which case the test fails with the drill's
+    output.
+    """
     if drill.poll():
         with open(f'{c.dir}/drill.log', encoding='utf-8') as log:
             check(False, f'the drill has failed: {log.read()}')
@@ -68,8 +72,8 @@ def node_mode(c, node):
 def test_killed_drill_leaves_no_fault(use_cluster):
     """A drill that is killed at any point leaves no node stopped and no monitor failing.
 
-    The same holds if its node loses power, or if the daemon of the stopped node restarts. A node
-    that an administrator stops meanwhile stays stopped.
+    The same holds if the node that runs the drill loses power, or if the daemon of the stopped node
+    restarts. A node that an administrator stops meanwhile stays stopped.
     """
 
     def monitors(_):
@@ -151,7 +155,7 @@ def test_killed_drill_leaves_no_fault(use_cluster):
     c.cli(at, 'server', 'stop', owner, '--yes', '--wait')
     p.kill()
     p.wait()
-    # This takes longer than a node would need to rejoin.
+    # This move takes longer than the node would need to rejoin if it were wrongly started.
     c.cli(at, 'group', 'move', 'app', '--wait')
     check(stopped(owner), 'a node that a person has stopped was started')
     check(not c.double_starts(), f'{c.double_starts()}')
@@ -178,8 +182,8 @@ def run_scheduled_drill(c, *names):
 
 
 def test_scheduled_drill_reports_regressions(use_cluster):
-    """One node moves each group away and back. A notification is sent only if the result is worse
-    than before.
+    """In a scheduled drill, one node moves each group away and back. A notification is sent only if
+    the result is worse than before.
     """
     c = use_cluster(
         ServiceCluster(lambda c: [group_config('app', [c.service('sapp')])]).up().ready('app')
@@ -220,7 +224,7 @@ def test_scheduled_drill_reports_regressions(use_cluster):
     check(took > 0 and any(abs(took - ms) <= 1 for ms in known), f'{took} ms were kept, of {known}')
     well()
     with open(f'{c.dir}/drills/app', 'w', encoding='ascii') as f:
-        # A negative history makes every drill count as slow.
+        # With negative outages in the history, every drill counts as slower than before.
         f.write('2026-01-01T04:30:00 -9000\n' * 3)
     check(sorted(run_scheduled_drill(c, *c.names)) == [0, 0, 1], 'it took longer')
     check(len(told()) == 1 and 'group app took ' in told()[0], f'{told()}')

@@ -22,7 +22,8 @@ TOLERANCE_MS, TOLERANCE_RATIO = 50, 0.1
 # time.
 FAULTS_PER_CLUSTER = 12
 
-# The functions that inject and repair a fault, and the text that its title must contain.
+# A fault: the functions that inject and repair it, and the text that the title of its failover
+# report must contain.
 Fault = collections.namedtuple('Fault', 'begin end words')
 QUORUM_LOSS_S = 1.5  # seconds without quorum
 LINK_BLINK_S = 0.2  # seconds without a link; less than link_timeout
@@ -39,7 +40,7 @@ def set_all_links(c, node, state):
 
 
 def set_client_link(c, node, state):
-    """Sets the state of the client link. Heartbeats also have a second link."""
+    """Sets the state of the node's link to the client. Heartbeats continue on a second link."""
     sh('ip', '-n', c.ns('sw'), 'link', 'set', f'p{node}-0', state)
 
 
@@ -411,7 +412,9 @@ def test_unknown_is_not_online(use_cluster):
 @pytest.mark.root
 @pytest.mark.slow
 def test_stop_is_reported(cluster):
-    """If a group or a resource is stopped by command, the first line reports "degraded"."""
+    """If a group or a resource is stopped by command, the first line of the status reports
+    "degraded".
+    """
     c = cluster
     c.wait_stable()
     c.wait('all to be well', lambda: first_line(c, 'n1')[0] == 0)

@@ -49,8 +49,8 @@ def wait_verdict(c, node, text):
 
 
 def is_saved(c, node):
-    """Returns whether the verification file has the expected levels, identified by their last
-    fields (docs/design/disk-formats.md).
+    """Returns whether the node's fence-verification file has the expected fence levels. The levels
+    are recognized by their last fields (docs/design/disk-formats.md).
     """
     failed_with_two_outlets, seen_on = '000000010202', '00000000000105'
     with contextlib.suppress(FileNotFoundError):
@@ -90,7 +90,7 @@ def test_device_reads_off(use_cluster):
         'fence off succeeds',
     )
 
-    # The standby must survive in order to have a chance of taking over wrongly.
+    # Keep the standby from being powered off, so that it has a chance to take over wrongly.
     c.bmc[standby].set_behaviour('lie')
     c.cut_interconnect()
     wait_fencing_failed(c, standby, owner)
@@ -99,8 +99,9 @@ def test_device_reads_off(use_cluster):
 
 
 def test_swapped_bmcs(use_cluster):
-    """The status names both affected nodes. Corrected settings are verified and pass a power
-    cycle."""
+    """The BMCs of two nodes are swapped, and the status names both nodes. The corrected settings
+    are verified and pass the power-cycle test.
+    """
     c = ClusterWithDmi()
     c.devices = {'bmc-n1': c.ipmi('n2'), 'bmc-n2': c.ipmi('n1')}
     use_cluster(c.up())
@@ -127,7 +128,9 @@ def test_swapped_bmcs(use_cluster):
 
 @pytest.mark.slow
 def test_node_survives_its_fencing(use_cluster):
-    """A script that reports success without effect is not trusted until it passes the test."""
+    """A fence script that reports success without any effect is not trusted until it passes the
+    fence test.
+    """
     c = PoweredCluster()
     for n in c.names:
         c.program(

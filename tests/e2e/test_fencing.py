@@ -24,7 +24,8 @@ SHORT_BMC_TIMEOUTS = 'login_timeout = "1"; power_timeout = "2"; workaround_flags
 
 
 def wait_fencing_ready(c, nodes=None):
-    """Waits until the cluster is stable and all devices are checked. Returns the owner."""
+    """Waits until the cluster is stable and all fence devices have been checked. Returns the owner.
+    """
     owner = c.wait_stable()
     for n in nodes or c.names:
         c.wait(
@@ -119,7 +120,7 @@ def run_fence_race(c):
     since = w.now()
     c.cut_interconnect()
     c.wait('a node to be fenced', lambda: [n for n in c.names for t in c.offs(n) if t > since])
-    # there is no survivor
+    # The wait also ends if both nodes were fenced, so that there is no survivor.
     c.wait(
         'the survivor to know it',
         lambda: all([t for t in c.offs(n) if t > since] for n in c.names)
@@ -151,7 +152,8 @@ def run_fence_race(c):
 @pytest.mark.slow
 def test_fence_race():
     """With two nodes and only fencing, exactly one node survives a split and owns the group."""
-    # The owner does not wait. Its fence agent must finish within the delay of the other node.
+    # The owner fences without delay. Its fence agent must finish within the delay of the other
+    # node.
     with PoweredCluster(fencing=f'priority_delay = "{2 if BENCHMARK_REPS else 30}s";').up() as c:
         wait_fencing_ready(c)
         rows = []
@@ -225,8 +227,8 @@ def test_fence_test_does_not_switch_power(use_cluster):
 
 
 def test_crashed_owner_is_fenced(use_cluster):
-    """The owner of a pair crashes. It is fenced, its group is taken over, and it reboots and
-    rejoins.
+    """In a two-node cluster, the owner crashes. It is fenced, its group is taken over, and it
+    reboots and rejoins.
     """
     c = use_cluster(PoweredCluster().up())
     owner = wait_fencing_ready(c)
@@ -244,7 +246,9 @@ def test_crashed_owner_is_fenced(use_cluster):
 
 
 def check_power_loss_takeover(fail):
-    """`fail` cuts the power of the owner of a pair. The takeover must skip the fence race delay."""
+    """Checks that the takeover skips the fence race delay after `fail` has cut the power of the
+    owner in a two-node cluster.
+    """
     with PoweredCluster(fencing='priority_delay = "20s";').up() as c:
         owner = wait_fencing_ready(c)
         w = start_served_watch(c)
@@ -260,7 +264,9 @@ def check_power_loss_takeover(fail):
 @pytest.mark.root
 @pytest.mark.slow
 def test_powered_off_owner_needs_no_delay():
-    """The BMC still has power and reports that the node is off."""
+    """The owner loses power. Its BMC keeps running and reports that the node is off, so the
+    takeover needs no fencing delay.
+    """
     report(check_power_loss_takeover(PoweredCluster.die))
 
 
@@ -384,8 +390,8 @@ def test_failed_fencing_needs_confirmation(use_cluster):
 @pytest.mark.root
 @pytest.mark.slow
 def test_false_bmc_success_prevents_takeover(use_cluster):
-    """A BMC that reports success while its node stays on permits no takeover. It is retried until
-    it works.
+    """A BMC that reports success while its node stays on permits no takeover. Fencing is retried
+    until it works.
     """
     c = PoweredCluster(fencing='retries = 0; retry_wait = "1s";')
     # Only the wait for "off" is short, because this BMC does reply, if slowly under load.
@@ -432,8 +438,9 @@ def test_fencing_with_fence_ipmilan(use_cluster):
 @pytest.mark.root
 @pytest.mark.slow
 def test_graceful_shutdown_is_not_fenced(use_cluster):
-    """The standby stops gracefully without any lost reply, and later the owner. No node is
-    fenced."""
+    """First the standby and later the owner shut down gracefully. The standby's shutdown loses no
+    reply, and no node is fenced.
+    """
     c = use_cluster(PoweredCluster().up())
     owner = wait_fencing_ready(c)
     heir, w = other_node(c, owner), start_served_watch(c)

@@ -62,7 +62,7 @@ class ServiceCluster(Cluster):
         os.chmod(f'{self.dir}/power.sh', 0o755)
         os.makedirs(f'{self.dir}/scripts')
         self.agent += f' script_directory = "{self.dir}/scripts";'
-        if power:  # Without power_command, the configuration has no way to switch power.
+        if power:  # Without power_command, the daemon cannot power off or reboot the node.
             self.agent += f' power_command = "{self.dir}/power.sh";'
         self.groups = '( ' + ',\n'.join(make(self)) + ' )'
         if monitors:
@@ -90,7 +90,7 @@ class ServiceCluster(Cluster):
         return r
 
     def power_off(self, node):
-        """The services of the node end before any other node can detect the failure."""
+        """Powers the node off. Its services end before any other node can detect the failure."""
         self.freeze(node)
         for f in os.listdir(self.dir):
             if f.endswith(f'.on.{node}'):
@@ -345,7 +345,7 @@ def test_start_and_stop_failures(use_cluster):
 
 def check_failover_limit(c):
     first = c.group('n1', 'bad')['current']
-    c.order('sbad', 'check')  # on every node
+    c.order('sbad', 'check')  # makes the check fail on every node
     c.wait(
         'the end of the recovery',
         lambda: any(c.events(n, 'final-action') for n in c.names if n != first),
@@ -573,7 +573,9 @@ def test_failed_ocf_resource_is_recovered(use_cluster):
 @pytest.mark.root
 @pytest.mark.slow
 def test_blind_ocf_monitor(use_cluster):
-    """Both services are found running on every node, but only one monitor notices the stop."""
+    """The OCF agents of two services report them as running on every node, but only one agent's
+    monitor action notices a stop.
+    """
 
     class OwnAgents(ServiceCluster):
         def own_mounts(self, node):
@@ -617,8 +619,8 @@ esac
 @pytest.mark.root
 @pytest.mark.slow
 def test_maintenance_mode_allows_manual_changes(use_cluster):
-    """In maintenance mode, an administrator can stop and start a resource without affecting its
-    address. A resource that is left stopped is started when the mode ends.
+    """In maintenance mode, an administrator can stop and start a resource without affecting the
+    group's floating IP. A resource that is left stopped is started when the mode ends.
     """
 
     def make(c):
@@ -647,7 +649,7 @@ def test_maintenance_mode_allows_manual_changes(use_cluster):
                 for e in c.events(n, 'resource-lost')
             ),
         )
-        # this changes the indices of the groups
+        # Reverse the order of the groups, which changes their indices.
         c.apply(c.config_text('n1').replace(c.groups, f'( {", ".join(reversed(make(c)))} )'))
     with open(f'{c.dir}/d1.state', 'w', encoding='ascii'):
         pass
@@ -673,7 +675,9 @@ def mounted_nodes(c):
 
 
 def test_recovery_escalation(use_cluster):
-    """Recovery escalates from restart to failover to the final action, with a hook before each."""
+    """Recovery escalates from restart to failover to the final action, and a pre-recovery hook runs
+    before each step.
+    """
 
     def monitors(c):
         before = ' '.join(
@@ -773,8 +777,8 @@ def test_critical_monitor_bans_node(use_cluster):
 @pytest.mark.root
 @pytest.mark.slow
 def test_misbehaving_monitors_are_isolated(use_cluster):
-    """A hung, a flooding and a suspended failing monitor disturb neither other monitors nor
-    heartbeats.
+    """Three monitors misbehave: one hangs, one floods its output, and one fails while suspended.
+    They disturb neither other monitors nor heartbeats.
     """
 
     def monitors(c):
@@ -1009,8 +1013,8 @@ def run_drill(c, name, way):
 @pytest.mark.root
 @pytest.mark.slow
 def test_timeout_ratio_survives_restart(use_cluster):
-    """The timeout multiplier survives a daemon restart and masks a long link cut. Resetting it does
-    not evict any node.
+    """The timeout multiplier survives a daemon restart and lets the cluster tolerate a long link
+    cut. Resetting the multiplier does not evict any node.
     """
     c = use_cluster(
         ServiceCluster(lambda c: [group_config('app', [c.service('sapp')])]).up().ready('app')

@@ -53,7 +53,9 @@ FLOOD_KINDS = [
 
 
 def start_flood(c, node, peer, kinds, seconds=FLOOD_SECONDS):
-    """Starts a flooder that captures at the node's switch port. It sends once it reads a line."""
+    """Starts the flood program, which captures heartbeats at the node's switch port. It begins to
+    send when it reads a line on its standard input.
+    """
     args = [
         build_helper('flood'),
         f'p{node}-0',
@@ -162,7 +164,7 @@ def test_heartbeat_flood(cluster):
     epoch, refused = view_epochs(c), c.status(owner)['counters']['refused']
     lines, before = len(log_lines(c, owner)), resource_usage(c)
     since = w.now()
-    # A real attacker would have a dedicated CPU.
+    # Give the flood real-time priority, because a real attacker would have a dedicated CPU.
     os.sched_setscheduler(flood.pid, os.SCHED_RR, os.sched_param(1))
     release_flood(flood)
     while flood.poll() is None:
@@ -264,8 +266,8 @@ def fill_disk(path):
 @pytest.mark.root
 @pytest.mark.slow
 def test_full_state_disk():
-    """A full disk prevents the first start, but is harmless later because the files have a fixed
-    size.
+    """A full disk prevents the first start of the daemon, but is harmless later, because the state
+    files have a fixed size.
     """
     c = Cluster()
     with c.up(start=False), small_disk(c, 'n1') as path:
@@ -397,8 +399,8 @@ def test_hanging_state_disk(use_cluster):
 @pytest.mark.root
 @pytest.mark.slow
 def test_missing_and_recreated_interface(use_cluster):
-    """An interface is missing at startup, is removed later, and returns without and with its
-    address.
+    """An interface is missing at startup and is removed again later. It then returns, first without
+    its address and then with it.
     """
     c = use_cluster(Cluster(extra='startup_wait = "1s";').up(start=False))
     sh('ip', '-n', c.ns('n3'), 'link', 'del', 'eth0')
@@ -604,8 +606,9 @@ def connect(path):
 
 
 def flood_socket(path, chunk, total):
-    """Sends `total` bytes or until the daemon stops reading. Returns the count and the last
-    reply."""
+    """Sends `total` bytes, or fewer if the daemon stops reading. Returns the number of bytes sent
+    and the last reply.
+    """
     n, last = 0, b''
     with connect(path) as k, contextlib.suppress(OSError):
         k.settimeout(0.7)
@@ -803,8 +806,8 @@ def last_record(events):
 @pytest.mark.root
 @pytest.mark.slow
 def test_damaged_state_prevents_start(cluster):
-    """With any damage, the daemon exits with status 65, prints a remedy, and does not touch the
-    file.
+    """If its state file is damaged in any way, the daemon exits with status 65, prints a remedy,
+    and does not touch the file.
     """
     c = cluster
     c.wait_stable()
@@ -1100,7 +1103,7 @@ def test_failed_stop_blocks_takeover(use_cluster):
 
 # ---- Prolonged flapping ----
 
-# The highest limit and the shortest window, so that flapping does not cause a quarantine.
+# The highest flap limit and the shortest window, so that flapping does not cause a quarantine.
 NO_QUARANTINE = 'flap_limit = 8; flap_window = "1s"; quarantine = "1s"; quarantine_max = "1s";'
 
 
@@ -1141,7 +1144,9 @@ def test_membership_flaps_do_not_leak():
 
 
 def flap_repeatedly(times):
-    """The first flaps are not measured, because they fill the bounded buffers."""
+    """Makes a node leave and rejoin `times` times, and checks for leaks. A few flaps run before the
+    measurement begins, because they fill the bounded buffers.
+    """
     with use_small_event_ring(Cluster(detection='60ms', extra=NO_QUARANTINE)).up() as c:
         flap_member(c, 8)
         before = resource_usage(c)
@@ -1163,8 +1168,8 @@ def flap_repeatedly(times):
 @pytest.mark.root
 @pytest.mark.slow
 def test_key_rotation_under_load(use_cluster):
-    """Adds a new key on one node after another while groups are moved, and then removes the old
-    key.
+    """Adds a new cluster key on one node after another while groups are being moved, and then
+    removes the old key.
     """
     c = use_cluster(Cluster().up(start=False))
     for n in c.names:
@@ -1210,8 +1215,8 @@ def test_key_rotation_under_load(use_cluster):
 @pytest.mark.root
 @pytest.mark.slow
 def test_two_boot_at_once(cluster):
-    """Two of three nodes repeatedly lose power and boot at once. The third runs nothing without
-    them.
+    """Two of three nodes repeatedly lose power and boot at the same time. The third node runs
+    nothing while they are down.
     """
     c = cluster
     owner = c.wait_stable()

@@ -23,7 +23,7 @@ from test_bpf_datapath import (
 pytestmark = pytest.mark.root
 
 RESTART_DELAY_S = 2  # seconds until the service manager restarts the daemon
-CORE_OFFSET = 4096  # offset of the core in the file `memory`: MANAGER_CORE_AT
+CORE_OFFSET = 4096  # offset of the core's state in the file `memory` (MANAGER_CORE_OFFSET)
 
 
 def has_resumed(c, node):
@@ -141,7 +141,8 @@ def test_services_survive_daemon_restart(use_cluster):
 
 @pytest.mark.slow
 def test_start_program_dies_with_daemon(use_cluster):
-    """Only the daemon dies, as under systemd, while a start program runs.
+    """The daemon is killed without its children, as happens under systemd, while a start program
+    runs.
 
     That program must end too, so that it cannot continue after the group has moved.
     """
@@ -212,7 +213,7 @@ def check_cold_start(c, w, node, why):
 
 @pytest.mark.slow
 def test_kill_during_update_forces_cold_start(use_cluster):
-    """State that was in the middle of an update is not resumed."""
+    """If the daemon is killed in the middle of updating its state, the next daemon starts cold."""
     c = use_cluster(make_bpf_cluster().up())
     owner, w = wait_datapath_ready(c)
     c.kill_agent(owner)
@@ -224,7 +225,9 @@ def test_kill_during_update_forces_cold_start(use_cluster):
 
 @pytest.mark.slow
 def test_crash_loop_forces_cold_start(use_cluster):
-    """The state is resumed three times. The fourth daemon assumes that it causes the crashes."""
+    """A crashing daemon resumes from its saved state three times. The fourth daemon assumes that
+    this state causes the crashes, and starts cold.
+    """
     c = use_cluster(make_bpf_cluster().up())
     owner, w = wait_datapath_ready(c)
     before = view_epochs(c)
@@ -300,8 +303,8 @@ def test_stopped_node_stays_stopped_on_restart(use_cluster):
 
 
 def test_hot_upgrade_without_outage(use_cluster):
-    """Another build takes over while a client is being served. NEXT names its program directory;
-    the default is the same build.
+    """Another build takes over while a client is being served. The environment variable NEXT names
+    its program directory; the default is the same build.
     """
     c = use_cluster(make_bpf_cluster().up())
     owner, w = wait_datapath_ready(c)
@@ -309,7 +312,8 @@ def test_hot_upgrade_without_outage(use_cluster):
     programs, conf = os.environ.get('NEXT', lib.BIN), f'{c.dir}/{owner}/conf'
     with open(conf, encoding='utf-8') as f:
         text = f.read()
-    # The file is edited but not applied. A new daemon that read it would have to start cold.
+    # The configuration file is edited but not applied. A new daemon that read it would have to
+    # start cold.
     with open(conf, 'w', encoding='utf-8') as f:
         f.write(text.replace('10.90.0.200/24', '10.90.0.201/24'))
     edited = c.run_in(owner, f'{programs}/holdfastd', '--hand-over', '--config', conf, check=False)
@@ -340,7 +344,7 @@ def test_hot_upgrade_without_outage(use_cluster):
         '--cleanup',
         '--config',
         conf,
-    )  # ExecStopPost
+    )  # as systemd does in ExecStopPost
     c.start(owner, programs)
     status = upgrade.wait()
     with open(f'{c.dir}/hand-over.log', encoding='utf-8') as f:
@@ -361,7 +365,7 @@ def test_hot_upgrade_without_outage(use_cluster):
 def rename_saved_field(c, node, old, new):
     """Makes the saved state look as if the running build had another name for a field."""
     with open(f'{c.dir}/{node}/run/memory', 'r+b') as f:
-        # fields of the file header
+        # Read the sizes of the core's state and of the type description from the file header.
         core_size, types_size = struct.unpack('QQ', os.pread(f.fileno(), 16, 24))
         f.seek(CORE_OFFSET + core_size)
         types = f.read(types_size)
@@ -375,8 +379,8 @@ def rename_saved_field(c, node, old, new):
 
 
 def test_unmappable_state_is_not_resumed(use_cluster):
-    """If a field of the lease state was renamed, the upgrade is rejected, and a restart after a
-    kill is cold.
+    """If a field of the lease state was renamed, a hot upgrade is rejected, and a daemon that is
+    restarted after a kill starts cold.
     """
     c = use_cluster(make_bpf_cluster().up())
     owner, w = wait_datapath_ready(c)
@@ -405,7 +409,8 @@ def test_other_state_version(use_cluster):
     owner, w = wait_datapath_ready(c)
     since, reason = w.now(), 'this version of holdfastd cannot go on'
     with open(f'{c.dir}/{owner}/run/memory', 'r+b') as f:
-        (version,) = struct.unpack('Q', os.pread(f.fileno(), 8, 8))  # after the magic number
+        # the version follows the magic number
+        (version,) = struct.unpack('Q', os.pread(f.fileno(), 8, 8))
         os.pwrite(f.fileno(), struct.pack('Q', version - 1), 8)
     upgrade = c.run_in(
         owner,

@@ -111,7 +111,9 @@ class Ifupdown:
 @pytest.mark.root
 @pytest.mark.slow
 def test_restart_of_networking_hands_over(use_cluster):
-    """`systemctl restart networking` runs `ifdown -a` and `ifup -a`."""
+    """The owner hands its groups over when its network is restarted. `systemctl restart networking`
+    runs `ifdown -a` and `ifup -a`.
+    """
     require_dependency('daemons')
     c = PoweredCluster()
     c.heartbeat = [0, 1]
@@ -138,7 +140,7 @@ def test_restart_of_networking_hands_over(use_cluster):
     check('rejoining' in ifupdown.run('ifup -a'), 'it did not say that it rejoins')
     c.wait_stable()
 
-    # A stop by an administrator outlasts the restart.
+    # A node that an administrator has stopped stays stopped across a network restart.
     c.cli(standby, 'server', 'stop', owner, '--yes', '--wait')
     check('holdfast' not in ifupdown.run('ifdown -a') + ifupdown.run('ifup -a'), 'the hook acted')
 

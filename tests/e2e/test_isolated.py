@@ -107,8 +107,8 @@ def test_unit_is_isolated_when_daemon_hangs(use_cluster):
         '( { name = "app"; nodes = [ "n1", "n2" ]; resources = ( %s { type = "systemd"; name = '
         '"service"; unit = "app.service"; isolate_on_quorum_loss = true; } ); } )'
     )
-    # Configure isolation from the start, because a lease granted before a configuration change is
-    # waited for under the old terms.
+    # Configure isolation from the start. If a lease was granted before a configuration change, a
+    # takeover waits for it as long as the old configuration requires.
     c = use_cluster(IsolatedUnitCluster(extra='stall_timeout = "1s";', groups=group % ''))
     start_cluster(c)
     c.cli('n3', 'volume', 'create', 'db', '8M', '--wait')

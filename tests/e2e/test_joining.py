@@ -225,7 +225,9 @@ def test_setup_and_join(use_cluster):
 
 @pytest.mark.slow
 def test_setup_skips_link_on_same_device(use_cluster):
-    """The second network of n2 is stacked on its first interface, like a VLAN on a bond."""
+    """Setup skips a second link on the same device. The second network of n2 is stacked on its
+    first interface, like a VLAN on a bond.
+    """
     c = use_cluster(SetupMachines(links=2))
     c.make_net()
     c.ip(
@@ -243,7 +245,9 @@ def test_setup_skips_link_on_same_device(use_cluster):
 
 @pytest.mark.slow
 def test_failed_join_changes_nothing(use_cluster):
-    """When a join fails, both sides print a remedy, no file is written, and the next code works."""
+    """When a join fails, both sides print a remedy and no file is written. The next join code
+    works.
+    """
     c = use_cluster(SetupMachines())
     c.make_net()
     none = c.join('n2', '10.0.0.1', 'k7qm-x2vd-9ahr')
@@ -294,7 +298,7 @@ def test_failed_join_changes_nothing(use_cluster):
 @pytest.mark.slow
 def test_node_replaced(use_cluster):
     """Two commands replace a lost node with a new machine. The service keeps running and can move
-    there.
+    to the new machine.
     """
     c = use_cluster(SetupMachines())
     c.make_net()
@@ -337,8 +341,8 @@ def test_node_replaced(use_cluster):
 
 @pytest.mark.slow
 def test_node_is_added_removed_and_added_again(use_cluster):
-    """Two commands add a third node to a pair. The service keeps running and can move there. The
-    node is then removed and added again.
+    """Two commands add a third node to a two-node cluster. The service keeps running and can move
+    to the new node. That node is then removed and added again.
     """
     c = use_cluster(SetupMachines(nodes=3))
     c.make_net()

@@ -222,20 +222,24 @@ def test_addresses_flushed(use_cluster):
         run_realtime_shell(c, owner, f'ip addr flush dev eth0; {own_address_commands(c, owner)}')
         wait_reply_ms(c, w, w.now(), 'the address to be restored')
         gaps.append(w.outage_ms(start, w.now()))
-        # Removals within 100 ms are attributed to the same command (lib/net/fip.c).
+        # Pause, because the daemon attributes removals within 100 ms to the same command
+        # (lib/net/fip.c).
         time.sleep(0.25)
     check(
         c.address_owners() == [owner] and not c.events(owner, 'group-stopping'), 'the group moved'
     )
     check_no_failure(c, w, since)
-    # A scheduling delay lengthens one gap. A growing back-off would lengthen all later ones.
+    # Ignore the longest gap. A scheduling delay lengthens only one gap, whereas a growing back-off
+    # would lengthen all later ones.
     check(sorted(gaps)[-2] < GAP_MS, f'no answer for {gaps} ms')
     report(f'longest silence {max(gaps):.0f} ms')
 
 
 @pytest.mark.serial
 def test_address_briefly_rejected(use_cluster):
-    """IPv6 is briefly disabled on the owner, as in a network restart. The node stays eligible."""
+    """IPv6 is briefly disabled on the owner, as in a network restart. The node stays eligible to
+    run the group.
+    """
     c = use_cluster(make_link_cluster(nodes='[ "n1", "n2" ]', patience='5s').up())
     owner, w = wait_served(c)
     other = next(n for n in ('n1', 'n2') if n != owner)
@@ -277,7 +281,7 @@ def test_zero_link_timeout_ignores_link_state(use_cluster):
 
 
 def test_lossy_link_is_reported(use_cluster):
-    """The link passes enough heartbeats to stay up. The nodes at both ends must not report
+    """A lossy link passes enough heartbeats to stay up. Neither node at its ends may report
     "healthy".
     """
     c = use_cluster(Cluster(links=2, detection='1s').up())

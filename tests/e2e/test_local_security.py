@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests the limits on local users of a node (holdfast-security(7)), by acting as these users with
-harmless input.
+"""Tests the restrictions on the local users of a node (holdfast-security(7)). The tests act as
+these users, with harmless input.
 """
 import grp
 import json
@@ -153,7 +153,8 @@ def test_operator_cannot_pair_sites_by_default(use_cluster):
         f.write(
             c.config_text('n1').replace('site = {', 'site = { accept_pairing_by_operators = true;')
         )
-    # The apply is rejected while the configuration change for that key is still in progress.
+    # Retry, because `config apply` is rejected while the configuration change for the pairing key
+    # is still in progress.
     c.wait(
         'the risk to be accepted',
         lambda: c.cli('n1', 'config', 'apply', f'{c.dir}/accepted', '--yes', check=False).returncode

@@ -126,8 +126,8 @@ def accepts_passed_fds(path):
 
 
 def test_status_fast_path(cluster):
-    """`holdfast status` works without a connection to the daemon, but returns no stale data, and no
-    data to unauthorized users or while the daemon hangs.
+    """`holdfast status` works without a connection to the daemon. This shortcut never returns stale
+    data, and returns no data to unauthorized users or while the daemon hangs.
     """
     c = cluster
     owner = c.wait_stable()
@@ -235,8 +235,8 @@ def test_incompatible_manager_binary(use_cluster):
         lambda: c.cli(alone, 'group', 'move', 'web', alone, check=False).returncode == 0,
     )
     c.wait('the group to move', lambda: c.address_owners() == [alone])
-    # Send the request as the API server does, first to a node without a manager and then to one
-    # with.
+    # Send the request as the API server does, first to a node without a manager and then to a node
+    # that has one.
     for queried_node, to in ((alone, owner), (owner, alone)):
         c.wait_group(owner, 'web')
         check(

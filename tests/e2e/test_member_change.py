@@ -81,7 +81,7 @@ def test_node_added(use_cluster):
     c.make_host(new)
     c.write_config(new)
     c.start_responder(new)
-    c.start(new)  # The new node waits until the others have it in their configuration.
+    c.start(new)  # The new node waits until the other nodes have it in their configuration.
     since = w.now()
     with FakeServiceManager(c) as manager:
         result = apply_config(c, other_node(c, owner), c.config_text(owner))
@@ -230,8 +230,9 @@ def test_owner_removed(use_cluster):
 
 
 def test_node_with_two_votes_is_removed_in_steps(use_cluster):
-    """A node with too many votes for a single-step removal is not stopped by the rejected
-    command."""
+    """A node has too many votes to be removed in a single step. The command is rejected and does
+    not stop the node.
+    """
     c = use_cluster(make_supervised_cluster(4))
     old = c.more_of_node
     c.more_of_node = lambda n: 'votes = 2;' if n == 'n4' else old(n)
@@ -279,7 +280,9 @@ class SwitchableQdiskCluster(QdiskFencedCluster):
 
 
 def change_takeover(c, takeover):
-    """Changes the takeover mode while a client is being served. Returns the longest gap in ms."""
+    """Changes the takeover mode while a client is being served. Returns the longest gap between
+    replies, in ms.
+    """
     owner, w = wait_datapath_ready(c)
     c.takeover = takeover
     since = w.now()
@@ -337,7 +340,9 @@ def crash_unfenced(c):
 
 @pytest.mark.slow
 def test_takeover_changed_on_pair(use_cluster):
-    """A pair changes from an arbiter to fencing and back. The arbiter then decides a failover."""
+    """A two-node cluster changes from an arbiter to fencing and back. The arbiter then breaks the
+    tie in a failover.
+    """
     c = use_cluster(SwitchableCluster(nodes=2))
     c.env['INVOCATION_ID'] = 'test'
     c.up()
@@ -355,8 +360,8 @@ def wait_qdisk_normal(c):
 
 @pytest.mark.slow
 def test_member_change_with_quorum_disk(use_cluster):
-    """A pair with a quorum disk gains a third node, changes a vote, and removes the node again. The
-    disk then decides a partition.
+    """A two-node cluster with a quorum disk gains a third node, changes a vote, and removes the
+    node again. The disk then breaks the tie in a partition.
     """
     c = use_cluster(QdiskFipCluster(nodes=3))
     c.env['INVOCATION_ID'] = 'test'
@@ -409,8 +414,8 @@ def test_member_change_with_quorum_disk(use_cluster):
 
 @pytest.mark.slow
 def test_takeover_with_quorum_disk(use_cluster):
-    """A pair with a quorum disk changes to fencing and back. The disk's vote then allows a
-    failover.
+    """A two-node cluster with a quorum disk changes to fencing and back. The disk's vote then
+    allows a failover.
     """
     c = use_cluster(SwitchableQdiskCluster())
     c.env['INVOCATION_ID'] = 'test'

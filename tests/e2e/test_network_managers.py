@@ -30,10 +30,10 @@ pytestmark = [pytest.mark.root, pytest.mark.slow]
 DAEMONS = '/var/cache/holdfast-test/daemons'  # unpacked by packaging/install-deps
 # The tolerated number of lost pings (one every 10 ms) while the interface has a link.
 MAX_LOST_PINGS = 5
-# Seconds without an address change, which show that no two programs compete for an address.
+# If no address changes for this many seconds, no two programs are competing for an address.
 QUIET_PERIOD_S = 0.3
-# The tolerated number of removals of a floating IP per step. It includes those by which Holdfast
-# moves the floating IP behind the node's own address.
+# The tolerated number of removals of a floating IP per test step. It includes the removals by which
+# Holdfast reorders the floating IP behind the node's own address.
 MAX_REMOVALS = 8
 OWN_ADDRESSES = ('10.90.0.1', 'fd90::1')
 ROUTES = (
@@ -165,9 +165,9 @@ class NetworkManagerCluster(Cluster):
         )
         self.interface_log = self.manager = None
         self.clients = {}
-        self.said = []  # one summary for each step
+        self.said = []  # one summary for each test step
         self.wrong = []
-        self.repaired = 0  # the number of fip-repaired events before the current step
+        self.repaired = 0  # the number of fip-repaired events before the current test step
 
     # ---- Running the other software ----
     def here(self, node='n1'):
@@ -387,7 +387,8 @@ def test_networkd(shared):
     unit = (
         '[Match]\nName=eth0\n[Network]\nIPv6AcceptRA=no\nAddress=10.90.0.1/24\nAddress=fd90::1/64\n'
     )
-    # The same capabilities as in its unit. The unit's user may not exist on this machine.
+    # Give the program the same capabilities as its systemd unit does. The unit's user may not exist
+    # on this machine.
     capabilities = '+net_admin,+net_bind_service,+net_broadcast,+net_raw'
     nobody = 65534
 
@@ -471,9 +472,9 @@ def start_keepalived(c, node, address, priority='100', router='51'):
 
 @pytest.mark.serial
 def test_keepalived(shared):
-    """keepalived manages another address on the same interface, and starts, fails over and returns.
-
-    Then a keepalived on another node claims the floating IP, and adds it again after every removal.
+    """keepalived manages another address on the same interface. It starts, fails that address over,
+    and takes it back. Then a keepalived on another node claims the floating IP, and adds it again
+    after every removal.
     """
     c = shared
     keepalived_vip = '10.90.0.210'

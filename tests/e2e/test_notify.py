@@ -41,7 +41,8 @@ class NotifyingCluster(ServiceCluster):
                 told = [json.loads(line) for line in f if line.endswith('\n')]
         except FileNotFoundError:
             return []
-        # A closing message has the latest wording of a reason, such as "node n1: ...".
+        # The message that ends an incident has the latest wording of its reason, such as "node n1:
+        # ...".
         ends = {'problem': ' ', 'over': r'\b'}
         return [
             (m['state'], m['node'])
@@ -58,7 +59,9 @@ class NotifyingCluster(ServiceCluster):
 
 
 def check_isolated_node_is_quiet(c):
-    """Checks that an isolated node, which cannot see the group, does not report its recovery."""
+    """Checks that an isolated node, which cannot see the group, does not report that the group has
+    recovered.
+    """
     c.order('sapp', 'start')
     c.cli('n1', 'group', 'move', 'app', check=False)
     c.wait('a message', lambda: c.messages('group app'))
@@ -91,8 +94,8 @@ def check_isolated_node_is_quiet(c):
 
 
 def test_incident_is_notified_once(use_cluster):
-    """The coordinator dies and later returns. Its successor reports that once, even if its notifier
-    restarts.
+    """The coordinator dies and later returns. The new coordinator reports the incident once, even
+    if its notifier restarts.
     """
     c = use_cluster(
         NotifyingCluster(lambda c: [group_config('app', [c.service('sapp')])]).up().ready('app')

@@ -23,7 +23,8 @@ pytestmark = pytest.mark.root
 
 # This directory is normally created at boot, so a container may lack it.
 AGENTS_RUN = '/run/resource-agents'
-# Seconds. These agents sleep, and poll several times before they set a promotion score.
+# A long timeout in seconds, because these OCF agents sleep, and poll several times before they set
+# a promotion score.
 AGENT_TIMEOUT_S = 120
 
 
@@ -149,7 +150,8 @@ class Redis(DatabaseMixin):
             user='nobody',
             rundir=f'{self.here}/run',
         )
-        # Both names are the same binary. Installing the redis-server package would start a service.
+        # redis-check-rdb is the same binary as redis-server. Installing the redis-server package
+        # instead would start a service.
         os.symlink(shutil.which('redis-check-rdb'), f'{self.dir}/redis-server')
         write_text(
             f'{self.dir}/redis.conf',
@@ -164,7 +166,8 @@ class Redis(DatabaseMixin):
     def ask(self, node, *words):
         """Runs a Redis command on `node`, or through the floating IP if `node` is None."""
         where = ['-s', f'{self.home(node)}/run/redis.sock'] if node else ['-h', VIP]
-        limit = '20' if node else '3'  # only requests to the floating IP are lost and repeated
+        # seconds; only requests to the floating IP get lost and are repeated
+        limit = '20' if node else '3'
         return self.run_in(
             'c', 'timeout', limit, 'redis-cli', *where, *words, check=False
         ).stdout.strip()
@@ -194,8 +197,8 @@ class RedisPair(Redis, PoweredCluster):
 
 @pytest.mark.slow
 def test_ocf_redis(use_cluster):
-    """Two servers and a witness undergo a move, a partition and a power loss. A stale replica waits
-    for the newer one.
+    """A cluster of two Redis servers and a witness goes through a move, a partition and a power
+    loss. A stale replica waits for the newer one.
     """
     c = use_cluster(RedisCluster(witnesses=['n3'], detection='1s').prepare(['n1', 'n2']))
     c.up()
@@ -241,7 +244,8 @@ def test_ocf_redis(use_cluster):
 
 
 def test_ocf_without_managers(use_cluster):
-    """Promotion and failover work even if the manager cannot run on either server."""
+    """Promotion and failover work even if the manager process cannot run on either database node.
+    """
     c = use_cluster(RedisCluster(witnesses=['n3'], detection='1s').prepare(['n1', 'n2']))
     programs = c.programs['n1'] = c.programs['n2'] = make_private_program_dir(c)
     shutil.copy('/bin/false', f'{programs}/holdfast-manager')
@@ -268,8 +272,8 @@ def test_ocf_without_managers(use_cluster):
 
 @pytest.mark.slow
 def test_ocf_two_nodes(use_cluster):
-    """In a pair with fencing, the survivor continues. A node that boots without its peer cannot
-    know whether its data is stale.
+    """In a two-node cluster with fencing, the survivor continues. A node that boots without its
+    peer cannot know whether its data is stale.
     """
     c = use_cluster(RedisPair(detection='1s', fencing='action = "off";').prepare(['n1', 'n2']))
     c.up()
@@ -313,7 +317,7 @@ class RedisWithDisk(Redis, QuorumDiskMixin, Cluster):
 
 @pytest.mark.slow
 def test_ocf_quorum_disk(use_cluster):
-    """In a pair with a quorum disk, each node fails once and the survivor continues."""
+    """In a two-node cluster with a quorum disk, each node fails once and the survivor continues."""
     c = use_cluster(RedisWithDisk(nodes=2, detection='1s').prepare(['n1', 'n2']))
     c.prepare_disk()
     c.up()
@@ -510,12 +514,12 @@ class Mariadb(DatabaseMixin, Cluster):
 
 @pytest.mark.slow
 def test_ocf_mariadb(use_cluster):
-    """The mariadb agent elects a primary only when none is promoted, and makes a node read-only on
-    notification.
+    """The mariadb agent elects a primary only when none is promoted, and makes a node read-only
+    when it receives an OCF notification.
     """
     c = use_cluster(Mariadb(witnesses=['n3'], detection='1s').prepare(['n1', 'n2']))
     c.up()
-    # The agent cannot set a score before the first transaction.
+    # The agent cannot set a promotion score before the first transaction.
     c.says('n3', 'waits for its agent to give a score')
     check(not c.address_owners(), 'nobody is promoted without a score')
     for n in c.hosts:
@@ -532,7 +536,7 @@ def test_ocf_mariadb(use_cluster):
     c.boot(a)
     c.put('second', a)
     c.wait_eligible_standby(a)
-    # After a plain move, the agent would elect the same node again.
+    # Stop the node, because the agent would elect it again after a plain move.
     c.cli('n3', 'server', 'stop', b, '--wait', '--yes')
     c.serving('n3', [a])
     c.until(
@@ -590,7 +594,8 @@ class Postgres(DatabaseMixin, Cluster):
         return self
 
     def own_mounts(self, node):
-        # A private IPC namespace discards the shared memory of a killed server with its node.
+        # With a private IPC namespace, the shared memory of a killed server disappears together
+        # with its node.
         return super().own_mounts(node) + ' set -- unshare --ipc "$@";'
 
     def run_as_postgres(self, program, *args, within=()):

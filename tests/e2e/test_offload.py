@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests heartbeat offload: with a short interval, daemons that run no group sleep until their eBPF
-program wakes them (docs/design/kernel.md, K19 to K22).
+"""Tests heartbeat offload: with a short heartbeat interval, daemons that run no group sleep until
+their eBPF program wakes them (docs/design/kernel.md, K19 to K22).
 """
 import time
 
@@ -40,7 +40,7 @@ def wait_asleep(c, node):
 
 @pytest.mark.serial
 def test_offload(use_cluster):
-    """An idle standby reports a correct status, renews the lease of a hung owner, and fails over
+    """An idle standby reports a correct status, renews the lease of a hung owner, and takes over
     when the owner is isolated.
     """
     c = use_cluster(make_bpf_cluster(detection=DETECTION_TIME).up())

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests the operations of `holdfast` on three nodes: their effects, the reported states, and the
-rejections.
+"""Tests the commands of `holdfast` on three nodes: their effects, the states that are reported, and
+the cases in which they are rejected.
 
 Power actions go to a fake power_command that logs them.
 """
@@ -203,7 +203,9 @@ def test_resource_commands_follow_dependencies(use_cluster):
 @pytest.mark.root
 @pytest.mark.slow
 def test_start_failure(use_cluster):
-    """With no other node, the final action 'none' leaves the resource in Online Failure."""
+    """A start fails and no other node can run the group. The final action 'none' leaves the
+    resource in the status Online Failure.
+    """
 
     def groups(c):
         return '( ' + group_config('web', c.program('a'), nodes=config_list('n1')) + ' )'
@@ -225,7 +227,7 @@ def test_start_failure(use_cluster):
 @pytest.mark.slow
 def test_maintenance_mode_prevents_failover(use_cluster):
     """In maintenance mode, commands are rejected and a node failure moves nothing. The group is
-    placed after the resume.
+    placed after `cluster resume`.
     """
     c = use_cluster(FlagFileCluster(one_group).up())
     c.do('n1', 'cluster', 'suspend')
@@ -263,7 +265,7 @@ def test_maintenance_mode_prevents_failover(use_cluster):
         'a service is down, in maintenance mode too',
     )
     check(c.current(rest[0], 'web') is None, 'nobody may take it over')
-    for n in rest:  # The mode survives a restart of the daemons.
+    for n in rest:  # Maintenance mode survives a restart of the daemons.
         c.kill_agent(n)
         c.start(n)
     for n in rest:
@@ -391,8 +393,8 @@ def test_cluster_stop_start_reboot_shutdown(use_cluster):
 
 def pause_under_ratio(c):
     c.do('n1', 'toratio', 'set', '10', '6s')
-    # The command returns once the record is replicated. The ratio takes effect only after the
-    # longer lease is saved to disk (P4).
+    # The command returns once its record is replicated. The timeout multiplier takes effect only
+    # after the longer lease duration is saved to disk (P4).
     for n in c.names:
         c.wait(
             f'the ratio to be in force at {n}',
@@ -410,10 +412,11 @@ def pause_under_ratio(c):
 @pytest.mark.root
 @pytest.mark.slow
 def test_timeout_ratio_applies_and_expires(use_cluster):
-    """The timeout multiplier applies on all nodes, masks a long pause, and expires
-    automatically."""
+    """The timeout multiplier applies on all nodes, lets the cluster tolerate a long pause of a
+    daemon, and expires automatically.
+    """
     c = use_cluster(FlagFileCluster(one_group).up())
-    with realtime_priority():  # the pause must end before the ratio expires
+    with realtime_priority():  # the pause must end before the timeout multiplier expires
         pause_under_ratio(c)
     check(not c.events('n1', 'node-silent') and not c.events('n2', 'node-silent'), 'nobody died')
     c.wait('the ratio to end', lambda: all(c.status(n)['ratio'] == 1 for n in c.names))
@@ -536,7 +539,7 @@ def test_monitor_recovery(use_cluster):
         'a monitor reported an error',
         'monitor reports an error: follower',
         'restart by monitor: follower',
-        # The events of other nodes arrive with a short delay.
+        # Wait for each entry, because the events of other nodes arrive with a short delay.
         'failover by monitor: follower',
         'group online',
     ):
@@ -647,7 +650,8 @@ def test_concurrent_commands():
         c.flag('slow-stop-b')
         answered = len(c.events('n1', 'request-answered'))
         first = pool.submit(c.cli, 'n1', 'group', 'move', 'web', others[0], '--wait', check=False)
-        # Otherwise the two commands would count as simultaneous.
+        # Wait until the first command is accepted. Otherwise the two commands would count as
+        # simultaneous.
         c.wait('it to be accepted', lambda: len(c.events('n1', 'request-answered')) > answered)
         c.wait_state('n1', 'groups', 'web', 'Offline Pending')
         c.cli('n2', 'group', 'move', 'web', others[1])
@@ -713,7 +717,7 @@ def test_commands_outside_cluster(use_cluster):
     c.settle()
     c.cut(n)
     c.wait('it to be alone', lambda: not c.status(n)['quorate'])
-    # Caution means that the node is prevented from joining.
+    # The status Caution means that the node is prevented from joining.
     c.wait_state(n, 'servers', n, 'Caution')
     with realtime_priority():
         began = time.monotonic()
@@ -782,7 +786,8 @@ def test_sigterm_on_all_nodes(use_cluster):
     for n in c.names:
         c.signal(n, signal.SIGTERM, tree=False)
     # Wait for longer than an idle daemon would normally take to exit. One node may exit early,
-    # while the others still have quorum and it does not yet know that they are exiting too.
+    # because the others still have quorum without it and it does not yet know that they are exiting
+    # too.
 
     def ended():
         return [n for n, a in c.agents.items() if a.poll() is not None]

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests the evidence that a node of a pair with an arbiter needs for a takeover
+"""Tests the evidence that a node needs for a takeover in a two-node cluster with an arbiter
 (docs/design/protocol.md, A5 to A13).
 
 The scenario tests and the simulator cover the decisions. These tests cover the real probes and
@@ -18,11 +18,11 @@ from test_arbiter import HEARTBEATS, Pair
 pytestmark = [pytest.mark.netns, pytest.mark.root]
 
 VIP6 = 'fd90::200'
-BROADCASTS_A_SECOND = 38  # the probe rate limit (A9)
+BROADCASTS_A_SECOND = 38  # the rate limit for broadcast probes (A9)
 
 
 class MultiGroupPair(Pair):
-    """A pair with one group for each list of addresses. All groups prefer `owner`."""
+    """A two-node cluster with one group for each list of addresses. All groups prefer `owner`."""
 
     def __init__(self, owner, *groups):
         super().__init__()
@@ -68,7 +68,8 @@ class MultiGroupPair(Pair):
     def wait_ready(self):
         self.wait_stable()
         for group in self.status(self.owner)['groups']:
-            if group['current'] != self.owner:  # the owner was too slow for startup_wait
+            # this happens if the owner started only after startup_wait
+            if group['current'] != self.owner:
                 self.cli(self.owner, 'group', 'move', group['name'], self.owner, '--wait')
         self.wait_serves(self.owner)
 

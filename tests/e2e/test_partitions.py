@@ -39,14 +39,15 @@ pytestmark = [pytest.mark.root, pytest.mark.slow]
 
 LINKS = tuple(itertools.permutations((1, 2, 3), 2))  # (1, 2) is the direction from n1 to n2
 MODES = ('lease', 'fence')
-# The shortest timeout of a typical client. The test client has real-time priority, so machine load
-# adds little.
+# The shortest outage that a typical client notices, because it is that client's shortest timeout.
+# The test client has real-time priority, so machine load adds little to a measured outage.
 NOTICEABLE_OUTAGE_MS = 200
-# Allowance beyond the printed budget, because dozens of daemons, fence agents and shells share two
-# cores.
+# Allowance beyond the takeover time that `config check` prints. It is large because dozens of
+# daemons, fence agents and shells share two cores.
 SLACK_MS = 2000
 GIVE_UP_S = 5  # After this additional time, the service counts as down rather than late.
-# The time for all nodes to rejoin. One may be booting, and then waits for the others.
+# The time within which all nodes must rejoin. One node may still be booting, and then waits for the
+# others.
 REJOIN_TIMEOUT_S = 20
 STEP_S = 0.1
 QUIET_S = 0.8  # More than two detection times, so that a delayed wrong decision would be seen.
@@ -113,7 +114,8 @@ type filter hook {hook} priority 0
 
     def start_responder(self, node):
         super().start_responder(node)
-        # Real-time priority: a line that is written late would be attributed to the next case.
+        # Log address changes with real-time priority, because a line that is written late would be
+        # attributed to the next case.
         self.spawn(
             node, ['chrt', '--fifo', '1', 'ip', '-o', 'monitor', 'address'], f'{node}.addresses'
         )
@@ -166,8 +168,10 @@ class FencedCluster(CuttableLinks, PoweredCluster):
 
 
 def make_cluster(mode, firewall=False, quarantine=False):
-    """Creates a cluster. Without quarantine, earlier cases do not affect later ones."""
-    # No outage in these tests is short enough to need a higher request rate.
+    """Creates a cluster. Quarantine is off by default, so that earlier cases do not affect later
+    ones.
+    """
+    # One request every 5 ms is enough to measure the outages in these tests.
     os.environ['PROBE_PERIOD_US'] = '5000'
     c = {'lease': LeaseCluster, 'fence': FencedCluster}[mode](
         extra='' if quarantine else 'flap_limit = 8; flap_window = "5s";'
@@ -237,7 +241,8 @@ def serving_node(c):
 
 
 def healthy_owner(c):
-    """Returns the owner if all nodes are members and agree on it, or else None."""
+    """Returns the owner if all nodes are members and report the same owner. Otherwise returns None.
+    """
     result = [c.status(n) for n in c.names]
     if any(not s or not s.get('view') or len(s['view']['members']) != 3 for s in result):
         return None
@@ -442,7 +447,7 @@ def test_partitions_with_fencing():
 
 
 def flap_until_quarantined(c, node, witness, times=5):
-    """Disconnects and reconnects a node until the others quarantine it."""
+    """Disconnects and reconnects a node until the other nodes quarantine it."""
     for _ in range(times):
         c.cut_links(isolating_cuts(node))
         c.wait(f'{node} to be out', lambda: node not in c.status(witness)['view']['members'])
@@ -494,7 +499,8 @@ def test_random_partitions_keep_single_owner(mode, seconds=10):
         while time.monotonic() < end:
             c.cut_links(rng.choice([frozenset(), *all_cut_sets()]))
             time.sleep(rng.uniform(0.02, 0.8))
-        time.sleep(QUIET_S)  # a move that the last cut causes must not count as needless
+        # wait, so that a move caused by the last cut does not count as needless
+        time.sleep(QUIET_S)
         c.cut_links(())
         healed = w.now()
         owner = poll_until(lambda: serving_node(c), REJOIN_TIMEOUT_S)
@@ -526,8 +532,9 @@ def shared_clusters():
     or [case_name(*case) for case in itertools.product(MODES, ('n1', 'n2', 'n3'), all_cut_sets())],
 )
 def test_every_partition(shared_clusters, name):
-    """CASES selects other cases, such as fence:n1:21+31. FIREWALL=1 cuts in the nodes'
-    firewalls."""
+    """Runs one partition case. The environment variable CASES selects other cases, such as
+    fence:n1:21+31. With FIREWALL=1, the links are cut in the nodes' firewalls.
+    """
     mode, owner, steps = parse_case(name)
     c = (
         shared_clusters.pop(mode, None)

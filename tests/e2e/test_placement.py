@@ -120,7 +120,7 @@ def test_preferred_health_check_never_stops_group(use_cluster):
 @pytest.mark.root
 @pytest.mark.slow
 def test_last_command_wins(use_cluster):
-    """While a stop hangs, a later command supersedes the one that caused it."""
+    """While a stop hangs, a later command supersedes the command that caused the stop."""
     c = use_cluster(
         ServiceCluster(
             lambda c: [
@@ -151,7 +151,7 @@ def test_last_command_wins(use_cluster):
                     return pid
         return None
 
-    # The stop program thus fails before its timeout.
+    # Kill the stop program, so that it fails before its timeout.
     os.kill(c.wait('the stop program', hanging_stop), signal.SIGKILL)
     c.wait_group('n2', 'web', current=['n1'])
     check(
@@ -200,7 +200,8 @@ def test_colocation(use_cluster):
     c.order('sapp', 'start', 'n3')
     c.cli('n1', 'group', 'stop', 'db', '--wait')
     check(not c.running('sapp'), 'app is not without db')
-    # app fails on n3 and moves db away too. The command may or may not see db online on n3 first.
+    # The group app fails on n3, which moves the colocated group db away too. The command may or may
+    # not see db online on n3 before that.
     r = c.cli('n1', 'group', 'start', 'db', 'n3', '--wait', check=False)
     check(
         r.returncode == 0 or 'not on n3' in r.stdout + r.stderr,

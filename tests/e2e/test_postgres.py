@@ -222,8 +222,8 @@ class Databases(Cluster):
         )[0]
 
     def settle(self):
-        """Waits for a stable primary with an in-sync standby, confirmed by a write. Returns the
-        primary.
+        """Waits until a write confirms that there is a stable primary with an in-sync standby.
+        Returns the primary.
         """
         while True:
             self.wait_written()
@@ -289,8 +289,8 @@ def pair(**kw):
 
 
 def test_postgres_create_and_switchover(use_cluster):
-    """Creates a pair from two installed servers, one with data, and tests switchovers and online
-    changes.
+    """Creates a replicated database from two installed servers, one of which has data, and tests
+    switchovers and online changes.
     """
     c = use_cluster(Databases(witnesses=()))
     c.set_up()
@@ -472,8 +472,8 @@ def test_postgres_no_connections(use_cluster):
 
 @pytest.mark.slow
 def test_postgres_partial_wal_record(use_cluster):
-    """The WAL of the previous primary ends in mid-record, one segment beyond that of the idle new
-    primary.
+    """The WAL of the previous primary ends in the middle of a record, one segment beyond the end of
+    the WAL of the idle new primary.
     """
     c = use_cluster(Databases())
     c.set_up()
@@ -569,7 +569,7 @@ def test_postgres_recovers_from_interference(use_cluster):
     check(c.database('n1')['status'] == 'Caution', c.database('n1'))
     os.kill(checkpointer, signal.SIGCONT)
     c.settle()
-    # The standby was down for longer than the retained WAL covers.
+    # The standby is down for so long that the primary no longer has the WAL that it needs.
     c.cli('n3', 'server', 'stop', 'n2', '--wait', '--yes')
     for _ in range(3):
         c.ask("SELECT pg_logical_emit_message(true, 'fill', repeat('x', 15000000))")
@@ -636,8 +636,8 @@ def test_postgres_recovers_from_interference(use_cluster):
     c.wait_status_reason('n1', 'the data on n1 were replaced')
     c.cli('n1', 'postgres', 'promote', 'db', 'n1', '--accept-data-loss')
     c.settle()
-    # The database gets a new identity, as in a major upgrade. Choosing a replica then requires
-    # confirmation.
+    # The database gets a new identity, as in a major upgrade. The administrator must then confirm
+    # which replica to use.
     with open(f'{c.dir}/n1/conf', encoding='utf-8') as f:
         c.change(re.search(r' id = \d+;', f.read())[0], '', '--stop-groups')
     c.wait(
@@ -651,7 +651,8 @@ def test_postgres_recovers_from_interference(use_cluster):
     # All state directories are lost while both replicas are in sync.
     c.cli('n3', 'group', 'stop', 'db', '--wait')
     with open(f'{c.data("n1")}.holdfast', encoding='ascii') as f:
-        same = f.read().startswith('whole')  # Otherwise n2 stopped first and is stale.
+        # If the mark is missing, n2 stopped first and is stale.
+        same = f.read().startswith('whole')
     for node in c.names:
         c.power_off(node)
         shutil.rmtree(f'{c.dir}/{node}/state')
@@ -780,7 +781,8 @@ def fault_agent_killed(c, node):
 
 
 def fault_agent_hangs(c, node):
-    """PostgreSQL keeps running and accepts local clients."""
+    """Isolates the node and stops its daemon. PostgreSQL keeps running and accepts local clients.
+    """
     c.block(node)
     c.signal(node, signal.SIGSTOP, tree=False)
     yield
@@ -829,7 +831,8 @@ def test_postgres_faults(use_cluster):
                 c.cli('n3', 'group', 'start', 'db')
             steps, since = fault(c, node), time.monotonic()
             next(steps)
-            # Otherwise the fault is repaired early, possibly before the cluster reacts.
+            # Usually wait until writes resume. In the remaining cases the fault is repaired early,
+            # possibly before the cluster reacts.
             if rng.random() < 0.8 or not count:
                 c.wait_written(since=time.monotonic() + 0.05)
                 waits.setdefault(what, []).append(c.ledger.longest_wait_ms(since, 'client'))

@@ -42,13 +42,14 @@ class QuorumDiskMixin:
     vote."""
 
     def prepare_disk(self):
-        """Creates the disk in memory, because a real disk on a busy machine could exceed the
-        timeout.
+        """Creates the quorum disk in memory, because I/O to a real disk on a busy machine could
+        exceed the timeout.
         """
         file = f'/dev/shm/{os.path.basename(self.dir)}.disk'
         sh('truncate', '-s', '16M', file)
         self.loops = {}
-        for n in self.names:  # Each node opens its device exclusively.
+        # One loop device per node, because each node opens its device exclusively.
+        for n in self.names:
             self.loops[n] = loop_device.attach(file)
         os.unlink(file)  # the file is freed with the last loop device
         result = sh(
@@ -72,8 +73,8 @@ class QuorumDiskMixin:
         return (self.status(node) or {}).get('quorum_disk') or {}
 
     def wait_disk(self):
-        """Waits until all nodes use the disk. Before that, the owner could lose the vote to its
-        peer.
+        """Waits until all nodes use the quorum disk. Before that, the owner could lose the disk's
+        vote to its peer.
         """
         self.wait(
             'all to use the disk',
@@ -320,8 +321,8 @@ def test_qdisk_lost_then_partition(use_cluster):
 
 @pytest.mark.slow
 def test_qdisk_boot(use_cluster):
-    """Both nodes boot at once. Later one boots after its peer died with the vote; it waits, and
-    learns the peer's decisions from the disk.
+    """Both nodes boot at once. Later one node boots after its peer has died while holding the
+    disk's vote. That node waits, and learns the peer's decisions from the disk.
     """
     c = use_cluster(QdiskWatchdogPair().up())
     c.whole()
@@ -344,7 +345,7 @@ def test_qdisk_boot(use_cluster):
     check(not c.running('svc'), 'a command was forgotten')
     c.cli(standby, 'group', 'start', 'g', '--wait')
     check(c.running('svc') == [standby], f'{c.running("svc")}')
-    c.lose(standby)  # it dies while it holds the vote
+    c.lose(standby)  # the node dies while it holds the disk's vote
     start = time.monotonic()
     c.boot(owner)
     c.wait_taken_over(owner)
@@ -381,7 +382,7 @@ def test_qdisk_daemon_killed(use_cluster):
         'the next agent to have the vote',
         lambda: c.disk(owner).get('vote') and c.status(owner)['lease_valid'],
     )
-    time.sleep(c.DISK_TIMEOUT)  # outlast the disk lock of the killed daemon
+    time.sleep(c.DISK_TIMEOUT)  # wait until the disk lock of the killed daemon would have expired
     check(c.address_owners() == [owner], 'it moved')
     outage = w.outage_ms(since, w.now())
     check_lost_requests(c, w, since, 300)
@@ -476,8 +477,8 @@ def test_qdisk_with_fencing(use_cluster):
 
 @pytest.mark.slow
 def test_qdisk_reconfigured(use_cluster):
-    """The disk timeout changes online, and each node keeps its own device path. Another disk is
-    rejected.
+    """The quorum disk's timeout changes online, and each node keeps its own device path. A change
+    to another disk is rejected.
     """
     c = use_cluster(QdiskWatchdogPair().up())
     owner = c.whole()
@@ -544,7 +545,7 @@ def test_qdisk_replacement_is_rejected(use_cluster):
 
 @pytest.mark.slow
 def test_qdisk_node_reinstalled(use_cluster):
-    """Both nodes are reinstalled and the disk is kept. They use it again automatically."""
+    """Both nodes are reinstalled and the quorum disk is kept. They use it again automatically."""
     c = use_cluster(QdiskWatchdogPair().up())
     c.whole()
     for n in c.names:

@@ -25,7 +25,8 @@ for i in range(10 ** 6):  # 1.5 Mbit/s
 
 
 def with_heartbeat_network(cluster):
-    """Clients and the gateway are on link 0, and heartbeats use only link 1."""
+    """Puts clients and the gateway on link 0, and heartbeats on link 1 only. Returns the cluster.
+    """
     cluster.links, cluster.heartbeat = 2, [1]
     return cluster
 
@@ -141,7 +142,9 @@ def test_pair_gateway_fails_and_limits_pings(use_cluster):
 
 @pytest.mark.slow
 def test_last_node_finds_new_gateway_address(use_cluster):
-    """The gateway changes its MAC address silently, and the kernel never verifies its entry."""
+    """The gateway changes its MAC address without announcing it, and the node's kernel never
+    verifies its ARP entry. The node must still find the gateway.
+    """
     c = use_cluster(Pair('240ms').up(start=False))
     c.run_in(
         'n1',
@@ -176,10 +179,11 @@ def test_three_nodes_port_forwards_nothing(use_cluster):
     'make', [Cluster, pytest.param(Pair, marks=pytest.mark.slow)], ids=['three-nodes', 'pair']
 )
 def test_full_queue(use_cluster, make):
-    """The owner's heartbeats arrive, but every lease grant has expired by the time it is received.
+    """The owner's packets are delayed in a full queue. Its heartbeats arrive, but every lease grant
+    has expired by the time it is received.
 
-    Its last replies to the client are delayed too, so only the scenario tests can check for a
-    single owner.
+    The owner's last replies to the client are delayed too, so only the scenario tests can check for
+    a single owner.
     """
     c = use_cluster(make(detection='240ms').up())
     owner = c.wait_stable()

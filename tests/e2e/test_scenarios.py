@@ -65,8 +65,8 @@ def test_kill_node(cluster):
 @pytest.mark.slow
 @pytest.mark.serial
 def test_kill_agent(use_cluster):
-    """Only the daemon dies. Without eBPF its address stays, so the overlap is measured but not
-    asserted.
+    """Only the daemon dies. Without eBPF the node keeps the floating IP, so the time with two
+    owners is measured but not asserted.
     """
     c = use_cluster(Cluster(extra='kernel_support = "off";').up())
     owner, _, outage, since = trigger_failover(c, c.kill_agent)
@@ -354,7 +354,8 @@ stop = [ "{d}/app", "stop" ];
         )
     os.chmod(app, 0o755)
     use_cluster(c.up())
-    c.wait_group('n1', 'web')  # the program starts after the address
+    # wait for the whole group, because its program starts after its address
+    c.wait_group('n1', 'web')
     owner, new_owner, outage, since = trigger_failover(c, c.power_off)
     c.wait(
         'both addresses on the heir',

@@ -110,7 +110,8 @@ def test_daemonized_processes_are_tracked(use_cluster):
             'left running were ended' in e['text'] for e in c.events('n2', 'resource-offline')
         ),
     )
-    # The daemon would appear in its own session after the start has timed out.
+    # The service's daemon process would appear, in a session of its own, after the start has timed
+    # out.
     text = c.config_text('n1')  # only the starts that must fail get a short timeout
     c.apply(text.replace('start_timeout = "20s"', 'start_timeout = "1s"'))
     open(f'{c.dir}/db.late', 'w', encoding='ascii').close()
@@ -195,7 +196,9 @@ def dummy_resource(c, name):
 @pytest.mark.root
 @pytest.mark.slow
 def test_unmanaged_service_on_new_node(use_cluster):
-    """A service that ran before it was configured is adopted on its current node."""
+    """A service that was running before it was added to the configuration is adopted on the node
+    where it runs.
+    """
     names = ['one', 'two', 'three']
     c = use_cluster(PrivateDirCluster(lambda c: [group_config('app', [c.service('sapp')])]))
     c.up()

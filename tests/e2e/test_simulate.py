@@ -56,13 +56,16 @@ def choose_command(chance, c, status):
     ]
     if len(up) == len(c.names):
         commands += [('leave', node, ['server', 'stop', node, '--yes'])] * 2
-    if away:  # Starting a node is not simulated. It only leads to another state.
+    # `simulate` has no option for starting a node. This command only brings the cluster into
+    # another state.
+    if away:
         commands += [(None, None, ['server', 'start', chance.choice(away)])] * 3
     return chance.choice(commands)
 
 
 def check_random_commands(c, orders, seed):
-    """Runs random commands, checks their predictions, and returns the number predicted."""
+    """Runs random commands and checks their predictions. Returns the number of predictions checked.
+    """
     rng, prediction_count = random.Random(seed), 0
     for i in range(orders):
         c.wait('all to be at rest', lambda: stable_placement(c, 'n1'))
@@ -97,8 +100,8 @@ def check_both_clusters(orders, seed):
 
 
 def test_predictions_match_commands():
-    """Each command leads to the predicted placement, with three nodes and in a pair with an
-    arbiter.
+    """Each command leads to the predicted placement, both with three nodes and with two nodes and
+    an arbiter.
     """
     seed = int(os.environ.get('SEED') or 1)
     count = int(os.environ.get('ORDERS') or 2 * DEFAULT_COMMAND_COUNT)

@@ -129,13 +129,14 @@ class SitesWithEtcd:
     def watch(self):
         """Counts how often both sites have their address at the same time."""
         while not self.ends:
-            # Without the third reading, a switch between the first two would count.
+            # Check the first site twice. Otherwise a site switchover between two readings would
+            # count as an overlap.
             self.both += self.here.has_vip() and self.there.has_vip() and self.here.has_vip()
             time.sleep(0.01)
 
     # ---- Network ----
     def connect(self):
-        """Creates a hub that is linked to the switch of each site, and an etcd host at each
+        """Creates a hub that is linked to the network switch of each site, and an etcd host at each
         location.
         """
         sh('ip', 'netns', 'add', self.ns('hub'))
@@ -343,15 +344,17 @@ class SitesWithEtcd:
 
 
 def try_promote(site, node):
-    """Returns False if the node is not yet in contact with the site that has just become active."""
+    """Promotes the site and returns True. Returns False if the node is not yet in contact with the
+    site that has just become active.
+    """
     result = site.cli(node, 'site', 'promote', '--wait', check=False)
     check(result.returncode == 0 or 'It is unreachable from here' in result.stderr, result.stderr)
     return result.returncode == 0
 
 
 def test_site_switch(use_cluster):
-    """Each site is promoted gracefully. Then both request a switch at once, and exactly one
-    succeeds.
+    """Each site is promoted gracefully. Then both request a site switchover at the same time, and
+    exactly one succeeds.
     """
     w = use_cluster(SitesWithEtcd())
     check(
@@ -503,10 +506,10 @@ def test_site_without_etcd(use_cluster):
 
 @pytest.mark.slow
 def test_site_etcd_cluster_is_replaced(use_cluster):
-    """Changes the etcd cluster while one node is off, and changes it back.
+    """Replaces the etcd cluster in the configuration while one node is off, and changes it back.
 
     An unreachable etcd is rejected. A reachable one is accepted, and the other site must not become
-    active although the record in the old etcd is no longer renewed.
+    active although the site record in the old etcd is no longer renewed.
     """
     w = use_cluster(
         SitesWithEtcd('failover = "auto"; failover_after = "12s"; failover_hold = "0s";')
@@ -554,7 +557,7 @@ def test_site_etcd_cluster_is_replaced(use_cluster):
     while time.monotonic() < end and (r := apply(other)).returncode:
         time.sleep(1)
     check(r.returncode == 0, f'another etcd: {r}')
-    # By then the other site would have taken over from a lost site.
+    # Within this time, the other site would have taken over from a lost site.
     check_stays_active(w, w.here, 20, 'it asks another etcd')
     r = apply(None)
     check(r.returncode == 0, f'the way back: {r}')
@@ -570,8 +573,8 @@ def test_site_etcd_cluster_is_replaced(use_cluster):
 
 
 def tamper_with_record(w, seen):
-    """Tampers with the record in etcd, alternately marking the other site as active and replaying
-    an old value.
+    """Tampers with the site record in etcd, alternately marking the other site as active and
+    replaying an old value.
     """
     key = base64.b64encode(b'/holdfast/site/').decode()
     end = base64.b64encode(b'/holdfast/site0').decode()
@@ -598,8 +601,8 @@ def tamper_with_record(w, seen):
 
 @pytest.mark.slow
 def test_site_distrusts_bad_certificate_and_record(use_cluster):
-    """An untrusted etcd certificate is reported, and neither it nor a tampered record causes a
-    switchover.
+    """An untrusted etcd certificate is reported. Neither that certificate nor a tampered site
+    record in etcd causes a switchover.
     """
     w = use_cluster(SitesWithEtcd(scheme='https'))
     w.here.wait(

@@ -14,7 +14,8 @@ from trouble import find_manager
 
 pytestmark = [pytest.mark.root, pytest.mark.slow]
 
-# Seconds. Setting up the replication takes about twenty DRBD and LVM commands.
+# A long timeout in seconds, because setting up the replication takes about twenty DRBD and LVM
+# commands.
 REPLICATION_TIMEOUT_S = 240
 
 
@@ -237,8 +238,8 @@ def test_site_replication(use_cluster):
 
 
 def check_forced_switch_asks_peer(p):
-    """Checks a forced switch on a node that cannot reach the other site while replication still
-    works. The other site must be asked instead of being overridden.
+    """Checks a forced switchover on a node that cannot reach the other site while replication still
+    works. The other site must be asked to hand over instead of being overridden.
     """
     here, there = p.both
     if there.owner() == 'm1':
@@ -265,7 +266,7 @@ def check_forced_switch_asks_peer(p):
 
 
 def test_site_replication_cut(use_cluster):
-    """A link cut during a switchover leaves one active site. A forced switch then causes split
+    """A link cut during a switchover leaves one active site. A forced switchover then causes split
     brain, which is resolved.
     """
     p = use_cluster(SitePair())
@@ -499,7 +500,7 @@ def test_volume_follows_site_role(use_cluster):
 
 
 def test_incomplete_replica_is_not_used(use_cluster):
-    """The active site is lost during the initial sync. The other site takes the role, but does not
+    """The active site is lost during the initial sync. The other site becomes active, but does not
     use the incomplete replica.
     """
     p = use_cluster(SitePair())
@@ -554,7 +555,9 @@ def test_incomplete_replica_is_not_used(use_cluster):
 
 
 def running_jobs(c):
-    """Returns the pids of long-running jobs of the managers. Queries last only milliseconds."""
+    """Returns the pids of the managers' long-running jobs. Processes that answer queries are left
+    out; they last only milliseconds.
+    """
 
     def questions():
         managers = [str(pid) for n in c.names if (pid := find_manager(c.agents[n].pid))]
@@ -566,7 +569,7 @@ def running_jobs(c):
 
 
 def test_delayed_takeover_asks_returned_site(use_cluster):
-    """A site takes the role during a link cut, but its volume takeover must wait for another
+    """A site becomes active during a link cut, but its volume takeover must wait for another
     configuration change.
 
     The other site returns meanwhile, and must be asked for its newer data instead of being

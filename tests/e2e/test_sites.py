@@ -116,8 +116,8 @@ def expire_pairing_keys(c, node):
     c.wait('the key to be written down', lambda: 'key_until' in text())
 
     def apply():
-        """Returns False if another configuration change interferes. The retry then edits the new
-        text.
+        """Applies the backdated keys. Returns False if another configuration change interferes; the
+        next attempt then edits the new text.
         """
         managed = text().partition('managed = {')
         aged, base = (

@@ -19,7 +19,9 @@ resources = (
   {{ type = "fip"; name = "fip6"; address = "{VIP6}/64"; interface = "{ALT_NAME}"; check = "100ms";
      link_timeout = "30s"; }} ); }} )'''
 ROUTE = 'ip route replace default via 10.90.0.254'
-RESTARTS = (  # the removal, and whether clients must be served before the own address returns
+# Each entry is a command that removes addresses, and whether clients must be served before the
+# node's own address returns.
+RESTARTS = (
     ('ip addr flush dev eth0', False),
     ('ip -4 addr flush dev eth0', False),
     ('ip addr del {own}/24 dev eth0', False),
@@ -51,7 +53,7 @@ class AltNameCluster(Cluster):
 
 
 def wait_served(c, w):
-    """Returns the time of the next reply to the client."""
+    """Waits for the next reply to the client, and returns its time."""
     since = w.now()
     return c.wait('a reply', lambda: [t for t, who in w.replies(since) if who[0] != '='], 10)[0]
 
@@ -81,7 +83,8 @@ def test_own_address_stays_source(use_cluster):
                     lambda: c.source(owner, to) == own,
                     10,
                 )
-            check_lost_requests(c, w, served, 50)  # reordering does not remove the address (G27)
+            # reordering the addresses does not remove the floating IP (G27)
+            check_lost_requests(c, w, served, 50)
             longest = max(longest, w.outage_ms(start, w.now()))
             # Holdfast delays the repair after a second removal within 100 ms (G26), so pause to
             # make the next removal a separate one.

@@ -37,7 +37,7 @@ def test_replaced_node(use_cluster):
     """Each node in turn loses its state, rejoins automatically, and logs the state loss."""
     c = use_cluster(make_bpf_cluster().up())
     owner, w = wait_datapath_ready(c)
-    for n in c.names:  # Restart each node, so that the others know a later incarnation of it.
+    for n in c.names:  # Restart each node, so that the other nodes know a later incarnation of it.
         stop_daemon(c, n)
         c.start(n)
         c.wait_stable()

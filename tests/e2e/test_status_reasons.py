@@ -15,8 +15,9 @@ pytestmark = [pytest.mark.root, pytest.mark.slow]
 
 
 def wait_status_reason(c, node, *parts, code=None):
-    """Waits until one status reason contains all `parts`, and for the exit status `code` if
-    given."""
+    """Waits until one reason in the status contains all `parts`. If `code` is given, it also waits
+    until `holdfast status` exits with that code.
+    """
 
     def so():
         s = c.status(node)
@@ -31,8 +32,8 @@ def wait_status_reason(c, node, *parts, code=None):
 
 
 def test_wrong_key_name_or_firewall_is_reported(use_cluster):
-    """Of seven nodes, one has another key, one another cluster name, and one a firewall. The status
-    names each cause.
+    """Of seven nodes, one has the wrong key, one has the wrong cluster name, and one is behind a
+    firewall. The status names each cause.
     """
     c = Cluster(nodes=7, extra='startup_wait = "1s";')
     use_cluster(c.up(start=False))
@@ -136,8 +137,8 @@ def test_stale_state_behind_firewall_is_reported(cluster):
     c.deafen('n3')
     c.start('n3')
     wait_status_reason(c, 'n1', 'node n3 has an old copy of its state directory', 'firewall')
-    # Run longer than the previous incarnation, so that the heartbeat sequence numbers overtake its
-    # last ones.
+    # Let the daemon run longer than its previous incarnation did, so that its heartbeat sequence
+    # numbers overtake the last ones of that incarnation.
     time.sleep(3)
     wait_status_reason(c, 'n1', 'node n3 has an old copy of its state directory', 'firewall')
     c.hear('n3')

@@ -190,7 +190,8 @@ def run_config_manager_workflow(s):
             'ldevId'
         ]
 
-    # The deletion must also remove the remote registration, or the second pass would fail.
+    # Run twice. The deletion must also remove the remote registration, or the second pass would
+    # fail.
     for _ in range(2):
         check(
             order(

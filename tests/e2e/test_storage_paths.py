@@ -21,7 +21,9 @@ pytestmark = pytest.mark.root
 
 
 class FakeMultipath:
-    """One node's view of the map `device`, with the paths `paths` and a running multipathd."""
+    """One node's view of the multipath map `device`, with the paths `paths` and a running
+    multipathd.
+    """
 
     def __init__(self, directory, device, paths):
         self.dir = pathlib.Path(directory)
@@ -158,7 +160,8 @@ def test_takeover_prerequisites_are_checked(tmp_path):
     devices = [loop_device.attach(f'{tmp_path}/disk'), *attach_paths(f'{tmp_path}/disk')]
     stack = FakeMultipath(tmp_path, devices[0], devices[1:])
     os.mkfifo(tmp_path / 'never')
-    hang = os.open(tmp_path / 'never', os.O_RDWR)  # readers wait until this is closed
+    # readers of the FIFO block until this descriptor is closed
+    hang = os.open(tmp_path / 'never', os.O_RDWR)
     stack.write('config', 'defaults {\n\tpolling_interval 5\n}')
     for name, script in {
         'mpathpersist': '',

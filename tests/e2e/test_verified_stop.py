@@ -131,8 +131,8 @@ except OSError:
 
 
 def test_filter_outlasts_the_address(use_cluster):
-    """With DNAT a service answers without the address, so the filter must stay until the service
-    has stopped (field case net-11).
+    """With DNAT a service answers even without the floating IP, so the lease filter must block that
+    address until the service has stopped (field case net-11).
     """
     c = Cluster()
     c.make_service()
@@ -158,7 +158,7 @@ def test_filter_outlasts_the_address(use_cluster):
     c.wait('the address to be removed', lambda: not c.has_address(owner))
     assert not answers()
 
-    # Neither the cleanup after a crash nor the next daemon may lift the filter.
+    # Neither the cleanup after a crash nor the next daemon may unblock the address.
     c.kill_agent(owner)
     c.run_in(owner, f'{BIN}/holdfastd', '--cleanup', '--config', f'{c.dir}/{owner}/conf')
     assert not answers()
@@ -268,7 +268,8 @@ if sys.argv[1:]:
     ready.sendto(b'READY=1', os.environ['NOTIFY_SOCKET'])
     signal.pause()
 """
-# Like mysqld_safe, the supervisor restarts its server. The stop action ends neither of them.
+# A service script whose supervisor restarts its server, like mysqld_safe. The stop action ends
+# neither process.
 LOGIN = """#!/bin/sh
 case $1 in
 start) $2 -s /bin/sh - nobody -c "setsid sh -c 'while :; do sleep $3; done' >/dev/null 2>&1 &" ;;
@@ -420,8 +421,8 @@ def test_under_systemd(use_cluster):
     assert not c.processes_named('sleep 700') and not c.processes_named('sleep', '700')
     wait_event(c, 'n1', 'resource-offline', 'terminated sleep (PID', 'which the unit left running')
 
-    # Untracked processes in a login session fail the stop: those of a unit, and those of a script
-    # whose reaper was killed.
+    # A stop fails if untracked processes remain in a login session. This is tested with the
+    # processes of a systemd unit, and with those of a script whose reaper process was killed.
     for name in ('old', 'unreaped'):
         c.cli('n1', 'group', 'start', name)
         c.wait_group('n1', name)

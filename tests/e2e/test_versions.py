@@ -2,8 +2,8 @@
 """Tests a cluster that mixes this version of Holdfast with the last one that had other heartbeat
 and state file formats.
 
-The previous version is built once from its commit, in build/former. Alternatively, FORMER names a
-directory with its programs.
+The previous version is built once from its commit, in build/former. Alternatively, the environment
+variable FORMER names a directory with its programs.
 """
 import os
 import re
@@ -69,7 +69,7 @@ def restart_with_programs(c, node, programs):
 
 
 def test_two_versions(use_cluster):
-    """Alternating nodes run the previous version. Tests commands, failovers in both directions, an
+    """Every second node runs the previous version. Tests commands, failovers in both directions, an
     upgrade and a downgrade.
     """
     previous = build_previous_version()
@@ -113,8 +113,8 @@ def test_two_versions(use_cluster):
 
 
 def test_unknown_version(use_cluster):
-    """n3 appears newer to its peers, and they appear older to it. Each side names the node to
-    upgrade.
+    """n3 appears to its peers to run a newer version, and they appear to n3 to run an older one.
+    Each side names the node to upgrade.
     """
     c = use_cluster(lib.Cluster(extra='startup_wait = "1s";').up())
     c.wait_stable()

@@ -87,7 +87,7 @@ def test_volume_move_survives_interruption(use_cluster):
     """
     c = use_cluster(VolumeMoveCluster())
     c.make()
-    c.drbd.resync_s = 1000  # until the test interrupts it
+    c.drbd.resync_s = 1000  # the resync lasts until the test interrupts it
     c.move('n2', 'n3', wait=False)
     c.wait('it to be copied', lambda: (c.copies('n1', 'db') or {}).get('n3') == 'copying')
     check(c.has_replica('n2'), 'the former copy is gone before the new one is complete')
@@ -110,12 +110,12 @@ def test_volume_move_back(use_cluster):
     """
     c = use_cluster(VolumeMoveCluster())
     c.make()
-    c.drbd.resync_s = 1000  # until the test interrupts it
+    c.drbd.resync_s = 1000  # the resync lasts until the test interrupts it
     c.move('n2', 'n3', wait=False)
     c.wait('it to be copied', lambda: (c.copies('n1', 'db') or {}).get('n3') == 'copying')
     c.write('n1', 'db', b'newer')
     before = len(c.drbd.nodes['n2'].log)
-    c.drbd.resync_s = 0.05  # for later resyncs only
+    c.drbd.resync_s = 0.05  # affects later resyncs only
     c.move('n3', 'n2')
     check(
         any('create-md' in words for words in c.drbd.nodes['n2'].log[before:]),
@@ -164,7 +164,9 @@ def purge_volume(c):
 
 
 def test_purged_node_removed(use_cluster):
-    """A lost node can be removed once its volumes are purged, but not while one can be restored."""
+    """A lost node can be removed once its volumes are purged, but not while one of them can still
+    be restored.
+    """
     c = use_cluster(VolumeMoveCluster())
     c.env['INVOCATION_ID'] = 'test'  # systemd sets this variable
     lose_replica(c)

@@ -180,8 +180,8 @@ def test_volume_owner_isolated(use_cluster):
 
 @pytest.mark.slow
 def test_volume_survives_config_changes(use_cluster):
-    """Volumes survive `config apply` and a manually replaced file. A job continues if the daemon
-    that accepted it dies.
+    """Volumes survive `config apply` and a manually replaced configuration file. A job continues
+    even if the daemon that accepted it dies.
     """
     c = use_cluster(VolumeCluster())
     start_cluster(c)
@@ -339,7 +339,7 @@ def test_partial_snapshot_can_be_retried(use_cluster):
     c.wait_group('n3', 'db')
     kernel = c.drbd.nodes['n2']
     c.cli('n2', 'volume', 'snapshot', 'db', 'tuesday', '--wait')
-    # make the name collide on n2
+    # Make the snapshot name collide with an existing one on n2.
     kernel.volumes['vg0/hf-1.wednesday'] = kernel.volumes['vg0/hf-1.tuesday']
     refused = c.cli('n1', 'volume', 'snapshot', 'db', 'wednesday', '--wait', check=False)
     check(refused.returncode == 1 and 'n2' in refused.stderr, refused)
@@ -599,7 +599,7 @@ def test_volume_restore_backing_device(use_cluster):
 
 @pytest.mark.slow
 def test_volume_group_change_is_rejected(use_cluster):
-    """`config check` and `config apply` reject a change of the volume group, which would hide a
+    """`config check` and `config apply` reject a change of the LVM volume group, which would hide a
     volume's data.
     """
     c = use_cluster(VolumeCluster())
@@ -634,7 +634,8 @@ def test_first_volume_is_added_online(use_cluster):
     c.wait('the client to continue', lambda: len(w.questions(done)) > 1 and w.replies(done))
     until = w.replies(done)[-1][0]
     outage = w.outage_ms(since, until)
-    # Only lost requests count. A delayed process answers late, but it answers.
+    # Count only lost requests. A process that is delayed by machine load answers late, but still
+    # answers.
     lost, asked = w.lost(since, until)
     check(lost / asked * (until - since) < 300000, f'{lost} of {asked} requests were lost')
     c.wait_replicas('n1', 'db', n1='complete', n2='complete')
@@ -690,8 +691,8 @@ def test_volume_split_brain_is_healed(use_cluster):
 
 @pytest.mark.slow
 def test_replication_link_selection(use_cluster):
-    """Replication avoids the client link by default. If configured to use it, replication changes
-    links when it fails, and the group moves.
+    """Replication avoids the client link by default. If replication is configured to use that link
+    and the link fails, replication changes to another link and the group moves.
     """
     c = use_cluster(VolumeCluster(links=2))
     start_cluster(c)

@@ -38,7 +38,8 @@ class FakeWatchdog:
                 stdin=subprocess.PIPE,
                 start_new_session=True,
             )
-        # The process replaces a kernel driver. If it were delayed, it would miss timely feeds.
+        # Use real-time priority. The process stands in for a kernel driver, and if it were delayed,
+        # it would miss feeds that arrived in time.
         os.sched_setscheduler(self.process.pid, os.SCHED_FIFO, os.sched_param(99))
         cluster.wait('the device', lambda: self.all('mounted'))
 
@@ -135,8 +136,8 @@ class WatchdogCluster(Cluster):
 
 
 def test_watchdog_resets_node_with_hung_daemon(use_cluster):
-    """A healthy daemon feeds the watchdog at a quarter of its timeout. A hung daemon does not feed
-    it.
+    """A healthy daemon feeds the watchdog at intervals of a quarter of its timeout. A hung daemon
+    does not feed it.
     """
     c = use_cluster(WatchdogCluster())
     c.start_and_wait_fed()
@@ -241,8 +242,8 @@ def test_watchdog_lost_lease(use_cluster):
 
 @pytest.mark.slow
 def test_watchdog_in_use(use_cluster):
-    """If another process has the device open, the daemon names it, and starts only if no group
-    needs the watchdog.
+    """If another process has the device open, the daemon names that process, and starts only if no
+    group needs the watchdog.
     """
     c = use_cluster(WatchdogCluster())
     device_fd = os.open(c.device.path, os.O_RDWR)
@@ -287,7 +288,9 @@ def test_watchdog_reset_on_quorum_loss(use_cluster):
 
 @pytest.mark.slow
 def test_watchdog_ignores_timeout(use_cluster):
-    """The device reports the timeout that was set, but its countdown shows another one (W6)."""
+    """The device reports the timeout that was set, but its countdown shows that another timeout is
+    in effect (W6).
+    """
     c = use_cluster(WatchdogCluster(options=['countdown=60'], seconds=2))
     c.up()
     reason = (
@@ -330,8 +333,8 @@ def start_with_open_device(c, node):
 
 @pytest.mark.slow
 def test_watchdog_inherited(use_cluster):
-    """An inherited descriptor is never closed, and its timeout is set with the first feed. It is
-    disarmed if no longer configured.
+    """The daemon never closes an inherited watchdog descriptor, and sets the timeout with the first
+    feed. It disarms the watchdog if that is no longer configured.
     """
     c = use_cluster(WatchdogCluster(hosts=('n1',), seconds=4))
     c.up(start=False)

@@ -10,7 +10,9 @@ pytestmark = [pytest.mark.root, pytest.mark.slow, pytest.mark.serial, pytest.mar
 
 
 def test_every_status_was_seen():
-    """Serial tests run last, so the other tests have recorded their statuses by now."""
+    """Every status value has occurred in some test. Serial tests run last, so the other tests have
+    recorded their statuses by now.
+    """
     with open(lib.SEEN_STATES_FILE, encoding='ascii') as file:
         seen = set(file.read().splitlines())
     # "Unused" needs a link that only one of two nodes has; test_cli_render covers it.

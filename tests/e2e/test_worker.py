@@ -19,7 +19,7 @@ from test_groups import ServiceCluster, group_config, script_monitor
 
 pytestmark = [pytest.mark.root, pytest.mark.slow]
 
-# The ext4 shutdown ioctl and its flag. Every later read fails.
+# The ext4 shutdown ioctl and its flag. After the ioctl, every read from the file system fails.
 EXT4_IOC_SHUTDOWN, EXT4_NOLOGFLUSH = 0x8004587D, 2
 
 
@@ -141,8 +141,9 @@ def test_worker_replaced(use_cluster):
 
 
 def test_worker_without_disk(use_cluster):
-    """The file system with the programs fails. Monitors keep running, even in a restarted
-    process."""
+    """The file system that holds the programs fails. Monitors keep running, even after the monitor
+    process is restarted.
+    """
     c = use_cluster(make_monitored_cluster())
     # A manager could not be restarted without the file system, and this test needs one for the
     # monitor results.
@@ -179,8 +180,8 @@ def edit_file(c, node):
 
 
 def test_admin_tool_missing(use_cluster):
-    """The daemon does not start with an invalid or unchecked file. A running daemon continues, and
-    --cleanup still removes addresses.
+    """The daemon does not start if its configuration file is invalid or cannot be checked. A
+    running daemon continues, and --cleanup still removes addresses.
     """
     c = use_cluster(Cluster())
     copy_programs(c, 'holdfast-work')
@@ -222,8 +223,8 @@ def test_admin_tool_missing(use_cluster):
 
 
 def test_admin_tool_hangs(use_cluster):
-    """A restart with an unchanged configuration does not wait for the hung tool. With a changed
-    one, the wait times out after 30 s.
+    """holdfast-once hangs. A restart with an unchanged configuration does not wait for it. With a
+    changed configuration, the wait times out after 30 s.
     """
     c = use_cluster(test_bpf_datapath.make_bpf_cluster())
     copy_programs(c, 'holdfast-work')

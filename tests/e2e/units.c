@@ -30,13 +30,16 @@
 
 static const char *cgroup, *bpf_dir, *systemd_dir;
 static char **program;
-static char filter[2][256]; /* ingress, egress */
+static char filter[2][256]; /* paths of the ingress and the egress BPF program */
 static pid_t pid;
 static unsigned int jobs;
 static sd_bus *peers[PEERS];
 static unsigned int n_peers;
 
-/* Reads the filter paths from the daemon's drop-in. They are valid only in its mount namespace. */
+/*
+ * Reads the paths of the BPF programs from the drop-in file that the daemon has written. The paths
+ * are valid only in the daemon's mount namespace.
+ */
 static void read_unit_dropin(void)
 {
 	static const char *const keys[2] = {"IPIngressFilterPath=", "IPEgressFilterPath="};
@@ -198,8 +201,9 @@ static int on_connect(sd_event_source *source, int fd, uint32_t, void *)
 }
 
 /*
- * libdbus sends its first message together with the end of the authentication. sd-bus has then
- * already buffered that message but waits for more input, so all connections are polled.
+ * Polls all connections periodically. libdbus sends its first message together with the end of the
+ * authentication. sd-bus has then already buffered that message, but waits for more input before it
+ * processes it.
  */
 static int on_poll_timer(sd_event_source *timer, uint64_t now, void *)
 {

@@ -127,7 +127,10 @@ static void handle_write(const struct fuse_in_header *in, const struct fuse_writ
 	send_fuse_reply(in->unique, 0, &out, sizeof out);
 }
 
-/* The reply consists of the result, followed by the ioctl's argument. */
+/*
+ * Handles a watchdog ioctl. The FUSE reply consists of the result, followed by the ioctl's
+ * argument.
+ */
 static void handle_ioctl(const struct fuse_in_header *in, const struct fuse_ioctl_in *c, int value)
 {
 	struct {
@@ -252,7 +255,7 @@ static void run_fuse_loop(void)
 			dispatch_fuse_request((const void *)request,
 					      request + sizeof(struct fuse_in_header));
 		else if (errno == ENODEV)
-			return; /* unmounted */
+			return; /* the file system has been unmounted */
 	}
 }
 

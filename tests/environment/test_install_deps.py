@@ -15,7 +15,8 @@ from harness import TOP
     ids=['demo', 'check'],
 )
 def test_prints_apt_line(tmp_path, uid, parts, expected):
-    # conntrackd and the databases count as installed, or the script would write policy-rc.d.
+    # The fakes report conntrackd and the databases as installed. Otherwise the script would write
+    # policy-rc.d.
     fakes = {
         'id': f'echo {uid}',
         'apt-get': 'exit 100',

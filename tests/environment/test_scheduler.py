@@ -79,7 +79,8 @@ def test_markers_control_the_schedule(tmp_path):
     runs = {}
     for name, pid, start, end in map(str.split, (tmp_path / 'log').read_text().splitlines()):
         runs.setdefault(name, []).append((float(start), float(end), pid))
-    for name in ('test_serial', 'test_compute'):  # one processor allows one compute test
+    # with one processor, compute tests run one at a time too
+    for name in ('test_serial', 'test_compute'):
         assert all(a[1] <= b[0] for a, b in itertools.pairwise(sorted(runs[name]))), name
     last_ordinary = max(end for _, end, _ in runs['test_ordinary'] + runs['test_grouped'])
     assert last_ordinary <= min(runs['test_serial'])[0]
@@ -97,7 +98,7 @@ def test_failures_crashes_and_skips_are_reported(tmp_path):
     'log, output, expected',
     [
         ('', 'Failure: wrong owner', 0),
-        ('500 !400000\n', 'Failure: wrong owner', 0),  # before the test began
+        ('500 !400000\n', 'Failure: wrong owner', 0),  # the pause ended before the test began
         ('2000 !30000\n3000 !30000\n', 'Failure: outage too long', 60),
         ('2000 !60000\n', 'Failure: waited 60 s for: an owner', 0),
         ('', 'Failure: waited 60 s for: an owner\nagents had no processor for 400 ms\n', 400),

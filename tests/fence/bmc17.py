@@ -74,7 +74,7 @@ class Bmc17(threading.Thread):
     def open(self, p):
         self.console = p[4:8]
         if p[8:] != SUITE:
-            return bytes((p[0], 0x11, 0, 0)) + self.console  # no cipher suite match
+            return bytes((p[0], 0x11, 0, 0)) + self.console  # status: no matching cipher suite
         return bytes((p[0], 0, p[1] or 4, 0)) + self.console + struct.pack('<I', SID) + SUITE
 
     def rakp1(self, p):
@@ -84,7 +84,7 @@ class Bmc17(threading.Thread):
             p[24:25] + p[27:28] + p[28:],
         )
         if p[28:] != self.user:
-            return bytes((p[0], 0x0D, 0, 0)) + self.console  # unauthorized name
+            return bytes((p[0], 0x0D, 0, 0)) + self.console  # status: unauthorized name
         code = mac(
             self.key,
             self.console,
@@ -98,7 +98,7 @@ class Bmc17(threading.Thread):
 
     def rakp3(self, p):
         if not hmac.compare_digest(p[8:], mac(self.key, self.random, self.console, self.role)):
-            return bytes((p[0], 0x0F, 0, 0)) + self.console  # invalid integrity check value
+            return bytes((p[0], 0x0F, 0, 0)) + self.console  # status: invalid integrity check value
         sik = mac(self.key, self.client_random, self.random, self.role)
         self.k1, self.k2, self.sequence = mac(sik, b'\x01' * 20), mac(sik, b'\x02' * 20), 0
         return (

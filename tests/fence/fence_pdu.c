@@ -73,7 +73,7 @@ static void update_registers(struct pdu *p)
 	}
 }
 
-/* Modbus functions 5 and 6 are writes; 1 to 4 are reads. */
+/* Applies a Modbus request to the outlets. Functions 5 and 6 are writes; 1 to 4 are reads. */
 static void apply_modbus_request(struct pdu *p, const uint8_t *request, int offset)
 {
 	int function = request[offset], address = request[offset + 1] << 8 | request[offset + 2];

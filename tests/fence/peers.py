@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Devices on loopback for the tests of the fence agents.
+"""Emulated devices on the loopback interface, for the tests of the fence agents.
 
-They are OpenIPMI's ipmi_sim, a UDP proxy that corrupts its replies, a socket that never replies, a
-Modbus server (fence_pdu), and a pair of pseudo-terminals.
+The devices are: OpenIPMI's ipmi_sim; a UDP proxy that corrupts the replies of ipmi_sim; a socket
+that never replies; a Modbus server (fence_pdu); and a pair of pseudo-terminals.
 """
 import os
 import random
@@ -16,7 +16,7 @@ import threading
 import time
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-GUID = 'a123456789abcdefa123456789000001'  # in wire order
+GUID = 'a123456789abcdefa123456789000001'  # the BMC's GUID, in the byte order used on the wire
 LAN = '''name "bmc"
 set_working_mc 0x20
 startlan 1
@@ -105,7 +105,8 @@ class Bmc:
         with socket.socket(family, socket.SOCK_DGRAM) as s:
             s.settimeout(0.2)
             try:
-                s.connect((self.address, self.port))  # so that a closed port fails at once
+                # a connected socket fails at once if the port is closed
+                s.connect((self.address, self.port))
                 s.send(bytes.fromhex('0600ff06000011be80000000'))
                 return bool(s.recv(100))
             except OSError:
@@ -129,7 +130,7 @@ class Bmc:
         return self.lines('power')[0]
 
     def stop(self):
-        """Stops ipmi_sim and any running bmc-power. Idempotent."""
+        """Stops ipmi_sim and any running bmc-power. Calling it again has no effect."""
         if self.log.closed:
             return
         os.killpg(self.process.pid, signal.SIGKILL)
@@ -243,8 +244,8 @@ class TcpResponder(threading.Thread):
 
 
 def modbus_noise(seed):
-    """Returns a function that gives invalid Modbus replies: random bytes, truncated, for another
-    request, or with a wrong length.
+    """Returns a function that produces invalid Modbus replies. A reply is random, is truncated,
+    belongs to another request, or has a wrong length.
     """
     rng = random.Random(seed)
 

@@ -1,9 +1,10 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A Redfish service (DMTF DSP0266) with what power control needs: systems, sessions and tasks.
+"""Emulates the parts of a Redfish service (DMTF DSP0266) that power control needs: systems,
+sessions and tasks.
 
 Tests use the class Bmc, whose attributes select the behaviour. test_redfish_emulator.py drives it
-with clients that this project did not write. As a program it serves one machine of the end-to-end
-tests on port 443:
+with clients that this project did not write. Run as a program, it serves one machine of the
+end-to-end tests on port 443:
 
     redfish_emulator.py ADDRESS DIRECTORY UUID HOSTNAME     (DIRECTORY as for bmc-power)
 """
@@ -28,7 +29,7 @@ SESSIONS = f'{ROOT}/SessionService/Sessions'
 TASKS = f'{ROOT}/TaskService/TaskMonitors'
 USERS = {'admin': 'secret', 'watcher': 'looking'}  # only admin may switch the power
 RESET_TYPES = ['On', 'ForceOff', 'GracefulShutdown', 'ForceRestart', 'Nmi', 'PushPowerButton']
-DROP = object()  # in place of a reply: the connection is closed
+DROP = object()  # returned in place of a reply to close the connection
 
 
 def openssl(*arguments):
@@ -36,7 +37,9 @@ def openssl(*arguments):
 
 
 class Certificate:
-    """A self-signed certificate for the loopback addresses. One in `directory` is reused."""
+    """A self-signed certificate for the loopback addresses. If `directory` already has one, it is
+    reused.
+    """
 
     def __init__(self, directory, names='IP:127.0.0.1,IP:::1'):
         self.path, self.key = f'{directory}/certificate.pem', f'{directory}/key.pem'
@@ -89,14 +92,16 @@ class System:
         self.uuid, self.hostname = str(uuid.uuid5(uuid.NAMESPACE_DNS, name)), f'host-{name}'
         self.power = power
         self.delay = 0
-        self.shows_transition = True  # reports PoweringOff and PoweringOn during the delay
+        # whether it reports PoweringOff and PoweringOn during the delay
+        self.shows_transition = True
         self.obeys = True
-        self.script = []  # power states for the next readings, whatever the real one is
-        self.overrides = {}  # properties of the resource
+        # power states to report in the next readings, regardless of the real state
+        self.script = []
+        self.overrides = {}  # properties that replace those of the system's Redfish resource
         self.reset_types = list(RESET_TYPES)
         self.target = f'{self.path}/Actions/ComputerSystem.Reset'
         self.commands = []  # every valid ResetType received, executed or not
-        self.pending = None  # (time, state)
+        self.pending = None  # (time, state) of a power change that is not yet complete
 
     def state(self):
         if self.pending and time.monotonic() >= self.pending[0]:
@@ -110,7 +115,9 @@ class System:
             self.pending = time.monotonic() + self.delay, state
 
     def reset(self, kind):
-        """Executes a command. Returns False if the system is in that state already."""
+        """Executes a reset command. Returns False if the system is already in the requested power
+        state.
+        """
         self.commands.append(kind)
         state = self.state()
         wanted = {
@@ -192,7 +199,9 @@ def collection(path, kind, members):
 
 
 def error(status, identifier, message):
-    """A reply in the error format of the specification: (status, body, headers)."""
+    """Returns an error reply in the format of the Redfish specification, as (status, body,
+    headers).
+    """
     info = {'MessageId': f'Base.1.8.{identifier}', 'Message': message, 'Severity': 'Critical'}
     body = {
         'error': {
@@ -241,7 +250,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
 
 
 class Bmc(socketserver.ThreadingTCPServer):
-    """The service. It listens on `port` from its creation until stop()."""
+    """The emulated Redfish service. It listens on `port` from its creation until stop()."""
 
     daemon_threads = True
     allow_reuse_address = True
@@ -252,12 +261,13 @@ class Bmc(socketserver.ThreadingTCPServer):
         self.address, self.port = address, self.server_address[1]
         self.tls = certificate.server_context()
         self.systems = systems or [System()]
-        self.basic = True  # HTTP Basic authentication is enabled
+        self.basic = True  # whether HTTP Basic authentication is enabled
         self.sessions, self.session_limit = {}, 4  # token -> user
-        self.tasks = None  # a list: commands are answered with 202 and a task monitor
+        self.tasks = None  # if set to a list, commands are answered with 202 and a task monitor
         self.task_fails = False
         self.handshake_latency = self.request_latency = 0  # seconds
-        self.intercept = lambda request: None  # may return a reply in place of answer()
+        # a hook that may return a reply to send instead of that of answer()
+        self.intercept = lambda request: None
         self.requests, self.connections, self.credentials_seen = [], 0, False
         self.lock = threading.RLock()
         threading.Thread(target=self.serve_forever, args=(0.05,), daemon=True).start()
@@ -269,7 +279,7 @@ class Bmc(socketserver.ThreadingTCPServer):
     def finish_request(self, request, client_address):
         self.connections += 1
         time.sleep(self.handshake_latency)
-        # A client may reject the certificate, or leave before the reply.
+        # A client may reject the certificate, or disconnect before the reply.
         with contextlib.suppress(OSError), self.tls.wrap_socket(request, server_side=True) as tls:
             Handler(tls, client_address, self)
 
@@ -283,7 +293,7 @@ class Bmc(socketserver.ThreadingTCPServer):
         return user if USERS.get(user) == password else None
 
     def answer(self, request):
-        """The regular reply to a request: (status, body, headers)."""
+        """Returns the regular reply to a request, as (status, body, headers)."""
         method, path = request.command, request.path.rstrip('/')
         with self.lock:
             if method == 'POST' and request.headers.get_content_type() != 'application/json':

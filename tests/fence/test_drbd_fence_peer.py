@@ -42,7 +42,9 @@ def status(state, off=False, quorate=True, members=('n1',), **more):
 
 
 def fenced(seconds):
-    """Returns a function that gives the events of a fencing `seconds` before the call."""
+    """Returns a function that produces the event list for a node that was fenced `seconds` before
+    the function is called.
+    """
     return lambda: {
         'events': [
             {'name': 'fence-confirmed', 'node': 'n2', 'here_wall_us': (time.time() - seconds) * 1e6}

@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Fence agents against real peers on loopback: ipmi_sim, a Modbus server and fence_ipmilan."""
+"""Tests the fence agents against real programs on the loopback interface: ipmi_sim, a Modbus server
+and fence_ipmilan.
+"""
 import contextlib
 import os
 import re
@@ -29,7 +31,9 @@ needs_uid_0 = pytest.mark.skipif(os.geteuid() != 0, reason='needs files that use
 
 @pytest.fixture
 def start_peer():
-    """Returns a function that creates a peer from a class and its arguments, for this test only."""
+    """Returns a function that creates an emulated device from a class and its arguments. The device
+    exists for this test only.
+    """
     with contextlib.ExitStack() as stack:
 
         def start(kind, *arguments, **options):
@@ -105,7 +109,9 @@ def expect(result, code, *words, within=None):
 
 
 def lan(bmc, **more):
-    """Returns the agent's parameters for `bmc`. A test that expects a timeout shortens it."""
+    """Returns the agent's parameters for `bmc`. A test that expects a timeout overrides the timeout
+    with a shorter one.
+    """
     return (
         dict(
             ip=getattr(bmc, 'address', '127.0.0.1'),
@@ -129,9 +135,9 @@ def test_ipmi_actions(bmc):
     expect(agent('ipmi', action='off', **lan(bmc)), 0, 'Success: Powered OFF')
     assert bmc.power() == '0'
     expect(agent('ipmi', action='status', **lan(bmc)), 2, 'Status: OFF')
-    # as with fence_ipmilan, a reachable BMC is enough
+    # As with fence_ipmilan, `monitor` succeeds whenever the BMC is reachable.
     expect(agent('ipmi', action='monitor', **lan(bmc)), 0)
-    expect(agent('ipmi', action='off', **lan(bmc)), 0)  # idempotent
+    expect(agent('ipmi', action='off', **lan(bmc)), 0)  # repeating `off` succeeds
     expect(agent('ipmi', action='on', **lan(bmc)), 0, 'Success: Powered ON')
     assert bmc.power() == '1'
     bmc.reset()
@@ -181,7 +187,7 @@ def test_ipmi_cycle(bmc):
     expect(
         agent('ipmi', action='cycle', **lan(bmc, power_timeout=EXPIRING)), 1, 'never read as off'
     )
-    bmc.reset(power='0')  # ipmi_sim continues the cycle only once the power is off
+    bmc.reset(power='0')  # ipmi_sim continues the power cycle only once the power is off
     assert peers.wait_for(lambda: bmc.lines('orders')[-1:] == ['power 1']), 'the cycle did not end'
 
 
@@ -236,8 +242,8 @@ def test_ipmi_ciphers(bmc):
 
 
 def test_ipmi_cipher_17(start_peer):
-    """Uses our own emulator, because ipmi_sim lacks SHA-256, and validates the emulator with
-    ipmitool.
+    """Tests cipher suite 17 against our own emulator, because ipmi_sim lacks SHA-256. ipmitool
+    validates the emulator.
     """
     import bmc17  # python3-cryptography is too slow to import during collection
 
@@ -254,7 +260,7 @@ def test_ipmi_cipher_17(start_peer):
         'cipher suite 3',
         within=PROMPT,
     )
-    # the emulator lacks this command
+    # The emulator lacks the IPMI command behind `identify`.
     assert not expect(agent('ipmi', action='identify', **params), 0).out
     for bmc.refusal, status in ((b'\xc0', 1), (b'\xd4', 0), (b'\xff', 0), (b'\xc1', 0)):
         assert not expect(agent('ipmi', action='identify', **params), status).out  # 0xc0 means busy
@@ -324,7 +330,7 @@ def test_ipmi_auto_cipher_falls_back_on_no_reply(bmc, start_peer):
 
 
 def test_ipmi_credentials(bmc):
-    # A wrong password must not be retried, because that would delay the next fencing level.
+    # A wrong password must not be retried, because that would delay the next fence level.
     expect(
         agent('ipmi', action='off', **lan(bmc, password='wrong', **LONG_TIMEOUTS)),
         1,
@@ -432,7 +438,8 @@ def test_ipmi_late_power_off(bmc):
 def test_ipmi_ignored_power_off(bmc):
     bmc.reset('lie')
     expect(agent('ipmi', action='off', **lan(bmc, power_timeout=8)), 1, 'accepted, but power is on')
-    # a queued second command would power off the node while it boots
+    # The command is sent only once. A second one, if queued, would power off the node while it
+    # boots.
     assert len(bmc.lines('orders')) == 1
 
 
@@ -455,8 +462,8 @@ def test_ipmi_ignored_power_on(bmc):
 
 @pytest.mark.slow
 def test_ipmi_dead_bmc_is_not_confirmed_off(bmc):
-    """An unreachable BMC never counts as off. Here it dies after the command, before two readings
-    confirm it.
+    """An unreachable BMC never counts as off. Here the BMC dies after the command, before two
+    readings have confirmed that the power is off.
     """
     bmc.reset('late 60')
     p = subprocess.Popen(
@@ -508,8 +515,9 @@ def test_ipmi_corrupt_replies_never_confirm_off(bmc):
 
 @pytest.mark.slow
 def test_ipmi_in_band(tmp_path):
-    """Controls the local machine. A preloaded library fakes the ioctls of the kernel's IPMI
-    driver."""
+    """The agent controls the local machine in band. A preloaded library fakes the ioctls of the
+    kernel's IPMI driver.
+    """
     d = str(tmp_path)
     env = {'LD_PRELOAD': f'{BUILD}/test/fence_ipmi_kernel.so', 'HOLDFAST_TEST_BMC': d}
     params = dict(inband=1, device=d + '/ipmi0', power_timeout=EXPIRING)
@@ -526,7 +534,7 @@ def test_ipmi_in_band(tmp_path):
         r = agent('ipmi', env, action=action, **params)
         with open(d + '/orders', encoding='utf-8') as f:
             assert f.read().split('\n')[-2] == f'control {number}', action
-        # cycle and soft fail because the fake machine stays on
+        # The actions `cycle` and `soft` fail because the fake machine stays on.
         assert r.code == code, f'{action}: {r}'
     expect(agent('ipmi', env, action='status', **params), 2, 'OFF')
     expect(agent('ipmi', env, action='on', **params), 0, 'ON')
@@ -611,7 +619,7 @@ def test_ipmi_password_sources(bmc, tmp_path):
 def sleeps_without_socket(pid):
     try:
         files = [os.readlink(f'/proc/{pid}/fd/{n}') for n in os.listdir(f'/proc/{pid}/fd')]
-    except FileNotFoundError:  # the process has just closed one
+    except FileNotFoundError:  # the process has just closed a descriptor
         return False
     return not any('socket:' in name for name in files) and process_state(pid) == 'S'
 
@@ -675,7 +683,8 @@ def test_ipmi_password_only_in_locked_memory(bmc, params):
     assert peers.wait_for(lambda: sleeps_without_socket(p.pid)), 'the session was not closed'
     p.send_signal(signal.SIGSTOP)  # the search may take longer than confirm_wait
     try:
-        # spilled registers would leave fragments
+        # Search for fragments of the password too, which registers spilled to the stack would
+        # leave.
         for part in (b'hF9-zQ-pass', b'hF9-z', b'9-zQ-', b'Q-pass'):
             assert find_in_memory(p.pid, part) == [
                 'anonymous'
@@ -821,7 +830,7 @@ def test_modbus_actions(pdu):
     expect(agent('modbus', action='off', **outlets(pdu)), 0, 'Powered OFF')
     assert pdu.say('get') == '00111111'
     expect(agent('modbus', action='status', **outlets(pdu)), 2, 'Status: OFF')
-    pdu.say('set 1 1')  # the node is off only if both outlets are
+    pdu.say('set 1 1')  # the node counts as off only if both outlets are off
     expect(agent('modbus', action='status', **outlets(pdu)), 0, 'Status: ON')
     expect(agent('modbus', action='on', **outlets(pdu)), 0, 'Powered ON')
     reset_pdu(pdu)
@@ -855,7 +864,7 @@ def test_modbus_registers(pdu):
     assert pdu.say('get') == '55111111'
     expect(agent('modbus', action='status', **both), 2)
     expect(agent('modbus', action='off', **outlets(pdu, read_table='discrete', read_offset=100)), 0)
-    # this TCP server ignores the unit number
+    # This Modbus TCP server ignores the unit number.
     expect(agent('modbus', action='status', **outlets(pdu, unit=7)), 2)
     expect(
         agent('modbus', action='off', **outlets(pdu, plug='20', **LONG_TIMEOUTS)),
@@ -941,7 +950,7 @@ def test_modbus_rejects_corrupt_replies(pdu, start_peer):
             action='off' if seed % 2 else 'status',
             **outlets(pdu, ipport=bad.port, power_timeout=1, shell_timeout=0.5, login_timeout=1),
         )
-        heard = peers.wait_for(lambda: bad.heard)  # the server's thread may be late
+        heard = peers.wait_for(lambda: bad.heard)  # the server's thread may be delayed
         bad.stop()
         return seed, r, heard
 
@@ -961,9 +970,9 @@ def test_modbus_serial(start_peer):
     expect(agent('modbus', action='reboot', **params), 0)
     assert pdu.say('get') == '11111111'
     params['shell_timeout'] = 1
-    # no device has this unit number
+    # No device has this Modbus unit number.
     expect(agent('modbus', action='status', **dict(params, unit=9)), 1, 'timed out')
-    # the libmodbus server discards this request as the reply of unit 9
+    # The libmodbus server discards this request, because it mistakes it for the reply of unit 9.
     agent('modbus', action='status', **params)
     pdu.say('lie 3')
     expect(agent('modbus', action='off', **dict(params, power_timeout=EXPIRING)), 1, 'power is on')

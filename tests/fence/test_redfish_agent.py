@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""fence_holdfast_redfish against the emulator. tests/unit/test_fence_redfish.c has the parsers."""
+"""Tests fence_holdfast_redfish against the emulator. tests/unit/test_fence_redfish.c tests the
+parsers.
+"""
 import contextlib
 import json
 import socket
@@ -63,7 +65,9 @@ def redfish(bmc, action, env=None, **more):
 
 
 def refused(bmc, *words, actions=('status', 'off'), **more):
-    """The actions fail at once, name the device and the cause, and switch nothing."""
+    """Checks that the actions fail at once, name the device and the cause, and do not change the
+    power state.
+    """
     __tracebackhide__ = True
     for action in actions:
         result = expect(
@@ -106,7 +110,7 @@ def test_actions(bmc):
     ]
     assert bmc.connections == 1
     expect(redfish(bmc, 'status'), 2, 'Status: OFF')
-    expect(redfish(bmc, 'off'), 0)  # the BMC answers 409
+    expect(redfish(bmc, 'off'), 0)  # succeeds although the BMC answers 409
     expect(redfish(bmc, 'on'), 0, 'Powered ON')
     expect(redfish(bmc, 'reboot'), 0, 'Rebooted')
     expect(redfish(bmc, 'reset'), 0, 'proves nothing')
@@ -148,7 +152,9 @@ def test_pin(bmc, certificate, tmp_path):
 
 
 def test_pin_is_checked_on_every_connection(bmc, tmp_path):
-    """Another device takes the address between the command and the readings."""
+    """Another device takes over the BMC's address between the command and the readings of the power
+    state.
+    """
     other = Certificate(tmp_path)
 
     def replace(request):
@@ -170,7 +176,7 @@ def test_ca_file(bmc, start_bmc, certificate, tmp_path):
     expect(redfish(bmc, 'status', ssl_pin=None, ssl_ca_file=certificate.path), 0)
     misnamed = start_bmc(certificate=other)
     refused(misnamed, 'is not trusted', ssl_pin=None, ssl_ca_file=other.path, actions=['off'])
-    expect(redfish(misnamed, 'status'), 0)  # a pin needs no name
+    expect(redfish(misnamed, 'status'), 0)  # a pinned certificate need not match the host name
 
 
 # ---- credentials and sessions ----
@@ -196,7 +202,8 @@ def test_sessions(bmc):
     assert bmc.requests.count(('POST', SESSIONS)) == 1
     expect(redfish(bmc, 'status', systems_uri=f'{ROOT}/Systems/9'), 1, 'HTTP 404')
     assert not bmc.sessions, 'a session was left open'
-    intercept(bmc, 'POST', lambda _: bmc.sessions.clear(), bmc.system.target, times=1)  # it expires
+    # the session expires
+    intercept(bmc, 'POST', lambda _: bmc.sessions.clear(), bmc.system.target, times=1)
     expect(redfish(bmc, 'off'), 0)
     assert not bmc.sessions and bmc.system.commands == ['ForceOff', 'On', 'ForceOff']
 
@@ -214,7 +221,8 @@ def test_several_systems(start_bmc):
     bmc = start_bmc(systems)
     refused(bmc, 'several systems', 'systems_uri', SYSTEM, actions=['status', 'off', 'identify'])
     refused(bmc, 'HTTP 404', 'systems_uri', systems_uri=f'{ROOT}/Systems/3')
-    refused(bmc, 'not a computer system', systems_uri=f'{ROOT}/Chassis/1')  # which reads Off
+    # the chassis reports the power state Off
+    refused(bmc, 'not a computer system', systems_uri=f'{ROOT}/Chassis/1')
     refused(bmc, 'not a computer system', systems_uri=f'{ROOT}/Systems', actions=['off'])
     assert expect(redfish(bmc, 'list'), 0).out.split() == [f'{s.path},' for s in systems]
 
@@ -232,7 +240,9 @@ def test_several_systems(start_bmc):
 
 
 def test_discovery(bmc):
-    """The collection and the action are where the links say, and On is called ForceOn."""
+    """The agent follows the BMC's links to the system collection and the reset action, and uses
+    ForceOn if that is the BMC's name for On.
+    """
     collection = bmc.get(f'{ROOT}/Systems')
     root = bmc.get(ROOT) | {'Systems': {'@odata.id': f'{ROOT}/Hosts'}}
     replies = {
@@ -261,7 +271,7 @@ def test_redirects(bmc, start_bmc):
     )
     expect(redfish(bmc, 'reboot'), 0, 'Rebooted')
     bmc.system.commands = []
-    other = start_bmc([System(power='Off')])  # with the same certificate
+    other = start_bmc([System(power='Off')])  # another BMC with the same certificate
     for location in (f'https://127.0.0.1:{other.port}{SYSTEM}', f'http{origin[5:]}{SYSTEM}'):
         intercept(bmc, 'GET', (302, None, {'Location': location}), SYSTEM)
         refused(bmc, 'not the configured device', actions=['status'])
@@ -277,7 +287,7 @@ def test_only_off_counts_as_off(bmc):
     for state, code in (('PoweringOff', 0), ('PoweringOn', 0), ('Paused', 0), (None, 1)):
         bmc.system.script = [state]
         expect(redfish(bmc, 'status'), code)
-    # The first reading precedes the command. Only the last two are Off twice in a row.
+    # The first reading precedes the command. Only the last two readings are Off twice in a row.
     bmc.system.obeys = False
     bmc.system.script = [
         'On',
@@ -307,8 +317,8 @@ def test_on_waits_for_the_end_of_the_transition(bmc):
 
 @pytest.mark.parametrize('states, wait', [(['On', 'On'], None), (['On', 'PoweringOff'], 0.5)])
 def test_pause_between_the_confirming_readings(bmc, states, wait):
-    """The pause is skipped only after a reported transition, and never if the administrator has set
-    it.
+    """The agent pauses between the two readings that confirm Off. It skips the pause only after the
+    BMC has reported a power transition, and never if the administrator has set confirm_wait.
     """
     times = []
     intercept(bmc, 'GET', lambda _: times.append(time.monotonic()))
@@ -386,12 +396,15 @@ def test_starting_bmc_is_not_believed(bmc):
     'reply', [DROP, error(500, 'InternalError', 'Failed.')], ids=['drop', '500']
 )
 def test_doubtful_command_is_repeated_once(bmc, reply):
-    """The BMC may have queued the command. It reads off only after three more rounds."""
+    """A command with an unclear outcome is repeated only once, because the BMC may have queued it.
+    The BMC reports Off only after three more polls.
+    """
     seen = intercept(bmc, 'POST', reply)
     bmc.system.script = ['On'] * 4 + ['Off'] * 2
     expect(redfish(bmc, 'off'), 0)
     assert len(seen) == 2
-    # The agent decides on the repetition after a reading. libcurl would repeat it blindly.
+    # The agent reads the power state before it repeats the command. libcurl would repeat it without
+    # that check.
     assert [method for method, _ in bmc.requests[2:5]] == ['POST', 'GET', 'POST']
 
 

@@ -25,7 +25,9 @@ def bmc(certificate):
 
 
 def test_fence_redfish(bmc, certificate):
-    """The same input gives the same exit status, output and power state with both agents."""
+    """The same input gives the same exit status, output and power state with fence_redfish and with
+    our agent.
+    """
     system = bmc.systems[0]
     common = dict(
         ip=bmc.address,
@@ -113,7 +115,9 @@ auth.close()
 
 @pytest.mark.skipif(not importlib.util.find_spec('sushy'), reason='python3-sushy is not installed')
 def test_sushy(bmc, certificate):
-    """Covers certificates, sessions and their limit, tasks, transitions and error replies."""
+    """Drives the emulator with the Redfish client sushy. This covers certificates, sessions and
+    their limit, tasks, power transitions and error replies.
+    """
     first = bmc.systems[0]
     bmc.tasks, bmc.session_limit, first.delay = [], 1, 3600
     result = run(

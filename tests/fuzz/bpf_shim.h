@@ -41,21 +41,24 @@ struct __sk_buff {
 static struct shim {
 	struct __sk_buff skb;
 	uint8_t bytes[SHIM_BYTES]; /* the whole packet */
-	uint8_t *block;		   /* the linear part starts at offset 2 */
+	uint8_t *block;		   /* allocation for the linear part, which starts at offset 2 */
 	uint32_t linear, network;
-	bool csum_partial; /* CHECKSUM_PARTIAL */
+	bool csum_partial; /* whether the packet's checksum state is CHECKSUM_PARTIAL */
 	uint64_t csum;	   /* CHECKSUM_COMPLETE: the kernel's running sum of the packet */
 	struct kernel_state state;
 	uint8_t address[SHIM_ADDRESSES][16];
 	unsigned int n_addresses;
 	uint64_t now_us;
 	bool has_socket;
-	unsigned int socket_refs; /* sockets that were not released */
+	unsigned int socket_refs; /* number of socket references not yet released */
 	struct bpf_sock_tuple looked_up;
 	__u32 looked_up_bytes;
 } shim;
 
-/* The offset of two bytes aligns IP headers to four bytes, as network drivers do. */
+/*
+ * Moves the first `linear` bytes of the packet to a new allocation. They start at an offset of two
+ * bytes, which aligns the IP header to four bytes, as network drivers do.
+ */
 static inline void shim_realloc_linear(uint32_t linear)
 {
 	uint8_t *block = malloc(linear + 2);

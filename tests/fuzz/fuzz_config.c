@@ -12,8 +12,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 const char *__lsan_default_suppressions(void);
 
 /*
- * libconfig 1.5 leaks its scanner buffer when a syntax error follows a string. That is a few bytes
- * per failed load, and no program repeats a failed load. Our own leaks are still reported.
+ * Suppresses a known leak: libconfig 1.5 leaks its scanner buffer when a syntax error follows a
+ * string. That is a few bytes per failed load, and no program repeats a failed load. Our own leaks
+ * are still reported.
  */
 const char *__lsan_default_suppressions(void)
 {

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
  * Fuzzes event records and the event ring. The first byte selects the form of the input: a raw
- * record, a record whose checksum is corrected, or a ring file built from the sequence, `confirmed`
- * and number of each slot. Accepted input must be in range and encode to the same bytes.
+ * record, a record whose checksum is corrected, or a ring file. The ring file is built from three
+ * fields of each slot: the sequence number, `confirmed` and the event number. Accepted input must
+ * be in range and encode to the same bytes.
  */
 #include "tests/fuzz/fuzz_file.h"
 #include "tests/unit/store_sample.h"
@@ -48,8 +49,8 @@ static void check_ring_image(const struct ring_image *image)
 }
 
 /*
- * Four input bytes describe a slot: its sequence and number relative to an intact ring,
- * `confirmed`, and a byte to corrupt.
+ * Builds and reads a ring file. Four input bytes describe each slot: its sequence number and its
+ * event number (both relative to an intact ring), its `confirmed` field, and a byte to corrupt.
  */
 static void fuzz_ring_file(const uint8_t *data, size_t n)
 {

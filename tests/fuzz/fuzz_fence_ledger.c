@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Fuzzes the parsers of the saved fence device verification, of a peer's report, and of the output
- * of "identify".
+ * Fuzzes three parsers: for the saved verification results of fence devices, for a peer's report of
+ * such results, and for the output of a fence agent's "identify" action.
  */
 #include "agent/fence/ledger.h"
 #include "fence/run/output.h"

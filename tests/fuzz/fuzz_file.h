@@ -50,7 +50,7 @@ static void fuzz_file_close(void *userdata, int fd)
 	(void)fd;
 }
 
-/* Only the operations needed for reading are provided. */
+/* Sets up `io` to read from `file`. Only the operations needed for reading are provided. */
 static inline void fuzz_file_init_io(struct store_io *io, struct fuzz_file *file)
 {
 	*io = (struct store_io){

@@ -130,8 +130,8 @@ static void check_address(const uint8_t *at, const struct frame *f, uint8_t node
 }
 
 /*
- * The probe must have the exact size, no IP options and no fragmentation. The reply must go back to
- * the probe's source MAC address.
+ * Checks the headers of an answered probe and of its reply. The probe must have the exact size, no
+ * IP options and no fragmentation. The reply must go back to the probe's source MAC address.
  */
 static void check_headers(const struct frame *f, const struct frame *out)
 {
@@ -165,7 +165,10 @@ static void check_probe_reply(struct frame *f, const struct kernel_state *before
 	check_address(ip + (f->v6 ? 8 : 12), f, 0, q[AT_LINK]);
 	check_address(ip + (f->v6 ? 24 : 16), f, q[AT_TO], q[AT_LINK]);
 	assert(get_be(out.bytes + out.transport, 4) == (FRAME_PORT << 16 | FRAME_PORT));
-	/* through the installed epoch */
+	/*
+	 * The reply must echo the probe's fields from the incarnation up to and including the
+	 * installed epoch.
+	 */
 	assert(!memcmp(p + AT_INCARNATION, q + AT_INCARNATION, 32));
 	assert(!(q[AT_FLAGS] & KERNEL_FLAG_GONE) == shim.has_socket);
 	if (is_ip_checksum_valid(f))

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
  * Fuzzes the parser of /proc/PID/mountinfo, which contains names chosen by any user allowed to
- * mount. It must not crash, and a shared mount must have a path and a type. Also fuzzes the lines
- * of a footprint record.
+ * mount. It must not crash, and a shared mount must have a path and a type. Also fuzzes the parser
+ * for the lines of a resource's footprint file.
  */
 #include "agent/resource/footprint.h"
 #include "agent/resource/mounts.h"

@@ -21,7 +21,10 @@ static void parse_and_check_nd(const uint8_t *data, size_t size)
 	assert(!claim.probe || !claim.has_mac);
 }
 
-/* Otherwise the parser would reject nearly every input because of its checksum. */
+/*
+ * Corrects the ICMPv6 checksum. Otherwise the parser would reject nearly every input because of its
+ * checksum.
+ */
 static void fix_checksum(uint8_t *packet, size_t size)
 {
 	size_t length = (size_t)packet[4] << 8 | packet[5];

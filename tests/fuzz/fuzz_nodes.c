@@ -12,7 +12,7 @@
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 const char *__lsan_default_suppressions(void);
 
-/* See fuzz_config.c for the reason. */
+/* Suppresses a known leak in libconfig; see fuzz_config.c. */
 const char *__lsan_default_suppressions(void)
 {
 	return "leak:libconfig.so\n";

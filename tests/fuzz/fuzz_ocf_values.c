@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Fuzzes the attribute values of OCF agents. The input is one line of values for each of two nodes,
- * which must converge when merged. Any other input is parsed as the arguments of an attribute tool,
- * one per line.
+ * Fuzzes the node attributes of OCF agents. If the input has one line of attribute values for each
+ * of two nodes, both nodes must have the same values after merging them. Any other input is parsed
+ * as the arguments of an attribute tool, one per line.
  */
 #include "agent/resource/ocf/attr_args.h"
 

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Fuzzes the user-space decoder of BPF probe replies. The first byte selects the route. The rest is
- * a datagram, which is decoded both raw and with a corrected key ID and MAC. An accepted reply must
- * be in range and addressed to this node.
+ * Fuzzes the user-space decoder of BPF probe replies. The first byte selects the expected sender
+ * and receiver. The rest is a datagram, which is decoded both raw and with a corrected key ID and
+ * MAC. An accepted reply must be in range and addressed to this node.
  */
 #include "tests/unit/hb_probe.h"
 

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
  * Fuzzes the parsers of fence_holdfast_redfish with a BMC's reply body and Location header. Only
- * the power state Off may yield off, links must stay on the BMC, and no text may add a line to the
- * agent's output.
+ * the power state Off may count as off, accepted links must point to the same BMC, and no text may
+ * add a line to the agent's output.
  */
 #include "fence/agents/redfish.h"
 #include "lib/util/utf8.h"

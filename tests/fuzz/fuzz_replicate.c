@@ -34,7 +34,7 @@ static void fake_journal_export(void *userdata, struct event_record *copy)
 	(void)copy;
 }
 
-/* Every record that is accepted must be valid for the journal. */
+/* Checks that an event record accepted from a peer is valid for the journal. */
 static void check_appended_record(void *userdata, const struct event_record *record)
 {
 	uint8_t bytes[EVENT_RECORD_BYTES];

@@ -12,7 +12,10 @@
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 const char *__lsan_default_suppressions(void);
 
-/* libconfig 1.5 leaks its scanner buffer when a syntax error follows a string. */
+/*
+ * Suppresses a known leak: libconfig 1.5 leaks its scanner buffer when a syntax error follows a
+ * string.
+ */
 const char *__lsan_default_suppressions(void)
 {
 	return "leak:libconfig.so\n";

@@ -68,7 +68,7 @@ static void route_request_line(char *line, const json_t *status)
 			continue;
 		}
 		assert(route_allowed_methods(request.path, request.version));
-		json_decref(rest_build_blank_reply(&route, request.version));
+		json_decref(rest_build_empty_fields_for_error(&route, request.version));
 		if (route.endpoint <= ENDPOINT_HEALTH && route.endpoint != ENDPOINT_METRICS)
 			check_get_reply(&route, request.version, status);
 	}

@@ -25,7 +25,7 @@ static const char default_status_json[] =
 	"'servers':['n1','n2']},"
 	"{'name':'db','status':'Offline','wanted':'offline','servers':['n1','n2']}],'resources':["
 	"{'name':'ip','group':'web','status':'Online','stopped':false}],"
-	"'monitors':[{'name':'ipw1'}]}"; /* ' stands for " */
+	"'monitors':[{'name':'ipw1'}]}"; /* each ' is replaced with " before parsing */
 
 static json_t *load_default_status(void)
 {

@@ -26,7 +26,10 @@ static void check_key_round_trip(const char *text)
 	free(again);
 }
 
-/* Only an identity that starts with the UUID of a site may yield a key. */
+/*
+ * Looks up the key for a peer's claimed identity. Only an identity that starts with the UUID of a
+ * site may yield a key.
+ */
 static void fuzz_key_identity(const char *identity, size_t n)
 {
 	static const struct site_settings settings = {

@@ -22,7 +22,9 @@ FAKE(void, fail_exit)(const char *, const char *, ...)
 	longjmp(rejected, 1);
 }
 
-/* Runs the configuration job that the daemon starts when the remote site has used its key. */
+/*
+ * Runs the configuration job that the daemon starts when the remote site has used its pairing key.
+ */
 static void check_site_update(json_t *report)
 {
 	static struct config config = {.n_sites = 1};

@@ -64,7 +64,10 @@ static void check_slot_round_trip(const uint8_t *slot)
 	assert(memcmp(slot, again, sizeof again) == 0);
 }
 
-/* The bytes before the payload select the sectors of slot 1 to overwrite with those of slot 0. */
+/*
+ * Builds and reads a state file with two slots. The input bytes before the payload select which
+ * sectors of slot 1 are overwritten with those of slot 0.
+ */
 static void fuzz_state_file(const uint8_t *data, size_t n)
 {
 	static uint8_t bytes[STATE_FILE_BYTES];

@@ -28,7 +28,10 @@ static void replay_trace(struct trace_reader *reader, const struct trace_start *
 			core_free(core);
 			core = next;
 		} else {
-			break; /* later entries use the indices of the rejected configuration */
+			/*
+			 * stop, because later entries use the indices of the rejected configuration
+			 */
+			break;
 		}
 	}
 	core_free(core);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Fuzzes the line parser for the output of DRBD's tools, and the next step and the report that are
- * derived from the replica's state.
+ * Fuzzes the line parser for the output of DRBD's tools. Also exercises the code that derives the
+ * next step and the status report from the parsed replica state.
  */
 #include "disk/volume/plan.h"
 

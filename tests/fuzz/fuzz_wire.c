@@ -117,8 +117,9 @@ static uint16_t read_fragment_number(const uint8_t *body)
 }
 
 /*
- * The decoder drops sections of unknown type and sections of empty fence records, so the re-encoded
- * body may be shorter. It must not differ otherwise.
+ * Re-encodes a decoded heartbeat and compares it with the original body. The decoder drops sections
+ * of unknown type and sections of empty fence records, so the re-encoded body may be shorter. It
+ * must not differ otherwise.
  */
 static void check_round_trip(const struct heartbeat *v, const struct hb_limits *limits,
 			     const uint8_t *body, size_t n)
@@ -166,7 +167,10 @@ static void decode_and_check(const uint8_t *data, size_t n, const struct hb_limi
 	assert(d.type == HB_MESSAGE_HEARTBEAT);
 	check_header_ranges(&d.heartbeat.header, limits);
 	check_record_ranges(&d.heartbeat, limits);
-	/* Otherwise only a part of the heartbeat was decoded (J1). */
+	/*
+	 * If the sender has another number of nodes, only a part of its heartbeat was decoded, so a
+	 * round trip is impossible (J1).
+	 */
 	if (d.heartbeat.header.n_peers == limits->n_nodes)
 		check_round_trip(&d.heartbeat, limits, data + WIRE_HEADER_BYTES,
 				 n - WIRE_HEADER_BYTES - WIRE_MAC_BYTES);

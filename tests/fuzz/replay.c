@@ -23,7 +23,7 @@
 
 #define INPUTS_MAX 4096
 #define INPUT_MAX  (1 << 20) /* bytes per file */
-#define HANG_S	   30	     /* time limit per input */
+#define HANG_S	   30	     /* time limit per input, in seconds */
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n);
 int LLVMFuzzerInitialize(int *argc, char ***argv) __attribute__((weak));
@@ -74,7 +74,8 @@ static void install_crash_handlers(void)
 	if (__sanitizer_set_death_callback)
 		__sanitizer_set_death_callback(report_crash);
 	for (size_t i = 0; i < sizeof signals / sizeof *signals; i++)
-		if (i < 2 || !__sanitizer_set_death_callback) /* a sanitizer handles the others */
+		/* a sanitizer handles the other signals */
+		if (i < 2 || !__sanitizer_set_death_callback)
 			(void)signal(signals[i], on_fatal_signal);
 }
 

@@ -18,7 +18,7 @@ TARGETS = sorted(
 # These targets mostly wait, for timers and for direct I/O, so they are not `compute` tests.
 WAITING = ('rest_http', 'disk_ext')
 MUTATIONS = int(os.environ.get('MUTATIONS') or 2000)
-QUICK_MUTATIONS = 100  # `make check` runs these; the slow test continues the series
+QUICK_MUTATIONS = 100  # mutations that `make check` runs; the slow test continues the series
 
 
 def mutation_ranges():
@@ -54,7 +54,7 @@ def test_replay(target, first, last):
         crash,
         f'tests/fuzz/corpus/{target}',
     ]
-    # UBSan would otherwise report an error and continue.
+    # Make UBSan stop at the first error. By default it reports the error and continues.
     environment = dict(os.environ, UBSAN_OPTIONS='halt_on_error=1:print_stacktrace=1')
     if target in WAITING:
         result = subprocess.run(

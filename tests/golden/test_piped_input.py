@@ -60,6 +60,8 @@ def test_slow_writer(source, tmp_path):
 
 @pytest.mark.parametrize('source', ['stdin', 'substitution', 'fifo'])
 def test_apply_reads_to_the_end(source, tmp_path):
-    """The invalid last line shows that all input was read, without a running daemon."""
+    """`config apply` reads all of its input. The error about the invalid last line shows this
+    without a running daemon.
+    """
     output, _ = run_with_slow_writer(['config', 'apply'], source, tmp_path, TEXT + b'\xff\n')
     assert ':3: this line is not UTF-8' in output

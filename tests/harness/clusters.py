@@ -106,7 +106,8 @@ def pytest_runtest_protocol(item, nextitem):
         return None
     item.ihook.pytest_runtest_logstart(nodeid=item.nodeid, location=item.location)
     for tries_left in reversed(range(stalls.TRIES)):
-        item._report_sections.clear()  # an earlier attempt's output must not excuse this one
+        # output of an earlier attempt must not count as a stall in this one
+        item._report_sections.clear()
         since_us = time.monotonic_ns() // 1000
         reports = runtestprotocol(item, log=False, nextitem=nextitem)
         failures = ''.join(report.longreprtext for report in reports if report.failed)

@@ -49,7 +49,9 @@ def parse_cmocka_output(output):
 
 
 def run_program(program, excluded, idle):
-    """Runs all cases except the `excluded` ones. The status of the Run is None after a timeout."""
+    """Runs all cases except the `excluded` ones and returns a Run, whose status is None after a
+    timeout.
+    """
     environment = {k: v for k, v in os.environ.items() if not k.startswith('CMOCKA_')}
     environment['TESTS_EXCLUDED'] = '\n'.join(['', *excluded, ''])
     begin = time.monotonic()
@@ -66,7 +68,8 @@ def run_program(program, excluded, idle):
             preexec_fn=enter_idle_priority if idle else os.setpgrp,
         ) as process:
             try:
-                # At idle priority the duration depends on the load, so pytest's timeout applies.
+                # At idle priority the duration depends on the load, so only pytest's own timeout
+                # applies.
                 status = process.wait(None if idle else TIMEOUT)
             except subprocess.TimeoutExpired:
                 status = None
@@ -75,7 +78,7 @@ def run_program(program, excluded, idle):
                     os.killpg(process.pid, signal.SIGKILL)
         log.seek(0)
         output = log.read()
-    if not excluded:  # tests/quick selects programs by this duration
+    if not excluded:  # save the duration of a full run; tests/quick selects programs by it
         with contextlib.suppress(OSError), open(f'{program}.ms', 'w', encoding='ascii') as file:
             print(round((time.monotonic() - begin) * 1000), file=file)
     return Run(status, output, *parse_cmocka_output(output))
@@ -126,7 +129,7 @@ class Case(pytest.Item):
 
     @functools.cached_property
     def selected(self):
-        """The names of the cases of this batch that the session runs."""
+        """Returns the names of the cases in this batch that the session runs."""
         return [
             item.case
             for item in self.session.items
@@ -136,7 +139,8 @@ class Case(pytest.Item):
     def run_batch(self):
         program = self.parent
         if self.batch not in program.runs:
-            # If the run is interrupted, the other cases fail instead of starting it again.
+            # Store an empty result first. If the run is interrupted, the other cases then fail
+            # instead of starting the program again.
             program.runs[self.batch] = Run(None, '', {}, {}), self.selected
             excluded = [name for name in program.names if name not in self.selected]
             idle = self.get_closest_marker('compute') is not None

@@ -14,7 +14,8 @@ import sys
 from harness import TOP, namespace
 
 FULL_ROOT = 'root'
-NAMESPACES = 'namespaces'  # this process can build networks of namespaces, but is not full root
+# this process can build networks of namespaces, but lacks some root privileges
+NAMESPACES = 'namespaces'
 NONE = 'none'
 
 CACHE_VARIABLE = 'HOLDFAST_TEST_PRIVILEGES'
@@ -67,7 +68,8 @@ def _try_loop_devices():
 
 
 def _try_cgroups():
-    # Without this flag the options of the mount would apply to the whole machine.
+    # Use a new cgroup namespace. Otherwise the options of the mount would apply to the whole
+    # machine.
     clone_newcgroup = 0x2000000
     namespace.unshare(namespace.CLONE_NEWNS | clone_newcgroup)
     namespace.mount('cgroup2', '/sys/fs/cgroup', 'cgroup2')

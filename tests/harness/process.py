@@ -5,15 +5,16 @@ import os
 import signal
 import subprocess
 
-NICE = 10  # a tenth of the normal share: with less, a run on a busy machine would not finish
+# gives a tenth of the normal CPU share; with less, a run on a busy machine would not finish
+NICE = 10
 
 
 def enter_idle_priority():
     """Gives the calling process, which must lead its own session, a low CPU priority."""
     os.sched_setscheduler(0, os.SCHED_BATCH, os.sched_param(0))
     os.nice(NICE)
-    # With autogroups the scheduler divides the time between sessions first (sched(7)), so the
-    # policy of a process only counts within its session.
+    # Also lower the priority of the session. With autogroups the scheduler divides the time between
+    # sessions first (sched(7)), so the policy of a process counts only within its session.
     with contextlib.suppress(OSError), open('/proc/self/autogroup', 'w', encoding='ascii') as file:
         file.write(str(NICE))
 

@@ -103,7 +103,8 @@ class QueueScheduling(LoadScheduling):
         self.queues = {name: collections.deque() for name in QUEUES}
         for (queue, _), batch in batches.items():
             self.queues[queue].append(batch)
-        for name in (COMPUTE, ORDINARY):  # the order of serial tests does not affect the total
+        # serial tests are not sorted, because their order does not affect the total time
+        for name in (COMPUTE, ORDINARY):
             self.queues[name] = collections.deque(
                 sorted(
                     self.queues[name],

@@ -9,7 +9,7 @@ import pytest
 
 from vm_service import HERE, guest, lab, packages
 
-CANNOT_RUN = 77  # exit status of build-image
+CANNOT_RUN = 77  # exit status of build-image if it cannot run on this machine
 KEEP = os.environ.get('KEEP') == '1'
 BROKEN = pytest.StashKey[str]()  # per module: the test that left the machines in an unknown state
 

@@ -15,15 +15,19 @@ from vm_service import NODES, Client, Failure, map_nodes, guest, lab, on_both, s
 
 TRACED_WRITE = re.compile(r'lab:(vm\d) <- LUN (\d+) ')
 TIMEOUT = 240  # seconds
-TAKEOVER_TIMEOUT = 1000  # commit a331a953 needs 12 minutes after the loss of all paths
+# seconds; the build of commit a331a953 needs 12 minutes after the loss of all paths
+TAKEOVER_TIMEOUT = 1000
 
 
 class Violation(Failure):
-    """Acknowledged data is lost, a former owner has written, or a file system is damaged."""
+    """Raised if acknowledged data is lost, a former owner has written, or a file system is damaged.
+    """
 
 
 class SlowClient(Client):
-    """Four records a second leave the emulated machines time for the cluster."""
+    """A client that sends only four records a second, which leaves the emulated machines enough CPU
+    time for the cluster.
+    """
 
     def ask(self, number):
         time.sleep(0.2)
@@ -31,7 +35,9 @@ class SlowClient(Client):
 
 
 def wait(what, condition, seconds=TIMEOUT, interval=1):
-    """Polls `condition`. A node that does not answer may be rebooting, so that is no error."""
+    """Polls `condition` until it holds. A node that does not answer may be rebooting, so that is
+    not an error.
+    """
     end = time.monotonic() + seconds
     while time.monotonic() < end:
         with contextlib.suppress(lab.Fail):
@@ -50,7 +56,7 @@ def collapse_repeats(sequence):
 
 
 def working_paths(i):
-    """The number of working paths to the LUN that has the fewest."""
+    """Returns the smallest number of working paths that node `i` has to any LUN."""
     lines = guest(i, "multipathd show paths raw format '%m %t %T'", 20, check=False).splitlines()
     rows = [line.split() for line in lines if line.startswith('lun')]
     return min((rows.count([name, 'active', 'ready']) for name, *_ in rows), default=0)
@@ -113,11 +119,13 @@ class Workload:
         return [g for g in self.clients if self.owner(g) == i]
 
     def outage(self):
-        """The longest time without an acknowledgement since begin(), in seconds."""
+        """Returns the longest time without an acknowledgement since begin(), in seconds."""
         return max(client.silence(self.since) for client in self.clients.values())
 
     def accepted_writes(self):
-        """For each group, the senders of the writes that the array accepted since the last call."""
+        """Returns, for each group, the nodes whose writes the array has accepted since the last
+        call.
+        """
         guest(san.TARGET, 'san-target writes >/share/writes')
         writers = {group: [] for group in san.ADDRESS}
         with open(f'{lab.vmdir(san.TARGET)}/share/writes', encoding='ascii') as trace:
@@ -135,7 +143,9 @@ class Workload:
         self.first_owner = {group: self.owner(group) for group in self.clients}
 
     def start(self):
-        """Call once, when the groups run: earlier writes are those of the set-up."""
+        """Starts the observation and discards the writes of the set-up. Call it once, when the
+        groups are running.
+        """
         self.settle()
         self.accepted_writes()
         self.begin()
@@ -149,7 +159,9 @@ class Workload:
             wait(f'vm{i} to report a healthy cluster', lambda i=i: healthy(i))
 
     def check_writers(self):
-        """The disks must have changed writers exactly as the clients saw the service move."""
+        """Checks that the nodes wrote to each disk in exactly the order in which the clients saw
+        the service move.
+        """
         writers = self.accepted_writes()
         for group, client in self.clients.items():
             first = [f'vm{self.first_owner[group]}']
@@ -162,7 +174,9 @@ class Workload:
                 )
 
     def check_records(self):
-        """Reads the files past the page cache. Returns the groups whose service has restarted."""
+        """Checks each service's records, reading the files with direct I/O to bypass the page
+        cache. Returns the groups whose service has restarted.
+        """
         restarted = []
         for group, client in self.clients.items():
             acknowledged = client.numbers()
@@ -196,7 +210,9 @@ class Workload:
 
     @contextlib.contextmanager
     def uninterrupted(self, pauses):
-        """The enclosed work must not restart a service. Appends its longest pause to `pauses`."""
+        """Checks that the body of the `with` block restarts no service. Appends the longest service
+        pause during the block to `pauses`.
+        """
         self.check_records()
         since = time.monotonic()
         yield
@@ -208,14 +224,16 @@ class Workload:
     # ---- commands ----
 
     def move(self, group):
-        """A normal move: the first start on the other node succeeds."""
+        """Moves the group to the other node, where the first start must succeed."""
         source = self.owner(group)
         guest(source, f'holdfast group move {group} vm{peer(source)} --wait', TIMEOUT)
         self.owner(group, other_than=source)
 
     @contextlib.contextmanager
     def stopped(self, i):
-        """Stops all groups from node `i`. No node may write until the enclosed work has ended."""
+        """Stops all groups with commands on node `i`. No node may write until the `with` block has
+        ended.
+        """
         guest(
             i,
             ' '.join(f'holdfast group stop {g} --wait & p="$p $!";' for g in self.clients)
@@ -249,7 +267,7 @@ class Workload:
     # ---- routine storage work ----
 
     def physical_volume(self):
-        """The LUN of the volume group, its size in MiB and its number of extents."""
+        """Returns the LUN of the volume group, its size in MiB and its number of extents."""
         name, size, extents = guest(
             self.owner('xfs'),
             'pvs --noheadings --units m --nosuffix -S vg_name=san '
@@ -258,11 +276,11 @@ class Workload:
         return int(name.rpartition('lun')[2]), int(float(size)), int(extents)
 
     def autoactivate_on_standby(self):
-        """What udev does when the standby boots."""
+        """Autoactivates the volume group on the standby, as udev does when that node boots."""
         guest(peer(self.owner('xfs')), 'vgchange -aay')
 
     def grow_lun(self):
-        """Only the owner is rescanned."""
+        """Enlarges the LUN of the ext4 file system. Only the owner rescans it."""
         guest(san.TARGET, f'san-target grow {san.EXT4_LUN} 8')
         guest(
             self.owner('ext4'),
@@ -273,7 +291,9 @@ class Workload:
         guest(self.owner('xfs'), 'lvextend -q -l +1 san/data && xfs_growfs /srv/xfs')
 
     def grow_physical_volume(self):
-        """The new extent lies beyond the end of the LUN as the standby knows it."""
+        """Enlarges the physical volume, so that the new extent lies beyond the end of the LUN as
+        the standby knows it.
+        """
         lun, _, extents = self.physical_volume()
         device = f'/dev/mapper/lun{lun}'
         guest(san.TARGET, f'san-target grow {lun} 4')
@@ -284,7 +304,8 @@ class Workload:
         )
 
     def add_lun(self):
-        """Exports a replacement for the LUN of the volume group. Returns the old and the new."""
+        """Exports a replacement for the LUN of the volume group. Returns the old and the new LUN.
+        """
         old, size, _ = self.physical_volume()
         new = old + 1 if old < san.LAST_LUN else san.FIRST_PV_LUN
         guest(san.TARGET, f'san-target add {new} {size}')
@@ -302,8 +323,10 @@ class Workload:
         return old
 
     def retire(self, lun):
-        """The owner keeps the map open until it has released the LUN (docs/san.md)."""
-        # If there are keys, it prints "N registered reservation keys follow".
+        """Removes a LUN once the owner has released it. Until then the owner keeps its multipath
+        map open (docs/san.md).
+        """
+        # If any keys are registered, this command prints "N registered reservation keys follow".
         keys = f'mpathpersist --in -k /dev/mapper/lun{lun}'
         wait(f'lun{lun} to be released', lambda: 'follow' not in guest(self.owner('xfs'), keys))
         map_nodes(lambda i: guest(i, f'san-node remove {lun}'))
@@ -312,7 +335,9 @@ class Workload:
     # ---- faults ----
 
     def lose_all_paths(self, i):
-        """Returns when the other node serves all groups. The result is the outage in seconds."""
+        """Cuts all storage paths of node `i` and waits until the other node serves all groups.
+        Returns the outage in seconds.
+        """
         groups = self.groups_of(i)
         since = time.monotonic()
         san.lose_paths(i)

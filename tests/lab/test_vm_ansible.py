@@ -26,7 +26,8 @@ ADDRESS = '10.77.0.100'
 WORKSTATION = lab.LAB + '-ansible/run/desk'  # files on the administrator's workstation
 EXAMPLES = WORKSTATION + '/usr/share/doc/holdfast'
 MONITOR = 'holdfast_more=monitors=({type="ping";name="gateway";addresses="10.77.0.254";});'
-# An emulated machine that is running Python may send its heartbeats late.
+# A long detection time, because an emulated machine that is running Python may send its heartbeats
+# late.
 TIMES = 'holdfast_detection_time=2s'
 # Restores the parts of a normal installation that the image omits to boot faster. No APT repository
 # is reachable from the VMs.
@@ -222,7 +223,8 @@ def test_rolling_reboot():
 def test_simultaneous_kernel_update():
     """All machines get a new kernel and reboot by themselves.
 
-    unattended-upgrades signals the need on the first machine, and needrestart on the others.
+    On the first machine unattended-upgrades signals that a reboot is required, and on the others
+    needrestart does.
     """
     start = 'systemctl start --no-block holdfast-reboot'
     (path,) = glob.glob(lab.CACHE + '/kernel/boot/vmlinuz-*')

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests the reports of lost and of merely apparent link redundancy, with the bonding and 8021q
-drivers of Debian's kernel.
+"""Tests that the status reports links whose redundancy is lost or only apparent. It uses the
+bonding and 8021q drivers of Debian's kernel.
 """
 import json
 import os

@@ -12,7 +12,8 @@ from vm_service import guest, lab, on_both
 
 pytestmark = [pytest.mark.vm, pytest.mark.slow, pytest.mark.root, pytest.mark.timeout(1800)]
 
-# usable size; the backing volume has additional space for the metadata of two DRBD layers
+# The usable size of a replica. The backing volume has additional space for the metadata of two DRBD
+# layers.
 SECTORS = 120000
 FILES = {
     '/root/volumes.res': """global { usage-count no; }
@@ -236,8 +237,8 @@ await state disk:Diskless; drbd resume-io db
 
 
 def test_open_device_gives_errors_after_stop():
-    """A user that keeps the device open gets only I/O errors (U7). The last primary is the resync
-    source (U8).
+    """A process that keeps the device open after the stop gets only I/O errors (U7). The last
+    primary is the resync source (U8).
     """
     on(
         1,
@@ -381,7 +382,7 @@ def test_former_replica_needs_new_metadata():
         'drbd down db; lvrename vg0 db former; lvcreate -q -y -Wn -Zn -n db -L 64M vg0; drbd '
         'create-md --force db; attach db',
     )
-    # data that the former replica lacks
+    # Write data that the former replica lacks.
     on(1, 'dd if=/dev/urandom of=/dev/mapper/top bs=1M count=1 oflag=direct status=none')
     on_both(TOOLS + 'drbdsetup disk-options 7207 --c-plan-ahead=0 --resync-rate=4M')
     on(

@@ -9,12 +9,12 @@ from vm_service import Client, lab, packages
 
 pytestmark = [pytest.mark.vm, pytest.mark.root, pytest.mark.timeout(1800)]
 
-SHORT = ('power', 'volume-power')  # the cases of `make check-vm`
+SHORT = ('power', 'volume-power')  # the cases that `make check-vm` runs
 
 
 @pytest.fixture(scope='module')
 def missing_release(request, machines):
-    """Why the machines cannot have both Debian releases, or None if they can."""
+    """Returns the reason why the machines cannot have both Debian releases, or None if they can."""
     if not any(
         item.module is request.module and item.get_closest_marker('slow')
         for item in request.session.items
@@ -44,7 +44,9 @@ def clients(machines, missing_release):
 
 @pytest.fixture(scope='module')
 def configure(clients):
-    """Returns a function that starts the cluster with a configuration, unless that one runs."""
+    """Returns a function that starts the cluster with a configuration, unless that configuration is
+    already running.
+    """
     return functools.lru_cache(maxsize=1)(start)
 
 

@@ -58,8 +58,8 @@ def is_up(i):
 
 
 def members():
-    """Returns the members if all of them agree on the view and all groups are online, otherwise
-    None.
+    """Returns the members if all of them report the same view and all groups are online. Otherwise
+    returns None.
     """
     seen = []
     for i in MACHINES:
@@ -126,8 +126,8 @@ def expect_service(restart=False):
 
 
 def fencing_is_verified():
-    """Returns whether all fence devices are verified. A node that loses power before that is not
-    fenced.
+    """Returns whether all fence devices are verified. A node that loses power before its devices
+    are verified is not fenced.
     """
     with contextlib.suppress(ValueError, KeyError, lab.Fail):
         nodes = json.loads(guest(1, 'holdfast status --json', 30, check=False))['fencing']
@@ -172,8 +172,8 @@ def test_compat_commands():
 
 def test_add_node():
     """A third node joins while a client is served."""
-    # with the short timeouts of `setup`, an idle VM needs up to half a CPU, so three would starve
-    # on two CPUs
+    # Lengthen the detection time first. With the short timeouts of `setup`, an idle VM needs up to
+    # half a CPU, so three VMs would starve on two CPUs.
     with expect_service():
         apply_config(
             lambda text: re.sub(
@@ -201,8 +201,8 @@ def test_enable_fencing():
         )
         wait_members(1, 2, 3)
     wait('the fence devices to be verified', fencing_is_verified)
-    # status 1 means degraded, for example while a just restarted daemon does not yet accept
-    # commands
+    # Exit status 1 means degraded, for example while a daemon that has just restarted does not yet
+    # accept commands.
     output = guest(1, 'holdfast status --json || [ $? = 1 ]')
     owner = int(json.loads(output)['groups'][0]['current'][2:])
     lab.power(owner, 'off')
@@ -221,7 +221,7 @@ def wait_disk_state(i, state):
 
 
 def test_external_drbd():
-    """A DRBD resource that Holdfast does not manage continues without its peer once that is
+    """A DRBD resource that Holdfast does not manage continues without its peer once the peer is
     outdated or powered off.
     """
     for i in (1, 2):
@@ -245,7 +245,8 @@ modprobe drbd && drbdadm create-md --force r0 && drbdadm up r0''',
     guest(2, 'nft delete table ip cut')
     wait_disk_state(1, 'UpToDate/UpToDate')
     lab.power(1, 'off')
-    # promotion fails until DRBD has noticed the loss; compare start_retries
+    # Retry, as start_retries would: the promotion fails until DRBD has noticed the loss of its
+    # peer.
     guest(2, 'until drbdadm primary r0; do sleep 0.5; done')
     assert guest(2, 'head -c 5 /dev/drbd0') == 'first', 'what was acknowledged is not there'
     write(2, 'second')

@@ -121,8 +121,8 @@ def test_switchover_in_both_directions():
 
 
 def lose_tokyo(mode, more=0):
-    """Powers off Tokyo while it writes. Returns the count of numbers that Osaka has and the count
-    acknowledged.
+    """Powers off the site Tokyo while it writes numbers. Returns how many numbers the site Osaka
+    has, and how many were acknowledged.
 
     If `more` is set, Tokyo first loses its link to Osaka and writes that many more numbers.
     """
@@ -146,12 +146,12 @@ def lose_tokyo(mode, more=0):
     assert 'Connected ->' not in guest(owner, 'dmesg'), 'the link was cut for the other mode'
     if more:
         lab.cut(owner, 0, 'drop')
-        wait_pair('cut', ['tokyo'])  # until then its writes are still destined for both sites
+        wait_pair('cut', ['tokyo'])  # until then Tokyo's writes are still destined for both sites
         wait('tokyo to go on alone', lambda reached=last() + more: last() > reached)
-    # the owner goes last, so that the other node cannot briefly take over
+    # Power off the owner last, so that the other node cannot briefly take over.
     for i in sorted(SITES['tokyo'], key=lambda i: i == owner):
         lab.power(i, 'off')
-    if more:  # otherwise the switch would wait for the data that is not yet replicated
+    if more:  # otherwise the switchover would wait for the data that is not yet replicated
         wait(
             'osaka to miss tokyo',
             lambda: json.loads(guest(3, 'holdfast site list --json'))['sites'][0]['state']

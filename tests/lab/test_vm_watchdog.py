@@ -21,7 +21,7 @@ pytestmark = [
     pytest.mark.parametrize('driver', ['i6300esb', 'softdog']),
 ]
 
-TIMEOUT = 5  # s
+TIMEOUT = 5  # seconds
 CRASH_TIMEOUT = 30
 SERVICE = 'holdfast'
 CONFIG = """cluster = { name = "lab"; startup_wait = "3s"; };
@@ -206,8 +206,8 @@ def test_watchdog_resets_only_a_frozen_daemon(driver):
         next((x for x in journal().splitlines() if 'in use by' in x), journal()[-300:]),
     )
     guest(f'systemctl stop {SERVICE}')
-    # The holder exits without the magic close, so disarm the device before the driver resets the
-    # VM.
+    # The process that holds the device exits without the magic close, so disarm the device before
+    # the driver resets the VM.
     guest(
         f'kill {holder}; python3 -c \'import os; f = os.open("/dev/{device}", 1); os.write(f, '
         'b"V"); os.close(f)\''
@@ -237,8 +237,8 @@ def test_watchdog_resets_only_a_frozen_daemon(driver):
 
 
 def test_restarted_daemon_takes_over_watchdog(driver):
-    """After a crash, systemd keeps the device open and restarts the daemon, which is slow in this
-    VM.
+    """After a crash, systemd keeps the watchdog device open, and the restarted daemon takes it
+    over. The restart is slow in this VM.
     """
     prepare_vm()
     device, boot = device_of(driver), boot_id()

@@ -22,7 +22,8 @@ from vm_service import (
 from volume import are_replicas_in_sync, FENCED_NODES, SECRET, STORAGE, VOLUME, make_volume
 
 TARGET = 3
-# Debian releases: VM FIRST has the older one until it is upgraded, the others the newer one
+# The Debian releases. VM number FIRST has the older one until it is upgraded; the other VMs have
+# the newer one.
 FIRST, RELEASES = 1, ['12', '13']
 DISK = '/dev/disk/by-path/ip-10.79.0.3:3260-iscsi-iqn.2026-01.lab:'
 QUORUM = DISK + 'lio-lun-1'
@@ -116,7 +117,7 @@ def expand_config(text):
 def start(cluster):
     if cluster != REPLICATED:
         start_cluster(expand_config(cluster))
-    # otherwise the volume exists and the cluster is running
+    # If the volume group exists, so does the volume, and the cluster is already running.
     elif not guest(1, 'vgs copies', check=False):
         make_volume(
             expand_config(REPLICATED),
@@ -213,8 +214,8 @@ def wait_paths(i, n):
 def lose_paths(i):
     """Cuts the two paths to the logical volume in turn.
 
-    The first path is restored before the second is cut, and must have regained its reservation by
-    then.
+    The first path is restored before the second is cut, and must have regained its SCSI reservation
+    by then.
     """
     cut(i, (1,), 'drop')
     wait_paths(i, 1)
@@ -323,7 +324,8 @@ def verify_service(name, client, since, former):
     servers = client.served_since(since)
     if len(servers) > 1 and servers != [f'vm{former}', servers[-1]]:
         return f'{name} was served by {", ".join(servers)}'
-    acknowledged = client.numbers()  # must be read before the files
+    # take these before reading the files, which must contain them all
+    acknowledged = client.numbers()
     owner = int(servers[-1][2:])
     wrong = verify_files(owner, name, acknowledged)
     return wrong and f'{name}: {wrong}'

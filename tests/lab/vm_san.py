@@ -29,7 +29,7 @@ from vm_service import (
 
 PACKAGES = 'xfsprogs pacemaker pacemaker-cli-utils corosync sbd fence-agents resource-agents'
 TARGET = 3
-PATHS = (1, 2)  # the links of the lab that have a portal
+PATHS = (1, 2)  # the lab networks on which the array has an iSCSI portal
 QUORUM_LUN, EXT4_LUN, FIRST_PV_LUN, LAST_LUN = 0, 1, 2, 63
 PV_SIZE = 160  # MiB
 ADDRESS = {'ext4': '10.77.0.201', 'xfs': '10.77.0.202'}
@@ -38,7 +38,8 @@ DISK = {
     'xfs': 'device = "/dev/san/data"; lvm = true;',
 }
 
-# The nodes fail far more often than production nodes, and emulated processes start slowly.
+# The timeouts and the flap limit are high, because the nodes fail far more often than production
+# nodes, and emulated processes start slowly.
 CLUSTER = """cluster = { name = "san"; detection_time = "3s"; stall_timeout = "20s";
   flap_limit = 8; flap_window = "50s"; };
 agent = { watchdog = { device = "/dev/watchdog0"; }; };
@@ -80,7 +81,7 @@ def lose_paths(i, paths=PATHS):
 
 
 def restore_paths(i, paths=PATHS):
-    change_filter('add', i, paths)  # deleting an absent element is an error
+    change_filter('add', i, paths)  # add first, because deleting an absent element is an error
     change_filter('delete', i, paths)
 
 
@@ -114,7 +115,7 @@ def staged_files(tree, stage):
     files = [
         f for p in patterns for f in glob.glob(p, root_dir=stage) if os.path.isfile(f'{stage}/{f}')
     ]
-    # strip complains about the scripts among them, and goes on.
+    # strip reports an error for each script among the files, but continues.
     subprocess.run(
         ['strip', *(f for f in files if not os.path.islink(f'{stage}/{f}'))],
         cwd=stage,
@@ -198,7 +199,7 @@ def make_file_systems():
 
 
 def quorum_section():
-    """Initializes the quorum disk. Returns the section that `disk init` proposes."""
+    """Initializes the quorum disk. Returns the configuration section that `disk init` proposes."""
     printed = guest(1, f'holdfast disk init /dev/mapper/lun{QUORUM_LUN} --force --cluster san')
     return re.search(r'^quorum_disk = .*?};', printed, re.M | re.S).group()
 

@@ -82,8 +82,8 @@ def healthy():
     """Returns the status of the first node if all nodes report a healthy cluster, otherwise a false
     value.
 
-    The other nodes are queried only once the first is healthy, because each query takes a large
-    part of a second from an emulated machine that is trying to start.
+    The other nodes are queried only once the first is healthy, because each query costs an emulated
+    machine almost a second of CPU time that it needs for starting.
     """
 
     def good(seen):
@@ -250,8 +250,8 @@ class Client(threading.Thread):
         return range(self.first, self.first + len(self.acknowledged))
 
     def served_since(self, since):
-        """Returns the sequence of nodes that have replied since then, without consecutive
-        duplicates.
+        """Returns the sequence of nodes that have replied since the time `since`, without
+        consecutive duplicates.
         """
         return [
             node
@@ -270,7 +270,7 @@ class Database(Client):
     committed.
     """
 
-    PAUSE = 1  # PostgreSQL forks for each connection attempt, even during recovery
+    PAUSE = 1  # seconds between attempts; PostgreSQL forks for each one, even during recovery
 
     def connect(self):
         with socket.create_connection((self.address, 5432), timeout=5) as service:

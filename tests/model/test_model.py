@@ -27,8 +27,8 @@ MODELS = {
     'w_': 'late_write.pml',
 }
 
-# Each name with its preprocessor definitions. HOSTS is the mask of the nodes that can run the
-# group; the other nodes are witnesses.
+# Maps the name of each model configuration to its preprocessor definitions. HOSTS is the mask of
+# the nodes that can run the group; the other nodes are witnesses.
 CONFIGURATIONS = {
     'witness': 'HOSTS=3 EMAX=3 RESTARTS=1 I4',
     'three': 'HOSTS=7 EMAX=2 RESTARTS=1',
@@ -65,7 +65,7 @@ CONFIGURATIONS = {
     'w_watchdog': 'FORGET HANG WATCHDOG',
     'w_reservation': 'HANG',
 }
-# Larger bounds, which FULL=1 adds. They need up to 7 GB each.
+# Configurations with larger bounds, which are checked only with FULL=1. They need up to 7 GB each.
 FULL_CONFIGURATIONS = {
     'witness0': 'HOSTS=6 EMAX=3',
     't_two10': 'FAULTS=10',
@@ -205,8 +205,8 @@ QUICK_MUTANTS = (
     'w_counts',
 )
 
-# Only these searches run long enough to repay an optimized build and a large hash table. The size
-# of the table affects only the speed, because colliding states are chained.
+# The searches that run long enough to benefit from an optimized build and a large hash table. The
+# size of the table affects only the speed, because colliding states are chained.
 LONG_SEARCHES = ('witness', 'three', 'moves', 'calm', 's_sites', 's_pledge', *FULL_CONFIGURATIONS)
 
 

@@ -34,12 +34,12 @@ INVALID_REQUESTS = (
     ('POST', 'groups/start', '{"target": ', 400),
     ('POST', 'groups/nothing/stop', None, 400),
 )
-GROWTH_KB = 1024  # growth that is tolerated as noise
+GROWTH_KB = 1024  # memory growth that is tolerated as noise
 
 
 def send_random_request(gateway, client, chance):
-    """Sends one request of a randomly chosen kind. Returns the reply (None if not awaited) and its
-    allowed statuses.
+    """Sends one request of a randomly chosen kind. Returns the reply (None if the client does not
+    wait for it) and the HTTP statuses that it may have.
     """
     kind = chance.random()
     if kind < 0.877:  # polling on a persistent connection

@@ -15,8 +15,8 @@ import jsonschema
 import yaml
 
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-# From the package openapi-specification. It has no schema for 3.1, which differs mainly in its
-# Schema Objects.
+# The official schema of OpenAPI 3.0, from the package openapi-specification. That package has no
+# schema for 3.1, which differs mainly in its Schema Objects.
 OFFICIAL = '/usr/share/openapi-specification/schemas/v3.0/schema.yaml'
 # Statuses that any request may receive, even if its path or method does not exist.
 GENERIC_ERRORS = (400, 401, 403, 405, 413, 431, 503)
@@ -29,7 +29,8 @@ class SpecViolation(AssertionError):
 
 @functools.cache
 def document():
-    # the C code and shell scripts that read it assume ASCII
+    # Read the document as ASCII, because the C code and the shell scripts that use it assume that
+    # encoding.
     with open(f'{TOP}/rest/openapi.json', encoding='ascii') as f:
         return json.load(f)
 
@@ -217,8 +218,9 @@ def find_operation_errors():
 
 
 def faults():
-    """Returns the errors of the document. Structural errors hide those of examples and
-    operations."""
+    """Returns the errors in the OpenAPI document. If it has structural errors, its examples and
+    operations are not checked.
+    """
     return [*find_schema_errors(), *find_reference_errors()] or [
         *find_example_errors(),
         *find_operation_errors(),

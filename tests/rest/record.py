@@ -44,7 +44,7 @@ def listen(name, place, to, context):
     class Handler(socketserver.BaseRequestHandler):
         def handle(self):
             client = context.wrap_socket(self.request, server_side=True)
-            # the API server is our own, on this machine
+            # Skip certificate verification: the API server is our own, on this machine.
             trusting = ssl._create_unverified_context()
             gateway = trusting.wrap_socket(socket.create_connection(to))
             asked, answered = client.makefile('rb'), gateway.makefile('rb')

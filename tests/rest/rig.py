@@ -57,7 +57,7 @@ USERS = {  # name: (group, password hash, day of account expiry)
     'resolute': ('holdfast', PASSWORD, ''),
     'patient': ('holdfast', PASSWORD, ''),
     'nomad': ('holdfast', PASSWORD, ''),
-    # users of the recordings, with the passwords local_pass and remote_pass
+    # The users in the recorded client sessions, with the passwords local_pass and remote_pass.
     'local_user': (
         'holdfast',
         '$6$holdfast$'
@@ -73,7 +73,7 @@ USERS = {  # name: (group, password hash, day of account expiry)
 }
 GROUPS = ('holdfast', 'holdfast-view')
 ID = 64100  # first user and group ID
-MESSAGES = {  # from chapter 4 of the guide
+MESSAGES = {  # error messages by HTTP status, from chapter 4 of the CLUSTERPRO guide
     400: ['The requested URL has an error.'],
     401: ['Authentication failed.'],
     403: ['The request has not been allowed.'],
@@ -125,7 +125,7 @@ def monitors(_):
     spares = [
         f'{{ name = "{n}"; type = "script"; command = [ "/bin/true" ]; interval = "1s"; timeout = '
         f'"30s"; }}'
-        # for tests that run concurrently with others
+        # Spare monitors for tests that run concurrently with other tests.
         for n in ('spare1', 'spare2', 'spare3')
     ]
     return ', '.join(fips + spares)
@@ -151,8 +151,10 @@ class ApiServerMixin:
         return f'{self.dir}/{node}-etc'
 
     def spawn(self, name, args, log, stdin='/dev/null'):
-        """Mounts the node's accounts first. Bind mounts of single files would not do: the kernel
-        detaches them when the host replaces /etc/passwd, as a package that adds a user does."""
+        """Starts a process with the node's account files mounted over /etc. Bind mounts of single
+        files would not work: the kernel detaches them when the host replaces /etc/passwd, as
+        happens when a package adds a user.
+        """
         if name in self.names:
             mount = f'mount -t overlay -o lowerdir={self.etc(name)}:/etc etc /etc'
             args = ['sh', '-c', f'{mount} && exec "$@"', 'sh', *args]
@@ -464,7 +466,7 @@ class ApiServer:
         self.process = self.rig.spawn(
             self.node, [self.rig.gateway_program, '--config', self.config], f'{self.name}.log'
         )
-        # so that tree(), signal() and memory_kb() work for it
+        # Register the process like a daemon, so that tree(), signal() and memory_kb() work for it.
         self.rig.agents[self.name] = self.process
         self.rig.wait(f'{self.name} to listen', self.listens)
         return self

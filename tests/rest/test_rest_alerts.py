@@ -21,7 +21,8 @@ pytestmark = pytest.mark.root
 RULES = os.path.join(lib.TOP, 'packaging/prometheus/holdfast.rules.yml')
 STEP_S = 15
 STAGE_MIN = 12
-# minutes into a stage: one check for immediate alerts, one for those with a long delay
+# The minutes into a stage at which alerts are checked: once for immediate alerts, and once for
+# those with a long delay.
 CHECK_MINUTES = (3, 11)
 
 

@@ -21,7 +21,8 @@ from rig import V1, check, expect, lib
 
 pytestmark = pytest.mark.root
 
-# connections that are served, and additional ones that only receive a 503
+# The number of connections that are served, and the number of additional ones that only receive a
+# 503.
 CONNECTIONS, OVERFLOW_SLOTS = 64, 16
 GET = rig.request_head() + b'\r\n'
 
@@ -66,10 +67,10 @@ def test_nec_client(r):
 @pytest.mark.slow
 def test_http_features_are_supported(r):
     """HTTP features that curl and proxies use are supported."""
-    # yields 400 from the API if the server has parsed the request
+    # This request gets status 400 from the API, which shows that the server has parsed it.
     post = rig.request_head('POST', f'{V1}groups/nothing/stop', 'user')
     with r.gateway() as g:
-        with g.raw(GET + GET) as s:  # pipelined
+        with g.raw(GET + GET) as s:  # two pipelined requests
             text = b''
             while text.count(b'HTTP/1.1 200 ') < 2:
                 data = s.recv(65536)
@@ -107,7 +108,7 @@ def test_connection_limit(r):
         held = []
 
         def all_taken():
-            # on a slow machine, idle connections may have timed out
+            # On a slow machine, idle connections may have timed out.
             held[:] = [s for s in held if alive(s)]
             while len(held) < CONNECTIONS:
                 held.append(stack.enter_context(g.raw(GET)))
@@ -135,8 +136,8 @@ def test_connection_limit(r):
 
 @pytest.mark.slow
 def test_event_stream_limit_per_user(r):
-    """A user may have eight event streams. A closed stream frees its slot long before a keep-alive
-    comment would detect it.
+    """A user may have eight event streams. A closed stream frees its slot long before the server
+    would notice the close by sending a keep-alive comment.
     """
     ask = rig.request_head('GET', f'{V1}events', 'user', 'Accept: text/event-stream') + b'\r\n'
 
@@ -162,8 +163,8 @@ def test_event_stream_limit_per_user(r):
 
 @pytest.mark.slow
 def test_one_source_cannot_take_all_connections(r):
-    """One source that takes all connections, idle or with wrong passwords, cannot lock out other
-    sources.
+    """One source address that takes all connections, idle or with wrong passwords, cannot lock out
+    other sources.
     """
     r.add_sources('10.0.0.249')
     with r.gateway(connections=8) as g:
@@ -177,8 +178,8 @@ def test_one_source_cannot_take_all_connections(r):
 
 @pytest.mark.slow
 def test_unauthenticated_clients(r):
-    """Unauthenticated connections, idle or guessing, from two or from twenty sources, never lock
-    out a valid user.
+    """Unauthenticated connections never lock out a valid user, whether they are idle or guess
+    passwords, and whether they come from two or from twenty source addresses.
     """
     sources = [f'10.0.0.{n}' for n in range(200, 220)]
     r.add_sources(*sources)

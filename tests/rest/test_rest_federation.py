@@ -21,7 +21,7 @@ BOTH = (
     '[{"status":"active","name":"cluster1","id":"cluster_1"},'
     '{"status":"passive","name":"cluster2","id":"cluster_2"}]'
 )
-EXAMPLES = [  # command as printed, expected reply, expected status
+EXAMPLES = [  # command as printed in the documentation, expected reply, expected status
     (f'curl -X GET --location {AT}/status"', 'active', 200),
     (f'curl -X GET {AT}/is_active"', 'active', 200),
     (f'curl -X GET {AT}/clusters"', BOTH, 200),
@@ -29,11 +29,12 @@ EXAMPLES = [  # command as printed, expected reply, expected status
     (f'curl -X GET {AT}/is_active"', 'passive', 418),
     (f'curl -X POST --location {AT}/promote"', 'active', 200),
     (f'curl -X POST --location {AT}/promote"', 'active', 200),
-    # the documentation has the path of promote here
+    # The documentation shows the path of promote for this example.
     (f'curl -X POST --location {AT}/demote"', 'passive', 200),
     (f'curl -X GET --location {AT}/status"', 'passive', 200),
 ]
-# HAProxy's health checks: from a bare "option httpchk", and with a URI or http-check
+# The health check requests that HAProxy sends: with a bare "option httpchk", and with a URI or
+# http-check.
 HAPROXY_CHECKS = [
     b'OPTIONS /tcf/is_active HTTP/1.0\r\n\r\n',
     b'GET /tcf/is_active HTTP/1.0\r\n\r\n',

@@ -33,7 +33,8 @@ MONITORS = [
     }
 ]
 
-# command as printed, and the reply without "result"; a list stands for any number of such elements
+# Each entry is a command as printed in the guide, and its reply without "result". A list stands for
+# any number of such elements.
 READ = [
     (
         'curl -u user:password http://10.0.0.1:29009/api/v1/cluster',
@@ -91,9 +92,9 @@ READ = [
     ),
 ]
 
-# Each entry is a command as printed, and a path with the values that a client must see afterwards.
-# The order ensures that each command has an effect. Entries that do not start with "curl" are our
-# own intermediate steps.
+# Each entry is a command as printed in the guide, and a path with the values that a client must see
+# afterwards. The order ensures that each command has an effect. Entries that do not start with
+# "curl" are our own intermediate steps.
 OPERATE = [
     (
         'curl -u user:password -X POST http://10.0.0.1:29009/api/v1/cluster/suspend',

@@ -90,8 +90,9 @@ def test_parallel_guesses_do_not_bypass_lockout(r):
 
 
 def test_login_cache(r):
-    """Polling causes one PAM call per 7.5 seconds, and many concurrent requests cause a single
-    one."""
+    """Polling causes one PAM call per 7.5 seconds, and many concurrent requests cause only one PAM
+    call.
+    """
     with r.gateway() as g:
         for user, jobs, n in (('crowd', 20, 20), ('poller', 1, 300)):
             since = time.monotonic()

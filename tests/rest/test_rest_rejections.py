@@ -120,9 +120,10 @@ def test_invalid_requests_are_rejected(r):
             expect_reason(f'POST {path} {body[:80]!r}', c.ask('POST', path, body), 400, word)
         body = '{"target": "server1"' + ' ' * 65536 + '}'
         expect(g.ask('POST', 'groups/start', body), 413)
-        # chunked, so the size is not announced
+        # A chunked body, whose size is not announced.
         expect(g.ask('POST', 'groups/start', iter([body.encode()])), 413)
-        # Python reads the reply only after it has sent the whole body
+        # Python reads the reply only after it has sent the whole body, so the server must not reset
+        # the connection earlier.
         for large in (b' ' * 5000000, iter([b' ' * 50000] * 100)):
             expect(g.ask('POST', 'groups/start', large), 413)
         with g.raw(
@@ -160,7 +161,8 @@ LOGINS = [  # Authorization header, expected status
     (rig.basic('odd', rig.ODD_PASSWORD), 200),
     (rig.basic('user', 'password'), 200),
 ]
-# an operator gets "no such group" regardless of the cluster's state
+# A request that only tests permissions: an operator gets "no such group" regardless of the
+# cluster's state.
 MISSING_GROUP_STOP = 'groups/nothing/stop'
 STATUS_IF_PERMITTED = 400
 
@@ -196,7 +198,7 @@ def test_permissions_follow_groups(r):
                 line = f'{V1}{MISSING_GROUP_STOP} by user {user} from 10.0.0.254: refused'
                 if status != STATUS_IF_PERMITTED:
                     r.wait(f'the log line "{line}"', lambda line=line: line in g.log())
-    # the users' primary groups
+    # The configured groups are the users' primary groups.
     with r.gateway(read_groups=['stranger'], operate_groups=['reader', 'nobody-at-all']) as g:
         for user, read, operate in (
             ('stranger', 200, 403),
@@ -211,8 +213,8 @@ def test_permissions_follow_groups(r):
 
 @pytest.mark.slow
 def test_wrong_scheme_is_rejected(r):
-    """A client that uses the wrong one of HTTP and HTTPS gets an error in the protocol that it
-    used.
+    """A client that uses HTTP instead of HTTPS, or the reverse, gets an error in the protocol that
+    it used.
     """
     for served, tried in (('http', 'https'), ('https', 'http')):
         with r.gateway(scheme=served) as g:

@@ -192,7 +192,7 @@ def test_certificate_is_kept_and_reloaded(r):
         made = server_certificate(g)
         context = ssl.create_default_context(cadata=made)
         context.check_hostname = False
-        # validates with itself as the only CA
+        # The certificate must be valid with itself as the only CA.
         with socket.create_connection((g.address, g.port)) as s, context.wrap_socket(s) as tls:
             check(tls.version() in ('TLSv1.2', 'TLSv1.3'), tls.version())
         for path in glob.glob(f'{g.keys["state_directory"]}/**', recursive=True):
@@ -221,7 +221,9 @@ def test_certificate_is_kept_and_reloaded(r):
 
 
 def metrics(r, gateway):
-    """Returns a scrape with the daemon's data. A scrape does not wait for a delayed daemon."""
+    """Returns metrics that include the daemon's data. It retries, because a scrape does not wait
+    for a delayed daemon.
+    """
 
     def scrape():
         reply = expect(gateway.get('/metrics'), 200)
@@ -293,7 +295,7 @@ def test_event_stream_resumes_without_gaps(r):
         seen == list(range(seen[0], seen[-1] + 1)) and seen[0] <= known + 1,
         f'{seen}, while {known} was the last before',
     )
-    last = cause()  # while no client is connected
+    last = cause()  # an event occurs while no client is connected
     s, response = stream(seen[-1])
     with s:
         live, again = numbers(response), []
@@ -327,7 +329,7 @@ def test_event_stream_resumes_without_gaps(r):
 @pytest.mark.slow
 def test_stopped_node_still_serves_api(r):
     """The API server of a stopped node still reports on the whole cluster and accepts commands for
-    it.
+    the cluster.
     """
     here, there = r.main['server3'], r.main['server1']
     r.tidy()
@@ -411,7 +413,8 @@ def test_agent_lost(r):
         return any(s['event'].get('group') == 'failover3' for s in steps) and steps
 
     steps = r.wait('the failover to be explained', explained)
-    r.kill_agent('server1')  # with two of three nodes gone, no node can take over its groups
+    # with two of three nodes gone, no node can take over this node's groups
+    r.kill_agent('server1')
     r.wait(
         'its group to be unknown',
         lambda: r.state('groups/failover1', 'server2')['status'] == 'Unknown',
@@ -434,7 +437,8 @@ def test_agent_unresponsive(r):
     with socket.socket(socket.AF_UNIX) as agent, r.gateway(socket=path) as g, ThreadPoolExecutor(
         5
     ) as pool:
-        expect(g.get('/openapi.json'), 200)  # the login is not part of the measurement
+        # log in first, so that the login is not part of the measurement
+        expect(g.get('/openapi.json'), 200)
         agent.bind(path)
         agent.listen(8)
         os.chmod(path, 0o666)

@@ -212,7 +212,7 @@ def check_element_errors(pair):
 
 
 def check_site_failover(pair):
-    """A planned switch demotes the source and then promotes the target.
+    """A planned site switchover demotes the source and then promotes the target.
 
     Promoting the target alone is allowed only if the source is unreachable.
     """
@@ -432,7 +432,9 @@ def check_deletion_rules(pair):
 
 
 def check_ldev_numbers(pair):
-    """An LDEV gets the number that the client chooses, if that number was never used."""
+    """A logical device (LDEV) gets the number that the client chooses, if that number was never
+    used.
+    """
     base = '/v1/objects/ldevs'
     free = pair.ask('local', 'GET', f'{base}?ldevOption=undefined&count=1').data['data'][0][
         'ldevId'
@@ -574,8 +576,8 @@ def sessions(pair):
 
 
 def check_helper_functions():
-    """Tests the helpers for names, sizes and notes, and the proof by which an API server shows that
-    it issued a token.
+    """Tests the helper functions for names, sizes and notes, and the way in which an API server
+    proves that it issued a token.
     """
     sys.path.insert(0, f'{rig.TOP}/rest/compat')
     import common

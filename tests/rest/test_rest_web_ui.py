@@ -232,8 +232,8 @@ def check_rejected_command(r, b):
 
 
 def check_node_loss(r, b):
-    """When the node that serves the UI fails, the UI says so, switches to another node and shows
-    the failover.
+    """When the node that serves the UI fails, the UI reports this, connects to another node and
+    shows the failover.
     """
     expect(
         rig.retry_while_busy(
@@ -431,7 +431,7 @@ def measure_open_pages_cost(r):
 
 
 def test_web_ui(r):
-    """All checks share one browser, because it starts slowly."""
+    """Runs all checks of the web UI. They share one browser, because it starts slowly."""
     modules = [
         f'/usr/local/lib/holdfast-test/node_modules/{name}-core' for name in ('playwright', 'axe')
     ]

@@ -216,7 +216,8 @@ class Site:
         return self.job('VolumeSnapshot', v)
 
     def VolumeSnapshots(self, volume=None, own=False):
-        """The queried node has no replica, so only this method reports the snapshots."""
+        """Returns the snapshots. The queried node has no replica, so no other method reports them.
+        """
         return {
             'missing': [],
             'snapshots': [

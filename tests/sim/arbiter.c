@@ -1,17 +1,18 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Simulates two nodes with an arbiter: pings to the arbiter and address probes on the segment. The
- * following checks replace I1 and I2 and extend I3 (docs/design/protocol.md, rules A1 to A9):
+ * Simulates two nodes with an arbiter: pings to the arbiter and address probes on the network
+ * segment. The following checks replace I1 and I2 and extend I3 (docs/design/protocol.md, rules A1
+ * to A9):
  *
  * I1  Two nodes that reach each other on the segment never both serve an address for longer
  *     than a lease. No node takes an address that the other served a moment ago.
  * I3  A sole owner keeps its groups when heartbeats resume, unless the other node takes over
  *     before the first heartbeat arrives.
  * I2  If a node that reaches the arbiter could serve, a group is never unserved for longer
- *     than `config check` prints.
+ *     than the time that `config check` prints.
  *
- * These time bounds do not hold with impaired ports (tests/sim/arbiter_net.c). There, a healthy
- * node must keep its groups, and the other node must never serve them.
+ * These time bounds do not hold with impaired switch ports (tests/sim/arbiter_net.c). In
+ * that case a healthy node must keep its groups, and the other node must never serve them.
  */
 #include "include/pair.h"
 #include "tests/sim/world.h"
@@ -20,7 +21,7 @@
 
 #define CLAIM_PROBES 3
 
-/* Stored in sim_event.link. */
+/* The stages of a ping and of an address probe, as stored in sim_event.link. */
 enum ping_stage { PING_DUE, PING_REPLY };
 enum probe_stage { PROBE_DUE, PROBE_ARRIVES, CLAIM_ARRIVES, REPLY_ARRIVES };
 
@@ -66,7 +67,7 @@ static bool random_packet_loss(struct world *w)
 	       rng_chance(&w->net.rng, w->s->loss_permille);
 }
 
-/* Returns NEVER if the packet is lost. */
+/* Returns the latency of one packet in microseconds, or NEVER if the packet is lost. */
 static uint64_t packet_latency_us(struct world *w, uint8_t from, uint8_t to)
 {
 	uint64_t us = random_packet_loss(w) ? NEVER : sim_port_transit_us(w, from, to);
@@ -81,7 +82,7 @@ void sim_arbiter_send_ping(struct world *w, struct node *n, uint32_t operation)
 				  : packet_latency_us(w, n->id, ARBITER_ENDPOINT);
 	uint64_t back_us = out_us == NEVER ? NEVER : packet_latency_us(w, ARBITER_ENDPOINT, n->id);
 
-	/* As in the daemon, an outage does not count as packet loss. */
+	/* As in the daemon, a complete outage of the arbiter does not count as packet loss. */
 	w->arbiter.pings_lost[n->id] =
 		w->arbiter.cut_arbiter[n->id]
 			? 0
@@ -135,7 +136,10 @@ void sim_arbiter_on_ping_event(struct world *w, struct node *n, const struct sim
 
 /* ---- which node serves ---- */
 
-/* The state on the wire, without the exemptions of sim_resource_is_serving(). */
+/*
+ * Returns whether the node serves the group as seen on the network, without the exemptions of
+ * sim_resource_is_serving().
+ */
 static bool is_serving_group(const struct world *w, const struct node *n, unsigned int group)
 {
 	/* each group has one resource */
@@ -214,7 +218,7 @@ void sim_arbiter_start_probe(struct world *w, struct node *n, const struct core_
 {
 	uint8_t probes = action->address_probe.claim ? CLAIM_PROBES : 1;
 
-	/* A new probe for a group replaces one that the core has abandoned. */
+	/* A new address probe for a group replaces one that the core has abandoned. */
 	w->arbiter.address_probe[n->id][action->address_probe.group] =
 		(struct sim_address_probe){.operation = action->address_probe.operation,
 					   .claim = action->address_probe.claim,
@@ -244,13 +248,19 @@ void sim_arbiter_on_probe_event(struct world *w, struct node *n, const struct si
 
 /* ---- invariants ---- */
 
-/* Includes the time that the daemon has to react to the end of its lease. */
+/*
+ * Returns how long both nodes may serve the same address: one lease, plus the time that the daemon
+ * has to react to the end of its lease.
+ */
 static uint64_t max_double_owner_us(const struct schedule *s)
 {
 	return s->config.lease_us + s->config.lease_us / 500 + s->config.lease_margin_us;
 }
 
-/* Covers the cases in which the only node that knows of a conflict does not act at once (A8). */
+/*
+ * Returns the additional time for which two owners are tolerated. It covers the cases in which the
+ * only node that knows of the conflict does not act at once (A8).
+ */
 static uint64_t conflict_grace_us(const struct world *w)
 {
 	const struct schedule *s = w->s;
@@ -266,7 +276,10 @@ static uint64_t conflict_grace_us(const struct world *w)
 	return 0;
 }
 
-/* In the worst case the peer has just replied, and both sets of groups need all rounds. */
+/*
+ * Returns the worst-case duration of the address probes before a takeover. In that case the peer
+ * has just replied, and the groups of both nodes need all probe rounds.
+ */
 uint64_t sim_arbiter_max_probing_us(const struct schedule *s)
 {
 	uint64_t rounds = 2 * (PAIR_ROUNDS_MAX + PAIR_CLAIM_ROUNDS) +
@@ -302,14 +315,17 @@ static bool is_peer_reachable(const struct world *w, const struct node *n)
 	return info.paths != 0;
 }
 
-/* True if at least one of the two owners can learn of the conflict (A8). */
+/* Returns whether at least one of the two owners of a group can learn of the conflict (A8). */
 static bool is_conflict_detectable(const struct world *w)
 {
 	return is_segment_connected(w) || is_peer_reachable(w, &w->node[0]) ||
 	       is_peer_reachable(w, &w->node[1]);
 }
 
-/* The peer cannot know yet that the partition has healed, so either node may yield (A8). */
+/*
+ * Returns whether the partition has healed so recently that the peer cannot know it yet. Either
+ * node may then give up a group (A8).
+ */
 static bool has_just_healed(const struct world *w)
 {
 	const struct schedule *s = w->s;
@@ -318,7 +334,10 @@ static bool has_just_healed(const struct world *w)
 				s->delay_jitter_us + s->step_jitter_us;
 }
 
-/* A node takes an address only after seeing no owner for the duration of a lease (A5). */
+/*
+ * Checks that a node takes an address only after it has seen no owner for the duration of a lease
+ * (A5).
+ */
 static void check_takeover_delay(struct world *w, unsigned int group, node_mask serving)
 {
 	node_mask before = w->arbiter.serving[group];
@@ -341,7 +360,10 @@ static void check_takeover_delay(struct world *w, unsigned int group, node_mask 
 				       new_owner, group, 1 - new_owner, (double)seen_at / 1e6);
 }
 
-/* After a node's graceful leave, the other node does not need the arbiter (A3). */
+/*
+ * Returns whether a node leaves gracefully in this schedule. After that, the other node does not
+ * need the arbiter (A3).
+ */
 static bool schedule_has_leave(const struct schedule *s)
 {
 	for (size_t i = 0; i < s->n_faults; i++)
@@ -362,8 +384,8 @@ bool sim_arbiter_is_awaited(const struct world *w, const struct node *n)
 }
 
 /*
- * An isolated node must stop serving, which its kernel enforces (A3). It may continue after a
- * graceful stop of the other node, but that node must then take over nothing (A12).
+ * Checks that an isolated node stops serving, which its kernel enforces (A3). The node may continue
+ * after a graceful stop of the other node, but the other node must then take over nothing (A12).
  */
 static void check_isolated_node_stops(struct world *w, const struct node *n)
 {
@@ -444,7 +466,10 @@ void sim_arbiter_check_owners(struct world *w)
 	}
 }
 
-/* True also shortly after a stall, because the start-up wait runs on the node's own clock. */
+/*
+ * Returns whether the node may still be in its start-up wait. That is also the case shortly after a
+ * stall, because the wait is measured on the node's own clock.
+ */
 static bool is_node_starting(const struct world *w, const struct node *n)
 {
 	const struct core_config *c = &w->s->config;
@@ -455,8 +480,9 @@ static bool is_node_starting(const struct world *w, const struct node *n)
 }
 
 /*
- * True if the daemon has been running for long enough and reaches the arbiter. A node defers to a
- * starting peer whose heartbeats it receives but which does not receive its own.
+ * Returns whether the node could serve a group: its daemon has been running for long enough and
+ * reaches the arbiter. A node defers to a starting peer if it receives the peer's heartbeats but
+ * the peer does not receive its own.
  */
 static bool could_node_serve(const struct world *w, const struct node *n)
 {
@@ -481,7 +507,7 @@ void sim_arbiter_check_service(struct world *w)
 	for (unsigned int g = 0; g < w->s->config.n_groups; g++) {
 		uint64_t since = w->arbiter.none_since[g];
 
-		/* A failed stop blocks the group on every node that learns of it (G3). */
+		/* A failed stop blocks the group on every node that learns of the failure (G3). */
 		if (since == NEVER || w->now < since + bound ||
 		    w->node[0].resource[g].stop_failed || w->node[1].resource[g].stop_failed)
 			continue;

@@ -14,7 +14,8 @@
 #define PAIR_SIZE	     2
 #define ARBITER_GROUPS_MAX   40
 #define ARBITER_GROUPS_USUAL 3
-#define ARBITER_ENDPOINT     PAIR_SIZE /* the arbiter's ID as the end of a path */
+/* node ID that stands for the arbiter as the end of a path */
+#define ARBITER_ENDPOINT PAIR_SIZE
 
 enum port_direction { PORT_INBOUND = 1, PORT_OUTBOUND = 2 };
 
@@ -22,9 +23,9 @@ struct world;
 struct node;
 struct sim_event;
 
-/* The state of a daemon that executes CORE_ACTION_PROBE_ADDRESS. */
+/* The state of an address probe that a daemon runs for CORE_ACTION_PROBE_ADDRESS. */
 struct sim_address_probe {
-	uint32_t operation; /* 0: none is in progress */
+	uint32_t operation; /* the core's operation number; 0: no probe is in progress */
 	bool claim;
 	bool unicast;	   /* each probe also goes to the peer's hardware address */
 	bool claimed;	   /* the peer has sent a claim since this probe began */
@@ -32,7 +33,7 @@ struct sim_address_probe {
 	uint64_t started_at, ends_at;
 };
 
-/* State of one direction of a port, for one fault. */
+/* State of one direction of an impaired switch port. Each fault has its own. */
 struct sim_port_state {
 	uint64_t burst_until, busy_until;
 	unsigned int queued;
@@ -40,26 +41,36 @@ struct sim_port_state {
 };
 
 struct sim_arbiter {
-	/* from, to: faults that block frames other than heartbeats */
+	/*
+	 * By sender and receiver: the number of active faults that block frames other than
+	 * heartbeats.
+	 */
 	uint8_t cut_frames[PAIR_SIZE][PAIR_SIZE];
 	uint8_t cut_arbiter[PAIR_SIZE];
 	struct sim_address_probe address_probe[PAIR_SIZE][ARBITER_GROUPS_MAX];
-	uint64_t both_since[ARBITER_GROUPS_MAX]; /* both serve on one segment; else NEVER */
-	uint64_t excused_us[ARBITER_GROUPS_MAX]; /* the part of that time that rule A8 allows */
-	uint64_t none_since[ARBITER_GROUPS_MAX]; /* no node serves; else NEVER */
-	/* last served while the peer could see that */
+	/* since when both nodes serve the group on one segment, or NEVER */
+	uint64_t both_since[ARBITER_GROUPS_MAX];
+	/* how much of that double ownership rule A8 allows */
+	uint64_t excused_us[ARBITER_GROUPS_MAX];
+	uint64_t none_since[ARBITER_GROUPS_MAX]; /* since when no node serves the group, or NEVER */
+	/*
+	 * By group and node: when the node last served the group while its peer could observe that.
+	 */
 	uint64_t seen_at[ARBITER_GROUPS_MAX][PAIR_SIZE];
-	node_mask serving[ARBITER_GROUPS_MAX]; /* nodes that serve now */
+	node_mask serving[ARBITER_GROUPS_MAX]; /* the nodes that serve the group now */
 	uint64_t healed_at;
-	/* the node that must keep the group after a heal */
+	/* By group: the node that must keep the group after a partition has healed. */
 	node_mask must_continue[ARBITER_GROUPS_MAX];
-	uint64_t isolated_since[PAIR_SIZE]; /* it reaches neither the peer nor the arbiter */
+	/* since when the node reaches neither its peer nor the arbiter */
+	uint64_t isolated_since[PAIR_SIZE];
 	uint64_t arbiter_changed_at, frames_changed_at;
 	uint64_t changed_at; /* last change of any node or of the network */
 	struct sim_port_state port[FAULTS_MAX][2];
-	uint64_t pings_lost[PAIR_SIZE];	 /* one bit per ping, the newest in bit 0 */
-	uint64_t macs_run_id[PAIR_SIZE]; /* the daemon run that was last given its MAC address */
-	uint64_t protected_groups;	 /* bit g: schedule.healthy_node must keep group g */
+	/* history of lost pings, one bit each, the newest in bit 0 */
+	uint64_t pings_lost[PAIR_SIZE];
+	/* run ID of the daemon that was last told its MAC address */
+	uint64_t macs_run_id[PAIR_SIZE];
+	uint64_t protected_groups; /* bit g: schedule.healthy_node must keep group g */
 	bool protected_groups_set;
 };
 
@@ -71,19 +82,31 @@ void sim_arbiter_on_topology_change(struct world *w);
 void sim_arbiter_on_fault_end(struct world *w);
 void sim_arbiter_check_stop(struct world *w, const struct node *n, unsigned int resource);
 void sim_arbiter_on_daemon_exit(struct world *w, const struct node *n);
-/* True if both daemons run and the view is stable, so that the arbiter does not matter. */
+/* Returns whether both daemons run and the view is stable, so that the arbiter does not matter. */
 bool sim_arbiter_both_nodes_up(const struct world *w);
-/* Pings the arbiter, periodically (`operation` is 0) or as a control ping for the core. */
+/*
+ * Sends a ping to the arbiter. `operation` is 0 for a periodic ping; otherwise it identifies a
+ * control ping that the core has requested.
+ */
 void sim_arbiter_send_ping(struct world *w, struct node *n, uint32_t operation);
 void sim_arbiter_on_ping_event(struct world *w, struct node *n, const struct sim_event *e);
 void sim_arbiter_start_probe(struct world *w, struct node *n, const struct core_action *action);
 void sim_arbiter_on_probe_event(struct world *w, struct node *n, const struct sim_event *e);
-/* Replaces the check of I1. Call whenever a resource may have begun or ceased to serve. */
+/*
+ * Checks for double owners, in place of the usual check of I1. Call whenever a resource may have
+ * begun or ceased to serve.
+ */
 void sim_arbiter_check_owners(struct world *w);
 void sim_arbiter_check_service(struct world *w);
-/* True if the other node has stopped gracefully and waits for `n` or for an administrator (A12). */
+/*
+ * Returns whether the other node has stopped gracefully and now waits for `n` or for an
+ * administrator (A12).
+ */
 bool sim_arbiter_is_awaited(const struct world *w, const struct node *n);
-/* Returns the longest time for probe rounds in microseconds (A5), or 0 without an arbiter. */
+/*
+ * Returns the longest time that the rounds of address probes can take before a takeover (A5), in
+ * microseconds, or 0 without an arbiter.
+ */
 uint64_t sim_arbiter_max_probing_us(const struct schedule *s);
 /*
  * Returns how long, in microseconds, a group may be unserved while a node could serve it

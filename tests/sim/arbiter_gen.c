@@ -13,9 +13,10 @@
 
 #include <string.h>
 
-#define CUT_SETS	    64
-#define SEEDS_WHILE_SERVING (CUT_SETS * 2 * 2) /* times owner, times BPF datapath */
-#define SEEDS_AT_STARTUP    (CUT_SETS * 3)     /* node 0, node 1 or both start */
+#define CUT_SETS 64
+/* for each owner, with and without the BPF datapath */
+#define SEEDS_WHILE_SERVING (CUT_SETS * 2 * 2)
+#define SEEDS_AT_STARTUP    (CUT_SETS * 3) /* for a start of node 0, of node 1 and of both */
 #define PHASES_MAX	    6
 
 enum cut_bit {
@@ -56,7 +57,10 @@ static void add_cut_set_faults(struct schedule *s, uint64_t at, unsigned int set
 						       .peer = cut_faults[i].peer});
 }
 
-/* Mostly picks realistic failures: a cable, a switch, the gateway or a packet filter. */
+/*
+ * Returns a random set of cuts. Most sets correspond to a realistic failure of a cable, a network
+ * switch, the gateway or a packet filter.
+ */
 static unsigned int gen_cut_set(struct rng *rng)
 {
 	static const uint8_t usual[] = {
@@ -80,7 +84,7 @@ static unsigned int gen_cut_set(struct rng *rng)
 				    : (unsigned int)rng_below(rng, CUT_SETS);
 }
 
-/* The fault affects one node, or both at once. */
+/* Adds a random fault that affects one node, or both nodes at once. */
 static void add_random_node_fault(struct schedule *s, uint64_t at, struct rng *rng)
 {
 	static const uint8_t types[] = {FAULT_CRASH_NODE, FAULT_CRASH_NODE,    FAULT_CRASH_DAEMON,
@@ -103,7 +107,9 @@ static void add_random_node_fault(struct schedule *s, uint64_t at, struct rng *r
 	append_fault(s, f);
 }
 
-/* A set of cuts lasts long enough for all of its consequences to occur. */
+/*
+ * Returns how long a set of cuts lasts, which is long enough for all of its consequences to occur.
+ */
 static uint64_t phase_duration_us(const struct schedule *s)
 {
 	return 3 * sim_arbiter_max_outage_us(s) / 2 + 4 * s->config.timeout_us;
@@ -129,7 +135,10 @@ static void gen_fault_phases(struct schedule *s, uint64_t at, struct rng *rng)
 	s->faults_end_us = at;
 }
 
-/* With a shorter timeout, the limit on the rate of pings would not sustain a lease. */
+/*
+ * Generates the two nodes and their timing. Short timeouts are excluded, because the rate limit on
+ * pings to the arbiter would not sustain a lease.
+ */
 static void gen_node_pair(struct schedule *s, struct rng *rng)
 {
 	do
@@ -146,7 +155,10 @@ static void gen_arbiter_cluster(struct schedule *s, struct rng *rng)
 	gen_node_pair(s, rng);
 	c->lease_us = s->max_lease_us = c->timeout_us * rng_range(rng, 1000, 1700) / 1000;
 	schedule_init_small_groups(s, (unsigned int)rng_below(rng, PAIR_SIZE), rng);
-	/* a group without an address cannot be probed; this needs the user's consent */
+	/*
+	 * Some groups have no address and so cannot be probed. In a real cluster the administrator
+	 * must accept that risk.
+	 */
 	for (unsigned int g = 1; g < c->n_groups; g++)
 		c->resources[g].address = rng_chance(rng, 800);
 	s->probes = rng_chance(rng, 600);
@@ -170,7 +182,7 @@ static void make_enumerated_schedule(struct schedule *s, uint64_t i, struct rng 
 	stable_at = c->startup_wait_us + phase_duration_us(s);
 	s->faults_end_us = while_serving ? stable_at + phase_duration_us(s) : stable_at;
 	add_cut_set_faults(s, while_serving ? stable_at : 0, i % CUT_SETS, s->faults_end_us);
-	/* the other node boots after the faults have ended */
+	/* The other node boots after the faults have ended. */
 	if (!while_serving && first_node < PAIR_SIZE)
 		s->boot_us[1 - first_node] = s->faults_end_us + c->timeout_us;
 }
@@ -197,7 +209,10 @@ static void add_port_impairment(struct schedule *s, struct fault f, struct rng *
 	append_fault(s, f);
 }
 
-/* The port of the other node is impaired, suddenly and repeatedly. That node may also restart. */
+/*
+ * Generates a scenario in which the switch port of the unhealthy node is impaired suddenly and
+ * repeatedly. That node may also restart.
+ */
 static void gen_impaired_port_scenario(struct schedule *s, uint64_t at, struct rng *rng)
 {
 	uint8_t other = (uint8_t)(1 - s->healthy_node);
@@ -222,8 +237,11 @@ static void gen_impaired_port_scenario(struct schedule *s, uint64_t at, struct r
 	s->faults_end_us = at;
 }
 
-/* Heartbeats are filtered, and the switch limits broadcasts. A limit below the budgets of both
- * nodes can starve one of them, which then depends on its unicast probes. */
+/*
+ * Generates a scenario in which heartbeats are filtered and the network switch limits broadcasts. A
+ * limit below the combined broadcast rate of both nodes can starve one of them, which then depends
+ * on its unicast probes.
+ */
 static void gen_broadcast_limit_scenario(struct schedule *s, uint64_t at, struct rng *rng)
 {
 	uint64_t for_us = 25 * s->config.timeout_us;
@@ -237,7 +255,10 @@ static void gen_broadcast_limit_scenario(struct schedule *s, uint64_t at, struct
 	s->faults_end_us = at + for_us;
 }
 
-/* The other node stops gracefully, the healthy node loses its uplink, and the other node boots. */
+/*
+ * Generates a scenario in which one node stops gracefully, the healthy node loses its uplink, and
+ * the first node boots again.
+ */
 static void gen_maintenance_scenario(struct schedule *s, uint64_t at, struct rng *rng)
 {
 	uint8_t other = (uint8_t)(1 - s->healthy_node);
@@ -258,10 +279,13 @@ static void gen_maintenance_scenario(struct schedule *s, uint64_t at, struct rng
 	add_cut_set_faults(s, at + rng_below(rng, away_us),
 			   HEARTBEATS | FRAMES | ARBITER_0 << s->healthy_node, for_us);
 	s->faults_end_us = at + away_us + for_us;
-	s->healthy_from_us = NEVER; /* check_lost() applies instead */
+	s->healthy_from_us = NEVER; /* check_isolated_node_stops() applies instead */
 }
 
-/* The other node's port holds back its first packets until the healthy node has taken over. */
+/*
+ * Generates a scenario in which one node's switch port holds back its first packets until the
+ * healthy node has taken over.
+ */
 static void gen_delayed_packet_scenario(struct schedule *s, uint64_t at, struct rng *rng)
 {
 	uint8_t other = (uint8_t)(1 - s->healthy_node);

@@ -1,15 +1,16 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Impaired switch ports of two nodes with an arbiter: loss, delay, queues of limited capacity, and
- * a limit on broadcasts. They apply alike to heartbeats, kernel probes, ARP probes and pings.
+ * Simulates impaired switch ports for two nodes with an arbiter: loss, delay, queues of limited
+ * capacity, and a limit on broadcasts. The impairments apply equally to heartbeats, kernel probes,
+ * ARP probes and pings.
  */
 #include "tests/sim/world.h"
 
-#define STORM_BURST 5 /* broadcasts that pass back to back */
+#define STORM_BURST 5 /* number of broadcasts that may pass back to back */
 
 /*
- * With bursts, the port alternates between passing and dropping all packets, at the same overall
- * loss rate.
+ * Returns whether the lossy port drops the current packet. With bursty loss, the port alternates
+ * between passing and dropping all packets, at the same overall loss rate.
  */
 static bool port_drops_packet(struct world *w, const struct fault *f, struct sim_port_state *port)
 {
@@ -28,7 +29,10 @@ static bool port_drops_packet(struct world *w, const struct fault *f, struct sim
 	return port->dropping;
 }
 
-/* Models a tail-drop queue. Without a service time, the queue is blocked until the fault ends. */
+/*
+ * Returns the delay of a packet in the port's tail-drop queue. If the fault has no service time per
+ * packet, the queue is blocked until the fault ends.
+ */
 static uint64_t port_queue_delay_us(struct world *w, const struct fault *f,
 				    struct sim_port_state *port)
 {

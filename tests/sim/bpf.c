@@ -26,7 +26,7 @@ void sim_bpf_on_power_on(struct world *w, struct node *n)
 
 	memset(&k->map, 0, sizeof(k->map));
 	k->n_queued = 0;
-	/* Sometimes start close to the wraparound of the generation counter. */
+	/* Sometimes start close to the wraparound of the lease's generation counter. */
 	if (k->enabled && rng_chance(&rng, 200))
 		k->map.lease = rng_range(&rng, 4090, 4095) << KERNEL_TIME_BITS;
 }
@@ -78,7 +78,10 @@ bool sim_bpf_has_lease(const struct world *w, const struct node *n)
 	return lease_is_valid_at(&n->bpf.map, local_now_us(w, n));
 }
 
-/* Returns the last instant at which rule K3 holds without further grants, ignoring refusals. */
+/*
+ * Returns the last instant at which the lease is valid under rule K3 if no further grants arrive.
+ * Refusals by peers are ignored.
+ */
 uint64_t sim_bpf_lease_expiry(const struct node *n)
 {
 	const struct kernel_state *s = &n->bpf.map;
@@ -86,7 +89,9 @@ uint64_t sim_bpf_lease_expiry(const struct node *n)
 
 	if (until == 0)
 		return 0;
-	/* The lease ends with the latest grant up to whose end a quorum of grants is valid. */
+	/*
+	 * The lease ends at the latest grant expiry up to which a quorum of grants is still valid.
+	 */
 	for (uint32_t i = 0; i < n->config.n_nodes; i++) {
 		uint64_t at = lease_get_grant_expiry(s, i);
 
@@ -99,7 +104,7 @@ uint64_t sim_bpf_lease_expiry(const struct node *n)
 
 /* ---- map updates by the daemon ---- */
 
-void datapath_on_heartbeat_sent(struct world *w, struct node *n, uint64_t sequence)
+void sim_bpf_on_heartbeat_sent(struct world *w, struct node *n, uint64_t sequence)
 {
 	struct kernel_state *s = &n->bpf.map;
 	struct core_self_info self;
@@ -109,19 +114,19 @@ void datapath_on_heartbeat_sent(struct world *w, struct node *n, uint64_t sequen
 	s->progress = sequence;
 	s->progress_at = local_now_us(w, n);
 	/*
-	 * The incarnation may be announced only once it is on disk, as it is by the first heartbeat
-	 * (P1).
+	 * The incarnation may be announced only once it is on disk. That is the case by the time of
+	 * the first heartbeat (P1).
 	 */
 	core_get_self_info(n->core, HA_TIME_ZERO, &self);
 	s->incarnation = self.incarnation;
 }
 
-void datapath_record_progress(struct world *w, struct node *n)
+void sim_bpf_record_progress(struct world *w, struct node *n)
 {
 	n->bpf.map.progress_at = local_now_us(w, n);
 }
 
-void datapath_set_lease(struct world *w, struct node *n, const struct core_action *a)
+void sim_bpf_set_lease(struct world *w, struct node *n, const struct core_action *a)
 {
 	uint64_t before = sim_bpf_lease_expiry(n), now = local_now_us(w, n);
 
@@ -135,7 +140,7 @@ void datapath_set_lease(struct world *w, struct node *n, const struct core_actio
 		n->just_woke = false;
 }
 
-void datapath_update_delegations(struct world *w, struct node *n, struct core_event *ret)
+void sim_bpf_update_delegations(struct world *w, struct node *n, struct core_event *ret)
 {
 	__u64 incarnation[NODES_MAX], excluded[NODES_MAX], granted_at[NODES_MAX];
 	struct delegation d;
@@ -161,7 +166,7 @@ bool sim_bpf_must_read_grants(const struct world *w, const struct node *n)
 	return n->bpf.enabled && lease_unpack_time(s->lease) &&
 	       (core_offload_probers(n->core) ||
 		lease_unpack_time(s->lease) <= local_now_us(w, n) ||
-		lease_is_refused(s, lease_unpack_generation(s->lease)));
+		lease_is_ended_by_newer_view(s, lease_unpack_generation(s->lease)));
 }
 
 void sim_bpf_read_grants(const struct world *w, const struct node *n, struct core_event *ret)
@@ -177,7 +182,7 @@ void sim_bpf_read_grants(const struct world *w, const struct node *n, struct cor
 	for (uint32_t i = 0; i < OFFLOAD_NODES_MAX; i++)
 		ret->kernel.probed_at[i].us =
 			node_mask_has(core_offload_probers(n->core), i) ? n->bpf.probed_at[i] : 0;
-	if (lease_is_refused(s, generation)) {
+	if (lease_is_ended_by_newer_view(s, generation)) {
 		ret->kernel.refused_epoch = s->refused_epoch;
 		ret->kernel.refused_by = (uint8_t)s->refused_by;
 	}
@@ -193,7 +198,10 @@ static void deliver_reply_to_core(struct world *w, struct node *n, const struct 
 	node_post_event(w, n, &event);
 }
 
-/* Applies the same replay and age checks as udp_receive_probe_reply(). */
+/*
+ * Returns whether a probe reply passes the same replay and age checks as in
+ * udp_receive_probe_reply().
+ */
 static bool accept_probe_reply(const struct world *w, const struct node *n, struct probe_path *path,
 			       const struct kernel_probe *p, uint64_t arrived)
 {
@@ -250,7 +258,7 @@ void sim_bpf_drain_replies(struct world *w, struct node *n)
 /* ---- incoming probes ---- */
 
 /*
- * True if the probe tells the kernel that its node was evicted. This is an independent
+ * Returns whether the probe tells the kernel that its node was evicted. This is an independent
  * implementation of L6 and K5.
  */
 static bool is_eviction_probe(const struct node *n, const struct kernel_probe *p)
@@ -270,7 +278,10 @@ static void arm_wakeup_timer(struct world *w, struct node *n, const struct kerne
 			.type = SIM_EVENT_WAKEUP, .node = n->id, .from = p->from, .b = now});
 }
 
-/* A stalled daemon finds the wakeup pending when it resumes. */
+/*
+ * Wakes the daemon when a BPF timer expires. A stalled daemon finds the wakeup pending when it
+ * resumes.
+ */
 void sim_bpf_on_wakeup_timer(struct world *w, struct node *n, uint8_t prober, uint64_t set_at)
 {
 	if (!n->core || n->bpf.probed_at[prober] != set_at || !core_is_offload_idle(n->core))
@@ -295,7 +306,7 @@ static void reply_to_probe(struct world *w, struct node *n, const struct kernel_
 		arm_wakeup_timer(w, n, p);
 	if (is_eviction_probe(n, p))
 		n->just_woke = false;
-	if (!leased && sim_bpf_has_lease(w, n)) /* only the daemon starts a lease (K2, V6) */
+	if (!leased && sim_bpf_has_lease(w, n)) /* only the daemon may start a lease (K2, V6) */
 		world_report_violation(w, "K4", "n%u: a lease that has lapsed is valid again",
 				       n->id);
 	if (leased && !sim_bpf_has_lease(w, n))

@@ -20,9 +20,10 @@ struct rng;
  * The UDP transport's state for the probes to one peer on one link. It is reset with each daemon.
  */
 struct probe_path {
-	uint64_t last_probe_stamp, last_reply_stamp; /* in microseconds */
-	uint64_t arrived_at;			     /* local time at which `newest` arrived */
-	struct kernel_probe newest;		     /* newest unread reply */
+	/* stamps of the last probe and reply, in microseconds */
+	uint64_t last_probe_stamp, last_reply_stamp;
+	uint64_t arrived_at;	    /* local time at which `newest` arrived */
+	struct kernel_probe newest; /* newest unread reply */
 	bool has_unread;
 	uint16_t count; /* datagrams in the socket */
 };
@@ -31,12 +32,17 @@ struct sim_bpf {
 	bool enabled; /* this node has the BPF datapath */
 	bool sends_probes;
 	struct kernel_state map;
-	uint64_t base_generation;    /* generation of the current daemon's lease number 0 */
+	/* generation in the map that corresponds to the current daemon's lease number 0 */
+	uint64_t base_generation;
 	struct kernel_probe *queued; /* probes that reached a paused machine */
 	size_t n_queued;
 	bool wakeup_pending;
 	uint64_t probed_at
-		[NODES_MAX]; /* by prober, as in hb/bpf/wakeup_timer.h; reset with each daemon */
+		/*
+		 * time of the last probe by each peer, as in hb/bpf/wakeup_timer.h; reset with each
+		 * daemon
+		 */
+		[NODES_MAX];
 	struct probe_path path[NODES_MAX][SIM_LINKS_MAX];
 };
 
@@ -45,20 +51,23 @@ void sim_bpf_on_power_on(struct world *w, struct node *n);
 void sim_bpf_adopt_map(struct world *w, struct node *n);
 /* Copies the nodes and votes of the daemon's configuration into the map (J3). */
 void sim_bpf_update_votes(struct node *n);
-/* These four update the map in the same way as agent/daemon/loop.c. */
-void datapath_on_heartbeat_sent(struct world *w, struct node *n, uint64_t sequence);
-void datapath_record_progress(struct world *w, struct node *n);
-void datapath_set_lease(struct world *w, struct node *n, const struct core_action *action);
-void datapath_update_delegations(struct world *w, struct node *n, struct core_event *ret);
-/* True if the core must learn of the kernel's grants before it processes any other event. */
+/* These four functions update the map in the same way as agent/daemon/loop.c. */
+void sim_bpf_on_heartbeat_sent(struct world *w, struct node *n, uint64_t sequence);
+void sim_bpf_record_progress(struct world *w, struct node *n);
+void sim_bpf_set_lease(struct world *w, struct node *n, const struct core_action *action);
+void sim_bpf_update_delegations(struct world *w, struct node *n, struct core_event *ret);
+/*
+ * Returns whether the core must learn of the kernel's grants before it processes any other event.
+ */
 bool sim_bpf_must_read_grants(const struct world *w, const struct node *n);
 void sim_bpf_read_grants(const struct world *w, const struct node *n, struct core_event *ret);
 /* Delivers a probe or a reply to the machine. */
 void sim_bpf_receive_packet(struct world *w, struct node *n, const struct kernel_probe *p);
 /* Handles the expiry of the timer that a probe from `prober` armed at local time `set_at`. */
 void sim_bpf_on_wakeup_timer(struct world *w, struct node *n, uint8_t prober, uint64_t set_at);
-void sim_bpf_drain_probes(struct world *w, struct node *n);  /* a paused machine resumes */
-void sim_bpf_drain_replies(struct world *w, struct node *n); /* a stalled daemon resumes */
+void sim_bpf_drain_probes(struct world *w, struct node *n); /* call when a paused machine resumes */
+/* call when a stalled daemon resumes */
+void sim_bpf_drain_replies(struct world *w, struct node *n);
 void sim_bpf_on_daemon_exit(struct node *n);
 bool sim_bpf_has_lease(const struct world *w, const struct node *n);
 /* Returns the local time at which the lease ends without further grants, or 0 if there is none. */
@@ -69,7 +78,7 @@ struct probe_record {
 	struct kernel_probe probe;
 	bool valid;
 };
-void dad_send_probe(struct world *w, struct node *n);
+void sim_send_probe(struct world *w, struct node *n);
 void sim_net_transmit_probe(struct world *w, uint8_t from, uint8_t to,
 			    const struct kernel_probe *p);
 void sim_net_replay_probes(struct world *w, uint8_t from, uint8_t to, struct rng *rng);

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Simulates the links over which clients reach a node's floating IPs (G16, G26). A switch fails for
- * some or all nodes, links flap, and some stay down. The core learns of every change at once, which
- * is harsher than the real daemon with its grace period.
+ * Simulates the links over which clients reach a node's floating IPs (G16, G26). A network switch
+ * fails for some or all nodes, links flap, and some stay down. The core learns of every change at
+ * once, which is harsher than in the real daemon, where a grace period applies.
  */
 #include "tests/sim/world.h"
 
@@ -16,7 +16,10 @@ static bool group_has_address(const struct core_config *c, unsigned int group)
 	return false;
 }
 
-/* Called after each change, and when a daemon has started. */
+/*
+ * Reports the state of the node's client link to its core. It is called after each change, and when
+ * a daemon has started.
+ */
 void client_link_report_state(struct world *w, struct node *n)
 {
 	struct core_event event = {.type = CORE_EVENT_PREREQ};
@@ -63,7 +66,10 @@ bool client_link_is_owner_best(const struct world *w, unsigned int group,
 	return true;
 }
 
-/* Half of the faults affect all nodes, as if they shared one switch. */
+/*
+ * Returns the nodes that a link fault affects. Half of the faults affect all nodes, as if they
+ * shared one network switch.
+ */
 static node_mask gen_affected_nodes(const struct schedule *s, struct rng *rng)
 {
 	node_mask all = (node_mask)((1ULL << s->config.n_nodes) - 1);

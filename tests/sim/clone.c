@@ -8,7 +8,8 @@
 
 #include <string.h>
 
-#define RECONCILE_OP CLONE_OPERATION_FLAG /* used instead of a step number */
+/* event number that means "reconcile" instead of a step */
+#define RECONCILE_OP CLONE_OPERATION_FLAG
 
 void schedule_add_clones(struct schedule *s)
 {
@@ -34,7 +35,7 @@ static const char *clone_resource_name(const struct node *n, unsigned int r)
 	return n->config.resources[r].name;
 }
 
-/* ---- steps ---- */
+/* ---- steps of an instance: start, promote, demote and stop ---- */
 
 static void schedule_clone_event(struct world *w, struct node *n, uint64_t after, uint32_t number)
 {
@@ -44,7 +45,10 @@ static void schedule_clone_event(struct world *w, struct node *n, uint64_t after
 			.type = SIM_EVENT_OP_DONE, .node = n->id, .a = number, .b = n->run_id});
 }
 
-/* The daemon reconciles all instances after its current step. */
+/*
+ * Schedules a reconciliation of all clone instances, which the daemon performs after its current
+ * step.
+ */
 void sim_clone_queue_reconcile(struct world *w, struct node *n)
 {
 	if (!w->s->clones || n->reconcile_queued)
@@ -59,8 +63,8 @@ static bool random_step_fails(struct node *n, bool stop)
 }
 
 /*
- * An urgent step and its fallback together take at most half of the lease margin (see
- * tests/sim/resource.c).
+ * Returns a random duration for a step of an instance. An urgent step and its fallback together
+ * take at most half of the lease margin (see tests/sim/resource.c).
  */
 static uint64_t random_step_duration(struct world *w, struct node *n, const struct sim_instance *i,
 				     bool stop)
@@ -200,7 +204,7 @@ void sim_clone_handle_event(struct world *w, struct node *n, uint32_t number, ui
 	if (!n->core || n->run_id != run_id)
 		return;
 	if (number == RECONCILE_OP && node_is_stalled(n))
-		n->reconcile_queued = false; /* it reconciles when it wakes up */
+		n->reconcile_queued = false; /* the daemon reconciles when it resumes */
 	else if (number == RECONCILE_OP)
 		reconcile_all_instances(w, n);
 	for (uint16_t r = 0; number != RECONCILE_OP && r < n->config.n_resources; r++) {
@@ -214,7 +218,8 @@ void sim_clone_handle_event(struct world *w, struct node *n, uint32_t number, ui
 }
 
 /*
- * Processes the steps that ended during a stall. This may precede or follow the core's next step.
+ * Processes the instance steps that ended while the daemon was stalled. This may happen before or
+ * after the core's next step.
  */
 void sim_clone_on_daemon_wake(struct world *w, struct node *n)
 {
@@ -263,7 +268,7 @@ void sim_clone_abort_operation(struct world *w, struct node *n, unsigned int ind
 
 /* ---- faults and restarts ---- */
 
-void clones_on_instance_failed(struct world *w, struct node *n, uint16_t r)
+void sim_clone_instance_failed(struct world *w, struct node *n, uint16_t r)
 {
 	struct core_event event = {.type = CORE_EVENT_RESOURCE_LOST,
 				   .resource_lost = {r, "simulated"}};
@@ -282,7 +287,10 @@ void clones_on_instance_failed(struct world *w, struct node *n, uint16_t r)
 	sim_clone_queue_reconcile(w, n);
 }
 
-/* A new daemon knows only the markers that its predecessor has written. */
+/*
+ * Restores the state of the clone instances in a new daemon, which knows only the marker files that
+ * its predecessor has written.
+ */
 void sim_clone_restore_state(struct world *w, struct node *n, bool *orphans)
 {
 	for (uint16_t r = 0; w->s->clones && r < n->config.n_resources; r++) {

@@ -52,7 +52,7 @@ void command_issue(struct world *w, const struct sim_command *cmd)
 	event.request.value = cmd->value;
 	event.request.token = index;
 	if (cmd->kind >= REQUEST_NODE_STOP && cmd->kind <= REQUEST_NODE_REBOOT)
-		event.request.ratio = 1; /* force the command, skipping the safety check (O5) */
+		event.request.ratio = 1; /* force the command, which skips the safety check (O5) */
 	w->command[index].precondition = 0;
 	if (!cmd->value && index % 4 == 3) /* some commands are conditional (N4) */
 		event.request.value = w->command[index].precondition = newest_known_command(n, cmd);

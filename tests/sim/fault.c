@@ -82,7 +82,7 @@ static void apply_link_cuts(struct world *w, const struct fault *f, int delta)
 	partitions_on_link_change(w);
 }
 
-/* True if some node has no working link for heartbeats to some other node. */
+/* Returns whether some node has no working heartbeat link to some other node. */
 static bool is_any_path_severed(const struct world *w)
 {
 	const struct core_config *c = &w->s->config;
@@ -112,7 +112,7 @@ static void crash_and_reboot_later(struct world *w, struct node *n, bool daemon_
 				   uint64_t for_us)
 {
 	if (daemon_only ? !n->core || n->paused : !n->up)
-		return; /* a paused machine cannot even crash */
+		return; /* a paused machine does not crash */
 	invariant_on_departure(w, n);
 	node_crash(w, n, daemon_only);
 	n->unpowered = !daemon_only;
@@ -157,7 +157,10 @@ static void inject_external_fence(struct world *w, const struct fault *f)
 						.b = info.incarnation});
 }
 
-/* Applies the faults specific to two nodes with an arbiter. Any fault counts as a change there. */
+/*
+ * Applies the faults that are specific to two nodes with an arbiter. For the checks of such a
+ * cluster, every fault counts as a topology change.
+ */
 static void apply_arbiter_fault(struct world *w, const struct fault *f, int delta)
 {
 	uint8_t *frames = &w->arbiter.cut_frames[f->node % PAIR_SIZE][f->peer % PAIR_SIZE];
@@ -217,7 +220,10 @@ static bool is_stall_fault(enum fault_type type)
 	       type == FAULT_KILL;
 }
 
-/* The quorum disk decides nothing while the nodes reach each other (docs/design/disk.md, B10). */
+/*
+ * Returns whether the fault affects the quorum disk. The disk decides nothing while the nodes reach
+ * each other (docs/design/disk.md, B10).
+ */
 static bool is_qdisk_fault(enum fault_type type)
 {
 	return type >= FAULT_QDISK_HANG && type <= FAULT_QDISK_CUT;
@@ -232,7 +238,7 @@ static bool is_harmless_fault_type(enum fault_type type)
 	       type == FAULT_REPLICA_SLOW || is_qdisk_fault(type);
 }
 
-/* The amount by which the heartbeat gap that peers observe can exceed the stall itself. */
+/* Returns the amount by which the heartbeat gap that peers observe can exceed the stall itself. */
 static uint64_t stall_margin_us(const struct schedule *s)
 {
 	return 3 * s->config.interval_us + 2 * (s->delay_us + s->delay_jitter_us) +
@@ -240,8 +246,9 @@ static uint64_t stall_margin_us(const struct schedule *s)
 }
 
 /*
- * A daemon that stalls for less than stall_timeout harms neither its node nor its peers, provided
- * that every node has the BPF datapath and no other fault is active (K4 to K11).
+ * Returns whether a stall must be harmless. A daemon that stalls for less than stall_timeout harms
+ * neither its node nor its peers, provided that every node has the BPF datapath and no other fault
+ * is active (K4 to K11).
  */
 static bool is_stall_harmless(const struct world *w, const struct fault *f)
 {
@@ -262,7 +269,10 @@ static bool is_stall_harmless(const struct world *w, const struct fault *f)
 	return true;
 }
 
-/* A stall is no longer guaranteed to be harmless once another fault overlaps it. */
+/*
+ * Marks the active stalls as disruptive when the fault `f` begins, because a stall is no longer
+ * guaranteed to be harmless once another fault overlaps it.
+ */
 static void mark_stalls_disruptive(struct world *w, const struct fault *f)
 {
 	if (is_harmless_fault_type(f->type))
@@ -278,7 +288,7 @@ static void mark_stalls_disruptive(struct world *w, const struct fault *f)
 	}
 }
 
-/* True if the fault may cause a healthy node to lose its view or its lease. */
+/* Returns whether the fault may cause a healthy node to lose its view or its lease. */
 static bool is_disruptive_fault(const struct world *w, const struct fault *f)
 {
 	switch (f->type) {
@@ -288,7 +298,7 @@ static bool is_disruptive_fault(const struct world *w, const struct fault *f)
 	case FAULT_LEAVE:
 	case FAULT_FENCE:
 	case FAULT_BLACKOUT:
-		return false; /* invariant_on_departure() handles these */
+		return false; /* invariant_on_departure() handles these faults */
 	case FAULT_DISK_SLOW:
 	case FAULT_DISK_FAIL:
 	case FAULT_START_SLOW:
@@ -317,7 +327,7 @@ static bool is_disruptive_fault(const struct world *w, const struct fault *f)
 	case FAULT_CUT_HEARTBEATS:
 		return is_any_path_severed(w);
 	case FAULT_CUT_PROBES:
-		return false; /* heartbeats suffice */
+		return false; /* heartbeats are sufficient without probes */
 	case FAULT_FRAMES:
 		return false;
 	case FAULT_ARBITER:
@@ -461,7 +471,10 @@ void fault_begin(struct world *w, uint32_t index)
 				     (struct sim_event){.type = SIM_EVENT_FLAP, .a = index});
 }
 
-/* An overloaded daemon runs only in short slices, just long enough to notice that it is late. */
+/*
+ * Stops or resumes an overloaded daemon. It runs only in short slices, just long enough to notice
+ * that it is late.
+ */
 static void toggle_overload(struct world *w, struct active_fault *a, uint32_t index)
 {
 	struct node *n = &w->node[a->fault.node];
@@ -560,8 +573,9 @@ static void make_permanently_absent(struct world *w, struct node *n)
 }
 
 /*
- * A node that has lost its state needs all other nodes (P7). A node that was paused right after its
- * start also believes that it has lost state, although the schedule has no such fault.
+ * Returns whether any node has lost its state, in which case it needs all other nodes to recover
+ * (P7). A node that was paused right after its start also believes that it has lost its state,
+ * although the schedule has no such fault.
  */
 static bool any_node_has_state_loss(const struct world *w)
 {

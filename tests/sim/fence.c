@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
  * Simulates fence devices and the part of the daemon that operates them. A machine loses power at
- * the instant at which all devices of one of its levels are off. Like the real driver, an operation
- * succeeds only if every device reads back the requested state (docs/design/fencing.md, X7a).
+ * the instant at which all devices of one of its fence levels are off. As with the real driver, an
+ * operation succeeds only if every device reads back the requested state (docs/design/fencing.md,
+ * X7a).
  */
 #include "tests/sim/world.h"
 
@@ -122,7 +123,7 @@ static void plan_device_outcome(struct world *w, struct node *n, struct sim_fenc
 		merge_device_outcome(p, RESOURCE_RESULT_TIMEOUT, p->limit);
 		break;
 	case DEVICE_FAILS:
-	case DEVICE_STAYS_ON: /* "on" fails too: the device was never off */
+	case DEVICE_STAYS_ON: /* powering on fails too, because the device was never off */
 		merge_device_outcome(p, RESOURCE_RESULT_FAILED, action_us + readback_us);
 		break;
 	case DEVICE_ACTS_FAILS:
@@ -162,7 +163,7 @@ static bool first_level_reads_off(const struct world *w, const struct node *n,
 	       (target->unpowered || w->fencing.devices_off[target->id][0] == level_device_mask(l));
 }
 
-/* Reads the devices of the first level, and powers the node on if it is off (X15). */
+/* Reads the devices of the first fence level, and powers the node on if it is off (X15). */
 static void power_on_if_off(struct world *w, struct node *n, uint8_t target)
 {
 	struct core_peer_info info;
@@ -173,8 +174,8 @@ static void power_on_if_off(struct world *w, struct node *n, uint8_t target)
 	if (w->s->level[target][0].n_devices == 1 &&
 	    w->s->level[target][0].device[0].miswiring == MISWIRED_READS_OFF) {
 		/*
-		 * The real daemon would not report this reading, but the core must not rely on
-		 * that.
+		 * The real daemon would not report this false reading, but the core must be safe
+		 * even if it did.
 		 */
 		world_schedule_event(w, w->now,
 				     (struct sim_event){.type = SIM_EVENT_FENCED,
@@ -322,7 +323,7 @@ void sim_fence_on_device_action(struct world *w, uint32_t slot, uint64_t serial,
 	free_op_if_finished(o);
 }
 
-/* However a machine was powered on, all of its devices are on now. */
+/* Marks all fence devices of the node as on, regardless of how the machine was powered on. */
 void sim_fence_on_power_on(struct world *w, const struct node *n)
 {
 	if (n->id < SIM_FENCED_NODES)
@@ -409,7 +410,10 @@ static struct fence_reading read_device_status(const struct world *w, unsigned i
 		.match = lie == MISWIRED_OTHER_MACHINE ? FENCE_MATCH_NO : FENCE_MATCH_NOT_REPORTED};
 }
 
-/* Applies rules X16 to X18 as the daemon does. Returns the mask of unverified levels. */
+/*
+ * Verifies the target's fence levels by rules X16 to X18, as the daemon does. Returns the mask of
+ * the levels that remain unverified.
+ */
 static uint8_t verify_fence_levels(struct world *w, const struct node *n, uint8_t target)
 {
 	bool alive = w->node[target].up && sim_fence_is_reachable(w, n, target);
@@ -481,8 +485,8 @@ void sim_fence_check_devices(struct world *w, struct node *n)
 			event.fence_check.unverified = verify_fence_levels(w, n, target);
 		event.fence_check.check = evaluate_device_health(w, target, n->id);
 		/*
-		 * With --lying, always report: a hot restart or a reload resets the core's verified
-		 * levels.
+		 * With miswired devices (--lying), report even an unchanged result, because a hot
+		 * restart or a reload makes the core forget which fence levels are verified.
 		 */
 		if (event.fence_check.check == n->fencer.last_check[target] && !w->s->miswired)
 			continue;
@@ -541,7 +545,10 @@ bool sim_fence_is_possible(const struct world *w, unsigned int target)
 	return any;
 }
 
-/* Bounds the time until a working device has fenced a node, after all other attempts failed. */
+/*
+ * Returns an upper bound for the time until a working device has fenced a node, after all other
+ * attempts have failed.
+ */
 uint64_t sim_fence_recovery_bound(const struct schedule *s)
 {
 	const struct core_config *c = &s->config;
@@ -555,8 +562,8 @@ uint64_t sim_fence_recovery_bound(const struct schedule *s)
 		longest = node_us > longest ? node_us : longest;
 	}
 	/*
-	 * One failed attempt, its backoff, one successful attempt, and the node's reboot and
-	 * rejoin.
+	 * The sum of one failed attempt, its backoff, one successful attempt, and the time that the
+	 * node needs to reboot and rejoin.
 	 */
 	return 2 * longest + 10 * c->fence_retry_wait_us + 8 * c->timeout_us +
 	       (s->miswired ? 2 * s->fence_check_us : 0);

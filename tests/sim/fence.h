@@ -16,12 +16,13 @@ struct node;
 /* A fence operation that is running, or whose devices have yet to act. */
 struct sim_fence_op {
 	bool used;
-	bool ended;	       /* completed, or its daemon has exited; devices may still act */
-	bool cancelled;	       /* cancelled by the core; it still reports a result */
-	bool target_reachable; /* when the operation started (X3a) */
+	bool ended;	/* completed, or its daemon has exited; devices may still act */
+	bool cancelled; /* cancelled by the core; it still reports a result */
+	/* whether the target was reachable when the operation started (X3a) */
+	bool target_reachable;
 	uint8_t executor, target, level, action;
 	uint8_t pending_effects; /* device actions that are still scheduled */
-	/* planned result, provided that the devices read back the requested state */
+	/* The planned result, which applies if the devices read back the requested state. */
 	uint8_t result;
 	uint32_t operation;
 	uint64_t serial, run_id, epoch, started_at, incarnation;
@@ -30,12 +31,21 @@ struct sim_fence_op {
 /* Fencing state of one incarnation of a node's daemon. */
 struct sim_fencer {
 	uint64_t incarnation;
-	node_mask shared_view_with; /* also includes nodes that an admin confirmed off (X4, X11) */
-	/* by target: number of faults that block its devices */
+	/* nodes with which it has shared a view, or that an admin confirmed off (X4, X11) */
+	node_mask shared_view_with;
+	/*
+	 * By target: the number of faults that keep this node from reaching the target's fence
+	 * devices.
+	 */
 	uint8_t device_cuts[SIM_FENCED_NODES];
-	uint8_t last_check[SIM_FENCED_NODES];  /* by target: last result reported to the core */
-	uint64_t last_heartbeat_at[NODES_MAX]; /* local time of the newest verified heartbeat */
-	/* local time since which its views omit that node; 0: member */
+	/* by target: last device check result reported to the core */
+	uint8_t last_check[SIM_FENCED_NODES];
+	/* by peer: local time of the newest verified heartbeat */
+	uint64_t last_heartbeat_at[NODES_MAX];
+	/*
+	 * By peer: the local time since which this node's views have omitted the peer, or 0 if the
+	 * peer is a member.
+	 */
 	uint64_t excluded_at[NODES_MAX];
 	uint64_t lease_epoch; /* epoch of the view in which its newest lease began */
 };
@@ -43,17 +53,20 @@ struct sim_fencer {
 struct sim_fence_state {
 	struct sim_fence_op ops[FENCE_OPS_MAX];
 	uint64_t last_serial;
-	uint8_t devices_off[SIM_FENCED_NODES][SIM_LEVELS_MAX]; /* one bit per device */
+	/* by target and level: one bit per device that is off */
+	uint8_t devices_off[SIM_FENCED_NODES][SIM_LEVELS_MAX];
 	/*
-	 * Indexed by checking node, target and level. Stored on disk, so it survives restarts
-	 * (X20).
+	 * The verification evidence, indexed by checking node, target and fence level. It is stored
+	 * on disk, so it survives restarts (X20).
 	 */
 	struct fence_evidence evidence[SIM_FENCED_NODES][SIM_FENCED_NODES][SIM_LEVELS_MAX];
-	/* Ground truth: for each node, the newest incarnation that ... */
-	uint64_t confirmed_down[NODES_MAX]; /* was fenced or has left, and was reported as down */
-	uint64_t last_in_view[NODES_MAX];   /* has installed a view and so may run groups */
-	unsigned int late_fence_count;	    /* nodes powered off since the faults ended */
-	/* A fence race between the two healthy sides of an even split (X10). */
+	/* Ground truth. The next two arrays hold an incarnation for each node. */
+	/* the newest that was fenced or has left, and was reported as down */
+	uint64_t confirmed_down[NODES_MAX];
+	/* the newest that has installed a view and so may run groups */
+	uint64_t last_in_view[NODES_MAX];
+	unsigned int late_fence_count; /* nodes powered off since the faults ended */
+	/* State of a fence race between the two healthy sides of an even split (X10). */
 	bool race;
 	bool race_is_fair;
 	node_mask race_partition, race_victims;
@@ -70,11 +83,20 @@ void sim_fence_check_devices(struct world *w, struct node *n);
 void sim_fence_on_daemon_exit(struct world *w, const struct node *n);
 void sim_fence_on_daemon_start(struct node *n);
 void sim_fence_on_power_on(struct world *w, const struct node *n);
-/* Adds `delta` (1 or -1) to the number of faults that keep `from` from the devices of `target`. */
+/*
+ * Adds `delta` (1 or -1) to the number of faults that prevent `from` from reaching the fence
+ * devices of `target`.
+ */
 void sim_fence_block_devices(struct world *w, struct node *target, struct node *from, int delta);
-/* An administrator confirms at node `at` that `dead` is off. Does nothing if it is not. */
+/*
+ * Simulates an administrator who confirms at node `at` that `dead` is off. Does nothing if `dead`
+ * is in fact running.
+ */
 void sim_fence_admin_confirm(struct world *w, struct node *at, const struct node *dead);
-/* True if some fence level of `target` works from every other node, so no admin is needed. */
+/*
+ * Returns whether some fence level of `target` works from every other node, so that no
+ * administrator is needed.
+ */
 bool sim_fence_is_possible(const struct world *w, unsigned int target);
 /* Returns the longest time, in microseconds, that fencing adds to a recovery. */
 uint64_t sim_fence_recovery_bound(const struct schedule *s);

@@ -13,10 +13,13 @@
 
 enum actor { A, B, COORDINATOR, OWNER, ACTORS };
 
-/* The nodes that a step affects. */
+/* Which nodes a step of a fault pattern affects. */
 enum scope { SCOPE_ONE, SCOPE_HALF, SCOPE_ALL };
 
-/* Times are in thousandths of the timeout and are randomized. A duration of 0 ends the list. */
+/*
+ * One fault of a pattern. Times are in thousandths of the heartbeat timeout and are randomized. A
+ * duration of 0 ends the list.
+ */
 struct pattern_step {
 	uint8_t type; /* enum fault_type */
 	uint8_t node, peer, scope;
@@ -65,7 +68,7 @@ static const struct pattern_step patterns[][STEPS_MAX] = {
 	{{FAULT_CRASH_DAEMON, OWNER, A, SCOPE_ONE, 9000, 20000}},
 	{{FAULT_CRASH_DAEMON, OWNER, A, SCOPE_ONE, 9000, 1200},
 	 {FAULT_PARTITION, A, A, SCOPE_HALF, 100, 9000}},
-	/* The fence executor fails, or loses access to the device (X5). */
+	/* The node that executes the fencing fails, or loses access to the device (X5). */
 	{{FAULT_FREEZE, OWNER, A, SCOPE_ONE, 9000, 30000},
 	 {FAULT_CRASH_NODE, COORDINATOR, A, SCOPE_ONE, 2500, 9000}},
 	{{FAULT_FENCE_DEVICE, OWNER, COORDINATOR, SCOPE_ONE, 9000, 60000},
@@ -87,7 +90,7 @@ static const struct pattern_step patterns[][STEPS_MAX] = {
 	 {FAULT_CRASH_DAEMON, B, A, SCOPE_ONE, 100, 500}},
 };
 
-#define N_RACE_PATTERNS 2 /* the first entries of patterns[] */
+#define N_RACE_PATTERNS 2 /* the first entries of patterns[], which cause a fence race */
 #define N_PATTERNS	(sizeof(patterns) / sizeof(patterns[0]))
 
 static uint64_t jitter_duration(struct rng *rng, uint64_t us)
@@ -135,7 +138,10 @@ static void gen_fence_levels(struct schedule *s, unsigned int node, struct rng *
 		c->fence_timeout_us[l] =
 			slowest_device_us(level) + rng_range(rng, 1000, 3 * s->config.timeout_us);
 	}
-	/* Usually one level works once the faults end. Otherwise an administrator has to help. */
+	/*
+	 * Usually one fence level works once the faults end. Otherwise an administrator has to
+	 * help.
+	 */
 	if (rng_chance(rng, 900)) {
 		struct sim_level *level = &s->level[node][rng_below(rng, c->n_fence_levels)];
 
@@ -156,7 +162,8 @@ static void gen_fence_config(struct schedule *s, struct rng *rng)
 			all = all && rng_chance(rng, 700);
 		if (all || c->nodes[i].hosts)
 			gen_fence_levels(s, i, rng);
-		all = all && c->nodes[i].votes && c->nodes[i].n_fence_levels; /* X8 */
+		/* every node must vote and be fenceable (X8) */
+		all = all && c->nodes[i].votes && c->nodes[i].n_fence_levels;
 		max_us = slowest_device_us(&s->level[i][0]) > max_us
 				 ? slowest_device_us(&s->level[i][0])
 				 : max_us;
@@ -184,7 +191,7 @@ static void maybe_equalize_votes(struct schedule *s, bool focused, struct rng *r
 		c->nodes[i].votes = 1;
 }
 
-/* Selects a node that never returns. Exactly half of the votes may remain. */
+/* Selects a node that never returns. The remaining nodes may have exactly half of the votes. */
 static void gen_absent_node(struct schedule *s, bool focused, struct rng *rng)
 {
 	const struct core_config *c = &s->config;
@@ -254,7 +261,10 @@ static void init_fault_from_step(const struct schedule *s, const struct pattern_
 						   : REQUEST_GROUP_START;
 }
 
-/* The pattern follows all other faults, so the cluster may have recovered by then. */
+/*
+ * Appends a random fault pattern after all other faults, so the cluster may have recovered by the
+ * time it begins.
+ */
 static void append_fault_pattern(struct schedule *s, size_t n_patterns, struct rng *rng)
 {
 	const struct pattern_step *steps = patterns[rng_below(rng, n_patterns)];

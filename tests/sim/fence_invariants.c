@@ -27,7 +27,10 @@ static void query_self_info(const struct world *w, const struct node *n, struct 
 	core_get_self_info(n->core, (ha_time){node_local_time(n, w->now)}, ret);
 }
 
-/* Uses the votes in the current configuration of `n`. */
+/*
+ * Returns whether the nodes in `mask` have exactly half of the votes in the current configuration
+ * of `n`.
+ */
 static bool has_half_of_votes(const struct node *n, node_mask mask)
 {
 	uint32_t total = 0, votes = 0;
@@ -39,7 +42,11 @@ static bool has_half_of_votes(const struct node *n, node_mask mask)
 	return votes * 2 == total;
 }
 
-/* A stopped daemon that is started again has a new incarnation, which has shared no view yet. */
+/*
+ * Returns the node's fencing state, after resetting it if the incarnation has changed. A stopped
+ * daemon that is started again has a new incarnation, which has not yet shared a view with any
+ * node.
+ */
 static struct sim_fencer *fencer_for_incarnation(struct node *n, uint64_t incarnation)
 {
 	struct sim_fencer *f = &n->fencer;
@@ -79,8 +86,8 @@ void sim_fence_on_daemon_start(struct node *n)
 }
 
 /*
- * Commands that the other half accepted alone are knowingly lost, so I5 no longer covers them
- * (X11).
+ * Records an administrator's confirmation that `target` is off. Commands that the other half
+ * accepted alone are knowingly lost, so I5 no longer covers them (X11).
  */
 void sim_fence_on_admin_confirm(struct world *w, struct node *n, uint8_t target)
 {
@@ -224,7 +231,10 @@ void sim_fence_check_request(struct world *w, struct node *n, const struct core_
 	sim_volume_check_fencing(w, n);
 }
 
-/* An operation must be cancelled in the same step in which its target becomes reachable (X3). */
+/*
+ * Checks that a fence operation is cancelled in the same step in which its target becomes reachable
+ * (X3).
+ */
 void sim_fence_check_cancellation(struct world *w, struct node *n)
 {
 	for (unsigned int i = 0; w->fencing.last_serial && i < FENCE_OPS_MAX; i++) {
@@ -243,7 +253,10 @@ void sim_fence_check_cancellation(struct world *w, struct node *n)
 
 /* ---- views and placements ---- */
 
-/* The two sides of an even split never have authority at the same time (X9). */
+/*
+ * Checks that the two sides of an even split never both have a view in which they may run groups
+ * (X9).
+ */
 static void check_even_split_view(struct world *w, const struct node *n, const struct view *v)
 {
 	w->stats.even_split_views++;
@@ -289,13 +302,16 @@ void sim_fence_on_view_installed(struct world *w, struct node *n, const struct v
 		check_even_split_view(w, n, v);
 }
 
-/* A lease begins only when all resources are OFFLINE, so all that run date from this view (L8). */
+/*
+ * Records the epoch in which the node's lease began. A lease begins only when all resources are
+ * OFFLINE, so every resource that runs from now on was started in this view or later (L8).
+ */
 void sim_fence_on_lease_start(struct node *n, const struct event *e)
 {
 	n->fencer.lease_epoch = e->epoch;
 }
 
-/* True if no resource runs on the node and none could start (Q5). */
+/* Returns whether no resource runs on the node and none could start (Q5). */
 static bool is_node_idle_without_lease(struct world *w, const struct node *n)
 {
 	struct core_self_info self;
@@ -394,7 +410,10 @@ static bool is_fair_race(const struct world *w, const struct fault *f)
 	return true;
 }
 
-/* Called for every fault. Any further fault during a race may change its outcome. */
+/*
+ * Starts to track a fence race if this fault causes a fair one. It is called for every fault,
+ * because any further fault during a race may change the outcome.
+ */
 void sim_fence_begin_race(struct world *w, const struct fault *f)
 {
 	w->fencing.race_is_fair = !w->fencing.race && is_fair_race(w, f);
@@ -441,7 +460,10 @@ void sim_fence_on_node_fenced(struct world *w, const struct node *victim)
 	}
 	if (!w->faults_over)
 		return;
-	/* An operation from before the faults ended restarts the recovery, but only a few times. */
+	/*
+	 * A fence operation that began before the faults ended restarts the recovery period, but
+	 * only a limited number of times.
+	 */
 	if (++f->late_fence_count > 4U * w->n_nodes)
 		world_report_violation(w, "I2", "n%u is switched off again and again", victim->id);
 	w->repair_at = w->now;

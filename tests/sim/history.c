@@ -47,8 +47,8 @@ void invariant_check_view_history(struct world *w, const struct node *n, const s
 		history->state_lost = false; /* it had no state to lose */
 	if (history->state_lost && history->restored_backup) {
 		/*
-		 * Undetectable, so end the run: the node has restarted alone as often as before the
-		 * restore, and equally long after its boot.
+		 * The node cannot detect its state loss, so end the run. Since the restore it has
+		 * restarted alone as often as before, and equally long after its boot.
 		 */
 		w->ends_at = w->now;
 		return;
@@ -63,8 +63,8 @@ void invariant_check_view_history(struct world *w, const struct node *n, const s
 }
 
 /*
- * The coordinator is the lowest member. With half of the votes, it may be any member that holds the
- * disk lock (V2, B11).
+ * Returns whether the view has a valid coordinator. That is the member with the lowest ID or, in a
+ * view with half of the votes, any member that holds the disk lock (V2, B11).
  */
 static bool has_valid_coordinator(const struct world *w, const struct view *v)
 {
@@ -110,7 +110,7 @@ static void reset_incarnation_history(struct world *w, struct node *n)
 	for (unsigned int m = 0; m < w->n_nodes; m++)
 		history->member[m] = (struct record_version){0};
 	history->cluster = (struct record_version){0};
-	n->booted_at = w->now; /* also if a stopped daemon was started by command */
+	n->booted_at = w->now; /* also applies when a stopped daemon is started by command */
 	memset(n->promised_us, 0, sizeof(n->promised_us));
 }
 
@@ -195,7 +195,11 @@ static struct command_seen *find_or_add_command(struct world *w, const struct re
 	return c;
 }
 
-/* A coordinator that does not know the record executes the command again, with a newer version. */
+/*
+ * Returns whether the command was forwarded so recently that it may be executed again. A
+ * coordinator that does not know the command's record repeats the command, with a newer record
+ * version.
+ */
 static bool may_be_reexecuted(const struct world *w, const struct command_seen *c)
 {
 	return c->forwarded_at && w->now < c->forwarded_at + 8 * w->s->config.timeout_us;
@@ -256,8 +260,8 @@ void invariant_record_placement(struct world *w, const struct node *n, const str
 }
 
 /*
- * The event must come from the coordinator of that epoch, or from this node before it recommitted
- * the record.
+ * Returns whether an event was logged for the placement in `record`. The event must come from the
+ * coordinator of the record's epoch, or from this node before it recommitted the record.
  */
 static bool was_placement_logged(const struct world *w, const struct node *n, unsigned int group,
 				 const struct group_desired *record)
@@ -272,7 +276,10 @@ static bool was_placement_logged(const struct world *w, const struct node *n, un
 	return false;
 }
 
-/* A coordinator may recommit an older owner than the newest record has. That is not a placement. */
+/*
+ * Checks that a new owner in a group's record was logged as an event (I6). A coordinator may
+ * recommit an older owner than the newest record has; that does not count as a placement.
+ */
 static void check_placement_logged(struct world *w, const struct node *n, unsigned int group,
 				   const struct group_desired *record)
 {
@@ -359,8 +366,9 @@ static void check_node_record(struct world *w, const struct node *n, unsigned in
 }
 
 /*
- * Several kinds of commands write this record, and its timeout multiplier may expire by itself
- * (R3). Its content is therefore not the effect of the last command alone.
+ * Checks the cluster's record in a heartbeat. Several kinds of commands write this record, and its
+ * timeout multiplier may expire by itself (R3). Its content is therefore not the effect of the last
+ * command alone.
  */
 static void check_cluster_record(struct world *w, const struct node *n,
 				 const struct cluster_desired *record)
@@ -393,7 +401,7 @@ static void check_cluster_record(struct world *w, const struct node *n,
 	check_command_not_lost(w, n, &r, &w->inv.floor_cluster);
 }
 
-/* True for commands that write the cluster's record. */
+/* Returns whether the command writes the cluster's record. */
 static bool is_cluster_command(const struct sim_command *cmd)
 {
 	return cmd->kind == REQUEST_CLUSTER_SUSPEND || cmd->kind == REQUEST_CLUSTER_RESUME ||
@@ -413,7 +421,7 @@ static bool is_group_command(const struct sim_command *cmd)
 	       cmd->kind == REQUEST_RESOURCE_START || cmd->kind == REQUEST_RESOURCE_STOP;
 }
 
-/* True if a concurrent command changed the object in the same step that executed this one. */
+/* Returns whether a concurrent command changed the same object in the step that executed `cmd`. */
 static bool is_command_superseded(struct world *w, const struct durable_state *records,
 				  const struct sim_command *cmd)
 {
@@ -427,7 +435,7 @@ static bool is_command_superseded(struct world *w, const struct durable_state *r
 	       (c->first_at >= cmd->issued_at || c->forwarded_at >= cmd->issued_at);
 }
 
-/* If two conditional commands have the same precondition, only one may be accepted. */
+/* Checks that only one of two conditional commands with the same precondition is accepted. */
 static void check_precondition_unique(struct world *w, const struct node *n,
 				      const struct sim_command *cmd)
 {
@@ -455,12 +463,15 @@ void invariant_check_accepted(struct world *w, const struct node *n, const struc
 
 	check_precondition_unique(w, n, cmd);
 	/*
-	 * A start that a stopped daemon executes locally writes no record; other commands write
-	 * several.
+	 * Skip the commands that do not write exactly one record: a start that a stopped daemon
+	 * executes locally writes none, and the others write several.
 	 */
 	if (!group && !cluster && !is_node_command(cmd))
 		return;
-	/* in a single-node view, the record may not have been sent */
+	/*
+	 * Read the records from the core, because in a single-node view they may not have been sent
+	 * in a heartbeat.
+	 */
 	core_get_durable_state(n->core, &records);
 	if (group)
 		check_group_record(w, n, cmd->group, &records.desired_groups[cmd->group]);

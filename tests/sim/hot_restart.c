@@ -46,7 +46,10 @@ static void report_lost_resources(struct world *w, struct node *n)
 	}
 }
 
-/* Returns false if the daemon needs a cold start. */
+/*
+ * Tries to resume from the state of the killed daemon. Returns false if the daemon needs a cold
+ * start instead.
+ */
 bool sim_try_hot_restart(struct world *w, struct node *n)
 {
 	struct core *saved_core = TAKE_PTR(n->saved_core);

@@ -54,7 +54,7 @@ static node_mask nodes_serving_group(const struct world *w, unsigned int first, 
 	return mask;
 }
 
-/* Two groups of an absolute exclusion rule must never run on the same node (G11). */
+/* Checks that two groups of an absolute exclusion rule never run on the same node (G11). */
 static void check_exclusions(struct world *w, const node_mask runs[GROUPS_MAX])
 {
 	const struct core_config *c = &w->s->config;
@@ -125,7 +125,9 @@ static bool is_node_leaving(const struct world *w, const struct node *n)
 	return n->leave_requested || self.mode != NODE_MODE_ONLINE || world_is_node_gone(w, n->id);
 }
 
-/* True if `n` has shared a view with each voter in `others`, and so has their records (L9). */
+/*
+ * Returns whether `n` has shared a view with each voter in `others`, and so has their records (L9).
+ */
 static bool shared_view_with_all(const struct world *w, const struct node *n, node_mask others)
 {
 	unsigned int other;
@@ -142,8 +144,8 @@ static bool shared_view_with_all(const struct world *w, const struct node *n, no
 }
 
 /*
- * Half of the nodes keep their groups if they shared a view with the others (L9), or if they reach
- * the arbiter (A3).
+ * Returns whether the nodes in `half` may keep their groups with half of the votes. They may if
+ * they have shared a view with the other nodes (L9), or if they reach the arbiter (A3).
  */
 static bool can_half_continue(const struct world *w, node_mask half)
 {
@@ -160,7 +162,10 @@ static bool can_half_continue(const struct world *w, node_mask half)
 	return true;
 }
 
-/* A node's departure must not harm the others if they are a quorum and the view is stable. */
+/*
+ * Decides whether I3 still applies after a node crashes or leaves. The departure must not harm the
+ * other nodes if they form a quorum and the view is stable.
+ */
 void invariant_on_departure(struct world *w, const struct node *n)
 {
 	node_mask quarantined = recovery_quarantined_nodes(w), staying = 0;

@@ -7,7 +7,8 @@
 #include "include/core.h"
 
 #define COMMANDS_MAX 512
-#define VIEW_SLOTS   4096 /* direct-mapped: a new epoch evicts an old one */
+/* size of a direct-mapped table, in which a new epoch evicts an old one */
+#define VIEW_SLOTS   4096
 #define RECORD_SLOTS 8192
 
 struct world;
@@ -25,7 +26,8 @@ struct node_history {
 	uint64_t incarnation, promised, installed;
 	struct view accepted;	  /* the newest accepted view that had members */
 	uint64_t accepted_before; /* highest epoch accepted in previous incarnations */
-	bool state_lost; /* its disk was replaced; ignored until it has a new incarnation (P6) */
+	/* its disk was replaced; checks pause until it has a new incarnation (P6) */
+	bool state_lost;
 	bool restored_backup; /* the new disk holds an old backup */
 	bool had_records;     /* it has lost records that other nodes know too */
 	/* State of the current incarnation. */
@@ -33,7 +35,7 @@ struct node_history {
 	struct record_version group[GROUPS_MAX], member[NODES_MAX], cluster;
 	struct request_id group_id[GROUPS_MAX], member_id[NODES_MAX], cluster_id;
 	uint8_t owner[GROUPS_MAX];
-	/* the newest placement that it has logged */
+	/* By group: the newest placement that the node has logged. */
 	struct placement_event last_placement[GROUPS_MAX];
 };
 
@@ -52,14 +54,18 @@ struct desired_record {
 /* A command that was seen in a heartbeat, as a request or in a record. */
 struct command_seen {
 	struct request_id id;
-	struct record_version first; /* first record that it produced; epoch 0: none yet */
-	uint64_t incarnation;	     /* of that record */
-	uint64_t first_at;	     /* when that record was first sent */
-	uint64_t forwarded_at;	     /* when a heartbeat last forwarded it to the coordinator */
+	/* version of the first record that it produced; epoch 0: none yet */
+	struct record_version first;
+	uint64_t incarnation;  /* the incarnation in that record */
+	uint64_t first_at;     /* when that record was first sent */
+	uint64_t forwarded_at; /* when a heartbeat last forwarded the command to the coordinator */
 	uint8_t target_state;
 };
 
-/* The newest accepted command for an object. Later records must not fall behind it (I5). */
+/*
+ * The newest accepted command for an object. Later records of the object must result from this
+ * command or a newer one (I5).
+ */
 struct command_floor {
 	struct request_id id;
 	struct record_version first;
@@ -86,15 +92,16 @@ struct invariants {
 	struct record_seen record[RECORD_SLOTS];
 	struct command_seen command[COMMANDS_MAX];
 	size_t n_commands;
-	uint64_t last_precondition[GROUPS_MAX]; /* of the last accepted conditional command */
+	/* by group: precondition of the last accepted conditional command */
+	uint64_t last_precondition[GROUPS_MAX];
 	struct command_floor floor_group[GROUPS_MAX];
 	struct command_floor floor_node[NODES_MAX], floor_cluster;
 	struct group_desired newest[GROUPS_MAX];
-	uint64_t disruption_changed_at; /* when such a fault last began or ended */
+	uint64_t disruption_changed_at; /* when a disruptive fault last began or ended */
 	unsigned int disruptive_faults; /* active faults that may harm a healthy node (I3) */
 };
 
-/* Both run after each step of a node's core, with the step's actions in w->decided. */
+/* Both functions run after each step of a node's core, with the step's actions in w->decided. */
 void invariant_check_actions(struct world *w, struct node *n);
 void invariant_check_view_change(struct world *w, struct node *n);
 /* Checks I1. Must be called whenever a resource may have begun to serve. */
@@ -108,12 +115,14 @@ void invariant_check_state_write(struct world *w, const struct node *n,
 void invariant_check_accepted(struct world *w, const struct node *n, const struct request_id *id,
 			      const struct sim_command *cmd);
 void invariant_on_daemon_start(struct world *w, const struct node *n);
-/* These two are called only by tests/sim/invariant.c. */
+/* These two functions are called only by tests/sim/invariant.c. */
 void invariant_check_view_history(struct world *w, const struct node *n, const struct view *v);
 void invariant_record_placement(struct world *w, const struct node *n, const struct event *e);
-/* A fault that may harm a healthy node begins (`delta` is 1) or ends (-1). */
+/*
+ * Records that a fault which may harm a healthy node begins (`delta` is 1) or ends (`delta` is -1).
+ */
 void invariant_count_disruption(struct world *w, int delta);
-/* Must be called before a node crashes or leaves. */
+/* Tells the checker that a node is about to crash or leave. Must be called before it does. */
 void invariant_on_departure(struct world *w, const struct node *n);
 
 #endif

@@ -263,7 +263,10 @@ static int parse_options(int argc, char **argv, struct options *o)
 
 /* ---- parallel runs ---- */
 
-/* Workers claim schedules one at a time, because run times differ by a factor of a thousand. */
+/*
+ * Runs schedules in a worker process. Workers claim schedules one at a time, because run times
+ * differ by a factor of a thousand.
+ */
 static void run_worker(const struct options *o, struct pool *pool, struct worker *self)
 {
 	static struct schedule schedule;
@@ -295,7 +298,10 @@ static struct pool *map_shared_pool(void)
 	return p == MAP_FAILED ? NULL : p;
 }
 
-/* Waits for all workers. When one fails, terminates the others and returns its index; else -1. */
+/*
+ * Waits for all workers. If one fails, terminates the others and returns the index of the failed
+ * one. Otherwise returns -1.
+ */
 static int wait_for_workers(struct worker *workers, unsigned int jobs)
 {
 	int failed = -1, status;
@@ -471,7 +477,7 @@ static int run_single_seed(const struct options *o, const char *program)
 	w = world_new();
 	w->trace.file = stdout;
 	w->trace.datagrams = o->datagrams;
-	setlinebuf(stdout); /* a failed assertion must not lose buffered trace lines */
+	setlinebuf(stdout); /* so that a failed assertion loses no buffered trace lines */
 	schedule_generate(&o->schedule, &schedule);
 	printf("seed %llu, theme %s, %u nodes, %u groups, timeout %.6f s, interval %.6f s\n",
 	       (unsigned long long)schedule.seed, theme_to_string(schedule.theme),
@@ -600,8 +606,8 @@ static uint64_t measure_startup_time(struct world *w, const struct schedule *sch
 }
 
 /*
- * The number of datagrams between each pair of nodes during start-up, apart from periodic
- * heartbeats, must not grow with the size of the cluster.
+ * Tests that the number of datagrams between each pair of nodes during start-up, apart from
+ * periodic heartbeats, does not grow with the size of the cluster.
  */
 static int run_startup_scale_test(uint64_t n)
 {
@@ -629,7 +635,10 @@ int main(int argc, char **argv)
 	};
 	long processors = sysconf(_SC_NPROCESSORS_ONLN);
 
-	/* Cores are allocated and freed constantly, so keep freed memory in the process. */
+	/*
+	 * Instances of the core are allocated and freed constantly, so keep freed memory in the
+	 * process.
+	 */
 	(void)mallopt(M_MMAP_THRESHOLD, 1 << 30);
 	(void)mallopt(M_TRIM_THRESHOLD, 1 << 30);
 	o.jobs = processors > 0 && processors < JOBS_MAX ? (unsigned int)processors : 1;

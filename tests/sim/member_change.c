@@ -10,9 +10,13 @@
 
 #define MEMBER_CHANGE_STREAM 16
 #define REMOVE_STREAM	     17
-#define TAKEOVER_STREAM	     35 /* chosen so that the recorded seeds still catch their mutants */
+/* random stream; chosen so that the recorded seeds still catch their mutants */
+#define TAKEOVER_STREAM 35
 
-/* A separate random stream leaves the rest of the schedule unchanged. */
+/*
+ * Chooses whether a node is removed, and which one. A separate random stream leaves the rest of the
+ * schedule unchanged.
+ */
 static void gen_leaving_node(struct schedule *s)
 {
 	struct rng rng = rng_make(s->seed, REMOVE_STREAM);
@@ -21,12 +25,13 @@ static void gen_leaving_node(struct schedule *s)
 	s->removes_node = n_present > 2 && !s->absent && rng_chance(&rng, 400);
 	s->leaving_node = (uint8_t)rng_below(&rng, n_present);
 	for (unsigned int i = 0; s->removes_node && i < s->config.n_nodes; i++)
-		s->config.nodes[i].votes = 1; /* J2 */
+		/* only a node with one vote can be removed in one step (J2) */
+		s->config.nodes[i].votes = 1;
 }
 
 /*
- * If the takeover mode changes (J9), every configuration has fence devices, although only one mode
- * needs them.
+ * Chooses whether the takeover mode changes (J9). If it does, every configuration has fence
+ * devices, although only one of the modes needs them.
  */
 static void gen_takeover_changes(struct schedule *s)
 {
@@ -45,7 +50,10 @@ void schedule_limit_takeover_changes(struct schedule *s)
 		total += s->config.nodes[i].votes;
 		remaining += node_mask_has(s->absent, i) ? 0 : s->config.nodes[i].votes;
 	}
-	/* with leases, a half cannot continue */
+	/*
+	 * The nodes that remain must be a majority, because half of the votes cannot continue with
+	 * takeover by lease.
+	 */
 	s->takeover_changes = s->takeover_changes && s->fencing && remaining * 2 > total;
 	if (s->takeover_changes && s->absence == ABSENCE_PROBES_ONLY)
 		s->absence = ABSENCE_FROZEN;
@@ -68,7 +76,8 @@ void schedule_add_member_changes(struct schedule *s)
 	/* With only two nodes, the one that starts alone would have no quorum. */
 	s->has_spare = s->config.n_nodes > 2 && !s->absent && rng_chance(&rng, 600);
 	for (unsigned int i = 0; s->has_spare && i < s->config.n_nodes; i++)
-		s->config.nodes[i].votes = 1; /* J2 */
+		/* only a node with one vote can be added in one step (J2) */
+		s->config.nodes[i].votes = 1;
 	gen_leaving_node(s);
 	gen_takeover_changes(s);
 	for (unsigned int i = 0; i < n && s->n_faults < FAULTS_MAX; i++)
@@ -104,7 +113,10 @@ static bool all_nodes_fenceable(const struct core_config *c)
 	return true;
 }
 
-/* The lease margin must leave time for the watchdog only if takeover relies on leases (W3). */
+/*
+ * Sets the takeover mode and the lease margin. The margin must leave time for the watchdog only if
+ * takeover relies on leases (W3).
+ */
 static void set_takeover_mode(const struct schedule *s, struct core_config *config, bool swapped)
 {
 	bool fence = (s->config.takeover == TAKEOVER_FENCE) != swapped;

@@ -210,7 +210,8 @@ const struct heartbeat *sim_net_decode_for_node(const struct node *n,
 	if (sender_limits.n_nodes == receiver_limits.n_nodes)
 		return &datagram->heartbeat;
 	header_only.header = datagram->heartbeat.header;
-	header_only.header.request.kind = REQUEST_NONE; /* the receiver would ignore it anyway */
+	/* the receiver would ignore the request anyway */
+	header_only.header.request.kind = REQUEST_NONE;
 	header_only.header.n_replies = 0;
 	length = hb_wire_body_encode(&header_only, &sender_limits, &cursor, wire, sizeof(wire));
 	if (!hb_wire_body_decode(wire, length, &receiver_limits, &records, &decoded))
@@ -227,7 +228,7 @@ void sim_net_send_heartbeat(struct world *w, struct node *n, const struct core_a
 	unsigned int fragments = 0;
 	node_mask to;
 
-	datapath_on_heartbeat_sent(w, n, v->header.sequence);
+	sim_bpf_on_heartbeat_sent(w, n, v->header.sequence);
 	invariant_check_heartbeat(w, n, v);
 	hb_tx_plan_heartbeat(
 		&n->tx_state, v, &limits,

@@ -42,8 +42,8 @@ bool node_is_stalled(const struct node *n)
 /* ---- datagrams ---- */
 
 /*
- * True if the heartbeat obliges the node to conclude that it was evicted. This is an independent
- * implementation of L6.
+ * Returns whether the heartbeat obliges the node to conclude that it was evicted. This is an
+ * independent implementation of L6.
  */
 static bool is_eviction_heartbeat(const struct world *w, const struct node *n,
 				  const struct heartbeat *v)
@@ -62,8 +62,9 @@ static bool is_eviction_heartbeat(const struct world *w, const struct node *n,
 }
 
 /*
- * Only a peer's newest heartbeat to this incarnation promises a timeout (R4). A peer with different
- * nodes or votes promises none and ends its earlier promise, so our own timeout applies.
+ * Records the timeout that a peer promises in its heartbeat (R4). Only the peer's newest heartbeat
+ * to this incarnation counts. A peer that is configured with different nodes or votes promises no
+ * timeout and ends its earlier promise, so this node's own timeout applies.
  */
 static void record_promised_timeout(struct node *n, const struct heartbeat_header *header)
 {
@@ -92,9 +93,9 @@ static void receive_heartbeat(struct world *w, struct node *n, struct sim_datagr
 	if (datagram->from >= n->config.n_nodes)
 		return; /* the UDP transport would drop an unknown sender */
 	/*
-	 * An eviction ends the exemption after a pause. If the daemon is about to freeze in
-	 * mid-step, the node stops serving only when that step completes or its kernel learns of
-	 * the eviction.
+	 * A node that has resumed from a pause is exempt from I1 until it learns of its eviction.
+	 * If the daemon is about to freeze in mid-step, the node stops serving only when that step
+	 * completes or its kernel learns of the eviction.
 	 */
 	if (n->just_woke && !n->interruption.armed &&
 	    is_eviction_heartbeat(w, n, &datagram->heartbeat) &&
@@ -201,12 +202,16 @@ static void drain_deferred_events(struct world *w, struct node *n)
 {
 	size_t n_events = n->n_deferred;
 
-	n->n_deferred = 0; /* if it stalls again, the remaining events are queued again in order */
+	/* if the daemon stalls again, the remaining events are queued again in order */
+	n->n_deferred = 0;
 	for (size_t i = 0; i < n_events && n->core && !w->violated; i++)
 		node_post_event(w, n, &n->deferred[i].event);
 }
 
-/* The daemon handles its timer, its sockets and the deferred events in random order. */
+/*
+ * Resumes a stalled daemon, which handles its timer, its sockets and the deferred events in random
+ * order.
+ */
 void node_resume(struct world *w, struct node *n)
 {
 	bool tick_first = rng_chance(&n->rng, 600), sockets_first = rng_chance(&n->rng, 500);
@@ -288,7 +293,8 @@ void node_boot(struct world *w, struct node *n)
 	n->run_id++;
 	sim_back_up_node_disk(n);
 	n->booted_at = w->now;
-	n->stalled_local = node_local_time(n, w->now); /* excuses late stops of orphans */
+	/* counts as a stall, so that orphans may stop late */
+	n->stalled_local = node_local_time(n, w->now);
 	n->view = (struct view){0};
 	n->frozen = n->paused = n->leave_requested = false;
 	memset(n->seen_incarnation, 0, sizeof(n->seen_incarnation));
@@ -312,7 +318,8 @@ void node_boot(struct world *w, struct node *n)
 }
 
 /*
- * A write that was in progress may or may not have reached the disk. The core never learns which.
+ * Decides at random whether a state write that was in progress has reached the disk. The core never
+ * learns the outcome.
  */
 static void resolve_interrupted_write(struct world *w, struct node *n)
 {

@@ -66,7 +66,7 @@ static void gen_location_constraints(struct schedule *s)
 	}
 }
 
-/* Turns some constraints into preferences, whose checks always fail on some nodes (M9). */
+/* Turns some location constraints into preferences, whose checks always fail on some nodes (M9). */
 static void gen_location_preferences(struct schedule *s)
 {
 	struct rng rng = rng_make(s->seed, PREFER_STREAM);
@@ -218,7 +218,7 @@ void ops_run_monitor_check(struct world *w, struct node *n, unsigned int monitor
 }
 
 /*
- * Counts the group's preference monitors that count against `node`. A suspended monitor reports
+ * Returns how many of the group's preference monitors fail on `node`. A suspended monitor reports
  * nothing, and neither does a new one until it has passed once on the group's owner (M3). Such a
  * monitor is a reason neither to move to the node nor to leave it.
  */
@@ -243,8 +243,10 @@ static unsigned int count_failing_preferences(const struct world *w, unsigned in
 	return sum;
 }
 
-/* If the schedule has other placement rules (tests/sim/group_rules_gen.c), any owner is
- * acceptable. */
+/*
+ * Checks the owner against the preference monitors only if the schedule has no other placement
+ * rules (tests/sim/group_rules_gen.c). Otherwise any owner is acceptable.
+ */
 bool ops_is_owner_preferred(const struct world *w, unsigned int group,
 			    const struct core_group_info *info, node_mask members)
 {
@@ -341,7 +343,10 @@ static void apply_config_variant(const struct world *w, uint64_t hash, struct co
 	sim_member_apply_variant(w, config, &v);
 }
 
-/* An administrator applies a configuration only while no other change is in progress (C1). */
+/*
+ * Returns whether no configuration change is in progress. An administrator applies a new
+ * configuration only then (C1).
+ */
 static bool is_config_converged(const struct world *w)
 {
 	struct core_cluster_info info;
@@ -362,7 +367,10 @@ static bool is_config_converged(const struct world *w)
 	return true;
 }
 
-/* In a two-node cluster, a node with an extra vote would permanently be a majority alone (J2). */
+/*
+ * Returns whether `voter` may get an extra vote. In a two-node cluster it may not, because it would
+ * permanently be a majority alone (J2).
+ */
 static bool may_get_extra_vote(const struct world *w, const struct core_config *c,
 			       unsigned int voter)
 {
@@ -374,7 +382,10 @@ static bool may_get_extra_vote(const struct world *w, const struct core_config *
 	       !node_mask_has(w->s->absent, voter);
 }
 
-/* Changes one vote at a time (J2). A cluster with an arbiter would have to be stopped for that. */
+/*
+ * Chooses how the next configuration differs from the current one. At most one vote changes at a
+ * time (J2). A cluster with an arbiter would have to be stopped for such a change.
+ */
 static struct config_variant gen_next_variant(const struct world *w, struct node *n)
 {
 	const struct core_config *c = &w->s->config;
@@ -396,7 +407,10 @@ static struct config_variant gen_next_variant(const struct world *w, struct node
 	return to;
 }
 
-/* Each node validates the change first, because an agreed configuration cannot be rolled back. */
+/*
+ * Validates a membership change on node `n` before it is proposed, because an agreed configuration
+ * cannot be rolled back.
+ */
 static int validate_member_change(const struct world *w, const struct node *n, uint64_t hash)
 {
 	static struct core_config config;
@@ -426,7 +440,7 @@ static void report_config_ready(struct world *w, struct node *n, uint64_t hash)
 	node_post_event(w, n, &event);
 }
 
-/* The new machine has been set up, and boots to wait for the others. */
+/* Boots the newly set up spare node, which then waits for the other nodes to add it. */
 static void boot_spare_node(struct world *w, uint64_t hash)
 {
 	struct node *spare = &w->node[w->n_nodes - 1];
@@ -437,7 +451,7 @@ static void boot_spare_node(struct world *w, uint64_t hash)
 			     (struct sim_event){.type = SIM_EVENT_BOOT, .node = spare->id});
 }
 
-/* The node is stopped gracefully before it is removed, unless it is already down. */
+/* Stops the node that is to be removed gracefully, unless it is already down. */
 static bool maybe_stop_leaving_node(struct world *w, struct node *n)
 {
 	const struct sim_command cmd = {
@@ -450,7 +464,10 @@ static bool maybe_stop_leaving_node(struct world *w, struct node *n)
 	return true;
 }
 
-/* Sometimes pauses a group for the change (C7). Returns true if the client then disappears. */
+/*
+ * Sometimes pauses a group for a configuration change (C7). Returns true if the client that applies
+ * the change then disappears.
+ */
 static bool maybe_pause_group(struct world *w, const struct node *n)
 {
 	uint64_t which = w->s->seed + w->n_configs;
@@ -511,9 +528,9 @@ void ops_apply_config(struct world *w, struct node *n, uint64_t hash)
 				       n->id);
 	apply_config_variant(w, hash, &config);
 	/*
-	 * Delay the reload, so that much happens while nodes use different configurations. This is
-	 * skipped if a node is being removed: a disk lost before that node has followed could be
-	 * recovered only from that node (P7).
+	 * Delay the reload, so that many events occur while the nodes use different configurations.
+	 * This is skipped if a node is being removed: a node that lost its disk before the leaving
+	 * node had reloaded could recover its state only from the leaving node (P7).
 	 */
 	if (w->s->takeover_changes && !w->s->removes_node && !w->faults_over &&
 	    rng_chance(&n->rng, 850)) {
@@ -570,7 +587,10 @@ void ops_copy_newest_config(const struct world *w, struct node *n)
 		apply_config_variant(w, from->config.config_hash, &n->config);
 }
 
-/* The connection of the client that sent the configuration has closed (C7). */
+/*
+ * Tells the core that the client which sent the pending configuration has closed its connection
+ * (C7).
+ */
 static void abandon_pending_config(struct world *w, struct node *n)
 {
 	struct core_event event = {.type = CORE_EVENT_CONFIG_READY,
@@ -579,7 +599,7 @@ static void abandon_pending_config(struct world *w, struct node *n)
 	node_post_event(w, n, &event);
 }
 
-/* A node eventually fetches the agreed configuration if it does not have it (C2). */
+/* Lets each node fetch the agreed configuration if it does not have it yet (C2). */
 void ops_fetch_missing_configs(struct world *w)
 {
 	for (unsigned int i = 0; i < w->n_nodes && !w->violated; i++) {
@@ -629,7 +649,10 @@ bool ops_find_undo_command(const struct world *w, struct sim_command *ret)
 	return ret->kind != REQUEST_NONE;
 }
 
-/* Repeats the request at the node that has the configuration ready until all others have it too. */
+/*
+ * Repeats the request to add the spare node, at the node that has the new configuration ready,
+ * until all other nodes have it too.
+ */
 static void propose_adding_spare(struct world *w, struct node *n)
 {
 	const struct sim_command cmd = {
@@ -656,8 +679,9 @@ static bool is_spare_still_outside(const struct world *w)
 }
 
 /*
- * Returns true if the administrator acted. Commands are undone first, because a simulated monitor
- * failure that reboots nodes would keep the spare node out.
+ * Simulates an administrator's repair, and returns true if the administrator acted. Commands are
+ * undone first, because a simulated monitor failure that reboots nodes would keep the spare node
+ * from joining.
  */
 bool ops_admin_repair(struct world *w)
 {
@@ -681,8 +705,9 @@ static bool is_planned_move(uint8_t cause)
 }
 
 /*
- * A peer is not declared unreachable before the timeout that it promised (R4). In maintenance mode
- * no group is placed, except a healthy one that was already moving (O1).
+ * Checks a logged event against two rules. A peer is not declared unreachable before the timeout
+ * that it promised (R4). In maintenance mode no group is placed, except a healthy one that was
+ * already moving (O1).
  */
 void ops_check_logged_event(struct world *w, const struct node *n, const struct event *e)
 {
@@ -702,7 +727,10 @@ void ops_check_logged_event(struct world *w, const struct node *n, const struct 
 		world_report_violation(w, "O1", "n%u places g%u while suspended", n->id, e->group);
 }
 
-/* Records the mode after a step, which is the mode in which the next step begins. */
+/*
+ * Records whether the node is in maintenance mode after a step, and thus at the beginning of the
+ * next step.
+ */
 void ops_record_maintenance_mode(struct node *n)
 {
 	struct core_cluster_info info;
@@ -712,8 +740,8 @@ void ops_record_maintenance_mode(struct node *n)
 }
 
 /*
- * A node never grants a longer lease than the maximum recorded on its disk (P4), nor one shorter
- * than its timeout (R5).
+ * Checks that a node never grants a longer lease than the maximum recorded on its disk (P4), nor a
+ * lease shorter than its timeout (R5).
  */
 void ops_check_heartbeat_lease(struct world *w, const struct node *n,
 			       const struct heartbeat_header *h)

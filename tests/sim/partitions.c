@@ -105,7 +105,10 @@ void schedule_init_small_cluster(struct schedule *s, struct rng *rng)
 	init_small_nodes(s, rng);
 }
 
-/* A set of cuts lasts long enough for the cluster to detect it and restore the service. */
+/*
+ * Returns how long a set of cuts lasts, which is long enough for the cluster to detect it and
+ * restore the service.
+ */
 static uint64_t phase_duration_us(const struct schedule *s)
 {
 	return 2 * partitions_recovery_bound(s) + 4 * s->config.timeout_us;
@@ -129,7 +132,10 @@ static void add_cut_set_faults(struct schedule *s, uint64_t at, uint64_t set, ui
 	}
 }
 
-/* Usually cuts a few directions. Sometimes isolates a node, as if its cable were pulled. */
+/*
+ * Returns a random set of cuts. It usually cuts a few directions, and sometimes isolates a node as
+ * if its cable were pulled.
+ */
 static uint64_t gen_cut_set(const struct schedule *s, struct rng *rng)
 {
 	unsigned int n = s->config.n_nodes, bit = 0, isolated = (unsigned int)rng_below(rng, n);
@@ -192,7 +198,7 @@ uint64_t partitions_recovery_bound(const struct schedule *s)
 	uint64_t bound = 4 * t + 8 * (s->delay_us + s->delay_jitter_us) + 4 * s->disk_us;
 
 	bound += 2 * (c->lease_us + c->lease_margin_us) + 2 * (s->start_us + s->stop_us);
-	if (s->fencing) /* includes waiting for a node that is stopping, and its reboot */
+	if (s->fencing) /* add the wait for a node that is stopping, and for its reboot */
 		bound += 4 * (uint64_t)FENCE_DEVICE_US + 6 * t + c->resources[0].stop_timeout_us;
 	return bound;
 }
@@ -212,7 +218,7 @@ static node_mask mutually_reachable_peers(const struct world *w, unsigned int n)
 	return mask;
 }
 
-/* True if some fully connected majority within `among` contains all nodes of `required`. */
+/* Returns whether some fully connected majority within `among` contains all nodes of `required`. */
 static bool has_majority_clique(const struct world *w, node_mask required, node_mask among)
 {
 	for (node_mask set = 1; set <= among; set++) {
@@ -256,7 +262,9 @@ static node_mask common_view_members(const struct world *w, node_mask nodes)
 	return mask;
 }
 
-/* A node that is powered off or boots also changes the reachability. */
+/*
+ * Recomputes which nodes reach each other. This also changes when a node is powered off or boots.
+ */
 static void update_reachability(struct world *w)
 {
 	struct partition_checker *k = &w->partitions;
@@ -298,12 +306,15 @@ void partitions_check_stop(struct world *w, const struct node *n, unsigned int r
 			       w->s->config.resources[resource].name, w->partitions.serving);
 }
 
-/* Without such a majority, a node may still serve if a majority receives its heartbeats (L3). */
 /*
- * True if the node's view is a fully connected majority and has been so for some time. A young view
- * may still change: a node that was admitted just as a link failed does not remain a member, and a
- * restarted member whose vote is needed cannot grant to the others until their leases date from the
- * new view (L8).
+ * Without a fully connected majority, a node may still serve if a majority receives its heartbeats
+ * (L3).
+ */
+/*
+ * Returns whether the node's view is a fully connected majority and has been so for some time. A
+ * recent view may still change: a node that was admitted just as a link failed does not remain a
+ * member, and a restarted member whose vote is needed cannot grant to the others until their leases
+ * date from the new view (L8).
  */
 static bool is_view_stable(const struct world *w, const struct node *node)
 {

@@ -7,7 +7,10 @@ enum actor { A, B, C, LOWEST };
 
 #define STEPS_MAX 8
 
-/* Times are in thousandths of the timeout and are randomized by up to a third. */
+/*
+ * One fault of a pattern. Times are in thousandths of the heartbeat timeout and are randomized by
+ * up to a third.
+ */
 struct pattern_step {
 	uint8_t type; /* enum fault_type */
 	uint8_t node, peer;
@@ -45,7 +48,7 @@ static const struct pattern patterns[] = {
 	  {FAULT_CRASH_DAEMON, B, B, 100, 200, 0},
 	  {FAULT_REPLAY, B, A, 600, 100, 0},
 	  {FAULT_REPLAY, B, A, 800, 100, 0}}},
-	/* An assignment reaches a node whose daemon has frozen (T3). */
+	/* A group is assigned to a node whose daemon has just frozen (T3). */
 	{THEME_STALL, {{FAULT_REQUEST, B, A, 1000, 500, 0}, {FAULT_FREEZE, A, A, 60, 8000, 0}}},
 	/* A machine is paused just before it would propose a view, and resumes much later (L6). */
 	{THEME_STALL,

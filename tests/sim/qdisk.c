@@ -40,11 +40,11 @@ static void schedule_cycle_step(struct world *w, const struct node *n, uint64_t 
 						.b = w->qdisk.helper[n->id].cycle.serial});
 }
 
-/* ---- one step ---- */
+/* ---- one step of an I/O cycle ---- */
 
 static bool is_step_needed(const struct node *n, const struct sim_qdisk_cycle *r)
 {
-	uint8_t nodes = n->config.n_nodes; /* the nodes that it knows */
+	uint8_t nodes = n->config.n_nodes; /* the number of nodes in this node's configuration */
 
 	switch ((enum cycle_step)r->step) {
 	case CYCLE_WRITE_STATE:
@@ -146,7 +146,8 @@ static void finish_cycle(struct world *w, struct node *n, int result)
 }
 
 /*
- * I/O that was in flight when the path failed may have reached the disk. The error may come late.
+ * Handles a cycle during which the path to the disk has failed. I/O that was in flight may have
+ * reached the disk, and the error may be reported late.
  */
 static bool handle_disk_unreachable(struct world *w, struct node *n)
 {
@@ -195,7 +196,8 @@ void sim_qdisk_advance_cycle(struct world *w, struct node *n, uint64_t serial)
 		return;
 	}
 	apply_step_io(w, n);
-	if (!r->busy || r->serial != serial) /* the records that it read have stopped this node */
+	/* the records just read from the disk have stopped this node */
+	if (!r->busy || r->serial != serial)
 		return;
 	if (r->step == CYCLE_END || (r->orphaned && rng_chance(&n->rng, 500))) {
 		finish_cycle(w, n, 0);

@@ -22,7 +22,7 @@ struct schedule_options;
 struct sim_qdisk_cycle {
 	struct qdisk_task task;
 	uint64_t serial;
-	uint64_t submitted_at; /* of the current step */
+	uint64_t submitted_at; /* when the current step was submitted */
 	uint8_t step, peer;
 	uint8_t buffer; /* index into state_to_write */
 	bool busy;
@@ -33,9 +33,9 @@ struct sim_qdisk_cycle {
 /* The `holdfast-disk quorum` helper of one node. */
 struct sim_qdisk_helper {
 	struct sim_qdisk_cycle cycle;
-	/* a new daemon's cycle, which waits for the orphaned one (B1) */
+	/* A new daemon's cycle, which waits until the orphaned cycle has ended (B1). */
 	struct sim_qdisk_cycle next;
-	/* as read; a stalled daemon processes them later */
+	/* The slots as they were read from the disk. A stalled daemon processes them later. */
 	struct qdisk_heartbeat slots[NODES_MAX];
 	struct qdisk_poison_pill request;
 	uint8_t hangs, slow, fails, cut; /* number of active faults of each kind */
@@ -43,14 +43,16 @@ struct sim_qdisk_helper {
 	uint64_t cut_at;
 };
 
-/* Used in schedules in which only links, the disk and whole nodes fail. */
+/*
+ * State of the additional checks for schedules in which only links, the disk and whole nodes fail.
+ */
 struct sim_qdisk_checker {
 	uint64_t changed_at;
-	/* by node: the kinds of quorum that it can have now */
+	/* By node: the kinds of quorum (enum quorum_kind) that the node can have now. */
 	uint8_t quorum_kinds[SIM_QDISK_NODES];
-	uint8_t previous_kinds[SIM_QDISK_NODES]; /* the same before the last change */
+	uint8_t previous_kinds[SIM_QDISK_NODES]; /* quorum_kinds before the last topology change */
 	node_mask serving;			 /* nodes that serve, once the cluster is stable */
-	node_mask previously_serving;		 /* the same before the last change */
+	node_mask previously_serving;		 /* `serving` before the last topology change */
 };
 
 struct sim_qdisk {
@@ -60,10 +62,10 @@ struct sim_qdisk {
 	struct sim_qdisk_helper helper[SIM_QDISK_NODES];
 	uint64_t last_serial;
 	struct sim_qdisk_checker checker;
-	/* These come last because they are large and are not cleared between runs. */
+	/* These fields come last because they are large and are not cleared between runs. */
 	struct durable_state state[SIM_QDISK_NODES];
 	struct durable_state state_to_write[SIM_QDISK_NODES][2];
-	/* by reader and writer */
+	/* The states that were read from the disk, indexed by the reading and the writing node. */
 	struct durable_state state_read[SIM_QDISK_NODES][SIM_QDISK_NODES];
 };
 
@@ -73,7 +75,8 @@ void sim_qdisk_advance_cycle(struct world *w, struct node *n, uint64_t serial);
 void sim_qdisk_on_daemon_exit(struct world *w, const struct node *n);
 void sim_qdisk_on_power_off(struct world *w, struct node *n);
 void sim_qdisk_apply_fault(struct world *w, const struct fault *f, int delta);
-void sim_qdisk_disconnect_node(struct world *w, const struct node *n); /* permanently */
+/* cuts the node off from the disk permanently */
+void sim_qdisk_disconnect_node(struct world *w, const struct node *n);
 bool sim_qdisk_is_accessible(const struct world *w, unsigned int node);
 /* Returns the longest duration of a cycle without faults, in microseconds. */
 uint64_t sim_qdisk_max_cycle_us(const struct schedule *s);
@@ -94,13 +97,13 @@ void sim_qdisk_check_service(struct world *w);
 uint64_t sim_qdisk_recovery_bound(const struct schedule *s);
 /* Returns the time, in microseconds, that the disk adds to any other recovery. */
 uint64_t sim_qdisk_extra_recovery_us(const struct schedule *s);
-/* True if the nodes may be split, so that half of them depend on the disk. */
+/* Returns whether the nodes may be partitioned so that half of them depend on the quorum disk. */
 bool sim_qdisk_is_needed(const struct world *w);
 
 /* ---- tests/sim/qdisk_gen.c ---- */
 /*
- * Returns false if the seed selects a general schedule. schedule_make() then generates that and
- * calls schedule_add_qdisk() to add the disk.
+ * Generates a schedule with a quorum disk. Returns false if the seed selects a general schedule
+ * instead; schedule_generate() then generates that and calls schedule_add_qdisk() to add the disk.
  */
 bool sim_qdisk_gen_schedule(const struct schedule_options *options, struct schedule *s);
 void schedule_add_qdisk(struct schedule *s);

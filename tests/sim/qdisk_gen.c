@@ -14,7 +14,10 @@
 #include <string.h>
 
 #define TWO_NODES 2
-/* four bits: heartbeats in each direction, each node's path to the disk */
+/*
+ * The number of sets of cuts. A set has four bits: heartbeats in each direction, and each node's
+ * path to the disk.
+ */
 #define CUT_SETS       16
 #define SEEDS_PER_CASE (CUT_SETS * 2 * 2)
 #define PHASES_MAX     6
@@ -41,7 +44,10 @@ static void append_fault(struct schedule *s, struct fault fault)
 
 /* ---- small clusters, in which only links, the disk and whole nodes fail ---- */
 
-/* Uses the proportions of the default configuration, but with fewer heartbeats. */
+/*
+ * Generates the timing parameters. They have the proportions of the default configuration, but with
+ * fewer heartbeats.
+ */
 static void gen_qdisk_timing(struct schedule *s, struct rng *rng)
 {
 	struct core_config *c = &s->config;
@@ -272,7 +278,10 @@ static void gen_absent_nodes(struct schedule *s, struct rng *rng)
 	unsigned int n = s->config.n_nodes, first = (unsigned int)rng_below(rng, n);
 
 	s->absent = 0;
-	/* a membership change needs all nodes (J3) */
+	/*
+	 * No node stays absent if the membership changes, because a membership change needs all
+	 * nodes (J3).
+	 */
 	if (s->member_changes || !rng_chance(rng, 250))
 		return;
 	s->absent = node_bit(first);

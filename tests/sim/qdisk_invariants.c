@@ -24,8 +24,8 @@ enum quorum_kind { BY_MAJORITY = 1, BY_DISK = 2 };
 /* ---- the disk lock ---- */
 
 /*
- * A node that was paused is exempt for a while: its clock stopped, so it still believes in its lock
- * (L6).
+ * Returns the nodes against which `n` holds the disk lock. A node that was paused recently is left
+ * out of the check: its clock stopped, so it still believes that it holds the lock (L6).
  */
 static node_mask lock_excluded_nodes(const struct world *w, const struct node *n)
 {
@@ -68,8 +68,8 @@ void sim_qdisk_check_view_has_lock(struct world *w, const struct node *n)
 		votes += node_mask_has(self.view.members, i) ? n->config.nodes[i].votes : 0;
 	}
 	/*
-	 * The view may have been a majority under the previous votes; it then ends with its lease
-	 * (J6).
+	 * During a membership change, the view may have been a majority under the previous votes.
+	 * It then ends with its lease (J6).
 	 */
 	if (!self.view.epoch || self.view.coordinator != n->id || 2 * votes > total ||
 	    cluster.desired.changes_members)
@@ -112,7 +112,10 @@ static bool any_node_reaches_disk(const struct world *w, node_mask set)
 	return false;
 }
 
-/* If the disk works only intermittently, the holder may lose the lock at any time. */
+/*
+ * Returns whether the disk works only intermittently for some node. The holder may then lose the
+ * disk lock at any time.
+ */
 static bool is_disk_unreliable(const struct world *w)
 {
 	for (unsigned int n = 0; n < w->n_nodes; n++)
@@ -122,7 +125,8 @@ static bool is_disk_unreliable(const struct world *w)
 }
 
 /*
- * Returns the kinds of quorum that any connected set containing `required` (one node or none) has.
+ * Returns the kinds of quorum that a connected set of nodes can have if it contains `required`,
+ * which is one node or empty.
  */
 static uint8_t possible_quorum_kinds(const struct world *w, node_mask required)
 {
@@ -175,7 +179,7 @@ void sim_qdisk_on_topology_change(struct world *w)
 		k->quorum_kinds[n] = possible_quorum_kinds(w, node_bit(n));
 }
 
-/* True if a single node served before the change and must keep serving. */
+/* Returns whether a single node served before the last topology change and must keep serving. */
 static bool must_owner_continue(const struct world *w)
 {
 	const struct sim_qdisk_checker *k = &w->qdisk.checker;
@@ -246,7 +250,8 @@ uint64_t sim_qdisk_extra_recovery_us(const struct schedule *s)
 	const struct core_config *c = &s->config;
 
 	/*
-	 * A holder that has died, colliding claims, and a hung or failed cycle plus the next one.
+	 * Allow for the expiry of a dead holder's lock, for colliding claims, and for one hung or
+	 * failed cycle plus the next one.
 	 */
 	return grant_expiry_us(c, c->disk_timeout_us) + 3 * c->disk_timeout_us + 4 * c->timeout_us +
 	       16 * sim_qdisk_max_cycle_us(s);
@@ -256,15 +261,19 @@ uint64_t sim_qdisk_recovery_bound(const struct schedule *s)
 {
 	const struct core_config *c = &s->config;
 	uint64_t latency_us = s->delay_us + s->delay_jitter_us + s->step_jitter_us;
-	/* Failure detection, then the claim and the cycles of the half with the lower priority. */
+	/*
+	 * Failure detection, followed by the claim of the disk lock and the I/O cycles of the half
+	 * with the lower priority.
+	 */
 	uint64_t bound = c->timeout_us + 3 * c->interval_us + 4 * sim_qdisk_max_cycle_us(s);
 
-	/* the previous holder's lock */
+	/* The expiry of the previous holder's disk lock. */
 	bound += grant_expiry_us(c, c->disk_timeout_us) + c->disk_timeout_us / 5;
-	bound += 2 * c->timeout_us + 3 * c->interval_us; /* a returning node (V3) */
+	/* the admission of a returning node (V3) */
+	bound += 2 * c->timeout_us + 3 * c->interval_us;
 	bound += grant_expiry_us(c, c->lease_us) + 8 * latency_us + 4 * s->disk_us;
 	bound += 2 * (s->start_us + s->stop_us);
-	if (s->fencing) /* includes waiting for a node that is stopping, and its reboot */
+	if (s->fencing) /* add the wait for a node that is stopping, and for its reboot */
 		bound += 2 * c->nodes[0].fence_timeout_us[0] + 6 * c->timeout_us +
 			 c->resources[0].stop_timeout_us;
 	return bound;

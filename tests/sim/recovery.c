@@ -33,7 +33,7 @@ node_mask recovery_quarantined_nodes(const struct world *w)
 
 struct cluster_survey {
 	node_mask running;	    /* nodes whose daemon runs */
-	node_mask expected_members; /* those of them that should be in the view */
+	node_mask expected_members; /* the running nodes that should be in the view */
 	struct view view;
 	const struct node *coordinator;
 };
@@ -89,8 +89,8 @@ static bool is_group_placeable(const struct world *w, const struct cluster_surve
 }
 
 /*
- * A resource should run on the owner unless it was stopped individually (G12) or its final action
- * allows the group to continue without it (G14).
+ * Returns whether a resource should run on the group's owner. It should, unless it was stopped
+ * individually (G12) or its final action allows the group to continue without it (G14).
  */
 static bool should_resource_run(const struct world *w, const struct core_group_info *info,
 				unsigned int r)
@@ -104,21 +104,26 @@ static bool should_resource_run(const struct world *w, const struct core_group_i
 	       c->resources[r].start_final != FINAL_CONTINUE;
 }
 
-/* True if the group is legitimately unplaced, because of a rule or a dependency that is down. */
+/*
+ * Returns whether the group is legitimately unplaced, because of a placement rule or a dependency
+ * that is down.
+ */
 static bool is_blocked_by_rule(const struct core_group_info *info)
 {
 	return info->blocked == GROUP_BLOCK_EXCLUDED || info->blocked == GROUP_BLOCK_WAIT ||
 	       info->blocked == GROUP_BLOCK_WAIT_FAILED || info->blocked == GROUP_BLOCK_SITE;
 }
 
-/* True if the group is down because of its failures, or is placed only by command. */
+/* Returns whether the group is down because of its failures, or is placed only by command. */
 static bool needs_manual_start(const struct core_group_info *info)
 {
 	return info->failed || info->blocked == GROUP_BLOCK_MANUAL ||
 	       info->blocked == GROUP_BLOCK_LIMIT || info->blocked == GROUP_BLOCK_HALTED;
 }
 
-/* The group must run on the same node as all groups with which it is colocated (G21). */
+/*
+ * Returns whether the group runs on the same node as all groups with which it is colocated (G21).
+ */
 static bool is_colocation_satisfied(const struct world *w, const struct cluster_survey *s,
 				    unsigned int group, uint8_t owner)
 {
@@ -135,7 +140,10 @@ static bool is_colocation_satisfied(const struct world *w, const struct cluster_
 	return true;
 }
 
-/* An unmanaged resource must eventually be stopped or adopted (G22). */
+/*
+ * Returns whether the group has an unmanaged resource on some node. Such a resource must eventually
+ * be stopped or adopted (G22).
+ */
 static bool has_unmanaged_resource(const struct world *w, const struct cluster_survey *s,
 				   unsigned int group)
 {
@@ -208,7 +216,10 @@ static bool is_group_recovered(struct world *w, const struct cluster_survey *s, 
 	       is_colocation_satisfied(w, s, group, info.desired.owner);
 }
 
-/* In an even split, a side with no group to run neither fences nor installs a view (X2). */
+/*
+ * Returns whether the nodes in `mask` have exactly half of the votes. In such an even split, a side
+ * with no group to run neither fences nor installs a view (X2).
+ */
 static bool has_half_of_votes(const struct world *w, node_mask mask)
 {
 	uint32_t total = 0, votes = 0;
@@ -292,7 +303,10 @@ static bool schedule_has_fault(const struct schedule *s, enum fault_type type)
 	return false;
 }
 
-/* Ordering waits time out in sequence, and groups make way for others and fail back. */
+/*
+ * Returns the time that group rules add to a recovery: the waits for start and stop ordering time
+ * out one after another, and groups make way for others and fail back.
+ */
 static uint64_t group_rules_bound(const struct schedule *s)
 {
 	const struct core_config *c = &s->config;
@@ -304,10 +318,14 @@ static uint64_t group_rules_bound(const struct schedule *s)
 }
 
 /*
- * The bound, counted from the end of the faults, is the sum of: failure detection and the expiry of
- * a lost node's lease; the start-up wait; any running quarantine; at most three views (departures,
- * returns and a late node), each with a stabilization timeout and three round trips; and the
- * operations in progress plus one stop and start of the resources.
+ * Returns the time from the end of the faults within which the cluster must recover. It is the sum
+ * of:
+ *
+ * - failure detection and the expiry of a lost node's lease;
+ * - the start-up wait and any running quarantine;
+ * - at most three views (for departures, returns and a late node), each with a
+ *   stabilization timeout and three round trips;
+ * - the operations in progress, plus one stop and start of the resources.
  */
 static uint64_t compute_recovery_bound(const struct world *w, bool fencing)
 {
@@ -346,7 +364,7 @@ static uint64_t compute_recovery_bound(const struct world *w, bool fencing)
 	bound += sim_volume_recovery_bound(s) + sim_arbiter_max_probing_us(s);
 	if (s->clones) /* a node is ineligible for a second after its instance failed (G44) */
 		bound += USEC_PER_SEC + 2 * group_restart_bound(s);
-	if (s->client_links) /* the group then moves to a node that clients reach */
+	if (s->client_links) /* allow for a move to a node that clients reach */
 		bound += 2 * group_restart_bound(s) + 6 * exchange;
 	bound += w->quarantine_seen ? c->quarantine_max_us : 0;
 	bound += w->retry_us ? w->retry_us + 2 * group_restart_bound(s) : 0;
@@ -386,7 +404,7 @@ static void record_admin_action(struct world *w, unsigned int node)
 		world_report_violation(w, "I2", "repairs do not end (n%u)", node);
 }
 
-/* True if the cluster is waiting for a confirmation that this node is off. */
+/* Returns whether the cluster is waiting for a confirmation that this node is off. */
 static bool is_down_confirmation_awaited(const struct world *w, const struct node *n)
 {
 	uint8_t id = world_find_coordinator(w);
@@ -409,7 +427,8 @@ static void send_manual_confirmation(struct world *w, struct node *n, const stru
 
 	core_get_fence_info(n->core, dead->id, local_now(w, n), &info);
 	/*
-	 * Confirm again only if a node has started since and cannot know of the confirmation (Q4).
+	 * Confirm again only if a node has started since the last confirmation and so cannot know
+	 * of it (Q4).
 	 */
 	if (info.confirmed_by_admin &&
 	    (n->id != world_find_coordinator(w) || !is_down_confirmation_awaited(w, dead)))
@@ -442,9 +461,10 @@ static void confirm_off_on_all_nodes(struct world *w, const struct node *dead)
 }
 
 /*
- * True if the cluster cannot fence the node itself: no device works, the cluster is in maintenance
- * mode, or only an administrator can break the tie (X11) because the leader of the surviving half
- * has not shared a view with the node in its current incarnation.
+ * Returns whether the cluster cannot fence the node by itself. That is the case if no device works,
+ * if the cluster is in maintenance mode, or if only an administrator can break the tie (X11)
+ * because the leader of the surviving half has not shared a view with the node in its current
+ * incarnation.
  */
 static bool needs_manual_fencing(const struct world *w, const struct node *dead)
 {
@@ -478,7 +498,10 @@ static bool is_blocked_on_manual_fencing(const struct world *w, const struct nod
 	       (is_down_confirmation_awaited(w, n) || sim_may_fence_even_split(w));
 }
 
-/* A resource that failed to stop may keep running, regardless of leases and the arbiter (G17). */
+/*
+ * Returns whether the node `dead` has reported a failed stop. Such a resource may keep running,
+ * regardless of leases and the arbiter (G17).
+ */
 static bool has_reported_failed_stop(const struct world *w, const struct node *dead)
 {
 	uint8_t id = world_find_coordinator(w);
@@ -497,7 +520,7 @@ static void repair_node(struct world *w, struct node *n)
 	if (sim_member_is_removed(w, n->id) || sim_member_is_unused_spare(w, n))
 		return;
 	if (world_is_node_gone(w, n->id)) {
-		if (is_blocked_on_manual_fencing(w, n)) { /* the administrator pulls the plug */
+		if (is_blocked_on_manual_fencing(w, n)) { /* the administrator cuts its power */
 			w->lost &= ~node_bit(n->id);
 			invariant_on_departure(w, n);
 			node_crash(w, n, false);
@@ -557,7 +580,10 @@ static void repair_group(struct world *w, uint16_t group)
 	}
 }
 
-/* A node that restarts too quickly to accept any command stabilizes once another node is up. */
+/*
+ * Boots the nodes that were meant to stay off. A node that restarts too quickly to accept any
+ * command stabilizes once another node is up.
+ */
 static void boot_absent_nodes(struct world *w)
 {
 	unsigned int i;
@@ -566,7 +592,7 @@ static void boot_absent_nodes(struct world *w)
 		node_boot(w, &w->node[i]);
 }
 
-/* Returns true if a command was still in force. */
+/* Lets the administrator undo a command that is still in force. Returns true if there was one. */
 static bool undo_active_commands(struct world *w)
 {
 	if (!w->s->operations || !ops_admin_repair(w))
@@ -616,7 +642,10 @@ static void check_command_timeouts(struct world *w)
 	}
 }
 
-/* The recovered state must last for a while, because some damage may not have been detected yet. */
+/*
+ * Tracks whether the cluster has recovered within the bound. The recovered state must last for a
+ * while, because some damage may not have been detected yet.
+ */
 static void track_recovery_progress(struct world *w, bool done, const char *reason)
 {
 	uint64_t bound = recovery_bound(w);
@@ -646,15 +675,15 @@ static void track_recovery_progress(struct world *w, bool done, const char *reas
 }
 
 /*
- * Returns how long a recovered cluster may be unhealthy again. A node whose quarantine ends joins
- * late, which may take one view change. In an even split, a restarted node does not grant to older
- * leases, which then expire (L8). A node that failed to write the agreed configuration retries
- * after a second and uses the previous one until then.
+ * Returns for how long a recovered cluster may become unhealthy again. There are three causes. A
+ * node whose quarantine ends joins late, which may take one view change. In an even split, a
+ * restarted node does not renew older leases, which then expire (L8). A node that failed to write
+ * the agreed configuration retries after a second, and uses the previous configuration until then.
  */
 static uint64_t tolerated_relapse_us(const struct world *w)
 {
 	uint64_t store = schedule_has_fault(w->s, FAULT_DISK_FAIL) ? USEC_PER_SEC : 0;
-	/* a multiplier may still be in force */
+	/* A timeout multiplier may still be in force. */
 	uint64_t ratio = w->s->operations ? SIM_RATIO_MAX : 1;
 
 	return w->s->config.disk_timeout_us ? recovery_view_change_bound(w)
@@ -662,9 +691,9 @@ static uint64_t tolerated_relapse_us(const struct world *w)
 }
 
 /*
- * A node has returned late, and a group that had no eligible node could now run there, but only
- * with an administrator's help: its newest data is on a node that stays away, or it is placed only
- * by command.
+ * Returns whether the administrator must act again. That is the case if a node has returned late,
+ * and a group that had no eligible node could now run there but cannot start by itself: either its
+ * newest data is on a node that stays away, or it is placed only by command.
  */
 static bool needs_admin_again(const struct world *w)
 {

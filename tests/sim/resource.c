@@ -25,7 +25,10 @@ static uint64_t random_start_duration(struct world *w, struct node *n)
 	return rng_range(&n->rng, 10, w->s->start_us);
 }
 
-/* After losing its lease, a healthy node stops a group within half of the margin (README.md). */
+/*
+ * Returns a random duration for a stop. After losing its lease, a healthy node stops a group within
+ * half of the lease margin (README.md).
+ */
 static uint64_t random_stop_duration(struct world *w, struct node *n,
 				     const struct core_action *action)
 {
@@ -48,7 +51,7 @@ static uint8_t random_operation_result(struct node *n, bool start)
 	return rng_chance(&n->rng, 800) ? RESOURCE_RESULT_FAILED : RESOURCE_RESULT_UNCONFIRMED;
 }
 
-/* The dependencies of a resource must be online before it starts (G7). */
+/* Checks that the dependencies of a resource are online before it starts (G7). */
 static void check_start_order(struct world *w, const struct node *n, unsigned int resource)
 {
 	const struct core_resource_config *config = &n->config.resources[resource];
@@ -109,8 +112,8 @@ void sim_resource_probe_unmanaged(struct world *w, struct node *n, const bool *o
 }
 
 /*
- * When the first resource of a group starts, no resource of that group may run unmanaged on another
- * member, unless that member has just joined and is stopping it.
+ * Checks that, when the first resource of a group starts, no resource of that group runs unmanaged
+ * on another member. A member that has just joined and is stopping the resource is exempt.
  */
 static void check_no_unmanaged_duplicate(struct world *w, const struct node *n,
 					 unsigned int resource)
@@ -150,7 +153,10 @@ void sim_resource_start_op(struct world *w, struct node *n, const struct core_ac
 		return;
 	}
 
-	/* A stop may overtake the start of an address. No other operations may overlap. */
+	/*
+	 * The stop of an address may begin while its start is in progress. No other operations may
+	 * overlap.
+	 */
 	if (r->pending && (start || !r->starting || !n->config.resources[index].address)) {
 		world_report_violation(w, "bound", "n%u: two operations on %s at once", n->id,
 				       n->config.resources[index].name);
@@ -274,7 +280,7 @@ void sim_resource_inject_crash(struct world *w, struct node *n, uint32_t resourc
 	struct sim_resource *r = &n->resource[resource];
 
 	if (n->config.resources[resource].everywhere) {
-		clones_on_instance_failed(w, n, (uint16_t)resource);
+		sim_clone_instance_failed(w, n, (uint16_t)resource);
 		return;
 	}
 	if ((!n->core && !n->saved_core) || n->paused || !r->online || r->pending)
@@ -289,8 +295,8 @@ void sim_resource_inject_crash(struct world *w, struct node *n, uint32_t resourc
 /* ---- lease enforcement by the kernel and the watchdog ---- */
 
 /*
- * A timeout multiplier may have been in force at the time of the grant. With a quorum disk, a node
- * sets its own lease, for up to stall_timeout.
+ * Returns the longest lease that a node can have. A timeout multiplier may have been in force at
+ * the time of the grant. With a quorum disk, a node sets its own lease, for up to stall_timeout.
  */
 static uint64_t longest_lease_us(const struct world *w)
 {
@@ -302,8 +308,8 @@ static uint64_t longest_lease_us(const struct world *w)
 }
 
 /*
- * On a machine that was paused, a process may outlive its lease by this long
- * (docs/design/protocol.md, L6).
+ * Returns whether the machine resumed from a pause less than one lease plus the lease margin ago. A
+ * process may outlive its lease for that long (docs/design/protocol.md, L6).
  */
 static bool was_paused_recently(const struct world *w, const struct node *n)
 {
@@ -336,7 +342,7 @@ static uint64_t watchdog_deadline_local(const struct node *n)
 	return ha_time_add((ha_time){n->lease_end_local}, n->config.lease_margin_us * 3 / 4).us;
 }
 
-/* The kernel may have extended the lease. */
+/* Updates the node's lease end from the BPF map, because the kernel may have extended the lease. */
 static void update_lease_end(struct node *n)
 {
 	uint64_t until = n->bpf.enabled ? sim_bpf_lease_expiry(n) : 0;
@@ -362,7 +368,7 @@ void sim_watchdog_arm(struct world *w, struct node *n)
 			     (struct sim_event){.type = SIM_EVENT_WATCHDOG, .node = n->id});
 }
 
-/* True if an injected fault keeps the whole node from stopping its resources in time. */
+/* Returns whether an injected fault keeps the whole node from stopping its resources in time. */
 static bool is_node_delayed_by_fault(const struct node *n)
 {
 	return !n->core || node_is_stalled(n) || n->stalled_local >= n->lease_end_local ||
@@ -371,8 +377,8 @@ static bool is_node_delayed_by_fault(const struct node *n)
 }
 
 /*
- * A late stop is also excused if a stop in the same group failed, or began before the lease ended
- * and completed after it.
+ * Returns whether a resource may stop late because of another stop in the same group. That stop
+ * either failed, or began before the lease ended and completed after it.
  */
 static bool is_late_stop_excused(const struct node *n, unsigned int resource)
 {
@@ -390,7 +396,10 @@ static bool is_late_stop_excused(const struct node *n, unsigned int resource)
 	return is_node_delayed_by_fault(n);
 }
 
-/* Processes must have stopped by now if their lease has ended. */
+/*
+ * Handles the watchdog timer. If the node's lease has ended, its processes must have stopped by
+ * now.
+ */
 void sim_watchdog_on_timer(struct world *w, struct node *n)
 {
 	bool late = false;

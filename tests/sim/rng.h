@@ -14,7 +14,10 @@ struct rng {
 	uint64_t state;
 };
 
-/* Returns an independent stream for `purpose`, so that one user's draws do not affect another's. */
+/*
+ * Returns an independent random stream for `purpose`, so that drawing numbers for one purpose does
+ * not affect those for another.
+ */
 struct rng rng_make(uint64_t seed, uint64_t purpose);
 uint64_t rng_next(struct rng *rng);
 /* Returns a number from 0 to n - 1, or 0 if n is 0. */

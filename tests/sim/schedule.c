@@ -135,7 +135,7 @@ static void gen_nodes(struct schedule *s, struct rng *rng, const struct schedule
 	}
 	if (weighted || c->n_nodes == 2)
 		c->nodes[rng_below(rng, c->n_nodes)].votes += 1;
-	/* A witness may have any node ID, so it may also be the coordinator. */
+	/* A witness may have any node ID, so it can also become the coordinator. */
 	if (witnesses && rng_chance(rng, 400)) {
 		c->nodes[0].hosts = false;
 		c->nodes[c->n_nodes - 1].hosts = true;
@@ -204,7 +204,8 @@ static void gen_group_resources(struct schedule *s, unsigned int group, unsigned
 static void gen_groups(struct schedule *s, struct rng *rng)
 {
 	struct core_config *c = &s->config;
-	uint64_t kinds = rng_below(rng, 4); /* addresses, processes, both, or chosen per group */
+	/* the kinds of resources: addresses, processes, both, or chosen per group */
+	uint64_t kinds = rng_below(rng, 4);
 
 	c->n_groups =
 		(uint16_t)(rng_chance(rng, 50) ? rng_range(rng, 5, 12) : rng_range(rng, 1, 3));
@@ -240,7 +241,10 @@ static void gen_resource_times(struct schedule *s, struct rng *rng)
 	}
 }
 
-/* Clock rates differ by at most drift_ppm, and often by exactly that much. */
+/*
+ * Generates each node's clock rate and boot time. Clock rates differ by at most drift_ppm, and
+ * often by exactly that much.
+ */
 static void gen_clocks_and_boot_times(struct schedule *s, struct rng *rng)
 {
 	uint64_t ppm = s->config.drift_ppm;
@@ -263,7 +267,10 @@ static void gen_background_noise(struct schedule *s, struct rng *rng, bool calm)
 	const struct core_config *c = &s->config;
 	uint64_t interval = c->interval_us;
 
-	/* Either a fast LAN, or a network whose delay is significant compared with the interval. */
+	/*
+	 * Choose either a fast LAN, or a network whose delay is significant compared with the
+	 * heartbeat interval.
+	 */
 	s->delay_us = rng_chance(rng, 500) ? rng_range_log(rng, 20, 500)
 					   : interval * rng_range_log(rng, 1, 100) / 1000 + 20;
 	s->delay_jitter_us = rng_chance(rng, 500) ? 10 : interval * rng_range(rng, 10, 300) / 1000;
@@ -367,9 +374,9 @@ static void gen_random_fault(const struct schedule *s, uint64_t at_us, struct rn
 }
 
 /*
- * Faults come in bursts, because overlapping faults are the dangerous ones. The cluster may recover
- * between bursts, which lets I3 be checked. When all faults end, the last burst is still in
- * progress or has just ended.
+ * Generates the faults in bursts, because overlapping faults are the dangerous ones. The cluster
+ * may recover between bursts, which lets I3 be checked. When all faults end, the last burst is
+ * still in progress or has just ended.
  */
 static void gen_fault_bursts(struct schedule *s, struct rng *rng)
 {
@@ -475,7 +482,10 @@ static void gen_base_schedule(const struct schedule_options *options, struct sch
 	if (options->sites)
 		schedule_make_site(ret);
 	schedule_limit_takeover_changes(ret);
-	/* a membership change needs all nodes (J3) */
+	/*
+	 * Do not add or remove a node if one stays absent, because a membership change needs all
+	 * nodes (J3).
+	 */
 	ret->has_spare = ret->has_spare && !ret->absent;
 	ret->removes_node = ret->removes_node && !ret->absent;
 	if (options->until_us && options->until_us < ret->faults_end_us)

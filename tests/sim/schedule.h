@@ -14,83 +14,95 @@
 
 enum fault_type {
 	FAULT_CRASH_NODE,   /* power cut; the node boots after duration_us */
-	FAULT_CRASH_DAEMON, /* its resources keep running */
+	FAULT_CRASH_DAEMON, /* only the daemon dies; its resources keep running */
 	FAULT_FREEZE,	    /* the daemon is not scheduled; its clock keeps running */
 	FAULT_PAUSE,	    /* a paused virtual machine; its clock stops too */
-	FAULT_CUT,	    /* from node to peer only, on `link` or on all links */
-	FAULT_PARTITION,    /* between the nodes of `mask` and the others */
-	FAULT_CUT_INBOUND,  /* the node receives nothing */
+	FAULT_CUT,	   /* cuts the direction from `node` to `peer`, on `link` or on all links */
+	FAULT_PARTITION,   /* separates the nodes in `mask` from the others */
+	FAULT_CUT_INBOUND, /* the node receives nothing */
 	FAULT_CUT_OUTBOUND, /* nothing that the node sends arrives */
-	FAULT_FLAP,	    /* the node is isolated and reconnected every `value` us */
+	FAULT_FLAP,	    /* the node is isolated and reconnected every fault.value us */
 	FAULT_LINK,	    /* one link fails on all nodes */
-	FAULT_LOSS,	    /* `value` permille of all packets */
-	FAULT_DELAY,	    /* up to `value` us on all paths, which also reorders packets */
-	FAULT_DUPLICATE,    /* `value` permille of all packets */
-	FAULT_DISK_SLOW,    /* state writes complete up to `value` us late */
-	FAULT_DISK_FAIL,    /* state writes end with an error */
-	FAULT_START_SLOW,   /* resources on the node take up to `value` us */
+	FAULT_LOSS,	    /* drops fault.value permille of all packets */
+	FAULT_DELAY,	  /* delays all packets by up to fault.value us, which also reorders them */
+	FAULT_DUPLICATE,  /* duplicates fault.value permille of all packets */
+	FAULT_DISK_SLOW,  /* state writes complete up to fault.value us late */
+	FAULT_DISK_FAIL,  /* state writes end with an error */
+	FAULT_START_SLOW, /* starting a resource on the node takes up to fault.value us */
 	FAULT_STOP_SLOW,
 	FAULT_START_FAIL,
 	FAULT_STOP_FAIL,
-	FAULT_HANG,	      /* starts and stops end only when killed */
-	FAULT_RESOURCE_LOST,  /* resource `value` dies on the node */
-	FAULT_LEAVE,	      /* SIGTERM; the daemon is started again later */
-	FAULT_REQUEST,	      /* an admin command at the node */
-	FAULT_FENCE,	      /* the node is powered off; `peer` learns of it `value` us later */
-	FAULT_REPLAY,	      /* recorded datagrams from peer to node are sent again */
-	FAULT_BLACKOUT,	      /* all nodes of `mask` crash at once and boot after duration_us */
-	FAULT_MONITOR,	      /* the checks of monitor `value` fail on the node */
-	FAULT_CONFIG,	      /* a new configuration is applied from the node */
-	FAULT_FREEZE_IN_STEP, /* before action `value` of a step; `kind`: enum interrupt_flag */
-	FAULT_OVERLOAD,	      /* the daemon runs only briefly, every `value` us */
-	FAULT_CUT_PROBES,     /* only BPF probes and replies; `kind` is enum cut_shape */
-	FAULT_CUT_HEARTBEATS, /* everything except BPF probes and replies */
+	FAULT_HANG,	     /* starts and stops end only when killed */
+	FAULT_RESOURCE_LOST, /* the resource with index fault.value dies on the node */
+	FAULT_LEAVE,	     /* SIGTERM; the daemon is started again later */
+	FAULT_REQUEST,	     /* an admin command at the node */
+	FAULT_FENCE,	     /* the node is powered off; `peer` learns of it fault.value us later */
+	FAULT_REPLAY,	     /* recorded datagrams from peer to node are sent again */
+	FAULT_BLACKOUT,	     /* all nodes of `mask` crash at once and boot after duration_us */
+	FAULT_MONITOR,	     /* the checks of the monitor with index fault.value fail on the node */
+	FAULT_CONFIG,	     /* a new configuration is applied from the node */
+	/* the daemon freezes before action number fault.value of a step; see enum interrupt_flag */
+	FAULT_FREEZE_IN_STEP,
+	FAULT_OVERLOAD,	  /* the daemon runs only briefly, every fault.value us */
+	FAULT_CUT_PROBES, /* drops only BPF probes and replies; fault.kind is an enum cut_shape */
+	FAULT_CUT_HEARTBEATS, /* drops everything except BPF probes and replies */
 	FAULT_FENCE_DEVICE,   /* `peer` cannot reach the fence devices of `node` */
 	FAULT_CONFIRM,	      /* an admin at `peer` confirms that `node` is off, if it is (X11) */
-	/* a crash, after which the disk is empty, or an old backup if `value` is set */
+	/*
+	 * The node crashes and returns with an empty disk, or with an old backup if fault.value is
+	 * set.
+	 */
 	FAULT_REPLACE_DISK,
-	/* the daemon is killed and hot-restarted after duration_us (tests/sim/hot_restart.c) */
+	/* The daemon is killed, and hot-restarted after duration_us (tests/sim/hot_restart.c). */
 	FAULT_KILL,
-	FAULT_FRAMES,	   /* from node to peer on the segment, all frames except heartbeats */
+	FAULT_FRAMES,	   /* drops all frames from `node` to `peer` except heartbeats */
 	FAULT_ARBITER,	   /* the node cannot reach the arbiter */
 	FAULT_CLIENT_LINK, /* clients cannot reach the floating IPs of the nodes in `mask` */
 	/* Faults of the quorum disk, for the nodes in `mask` (tests/sim/qdisk.c). */
 	FAULT_QDISK_HANG, /* I/O blocks until the fault ends */
-	FAULT_QDISK_SLOW, /* each I/O takes up to `value` us longer */
+	FAULT_QDISK_SLOW, /* each I/O takes up to fault.value us longer */
 	FAULT_QDISK_FAIL, /* I/O fails intermittently, sometimes after taking effect */
 	FAULT_QDISK_CUT,  /* the disk is unreachable */
 	/* Faults of replicated volumes (tests/sim/volume.c). */
-	FAULT_REPLICA_CUT,  /* the replicas cannot reach each other */
-	FAULT_REPLICA_SLOW, /* messages between daemon and volume helper take up to `value` us */
+	FAULT_REPLICA_CUT, /* the replicas cannot reach each other */
+	/* messages between daemon and volume helper take up to fault.value us */
+	FAULT_REPLICA_SLOW,
 	/*
-	 * Port faults of two nodes with an arbiter (tests/sim/arbiter_net.c). `kind` is a mask of
-	 * enum two_direction.
+	 * Faults of the switch ports of two nodes with an arbiter (tests/sim/arbiter_net.c).
+	 * fault.kind is a mask of enum port_direction.
 	 */
-	FAULT_LOSSY, /* loses `value` permille, in bursts if `object` gives their period in ms */
-	FAULT_LAG,   /* each packet is delayed by `value` / 2 to `value` us */
-	FAULT_QUEUE, /* a queue of `object` packets, each of which takes `value` us */
-	FAULT_STORM, /* the switch passes only `value` broadcasts per second */
+	/* drops fault.value permille; in bursts if fault.object gives their period in ms */
+	FAULT_LOSSY,
+	FAULT_LAG,   /* delays each packet by between half and all of fault.value us */
+	FAULT_QUEUE, /* a queue of fault.object packets, each of which takes fault.value us */
+	FAULT_STORM, /* the network switch passes only fault.value broadcasts per second */
 	FAULT_TYPE_COUNT_
 };
 
 /* The paths that FAULT_CUT_PROBES and FAULT_CUT_HEARTBEATS cut. */
 enum cut_shape { CUT_ONE_WAY, CUT_INTO, CUT_OUT_OF, CUT_AROUND, CUT_PARTITION, CUT_SHAPE_COUNT_ };
 
-/* Flags in the `kind` of FAULT_FREEZE_IN_STEP. See struct split. */
+/* Flags in fault.kind for FAULT_FREEZE_IN_STEP. See struct step_interruption. */
 enum interrupt_flag {
 	INTERRUPT_MID_ACTION = 1,
 	INTERRUPT_KEY_ACTIONS = 2,
 	INTERRUPT_AT_DELEGATE = 4
 };
 
-/* Flag of FAULT_KILL: kill between two actions of a step. INTERRUPT_KEY_ACTIONS also applies. */
+/*
+ * A flag in fault.kind for FAULT_KILL: kill the daemon between two actions of a step.
+ * INTERRUPT_KEY_ACTIONS also applies.
+ */
 #define KILL_IN_STEP 8
 
 #define SIM_MONITORS_MAX 4
 #define SIM_RATIO_MAX	 4
 
-/* Roles, which are resolved to nodes when the fault begins. */
-#define ROLE_OWNER	 0x40 /* ORed with a group: the node that runs it */
+/*
+ * Roles that a fault can name instead of a node ID. They are resolved to nodes when the fault
+ * begins.
+ */
+#define ROLE_OWNER	 0x40 /* ORed with a group index: the node that runs that group */
 #define ROLE_COORDINATOR 0x80
 
 struct fault {
@@ -99,7 +111,7 @@ struct fault {
 	uint8_t type; /* enum fault_type */
 	uint8_t node; /* node ID or role */
 	uint8_t peer;
-	uint8_t link;	/* LINKS_MAX: all */
+	uint8_t link;	/* the affected link; LINKS_MAX means all links */
 	uint8_t target; /* FAULT_REQUEST: the command's target node */
 	uint8_t kind;	/* FAULT_REQUEST: enum request_kind */
 	uint8_t retries;
@@ -127,16 +139,16 @@ enum theme {
 enum absence {
 	ABSENCE_OFF,	     /* powered off */
 	ABSENCE_FROZEN,	     /* its daemon is frozen, but its kernel replies */
-	ABSENCE_PROBES_ONLY, /* it runs, but only BPF probes and replies pass */
+	ABSENCE_PROBES_ONLY, /* its daemon runs, but only BPF probes and replies pass */
 	ABSENCE_COUNT_
 };
 
 /* Behaviour of a fence device. A device with `recovers` set works normally once the faults end. */
 enum device_kind {
 	DEVICE_OK,
-	DEVICE_SLOW,	     /* exceeds the level's timeout, but may still act */
+	DEVICE_SLOW,	     /* exceeds the timeout of its fence level, but may still act */
 	DEVICE_FAILS,	     /* does nothing and reports failure */
-	DEVICE_ACTS_FAILS,   /* switches, but reports failure */
+	DEVICE_ACTS_FAILS,   /* switches the power, but reports failure */
 	DEVICE_STAYS_ON,     /* reports success, but the driver then reads it as on */
 	DEVICE_FLIPS_ON,     /* reads as off, but the machine powers on again by itself */
 	DEVICE_SHARES_POWER, /* loses power together with its host */
@@ -157,13 +169,13 @@ enum device_miswiring {
 
 struct sim_device {
 	uint8_t kind;	   /* enum device_kind */
-	uint8_t miswiring; /* enum device_miswiring; permanent */
+	uint8_t miswiring; /* enum device_miswiring; it is never repaired */
 	bool recovers;
 	uint32_t action_us;   /* from the command to its effect */
 	uint32_t readback_us; /* from the effect to the reply */
 };
 
-/* A fence level: devices that must all be off to power a node off. */
+/* A fence level: a set of devices that must all be off for a node to be off. */
 struct sim_level {
 	uint8_t n_devices;
 	struct sim_device device[SIM_LEVEL_DEVICES];
@@ -172,43 +184,47 @@ struct sim_level {
 struct schedule {
 	uint64_t seed;
 	uint8_t theme;
-	struct core_config config; /* self is set per node */
-	bool group_rules;	   /* see tests/sim/group_rules_gen.c */
-	bool operations;	   /* monitors and cluster commands: tests/sim/operations.c */
-	node_mask bpf_nodes;	   /* nodes with the BPF datapath */
-	bool probes;		   /* daemons send BPF probes; if false, no node has the datapath */
-	bool watchdog;		   /* resets a node whose processes outlive its lease */
-	bool partitions;	   /* see tests/sim/partitions.c */
-	bool arbiter;		   /* two nodes with an arbiter: tests/sim/arbiter.c */
-	bool exchange_macs;	   /* the two nodes know each other's MAC addresses */
-	bool impaired_ports;	   /* with the faults of tests/sim/arbiter_net.c */
-	bool qdisk_checks;	   /* only the faults that tests/sim/qdisk_invariants.c can check */
-	bool started_at_boot;	   /* systemd starts the services at boot (G22) */
-	bool isolated;		   /* the kernel isolates services when the lease ends (K18) */
-	bool clones;		   /* services are promotable clones (G40) */
-	bool fencing;		   /* nodes have fence devices */
-	bool miswired;		   /* some devices are miswired, and all start unverified */
-	bool client_links;	   /* see tests/sim/client_links.c */
-	bool member_changes;	   /* see tests/sim/member_change.c */
-	bool has_spare;		   /* the last node is added later */
-	bool removes_node;	   /* leaving_node is removed while it is down */
+	/* shared by all nodes, except config.self, which is set per node */
+	struct core_config config;
+	bool group_rules;    /* see tests/sim/group_rules_gen.c */
+	bool operations;     /* monitors and cluster commands: tests/sim/operations.c */
+	node_mask bpf_nodes; /* nodes with the BPF datapath */
+	bool probes;	     /* daemons send BPF probes; if false, no node has the BPF datapath */
+	bool watchdog;	     /* a watchdog resets a node whose processes outlive its lease */
+	bool partitions;     /* see tests/sim/partitions.c */
+	bool arbiter;	     /* two nodes with an arbiter: tests/sim/arbiter.c */
+	bool exchange_macs;  /* the two nodes know each other's MAC addresses */
+	bool impaired_ports; /* the schedule has the port faults of tests/sim/arbiter_net.c */
+	bool qdisk_checks; /* it has only the faults that tests/sim/qdisk_invariants.c can check */
+	bool started_at_boot; /* systemd starts the services at boot (G22) */
+	bool isolated;	      /* the kernel isolates services when the lease ends (K18) */
+	bool clones;	      /* services are promotable clones (G40) */
+	bool fencing;	      /* nodes have fence devices */
+	bool miswired;	      /* some fence devices are miswired, and all start unverified */
+	bool client_links;    /* see tests/sim/client_links.c */
+	bool member_changes;  /* see tests/sim/member_change.c */
+	bool has_spare;	      /* the last node is added later */
+	bool removes_node;    /* leaving_node is removed while it is down */
 	uint8_t leaving_node;
 	bool takeover_changes;
 	bool sites;		    /* this is one of two clusters: tests/sim/sites.c */
 	bool replicas_share_link;   /* volumes replicate over the first heartbeat link */
 	bool state_lost;	    /* all state directories are new, but the volumes have data */
 	node_mask client_link_down; /* nodes that clients cannot reach after the faults end */
-	/* by monitor: nodes where it never passes (M9) */
+	/* By monitor: the nodes on which its check never passes (M9). */
 	node_mask always_failing[SIM_MONITORS_MAX];
 	struct sim_level level[SIM_FENCED_NODES][SIM_LEVELS_MAX];
-	uint64_t fence_check_us; /* interval between checks of all devices */
-	/* each boot picks a lease between the configured one and this (P4) */
+	uint64_t fence_check_us; /* interval between checks of all fence devices */
+	/*
+	 * The longest lease duration. At each boot, a node picks a duration between the configured
+	 * one and this one (P4).
+	 */
 	uint64_t max_lease_us;
 	/* Background conditions, which apply throughout the run. */
 	uint64_t delay_us, delay_jitter_us, step_jitter_us, disk_us;
 	uint32_t loss_permille, duplicate_permille;
 	uint64_t qdisk_io_us;	    /* typical duration of one I/O on the quorum disk */
-	uint64_t start_us, stop_us; /* upper bounds for a healthy resource */
+	uint64_t start_us, stop_us; /* longest start and stop times of a healthy resource */
 	uint16_t fragment_bytes;    /* space for records in one datagram; 0: the maximum */
 	uint16_t inbox_size;	    /* datagrams buffered per peer and link */
 	int32_t rate_ppm[NODES_MAX];
@@ -216,8 +232,8 @@ struct schedule {
 	node_mask absent;	     /* nodes that stay away after the faults have ended */
 	uint8_t absence;	     /* enum absence */
 	/*
-	 * Between these times, the groups of this node must stay on it and run nowhere else
-	 * (tests/sim/arbiter.c).
+	 * Between the two times below, the groups of healthy_node must stay on it and run nowhere
+	 * else (tests/sim/arbiter.c).
 	 */
 	uint8_t healthy_node;
 	uint64_t healthy_from_us, healthy_until_us;
@@ -251,7 +267,7 @@ struct schedule_options {
 	bool sites;	     /* two clusters of three nodes, one active: tests/sim/sites.c */
 };
 
-/* The schedule_add_ functions extend a schedule with one feature, using s->seed. */
+/* Each of the following functions extends a schedule with one feature, using s->seed. */
 void schedule_add_group_rules(struct schedule *s);
 void schedule_add_operations(struct schedule *s);
 /* Adds the BPF datapath and its faults. With `focused`, drops all other faults. */
@@ -260,15 +276,23 @@ void schedule_add_offload(struct schedule *s);
 void schedule_add_client_link_faults(struct schedule *s);
 void schedule_add_clones(struct schedule *s);
 void schedule_add_member_changes(struct schedule *s);
-/* Restricts takeover changes to schedules that can recover. Call after all other generators. */
+/*
+ * Allows changes of the takeover mode only in schedules that can recover from them. Call after all
+ * other generators.
+ */
 void schedule_limit_takeover_changes(struct schedule *s);
 void schedule_add_disk_replacements(struct schedule *s);
 void schedule_add_daemon_kills(struct schedule *s);
 /* If `enabled`, makes some fence devices miswired and all of them unverified. */
 void schedule_add_miswired_devices(struct schedule *s, bool enabled);
-/* Adds fence devices to some schedules, or with `focused` to all that are small enough. */
+/*
+ * Adds fence devices to some schedules. With `focused`, adds them to every schedule whose cluster
+ * is small enough.
+ */
 void schedule_add_fencing(struct schedule *s, bool focused);
-/* Appends one fault pattern about even splits and the commands that each side accepts alone. */
+/*
+ * Appends one fault pattern that involves an even split, and commands that each side accepts alone.
+ */
 void schedule_add_fence_pattern(struct schedule *s, struct rng *rng);
 /* Generates the schedule for `options`. The result depends on nothing else. */
 void schedule_generate(const struct schedule_options *options, struct schedule *ret);
@@ -276,8 +300,8 @@ void schedule_generate(const struct schedule_options *options, struct schedule *
 /* Generates the schedule for --cuts (tests/sim/partitions.c). */
 void partitions_gen_schedule(const struct schedule_options *options, struct schedule *ret);
 /*
- * Set up a small cluster: first its timing and nodes, then groups of one resource each. Node
- * `owner` is preferred for the first group.
+ * These two functions set up a small cluster: the first its timing and nodes, the second its
+ * groups, which have one resource each. Node `owner` is preferred for the first group.
  */
 void schedule_init_small_cluster(struct schedule *s, struct rng *rng);
 void schedule_init_small_groups(struct schedule *s, unsigned int owner, struct rng *rng);
@@ -292,7 +316,7 @@ void schedule_gen_startup_test(uint8_t nodes, struct schedule *ret);
 
 const char *fault_to_string(enum fault_type type);
 const char *theme_to_string(enum theme theme);
-/* Returns -1 if there is no such theme. */
+/* Returns the theme with this name, or -1 if there is none. */
 int theme_from_string(const char *name);
 /* Formats the fault as one readable line. Returns buf. */
 char *fault_format(const struct fault *fault, char *buf, size_t size);

@@ -70,7 +70,10 @@ void shrink_run_in_child(const struct schedule_options *options, struct run_outc
 		describe_abnormal_exit(status, ret);
 }
 
-/* The text of a violation starts with the name of the invariant. */
+/*
+ * Returns whether two runs violated the same invariant. The text of a violation starts with the
+ * name of the invariant.
+ */
 static bool is_same_violation(const struct run_outcome *a, const struct run_outcome *b)
 {
 	size_t n = strcspn(a->text, " :");
@@ -189,7 +192,10 @@ char *shrink_format_options(const struct schedule_options *options, char *buf, s
 	return buf;
 }
 
-/* A failed assertion aborts the process, so a signal handler prints the end of the trace. */
+/*
+ * State for the signal handler that prints the end of the trace when a failed assertion aborts the
+ * process.
+ */
 static struct world *tail_world;
 static size_t tail_lines;
 

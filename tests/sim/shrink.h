@@ -5,7 +5,7 @@
 
 #include "tests/sim/world.h"
 
-#define RUN_LIMIT_S 100 /* CPU time per schedule; more means an endless loop */
+#define RUN_LIMIT_S 100 /* CPU time limit per schedule; exceeding it indicates an endless loop */
 
 struct run_outcome {
 	bool violated;

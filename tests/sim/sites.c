@@ -9,7 +9,7 @@
 #define SITES_STREAM	   15
 #define REQUESTS_MAX	   256
 #define STATUS_INTERVAL_US USEC_PER_SEC
-#define ADMIN_ACTIONS_MAX  4 /* allowed before a site must serve */
+#define ADMIN_ACTIONS_MAX  4 /* administrator actions that are allowed before a site must serve */
 #define GRACE_PERIOD_US	   (90 * USEC_PER_SEC)
 
 enum site_event_kind {
@@ -18,7 +18,7 @@ enum site_event_kind {
 	SITES_ETCD_TIMEOUT,   /* the daemon stops waiting for the reply */
 	SITES_SEND_STATUS,    /* a site sends its role and term */
 	SITES_RECEIVE_STATUS, /* the other site receives them */
-	SITES_LEASE_POLL,     /* a node requests a peer-site lease if it needs one */
+	SITES_LEASE_POLL,     /* a node requests a site lease from the other site if it needs one */
 	SITES_LEASE_REQUEST,  /* a node of the other site handles that request */
 	SITES_LEASE_REPLY,    /* its reply arrives */
 	SITES_FAULT,
@@ -29,12 +29,12 @@ enum site_event_kind {
 struct sim_etcd_request {
 	struct core_action action;
 	uint8_t site, node;
-	uint64_t run_id; /* of the waiting daemon; 0: none waits */
+	uint64_t run_id; /* run ID of the daemon that waits for the reply; 0: none waits */
 	bool written;
 	struct site_record seen;
 };
 
-/* A request for a peer-site lease and its reply, which share one connection (Z12). */
+/* A request for a site lease from the other site, and its reply. Both use one connection (Z12). */
 struct peer_lease_request {
 	struct peer_site_report message;
 	ha_time sent_at; /* on the requester's clock */
@@ -48,7 +48,7 @@ struct sim_sites {
 	struct rng rng;
 	/* State of etcd. */
 	struct site_record record;
-	int active; /* site that the record names; -1: none */
+	int active; /* the site that the etcd record names as active; -1: none */
 	uint64_t writer;
 	struct sim_etcd_request etcd_requests[REQUESTS_MAX];
 	uint32_t n_etcd_requests;
@@ -99,7 +99,9 @@ void sim_sites_send_etcd_request(struct world *w, struct node *n, const struct c
 			    (struct sim_event){.a = i, .b = n->run_id, .link = SITES_ETCD_TIMEOUT});
 }
 
-/* etcd executes the request even if the sender has stopped waiting for it. */
+/*
+ * Executes a request in etcd, which happens even if the sender has stopped waiting for the reply.
+ */
 static void execute_etcd_request(struct world *w, uint32_t i)
 {
 	struct sim_sites *x = w->sites;
@@ -182,12 +184,12 @@ static void receive_site_status(struct world *w)
 				   .site_report = w->sites->status[1 - w->site]};
 
 	for (unsigned int i = 0; i < w->n_nodes && !w->violated; i++)
-		/* a stalled node can use the next status instead */
+		/* Skip a stalled node, which can use the next status message instead. */
 		if (!node_is_stalled(&w->node[i]))
 			node_post_event(w, &w->node[i], &event);
 }
 
-/* A random node sends the request to a random node of the other site. */
+/* Sends a request for a site lease from a random node to a random node of the other site. */
 static void request_peer_lease(struct world *w)
 {
 	struct sim_sites *x = w->sites;
@@ -245,7 +247,8 @@ static void receive_peer_lease(struct world *w, uint32_t i)
 	struct node *n = &w->node[q->node];
 	const struct core_event event = {.type = CORE_EVENT_SITE_REPORT, .site_report = q->message};
 
-	if (n->core && n->run_id == q->run_id) /* even if the daemon has stalled since */
+	/* deliver the reply even if the daemon has stalled since */
+	if (n->core && n->run_id == q->run_id)
 		node_post_event(w, n, &event);
 }
 
@@ -276,10 +279,12 @@ static void gen_next_site_faults(struct world *w)
 	x->etcd_down = rng_chance(&x->rng, 150);
 	x->partitioned = rng_chance(&x->rng, 300);
 	for (unsigned int i = 0; i < 2; i++)
-		if (rng_chance(&x->rng, 300)) /* a whole site, or some of its nodes */
+		/* cut a whole site, or some of its nodes, off from etcd */
+		if (rng_chance(&x->rng, 300))
 			x->etcd_cut[i] =
 				rng_chance(&x->rng, 500) ? 7 : (node_mask)rng_below(&x->rng, 8);
-	if (x->active >= 0 && rng_chance(&x->rng, 300)) { /* it must rely on peer-site leases */
+	/* make the active site rely on leases from the other site */
+	if (x->active >= 0 && rng_chance(&x->rng, 300)) {
 		x->etcd_cut[x->active] = 7;
 		x->partitioned = false;
 	}
@@ -302,7 +307,10 @@ static void issue_site_command(struct sim_sites *x, struct world *w, uint8_t kin
 		command_issue(w, &cmd);
 }
 
-/* Most of the commands make the sites swap their roles. */
+/*
+ * Issues a random command that changes a site's role. Most of the commands make the sites swap
+ * their roles.
+ */
 static void issue_random_role_change(struct world *w)
 {
 	struct sim_sites *x = w->sites;
@@ -340,7 +348,7 @@ void sim_sites_check_single_owner(struct world *w)
 			world_report_violation(w, "Z", "both sites answer for g%u", g);
 }
 
-/* True if all nodes of one site are active and all nodes of the other are passive. */
+/* Returns whether all nodes of one site are active and all nodes of the other are passive. */
 static bool are_site_roles_stable(const struct sim_sites *x)
 {
 	unsigned int roles[2] = {0}, n = 0;
@@ -371,7 +379,10 @@ static void check_site_recovery(struct world *w)
 
 	schedule_site_event(w, w->s->config.timeout_us, (struct sim_event){.link = SITES_CHECK});
 	if (!stable || !w->faults_over || !x->w[1]->faults_over) {
-		/* groups start and stop with the site's role */
+		/*
+		 * Restart the recovery period of both sites, because groups start and stop with
+		 * their site's role.
+		 */
 		for (unsigned int i = 0; i < 2; i++) {
 			x->w[i]->recovered = false;
 			x->w[i]->repair_at = w->now;
@@ -438,8 +449,8 @@ void sim_sites_handle_event(struct world *w, const struct sim_event *e)
 /* ---- running both sites ---- */
 
 /*
- * Site schedules have only addresses, which a node releases at once, and only crashes, stalls and
- * network faults.
+ * Returns whether a fault may occur in a schedule with sites. Such schedules have only crashes,
+ * stalls and network faults. Their only resources are addresses, which a node releases at once.
  */
 static bool is_supported_fault(const struct fault *f)
 {
@@ -467,7 +478,9 @@ void schedule_make_site(struct schedule *s)
 	c->site_failover_us = 0; /* fail over as soon as that is safe */
 }
 
-/* The second site is a separately generated cluster with the same limit on clock drift. */
+/*
+ * Generates the schedule of the second site, a separate cluster with the same limit on clock drift.
+ */
 static void gen_second_site_schedule(const struct schedule *s, struct schedule *ret)
 {
 	const struct schedule_options options = {
@@ -524,7 +537,7 @@ bool sim_sites_run(struct world *w, const struct schedule *s)
 			world_next_event_time(w) <= world_next_event_time(other) ? w : other;
 
 		w->now = other->now = world_next_event_time(next);
-		other->trace.ring_n = w->trace.ring_n; /* both write to the same trace */
+		other->trace.ring_n = w->trace.ring_n; /* both sites write to the same trace */
 		world_process_next_event(next);
 		if (next == other)
 			w->trace.ring_n = other->trace.ring_n;

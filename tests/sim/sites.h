@@ -18,7 +18,10 @@ struct world;
 
 /* Adapts a schedule so that its cluster is one of two sites. */
 void schedule_make_site(struct schedule *s);
-/* Like world_run() for the first site. The second site is generated from the same seed. */
+/*
+ * Runs the schedule as the first site, like world_run_schedule(). The second site is generated from
+ * the same seed.
+ */
 bool sim_sites_run(struct world *w, const struct schedule *s);
 /* Sends the etcd request of CORE_ACTION_SITE. Its reply or timeout follows as an event. */
 void sim_sites_send_etcd_request(struct world *w, struct node *n, const struct core_action *action);

@@ -14,7 +14,10 @@
 
 enum actor { A, B, C, COORDINATOR, OWNER, ACTORS };
 
-/* Times are in thousandths of the timeout and are randomized. A duration of 0 ends the list. */
+/*
+ * One fault of a pattern. Times are in thousandths of the heartbeat timeout and are randomized. A
+ * duration of 0 ends the list.
+ */
 struct pattern_step {
 	uint8_t type; /* enum fault_type */
 	uint8_t node, peer, kind;
@@ -23,8 +26,8 @@ struct pattern_step {
 
 static const struct pattern_step patterns[][STEPS_MAX] = {
 	/*
-	 * The lease holder is evicted, and the announcing node freezes just then. Probes still pass
-	 * (K9).
+	 * The lease holder is evicted, and the node that announces the eviction freezes at that
+	 * moment. Probes still pass (K9).
 	 */
 	{{FAULT_CUT_HEARTBEATS, OWNER, A, CUT_AROUND, 1000, 9000},
 	 {FAULT_FREEZE_IN_STEP, COORDINATOR, A, INTERRUPT_AT_DELEGATE | INTERRUPT_KEY_ACTIONS, 100,
@@ -35,12 +38,14 @@ static const struct pattern_step patterns[][STEPS_MAX] = {
 	{{FAULT_CUT_HEARTBEATS, OWNER, A, CUT_AROUND, 1000, 9000},
 	 {FAULT_FREEZE_IN_STEP, A, A, INTERRUPT_AT_DELEGATE | INTERRUPT_MID_ACTION, 100, 5000}},
 	/*
-	 * Grants arrive only through probes, then not at all, and no node can notify the holder
-	 * (K6, K9).
+	 * Grants first arrive only through probes and then not at all, and no node can notify the
+	 * lease holder (K6, K9).
 	 */
 	{{FAULT_CUT_HEARTBEATS, OWNER, A, CUT_AROUND, 1000, 9000},
 	 {FAULT_PARTITION, OWNER, A, CUT_AROUND, 800, 9000}},
-	/* The same token is granted repeatedly while it ages (L2). */
+	/*
+	 * Peers grant repeatedly against the same heartbeat stamp, which keeps getting older (L2).
+	 */
 	{{FAULT_CUT_OUTBOUND, OWNER, A, 0, 1000, 9000},
 	 {FAULT_PARTITION, OWNER, A, CUT_AROUND, 800, 9000}},
 	/* Harmless stalls (K7, K8, K11). */
@@ -52,24 +57,27 @@ static const struct pattern_step patterns[][STEPS_MAX] = {
 	 {FAULT_FREEZE, B, A, 0, 5000, 2000},
 	 {FAULT_FREEZE, A, A, 0, 5000, 2000},
 	 {FAULT_FREEZE, C, A, 0, 5000, 2000}},
-	/* The holder learns of its eviction only through probes (K4, K5). */
+	/* The lease holder learns of its eviction only through probes (K4, K5). */
 	{{FAULT_CUT_HEARTBEATS, OWNER, A, CUT_AROUND, 1000, 6000},
 	 {FAULT_FREEZE, OWNER, A, 0, 300, 3000}},
 	{{FAULT_FREEZE, OWNER, A, 0, 1000, 5000},
 	 {FAULT_CUT_PROBES, OWNER, A, CUT_AROUND, 100, 2500}},
 	{{FAULT_PAUSE, OWNER, A, 0, 1000, 5000},
 	 {FAULT_CUT_HEARTBEATS, OWNER, A, CUT_AROUND, 300, 9000}},
-	/* All grants stop for a while, but no view can form without the holder (K4). */
+	/* All grants stop for a while, but no view can form without the lease holder (K4). */
 	{{FAULT_FREEZE, OWNER, A, 0, 1000, 5000},
 	 {FAULT_FREEZE, COORDINATOR, A, 0, 10, 5000},
 	 {FAULT_CUT_PROBES, A, A, CUT_PARTITION, 100, 2500},
 	 {FAULT_FREEZE, C, A, 0, 10, 2500}},
-	/* A stalled node's kernel keeps granting to a holder that the others cannot reach (K8). */
+	/*
+	 * A stalled node's kernel keeps granting to a lease holder that the other nodes cannot
+	 * reach (K8).
+	 */
 	{{FAULT_FREEZE, A, A, 0, 1000, 6000}, {FAULT_PARTITION, C, C, CUT_AROUND, 500, 6000}},
 	{{FAULT_FREEZE_IN_STEP, A, A, INTERRUPT_KEY_ACTIONS | INTERRUPT_MID_ACTION, 1000, 6000},
 	 {FAULT_PARTITION, C, C, CUT_AROUND, 500, 6000},
 	 {FAULT_CRASH_DAEMON, A, A, 0, 3000, 100}},
-	/* A daemon restarts immediately and finds the old maps (K10). */
+	/* A daemon restarts immediately and finds the BPF maps of its predecessor (K10). */
 	{{FAULT_CRASH_DAEMON, A, A, 0, 1000, 30},
 	 {FAULT_CUT, OWNER, C, 0, 500, 9000},
 	 {FAULT_CUT, C, OWNER, 0, 10, 9000},
@@ -78,7 +86,7 @@ static const struct pattern_step patterns[][STEPS_MAX] = {
 	{{FAULT_PARTITION, B, B, CUT_AROUND, 1000, 6000},
 	 {FAULT_CRASH_DAEMON, A, A, 0, 300, 50},
 	 {FAULT_CRASH_DAEMON, OWNER, A, 0, 700, 50}},
-	/* A holder is evicted and readmitted while it is frozen (K6, L8). */
+	/* A lease holder is evicted and readmitted while it is frozen (K6, L8). */
 	{{FAULT_FREEZE, OWNER, B, 0, 1000, 4000},
 	 {FAULT_CUT_PROBES, OWNER, B, CUT_OUT_OF, 300, 1300},
 	 {FAULT_CRASH_DAEMON, A, A, 0, 1000, 60},
@@ -175,7 +183,10 @@ static void assign_actors(const struct schedule *s, struct rng *rng, uint8_t act
 	actors[OWNER] = (uint8_t)(ROLE_OWNER | rng_below(rng, s->config.n_groups));
 }
 
-/* The pattern follows all other faults, so the cluster may have recovered by then. */
+/*
+ * Appends a random fault pattern after all other faults, so the cluster may have recovered by the
+ * time it begins.
+ */
 static void append_fault_pattern(struct schedule *s, struct rng *rng)
 {
 	const struct pattern_step *steps = patterns[rng_below(rng, N_PATTERNS)];

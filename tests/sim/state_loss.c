@@ -7,7 +7,10 @@
 
 #define STATE_LOSS_STREAM 7
 
-/* True if `other` has durably recorded the incarnation of `n`, and that `n` has been in a view. */
+/*
+ * Returns whether `other` has durably recorded both the incarnation of `n` and the fact that `n`
+ * has been in a view.
+ */
 static bool peer_remembers_node(const struct world *w, const struct node *other,
 				const struct node *n)
 {
@@ -19,8 +22,10 @@ static bool peer_remembers_node(const struct world *w, const struct node *other,
 }
 
 /*
- * Excludes two cases. The node's slot on the quorum disk, which it reads first, may not show its
- * last view yet. Or the half that has its state may wait for a node that is being removed (P7, J8).
+ * Returns whether the node's disk may be replaced in a cluster with a quorum disk. Two cases are
+ * excluded. First, the node's slot on the quorum disk, which it reads first, may not show its last
+ * view yet. Second, the half of the cluster that has the node's state may be waiting for a node
+ * that is being removed (P7, J8).
  */
 static bool qdisk_allows_replacement(const struct world *w, const struct node *n)
 {
@@ -56,7 +61,7 @@ static bool any_node_has_records(const struct world *w)
 	return false;
 }
 
-/* The node must be powered off. */
+/* Replaces the node's disk with an empty one or an old backup. The node must be powered off. */
 void sim_replace_node_disk(struct world *w, struct node *n, const struct fault *f)
 {
 	if (!can_replace_disk(w, n))
@@ -64,8 +69,8 @@ void sim_replace_node_disk(struct world *w, struct node *n, const struct fault *
 	w->inv.history[n->id].state_lost = true;
 	w->stats.disks_replaced++;
 	/*
-	 * A backup from the last incarnation would be undetectable, so restoring one is not
-	 * supported.
+	 * Restore only a backup of an earlier incarnation. A node could not detect that it runs on
+	 * a backup of its last incarnation, so that case is not supported.
 	 */
 	n->has_state_file = f->value && n->has_backup &&
 			    n->backup.incarnation < w->inv.history[n->id].incarnation;

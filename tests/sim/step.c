@@ -44,7 +44,7 @@ static void apply_lease_action(struct world *w, struct node *n, const struct cor
 
 	n->lease_until = action->lease.until;
 	if (n->bpf.enabled) {
-		datapath_set_lease(w, n, action);
+		sim_bpf_set_lease(w, n, action);
 	} else {
 		/* A lease that expired while no daemon was running keeps its original end time. */
 		if (until > now || n->lease_end_local > now)
@@ -68,7 +68,7 @@ static void send_heartbeat_and_probes(struct world *w, struct node *n,
 		world_report_violation(w, "bound", "n%u: %u sendings within one interval", n->id,
 				       n->sends_in_interval);
 	sim_net_send_heartbeat(w, n, action);
-	dad_send_probe(w, n);
+	sim_send_probe(w, n);
 }
 
 /* ---- steps ---- */
@@ -93,8 +93,9 @@ static void step_core_and_check(struct world *w, struct node *n, const struct co
 }
 
 /*
- * The core learns of revoked delegations at once, so that its next heartbeat accounts for them. The
- * actions of that nested step are appended to those of the current step.
+ * Executes a delegation action. The core learns of revoked delegations at once, in a nested step,
+ * so that its next heartbeat accounts for them. The actions of that nested step are appended to
+ * those of the current step.
  */
 static void apply_delegation(struct world *w, struct node *n)
 {
@@ -104,7 +105,7 @@ static void apply_delegation(struct world *w, struct node *n)
 		world_report_violation(w, "K8", "n%u delegates without a kernel path", n->id);
 		return;
 	}
-	datapath_update_delegations(w, n, &event);
+	sim_bpf_update_delegations(w, n, &event);
 	step_core_and_check(w, n, &event, &w->nested_actions);
 	if (w->actions.n + w->nested_actions.n > CORE_ACTIONS_MAX)
 		world_report_violation(w, "bound", "n%u: %zu actions", n->id,
@@ -120,9 +121,9 @@ static void execute_action(struct world *w, struct node *n, const struct core_ac
 		send_heartbeat_and_probes(w, n, a);
 		break;
 	case CORE_ACTION_PROBE:
-		dad_send_probe(w, n);
+		sim_send_probe(w, n);
 		if (a->send.beat)
-			datapath_record_progress(w, n);
+			sim_bpf_record_progress(w, n);
 		break;
 	case CORE_ACTION_PERSIST:
 		start_state_write(w, n);
@@ -186,7 +187,7 @@ static void execute_action(struct world *w, struct node *n, const struct core_ac
 	}
 }
 
-/* A graceful leave is complete: no resource may be running, and the daemon exits. */
+/* Ends the daemon after a graceful leave, and checks that no resource is still running. */
 static void exit_after_leave(struct world *w, struct node *n)
 {
 	for (unsigned int r = 0; r < n->config.n_resources; r++)
@@ -250,7 +251,7 @@ static bool is_key_action(const struct core_action *a)
 	       a->type == CORE_ACTION_SEND;
 }
 
-/* True if the armed fault interrupts the step just before this action. */
+/* Returns whether the armed fault interrupts the step just before this action. */
 static bool should_interrupt_before(struct node *n, const struct core_action *a)
 {
 	struct step_interruption *plan = &n->interruption;
@@ -275,7 +276,7 @@ static void execute_first_half(struct world *w, struct node *n, const struct cor
 	if (!n->bpf.enabled)
 		return;
 	if (a->type == CORE_ACTION_DELEGATE)
-		datapath_update_delegations(w, n, &unread);
+		sim_bpf_update_delegations(w, n, &unread);
 	if (a->type == CORE_ACTION_LEASE) {
 		n->bpf.map.lease_epoch = a->lease.epoch;
 		n->bpf.map.installed = a->lease.installed;
@@ -341,7 +342,10 @@ static void run_core_step(struct world *w, struct node *n, const struct core_eve
 	execute_step_actions(w, n, (struct post_step_actions){0});
 }
 
-/* The core learns of the kernel's grants before any other event (K7). */
+/*
+ * Runs one step of the node's core. The core learns of the kernel's grants before any other event
+ * (K7).
+ */
 void node_step(struct world *w, struct node *n, const struct core_event *event)
 {
 	struct core_event kernel;

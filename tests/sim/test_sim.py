@@ -14,8 +14,9 @@ pytestmark = pytest.mark.compute
 SIMULATOR = os.path.relpath(os.path.join(BIN, 'holdfast-sim'), TOP)
 MUTANTS = 'tests/sim/mutants'
 
-# A campaign runs `runs` consecutive seeds, or as many as the environment variable `variable` says.
-# `make check` runs the first `quick` of them. The others are split into tests of `chunk` seeds.
+# A campaign runs `runs` consecutive seeds, unless the environment variable named by `variable`
+# gives another number. `make check` runs the first `quick` seeds. The others are split into tests
+# of `chunk` seeds each.
 Campaign = collections.namedtuple('Campaign', 'options variable runs quick chunk')
 CAMPAIGNS = {
     'mixed': Campaign('', 'RUNS', 8000, 200, 1000),
@@ -36,10 +37,12 @@ CAMPAIGNS = {
     'fence': Campaign('--fence', 'FENCE_RUNS', 500, 20, 250),
     'lying': Campaign('--fence --lying', 'FENCE_RUNS', 250, 20, 250),
 }
-# The first seeds of these campaigns enumerate all sets of network cuts, so SEED does not move them.
+# The first seeds of these campaigns enumerate all sets of network cuts, so SEED does not change
+# their starting seed.
 ENUMERATING = ('cuts', 'two', 'disk')
 
-# The mutants that `make check` runs: one for each main safety rule and each way of building one.
+# The mutants that `make check` runs: one for each main safety rule, and one for each way of
+# building a mutant.
 QUICK_MUTANTS = (
     '01-q1-no-wait',
     '05-quorum-off-by-one',

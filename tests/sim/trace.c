@@ -141,7 +141,7 @@ static void trace_core_action(struct world *w, const struct node *n, const struc
 		break;
 	case CORE_ACTION_PROBE_ADDRESS:
 	case CORE_ACTION_SITE:
-	case CORE_ACTION_DELEGATE: /* traced by datapath_update_delegations() */
+	case CORE_ACTION_DELEGATE: /* traced by sim_bpf_update_delegations() */
 	default:
 		break;
 	}

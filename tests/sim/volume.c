@@ -36,7 +36,7 @@ static struct sim_replica *replica_on_node(struct sim_volume *v, unsigned int no
 					    : NULL;
 }
 
-/* Returns NULL if the resource promotes no volume. */
+/* Returns the volume that the resource promotes, or NULL if there is none. */
 static struct sim_volume *volume_for_resource(struct world *w, unsigned int resource)
 {
 	const struct core_config *c = &w->s->config;
@@ -47,7 +47,10 @@ static struct sim_volume *volume_for_resource(struct world *w, unsigned int reso
 	return NULL;
 }
 
-/* The event carries the number of its directive or connection, which may be obsolete by then. */
+/*
+ * Schedules an event for a replica. The event carries the number of the current replica directive
+ * or connection, which may be obsolete by the time the event is handled.
+ */
 static void schedule_replica_event(struct world *w, const struct sim_volume *v,
 				   const struct sim_replica *x, enum replica_event kind,
 				   uint64_t us)
@@ -98,7 +101,10 @@ static void apply_writes_and_check(struct world *w, struct sim_volume *v)
 	}
 }
 
-/* The replica's kernel state has changed, and the helper reports it after a delay. */
+/*
+ * Records that the replica's kernel state has changed. The volume helper reports the change after a
+ * delay.
+ */
 static void notify_replica_change(struct world *w, struct sim_volume *v, struct sim_replica *x)
 {
 	x->change++;
@@ -149,7 +155,7 @@ void sim_volume_on_topology_change(struct world *w)
 	}
 }
 
-/* Returns the replica that overwrites the other, or NULL if both are identical. */
+/* Returns the replica that overwrites the other in a resync, or NULL if both have the same data. */
 static struct sim_replica *find_resync_source(struct sim_volume *v)
 {
 	struct sim_replica *a = &v->replica[0], *b = &v->replica[1];
@@ -181,8 +187,9 @@ static void start_resync(struct world *w, struct sim_volume *v, struct sim_repli
 }
 
 /*
- * DRBD resumes the I/O of a suspended primary on its own when a reattached peer appears. It does so
- * only if their generation IDs match, because otherwise they would not simply connect.
+ * Models how DRBD resumes the I/O of a suspended primary on its own when a reattached peer appears.
+ * DRBD does so only if the generation IDs of both replicas match, because otherwise they would need
+ * more than a simple connect.
  */
 static bool maybe_resume_suspended_io(struct world *w, struct sim_volume *v)
 {
@@ -309,7 +316,10 @@ void sim_volume_queue_directive(struct world *w, const struct node *n,
 	schedule_replica_event(w, v, x, REPLICA_APPLY_DIRECTIVE, random_helper_delay_us(w));
 }
 
-/* In a graceful disconnect, the primary continues and the leaving replica marks itself outdated. */
+/*
+ * Disconnects a replica because its replica directive says so. In such a graceful disconnect, the
+ * primary continues and the leaving replica marks itself outdated.
+ */
 static void disconnect_on_directive(struct world *w, struct sim_volume *v, struct sim_replica *x)
 {
 	struct sim_replica *o = peer_replica(v, x);
@@ -382,11 +392,11 @@ void sim_volume_handle_event(struct world *w, const struct sim_event *e)
 
 /* ---- resources ---- */
 
-bool sim_volume_promote(struct world *w, const struct node *options, unsigned int resource)
+bool sim_volume_promote(struct world *w, const struct node *n, unsigned int resource)
 {
-	const struct sim_resource *r = &options->resource[resource];
+	const struct sim_resource *r = &n->resource[resource];
 	struct sim_volume *v = volume_for_resource(w, resource);
-	struct sim_replica *x = v ? replica_on_node(v, options->id) : NULL, *o;
+	struct sim_replica *x = v ? replica_on_node(v, n->id) : NULL, *o;
 
 	if (!v)
 		return true;
@@ -394,14 +404,13 @@ bool sim_volume_promote(struct world *w, const struct node *options, unsigned in
 		return false;
 	o = peer_replica(v, x);
 	if (r->standalone && (x->may_connect || v->link != SIM_DISCONNECTED))
-		world_report_violation(w, "U6", "n%u is promoted alone, and not cut off",
-				       options->id);
+		world_report_violation(w, "U6", "n%u is promoted alone, and not cut off", n->id);
 	if ((v->link != SIM_DISCONNECTED && o->primary) || (!x->consistent && !r->force) ||
 	    (v->link == SIM_DISCONNECTED && !r->standalone)) {
-		sim_trace(w, options->id, "volume  v%td cannot be promoted", v - w->volumes.volume);
+		sim_trace(w, n->id, "volume  v%td cannot be promoted", v - w->volumes.volume);
 		return false;
 	}
-	if (v->forced_node == options->id) {
+	if (v->forced_node == n->id) {
 		x->has_all_writes = true;
 		o->has_all_writes = false;
 	}
@@ -417,11 +426,14 @@ bool sim_volume_promote(struct world *w, const struct node *options, unsigned in
 	return true;
 }
 
-/* Suspended writes are never acknowledged, because their writers have been killed before (U7). */
-void sim_volume_demote(struct world *w, const struct node *options, unsigned int resource)
+/*
+ * Demotes the resource's replica. Suspended writes are never acknowledged, because their writers
+ * have already been killed (U7).
+ */
+void sim_volume_demote(struct world *w, const struct node *n, unsigned int resource)
 {
 	struct sim_volume *v = volume_for_resource(w, resource);
-	struct sim_replica *x = v ? replica_on_node(v, options->id) : NULL;
+	struct sim_replica *x = v ? replica_on_node(v, n->id) : NULL;
 
 	if (!x || !x->primary)
 		return;
@@ -473,7 +485,7 @@ static int find_group_volume(const struct world *w, unsigned int group)
 	return -1;
 }
 
-/* True if one of the nodes has all data of the group, or if the group has no volume. */
+/* Returns whether one of `nodes` has all data of the group, or the group has no volume. */
 static bool nodes_have_group_data(const struct world *w, unsigned int group, node_mask nodes)
 {
 	int i = find_group_volume(w, group);
@@ -547,7 +559,10 @@ void sim_volume_on_forced_promote(struct world *w, const struct event *e)
 	w->volumes.volume[e->arg[0]].forced_node = e->node;
 }
 
-/* The replica that the record does not name is discarded and overwritten (U13). */
+/*
+ * Resolves a split brain: the replica that the volume's record does not name as current is
+ * discarded and overwritten (U13).
+ */
 static void resolve_split_brain(struct world *w, struct sim_volume *v, node_mask current)
 {
 	for (struct sim_replica *x = v->replica; x < v->replica + 2; x++) {
@@ -587,7 +602,7 @@ bool sim_volume_admin_repair(struct world *w, unsigned int group,
 		if (!w->node[x->node].core || node_mask_has(w->lost, x->node) ||
 		    (absent->up && !node_mask_has(w->lost, absent->id)))
 			continue;
-		if (absent->up) { /* the administrator pulls its plug first */
+		if (absent->up) { /* the administrator cuts its power first */
 			w->lost &= ~node_bit(absent->id);
 			invariant_on_departure(w, absent);
 			node_crash(w, absent, false);
@@ -598,7 +613,10 @@ bool sim_volume_admin_repair(struct world *w, unsigned int group,
 	return false;
 }
 
-/* A start is preceded by a chain of reports, directives and record updates, and may then fail. */
+/*
+ * Returns the time that volumes add to a recovery. A start is preceded by a chain of replica
+ * reports, replica directives and record updates, and may then fail.
+ */
 uint64_t sim_volume_recovery_bound(const struct schedule *s)
 {
 	const struct core_config *c = &s->config;

@@ -25,26 +25,27 @@ struct sim_replica {
 	/* State of DRBD in the kernel. */
 	bool primary;
 	bool standalone;   /* acknowledges writes without the peer, instead of suspending I/O */
-	bool consistent;   /* according to its own metadata */
+	bool consistent;   /* consistent according to its own metadata */
 	bool ahead;	   /* its generation IDs show writes without the peer */
 	bool last_primary; /* was promoted last, and has not connected to the peer since */
-	bool reattached;   /* attached since it was last connected */
+	bool reattached;   /* has been attached again since it was last connected */
 	bool split_brain;
 	bool may_connect; /* it is allowed to connect, and tries to */
 	/* Ground truth. */
-	bool has_all_writes; /* every acknowledged write */
+	bool has_all_writes; /* it has every acknowledged write */
 	/* State of the volume helper. */
 	uint32_t change, reported; /* counter of kernel state changes; its last reported value */
-	uint32_t applied_directive, reported_directive; /* numbers of directives */
-	struct replica_directive directive;		/* the newest directive from the daemon */
+	/* numbers of the last applied and reported replica directives */
+	uint32_t applied_directive, reported_directive;
+	struct replica_directive directive; /* the newest replica directive from the daemon */
 };
 
 enum sim_drbd_link { SIM_DISCONNECTED, SIM_RESYNC, SIM_IN_SYNC };
 
 struct sim_volume {
 	uint8_t link;	     /* enum sim_drbd_link */
-	uint8_t source;	     /* index of the replica, during SIM_RESYNC */
-	uint8_t forced_node; /* an admin forced the use of its data; else NODE_NONE */
+	uint8_t source;	     /* index of the resync source, during SIM_RESYNC */
+	uint8_t forced_node; /* the node whose data an admin forced into use, or NODE_NONE */
 	uint64_t n_connects;
 	struct sim_replica replica[2];
 };
@@ -66,20 +67,32 @@ void sim_volume_on_daemon_start(struct world *w, const struct node *n);
 /* Passes a replica directive from the core to the volume helper. The directive is copied. */
 void sim_volume_queue_directive(struct world *w, const struct node *n,
 				const struct replica_directive *directive);
-/* Call when a resource has started or stopped. The start returns false if promotion failed. */
-bool sim_volume_promote(struct world *w, const struct node *options, unsigned int resource);
-void sim_volume_demote(struct world *w, const struct node *options, unsigned int resource);
-/* True if the resource's replica is still primary, even if its device has been removed. */
+/*
+ * Call sim_volume_promote() when a resource has started, and sim_volume_demote() when it has
+ * stopped. sim_volume_promote() returns false if the promotion failed.
+ */
+bool sim_volume_promote(struct world *w, const struct node *n, unsigned int resource);
+void sim_volume_demote(struct world *w, const struct node *n, unsigned int resource);
+/* Returns whether the resource's replica is still primary, even if its device has been removed. */
 bool sim_volume_is_promoted(struct world *w, const struct node *n, unsigned int resource);
 /* Checks that the node, which is about to fence another, has the data of some group (X1). */
 void sim_volume_check_fencing(struct world *w, const struct node *n);
-/* True if `n` does not fence `dead`, because its half has the data of no group that should run. */
+/*
+ * Returns whether `n` refrains from fencing `dead` because the half that `n` belongs to has the
+ * data of no group that should run.
+ */
 bool sim_volume_prevents_fencing(const struct world *w, const struct node *n,
 				 const struct node *dead);
-/* True if the group is legitimately unplaced, because a replica is not on a `present` node. */
+/*
+ * Returns whether the group is legitimately unplaced because one of its replicas is not on a node
+ * in `present`.
+ */
 bool sim_volume_blocks_group(const struct world *w, unsigned int group,
 			     const struct core_group_info *info, node_mask present);
-/* True if the group is blocked and no `present` node really has its data, so an admin is needed. */
+/*
+ * Returns whether the group is blocked and no node in `present` really has its data, so that an
+ * administrator is needed.
+ */
 bool sim_volume_is_data_absent(const struct world *w, unsigned int group,
 			       const struct core_group_info *info, node_mask present);
 /* Performs a repair that needs an administrator. Returns true if there was one to do. */

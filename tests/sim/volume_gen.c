@@ -54,7 +54,10 @@ static void add_group_volume(struct schedule *s, unsigned int group)
 	c->n_volumes = (uint8_t)(group + 1);
 }
 
-/* While one node runs standalone, the other returns or is left standalone in turn. */
+/*
+ * Adds alternating outages: while one node runs standalone, the other node returns, or is in turn
+ * left to run standalone.
+ */
 static void gen_alternating_outages(struct schedule *s, struct rng *rng)
 {
 	uint64_t t = s->config.timeout_us, at = s->faults_end_us;
@@ -91,10 +94,10 @@ void schedule_add_volumes(struct schedule *s)
 		pick_replica_nodes(s, g, &rng);
 		add_group_volume(s, g);
 	}
-	/* a volume record is larger than the others */
+	/* Enlarge small fragments, because a volume record is larger than the other records. */
 	if (s->fragment_bytes && s->fragment_bytes < 80)
 		s->fragment_bytes = 80;
-	if (!c->lease_margin_us) /* stopping a volume needs a margin, unlike an address */
+	if (!c->lease_margin_us) /* a volume, unlike an address, needs a lease margin to stop */
 		c->lease_margin_us = t / 10;
 	s->replicas_share_link = rng_chance(&rng, 500);
 	s->state_lost = rng_chance(&rng, 300);
@@ -110,7 +113,9 @@ void schedule_add_volumes(struct schedule *s)
 
 /* ---- before the first boot ---- */
 
-/* A node that created a volume has had it in its state file ever since. */
+/*
+ * Enters the volumes into the node's initial state file, as if the node had created them earlier.
+ */
 static void init_state_file_volumes(struct world *w, struct node *n)
 {
 	const struct core_config *c = &w->s->config;
@@ -123,7 +128,10 @@ static void init_state_file_volumes(struct world *w, struct node *n)
 	n->has_state_file = true;
 }
 
-/* The cluster has no record of the last shutdown, so one replica may have run standalone. */
+/*
+ * Generates a random earlier history for the replicas. The cluster has no record of the last
+ * shutdown, so one replica may have run standalone.
+ */
 static void gen_unknown_replica_history(struct sim_volume *v, struct rng *rng)
 {
 	struct sim_replica *x = &v->replica[rng_below(rng, 2)],

@@ -221,11 +221,11 @@ static void deliver_fence_confirmation(struct world *w, const struct sim_event *
 
 	event.fenced.node = (uint8_t)e->a;
 	event.fenced.incarnation = e->b;
-	event.fenced.by_admin = w->s->arbiter; /* such clusters have no fence devices */
+	event.fenced.by_admin = w->s->arbiter; /* clusters with an arbiter have no fence devices */
 	event.fenced.since.us = node_local_time(&w->node[e->node], w->now);
 	sim_trace(w, e->node, "fenced  n%u incarnation %llu is off", e->a,
 		  (unsigned long long)e->b);
-	if (!e->link) /* otherwise a miswired device gave a false reading */
+	if (!e->link) /* e->link is set if a miswired device gave a false reading */
 		sim_fence_record_down(w, e->a, e->b);
 	node_post_event(w, &w->node[e->node], &event);
 }

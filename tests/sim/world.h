@@ -60,15 +60,17 @@ enum sim_event_type {
 	SIM_EVENT_MONITOR,    /* a = monitor, b = cycle ID */
 	SIM_EVENT_SCRIPT,     /* a = operation, b = run ID */
 	SIM_EVENT_DEVICE,     /* a = index of the fence operation, b = its serial, link = device */
-	SIM_EVENT_FENCE_DONE, /* a and b as above */
+	SIM_EVENT_FENCE_DONE, /* a = index of the fence operation, b = its serial */
 	SIM_EVENT_FENCE_CHECK,
 	SIM_EVENT_ARBITER,   /* link = enum ping_stage; a reply has a = operation, b = send time */
 	SIM_EVENT_ARP_PROBE, /* a = group, b = operation */
 	SIM_EVENT_QDISK,     /* a step of a quorum disk cycle; b = the cycle's serial */
-	SIM_EVENT_REPLICA,   /* a = volume, b = number, link = kind of event */
-	SIM_EVENT_SITE,	     /* see tests/sim/sites.c */
-	SIM_EVENT_WAKEUP,    /* the BPF timer for prober `from`, armed at local time b */
-	SIM_EVENT_CHECK,     /* periodic check of the whole cluster */
+	/* a = volume, b = number of the replica directive or connection, link = kind of event */
+	SIM_EVENT_REPLICA,
+	SIM_EVENT_SITE, /* see tests/sim/sites.c */
+	/* the BPF wakeup timer for probes from node `from`, armed at local time b */
+	SIM_EVENT_WAKEUP,
+	SIM_EVENT_CHECK, /* periodic check of the whole cluster */
 };
 
 struct sim_event {
@@ -100,29 +102,32 @@ struct sim_resource {
 	bool hangs;	/* that operation ends only when killed */
 	bool killed;
 	bool stop_failed;
-	bool excused;		/* may outlive the lease; see README.md */
+	bool excused;		/* it may outlive the lease without violating I1; see README.md */
 	bool standalone, force; /* how a volume is to be promoted */
 	uint8_t result;		/* planned result of the operation */
 	uint32_t operation;
-	uint64_t began_us, ended_us; /* of the last operation, in local time */
+	uint64_t began_us, ended_us; /* start and end of the last operation, in local time */
 };
 
-/* State of a clone instance (tests/sim/clone.c). The flag marks its operation numbers. */
+/*
+ * This flag marks the operation numbers of clone instances. The structure below is the state of one
+ * instance (tests/sim/clone.c).
+ */
 #define CLONE_OPERATION_FLAG 0x40000000u
 struct sim_instance {
 	struct clone_instance instance;
-	uint8_t marker; /* as written to disk by the daemon */
+	uint8_t marker; /* the instance's marker, as the daemon has written it to disk */
 	bool running;	/* some part of the instance is running */
 	bool urgent, fails;
 	bool ended;	  /* the step has ended, but the daemon has not seen that yet */
-	uint32_t step_id; /* of the current step; 0: none */
+	uint32_t step_id; /* ID of the current step; 0: none */
 	bool reported, reported_up, reported_down;
 };
 
 /* Datagrams from one peer that wait in the sockets of a stalled daemon. */
 struct inbox {
 	uint16_t count[LINKS_MAX];
-	struct sim_datagram *newest; /* the one that hb_udp_receive() would return */
+	struct sim_datagram *newest; /* the datagram that hb_udp_receive() would return */
 	uint8_t link;
 };
 
@@ -134,8 +139,8 @@ struct deferred_event {
 struct step_interruption {
 	bool armed;
 	bool mid_action;       /* the first part of that action is executed */
-	bool from_delegate;    /* count actions only from the next CORE_ACTION_DELEGATE */
-	bool key_actions_only; /* count only lease, delegation and send actions */
+	bool from_delegate;    /* skip_actions counts only from the next CORE_ACTION_DELEGATE */
+	bool key_actions_only; /* skip_actions counts only lease, delegation and send actions */
 	bool kill;	       /* kill the daemon instead of freezing it */
 	uint32_t skip_actions; /* actions to execute before the interruption */
 };
@@ -173,7 +178,7 @@ struct node {
 	ha_time lease_until;
 	uint64_t lease_end_local; /* when the lease ends or ended */
 	bool watchdog_armed;
-	uint64_t woke_local; /* end of the last pause, for the exemption of L6 */
+	uint64_t woke_local; /* when the last pause ended, for the exemption of L6 */
 	bool just_woke;	     /* exempt from I1: it has not learned of an eviction since the pause */
 	uint64_t stalled_local; /* end of the last freeze or pause */
 	/* disk */
@@ -188,37 +193,42 @@ struct node {
 	/* number of active faults of each kind */
 	uint8_t disk_slow, disk_fail, start_slow, stop_slow, start_fail, stop_fail, hang;
 	uint32_t disk_slow_us, start_slow_us, stop_slow_us;
-	uint64_t resource_fault_local; /* when the last one ended */
+	uint64_t resource_fault_local; /* when the last of these faults ended, in local time */
 	uint8_t client_link_faults;    /* number of faults that cut it off from clients */
 	/* input that waits while the daemon is stalled */
 	struct inbox inbox[NODES_MAX];
 	size_t n_deferred;
-	/* newest datagram delivered from each sender: the ground truth for L6 */
+	/*
+	 * The newest datagram that was delivered from each sender. This is the ground truth for L6.
+	 */
 	uint64_t seen_incarnation[NODES_MAX], seen_sequence[NODES_MAX];
 	uint64_t promised_us[NODES_MAX]; /* the timeout in each peer's newest verified heartbeat */
-	/* monitors, by index; configuration */
+	/* monitors (by index) and configuration */
 	uint32_t monitor_cycle[SIM_MONITORS_MAX];
 	uint8_t monitor_broken[SIM_MONITORS_MAX];
 	uint32_t monitor_failing;    /* one bit per monitor with a simulated failure */
 	bool suspended;		     /* in maintenance mode, according to its newest record */
-	uint64_t pending_config;     /* hash of a configuration that it has ready */
+	uint64_t pending_config;     /* hash of a configuration that the node has prepared */
 	bool reload_delayed;	     /* it has postponed applying that configuration */
 	struct hb_tx_state tx_state; /* tracks which records it has sent */
 	struct sim_bpf bpf;
 	struct sim_fencer fencer;
-	/* last, because it is large and not cleared */
+	/* This field comes last, because it is large and is not cleared between runs. */
 	struct deferred_event deferred[DEFERRED_MAX];
 };
 
 /* ---- the network ---- */
 
 struct sim_net {
-	struct rng rng; /* for probes; heartbeats use their sender's generator */
-	uint8_t cut_probes[NODES_MAX][NODES_MAX][LINKS_MAX];	 /* cuts only probes and replies */
-	uint8_t cut_heartbeats[NODES_MAX][NODES_MAX][LINKS_MAX]; /* cuts everything else */
+	struct rng rng; /* for probes; heartbeats use the generator of their sender */
+	/* number of faults that cut only probes and replies */
+	uint8_t cut_probes[NODES_MAX][NODES_MAX][LINKS_MAX];
+	/* number of faults that cut everything but probes and replies */
+	uint8_t cut_heartbeats[NODES_MAX][NODES_MAX][LINKS_MAX];
 	struct probe_record probe[NODES_MAX][RECORDINGS_MAX];
 	uint32_t probes_recorded[NODES_MAX];
-	uint8_t cut[NODES_MAX][NODES_MAX][LINKS_MAX]; /* from, to, link: number of faults */
+	/* by sender, receiver and link: number of faults that cut the path */
+	uint8_t cut[NODES_MAX][NODES_MAX][LINKS_MAX];
 	uint32_t loss_permille, duplicate_permille;
 	uint64_t delay_us;
 	struct sim_datagram *recording[NODES_MAX][RECORDINGS_MAX];
@@ -256,8 +266,9 @@ struct sim_stats {
 		accepted, resets, conflicts, quarantines, overlaps, probes, probe_replies,
 		interrupted_steps, stalls, fence_requests, fenced, fence_cancels, powered_on,
 		confirms, even_split_views, fence_races, hot_restarts, disks_replaced, wakeups;
-	uint64_t longest_double_us; /* both nodes served on one segment (tests/sim/arbiter.c) */
-	double worst_recovery;	    /* as a fraction of the bound */
+	/* longest time that two nodes served on one segment (tests/sim/arbiter.c) */
+	uint64_t longest_double_us;
+	double worst_recovery; /* longest recovery, as a fraction of its time bound */
 	uint64_t worst_seed;
 };
 
@@ -267,8 +278,8 @@ struct partition_checker {
 	uint64_t connected_since[NODES_MAX][NODES_MAX];
 	uint64_t view_changed_at[NODES_MAX]; /* by node */
 	uint64_t changed_at;		     /* last change of the reachability */
-	node_mask serving;		     /* nodes that served then, if the cluster was stable */
-	bool must_continue;		     /* those nodes must keep serving */
+	node_mask serving;  /* nodes that served at changed_at, if the cluster was stable */
+	bool must_continue; /* those nodes must keep serving */
 };
 
 struct trace_output {
@@ -310,13 +321,15 @@ struct world {
 	unsigned int n_repairs;
 	uint64_t next_repair;
 	uint64_t repair_at, done_since, broken_at, ends_at;
-	uint64_t changing_until; /* views may change until then, because a node joined or left */
+	/* views may change until this time, because a node joined or left */
+	uint64_t changing_until;
 	void (*on_check)(const struct world *w); /* called at each periodic check; or NULL */
 	bool violated;
 	char violation[512];
 	struct sim_sites *sites; /* NULL without --sites */
 	uint8_t site;		 /* index of this site */
-	struct sim_qdisk qdisk;	 /* last, because it is large and only partly cleared */
+	/* comes last, because it is large and only partly cleared between runs */
+	struct sim_qdisk qdisk;
 };
 
 /* ---- tests/sim/world.c ---- */
@@ -329,8 +342,9 @@ struct world *world_free(struct world *w);
  */
 bool world_run_schedule(struct world *w, const struct schedule *s);
 /*
- * Run a schedule in steps. `s` must outlive the run. world_next_event_time() returns the time of
- * the next event, or NEVER, and world_process_next_event() processes that event.
+ * These functions run a schedule one event at a time. `s` must outlive the run.
+ * world_next_event_time() returns the time of the next event, or NEVER, and
+ * world_process_next_event() processes that event.
  */
 void world_start_schedule(struct world *w, const struct schedule *s);
 uint64_t world_next_event_time(struct world *w);
@@ -344,7 +358,7 @@ bool world_pop_event(struct event_heap *heap, struct sim_event *ret);
 /* Records a violation of `invariant`. Only the first violation of a run is kept. */
 void world_report_violation(struct world *w, const char *invariant, const char *format, ...)
 	__attribute__((format(printf, 3, 4)));
-/* True if the node is permanently lost or has been removed from the configuration. */
+/* Returns whether the node is permanently lost or has been removed from the configuration. */
 bool world_is_node_gone(const struct world *w, unsigned int node);
 /* Returns the coordinator of the newest installed view, or NODE_NONE. */
 uint8_t world_find_coordinator(const struct world *w);
@@ -388,7 +402,7 @@ _must_check_ bool sim_try_hot_restart(struct world *w, struct node *n);
 
 /* ---- tests/sim/resource.c ---- */
 void sim_resource_start_op(struct world *w, struct node *n, const struct core_action *action);
-/* A newly started daemon probes which resources are already running on its node. */
+/* Lets a newly started daemon probe which resources are already running on its node. */
 void sim_resource_probe_unmanaged(struct world *w, struct node *n, const bool *orphans,
 				  bool booted);
 void sim_resource_kill_op(struct world *w, struct node *n, uint32_t operation);
@@ -397,7 +411,7 @@ void sim_resource_inject_crash(struct world *w, struct node *n, uint32_t resourc
 void sim_watchdog_arm(struct world *w, struct node *n);
 void sim_watchdog_on_timer(struct world *w, struct node *n);
 bool sim_resource_is_serving(const struct world *w, const struct node *n, unsigned int resource);
-/* True if the lease filter lets the node's addresses serve. */
+/* Returns whether the node has a valid lease, so that the lease filter lets its addresses serve. */
 bool node_has_valid_lease(const struct world *w, const struct node *n);
 
 void sim_resource_set_running(struct world *w, struct node *n, unsigned int resource, bool running);
@@ -408,7 +422,7 @@ void sim_clone_abort_operation(struct world *w, struct node *n, unsigned int ind
 void sim_clone_handle_event(struct world *w, struct node *n, uint32_t number, uint64_t run_id);
 void sim_clone_queue_reconcile(struct world *w, struct node *n);
 void sim_clone_on_daemon_wake(struct world *w, struct node *n);
-void clones_on_instance_failed(struct world *w, struct node *n, uint16_t resource);
+void sim_clone_instance_failed(struct world *w, struct node *n, uint16_t resource);
 void sim_clone_restore_state(struct world *w, struct node *n, bool *orphans);
 void sim_clone_on_power_off(struct node *n);
 
@@ -422,7 +436,8 @@ const struct heartbeat *sim_net_decode_for_node(const struct node *n,
 						const struct sim_datagram *datagram);
 void sim_net_send_heartbeat(struct world *w, struct node *n, const struct core_action *action);
 /*
- * Adds `delta` to the cut count of a path. `cut` is the sender's row of a table in struct sim_net.
+ * Adds `delta` to the number of faults that cut a path. `cut` is the sender's row of one of the
+ * tables in struct sim_net.
  */
 void sim_net_adjust_cut(uint8_t cut[NODES_MAX][LINKS_MAX], uint8_t to, uint8_t link, int delta);
 void sim_net_replay_heartbeats(struct world *w, uint8_t from, uint8_t to, struct rng *rng);
@@ -447,15 +462,21 @@ struct config_variant {
 };
 void sim_member_apply_variant(const struct world *w, struct core_config *config,
 			      const struct config_variant *v);
-/* Both apply to the current takeover mode and to any mode that the schedule may switch to. */
+/*
+ * Return whether an even split may be resolved by fencing, and whether a takeover may require
+ * fencing. Both consider the current takeover mode and any mode that the schedule may change to.
+ */
 bool sim_may_fence_even_split(const struct world *w);
 bool sim_may_require_fencing(const struct world *w);
-/* True if the node was removed from the configuration. It must not harm the cluster any more. */
+/*
+ * Returns whether the node was removed from the configuration. Such a node must no longer be able
+ * to harm the cluster.
+ */
 bool sim_member_is_removed(const struct world *w, unsigned int node);
-/* True if the schedule removes a node, and that node is down or stopped. */
+/* Returns whether the schedule removes a node, and that node is down or stopped. */
 bool sim_member_can_remove_node(const struct world *w);
 bool sim_member_is_unused_spare(const struct world *w, const struct node *n);
-/* True for the spare node while the other nodes do not know it yet. */
+/* Returns whether `n` is the spare node and the other nodes do not know it yet. */
 bool sim_member_is_unknown_spare(const struct world *w, const struct node *n);
 
 /* ---- tests/sim/operations.c ---- */
@@ -467,7 +488,10 @@ void ops_power_cycle_node(struct world *w, struct node *n);
 void ops_propose_new_config(struct world *w, struct node *n);
 void ops_apply_config(struct world *w, struct node *n, uint64_t hash);
 void ops_fetch_missing_configs(struct world *w);
-/* An administrator sets up a replacement machine with the files of a working node. */
+/*
+ * Copies the newest configuration to `n`, as an administrator does who sets up a replacement
+ * machine with the files of a working node.
+ */
 void ops_copy_newest_config(const struct world *w, struct node *n);
 bool ops_admin_repair(struct world *w);
 bool ops_find_undo_command(const struct world *w, struct sim_command *ret);
@@ -479,11 +503,15 @@ void ops_check_heartbeat_lease(struct world *w, const struct node *n,
 /* ---- tests/sim/client_links.c ---- */
 void client_link_report_state(struct world *w, struct node *n);
 void client_link_apply_fault(struct world *w, node_mask nodes, int delta);
-/* True if clients reach the group's owner, or would reach no eligible node in `members`. */
+/*
+ * Returns whether clients reach the group's owner, or else would reach no eligible node in
+ * `members` either.
+ */
 bool client_link_is_owner_best(const struct world *w, unsigned int group,
 			       const struct core_group_info *info, node_mask members);
 /*
- * True if no eligible node in `members` has fewer failing preference monitors than the owner (M9).
+ * Returns whether no eligible node in `members` has fewer failing preference monitors than the
+ * owner (M9).
  */
 bool ops_is_owner_preferred(const struct world *w, unsigned int group,
 			    const struct core_group_info *info, node_mask members);
@@ -500,8 +528,8 @@ void partitions_check_service(struct world *w);
 /* ---- tests/sim/recovery.c ---- */
 void recovery_periodic_check(struct world *w);
 /*
- * True if all running nodes are in one view and all groups are where they should be. Otherwise
- * `reason` describes the problem.
+ * Returns whether all running nodes are in one view and all groups are where they should be. If
+ * not, `reason` describes the problem.
  */
 bool recovery_is_complete(struct world *w, char *reason, size_t size);
 /* Returns the nodes that some peer has quarantined, rightly or wrongly. */

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Fault types and the plan of a round. A plan depends only on the seed and the class of the rig.
+"""The types of faults and the plan of a round. A plan depends only on the seed and on the class of
+the rig (the cluster under test).
 
 The constructor of a fault chooses its parameters at random. `active()` is a generator for a context
 manager: it injects the fault, yields for the duration of the fault, and repairs it.
@@ -22,14 +23,15 @@ LOSS_NOTICE = 3
 # Seconds until all nodes know of a faulty fence device: the check must run, and its result must
 # propagate.
 FENCE_NOTICE = FENCE_CHECK_INTERVAL + 3
-# Seconds; longer than the default startup_wait plus a takeover.
+# How long a node that boots alone is observed, in seconds. This is longer than the default
+# startup_wait plus a takeover.
 STANDALONE_BOOT_TIME = 13
 
 
 class Fault:
     weight = 1
-    needs = None  # the name of a rig attribute that must be true
-    # The fault affects only `node`, so it must not disturb a service on another node.
+    needs = None  # the name of a rig attribute that must be true for this fault to apply
+    # Whether the fault affects only `node`, and so must not disturb a service on another node.
     is_local = True
     # The affected component. Two faults of one round must not use the same component of a node.
     uses = None
@@ -319,7 +321,8 @@ class ArpProxyForDeadNode(Fault):
             rig.cut_power(self.node)
             with oracles.exposed(self, holds=lambda: not rig.has_power(self.node)):
                 yield
-            # A fence device could power the node on, which would make the confirmation false.
+            # Confirm only in a cluster without fencing. A fence device could power the node on,
+            # which would make the confirmation false.
             if self.confirm and not rig.has_fencing:
                 peer = next(node for node in rig.names if node != self.node)
                 oracles.note(
@@ -345,7 +348,9 @@ class BmcReadsOff(Fault):
 
 
 class BmcMisbehaves(Fault):
-    """`lie` acknowledges commands without switching, and `broken` fails every request."""
+    """The BMC misbehaves: in mode `lie` it acknowledges commands without switching the power, and
+    in mode `broken` it fails every request.
+    """
 
     weight, needs, uses = 2, 'has_fencing', 'bmc'
 
@@ -526,7 +531,7 @@ class Plan:
         )
 
     def maintenance_window(self):
-        """A node reboots, and its peer has a network fault when it returns."""
+        """A node reboots, and its peer has a network fault when the node returns."""
         self.add(Reboot, self.standby, 0, 1.5)
         self.add(
             self.rng.choice([DeadPort, DeadPort, Loss, HeartbeatFilter]),
@@ -540,8 +545,8 @@ class Plan:
         self.add(HeartbeatFilter, self.rng.choice([self.owner, self.standby]), 0.3, 4)
 
     def lying_device(self):
-        """The BMC starts to misreport, and the next fault waits until a device check can detect
-        that.
+        """The BMC starts to report a wrong power state. The next fault begins only after a device
+        check could have detected that.
         """
         self.add(BmcReadsOff, self.owner, 0, FENCE_NOTICE + 5)
         self.add(

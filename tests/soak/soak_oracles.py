@@ -12,7 +12,7 @@ import typing
 SECOND = 1000000
 PROBE_PERIOD_US = 10000
 MAX_REPLY_GAP_US = 25000  # a node that misses two of the observer's requests has stopped answering
-# After a partition heals, one node stops within a second (holdfast-two-nodes(7)).
+# The time within which one of two owners must stop after a partition heals (holdfast-two-nodes(7)).
 SPLIT_RESOLUTION_US = SECOND
 
 
@@ -22,9 +22,10 @@ class Exposure:
 
     fault: object
     due: int  # the time from which the status must report the fault
-    # returns false once the cluster has repaired the fault, for example by a power cycle
+    # A function that returns false once the cluster has repaired the fault, for example by a power
+    # cycle.
     holds: typing.Callable
-    # the time for which a daemon must have run before it can detect the fault
+    # The time for which a daemon must have run before it can detect the fault.
     measure_us: int
 
 
@@ -94,10 +95,10 @@ class Oracles:
                 yield exposure
 
     def check_status(self, wait):
-        """Queries all nodes while "healthy" would be wrong, and records a violation if one reports
-        it.
+        """Queries all nodes while the status "healthy" would be wrong, and records a violation if
+        one reports it.
 
-        A reason against "healthy" counts only if it held from before the query until after it.
+        A fault counts against "healthy" only if it lasted from before the query until after it.
         `wait(condition)` must wait briefly for a condition.
         """
         queried_at, logged = self.watch.now(), self.client_log_end()

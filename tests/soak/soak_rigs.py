@@ -167,7 +167,9 @@ class Rig(lib.Cluster):
             daemon.wait()
 
     def command(self, node, *arguments, timeout=5):
-        """Runs the CLI and returns its exit status and last line. It may fail during a fault."""
+        """Runs the CLI, and returns its exit status and its last line of output. The command may
+        fail during a fault.
+        """
         try:
             result = sh(
                 f'{BIN}/holdfast',

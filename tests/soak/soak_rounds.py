@@ -15,7 +15,7 @@ from soak_faults import Plan
 from soak_oracles import PROBE_PERIOD_US, Oracles
 from soak_rigs import RIGS
 
-BATCH = 5  # consecutive seeds that share a cluster
+BATCH = 5  # number of consecutive seeds that share a cluster
 ROTATION = [
     'pair',
     'fenced',
@@ -29,7 +29,8 @@ ROTATION = [
     'pair-many',
 ]
 TICK = 0.1
-SERVICE_LIMIT = 30  # seconds after the repair; covers startup_wait and one retry of fencing
+# seconds after the repair until the service must be back; covers startup_wait and one fencing retry
+SERVICE_LIMIT = 30
 HEALTHY_LIMIT = 90
 OPERATOR_DELAY = 4  # seconds for automatic recovery before the operator intervenes
 
@@ -78,8 +79,9 @@ class Round:
         ]
 
     def prepare(self):
-        """Starts the round from a healthy cluster; otherwise the status oracles would be
-        vacuous."""
+        """Brings the cluster into a healthy state before the round. Otherwise the checks of the
+        status would prove nothing.
+        """
         rig, owner, watch = self.rig, self.plan.owner, self.rig.watch
         self.oracles = Oracles(rig, watch)
 
@@ -90,7 +92,7 @@ class Round:
                 raise lib.Failure(f'{failure}: {self.unhealthy_reasons(self.statuses())}') from None
 
         wait('a healthy cluster', self.oracles.is_served)
-        # The command also resets the count for failover_limit.
+        # The move command also resets the count for failover_limit.
         self.oracles.note(rig.command(owner, 'group', 'move', 'main', owner, '--wait', timeout=30))
         wait(
             f'{owner} to serve',
@@ -115,15 +117,16 @@ class Round:
                 step.result()
 
     def act_as_operator(self, statuses):
-        """Performs the actions that require an administrator by design. None speeds up a
-        recovery."""
+        """Performs the actions that by design require an administrator. None of these actions makes
+        an automatic recovery faster.
+        """
         for node, status in statuses.items():
             if not self.rig.has_power(node):
                 self.oracles.note(f'the operator switches {node} on')
                 self.rig.restore_power(node)
             for reason in status['verdict']['reasons'] if status else ():
-                # The reasons for quarantine and failover_limit end in a command, as in "... To
-                # admit it now: holdfast server start n1".
+                # The status reasons for a quarantine and for failover_limit end with a suggested
+                # command, as in "... To admit it now: holdfast server start n1".
                 advice = reason.partition(' holdfast ')[2].split()
                 is_limit = 'lost repeatedly' in reason or 'failover_limit' in reason
                 if is_limit and advice[1:2] == ['start'] and reason not in self.advice_taken:
@@ -239,7 +242,8 @@ def run_rounds(seeds, name, logs, keep_all=False):
                     result.logs = f'{logs}/{name}-{seed}'
                     current.save_logs(result.logs)
             history = history + [seed]
-            # The cluster remembers quarantines, which would weaken the following rounds.
+            # Discard the cluster, because it remembers quarantines, which would weaken the
+            # following rounds.
             if result.violations or current.advice_taken:
                 lib.close_clusters()
                 rig, history = None, []

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Network faults. All are injected in the switch, so that they persist when a node reboots."""
+"""Network faults. All are injected in the network switch, so that they persist when a node reboots.
+"""
 import contextlib
 import ctypes
 import heapq

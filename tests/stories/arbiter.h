@@ -22,15 +22,16 @@ struct node {
 	struct core *core;
 	struct core_config config;
 	ha_time now, next_question, answer_at;
-	struct core_action ask;	     /* the pending address probe; operation 0: none */
-	uint32_t ping;		     /* the control ping that awaits its reply; 0: none */
-	unsigned int pings, passing; /* only every `passing`-th control ping gets a reply */
+	struct core_action ask; /* the pending address probe; operation 0: none */
+	uint32_t ping;		/* the core's ping to the arbiter that awaits its reply; 0: none */
+	/* pings sent; only every n-th gets a reply, where n is `passing` */
+	unsigned int pings, passing;
 	uint8_t loss_percent;
 	bool disk_fails;
 	enum address_probe_result result;  /* result of address probes, except claims */
 	enum address_probe_result claimed; /* result of claims */
 	bool arbiter;			   /* the arbiter replies to this node */
-	bool runs, stuck;		   /* stuck: stopping the resource fails */
+	bool runs, stuck; /* whether the resource runs, and whether stopping it fails */
 	unsigned int asked, claims;
 	struct heartbeat_header queued; /* see queue_heartbeat() */
 	struct group_observed queued_actual;
@@ -204,7 +205,10 @@ static void deliver_heartbeat(struct pair *p, uint8_t i)
 	     &(struct core_event){.type = CORE_EVENT_HEARTBEAT, .heartbeat.heartbeat = &v});
 }
 
-/* The peer's kernel replies to a probe from node `i` while the peer's daemon is not running. */
+/*
+ * Simulates the peer's kernel, which replies to a probe from node `i` while the peer's daemon is
+ * not running.
+ */
 static void kernel_replies(struct pair *p, uint8_t i)
 {
 	const struct node *other = &p->nodes[1 - i];
@@ -242,7 +246,10 @@ static int start(struct pair *p, uint8_t i, bool remembers)
 	return r;
 }
 
-/* A hot restart. The caller has advanced the clock by the time without a daemon. */
+/*
+ * Performs a hot restart of node `i`. The caller has already advanced the clock by the time for
+ * which no daemon was running.
+ */
 static void resume(struct pair *p, uint8_t i)
 {
 	struct node *n = &p->nodes[i];

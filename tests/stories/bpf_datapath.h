@@ -14,7 +14,7 @@
 static struct bpf_net_fixture *w;
 static __attribute__((unused)) struct hb_bpf_problem PROBLEM; /* set by problems() */
 static int NEWS_ERROR; /* error of the last notification that raised() did not count */
-static int GUEST = -1; /* a third namespace */
+static int GUEST = -1; /* descriptor of a third network namespace */
 
 static inline void story_end(bool)
 {
@@ -32,7 +32,7 @@ static inline void begin(const void *)
 	bpf_net_setup_bare((void **)&w);
 }
 
-/* Returns the number of interfaces to which it has attached programs. */
+/* Rechecks the interfaces, and returns the number of those to which programs were attached. */
 static inline int look(struct bpf_net_fixture *k)
 {
 	int r = hb_bpf_recheck_interfaces(k->kernel, k->error);
@@ -61,7 +61,8 @@ static inline bool is_listed(struct bpf_net_fixture *k, const char *interface)
 }
 
 /*
- * Attaches from a child process that has closed all other descriptors. Returns the number attached.
+ * Attaches the programs from a child process that has closed all other descriptors. Returns the
+ * number of interfaces to which they were attached.
  */
 static inline int look_in_child(struct bpf_net_fixture *k)
 {
@@ -129,7 +130,7 @@ static inline void send_from(const char *ip, const char *to)
 {
 	int fd = socket_at(SOCK_DGRAM, ip, 4444);
 
-	/* the send may fail if the packet is dropped */
+	/* The send may fail if the packet is dropped. */
 	(void)send_datagram_to(fd, to, 4444, "x", 1);
 	close(fd);
 }

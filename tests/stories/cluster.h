@@ -24,7 +24,10 @@ static inline void story_end(bool failed)
 	w = NULL;
 }
 
-/* True if the condition holds now and at every half millisecond during the next `us`. */
+/*
+ * Returns whether the condition holds now and at every half millisecond during the next `us`
+ * microseconds.
+ */
 static inline bool lasts(struct world *world, uint64_t us, bool (*is_so)(const struct world *))
 {
 	for (uint64_t gone = 0; gone < us && is_so(world); gone += 500)

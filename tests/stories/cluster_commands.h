@@ -5,14 +5,20 @@
 
 #include "tests/unit/core_fixture.h"
 
-/* Returns the newest command that `at` knows for the same object as this one (N4). */
+/*
+ * Returns the revision of the newest command that node `at` knows for the object given by `kind`
+ * and `target` (N4).
+ */
 static inline uint64_t newest(const struct world *w, uint8_t at, uint8_t kind, uint8_t target)
 {
 	return core_get_request_revision(w->core[at],
 					 &(struct request){.kind = kind, .target = target});
 }
 
-/* True if the core has been due immediately more than 1000 times in a row: a busy loop. */
+/*
+ * Returns whether the core is in a busy loop, that is, whether its deadline has been due
+ * immediately more than 1000 times in a row.
+ */
 static inline bool spins(const struct world *w, uint8_t node)
 {
 	static unsigned int times;

@@ -25,7 +25,10 @@ static char *swap(char *text, char from, char to)
 	return text;
 }
 
-/* The draft is parsed when a scenario first inspects it, and must be valid at that point. */
+/*
+ * Returns the parsed draft. It is parsed when a scenario first inspects it, and must be valid at
+ * that point.
+ */
 static struct config *draft_loaded(void)
 {
 	if (!loaded)
@@ -43,7 +46,7 @@ static inline void draft_is(const char *head, const char *middle, const char *ta
 	loaded = config_free(loaded);
 }
 
-/* Replaces the first occurrence of `old`. */
+/* Replaces the first occurrence of `old` in the draft with `new`. */
 static inline void draft_change(const char *old, const char *new)
 {
 	char *at = strstr(swap(draft, '"', '\''), old);
@@ -74,7 +77,7 @@ static inline bool draft_is_refused(void)
 #define was_said(w, words)  report_contains(swap((char[]){words}, '\'', '"'))
 #define problems(w)	    ((void)(w), report)
 
-/* Takes ownership of `text`. The result is valid until the next call. */
+/* Returns `text` and takes ownership of it. The result is valid until the next call. */
 static inline const char *told(char *text)
 {
 	static char *last;
@@ -117,7 +120,8 @@ static inline const struct core_config *to_core(const struct config *config, uin
 {
 	static struct core_config core;
 
-	memset(&core, 0xff, sizeof core); /* every field must be overwritten */
+	/* poison the struct, because every field must be overwritten */
+	memset(&core, 0xff, sizeof core);
 	config_to_core(config, self, &core);
 	return &core;
 }

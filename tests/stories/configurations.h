@@ -2,7 +2,7 @@
 #ifndef HF_TEST_STORY_CONFIGURATIONS_H
 #define HF_TEST_STORY_CONFIGURATIONS_H
 
-/* Asks whether a core would accept the fixture's configuration, without applying it. */
+/* Helpers that ask whether a core would accept the fixture's configuration, without applying it. */
 #include "tests/unit/core_fixture.h"
 
 #include <errno.h>
@@ -22,7 +22,7 @@ static inline int as_first(const struct world *w)
 	return verdict_of(r, made);
 }
 
-/* Tries the configuration as a reload on n0. */
+/* Returns the result that a reload of the configuration would have on n0. */
 static inline int as_next(const struct world *w)
 {
 	struct core *made = NULL;

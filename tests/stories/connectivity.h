@@ -7,7 +7,10 @@
 
 #define PING_US 40000
 
-/* Lets time pass while each node pings the arbiter. The replies wait in the node's queue too. */
+/*
+ * Lets time pass while each node pings the arbiter. Like heartbeats, the replies are delayed by the
+ * queue of the node's port.
+ */
 static inline void run_with_pings(struct world *w, uint64_t us)
 {
 	for (uint64_t t = 0; t < us; t += PING_US) {
@@ -23,7 +26,10 @@ static inline void run_with_pings(struct world *w, uint64_t us)
 	}
 }
 
-/* The queue of `node` grows to `us` so slowly that its peers never miss its heartbeats. */
+/*
+ * Increases the queueing delay of `node` to `us`, so slowly that its peers never miss its
+ * heartbeats.
+ */
 static inline void fill_queue(struct world *w, uint8_t node, uint64_t us)
 {
 	while (w->queue_us[node] < us) {

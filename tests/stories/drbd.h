@@ -8,11 +8,17 @@
  */
 #include "tests/unit/core_fixture.h"
 
-/* DRBD's state. Whether r0 runs and whether a node is alive is taken from the cluster fixture. */
+/*
+ * The state of the fake DRBD. The cluster fixture says whether the resource r0 runs and whether a
+ * node is alive.
+ */
 static struct {
-	bool cut;	       /* the replication network is down */
-	bool whole[2], old[2]; /* consistent; outdated, according to its metadata */
-	uint8_t making;	       /* if not 0, the state that its creation has reached */
+	bool cut; /* the replication network is down */
+	/*
+	 * whether the replica is consistent, and whether it is outdated, according to its metadata
+	 */
+	bool whole[2], old[2];
+	uint8_t making; /* if not 0, the state that the creation of the volume has reached */
 	bool alone[2], ahead[2];
 	bool left[2]; /* still primary after a stop, because the demotion failed */
 	bool serves;  /* the volume is in use at this site */
@@ -53,7 +59,7 @@ static inline void drbd_tell(struct world *w, uint8_t i)
 	step(w, i, &(struct core_event){.type = CORE_EVENT_VOLUME, .volume = DRBD.said[i]});
 }
 
-/* Advances the replica's kernel state by one change, as far as its directive allows. */
+/* Advances the replica's kernel state by one change, as far as its replica directive allows. */
 static inline void drbd_work(struct world *w, uint8_t i)
 {
 	struct replica_report now;
@@ -75,7 +81,7 @@ static inline void drbd_work(struct world *w, uint8_t i)
 	now = drbd_report(w, i);
 	if (memcmp(&now, &DRBD.said[i], offsetof(struct replica_report, wall_s)) == 0 && now.seq)
 		return;
-	/* ignore the directive when looking for changes */
+	/* Ignore the number of the applied replica directive when looking for changes. */
 	now.applied_directive = DRBD.said[i].applied_directive;
 	now.seq += !now.seq ||
 		   memcmp(&now, &DRBD.said[i], offsetof(struct replica_report, wall_s)) != 0;

@@ -5,7 +5,10 @@
 
 #include "tests/unit/core_fixture.h"
 
-/* A wrapper that takes the fixture as its first argument, as scenarios require. */
+/*
+ * Returns the name of an unmet prerequisite. It takes the fixture as its first argument only
+ * because scenarios require that.
+ */
 static inline const char *obstacle_name(const struct world *w, enum unmet_prereq obstacle)
 {
 	(void)w;

@@ -11,7 +11,10 @@
 
 static struct health_input facts, *const w = &facts;
 
-/* Three of five nodes can run groups; g0 is on n0, g1 on n1. */
+/*
+ * Fills in a healthy cluster, in which three of five nodes can run groups. g0 runs on n0, and g1 on
+ * n1.
+ */
 static inline void healthy(struct health_input *f)
 {
 	*f = (struct health_input){

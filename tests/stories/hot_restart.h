@@ -7,7 +7,10 @@
 
 #include <errno.h>
 
-/* A new daemon resumes the core of a killed one. Returns 0, or -errno if it cannot. */
+/*
+ * Lets a new daemon resume the core of a killed one. Returns 0, or -errno if the core cannot be
+ * resumed.
+ */
 static inline int resume(struct world *w, uint8_t i)
 {
 	struct core_config config = w->config;

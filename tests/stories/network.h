@@ -15,8 +15,8 @@
 _Static_assert(sizeof LONGEST_NAME == NET_IFNAME_MAX, "");
 
 static struct netns_fixture *w;
-static struct net_fip_config CONFIG;   /* of the address that was named last */
-static struct net_event EVENT;	       /* the event that was awaited last */
+static struct net_fip_config CONFIG; /* configuration of the address that the scenario named last */
+static struct net_event EVENT;	     /* the event that was awaited last */
 static char INTERFACE[NET_IFNAME_MAX]; /* the interface that was reported last */
 static bool FOREIGN;
 static const char *numbered[16]; /* the address of each floating IP */
@@ -137,7 +137,10 @@ static inline void finish_series(const void *, const char *ip)
 	run_for(w, 20);
 }
 
-/* The longest interval that is scheduled in the first `us` of a series. Takes no real time. */
+/*
+ * Returns the longest interval between announcements that is scheduled in the first `us`
+ * microseconds of a series. It takes no real time.
+ */
 static inline uint64_t longest_interval(const void *, const char *ip, uint64_t us)
 {
 	const struct fip *f = &w->net->fips[number(w, ip)];
@@ -152,7 +155,10 @@ static inline uint64_t longest_interval(const void *, const char *ip, uint64_t u
 	return longest;
 }
 
-/* Packets from this host whose ARP sender or advertised target is in 10.0.0.0/8 or fd00::/8. */
+/*
+ * Counts the packets from this host whose ARP sender or advertised target is in 10.0.0.0/8 or
+ * fd00::/8.
+ */
 static inline unsigned int claims_on_wire(const void *, bool unicast)
 {
 	unsigned int n = 0;

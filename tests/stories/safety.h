@@ -6,8 +6,8 @@
 #include "tests/unit/core_fixture.h"
 
 /*
- * True if a heartbeat says that its sender runs nothing (Q5), has no view, and has promised an
- * epoch after the first.
+ * Returns whether a heartbeat in flight says that its sender runs nothing (Q5), has no view, and
+ * has promised an epoch after the first.
  */
 static inline bool says_empty(const struct world *w, uint8_t from, uint8_t to)
 {
@@ -21,7 +21,10 @@ static inline bool says_empty(const struct world *w, uint8_t from, uint8_t to)
 	return false;
 }
 
-/* Delays the heartbeats by `us`, as if they waited in a socket. */
+/*
+ * Delays the heartbeats in flight from `from` to `to` by `us` microseconds, as if they waited in a
+ * socket.
+ */
 static inline void delay_vectors(struct world *w, uint8_t from, uint8_t to, uint64_t us)
 {
 	for (unsigned int k = 0; k < w->n_queue; k++)

@@ -13,14 +13,14 @@
 #define ASK_US	  10000
 #define SECOND_US 1000000
 
-/* The content of etcd. */
+/* The site record in etcd. */
 struct record {
 	struct site_record site;
 	int active; /* the active site; -1: none */
 	unsigned int writer;
 };
 
-/* The third site is a duplicate of the first, which was started elsewhere. */
+/* The sites. COPY is a duplicate of site A that was started elsewhere. */
 enum { NO_SITE = -1, A, B, COPY, SITES };
 
 struct sites {
@@ -28,7 +28,7 @@ struct sites {
 	struct record record, backup, second; /* `second` is in a separate etcd */
 	uint8_t strays;			      /* 1 + the site that uses the second etcd; 0: none */
 	bool apart;			      /* the sites cannot reach each other */
-	bool silent;	    /* the sites grant no peer-site leases, like old versions */
+	bool silent;	    /* the sites grant each other no site leases, like old versions */
 	uint8_t through;    /* 1 + the only node that the other site reaches; 0: any */
 	bool cut[SITES][2]; /* by site and node: etcd is unreachable */
 	bool down;	    /* etcd is down */
@@ -58,7 +58,7 @@ static void boot_site(struct sites *s, int site, uint64_t site_lease_us, uint64_
 	w->config.takeover = TAKEOVER_LEASE;
 	w->config.lease_us = node_lease_us;
 	w->config.timeout_us = node_lease_us * 3 / 4;
-	w->config.nodes[0].votes = 3; /* so that one node can be lost */
+	w->config.nodes[0].votes = 3; /* a majority alone, so that the other node can be lost */
 	w->config.site = w->config.groups[0].site = true;
 	w->config.site_odd = site == 1;
 	w->config.site_lease_us = site_lease_us;
@@ -178,7 +178,9 @@ static void tell(struct sites *s, int site)
 	}
 }
 
-/* Each node that needs a peer-site lease requests one from a node of the other site (Z12). */
+/*
+ * Lets each node that needs a site lease from the other site request one from a node there (Z12).
+ */
 static void ask_word(struct sites *s, int site)
 {
 	for (uint8_t i = 0; i < 2; i++) {
@@ -258,7 +260,7 @@ static void enter(struct sites *s, int site, enum request_kind kind, bool force)
 		pass(s);
 }
 
-/* Delivers a peer-site lease from B, which is passive, to the first node of A. */
+/* Delivers a site lease from the passive site B to the first node of site A. */
 static void pledge(struct sites *s, uint64_t us, uint64_t asked_us)
 {
 	struct core_event e = {.type = CORE_EVENT_SITE_REPORT};

@@ -13,8 +13,8 @@
 
 static const char *now_at; /* location and text of the current step; NULL: the scenario completed */
 /*
- * Operands of the last comparison. This type represents every 64-bit integer exactly, signed or
- * not.
+ * The operands of the last comparison. A long double represents every 64-bit integer exactly,
+ * signed or not.
  */
 static long double left_side, right_side;
 static bool compared;

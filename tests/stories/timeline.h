@@ -25,8 +25,8 @@ static const struct {
 	uint64_t boot_us, wall_us;
 } CLOCKS[3] = {
 	{1000000000, 1700000000000000},
-	{5000000000, 1700000000000000 + 40000},	 /* 40 ms ahead */
-	{7000000000, 1700000000000000 - DAY_US}, /* stepped back by a day */
+	{5000000000, 1700000000000000 + 40000},	 /* the wall clock is 40 ms ahead */
+	{7000000000, 1700000000000000 - DAY_US}, /* the wall clock was set back by a day */
 };
 
 static struct journal {
@@ -111,7 +111,10 @@ static int tell(struct journal *j, uint16_t group, uint64_t number)
 #define tell_fence(j, node) timeline_get_fence_state(SOURCE(j), node, &(j)->fence)
 #define record_of(j, i)	    (*(j)->steps[i].record)
 
-/* Skips the first step, which may describe the time before an event. */
+/*
+ * Returns the timeline step for event `id` from `origin`. The first step is skipped, because it may
+ * describe the time before an event.
+ */
 static struct timeline_step step_of(const struct journal *j, uint8_t origin, enum event_id id)
 {
 	size_t i = 1;
@@ -124,7 +127,10 @@ static struct timeline_step step_of(const struct journal *j, uint8_t origin, enu
 }
 #define number_of(j, origin, id) (step_of(j, origin, id).record->number)
 
-/* Returns the true time of a record, as estimated on the node of the record `anchor`. */
+/*
+ * Returns the true time of an event record, as estimated on the node that wrote the record
+ * `anchor`.
+ */
 static int64_t time_of(const struct journal *j, size_t record, size_t anchor)
 {
 	static struct timeline_clock clock;

@@ -2,8 +2,10 @@
 #ifndef HF_TESTS_UNIT_API_FAKES_H
 #define HF_TESTS_UNIT_API_FAKES_H
 
-/* A core whose answers are a table, and a client that keeps what it is told. These functions stand
- * in for the real ones (tests/unit/fake.h). */
+/*
+ * A fake core that answers queries from a table, and a fake client that records the replies it
+ * receives. These functions replace the real ones (tests/unit/fake.h).
+ */
 #include "tests/unit/api_fixture.h"
 #include "tests/unit/fake.h"
 

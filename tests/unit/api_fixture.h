@@ -75,8 +75,8 @@ static inline const json_t *json_at(const json_t *json, const char *json_path)
 }
 
 /*
- * `expected` is an object in the syntax of json_from_text() that maps paths to their expected
- * values.
+ * Asserts that `json` has the expected values. `expected` is an object, in the syntax of
+ * json_from_text(), that maps paths to values.
  */
 static inline void assert_json_has(const json_t *json, const char *expected)
 {

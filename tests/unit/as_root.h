@@ -32,7 +32,10 @@ static bool in_single_user_namespace(void)
 	return memcmp(mode, "deny", sizeof mode) == 0;
 }
 
-/* In a user namespace the host's root, which owns /usr, has no user ID. */
+/*
+ * Returns 0 for the user who started the program, and otherwise `uid`. In a user namespace it also
+ * returns 0 for the host's root, which owns /usr and has no user ID there.
+ */
 static uid_t map_uid_to_root(uid_t uid)
 {
 	if (uid == getauxval(AT_EUID) || (uid == UNMAPPED_UID && in_single_user_namespace()))
@@ -40,7 +43,10 @@ static uid_t map_uid_to_root(uid_t uid)
 	return uid;
 }
 
-/* For programs whose code compares the owner of a file with geteuid(). */
+/*
+ * The following replacements can be left out with AS_ROOT_SOCKETS_ONLY, for programs whose code
+ * compares the owner of a file with geteuid().
+ */
 #ifndef AS_ROOT_SOCKETS_ONLY
 static int stat_as_root(int directory, const char *path, struct stat *st, int flags)
 {
@@ -63,8 +69,9 @@ int fstat(int fd, struct stat *st)
 #endif
 
 /*
- * The node proxy switches to the user "nobody" if getuid() is 0. A user namespace with a single
- * user ID cannot do that, so its root is reported as the ordinary user that it really is.
+ * Reports the root of a user namespace with a single user ID as the ordinary user that it really
+ * is. The node proxy changes to the user "nobody" if getuid() is 0, which is impossible in such a
+ * namespace.
  */
 uid_t getuid(void)
 {

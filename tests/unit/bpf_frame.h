@@ -20,7 +20,7 @@
 
 #define FRAME_PORT	  7411
 #define FRAME_CLUSTER	  0x1122334455667788ULL
-#define FRAME_INCARNATION 0x0a0b0c0d00000007ULL /* Of the local node. */
+#define FRAME_INCARNATION 0x0a0b0c0d00000007ULL /* Incarnation of the local node. */
 #define FRAME_PEER	  0x0102030400000009ULL /* Incarnation of every peer. */
 #define FRAME_BYTES	  512
 
@@ -141,8 +141,8 @@ static inline void frame_update_checksums(struct frame *f, bool keep_zero)
 /* ---- frames ---- */
 
 /*
- * Writes the MAC addresses and VLAN tags. The destination is the all-zero address of the loopback
- * device, which BPF_PROG_TEST_RUN uses.
+ * Writes the MAC addresses and VLAN tags. The destination is the all-zero MAC address of the
+ * loopback device, which is the device that BPF_PROG_TEST_RUN uses.
  */
 static inline void frame_ethernet(struct frame *f, uint16_t type, unsigned int tags)
 {
@@ -204,7 +204,8 @@ static inline void frame_udp(struct frame *f, const uint8_t source[16],
 }
 
 /*
- * Signs the datagram with the key whose ID it contains. The MAC is all zeros if that ID is unknown.
+ * Signs the datagram with the key whose ID it contains. The message authentication code is all
+ * zeros if that ID is unknown.
  */
 static inline void frame_sign(struct frame *f)
 {

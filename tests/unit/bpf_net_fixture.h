@@ -180,7 +180,8 @@ static inline ha_time next_probe_stamp(struct bpf_net_fixture *k)
 }
 
 /*
- * A default probe from node 1 or 2. Further arguments override fields: PROBE(k, .outside = true).
+ * Builds a default probe from node 1 or 2. Further arguments override fields, as in PROBE(k,
+ * .outside = true).
  */
 #pragma GCC diagnostic ignored "-Woverride-init"
 #define PROBE(k, ...)                                              \
@@ -191,7 +192,7 @@ static inline ha_time next_probe_stamp(struct bpf_net_fixture *k)
 				     .to_incarnation = KW_INC,     \
 				     __VA_ARGS__})
 
-/* Sends such a probe from node 1 on link 0 and returns the reply. */
+/* Sends a probe built by PROBE() from node 1 on link 0, and returns the reply. */
 #define PROBE_REPLY(k, ...) probe_and_wait(k, 1, 0, PROBE(k, __VA_ARGS__))
 
 static inline struct hb_probe_route probe_route_from(unsigned int node, unsigned int link)
@@ -292,8 +293,9 @@ static inline struct hb_bpf_lease read_datapath_lease(struct bpf_net_fixture *k)
 }
 
 /*
- * Lets the kernel grant node 1 leases of `lease_us` from epoch `excluded` on. A `lease_us` of 0
- * revokes the delegation. Returns the time of the kernel's latest grant.
+ * Lets the kernel grant node 1 leases of `lease_us`, provided that its lease dates from epoch
+ * `excluded` or later. A `lease_us` of 0 revokes the delegation. Returns the time of the kernel's
+ * latest grant.
  */
 static inline ha_time delegate_grants(struct bpf_net_fixture *k, uint64_t lease_us,
 				      uint64_t excluded)
@@ -312,7 +314,7 @@ static inline int protect_fip(struct hb_bpf *kernel, const char *ip)
 	return hb_bpf_protect_address(kernel, parse_test_ip(ip).family, parse_test_ip(ip).bytes);
 }
 
-/* Protects the address before adding it, as the daemon does. */
+/* Adds a floating IP. Like the daemon, it enters the address in the lease filter first. */
 static inline void add_fip(struct bpf_net_fixture *k, const char *interface, const char *ip)
 {
 	assert_int_equal(protect_fip(k->kernel, ip), 0);
@@ -431,7 +433,7 @@ static inline int load_foreign_program(int verdict)
 	return fd;
 }
 
-/* Attaches such a classifier to `left` as a tc filter. */
+/* Attaches a classifier from load_foreign_program() to the interface `left` as a tc filter. */
 static inline void attach_foreign_filter(bool egress, uint32_t handle, uint32_t priority,
 					 int verdict)
 {
@@ -472,7 +474,8 @@ static inline unsigned int announce_and_count(struct bpf_net_fixture *k)
 
 	send_announcement(V4);
 	send_announcement(V6);
-	send_announcement("10.0.0.1"); /* A marker: it arrives after the other two. */
+	/* A marker that arrives after the other two announcements. */
+	send_announcement("10.0.0.1");
 	(void)await_announcement(k->w, "10.0.0.1", false, before);
 	return count_announcements(k->w, V4) + count_announcements(k->w, V6);
 }

@@ -38,7 +38,10 @@ static struct {
 static const char *const program_names[] = {"hf_ingress", "hf_egress", "hf_ingress_l3",
 					    "hf_egress_l3"};
 
-/* Returns 0, or -errno after libbpf has printed a message to stderr. */
+/*
+ * Loads the BPF object into the kernel. Returns 0, or -errno after libbpf has printed a message to
+ * stderr.
+ */
 static inline int load_bpf_object(void)
 {
 	LIBBPF_OPTS(bpf_object_open_opts, opts, .object_name = "holdfast");
@@ -105,7 +108,7 @@ static inline int run_bpf_program(enum test_program program, struct frame *f)
 	return (int)opts.retval;
 }
 
-/* `how` is 1 or KERNEL_ADDRESS_MUTED. */
+/* Enters a floating IP in the lease filter's address map. `how` is 1 or KERNEL_ADDRESS_MUTED. */
 static inline void protect_address(const uint8_t fip[16], __u32 how)
 {
 	lease_set_hint_bit(bpf_fixture.state, fip);
@@ -123,7 +126,8 @@ static inline void swap_bytes(uint8_t *a, uint8_t *b, size_t n)
 }
 
 /*
- * Builds the expected reply to a probe. The time cannot be predicted, so it is taken from `token`.
+ * Builds the expected reply to a probe. The time in the reply cannot be predicted, so the caller
+ * passes the actual `token`.
  */
 static inline struct frame build_expected_reply(const struct frame *probe, uint64_t token,
 						uint8_t flags)

@@ -3,7 +3,7 @@
 #define HF_TESTS_UNIT_CLI_FIXTURE_H
 
 /*
- * Runs the whole CLI, except for main(), against a fake agent: a child process that uses the real
+ * Runs the whole CLI, except for main(), against a fake daemon: a child process that uses the real
  * Varlink server and returns canned replies.
  */
 #include "cli/cli.h"
@@ -25,10 +25,10 @@ static char directory[] = "/tmp/test_cli.XXXXXX";
 static char path[128];
 static pid_t agent;
 
-/* ---- fake agent ---- */
+/* ---- fake daemon ---- */
 
 static json_t *agent_status; /* The reply to GetStatus. */
-/* Number of events; maximum per reply. */
+/* The number of events that the fake daemon has, and the maximum number per reply. */
 static const json_int_t agent_events = 25, agent_page = 10;
 
 static inline void get_status(struct varlink_call *call, json_t *parameters, void *userdata)
@@ -140,7 +140,7 @@ static inline void reply_no_such_object(struct varlink_call *call, const char *k
 	varlink_reply_error(call, error, json_pack("{s:s}", kind, name));
 }
 
-/* The name of the object selects the outcome of the command. */
+/* Handles a command that changes the cluster. The name of the object selects the outcome. */
 static inline void handle_change_command(struct varlink_call *call, json_t *parameters,
 					 void *userdata)
 {
@@ -187,8 +187,8 @@ static inline void handle_change_command(struct varlink_call *call, json_t *para
 }
 
 /*
- * Echoes the parameters in the reply, so that a test can check them: the node, the ratio, the
- * duration.
+ * Echoes the parameters, such as the node, the ratio and the duration, in the reply, so that a test
+ * can check them.
  */
 static inline void echo_parameters(struct varlink_call *call, json_t *parameters, void *userdata)
 {
@@ -238,7 +238,10 @@ static inline void reply_file(struct varlink_call *call, const char *name)
 	varlink_reply(call, json_load_file(file, 0, NULL));
 }
 
-/* Replies with the fence status of a cluster in trouble, unless the agent's status is healthy. */
+/*
+ * Replies with the fence status of a cluster in trouble, unless the fake daemon's status is
+ * healthy.
+ */
 static inline void fence_status(struct varlink_call *call, json_t *parameters, void *userdata)
 {
 	bool healthy = json_array_size(json_object_get(json_object_get(agent_status, "verdict"),
@@ -262,7 +265,7 @@ static inline void fence_history(struct varlink_call *call, json_t *parameters, 
 		reply_file(call, "fence-history");
 }
 
-/* The name of the node selects the outcome of the request. */
+/* Replies to a fence request. The name of the node selects the outcome. */
 static inline void reply_fence_request(struct varlink_call *call, const char *name,
 				       const char *result)
 {
@@ -421,7 +424,7 @@ static inline struct result run_cli_with_input(FILE *in, const char *line)
 	strcpy(words, line);
 	for (char *w = strtok_r(words, " ", &save); w; w = strtok_r(NULL, " ", &save))
 		argv[argc++] = w;
-	result.code = cli_run_in_child(argv, in, out, err);
+	result.code = cli_run_command_line_in_child(argv, in, out, err);
 	result.out = cli_capture_finish(out);
 	result.err = cli_capture_finish(err);
 	assert_true(result.out && result.err);

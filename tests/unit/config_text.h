@@ -11,7 +11,7 @@
 
 static struct config_report report;
 
-/* Fails the test if the configuration is rejected. */
+/* Loads a configuration from `text`, and fails the test if it is rejected. */
 static inline struct config *load_valid_config(const char *text)
 {
 	struct config *config = NULL;

@@ -34,10 +34,10 @@ static void fixture_post_event(struct daemon_context *host, const struct core_ev
 
 static void fixture_noop(struct daemon_context *host)
 {
-	(void)host; /* There is no core to step. */
+	(void)host; /* The fixture has no core that could process events. */
 }
 
-/* Also creates an event loop and the helper process that starts programs. */
+/* Initializes the fixture, including an event loop and the helper process that starts programs. */
 static void context_fixture_init(struct context_fixture *fixture, struct config *config)
 {
 	struct daemon_context *host = &fixture->host;

@@ -99,7 +99,7 @@ static void send_due_probes(struct world *w, uint8_t from)
 			continue;
 		core_build_probe(w->core[from], to, w->now, &p);
 		if (!w->cut[from][to])
-			/* Probe and reply. */
+			/* The probe and its reply occupy the link for two datagrams. */
 			kernel_send_probe(w->kernels, from, to, &p, reserve_link_time(w, 2));
 	}
 }
@@ -184,7 +184,7 @@ void answer(struct world *w, uint8_t i, uint16_t resource, bool ok)
 	step(w, i, &e);
 }
 
-/* A monitor action must always change the state of the monitor (M1). */
+/* Executes a monitor action, and asserts that it changes the state of the monitor (M1). */
 static void execute_monitor_action(struct world *w, uint8_t i, const struct core_action *a)
 {
 	uint16_t m = a->monitor.monitor;
@@ -236,8 +236,8 @@ static void power_on_if_found_off(struct world *w, uint8_t i, uint8_t target)
 }
 
 /*
- * Once a fence device has received a command, it completes it even if the executor has lost power
- * in the meantime.
+ * Starts a fence action. Once a fence device has received a command, it completes the command even
+ * if the executing node has lost power in the meantime.
  */
 static void begin_fence_action(struct world *w, uint8_t i, const struct core_action *a)
 {
@@ -245,7 +245,7 @@ static void begin_fence_action(struct world *w, uint8_t i, const struct core_act
 	bool off = a->fence.command == FENCE_COMMAND_OFF;
 
 	assert_int_not_equal(a->fence.target, i);
-	assert_false(f->busy); /* Only one action per target at a time. */
+	assert_false(f->busy); /* Only one fence action per target may run at a time. */
 	if (a->fence.command == FENCE_COMMAND_ON_IF_OFF) {
 		power_on_if_found_off(w, i, a->fence.target);
 		return;
@@ -332,13 +332,16 @@ static void write_qdisk_cycle(struct world *w, uint8_t i)
 
 static void begin_qdisk_cycle(struct world *w, uint8_t i, const struct core_action *a)
 {
-	assert_true(w->round[i].at.us == UINT64_MAX); /* Only one cycle at a time. */
+	assert_true(w->round[i].at.us == UINT64_MAX); /* Only one I/O cycle may run at a time. */
 	w->round[i].action = *a;
 	w->round[i].done = false;
 	w->round[i].at = ha_time_add(w->now, w->round_us);
 }
 
-/* A cycle that has started completes even if its daemon has died in the meantime. */
+/*
+ * Completes an I/O cycle on the quorum disk. A cycle that has started completes even if its daemon
+ * has died in the meantime.
+ */
 static void complete_qdisk_cycle(struct world *w, uint8_t i)
 {
 	struct core_action a = w->round[i].action;
@@ -467,7 +470,10 @@ static void execute_action(struct world *w, uint8_t i, const struct core_action 
 	case CORE_ACTION_MONITOR: /* Already executed in step(). */
 		break;
 	case CORE_ACTION_PING:
-	/* Never answered, so the arbiter cannot give quorum to one of two nodes. */
+	/*
+	 * Pings and address probes are never answered, so the arbiter cannot give quorum to one of
+	 * two nodes.
+	 */
 	case CORE_ACTION_PROBE_ADDRESS:
 		assert_true(w->config.arbiter);
 		break;
@@ -529,8 +535,8 @@ void step(struct world *w, uint8_t i, const struct core_event *event)
 	core_assert_invariants(w->core[i]);
 	w->most_actions = mine->n > w->most_actions ? mine->n : w->most_actions;
 	/*
-	 * Monitor and site actions go first: an action that completes immediately steps the core
-	 * again before the rest of this list is executed.
+	 * Execute monitor and site actions first, because an action that completes immediately runs
+	 * another step of the core before the rest of this list is executed.
 	 */
 	for (size_t k = 0; k < mine->n; k++)
 		if (mine->action[k].type == CORE_ACTION_MONITOR)
@@ -659,7 +665,7 @@ bool run_until(struct world *w, uint64_t us, bool (*done)(const struct world *))
 	}
 }
 
-/* From now on, the node's kernel answers probes for this incarnation of the daemon. */
+/* Makes the node's kernel answer probes for the current incarnation of the daemon. */
 static void kernel_set_incarnation(struct world *w, uint8_t i)
 {
 	struct core_self_info self;
@@ -679,7 +685,8 @@ void boot(struct world *w, uint8_t i)
 	w->ratio[i] = 0;
 	w->core[i] = core_free(w->core[i]);
 	if (w->round[i].at.us && w->round[i].at.us != UINT64_MAX && !w->round[i].done)
-		write_qdisk_cycle(w, i); /* It completes before any cycle of the new incarnation. */
+		/* The old cycle completes before any cycle of the new incarnation. */
+		write_qdisk_cycle(w, i);
 	w->round[i].at = HA_TIME_NEVER;
 	if (w->kernels)
 		kernel_boot(w->kernels, &w->config, i);

@@ -38,12 +38,13 @@ struct deferred_work {
 	struct core_event event;
 };
 
-/* Behaviour of one level of fence devices for one target. */
+/* Behaviour of the devices of one fence level for one target. */
 enum device {
 	DEVICE_WORKS,
 	DEVICE_FAILS,  /* Does not switch the power, and reports failure. */
 	DEVICE_SILENT, /* Does not switch the power, and never responds. */
-	DEVICE_UNREAD, /* Powers off, but its state cannot be read, so this is unconfirmed (X7a). */
+	/* Powers the node off, but cannot be read, so the result is unconfirmed (X7a). */
+	DEVICE_UNREAD,
 };
 
 /* A fence action in progress, for one executor and one target. */
@@ -58,7 +59,7 @@ struct fencing {
 struct round {
 	struct core_action action;
 	ha_time at; /* HA_TIME_NEVER if no cycle is in progress. */
-	/* The result of a completed cycle is kept here while the daemon is frozen. */
+	/* The result of a completed cycle, kept here while the daemon is frozen. */
 	bool done, failed;
 };
 
@@ -80,8 +81,11 @@ struct world {
 	uint8_t power[N_MAX]; /* enum final_action of the latest CORE_ACTION_POWER */
 	bool power_is_quick;  /* A node goes down immediately on a power action. */
 	uint8_t cause[N_MAX]; /* Cause of the latest resource action. */
-	bool proven[N_MAX];   /* Down confirmation flag of the latest resource action. */
-	/* The state that was last sent to the monitor drivers. */
+	bool proven[N_MAX];   /* Whether the latest resource action carried a down confirmation. */
+	/*
+	 * Whether each monitor runs, and whether it is told to fail, as last sent to the monitor
+	 * drivers.
+	 */
 	bool checks[N_MAX][MONITORS_MAX], failing[N_MAX][MONITORS_MAX];
 	unsigned int begun[N_MAX]; /* Number of monitor starts, including restarts. */
 	uint32_t script[N_MAX];	   /* Operation number of the latest pre-recovery hook. */
@@ -90,7 +94,7 @@ struct world {
 	ha_time lease[N_MAX];
 	uint16_t stopped[64]; /* Resources, in the order in which they were stopped. */
 	unsigned int n_stopped;
-	bool force; /* Force requests to stop nodes (O5). */
+	bool force; /* Whether requests to stop nodes are forced (O5). */
 	uint8_t last_answer;
 	unsigned int answered[REPLY_CODE_COUNT_]; /* Number of replies with each code. */
 	unsigned int starts, seen[800], sent[N_MAX];
@@ -112,7 +116,10 @@ struct world {
 	uint16_t ratio[N_MAX];	 /* Timeout multiplier last sent to the drivers; 0 if none. */
 	struct kernels *kernels; /* NULL if the BPF datapath is not simulated. */
 	bool lose[N_MAX][N_MAX]; /* Drop heartbeats, by sender and receiver. */
-	/* Strip request replies from the node's heartbeats, as if it had more nodes configured. */
+	/*
+	 * Whether to strip the replies to requests from the node's heartbeats, as if it had more
+	 * nodes configured.
+	 */
 	bool no_answers[N_MAX];
 	int budget[N_MAX]; /* Actions left until the daemon freezes; -1 is unlimited. */
 	struct deferred_work rest[N_MAX][8];
@@ -120,9 +127,12 @@ struct world {
 	bool hold_taken_back[N_MAX];
 	struct core_event taken_back[N_MAX];
 	/* Fencing. */
-	/* A running resource counts as owned even without a lease, as takeover = fence requires. */
+	/*
+	 * If set, a running resource counts as owned even without a lease, as takeover = fence
+	 * requires.
+	 */
 	bool strict;
-	uint8_t device[N_MAX][FENCE_LEVELS_MAX]; /* enum device, by target */
+	uint8_t device[N_MAX][FENCE_LEVELS_MAX]; /* enum device, by target and fence level */
 	uint64_t device_us;			 /* Duration of a fence action. */
 	bool unable[N_MAX]; /* Every fence action that this node executes fails. */
 	bool deaf;	    /* A device ignores the cancellation of an action in progress. */
@@ -142,7 +152,8 @@ struct world {
 	uint64_t round_us;
 	struct round round[N_MAX];
 	unsigned int applied[N_MAX]; /* Number of actions that apply a configuration. */
-	uint64_t apply_generation[N_MAX], apply_hash[N_MAX]; /* Arguments of the latest one. */
+	/* Arguments of the latest such action. */
+	uint64_t apply_generation[N_MAX], apply_hash[N_MAX];
 };
 
 /* Completes a resource operation that was left pending. */
@@ -164,7 +175,10 @@ bool leased(const struct world *w, uint8_t i);
 
 void step(struct world *w, uint8_t i, const struct core_event *event);
 
-/* Resumes a frozen daemon where it stopped. Its remaining actions are stale by then. */
+/*
+ * Resumes a frozen daemon where it stopped. It then executes its remaining actions, although they
+ * are stale.
+ */
 void thaw(struct world *w, uint8_t i);
 
 /* Advances the clock by `us`. Stops early and returns true as soon as `done` returns true. */

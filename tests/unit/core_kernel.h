@@ -29,7 +29,10 @@ struct kernels {
 	bool gone[NODES_MAX]; /* The daemon process has exited. */
 	bool off[NODES_MAX];  /* The kernel answers no probes. */
 	uint64_t number[NODES_MAX],
-		/* Lease numbers: the latest, and the last one before this daemon started. */
+		/*
+		 * `number` is the latest lease number, and `base` the last one before this daemon
+		 * started.
+		 */
 		base[NODES_MAX];
 	struct probe_packet notes[PACKETS_MAX];
 	unsigned int n_notes;
@@ -120,7 +123,7 @@ static inline struct core_event kernel_read(const struct kernels *k, uint8_t i)
 	for (uint8_t n = 0; n < NODES_MAX; n++)
 		e.kernel.until[n].us = lease_get_grant_expiry(s, n);
 	memcpy(e.kernel.probed_at, k->paced[i], sizeof e.kernel.probed_at);
-	if (lease_is_refused(s, lease_unpack_generation(s->lease))) {
+	if (lease_is_ended_by_newer_view(s, lease_unpack_generation(s->lease))) {
 		e.kernel.refused_epoch = s->refused_epoch;
 		e.kernel.refused_by = (uint8_t)s->refused_by;
 	}

@@ -41,12 +41,13 @@ enum faulty_kind {
 struct faulty_disk {
 	uint8_t data[QDISK_BYTES];
 	uint64_t size;
-	unsigned int calls, writes; /* Counters: all reads, writes and syncs; writes only. */
-	unsigned int fail_at[2];    /* Numbers of the calls that get the fault; 0 if unused. */
+	/* The number of reads, writes and syncs, and the number of writes alone. */
+	unsigned int calls, writes;
+	unsigned int fail_at[2]; /* Numbers of the calls that get the fault; 0 if unused. */
 	enum faulty_kind fault;
 	uint64_t bad_at; /* Reads of this offset fail with errno `bad`; 0 disables this. */
 	int bad;
-	bool read_only, gone; /* Opening for writing fails; opens, reads and writes all fail. */
+	bool read_only, gone; /* If read_only, opening for writing fails. If gone, all I/O fails. */
 	volatile bool hangs;  /* Calls block while this is set. */
 	volatile bool waits;  /* A call is currently blocked. */
 	int fuse;
@@ -117,7 +118,7 @@ static void faulty_write(struct faulty_disk *d, uint64_t unique, const struct fu
 
 	d->writes++;
 	if (faulty && d->fault != FAULTY_LATE)
-		/* Not a multiple of the sector size. */
+		/* Write a part whose size is not a multiple of the sector size. */
 		out.size = in->size > QDISK_BLOCK ? in->size / 2 + 50 : 200;
 	if (!d->gone && !(faulty && d->fault == FAULTY_ERROR))
 		memcpy(d->data + in->offset, bytes, out.size);

@@ -54,7 +54,8 @@ static inline void start_fip(struct netns_fixture *w, uint16_t fip,
 }
 
 /*
- * Starts a floating IP without that confirmation, so the network is probed for a duplicate first.
+ * Starts a floating IP without a confirmation that no other node has it, so the network is probed
+ * for a duplicate first.
  */
 static inline void start_fip_with_probe(struct netns_fixture *w, uint16_t fip,
 					const struct net_fip_config *config)
@@ -69,8 +70,8 @@ static inline void stop_fip(struct netns_fixture *w, uint16_t fip)
 }
 
 /*
- * `text` is the expected error message or, on success, the expected name of the interface that was
- * created as `left`.
+ * Checks the interface that is chosen for a floating IP. `text` is the expected error message or,
+ * on success, the expected name of the interface that was created as `left`.
  */
 static inline void check_fip_interface(struct netns_fixture *w, const struct net_fip_config *config,
 				       int error, const char *text)

@@ -15,15 +15,15 @@
 #define NET_PORT     17405
 #define NET_INC	     7	    /* Incarnation of node 0. */
 #define NET_PEER_INC 1000   /* Incarnation of its peers. */
-#define NET_TIMEOUT  200000 /* In microseconds. */
+#define NET_TIMEOUT  200000 /* Heartbeat timeout, in microseconds. */
 #define NET_WAIT_US  (10 * USEC_PER_SEC)
 
 static const struct hb_limits NET_LIMITS = {
 	.cluster_id = 77, .n_nodes = NET_NODES, .n_groups = 4, .n_resources = 8};
 
 /*
- * Returns 127.x.y.z in a static buffer. x and y are derived from the PID, so that several test runs
- * can share a machine.
+ * Returns the address 127.x.y.z of a node on a link, in a static buffer. x and y are derived from
+ * the PID, so that several test runs can share a machine.
  */
 static inline const char *net_ip(unsigned int node, unsigned int link)
 {
@@ -179,7 +179,7 @@ struct rx_summary {
 	unsigned int fresh[NET_NODES], repeated[NET_NODES], event_messages;
 	unsigned int answers[NET_NODES][NET_LINKS];
 	struct bpf_probe_reply answer; /* The latest probe reply. */
-	uint64_t sequence[NET_NODES];  /* Of the latest heartbeat from each node. */
+	uint64_t sequence[NET_NODES];  /* Sequence number of the latest heartbeat from each node. */
 	uint8_t links[NET_NODES];
 };
 

@@ -52,8 +52,8 @@ static inline uint64_t probe_get(const uint8_t *data, enum probe_at at)
 }
 
 /*
- * Computes the MAC of the datagram with the key whose ID it contains, or with the first key if that
- * ID is unknown.
+ * Signs the datagram with the key whose ID it contains, or with the first key if that ID is
+ * unknown.
  */
 static inline void probe_sign(uint8_t data[HB_PROBE_BYTES], const struct hb_probe_keys *keys)
 {

@@ -78,6 +78,8 @@ static inline node_mask rng_members(struct rng *rng, const struct hb_limits *lim
 }
 
 /*
+ * Fills in a random request ID.
+ *
  * Here and below, each random number is drawn in a separate statement: the evaluation order within
  * an initializer is unspecified, and the fuzzer's seeds must not depend on it. Records are zeroed
  * first and filled in place, so that their padding stays zero.
@@ -226,7 +228,10 @@ static inline void rng_requests(struct rng *rng, const struct hb_limits *limits,
 	}
 }
 
-/* Sets no bits, a few bits, or bits across the whole range of resources. */
+/*
+ * Fills the bitmap of stopped resources with no bits, a few bits, or bits across the whole range of
+ * resources.
+ */
 static inline void rng_stopped(struct rng *rng, const struct hb_limits *limits, uint8_t *stopped)
 {
 	unsigned int n = rng_below(rng, 4) ? rng_below(rng, 3) : limits->n_resources;
@@ -236,7 +241,10 @@ static inline void rng_stopped(struct rng *rng, const struct hb_limits *limits, 
 			stopped[i / 8] |= (uint8_t)(1U << i % 8);
 }
 
-/* Most desired-state records are left unwritten, and most monitors have no recovery counts. */
+/*
+ * Fills the monitor records. Most desired-state records are left unwritten, and most monitors have
+ * no recovery counts.
+ */
 static inline void rng_monitors(struct rng *rng, const struct hb_limits *limits,
 				struct heartbeat_records *rows)
 {
@@ -283,7 +291,10 @@ static inline void rng_groups(struct rng *rng, const struct hb_limits *limits,
 	}
 }
 
-/* Half of the heartbeats have empty fence records, as in a cluster without fence devices. */
+/*
+ * Fills the fence records. They are empty in half of the heartbeats, as in a cluster without fence
+ * devices.
+ */
 static inline void rng_fences(struct rng *rng, const struct hb_limits *limits,
 			      struct heartbeat_records *rows)
 {
@@ -396,7 +407,10 @@ static inline void rng_heartbeat(struct rng *rng, const struct hb_limits *limits
 		assert_memory_equal(&(a)[row], &(b)[row], sizeof *(a)); \
 	}
 
-/* Compares all fields except the replies, of which a fragment carries only some. */
+/*
+ * Asserts that two headers are equal in all fields except the replies, of which a fragment carries
+ * only some.
+ */
 static inline void assert_same_header(struct heartbeat_header *a, struct heartbeat_header *b)
 {
 	clear_padding(a);

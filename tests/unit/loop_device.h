@@ -9,7 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-/* Runs before any test changes the working directory. */
+/* Sets the environment variable ATTACH. It runs before any test changes the working directory. */
 __attribute__((constructor)) static void export_attach_command(void)
 {
 	char path[PATH_MAX];

@@ -49,12 +49,12 @@ struct monitor_fixture {
 /* ---- replacement for the worker program ---- */
 
 /*
- * A configuration that was filled in directly has no text to pass to the worker. The text is
- * therefore "0" or "1", an index into this array. The entries must be complete before the job
- * runner is created, because it forks this process.
+ * The configurations that the fake worker can use. A configuration that was filled in directly has
+ * no text to pass to the worker, so the text is "0" or "1", an index into this array. The entries
+ * must be complete before the job runner is created, because it forks this process.
  */
 static const struct config *worker_configs[2];
-static volatile pid_t *worker_pid; /* The latest worker, in shared memory. */
+static volatile pid_t *worker_pid; /* PID of the latest worker, in shared memory. */
 
 static inline int fake_worker_main(int, char **)
 {

@@ -98,7 +98,7 @@ static inline int sniffer_open(const char *interface)
 	assert_true(fd >= 0 && to.sll_ifindex > 0);
 	assert_int_equal(bind(fd, (struct sockaddr *)&to, sizeof(to)), 0);
 	assert_int_equal(setsockopt(fd, SOL_SOCKET, SO_TIMESTAMPNS, &one, sizeof(one)), 0);
-	/* A user namespace cannot exceed net.core.rmem_max. */
+	/* Forcing the size fails in a user namespace, which cannot exceed net.core.rmem_max. */
 	if (setsockopt(fd, SOL_SOCKET, SO_RCVBUFFORCE, &size, sizeof(size)) < 0)
 		assert_int_equal(setsockopt(fd, SOL_SOCKET, SO_RCVBUF, &size, sizeof(size)), 0);
 	return fd;

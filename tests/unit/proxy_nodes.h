@@ -4,7 +4,8 @@
 
 /*
  * Nodes for the tests of the node proxy. Each node has an address in 127.0.0.0/8 and consists of
- * two processes: a small fake Varlink agent and the real proxy. All of them log to one file.
+ * two processes: a small fake daemon that speaks Varlink, and the real proxy. All of them log to
+ * one file.
  */
 
 #include "agent/proxy/internal.h"
@@ -31,7 +32,7 @@ static struct {
 
 static struct test_node *const node1 = &fixture.node[0], *const node2 = &fixture.node[1];
 
-/* ---- fake agent ---- */
+/* ---- fake daemon ---- */
 
 static void agent_echo(struct varlink_call *call, json_t *parameters, void *)
 {
@@ -58,7 +59,7 @@ static void agent_count(struct varlink_call *call, json_t *parameters, void *)
 	varlink_reply(call, json_pack("{s:I}", "i", n));
 }
 
-/* Never replies. The server frees the call when the client disconnects. */
+/* A method that never replies. The server frees the call when the client disconnects. */
 static void agent_hold(struct varlink_call *, json_t *, void *)
 {
 }
@@ -103,8 +104,8 @@ static _Noreturn void run_agent(const struct proxy_settings *s, int ready)
 /* ---- nodes ---- */
 
 /*
- * Runs in a new child process. Redirects the log to the file and closes the control sockets,
- * because another proxy exits only when all copies of its control socket are closed.
+ * Prepares a new child process. It redirects the log to the file and closes the control sockets,
+ * because another node's proxy exits only when all copies of its control socket are closed.
  */
 static void init_node_process(void)
 {
@@ -146,7 +147,8 @@ static void start_node(struct test_node *node)
 		init_node_process();
 		(void)signal(SIGPIPE, SIG_IGN);
 		(void)close(control[0]);
-		exit(node_proxy_run(control[1])); /* exit(), so that the leak checker runs. */
+		/* Use exit(), not _exit(), so that the leak checker runs. */
+		exit(node_proxy_run(control[1]));
 	}
 	(void)close(control[1]);
 	node->control = control[0];
@@ -192,7 +194,10 @@ static uint16_t find_free_port(void)
 	return ntohs(in.sin_port);
 }
 
-/* Node i is named "node<i+1>". Its first link is 127.5.0.<i+1> and its second 127.5.1.<i+1>. */
+/*
+ * Fills in the proxy settings of node `self`. Node i is named "node<i+1>". Its first link is
+ * 127.5.0.<i+1> and its second 127.5.1.<i+1>.
+ */
 static void fill_settings(int self, uint8_t n_links)
 {
 	struct proxy_settings *s = &fixture.node[self].settings;
@@ -259,7 +264,10 @@ static void wait_for_log(const char *text)
 
 static char connect_error[VARLINK_HOST_ERROR_SIZE]; /* Error text of the latest connect_host(). */
 
-/* Connects to node `name` through the proxy of `from`. Retries until that proxy is listening. */
+/*
+ * Connects to node `name` through the proxy of `from`. It tries again until that proxy is
+ * listening.
+ */
 static int connect_host(const struct test_node *from, const char *name, struct varlink_client **ret)
 {
 	int r = -ENOENT;
@@ -274,7 +282,10 @@ static int connect_host(const struct test_node *from, const char *name, struct v
 	return r;
 }
 
-/* Retries until the proxies of both nodes have started and applied their settings. */
+/*
+ * Connects to node `name`, trying again until the proxies of both nodes have started and applied
+ * their settings.
+ */
 static struct varlink_client *connect_when_ready(const struct test_node *from, const char *name)
 {
 	struct varlink_client *client = NULL;

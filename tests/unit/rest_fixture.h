@@ -3,7 +3,7 @@
 #define HF_TESTS_UNIT_REST_FIXTURE_H
 
 /*
- * Runs the whole API server in this process, on a Unix socket. Its privileged parent and the agent
+ * Runs the whole API server in this process, on a Unix socket. Its privileged parent and the daemon
  * are faked in the event loop of its main thread. There can be only one instance per process.
  */
 
@@ -27,10 +27,10 @@
 static struct gateway gateway;
 static struct sockaddr_un address; /* Address of the API server. */
 static int privsep_fd = -1;
-static json_t *status, *volumes; /* The replies of the fake agent. */
+static json_t *status, *volumes; /* The replies of the fake daemon. */
 static char test_directory[] = "/tmp/hf-rest-XXXXXX";
 
-/* ---- fake agent ---- */
+/* ---- fake daemon ---- */
 
 static void get_status(struct varlink_call *call, json_t *parameters, void *userdata)
 {
@@ -39,7 +39,7 @@ static void get_status(struct varlink_call *call, json_t *parameters, void *user
 	varlink_reply(call, json_pack("{s:O}", "status", status));
 }
 
-/* Number of events that the agent has. A test can set `event_text` to make them long. */
+/* Number of events that the fake daemon has. A test can set `event_text` to make them long. */
 static int n_events = 1;
 static const char *event_text = "";
 
@@ -50,7 +50,7 @@ static json_t *make_event_reply(int number)
 }
 
 /*
- * If set, the last event ends the reply stream, as when the agent stops. The next agent has one
+ * If set, the last event ends the reply stream, as when the daemon stops. The next daemon has one
  * more event.
  */
 static bool events_end;
@@ -83,7 +83,7 @@ static void accept_command(struct varlink_call *call, json_t *parameters, void *
 		varlink_reply(call, json_pack("{s:s}", "answer", "accepted"));
 }
 
-/* Explain calls whose reply is deferred. */
+/* Calls of the method Explain whose reply is deferred. */
 static struct varlink_call *waiting[32];
 static size_t n_waiting;
 static bool explain_later;
@@ -102,7 +102,10 @@ static void call_gone(struct varlink_call *call, void *userdata)
 	(void)userdata;
 }
 
-/* All volume methods return the same object, which contains the members that each caller needs. */
+/*
+ * Handles all volume methods. They return the same object, which contains the members that each
+ * caller needs.
+ */
 static void reply_with_volumes(struct varlink_call *call, json_t *parameters, void *userdata)
 {
 	const char *volume = json_string_value(json_object_get(parameters, "volume"));
@@ -120,7 +123,10 @@ static json_t *roles;
 static int n_site_queries;
 static ha_time role_reported_at;
 
-/* After a switchover the node reports the old role a few more times before it reports this one. */
+/*
+ * The site role after a switchover. The node reports the old role a few more times before it
+ * reports this one.
+ */
 static const char *next_role;
 static int n_before_next;
 
@@ -153,7 +159,7 @@ static void site_demote(struct varlink_call *call, json_t *parameters, void *use
 	accept_command(call, parameters, userdata);
 }
 
-/* The switchover fails, with a reason, unless the caller accepts data loss. */
+/* Handles SitePromote. The switchover fails, with a reason, unless the caller accepts data loss. */
 static void site_promote(struct varlink_call *call, json_t *parameters, void *userdata)
 {
 	bool failed = !json_is_true(json_object_get(parameters, "accept_data_loss"));
@@ -179,7 +185,7 @@ static const struct varlink_method methods[] = {
 	{METHOD("GroupMove"), VARLINK_ACCESS_NONE, accept_command},
 	{METHOD("GroupStop"), VARLINK_ACCESS_NONE, accept_command},
 	{METHOD("RatioSet"), VARLINK_ACCESS_NONE, accept_command},
-	/* VolumeRestore is left out to imitate an agent of a different version. */
+	/* VolumeRestore is left out to imitate a daemon of a different version. */
 	VOLUME_METHOD("VolumeList"),
 	VOLUME_METHOD("VolumeCreate"),
 	VOLUME_METHOD("VolumeModify"),
@@ -273,7 +279,10 @@ static void start_api_server(void)
 
 static bool logins_wait;
 
-/* Accepts every password, because a rejected login is delayed by a second. */
+/*
+ * Answers the pending login requests. It accepts every password, because a rejected login is
+ * delayed by a second.
+ */
 static void answer_logins(void)
 {
 	struct login_request q;
@@ -288,7 +297,10 @@ static void answer_logins(void)
 	}
 }
 
-/* The stat file of a thread stays open, because opening it costs far more than reading it. */
+/*
+ * The open /proc stat file of a thread. It stays open, because opening it costs far more than
+ * reading it.
+ */
 struct thread_stat {
 	pid_t tid; /* 0 if no file is open. */
 	int fd;

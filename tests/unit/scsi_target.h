@@ -24,9 +24,14 @@
 
 enum target_fault {
 	FAULT_NONE,
-	FAULT_DONE_BUT_ERROR, /* As with LIO when its directory for registrations is missing. */
-	FAULT_NOT_DONE,	      /* The command fails and has no effect. */
-	FAULT_LOST, /* The command never arrives, yet for PR OUT the library reports success. */
+	/*
+	 * The command takes effect but fails, as with LIO when its directory for registrations is
+	 * missing.
+	 */
+	FAULT_DONE_BUT_ERROR,
+	FAULT_NOT_DONE, /* The command fails and has no effect. */
+	/* The command never arrives, but for PERSISTENT RESERVE OUT the library reports success. */
+	FAULT_LOST,
 	FAULT_ATTENTION,
 	FAULT_RESTARTED, /* The target restarts just before the command. */
 	FAULT_COUNT_
@@ -38,14 +43,15 @@ struct target {
 	uint8_t type;
 	uint32_t generation;
 	bool unreachable;      /* No command reaches the target. */
-	bool no_aptpl;	       /* Rejects APTPL. */
+	bool no_aptpl;	       /* The target rejects APTPL (persistence through power loss). */
 	bool no_preempt_abort; /* Supports PREEMPT but not PREEMPT AND ABORT, like tgt. */
 	uint32_t length; /* Overrides the length field of every response; 0 for the true length. */
 	/* The remaining fields control the test. */
 	int host;	       /* The host that sends the commands. */
 	unsigned int commands; /* Number of commands so far. */
 	unsigned int at;       /* Number of the command that gets the fault, counted from 1. */
-	unsigned int from; /* All PR OUT commands from this one on get it too; 0 disables this. */
+	/* PERSISTENT RESERVE OUT commands from this number on also get the fault; 0: none. */
+	unsigned int from;
 	enum target_fault fault; /* The fault to inject. */
 	void (*before)(void *);	 /* Called before command number `at`. */
 	void *userdata;

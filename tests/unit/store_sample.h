@@ -15,7 +15,10 @@ struct sample_random {
 	uint64_t state;
 };
 
-/* xorshift64*, which is good enough for tests and gives the same sequence on every platform. */
+/*
+ * Returns the next random number. xorshift64* is good enough for tests, and gives the same sequence
+ * on every platform.
+ */
 static inline uint64_t sample_next(struct sample_random *random)
 {
 	random->state ^= random->state >> 12;
@@ -219,7 +222,10 @@ static inline void sample_record(uint64_t number, struct event_record *record)
 	event_record_sanitize(record);
 }
 
-/* Compares the encoded forms, because the padding of the structs may differ. */
+/*
+ * Returns whether two event records are equal. It compares their encoded forms, because the padding
+ * of the structs may differ.
+ */
 static inline bool sample_same_record(const struct event_record *a, const struct event_record *b)
 {
 	uint8_t x[EVENT_RECORD_BYTES], y[EVENT_RECORD_BYTES];

@@ -50,7 +50,10 @@ struct sim {
 	enum sim_fault fault;
 	bool full_next, crashed;
 	bool is_short,
-		/* For the current call: transfer half the bytes; lose power afterwards. */
+		/*
+		 * Whether the current call transfers only half the bytes, and whether power is lost
+		 * after it.
+		 */
 		cut_after;
 	volatile bool hang; /* Calls that write block while this is set. */
 	struct sample_random random;
@@ -125,7 +128,7 @@ static int sim_open(void *userdata, const char *name, int flags)
 	entry = sim_find(sim->cache, name);
 	if (!entry && !(flags & O_CREAT))
 		return sim_end_call(sim, -ENOENT);
-	if (flags & O_TRUNC) { /* Modelled as a new file. */
+	if (flags & O_TRUNC) { /* Truncation is modelled as the creation of a new file. */
 		for (inode = 0; sim_inode_used(sim, inode); inode++)
 			if (inode + 1 == SIM_INODES)
 				abort();

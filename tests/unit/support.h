@@ -250,7 +250,7 @@ static inline int listener_at(const char *ip, uint16_t port)
 	return fd;
 }
 
-/* Returns 0 or -errno. */
+/* Connects the socket to the address. Returns 0 or -errno. */
 static inline int connect_to(int fd, const char *ip, uint16_t port)
 {
 	struct sockaddr_storage to = endpoint(ip, port);

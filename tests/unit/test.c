@@ -28,7 +28,10 @@ void tests_add(const struct CMUnitTest *test, unsigned int line)
 	lines[at] = line;
 }
 
-/* $TESTS_EXCLUDED lists the cases that pytest has not selected, each between two newlines. */
+/*
+ * Returns whether pytest has deselected this case. $TESTS_EXCLUDED lists such cases, each between
+ * two newlines.
+ */
 static bool is_excluded(const char *name)
 {
 	const char *list = getenv("TESTS_EXCLUDED");

@@ -7,7 +7,7 @@ static const uint8_t fip_v4[16] = {[10] = 0xff, [11] = 0xff, [12] = 10, [13] = 1
 static const uint8_t fip_v6[16] = {0xfd, [15] = 200};
 
 enum packet_kind {
-	TCP, /* TCP to TRANSIT are tested with IPv4 and IPv6 */
+	TCP, /* the kinds from TCP to TRANSIT are tested with IPv4 and IPv6 */
 	FRAGMENT,
 	EMPTY,	 /* no payload after the base header */
 	TRANSIT, /* addressed to the MAC of another host */
@@ -19,7 +19,10 @@ enum packet_kind {
 	ADVERTISE,
 };
 
-/* With IPv6, SAME_HINT has the same hint bit as FIP, so only the map lookup distinguishes them. */
+/*
+ * The addresses in a test packet. With IPv6, SAME_HINT has the same bit in the filter's hint bitmap
+ * as FIP, so only the map lookup distinguishes them.
+ */
 enum address_role { UNSPECIFIED, FIP, PEER, OTHER, SAME_HINT };
 
 static const struct packet {
@@ -27,7 +30,7 @@ static const struct packet {
 	enum test_program program;
 	enum packet_kind kind;
 	enum address_role sender, target;
-	bool dropped; /* expected while there is no lease */
+	bool dropped; /* whether it must be dropped while there is no lease */
 } packets[] = {
 	{"to it", PROG_INGRESS, TCP, PEER, FIP, true},
 	{"a fragment to it", PROG_INGRESS, FRAGMENT, PEER, FIP, true},

@@ -2,7 +2,7 @@
 /* pytest, all cases: compute */
 /*
  * Tests rules K1 to K9 (docs/design/kernel.md) in ordinary memory, using hb/bpf/lease.h and
- * hb/bpf/writer.h as the BPF programs and the agent do. Also tests that revoking a delegation
+ * hb/bpf/writer.h as the BPF programs and the daemon do. Also tests that revoking a delegation
  * misses no grant that another thread issues concurrently.
  */
 #include "tests/unit/bpf_frame.h"
@@ -22,7 +22,7 @@
 static struct kernel_state s;
 static uint64_t stamp;
 
-/* The local node holds a lease that its agent has set. No peer has sent a grant yet. */
+/* Gives the local node a lease that its daemon has set. No peer has sent a grant yet. */
 static int setup(void **)
 {
 	init_test_state_map(&s);
@@ -138,7 +138,7 @@ TEST(grant_validation, setup)
 	static const struct {
 		const char *name;
 		uint64_t token, lease_us, to_incarnation;
-		uint64_t word; /* 0: keep the value from setup() */
+		uint64_t word; /* the lease word in the map; 0: keep the value from setup() */
 		uint64_t now;
 		bool expect_applied;
 	} cases[] = {
@@ -174,7 +174,7 @@ TEST(grant_validation, setup)
 TEST(grant_expiry_is_monotonic, setup)
 {
 	process_probe_at(NOW, GRANT(1, TOKEN, LEASE));
-	/* an older grant over a slower link */
+	/* An older grant arrives over a slower link. */
 	process_probe_at(NOW, GRANT(1, TOKEN - 50, LEASE, .link = 1));
 	assert_int_equal(s.peer[1].grant, TOKEN + LEASE);
 	/* A stale grant from another generation must not block the update. */
@@ -191,7 +191,7 @@ static void receive_grants_from_two_peers(uint64_t now, uint8_t flags)
 			flags);
 }
 
-/* Grants keep renewing the lease without the agent, but cannot revive an expired lease. */
+/* Grants keep renewing the lease without the daemon, but cannot revive an expired lease. */
 TEST(grants_renew_but_never_revive_lease, setup)
 {
 	uint64_t now = NOW;
@@ -246,7 +246,7 @@ TEST(refusal_ends_only_one_generation, setup)
 	assert_int_equal(s.refused_by, 2);
 	assert_int_equal(s.peer[2].grant, 0); /* a grant that comes with a refusal is ignored */
 	lease_publish(&s, GENERATION, NOW + 9 * LEASE, 7, 7);
-	assert_false(lease_is_valid_at(&s, NOW)); /* the agent cannot renew a refused lease */
+	assert_false(lease_is_valid_at(&s, NOW)); /* the daemon cannot renew a refused lease */
 	lease_publish(&s, GENERATION + 1, NOW + LEASE, 9, 9);
 	assert_true(lease_is_valid_at(&s, NOW));
 	/* The refusal has been cleared by the time the generation counter wraps around. */
@@ -259,7 +259,7 @@ TEST(refusal_ends_only_one_generation, setup)
 }
 
 /*
- * A refusal also applies to a lease that the agent has not written yet, unless that lease comes
+ * A refusal also applies to a lease that the daemon has not written yet, unless that lease comes
  * from a newer view.
  */
 TEST(refusal_applies_to_next_lease, setup)
@@ -355,7 +355,7 @@ TEST(revoke_delegation, setup)
 	assert_int_equal(at[2], 0); /* this delegation is still active */
 	assert_int_equal(s.peer[1].grant_incarnation, 0);
 	assert_int_equal(s.peer[2].grant_incarnation, FRAME_PEER);
-	lease_reset_state(&s); /* a new agent revokes all delegations (K10) */
+	lease_reset_state(&s); /* a new daemon revokes all delegations (K10) */
 	assert_int_equal(s.peer[2].grant_incarnation, 0);
 	assert_false(lease_is_valid_at(&s, 0));
 	assert_int_equal(lease_unpack_generation(s.lease), GENERATION + 1);
@@ -398,15 +398,19 @@ TEST(probe_reply_fields, setup)
 
 /* ---- revocation racing with grants (K9) ---- */
 
-#define ROUNDS		1000000U
-#define RACE_S		2     /* sufficient if each thread has a CPU */
-#define RACE_MAX_S	60    /* time limit for a busy machine */
-#define RACE_GRANTS	3000U /* target number of rounds with a grant */
-#define RACE_MIN_GRANTS 100U  /* minimum if the threads rarely run in parallel */
+#define ROUNDS	    1000000U
+#define RACE_S	    2	  /* seconds of racing; sufficient if each thread has a CPU */
+#define RACE_MAX_S  60	  /* seconds; the time limit for a busy machine */
+#define RACE_GRANTS 3000U /* target number of rounds with a grant */
+/* minimum number of such rounds if the threads rarely run in parallel */
+#define RACE_MIN_GRANTS 100U
 
 struct race {
 	struct kernel_peer peer __attribute__((aligned(64)));
-	/* The time of the newest grant and the number of decisions, written in this order. */
+	/*
+	 * The time of the newest grant, and the number of grant decisions. They are written in this
+	 * order.
+	 */
 	volatile uint64_t newest __attribute__((aligned(64)));
 	volatile uint64_t decided;
 	volatile int stop;
@@ -451,7 +455,7 @@ static void spin_into_decision(const struct race *r, unsigned int round)
 }
 
 /*
- * The agent delegates, revokes the delegation and reads the time of the newest grant. Until the
+ * The daemon delegates, revokes the delegation and reads the time of the newest grant. Until the
  * next delegation, the kernel must not issue a grant later than that time (K9).
  */
 TEST(revocation_races_with_grants, setup)
@@ -490,9 +494,11 @@ TEST(revocation_races_with_grants, setup)
 /* ---- SipHash ---- */
 
 /*
- * The key and the message are the bytes 0, 1, 2 and so on. The first two vectors are also in the
- * SipHash reference table. All were generated with OpenSSL 3.0.19:
- * openssl mac -macopt hexkey:000102030405060708090a0b0c0d0e0f -macopt size:16 -in FILE SIPHASH
+ * Checks SipHash against known vectors. The key and the message are the bytes 0, 1, 2 and so on.
+ * The first two vectors are also in the SipHash reference table. All were generated with OpenSSL
+ * 3.0.19:
+ * openssl mac -macopt hexkey:000102030405060708090a0b0c0d0e0f -macopt size:16 \
+ *     -in FILE SIPHASH
  */
 TEST(siphash_test_vectors, setup)
 {

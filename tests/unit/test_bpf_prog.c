@@ -23,7 +23,10 @@ static void check_not_answered(const char *name, struct frame f, int verdict, un
 	check_state_unchanged(name, &before, count);
 }
 
-/* Covers each peer, IPv4 and IPv6, up to two VLAN tags, and each key. */
+/*
+ * Valid probes are answered for each peer, over IPv4 and IPv6, with up to two VLAN tags, and with
+ * each key.
+ */
 TEST(valid_probes_are_answered, reset_state_map)
 {
 	for (unsigned int i = 0; i < 2 * 2 * 2 * 3; i++) {
@@ -121,7 +124,7 @@ TEST(lease_state_in_replies, reset_state_map)
 	assert_int_equal(bpf_fixture.state->count[KERNEL_COUNT_UNVERIFIED], 1);
 	assert_int_equal(bpf_fixture.state->peer[1].grant, token + 1000);
 
-	/* The kernel grants a lease on behalf of the local agent (K8). */
+	/* The kernel grants a lease on behalf of the local daemon (K8). */
 	bpf_fixture.state->grant_lease_us = 4321;
 	bpf_fixture.state->peer[1].grant_excluded = 8;
 	bpf_fixture.state->peer[1].grant_incarnation = FRAME_PEER;
@@ -351,7 +354,10 @@ TEST(truncated_and_padded_frames, reset_state_map)
 	for (unsigned int i = 0; i < 2 * 3; i++) {
 		unsigned int link = i % 2, tags = i / 2;
 		struct frame f = frame_probe(1, link == 1, tags, 0x1000);
-		/* from the magic up to `to` */
+		/*
+		 * A probe is recognized only if it includes the fields from the magic number up to
+		 * `to`.
+		 */
 		size_t full_size = f.n, min_recognized = f.transport + 8 + 8;
 
 		for (f.n = tags ? 15 : f.transport; f.n <= full_size + 40; f.n++)
@@ -363,7 +369,10 @@ TEST(truncated_and_padded_frames, reset_state_map)
 	}
 }
 
-/* Probes with IP options such as source routes are dropped. Packets without the magic pass. */
+/*
+ * Probes with IP options such as source routes are dropped. Packets without the probe's magic
+ * number pass.
+ */
 TEST(probes_with_ip_options_are_dropped, reset_state_map)
 {
 	for (unsigned int words = 1; words <= 10; words++) {
@@ -417,8 +426,8 @@ static void mutate_frame(struct rng *rng, struct frame *f)
 }
 
 /*
- * Only the original datagram with the original addresses may be answered. Any other frame may
- * change nothing but a counter. Returns whether the frame was answered.
+ * Runs a mutated frame, and returns whether it was answered. Only the original datagram with the
+ * original addresses may be answered. Any other frame may change nothing but a counter.
  */
 static bool check_mutation(const struct frame *good, const struct frame *f)
 {

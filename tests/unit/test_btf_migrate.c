@@ -145,7 +145,10 @@ static struct btf *build_original_types(enum change change)
 
 static char error[LAYOUT_ERROR_SIZE];
 
-/* `dst` must be large enough for a struct extended. */
+/*
+ * Migrates the state `src` of the build `from` into `dst` for the build `to`. `dst` must be large
+ * enough for a struct extended.
+ */
 static int migrate_state(enum change from, const void *src, enum change to, void *dst,
 			 const char *const *dropped)
 {
@@ -186,7 +189,10 @@ TEST(added_and_reordered_fields)
 	assert_true(to.parts[1].a == 3 && to.parts[1].b == UINT32_MAX && to.parts[1].more == 0);
 }
 
-/* All values are 0 and would fit the new types. The result must not depend on the values. */
+/*
+ * Incompatible changes of a field's type are refused regardless of its value. All values here are 0
+ * and would fit the new types.
+ */
 TEST(every_other_change_is_refused)
 {
 	static const struct {
@@ -288,7 +294,10 @@ static void write_schema(const char *version, const char *schema)
 	assert_int_equal(fclose(file), 0);
 }
 
-/* GOLDEN_UPDATE records additions. It cannot hide an incompatible change. */
+/*
+ * The layout of the core's state matches the recorded schema. GOLDEN_UPDATE records additions, but
+ * cannot hide an incompatible change.
+ */
 TEST(schema_matches_golden_file)
 {
 	const struct struct_layout core = hot_restart_core_layout();

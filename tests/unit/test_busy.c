@@ -36,8 +36,8 @@ API_TEST(group_busy_by_state)
 		{false, OFF, GROUP_STOP_FAILED, 0, 0, 0, NO_GROUP},
 		{false, ON, GROUP_ONLINE, 2, NONE, 0, NO_GROUP},
 		/*
-		 * The group waits for one that is already in its target state, or for one that must
-		 * stop.
+		 * The group waits for another group that is already in its target state, or for one
+		 * that must stop.
 		 */
 		{false, ON, GROUP_OFFLINE, NONE, NONE, GROUP_BLOCK_WAIT, LOG},
 		{true, OFF, GROUP_ONLINE, 0, 0, 0, WEB},
@@ -75,7 +75,10 @@ API_TEST(busy_follows_stop_dependencies)
 	assert_false(web_is_busy());
 }
 
-/* In a suspended or inquorate cluster the core rejects the command with a more specific reason. */
+/*
+ * A cluster in maintenance mode or without quorum never counts as busy, because the core rejects
+ * the command with a more specific reason.
+ */
 API_TEST(not_busy_if_suspended_or_inquorate)
 {
 	fake_core.group[WEB].state = GROUP_STARTING;
@@ -88,8 +91,8 @@ API_TEST(not_busy_if_suspended_or_inquorate)
 }
 
 /*
- * A node cannot leave while one of its groups fails to stop. That needs a new command, so the node
- * is not busy.
+ * A node that is stopping is busy, unless one of its groups fails to stop. The node then cannot
+ * leave until a new command is given, so it must accept commands.
  */
 API_TEST(stopping_node_is_busy)
 {

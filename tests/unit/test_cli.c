@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Tests command-line parsing, shell completion, and the commands that need no agent. */
+/* Tests command-line parsing, shell completion, and the commands that need no daemon. */
 #define AS_ROOT_SOCKETS_ONLY
 #include "tests/unit/as_root.h"
 #include "tests/unit/cli_fixture.h"
@@ -125,7 +125,7 @@ TEST(bash_completion)
 		{"holdfast events --severity w", "warning\n"},
 		{"holdfast status -n --wat", "--watch\n"},
 		{"holdfast events -n 5 --fol", "--follow\n"},
-		/* Object names come from the agent, for which a shell function stands in here. */
+		/* Object names come from the daemon. Here a shell function replaces the query. */
 		{"holdfast group start w", "web wiki\n"},
 		{"holdfast explain wi", "wiki\n"},
 		{"holdfast group move web ", "alpha beta\n"},
@@ -218,7 +218,10 @@ static int run_copied_binary(const char *line, char *out, size_t size)
 	return WEXITSTATUS(pclose(f));
 }
 
-/* `first` is the fake tool's prediction for the group failover1. */
+/*
+ * Checks the confirmation prompt of a node stop. `first` is the fake tool's prediction for the
+ * group failover1.
+ */
 static void check_stop_prediction(const char *tool, const char *status, const char *first,
 				  const char *expected)
 {
@@ -240,8 +243,8 @@ static void check_stop_prediction(const char *tool, const char *status, const ch
 }
 
 /*
- * The confirmation prompt shows where groups will move, as predicted by the simulator, which
- * decides like the daemon.
+ * Checks that the confirmation prompt shows where groups will move. The prediction comes from the
+ * simulator, which decides like the daemon.
  */
 static void check_stop_predictions(const char *tool)
 {

@@ -179,7 +179,7 @@ TEST(confirmation_on_terminal)
 		"Stop node beta? [y/N] ");
 	check_prompt_on_terminal("server stop beta", "n\n", CLI_FAILED, "", "Stop node beta? ");
 	check_prompt_on_terminal("server stop beta", "\n", CLI_FAILED, "", "Stop node beta? ");
-	/* End of file. */
+	/* The user types Ctrl-D (end of file). */
 	check_prompt_on_terminal("server stop beta", "\x04", CLI_FAILED, "", "?");
 	check_prompt_on_terminal("fence off beta", "y\n", CLI_OK,
 				 "beta: level 1: bmc: off: ok, ordered \\x1b (0.21 s)\n"
@@ -206,7 +206,7 @@ TEST(viewer_cannot_give_commands)
 	if (pid == 0) {
 		struct result r;
 
-		/* The group bin has view access. */
+		/* The Unix group bin (ID 2) has read-only access. */
 		if (setgroups(0, NULL) < 0 || setresgid(2, 2, 2) < 0 ||
 		    setresuid(NOBODY, NOBODY, NOBODY) < 0)
 			_exit(99);

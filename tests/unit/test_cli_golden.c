@@ -29,7 +29,7 @@ static const struct view {
 	{"info", false, render_config_list, 0, false, NULL},
 };
 
-/* These views are checked only for the states in the list that follows. */
+/* These output layouts are checked only for the cluster states in the list that follows. */
 static const struct view more_views[] = {
 	{"summary-detail", true, render_status_summary, 0, true, NULL},
 	{"monitors-detail", false, render_monitor_map, 0, true, NULL},
@@ -45,7 +45,7 @@ static const struct view more_views[] = {
 };
 static const char *const states_with_more_views[] = {"monitors", "suspended", "kernel"};
 
-/* Views of the replies to the fencing methods. */
+/* Output layouts for the replies to the fencing methods. */
 static const struct view fence_views[] = {
 	{"fence", false, render_fence_status, 0, false, NULL},
 	{"fence-beta", false, render_fence_status, 0, false, "beta"},

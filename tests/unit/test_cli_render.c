@@ -59,7 +59,10 @@ static json_t *captured_status(const char *more_groups)
 	return parse_json(text);
 }
 
-/* As captured, except that Holdfast's heartbeat replaces the kernel-mode heartbeat. */
+/*
+ * The summary has the layout captured from CLUSTERPRO, except that Holdfast's heartbeat replaces
+ * the kernel-mode heartbeat.
+ */
 TEST(summary_layout)
 {
 	json_t *status = captured_status("");
@@ -257,7 +260,10 @@ TEST(health_line)
 struct heartbeat_case {
 	const char *description;
 	const char *status[3];
-	/* As reported, by node and link. "open" means an open socket without a status. */
+	/*
+	 * The link states as reported, by node and link. "open" means an open socket without a
+	 * status.
+	 */
 	const char *pair[3][2];
 	const char *want[3][2];
 };
@@ -384,7 +390,7 @@ TEST(unsafe_characters_are_escaped)
 
 static void put_lines(FILE *f, const char *s)
 {
-	text_put_lines(f, s);
+	text_put_escaped_multiline(f, s);
 }
 
 static void put_column(FILE *f, const char *s)

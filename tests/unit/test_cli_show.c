@@ -272,8 +272,8 @@ static enum cli_exit signal_parent_and_pause(struct cli *, const struct cli_args
 }
 
 /*
- * Covers a nested command that catches signals, like `config apply` within `node remove`, and one
- * that does not.
+ * A signal reaches a command that runs within another command. This covers a nested command that
+ * catches signals, like `config apply` within `node remove`, and one that does not.
  */
 TEST(signal_reaches_nested_command)
 {
@@ -285,14 +285,14 @@ TEST(signal_reaches_nested_command)
 		pid_t pid = fork();
 
 		if (pid == 0)
-			_exit((int)cli_call_in_child(&cli, signal_parent_and_pause,
-						     catches ? &args : NULL, true));
+			_exit((int)cli_run_function_in_child(&cli, signal_parent_and_pause,
+							     catches ? &args : NULL, true));
 		assert_int_equal(waitpid(pid, &status, 0), pid);
 		assert_int_equal(status, catches ? W_EXITCODE(CLI_TIMEOUT, 0) : SIGTERM);
 	}
 }
 
-/* --watch keeps running across restarts of the agent. */
+/* --watch keeps running across restarts of the daemon. */
 TEST(watch_survives_daemon_restart)
 {
 	pid_t pid;
@@ -315,7 +315,7 @@ TEST(watch_survives_daemon_restart)
 	end_watch(pid, fd);
 }
 
-/* An agent that accepts the call but never replies also counts as unreachable. */
+/* A daemon that accepts the call but never replies also counts as unreachable. */
 TEST(hanging_daemon_times_out)
 {
 	agent_start("healthy");
@@ -324,7 +324,10 @@ TEST(hanging_daemon_times_out)
 	assert_int_equal(kill(agent, SIGCONT), 0);
 }
 
-/* The advice is based on the better link of each node, and needs a week of measurements. */
+/*
+ * The suggested detection time is based on the better link of each node, and needs a week of
+ * measurements.
+ */
 TEST(detection_time_advice)
 {
 	static const struct {
@@ -349,7 +352,7 @@ TEST(detection_time_advice)
 		FILE *f = open_memstream(&text, &n);
 
 		assert_non_null(status);
-		config_print_detection_hint(f, status);
+		config_suggest_detection_time(f, status);
 		assert_int_equal(fclose(f), 0);
 		assert_string_equal(text, cases[i].text);
 		free(text);

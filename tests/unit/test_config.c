@@ -166,7 +166,10 @@ TEST(failover_time_estimates)
 	assert_int_equal(times.lease.best_us, 1161200);
 	assert_int_equal(times.takeover.best_us, 1161200);
 	assert_int_equal(times.takeover.worst_us, 1400000);
-	/* "early" (30 min) and then "late" (3 s, up to three times); "free" starts in parallel. */
+	/*
+	 * The resource "early" (30 min) starts before "late" (3 s, up to three times), and "free"
+	 * starts in parallel.
+	 */
 	assert_int_equal(config_group_max_start_us(config, 0, &programs), 1809000000);
 	assert_true(programs);
 	assert_int_equal(config_group_max_start_us(config, 1, &programs), 15000000);
@@ -493,7 +496,7 @@ TEST(file_size_limit)
 	memcpy(text, CLUSTER, strlen(CLUSTER));
 	text[CONFIG_FILE_MAX] = '\0';
 	assert_int_equal(config_load_text("big.conf", text, &config, &report), -EINVAL);
-	/* The file was parsed this time. */
+	/* This time the file is parsed, and is rejected for its content. */
 	assert_true(report_contains("key \"nodes\" is missing"));
 	assert_null(config);
 	free(text);

@@ -15,7 +15,7 @@
 
 #define GOLDEN_DIR "tests/golden/config/"
 
-/* Returns NULL if the file does not exist. */
+/* Returns the contents of a file, or NULL if it does not exist. */
 static char *read_file_or_null(const char *path)
 {
 	FILE *in = fopen(path, "r");
@@ -43,7 +43,10 @@ static void print_resolved_config(const struct config *config, FILE *out)
 	free(budget);
 }
 
-/* Returns the output that a user would see for the file, which is named without its directory. */
+/*
+ * Returns the output that a user would see when loading the file. The output names the file without
+ * its directory.
+ */
 static char *format_load_result(const char *path)
 {
 	const char *name = strrchr(path, '/') + 1;

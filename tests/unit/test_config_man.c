@@ -73,7 +73,10 @@ static char *copy_until_marker(const char *start, const char *mark, const char *
 	return end ? strndup(start, (size_t)(end - start)) : strdup(start);
 }
 
-/* Returns NULL for the managed sections, which the daemons write and administrators do not. */
+/*
+ * Returns the part of the manual page that documents these keys. Returns NULL for the managed
+ * sections, which only the daemons write.
+ */
 static char *section_text(const struct config_keys *keys)
 {
 	char heading[80];

@@ -33,15 +33,15 @@ TEST(volume_gets_implicit_group)
 }
 
 /*
- * The role of each node's replica at each step of a move, after the file has been printed and
- * loaded again (U17).
+ * Each node's replica has the expected role at each step of a replica move, after the file has been
+ * printed and loaded again (U17).
  */
 TEST(replica_roles_during_move)
 {
 	static const struct {
 		const char *nodes, *from, *to;
 		enum config_move_phase move;
-		enum config_replica_role second, third; /* Of n2 and n3. */
+		enum config_replica_role second, third; /* The expected roles of n2 and n3. */
 	} rows[] = {
 		{"n1\", \"n2", "", "", CONFIG_MOVE_NONE, CONFIG_REPLICA_ACTIVE,
 		 CONFIG_REPLICA_NONE},

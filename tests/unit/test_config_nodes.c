@@ -74,7 +74,7 @@ TEST(remove_node_leaves_placeholder)
 		assert_true(asprintf(&wanted, "%s%s%s", cases[i].before, GONE, cases[i].after) > 0);
 		next = config_text_remove_node(text, "n2");
 		assert_string_equal(next, wanted);
-		/* The node number is reused. */
+		/* A node that is added again gets its previous number. */
 		again = config_text_add_node(next, "n2", cases[i].entry);
 		assert_string_equal(again, text);
 	}

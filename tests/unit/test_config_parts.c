@@ -38,7 +38,10 @@ static void put_text(struct config_slot *slot)
 	config_put_text(slot, "a \"b\"\n\\");
 }
 
-/* The printer of a type may read a second field next to its own. */
+/*
+ * Prints a field with an adjacent one, because the printer of a type may read a second field next
+ * to its own.
+ */
 static void put_adjacent_field(struct config_slot *slot)
 {
 	static struct {

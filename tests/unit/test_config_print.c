@@ -65,7 +65,10 @@ static void write_cluster(FILE *out)
 			random_below(9), random_bool() ? "true" : "FALSE");
 }
 
-/* Returns the number of nodes that can host groups. They come first in the list. */
+/*
+ * Writes a random node list. Returns the number of nodes that can host groups, which come first in
+ * the list.
+ */
 static unsigned int write_nodes(FILE *out)
 {
 	unsigned int hosts = 3 + random_below(6), n = hosts + random_below(3),
@@ -84,8 +87,8 @@ static unsigned int write_nodes(FILE *out)
 }
 
 /*
- * Each resource has a random rank and depends only on lower ranks, so that there is no cycle in any
- * file order.
+ * Writes random dependencies for a resource. Each resource has a random rank and depends only on
+ * lower ranks, so that there is no cycle in any file order.
  */
 static void write_depends(FILE *out, unsigned int group, const unsigned int *rank, unsigned int n,
 			  unsigned int i)

@@ -210,7 +210,10 @@ TEST(secret_file_problems_are_warnings)
 	"\"primary\", \"r0\" ]; stop = [ \"/usr/sbin/drbdadm\", \"secondary\", \"r0\" ]; " more \
 	"}"
 
-/* DRBD that still has the fence-peer handler of Pacemaker freezes I/O once Pacemaker is gone. */
+/*
+ * A DRBD configuration that still names Pacemaker's fence-peer handler causes a warning, because
+ * DRBD would freeze I/O once Pacemaker is gone.
+ */
 TEST(warns_of_crm_fence_peer_handler)
 {
 	static const struct {
@@ -245,8 +248,8 @@ TEST(warns_of_crm_fence_peer_handler)
 }
 
 /*
- * DRBD refuses to promote while it still considers the peer alive, although Holdfast has fenced
- * that node by then.
+ * A DRBD resource without start_retries causes a warning. DRBD refuses to promote while it still
+ * considers the peer alive, even if Holdfast has already fenced that node.
  */
 TEST(warns_of_drbd_without_start_retries)
 {
@@ -265,8 +268,8 @@ TEST(warns_of_drbd_without_start_retries)
 }
 
 /*
- * config_load() must not check the device: the daemon may read its configuration before udev has
- * found the disk, and reports a missing disk itself.
+ * config_load() must not check the quorum disk's device: the daemon may read its configuration
+ * before udev has found the disk, and reports a missing disk itself.
  */
 TEST(quorum_device_is_checked_separately)
 {

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Tests a configuration transaction against one fake agent, a thread that gives scripted replies.
+ * Tests a configuration transaction against one fake daemon, a thread that gives scripted replies.
  * The config-* scenarios in tests/e2e test whole clusters.
  */
 #include "include/config_client.h"

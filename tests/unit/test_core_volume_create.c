@@ -12,21 +12,25 @@
 #define BOTH	3
 #define STEP_US MS
 
-/* Duration of each step, per node. */
+/* The duration of each step of the volume's creation, per node. */
 struct step_delays {
-	uint64_t apply_us[N_MAX]; /* Counted from the agreement on the configuration. */
+	/* Counted from the time at which the nodes agree on the configuration. */
+	uint64_t apply_us[N_MAX];
 	uint64_t first_report_us, make_us[2], connect_us;
 };
 
 struct creation_state {
 	const struct step_delays *delays;
 	struct core_config before, after;
-	bool applied[N_MAX], killed[N_MAX]; /* killed: only the daemon has died. */
+	bool applied[N_MAX], killed[N_MAX]; /* `killed` means that only the daemon has died. */
 	uint64_t incarnation[N_MAX];
 	ha_time apply_at[N_MAX], helper_started_at[2]; /* When the volume helper started. */
-	/* Metadata exists; the DRBD resource is up; the data is consistent. */
+	/*
+	 * Whether the replica's metadata exists, its DRBD resource is up, and its data is
+	 * consistent.
+	 */
 	bool has_metadata[2], up[2], consistent[2];
-	ha_time connect_at; /* HA_TIME_NEVER while either side cannot connect. */
+	ha_time connect_at; /* When the replicas connect; HA_TIME_NEVER while either side cannot. */
 	struct replica_report reports[2];
 };
 static struct creation_state creation;
@@ -94,9 +98,10 @@ static void simulate_drbd_connection(struct world *w)
 		return;
 	if (!creation.consistent[0] && !creation.consistent[1] && w->clearance[0].never_used &&
 	    !w->frozen[0])
-		creation.consistent[0] = creation.consistent[1] = true; /* STEP_SKIP_INITIAL_SYNC */
+		/* As after STEP_SKIP_INITIAL_SYNC. */
+		creation.consistent[0] = creation.consistent[1] = true;
 	else if (creation.consistent[0] || creation.consistent[1])
-		creation.consistent[0] = creation.consistent[1] = true; /* By a resync. */
+		creation.consistent[0] = creation.consistent[1] = true; /* As after a resync. */
 }
 
 static void simulate_volume_helper(struct world *w, uint8_t i)
@@ -246,7 +251,10 @@ static void end_fault(struct world *w, enum fault fault, uint8_t node)
 	}
 }
 
-/* A fault, its node, its start relative to the agreement on the configuration, and its duration. */
+/*
+ * A fault, the node that it affects, its start time and its duration. The start is relative to the
+ * time at which the nodes agree on the configuration.
+ */
 struct scheduled_fault {
 	enum fault fault;
 	uint8_t node;
@@ -302,7 +310,10 @@ static uint64_t random_below(unsigned int *seed, uint64_t below)
 	return (uint64_t)rand_r(seed) % below;
 }
 
-/* Set SEED and RUNS in the environment to reproduce a failure or to try more seeds. */
+/*
+ * A volume is created despite random faults. Set SEED and RUNS in the environment to reproduce a
+ * failure or to try more seeds.
+ */
 TEST(creation_survives_random_faults)
 {
 	const char *runs = getenv("RUNS"), *first = getenv("SEED");

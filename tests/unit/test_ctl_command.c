@@ -200,7 +200,10 @@ API_TEST(unreachable_node_message)
 		"systemctl start holdfast");
 }
 
-/* The message suggests alternatives and explains how to force the command (O5). */
+/*
+ * If a node is needed for quorum, the rejection suggests alternatives and explains how to force the
+ * command (O5).
+ */
 API_TEST(message_if_node_needed_for_quorum)
 {
 	fake_core.self.view.members = 3;
@@ -296,7 +299,7 @@ API_TEST(concurrent_command_is_rejected)
 	(void)message_for_reply(make_command(REQUEST_CLUSTER_SUSPEND, ANY), REPLY_ACCEPTED);
 	command_on_core_result(&api, token, REPLY_ACCEPTED, &own_request);
 	assert_string_equal(last_reply_string(&first, "answer"), "accepted");
-	/* Accepted now that the first has its reply. */
+	/* The second command is accepted now that the first has its reply. */
 	(void)message_for_reply(stop, REPLY_ACCEPTED);
 	assert_int_equal(fake_core.n_posted, 4);
 }
@@ -390,8 +393,8 @@ API_TEST(invalid_commands_are_rejected)
 		{"ClusterStop", "{'wait':'yes'}", "InvalidParameter", ""},
 		{"GroupStop", "{'group':'web','server':'n2'}", "Refused", "elsewhere"},
 		/*
-		 * Only for the local node, because another node may be unreachable when the fault
-		 * injection must be undone.
+		 * `while_connected` is allowed only for the local node, because another node may be
+		 * unreachable when the stop must be undone.
 		 */
 		{"ServerStop", "{'server':'n2','while_connected':true}", "Refused", "elsewhere"},
 	};
@@ -411,8 +414,8 @@ static bool is_busy(const char *method, const char *parameters)
 }
 
 /*
- * With "idle", a command is rejected while another operation is in progress, or if one begins
- * before the core sees it.
+ * With the option "idle", a command is rejected while another operation is in progress, or if one
+ * begins before the command reaches the core.
  */
 API_TEST(idle_option_rejects_when_busy)
 {
@@ -462,7 +465,8 @@ API_TEST(fault_is_undone_on_disconnect)
 		fault_inject_on_core_result(&api, fake_core.posted.request.token, REPLY_NO_QUORUM);
 		fake_core.posted.request.kind = REQUEST_NONE;
 		fault_inject_undo_abandoned(&api, ha_time_add(q.now, 2 * USEC_PER_SEC));
-		assert_int_equal(fake_core.posted.request.kind, table[i].ended); /* Retried. */
+		/* The undo command is sent again. */
+		assert_int_equal(fake_core.posted.request.kind, table[i].ended);
 		fault_inject_on_core_result(&api, fake_core.posted.request.token, REPLY_ACCEPTED);
 		assert_int_equal(api.injections[0].undo, REQUEST_NONE);
 	}
@@ -582,7 +586,7 @@ API_TEST(progress_of_resource_commands)
 	fake_core.resource[FIP1][0] = RESOURCE_OFFLINE;
 	EXPECT_PROGRESS(RESOURCE_START, ANY, RUNNING, "fip1 is offline on n1");
 	EXPECT_PROGRESS(RESOURCE_STOP, ANY, DONE, "fip1 is offline");
-	/* The last report of a node that has left the view. */
+	/* The last report of a node that has left the view is ignored. */
 	fake_core.resource[FIP1][1] = RESOURCE_ONLINE;
 	fake_core.self.view.members = 5;
 	EXPECT_PROGRESS(RESOURCE_STOP, ANY, DONE, "fip1 is offline");
@@ -667,7 +671,7 @@ API_TEST(node_stop_fails_if_daemon_restarts)
 	expect_progress_after(4, OUTCOME_FAILED, "holdfastd on n2 restarted before it had stopped");
 }
 
-/* A failed start ends the command unless it is retried. */
+/* A failed start ends the command, unless the start is retried. */
 API_TEST(stuck_start_is_reported_as_failed)
 {
 	set_web_state(GROUP_STARTING, 0);
@@ -677,13 +681,16 @@ API_TEST(stuck_start_is_reported_as_failed)
 	expect_progress_after(10, OUTCOME_RUNNING, "");
 	fake_core.resource[EXEC1][0] = RESOURCE_OFFLINE;
 	expect_progress_after(0, OUTCOME_RUNNING, "");
-	fake_core.resource[FIP1][0] = RESOURCE_STARTING; /* Retried. */
+	fake_core.resource[FIP1][0] = RESOURCE_STARTING; /* The start is retried. */
 	expect_progress_after(2, OUTCOME_RUNNING, "");
 	fake_core.resource[FIP1][0] = RESOURCE_START_FAILED;
 	expect_progress_after(2, OUTCOME_RUNNING, "");
 	expect_progress_after(4, OUTCOME_FAILED, "resource fip1 did not start on n1");
 	set_web_state(GROUP_OFFLINE, NODE_NONE);
-	/* No operation in progress would end this state either. */
+	/*
+	 * The command also fails if the group is blocked in a way that no operation in progress
+	 * would end.
+	 */
 	web->blocked = GROUP_BLOCK_SUSPENDED;
 	EXPECT_PROGRESS(GROUP_START, ANY, RUNNING, "");
 	expect_progress_after(4, OUTCOME_FAILED,
@@ -728,7 +735,10 @@ API_TEST(progress_sent_only_on_change)
 	assert_json_has(call.last, "{'done': true, 'failed': false}");
 }
 
-/* No reachable node runs the group, but the node on which it ran is unreachable. */
+/*
+ * A group stop is not complete while the node on which the group ran is unreachable, even though no
+ * reachable node runs the group.
+ */
 API_TEST(stop_waits_for_unreachable_node)
 {
 	stop_web();
@@ -745,7 +755,8 @@ API_TEST(stop_waits_for_unreachable_node)
 }
 
 /*
- * Of two simultaneous commands, the client of the first learns that the second has superseded it.
+ * If two commands are given at the same time, the client of the first learns that the second has
+ * superseded it.
  */
 API_TEST(superseded_command_is_reported)
 {

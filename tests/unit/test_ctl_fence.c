@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
  * Tests the fencing methods against a table-driven fake core and fence executor: the status that
- * they report, the requests that they submit, the replies to the client, and the fate of a request
- * whose client disconnects.
+ * they report, the requests that they submit, the replies to the client, and what happens to a
+ * request whose client disconnects.
  */
 #include "agent/report/event_names.h"
 #include "tests/unit/api_fakes.h"
@@ -148,9 +148,10 @@ TEST(device_checks_are_aggregated, fence_api_setup, api_fixture_teardown)
 	} cases[] = {
 		{{X, X, X}, 7, FENCE_CHECK_NONE},
 		{{N, X, N}, 7, FENCE_CHECK_NORMAL},
-		{{N, E, N}, 7, FENCE_CHECK_NORMAL}, /* A node's check of itself is ignored. */
+		/* A node's check of its own device is ignored. */
+		{{N, E, N}, 7, FENCE_CHECK_NORMAL},
 		{{N, X, E}, 7, FENCE_CHECK_DEGRADED},
-		{{N, X, E}, 3, FENCE_CHECK_NORMAL}, /* So is the check by a non-member. */
+		{{N, X, E}, 3, FENCE_CHECK_NORMAL}, /* A check by a non-member is ignored too. */
 		{{D, X, N}, 7, FENCE_CHECK_DEGRADED},
 		{{E, X, D}, 7, FENCE_CHECK_DEGRADED},
 		{{E, X, E}, 7, FENCE_CHECK_ERROR},
@@ -194,7 +195,7 @@ TEST(fence_status_fields, fence_api_setup, api_fixture_teardown)
 		"{'check': 'Caution', 'checks.0.server': 'n1', 'checks.0.status': 'Caution', "
 		"'checks.1.status': 'Normal', 'state': 'running', 'executor': 'n1', 'level': 2, "
 		"'try': 1, 'off': 6, 'member': false, "
-		/* A failed test does not count. */
+		/* A failed fence test does not count as a fencing failure. */
 		"'failure_wall_us': 200, 'failure_text': 'reads on'}");
 	assert_json_has(json_at(status, "servers.1.levels"),
 			"{'0.devices.0.status': 'Error', '0.devices.0.text': 'no answer', "
@@ -205,8 +206,8 @@ TEST(fence_status_fields, fence_api_setup, api_fixture_teardown)
 }
 
 /*
- * Level and attempt are known only if the local node is the executor. A success clears the earlier
- * failures.
+ * The fence level and the attempt are known only if the local node executes the fencing. A success
+ * clears the earlier failures.
  */
 TEST(status_of_remote_executor, fence_api_setup, api_fixture_teardown)
 {
@@ -258,7 +259,7 @@ TEST(fencing_in_cluster_status, fence_api_setup, api_fixture_teardown)
 	assert_json_has(rows,
 			"{'0.server': 'n1', '0.check_text': null, '1.check': 'Caution', "
 			"'1.check_text': 'bmc2: no answer', '1.off': true, '1.by_person': true}");
-	fake_core.peer[1].incarnation = 8; /* A later incarnation. */
+	fake_core.peer[1].incarnation = 8; /* The node has restarted with a later incarnation. */
 	fake_core.fence[2].votes_discounted = true;
 	assert_json_has(json_at(manager_reply(handle_get_status), "status.fencing"),
 			"{'1.off': false, '2.server': 'n3'}");
@@ -305,8 +306,8 @@ FAKE(bool, event_ring_read)(const struct event_ring *, uint64_t, struct event_re
 }
 
 /*
- * Explain reports which conditions block changes, and since when a node is being fenced. It runs in
- * a child here, because it relies on process exit to free its memory.
+ * The method Explain reports which conditions block changes, and since when a node is being fenced.
+ * Here it runs in a child process, because it relies on process exit to free its memory.
  */
 TEST(explain_shows_fencing_in_progress, fence_api_setup, api_fixture_teardown)
 {

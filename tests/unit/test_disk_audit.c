@@ -80,7 +80,7 @@ static void collect_finding(enum disk_finding kind, const char *text, void *)
 {
 	size_t n = strlen(findings);
 
-	/* With its prefixes it must fit a problem text of 400 bytes. */
+	/* Together with its prefixes, the finding must fit into a problem text of 400 bytes. */
 	assert_in_range(strlen(text), 1, 325);
 	(void)snprintf(findings + n, sizeof findings - n, "%c %s\n", (char)kind, text);
 }
@@ -240,7 +240,10 @@ TEST(logical_volumes, setup, teardown)
 	expect_single_finding(DISK_FINDING_MISSING, "volume group san", "vgs");
 }
 
-/* The tools never return, like LVM when it reads a multipath map that queues I/O. */
+/*
+ * The audit times out if the tools never return, as happens when LVM reads a multipath map that
+ * queues I/O.
+ */
 TEST(hanging_tools_time_out, setup, teardown)
 {
 	run_script("rm vgs multipathd.maps; mkfifo vgs multipathd.maps");
@@ -300,8 +303,9 @@ TEST(apply_checks_only_changed_disks)
 }
 
 /*
- * The auditor is looked up next to the running program. This test therefore runs a copy of itself
- * next to a fake auditor, which reports one finding of each kind.
+ * Each kind of finding gets the right severity. The auditor program is looked up next to the
+ * running program, so this test runs a copy of itself next to a fake auditor, which reports one
+ * finding of each kind.
  */
 TEST(severities, setup, teardown)
 {
@@ -330,7 +334,7 @@ TEST(severities, setup, teardown)
 	assert_true(report.problem[0].warning);
 
 	report = (struct config_report){0};
-	disk_audit_all(config, true, &report); /* This machine is not a node. */
+	disk_audit_all(config, true, &report); /* As on a machine that is not a cluster node. */
 	assert_int_equal(report.n, 5);
 	assert_int_equal(report.errors, 0);
 

@@ -106,7 +106,7 @@ TEST(mount_and_unmount_are_idempotent, setup, teardown)
 	assert_int_equal(stop_mount(f), MOUNT_DONE);
 }
 
-/* Starts the shell command `user` in the background and returns its PID. */
+/* Starts the shell command `user` in the background and stores its PID in `pid`. */
 static void start_user_process(const struct fixture *f, const char *user, char pid[static 16])
 {
 	char script[160];
@@ -162,7 +162,8 @@ TEST(users_of_bind_mount_are_spared, setup, teardown)
 }
 
 /*
- * When a path to the disk fails, udev removes its symlinks while the file system is still being
+ * A mounted file system can still be probed and stopped after its device symlink has disappeared.
+ * udev removes the symlinks when a path to the disk fails, even while the file system is being
  * written to.
  */
 TEST(device_symlink_may_disappear, setup, teardown)
@@ -224,7 +225,10 @@ TEST(unsafe_mounts_are_rejected, setup, teardown)
 	assert_non_null(strstr(f->errmsg, "has no file system"));
 }
 
-/* Other file systems are mounted inside it and on top of it. */
+/*
+ * A stop also unmounts the file systems that are mounted inside the resource's file system or on
+ * top of it.
+ */
 TEST(stop_removes_nested_mounts, setup, teardown)
 {
 	struct fixture *f = *state;
@@ -247,7 +251,10 @@ TEST(stop_removes_nested_mounts, setup, teardown)
 	assert_int_equal(stop_mount(f), MOUNT_DONE);
 }
 
-/* ext4 remounts itself read-only after a disk error and records that it needs a check. */
+/*
+ * A disk error is detected from its effects: ext4 remounts itself read-only and records that it
+ * needs a check.
+ */
 TEST(filesystem_errors_are_detected, setup, teardown)
 {
 	struct fixture *f = *state;
@@ -286,21 +293,23 @@ TEST(mmp_released_only_for_dead_node, setup, teardown)
 	assert_int_equal(ext_clear_mmp_if_safe(dead, off), -EBUSY);
 	snprintf(off, sizeof off, "another,%s", host);
 	assert_int_equal(start_mount(f), MOUNT_DONE);
-	/* The node was off, but has mounted it again. */
+	/* The node was confirmed off, but has since mounted the file system again. */
 	assert_int_equal(ext_clear_mmp_if_safe(f->device, off), -EBUSY);
 	assert_int_equal(stop_mount(f), MOUNT_DONE);
 	must_run(f, "cp dead dead2");
 	assert_int_equal(ext_clear_mmp_if_safe(dead, off), 0);
-	assert_int_equal(ext_clear_mmp_if_safe(dead, ""), 0); /* It is marked as released now. */
+	/* The protection block is now marked as released. */
+	assert_int_equal(ext_clear_mmp_if_safe(dead, ""), 0);
 	must_run(f, "cat dead2 >dead");
-	assert_int_equal(ext_clear_mmp_if_safe(dead, NULL), 0); /* No other node can write to it. */
+	/* NULL means that no other node can write to the disk. */
+	assert_int_equal(ext_clear_mmp_if_safe(dead, NULL), 0);
 	snprintf(off, sizeof off, "losetup -d %s", dead);
 	must_run(f, off);
 }
 
 /*
- * The disk's reservation decides: a node that has lost it detects that, kills the users of the file
- * system, and does not take the reservation back.
+ * The disk's SCSI reservation decides which node may write. A node that has lost the reservation
+ * detects that, kills the users of the file system, and does not take the reservation back.
  */
 TEST(lost_reservation_is_not_retaken, setup, teardown)
 {
@@ -316,7 +325,8 @@ TEST(lost_reservation_is_not_retaken, setup, teardown)
 	assert_int_equal(start_mount(f), MOUNT_DONE);
 	assert_int_equal(target.key[0], scsi_pr_make_key("c", "n1", 7));
 	assert_int_equal(target.holder, 0);
-	v->node.cluster = v->node.name = ""; /* A probe takes these from the state file. */
+	/* A probe reads the cluster and node names from the state file. */
+	v->node.cluster = v->node.name = "";
 	assert_int_equal(probe_mount(f), MOUNT_DONE);
 	start_user_process(f, "trap '' TERM; cd $M && exec sleep 1000 >&- 2>&-", pid);
 
@@ -364,7 +374,8 @@ TEST(lost_reservation_is_not_retaken, setup, teardown)
 }
 
 /*
- * The reservation is kept, because an unreachable previous owner may still have writes queued (E8).
+ * A stop keeps the reservation while the previous owner is unreachable and not confirmed off,
+ * because that node may still have writes queued (E8).
  */
 TEST(reservation_kept_if_owner_unconfirmed, setup, teardown)
 {
@@ -415,7 +426,7 @@ TEST(xfs_shutdown, setup, teardown)
 	assert_int_equal(stop_mount(f), MOUNT_DONE);
 	assert_non_null(strstr(f->errmsg, "ended sleep ("));
 
-	/* a start does not go on with such a mount */
+	/* A start does not reuse a mount that has been shut down. */
 	assert_int_equal(start_mount(f), MOUNT_DONE);
 	must_run(f, "xfs_io -x -c shutdown $M");
 	assert_int_equal(start_mount(f), MOUNT_DONE);
@@ -479,7 +490,7 @@ TEST(reservation_finds_backing_disks, setup, teardown)
 	must_run(f, "test \"$(cat asked)\" = \"$(printf 'my-vg --config\\nmy-vg --config')\"");
 }
 
-/* The administrator's filter is preserved. The input is in the format of lvmconfig 2.03.16. */
+/* The administrator's LVM filter is preserved. The input is in the format of lvmconfig 2.03.16. */
 TEST(admin_lvm_filter_is_preserved, setup, teardown)
 {
 	static const struct {

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Tests how long I/O blocks on a disk that has disappeared, as derived from a fake sysfs tree. */
+/*
+ * Tests the calculation of how long I/O blocks on a disk that has disappeared. The timeouts come
+ * from a fake sysfs tree.
+ */
 #include "agent/resource/disk_timeout.h"
 #include "tests/unit/test.h"
 

@@ -12,7 +12,7 @@ TEST(working_paths_are_counted)
 	} rows[] = {
 		{"2 0 1 0 1 1 A 0 2 2 8:0 A 0 0 1 8:48 A 0 0 1 ", 2},
 		{"2 0 1 0 1 1 A 0 2 2 8:0 F 1 0 1 8:48 A 0 0 1 ", 1},
-		/* The path group is still "A". */
+		/* All paths have failed, although the path group is still active ("A"). */
 		{"2 1 0 0 1 1 A 0 2 2 8:0 F 1 0 1 8:48 F 1 0 1 ", 0},
 		{"2 0 0 0 2 2 E 0 1 0 8:16 F 3 A 0 1 0 65:32 A 0 ", 1},
 		{"2 0 0 0 0 0 ", 0},

@@ -28,7 +28,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#define ETCD	    "/usr/local/lib/holdfast-test/etcd" /* From packaging/install-deps. */
+#define ETCD	    "/usr/local/lib/holdfast-test/etcd" /* Installed by packaging/install-deps. */
 #define CALL	    "curl -s -f -m 60 -H \"Authorization: $(cat token 2>/dev/null)\" " URL "/v3/"
 #define URL	    "http://127.0.0.1:23979"
 #define LOCAL_SITE  "00000000-0000-4000-8000-000000000001"
@@ -146,7 +146,7 @@ static void start_helper(const char *url, const char *user)
 	send_settings(url, user);
 }
 
-/* Renews the site lease record, as the active site does. */
+/* Tries once to renew the site lease record in etcd, as the active site does. */
 static int try_renew_lease(void)
 {
 	struct etcd_round round = {.kind = ETCD_ROUND, .round = ++fixture.round, .write = true};
@@ -184,13 +184,14 @@ static int setup(void **)
 	(void)strcpy(fixture.dir, "/tmp/hf-XXXXXX");
 	assert_non_null(mkdtemp(fixture.dir));
 	assert_int_equal(chdir(fixture.dir), 0);
-	assert_int_equal(unshare(CLONE_NEWNS | CLONE_NEWNET), 0); /* Avoids port conflicts. */
+	/* A private network namespace avoids port conflicts. */
+	assert_int_equal(unshare(CLONE_NEWNS | CLONE_NEWNET), 0);
 	run_shell("ip link set lo up");
 	assert_int_equal(mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL), 0);
 	write_file("hosts", "127.0.0.1 etcd.example\n");
 	assert_int_equal(mount("hosts", "/etc/hosts", NULL, MS_BIND, NULL), 0);
 	write_file("resolv", "nameserver 127.0.0.1\noptions timeout:30 attempts:2\n");
-	/* Without that file the resolver defaults to the same server. */
+	/* If /etc/resolv.conf does not exist, the resolver uses the same server by default. */
 	assert_true(mount("resolv", "/etc/resolv.conf", NULL, MS_BIND, NULL) == 0 ||
 		    errno == ENOENT);
 	start_etcd();
@@ -208,7 +209,7 @@ static int teardown(void **)
 	return system(command);
 }
 
-/* Asks etcd directly whether the revision has survived compaction. */
+/* Returns whether the revision has survived compaction, by asking etcd directly. */
 static bool is_revision_retained(uint64_t revision)
 {
 	char command[256];
@@ -270,7 +271,7 @@ TEST(old_history_is_compacted)
 	assert_true(is_revision_retained(newer));
 }
 
-/* Raises the alarm that etcd raises when it runs out of space. */
+/* The helper explains the NOSPACE alarm, which etcd raises when it runs out of space. */
 TEST(nospace_alarm_is_explained)
 {
 	start_helper(URL, "");
@@ -286,9 +287,9 @@ TEST(nospace_alarm_is_explained)
 }
 
 /*
- * Renewals continue if changes are made in this order. First configure the user in Holdfast, then
- * enable authentication in etcd. First add the new password above the old one in the file, then
- * change it in etcd.
+ * Lease renewals continue while authentication is changed in the right order. To enable it, first
+ * configure the user in Holdfast, then enable authentication in etcd. To change the password, first
+ * add the new one above the old one in the file, then change it in etcd.
  */
 TEST(auth_changes_do_not_interrupt)
 {
@@ -312,7 +313,7 @@ TEST(auth_changes_do_not_interrupt)
 	write_file("password", "two\n");
 	start_helper(URL, "hf");
 	assert_renewal_succeeds();
-	/* Without a user, the error names the key to set. */
+	/* Without a user, the error message names the configuration key to set. */
 	start_helper(URL, "");
 	assert_true(try_renew_lease() < 0);
 	assert_non_null(strstr(fixture.errmsg, "Set etcd_user"));
@@ -322,7 +323,10 @@ TEST(auth_changes_do_not_interrupt)
 	assert_renewal_succeeds();
 }
 
-/* The etcd member restarts and a new configuration is applied while its name cannot be resolved. */
+/*
+ * The helper keeps using the cached address of an etcd member whose name can no longer be resolved,
+ * even if that member restarts and a new configuration is applied.
+ */
 TEST(cached_address_survives_dns_loss)
 {
 	start_helper("http://etcd.example:23979", "");
@@ -338,7 +342,9 @@ TEST(cached_address_survives_dns_loss)
 	assert_string_equal(fixture.errmsg, "no address is known of etcd.example");
 }
 
-/* The name server accepts queries but answers none for a week. */
+/*
+ * Lease renewals are not blocked by a name server that accepts queries but answers none for a week.
+ */
 TEST(silent_name_server_does_not_block)
 {
 	const struct sockaddr_in address = {AF_INET, htons(53), {htonl(INADDR_LOOPBACK)}, {0}};
@@ -360,7 +366,7 @@ TEST(silent_name_server_does_not_block)
 	begin = clock_boottime();
 	assert_renewal_succeeds();
 	assert_renewal_succeeds();
-	/* If they waited for the lookup, each would take half of its 20 s timeout. */
+	/* If the renewals waited for the lookup, each would take half of its 20 s timeout. */
 	assert_true(ha_time_since(clock_boottime(), begin) < 10 * USEC_PER_SEC);
 	advance_clock_s(7 * 24 * 3600);
 	assert_renewal_succeeds(); /* The helper abandons the hanging lookup. */
@@ -370,6 +376,7 @@ TEST(silent_name_server_does_not_block)
 int main(void)
 {
 	if (access(ETCD, X_OK) < 0 && system("command -v etcd >/dev/null") != 0)
-		return 77; /* Skip. packaging/install-deps extracts etcd from its package. */
+		/* Skip the tests. packaging/install-deps extracts etcd from its package. */
+		return 77;
 	return tests_run(setup, teardown);
 }

@@ -106,7 +106,8 @@ TEST(record_round_trip_and_tampering)
 	assert_int_equal(back.record.term, 7);
 	assert_int_equal(back.record.revision, 17);
 	assert_true(back.record.wait_us >= 20000000);
-	assert_int_equal(back.since_s, 1000); /* Still the same switchover. */
+	/* The time of the last site switchover is unchanged. */
+	assert_int_equal(back.since_s, 1000);
 	assert_int_equal(back.automatic, 1);
 	assert_true(back.record.written_locally);
 	json_decref(json);
@@ -120,7 +121,10 @@ TEST(record_round_trip_and_tampering)
 	}
 }
 
-/* Returns how this site reads a record that the site with the settings `by` has written. */
+/*
+ * Writes a record as the site with the settings `by`, and stores in *ret how the local site reads
+ * it.
+ */
 static void read_record_written_by(const struct etcd_settings *by, const struct site_record *record,
 				   bool off, struct etcd_state *ret)
 {
@@ -161,8 +165,8 @@ TEST(record_of_other_site_is_read)
 
 /*
  * An attacker with write access to etcd can see all records of both sites, but not their shared
- * secret. The attacker can replay old records and create new ones as a third site would. Neither
- * must be accepted.
+ * secret. The attacker can replay old records, and can create new ones as a third site would.
+ * Neither kind of record may be accepted.
  */
 TEST(replayed_or_forged_record_is_invalid)
 {
@@ -245,7 +249,7 @@ TEST(compaction_keeps_one_hour)
 			 30);
 }
 
-/* The warning comes long before etcd is full. */
+/* The warning about etcd's storage quota comes long before etcd is full. */
 TEST(warns_before_quota_is_reached)
 {
 	char text[ETCD_TEXT_SIZE];

@@ -12,7 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* `userdata` is the name of the only resource. */
+/* Returns the name of a test object. `userdata` is the name of the only resource. */
 static const char *lookup_test_name(void *userdata, enum event_name_kind kind, uint16_t index)
 {
 	const char *const names[][3] = {[NAMED_NODE] = {"n1", "n2", "n3"},
@@ -35,8 +35,8 @@ static struct event make_blank_event(uint16_t id)
 }
 
 /*
- * Reads the event IDs from the header itself. A line such as "\tEVENT_NODE_HEARD = 200," gives a
- * name and a number.
+ * Reads the event IDs from the text of include/event.h. Each line of the form "EVENT_NODE_HEARD =
+ * 200," gives a name and a number.
  */
 static size_t read_header_ids(struct event_info ids[], size_t max)
 {
@@ -85,8 +85,8 @@ TEST(every_id_has_catalogue_entry)
 }
 
 /*
- * Every numbered placeholder must be a documented argument, and the documented arguments must have
- * no gaps.
+ * Checks one entry of the event catalogue. Every numbered placeholder must be a documented
+ * argument, and the documented arguments must have no gaps.
  */
 static void check_catalogue_entry(const struct event_info *row)
 {

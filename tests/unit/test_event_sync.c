@@ -239,8 +239,8 @@ static bool journals_match(const struct cluster_sim *w, uint8_t a, uint8_t b)
 }
 
 /*
- * Each record must be present once, in the order of its origin, and with its original time. All
- * simulated nodes share one clock.
+ * Checks a node's journal. Each record must be present once, in the order in which its origin wrote
+ * it, and with its original time. All simulated nodes share one clock.
  */
 static void check_journal(const struct node *node)
 {
@@ -307,7 +307,7 @@ TEST(mixed_versions_converge)
 	sim_free(w);
 }
 
-/* Records consist mostly of zeros, so many fit into one datagram. */
+/* Event records consist mostly of zeros, so many of them fit into one datagram. */
 TEST(records_are_packed_into_few_datagrams)
 {
 	struct cluster_sim *w = sim_new(0, RECORDS_MAX);
@@ -483,7 +483,7 @@ TEST(large_cluster_batches_events)
 	for (unsigned int i = 0; i < 200; i++) {
 		if (i % 6 == 0 && i / 6 + 1 < LARGE_CLUSTER)
 			event_sync_set_peer_reachable(node->re, (uint8_t)(i / 6 + 1), true);
-		/* the peer has all records */
+		/* Each peer reports that it has all records. */
 		for (uint8_t p = 1; i % 100 == 50 && p < LARGE_CLUSTER; p++) {
 			uint64_t has = htobe64(journal_newest(node, 0));
 
@@ -508,12 +508,12 @@ TEST(lost_own_events_are_not_fetched_back)
 	for (unsigned int i = 1; i <= 10; i++)
 		emit_event(w, 0, i);
 	run_sim_for(w, 2 * USEC_PER_SEC);
-	w->nodes[0].n = 0; /* the event file is lost and the agent restarts */
+	w->nodes[0].n = 0; /* the event file is lost and the daemon restarts */
 	start_node(w, 0, RECORDS_MAX);
 	for (uint8_t p = 1; p < N; p++)
 		event_sync_set_peer_reachable(w->nodes[0].re, p, true);
 	run_sim_for(w, 2 * USEC_PER_SEC);
-	assert_int_equal(w->nodes[0].n, 0); /* it does not fetch its own events back */
+	assert_int_equal(w->nodes[0].n, 0); /* the node does not fetch its own events back */
 	assert_true(event_sync_highest_at_peers(w->nodes[0].re) == journal_newest(&w->nodes[1], 0));
 	sim_free(w);
 }
@@ -533,8 +533,9 @@ TEST(malformed_messages_are_rejected)
 	for (size_t i = 0; i < w->n_in_flight; i++)
 		if (w->in_flight[i].to == 1 && w->in_flight[i].data[1] == 2)
 			good = w->in_flight[i];
-	assert_in_range(good.n, 50, 2 * EVENT_RECORD_BYTES / 2); /* holds both records */
-	for (size_t n = 0; n < good.n; n++)			 /* every truncation */
+	/* the message holds both records */
+	assert_in_range(good.n, 50, 2 * EVENT_RECORD_BYTES / 2);
+	for (size_t n = 0; n < good.n; n++) /* every truncated message is rejected */
 		assert_int_equal(event_sync_receive(re, 0, good.data, n, w->now), -EBADMSG);
 	for (size_t i = 0; i < good.n; i++) { /* a flipped byte is rejected or harmless */
 		memcpy(message, good.data, good.n);
@@ -579,8 +580,9 @@ static void discard_message(void *userdata, uint8_t peer, const void *data, size
 }
 
 /*
- * Returns the most records scanned in one iteration. The ring has only a few records of one origin,
- * with gaps as after restarts. The peer reports numbers that match none of them.
+ * Returns the largest number of records scanned in one loop iteration. The ring has only a few
+ * records of one origin, with gaps in their numbers as after restarts. The peer reports numbers
+ * that match none of them.
  */
 static uint64_t max_records_scanned(uint32_t capacity)
 {

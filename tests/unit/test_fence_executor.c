@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
  * Tests the fence executor in the daemon, with the real job runner. The daemon runs its own binary
- * with `--fence`, which here is this test program. It then executes a shell script that is passed
- * instead of the configuration. The script's arguments are the local node, the target, the level
- * and the action.
+ * with `--fence`; here that binary is this test program. It then executes a shell script that is
+ * passed instead of the configuration. The script's arguments are the local node, the target, the
+ * fence level and the action.
  */
 #include "agent/fence/internal.h"
 
@@ -16,10 +16,11 @@
 #define END(result, state)                                    \
 	"echo '{\"result\":\"" result "\",\"state\":\"" state \
 	"\",\"took_us\":9,\"text\":\"why\"}'\n"
-#define CONFIRMED	   STEP("true", "off") END("confirmed", "off") "exit 0\n"
-#define FAILED		   STEP("false", "off") END("failed", "unknown") "exit 1\n"
-#define HANGS		   "touch $D/up; exec sleep 1000\n"
-#define AT_LEVEL_2(script) "[ $3 = 2 ] || {\n" FAILED "}\n" script /* Level 1 fails. */
+#define CONFIRMED STEP("true", "off") END("confirmed", "off") "exit 0\n"
+#define FAILED	  STEP("false", "off") END("failed", "unknown") "exit 1\n"
+#define HANGS	  "touch $D/up; exec sleep 1000\n"
+/* Fails at fence level 1, and runs `script` at level 2. */
+#define AT_LEVEL_2(script) "[ $3 = 2 ] || {\n" FAILED "}\n" script
 
 struct fixture {
 	struct context_fixture w;
@@ -55,8 +56,8 @@ static void set_verification(struct fixture *f, enum fence_verification verifica
 }
 
 /*
- * Level 1 of each node is the device d1 and level 2 is d2. Initially only n2 has its levels
- * enabled.
+ * Creates the fixture. Fence level 1 of each node is the device d1, and level 2 is d2. Initially
+ * only n2 has its levels enabled.
  */
 static int setup(void **state)
 {
@@ -256,7 +257,7 @@ EXECUTOR_TEST(cancel_kills_fence_process)
 	assert_int_equal(proc_jobs_count_running(f->w.host.jobs), 0);
 }
 
-/* The process gets slightly more time than the timeout of the level. */
+/* The fence process is given slightly more time than the timeout of its fence level. */
 EXECUTOR_TEST(fence_process_times_out)
 {
 	ha_time begin = clock_boottime();
@@ -271,7 +272,7 @@ EXECUTOR_TEST(fence_process_times_out)
 EXECUTOR_TEST(concurrent_results_are_matched)
 {
 	f->config.nodes[0].n_fence_levels = 1;
-	f->w.host.self = 1; /* With two nodes, all of them have the same target. */
+	f->w.host.self = 1; /* With two nodes, all operations have the same target. */
 	request_power_off(f, 8, 0,
 			  "touch $D/up; while [ ! -e $D/go ]; do sleep 0.01; done\n" CONFIRMED);
 	await_file(f, "up");
@@ -360,12 +361,12 @@ static void run_local_node_jobs(struct fixture *f)
 }
 
 /*
- * A returning node restores its storage access on every level, and logs only changes of the outcome
- * (X14).
+ * A returning node restores its storage access on every fence level, and logs only changes of the
+ * outcome (X14).
  */
 EXECUTOR_TEST(node_restores_its_storage_access)
 {
-	fencing_on_lease_regained(f->fencing); /* No device cuts storage yet. */
+	fencing_on_lease_regained(f->fencing); /* No fence device cuts off storage yet. */
 	assert_false(has_pending_timer(f));
 	f->config.fencing.devices[0].cuts = f->config.fencing.devices[1].cuts = FENCE_CUTS_STORAGE;
 	f->config.nodes[0].n_fence_levels = 2;
@@ -393,7 +394,7 @@ EXECUTOR_TEST(reload_keeps_device_state)
 
 	start_device_check(f, CHECK("true", "true"));
 	await_core_event(f, CORE_EVENT_FENCE_CHECK);
-	/* Swap the levels and add a third device. */
+	/* Swap the fence levels and add a third device. */
 	f->config.nodes[1].fence[0].devices[0].device = 1;
 	f->config.nodes[1].fence[1].devices[0].device = 0;
 	f->config.nodes[1].fence[1].n_devices = 2;
@@ -410,7 +411,8 @@ EXECUTOR_TEST(reload_keeps_device_state)
 	assert_string_equal(fencing_get_device(f->fencing, 2)->target_name, "n2");
 	assert_null(fencing_get_device(f->fencing, 3));
 	/*
-	 * The level that has only moved is still verified, and the core is notified of that (X20).
+	 * The fence level that has only changed its position is still verified, and the core is
+	 * notified of that (X20).
 	 */
 	assert_int_equal(await_core_event(f, CORE_EVENT_FENCE_CHECK)->event.fence_check.unverified,
 			 2);
@@ -478,7 +480,7 @@ EXECUTOR_TEST(manual_off_falls_back_to_level_2)
 	assert_int_equal(f->w.events[0].id, EVENT_FENCE_COMMAND);
 	assert_int_equal(f->w.events[0].arg[1], 0);
 	assert_int_equal(f->w.events[1].arg[0], FENCE_OP_OFF);
-	assert_int_equal(f->w.events[1].arg[1], 2); /* Confirmed. */
+	assert_int_equal(f->w.events[1].arg[1], 2); /* The power-off was confirmed. */
 	assert_log("n1 n2 1 off\nn1 n2 2 off\n");
 	assert_true(e->fenced.since.us > 0 && e->fenced.since.us <= clock_boottime().us);
 	/*
@@ -490,8 +492,8 @@ EXECUTOR_TEST(manual_off_falls_back_to_level_2)
 }
 
 /*
- * An administrator may use an unverified level, but it confirms nothing. A faulty level is not used
- * at all (X16).
+ * An administrator may use an unverified fence level, but its result does not confirm that the node
+ * is off. A faulty level is not used at all (X16).
  */
 EXECUTOR_TEST(unverified_level_confirms_nothing)
 {
@@ -508,7 +510,10 @@ EXECUTOR_TEST(unverified_level_confirms_nothing)
 	assert_log("n1 n2 1 off\nn1 n2 2 off\nn1 n2 2 off\n");
 }
 
-/* The unverified level might switch off another machine, and there is no need to risk that. */
+/*
+ * A manual power-off uses a verified fence level if there is one, because an unverified level might
+ * power off another machine.
+ */
 EXECUTOR_TEST(manual_off_prefers_verified_level)
 {
 	f->fencing->targets[1].levels[0].evidence.device[0] = FENCE_UNVERIFIED;
@@ -521,7 +526,10 @@ EXECUTOR_TEST(manual_off_prefers_verified_level)
 	"echo '{\"device\":\"d1\",\"step\":\"status\",\"ok\":true,\"took_us\":1," \
 	"\"outlet\":" outlet ",\"state\":\"" state "\"}'\n"
 
-/* Tests the only level of this node, which certainly runs, and returns its grade. */
+/*
+ * Tests the only fence level of the local node, which is certainly running, and returns the level's
+ * verification result.
+ */
 static enum fence_verification verify_local_level(struct fixture *f, const char *text)
 {
 	const struct fence_manual_request request = {
@@ -546,8 +554,8 @@ EXECUTOR_TEST(off_counts_in_a_failed_check)
 }
 
 /*
- * The owner of a disk has reserved it, so a node that reads "off" for its own access is no sign of
- * a fault.
+ * A storage fence device may read "off" for the local node without being faulty, because the owner
+ * of the disk has reserved it.
  */
 EXECUTOR_TEST(reserved_disk_may_read_off)
 {
@@ -582,7 +590,7 @@ EXECUTOR_TEST(invalid_manual_request_is_rejected)
 	assert_int_equal(f->w.n_events, 0);
 }
 
-/* "status" and "test" use all levels, and every level affects the result. */
+/* The actions "status" and "test" use all fence levels, and every level affects the result. */
 EXECUTOR_TEST(status_and_test_use_all_levels)
 {
 	assert_true(run_manual_request(
@@ -603,7 +611,7 @@ EXECUTOR_TEST(detached_request_still_completes)
 	assert_false(fencing_detach_client(f->fencing, f));
 	await_jobs(f);
 	assert_int_equal(f->n_ends + f->n_steps, 0);
-	assert_int_equal(f->w.events[1].arg[1], 1); /* Done. */
+	assert_int_equal(f->w.events[1].arg[1], 1); /* The logged outcome is "done". */
 }
 
 /* A request from the core preempts a manual one. */
@@ -616,7 +624,7 @@ EXECUTOR_TEST(core_request_preempts_manual_one)
 	await_done(f, 5, RESOURCE_RESULT_OK);
 	await_end(f);
 	assert_false(f->end.ok);
-	assert_int_equal(f->w.events[1].arg[1], 3); /* Failed. */
+	assert_int_equal(f->w.events[1].arg[1], 3); /* The logged outcome is "failed". */
 	assert_log("n1 n2 1 cycle\nn1 n2 1 off\n"); /* The manual request did not try level 2. */
 	request_fence_action(f, 6, 0, FENCE_COMMAND_OFF);
 	assert_int_equal(submit_manual_request(f, FENCE_OP_ON, 1), -EBUSY);
@@ -632,8 +640,8 @@ static void configure_even_split(struct fixture *f)
 }
 
 /*
- * The power state of a late peer is read once, before the peer counts as unreachable. If it is off,
- * it is powered on a little later.
+ * When a peer's heartbeats are late, its power state is read once, before the peer counts as
+ * unreachable. If it is off, it is powered on a little later.
  */
 EXECUTOR_TEST(late_peer_is_read_early)
 {
@@ -665,12 +673,15 @@ EXECUTOR_TEST(late_peer_is_read_early)
 }
 
 /*
- * A reading in progress counts when it completes. A peer that was on at the early reading is read
- * again.
+ * An early power reading that is still in progress counts when it completes. A peer that was on at
+ * the early reading is read again.
  */
 EXECUTOR_TEST(early_reading_counts_or_is_repeated)
 {
-	/* Without an even split no request would be delayed. */
+	/*
+	 * No early reading is taken without an even split, because no fence request would be
+	 * delayed.
+	 */
 	fencing_on_peer_late(f->fencing, 1);
 	assert_null(f->fencing->jobs);
 	configure_even_split(f);
@@ -729,7 +740,10 @@ EXECUTOR_TEST(failed_on_is_repeated)
 	assert_false(has_pending_timer(f));
 }
 
-/* The second "off" may still be in the queue of the device when the first takes effect. */
+/*
+ * Powering on waits if "off" was sent twice, because the second command may still be in the
+ * device's queue when the first takes effect.
+ */
 EXECUTOR_TEST(on_waits_for_repeated_off)
 {
 	request_power_off(f, 5, 0, FAILED);

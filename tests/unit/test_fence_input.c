@@ -68,7 +68,8 @@ TEST(valid_input_is_parsed)
 		"");
 	assert_int_equal(fence_args_get_action(&a), FENCE_ACTION_OFF);
 	assert_string_equal(fence_args_get_string(&a, "ip"), "10.0.0.2"); /* The last value wins. */
-	assert_string_equal(fence_args_get_string(&a, "password"), "a=b #c "); /* Taken verbatim. */
+	/* A password is taken verbatim. */
+	assert_string_equal(fence_args_get_string(&a, "password"), "a=b #c ");
 	/* An empty value counts as unset. */
 	assert_int_equal(fence_args_get_integer(&a, "port"), 623);
 	assert_true(fence_args_get_bool(&a, "plus"));
@@ -81,7 +82,8 @@ TEST(valid_input_is_parsed)
 	assert_string_equal(fence_args_get_string(&a, "password"), "");
 	assert_int_equal(fence_args_get_action(&a), FENCE_ACTION_STATUS);
 	assert_string_equal(parse_stdin_text(&a, "action=off\nfrob=1\n"), "");
-	assert_string_equal(a.unknown, "frob"); /* Ignored, as the API requires, but reported. */
+	/* An unknown key is ignored, as the fence agent API requires, but reported. */
+	assert_string_equal(a.unknown, "frob");
 }
 
 TEST(invalid_input_is_rejected)
@@ -117,7 +119,8 @@ TEST(invalid_input_is_rejected)
 
 		if (!strstr(message, rows[i].complaint))
 			fail_msg("%s: said \"%s\"", rows[i].text, message);
-		assert_null(strstr(message, "secretword")); /* The line may be a password. */
+		/* The message must not quote the line, which may be a password. */
+		assert_null(strstr(message, "secretword"));
 	}
 }
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Tests the process that runs the fence agents of one level, with scripts as fake agents. Fence
- * agents and secrets must be files that count as root's.
+ * Tests the process that runs the fence agents of one fence level, with scripts as fake agents.
+ * Fence agents and secrets must be files that count as owned by root.
  */
 #include "fence/run/level.h"
 #include "include/fence.h"
@@ -154,7 +154,7 @@ static int setup(void **state)
 
 #define LEVEL_TEST(what) TEST_WITH(what, struct fixture *w, setup, scratch_remove)
 
-/* ---- running a level ---- */
+/* ---- running a fence level ---- */
 
 static void start_level(struct fixture *w, enum fence_op verb)
 {
@@ -207,7 +207,7 @@ static bool run_level(struct fixture *w, enum fence_op verb)
 	start_level(w, verb);
 	collect_level_result(w);
 	w->took_us = us_since(begin);
-	assert_true(w->took_us < 20 * USEC_PER_SEC); /* Longer than any timeout. */
+	assert_true(w->took_us < 20 * USEC_PER_SEC); /* The limit is longer than any timeout. */
 	return w->end.end.ok;
 }
 
@@ -271,8 +271,8 @@ LEVEL_TEST(faulty_agent_is_never_confirmed)
 }
 
 /*
- * Covers `status` exiting with 2 without any output, and a state that changes only some time after
- * the command.
+ * A power-off is confirmed by reading the state, even if `status` exits with 2 without any output,
+ * or the state changes only some time after the command.
  */
 LEVEL_TEST(confirmed_by_reading)
 {
@@ -285,8 +285,8 @@ LEVEL_TEST(confirmed_by_reading)
 }
 
 /*
- * Holdfast's own agents confirm the power-off themselves. With two devices, however, each is read
- * again after both have been switched.
+ * Holdfast's own fence agents confirm the power-off themselves. With two devices, however, each
+ * device is read again after both have been switched off.
  */
 LEVEL_TEST(builtin_agent_confirms_itself)
 {
@@ -299,7 +299,7 @@ LEVEL_TEST(builtin_agent_confirms_itself)
 	assert_action_fails(w, FENCE_OP_OFF, "d1: told to switch off, but still on");
 }
 
-/* The node is not off unless both devices are off. */
+/* The node counts as off only if both devices of the fence level are off. */
 LEVEL_TEST(all_devices_must_be_off)
 {
 	add_device(w, "ok", "1");
@@ -428,7 +428,9 @@ static pid_t read_pid_file(const char *name)
 	return atoi(scratch_read(name));
 }
 
-/* Starts a level whose agent hangs and has a very long timeout. Returns the PID of the agent. */
+/*
+ * Starts a fence level whose agent hangs and has a very long timeout. Returns the PID of the agent.
+ */
 static pid_t start_hanging_agent(struct fixture *w)
 {
 	add_device(w, "hang", "");
@@ -457,15 +459,15 @@ LEVEL_TEST(closed_output_stops_agents)
 	WAIT_FOR(kill(agent, 0) < 0);
 }
 
-/* SIGKILL cannot be caught, so the kernel kills the fence agents. */
+/* The process cannot catch SIGKILL, so in that case the kernel kills its fence agents. */
 LEVEL_TEST(sigkill_also_kills_agents)
 {
 	pid_t agent = start_hanging_agent(w);
 
 	kill_child(w->pid);
 	WAIT_FOR(kill(agent, 0) < 0);
-	(void)kill(-agent, SIGKILL);		     /* The agent's own children survive. */
-	(void)kill(read_pid_file("stray"), SIGKILL); /* This one is in a separate session. */
+	(void)kill(-agent, SIGKILL); /* Clean up the agent's own children, which survive. */
+	(void)kill(read_pid_file("stray"), SIGKILL); /* This child is in a separate session. */
 	(void)close(w->fd);
 }
 
@@ -533,7 +535,10 @@ LEVEL_TEST(check_reads_identity)
 	check_read_only_action(w, FENCE_OP_CHECK, NULL);
 }
 
-/* One reading fits into the timeout; the four sessions of an "off" would not. */
+/*
+ * A timeout is reported as too short if one reading fits into it, but the four sessions of a
+ * power-off would not.
+ */
 LEVEL_TEST(timeout_too_short)
 {
 	add_device(w, "slow", "1");
@@ -556,11 +561,17 @@ LEVEL_TEST(actions_follow_agent_metadata)
 	run_level(w, FENCE_OP_RESET);
 	assert_calls("ok 1 reboot-cycle\n");
 	assert_has(w->output, "which was not confirmed");
-	/* A cycle uses off and on, because fence_pve reports a rejected cycle as a success. */
+	/*
+	 * A power cycle uses "off" and "on", because fence_pve reports a rejected cycle as a
+	 * success.
+	 */
 	run_level(w, FENCE_OP_CYCLE);
 	assert_calls("ok 1 off\nok 1 status\nok 1 on\n");
 	assert_action_fails(w, FENCE_OP_DIAG, "has no action diag");
-	/* Without a reset action, Holdfast uses off and on, but never for the local node. */
+	/*
+	 * If the agent has no reset action, Holdfast uses "off" and "on", but never for the local
+	 * node.
+	 */
 	write_metadata("");
 	run_level(w, FENCE_OP_RESET);
 	assert_calls("ok 1 off\nok 1 status\nok 1 on\n");
@@ -569,7 +580,7 @@ LEVEL_TEST(actions_follow_agent_metadata)
 	assert_calls("");
 }
 
-/* All devices of a level must read off before any is switched on. */
+/* In a power cycle, all devices of a fence level must read off before any is switched on. */
 LEVEL_TEST(cycle_needs_all_devices_off)
 {
 	add_device(w, "ok", "1");
@@ -604,7 +615,10 @@ LEVEL_TEST(config_check_finds_missing_parameter)
 			    "7: device \"d1\": the fence agent needs the parameter mode");
 }
 
-/* Models fence_redfish, for which the plug is only another name for the address. */
+/*
+ * A plug is rejected for an agent that ignores it. The fake models fence_redfish, for which the
+ * plug is only another name for the address.
+ */
 LEVEL_TEST(agent_that_ignores_plug_is_rejected)
 {
 	add_device(w, "ok", "1");
@@ -616,12 +630,16 @@ LEVEL_TEST(agent_that_ignores_plug_is_rejected)
 	w->parameters[0][1] = format_text("port_as_ip=1");
 	assert_off_confirmed(w);
 	w->parameters[0][1] = NULL;
-	use_agent(w, "fence_powerman"); /* Same metadata, but it does use the plug. */
+	/* This agent has the same metadata, but does use the plug. */
+	use_agent(w, "fence_powerman");
 	w->config.fencing.devices[0].agent = w->agent;
 	assert_off_confirmed(w);
 }
 
-/* fence_pve would mistake the name of the target for that of the Proxmox host. */
+/*
+ * fence_pve is not given the target's node name, which it would mistake for that of the Proxmox
+ * host.
+ */
 LEVEL_TEST(proxmox_gets_no_nodename)
 {
 	use_agent(w, "fence_pve");
@@ -630,8 +648,9 @@ LEVEL_TEST(proxmox_gets_no_nodename)
 }
 
 /*
- * This agent reads its parameters only from standard input and would otherwise reboot a node. Its
- * interpreter also prints warnings around the metadata.
+ * The metadata is requested on standard input too. The fake agent reads its parameters only from
+ * there, and would otherwise reboot a node. Its interpreter also prints warnings around the
+ * metadata.
  */
 LEVEL_TEST(metadata_is_also_requested_on_stdin)
 {
@@ -649,7 +668,10 @@ LEVEL_TEST(metadata_is_also_requested_on_stdin)
 	assert_calls("metadata ignore\n");
 }
 
-/* Models fence_scsi and fence_brocade: the device reads off, but the node keeps running. */
+/*
+ * An agent that cuts off storage or network is not accepted for power fencing. The fake models
+ * fence_scsi and fence_brocade: the device reads off, but the node keeps running.
+ */
 LEVEL_TEST(fabric_agent_is_not_power_fencing)
 {
 	static const char errmsg[] = "cuts off storage or network, not power";
@@ -759,7 +781,7 @@ TEST(output_is_sanitized_and_redacted)
 		static const char *const words[] = {"", "Status: OFF\n", "the offset"};
 
 		proc_output_append(&output, words[i], strlen(words[i]));
-		assert_int_equal(fence_output_allows_off(&output), i < 2);
+		assert_int_equal(fence_output_consistent_with_off(&output), i < 2);
 	}
 }
 

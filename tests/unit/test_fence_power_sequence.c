@@ -18,9 +18,9 @@
 struct machine {
 	ha_time now;
 	bool on;
-	bool obeys;		 /* Executes the commands that it accepts. */
-	bool rejects;		 /* Rejects commands with a transient error. */
-	bool no_password;	 /* Rejects everything with a permanent error. */
+	bool obeys;		 /* The controller executes the commands that it accepts. */
+	bool rejects;		 /* The controller rejects commands with a transient error. */
+	bool no_password;	 /* The controller rejects everything with a permanent error. */
 	uint64_t off_after;	 /* Delay of a power-off, in microseconds. */
 	uint64_t on_again_after; /* Power returns after this delay; 0 means never. */
 	ha_time off_at, on_at;
@@ -175,7 +175,10 @@ TEST(delayed_off_is_confirmed)
 	assert_true(m.now.us >= 1004 * SEC && m.now.us < 1006 * SEC && m.commands == 1);
 }
 
-/* A device that queues commands would carry out a second "off" while the node boots. */
+/*
+ * A slow device gets only one "off", because a device that queues commands would carry out a second
+ * one while the node boots.
+ */
 TEST(slow_device_gets_one_off)
 {
 	struct machine m = healthy_machine();
@@ -198,8 +201,8 @@ static void sleep_until_obedient(void *userdata, uint64_t us)
 }
 
 /*
- * The retry must succeed within the first attempt, because the daemon kills the fence agent after
- * that time.
+ * An ignored "on" is repeated within the time of the first attempt, because the daemon kills the
+ * fence agent after that time.
  */
 TEST(ignored_on_is_repeated)
 {
@@ -231,7 +234,10 @@ TEST(ignored_off_is_not_confirmed)
 	assert_true(m.now.us >= 1020 * SEC && m.now.us < 1021 * SEC);
 }
 
-/* After every command the power returns sooner than the interval between two readings. */
+/*
+ * A power-off is not confirmed if, after every command, the power returns sooner than the interval
+ * between two readings.
+ */
 TEST(brief_off_is_not_confirmed)
 {
 	struct machine m = healthy_machine();
@@ -258,7 +264,7 @@ TEST(one_off_reading_is_not_enough)
 			 FENCE_NOT_CONFIRMED);
 }
 
-/* The sequence off, no reply, off does not count as two consecutive readings. */
+/* Two "off" readings with a lost reading between them do not count as consecutive. */
 TEST(off_readings_must_be_consecutive)
 {
 	struct machine m = healthy_machine();
@@ -356,7 +362,7 @@ TEST(soft_off_and_power_cycle)
 	m.off_after = 12 * SEC;
 	assert_int_equal(fence_sequence_power_off(&act, FENCE_CMD_SOFT, &error),
 			 FENCE_CONFIRMED_OFF);
-	/* The button is pressed only once. */
+	/* The power button is pressed only once. */
 	assert_true(m.commands == 1 && m.last == FENCE_CMD_SOFT);
 	m = healthy_machine();
 	m.on_again_after = SEC;
@@ -364,7 +370,7 @@ TEST(soft_off_and_power_cycle)
 			 FENCE_CONFIRMED_OFF);
 	assert_int_equal(m.commands, 1);
 	m = healthy_machine();
-	m.on_again_after = SEC / 3; /* Reading off and then on shows that it lost power. */
+	m.on_again_after = SEC / 3; /* Reading off and then on shows that the machine lost power. */
 	assert_int_equal(fence_sequence_power_off(&act, FENCE_CMD_CYCLE, &error),
 			 FENCE_CONFIRMED_OFF);
 	m = healthy_machine();
@@ -385,7 +391,8 @@ TEST(reset_and_on)
 	m.rejects = true;
 	assert_true(fence_sequence_send_unconfirmed(&act, FENCE_CMD_DIAG, &error) < 0);
 	m = healthy_machine();
-	m.on = m.obeys = false; /* "On" is ignored: two attempts of power_timeout each. */
+	/* The device ignores "on", so there are two attempts of power_timeout each. */
+	m.on = m.obeys = false;
 	assert_true(fence_sequence_power_on(&act, &error) < 0);
 	assert_true(m.now.us >= 1040 * SEC && m.now.us < 1042 * SEC && m.commands >= 8);
 	assert_non_null(strstr(error.text, "power is off"));

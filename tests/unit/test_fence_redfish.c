@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Parameters and reply parsers of the Redfish driver. */
+/* Tests the parameters and the reply parsers of the Redfish driver. */
 #include "fence/agents/api_internal.h"
 #include "fence/agents/redfish.h"
 #include "tests/unit/test.h"
@@ -20,7 +20,7 @@ static struct fence_args args;
 static struct redfish_settings settings;
 static struct redfish_system parsed_system;
 
-/* Returns the error message, or "". */
+/* Parses the driver's parameters. Returns the error message, or "" if they are valid. */
 static const char *parse_settings(const char *text)
 {
 	static const struct fence_driver driver = {.name = "redfish",
@@ -36,7 +36,10 @@ static const char *parse_settings(const char *text)
 	return redfish_parse_settings(&args, &settings, &error) < 0 ? error.text : "";
 }
 
-/* Single quotes stand for double quotes. The result is valid until the next call. */
+/*
+ * Parses JSON in which single quotes stand for double quotes. The result is valid until the next
+ * call.
+ */
 static const json_t *parse_quoted_json(const char *text)
 {
 	static json_t *json;
@@ -50,7 +53,7 @@ static const json_t *parse_quoted_json(const char *text)
 	return json;
 }
 
-/* Returns the error message, or "". */
+/* Parses a Redfish system resource. Returns the error message, or "" if it is valid. */
 static const char *parse_system(const char *text)
 {
 	parsed_system = (struct redfish_system){0};
@@ -93,7 +96,7 @@ TEST(host_address_forms)
 TEST(settings_are_validated)
 {
 	assert_string_equal(parse_settings(LOGIN "ip=b\nssl_pin=" PIN ";" PIN), "");
-	/* Differs from the common default. */
+	/* This driver's reply timeout differs from the default of the other drivers. */
 	assert_int_equal(settings.reply_us, 10 * USEC_PER_SEC);
 	assert_contains(parse_settings(LOGIN "ip=b\nssl_pin=/etc/key.pem"), "not of the form");
 	assert_contains(parse_settings(LOGIN "ip=b\nssl_pin=" PIN ";"), "not of the form");

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
  * Tests how fence agents run programs, their overall deadline, and their checks that files belong
- * to root. Like the code under test, it relies on files that count as root's.
+ * to root. The test's own files must count as owned by root.
  */
 #include "fence/agents/api_internal.h"
 #include "fence/agents/deadline.h"
@@ -39,7 +39,8 @@ static const char *write_test_file(const char *name, mode_t mode, const char *te
 static int setup(void **state)
 {
 	(void)state;
-	strcpy(dir, "/tmp/holdfast-fence-XXXXXX"); /* /tmp is sticky, which is allowed. */
+	/* The permission check accepts /tmp because it is sticky. */
+	strcpy(dir, "/tmp/holdfast-fence-XXXXXX");
 	return mkdtemp(dir) ? 0 : -1;
 }
 

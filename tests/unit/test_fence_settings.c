@@ -10,7 +10,10 @@
 #include <stddef.h>
 #include <string.h>
 
-/* Only the parameter tables are used, because the real drivers would need their libraries. */
+/*
+ * Drivers that consist only of their parameter tables, because the real drivers would need their
+ * libraries.
+ */
 static const struct fence_driver ipmi = {
 	.name = "ipmi",
 	.params = fence_ipmi_params,
@@ -29,7 +32,9 @@ static struct fence_args args;
 static char buffer[4096];
 static struct fence_error error;
 
-/* Returns false if the common validation already rejects the input. */
+/*
+ * Parses the input for a driver. Returns false if the validation common to all drivers rejects it.
+ */
 static bool parse_driver_input(const struct fence_driver *driver, const char *text)
 {
 	error.text[0] = '\0';

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Tests the pure parts of fence verification (docs/design/fencing.md, X16 to X20). */
+/*
+ * Tests the parts of fence device verification that need no I/O (docs/design/fencing.md, X16 to
+ * X20).
+ */
 #include "agent/fence/ledger.h"
 #include "tests/unit/support.h"
 
@@ -16,7 +19,10 @@
 		FENCE_READ_ON, FENCE_MATCH_##what \
 	}
 
-/* Adds one check, and returns the grade of the level. */
+/*
+ * Adds the readings of one device check, and returns the resulting verification state of the fence
+ * level.
+ */
 #define add_check_and_grade(evidence, alive, ...)                                          \
 	(fence_evidence_add_check(evidence, (struct fence_reading[]){__VA_ARGS__}, alive), \
 	 fence_evidence_grade(evidence))
@@ -42,7 +48,7 @@ TEST(two_power_supplies)
 {
 	struct fence_evidence e = {.n_devices = 2};
 
-	/* May be an unused outlet. */
+	/* The device that reads off may be an unused outlet. */
 	assert_int_equal(add_check_and_grade(&e, true, ON, OFF), FENCE_READS_OFF);
 	assert_int_equal(add_check_and_grade(&e, true, OFF, ON), FENCE_SEEN_ON);
 	assert_int_equal(add_check_and_grade(&e, true, ON, OFF), FENCE_SEEN_ON);
@@ -51,7 +57,7 @@ TEST(two_power_supplies)
 	assert_true(fence_evidence_add_test(&e, 1, FENCE_TEST_PASSED));
 	assert_int_equal(add_check_and_grade(&e, true, ON, OFF), FENCE_POWER_CYCLED);
 	assert_int_equal(add_check_and_grade(&e, true, OFF, OFF), FENCE_READS_OFF);
-	/* A peer's stale report. */
+	/* A peer's stale report of a passed test is ignored. */
 	assert_false(fence_evidence_add_test(&e, 1, FENCE_TEST_PASSED));
 	assert_int_equal(add_check_and_grade(&e, true, ON, OFF), FENCE_READS_OFF);
 }
@@ -72,7 +78,7 @@ TEST(failed_power_test_needs_new_pass)
 	struct fence_evidence e = {.n_devices = 1};
 
 	assert_true(fence_evidence_add_test(&e, 1, FENCE_TEST_PASSED));
-	/* Not yet read by this node. */
+	/* The level stays unverified, because this node has not yet read its device. */
 	assert_int_equal(fence_evidence_grade(&e), FENCE_UNVERIFIED);
 	assert_true(fence_evidence_add_test(&e, 1, FENCE_TEST_NOT_PASSED));
 	assert_false(fence_evidence_add_test(&e, 1, FENCE_TEST_PASSED));
@@ -157,13 +163,16 @@ TEST(placeholder_identities_are_ignored)
 				 FENCE_MATCH_NOT_REPORTED);
 }
 
-/* Containers and cloned virtual machines share an identity or have none. */
+/*
+ * No match is possible if nodes share an identity or have none, as containers and cloned virtual
+ * machines do.
+ */
 TEST(shared_or_missing_identity)
 {
 	nodes[0] = nodes[1] = fence_identity_parse(UUID0, "S-0", "");
 	assert_int_equal(match_device_identity(UUID0, "S-0"), FENCE_MATCH_UNKNOWN);
 	assert_int_equal(match_device_identity(OTHER, "S-7"), FENCE_MATCH_UNKNOWN);
-	nodes[0] = (struct fence_identity){0}; /* An older version reports none. */
+	nodes[0] = (struct fence_identity){0}; /* An older version reports no identity. */
 	assert_int_equal(match_device_identity(OTHER, ""), FENCE_MATCH_UNKNOWN);
 	assert_int_equal(match_device_identity(UUID0, ""), FENCE_MATCH_NO);
 }

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Tests the choice of a node to query about the cluster. Child processes simulate the local agent
+ * Tests the choice of a node to query about the cluster. Child processes simulate the local daemon
  * and the proxy to the other nodes.
  */
 #include "include/varlink.h"
@@ -41,7 +41,9 @@ static bool read_until(int fd, char end, char *text, size_t size)
 	return false;
 }
 
-/* Behind the proxy, n2 never replies, n3 has no quorum, and n4 has quorum. */
+/*
+ * Answers a status query. Behind the proxy, n2 never replies, n3 has no quorum, and n4 has quorum.
+ */
 static void serve_status(int fd, const char *status)
 {
 	char text[1024];
@@ -58,7 +60,9 @@ static void serve_status(int fd, const char *status)
 	_exit(0);
 }
 
-/* Simulates the agent, or the proxy to the other nodes if `status` is NULL. */
+/*
+ * Starts a process that simulates the daemon or, if `status` is NULL, the proxy to the other nodes.
+ */
 static pid_t spawn_fake_server(const char *name, const char *status)
 {
 	struct sockaddr_un address = {.sun_family = AF_UNIX};

@@ -62,7 +62,7 @@ static int setup(void **state)
 	return 0;
 }
 
-/* This also releases the loop devices. */
+/* Unmounts the test directory, which also releases the loop devices. */
 static int teardown(void **state)
 {
 	assert_int_equal(chdir("/"), 0);
@@ -77,7 +77,10 @@ static void mount_disk(const char *directory)
 	      directory, directory, directory, directory);
 }
 
-/* The path may be a symbolic link, end with a slash, and need escapes in the mount table. */
+/*
+ * A declared mount point is recognized even if its path is a symbolic link, ends with a slash, and
+ * needs escapes in the mount table.
+ */
 TEST(declared_mount, setup, teardown)
 {
 	char *declared = strdupa(format_text("mount=%s/link/", scratch));
@@ -115,7 +118,10 @@ TEST(declared_address, setup, teardown)
 	free(list);
 }
 
-/* The file system counts wherever it is mounted, and even when it is in no mount table. */
+/*
+ * A disk that appeared during the start counts as left over wherever it is mounted, and even when
+ * it is in no mount table.
+ */
 TEST(observed_disk, setup, teardown)
 {
 	int user;
@@ -135,7 +141,7 @@ TEST(observed_disk, setup, teardown)
 	assert_int_equal(access("footprint-app", F_OK), -1);
 }
 
-/* The "after" action does not run for a start that failed or whose daemon was killed. */
+/* Covers a start that failed or whose daemon was killed, so that the "after" action never ran. */
 TEST(unfinished_start, setup, teardown)
 {
 	assert_no_footprint("before", "app");
@@ -161,7 +167,10 @@ TEST(named_mount, setup, teardown)
 	assert_no_footprint("verify", "app");
 }
 
-/* None of this is evidence against the resource, although all of it appears during its start. */
+/*
+ * Unrelated mounts and addresses are not attributed to the resource, although they all appear
+ * during its start.
+ */
 TEST(unrelated_changes_are_ignored, setup, teardown)
 {
 	scratch_write("fstab", format_text("LABEL=local %s/b ext4 nofail 0 0\n", scratch), 0600);
@@ -198,7 +207,9 @@ TEST(concurrent_starts, setup, teardown)
 	assert_footprint_found("10.0.0.7", "verify", "last");
 }
 
-/* A resource whose own stop is being verified, or has failed, excuses no other resource. */
+/*
+ * A leftover is not attributed to another resource whose own stop is being verified or has failed.
+ */
 TEST(concurrent_stops, setup, teardown)
 {
 	scratch_write("held/app", "", 0600);

@@ -30,7 +30,7 @@ static const uint8_t v4[] = {
 	0x1c, 0xf2, 0x1c, 0xf2, 0, 79, 0,  0,
 };
 
-/* The same error from fd00::2. */
+/* The corresponding ICMPv6 error from fd00::2. */
 static const uint8_t v6[] = {
 	1, 4, 0, 0, 0, 0, 0, 0, 0x60, 0, 0,    0,    0,	   79,	 17, 64, 0xfd, 0, 0,
 	0, 0, 0, 0, 0, 0, 0, 0, 0,    0, 0,    0,    1,	   0xfd, 0,  0,	 0,    0, 0,
@@ -81,9 +81,10 @@ TEST(icmpv4_classification)
 	/* Host unreachable. */
 	assert_int_equal(classify_icmp(v4, sizeof v4, V4_AT_TYPE + 1, 1), 0);
 	assert_int_equal(classify_icmp(v4, sizeof v4, V4_AT_TYPE, 11), 0);
-	/* A router's firewall. */
+	/* An error from a router's firewall, not from the peer. */
 	assert_int_equal(classify_icmp(v4, sizeof v4, V4_AT_TO + 3, 9), 0);
-	assert_int_equal(classify_icmp(v4, sizeof v4, V4_AT_TYPE + 8 + 9, 6), 0); /* TCP */
+	/* The original datagram is TCP. */
+	assert_int_equal(classify_icmp(v4, sizeof v4, V4_AT_TYPE + 8 + 9, 6), 0);
 	for (size_t n = 0; n < V4_AT_PORT + 2; n++)
 		assert_int_equal(classify_icmp(v4, n, NO_CHANGE, 0), 0);
 	/* The inner header is longer than the packet. */

@@ -34,7 +34,10 @@ static unsigned int count_fragments(const struct heartbeat *v, bool continuation
 	return parts;
 }
 
-/* In a large cluster the peer entries fill most of a datagram. */
+/*
+ * Continuation fragments reduce the number of fragments, because in a large cluster the peer
+ * entries fill most of a datagram.
+ */
 TEST(continuations_need_fewer_fragments)
 {
 	static struct heartbeat_records rows;
@@ -156,7 +159,8 @@ TEST(continuation_needs_first_fragment, setup, net_teardown)
 	net_send_raw(net, 1, 0, b[1].data, b[1].n);
 	net_wait(net->lan);
 	assert_int_equal(receive_fragments(net, &groups), 1);
-	net_send_raw(net, 1, 0, a[1].data, a[1].n); /* Late, but its fragment 0 has arrived. */
+	/* This fragment is late, but its fragment 0 has arrived. */
+	net_send_raw(net, 1, 0, a[1].data, a[1].n);
 	net_wait(net->lan);
 	assert_int_equal(receive_fragments(net, &groups), 1);
 }

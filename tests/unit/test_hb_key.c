@@ -72,7 +72,7 @@ TEST(key_file_parsing)
 }
 
 /*
- * Known-answer test: the ID is the start of the SHA-256 of 32 bytes of 0x11, computed with
+ * Known-answer test: the key ID is the start of the SHA-256 of 32 bytes of 0x11, as computed with
  * sha256sum.
  */
 TEST(key_id_and_wipe)
@@ -178,7 +178,8 @@ TEST(unloadable_files_are_reported, make_directory, remove_directory)
 	assert_int_equal(hb_keys_load(f->path, &keys, error), -EINVAL);
 	assert_non_null(strstr(error, "not a regular file"));
 	assert_int_equal(mkfifo(f->key, 0600), 0);
-	assert_int_equal(hb_keys_load(f->key, &keys, error), -EINVAL); /* Must not block. */
+	/* Loading a FIFO must not block. */
+	assert_int_equal(hb_keys_load(f->key, &keys, error), -EINVAL);
 	assert_int_equal(unlink(f->key), 0);
 	memset(large, '\n', sizeof large - 1);
 	write_file(f->key, large, 0600);

@@ -184,8 +184,8 @@ TEST(mac_list_length_is_checked)
 }
 
 /*
- * Decodes the last section as a release would that does not know it. The other sections must still
- * count.
+ * The last section is decoded as by a release that does not know it. The other sections must still
+ * be accepted.
  */
 TEST(unknown_section_leaves_rest_intact)
 {
@@ -277,7 +277,10 @@ static const char *corrupt_header_field(unsigned int i, struct sample *s)
 	CORRUPTION(v->header.request = (struct request){.kind = REQUEST_MONITOR_FAIL,
 							.object = SMALL_LIMITS.n_monitors});
 	CORRUPTION(v->first_monitor = 1);
-	/* This request is handled on the node that received it and is never sent (X11). */
+	/*
+	 * This request is handled on the node that received it, and is never sent in a heartbeat
+	 * (X11).
+	 */
 	CORRUPTION(v->header.request = (struct request){.kind = REQUEST_FENCE_CONFIRM});
 	CORRUPTION(v->first_fence = 1);
 	return NULL;
@@ -344,8 +347,8 @@ TEST(out_of_range_values_are_rejected)
 }
 
 /*
- * Appends one section to a valid heartbeat without records, so that this section alone decides the
- * result.
+ * Tests valid and invalid encodings of monitor and fence records. Each case appends one section to
+ * a valid heartbeat without records, so that this section alone decides the result.
  */
 TEST(monitor_and_fence_record_encoding)
 {
@@ -388,10 +391,11 @@ TEST(monitor_and_fence_record_encoding)
 		{FENCE(0x05), false}, /* Unknown state. */
 		{FENCE(0x40, 0, 0, 0, 0, 0, 0, 0, 9, 1), true},
 		{FENCE(0x40, 0, 0, 0, 0, 0, 0, 0, 9, 3), false}, /* Unknown node. */
-		/* A request without an executor. */
+		/* A fence request without an executing node. */
 		{FENCE(0x40, 0, 0, 0, 0, 0, 0, 0, 9, 0xff), false},
-		{FENCE(0x40, 0, 0, 0, 0, 0, 0, 0, 0, 1), false}, /* A request without an epoch. */
-		{FENCE(0x40, 0, 0, 0, 0, 0, 0, 0, 9), false},	 /* Truncated. */
+		/* A fence request without an epoch. */
+		{FENCE(0x40, 0, 0, 0, 0, 0, 0, 0, 0, 1), false},
+		{FENCE(0x40, 0, 0, 0, 0, 0, 0, 0, 9), false}, /* Truncated. */
 		{FENCE(0x80, 0, 0, 0, 0, 0, 0, 0, 9), true},
 		{FENCE(0x80, 0, 0, 0, 0, 0, 0, 0, 0), false}, /* A zero value must be omitted. */
 		{FENCE(0x80, 0, 0, 0, 0, 0, 0, 0), false},

@@ -11,7 +11,7 @@ struct step {
 	uint64_t incarnation, sequence;
 	uint8_t part;
 	int result;
-	uint64_t lost; /* Cumulative. */
+	uint64_t lost; /* Expected total of lost heartbeats so far. */
 };
 
 static const struct step HEARTBEAT_STEPS[] = {
@@ -145,20 +145,22 @@ TEST(rtt_percentiles)
 	for (uint64_t i = 1; i <= 1000; i++) { /* Round trips of 1001 to 2000 us. */
 		entry = (struct peer_entry){.stamp = {i * 10000}, .age_us = 3000};
 		rtt_add_sample(&rtt, &entry, (ha_time){i * 10000 + 3000 + 1000 + i});
-		/* The same timestamp again. */
+		/* The same timestamp again yields no second sample. */
 		rtt_add_sample(&rtt, &entry, (ha_time){i * 10000 + 900000});
 	}
-	entry = (struct peer_entry){.stamp = {1 << 30}, .age_us = UINT32_MAX}; /* Never received. */
+	/* The peer has never received a heartbeat. */
+	entry = (struct peer_entry){.stamp = {1 << 30}, .age_us = UINT32_MAX};
 	rtt_add_sample(&rtt, &entry, (ha_time){(1 << 30) + 5});
-	rtt_compute_percentiles(&rtt, &stats); /* Of the latest 128 samples: 1873 to 2000. */
+	/* The percentiles cover the latest 128 samples: 1873 to 2000. */
+	rtt_compute_percentiles(&rtt, &stats);
 	assert_int_equal(stats.rtt_us_max, 2000);
 	assert_int_equal(stats.rtt_us_p50, 1873 + 63);
 	assert_int_equal(stats.rtt_us_p99, 1873 + 125);
 }
 
 /*
- * Sends one probe for each character, which is answered if the character is '+'. A final probe
- * settles the outcome of the last one.
+ * Sends one probe for each character of `outcomes`, which is answered if the character is '+'. A
+ * final probe settles the outcome of the last one. Returns whether the link then counts as lossy.
  */
 static bool is_lossy_after(const char *outcomes)
 {

@@ -30,7 +30,8 @@ static void record_fragment(struct tx_fixture *s, const struct heartbeat *part, 
 		if (!(to & (i ? NEW_NODE : node_bit(1))))
 			continue;
 		s->to[i]++;
-		assert_false(s->seen[i][number]); /* The receiver would drop it as a duplicate. */
+		/* The receiver would drop a repeated number as a duplicate. */
+		assert_false(s->seen[i][number]);
 		s->seen[i][number] = true;
 	}
 	for (unsigned int g = 0; g < part->n_groups; g++)
@@ -119,7 +120,8 @@ TEST(changed_records_are_sent_at_once)
 	for (unsigned int beat = 0; beat < HB_TX_REPEAT_COUNT; beat++) {
 		send_heartbeat(s, 0, true);
 		assert_int_equal(s->has_group[3], ALL_PEERS);
-		assert_int_equal(s->parts, 3); /* Including the next fragment in the rotation. */
+		/* The count includes the next fragment in the rotation. */
+		assert_int_equal(s->parts, 3);
 	}
 	send_heartbeat(s, 0, true);
 	assert_int_equal(s->parts, 1);

@@ -53,7 +53,10 @@ UDP_TEST(single_heartbeat_is_received)
 	assert_int_equal(net_stats(net, 1, 1).received, 0);
 }
 
-/* A heartbeat shows that each of its links works, but counts as new only once. */
+/*
+ * A heartbeat that arrives on both links shows that each of them works, but counts as new only
+ * once.
+ */
 UDP_TEST(second_link_delivers_duplicate)
 {
 	for (uint64_t sequence = 1; sequence <= 50; sequence++) {
@@ -197,19 +200,20 @@ static void send_unverified_heartbeat(struct net *net, uint64_t incarnation, uin
 {
 	net_prepare_heartbeat(net, 1, sequence);
 	net->v.header.incarnation = incarnation;
-	/* Echoes an earlier incarnation of node 0. */
+	/* The heartbeat echoes an earlier incarnation of node 0. */
 	net->v.header.peer[0].incarnation = NET_INC - 1;
 	net_send(net, 1, 1, net_datagram(net));
 }
 
 /*
- * A heartbeat that was recorded before this daemon started must not block the peer's current ones.
+ * A replayed heartbeat that was recorded before this daemon started must not block the peer's
+ * current heartbeats.
  */
 UDP_TEST(old_recording_cannot_block_peer)
 {
 	send_unverified_heartbeat(net, NET_PEER_INC - 2, 100);
 	assert_new_heartbeats(1);
-	/* From before the peer lost its state. */
+	/* A heartbeat from before the peer lost its state, with a higher incarnation. */
 	send_unverified_heartbeat(net, NET_PEER_INC + 5, 100);
 	net_send_heartbeat(net, 1, 1, 1);
 	assert_true(net_receive_all(net).fresh[1] >= 1);
@@ -227,8 +231,8 @@ UDP_TEST(old_recording_cannot_block_peer)
 }
 
 /*
- * Unverified heartbeats reach the core at a limited rate. The newest is chosen, which is the peer's
- * genuine one.
+ * Unverified heartbeats, which do not echo the current local incarnation, reach the core at a
+ * limited rate. The newest is chosen, which is the peer's genuine one.
  */
 UDP_TEST(unverified_heartbeats_are_limited)
 {
@@ -255,8 +259,8 @@ UDP_TEST(unverified_heartbeats_are_limited)
 }
 
 /*
- * The node's own datagrams, or another node's, arrive from a peer's address. Others arrive from an
- * unknown address.
+ * A datagram is dropped if it arrives from a peer's address but was sent by this node or by a third
+ * node, or if it arrives from an unknown address.
  */
 UDP_TEST(wrong_sender_is_dropped)
 {
@@ -264,7 +268,7 @@ UDP_TEST(wrong_sender_is_dropped)
 	struct datagram d;
 
 	for (unsigned int k = 0; k < NET_LINKS; k++) {
-		/* Sent by net_setup(). */
+		/* Read the heartbeat that node 0 sent in net_setup(). */
 		ssize_t n = recv(net->fd[1][k], d.data, sizeof d.data, 0);
 
 		assert_true(n > 0);
@@ -277,7 +281,10 @@ UDP_TEST(wrong_sender_is_dropped)
 	net_send(net, 2, 1, d); /* Node 1's datagram from node 2's address. */
 	assert_new_heartbeats(0);
 	assert_dropped(SENDER, 3);
-	/* One datagram a second is decoded, to report a peer with a wrong address. */
+	/*
+	 * From an unknown address, one datagram a second is decoded, so that a peer with a wrong
+	 * address can be reported.
+	 */
 	for (int i = 0; i < 2; i++)
 		assert_true(send_datagram_to(unknown_peer, net_ip(0, 0), NET_PORT, d.data, d.n));
 	assert_int_equal(close(unknown_peer), 0);
@@ -349,7 +356,7 @@ UDP_TEST(drop_reasons_are_counted)
  */
 UDP_TEST(duplicate_incarnation_is_dropped)
 {
-	/* On the same boot, then after a reboot. */
+	/* The peer restarts first without a reboot, and then after one. */
 	for (unsigned int later = 0; later < 2; later++) {
 		uint64_t incarnation = NET_PEER_INC + later;
 
@@ -373,11 +380,11 @@ UDP_TEST(duplicate_incarnation_is_dropped)
 
 /*
  * The peer's heartbeats arrive but do not echo this node. Either the peer does not receive this
- * node's heartbeats, or it mistakes it for another node.
+ * node's heartbeats, or it mistakes this node for another.
  */
 UDP_TEST(peer_that_does_not_receive_us)
 {
-	net->v.header.safety_hash = 0; /* The same as the local one. */
+	net->v.header.safety_hash = 0; /* The same safety hash as the local node's. */
 	send_unverified_heartbeat(net, NET_PEER_INC, 1);
 	net_receive_all(net);
 	assert_true(net_stats(net, 1, 0).no_echo_at.us > 0);
@@ -418,7 +425,8 @@ UDP_TEST(lost_and_late_counters)
 	static const uint64_t gaps_us[] = {0, 50000, 90000, 150000, 40000};
 
 	for (unsigned int i = 0; i < COUNT(gaps_us); i++) {
-		now = ha_time_add(now, gaps_us[i]); /* Late: over 100 ms, half the timeout. */
+		/* A gap is late if it exceeds 100 ms, half the timeout. */
+		now = ha_time_add(now, gaps_us[i]);
 		receive_heartbeat_at(net, 1 + i * 3, now);
 	}
 	assert_in_range(net_stats(net, 1, 0).gap_us_max, 149000, 151000);
@@ -455,11 +463,12 @@ UDP_TEST(reload_changes_late_threshold)
 
 	hb_udp_set_timing(net->lan, 2 * NET_TIMEOUT, 50);
 	for (unsigned int i = 1; i < 4; i++) {
-		now = ha_time_add(now, i == 3 ? 250000 : 150000); /* Late is now over 200 ms. */
+		/* A gap is now late if it exceeds 200 ms. */
+		now = ha_time_add(now, i == 3 ? 250000 : 150000);
 		receive_heartbeat_at(net, i, now);
 	}
 	assert_int_equal(net_stats(net, 1, 0).late, 1);
-	/* A peer with different objects in its configuration is still received. */
+	/* Heartbeats are still accepted from a peer with different objects in its configuration. */
 	limits.objects_hash = net->v.header.objects_hash + 1;
 	limits.n_groups++;
 	hb_udp_set_object_limits(net->lan, &limits);
@@ -584,7 +593,8 @@ UDP_TEST(probe_replies_are_delivered)
 		assert_int_equal(net_stats(net, 1, 0).probes, i);
 		assert_int_equal(net_stats(net, 1, 1).probe_replies, i);
 	}
-	assert_int_equal(net_stats(net, 1, 0).sent, 1); /* Counts only heartbeats. */
+	/* The counter includes only heartbeats, not probes. */
+	assert_int_equal(net_stats(net, 1, 0).sent, 1);
 	assert_int_equal(net_stats(net, 1, 0).received, 0);
 	for (unsigned int r = HB_OK + 1; r < HB_DROP_REASON_COUNT_; r++)
 		assert_int_equal(hb_udp_get_drop_count(net->lan, (enum hb_drop_reason)r), 0);
@@ -666,7 +676,8 @@ UDP_TEST(invalid_probe_replies_are_dropped)
 	probe_sign(bad, &keys);
 	check_reply_dropped(net, bad, 1, 0, HB_DROP_REPLAY);
 	memcpy(bad, data[0], sizeof bad);
-	probe_put(bad, PROBE_AT_STAMP, probe_get(bad, PROBE_AT_STAMP) + 1); /* Never sent. */
+	/* A stamp that this node never sent. */
+	probe_put(bad, PROBE_AT_STAMP, probe_get(bad, PROBE_AT_STAMP) + 1);
 	probe_sign(bad, &keys);
 	check_reply_dropped(net, bad, 1, 0, HB_DROP_REPLAY);
 	check_reply_accepted(net, data[0], 0);

@@ -81,8 +81,8 @@ static bool all_heartbeats_received(void)
 }
 
 /*
- * Returns the time at which to send again. On a busy machine a heartbeat may be delayed until it is
- * dropped as stale.
+ * Sends a heartbeat from every node, and returns the time at which to send again. A repetition may
+ * be needed, because on a busy machine a heartbeat can be delayed until it is dropped as stale.
  */
 static ha_time send_all_heartbeats(void)
 {
@@ -182,7 +182,8 @@ TEST(key_rotation_drops_nothing, NULL, stop_nodes)
 	}
 	for (unsigned int i = 0; i < NET_NODES; i++)
 		assert_int_equal(hb_udp_get_drop_count(nodes[i].lan, HB_DROP_KEY), 0);
-	hb_udp_set_keys(nodes[2].lan, &old); /* A node that was left out is detected. */
+	/* A node that still has only the old key is detected. */
+	hb_udp_set_keys(nodes[2].lan, &old);
 	send_heartbeat(&nodes[2]);
 	net_wait(nodes[0].lan);
 	receive_heartbeats(&nodes[0]);
@@ -322,7 +323,7 @@ static struct hb_udp_config two_node_config(const char *first, const char *secon
 	return config;
 }
 
-/* `verb` is "add" or "del". */
+/* Adds or removes two addresses on the loopback interface. `verb` is "add" or "del". */
 static void change_addresses(const char *verb, const char *first, const char *second)
 {
 	shell("for ip in %s %s; do ip addr %s $ip dev lo %s || exit; done", first, second, verb,
@@ -348,7 +349,7 @@ TEST(ipv6_loopback, NULL, stop_nodes)
 	int fd;
 
 	enter_private_netns();
-	check_config_rejected(&config, ""); /* The same address twice. */
+	check_config_rejected(&config, ""); /* Two nodes must not have the same address. */
 	config.address[1][0] = (struct sockaddr_storage){};
 	start_nodes(config, 1);
 	fd = socket_at(SOCK_DGRAM, "::1", 0);

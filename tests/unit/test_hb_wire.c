@@ -423,13 +423,13 @@ TEST(event_message_round_trip)
 }
 
 /*
- * The seeds of the fuzz target must be valid datagrams, or it would fuzz only the header. After a
- * format change, run: HB_WRITE_SEEDS=1 build/test/test_hb_wire
+ * The directory of the fuzz target's seeds. They must be valid datagrams, or the target would fuzz
+ * only the header. After a format change, run: HB_WRITE_SEEDS=1 build/test/test_hb_wire
  */
 #define SEEDS "tests/fuzz/corpus/wire"
 
 static const struct hb_keys SEED_KEYS = {.n = 1, .id = {0x01020304}, .key = {{1, 2, 3}}};
-static const struct hb_limits SEED_LIMITS[] = {/* As in fuzz_wire.c, which has more. */
+static const struct hb_limits SEED_LIMITS[] = {/* The first of the limits in fuzz_wire.c. */
 					       {7, 3, 2, 5, 4, 2, 0},
 					       {7, 32, 128, 512, 512, 64, 0},
 					       {7, 1, 0, 0, 0, 0, 0},

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Tests which link the replicas of a volume use, and that both nodes converge on the same one
+ * Tests which link the replicas of a volume use, and that both nodes end up choosing the same link
  * (U9b).
  */
 
@@ -95,7 +95,10 @@ TEST(link_failover_and_failback)
 	assert_int_equal(p.moves, 4);
 }
 
-/* At first contact the nodes receive heartbeats on one link before the others. */
+/*
+ * At first contact, the nodes receive heartbeats on one link before the others. That must not make
+ * them change links.
+ */
 TEST(first_contact_causes_no_switch)
 {
 	struct pair p = make_node_pair();
@@ -109,7 +112,7 @@ TEST(first_contact_causes_no_switch)
 	assert_link(&p, 1, 0);
 }
 
-/* When another link becomes preferred, the nodes switch immediately, unless that link is down. */
+/* When another link becomes preferred, the nodes change to it immediately, unless it is down. */
 TEST(switch_to_newly_preferred_link)
 {
 	struct pair p = make_node_pair();
@@ -142,7 +145,10 @@ TEST(link_that_blocks_drbd_is_avoided)
 	assert_int_equal(p.moves, 0);
 }
 
-/* The nodes have chosen different links, as after a restart of one of them. */
+/*
+ * The nodes end up on one link even if they have first chosen different links, as after a restart
+ * of one of them.
+ */
 TEST(nodes_converge_on_one_link)
 {
 	for (int node = 0; node < 2; node++)
@@ -195,7 +201,7 @@ TEST(client_links_are_ranked_last)
 	assert_int_equal(config_rank_replica_links(&config, &volume, links), 3);
 	assert_memory_equal(links, ((uint8_t[]){0, 1, 2}), 3);
 	assert_int_equal(inet_pton(AF_INET, "192.168.1.100", &fips[0].address), 1);
-	/* In no link's subnet. */
+	/* This floating IP is in no link's subnet. */
 	assert_int_equal(inet_pton(AF_INET, "172.16.0.1", &fips[1].address), 1);
 	config.resources[0].fip = &fips[0];
 	config.resources[1].fip = &fips[1];
@@ -207,8 +213,8 @@ TEST(client_links_are_ranked_last)
 }
 
 /*
- * The peer's daemon has exited or hangs while DRBD keeps working. If the connection were dropped,
- * writes would have to wait for that daemon. Found by make soak-volume.
+ * The link is kept when the peer's daemon has exited or hangs while DRBD keeps working. If the
+ * connection were dropped, writes would have to wait for that daemon. Found by make soak-volume.
  */
 TEST(link_kept_while_peer_daemon_is_down)
 {
@@ -224,8 +230,8 @@ TEST(link_kept_while_peer_daemon_is_down)
 }
 
 /*
- * A restarted daemon reaches its peer on only one link at first, and just then the peer begins its
- * own hot restart (J7).
+ * A restarted daemon keeps the best link, even if it reaches its peer on only one link at first and
+ * the peer begins its own hot restart at that moment (J7).
  */
 TEST(best_link_kept_after_hot_restart)
 {
@@ -242,8 +248,8 @@ TEST(best_link_kept_after_hot_restart)
 }
 
 /*
- * A daemon restarts while the replicas are connected over a fallback link and the best link works
- * again. Found by make soak-volume.
+ * A restarted daemon keeps the fallback link over which the replicas are connected, even though the
+ * best link works again. Found by make soak-volume.
  */
 TEST(restart_keeps_current_link)
 {

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Tests queries that pass through the agent's socket to the real holdfast-manager, which replies to
- * the client, and the manager's copies of the agent's memory. Scheduling and failures are tested in
- * tests/unit/test_manager_client.c.
+ * Tests queries that pass through the daemon's socket to the real holdfast-manager, which replies
+ * to the client. Also tests the manager's copies of the daemon's memory. Scheduling and failures
+ * are tested in tests/unit/test_manager_client.c.
  */
 #include "agent/report/event_names.h"
 #include "tests/unit/as_root.h"
@@ -13,7 +13,7 @@
 
 #include <sys/mman.h>
 
-#define N_CLIENTS 8 /* more than one queue serves at a time */
+#define N_CLIENTS 8 /* more clients than one queue serves at a time */
 
 static struct context_fixture agent_fixture;
 static struct daemon_context *const host = &agent_fixture.host;
@@ -23,7 +23,7 @@ static sd_event_source *timer;
 static uint8_t *memory; /* shared mapping of the core state */
 static uint64_t first_event_number;
 
-/* ---- the agent ---- */
+/* ---- the daemon ---- */
 
 static char config_text[2048];
 
@@ -66,7 +66,10 @@ static const char *lookup_event_name(void *, enum event_name_kind kind, uint16_t
 	return kind == NAMED_VOLUME ? "data" : event_resolve_object_name(&names, kind, index);
 }
 
-/* n2 becomes unreachable and web fails over. One event names a volume that no longer exists. */
+/*
+ * Appends the events of a failover: n2 becomes unreachable and the group web moves. One event names
+ * a volume that no longer exists.
+ */
 static void append_failover_events(void)
 {
 	static const struct event events[] = {
@@ -153,7 +156,10 @@ static int teardown(void **)
 
 /* ---- clients ---- */
 
-/* `parameters` is passed to json_from_text(). `flag` is "more", "oneway" or NULL. */
+/*
+ * Sends a method call. `parameters` is passed to json_from_text(). `flag` is "more", "oneway" or
+ * NULL.
+ */
 static void send_call(struct raw *conn, const char *method, const char *parameters,
 		      const char *flag)
 {
@@ -166,7 +172,7 @@ static void send_call(struct raw *conn, const char *method, const char *paramete
 	raw_send_text(&f, conn, text);
 }
 
-/* The returned reply is valid until the next call. */
+/* Waits for the next reply and returns it. It is valid until the next call. */
 static const json_t *next_reply(struct raw *conn)
 {
 	static json_t *reply;
@@ -361,8 +367,7 @@ TEST(oneway_calls_get_no_reply, setup, teardown)
 	CALL_AND_EXPECT("Explain", "{}", "group web failed over");
 }
 
-/* ---- state copies (agent/manager/state_copy.c), taken while a child process acts as the agent
- * ---- */
+/* ---- state copies (agent/manager/state_copy.c); a child process acts as the daemon ---- */
 
 #define ITERATIONS	  1500
 #define CONFIG_ITERATIONS 100 /* iterations between configuration changes */
@@ -400,7 +405,10 @@ static void simulate_loop_iteration(unsigned int iteration)
 	warnings.n = 0;
 }
 
-/* The shared core holds only a byte pattern. A real query would use its bytes as array indices. */
+/*
+ * Returns empty information. The shared core state holds only a byte pattern, which the real
+ * function would use as array indices.
+ */
 FAKE(void, core_get_disk_info)(const struct core *, ha_time, struct core_disk_info *ret)
 {
 	*ret = (struct core_disk_info){};
@@ -446,8 +454,8 @@ TEST(state_copy_is_never_torn, setup, teardown)
 }
 
 /*
- * Copies the state as a status fast path process does. Returns false if the process had to ask the
- * agent.
+ * Copies the daemon's state as a process on the status fast path does. Returns false if the process
+ * had to ask the daemon.
  */
 static bool can_copy_without_agent(void)
 {
@@ -476,7 +484,7 @@ TEST(fast_path_asks_agent_only_if_stale, setup, teardown)
 	api.shm->at.us -= USEC_PER_SEC / 2;
 	api.shm->seqlock.valid_until = HA_TIME_NEVER;
 	assert_true(can_copy_without_agent());
-	/* the agent hangs */
+	/* Simulate a daemon that hangs. */
 	status_shm_unlock_core(api.shm, (ha_time){clock_boottime().us - USEC_PER_SEC / 2});
 	assert_false(can_copy_without_agent());
 	status_shm_unlock_core(api.shm, HA_TIME_NEVER);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Tests how the agent passes requests to the manager (agent/api/manager_client.c). The tests
+ * Tests how the daemon passes requests to the manager (agent/api/manager_client.c). The tests
  * simulate the manager and its request processes. They check which process may run, and which reply
  * a client gets when a process exits or stops responding.
  */
@@ -21,7 +21,7 @@
 
 static struct varlink_call call;
 
-/* ---- the agent ---- */
+/* ---- the daemon ---- */
 
 FAKE(bool, varlink_call_is_oneway)(const struct varlink_call *c)
 {
@@ -40,7 +40,7 @@ FAKE(const char *, varlink_call_origin)(const struct varlink_call *c)
 
 FAKE(int, varlink_call_get_socket)(const struct varlink_call *)
 {
-	return api.shm_fd; /* any descriptor */
+	return api.shm_fd; /* any valid descriptor will do */
 }
 
 FAKE(int, store_events_fd)(const struct store *)
@@ -61,14 +61,14 @@ FAKE(uint64_t, store_newest_from_origin)(const struct store *, uint8_t)
 	return newest.origin_number;
 }
 
-/* Lets the agent process all pending messages. */
+/* Lets the daemon process all pending messages. */
 static void drain_event_loop(void)
 {
 	while (sd_event_run(host.event, 0) > 0)
 		;
 }
 
-/* Runs one loop iteration of the agent as if `seconds` had passed. */
+/* Runs one loop iteration of the daemon as if `seconds` had passed. */
 static void dispatch_after(unsigned int seconds)
 {
 	manager_dispatch(api.manager, ha_time_add(clock_boottime(), seconds * USEC_PER_SEC));
@@ -113,7 +113,7 @@ static void simulate_manager_start(void)
 	char msg;
 
 	dispatch_after(1);
-	/* carries the shared memory fds */
+	/* The first message carries the descriptors of the shared memory. */
 	assert_int_equal(recv(program.socket, &msg, 1, MSG_DONTWAIT), 1);
 	assert_int_equal(send(program.socket, "r", 1, 0), 1);
 	drain_event_loop();
@@ -158,7 +158,7 @@ struct process {
 	pid_t pid;
 };
 
-/* `id` identifies the request in accept_request(). */
+/* Submits a request to a queue. `id` identifies the request in accept_request(). */
 static void submit_request(struct varlink_call *caller, enum request_queue queue, uint32_t id)
 {
 	manager_submit_request(api.manager, caller,
@@ -203,7 +203,10 @@ static struct process submit_and_accept(struct varlink_call *caller, enum reques
 	return accept_request(99);
 }
 
-/* Consumes the agent's reply to the last message of the process, if one has arrived. */
+/*
+ * Consumes the daemon's reply to the last message of the process, and returns whether one had
+ * arrived.
+ */
 static bool is_answered(const struct process *p)
 {
 	uint64_t number;
@@ -279,7 +282,7 @@ TEST(queue_concurrency_limits, setup, teardown)
 	}
 }
 
-/* Waiting changes run in the order in which they were submitted. */
+/* Configuration changes run one at a time, in the order in which they were submitted. */
 TEST(one_change_at_a_time, setup, teardown)
 {
 	struct varlink_call calls[3] = {0};
@@ -303,7 +306,10 @@ TEST(one_change_at_a_time, setup, teardown)
 	assert_false(manager_is_changing_config(api.manager));
 }
 
-/* During a loop iteration the core state is inconsistent, so a process could only wait. */
+/*
+ * No request is dispatched during a loop iteration. The core state is inconsistent then, so a
+ * process could only wait.
+ */
 TEST(no_dispatch_during_loop_iteration, setup, teardown)
 {
 	status_shm_lock_core(api.shm, clock_boottime());
@@ -313,7 +319,10 @@ TEST(no_dispatch_during_loop_iteration, setup, teardown)
 	simulate_process_exit(accept_request(1));
 }
 
-/* Jobs outlive their clients, so the connection limit does not bound their number. */
+/*
+ * The number of pending jobs has its own limit. Jobs outlive their clients, so the connection limit
+ * does not bound it.
+ */
 TEST(job_limit_replies_busy, setup, teardown)
 {
 	struct process first = submit_and_accept(&call, QUEUE_JOB);
@@ -325,7 +334,7 @@ TEST(job_limit_replies_busy, setup, teardown)
 			(void)accept_request(i);
 	}
 	assert_string_equal(last_reply_string(&call, "answer"), "busy");
-	(void)submit_and_accept(NULL, QUEUE_JOB); /* the agent's own jobs do not count */
+	(void)submit_and_accept(NULL, QUEUE_JOB); /* the daemon's own jobs do not count */
 	call = (struct varlink_call){0};
 	/* Commands do not count either. */
 	command_reply_via_manager(&api, &call, &(struct command){.kind = REQUEST_GROUP_STOP});
@@ -345,7 +354,10 @@ static void on_check_done(struct api *, struct varlink_call *caller, json_t *par
 	varlink_reply(caller, json_incref(parameters));
 }
 
-/* A command that the manager only checks returns to the agent, even if every attempt fails. */
+/*
+ * A command that the manager only checks returns to the daemon, even if every attempt to check it
+ * fails.
+ */
 TEST(checked_command_returns_to_agent, setup, teardown)
 {
 	const struct manager_request asking = {.queue = QUEUE_JOB,
@@ -369,7 +381,9 @@ TEST(checked_command_returns_to_agent, setup, teardown)
 	assert_true(call.ended && !call.error && check_result == -1);
 }
 
-/* If the process has done nothing yet, the request is retried a limited number of times. */
+/*
+ * If a process exits before it has done anything, its request is retried a limited number of times.
+ */
 TEST(request_is_retried_up_to_limit, setup, teardown)
 {
 	simulate_process_exit(submit_and_accept(&call, QUEUE_ADMIN));
@@ -381,7 +395,7 @@ TEST(request_is_retried_up_to_limit, setup, teardown)
 	for (unsigned int i = 1; i <= MAX_ATTEMPTS; i++) {
 		assert_false(call.ended);
 		simulate_process_exit(accept_request(1));
-		/* After two failures the agent suspects the manager itself and restarts it. */
+		/* After two failures the daemon suspects the manager itself and restarts it. */
 		assert_int_equal(program.stop_requested, i == 2);
 		if (i == 2) {
 			simulate_manager_exit();
@@ -427,8 +441,8 @@ TEST(partial_reply_drops_client, setup, teardown)
 }
 
 /*
- * A job is marked as in hand while its process runs. Afterwards, a poll cycle determines its
- * outcome.
+ * A job is marked as being processed while its process runs. Afterwards, a poll cycle determines
+ * its outcome.
  */
 TEST(job_is_released_on_process_exit, setup, teardown)
 {
@@ -502,7 +516,10 @@ TEST(abandoned_request_is_not_resent, setup, teardown)
 	assert_no_request();
 }
 
-/* Once serialized, the request would never fit into the socket and would be retried forever. */
+/*
+ * A request with oversized parameters is rejected. Once serialized, it would never fit into the
+ * socket and would be retried forever.
+ */
 TEST(oversized_parameters_are_rejected, setup, teardown)
 {
 	json_t *lists = json_array();

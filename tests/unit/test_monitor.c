@@ -65,7 +65,7 @@ TEST(first_wait_applies_to_each_start, monitor_fixture_setup, monitor_fixture_te
 	monitor_set_running(w->monitors, 0, true, false);
 	assert_true(ha_time_since(await_status(w, 0, MONITOR_ERROR)->at, start) >= USEC_PER_SEC);
 	run_loop_for(w, 300000);
-	/* After a stop, the first wait applies again. */
+	/* After a stop, the initial wait (first_wait) applies again. */
 	monitor_set_running(w->monitors, 0, false, false);
 	w->read = w->n;
 	start = clock_boottime();
@@ -80,7 +80,8 @@ TEST(ratio_scales_timeout, monitor_fixture_setup, monitor_fixture_teardown)
 
 	add_script(w, "sleep 1; exit 0")->timeout_us = 100 * USEC_PER_MSEC;
 	start_monitors(w);
-	monitor_set_timeout_ratio(w->monitors, 200); /* set before the monitor starts */
+	/* set the multiplier before the monitor starts */
+	monitor_set_timeout_ratio(w->monitors, 200);
 	monitor_set_running(w->monitors, 0, true, false);
 	expect_healthy(w, 0);
 	monitor_set_timeout_ratio(w->monitors, 1);
@@ -139,7 +140,10 @@ TEST(process_is_restarted, monitor_fixture_setup, monitor_fixture_teardown)
 	write_file(w, "good", "");
 	(void)await_status(w, 0, MONITOR_NORMAL);
 	assert_true(await_worker(w) != first);
-	/* A monitor that was running skips its first wait, and a stopped monitor stays stopped. */
+	/*
+	 * After the process restarts, a monitor that was running skips its initial wait, and a
+	 * stopped monitor stays stopped.
+	 */
 	w->read = 0;
 	(void)await_status(w, 1, MONITOR_ERROR);
 	assert_false(file_exists(w, "must-not-run"));
@@ -192,7 +196,8 @@ TEST(hung_process_is_killed, monitor_fixture_setup, monitor_fixture_teardown)
 }
 
 /*
- * A signal to all processes of the service is meant for the agent; see proc_set_signals_ignored().
+ * The monitor process ignores SIGTERM, because a signal to all processes of the service is meant
+ * for the daemon. See proc_set_signals_ignored().
  */
 TEST(process_ignores_sigterm, monitor_fixture_setup, monitor_fixture_teardown)
 {
@@ -207,7 +212,10 @@ TEST(process_ignores_sigterm, monitor_fixture_setup, monitor_fixture_teardown)
 	assert_int_equal(w->deaths, 0);
 }
 
-/* Uses the real holdfast-work, whose monitor_process_main() parses the configuration text. */
+/*
+ * Starts the monitors with the real holdfast-work, whose monitor_process_main() parses the
+ * configuration text.
+ */
 static void start_with_real_worker(struct monitor_fixture *w, char *abi_hash, uint64_t hash_offset)
 {
 	static const char text[] =
@@ -297,7 +305,7 @@ TEST(reconfigure_keeps_monitor_state, monitor_fixture_setup, monitor_fixture_tea
 	assert_int_equal(w->deaths, 0);
 }
 
-/* The monitor process and its running checks exit together with the agent. */
+/* The monitor process and its running checks exit together with the daemon. */
 TEST(process_ends_with_the_agent, monitor_fixture_setup, monitor_fixture_teardown)
 {
 	struct monitor_fixture *w = *state;
@@ -330,7 +338,7 @@ TEST(process_has_normal_priority_and_few_fds, monitor_fixture_setup, monitor_fix
 	expect_healthy(w, 0);
 	(void)snprintf(command, sizeof command,
 		       "p=%d; grep -q '^holdfast-monito' /proc/$p/comm &&"
-		       "test $(cut -d' ' -f19 /proc/$p/stat) = 0 &&" /* nice */
+		       "test $(cut -d' ' -f19 /proc/$p/stat) = 0 &&" /* the nice value */
 		       "test $(cut -d' ' -f41 /proc/$p/stat) = 0 &&" /* SCHED_OTHER */
 		       "test $(ls /proc/$p/fd | wc -l) -lt 12",
 		       (int)await_worker(w));

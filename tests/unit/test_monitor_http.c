@@ -67,7 +67,7 @@ TEST(tcp_connect_results, monitor_fixture_setup, monitor_fixture_teardown)
 	(void)snprintf(text, sizeof text, "[::1]:%u: connection refused", p6);
 	w->read = w->n;
 	while (strcmp(await_status(w, 1, MONITOR_ERROR)->text, text) != 0)
-		; /* a connection in progress is reset instead */
+		; /* a connection that is in progress is reset, not refused */
 	assert_int_equal(close(l4), 0);
 }
 

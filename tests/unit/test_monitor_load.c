@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Measures how 512 monitors, each checking once a second, affect the agent's event loop. A 10 ms
+ * Measures how 512 monitors, each checking once a second, affect the daemon's event loop. A 10 ms
  * timer represents the heartbeats, and its latency is printed with and without the monitors.
  *
  * HF_LOAD_SECONDS sets the duration of a measurement (default 3). HF_LOAD_REALTIME=1 gives the loop
- * the agent's real-time priority.
+ * the daemon's real-time priority.
  */
 #include "tests/unit/monitor_fixture.h"
 
@@ -17,7 +17,7 @@
 
 #define TICK_US	   (10 * USEC_PER_MSEC)
 #define TICKS_MAX  100000
-#define ROUNDS_MAX 30 /* measurements to wait for all monitors to run */
+#define ROUNDS_MAX 30 /* maximum number of measurements to wait until all monitors have run */
 
 struct tick_stats {
 	sd_event_source *timer;
@@ -160,7 +160,7 @@ TEST(event_loop_latency_with_512_monitors, monitor_fixture_setup, monitor_fixtur
 	assert_true(sd_event_add_io(w->event, &accepts, fd, 1 /* EPOLLIN */, on_connection, w) >=
 		    0);
 	add_max_monitors(w, port);
-	start_monitors(w); /* as in the agent, fork before raising the priority */
+	start_monitors(w); /* as in the daemon, fork before raising the priority */
 	if (getenv("HF_LOAD_REALTIME") && realtime_enable_scheduling() < 0)
 		print_message("no real-time priority here\n");
 	ticks.due = ha_time_add(clock_boottime(), TICK_US);

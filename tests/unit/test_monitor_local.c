@@ -135,7 +135,9 @@ TEST(reused_pid_is_detected, monitor_fixture_setup, monitor_fixture_teardown)
 	write_pid_file(w, "a.pid", first);
 	enable_all_monitors(w);
 	expect_healthy(w, 0);
-	/* The monitor is stopped during the exit, so it can rely only on its saved state. */
+	/*
+	 * The monitor is stopped while the process exits, so it can rely only on its saved state.
+	 */
 	monitor_set_running(w->monitors, 0, false, false);
 	run_loop_for(w, 200000);
 	kill_and_reap(first);
@@ -298,25 +300,26 @@ TEST(disk_usage_read_and_write_checks, monitor_fixture_setup, monitor_fixture_te
 
 	write_file(w, "data", "some bytes");
 	write_file(w, "empty", "");
-	m = add_monitor(w, MONITOR_DISK); /* 0: usage never reaches the limit */
+	m = add_monitor(w, MONITOR_DISK); /* monitor 0: usage never reaches the limit */
 	m->path = w->directory;
 	m->limit_percent = 101;
-	m = add_monitor(w, MONITOR_DISK); /* 1: usage always exceeds the limit */
+	m = add_monitor(w, MONITOR_DISK); /* monitor 1: usage always exceeds the limit */
 	m->path = w->directory;
 	m->limit_percent = 0;
-	m = add_monitor(w, MONITOR_DISK); /* 2: reads a file */
+	m = add_monitor(w, MONITOR_DISK); /* monitor 2 reads a file */
 	m->method = DISK_READ;
 	m->path = fixture_path(w, "data");
-	m = add_monitor(w, MONITOR_DISK); /* 3: reads an empty file */
+	m = add_monitor(w, MONITOR_DISK); /* monitor 3 reads an empty file */
 	m->method = DISK_READ;
 	m->path = fixture_path(w, "empty");
-	m = add_monitor(w, MONITOR_DISK); /* 4: writes in a directory */
+	m = add_monitor(w, MONITOR_DISK); /* monitor 4 writes in a directory */
 	m->method = DISK_WRITE;
 	m->path = w->directory;
-	m = add_monitor(w, MONITOR_DISK); /* 5: must never write to an existing file or device */
+	/* monitor 5 must never write to an existing file or device */
+	m = add_monitor(w, MONITOR_DISK);
 	m->method = DISK_WRITE;
 	m->path = w->config->monitors[2].path;
-	m = add_monitor(w, MONITOR_DISK); /* 6: the path does not exist */
+	m = add_monitor(w, MONITOR_DISK); /* monitor 6: the path does not exist */
 	m->method = DISK_READ;
 	m->path = (char *)(uintptr_t) "/nonexistent";
 	enable_all_monitors(w);

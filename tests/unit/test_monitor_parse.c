@@ -63,7 +63,10 @@ TEST(parse_urls)
 
 /* ---- HTTP replies ---- */
 
-/* The result must be the same whether the reply arrives at once or byte by byte. */
+/*
+ * Checks the result of parsing an HTTP reply. It must be the same whether the reply arrives at once
+ * or byte by byte.
+ */
 static void check_reply(const char *text, int want, unsigned int status)
 {
 	struct http_reply whole = {0}, bytes = {0};
@@ -250,7 +253,7 @@ TEST(parse_echo_replies)
 			    got.cookie == echo.cookie);
 		for (size_t n = 0; n < ECHO_SIZE; n++)
 			assert_int_equal(echo_parse_reply(packet, n, v6, false, &got), -EBADMSG);
-		packet[1] = 3; /* the ICMP code */
+		packet[1] = 3; /* a nonzero ICMP code */
 		assert_int_equal(echo_parse_reply(packet, ECHO_SIZE, v6, false, &got), -EBADMSG);
 	}
 	/* A corrupted byte fails the checksum. */
@@ -281,7 +284,7 @@ TEST(parse_echo_after_ip_header)
 			echo_parse_reply(packet, header + ECHO_SIZE - 1, false, true, &got),
 			-EBADMSG);
 	}
-	packet[9] = 17; /* UDP */
+	packet[9] = 17; /* the IP protocol is UDP */
 	assert_int_equal(echo_parse_reply(packet, sizeof packet, false, true, &got), -EBADMSG);
 }
 

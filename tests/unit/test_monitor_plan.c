@@ -34,8 +34,9 @@ static ha_time time_after_start(uint64_t us)
 /* ---- status reports ---- */
 
 /*
- * Each character is one check: g good, f failed, t timed out, i impossible. The resulting report is
- * n NORMAL, c CAUTION, e ERROR, or - for none.
+ * A test case. Each character of `checks` is one check: g good, f failed, t timed out, i
+ * impossible. The same position in `reports` is the resulting report: n NORMAL, c CAUTION, e ERROR,
+ * or - for none.
  */
 struct report_case {
 	const char *checks, *reports;
@@ -48,7 +49,8 @@ static const struct report_case report_cases[] = {
 	{"fff", "eee", 0, false, false},
 	{"gffg", "neen", 0, false, false},
 	/*
-	 * With retries: CAUTION once, then ERROR, and ERROR again after each further retry cycle.
+	 * If retries are configured, the report is CAUTION once, then ERROR, and ERROR again after
+	 * each further cycle of retries.
 	 */
 	{"gfffgf", "nc-enc", 2, false, false},
 	{"ffffffff", "c-e--e--", 2, false, false},
@@ -75,8 +77,8 @@ static const struct report_case report_cases[] = {
 	{"ftgf", "e-ne", 0, false, true},
 	{"fttf", "e--e", 0, false, true},
 	/*
-	 * With neither retry nor recovery, a timeout is reported and the next failure starts a new
-	 * cycle.
+	 * If timeouts are neither retried nor recovered, a timeout is reported and the next failure
+	 * starts a new cycle of retries.
 	 */
 	{"tfff", "c--e", 2, true, true},
 };
@@ -224,7 +226,10 @@ static bool run_due_check(struct monitor_plan *plan, enum monitor_outcome outcom
 	return monitor_plan_end_check(plan, outcome, ha_time_add(plan->started, 10 * MS));
 }
 
-/* During the first wait, a service that is slow to start listening is checked every second. */
+/*
+ * During the initial wait (first_wait), failures do not count, and a service that is slow to start
+ * listening is checked every second.
+ */
 TEST(failures_of_the_first_wait_do_not_count)
 {
 	struct monitor_plan plan = make_plan((struct monitor_plan_config){.first_wait_us = 3 * S});
@@ -238,7 +243,7 @@ TEST(failures_of_the_first_wait_do_not_count)
 	assert_true(plan.due.us == time_after_start(12 * S).us);
 	assert_true(run_due_check(&plan, MONITOR_FAILED));
 	assert_int_equal(plan.status, MONITOR_ERROR);
-	/* The first wait applies again after a recovery, and failures count once it is over. */
+	/* The initial wait applies again after a recovery, and failures count once it is over. */
 	monitor_plan_stop(&plan);
 	monitor_plan_start(&plan, true, start);
 	for (int i = 0; i < 3; i++)
@@ -265,7 +270,7 @@ TEST(ratio_scales_only_the_timeout)
 	monitor_plan_start(&plan, true, start);
 	(void)monitor_plan_begin_check(&plan, start);
 	assert_true(monitor_plan_deadline(&plan).us == time_after_start(35 * S).us);
-	/* A new ratio also applies to the check in progress. */
+	/* A new timeout multiplier also applies to the check in progress. */
 	monitor_plan_set_timeout_ratio(&plan, 10000);
 	assert_true(monitor_plan_deadline(&plan).us == time_after_start(50000 * S).us);
 	(void)monitor_plan_end_check(&plan, MONITOR_GOOD, time_after_start(S));
@@ -281,22 +286,22 @@ TEST(expedited_check_timing)
 {
 	struct monitor_plan plan = make_plan((struct monitor_plan_config){.slot = 1});
 
-	monitor_plan_expedite(&plan, start); /* no effect while stopped */
+	monitor_plan_schedule_early(&plan, start); /* no effect while stopped */
 	assert_true(monitor_plan_deadline(&plan).us == UINT64_MAX);
 	monitor_plan_start(&plan, true, time_after_start(2500 * MS));
-	/* the first check keeps its slot */
-	monitor_plan_expedite(&plan, time_after_start(2500 * MS));
+	/* Expediting does not move the first check. */
+	monitor_plan_schedule_early(&plan, time_after_start(2500 * MS));
 	assert_true(monitor_plan_deadline(&plan).us == time_after_start(3 * S).us);
 	(void)monitor_plan_begin_check(&plan, time_after_start(3 * S));
-	monitor_plan_expedite(&plan, time_after_start(3 * S)); /* no effect during a check */
+	monitor_plan_schedule_early(&plan, time_after_start(3 * S)); /* no effect during a check */
 	assert_true(monitor_plan_deadline(&plan).us == time_after_start(8 * S).us);
 	(void)monitor_plan_end_check(&plan, MONITOR_GOOD, time_after_start(3 * S + 10 * MS));
 	/* Expedited checks run at most every 100 ms. */
-	monitor_plan_expedite(&plan, time_after_start(3 * S + 20 * MS));
+	monitor_plan_schedule_early(&plan, time_after_start(3 * S + 20 * MS));
 	assert_true(monitor_plan_deadline(&plan).us == time_after_start(3 * S + 100 * MS).us);
 	(void)monitor_plan_begin_check(&plan, time_after_start(3 * S + 100 * MS));
 	(void)monitor_plan_end_check(&plan, MONITOR_GOOD, time_after_start(3 * S + 101 * MS));
-	monitor_plan_expedite(&plan, time_after_start(5 * S));
+	monitor_plan_schedule_early(&plan, time_after_start(5 * S));
 	assert_true(monitor_plan_deadline(&plan).us == time_after_start(5 * S).us);
 }
 

@@ -67,7 +67,10 @@ const struct resource_monitor_ops *resource_get_monitor_ops(const struct resourc
 	return &watcher;
 }
 
-/* Checks are numbered after the single monitor, so resource 1 has index 2. */
+/*
+ * The index of the health check of resource 1. Resource checks are numbered after the monitors, of
+ * which there is one.
+ */
 #define CHECK 2
 
 static struct monitor_fixture *start_fake_resources(void **state)
@@ -112,11 +115,14 @@ TEST(reported_failure_is_an_immediate_error, monitor_fixture_setup, monitor_fixt
 	expect_healthy(w, CHECK);
 	stats = fetch_monitor_stats(w, CHECK);
 	assert_true(stats.checks >= 3 && stats.last_good_at.us);
-	/* the other resource is not running */
+	/* The other resource is not running, so it is not checked. */
 	assert_int_equal(fetch_monitor_stats(w, CHECK - 1).checks, 0);
 }
 
-/* A deeper check that has never passed is skipped. Once it has passed, its failures count. */
+/*
+ * A check of greater depth that has never passed is skipped. Once it has passed, its failures
+ * count.
+ */
 TEST(deep_check_counts_after_first_success, monitor_fixture_setup, monitor_fixture_teardown)
 {
 	struct monitor_fixture *w = start_fake_resources(state);
@@ -182,7 +188,7 @@ static void kill_children(pid_t pid)
 	(void)fclose(children);
 }
 
-/* A resource has not failed just because the node cannot create a process to check it. */
+/* A resource does not count as failed when the node cannot create a process to check it. */
 TEST(spawn_failure_is_not_a_resource_error, monitor_fixture_setup, monitor_fixture_teardown)
 {
 	struct monitor_fixture *w = start_fake_resources(state);

@@ -11,7 +11,7 @@ TEST(script_success_is_reported_once, monitor_fixture_setup, monitor_fixture_tea
 	enable_all_monitors(w);
 	expect_healthy(w, 0);
 	run_loop_for(w, 500000);
-	assert_int_equal(w->n, 1); /* reported only once */
+	assert_int_equal(w->n, 1); /* the success is reported only once */
 	stats = fetch_monitor_stats(w, 0);
 	assert_true(stats.checks >= 2 && stats.failures == 0 && stats.max_us > 0);
 	assert_true(stats.min_us <= stats.mean_us && stats.mean_us <= stats.max_us);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Tests reservations on a multipath disk, where mpathpersist and multipathd may report more than
- * they have done (docs/design/disk.md, E9). The disk sees each path as a separate host.
+ * Tests SCSI reservations on a multipath disk, where mpathpersist and multipathd may report more
+ * than they have done (docs/design/disk.md, E9). The disk sees each path as a separate host.
  */
 #include "disk/scsi/backing.h"
 #include "disk/scsi/scsi.h"
@@ -28,7 +28,8 @@ static struct {
 	unsigned int calls;	       /* number of calls so far */
 	unsigned int first_call_paths; /* paths that the first call sees; later calls see all */
 	unsigned int refusals;	       /* number of calls that multipathd does not answer */
-	unsigned int path_returns_at;  /* the call that hits a just restored path without a key */
+	/* number of the call that uses a just restored path without a key */
+	unsigned int path_returns_at;
 } mpathpersist;
 
 /* ---- fakes for system functions ---- */
@@ -57,7 +58,7 @@ unsigned int disk_count_paths(const char *name)
 	return PATHS;
 }
 
-/* No test here has paths in sysfs. Without this stub the linker would take the real below.c. */
+/* A stub that keeps the real implementation from being linked. No test here has paths in sysfs. */
 int disk_list_add(struct disk_list *disks, const char *name)
 {
 	(void)disks, (void)name;
@@ -138,8 +139,8 @@ TEST(reserve_and_release, setup)
 }
 
 /*
- * The disk would reject writes through an unregistered path, which the file system sees as I/O
- * errors.
+ * A path that is added during the registration is registered too. The disk would reject writes
+ * through an unregistered path, which the file system sees as I/O errors.
  */
 TEST(path_added_during_registration, setup)
 {
@@ -148,7 +149,10 @@ TEST(path_added_during_registration, setup)
 	assert_reserved_by_local_node();
 }
 
-/* mpathpersist chooses a restored path before multipathd has noticed it. */
+/*
+ * The reservation succeeds even if mpathpersist chooses a restored path before multipathd has
+ * noticed it.
+ */
 TEST(restored_path_without_key, setup)
 {
 	mpathpersist.path_returns_at = 2;
@@ -168,7 +172,10 @@ TEST(multipathd_restarts, setup)
 				    "paths: failed to set prkey for multipathd.");
 }
 
-/* After a power failure, the most recently written keys can read as zeros. */
+/*
+ * A damaged key file is repaired. After a power failure, the most recently written keys can read as
+ * zeros.
+ */
 TEST(damaged_key_file_is_repaired, setup)
 {
 	static const char damaged[] = "# Format:\n0x01 a\n\0\0\0\0\0\0\n0x02 b\n\0";

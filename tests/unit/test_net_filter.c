@@ -42,8 +42,7 @@ static bool passes_filter(struct filtered_pair sockets, const void *packet, size
 	ssize_t n;
 
 	/*
-	 * On a Unix socket, emit_heartbeat() can fail with EPERM if the receiver's filter drops the
-	 * packet.
+	 * On a Unix socket, send() can fail with EPERM if the receiver's filter drops the packet.
 	 */
 	if (send(sockets.in, packet, size, 0) < 0)
 		assert_int_equal(errno, EPERM);
@@ -121,7 +120,10 @@ TEST(arp_for_watched_addresses_passes)
 	}
 }
 
-/* The kernel answers a client's request for the address, so the agent need not wake up. */
+/*
+ * An ordinary ARP request for the address is filtered. The kernel answers it, so the daemon need
+ * not wake up.
+ */
 TEST(ordinary_arp_is_filtered)
 {
 	const uint32_t tail = 0x0a000063;
@@ -168,7 +170,10 @@ TEST(ordinary_nd_is_filtered)
 	assert_false(passes_filter(sockets, packet, sizeof(packet)));
 	packet[40] = 136;
 	assert_true(passes_filter(sockets, packet, sizeof(packet)));
-	/* A client's solicitation is filtered, whichever byte of its source address is nonzero. */
+	/*
+	 * A client's neighbour solicitation is filtered, whichever byte of its source address is
+	 * nonzero.
+	 */
 	for (size_t i = 0; i < 16; i++) {
 		struct net_ip client = {.family = AF_INET6};
 

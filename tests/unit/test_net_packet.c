@@ -78,8 +78,8 @@ TEST(malformed_arp_is_rejected)
 	} cases[] = {
 		{1, 6, -EBADMSG},    /* not Ethernet */
 		{2, 0x86, -EBADMSG}, /* not IPv4 */
-		{4, 8, -EBADMSG},    /* hardware address length */
-		{5, 16, -EBADMSG},   /* protocol address length */
+		{4, 8, -EBADMSG},    /* wrong hardware address length */
+		{5, 16, -EBADMSG},   /* wrong protocol address length */
 		{7, 3, -EBADMSG},    /* reverse ARP */
 		{6, 1, -EBADMSG},    /* operation 257 */
 		{8, 0x03, -EBADMSG}, /* multicast sender */
@@ -146,7 +146,10 @@ TEST(build_and_parse_solicitation)
 	assert_false(claim.has_mac);
 	assert_true(net_ip_equal(&claim.ip, &ip));
 
-	/* With a source address it is ordinary address resolution, which claims nothing. */
+	/*
+	 * A solicitation with a source address is ordinary address resolution, which claims no
+	 * address.
+	 */
 	size = packet_build_solicitation(got, &ip, &source, mac);
 	assert_int_equal(size, PACKET_ND_SIZE);
 	assert_int_equal(packet_parse_nd(got, size, &claim), -ENOMSG);

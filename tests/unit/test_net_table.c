@@ -58,12 +58,12 @@ TEST(subnet_lookup_selects_best_link)
 	} cases[] = {
 		{"10.0.0.99", 0, 1},
 		{"10.1.0.99", 0, 2}, /* link 2 has the longer prefix */
-		/* also on link 4, which has no carrier */
+		/* The subnet of 192.168.0.9 is also on link 4, which has no carrier. */
 		{"10.1.9.99", 0, 1},
 		{"192.168.0.9", 0, 3},
 		{"172.16.0.9", 0, 0},
 		{"172.16.0.9", 5, 5}, /* link 5 is down */
-		/* matches only itself */
+		/* Below, 10.9.0.1 finds no link, because it matches only its own /32 entry. */
 		{"fd00::9", 0, 2},
 		{"fd01::9", 0, 0},
 		{"10.9.0.1", 0, 0},

@@ -17,8 +17,8 @@ static bool is_source(const char *to, const char *node_address)
 }
 
 /*
- * Checks four destinations: in the subnet, behind a gateway, on a device route, and behind an
- * onlink gateway outside every subnet.
+ * Returns whether `node_address` is the source address for four destinations: in the subnet, behind
+ * a gateway, on a device route, and behind an onlink gateway outside every subnet.
  */
 static bool is_source_of_all(const char *node_address)
 {
@@ -50,7 +50,10 @@ static const struct change {
 	{"10.0.0.1/32", "flush", "add 10.0.0.1/24", "10.0.0.1"},
 };
 
-/* With `pause`, the floating IPs are restored before the node's address returns. */
+/*
+ * Applies each of the changes and checks the resulting source address. With `pause`, the floating
+ * IPs are restored before the node's address returns.
+ */
 static void check_source_after_changes(struct netns_fixture *w, bool promote, bool pause,
 				       uint8_t prefix)
 {
@@ -62,7 +65,10 @@ static void check_source_after_changes(struct netns_fixture *w, bool promote, bo
 		if (new_one_first && !promote)
 			continue; /* the kernel would remove the new address with the old one */
 		if (strstr(c->node_address, "/32") && prefix != 0 && prefix != 32)
-			/* the node has no address in the subnet; tested separately below */
+			/*
+			 * The node has no address in the subnet. That case is tested separately
+			 * below.
+			 */
 			continue;
 		shell("ip addr flush dev left && ip addr add %s dev left && " ROUTES,
 		      c->node_address);

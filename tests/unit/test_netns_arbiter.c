@@ -170,7 +170,8 @@ ARBITER_TEST(packet_loss_is_measured_and_retried)
 	f->config.timing.timeout_us = USEC_PER_SEC;
 	n_sent = get_arbiter_info(f, 0).n_probes;
 	begin = clock_boottime();
-	while (get_arbiter_info(f, 0).n_probes < n_sent + 60) /* would take 10 s without repeats */
+	/* would take 10 s if lost pings were not repeated */
+	while (get_arbiter_info(f, 0).n_probes < n_sent + 60)
 		run_and_discard_events(f);
 	assert_in_range(us_since(begin), 0, 9 * USEC_PER_SEC);
 	f->config.timing.timeout_us = TIMEOUT_US;
@@ -220,8 +221,8 @@ ARBITER_TEST(rate_is_bounded_for_every_timeout)
 }
 
 /*
- * The kernel is configured never to revalidate the neighbour entry, so the agent must trigger that
- * itself (A21).
+ * The arbiter stays reachable when the next hop changes its MAC address. The kernel is configured
+ * never to revalidate the neighbour entry, so the daemon must trigger that itself (A21).
  */
 ARBITER_TEST(next_hop_changes_its_hardware_address)
 {

@@ -2,7 +2,7 @@
 /* pytest, all cases: root */
 /*
  * Tests the BPF datapath between network namespaces: on all kinds of devices, the programs reply
- * with the state that the agent has set. The handling of individual frames is tested in
+ * with the state that the daemon has set. The handling of individual frames is tested in
  * tests/unit/test_bpf_prog.c.
  */
 #include "tests/unit/bpf_net_fixture.h"
@@ -33,7 +33,10 @@ KERNEL_TEST(probes_are_answered_on_all_links)
 		assert_int_equal(datapath_counter(k, i), 0);
 }
 
-/* The age is the time since the last heartbeat, measured on the clock of the replying kernel. */
+/*
+ * A probe reply carries the time since the daemon's last heartbeat, measured on the clock of the
+ * replying kernel.
+ */
 KERNEL_TEST(reply_carries_heartbeat_age)
 {
 	struct bpf_probe_reply answer;
@@ -53,8 +56,8 @@ KERNEL_TEST(reply_carries_heartbeat_age)
 }
 
 /*
- * Only a probe that receives a grant arms the wakeup timer. When the agent is woken, the next probe
- * is already overdue (K21).
+ * Only a probe that receives a grant arms the wakeup timer. When the daemon is woken, the next
+ * probe is already overdue (K21).
  */
 KERNEL_TEST(granted_probe_arms_wakeup_timer)
 {
@@ -113,7 +116,7 @@ static void check_not_answered(struct bpf_net_fixture *k, const uint8_t *data, s
 	assert_int_equal(datapath_counter(k, count), before + 1);
 }
 
-/* Each probe has one wrong byte, but a valid MAC. */
+/* Each malformed probe has one wrong byte, but a valid signature. */
 KERNEL_TEST(malformed_probes_are_counted)
 {
 	static const struct {
@@ -153,7 +156,8 @@ KERNEL_TEST(malformed_probes_are_counted)
 }
 
 /*
- * A reply is delivered to the agent and is not answered. A reflected probe is not answered either.
+ * A probe reply is delivered to the daemon and is not answered. A reflected probe is not answered
+ * either.
  */
 KERNEL_TEST(reflected_packets_are_not_answered)
 {
@@ -188,7 +192,7 @@ KERNEL_TEST(forged_probe_flood)
 	us = us_since(start);
 	assert_no_probe_reply(k);
 	assert_int_equal(datapath_counter(k, KERNEL_COUNT_ANSWERED), 11);
-	/* a veth device may drop some */
+	/* The veth device may drop some of the probes. */
 	assert_in_range(datapath_counter(k, KERNEL_COUNT_MAC), 90000, 100000);
 	print_message("figure: %lu forged probes in %lu ms, none answered\n",
 		      datapath_counter(k, KERNEL_COUNT_MAC), (us / 1000));
@@ -228,12 +232,15 @@ static void check_stacked_device(struct bpf_net_fixture *k, const char *kind,
 
 STACKED_DEVICE_TEST(bridge, "type bridge", "ip link set left master over")
 /*
- * The bridge has another MAC than its port, so at the port the probe seems to be for another host.
+ * The bridge has another MAC address than its port, so at the port the probe seems to be for
+ * another host.
  */
 STACKED_DEVICE_TEST(bridge_with_address, "address 02:00:00:00:00:99 type bridge",
 		    "ip link set left master over")
 STACKED_DEVICE_TEST(macvlan, "link left type macvlan mode bridge", "true")
-/* These two need kernel modules, so `make check-kernel` runs them on Debian's kernel. */
+/*
+ * The VLAN and bond tests need kernel modules, so `make check-kernel` runs them on Debian's kernel.
+ */
 /* pytest: vm */
 STACKED_DEVICE_TEST(vlan, "link left type vlan id 5", "true")
 /* pytest: vm */

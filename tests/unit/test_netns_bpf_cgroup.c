@@ -29,7 +29,7 @@ static bool join_cgroup(int cgroup)
 	return joined;
 }
 
-/* Returns false if no cgroup can be created, as in some containers. */
+/* Creates the unit's cgroup. Returns false if that is impossible, as in some containers. */
 static bool set_up_cgroup(void)
 {
 	scratch_new(NULL);
@@ -52,7 +52,7 @@ static void attach_to_unit(enum bpf_attach_type direction)
 	(void)close(fd);
 }
 
-/* Opens a socket inside the unit's cgroup, on a port other than the agent's. */
+/* Opens a socket inside the unit's cgroup, on a port other than the daemon's. */
 static int open_unit_socket(void)
 {
 	int fd;
@@ -92,7 +92,7 @@ KERNEL_TEST(unit_traffic_ends_with_the_lease)
 	int unit_fd;
 
 	assert_int_equal(hb_bpf_is_cgroup_filtered(k->kernel, unit.cgroup), 0);
-	for (int i = 0; i < 2; i++) /* as the next agent would repeat it */
+	for (int i = 0; i < 2; i++) /* pin twice, because the next daemon would repeat it */
 		if (hb_bpf_pin_unit_filter(k->kernel, unit.program, k->error) < 0)
 			fail_msg("%s", k->error);
 	attach_to_unit(BPF_CGROUP_INET_INGRESS);
@@ -106,12 +106,12 @@ KERNEL_TEST(unit_traffic_ends_with_the_lease)
 	check_traffic(k, unit_fd, true);
 	hb_bpf_set_lease(k->kernel, 3, HA_TIME_ZERO, 0, 0);
 	check_traffic(k, unit_fd, false);
-	/* The agent hangs, so the lease is not renewed. */
+	/* The daemon hangs, so the lease is not renewed. */
 	hb_bpf_set_lease(k->kernel, 4, in_ms(50), 3, 3);
 	while (packet_arrives(unit_fd, k->peer[1][0], "10.0.0.2", KW_PORT, WAIT_LIMIT_MS))
 		(void)usleep(5000);
 	check_traffic(k, unit_fd, false);
-	hb_bpf_release_units(k->kernel); /* the agent has exited; an administrator takes over */
+	hb_bpf_release_units(k->kernel); /* the daemon has exited; an administrator takes over */
 	check_traffic(k, unit_fd, true);
 	k->kernel = hb_bpf_free(k->kernel);
 	start_datapath(k, KW_INC + 1);
@@ -119,7 +119,7 @@ KERNEL_TEST(unit_traffic_ends_with_the_lease)
 	(void)close(unit_fd);
 }
 
-/* The next agent loads new programs but keeps the maps, so the unit's filter stays valid. */
+/* The next daemon loads new programs but keeps the maps, so the unit's filter stays valid. */
 KERNEL_TEST(filter_survives_agent_restart)
 {
 	assert_int_equal(hb_bpf_pin_unit_filter(k->kernel, unit.program, k->error), 0);
@@ -128,7 +128,7 @@ KERNEL_TEST(filter_survives_agent_restart)
 	k->kernel = hb_bpf_free(k->kernel);
 	start_datapath(k, KW_INC + 1);
 	assert_int_equal(hb_bpf_is_cgroup_filtered(k->kernel, unit.cgroup), 1);
-	/* It is no longer valid for an agent that had to create new maps. */
+	/* The filter is no longer valid for a daemon that had to create new maps. */
 	k->kernel = hb_bpf_free(k->kernel);
 	assert_true(hb_bpf_detach_all(k->error) >= 0);
 	start_datapath(k, KW_INC + 2);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* pytest, all cases: root */
 /*
- * Tests the BPF datapath between network namespaces while agents stop, die and replace each other.
+ * Tests the BPF datapath between network namespaces while daemons stop, die and replace each other.
  */
 #include "tests/unit/bpf_net_fixture.h"
 
@@ -12,11 +12,11 @@
 #define STREAM_PACKETS 10000
 #define STREAM_PORT    17499
 
-/* ---- an agent in a separate process ---- */
+/* ---- a daemon in a separate process ---- */
 
 /*
- * Returns the agent's PID once it is ready. Only that process holds its sockets and its struct
- * hb_bpf.
+ * Starts a simulated daemon and returns its PID once it is ready. Only that process holds its
+ * sockets and its struct hb_bpf.
  */
 static pid_t spawn_agent(struct bpf_net_fixture *k)
 {
@@ -41,7 +41,10 @@ static pid_t spawn_agent(struct bpf_net_fixture *k)
 	return pid;
 }
 
-/* The kernel keeps replying when the agent is stopped or killed, and the replies show which. */
+/*
+ * The kernel keeps replying when the daemon is stopped or killed, and the replies show which of the
+ * two has happened.
+ */
 BARE_TEST(replies_continue_without_agent)
 {
 	uint64_t age;
@@ -70,9 +73,9 @@ BARE_TEST(replies_continue_without_agent)
 	}
 }
 
-/* ---- successive agents ---- */
+/* ---- successive daemons ---- */
 
-/* Gives the agent a lease and a protected address, and delegates grants to the kernel. */
+/* Gives the daemon a lease and a protected address, and delegates grants to the kernel. */
 static void set_up_lease_and_delegation(struct bpf_net_fixture *k)
 {
 	hb_bpf_set_lease(k->kernel, 4, HA_TIME_NEVER, 3, 3);
@@ -94,12 +97,12 @@ KERNEL_TEST(takeover_ends_lease_and_delegation)
 	set_up_lease_and_delegation(k);
 
 	assert_int_equal(try_load_datapath(k), 0);
-	/* Loading the new programs already ends the lease and the delegations of the old agent. */
+	/* Loading the new programs already ends the lease and the delegations of the old daemon. */
 	assert_int_equal(old->state->incarnation, 0);
 	assert_int_equal(old->state->peer[1].grant_incarnation, 0);
 	hb_bpf_read_lease(old, clock_boottime(), &lease);
 	assert_false(lease.valid);
-	/* no agent is active, so this probe goes to the socket unanswered */
+	/* No daemon is active, so this probe goes to the socket unanswered. */
 	send_probe_from_peer(k, 1, 0, PROBE(k));
 	hb_bpf_free(old);
 	assert_int_equal(try_attach_datapath(k), 1);
@@ -114,7 +117,7 @@ KERNEL_TEST(takeover_ends_lease_and_delegation)
 	assert_int_equal(k->kernel->n_addresses, 1);
 	assert_int_equal(protect_fip(k->kernel, V4), 0);
 	assert_int_equal(hb_bpf_prune_addresses(k->kernel), 0);
-	start_datapath(k, KW_INC + 2); /* this agent no longer has the address */
+	start_datapath(k, KW_INC + 2); /* this daemon no longer has the address */
 	assert_int_equal(hb_bpf_prune_addresses(k->kernel), 1);
 	assert_int_equal(k->kernel->n_addresses, 0);
 	EACH (word, k->kernel->state->hint)
@@ -122,7 +125,7 @@ KERNEL_TEST(takeover_ends_lease_and_delegation)
 }
 
 /*
- * The lease and the delegations of a killed agent survive a hot restart, but only for the same
+ * The lease and the delegations of a killed daemon survive a hot restart, but only for the same
  * incarnation (K16).
  */
 KERNEL_TEST(hot_restart_keeps_lease)
@@ -184,7 +187,7 @@ KERNEL_TEST(retired_address_stays_filtered)
 }
 
 /*
- * Cleaning up after an agent ends its lease, so that peers need not wait, and releases its
+ * Cleaning up after a daemon ends its lease, so that peers need not wait, and releases its
  * addresses. The kernel keeps replying to probes.
  */
 KERNEL_TEST(cleanup_ends_lease_and_protection)
@@ -202,7 +205,7 @@ KERNEL_TEST(cleanup_ends_lease_and_protection)
 	assert_int_equal(hb_bpf_clear_lease_and_fips(k->error), 0); /* nothing is attached */
 }
 
-/* An agent of another cluster inherits no state from the old one. */
+/* A daemon of another cluster inherits no state from the old daemon. */
 KERNEL_TEST(takeover_from_other_cluster_resets_state)
 {
 	PROBE_REPLY(k);
@@ -274,14 +277,17 @@ KERNEL_TEST(takeover_loses_no_packets)
 	}
 	stream_check(in, from_there);
 	stream_check(out, from_here);
-	assert_true(n > 1); /* takeovers happened during the traffic */
+	assert_true(n > 1); /* the programs were replaced during the traffic */
 	print_message("figure: %u take-overs under traffic, no packet of %u lost\n", n,
 		      2 * STREAM_PACKETS);
 }
 
 /* ---- other map layouts and multiple program sets ---- */
 
-/* As after an upgrade, the programs are replaced immediately and addresses stay protected. */
+/*
+ * If the maps have another layout, as after an upgrade, the programs are replaced immediately and
+ * addresses stay protected.
+ */
 KERNEL_TEST(takeover_with_other_map_layout)
 {
 	struct hb_bpf *old = k->kernel;
@@ -292,14 +298,17 @@ KERNEL_TEST(takeover_with_other_map_layout)
 	assert_int_equal(attached_program_id("left", false),
 			 k->kernel->program[PROGRAM_INGRESS].id);
 	assert_int_equal(attached_program_id("left", true), k->kernel->program[PROGRAM_EGRESS].id);
-	send_probe_from_peer(k, 1, 0, PROBE(k)); /* no grants on behalf of a dead agent */
+	send_probe_from_peer(k, 1, 0, PROBE(k)); /* no grants on behalf of a dead daemon */
 	assert_false(readable(k->peer[1][0], 100));
 	assert_int_equal(k->kernel->n_addresses, 1);
 	assert_memory_equal(k->kernel->state->hint, old->state->hint, sizeof old->state->hint);
 	hb_bpf_free(old);
 }
 
-/* Two program sets remain if an agent is killed while it replaces those of its predecessor. */
+/*
+ * A new daemon merges two sets of programs. Two sets remain if a daemon is killed while it replaces
+ * those of its predecessor.
+ */
 KERNEL_TEST(takeover_merges_two_program_sets)
 {
 	struct hb_bpf *first = k->kernel, *second;
@@ -323,7 +332,8 @@ KERNEL_TEST(takeover_merges_two_program_sets)
 	assert_int_equal(k->kernel->n_addresses, 2);
 	assert_int_equal(attached_program_id("more", false),
 			 k->kernel->program[PROGRAM_INGRESS].id);
-	assert_int_equal(attached_program_id("more", true), 0); /* loading only replaces programs */
+	/* loading replaces programs, but attaches none */
+	assert_int_equal(attached_program_id("more", true), 0);
 	assert_int_equal(try_attach_datapath(k), 3);
 	assert_true(attached_program_id("more", true) > 0);
 	hb_bpf_free(first);
@@ -400,7 +410,7 @@ BARE_TEST(missing_capabilities_are_named)
 	check_without_capability(k, CAP_SYS_ADMIN, "CAP_SYS_ADMIN is missing");
 }
 
-/* A failed load leaves no programs attached that would have no agent to maintain them. */
+/* A failed load leaves no programs attached, because no daemon would maintain them. */
 KERNEL_TEST(failed_load_detaches_programs)
 {
 	struct hb_bpf *kernel;

@@ -21,7 +21,8 @@ static const uint8_t mac[6] = {2, 0, 0, 0, 0, 10};
 struct device {
 	int fd;
 	unsigned int index;
-	bool l3, header; /* header: a struct virtio_net_hdr precedes each packet */
+	/* whether it is a TUN device, and whether a virtio_net_hdr precedes each packet */
+	bool l3, header;
 };
 
 static void attach_program(const struct device *d, enum bpf_tc_attach_point where,
@@ -112,7 +113,9 @@ static void check_probe(const struct device *d, uint8_t link, unsigned int tags)
 
 /* ---- tests ---- */
 
-/* The kernel moves the outer tag into metadata on ingress. It must reappear in the reply. */
+/*
+ * The kernel moves the outer VLAN tag into metadata on ingress. The tag must reappear in the reply.
+ */
 TEST(vlan_tags_are_preserved)
 {
 	struct device d = device_new("hftap", IFF_TAP);
@@ -157,8 +160,8 @@ TEST(probes_without_link_layer)
 }
 
 /*
- * With CHECKSUM_PARTIAL, the checksum field holds only the sum of the pseudo header. The reply must
- * keep it that way, because the device adds the rest.
+ * Checks a probe with an offloaded checksum (CHECKSUM_PARTIAL), whose checksum field holds only the
+ * sum of the pseudo header. The same must be true of the reply, because the device adds the rest.
  */
 static void check_partial_checksum(const struct device *d, uint8_t link)
 {

@@ -11,7 +11,9 @@
 #include "include/resource.h"
 #include "lib/net/internal.h"
 
-/* A new instance has no floating IP events. After a start, each event arrives once and in order. */
+/*
+ * A new struct net has no floating IP events. After a start, each event arrives once and in order.
+ */
 BARE_TEST(event_order)
 {
 	struct net_event e = {.fip = 77};
@@ -77,7 +79,10 @@ static int compare_u64(const void *a, const void *b)
 	return *x < *y ? -1 : *x > *y;
 }
 
-/* A start during a failover must not wait for a conflict check, regardless of check_ms. */
+/*
+ * Measures the start of a floating IP during a failover, which must not wait for a conflict check,
+ * regardless of check_ms.
+ */
 static void measure_failover_start(struct netns_fixture *w, const char *ip)
 {
 	enum { ROUNDS = 51, MEDIAN = ROUNDS / 2, MOST = ROUNDS - 1 };
@@ -137,8 +142,8 @@ static void guard_with_fixed_result(struct net_guard_request *list, size_t n, vo
 }
 
 /*
- * When the guard that would block the address in time is lost, as when a packet filter is detached,
- * the address gets a finite lifetime.
+ * The address gets a finite lifetime when it loses its guard, the mechanism that blocks it when the
+ * lease ends. That happens, for example, when the packet filter is detached.
  */
 FIP_TEST(lifetime_is_set_when_guard_is_lost)
 {
@@ -198,8 +203,8 @@ static unsigned int packets_on_wire(const struct netns_fixture *w)
 }
 
 /*
- * A flapping link requests a new series of announcements ten times a second. The clock is
- * simulated.
+ * Announcements are rate-limited, even if a flapping link requests a new series ten times a second.
+ * The clock is simulated.
  */
 BARE_TEST(announcements_are_rate_limited)
 {
@@ -230,8 +235,8 @@ BARE_TEST(announcements_are_rate_limited)
 		}
 	}
 	/*
-	 * The upper bound adds the exempt second ARP form, the burst, the rate, and the kernel's
-	 * own IPv6 traffic.
+	 * The upper bound is the sum of the second ARP form, which is exempt from the limit, the
+	 * initial burst, the steady rate, and the kernel's own IPv6 traffic.
 	 */
 	assert_in_range(packets_on_wire(w), 500 * seconds,
 			2 * addresses + 1024 + 500 * seconds + 50);
@@ -270,7 +275,7 @@ struct guard_calls {
 	int calls, link;
 };
 
-/* The guard must be called before the address is added. */
+/* A guard callback that records its calls. It must be called before the address is added. */
 static void record_guard_call(struct net_guard_request *list, size_t n, void *userdata)
 {
 	struct guard_calls *g = userdata;
@@ -293,8 +298,9 @@ static void reject_one_address(struct net_guard_request *list, size_t n, void *u
 }
 
 /*
- * Floating IPs that start together have individual outcomes: rejected by the kernel or the guard,
- * no interface found, already assigned, stopped before being added, or started normally.
+ * Floating IPs that start together have individual outcomes. Each may be rejected by the kernel, be
+ * rejected by the guard callback, find no interface, be assigned already, be stopped before it is
+ * added, or start normally.
  */
 BARE_TEST(batch_start_has_individual_results)
 {
@@ -439,7 +445,10 @@ FIP_TEST(find_host_by_mac)
 	assert_int_not_equal(n, 0);
 }
 
-/* Two hosts probe at the same time. Each reports the other only if that one claims the address. */
+/*
+ * Lets two hosts probe an address at the same time. Each reports a conflict only if the other one
+ * claims the address.
+ */
 static void check_concurrent_probes(struct netns_fixture *w, const char *ip, bool here, bool there)
 {
 	struct net_event e = {.type = NET_EVENT_STARTED};
@@ -543,10 +552,10 @@ FIP_TEST(group_probe_takes_worst_result)
 	assert_int_equal(probe_group(w, resources, 8), ADDRESS_PROBE_REPLIED);
 	assert_string_equal(last_event.asked.text, RIGHT_MAC);
 	shell("ip addr del 10.0.0.1/24 dev left");
-	/* a reply is conclusive */
+	/* A reply for any address is conclusive. */
 	assert_int_equal(probe_group(w, resources, 9), ADDRESS_PROBE_REPLIED);
 	remove_remote_address(w, V6);
-	/* decided by the remaining address */
+	/* The address that can still be probed decides the result. */
 	assert_int_equal(probe_group(w, resources, 10), ADDRESS_PROBE_NO_REPLY);
 	assert_false(net_fip_can_probe(w->net, config->resources[0].fip));
 	assert_true(net_fip_can_probe(w->net, config->resources[1].fip));

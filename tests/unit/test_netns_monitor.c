@@ -81,7 +81,7 @@ TEST(ping_results, setup, teardown)
 	expect_error(p->w, 4, "192.0.2.1: network is unreachable");
 	p->w->read = 0;
 	expect_error(p->w, 5, "gateway: not a numeric address");
-	/* an unanswered ping is a failure, not a timeout */
+	/* An unanswered ping is a failure, not a timeout. */
 	assert_int_equal(fetch_monitor_stats(p->w, 3).timeouts, 0);
 	assert_true(fetch_monitor_stats(p->w, 3).failures >= 1);
 }

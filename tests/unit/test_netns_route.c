@@ -83,7 +83,7 @@ TEST(ipv4_routes_follow_floating_ip, netns_setup, netns_teardown)
 				  "30000:\tfrom 10.0.0.99 lookup main suppress_prefixlength 0"));
 	assert_true(ip_output_has("rule", "30001:\tfrom 10.0.0.99 lookup 100 proto 72"));
 	assert_true(ip_output_has("route get 8.8.8.8", "via 10.0.0.2 dev left src 10.0.0.99"));
-	run_for(w, 50); /* the agent's own changes must trigger no repair */
+	run_for(w, 50); /* the daemon's own changes must trigger no repair */
 	assert_null(find_event(w, 0, NET_EVENT_ROUTE_RESTORED, 0));
 	assert_int_equal(net_fip_stop(w->net, 0), 0);
 	assert_false(ip_output_has("route show table all", "proto 72") ||
@@ -247,7 +247,7 @@ static void check_takeover(struct netns_fixture *w, const struct routed_fip *rou
 	assert_true(fd >= 0);
 	start_routed_fip(w, 0, routed);
 	start_routed_fip(w, 1, other);
-	w->net = net_free(w->net); /* as if the agent had been killed */
+	w->net = net_free(w->net); /* as if the daemon had been killed */
 	shell("ip route add 10.7.0.0/16 via 10.0.0.2 proto 73");
 	shell("(ip monitor route rule >%s & echo $! >%s.pid); sleep 0.2", changes, changes);
 	assert_int_equal(net_new(&w->net), 0);
@@ -261,7 +261,7 @@ static void check_takeover(struct netns_fixture *w, const struct routed_fip *rou
 }
 
 /*
- * The next agent adopts the routes it needs without interruption and removes the rest. It leaves
+ * The next daemon adopts the routes it needs without interruption and removes the rest. It leaves
  * the routes of other programs alone.
  */
 TEST(next_agent_adopts_or_removes_routes, netns_setup, netns_teardown)
@@ -291,8 +291,8 @@ static int ignore_message(const struct nlmsghdr *, void *)
 }
 
 /*
- * As with IPv6 under ipv6.disable=1: an unsupported family has no routes, and must not make a stop
- * fail.
+ * An unsupported address family, such as IPv6 under ipv6.disable=1, has no routes and must not make
+ * a stop fail.
  */
 TEST(unsupported_family_is_no_error, netns_setup, netns_teardown)
 {
@@ -302,7 +302,7 @@ TEST(unsupported_family_is_no_error, netns_setup, netns_teardown)
 	assert_int_equal(netlink_dump_routes(&w->net->netlink, &like, ignore_message, NULL), 0);
 }
 
-/* On a router with many constantly changing routes, unrelated changes must not wake the agent. */
+/* On a router with many constantly changing routes, unrelated changes must not wake the daemon. */
 TEST(unrelated_route_changes_cause_no_wakeup, netns_setup, netns_teardown)
 {
 	struct netns_fixture *w = *state;
@@ -368,8 +368,9 @@ TEST(removal_keeps_routes, netns_setup, netns_teardown)
 }
 
 /*
- * The subnet route of a floating IP is removed with it if the node has no address in that subnet.
- * Routes over a link without carrier are restored too. The kernel keeps IPv6 routes by itself.
+ * The subnet route of a floating IP is removed with the address if the node has no address of its
+ * own in that subnet. The node's other routes are restored, even those over a link without carrier.
+ * The kernel keeps IPv6 routes by itself.
  */
 TEST(removal_keeps_only_routes_of_the_node, netns_setup, netns_teardown)
 {

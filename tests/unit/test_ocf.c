@@ -228,7 +228,7 @@ TEST(config_check_uses_agent_metadata)
 
 	if (access(OCF_AGENT_DIR "/heartbeat/IPaddr2", X_OK) < 0)
 		skip();
-	/* normally created at boot, but not in a container */
+	/* This directory is normally created at boot, but not in a container. */
 	(void)!mkdir("/run/resource-agents", 0755);
 	assert_int_equal(config_load_text("test", text, &config, &report), 0);
 	report = (struct config_report){0};
@@ -245,7 +245,10 @@ TEST(config_check_uses_agent_metadata)
 	(void)config_free(config);
 }
 
-/* The monitor process relies on this without checking for NULL. */
+/*
+ * Every resource type that declares health checks implements them. The monitor process relies on
+ * this without checking for NULL.
+ */
 TEST(checked_types_have_health_check)
 {
 	for (size_t i = 0; resource_types[i]; i++)

@@ -12,7 +12,10 @@
 #include <stdio.h>
 #include <string.h>
 
-/* Each letter is a node name. Every node has one vote and incarnation 1. */
+/*
+ * Returns a JSON list with one node name for each letter. Every node has one vote and incarnation
+ * 1.
+ */
 static json_t *make_name_list(const char *letters)
 {
 	json_t *list = json_array();
@@ -159,7 +162,10 @@ TEST(promotion_eligibility)
 	assert_int_equal(ocf_check_promotability(s, "b"), PROMOTABLE);
 }
 
-/* `expected` has the form "VERB LIFETIME NODE NAME VALUE", with "-" for an absent field. */
+/*
+ * Checks how the command line of an attribute tool is parsed. `expected` has the form "VERB
+ * LIFETIME NODE NAME VALUE", with "-" for an absent field.
+ */
 static void assert_parsed_call(enum attr_tool tool, const char *line, const char *expected)
 {
 	char words[200], got[200] = "refused", *argv[20], *rest = words;
@@ -183,7 +189,7 @@ TEST(parse_attribute_tool_arguments)
 	assert_parsed_call(TOOL_CRM_ATTRIBUTE, "-p -v -INFINITY", "= r - - -INFINITY");
 	assert_parsed_call(TOOL_CRM_ATTRIBUTE, "--type crm_config --name i -s set -v a -q",
 			   "= f  i a");
-	/* as used by the agents in Debian 13 */
+	/* The following calls are used by the resource agents in Debian 13. */
 	assert_parsed_call(TOOL_CRM_ATTRIBUTE, "-p db -v 100 -N a", "= r a - 100");
 	assert_parsed_call(TOOL_CRM_MASTER, "-N a -l reboot -D", "x r a - -");
 	assert_parsed_call(TOOL_ATTRD_UPDATER, "-p -n g -U 0-1-2", "= r - g 0-1-2");

@@ -9,7 +9,7 @@ static char other_uuid[] = "b3368a67-85da-4512-85f3-64268f8c96d0";
 static struct config config;
 static struct pair_config *const pair = &config.pairs[0];
 
-/* Volume 7 is paired with a volume at site 3. */
+/* Creates a configuration in which volume 7 is paired with a volume at site 3. */
 static int setup(void **)
 {
 	static struct daemon_context host = {.config = &config};
@@ -49,7 +49,10 @@ TEST(site_disconnects_after_timeout)
 	assert_false(site_is_connected(&remote_site, (ha_time){SITE_TIMEOUT_US + 1}));
 }
 
-/* A pairing key identifies its issuer and expires. A site that has used the key stays valid. */
+/*
+ * A pairing key identifies its issuer and expires. A site that has already used the key stays
+ * paired.
+ */
 TEST(pairing_key_contents_and_expiry, setup)
 {
 	struct site_config *site = &config.sites[0];
@@ -75,7 +78,8 @@ TEST(pairing_key_contents_and_expiry, setup)
 }
 
 /*
- * Terms restart with each new pair. A term of the old pair would hand the volume to the other site.
+ * Terms start again with each new site replication. A term left over from the previous one would
+ * hand the volume to the other site.
  */
 TEST(new_pair_resets_term, setup)
 {
@@ -96,8 +100,9 @@ TEST(new_pair_resets_term, setup)
 }
 
 /*
- * A malicious site reports a term that cannot be incremented, or claims a volume that was offered
- * to a third site. It has seen the offer, but does not have the key.
+ * False claims of a malicious site are ignored. It reports a term that cannot be incremented, or
+ * claims a volume that was offered to a third site. It has seen that offer, but does not have the
+ * key.
  */
 TEST(untrusted_remote_claims_are_ignored, setup)
 {
@@ -115,16 +120,16 @@ TEST(untrusted_remote_claims_are_ignored, setup)
 	pair_hash_offered_uuid(uuid, remote->uuid);
 	assert_string_not_equal(remote->uuid, uuid);
 	assert_true(site_is_valid_uuid(remote->uuid));
-	/* it pretends to have used the key */
+	/* The malicious site pretends to have used the key. */
 	assert_null(site_find_pair_report(remote_site, uuid));
 	remote->waiting = true;
-	/* the holder of the key can see the offer */
+	/* The holder of the key can see the offer. */
 	assert_ptr_equal(site_find_pair_report(remote_site, uuid), remote);
 }
 
 /*
- * An administrator who sees a split brain has to stop services at once, so it is reported as
- * certain only with evidence.
+ * A split brain is reported as certain only with evidence, because an administrator who sees that
+ * report has to stop services at once.
  */
 TEST(split_brain_seen_by_old_source)
 {
@@ -146,7 +151,10 @@ TEST(split_brain_seen_by_old_source)
 	assert_int_equal(pair_detect_split(&live, &report, &local), PAIR_SPLIT_NONE);
 }
 
-/* The same situation, seen from the site that was made the source. */
+/*
+ * Tests the detection of a split brain at the site that was made the source while the other site
+ * was in use.
+ */
 TEST(split_brain_seen_by_new_source)
 {
 	const struct pair_local_state local = {.term = {.number = 2, .source = true}};
@@ -158,7 +166,7 @@ TEST(split_brain_seen_by_new_source)
 	assert_int_equal(pair_detect_split(&live, &report, &local), PAIR_SPLIT_POSSIBLE);
 	live.remote_written = true;
 	assert_int_equal(pair_detect_split(&live, &report, &local), PAIR_SPLIT_CERTAIN);
-	/* the old source stopped without writing */
+	/* The old source has stopped without writing. */
 	live.remote_written = live.remote.diverged = false;
 	assert_int_equal(pair_detect_split(&live, &report, &local), PAIR_SPLIT_NONE);
 	live.remote.term.number = 2; /* administrators have made both sites the source */

@@ -20,7 +20,10 @@ struct model {
 	struct primary_state p;
 	/* The database server. */
 	uint64_t primary_lsn, acknowledged, standby_lsn;
-	/* whether commits must wait, as seen by sessions and by the checkpointer */
+	/*
+	 * Whether the standby streams WAL, and whether commits must wait for it, as seen by the
+	 * sessions and by the checkpointer.
+	 */
 	bool streams, sessions_wait, checkpointer_waits;
 	struct primary_input query_result, seen;
 	bool proving;
@@ -99,7 +102,8 @@ static void step_supervisor(struct model *w)
 }
 
 /*
- * The cluster's record reflects some earlier report, and the resulting directive may arrive late.
+ * Advances the model of the cluster. Its record reflects some earlier report, and the resulting
+ * replica directive may arrive late.
  */
 static void step_cluster(struct model *w)
 {
@@ -146,7 +150,7 @@ TEST(in_sync_standby_has_all_acked_commits)
 								 .timeout_us = USEC_PER_SEC};
 		primary_init(&w.p, w.recorded_in_sync, w.now);
 		run_model(&w, 20000, true);
-		/* liveness: without faults, the standby gets in sync again */
+		/* Liveness: without faults, the standby gets in sync again. */
 		run_model(&w, 4000, false);
 		assert_true(w.p.in_sync && w.p.standby_on_timeline && !primary_is_frozen(&w.p));
 		joined += w.joined;
@@ -199,7 +203,7 @@ TEST(standby_repair_action)
 		enum sync_action verdict;
 	} cases[] = {
 		{DATA_CONSISTENT, 3, 150, 0, true, false, SYNC_STREAM},
-		/* it may have more WAL to replay */
+		/* The standby may have more WAL to replay. */
 		{DATA_CONSISTENT, 3, 50, 0, false, false, SYNC_STREAM},
 		{DATA_CONSISTENT, 3, 50, 0, true, false, SYNC_BASEBACKUP},
 		{DATA_CONSISTENT, 2, 150, 150, true, false, SYNC_STREAM},
@@ -263,7 +267,7 @@ TEST(data_directory_state_file)
 	assert_int_equal(data_state_for(7, "n2"), DATA_FOREIGN);
 	pgdata_set_peer(&data, "n2");
 	assert_int_equal(pgdata_save_state(&data, DATA_CONSISTENT), 0);
-	/* the server has run outside Holdfast */
+	/* The server has run outside Holdfast. */
 	assert_int_equal(data_state_for(7, "n2"), DATA_FOREIGN);
 	assert_int_equal(pgdata_create_standby_signal(&data), 0);
 	assert_int_equal(data_state_for(7, "n2"), DATA_CONSISTENT);
@@ -305,7 +309,7 @@ TEST(admin_lines_are_preserved)
 				    "host all all all reject\nlocal all all peer\n");
 }
 
-/* ---- messages between the agent and the supervisor ---- */
+/* ---- messages between the daemon and the supervisor ---- */
 
 TEST(agent_supervisor_messages)
 {

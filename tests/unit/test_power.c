@@ -35,7 +35,7 @@ static void step_core(struct fixture *f, enum core_event_type type)
 		  &f->actions);
 }
 
-/* The script logs each call, and fails until the file `good` exists. */
+/* Writes the power command, a script that logs each call and fails until the file `good` exists. */
 static void write_power_script(struct fixture *f)
 {
 	FILE *file;
@@ -137,7 +137,10 @@ TEST(failed_reboot_is_retried_with_backoff, setup, teardown)
 	assert_int_equal(f->w.n_events, 3); /* the request and two failures */
 }
 
-/* The node may have rejoined the cluster, in which case the power action is no longer wanted. */
+/*
+ * A failed power action is not retried if the node has rejoined the cluster, because it is then no
+ * longer wanted.
+ */
 TEST(no_retry_while_node_is_member, setup, teardown)
 {
 	struct fixture *f = *state;
@@ -177,7 +180,10 @@ TEST(reboot_proceeds_if_sync_hangs)
 	if (pid == 0) {
 		(void)alarm(TEST_TIMEOUT_US / USEC_PER_SEC);
 		/* Drop privileges, so that no bug can reboot the test machine. */
-		/* EINVAL means root in a user namespace, which cannot reboot it either. */
+		/*
+		 * EINVAL means that this is root in a user namespace, which cannot reboot the
+		 * machine either.
+		 */
 		if (getuid() == 0 && setuid(NOBODY) < 0 && errno != EINVAL)
 			_exit(EXIT_FAILURE);
 		_exit(power_main(2, argv));

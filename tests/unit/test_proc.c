@@ -76,7 +76,7 @@ TEST(daemon_survives, proc_fixture_setup, proc_fixture_teardown)
 	assert_int_equal(kill(daemon, SIGKILL), 0);
 }
 
-/* Output never passes through the agent, so a flood can neither fill its memory nor block it. */
+/* Output never passes through the daemon, so a flood can neither fill its memory nor block it. */
 TEST(output_flood, proc_fixture_setup, proc_fixture_teardown)
 {
 	struct fixture *f = *state;
@@ -117,7 +117,7 @@ TEST(inherits_nothing, proc_fixture_setup, proc_fixture_teardown)
 	(void)umask(022);
 	assert_string_equal(read_first_line(f, "cwd"), "/");
 	assert_string_equal(read_first_line(f, "umask"), "0022");
-	/* 3 is the directory that ls reads */
+	/* Descriptor 3 is the directory that ls reads. */
 	assert_string_equal(read_first_line(f, "fds"), "0 1 2 3 ");
 	assert_string_equal(read_first_line(f, "blocked"), "0000000000000000");
 	/*
@@ -159,7 +159,7 @@ TEST(secrets_need_private_file, proc_fixture_setup, proc_fixture_teardown)
 	assert_non_null(out);
 	(void)fputs("two words\nand more\n", out);
 	assert_int_equal(fclose(out), 0);
-	/* other users must not be able to replace the file */
+	/* Other users must not be able to replace the file. */
 	assert_int_equal(chmod(f->dir, 0755), 0);
 	assert_int_equal(chmod(file, 0644), 0);
 	assert_true(run_script_with(f, "echo \"$PW\" >$D/told", program) > 0);
@@ -175,8 +175,8 @@ TEST(secrets_need_private_file, proc_fixture_setup, proc_fixture_teardown)
 }
 
 /*
- * The reason that the program prints is reported, and a daemon that it leaves behind can keep
- * writing.
+ * The failure reason that a program prints is reported, and a background process that the program
+ * leaves behind can keep writing.
  */
 TEST(failure_reason_is_read_from_stderr, proc_fixture_setup, proc_fixture_teardown)
 {
@@ -295,8 +295,8 @@ TEST(stdout_to_descriptor, proc_fixture_setup, proc_fixture_teardown)
 }
 
 /*
- * Runs in the fork server instead of a program. Like a program, it must inherit nothing and can be
- * terminated.
+ * A worker function that runs in the fork server instead of a program. Like a program, it must
+ * inherit nothing and must be possible to terminate.
  */
 static int fake_worker_main(int argc, char **argv)
 {

@@ -57,7 +57,7 @@ TEST(blocked_clone3_is_detected, proc_fixture_setup, proc_fixture_teardown)
 	assert_int_equal(status, 0);
 }
 
-/* The daemon has left the program's session, but is still found. */
+/* A background process that has left the program's session is still tracked. */
 TEST(watch_tracks_detached_daemon, proc_fixture_setup, proc_fixture_teardown)
 {
 	struct fixture *f = *state;
@@ -76,7 +76,7 @@ TEST(watch_tracks_detached_daemon, proc_fixture_setup, proc_fixture_teardown)
 	assert_true(run_script(f, "exit 0") > 0); /* an unrelated job exits */
 	wait_for_completions(f, 3);
 	assert_int_not_equal(f->job, watch);
-	/* Simulate that the agent is killed and restarted. */
+	/* Simulate that holdfastd is killed and restarted. */
 	f->jobs = proc_jobs_free(f->jobs);
 	assert_int_equal(proc_jobs_new(f->event, 0, f->dir, &f->jobs), 0);
 	assert_true(is_process_alive(atoi(read_first_line(f, "pid"))));
@@ -85,7 +85,7 @@ TEST(watch_tracks_detached_daemon, proc_fixture_setup, proc_fixture_teardown)
 	wait_for_completions(f, 4);
 	assert_int_equal(f->job, watch);
 	assert_true(proc_succeeded(&f->end));
-	/* the cgroup is empty */
+	/* A watch of the empty cgroup completes too. */
 	assert_true(proc_job_watch_cgroup(f->jobs, "db", on_job_done, f) > 0);
 	wait_for_completions(f, 5);
 	assert_int_equal(proc_jobs_count_running(f->jobs), 0);
@@ -113,7 +113,10 @@ TEST(process_moved_out_is_not_an_exit, proc_fixture_setup, proc_fixture_teardown
 	assert_int_equal(kill(atoi(read_first_line(f, "pid")), SIGKILL), 0);
 }
 
-/* Simulates an agent started by systemd followed by one started manually, and the reverse. */
+/*
+ * The processes are still found if holdfastd runs in another cgroup than its predecessor, as when
+ * one is started by systemd and the other manually.
+ */
 TEST(agent_in_other_cgroup_finds_processes, proc_fixture_setup, proc_fixture_teardown)
 {
 	struct fixture *f = *state;
@@ -139,12 +142,13 @@ TEST(agent_in_other_cgroup_finds_processes, proc_fixture_setup, proc_fixture_tea
 		assert_true(proc_job_watch_cgroup(f->jobs, "db", on_job_done, f) > 0);
 		assert_true(run_script(f, "exit 7") > 0);
 		wait_for_completions(f, i + 2);
-		assert_int_equal(f->end.code, 7); /* the daemon was found and is still running */
+		/* the background process was found and is still running */
+		assert_int_equal(f->end.code, 7);
 	}
 	assert_int_equal(kill(atoi(read_first_line(f, "pid")), SIGKILL), 0);
 	wait_for_completions(f, 4);
 	assert_true(proc_succeeded(&f->end) && !f->end.left_processes);
-	/* the fork helper in it is about to exit */
+	/* Retry, because the fork helper in that cgroup is about to exit. */
 	while (unlinkat(parent_fd, elsewhere, AT_REMOVEDIR) < 0)
 		assert_int_equal(errno, EBUSY);
 }
@@ -191,7 +195,9 @@ TEST(successful_stop_kills_remaining, proc_fixture_setup, proc_fixture_teardown)
 
 /* ---- tracked programs ---- */
 
-/* A shell command that moves the shell out of the resource's cgroup, as pam_systemd does. */
+/*
+ * Returns a shell command that moves the shell out of the resource's cgroup, as pam_systemd does.
+ */
 static const char *cgroup_escape_command(const struct fixture *f)
 {
 	static char command[PATH_MAX];
@@ -217,7 +223,7 @@ static pid_t start_escaped(struct fixture *f, const char *cgroup, const char *pr
 	return atoi(read_first_line(f, "pid"));
 }
 
-/* Runs a stop that does nothing. */
+/* Runs a stop program that does nothing. */
 static void stop_tracked(struct fixture *f, const char *cgroup)
 {
 	unsigned int answers = f->completions + 1;
@@ -231,8 +237,8 @@ static void stop_tracked(struct fixture *f, const char *cgroup)
 }
 
 /*
- * A stop kills escaped processes even after a restart of the agent, and spares those of other
- * resources (case ocf-1).
+ * A stop kills processes that have escaped from the cgroup, even after a restart of holdfastd, and
+ * spares those of other resources (case ocf-1).
  */
 TEST(stop_kills_escaped_processes, proc_fixture_setup, proc_fixture_teardown)
 {
@@ -278,7 +284,7 @@ TEST(stop_spares_shared_helper, proc_fixture_setup, proc_fixture_teardown)
 	assert_int_equal(kill(helper, SIGKILL), 0);
 }
 
-/* The proxy and reaper processes do not alter a program's exit status. */
+/* The proxy and reaper processes that track a program do not alter its exit status. */
 TEST(tracking_preserves_exit_status, proc_fixture_setup, proc_fixture_teardown)
 {
 	const struct proc_program tracked = {

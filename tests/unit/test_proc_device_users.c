@@ -14,10 +14,10 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#define MAJOR 4000 /* no such device exists */
+#define MAJOR 4000 /* a major device number that no device has */
 
-static pid_t user;     /* its working directory appears to be on that device */
-static bool reuse_pid; /* the process exits right after it has been found */
+static pid_t user;     /* a process whose working directory appears to be on that device */
+static bool reuse_pid; /* whether that process exits right after it has been found */
 static pid_t bystander;
 
 /* Forks an idle process with the given PID, or with any PID if `pid` is 0. */
@@ -34,7 +34,10 @@ static pid_t spawn_sleeper(pid_t pid)
 	return pid;
 }
 
-/* Returns the signal that ended the process: SIGTERM unless it had been sent SIGKILL. */
+/*
+ * Sends SIGTERM to the process and returns the signal that ended it. That is SIGTERM, unless it had
+ * already been sent SIGKILL.
+ */
 static int terminate_and_get_signal(pid_t pid)
 {
 	int status;

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* The resource limits of programs that holdfastd starts. Raising a hard limit needs a capability
- * that test machines often lack, so this test fakes the limits of holdfast.service. */
+/*
+ * Tests the resource limits of programs that holdfastd starts. Raising a hard limit needs a
+ * capability that test machines often lack, so this test fakes the limits of holdfast.service.
+ */
 #include "include/proc.h"
 #include "tests/unit/test.h"
 

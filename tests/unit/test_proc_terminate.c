@@ -14,7 +14,7 @@ static void wait_dead(pid_t pid)
 	}
 }
 
-/* Kills the child, its background child, and a third process that ignores SIGTERM. */
+/* A timeout kills the child, its background child, and a third process that ignores SIGTERM. */
 TEST(timeout_kills_group, proc_fixture_setup, proc_fixture_teardown)
 {
 	struct fixture *f = *state;
@@ -129,12 +129,15 @@ TEST(helper_death_fails_running_jobs, proc_fixture_setup, proc_fixture_teardown)
 	pid_t helper = wait_for_exec_helper(), program;
 
 	assert_true(run_script(f, SLEEPER) > 0);
-	/* exits by itself; the test cannot kill it */
+	/* This program exits by itself, because the test cannot kill it. */
 	assert_true(run_script(f, "exec sleep 5") > 0);
 	wait_for_file(f, "pid");
 	program = atoi(read_first_line(f, "pid"));
 	assert_int_equal(kill(helper, SIGKILL), 0);
-	/* its socket closes first, when wait_for_exec_helper() would still find it */
+	/*
+	 * Wait until the helper is dead. Its socket closes earlier, at a time when
+	 * wait_for_exec_helper() would still find it.
+	 */
 	wait_dead(helper);
 	wait_for_completions(f, 2);
 	assert_false(proc_succeeded(&f->end) || f->end.aborted);
@@ -147,7 +150,7 @@ TEST(helper_death_fails_running_jobs, proc_fixture_setup, proc_fixture_teardown)
 	assert_int_not_equal(wait_for_exec_helper(), helper);
 }
 
-/* The helper and its running programs exit together with the agent. */
+/* The helper and its running programs exit together with the daemon. */
 TEST(programs_exit_with_agent, proc_fixture_setup, proc_fixture_teardown)
 {
 	struct fixture *f = *state;

@@ -83,7 +83,7 @@ TEST(poll_and_kill_watched_program)
 	assert_string_equal(b.text, "cannot execute the program: No such file or directory");
 }
 
-/* The parent exits before its child executes the program. */
+/* Starts a program from a parent that exits before its child executes the program. */
 static _Noreturn void start_orphaned_program(const struct proc_program *program, int output)
 {
 	const int fds[3] = {-1, output, STDERR_FILENO};
@@ -199,7 +199,10 @@ TEST(run_program_from_path)
 	}
 }
 
-/* If a disk stays busy although no process uses it, the kernel holds it and the search ends. */
+/*
+ * If a disk stays busy although no process uses it, the kernel itself holds it, and the search for
+ * its users ends.
+ */
 TEST(device_without_user_processes)
 {
 	struct proc_users users = {

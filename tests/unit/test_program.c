@@ -12,7 +12,10 @@
 #include <string.h>
 #include <unistd.h>
 
-/* Like the API server, this process starts as root and then drops its privileges. */
+/*
+ * Looks up a program as the user nobody. Like the API server, this process starts as root and then
+ * drops its privileges.
+ */
 static int find_program_as_nobody(void)
 {
 	char path[PATH_MAX], reason[PROGRAM_REASON_SIZE];

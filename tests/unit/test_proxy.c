@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Tests the real node proxies of several nodes with fake agents: calls, permissions, keys, links
+ * Tests the real node proxies of several nodes with fake daemons: calls, permissions, keys, links
  * and slow readers.
  */
 #include "tests/unit/as_root.h"
@@ -41,7 +41,8 @@ PROXY_TEST(calls_reach_remote_agent)
 	varlink_client_free(client);
 	expect_call_reaches(node1, "node2", "node2");
 	expect_call_reaches(node2, "node1", "node1");
-	expect_call_reaches(node2, "127.5.0.1", "node1"); /* By address. */
+	/* A node can also be named by its address. */
+	expect_call_reaches(node2, "127.5.0.1", "node1");
 	/* A call to the local node bypasses the network. */
 	expect_call_reaches(node1, "node1", "node1");
 }
@@ -143,13 +144,13 @@ PROXY_TEST(connect_errors_are_explained)
 	expect_connect_error("no body", "this is no name or address of a node");
 	expect_connect_error("node3", "link 1 (127.5.0.3:");
 	expect_connect_error("node3", "Connection refused");
-	/* The proxy is running, but its agent has exited. */
+	/* The proxy is running, but its daemon has exited. */
 	kill_agent(node2);
 	expect_connect_error("node2", "cannot reach holdfastd on node2");
 }
 
 /*
- * The remote agent notices a disconnected caller immediately, even though it is not sending any
+ * The remote daemon notices a disconnected caller immediately, even though it is not sending any
  * reply.
  */
 PROXY_TEST(client_disconnect_reaches_agent)
@@ -165,7 +166,7 @@ PROXY_TEST(client_disconnect_reaches_agent)
 	wait_for_log("a caller of node2 has gone");
 }
 
-/* When the agent exits, the connections of its callers are reset. */
+/* When the daemon exits, the connections of its callers are reset. */
 PROXY_TEST(agent_exit_resets_clients)
 {
 	struct varlink_client *client = connect_when_ready(node1, "node2");
@@ -189,7 +190,10 @@ PROXY_TEST(slow_reader_loses_no_replies)
 	char *out = malloc(BIG + 200), *in = malloc(4 * BIG);
 	int fd = open_proxied_socket("node2");
 	size_t sent = 0, got = 0, n = 0, length, blocked = 0;
-	/* An upper bound; the kernel decides how much it buffers. */
+	/*
+	 * An upper bound for the number of requests, because the kernel decides how much it
+	 * buffers.
+	 */
 	size_t requests = BUFFERED_BYTES_MAX / BIG;
 
 	length = (size_t)snprintf(out, BIG + 200,
@@ -261,8 +265,9 @@ PROXY_TEST(connections_per_node_are_limited)
 /* ---- keys ---- */
 
 /*
- * First node1 has the new and the old key, and node2 has only the old one. Then node2 receives the
- * new key while it runs, and node1 drops the old one.
+ * The nodes stay connected during a key rotation. First node1 has the new and the old key, and
+ * node2 has only the old one. Then node2 receives the new key while it runs, and node1 drops the
+ * old one.
  */
 PROXY_TEST(key_rotation_keeps_connectivity)
 {

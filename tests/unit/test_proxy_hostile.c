@@ -126,7 +126,8 @@ PROXY_TEST(only_tls13_with_ephemeral_psk)
 		{"NORMAL:-VERS-ALL:+VERS-TLS1.2:+ECDHE-PSK:+DHE-PSK:+PSK", "TLS 1.3"},
 		{"NORMAL:-VERS-ALL:+VERS-TLS1.0:+VERS-TLS1.1:+ECDHE-PSK:+PSK:%COMPAT", "TLS 1.3"},
 		/*
-		 * No pre-shared key at all, and a pre-shared key without an ephemeral key exchange.
+		 * These clients offer no pre-shared key at all, or a pre-shared key without an
+		 * ephemeral key exchange.
 		 */
 		{"NORMAL:-VERS-ALL:+VERS-TLS1.3", "does not offer TLS 1.3 with a pre-shared key"},
 		{"NORMAL:-VERS-ALL:+VERS-TLS1.3:-KX-ALL:+PSK", "it "},
@@ -144,12 +145,15 @@ PROXY_TEST(only_tls13_with_ephemeral_psk)
 	assert_int_equal(tls_open("node3", "node2", TLS13), 0);
 	assert_int_equal(gnutls_protocol_get_version(tls.session), GNUTLS_TLS1_3);
 	assert_int_equal(gnutls_kx_get(tls.session),
-			 GNUTLS_KX_ECDHE_PSK); /* An ephemeral key exchange. */
+			 GNUTLS_KX_ECDHE_PSK); /* The key exchange is ephemeral. */
 	tls_done();
 	expect_alive();
 }
 
-/* The client knows the cluster key, but derives the key for the wrong pair of nodes. */
+/*
+ * A client is rejected if it knows the cluster key but derives the session key for the wrong pair
+ * of nodes.
+ */
 PROXY_TEST(key_of_other_node_pair_is_rejected)
 {
 	static const char *const pairs[][2] = {
@@ -167,7 +171,7 @@ PROXY_TEST(key_of_other_node_pair_is_rejected)
 	expect_alive();
 }
 
-/* An authenticated member sends an invalid opening line. */
+/* An invalid opening line is rejected, even from an authenticated member. */
 PROXY_TEST(malformed_open_line_is_rejected)
 {
 	static char long_line[2 * PROXY_LINE_MAX];
@@ -268,8 +272,8 @@ static void disconnect_mid_reply(void)
 }
 
 /*
- * Both ends of a proxied connection close before either is notified of the other. No proxy process
- * may be left behind.
+ * No proxy process is left behind if both ends of a proxied connection close before either is
+ * notified of the other's close.
  */
 PROXY_TEST(no_process_left_after_disconnect)
 {

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Tests the pure parts of the node proxy: line protocol, connection slots, key derivation and
- * queues.
+ * Tests the parts of the node proxy that need no I/O: the line protocol, connection slots, key
+ * derivation and queues.
  */
 #include "agent/proxy/internal.h"
 #include "tests/unit/test.h"
@@ -96,7 +96,8 @@ TEST(reply_line_parse_and_format)
 }
 
 /*
- * The expected values were computed independently, with Python's hmac module according to RFC 5869.
+ * Checks the key derivation against values that were computed independently, with Python's hmac
+ * module according to RFC 5869.
  */
 TEST(key_derivation_vectors)
 {

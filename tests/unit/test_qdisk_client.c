@@ -46,7 +46,10 @@ static void send_reply(const struct qdisk_reply *reply, const uint8_t *state)
 		_exit(2);
 }
 
-/* Echoes the state that came with the task as the state that node 1 has written. */
+/*
+ * Acts as the helper. It echoes the state that came with the task as the state that node 1 has
+ * written.
+ */
 static int fake_helper_main(const char *device)
 {
 	while (recv(STDIN_FILENO, &received, sizeof received, 0) > 0) {
@@ -221,7 +224,10 @@ TEST(dead_helper_is_restarted, setup, teardown)
 	}
 }
 
-/* Unreadable state must not be skipped, because it may hold another node's decisions. */
+/*
+ * A cycle fails if another node's state is unreadable. That state must not be skipped, because it
+ * may hold the node's decisions.
+ */
 TEST(unreadable_state_fails_cycle, setup, teardown)
 {
 	struct fixture *f = *state;

@@ -252,7 +252,7 @@ static struct qdisk_newest newest_record_on_disk(const struct fixture *r,
 	return newest;
 }
 
-/* Regardless of faults, the disk holds the last confirmed write or a later one. */
+/* Checks that, regardless of faults, the disk holds the last confirmed write or a later one. */
 static void check_cycle_durability(struct fixture *r, const struct qdisk_task *task,
 				   const struct qdisk_reply *reply)
 {
@@ -376,7 +376,7 @@ TEST(corrupt_slot_falls_back_to_older, setup, teardown)
 	assert_non_null(strstr(reply.text, "the slot of node 1 on /tmp/"));
 	assert_int_equal(run_cycle(r, 0, &read_only_task, &reply), 0);
 	assert_int_equal(reply.heartbeats[0].incarnation, 0);
-	/* The node may have held the lock. */
+	/* The slot counts as locked, because the node may have held the disk lock. */
 	assert_int_equal(reply.heartbeats[0].lock_us, 5000000);
 	assert_int_equal(run_cycle(r, 0, &one, &reply), 0); /* This repairs the slot. */
 	assert_int_equal(run_cycle(r, 1, &read_only_task, &reply), 0);
@@ -435,7 +435,7 @@ TEST(hanging_helper_blocks_successor, setup, teardown)
 	while (!r->disk->waits)
 		(void)nanosleep(&step, NULL);
 
-	r->quorum[2] = r->quorum[0]; /* The next helper of the same node. */
+	r->quorum[2] = r->quorum[0]; /* Start the next helper of the same node. */
 	start_helper(r, 2);
 	assert_int_equal(run_cycle(r, 2, &new, &reply), -EBUSY);
 	assert_non_null(strstr(reply.text, "an earlier access to /tmp/"));

@@ -166,7 +166,7 @@ TEST(slot_encoding)
  */
 TEST(out_of_range_values_are_rejected)
 {
-	/* Offsets of bounded numbers. */
+	/* Offsets of the fields that have an upper limit. */
 	static const size_t high[] = {24, 32, 72, 88, 96, 112, 120};
 	uint8_t block[QDISK_BLOCK];
 	struct qdisk_record got;
@@ -179,7 +179,7 @@ TEST(out_of_range_values_are_rejected)
 				 QDISK_RECORD_DAMAGED);
 	}
 	qdisk_encode_record(ID, QDISK_KIND_SLOT, &slot, block);
-	block[40] = '\n'; /* The node name. */
+	block[40] = '\n'; /* Corrupt the node name. */
 	fix_checksum(block);
 	assert_int_equal(qdisk_decode_record(ID, QDISK_KIND_SLOT, block, &got),
 			 QDISK_RECORD_DAMAGED);

@@ -24,7 +24,7 @@
 #include <sys/wait.h>
 
 struct fixture {
-	/* Both map the same file, like a disk shared by two nodes. */
+	/* Both devices map the same file, like a disk shared by two nodes. */
 	char directory[64], device[2][64];
 	struct qdisk_device medium;
 	struct qdisk_label label;
@@ -191,7 +191,10 @@ TEST(init_rejects_unsuitable_disks, setup, teardown)
 
 /* ---- with running nodes ---- */
 
-/* Node 0 uses the second device and node 1 the first. */
+/*
+ * Starts the quorum disk helper of a node and returns its PID. Node 0 uses the second device, and
+ * node 1 the first.
+ */
 static pid_t start_node(const struct fixture *f, uint8_t node, int *ret_socket)
 {
 	const struct qdisk_settings quorum = {.device = f->device[!node],
@@ -246,7 +249,8 @@ TEST(disk_in_use_is_not_overwritten, setup, teardown)
 	assert_int_equal(init_qdisk(f, false), 0);
 	pid = start_node(f, 0, &socket);
 	run_cycle(socket, 0, 1);
-	assert_int_equal(qdisk_wipe_label(&second), -EBUSY); /* On the same machine. */
+	/* The disk is in use on the same machine. */
+	assert_int_equal(qdisk_wipe_label(&second), -EBUSY);
 	assert_non_null(strstr(second.errmsg, "is in use by another program, such as holdfastd"));
 
 	writer = fork();
@@ -265,8 +269,8 @@ TEST(disk_in_use_is_not_overwritten, setup, teardown)
 }
 
 /*
- * Both nodes write and read concurrently. A cycle must see every write that the other node
- * completed before that cycle began.
+ * Runs I/O cycles while the other node does the same. A cycle must see every write that the other
+ * node completed before that cycle began.
  */
 static void run_concurrent_cycles(int socket, uint8_t node, volatile uint64_t finished[2])
 {

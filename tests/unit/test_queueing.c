@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Multipath queueing during a stop (docs/disk-stop.md, rules E14 and E15), with a simulated kernel
- * and multipathd. */
+/*
+ * Tests multipath queueing during a stop (docs/disk-stop.md, rules E14 and E15), with a simulated
+ * kernel and multipathd.
+ */
 #include "disk/scsi/queueing.h"
 #include "include/ipc/disk.h"
 #include "include/proc.h"
@@ -65,7 +67,7 @@ int proc_run_command(const struct proc_program *spec, struct proc_output *)
 	return 0;
 }
 
-/* multipathd sets the kernel's flag again at each path check. */
+/* Simulates a path check, at which multipathd sets the kernel's queueing flag again. */
 static void simulate_path_check(void)
 {
 	for (int i = 0; i < MAPS; i++)

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Tests the glue between the core and the monitors: pre-recovery hooks and monitor results. The
- * agent is a minimal fixture, and the tests inspect the events queued for the core.
+ * Tests the code that connects the core and the monitors: pre-recovery hooks and monitor results.
+ * The daemon is a minimal fixture, and the tests inspect the events queued for the core.
  */
 #include "tests/unit/monitor_fixture.h"
 

@@ -85,7 +85,10 @@ static void set_check_condition(struct sg_io_hdr *io, uint8_t key, uint8_t code)
 	io->status = 2;
 }
 
-/* Any command but READ CAPACITY(16) must be an empty WRITE(10) without data. */
+/*
+ * Emulates a SCSI command. Any command other than READ CAPACITY(16) must be an empty WRITE(10)
+ * without data.
+ */
 static void emulate_scsi_command(struct lun *lun, struct sg_io_hdr *io)
 {
 	static const uint8_t empty_write[10] = {0x2a};
@@ -205,7 +208,10 @@ static bool is_reserved(const struct lun *lun)
 	return lun->target.holder == 0 && lun->target.key[0] == scsi_pr_make_key("c", "n1", 7);
 }
 
-/* The volume was activated at boot, and another node has moved it to sdb since. */
+/*
+ * A stale LVM mapping is refreshed. The volume was activated at boot, and another node has since
+ * moved it to sdb.
+ */
 TEST(stale_lvm_mapping_is_refreshed, setup, teardown)
 {
 	run("lvchange -ay; echo sdb >extents; echo sda sdb >pvs");
@@ -229,7 +235,10 @@ TEST(stale_lvm_mapping_is_refreshed, setup, teardown)
 	run("test $(ls $B/data/slaves) = sda");
 }
 
-/* A thin pool keeps its metadata in the kernel even while our volume is inactive. */
+/*
+ * A start also removes the mappings that the volume shares with others, because a thin pool keeps
+ * its metadata in the kernel even while our volume is inactive.
+ */
 TEST(shared_lvm_layers_are_removed, setup, teardown)
 {
 	run("thin_pool pool; thin_pool spare; echo pool >pool_lv;"
@@ -308,7 +317,7 @@ TEST(start_checks_that_disk_is_writable, setup, teardown)
 	assert_int_equal(start(), MOUNT_DONE);
 }
 
-/* vgextend, pvmove and vgreduce while the volume is mounted. */
+/* The reservations follow vgextend, pvmove and vgreduce while the volume is mounted. */
 TEST(reservations_follow_volume_group, setup, teardown)
 {
 	assert_int_equal(start(), MOUNT_DONE);

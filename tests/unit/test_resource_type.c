@@ -89,7 +89,7 @@ static struct {
 	char last_call[16];
 	int result;
 	int states;
-	char *const *program; /* runs starts, stops and probes; may be NULL */
+	char *const *program; /* the program that runs starts, stops and probes; may be NULL */
 	bool may_abandon;
 } toy_state;
 
@@ -263,10 +263,10 @@ TEST(config_differences)
 				  "resource t of group g: friends: [ \"a\" ] added\n");
 	config_find_affected_groups(from, to, affected);
 	assert_int_equal(affected[0], 1);
-	/* it becomes a different resource */
+	/* The changed resource counts as a different resource. */
 	assert_int_equal(config_classify_change(from, to, 0), CONFIG_RESOURCE_REMOVED);
 	assert_int_equal(config_classify_change(from, slower, 0), CONFIG_RESOURCE_UNCHANGED);
-	/* a timeout does not affect its identity */
+	/* A timeout does not affect the resource's identity. */
 	config_find_affected_groups(from, slower, affected);
 	assert_int_equal(affected[0], 0);
 	free(text);
@@ -405,17 +405,17 @@ TEST(fip_is_served_until_group_has_stopped, setup, teardown)
 	free(f->config->run_directory);
 	f->config->run_directory = strdup(f->directory);
 	toy_state.result = RESOURCE_DONE;
-	assert_false(resources_fip_may_be_served(f->resources, AF_INET, &fip.address));
+	assert_false(resources_fip_group_may_run(f->resources, AF_INET, &fip.address));
 	send_action(f, CORE_ACTION_RESOURCE_START, 11);
 	toy_state.result = -EIO;
 	send_action(f, CORE_ACTION_RESOURCE_STOP, 12);
-	assert_true(resources_fip_may_be_served(f->resources, AF_INET, &fip.address));
-	assert_false(resources_fip_may_be_served(f->resources, AF_INET, &other));
-	assert_true(resources_orphans_may_serve(f->config));
+	assert_true(resources_fip_group_may_run(f->resources, AF_INET, &fip.address));
+	assert_false(resources_fip_group_may_run(f->resources, AF_INET, &other));
+	assert_true(resources_fip_group_has_orphans(f->config));
 	toy_state.result = RESOURCE_DONE;
 	send_action(f, CORE_ACTION_RESOURCE_STOP, 13);
-	assert_false(resources_fip_may_be_served(f->resources, AF_INET, &fip.address));
-	assert_false(resources_orphans_may_serve(f->config));
+	assert_false(resources_fip_group_may_run(f->resources, AF_INET, &fip.address));
+	assert_false(resources_fip_group_has_orphans(f->config));
 }
 
 TEST(start_and_stop, setup, teardown)
@@ -432,7 +432,7 @@ TEST(start_and_stop, setup, teardown)
 	resources_report_result(f->resources, 11, RESOURCE_RESULT_OK, NULL);
 	assert_done_event(f, 11, RESOURCE_RESULT_OK, "");
 
-	/* A new agent knows that the resource must be stopped. */
+	/* A new daemon knows that the resource must be stopped. */
 	f->resources = resources_free(f->resources);
 	open_resources(f);
 	resources_find_orphans(f->resources);
@@ -475,7 +475,7 @@ TEST(failed_and_timed_out_operations, setup, teardown)
 	assert_done_event(f, 4, RESOURCE_RESULT_TIMEOUT, "it plays for ever");
 }
 
-/* A stop may fail if the next owner will cut this node off from the resource anyway. */
+/* A failed stop is tolerated if the next owner will cut this node off from the resource anyway. */
 TEST(failed_stop_is_tolerated_if_safe, setup, teardown)
 {
 	struct fixture *f = *state;
@@ -547,8 +547,9 @@ static uint32_t find_and_stop(struct fixture *f)
 }
 
 /*
- * The result of the second probe is not reported to the core, which would otherwise stop the
- * resource again and again (G22a).
+ * Detects a probe that reports the resource as running even after a stop. The result of that second
+ * probe is not reported to the core, which would otherwise stop the resource again and again
+ * (G22a).
  */
 TEST(always_running_probe_is_detected, setup, teardown)
 {
@@ -557,26 +558,26 @@ TEST(always_running_probe_is_detected, setup, teardown)
 
 	toy.untrusted_probe = true;
 	resources_report_result(f->resources, find_and_stop(f), RESOURCE_RESULT_FAILED, NULL);
-	assert_false(resources_monitor_is_blind(f->resources, 1));
+	assert_false(resources_monitor_always_running(f->resources, 1));
 
-	/* A start overtakes the probe, whose result is then meaningless. */
+	/* A start begins before the probe has completed, so the probe's result is meaningless. */
 	operation = find_and_stop(f);
 	send_action(f, CORE_ACTION_RESOURCE_START, 2);
 	resources_report_result(f->resources, operation, RESOURCE_RESULT_OK, NULL);
-	assert_false(resources_monitor_is_blind(f->resources, 1));
+	assert_false(resources_monitor_always_running(f->resources, 1));
 	send_action(f, CORE_ACTION_RESOURCE_STOP, 3);
 	resources_report_result(f->resources, 3, RESOURCE_RESULT_OK, NULL);
 	assert_string_equal(toy_state.last_call, "stop");
 
 	resources_report_result(f->resources, find_and_stop(f), RESOURCE_RESULT_OK, NULL);
-	assert_true(resources_monitor_is_blind(f->resources, 1));
+	assert_true(resources_monitor_always_running(f->resources, 1));
 	assert_int_equal(f->last_logged, EVENT_MONITOR_BLIND);
 	assert_int_equal(f->found, UNMANAGED_NONE);
 
 	resources_probe(f->resources, 1);
 	resources_report_result(f->resources, toy_state.order.operation, RESOURCE_RESULT_FAILED,
 				NULL);
-	assert_false(resources_monitor_is_blind(f->resources, 1));
+	assert_false(resources_monitor_always_running(f->resources, 1));
 }
 
 /* A successful program can report a message, for example that it has repaired something. */
@@ -675,7 +676,8 @@ static void get_clone_input(uint16_t resource, struct clone_input *ret, void *us
 }
 
 /*
- * A clone instance starts by itself, a start action only promotes it, and the next agent adopts it.
+ * A clone instance starts by itself, a start action only promotes it, and the next daemon adopts
+ * it.
  */
 TEST(clone_life_cycle, setup, teardown)
 {
@@ -718,7 +720,7 @@ TEST(clone_life_cycle, setup, teardown)
 	assert_false(resources_have_active_clones(f->resources));
 }
 
-static const char *reconcile_script; /* a shell command */
+static const char *reconcile_script; /* the shell command that acts as the reconcile program */
 
 static int toy_reconcile(const struct resource_command *request, bool)
 {
@@ -774,7 +776,8 @@ TEST(clone_reconcile_results, setup, teardown)
 	while (f->last_logged != EVENT_INSTANCE_FAILED)
 		await_reconcile(f);
 	assert_string_equal(toy_state.last_call, "stop");
-	reconcile_script = "exec sleep 1000"; /* an action must not wait for this */
+	/* an action must not wait for the reconcile program */
+	reconcile_script = "exec sleep 1000";
 	f->config->resources[1].start_timeout_us = HOURS(1);
 	resources_report_result(f->resources, toy_state.order.operation, RESOURCE_RESULT_OK, NULL);
 	send_action(f, CORE_ACTION_RESOURCE_STOP, 5);

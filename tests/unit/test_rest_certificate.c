@@ -49,7 +49,10 @@ static int load_capturing_log(const struct rest_config *config, struct certifica
 	return r;
 }
 
-/* `expected_log` must be part of the log. With "", the log must be empty. */
+/*
+ * Loads the certificate and checks the result and the log. `expected_log` must be part of the log;
+ * with "", the log must be empty.
+ */
 static struct certificate expect_load(const struct rest_config *config, int result,
 				      const char *expected_log)
 {
@@ -137,7 +140,10 @@ TEST(self_signed_is_created_once)
 	certificate_cleanup(&second);
 }
 
-/* Simulates the first start of a machine without a real-time clock. */
+/*
+ * The certificate's validity period allows for a wrong clock, as at the first start of a machine
+ * without a real-time clock.
+ */
 TEST(validity_covers_wrong_clock)
 {
 	const time_t now = 1388534400, built = 1766400000, day = 24 * 3600;
@@ -169,8 +175,8 @@ TEST(damaged_self_signed_is_not_replaced)
 	expect_error(&config, -EBADMSG, key);
 
 	/*
-	 * After a power loss between writing the two files, no client has seen the key, so it is
-	 * replaced.
+	 * After a power loss between writing the key and the certificate, no client has seen the
+	 * key, so it is replaced.
 	 */
 	write_text_file(key, c.key);
 	assert_int_equal(unlink(certificate), 0);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
  * Tests holdfast-rest.conf: valid settings, error messages, and that the manual page, the example
- * and the key table agree.
+ * file and the key table list the same keys and defaults.
  */
 
 #include "include/config_key.h"
@@ -82,7 +82,7 @@ TEST(valid_config_round_trip)
 
 	EACH (c, cases) {
 		assert_has(parse_and_print(c->text), c->expected);
-		/* the output parses again */
+		/* The printed settings can be parsed again. */
 		assert_string_equal(parse_and_print(parse_and_print(c->text)),
 				    parse_and_print(c->text));
 	}

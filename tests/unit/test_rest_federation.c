@@ -14,7 +14,10 @@
 	"[{\"status\":\"active\",\"name\":\"cluster1\",\"id\":\"cluster_1\"}," \
 	"{\"status\":\"passive\",\"name\":\"cluster2\",\"id\":\"cluster_2\"}]"
 
-/* Sets the state that the fake agent reports, and signals a status change as the agent would. */
+/*
+ * Sets the site state that the fake daemon reports, and signals a status change as the daemon
+ * would.
+ */
 static void set_site_state(const char *state, int valid_ms)
 {
 	json_decref(roles);
@@ -74,7 +77,7 @@ TEST(federation_requests)
 		{"POST", "promote", LOGIN, {" 500 ", "{\"error\":\"site \\\"b\\\" is away\"}"}},
 		{"POST", "promote?accept_data_loss=true", LOGIN, {" 200 ", "\r\n\r\nactive"}},
 		{"POST", "promote?accept=true", LOGIN, {" 400 ", "no parameter"}},
-		/* the fake agent lacks this method */
+		/* The fake daemon lacks this method. */
 		{"POST", "toggle", LOGIN, {" 500 ", "{\"error\":"}},
 		{"GET", "toggle", LOGIN, {" 405 ", "Allow: POST"}},
 		{"GE", "status", "", {" 405 ", "Allow: GET, HEAD, OPTIONS"}},
@@ -87,7 +90,7 @@ TEST(federation_requests)
 			     (const char **)cases[i].parts);
 }
 
-/* Many health checks cause only a few queries to the agent. */
+/* Many health checks cause only a few queries to the daemon. */
 TEST(frequent_checks_are_served_from_cache)
 {
 	ha_time started_at = clock_boottime();
@@ -101,7 +104,7 @@ TEST(frequent_checks_are_served_from_cache)
 	expect_no_leftovers();
 }
 
-/* The agent's last reply is served while it is valid, and no longer. */
+/* The daemon's last reply is served while it is valid, and no longer. */
 TEST(cached_state_expires_without_agent)
 {
 	char request[256];

@@ -18,8 +18,8 @@
 static char received[BUFFER_SIZE];
 
 /*
- * Returns all data received once the server is idle. It does not wait, so no timer can help the
- * server along.
+ * Returns all data received once the server is idle. It does not sleep, so the server cannot depend
+ * on a timer to make progress.
  */
 static const char *receive_all(int fd)
 {
@@ -101,7 +101,7 @@ TEST(status_is_cached_until_stale)
 }
 
 /*
- * A client that has shut down its sending side still gets the reply, even if the agent must be
+ * A client that has shut down its sending side still gets the reply, even if the daemon must be
  * queried first.
  */
 TEST(half_closed_client_gets_reply)
@@ -181,8 +181,8 @@ TEST(requests_over_tls)
 }
 
 /*
- * Checks for a result in the API's JSON format. Since version 1, libmicrohttpd answers some bad
- * requests itself in HTML and closes the connection.
+ * Returns whether the reply has a result in the API's JSON format. Since version 1, libmicrohttpd
+ * answers some bad requests itself in HTML and closes the connection, which is accepted too.
  */
 static bool has_result(const char *reply, bool closes)
 {
@@ -265,7 +265,7 @@ TEST(event_backlog_is_delivered)
 
 /*
  * A browser gets an event ID to resume from even before its first event, and does not notice a
- * restart of the agent.
+ * restart of the daemon.
  */
 TEST(event_stream_survives_agent_restart)
 {
@@ -302,8 +302,8 @@ TEST(partial_handshake_uses_no_cpu)
 }
 
 /*
- * The agent limits the connections of the API server's user, so queries must leave some free for
- * commands.
+ * The daemon limits the connections of the API server's user, so queries must leave some
+ * connections free for commands.
  */
 TEST(concurrent_queries_are_limited)
 {

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Compares replies to GET requests byte for byte. They are built from the status of a real agent
+ * Compares replies to GET requests byte for byte. They are built from the status of a real daemon
  * (tests/golden/rest/status.json), in which server2 is dead, the group idle is stopped, and the
  * monitor genw1 has failed on server3.
  */
@@ -312,7 +312,8 @@ TEST(blank_reply_bodies)
 	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
 		struct route route =
 			find_get_route(cases[i].path, cases[i].select, cases[i].version);
-		char *text = dump_and_free(rest_build_blank_reply(&route, cases[i].version));
+		char *text =
+			dump_and_free(rest_build_empty_fields_for_error(&route, cases[i].version));
 
 		assert_string_equal(text, cases[i].text);
 		free(text);

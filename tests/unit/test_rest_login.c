@@ -48,7 +48,7 @@ TEST(account_states_and_groups)
 		{"expired", PASSWORD, LOGIN_PASSWORD_OK},
 		{"expired", "wrong", 0},
 		{"renew", PASSWORD, LOGIN_PASSWORD_OK},
-		{"open", "", 0}, /* although the service has nullok */
+		{"open", "", 0}, /* rejected although the PAM service has nullok */
 		{"open", PASSWORD, 0},
 		{"stranger", PASSWORD, LOGIN_NO_USER},
 		{"root", "*", 0},
@@ -109,7 +109,7 @@ TEST(pam_service_configurations)
 {
 	char text[300];
 
-	/* falls back to the service "other" */
+	/* For a missing service, PAM falls back to the service "other". */
 	assert_int_equal(try_login("missing", "first", PASSWORD), 0);
 	write_users_file("pam.d/broken",
 			 "auth required pam_no_such_module.so\naccount required pam_unix.so\n");
@@ -127,7 +127,7 @@ TEST(pam_service_configurations)
 		 users_path("look"));
 	write_users_file("pam.d/look", text);
 	assert_int_equal(try_login("look", "first", PASSWORD), OPERATE);
-	/* pam_exec denies with a system error */
+	/* pam_exec denies access with a system error. */
 	assert_int_equal(try_login("look", "second", PASSWORD), LOGIN_UNKNOWN);
 }
 

@@ -124,7 +124,7 @@ TEST(lockout_counts_distinct_passwords)
 
 	for (uint64_t t = 1; t < 50; t++) {
 		assert_false(lockout_record_failure(l, &a, 1, 77, AT(t)));
-		/* the client is still throttled */
+		/* The client is still throttled. */
 		assert_int_equal(lockout_last_failure(l, &a).us, AT(t).us);
 	}
 	assert_false(lockout_record_failure(l, &a, 1, 78, AT(50)));
@@ -133,7 +133,7 @@ TEST(lockout_counts_distinct_passwords)
 	l->failures = 1000;
 	for (uint32_t n = 3; n < 999; n++)
 		assert_false(lockout_record_failure(l, &a, 1, 100 + n, AT(53)));
-	/* this password is no longer remembered */
+	/* This password is no longer remembered, so it counts again. */
 	assert_true(lockout_record_failure(l, &a, 1, 77, AT(54)));
 	free(l);
 }
@@ -158,7 +158,7 @@ TEST(lockout_starts_and_expires)
 	assert_false(lockout_is_active(l, &a, 1, AT(180)));
 	assert_int_equal(lockout_last_failure(l, &a).us, AT(120).us);
 	assert_int_equal(lockout_last_failure(l, &b).us, 0);
-	/* Afterwards the count restarts. */
+	/* After the lockout, the count of failures starts again. */
 	assert_false(fail_with_new_password(l, &a, 1, AT(181)));
 	assert_false(lockout_is_active(l, &a, 1, AT(182)));
 	/* Failures that are too far apart do not add up. */

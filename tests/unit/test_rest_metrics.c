@@ -121,7 +121,10 @@ static bool has_earlier_line(const struct exposition *t, size_t first, const cha
 	return false;
 }
 
-/* Each family has exactly one header, and only counters have the suffix _total. */
+/*
+ * Checks the header of a metric family. Each family has exactly one header, and only counters have
+ * the suffix _total.
+ */
 static void check_family_header(struct exposition *t, const char *line)
 {
 	char want[128], kind[16], name[64];

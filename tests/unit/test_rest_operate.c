@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Tests the translation of POST bodies into calls to the agent. The tables write JSON with single
+ * Tests the translation of POST bodies into calls to the daemon. The tables write JSON with single
  * instead of double quotes.
  */
 #include "rest/operate.h"
@@ -442,7 +442,7 @@ TEST(start_and_stop_all_groups)
 	CHECK_PATCHED(table);
 	assert_int_equal(operate_build_plan(&route, body, status, &plan, &f), 0);
 	assert_true(plan.any);
-	/* the group should be online, so "busy" is no success */
+	/* The group should be online, so the reply "busy" does not count as a success. */
 	assert_false(plan.calls[0].already_requested);
 	operate_plan_cleanup(&plan);
 	assert_int_equal(json_object_set_new(json_array_get(json_object_get(status, "groups"), 0),
@@ -456,7 +456,7 @@ TEST(start_and_stop_all_groups)
 }
 
 /*
- * Most commands need no status, because the agent itself checks the objects and the operations in
+ * Most commands need no status, because the daemon itself checks the objects and the operations in
  * progress.
  */
 TEST(status_lists_needed_by_endpoint)
@@ -473,7 +473,7 @@ TEST(status_lists_needed_by_endpoint)
 
 	for (size_t i = 0; i < sizeof table / sizeof *table; i++) {
 		const struct route route = {.endpoint = table[i].endpoint};
-		json_t *needs = operate_required_status(&route);
+		json_t *needs = operate_build_status_query(&route);
 		json_t *want = table[i].lists ? parse_json(table[i].lists) : NULL;
 
 		if (want)
@@ -487,7 +487,10 @@ TEST(status_lists_needed_by_endpoint)
 
 /* ---- request bodies ---- */
 
-/* The error text comes from jansson, so only the expected prefix is compared. */
+/*
+ * Checks the result of parsing a request body. An error text comes from jansson, so only the
+ * expected prefix is compared.
+ */
 static void check_body(const char *body, size_t n, const char *expected)
 {
 	char *text = NULL, failed[TEXT_SIZE];
@@ -589,7 +592,7 @@ TEST(deeply_nested_body_is_rejected)
 	assert_null(body);
 }
 
-/* ---- replies from the agent ---- */
+/* ---- replies from the daemon ---- */
 
 TEST(agent_errors_map_to_http_errors)
 {

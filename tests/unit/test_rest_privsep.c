@@ -65,7 +65,7 @@ static const char *find_excess_privileges(const struct gateway_params *s)
 
 	for (int i = 3; i < 1024; i++)
 		files += fcntl(i, F_GETFD) >= 0;
-	if (files != 3) /* listener, parent, client */
+	if (files != 3) /* the listener, the parent's socket and the client */
 		return "has other descriptors";
 	if (getuid() != GATEWAY_UID || setuid(0) >= 0 || setgid(0) >= 0)
 		return "root";
@@ -114,7 +114,7 @@ static void on_term(int)
 	got_sigterm = 1;
 }
 
-/* Exits on SIGTERM only between clients, never while serving one. */
+/* Acts as the API server. On SIGTERM it exits only between clients, never while serving one. */
 static int fake_server_main(const struct gateway_params *s)
 {
 	const struct login_reply ready = {0};
@@ -306,7 +306,7 @@ TEST(server_is_unprivileged_and_checks_logins, setup_long_timeouts, kill_parent)
 	assert_string_equal(send_command("login guest " PASSWORD), "1");
 	assert_string_equal(send_command("login first wrong"), "0");
 	assert_string_equal(send_command("noise"), "");
-	/* no invalid request was answered */
+	/* None of the invalid requests was answered. */
 	assert_string_equal(send_command("login first " PASSWORD), "7");
 	assert_has(read_log(), "sent an invalid request, which is ignored");
 	assert_lacks(read_log(), PASSWORD);
@@ -392,7 +392,10 @@ TEST(server_ignoring_sigterm_is_killed, setup_long_timeouts, kill_parent)
 	assert_lacks(read_log(), "did not end in time");
 }
 
-/* A server without its parent would be useless and would keep the port bound. */
+/*
+ * The server exits with its parent. Without the parent it would be useless and would keep the port
+ * bound.
+ */
 TEST(server_exits_with_parent, setup_long_timeouts, kill_parent)
 {
 	int r;
@@ -495,7 +498,7 @@ TEST(hanging_pam_module_times_out, setup_long_timeouts, kill_parent)
 	assert_int_equal(a.id, PRIVSEP_LOGINS_MAX);
 	assert_int_equal(a.bits, LOGIN_UNKNOWN);
 
-	privsep_detach_logins(&k, &g);
+	privsep_detach_logins_from_gateway(&k, &g);
 	for (size_t i = 0; i < PRIVSEP_LOGINS_MAX - 1; i++)
 		expire_login(&k, i);
 	assert_false(readable(fds[1], 0)); /* the server is gone, so it gets no replies */
@@ -518,6 +521,6 @@ int main(void)
 	sigemptyset(&child); /* the parent's event loop needs SIGCHLD blocked */
 	sigaddset(&child, SIGCHLD);
 	sigprocmask(SIG_BLOCK, &child, NULL);
-	prctl(PR_SET_CHILD_SUBREAPER, 1); /* to reap orphaned scripts */
+	prctl(PR_SET_CHILD_SUBREAPER, 1); /* become a subreaper, to reap orphaned scripts */
 	return tests_run(users_setup, users_teardown);
 }

@@ -84,7 +84,10 @@ static int run_script_with_log_user(struct fixture *p, const char *name, const c
 	pid_t pid = fork();
 
 	if (pid == 0) {
-		/* This needs root. The only test that depends on these groups verifies them. */
+		/*
+		 * Setting the groups needs root, and errors are ignored. The only test that depends
+		 * on these groups verifies them.
+		 */
 		(void)!setgroups(2, groups);
 		_exit(script_main(log ? 5 : 3, argv));
 	}
@@ -120,7 +123,10 @@ TEST(only_safe_scripts_are_run, setup, teardown)
 		assert_int_equal(run_script(*state, table[i].name, NULL), table[i].code);
 }
 
-/* Any user who can write to the directory could put a script there. */
+/*
+ * A script in a directory that other users can write to is rejected, because any of them could have
+ * put it there.
+ */
 TEST(writable_directory_is_rejected, setup, teardown)
 {
 	struct fixture *p = *state;

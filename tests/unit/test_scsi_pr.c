@@ -126,7 +126,10 @@ TEST(unreachable_disk_proves_nothing, setup)
 	assert_int_equal(check_as(0), SCSI_PR_OK);
 }
 
-/* Epochs are compared as serial numbers. The key of a node that is known to be off is ignored. */
+/*
+ * Whether a node may preempt a key depends on the key's epoch and cluster. Epochs are compared with
+ * serial number arithmetic. The key of a node that is known to be off is ignored.
+ */
 TEST(preemption_depends_on_epoch_and_cluster, setup)
 {
 	struct scsi_pr_node n;
@@ -162,8 +165,8 @@ TEST(bogus_reply_lengths, setup)
 }
 
 /*
- * After a reboot the node has a new session, while the old session holds the reservation under the
- * same key. A stop could never release that one, so the start must take it over.
+ * After a reboot the node has a new SCSI session, while the old session holds the reservation under
+ * the same key. A stop could never release that reservation, so the start must take it over.
  */
 TEST(session_from_before_a_reboot, setup)
 {
@@ -177,7 +180,10 @@ TEST(session_from_before_a_reboot, setup)
 	assert_int_equal(target.holder, -1);
 }
 
-/* A new disk gets the key that this node already has, and only while it has one (E34). */
+/*
+ * A disk that is added later is reserved with the key that this node already has, and only while it
+ * has one (E34).
+ */
 TEST(extend_needs_existing_key, setup)
 {
 	struct scsi_pr_node n = act_as_node(0, 0);
@@ -275,7 +281,7 @@ TEST(newer_epoch_wins_race, setup)
 			target.before = reserve_concurrently;
 			target.userdata = &other;
 			result = reserve_as(1, 9);
-			if (target.at) { /* finished before the competitor started */
+			if (target.at) { /* the operation finished before the competitor started */
 				assert_int_equal(result, SCSI_PR_OK);
 				assert_true(is_sole_holder(1));
 			} else if (epoch > 9) {

@@ -34,7 +34,9 @@ TEST(join_code_format_and_key)
 	assert_memory_not_equal(key, other, sizeof key);
 }
 
-/* `addresses` has the form "eth0=10.0.0.1/24 ...". */
+/*
+ * Fills in a machine with its name and addresses. `addresses` has the form "eth0=10.0.0.1/24 ...".
+ */
 static void set_machine(struct machine *m, const char *name, const char *addresses)
 {
 	int n = 0;
@@ -115,7 +117,10 @@ TEST(links_on_one_device)
 	assert_int_equal(plan.n_links, 3);
 	assert_string_equal(plan.skipped, "");
 
-	/* The second machine reports it through the protocol of `holdfast join`. */
+	/*
+	 * The second machine reports that its addresses share a device, through the protocol of
+	 * `holdfast join`.
+	 */
 	plan.node[1].address[0].shares = plan.node[1].address[1].shares = 0x3;
 	json = machine_to_json(&plan.node[1]);
 	assert_int_equal(machine_from_json(json, &plan.node[1]), 0);
@@ -230,7 +235,7 @@ TEST(received_file_names_are_restricted)
 					  "a-name-that-is-much-longer-than-that-of-any-bmc.secret"};
 
 	for (size_t i = 0; i < sizeof good / sizeof *good; i++)
-		assert_true(install_is_allowed_file(good[i]));
+		assert_true(install_is_allowed_file_name(good[i]));
 	for (size_t i = 0; i < sizeof bad / sizeof *bad; i++)
-		assert_false(install_is_allowed_file(bad[i]));
+		assert_false(install_is_allowed_file_name(bad[i]));
 }

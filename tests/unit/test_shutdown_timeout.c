@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Tests how long an agent that is shutting down waits for its local groups to stop. */
+/* Tests how long a daemon that is shutting down waits for its local groups to stop. */
 #include "agent/daemon/shutdown_timeout.h"
 #include "include/core.h"
 #include "tests/unit/test.h"
@@ -38,8 +38,8 @@ static int teardown(void **state)
 }
 
 /*
- * The limit must cover all stop timeouts, plus a bounded allowance per resource for processes that
- * its stop command leaves behind.
+ * Asserts that the shutdown timeout covers all stop timeouts, plus a bounded allowance per resource
+ * for processes that its stop command leaves behind.
  */
 static void assert_limit(const struct config *config, const struct shutdown_group *groups,
 			 unsigned int stops_s, unsigned int resources)
@@ -69,7 +69,10 @@ TEST(stop_retries_extend_timeout, setup, teardown)
 	assert_limit(config, groups, 180, 3);
 }
 
-/* DB stops after WEB, which stops after a group on another node. */
+/*
+ * The timeouts of ordered stops add up. DB stops after WEB, which stops after a group on another
+ * node.
+ */
 TEST(ordered_stops_add_up, setup, teardown)
 {
 	struct shutdown_group groups[GROUPS] = {[WEB] = {true, true}, [DB] = {true, true}};
@@ -87,7 +90,10 @@ TEST(ordered_stops_add_up, setup, teardown)
 	assert_limit(config, groups, 672, 4);
 	config->groups[WEB].stop_wait_us = SECONDS(30);
 	assert_limit(config, groups, 102, 3);
-	/* a group stop may already be under way */
+	/*
+	 * A wait that applies to group stops counts too, because such a stop may already be under
+	 * way.
+	 */
 	config->groups[DB].stop_wait_when = STOP_WAIT_GROUP;
 	assert_limit(config, groups, 102, 3);
 	config->groups[DB].stop_wait_when = 0;

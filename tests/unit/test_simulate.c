@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Tests the simulator, from a status as the agent reports it to the decisions of the real core. */
+/*
+ * Tests the simulator behind `holdfast simulate`, from a status as the daemon reports it to the
+ * decisions of the real core.
+ */
 #include "cli/simulate/simulate.h"
 #include "tests/unit/test.h"
 

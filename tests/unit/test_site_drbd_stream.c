@@ -77,7 +77,10 @@ static size_t read_data(int site, size_t n)
 	return got;
 }
 
-/* The link is briefly slow and then catches up, so that a marker is due with no data before it. */
+/*
+ * No empty frame is sent when the link is briefly slow and then catches up, so that a marker is due
+ * with no data before it.
+ */
 TEST(no_empty_frame_after_catching_up)
 {
 	struct conn_slot *shared = mmap(NULL, sizeof *shared, PROT_READ | PROT_WRITE,

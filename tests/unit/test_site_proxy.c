@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Tests two real site proxy processes with minimal fake agents: how they connect, which calls a
- * site may make, and which clients are rejected. The agents log the calls they receive to a file.
+ * Tests two real site proxy processes with minimal fake daemons: how they connect, which calls a
+ * site may make, and which clients are rejected. The daemons log the calls they receive to a file.
  */
 #include "include/ipc/site.h"
 #include "tests/unit/as_root.h"
@@ -39,7 +39,7 @@ struct fixture {
 
 static const uint8_t seed[SITE_SECRET_BYTES] = {7, 7, 7}, tag[SITE_TAG_BYTES] = {1, 2, 3};
 
-/* ---- fake agents ---- */
+/* ---- fake daemons ---- */
 
 static void log_call(const char *label, const char *me, const json_t *parameters)
 {
@@ -75,7 +75,7 @@ static const struct varlink_method agent_methods[] = {
 	{"io.holdfast.Agent.Lower", VARLINK_ACCESS_NONE, varlink_handle_lower_access},
 	{"io.holdfast.Agent.PeerTalk", VARLINK_ACCESS_NONE, agent_talk},
 	{"io.holdfast.Agent.PeerHello", VARLINK_ACCESS_NONE, agent_hello},
-	/* a remote site lacks this permission */
+	/* A remote site lacks the permission for this method. */
 	{"io.holdfast.Agent.PeerPair", VARLINK_ACCESS_VIEW, agent_hello},
 	{NULL, VARLINK_ACCESS_NONE, NULL},
 };
@@ -184,7 +184,10 @@ static uint16_t free_port(void)
 	return ntohs(in.sin_port);
 }
 
-/* Site i is "city<i+1>" at 127.6.0.<i+1>, and knows the other site by the ID i+5. */
+/*
+ * Fills in the settings of a site. Site i is "city<i+1>" at 127.6.0.<i+1>, and knows the other site
+ * by the ID i+5.
+ */
 static void init_site_settings(struct fixture *w, int i)
 {
 	struct site_settings *s = &w->site[i].settings;
@@ -294,7 +297,7 @@ TEST(pairing_key_is_exchanged_for_secret, setup, teardown)
 	memset(here->bootstrap_secret, 3, sizeof here->bootstrap_secret);
 	start_site(w, &w->site[0]);
 	start_site(w, &w->site[1]);
-	/* The fake agent denies this method to sites. */
+	/* The fake daemon denies this method to sites. */
 	wait_for_log(w, "city2 heard {\"heard\":{\"error\":\"io.holdfast.Agent.PermissionDenied\"");
 	wait_for_log(w, "\"me\":\"city1\",\"you\":\"first-5\"");
 	here->state = SITE_PAIRED;
@@ -433,7 +436,10 @@ static int listen_as_drbd(const struct site *site)
 	return fd;
 }
 
-/* Like DRBD in the kernel, retries until the connection reaches the other site. */
+/*
+ * Connects through the proxy. Like DRBD in the kernel, it tries again until the connection reaches
+ * the other site.
+ */
 static int connect_through_proxy(const struct fixture *w, int listener, int *ret_remote)
 {
 	struct sockaddr_storage to =
@@ -497,7 +503,10 @@ static bool is_full(const struct site_transfer_stats *report)
 	return report->full;
 }
 
-/* Each byte of a stream depends only on its offset, so that the receiver can verify it. */
+/*
+ * Returns the byte at offset `i` of a stream. It depends only on the offset, so that the receiver
+ * can verify it.
+ */
 static char byte_at(uint64_t i)
 {
 	return (char)(i * 31 + (i >> 12));

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Tests that the methods for peer sites look up the site again after they have stepped the core.
- * holdfastd reloads its configuration only between handlers (agent/daemon/context.h), but this fake
- * context reloads within the step.
+ * Tests that the methods for peer sites look up the site again after they have passed an event to
+ * the core. holdfastd reloads its configuration only between handlers (agent/daemon/context.h), but
+ * this fake context reloads while the core processes the event.
  */
 #include "agent/api/internal.h"
 #include "lib/varlink/internal.h"
@@ -72,7 +72,7 @@ static struct config *new_config(const char *name, bool with_site)
 	return config;
 }
 
-/* Simulates a `site remove` that was agreed on in the meantime. */
+/* Simulates a `site remove` on which the nodes have agreed in the meantime. */
 static void reload_without_site(struct daemon_context *host)
 {
 	(void)config_free(host->config);

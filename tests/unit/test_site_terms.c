@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* pytest, all cases: compute */
 /*
- * Explores every interleaving of two sites that exchange their terms, with lost, late and repeated
- * messages, link failures, crashes between any two steps, and cancelled switchovers. The volume
- * must never be in use at both sites, and must eventually be in use at one. A second run adds
- * manual decisions by administrators.
+ * Explores every interleaving of two sites that exchange their terms (the numbers that grow with
+ * each change of the source). It includes lost, late and repeated messages, link failures, crashes
+ * between any two steps, and cancelled switchovers. The volume must never be in use at both sites,
+ * and must eventually be in use at one. A second run adds manual decisions by administrators.
  */
 #include "include/ipc/site.h"
 #include "tests/unit/test.h"
@@ -117,7 +117,10 @@ static struct model unpack_state(uint64_t value)
 
 /* ---- data replication ---- */
 
-/* Each site decides by the last message it has received, however old that is. */
+/*
+ * Returns whether replication is connected. Each site decides by the last message it has received,
+ * however old that is.
+ */
 static bool is_connected(const struct model *w)
 {
 	return w->link && w->site[0].has_received && w->site[1].has_received &&
@@ -125,7 +128,9 @@ static bool is_connected(const struct model *w)
 	       pair_may_resync(&w->site[1].own, &w->site[1].received);
 }
 
-/* The kernel immediately marks a replica that is written to without its peer. */
+/*
+ * Marks a replica that is written to without its peer as diverged, as the kernel does immediately.
+ */
 static void mark_standalone_writes(struct model *w)
 {
 	bool connected = is_connected(w);
@@ -353,8 +358,8 @@ static int run_without_faults(struct model *w)
 }
 
 /*
- * Either exactly one site uses the volume, or both see a split brain, which an administrator can
- * resolve from either site.
+ * Checks that, without further faults, either exactly one site uses the volume, or both see a split
+ * brain that an administrator can resolve from either site.
  */
 static void check_convergence(struct model w)
 {

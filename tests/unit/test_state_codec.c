@@ -22,7 +22,7 @@ static void update_sector_checksum(uint8_t slot[STATE_SLOT_BYTES], unsigned int 
 	put_u32(p + STATE_SECTOR_BYTES - 4, crc32c(0, p, STATE_SECTOR_BYTES - 4));
 }
 
-/* RFC 3720, appendix B.4. */
+/* The test vectors are from RFC 3720, appendix B.4. */
 TEST(crc32c_test_vectors)
 {
 	uint8_t bytes[32];
@@ -150,16 +150,16 @@ TEST(full_state_fits)
 static const uint8_t layout_header[] = {
 	'H', 'F', 's', 't', 0, 0, 0, 0, /* magic, sector 0 */
 	0,   0,	  0,   0,   0, 0, 0, 9, /* generation */
-	0,   0,	  0,   0,   0, 0, 0, 8, /* base */
+	0,   0,	  0,   0,   0, 0, 0, 8, /* base generation */
 	0,   0,	  0,   6,		/* version */
 };
 static const uint8_t layout_body[] = {
-	0,    0,   0,	0,  0, 0, 0,	7,		  /* incarnation */
-	0,    0,   0,	0,  0, 0, 0x10, 0,		  /* epoch reserve */
-	0,    0,   0,	0,  0, 1, 0x86, 0xa0,		  /* longest lease */
-	0,    1,   0,	0,  0, 1, 0,	1,		  /* groups, nodes, monitors, resources */
-	0,    0,   0,	0,  0, 0, 0,	99,		  /* remaining time of the timeout ratio */
-	0,    0,   0,	0,  0, 0, 0,	4,    0, 0, 0, 3, /* cluster record: version */
+	0,    0,   0,	0,  0, 0, 0,	7,    /* incarnation */
+	0,    0,   0,	0,  0, 0, 0x10, 0,    /* epoch reserve */
+	0,    0,   0,	0,  0, 1, 0x86, 0xa0, /* longest lease */
+	0,    1,   0,	0,  0, 1, 0,	1,    /* groups, nodes, monitors, resources */
+	0,    0,   0,	0,  0, 0, 0,	99,   /* remaining time of the timeout multiplier */
+	0,    0,   0,	0,  0, 0, 0,	4,    0, 0, 0, 3,      /* cluster record: version */
 	0,    0,   0,	0,  0, 0, 0,	0,    0, 0, 0, 0, 255, /* cluster record: request */
 	0x21, 0,   10,					       /* active, suspended, ratio */
 	0,    0,   0,	0,  0, 0, 0,	12,		       /* configuration: generation */
@@ -168,10 +168,10 @@ static const uint8_t layout_body[] = {
 	'd',  'b', 0,	0,  0, 0, 0,	0,		       /* group name */
 	0,    0,   0,	0,  0, 0, 0,	0,    0, 0, 0, 0, 0,   0, 0, 0,
 	0,    0,   0,	0,  0, 0, 0,	0,    0, 0, 0, 0, 0,   0, 0, 5, /* group record: epoch */
-	0,    0,   0,	6,						/* counter */
+	0,    0,   0,	6,						/* group record: counter */
 	0,    0,   0,	0,  0, 0, 0,	3,				/* request: incarnation */
-	0,    0,   0,	2,						/* number */
-	1,								/* node */
+	0,    0,   0,	2,						/* request: number */
+	1,								/* request: node */
 	1,    2,   255, 3,  4,		   /* wanted, owner, target, cause, attempt */
 	8,    2,   0,	1,		   /* failovers; two bytes of "stopped" bits */
 	'i',  'p', 0,	0,  0, 0, 0,	0, /* resource name */
@@ -180,10 +180,10 @@ static const uint8_t layout_body[] = {
 	'm',  0,   0,	0,  0, 0, 0,	0,	    /* monitor name */
 	0,    0,   0,	0,  0, 0, 0,	0,    0, 0, 0, 0, 0,   0, 0, 0,
 	0,    0,   0,	0,  0, 0, 0,	0,    0, 0, 0, 0, 0,   0, 0, 5, /* monitor record: epoch */
-	0,    0,   0,	6,						/* counter */
-	0,    0,   0,	0,  0, 0, 0,	3,				/* request: incarnation */
-	0,    0,   0,	2,						/* number */
-	1,								/* node */
+	0,    0,   0,	6,		   /* monitor record: counter */
+	0,    0,   0,	0,  0, 0, 0,	3, /* request: incarnation */
+	0,    0,   0,	2,		   /* request: number */
+	1,				   /* request: node */
 	0,    0,   0,	3,  0, 0, 0,	4, /* node masks: suspended, failing */
 	0,
 };
@@ -312,29 +312,29 @@ TEST(values_out_of_range)
 		{35, 33},    /* 33 nodes */
 		{36, 3},     /* 769 monitors */
 		{38, 3},     /* 769 resources */
-		{41, 0x10},  /* ratio time too long */
+		{41, 0x10},  /* remaining time of the timeout multiplier too long */
 		{48, 0x40},  /* epoch of the cluster record */
 		{72, 32},    /* requesting node of the cluster record */
-		{73, 2},     /* mode */
-		{73, 0x40},  /* role of the site */
-		{74, 0x28},  /* ratio */
+		{73, 2},     /* invalid cluster mode */
+		{73, 0x40},  /* invalid role of the site */
+		{74, 0x28},  /* invalid timeout multiplier */
 		{76, 0x40},  /* generation of the configuration */
 		{96, 0},     /* a group without a name */
 		{127, 'x'},  /* an unterminated name */
 		{128, 0x40}, /* epoch of a group record */
 		{152, 32},   /* requesting node of a group record */
-		{153, 2},    /* wanted */
-		{154, 32},   /* owner */
-		{155, 200},  /* target */
-		{156, 200},  /* cause */
+		{153, 2},    /* invalid target state of the group */
+		{154, 32},   /* invalid owner */
+		{155, 200},  /* invalid target node */
+		{156, 200},  /* invalid cause */
 		{159, 65},   /* 65 bytes of "stopped" bits */
 		{159, 1},    /* the last byte of those bits is 0 */
 		{160, 0},    /* a resource without a name */
-		{193, 1},    /* the resource's group */
+		{193, 1},    /* invalid group of the resource */
 		{194, 0},    /* a monitor without a name */
 		{226, 0x40}, /* epoch of a monitor record */
 		{250, 32},   /* requesting node of a monitor record */
-		{259, 2},    /* the state loss flag */
+		{259, 2},    /* invalid state loss flag */
 		{260, 1},    /* 256 volumes */
 		{261, 1},    /* a volume without a name */
 		{262, 1},    /* data after the last record */

@@ -69,7 +69,7 @@ static void reset_fixture(void)
 							     .n_disks = NODE_DISKS_MAX};
 }
 
-/* With NULL, the status must be healthy. */
+/* Checks that the status gives this reason. If `reason` is NULL, the status must be healthy. */
 static void expect_health(const char *reason)
 {
 	struct health_report health = {0};

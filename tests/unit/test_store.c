@@ -11,7 +11,7 @@
 #include <sched.h>
 
 #define RING 256
-/* the i-th event number of an incarnation */
+/* The number of the i-th event of an incarnation. */
 #define EVENT_NUMBER(run, i) ((uint64_t)(run)*STORE_NUMBERS_PER_RUN + (i))
 
 struct fixture {
@@ -28,7 +28,7 @@ static uint64_t store_first_number(const struct store *store)
 	return record ? record->number : store_next_event_number(store);
 }
 
-/* Returns NULL if the event is not in memory. */
+/* Returns the event with this number, or NULL if it is not in memory. */
 static const struct event_record *store_event(const struct store *store, uint64_t number)
 {
 	const struct event_record *record = store_event_after(store, number - 1);
@@ -55,7 +55,7 @@ static void close_store(struct fixture *f)
 	f->store = store_free(f->store, WAIT_LIMIT_MS * USEC_PER_MSEC);
 }
 
-/* Simulates a start of the agent, after closing the previous store. */
+/* Simulates a start of the daemon, after closing the previous store. */
 static int open_store_with(struct fixture *f, const struct store_io *io, uint32_t records)
 {
 	const struct store_config config = {
@@ -158,7 +158,7 @@ static struct stat stat_store_file(const char *name)
 	return st;
 }
 
-/* Closes the store before modifying the file. */
+/* Closes the store, and then flips a byte in one of its files. */
 static void flip_byte(struct fixture *f, const char *name, off_t at)
 {
 	int fd = open(in_scratch(name), O_RDWR | O_CLOEXEC);
@@ -315,7 +315,8 @@ STORE_TEST(reset_of_damaged_state)
 
 	open_store(f);
 	sample_state(4, &s);
-	s.epoch_reserve = 5000; /* higher than the administrator's value */
+	/* higher than the epoch that the administrator passes to the reset */
+	s.epoch_reserve = 5000;
 	s.incarnation = 2;
 	s.lease_max_us = 9000000;
 	s.lost_state = false;
@@ -545,7 +546,7 @@ STORE_TEST(damaged_events_stop_the_start)
 	open_store(f);
 	assert_int_equal(f->state.generation, 1);
 	assert_int_equal(f->store->memory->next, 0);
-	/* event numbers are never reused */
+	/* Event numbers are never reused. */
 	assert_int_equal(store_next_event_number(f->store), EVENT_NUMBER(2, 1));
 }
 
@@ -601,11 +602,12 @@ STORE_TEST(recovery_after_full_disk)
 
 	open_simulated(f);
 	write_state(f, 1);
-	sim_inject_fault(f->sim, 3, SIM_ENOSPC); /* the write, after open and size */
+	/* fails the write, which follows the open and size calls */
+	sim_inject_fault(f->sim, 3, SIM_ENOSPC);
 	assert_int_equal(submit_state(f, 2), 0);
 	assert_int_equal(wait_for_state_reply(f, 2), -ENOSPC);
 	write_state(f, 3);
-	sim_inject_fault(f->sim, 4, SIM_EIO); /* the sync */
+	sim_inject_fault(f->sim, 4, SIM_EIO); /* fails the sync */
 	append_events(f, 1);
 	assert_int_equal(next_reply(f, &reply), 1);
 	assert_int_equal(reply.generation, 0);
@@ -649,7 +651,10 @@ STORE_TEST(store_process_is_restarted)
 	assert_non_null(store_event(f->store, EVENT_NUMBER(1, 6)));
 }
 
-/* A write also detects the exit, before any reply is read. The number of restarts is limited. */
+/*
+ * A write also detects that the store process has exited, before any reply is read. The number of
+ * restarts is limited.
+ */
 STORE_TEST(store_process_restarts_are_limited)
 {
 	uint64_t generation = 1;
@@ -695,12 +700,15 @@ STORE_TEST(store_process_inherits_nothing)
 	      child); /* socket, directory, lock */
 	(void)close(pipe_fds[0]);
 	(void)close(pipe_fds[1]);
-	/* Signals that systemd or a terminal sends to all processes are left to the agent. */
+	/*
+	 * The store process ignores the signals that systemd or a terminal sends to all processes;
+	 * the daemon handles them.
+	 */
 	shell("for signal in TERM INT HUP USR2; do kill -s $signal %d || exit; done", child);
 	write_state(f, 2);
 }
 
-/* Acts as the agent in a child process: submits a state and some events, and then waits. */
+/* Acts as the daemon in a child process: submits a state and some events, and then waits. */
 static void __attribute__((noreturn)) run_fake_agent(struct fixture *f, int ready)
 {
 	if (open_store_with(f, &f->sim->io, RING / 2) < 0)
@@ -715,7 +723,7 @@ static void __attribute__((noreturn)) run_fake_agent(struct fixture *f, int read
 		(void)pause();
 }
 
-/* If the agent is killed, the write in progress completes before the next agent can start. */
+/* If the daemon is killed, the write in progress completes before the next daemon can start. */
 STORE_TEST(pending_write_survives_agent_death)
 {
 	pid_t agent, child = 0, releaser;

@@ -13,12 +13,13 @@
 
 #define VARIANTS	      16 /* see run_with_fault() */
 #define VARIANT_LOSE_UNSYNCED 1	 /* a power cut loses all unsynced data */
-#define VARIANT_RESTART	      14 /* a restart after the fault, and a random cut later */
-#define INCARNATIONS	      4
-#define ROUNDS		      3
-#define RING		      STORE_RING_MIN
-#define SUBMITTED_MAX	      64
-#define EVENTS_MAX	      1024
+/* the daemon restarts after the fault, and the power is cut at a random later point */
+#define VARIANT_RESTART 14
+#define INCARNATIONS	4
+#define ROUNDS		3
+#define RING		STORE_RING_MIN
+#define SUBMITTED_MAX	64
+#define EVENTS_MAX	1024
 
 static struct sim *sim;
 static char error[STORE_ERROR_SIZE];
@@ -91,7 +92,7 @@ static void check_state(struct oracle *w, const struct durable_state *found)
 		if (!sample_same_state(&w->state, found))
 			continue;
 		check(w, i + 1 >= w->confirmed);
-		w->confirmed = i + 1; /* the agent continues from it and publishes it */
+		w->confirmed = i + 1; /* the daemon continues from this state and publishes it */
 		return;
 	}
 	check(w, !"the state was ever handed out");
@@ -110,8 +111,8 @@ static bool same_event(uint64_t seed, uint64_t number, const struct event_record
 }
 
 /*
- * After a start, memory must hold the tail of a prefix of all events, and that prefix must include
- * all confirmed events.
+ * Checks the events in memory after a start. They must be consecutive events in their original
+ * order, and the newest of them must be no older than the last confirmed event.
  */
 static void check_events(struct oracle *w)
 {
@@ -193,7 +194,7 @@ static void append_events(struct oracle *w, unsigned int n)
 	}
 }
 
-/* Runs the agent once, from its start until a power cut or its exit. */
+/* Runs the daemon once, from its start until a power cut or its exit. */
 static void run_incarnation(struct oracle *w, unsigned int rounds, bool states, unsigned int burst)
 {
 	const struct store_config config = {
@@ -226,10 +227,10 @@ static void run_incarnation(struct oracle *w, unsigned int rounds, bool states, 
 }
 
 /*
- * Runs several incarnations with one fault at call `fail_at` (0 for none). The first one ends with
- * a power cut or, if `cuts` is false, with a process exit. The second one loses power, in half of
- * the variants right after its start, when it may already have published the data it read. Returns
- * the number of I/O calls.
+ * Runs several incarnations with one fault at call `fail_at` (0 for none). The first incarnation
+ * ends with a power cut or, if `cuts` is false, with a process exit. The second one loses power; in
+ * half of the variants this happens right after its start, when it may already have published the
+ * data it read. Returns the number of I/O calls.
  */
 static unsigned int run_with_fault(struct oracle *w, unsigned int fail_at, enum sim_fault fault,
 				   uint64_t variant, bool states)
@@ -259,7 +260,8 @@ static unsigned int run_with_fault(struct oracle *w, unsigned int fail_at, enum 
 }
 
 /*
- * The choice is pseudo-random, so that periodic calls or faults do not always get the same variant.
+ * Chooses a variant for a call and a fault. The choice is pseudo-random, so that periodic calls or
+ * faults do not always get the same variant.
  */
 static unsigned int pick_variant(unsigned int call, unsigned int fault)
 {
@@ -269,8 +271,8 @@ static unsigned int pick_variant(unsigned int call, unsigned int fault)
 }
 
 /*
- * Combines every call with every fault in one variant, and I/O errors in three. With HOLDFAST_LONG,
- * all variants are used.
+ * Injects every fault at every call. Each combination runs in one variant, or in three for I/O
+ * errors. With HOLDFAST_LONG, all variants are used.
  */
 static void inject_fault_at_every_call(bool states)
 {
@@ -308,7 +310,7 @@ TEST(events_when_every_call_fails)
 
 /* ---- the file layer on its own ---- */
 
-#define SYNC 4 /* a state write calls open, size, write and sync */
+#define SYNC 4 /* the sync is the fourth call of a state write, after open, size and write */
 
 static struct state_position position;
 
@@ -416,7 +418,10 @@ TEST(unsynced_state_is_synced_at_start)
 	platter = sim_file(STATE_FILE)->platter;
 	memcpy(platter + (size_t)target.slot * STATE_SLOT_BYTES,
 	       platter + (size_t)(target.slot ^ 1U) * STATE_SLOT_BYTES, STATE_SLOT_BYTES);
-	/* The next agent reads it, makes it durable, and loses power during its first write. */
+	/*
+	 * The next daemon reads generation 2, makes it durable, and loses power during its first
+	 * write.
+	 */
 	assert_int_equal(load_sample(), 2);
 	assert_int_equal(state_file_resync_slot(&sim->io, &position), 0);
 	tear_state_write(3, 7);

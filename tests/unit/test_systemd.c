@@ -31,10 +31,10 @@ int clock_gettime(clockid_t id, struct timespec *ts)
 /* How the fake systemd handles the next job. */
 enum job_behaviour {
 	JOB_SUCCEEDS,
-	JOB_ENDS_EARLY,	  /* JobRemoved before the reply */
+	JOB_ENDS_EARLY,	  /* the signal JobRemoved is sent before the method reply */
 	JOB_FAILS,	  /* the job ends "failed", and so does the unit */
 	JOB_WRONG_STATE,  /* the job ends "done", but the unit is in the wrong state */
-	JOB_NO_SUCH_UNIT, /* NoSuchUnit */
+	JOB_NO_SUCH_UNIT, /* the call fails with the error NoSuchUnit */
 	JOB_DENIED,	  /* access denied */
 	JOB_HANGS,	  /* the job never ends */
 	JOB_DISCONNECTS	  /* the connection is closed */
@@ -56,7 +56,7 @@ struct fixture {
 	char text[EVENT_TEXT_SIZE];
 	unsigned int lost;
 	/* State of a unit that is isolated by the lease filter. */
-	/* isolation_error is NULL if the unit is isolated */
+	/* isolation_error is NULL if the unit is isolated. */
 	const char *trigger, *program, *isolation_error;
 	bool overrides_filter; /* another drop-in removes the filter program */
 	unsigned int isolation_checks, reloads;
@@ -93,7 +93,10 @@ static bool check_isolation(uint32_t process, char errmsg[static EVENT_TEXT_SIZE
 
 /* ---- the fake systemd ---- */
 
-/* Sets a sender as the bus would. The client cannot resolve names here, and accepts it. */
+/*
+ * Sends a signal, with a sender name as the bus would set it. The client cannot resolve names here,
+ * and accepts that sender.
+ */
 static void send_signal(struct fixture *w, sd_bus_message *m)
 {
 	assert_true(sd_bus_message_set_sender(m, ":1.0") >= 0);
@@ -164,7 +167,7 @@ static void set_unit_state(struct fixture *w, const char *state)
 	send_signal(w, m);
 }
 
-/* Reads the unit's drop-in directory, as a daemon reload would. */
+/* Reads the unit's drop-in directory, as `systemctl daemon-reload` would. */
 static void reload_drop_in(struct fixture *w)
 {
 	bool named =
@@ -434,12 +437,15 @@ UNIT_TEST(no_bus)
 	assert_int_equal(w->completions, 0);
 }
 
-/* A unit that stops by itself is lost. One that is restarted, or stopped by Holdfast, is not. */
+/*
+ * A unit that stops by itself is reported as lost. A unit that is restarted, or that Holdfast
+ * stops, is not.
+ */
 UNIT_TEST(unit_that_stops_itself_is_lost)
 {
 	systemd_watch_unit(w->systemd, 5, UNIT);
 	run_operation(w, false, RESOURCE_RESULT_OK);
-	stay_in_state(w, "inactive", 100); /* systemctl restart */
+	stay_in_state(w, "inactive", 100); /* the states that `systemctl restart` goes through */
 	stay_in_state(w, "activating", 1000);
 	stay_in_state(w, "active", 1000);
 	assert_int_equal(w->lost, 0);
@@ -454,8 +460,8 @@ UNIT_TEST(unit_that_stops_itself_is_lost)
 }
 
 /*
- * A unit that systemd keeps restarting and that never runs for long is lost. One that runs for a
- * long time between restarts is not.
+ * A unit is reported as lost if systemd keeps restarting it and each run is short. A unit that runs
+ * for a long time between restarts is not.
  */
 UNIT_TEST(restart_loop_counts_as_lost)
 {
@@ -500,7 +506,7 @@ static void run_isolated(struct fixture *w, bool stop, uint8_t result, const cha
 	assert_has(w->text, text);
 }
 
-/* systemd is reloaded only once, ideally when the agent starts. */
+/* systemd is reloaded only once for the drop-in file, ideally when holdfastd starts. */
 UNIT_TEST(isolation_drop_in_is_loaded_once)
 {
 	assert_int_equal(systemd_probe_isolated_unit(w->systemd, 7, UNIT, PROGRAM), 0);
@@ -534,15 +540,19 @@ UNIT_TEST(start_fails_without_isolation)
 	w->overrides_filter = false;
 	w->isolation_error = "it can write to /mnt (nfs4)";
 	run_isolated(w, false, RESOURCE_RESULT_FAILED, "isolated: it can write to /mnt (nfs4)");
-	assert_true(w->isolation_checks > 10); /* retried, as the process may still be starting */
+	/* the check is repeated, as the process may still be starting */
+	assert_true(w->isolation_checks > 10);
 }
 
-/* A network file system is mounted while the unit is running. */
+/*
+ * A unit loses its isolation when a network file system is mounted while it is running. That is
+ * detected.
+ */
 UNIT_TEST(loss_of_isolation_is_detected)
 {
 	run_isolated(w, false, RESOURCE_RESULT_OK, "");
 	systemd_watch_unit(w->systemd, 5, UNIT);
-	systemd_watch_isolation(w->systemd, 5);
+	systemd_watch_unit_isolation(w->systemd, 5);
 	for (unsigned int i = 0; i < 3; i++) {
 		unsigned int checks = w->isolation_checks;
 
@@ -565,7 +575,8 @@ UNIT_TEST(loss_of_isolation_is_detected)
 TEST(writable_network_mounts_are_detected)
 {
 	static const struct {
-		const char *line, *where; /* where is NULL if the mount is not shared */
+		/* the expected mount point, or NULL if the mount is not shared */
+		const char *line, *where;
 	} cases[] = {
 		{"30 1 8:1 / / rw,relatime shared:1 - ext4 /dev/sda1 rw", NULL},
 		{"31 30 0:41 / /mnt/backup rw,relatime shared:9 - nfs4 nas:/b rw,vers=4.2",

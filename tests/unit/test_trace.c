@@ -245,8 +245,8 @@ TEST(largest_config_fits, setup, teardown)
 }
 
 /*
- * The agent's event queue uses trace_event_text_field() to copy the text of every event that has
- * one.
+ * trace_event_text_field() finds the text of every event that has one. The daemon's event queue
+ * uses it to copy that text.
  */
 TEST(event_text_field_is_located)
 {
@@ -377,7 +377,7 @@ TEST(events_round_trip, setup, teardown)
 	assert_int_equal(trace_read_entry(reader, &entry), 0);
 }
 
-/* Values that an agent never records are rejected. */
+/* Values that a daemon never records are rejected. */
 TEST(out_of_range_events_are_rejected, setup, teardown)
 {
 	static const struct qdisk_heartbeat bad[2] = {{.mode = NODE_MODE_COUNT_}};
@@ -543,7 +543,8 @@ static void init_node(struct sim_node *s, const struct trace_start *start, uint8
 	struct core_config config = start->config;
 
 	config.self = self;
-	config.arbiter = false; /* the two nodes have different votes */
+	/* no arbiter is needed, because the two nodes have different votes */
+	config.arbiter = false;
 	config.disk_timeout_us = 0;
 	s->actions = calloc(1, sizeof *s->actions);
 	assert_non_null(s->actions);
@@ -575,7 +576,7 @@ TEST(replay_reproduces_actions, setup, teardown)
 		service_node(&b, &a, now);
 	}
 	core_get_self_info(b.core, now, &info);
-	/* the cluster has formed, so the replay is not trivial */
+	/* The cluster has formed, so the replay is not trivial. */
 	assert_int_equal(info.view.members, 3);
 	assert_true(history.n > 50);
 
@@ -669,7 +670,7 @@ TEST(truncated_and_corrupt_traces, setup, teardown)
 	for (size_t cut = 0; cut < n; cut++) {
 		if (trace_open_bytes(bytes, cut, &read_back, &reader) < 0)
 			continue;
-		/* a truncated entry ends the trace */
+		/* A truncated entry ends the trace. */
 		assert_int_equal(trace_read_entry(reader, &entry), 0);
 		reader = trace_close(reader);
 	}

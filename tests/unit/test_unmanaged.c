@@ -24,7 +24,7 @@ struct fixture {
 	char directory[32];
 	sd_event *loop;
 	struct proc_jobs *jobs;
-	uint32_t operation; /* of the last probe */
+	uint32_t operation; /* operation number of the last probe */
 	unsigned int n_probes, n_reports;
 	uint8_t found, priority;
 	bool anywhere;
@@ -127,7 +127,10 @@ static void open_resources(void)
 	assert_int_equal(resources_new(&host, f->directory, &f->resources), 0);
 }
 
-/* Returns false if the event loop was idle for a second without starting a probe. */
+/*
+ * Waits for the next probe. Returns false if the event loop was idle for a second without starting
+ * one.
+ */
 static bool wait_for_probe(void)
 {
 	unsigned int before = f->n_probes;
@@ -175,7 +178,7 @@ TEST(probing_on_non_hosting_node, setup, teardown)
 	f->priority = 0;
 	open_resources();
 	assert_false(wait_for_probe());
-	f->anywhere = true; /* the name denotes the same object on all nodes */
+	f->anywhere = true; /* the resource's name denotes the same object on all nodes */
 	resources_reload(f->resources, f->config);
 	assert_true(wait_for_probe());
 }

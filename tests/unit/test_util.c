@@ -298,10 +298,10 @@ TEST(utf8_prefix_length)
 {
 	assert_int_equal(utf8_prefix_length("abc", 3, 5), 3);
 	assert_int_equal(utf8_prefix_length("abc", 3, 2), 2);
-	/* does not split the second character */
+	/* The cut does not split the second character. */
 	assert_int_equal(utf8_prefix_length("a\xc3\xa4z", 4, 2), 1);
 	assert_int_equal(utf8_prefix_length("a\xc3\xa4z", 4, 3), 3);
-	/* there is no character boundary */
+	/* The text has no character boundary to cut at. */
 	assert_int_equal(utf8_prefix_length("\xa4\xa4\xa4", 3, 2), 3);
 	assert_int_equal(utf8_prefix_length("", 0, 2), 0);
 }
@@ -322,7 +322,10 @@ static uint64_t read_capability_mask(const char *name)
 	return mask;
 }
 
-/* Runs in a child process, because dropped capabilities cannot be regained. */
+/*
+ * Drops all capabilities except `kept` in a child process, because dropped capabilities cannot be
+ * regained.
+ */
 static int drop_all_but(uint64_t kept)
 {
 	int status;

@@ -138,7 +138,10 @@ TEST(interface_descriptions, server_setup, server_teardown)
 	assert_int_equal(varlink_server_new(f->event, &config, &f->server), -EINVAL);
 }
 
-/* If a misspelt "server" parameter were ignored, the cluster would choose the node itself. */
+/*
+ * An unknown parameter is rejected. If a misspelt "server" parameter were ignored, the cluster
+ * would choose the node itself.
+ */
 TEST(unknown_parameter_is_detected)
 {
 	static const struct varlink_server_config config = {0};

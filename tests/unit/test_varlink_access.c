@@ -3,7 +3,7 @@
 #include "tests/unit/as_root.h"
 #include "tests/unit/varlink_fixture.h"
 
-/* Skips the test unless it can switch to other users. */
+/* Skips the test unless it can run as other users. */
 static void need_root(void)
 {
 	if (geteuid() != 0)
@@ -52,7 +52,10 @@ static bool is_call_permitted(struct varlink_client *client, const char *method,
 	return false;
 }
 
-/* The exit code is a bit mask: 1 may view, 2 may operate, 4 may change the configuration. */
+/*
+ * Tests this process's permissions. The exit code is a bit mask: 1 may view, 2 may operate, 4 may
+ * change the configuration.
+ */
 static int child_rights(void)
 {
 	struct varlink_client *client;
@@ -110,7 +113,10 @@ static int introduce_user(struct varlink_client *client, const char *user)
 	return r;
 }
 
-/* The exit code is 0, or the number of the check that failed. */
+/*
+ * Tests lowering a connection's access level. The exit code is 0, or the number of the check that
+ * failed.
+ */
 static int child_lower(void)
 {
 	struct varlink_client *client;
@@ -231,7 +237,10 @@ TEST(access_level_by_group, server_setup, server_teardown)
 	assert_int_equal(run_as(f, NOBODY, many, 200, child_rights), 3);
 }
 
-/* The exit code is the number of this process's connections that are served simultaneously. */
+/*
+ * Opens as many connections as possible. The exit code is the number that are served
+ * simultaneously.
+ */
 static int child_count_connections(void)
 {
 	struct varlink_client *client[VARLINK_CLIENTS_MAX];

@@ -52,7 +52,7 @@ TEST(stalled_reader_is_dropped, server_setup, server_teardown)
 
 	varlink_set_slow_client_timeout(
 		f->server,
-		/* Long enough that a pause on a busy machine does not matter. */
+		/* The timeout is long enough that a pause on a busy machine does not matter. */
 		USEC_PER_SEC);
 	f->big = big_object(1 << 20);
 	slow = raw_connect();
@@ -111,7 +111,8 @@ TEST(reader_dropped_when_queue_is_full, server_setup, server_teardown)
 	}
 	assert_false(fits);
 	assert_true(sent >= VARLINK_QUEUE_MAX / 100100);
-	assert_true(sent <= VARLINK_QUEUE_MAX / 100000 + 10); /* Plus the kernel's socket buffer. */
+	/* The margin allows for the kernel's socket buffer. */
+	assert_true(sent <= VARLINK_QUEUE_MAX / 100000 + 10);
 	assert_int_equal(f->gone, 0); /* The callback must not run within varlink_reply_more(). */
 	assert_false(varlink_reply_more(f->kept, NULL));
 	run_until_clients(f, 0);

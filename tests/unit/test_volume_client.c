@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Tests the agent's client for the helper that manages the local volume replicas. This program also
- * acts as that helper.
+ * Tests the daemon's client for the helper that manages the local volume replicas. This program
+ * also acts as that helper.
  */
 
 #include "agent/storage/volume_client.h"
@@ -93,7 +93,7 @@ static int run_fake_helper(void)
 	return 0;
 }
 
-/* ---- the agent's side ---- */
+/* ---- the daemon's side ---- */
 
 struct fixture {
 	struct context_fixture w;
@@ -189,7 +189,8 @@ TEST(helper_reports_reach_core_and_log, setup, teardown)
 	assert_int_equal(f->w.n_events, 2); /* a second problem is rate-limited */
 	later = volumes_deadline(f->volumes);
 	assert_true(ha_time_since(later, clock_boottime()) <= 60 * USEC_PER_SEC);
-	volumes_run_timers(f->volumes, later); /* it is logged later, once, if it persists */
+	/* the problem is logged later, once, if it persists */
+	volumes_run_timers(f->volumes, later);
 	volumes_run_timers(f->volumes, ha_time_add(later, 600 * USEC_PER_SEC));
 	assert_int_equal(f->w.n_events, 3);
 	assert_string_equal(f->w.events[2].text, "deleted n1 n2 32 pool");
@@ -245,7 +246,8 @@ static void send_pair_and_await_report(struct fixture *f)
 }
 
 /*
- * The local replica moves to n3 and back. The helper has dropped its state for it in between (U17).
+ * The local replica moves to n3 and back. In between, the helper drops its state for that replica
+ * (U17).
  */
 TEST(replica_moves_away_and_back, setup, teardown)
 {
@@ -277,7 +279,10 @@ TEST(replica_moves_away_and_back, setup, teardown)
 	send_pair_and_await_report(f);
 }
 
-/* The previous agent had switched to the second link, and DRBD is still connected over it (U9b). */
+/*
+ * A new daemon keeps the second link if its predecessor had changed to that link and DRBD is still
+ * connected over it (U9b).
+ */
 TEST(new_agent_keeps_current_link, setup, teardown)
 {
 	static const struct hb_keys keys = {.n = 1};

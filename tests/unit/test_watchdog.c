@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Tests when the agent feeds its watchdog (W1 to W5), using a simulated device that tracks when it
+ * Tests when the daemon feeds its watchdog (W1 to W5), using a simulated device that tracks when it
  * would have reset the machine.
  */
 #include "agent/fence/watchdog_policy.h"
@@ -291,8 +291,8 @@ TEST(not_fed_without_progress, setup)
 }
 
 /*
- * Stopping to feed is reported once. Feeding resumes when everything is OFFLINE, or when a new
- * lease shows that it was OFFLINE between two checks (L8).
+ * The end of feeding is reported once. Feeding resumes when all resources are OFFLINE, or when a
+ * new lease shows that they were OFFLINE between two checks (L8).
  */
 TEST(not_fed_without_lease, setup)
 {
@@ -346,7 +346,7 @@ TEST(late_feeding_shortens_timeout, setup)
 	assert_int_equal(run_policy(&g, true, false, now.us + SECOND), WATCHDOG_EXPIRING);
 	assert_int_equal(device.fed, 1);
 	assert_int_equal(device.timeout_s, 5);
-	advance_clock(5 * SECOND); /* 10 s after it was opened */
+	advance_clock(5 * SECOND); /* now 10 s after the device was opened */
 	assert_true(would_have_reset());
 	assert_int_equal(run_policy(&g, true, false, now.us), WATCHDOG_UNCHANGED);
 
@@ -357,7 +357,9 @@ TEST(late_feeding_shortens_timeout, setup)
 	assert_int_equal(run_policy(&g, true, false, now.us + SECOND), WATCHDOG_EXPIRING);
 	assert_int_equal(device.timeout_s, 1); /* the minimum timeout */
 
-	/* Once everything is OFFLINE, feeding is safe again and the full timeout is restored. */
+	/*
+	 * Once all resources are OFFLINE, feeding is safe again and the full timeout is restored.
+	 */
 	device.feed_takes_us = 0;
 	assert_int_equal(run_policy(&g, true, true, 0), WATCHDOG_FED_AGAIN);
 	assert_int_equal(device.timeout_s, 10);
@@ -415,13 +417,16 @@ TEST(opening_running_device_does_not_feed, setup)
 	open_watchdog(&g, 5);
 	assert_int_equal(device.set + device.fed, 0);
 	assert_int_equal(device.fed_us, now.us - 4 * SECOND);
-	/* orphaned resources, and no lease */
+	/* There are orphaned resources, and no lease. */
 	assert_int_equal(run_policy(&g, true, false, 0), WATCHDOG_EXPIRING);
 	advance_clock(SECOND);
 	assert_true(would_have_reset());
 }
 
-/* A device adopted by its descriptor keeps even its timeout until it may be fed. */
+/*
+ * A device that is adopted through its open descriptor is left untouched, including its timeout,
+ * until it may be fed.
+ */
 TEST(adopted_device_is_untouched_until_fed, setup)
 {
 	struct watchdog_times times = {.timeout_s = 5, .max_s = 5};
@@ -508,7 +513,7 @@ TEST(reset_sets_shortest_timeout, setup)
 	assert_true(would_have_reset());
 	assert_int_equal(device.fed, 0);
 
-	/* The request must never delay a reset that is due sooner anyway. */
+	/* A requested reset must never delay a reset that is due sooner anyway. */
 	(void)setup(NULL);
 	device.min_timeout_s = 3;
 	open_watchdog(&g, 10);

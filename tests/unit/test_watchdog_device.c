@@ -12,7 +12,7 @@
 struct device {
 	int open_error;
 	bool not_a_watchdog;
-	bool no_magic;	   /* no magic close, so it cannot be stopped */
+	bool no_magic;	   /* it lacks the magic close feature, so it cannot be stopped */
 	int max_timeout_s; /* 0 for no limit */
 	int set_error, feed_error;
 	/* Recorded calls. */
@@ -125,7 +125,7 @@ TEST(open_feed_and_close, setup)
 	assert_int_equal(watchdog_feed(&w), 0);
 	assert_int_equal(device.fed, 1);
 	assert_int_equal(device.n, 0); /* nothing is written before the close */
-	/* The timeout ratio can change the timeout in both directions. */
+	/* The timeout multiplier can change the timeout in both directions. */
 	assert_int_equal(watchdog_set_timeout(&w, 120), 0);
 	assert_int_equal(device.timeout_s, 120);
 	device.set_error = EIO; /* an unchanged timeout causes no ioctl */
@@ -158,8 +158,8 @@ TEST(open_errors, setup)
 }
 
 /*
- * A device whose timeout cannot span the time between two good checks would reset a healthy
- * machine, so it is disarmed again.
+ * A device whose longest timeout is shorter than the time between two good checks would reset a
+ * healthy machine, so it is disarmed again.
  */
 TEST(unsupported_timeout, setup)
 {

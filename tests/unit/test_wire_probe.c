@@ -203,10 +203,10 @@ TEST(invalid_replies_are_rejected)
 	assert_int_equal(decode_with_byte(PROBE_AT_FROM, PEER + 1), HB_DROP_SENDER);
 	assert_int_equal(decode_with_byte(PROBE_AT_TO, PEER), HB_DROP_SENDER);
 	assert_int_equal(decode_with_byte(PROBE_AT_LINK, 2), HB_DROP_SENDER);
-	/* valid only in probes */
+	/* This flag is valid only in probes, not in replies. */
 	assert_int_equal(decode_with_byte(PROBE_AT_FLAGS, 0x02), HB_DROP_FORMAT);
 	assert_int_equal(decode_with_byte(PROBE_AT_FLAGS, 0x10), HB_DROP_FORMAT);
-	/* lease_us without a grant */
+	/* A reply must not have lease_us without a grant. */
 	assert_int_equal(decode_with_byte(PROBE_AT_FLAGS, 0x08), HB_DROP_FORMAT);
 	assert_int_equal(decode_with_byte(PROBE_AT_PAD, 1), HB_DROP_FORMAT);
 	assert_int_equal(decode_with_number(PROBE_AT_INCARNATION, 0), HB_DROP_FORMAT);
@@ -215,7 +215,7 @@ TEST(invalid_replies_are_rejected)
 		assert_int_equal(decode_with_number(numbers[i], EPOCH_MAX), HB_DROP_FORMAT);
 		assert_int_equal(decode_with_number(numbers[i], EPOCH_MAX - 1), HB_OK);
 	}
-	/* the token is opaque */
+	/* The token is opaque, so any value is accepted. */
 	assert_int_equal(decode_with_number(PROBE_AT_TOKEN, UINT64_MAX), HB_OK);
 }
 
@@ -247,7 +247,7 @@ TEST(key_rotation)
 	hb_probe_encode(&ROUTE, &PROBE, &both, data);
 	probe_make_answer(data, &REPLY, &both);
 	assert_int_equal(decode_reply(data, sizeof data, &old), HB_OK);
-	new.id[0] = old.id[0]; /* the ID of one key with the MAC of another */
+	new.id[0] = old.id[0]; /* the ID of one key with the signature of another */
 	make_reply(data, &new);
 	assert_int_equal(decode_reply(data, sizeof data, &old), HB_DROP_HMAC);
 	new.n = 0; /* no signing key */

@@ -87,7 +87,8 @@ class SiteResource(Resource):
         self.wire, self.seeks, self.severed = None, False, False
         self.number = random.getrandbits(62)
         self.secret, self.discard = '', False
-        # checksums of the peer's blocks; modification time of our data when it was last sent
+        # The checksums of the peer's blocks, and the modification time of our data when it was last
+        # sent.
         self.theirs, self.written = [], 0
 
     # ---- connection ----
@@ -111,7 +112,7 @@ class SiteResource(Resource):
         with socket_in_namespace(self.node.netns) as listener:
             listener.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
             while self.is_up():
-                try:  # the previous owner of the port is about to release it
+                try:  # retry, because the previous owner of the port is about to release it
                     listener.bind(here)
                     break
                 except OSError:
@@ -181,8 +182,8 @@ class SiteResource(Resource):
             self.begin(wire, way)
 
     def judge(self):
-        """Returns the resync direction as compare() does. A positive value makes this side the
-        source.
+        """Returns the resync direction as compare_uuids() does. A positive value makes this side
+        the source.
         """
         with self.kernel.lock:
             other = self.other

@@ -68,8 +68,8 @@ class Metadata:
 
 
 class UpperMetadata(Metadata):
-    """The metadata of the resource between sites. It is stored on a replicated volume and
-    replicated with it.
+    """The metadata of the DRBD resource that replicates between sites. It is stored on a replicated
+    volume and replicated with it.
     """
 
     lower = top = None
@@ -101,8 +101,9 @@ class Volume(Metadata):
 def compare_uuids(a, b, a_primary, b_primary):
     """Compares the generation UUIDs of two replicas and returns the resync direction.
 
-    Positive means that `a` is the source, negative `b`, and 0 that they are equal. The magnitude 2
-    requires a full resync. 100 is a split brain, and 1000 means unrelated data.
+    A positive value means that `a` is the source, a negative one that `b` is, and 0 that both have
+    the same data. A magnitude of 2 requires a full resync, 100 means split brain, and 1000 means
+    unrelated data.
     """
     if a.current == b.current == JUST_CREATED:
         return 0
@@ -140,13 +141,14 @@ class Resource:
         self.state = 'Diskless'
         self.role, self.frozen, self.opened = 'Secondary', False, 0
         self.link = 'StandAlone'
-        # local and remote address; the connected peer Resource
+        # The local and the remote address, and the connected peer Resource.
         self.here = self.there = self.other = None
         self.secret = ''
         self.other_state, self.resync, self.left = 'DUnknown', 'Off', 0
         self.new_uuid_due = False
         self.marked = 0  # KiB written only here, although the UUIDs do not show it (rule U11c)
-        self.waits = False  # between sites: suspend writes when the connection is lost
+        # for site replication: whether to suspend writes when the connection is lost
+        self.waits = False
         self.peer = False  # DRBD 9: the peer has been configured
         self.size = 0
         self.lines = {}

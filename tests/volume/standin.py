@@ -82,7 +82,7 @@ class Node:
         self.volumes, self.resources, self.tops, self.listeners = {}, {}, {}, []
         self.pools, self.pool_percent = {'pool'}, 12.5  # thin pools, and their usage in percent
         self.free = 512 << 20  # free bytes in the volume group
-        # number of commands so far; fault to inject as (kind, command number)
+        # The number of commands so far, and the fault to inject as (kind, command number).
         self.count, self.trouble = 0, None
         self.disk_hangs = False  # I/O to /dev/sdx hangs; that disk is unrelated to volumes
         self.filters = {}  # the administrator's filters in lvm.conf
@@ -233,7 +233,8 @@ class FakeStorage:
             node.power_off()
             node.netlink.shutdown(socket.SHUT_RDWR)
             node.netlink.close()
-        # otherwise the accept thread would serve the next socket that reuses this descriptor
+        # Shut the socket down first. Otherwise the accept thread would serve the next socket that
+        # reuses this descriptor.
         self.server.shutdown(socket.SHUT_RDWR)
         self.server.close()
         self.closed.set()
@@ -309,7 +310,8 @@ class FakeStorage:
             if end != '.':
                 return
             node = self.nodes[node]
-            # the real drbdsetup would only execute drbdsetup-84
+            # With DRBD 8.4, the real drbdsetup only executes drbdsetup-84, so both are the same
+            # tool.
             if tool == 'drbdsetup-84' and not self.nine:
                 tool = 'drbdsetup'
             if tool == 'drbdsetup' and argv[0] == 'events2':
@@ -749,7 +751,8 @@ class FakeStorage:
                 f'device-mapper: reload ioctl on {name} failed: Wrong medium type\nCommand failed.',
             )
         loop, size = None, int(table.split()[1]) * 512
-        if self.loops and lower.disk and '+' not in name:  # otherwise only DRBD uses the device
+        # in the other cases only DRBD uses the device, so no loop device is needed
+        if self.loops and lower.disk and '+' not in name:
             loop = loop_device.attach(lower.disk.path, '--sizelimit', str(size))
         os.symlink(loop or lower.disk.path, f'{node.folder}/mapper/{name}')
         lower.opened += 1

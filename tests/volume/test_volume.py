@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""holdfast-volume on two nodes and between two sites, with DRBD 8.4 and 9. See volume_rig.py."""
+"""Tests holdfast-volume on two nodes and between two sites, with DRBD 8.4 and 9. See volume_rig.py.
+"""
 import contextlib
 import ctypes
 import fcntl
@@ -60,10 +61,12 @@ def lab(version):
 
 @pytest.fixture
 def sites(version):
-    """The four agents of two sites. Each site has a volume with two replicas that are in sync."""
+    """The four fake daemons of two sites. Each site has a volume with two replicas that are in
+    sync.
+    """
     with contextlib.ExitStack() as stack:
         ports = [stack.enter_context(socket.socket()) for _ in range(2)]
-        for port in ports:  # reserved against other tests; the fake DRBD can still listen on it
+        for port in ports:  # keeps other tests off the port; the fake DRBD can still listen on it
             port.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
             port.bind(('127.0.0.1', 0))
         ports = [port.getsockname()[1] for port in ports]
@@ -188,8 +191,8 @@ def test_former_replica_returns(lab):
 
 
 def test_address_change(lab):
-    """When the replicas get new addresses while the volume is in use, DRBD reconnects, and still
-    follows directives if the peer is then lost.
+    """When the replicas get new addresses while the volume is in use, DRBD reconnects. It still
+    follows the replica directives if the peer is then lost.
     """
     a, b = lab.up()
     a.start()
@@ -208,8 +211,8 @@ def test_address_change(lab):
     lab.write(a, b'written')
     a.end()
     a.allowed = {'link': 0}
-    # the link changed while no watch process ran, so the immediate disconnect must use DRBD's
-    # current addresses
+    # The link changed while no `holdfast-volume watch` process ran, so the immediate disconnect
+    # must use DRBD's current addresses.
     a.watch(link=2)
     a.wait(connected=0)
     wait('the old link to be cut', lambda: a.resource().link == 'StandAlone')
@@ -271,8 +274,8 @@ def test_lvm_skips_frozen_volume(lab):
 
 
 def test_snapshot_in_use(lab):
-    """A snapshot that LVM fails to remove is not reported as removed, but one that is already gone
-    is.
+    """A snapshot that LVM fails to remove is not reported as removed. A snapshot that is already
+    gone is reported as removed.
     """
     a, _ = lab.up()
     assert a.order(MAKE_SNAPSHOT, 'monday')[0], 'no snapshot'
@@ -364,7 +367,8 @@ def test_unkillable_command(lab):
         wait('dmsetup', lambda: any(words[0] == 'dmsetup' for words in a.node.log))
         with open(f'/proc/{stop.pid}/task/{stop.pid}/children', encoding='ascii') as children:
             program = os.pidfd_open(int(children.read().split()[0]))
-        # keep its stdin, which holds the lock, open as if the process had survived
+        # Keep the command's standard input, which holds the lock, open as if the process had
+        # survived.
         kept = libc.syscall(PIDFD_GETFD, program, 0, 0)
         assert kept >= 0, 'cannot take over its lock'
         stop.kill()
@@ -425,15 +429,15 @@ def test_stale_peer_is_resynced_before_promotion(lab):
     ],
 )
 def test_stale_peer_state_loses_no_write(lab, resync, then):
-    """No write is lost if the stale peer state arrives while the volume is in use and the link
-    fails before any step can run (rule U11c).
+    """No write is lost if the stale peer state arrives while the volume is in use, and the link
+    fails before holdfast-volume can react (rule U11c).
     """
     a, b = lab.up()
     a.start()
     a.wait(promoted=1)
     with open(f'{a.folder}/7.lock', 'w', encoding='ascii') as lock:
-        fcntl.flock(lock, fcntl.LOCK_EX)  # simulates a long-running step
-        # StartingSyncS: a start has requested the resync, which has not begun yet
+        fcntl.flock(lock, fcntl.LOCK_EX)  # simulates a long-running step of holdfast-volume
+        # In the state StartingSyncS, a start has requested the resync, which has not begun yet.
         a.resource().resync = resync
         lab.standin.locked(a.resource().receive_late_peer_state)()
         a.resource().marked = a.resource().left = 4
@@ -614,7 +618,7 @@ def test_snapshots(lab):
         if a.order(RESUME_WRITES) == (True, ''):
             assert suspended, 'writes resumed during the hold'
             return True
-        # A hold expires after 2 s (HOLD_MS), which a loaded machine can exceed.
+        # Writes are suspended for at most 2 s (SUSPEND_MAX_MS), which a loaded machine can exceed.
         assert time.monotonic() - began >= 2, 'the hold ended early'
         for agent in (a, b):
             assert agent.order(REMOVE_SNAPSHOT, 'monday')[0]
@@ -636,7 +640,7 @@ def test_snapshots(lab):
     assert 'moved meanwhile' in message, f'it is not said why writes cannot be held: {message}'
     os.rename(f'{a.node.folder}/moved', f'{a.node.folder}/mapper/holdfast-db')
     a.node.tops['holdfast-db']['suspended'] = True
-    # simulates that the process that suspended the writes was killed
+    # Simulate that the process that suspended the writes was killed.
     with open(f'{a.folder}/7.hold', 'w', encoding='ascii'):
         assert (
             a.run('look')[0] == 0 and not a.node.tops['holdfast-db']['suspended']
@@ -839,8 +843,8 @@ def test_new_owner_takes_over_site_replication(sites):
 
 @pytest.mark.slow
 def test_site_lost_during_resync(sites):
-    """If the other site is lost during a resync of this one, the last consistent state is
-    restored."""
+    """If the other site is lost while it resyncs this site, the last consistent state is restored.
+    """
     a, b, c, d = sites
     for agent in (a, b):
         agent.pair(uuid=UUID, link=1)
@@ -900,10 +904,10 @@ def test_writes_wait_for_other_site(sites):
 @pytest.mark.parametrize('how', ['pause', 'stop'])
 @pytest.mark.slow
 def test_command_hangs_on_other_site(sites, how):
-    """A pause or a stop ends the wait of a command that is blocked on writes to the other site
-    (rule U9c).
+    """Pausing the site replication or stopping the volume releases a command that is blocked on
+    writes to the other site (rule U9c).
 
-    A request to hold writes is rejected meanwhile.
+    A request to suspend writes is rejected meanwhile.
     """
     a, b, c, d = sites
     for agent in (a, b):
@@ -918,7 +922,8 @@ def test_command_hangs_on_other_site(sites, how):
     a.wait_pair(connected=0, frozen=1)
     assert 'wait' in a.order(HOLD)[1], 'writes that wait are to be held'
     between = a.node.resources['hf-7-site']
-    # the next test covers the case in which steps are still pending
+    # Wait until holdfast-volume is idle. The next test covers the case in which it still has steps
+    # pending.
     wait('the pending steps', lambda: a.hear() and a.is_idle())
     with open(f'{a.folder}/7.io-lock', 'w', encoding='ascii') as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)  # like dd, which holds the lock until its write completes
@@ -937,8 +942,9 @@ def test_command_hangs_on_other_site(sites, how):
 @pytest.mark.slow
 @drbd_8_only
 def test_pause_after_command_hung_before_site_loss(sites):
-    """Rule U9c: a pause also ends the wait if the command took the lock before the site was
-    lost."""
+    """Pausing the site replication also releases a command that took the lock before the other site
+    was lost (rule U9c).
+    """
     a, b, c, d = sites
     for agent in sites:
         agent.pair(uuid=UUID, serves=int(agent in (a, b)), link=1, sync=1, wait=1)
@@ -992,7 +998,7 @@ def test_other_site_lost(sites):
     a.pair(link=1)
     for agent in (a, c):
         agent.wait_pair(in_sync=1)
-    for agent in (a, c):  # now write on both sites independently
+    for agent in (a, c):  # now write at both sites independently
         agent.pair(link=0)
     for agent in (a, c):
         agent.wait_pair(connected=0)

@@ -23,7 +23,7 @@ static int report_broken_fake(const char *message)
 
 /*
  * Sends the node name and each argument, NUL-terminated, and then a dot. The fake ignores a request
- * without the dot, whose sender was killed.
+ * without the dot, because its sender was killed.
  */
 static int send_arguments(int fd, int argc, char **argv)
 {
@@ -41,8 +41,8 @@ static int send_arguments(int fd, int argc, char **argv)
 }
 
 /*
- * The reply is a series of blocks: a descriptor (1 or 2), a length and text. It ends with a 0 and
- * the exit status.
+ * Forwards the command and relays the reply. The reply is a series of blocks, each with a
+ * descriptor (1 or 2), a length and text. It ends with a 0 and the exit status.
  */
 int main(int argc, char **argv)
 {

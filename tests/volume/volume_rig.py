@@ -294,7 +294,9 @@ class Agent:
         self.pair()
 
     def is_idle(self):
-        """The watch process sleeps, and its only child is the one that reads DRBD's events."""
+        """Returns whether the watch process is idle: it sleeps, and its only child is the one that
+        reads DRBD's events.
+        """
 
         def read(path):
             with open(f'/proc/{path}', encoding='utf-8') as f:
@@ -309,7 +311,7 @@ class Agent:
         pid = self.process.pid
         try:
             return not has_step() and ') S ' in read(f'{pid}/stat') and not has_step()
-        except (FileNotFoundError, ProcessLookupError):  # a step has just ended
+        except (FileNotFoundError, ProcessLookupError):  # a child process has just ended
             return False
 
     def end(self, kill=False):
@@ -482,7 +484,7 @@ class Lab:
         self.other = None  # the Lab of the other site
 
     def close(self):
-        for agent in self.agents.values():  # pytest shows this if the test has failed
+        for agent in self.agents.values():  # pytest shows this output if the test has failed
             print(
                 f'  {agent.name}: the last commands of {len(agent.node.log)}:',
                 *(' '.join(c)[:110] for c in agent.node.log[-16:]),

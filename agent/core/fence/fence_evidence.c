@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* When a level of fence devices may be trusted (docs/design/fencing.md, rules X16 to X19). */
+/*
+ * Decides when the devices of a fencing level may be trusted (docs/design/fencing.md, X16 to X19).
+ */
 #include "include/fence_evidence.h"
 
 const char *fence_verification_to_string(enum fence_verification verification)
@@ -14,7 +16,11 @@ const char *fence_verification_to_string(enum fence_verification verification)
 	return verification < FENCE_VERIFICATION_COUNT_ ? names[verification] : "?";
 }
 
-/* A running node draws power through at least one device of each level (X17). */
+/*
+ * Returns whether the readings say that the fencing level is off: at least one device reads "off"
+ * and none reads "on". That is impossible for a running node, which draws power through at least
+ * one device of each level (X17).
+ */
 static bool level_reads_off(const struct fence_evidence *evidence,
 			    const struct fence_reading *readings)
 {
@@ -35,14 +41,20 @@ static enum fence_verification next_verification_state(enum fence_verification s
 	if (reading->match == FENCE_MATCH_NO)
 		return FENCE_WRONG_MACHINE;
 	if (state == FENCE_WRONG_MACHINE) {
-		/* Withholding the identifier does not make it the right machine (X18). */
+		/*
+		 * A device of the wrong machine stays so marked if it merely stops reporting an
+		 * identifier (X18).
+		 */
 		if (reading->match == FENCE_MATCH_NOT_REPORTED)
 			return state;
 		state = FENCE_UNVERIFIED;
 	}
 	if (!alive)
 		return state;
-	/* An outlet that never read "on" may be an unused one, not a dead power supply (X17). */
+	/*
+	 * An outlet that reads "off" stays trusted only if it has read "on" before. Otherwise it
+	 * may be an unused outlet, rather than one with a dead power supply (X17).
+	 */
 	if (reading->power == FENCE_READ_OFF)
 		return fence_verification_is_trusted(state) ? state : FENCE_READS_OFF;
 	if (reading->power == FENCE_READ_UNKNOWN)
@@ -69,7 +81,10 @@ void fence_evidence_add_check(struct fence_evidence *evidence, const struct fenc
 bool fence_evidence_add_test(struct fence_evidence *evidence, uint32_t number,
 			     enum fence_test_result result)
 {
-	/* Two nodes may number their tests alike. The less favourable result counts then. */
+	/*
+	 * Two nodes may give their power-cycle tests the same number. The less favourable result
+	 * then counts.
+	 */
 	static const uint8_t severity[] = {
 		[FENCE_TEST_PASSED] = 0, [FENCE_UNTESTED] = 1, [FENCE_TEST_NOT_PASSED] = 2};
 
@@ -97,7 +112,7 @@ enum fence_verification fence_evidence_grade(const struct fence_evidence *eviden
 	}
 	if (evidence->test == FENCE_TEST_NOT_PASSED)
 		return FENCE_TEST_FAILED;
-	/* The test has shown that no other supply feeds the node (X19). */
+	/* A passed power-cycle test has shown that no other supply feeds the node (X19). */
 	if (evidence->test == FENCE_TEST_PASSED && any_trusted)
 		return FENCE_POWER_CYCLED;
 	return any_off ? FENCE_READS_OFF : weakest;

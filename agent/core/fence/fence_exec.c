@@ -13,11 +13,11 @@
 #include "lib/util/backoff.h"
 
 /*
- * Returns the head start that the other half gets in an even split, where both halves fence each
- * other (X10). A half that could run none of the desired groups waits longest, because it would
- * power off the half that could.
+ * Returns how long this half waits before it fences in an even split, in which both halves try to
+ * fence each other (X10). The half with priority does not wait. A half that could run none of the
+ * desired groups waits longest, because it would power off the half that could.
  */
-static uint64_t priority_delay_us(const struct core *c)
+static uint64_t even_split_fence_delay_us(const struct core *c)
 {
 	uint64_t wait_us = c->cfg.fence_priority_us;
 
@@ -30,7 +30,7 @@ static void apply_fence_delay(struct core *c, uint8_t target, bool even_split)
 	const struct peer_responder *responder = &c->peers[target].responder;
 	struct fence_job *job = &c->fencing.jobs[target];
 	uint64_t node_delay_us = c->cfg.nodes[target].fence_delay_us;
-	uint64_t wait_us = priority_delay_us(c);
+	uint64_t wait_us = even_split_fence_delay_us(c);
 
 	job->due = c->now;
 	if (!even_split || (responder->daemon_gone && responder->paths) ||
@@ -63,7 +63,10 @@ static void start_fence_attempt(struct core *c, uint8_t target)
 {
 	struct fence_job *job = &c->fencing.jobs[target];
 
-	/* An unverified level would prove nothing, and might switch off another machine (X16). */
+	/*
+	 * Skip unverified fencing levels: they would prove nothing, and might power off another
+	 * machine (X16).
+	 */
 	while (!fence_level_is_verified(c, target, job->level)) {
 		core_set_event_text(core_log(c, EVENT_FENCE_FAILED, target, job->level + 1U, 1),
 				    "its devices are not verified, so they are not used");
@@ -119,8 +122,8 @@ static uint64_t fence_backoff_us(const struct core *c, uint32_t rounds)
 }
 
 /*
- * Fencing is retried indefinitely, because elapsed time alone never confirms that a node is off
- * (X7).
+ * Schedules another pass through all fencing levels after a backoff. Fencing is retried
+ * indefinitely, because elapsed time alone never confirms that a node is off (X7).
  */
 static void on_all_levels_failed(struct core *c, uint8_t target)
 {
@@ -159,9 +162,9 @@ static void schedule_next_attempt(struct core *c, uint8_t target)
 }
 
 /*
- * Powers the target on again; nothing waits for the result (X7b). A target that was reachable a
- * moment ago, or whose fencing was cancelled for that reason, may be off anyway, and powering on a
- * running node is harmless.
+ * Powers the target on again, without waiting for the result (X7b). This is also done if the target
+ * was reachable a moment ago, or its fencing was cancelled for that reason: it may be off
+ * nevertheless, and powering on a running node is harmless.
  */
 static void power_target_on(struct core *c, uint8_t target, uint8_t level)
 {
@@ -208,8 +211,8 @@ static void on_fence_confirmed(struct core *c, uint8_t target, const char *text)
 	c->quorum.admin_confirmed &= ~node_bit(target);
 	down_record_node_off(c, target, job->incarnation, job->started);
 	/*
-	 * Leave it off in maintenance mode or after an administrator's confirmation, because a
-	 * technician may be working on it.
+	 * Leave the node off in maintenance mode or after an administrator's confirmation, because
+	 * a technician may be working on it.
 	 */
 	if (!job->cancelled || job->cancel_reason == CANCEL_REACHABLE ||
 	    job->cancel_reason == CANCEL_WITHDRAWN)
@@ -254,11 +257,14 @@ void fence_exec_set_unverified(struct core *c, uint8_t target, uint8_t levels)
 	struct fence_job *job = &c->fencing.jobs[target];
 
 	if (job->state == FENCE_FAILED && (job->unverified & ~levels))
-		job->due = c->now; /* another level can be tried now */
+		job->due = c->now; /* A fencing level has become verified, so retry at once. */
 	job->unverified = levels;
 }
 
-/* The reason for fencing has gone. A result that still arrives counts (X3). */
+/*
+ * Cancels the fencing of `target` because it is no longer needed. A result that still arrives
+ * counts (X3).
+ */
 static void cancel_fence_job(struct core *c, uint8_t target)
 {
 	struct fence_job *job = &c->fencing.jobs[target];
@@ -292,8 +298,8 @@ static bool is_already_fenced(const struct core *c, uint8_t target)
 }
 
 /*
- * A daemon that has just stalled has not yet read the heartbeats that would cancel the fencing
- * (X3).
+ * Returns whether this daemon has just resumed after a stall. It may then not yet have read the
+ * heartbeats that would cancel the fencing (X3).
  */
 static bool has_just_stalled(const struct core *c)
 {
@@ -330,8 +336,9 @@ static void run_due_fence_work(struct core *c, uint8_t target)
 }
 
 /*
- * An executor keeps reporting its failure until its retry is due, even if the job was reassigned.
- * Otherwise two failing executors would pass the job back and forth forever (X5).
+ * Returns whether this node has failed to fence `target` and its retry is not due yet. It keeps
+ * reporting the failure until then, even if the job was reassigned. Otherwise two failing executors
+ * would pass the job back and forth forever (X5).
  */
 static bool is_in_failure_backoff(const struct core *c, uint8_t target)
 {

@@ -18,7 +18,10 @@ static bool half_has_group_to_run(const struct core *c)
 
 /* ---- choosing targets, on the coordinator or the lowest node of an even split (X1, X2) ---- */
 
-/* Whether this node is the lowest of a half whose other half has become unreachable (X2, X4). */
+/*
+ * Returns whether this node has the lowest number in its half of an even split, and the other half
+ * has become unreachable (X2, X4).
+ */
 static bool leads_even_split_half(const struct core *c)
 {
 	node_mask others = votes_voting_nodes(c) & ~local_hb(c)->proposed;
@@ -61,13 +64,14 @@ static uint64_t max_group_stop_time_us(const struct core *c, unsigned int n)
 }
 
 /*
- * A reachable non-member can stop its groups itself and report that (Q5). The grace period lets its
- * lease expire and its resources stop (X3a).
+ * Returns the time from which `n` may be fenced although it is reachable. A reachable node outside
+ * the view can stop its groups itself and report that (Q5), so it is given time for its lease to
+ * expire and its resources to stop (X3a).
  */
 ha_time fence_grace_period_end(const struct core *c, unsigned int n)
 {
 	const struct peer *p = &c->peers[n];
-	/* time for its report to reach a new view */
+	/* time for the node's report that it has stopped everything to reach a new view */
 	uint64_t report_us = 2 * local_hb(c)->timeout_us;
 	uint64_t us = lease_expiry_wait_us(c, local_hb(c)->lease_us) + max_group_stop_time_us(c, n);
 	ha_time since = ha_time_max(p->outside_since, p->reachable_since);
@@ -136,8 +140,8 @@ static bool is_working_executor(const struct core *c, unsigned int executor, uns
 }
 
 /*
- * Returns the lowest member whose device check succeeded and whose fencing has not failed, or
- * NODE_NONE.
+ * Returns the lowest-numbered member that has successfully checked the fence devices of `target`
+ * and has not failed to fence it, or NODE_NONE.
  */
 static uint8_t find_working_executor(const struct core *c, unsigned int target)
 {
@@ -208,10 +212,16 @@ static void set_fence_executor(struct core *c, uint8_t target, uint8_t executor,
 		fence_exec_log_request(c, target, executor, reason);
 }
 
-/* Runs on the coordinator. On other nodes, publish_fence_confirmation() fills in these records. */
+/*
+ * On the coordinator, chooses the member that fences each target. On other nodes,
+ * publish_fence_confirmation() fills in the same heartbeat fields.
+ */
 static void assign_fence_executors(struct core *c)
 {
-	/* A view that is no majority under the next configuration is about to end (J6). */
+	/*
+	 * A view that has no quorum under the next configuration is about to end, and must not
+	 * fence (J6).
+	 */
 	bool lasts = !c->desired.cluster.changes_members ||
 		     votes_is_quorate(c, local_hb(c)->installed.members);
 	bool may = lasts && !core_in_maintenance_mode(c);
@@ -316,7 +326,10 @@ void fence_plan_and_execute(struct core *c)
 
 		if (!is_self(c, n))
 			fence_exec_update_job(c, n, get_local_fence_mandate(c, n, even_split));
-		/* CONFIRMED without an executor reports an administrator's action (X12). */
+		/*
+		 * FENCE_CONFIRMED without an executor means that an administrator has confirmed the
+		 * node off or had it fenced (X12).
+		 */
 		record->state = c->fencing.jobs[n].state == FENCE_IDLE &&
 						node_mask_has(c->quorum.admin_confirmed, n)
 					? (uint8_t)FENCE_CONFIRMED
@@ -327,8 +340,8 @@ void fence_plan_and_execute(struct core *c)
 }
 
 /*
- * Applies the report of `node` that `target` is off (X6). The time is known only if our view
- * requested the fencing.
+ * Applies the report of `node` that `target` is off (X6). The time at which the target was off is
+ * known only if the installed view requested the fencing.
  */
 static void merge_off_confirmation(struct core *c, uint8_t node, uint8_t target)
 {

@@ -22,8 +22,10 @@ enum { MARK_UP = 1, MARK_DIRTY = 2, MARK_PROMOTED = 4 };
 /* ---- input from the core ---- */
 
 /*
- * Requires that the records are from the installed view. A newly configured group has no written
- * record until it is assigned to a node.
+ * Returns whether this node may start and stop the group's clone instances. Among other things, the
+ * group's record must be from the installed view. A newly configured group has no written record
+ * until it is assigned, so it is then enough that this node has the same records as the other
+ * members.
  */
 static bool may_manage_clones(const struct core *c, uint16_t group)
 {
@@ -35,8 +37,9 @@ static bool may_manage_clones(const struct core *c, uint16_t group)
 }
 
 /*
- * The record stays paused until the group is assigned, and that may wait for its instances. So the
- * pause ends earlier for them.
+ * Returns whether the group's clone instances are paused for a configuration change. Their pause
+ * ends earlier than the group's: the record stays paused until the group is assigned, and the
+ * assignment may wait for the instances.
  */
 static bool is_group_paused(const struct core *c, uint16_t group)
 {
@@ -94,7 +97,11 @@ static enum clone_step finish_clone_command(struct clone_instance *i, bool ok)
 	return ok ? CLONE_SUCCEEDED : CLONE_FAILED;
 }
 
-/* If the core cancels a promotion, a start that is in progress may continue without it. */
+/*
+ * Returns whether the core's promote or demote command has failed or its cancellation has taken
+ * effect. If a promotion is cancelled while the instance is still starting, the start may continue
+ * on its own.
+ */
 static bool is_command_aborted(const struct clone_instance *i)
 {
 	return i->command_failed ||
@@ -103,8 +110,8 @@ static bool is_command_aborted(const struct clone_instance *i)
 }
 
 /*
- * Checks the lease again, because the caller may know that it has expired before the core does
- * (T3).
+ * Returns the next step towards promoting the instance. It checks the lease again, because the
+ * caller may know before the core does that the lease has expired (T3).
  */
 static enum clone_step next_promotion_step(struct clone_instance *i,
 					   const struct clone_input *input)
@@ -133,7 +140,10 @@ static enum clone_step next_demotion_step(struct clone_instance *i)
 	return begin_clone_operation(i, i->up && !i->dirty ? CLONE_DEMOTE : CLONE_STOP);
 }
 
-/* The instance is retried every second while its group needs it urgently. */
+/*
+ * Returns whether a failed start or stop may be retried now. While the group needs the instance
+ * urgently, it is retried every second regardless of the backoff.
+ */
 static bool is_retry_due(const struct clone_instance *i, const struct clone_input *input,
 			 ha_time now)
 {
@@ -182,8 +192,8 @@ static uint64_t retry_backoff_us(unsigned int failures)
 }
 
 /*
- * The first retry is immediate, and later ones back off. The count is reset once the instance has
- * been up for as long as the last wait.
+ * Counts a failure of the instance and schedules the retry. The first retry is immediate, and later
+ * ones back off. The count is reset once the instance has been up for as long as the last wait.
  */
 static void record_clone_failure(struct clone_instance *i, ha_time now)
 {

@@ -47,8 +47,9 @@ void group_init_all(struct core *c, const bool *orphans)
 /* ---- 1. the goal: what should run here (G1, G2, G12) ---- */
 
 /*
- * A start requires a record from the installed view, no promise to a newer view, and a valid lease.
- * Otherwise the group may have been assigned to another node since (G1).
+ * Returns whether this node may start the group. That requires an assignment from the installed
+ * view, no promise to a newer view, and a valid lease. Otherwise the group may have been assigned
+ * to another node since (G1).
  */
 static bool may_start_group(const struct core *c, uint16_t group)
 {
@@ -87,7 +88,10 @@ static bool has_lost_right_to_run(const struct core *c, uint16_t group)
 	return !c->lease.valid || !site_group_may_run(c, group);
 }
 
-/* The lease has ended, so failed stops are retried immediately. */
+/*
+ * Marks the group's stop as urgent because the lease has ended, and retries failed stops
+ * immediately.
+ */
 static void make_stop_urgent(struct core *c, struct group *g)
 {
 	g->urgent = true;
@@ -105,8 +109,9 @@ static void reset_resource_failures(struct resource *r)
 }
 
 /*
- * A later request wants the resource running, whatever the result of its stop (G17). The stop keeps
- * its full time limit, so that a database that is flushing for minutes is not killed.
+ * Notes that a later request wants a stopping resource to run again, whatever the result of the
+ * stop (G17). The stop keeps its full time limit, so that a database that is flushing for minutes
+ * is not killed.
  */
 static void overrule_pending_stop(struct core *c, uint16_t group, uint16_t i)
 {
@@ -120,16 +125,19 @@ static void overrule_pending_stop(struct core *c, uint16_t group, uint16_t i)
 }
 
 /*
- * A node that held the addresses until just now has been watching for duplicates, so no new check
- * is needed (G29).
+ * Returns whether another member has only just released the group. That member was watching for
+ * duplicates of the floating IPs, so this node need not check for them again (G29).
  */
 static bool was_just_handed_over(const struct core *c, const struct group *g)
 {
 	return g->released_at.us && ha_time_since(c->now, g->released_at) < HAND_OVER_US;
 }
 
-/* After a failure, the record still has the cause that brought the group here. */
-static uint8_t stop_cause(const struct core *c, uint16_t group)
+/*
+ * Returns the enum placement_cause for stopping the group on this node. After a local failure it is
+ * the cause of that failure, because the record still holds the cause that brought the group here.
+ */
+static uint8_t reason_for_group_stop(const struct core *c, uint16_t group)
 {
 	const struct group *g = &c->groups.entries[group];
 	const struct group_desired *record = &c->desired.groups[group];
@@ -151,7 +159,7 @@ static void set_group_goal(struct core *c, uint16_t group, bool run)
 	g->exclusive = run && (record->cause == CAUSE_FAILOVER || record->cause == CAUSE_LEAVE ||
 			       record->cause == CAUSE_LINK || was_just_handed_over(c, g) ||
 			       arbiter_ignores_probe_replies(c));
-	g->cause = run ? record->cause : stop_cause(c, group);
+	g->cause = run ? record->cause : reason_for_group_stop(c, group);
 	g->goal_since = c->now;
 	if (run)
 		g->last_request = record->request;
@@ -167,8 +175,9 @@ static void set_group_goal(struct core *c, uint16_t group, bool run)
 }
 
 /*
- * A new attempt retries a failed stop immediately. If a request began the attempt, it retries a
- * failed start too, because an administrator may have fixed the cause.
+ * Reacts to a new start attempt in the group's record by retrying failed stops immediately. If a
+ * request began the attempt, failed starts are retried too, because an administrator may have fixed
+ * the cause.
  */
 static void apply_new_attempt(struct core *c, uint16_t group)
 {
@@ -188,7 +197,10 @@ static void apply_new_attempt(struct core *c, uint16_t group)
 			r->deadline = c->now;
 		}
 		if (!requested && r->state == RESOURCE_START_FAILED && !r->failure_ignored)
-			/* The cause may have gone away with time (G20). */
+			/*
+			 * Reset the counters, since the cause of the failure may have gone away by
+			 * now (G20).
+			 */
 			r->failures = r->losses = 0;
 		if (!requested || !g->run)
 			continue;
@@ -261,8 +273,8 @@ static void update_group_goal(struct core *c, uint16_t group)
 /* ---- 1a. failures and unmet prerequisites, which change the goal (G6, G14, G16, M2) ---- */
 
 /*
- * Gives up this attempt. All resources are stopped, and the coordinator places the group elsewhere
- * (G6).
+ * Marks the group as failed on this node for the current start attempt. All its resources are
+ * stopped, and the coordinator places the group elsewhere (G6).
  */
 static void mark_group_failed(struct core *c, uint16_t group, enum placement_cause cause)
 {
@@ -334,7 +346,10 @@ bool group_has_pending_operation(const struct core *c, uint16_t group)
 	return false;
 }
 
-/* The cause of the group's failure has gone, so it may start here again (G24). */
+/*
+ * Clears the group's failure on this node because its cause has gone, so that the group may start
+ * here again (G24).
+ */
 static void clear_group_failure(struct core *c, uint16_t group)
 {
 	struct group *g = &c->groups.entries[group];
@@ -351,8 +366,8 @@ static void clear_group_failure(struct core *c, uint16_t group)
 }
 
 /*
- * Returns the most severe of the problems that the daemon has reported and those that the core
- * knows itself (G30, E21, A24).
+ * Returns the group's most severe unmet prerequisite, among those that the daemon has reported and
+ * those that the core knows itself (G30, E21, A24).
  */
 static uint8_t effective_unmet_prereq(const struct core *c, uint16_t group)
 {
@@ -414,8 +429,8 @@ static void emit_resource_action(struct core *c, enum core_action_type type, uin
 	a->resource.resource = index;
 	a->resource.cause = g->restarting ? (uint8_t)CAUSE_RESTART : g->cause;
 	/*
-	 * When a single resource restarts in an online group, another host may have taken it
-	 * meanwhile.
+	 * A resource that restarts alone in an online group is not known to be exclusive, because
+	 * another host may have taken it, such as its address, meanwhile.
 	 */
 	a->resource.exclusive = g->exclusive && g->state != GROUP_ONLINE;
 	a->resource.urgent = g->urgent;
@@ -483,8 +498,11 @@ static void on_start_finished(struct core *c, uint16_t index, bool ok, const cha
 		log_resource_retry(c, index, r->failures, cfg->start_retries, false);
 }
 
-/* Nothing but this node's failed stop keeps the group from starting on another node. */
-static bool blocks_takeover(const struct core *c, uint16_t group)
+/*
+ * Returns whether nothing but this node's failed stop keeps the group from starting on another
+ * node.
+ */
+static bool failed_stop_blocks_takeover(const struct core *c, uint16_t group)
 {
 	const struct group_desired *record = &c->desired.groups[group];
 	uint16_t other;
@@ -495,10 +513,11 @@ static bool blocks_takeover(const struct core *c, uint16_t group)
 }
 
 /*
- * Rule E13. The blocked group already protects the data, and a reset ends every group of this node.
- * So the reset waits until the stop has had STOP_RETRY_US, and until a takeover depends on it.
+ * Resets this node through the watchdog if a resource's failed stop blocks a takeover (E13). The
+ * data is safe while the group is blocked, and a reset ends every group on this node. The reset
+ * therefore waits until the stop has been tried for STOP_RETRY_US and a takeover depends on it.
  */
-static void reset_if_blocking(struct core *c, const struct final_origin *origin)
+static void reset_node_if_stop_blocks_takeover(struct core *c, const struct final_origin *origin)
 {
 	struct resource *r = &c->groups.resources[origin->resource];
 	uint8_t retries = c->cfg.resources[origin->resource].stop_retries;
@@ -508,14 +527,14 @@ static void reset_if_blocking(struct core *c, const struct final_origin *origin)
 
 	r->stop_tries = (uint8_t)(retries + 1);
 	if (had_time && r->stop_final_attempt != attempt && !core_in_maintenance_mode(c) &&
-	    blocks_takeover(c, origin->group) &&
+	    failed_stop_blocks_takeover(c, origin->group) &&
 	    group_take_final_action(c, FINAL_WATCHDOG_RESET, false, origin))
 		r->stop_final_attempt = attempt;
 }
 
 /*
- * A failed stop is retried immediately, then the final action is taken, and then it is retried
- * periodically (G15).
+ * Handles a failed stop. It is first retried immediately, then the final action is taken, and after
+ * that the stop is retried periodically (G15).
  */
 static void on_stop_failed(struct core *c, uint16_t index)
 {
@@ -538,7 +557,7 @@ static void on_stop_failed(struct core *c, uint16_t index)
 	r->deadline = ha_time_add(c->now, STOP_RETRY_US);
 	r->failure_ignored = cfg->stop_final == FINAL_CONTINUE;
 	if (cfg->reset_if_blocking)
-		reset_if_blocking(c, &origin);
+		reset_node_if_stop_blocks_takeover(c, &origin);
 	/* In maintenance mode, the final action waits for a later retry (O1). */
 	if (r->stop_final_attempt == attempt || cfg->stop_final == FINAL_NONE ||
 	    core_in_maintenance_mode(c))
@@ -595,9 +614,9 @@ void group_on_resource_done(struct core *c, const struct core_event *event)
 }
 
 /*
- * A resource that exits unexpectedly is first restarted in place, `start_retries` times but at
- * least once (G18). This does not apply to a floating IP, which its driver has already tried to
- * restore.
+ * Returns whether a resource that has exited unexpectedly may be restarted in place. That is
+ * allowed `start_retries` times, but at least once (G18). It does not apply to a floating IP, which
+ * its driver has already tried to restore.
  */
 static bool may_restart_lost_resource(struct core *c, uint16_t index)
 {
@@ -652,8 +671,8 @@ void group_time_out_operations(struct core *c)
 /* ---- 3. stop order: dependents first (G7, L3) ---- */
 
 /*
- * A resource that failed to stop does not hold up its dependencies if the lease is lost, or if its
- * final action is to continue (G15).
+ * Returns whether the resource counts as stopped, so that its dependencies may stop. A resource
+ * that failed to stop counts too if the lease is lost, or if its final action is to continue (G15).
  */
 static bool counts_as_stopped(const struct group *g, const struct resource *r)
 {
@@ -708,8 +727,8 @@ static void stop_group_resources(struct core *c, uint16_t group)
 }
 
 /*
- * When the lease is lost, the floating IPs of all groups are removed before any service is stopped,
- * because launching many stops takes long (L3).
+ * After the loss of the lease, removes the floating IPs of all groups before any service is
+ * stopped, because launching many service stops would delay them (L3).
  */
 static void stop_fips_after_lease_loss(struct core *c)
 {
@@ -803,7 +822,10 @@ static bool resource_has_failed(const struct resource *r)
 			    (r->state == RESOURCE_START_FAILED && !r->failure_ignored));
 }
 
-/* In maintenance mode a failed resource is left as it is, and nothing more is started (O1). */
+/*
+ * Returns whether a resource of the group has failed. In maintenance mode such a resource is left
+ * as it is, and nothing more is started (O1).
+ */
 static bool any_resource_failed(const struct core *c, const struct group *g)
 {
 	for (uint16_t i = g->first; i < g->first + g->n; i++)
@@ -813,7 +835,8 @@ static bool any_resource_failed(const struct core *c, const struct group *g)
 }
 
 /*
- * Returns false if the start of the group must not proceed, or the group should no longer run here.
+ * Fails the group over, or takes the final action, for resources that cannot be started or stopped.
+ * Returns false if the group's start must not proceed, or the group should no longer run here.
  */
 static bool handle_resource_failures(struct core *c, uint16_t group)
 {
@@ -904,7 +927,8 @@ static void start_group_resources(struct core *c, uint16_t group)
 	for (uint16_t i = (uint16_t)(g->first + g->n); i-- > g->first;)
 		if (c->groups.resources[i].stop)
 			stop_resource_when_ready(c, g, i);
-	if (g->storage.access) /* a restart would fail the I/O that waits for a path (rule E21) */
+	/* A restart would fail the I/O that is waiting for a storage path (E21). */
+	if (g->storage.access)
 		return;
 	if (!handle_resource_failures(c, group))
 		return;
@@ -915,7 +939,10 @@ static void start_group_resources(struct core *c, uint16_t group)
 
 		if (r->stop)
 			continue;
-		/* Rule G15: a dependency may be unable to restart until this stop succeeds. */
+		/*
+		 * Retry the failed stop, because a dependency may be unable to restart until it
+		 * succeeds (G15).
+		 */
 		if (r->state == RESOURCE_STOP_FAILED &&
 		    (r->restart || !are_dependencies_running(c, i)))
 			stop_resource_when_ready(c, g, i);
@@ -970,7 +997,10 @@ static void update_group_state(struct core *c, uint16_t group)
 {
 	struct group *g = &c->groups.entries[group];
 	uint8_t state = compute_group_state(c, g);
-	/* A lost resource restarts without a new goal, so measure from the last state change. */
+	/*
+	 * The start of the duration that is logged. A resource that exited is restarted without a
+	 * new goal for its group, so in that case the duration counts from the last state change.
+	 */
 	ha_time began =
 		state == GROUP_ONLINE ? ha_time_max(g->goal_since, g->since) : g->goal_since;
 	bool misplaced;
@@ -992,8 +1022,8 @@ static void update_group_state(struct core *c, uint16_t group)
 }
 
 /*
- * The resource's next deadline. A failed stop whose retry is overdue has none: its group is to run,
- * and waits for something else, such as the end of maintenance mode.
+ * Returns the resource's next deadline. A failed stop whose retry is overdue has none: its group is
+ * meant to run, and is waiting for something else, such as the end of maintenance mode.
  */
 static ha_time resource_next_deadline(const struct core *c, const struct resource *r)
 {

@@ -57,8 +57,8 @@ static void update_monitor_suspension(struct core *c, uint16_t monitor)
 	m->suspended = suspended;
 	if (!suspended)
 		/*
-		 * An administrator has attended to it, so its recovery starts from the first step
-		 * (M7).
+		 * An administrator has resumed the monitor, so its recovery begins again with the
+		 * first step (M7).
 		 */
 		reset_recovery_counters(m);
 }
@@ -103,8 +103,8 @@ static bool is_monitor_local(const struct core *c, uint16_t monitor)
 }
 
 /*
- * A new location constraint that has never passed may be misconfigured, so it must not stop a group
- * that runs here (M3).
+ * Returns whether the monitor is a new location constraint that has never passed and applies to a
+ * group that runs here. It may be misconfigured, so it must not stop that group (M3).
  */
 static bool is_untested_constraint(const struct core *c, uint16_t monitor)
 {
@@ -167,8 +167,9 @@ void monitor_on_check_result(struct core *c, const struct core_event *event)
 }
 
 /*
- * Resets a monitor's counters only after it has been healthy for long enough. A service that dies a
- * second after each start must reach the next recovery step (M4).
+ * Resets a monitor's restart and failover counters once it has been healthy for long enough.
+ * Resetting them earlier would keep a service that dies a second after each start from reaching the
+ * next recovery step (M4).
  */
 static void expire_recovery_counters(struct core *c, uint16_t monitor)
 {
@@ -265,7 +266,10 @@ static bool update_location_bans(struct core *c)
 
 	for (uint16_t i = 0; i < c->cfg.n_monitors; i++) {
 		const struct core_monitor_config *cfg = &c->cfg.monitors[i];
-		/* The extra entry applies to all groups. */
+		/*
+		 * The extra array entry at GROUPS_MAX collects the monitors that apply to all
+		 * groups.
+		 */
 		uint16_t g = cfg->gated_group == UINT16_MAX ? GROUPS_MAX : cfg->gated_group;
 
 		if (cfg->gate != LOCATION_REQUIRED)
@@ -297,7 +301,10 @@ static bool update_location_preferences(struct core *c)
 
 	for (uint16_t i = 0; i < c->cfg.n_monitors; i++) {
 		const struct core_monitor_config *cfg = &c->cfg.monitors[i];
-		/* The extra entry applies to all groups. */
+		/*
+		 * The extra array entry at GROUPS_MAX collects the monitors that apply to all
+		 * groups.
+		 */
 		uint16_t g = cfg->gated_group == UINT16_MAX ? GROUPS_MAX : cfg->gated_group;
 
 		if (cfg->gate != LOCATION_PREFERRED)
@@ -374,7 +381,9 @@ bool monitor_request_is_applied(const struct core *c, const struct request *r)
 	return false;
 }
 
-/* Returns true if a record has changed. */
+/*
+ * Merges the newer monitor records from a peer's heartbeat. Returns true if a record has changed.
+ */
 bool monitor_merge_peer_records(struct core *c, const struct heartbeat *v)
 {
 	bool changed = false;
@@ -402,7 +411,10 @@ void monitor_recommit_records(struct core *c)
 
 /* ---- queries ---- */
 
-/* The overall status is ERROR only if every node that checks reports an error (M6). */
+/*
+ * Returns the monitor's cluster-wide status. It is ERROR only if every node that runs the monitor
+ * reports an error (M6).
+ */
 static uint8_t aggregate_monitor_status(const struct core_monitor_info *info, uint8_t n_nodes)
 {
 	unsigned int count[MONITOR_STATUS_COUNT_] = {0}, checking;

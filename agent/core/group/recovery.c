@@ -65,7 +65,10 @@ static bool any_group_restarting(const struct core *c)
 	return false;
 }
 
-/* Rule E21: a check that fails for want of a disk must not restart the group. */
+/*
+ * Returns whether the group runs here but has lost the path to its disk. A check that fails for
+ * that reason must not restart the group (E21).
+ */
 static bool group_lacks_storage(const struct core *c, uint16_t group)
 {
 	return c->groups.entries[group].run && c->groups.entries[group].storage.access;
@@ -281,8 +284,8 @@ static void start_recovery_hook(struct core *c, uint16_t monitor, enum recovery_
 	m->script = core_next_operation_id(c);
 	m->step = (uint8_t)step;
 	/*
-	 * The driver normally enforces the time limit and reports the result. This deadline covers
-	 * a driver that does not.
+	 * The monitor's driver normally enforces the hook's time limit and reports the result. This
+	 * deadline applies in case it does not.
 	 */
 	m->script_deadline =
 		ha_time_add(c->now, c->cfg.monitors[monitor].script_timeout_us + KILL_GRACE_US);

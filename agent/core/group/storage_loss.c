@@ -1,21 +1,33 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * An owner that has no path to a disk of its group (docs/storage-paths.md, rules E21 to E23). The
- * group pauses: nothing of it is started or restarted here. It is handed over if another node has
- * a path. The owner gives the group up like one that has failed, so the usual rules (G3) keep it
- * from running twice, and a coordinator of an older version moves it too.
+ * Handles a group whose owner has lost all paths to one of its disks (docs/storage-paths.md, E21 to
+ * E23). The group pauses: none of its resources is started or restarted on this node. It is handed
+ * over if another node has a path. The owner then treats the group as failed, so that the usual
+ * rules (G3) keep it from running twice, and a coordinator of an older Holdfast version moves it
+ * too.
  */
 #include "agent/core/state.h"
 
-/* A standby reports an unanswered probe within 6 s, and the owner's last answer can be 1 s older
- * than the outage. So after this time a standby that reports nothing is not affected. */
+/*
+ * The minimum time from the disk's last answer until the group is handed over. A standby node
+ * reports an unanswered disk check within 6 s, and the owner's last answer can be 1 s older than
+ * the outage. A standby that has reported nothing after this time is therefore not affected.
+ */
 #define HANDOVER_US (9 * USEC_PER_SEC)
-/* multipathd checks a failed path every 5 s, and only then reinstates it. */
+/*
+ * The extra wait before a handover when a storage path answers again. multipathd checks a failed
+ * path every 5 s, and only then reinstates it.
+ */
 #define REINSTATE_US (15 * USEC_PER_SEC)
-/* After a common outage the nodes log in again at different times: an iSCSI login times out after
- * 15 s. */
+/*
+ * The wait before a handover to a node that has itself just regained its storage. After a common
+ * outage the nodes log in again at different times, since an iSCSI login times out after 15 s.
+ */
 #define RECONNECT_US (30 * USEC_PER_SEC)
-/* An older version does not check its paths, so its silence is no evidence. */
+/*
+ * The wait before a handover to a node with an older Holdfast version. Such a node does not check
+ * its storage paths, so the absence of an error report proves nothing.
+ */
 #define UNCHECKED_US (60 * USEC_PER_SEC)
 
 void storage_loss_on_report(struct core *c, const struct core_event *event)
@@ -37,14 +49,19 @@ void storage_loss_on_report(struct core *c, const struct core_event *event)
 		loss->earliest = ha_time_add(loss->since, HANDOVER_US);
 	}
 	loss->access = event->storage.access;
-	/* Only once, or a path that flaps would keep the group here forever. */
+	/*
+	 * Postpone the handover only once. Otherwise a flapping path would keep the group here
+	 * forever.
+	 */
 	if (loss->access == STORAGE_RECOVERING && !loss->extended) {
 		loss->extended = true;
 		loss->earliest = ha_time_max(loss->earliest, ha_time_add(c->now, REINSTATE_US));
 	}
 }
 
-/* Rule E22: `node` has a path, and the outage is this node's alone. */
+/*
+ * Returns whether `node` has a path to the disk, so that the outage affects only this node (E22).
+ */
 static bool peer_has_storage_path(struct core *c, const struct storage_loss *loss,
 				  unsigned int node)
 {
@@ -56,7 +73,10 @@ static bool peer_has_storage_path(struct core *c, const struct storage_loss *los
 		at = ha_time_max(at, ha_time_add(returned, RECONNECT_US));
 	if (!connectivity_get_report(c, node).checks_paths)
 		at = ha_time_max(at, ha_time_add(loss->since, UNCHECKED_US));
-	/* The echo of our stamp proves that the report is not older than `at`. */
+	/*
+	 * The peer's heartbeat echoes one of our timestamps, which proves that its report is not
+	 * older than `at`.
+	 */
 	return ha_time_reached(at, p->header.peer[c->self].stamp) &&
 	       records_peer_is_complete(c, node);
 }
@@ -93,8 +113,9 @@ static void hand_over_group_if_possible(struct core *c, uint16_t group)
 }
 
 /*
- * The group did not fail by its own fault, so this node is eligible again as soon as it has a path.
- * Until then, its unmet prerequisite keeps the group away (E23).
+ * Clears the failure mark of a group that was handed over because of a lost disk. The group itself
+ * was not at fault, so this node is eligible again as soon as it has a path. Until then, the unmet
+ * prerequisite keeps the group away (E23).
  */
 static void clear_storage_failure(struct core *c, uint16_t group)
 {
@@ -108,7 +129,11 @@ static void clear_storage_failure(struct core *c, uint16_t group)
 	core_set_pending(c, TODO_PLACE | TODO_GROUPS | TODO_AGAIN);
 }
 
-/* Needs no deadline: a handover needs a heartbeat of the successor, and each one is a step. */
+/*
+ * Hands over groups that have lost their disk, and clears their failure marks afterwards. No timer
+ * is needed: a handover requires a heartbeat from the successor, and every heartbeat runs this
+ * function.
+ */
 void storage_loss_update_groups(struct core *c)
 {
 	for (uint16_t i = 0; i < c->cfg.n_groups; i++) {

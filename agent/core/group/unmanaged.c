@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Handles resources that run here although no daemon started them, but systemd at boot or an
- * administrator (G22). Such a resource is adopted on the node where its group is to run, and
- * stopped everywhere else. Leases and down confirmations do not cover it.
+ * Handles unmanaged resources: those that run on this node although no Holdfast daemon started
+ * them, for example because systemd did at boot, or an administrator (G22). Such a resource is
+ * adopted on the node where its group is to run, and stopped everywhere else. Leases and down
+ * confirmations do not cover it.
  */
 #include "agent/core/state.h"
 
@@ -28,14 +29,17 @@ void unmanaged_on_probe_result(struct core *c, const struct core_event *event)
 	if (i >= c->cfg.n_resources || state > UNMANAGED_STANDBY)
 		return;
 	r = &c->groups.resources[i];
-	/* For a clone instance, only standby or not is reported (G47). */
+	/* For a clone instance, the report only says whether it runs as a standby (G47). */
 	if (state == UNMANAGED_STANDBY || r->standby) {
 		r->standby = state == UNMANAGED_STANDBY;
 		core_set_pending(c, TODO_GROUPS);
 		return;
 	}
 	previous = r->unmanaged;
-	/* The disk counts as in use until the probe has a result. */
+	/*
+	 * Ignore the report unless the resource is offline and its state has changed. A disk that
+	 * was in use still counts as in use while it is being checked again.
+	 */
 	if (r->state != RESOURCE_OFFLINE || previous == state ||
 	    (previous == UNMANAGED_DISK_IN_USE && state == UNMANAGED_PROBING))
 		return;
@@ -73,9 +77,10 @@ bool unmanaged_disk_in_use(const struct core *c, uint16_t group)
 }
 
 /*
- * A resource that started before its dependencies may have the wrong data, such as the files below
- * a mount point that was mounted later. While a dependency is still being probed this is unknown,
- * and unmanaged_blocks_start() delays the start.
+ * Returns whether an unmanaged resource runs although one of its dependencies does not. It may then
+ * use the wrong data, such as the files below a mount point that is mounted later. While a
+ * dependency is still being checked, the answer is unknown, and unmanaged_blocks_start() delays the
+ * group's start.
  */
 static bool started_before_dependencies(const struct core *c, uint16_t index)
 {
@@ -111,8 +116,8 @@ bool unmanaged_is_misplaced(const struct core *c, uint16_t index)
 	    !is_placement_decided(c, group))
 		return false;
 	/*
-	 * A stop request still holds after a boot. A resource that an administrator has started
-	 * since is left alone.
+	 * An administrator's stop request still holds after a boot, so stop a resource that was
+	 * found at start-up. A resource that an administrator has started since is left alone.
 	 */
 	if (record->target_state == TARGET_OFFLINE)
 		return r->unmanaged_at_start && record->request.number;

@@ -7,7 +7,11 @@
 
 #include <string.h>
 
-#define PROBE_BEATS_MIN	   6 /* With fewer heartbeats per timeout, every probe may be needed. */
+/*
+ * With fewer heartbeat intervals per timeout than this, no probe is skipped, because every one may
+ * be needed.
+ */
+#define PROBE_BEATS_MIN	   6
 #define QUEUED_BEATS	   2
 #define BASE_RTT_SMOOTHING 256
 
@@ -36,8 +40,8 @@ static uint64_t running_time_since(const struct core *c, ha_time stamp)
 }
 
 /*
- * Whether the peer's daemon has sent nothing for longer than a heartbeat interval allows. The
- * missing heartbeats were then never sent, not lost.
+ * Returns whether the peer's daemon has sent no heartbeat for at least 1.5 intervals, according to
+ * its kernel. The missing heartbeats were then never sent, rather than lost.
  */
 static bool is_peer_daemon_late(const struct core *c, uint64_t age_us)
 {
@@ -45,8 +49,8 @@ static bool is_peer_daemon_late(const struct core *c, uint64_t age_us)
 }
 
 /*
- * Returns how much longer the first heartbeat of a resumed daemon may lag behind its responder's
- * reply.
+ * Returns how much longer this node waits for the first heartbeat of a peer's daemon after the
+ * peer's kernel has reported that the daemon runs again.
  */
 static uint64_t wakeup_grace_left_us(const struct core *c, const struct peer_responder *k)
 {
@@ -67,8 +71,8 @@ static void mark_probe_link_up(struct core *c, uint8_t node, uint8_t link, uint6
 }
 
 /*
- * Applies only to the incarnation whose records are known here, because another one may run
- * anything (Q6).
+ * Records the peer's report that its kernel blocks its floating IPs. The report counts only for the
+ * incarnation whose group states are known here, because another incarnation may run anything (Q6).
  */
 static void record_fips_blocked(struct core *c, struct peer *p, const struct bpf_probe_reply *a)
 {
@@ -94,8 +98,9 @@ static bool is_first_reply_to_probe(const struct core *c, const struct peer_resp
 }
 
 /*
- * A long path is not a congested one, so the base round trip slowly follows a lasting increase
- * (D9).
+ * Marks the path to the peer as congested if the round trip `us` is well above the base round trip.
+ * The base slowly follows a lasting increase, so that a path that is merely long does not count as
+ * congested (D9).
  */
 static void update_congestion_estimate(struct core *c, struct peer_responder *k, uint64_t us)
 {
@@ -109,10 +114,11 @@ static void update_congestion_estimate(struct core *c, struct peer_responder *k,
 }
 
 /*
- * If the peer's last heartbeat was sent while this daemon was stalled, its loss is not the peer's
- * fault, and any earlier stall of the peer has ended (K11).
+ * Reduces a peer's counted silence if its last heartbeat was sent while this daemon was stalled.
+ * The loss of that heartbeat is not the peer's fault, and any earlier stall of the peer has ended
+ * (K11).
  */
-static void discount_local_stall(struct core *c, const struct bpf_probe_reply *a)
+static void reduce_silence_after_local_stall(struct core *c, const struct bpf_probe_reply *a)
 {
 	struct peer *p = &c->peers[a->from];
 	uint64_t since_us = ha_time_since(a->stamp, c->node.gap_end);
@@ -172,13 +178,16 @@ void responder_on_probe_reply(struct core *c, const struct core_event *event)
 		k->awake_us = 0;
 	k->daemon_late = daemon_late;
 	k->age_us = a->age_us;
-	discount_local_stall(c, a);
+	reduce_silence_after_local_stall(c, a);
 	k->token = a->token;
 	k->lease_epoch = a->lease_epoch;
 	k->received = c->now;
 }
 
-/* Only a reply brings a link back up. A link that has never replied is not logged. */
+/*
+ * Marks as down the links on which the peer's probe replies have timed out. Only a reply brings a
+ * link back up. A link that has never carried a reply is not logged.
+ */
 void responder_expire_links(struct core *c, uint8_t node)
 {
 	struct peer_responder *k = &c->peers[node].responder;
@@ -198,8 +207,9 @@ uint64_t responder_stall_timeout_us(const struct core *c)
 }
 
 /*
- * Uses the age that the responder reports or the peer's silence, whichever is longer. A daemon that
- * runs now and then, but whose heartbeats never arrive, thus gets no more time than one that hangs.
+ * Returns how long the peer's daemon has been stalled: the heartbeat age that its kernel reports or
+ * the peer's silence, whichever is longer. A daemon that runs now and then, but whose heartbeats
+ * never arrive, thus gets no more time than one that hangs.
  */
 uint64_t responder_stall_age_us(const struct core *c, unsigned int node)
 {
@@ -224,8 +234,8 @@ uint64_t responder_stall_left_us(const struct core *c, unsigned int node)
 }
 
 /*
- * A killed daemon leaves its lease to the BPF datapath. A daemon that ends in any other way ends
- * the lease too (K16).
+ * Returns whether the peer may still be serving its groups. If its daemon was killed, the BPF
+ * datapath keeps the lease alive. A daemon that ends in any other way ends the lease too (K16).
  */
 static bool peer_may_still_serve(const struct peer_responder *k)
 {
@@ -247,7 +257,10 @@ bool responder_peer_is_unresponsive(const struct core *c, unsigned int node)
 	       responder_stall_left_us(c, node);
 }
 
-/* A probe grants like a heartbeat, but not to a lease that predates a view without `node` (K6). */
+/*
+ * Returns whether a probe to `node` may carry a lease grant. The conditions are those for a
+ * heartbeat, and the peer's lease must not predate a view that excluded it (K6).
+ */
 static bool may_grant_by_probe(const struct core *c, uint8_t node)
 {
 	const struct peer *p = &c->peers[node];
@@ -258,9 +271,9 @@ static bool may_grant_by_probe(const struct core *c, uint8_t node)
 }
 
 /*
- * A member whose heartbeats arrive needs no grants by probe. It is probed only often enough to
- * monitor its links and keep a recent token (K6). A late member is probed every time, unless that
- * would worsen congestion (D9).
+ * Returns whether `node` should be probed now. A member whose heartbeats arrive needs no grants by
+ * probe, so it is probed only often enough to monitor its links and keep a recent lease token (K6).
+ * A member whose heartbeat is late is probed every time, unless that would worsen congestion (D9).
  */
 bool core_probe_is_due(const struct core *c, uint8_t node)
 {
@@ -288,8 +301,8 @@ void core_build_probe(struct core *c, uint8_t node, ha_time now, struct bpf_prob
 	};
 	p->responder.probed_at = c->now;
 	/*
-	 * A newer view without the peer ends its lease, but only if both belong to the same cluster
-	 * configuration (K5, D4).
+	 * Tell the peer's kernel about the installed view, since a newer view without the peer ends
+	 * its lease. This applies only if both nodes have the same cluster configuration (K5, D4).
 	 */
 	if (local_hb(c)->installed.epoch && member_change_grants_count(c, node)) {
 		ret->installed = local_hb(c)->installed.epoch;
@@ -316,8 +329,9 @@ void core_build_probe(struct core *c, uint8_t node, ha_time now, struct bpf_prob
 /* ---- grants that the local BPF responder makes on the daemon's behalf (K8, K9) ---- */
 
 /*
- * The table is installed before anything is sent. A node that it omits still counts as being
- * granted leases until the revocation is confirmed.
+ * Builds the table of peers to which the kernel may grant leases. The table is installed before any
+ * heartbeat is sent. A peer that is dropped from it still counts as receiving grants until the
+ * kernel has confirmed the revocation.
  */
 static void fill_delegation(const struct core *c, struct delegation *d)
 {
@@ -353,7 +367,10 @@ void delegation_update(struct core *c)
 	(void)core_emit_action(c, CORE_ACTION_DELEGATE);
 }
 
-/* From now on, the responder grants no longer leases than those of the current delegation (R5). */
+/*
+ * Notes that the BPF responder has stopped granting leases longer than those of the current
+ * delegation (R5).
+ */
 static void record_shorter_delegated_lease(struct core *c)
 {
 	if (c->bpf.longest_lease_us <= c->bpf.delegation.lease_us)
@@ -378,13 +395,17 @@ void delegation_on_revoked(struct core *c, const struct core_event *event)
 		if (c->bpf.delegation.incarnation[n] || number < p->revoking_delegation)
 			continue;
 		c->bpf.delegated &= ~node_bit(n);
-		if (at.us) /* Assume the longest lease (P4). */
+		/*
+		 * The kernel last granted at `at`. Assume that it was for the longest lease
+		 * duration (P4).
+		 */
+		if (at.us)
 			p->grant_expiry = ha_time_max(
 				p->grant_expiry,
 				ha_time_add(at, lease_expiry_wait_us(c, c->lease.longest_us)));
 		/*
-		 * The heartbeats sent meanwhile gave no grant expiry that the coordinator could
-		 * wait for.
+		 * Send a heartbeat now, because those sent during the revocation reported no grant
+		 * expiry for which the coordinator could wait.
 		 */
 		if (node_mask_has(c->bpf.sent_while_revoking, n))
 			core_set_pending(c, TODO_SEND);

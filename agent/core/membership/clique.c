@@ -15,8 +15,9 @@ struct clique_search {
 };
 
 /*
- * A superset never scores less, which gives the bound for the search. NODES_MAX ensures that each
- * count fits its bit field.
+ * Returns a score that orders node sets by the criteria at the top of this file. A superset never
+ * scores less, which gives the bound for the search. NODES_MAX ensures that each count fits its bit
+ * field.
  */
 static uint64_t score_node_set(const struct clique_search *s, node_mask mask)
 {
@@ -51,8 +52,8 @@ static void update_best_clique(struct clique_search *s, node_mask clique)
 }
 
 /*
- * Every node in `open` is a neighbour of all nodes in `clique`. The recursion is at most 32 levels
- * deep.
+ * Searches for the best clique that extends `clique` by nodes from `open`. Every node in `open`
+ * must be a neighbour of all nodes in `clique`. The recursion is at most 32 levels deep.
  */
 static void extend_clique(struct clique_search *s, node_mask clique, node_mask open)
 {

@@ -7,7 +7,10 @@
  */
 #include "agent/core/state.h"
 
-/* a minimum, which is longer than address resolution takes */
+/*
+ * The minimum time without a fault before a node counts as recovered. It is longer than address
+ * resolution takes.
+ */
 #define STABLE_US	    (2 * USEC_PER_SEC)
 #define LOSSY_FROM_PERCENT  21
 #define LOSSY_UNTIL_PERCENT 10
@@ -23,7 +26,10 @@ bool connectivity_lacks_lease(const struct core *c, unsigned int node)
 	return connectivity_get_report(c, node).starved && !c->peers[node].header.lease_epoch;
 }
 
-/* The part of a report that placement depends on; the figures are only for the status. */
+/*
+ * Packs the parts of a connectivity report on which placement depends into a bit mask. The measured
+ * values are left out, because they only appear in the status.
+ */
 uint8_t connectivity_placement_bits(const struct heartbeat_header *header,
 				    struct connectivity report)
 {
@@ -37,8 +43,11 @@ static uint64_t recovery_period_us(uint64_t timeout_us)
 	return 2 * timeout_us > STABLE_US ? 2 * timeout_us : STABLE_US;
 }
 
-/* Time since `at`, but not from before this daemon started or last stalled (rule D3). */
-static uint64_t observed_time_since(const struct core *c, ha_time at)
+/*
+ * Returns the time since `at`, but at most the time since this daemon started or last resumed from
+ * a stall (D3).
+ */
+static uint64_t time_since_without_stalls(const struct core *c, ha_time at)
 {
 	return ha_time_since(c->now,
 			     ha_time_max(at, ha_time_max(c->node.started_at, c->node.gap_end)));
@@ -63,8 +72,8 @@ void connectivity_on_ping_reply(struct core *c, const struct core_event *event)
 }
 
 /*
- * The arbiter is lost after a timeout without a reply, and unstable for a while afterwards or under
- * heavy ping loss (A22).
+ * Returns how well this node reaches the arbiter. The arbiter is lost after a timeout without a
+ * reply. It is unstable for a while afterwards, and under heavy ping loss (A22).
  */
 static enum arbiter_reach evaluate_arbiter_reach(struct core *c)
 {
@@ -76,7 +85,7 @@ static enum arbiter_reach evaluate_arbiter_reach(struct core *c)
 	if (!c->cfg.arbiter && !c->cfg.pings_arbiter)
 		return ARBITER_REACH_UNKNOWN;
 	if (!replied && (s->local.arbiter == ARBITER_REACH_LOST ||
-			 observed_time_since(c, c->arbiter.last_ping_at) >= timeout_us)) {
+			 time_since_without_stalls(c, c->arbiter.last_ping_at) >= timeout_us)) {
 		s->lost_at = c->now;
 		return ARBITER_REACH_LOST;
 	}
@@ -87,8 +96,9 @@ static enum arbiter_reach evaluate_arbiter_reach(struct core *c)
 }
 
 /*
- * Another node that can run groups reports a good connection to the arbiter, in a heartbeat that
- * it sent after `since`. The echo of our own stamp proves that, however long the heartbeat took.
+ * Returns whether another node that can run groups reports a good connection to the arbiter, in a
+ * heartbeat that it sent after `since`. The heartbeat proves its age by echoing one of our
+ * timestamps, however long it took to arrive.
  */
 static bool other_reaches_arbiter(const struct core *c, ha_time since)
 {
@@ -106,8 +116,9 @@ static bool other_reaches_arbiter(const struct core *c, ha_time since)
 }
 
 /*
- * Rule A23: the fault is on this node's side. When the arbiter itself fails, the nodes notice it at
- * slightly different times, so the difference must last for another timeout.
+ * Returns whether this node has lost the arbiter while another node still reaches it, so that the
+ * fault is on this node's side (A23). If the arbiter itself fails, the nodes notice at slightly
+ * different times, so the difference must last for another timeout.
  */
 static bool is_cut_off_from_arbiter(struct core *c)
 {
@@ -142,8 +153,9 @@ static void set_group_cut_off(struct core *c, uint16_t group, bool cut_off)
 }
 
 /*
- * Rule A24: groups treat this like a lost link (G16). A group that still runs here may stay as soon
- * as the evidence ends, but no group returns before the connection is stable.
+ * Marks groups as unreachable on this node while it is cut off from the arbiter, as for a lost link
+ * (A24, G16). The mark is cleared at once for a group that still runs here, but for other groups
+ * only when the connection is stable again.
  */
 static void update_cut_off_groups(struct core *c)
 {
@@ -162,8 +174,9 @@ static void update_cut_off_groups(struct core *c)
 /* ---- the delay of grants ---- */
 
 /*
- * Rule L20. A grant can be two intervals old before the network adds its delay. A new lease must
- * outlast a second round trip, because only stamps sent after its start prolong it (L7).
+ * Returns the longest round trip with which a lease can be renewed or begun (L20). A grant can be
+ * two heartbeat intervals old before the network adds its delay. A new lease must also outlast a
+ * second round trip, because only grants for heartbeats sent after its start extend it (L7).
  */
 static uint64_t round_trip_limit_us(const struct core *c, enum lease_phase phase)
 {
@@ -201,7 +214,10 @@ uint64_t connectivity_excess_rtt_us(const struct core *c, unsigned int node, enu
 	return p->reachable && lasts ? trip->us : 0;
 }
 
-/* The shortest of the excessive round trips, if the other nodes are no majority; otherwise 0. */
+/*
+ * If too few peers answer promptly to form a majority with this node, returns the shortest of the
+ * round trips that are too long. Otherwise returns 0.
+ */
 static uint64_t majority_excess_rtt_us(const struct core *c, enum lease_phase phase)
 {
 	node_mask prompt = node_bit(c->self);
@@ -218,7 +234,11 @@ static uint64_t majority_excess_rtt_us(const struct core *c, enum lease_phase ph
 	return shortest && !votes_is_majority(c, prompt) ? shortest : 0;
 }
 
-/* Rule L21. The stricter limit is not certain to fail, so it applies only after a lost lease. */
+/*
+ * Detects that grants arrive too late for this node to hold a lease (L21). The stricter round-trip
+ * limit for beginning a lease applies only after a lease was lost, because exceeding it does not
+ * always prevent a lease.
+ */
 static void detect_lease_starvation(struct core *c)
 {
 	struct connectivity_state *s = &c->connectivity;
@@ -242,7 +262,10 @@ static void detect_lease_starvation(struct core *c)
 	}
 }
 
-/* Needs no deadline: a node that pings the arbiter, or has no lease, steps with each heartbeat. */
+/*
+ * Updates this node's connectivity report. No timer is needed: on a node that pings the arbiter or
+ * has no lease, the core runs with every heartbeat.
+ */
 void connectivity_update_report(struct core *c)
 {
 	struct connectivity_state *s = &c->connectivity;

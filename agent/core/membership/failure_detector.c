@@ -17,8 +17,8 @@ void quarantine_count_departures(struct core *c, node_mask departed)
 		uint32_t recent = 0;
 
 		/*
-		 * With an arbiter, each node would quarantine the other, and no quarantine is
-		 * needed (A4).
+		 * Skip quarantine in a cluster with an arbiter: it is not needed there, and each
+		 * node would quarantine the other (A4).
 		 */
 		if (is_self(c, n) || p->left_incarnation || c->cfg.flap_limit == 0 ||
 		    c->cfg.arbiter)
@@ -38,8 +38,8 @@ void quarantine_count_departures(struct core *c, node_mask departed)
 }
 
 /*
- * A node that was admitted because its vote was needed is no longer quarantined, but keeps its
- * strikes.
+ * Ends the quarantine of nodes that have become members because their votes were needed. They keep
+ * their count of past quarantines, which lengthens the next one.
  */
 void quarantine_end_for_members(struct core *c, node_mask members)
 {
@@ -64,7 +64,10 @@ void quarantine_release_node(struct core *c, uint8_t node)
 	core_set_pending(c, TODO_AGAIN);
 }
 
-/* Only a member of an installed view may quarantine other nodes (D5). */
+/*
+ * Returns the nodes that this node has quarantined. Only a member of an installed view may
+ * quarantine other nodes (D5).
+ */
 node_mask quarantine_local_set(const struct core *c)
 {
 	node_mask mask = 0;
@@ -90,7 +93,10 @@ node_mask quarantine_cluster_set(const struct core *c)
 
 /* ---- silence ---- */
 
-/* A step that comes late adds at most this much silence (rule D3). */
+/*
+ * Returns the most that one run of the core adds to a peer's silence, however late that run is
+ * (D3).
+ */
 static uint64_t max_silence_per_step_us(const struct core *c)
 {
 	return 2 * c->cfg.interval_us;
@@ -103,9 +109,9 @@ static uint64_t late_warning_threshold_us(const struct core *c, uint8_t node)
 }
 
 /*
- * Heartbeats that arrived while this daemon was not running may be lost or still unread. After a
- * late step, the silence is therefore capped so that the next heartbeat arrives before the timeout
- * (D3).
+ * Returns the peer's silence after adding `add_us`. Heartbeats that arrived while this daemon was
+ * not running may be lost or still unread. If the daemon is `late`, the silence is therefore
+ * capped, so that the next heartbeat can arrive before the timeout (D3).
  */
 static uint64_t compute_peer_silence(const struct core *c, uint8_t node, uint64_t add_us, bool late)
 {
@@ -167,7 +173,8 @@ static uint64_t count_active_groups(const struct core *c, uint8_t node)
 }
 
 /*
- * A member whose BPF responder replies while its daemon does not run is waited for, because it
+ * Marks a member as unresponsive or responsive, and logs the change. A member is unresponsive if
+ * its kernel answers probes while its daemon does not run. The cluster waits for it, because it
  * still has its lease and its groups still serve (K11).
  */
 static void update_unresponsive_state(struct core *c, uint8_t node, bool heartbeats_arrive,
@@ -189,7 +196,7 @@ static void update_unresponsive_state(struct core *c, uint8_t node, bool heartbe
 			p->unresponsive_since = ha_time_max(p->unresponsive_since,
 							    (ha_time){c->now.us - p->silence_us});
 	} else if (heartbeats_arrive) {
-		/* Otherwise the daemon has restarted. */
+		/* Log that the daemon has resumed, unless it has restarted instead. */
 		if (p->responder.incarnation == p->header.incarnation)
 			core_log(c, EVENT_NODE_RESUMED, node,
 				 ha_time_since(c->now, p->unresponsive_since));
@@ -234,9 +241,9 @@ static void update_reachability(struct core *c, uint8_t node)
 }
 
 /*
- * A peer is isolated if it is reachable but has been outside the clique for longer than a timeout.
- * A peer that has just appeared gets that time to reach the others. This affects only the status
- * and the event log.
+ * Updates whether a peer is isolated: reachable, but outside the proposed membership for longer
+ * than a timeout. A peer that has just appeared gets that time to reach the other nodes. This
+ * affects only the status and the event log.
  */
 static void update_isolation_state(struct core *c, uint8_t node)
 {
@@ -252,7 +259,10 @@ static void update_isolation_state(struct core *c, uint8_t node)
 	if (isolated == p->isolated)
 		return;
 	p->isolated = isolated;
-	/* If its objects differ, the cause is its configuration and not the network (C3). */
+	/*
+	 * Do not log a peer with other groups or resources: the cause is its configuration, not the
+	 * network (C3).
+	 */
 	if (!isolated || p->objects_differ)
 		return;
 	for (uint8_t n = 0; n < c->cfg.n_nodes; n++)

@@ -25,7 +25,10 @@ static uint16_t epoch_distance_u16(uint64_t earlier, uint64_t epoch)
 	return n > UINT16_MAX ? UINT16_MAX : (uint16_t)n;
 }
 
-/* A grant is recorded at the moment at which it is put into the entry (L1, L4). */
+/*
+ * Builds the heartbeat's entry for node `n`. If the entry carries a lease grant, the grant's expiry
+ * is recorded at the same time (L1, L4).
+ */
 static struct peer_entry build_peer_entry(struct core *c, uint8_t n, ha_time now)
 {
 	struct peer *p = &c->peers[n];
@@ -94,7 +97,7 @@ const struct heartbeat *core_build_heartbeat(struct core *c, ha_time now)
 	h->sequence = ++c->heartbeat.sequence;
 	h->stamp = now;
 	if (h->mode == NODE_MODE_STOPPED && !arbiter_may_announce_stop(c))
-		/* STOPPED may be announced only when the stop mark is on disk (A12). */
+		/* Announce STOPPED only once the mark of a clean stop is on disk (A12). */
 		h->mode = NODE_MODE_STOPPING;
 	state_loss_record_sent_stamp(c, now);
 	h->cluster = c->desired.cluster;
@@ -129,7 +132,10 @@ static void update_peer_echo(struct core *c, uint8_t node, const struct heartbea
 	p->echo_sequence = h->sequence;
 	p->echo_stamp = h->stamp;
 	p->echo_received = c->now;
-	/* Rule A13: the peer runs. Otherwise its next silence would count as confirmed too. */
+	/*
+	 * The peer is running, so revoke the administrator's confirmation that it is off. Otherwise
+	 * its next silence would count as confirmed too (A13).
+	 */
 	if (c->cfg.arbiter && node_mask_has(c->quorum.admin_confirmed, node)) {
 		c->quorum.admin_confirmed &= ~node_bit(node);
 		p->fenced_incarnation = 0;
@@ -153,8 +159,8 @@ static void reset_peer_for_incarnation(struct core *c, uint8_t node, uint64_t in
 		p->monitors[i] = (struct monitor_observed){0};
 	for (uint16_t v = 0; v < c->cfg.n_volumes; v++)
 		/*
-		 * Its records may arrive after its header. Until then, assume that it may have lost
-		 * them (U11).
+		 * The peer's volume reports may arrive after its header. Until then, assume that it
+		 * may have lost its volume records (U11).
 		 */
 		p->volumes[v] = (struct volume_observed){.maybe_stale = MAYBE_STALE_LOCAL};
 	core_set_pending(c, TODO_MONITORS);
@@ -218,7 +224,10 @@ static bool newly_reports_grant_expiry(const struct heartbeat_header *a,
 	return false;
 }
 
-/* Whether an input of scheduler_place_groups() has changed, and not only time stamps. */
+/*
+ * Returns whether the two heartbeat headers differ in an input of scheduler_place_groups(), and not
+ * only in timestamps.
+ */
 static bool header_affects_placement(const struct heartbeat_header *a,
 				     const struct heartbeat_header *b)
 {
@@ -233,9 +242,10 @@ static bool header_affects_placement(const struct heartbeat_header *a,
 }
 
 /*
- * Handles a peer with other nodes or votes (J6). Its grants count if it is on the other side of the
- * current membership change. If its configuration was agreed after ours, its report of a view
- * without us counts too.
+ * Handles a heartbeat header from a peer that has other nodes or votes configured (J6). The peer's
+ * grants count if the two nodes use the old and the new configuration of the current membership
+ * change. If the peer's configuration was agreed after ours, its report of a view without this node
+ * counts too.
  */
 static void apply_mismatched_header(struct core *c, uint8_t node, const struct heartbeat_header *h)
 {
@@ -292,7 +302,10 @@ static void store_node_record(struct core *c, uint8_t node, const struct node_de
 		quarantine_release_node(c, node);
 }
 
-/* For each desired record, the higher version wins (N1). */
+/*
+ * Merges the desired-state records from a peer's heartbeat. For each record, the higher version
+ * wins (N1).
+ */
 static void merge_desired_records(struct core *c, const struct heartbeat *v)
 {
 	bool changed = monitor_merge_peer_records(c, v);
@@ -334,7 +347,10 @@ static void merge_desired_records(struct core *c, const struct heartbeat *v)
 		records_on_desired_change(c);
 }
 
-/* Also records when the peer that last served the group released it (G29). */
+/*
+ * Stores the state that a peer reports for a group. Also records when a peer that was serving the
+ * group released it (G29).
+ */
 static void store_observed_group(struct core *c, struct peer *p, uint16_t group,
 				 const struct group_observed *current)
 {
@@ -398,25 +414,30 @@ void heartbeat_receive(struct core *c, const struct heartbeat *v, uint8_t link)
 	p = &c->peers[h->node];
 	if (state_loss_peer_is_unaware(c, h->node, h) || h->incarnation < p->last_seen)
 		/*
-		 * It is from an earlier incarnation, or from a node that does not know of its state
-		 * loss yet (D2, P6).
+		 * Ignore a heartbeat from an earlier incarnation, or from a node that does not yet
+		 * know that it has lost its state (D2, P6).
 		 */
 		return;
 	update_peer_echo(c, h->node, h);
 	state_loss_check_heartbeat(c, h);
 	if (h->peer[c->self].incarnation != local_hb(c)->incarnation || !c->node.incarnation_stored)
-		return; /* It does not echo our incarnation, so it may be a replay (D1). */
+		/* The heartbeat does not echo our incarnation, so it may be a replay (D1). */
+		return;
 	if (p->verified) {
 		bool older = h->incarnation != p->header.incarnation
 				     ? h->incarnation < p->header.incarnation
 				     : h->sequence < p->header.sequence;
 		if (older)
-			return; /* It arrived late, over a slower link (D2). */
+			/* The heartbeat was overtaken by a newer one on a faster link (D2). */
+			return;
 	}
 	if (!p->verified || h->incarnation != p->header.incarnation ||
 	    h->sequence != p->header.sequence)
 		apply_peer_header(c, h->node, h);
-	/* Otherwise its indexes refer to other groups (D4, C3). */
+	/*
+	 * Use the records only if their indexes refer to the same groups and resources as ours (D4,
+	 * C3).
+	 */
 	if (node_has_same_objects(c, h->node))
 		apply_peer_records(c, h->node, v);
 	p->silence_us = 0;

@@ -6,11 +6,15 @@
 #include "agent/core/state.h"
 #include "lib/util/hash.h"
 
-/* how often queued heartbeats are read while the cluster is quiescent */
-#define READS_PER_INTERVAL   5
-#define RESENDS_PER_INTERVAL 4 /* while a heartbeat is missing */
+/* How many times per interval queued heartbeats are read while the cluster is quiescent. */
+#define READS_PER_INTERVAL 5
+/* repetitions of our heartbeat while a member's heartbeat is missing */
+#define RESENDS_PER_INTERVAL 4
 #define RESEND_GAP_MIN_US    (5 * USEC_PER_MSEC)
-/* With fewer intervals per timeout, heartbeats are neither repeated nor synchronised. */
+/*
+ * With fewer intervals per timeout than this, heartbeats are neither repeated after a loss nor
+ * timed to follow the coordinator's.
+ */
 #define FAST_INTERVALS_MIN 5
 
 /* Whether our packets are delayed by a queue on the path to every reachable peer (D9). */
@@ -27,8 +31,8 @@ static bool are_all_paths_congested(const struct core *c)
 }
 
 /*
- * Rate-limits the heartbeats that announce changes, so that a burst of changes causes no packet
- * storm.
+ * Returns the minimum gap between heartbeats that announce changes, so that a burst of changes
+ * causes no packet storm.
  */
 static uint64_t min_send_gap_us(const struct core *c)
 {
@@ -45,9 +49,9 @@ static uint64_t hash_view(uint64_t h, const struct view *v)
 }
 
 /*
- * When many nodes start together, each discovers the others one by one. A view that adds nodes
- * usually waits for a timeout anyway (V3), so the next periodic heartbeat is soon enough to report
- * them.
+ * Returns whether changes of reachability may wait for the next periodic heartbeat. When many nodes
+ * start together, each discovers the others one by one, and a view that adds nodes usually waits
+ * for a timeout anyway (V3).
  */
 static bool may_defer_membership_updates(const struct core *c)
 {
@@ -55,7 +59,10 @@ static bool may_defer_membership_updates(const struct core *c)
 	       !(local_hb(c)->installed.members & ~local_hb(c)->proposed);
 }
 
-/* Covers all state that peers act on, so that any change of it is sent promptly. */
+/*
+ * Returns a hash of all local state that peers act on, so that any change of that state can be
+ * detected and sent promptly.
+ */
 static uint64_t hash_advertised_state(const struct core *c)
 {
 	uint64_t h =
@@ -86,8 +93,8 @@ static uint64_t hash_advertised_state(const struct core *c)
 }
 
 /*
- * The result changes whenever `n` may have lost or missed our records, as after a restart or a
- * configuration change.
+ * Returns a hash that changes whenever node `n` may have lost or missed our records, as after a
+ * restart or a configuration change.
  */
 static uint64_t compute_sync_identity(const struct core *c, unsigned int n)
 {
@@ -99,8 +106,8 @@ static uint64_t compute_sync_identity(const struct core *c, unsigned int n)
 }
 
 /*
- * Compares only the coordinator with its members, because the coordinator waits until all of them
- * have the same records (N3).
+ * Returns whether node `n` has other desired-state records than this node. Only a coordinator and
+ * its members are compared, because the coordinator waits until all members have its records (N3).
  */
 static bool records_differ_from_peer(const struct core *c, unsigned int n)
 {
@@ -111,8 +118,8 @@ static bool records_differ_from_peer(const struct core *c, unsigned int n)
 }
 
 /*
- * A peer whose records differ is sent all of them immediately in a new view, and otherwise with
- * exponential backoff.
+ * Returns whether all records should be resent to a peer whose records differ. That happens
+ * immediately in a new view, and otherwise with exponential backoff.
  */
 static bool is_full_resend_due(struct core *c, unsigned int n, bool periodic)
 {
@@ -132,7 +139,7 @@ static bool is_full_resend_due(struct core *c, unsigned int n, bool periodic)
 
 /*
  * Returns the peers that may lack records and are sent all of them. The others get only the changed
- * records (hb/wire_tell.c).
+ * records (hb/wire/wire_body.c).
  */
 static node_mask select_full_sync_peers(struct core *c, bool periodic)
 {
@@ -159,8 +166,8 @@ static node_mask select_full_sync_peers(struct core *c, bool periodic)
 }
 
 /*
- * Heartbeats are repeated (D6) and synchronised (D7) only in a small cluster with many intervals
- * per timeout.
+ * Returns whether heartbeats are repeated after a loss (D6) and timed to follow the coordinator's
+ * (D7). That is done only in a small cluster with many intervals per timeout.
  */
 static bool uses_fast_heartbeats(const struct core *c)
 {
@@ -182,9 +189,9 @@ static uint64_t time_until_heartbeat_missed(const struct core *c, const struct p
 }
 
 /*
- * While a heartbeat is missing, ours is repeated, so that a burst of loss costs little more than
- * its own length (D6). The BPF responder of an unresponsive member is probed as often, because only
- * those probes extend its lease.
+ * Returns when to repeat our heartbeat because a member's is missing, so that a burst of packet
+ * loss costs little more than its own length (D6). The kernel of an unresponsive member is probed
+ * at the same rate, because only those probes extend its lease.
  */
 static ha_time next_resend_time(const struct core *c, bool *ret_unresponsive)
 {
@@ -210,8 +217,9 @@ static ha_time next_resend_time(const struct core *c, bool *ret_unresponsive)
 }
 
 /*
- * Members send right after the coordinator's heartbeat. Each then wakes up once for both, and the
- * coordinator, which usually runs the groups, gets a grant for its newest stamp.
+ * Returns whether this node sends its heartbeats right after the coordinator's. A member then wakes
+ * up only once for both, and the coordinator, which usually runs the groups, gets a grant for its
+ * newest timestamp.
  */
 static bool is_paced_by_coordinator(const struct core *c)
 {
@@ -221,7 +229,7 @@ static bool is_paced_by_coordinator(const struct core *c)
 	       !c->offload.on && c->peers[first].reachable && !c->peers[first].unresponsive;
 }
 
-static bool coordinator_triggered_send(const struct core *c)
+static bool should_follow_coordinator_beat(const struct core *c)
 {
 	return is_paced_by_coordinator(c) &&
 	       c->peers[local_hb(c)->installed.coordinator].header_received.us == c->now.us &&
@@ -259,8 +267,8 @@ static bool is_update_due(const struct core *c)
 }
 
 /*
- * During offload, probers send probes instead of heartbeats. The rare heartbeats follow that of the
- * lowest prober (K20).
+ * Sends what is due during heartbeat offload. The probing nodes send BPF probes instead of most
+ * heartbeats. The remaining, rare heartbeats follow that of the lowest-numbered probing node (K20).
  */
 static void send_during_offload(struct core *c)
 {
@@ -281,7 +289,7 @@ static void send_during_offload(struct core *c)
 
 static void send_without_offload(struct core *c)
 {
-	bool triggered = coordinator_triggered_send(c), soon = is_update_due(c), unresponsive;
+	bool triggered = should_follow_coordinator_beat(c), soon = is_update_due(c), unresponsive;
 	bool periodic = triggered || ha_time_reached(c->heartbeat.next_at, c->now);
 	bool resend = ha_time_reached(next_resend_time(c, &unresponsive), c->now);
 
@@ -314,8 +322,9 @@ void heartbeat_send_if_due(struct core *c)
 }
 
 /*
- * When many nodes start together, each receives heartbeats from all others. Until they agree on a
- * view, reading those late costs nothing.
+ * Returns whether this node has neither a view nor a lease, in which case it can read heartbeats
+ * late at no cost. That saves work when many nodes start together and each receives heartbeats from
+ * all others.
  */
 static bool has_no_view_or_lease(const struct core *c)
 {
@@ -323,8 +332,8 @@ static bool has_no_view_or_lease(const struct core *c)
 }
 
 /*
- * The cluster is not quiescent while a member is late, because that member may soon be declared
- * failed.
+ * Returns whether the cluster is so quiet that incoming heartbeats may be read in batches. It is
+ * not while a member's heartbeat is late, because that member may soon be declared failed.
  */
 bool core_is_quiescent(const struct core *c, ha_time now, ha_time *ret_read_at)
 {
@@ -334,7 +343,10 @@ bool core_is_quiescent(const struct core *c, ha_time now, ha_time *ret_read_at)
 	*ret_read_at = ha_time_add(now, interval / READS_PER_INTERVAL);
 	if (c->cfg.n_nodes > SMALL_CLUSTER_MAX && has_no_view_or_lease(c))
 		return true;
-	/* While a configuration is staged, a request may follow the peers' reports immediately. */
+	/*
+	 * A staged configuration also counts as activity, because a request to commit it may follow
+	 * the peers' reports immediately.
+	 */
 	if (c->cfg.n_nodes <= SMALL_CLUSTER_MAX || !c->lease.valid || c->requests.n_queued ||
 	    local_hb(c)->pending_hash || core_is_pending(c, TODO_SEND) ||
 	    local_hb(c)->proposed != local_hb(c)->installed.members ||

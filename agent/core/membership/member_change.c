@@ -28,8 +28,8 @@ static bool majorities_intersect(const struct core_config *a, const struct core_
 }
 
 /*
- * A node that is a majority by itself has a lease that never expires and that no other node knows
- * of. It must therefore remain a majority (J2).
+ * Returns whether a node is a majority by itself in `a` but not in `b`. That is not allowed,
+ * because such a node has a lease that never expires and that no other node knows of (J2).
  */
 static bool node_loses_sole_majority(const struct core_config *a, const struct core_config *b)
 {
@@ -45,7 +45,10 @@ static bool node_loses_sole_majority(const struct core_config *a, const struct c
 	return false;
 }
 
-/* Node numbers in heartbeats and records must keep referring to the same nodes (J1). */
+/*
+ * Returns whether every node keeps its number in `b`, so that heartbeats and records continue to
+ * refer to the same nodes (J1).
+ */
 static bool node_numbers_are_preserved(const struct core_config *a, const struct core_config *b)
 {
 	if (b->n_nodes < a->n_nodes || b->self != a->self)
@@ -72,8 +75,8 @@ static node_mask nodes_removed_by(const struct core_config *a, const struct core
 }
 
 /*
- * At least two voters must remain. A returning node could not tell a sole remaining voter from one
- * that is cut off.
+ * Returns whether at least two voters remain if `b` removes nodes. A returning node could not tell
+ * a sole remaining voter from one that is cut off.
  */
 static bool enough_voters_remain(const struct core_config *a, const struct core_config *b)
 {
@@ -87,9 +90,9 @@ static bool enough_voters_remain(const struct core_config *a, const struct core_
 /* ---- changing `takeover` (J9) ---- */
 
 /*
- * A node that is lost while some nodes use leases and others use fencing must be fenced by the
- * survivors. They use the devices of the configuration that says "fence", so the new configuration
- * must keep those.
+ * Returns whether the `takeover` setting may change from `a` to `b`. If a node fails while some
+ * nodes rely on leases and others on fencing, the survivors must fence it. They use the devices of
+ * the configuration that says "fence", so the new configuration must keep those devices.
  */
 static bool is_takeover_change_safe(const struct core_config *a, const struct core_config *b)
 {
@@ -109,7 +112,10 @@ static bool is_takeover_change_safe(const struct core_config *a, const struct co
 
 /* ---- whether and when the change may proceed ---- */
 
-/* Whether a peer already uses `next`. It can never join a view of nodes that do not. */
+/*
+ * Returns whether a reachable peer already uses the configuration `next`. That peer can never join
+ * a view of nodes that do not.
+ */
 static bool peer_runs_next_config(const struct core *c, const struct core_config *next)
 {
 	for (uint8_t n = 0; n < c->cfg.n_nodes; n++)
@@ -120,8 +126,9 @@ static bool peer_runs_next_config(const struct core *c, const struct core_config
 }
 
 /*
- * A node that was absent may have missed several changes. It may skip them, because it has no view
- * that would have to continue.
+ * Returns whether this node can change to the configuration `next` while the cluster runs. A node
+ * that was absent may have missed several changes. It may skip them, because it has no view that
+ * would have to continue.
  */
 static bool is_online_change_possible(const struct core *c, const struct core_config *next)
 {
@@ -142,7 +149,10 @@ static bool view_survives_change(const struct core *c, const struct core_config 
 	uint32_t votes = 0, total = 0;
 
 	if (c->cfg.disk_timeout_us && c->cfg.takeover != next->takeover)
-		/* Votes and disk are unchanged, so even the view of one half continues (J9). */
+		/*
+		 * The votes and the quorum disk are unchanged, so even a view with half of the
+		 * votes continues (J9).
+		 */
 		return true;
 	for (uint8_t n = 0; n < next->n_nodes; n++) {
 		total += next->nodes[n].votes;
@@ -176,7 +186,7 @@ static bool may_switch_config_now(const struct core *c, const struct core_config
 
 /*
  * Returns the nodes that `next` removes and that must be confirmed down. There are none if this
- * node has no view, or a peer has already switched.
+ * node has no view, or if a peer already uses `next`.
  */
 node_mask member_change_removed_nodes(const struct core *c, const struct core_config *next)
 {
@@ -193,8 +203,8 @@ int member_change_validate(const struct core *c, const struct core_config *next)
 }
 
 /*
- * As in a new core, assume that any incarnation of the node may have been granted a lease until now
- * (L5, L8).
+ * Initializes the state for a node that the new configuration adds. As after a restart, assume that
+ * any incarnation of that node may have been granted a lease until now (L5, L8).
  */
 static void init_added_peer(struct core *c, uint8_t node)
 {
@@ -202,14 +212,17 @@ static void init_added_peer(struct core *c, uint8_t node)
 
 	p->excluded = p->included = local_hb(c)->promised;
 	p->grant_expiry = ha_time_add(c->now, lease_expiry_wait_us(c, c->lease.longest_us));
-	/* Otherwise it has a record from before it was removed. */
+	/* Create a default record, unless the node still has one from before it was removed. */
 	if (!c->desired.nodes[node].version.epoch)
 		c->desired.nodes[node] = (struct node_desired){.target_state = TARGET_ONLINE,
 							       .request.node = NODE_NONE};
 	local_hb(c)->replies[node] = (struct request_reply){.id.node = NODE_NONE};
 }
 
-/* Nothing more is received from a removed node, and its earlier reports no longer count. */
+/*
+ * Clears the state of a node that the new configuration removes. Nothing more is received from it,
+ * and its earlier reports no longer count.
+ */
 static void clear_removed_peer(struct core *c, uint8_t node)
 {
 	struct peer *p = &c->peers[node];
@@ -224,7 +237,8 @@ static void clear_removed_peer(struct core *c, uint8_t node)
 }
 
 /*
- * Lets the lease expire, and the view with it. Without a lease, discards the view immediately (J6).
+ * Drops all grants, so that this node's lease expires and its view ends. If it has no lease,
+ * discards the view immediately (J6).
  */
 static void let_view_expire(struct core *c)
 {
@@ -238,8 +252,9 @@ static void let_view_expire(struct core *c)
 }
 
 /*
- * After a pure removal, each remaining half shares a voter with each old majority, because the
- * removed nodes can no longer be part of one (J4).
+ * Returns whether `b` only removes nodes and leaves all other votes unchanged. Each half of the
+ * remaining votes then shares a voter with each old majority, because the removed nodes can no
+ * longer be part of one (J4).
  */
 static bool change_only_removes_nodes(const struct core_config *a, const struct core_config *b)
 {
@@ -276,10 +291,10 @@ void member_change_migrate_state(const struct core *old, struct core *c)
 }
 
 /*
- * Whether `node` uses one of the two configurations of the current change, and this node the other
- * (J6).
+ * Returns whether, in the current membership change, one of this node and `node` uses the new
+ * configuration and the other still uses the old one (J6).
  */
-static bool is_on_other_side_of_change(const struct core *c, unsigned int node)
+static bool uses_other_config_of_change(const struct core *c, unsigned int node)
 {
 	uint64_t next = c->desired.cluster.config_hash;
 
@@ -289,15 +304,16 @@ static bool is_on_other_side_of_change(const struct core *c, unsigned int node)
 }
 
 /*
- * Grants count if `node` has our nodes and votes, or those on the other side of the current change
- * (J6).
+ * Returns whether lease grants from `node` count. They do if it has the same nodes and votes
+ * configured, or differs only because one of the two nodes has not applied the current membership
+ * change yet (J6).
  */
 bool member_change_grants_count(const struct core *c, unsigned int node)
 {
-	return !c->peers[node].mismatch || is_on_other_side_of_change(c, node);
+	return !c->peers[node].mismatch || uses_other_config_of_change(c, node);
 }
 
-static uint64_t switchover_time_limit_us(const struct core *c)
+static uint64_t config_switch_time_limit_us(const struct core *c)
 {
 	return c->cfg.request_timeout_us * c->cfg.n_nodes;
 }
@@ -320,32 +336,35 @@ static bool peer_has_newer_config(const struct core *c, unsigned int node)
 	       member_change_sender_is_newer(c, &p->header);
 }
 
-/* Whether one of the two nodes has switched and the other is expected to follow in its turn. */
-static bool is_switchover_pending(const struct core *c, unsigned int node)
+/*
+ * Returns whether only one of this node and `node` has applied the new configuration, and the other
+ * is expected to follow in its turn.
+ */
+static bool is_config_switch_pending(const struct core *c, unsigned int node)
 {
 	const struct peer *p = &c->peers[node];
 
-	return p->reachable && is_on_other_side_of_change(c, node) &&
-	       ha_time_since(c->now, p->config_since) < switchover_time_limit_us(c);
+	return p->reachable && uses_other_config_of_change(c, node) &&
+	       ha_time_since(c->now, p->config_since) < config_switch_time_limit_us(c);
 }
 
 /*
- * Whether the node had staged the next configuration and has been unreachable since. Under load,
- * its restart can take longer than `stall_timeout`. If it has failed instead, it delays only the
- * switch of other nodes, not the groups.
+ * Returns whether `node` had staged the next configuration and has been unreachable since,
+ * presumably to restart. Under load, the restart can take longer than `stall_timeout`. If the node
+ * has failed instead, that delays only the other nodes' change of configuration, not the groups.
  */
 static bool is_restarting_for_change(const struct core *c, unsigned int node)
 {
 	const struct peer *p = &c->peers[node];
 
 	return !p->reachable && p->header.pending_hash == c->desired.cluster.config_hash &&
-	       p->silence_us < switchover_time_limit_us(c);
+	       p->silence_us < config_switch_time_limit_us(c);
 }
 
 /*
- * A daemon that switches configuration is away for a moment. So that leases continue and failures
- * are detected, only one is away at a time: lower node numbers go first, and nodes that are gone
- * are skipped (J7).
+ * Returns whether it is this node's turn to apply the new configuration. A daemon is unavailable
+ * for a moment while it does so. So that leases continue and failures are detected, the nodes go
+ * one at a time, lowest number first, and skip nodes that are gone (J7).
  */
 bool member_change_is_local_turn(const struct core *c)
 {
@@ -370,14 +389,17 @@ ha_time member_change_view_frozen_until(const struct core *c)
 
 	node_mask_for_each (n, c->desired.cluster.changes_members ? local_hb(c)->installed.members
 								  : 0) {
-		if (!is_self(c, n) && is_switchover_pending(c, n))
+		if (!is_self(c, n) && is_config_switch_pending(c, n))
 			until = ha_time_max(until, ha_time_add(c->peers[n].config_since,
-							       switchover_time_limit_us(c)));
+							       config_switch_time_limit_us(c)));
 	}
 	return until;
 }
 
-/* Monitor settings for a removed node must not apply to a later node with the same number (J8). */
+/*
+ * Removes the removed nodes from the monitor records, so that their settings do not apply to a
+ * later node with the same number (J8).
+ */
 static void purge_removed_from_monitors(struct core *c)
 {
 	for (uint16_t m = 0; m < c->cfg.n_monitors; m++) {
@@ -392,9 +414,9 @@ static void purge_removed_from_monitors(struct core *c)
 }
 
 /*
- * Whether all voters use the new configuration, so that no quorum can form under the old one (J4).
- * For a change of `takeover`, all members must use it, so that none runs anything under the old one
- * (J9).
+ * Returns whether all voters use the new configuration, so that no quorum can form under the old
+ * one (J4). For a change of `takeover`, all members must use it instead, so that none runs anything
+ * under the old setting (J9).
  */
 static bool all_use_new_config(const struct core *c)
 {
@@ -410,7 +432,10 @@ static bool all_use_new_config(const struct core *c)
 		     record_version_compare(&h->cluster.version, &c->desired.cluster.version) != 0))
 			return false;
 	}
-	/* A half would lose the quorum that it has through fencing. */
+	/*
+	 * Require a majority, because a view with half of the votes would lose the quorum that it
+	 * has through fencing.
+	 */
 	return votes_is_majority(c, members);
 }
 
@@ -429,8 +454,9 @@ void member_change_try_complete(struct core *c, bool others_off)
 }
 
 /*
- * Nothing else from a peer with other nodes counts, but its cluster record does, because a quorum
- * has agreed on it (J3).
+ * Returns the newest cluster record, which may come from a peer that has other nodes configured.
+ * Nothing else from such a peer counts, but its cluster record does, because a quorum has agreed on
+ * it (J3).
  */
 const struct cluster_desired *member_change_newest_record(const struct core *c)
 {

@@ -90,7 +90,7 @@ static bool is_stop_announcement_done(const struct core *c)
 		ha_time_since(c->now, c->node.stopped_at) >= 2 * c->cfg.timeout_us);
 }
 
-/* The record that told this node to leave also names the power action (O2). */
+/* Takes over the reboot or shutdown that was requested together with this node's leave (O2). */
 static void apply_requested_power_action(struct core *c)
 {
 	const struct node_desired *record = &c->desired.nodes[c->self];
@@ -124,7 +124,10 @@ static void enter_stopping_mode(struct core *c)
 	c->node.stopping_since = c->now;
 }
 
-/* The requester should get its reply before the view that accepts the request dissolves. */
+/*
+ * Returns how long a stopping node waits for the reply to its stop request to be delivered. The
+ * client should get that reply before the view that accepted the request dissolves.
+ */
 static ha_time stop_reply_deadline(const struct core *c)
 {
 	return ha_time_add(c->node.stopping_since, c->cfg.request_timeout_us);
@@ -142,9 +145,9 @@ static bool node_has_active_groups(const struct core *c, unsigned int node)
 }
 
 /*
- * Other leaving nodes may not have stopped their groups yet. If all finished nodes went first,
- * those nodes would lose their leases and could not stop gracefully (O3). A node that was told to
- * leave at the same time may not have reported that yet.
+ * Returns whether this node must stay, because other leaving nodes need its vote until they have
+ * stopped their groups. They would otherwise lose their leases and could not stop gracefully (O3).
+ * A node that was told to leave at the same time may not have reported that yet.
  */
 static bool peers_need_local_vote(const struct core *c)
 {
@@ -168,7 +171,11 @@ static bool is_stop_reply_wait_over(const struct core *c)
 	       stop_request_got_reply(c) || ha_time_reached(stop_reply_deadline(c), c->now);
 }
 
-/* Rule A12: the lease of a peer without an arbiter ends if this node stops and cannot say so. */
+/*
+ * Returns whether this node must delay its stop until the mark of a clean stop is on disk. If it
+ * stopped without being able to announce that, a peer that cannot reach the arbiter would lose its
+ * lease (A12).
+ */
 static bool waits_for_stop_mark(const struct core *c)
 {
 	return c->cfg.arbiter && c->node.incarnation_stored &&
@@ -211,7 +218,10 @@ void node_mode_advance(struct core *c)
 	}
 }
 
-/* This is safe because no peer relies on the departure until this node has reported STOPPED. */
+/*
+ * Cancels this node's graceful leave. That is safe because no peer relies on the departure until
+ * this node has reported STOPPED.
+ */
 void node_mode_cancel_leave(struct core *c)
 {
 	if (local_hb(c)->mode != NODE_MODE_STOPPING || c->node.leave_requested ||

@@ -19,7 +19,10 @@ static node_mask get_peer_offer(const struct core *c, unsigned int node)
 	return c->peers[node].reachable ? heartbeat_offload_probers(&c->peers[node].header) : 0;
 }
 
-/* Returns the probers that a peer offers as the lowest prober, or 0 if no peer does. */
+/*
+ * Returns the set of probing nodes that a peer proposes as the lowest-numbered of them, or 0 if no
+ * peer does.
+ */
 static node_mask get_lead_prober_offer(const struct core *c)
 {
 	unsigned int n;
@@ -117,9 +120,10 @@ static ha_time wakeup_timer_fires_at(const struct core *c, node_mask probers)
 }
 
 /*
- * On an idle node, a prober counts as alive until its last probe, and all other nodes for as long
- * as no prober says otherwise. The daemon counts as stalled only from the moment at which the timer
- * fired (K21).
+ * Updates the peers' silence on a node whose daemon sleeps under offload, and returns how much of
+ * the elapsed time counts as a stall of this daemon. A probing node counts as alive until its last
+ * probe, and every other node until a probing node reports otherwise. The stall counts only from
+ * the moment at which the wakeup timer fired (K21).
  */
 uint64_t offload_advance_time(struct core *c, const struct core_event *event, uint64_t elapsed_us)
 {
@@ -144,7 +148,8 @@ uint64_t offload_advance_time(struct core *c, const struct core_event *event, ui
 		ha_time_since(c->now, ha_time_min(wakeup_timer_fires_at(c, c->offload.probers),
 						  heartbeat_overdue_at(c)));
 	/*
-	 * Treat this like a step that comes more than two intervals after the last heartbeat (D3).
+	 * If the daemon woke up more than two intervals after the last probe, assume that it has
+	 * missed input, as after a stall (D3).
 	 */
 	c->node.input_missed |= offload_max_probe_gap_us(c) + overslept_us > 2 * c->cfg.interval_us;
 	return overslept_us < elapsed_us ? overslept_us : elapsed_us;
@@ -157,7 +162,10 @@ bool offload_must_probe(const struct core *c, unsigned int node)
 	return c->offload.probers || node_mask_has(c->offload.tokens_needed, node);
 }
 
-/* For a prober, a probe reply takes the place of a heartbeat (K20). */
+/*
+ * Handles a probe reply during heartbeat offload. On a probing node, the reply takes the place of
+ * the peer's heartbeat (K20).
+ */
 void offload_on_probe_reply(struct core *c, const struct core_event *event, uint64_t silence_us)
 {
 	const struct bpf_probe_reply *a = &event->probe.reply;
@@ -180,9 +188,10 @@ void offload_on_probe_reply(struct core *c, const struct core_event *event, uint
 }
 
 /*
- * The token is one interval old, and an idle node has no other grants, so the grant runs from the
- * probe instead (K22). The age is rounded down so that the lease expires in time even on the
- * slowest clock.
+ * Returns the age of the peer's lease token, to be added to a grant for a sleeping node, or 0. The
+ * token is one interval old and such a node has no other grants, so the grant runs from the probe
+ * instead (K22). The age is rounded down, so that the lease expires in time even on the slowest
+ * clock.
  */
 uint64_t offload_token_age_us(const struct core *c, unsigned int node, ha_time now)
 {
@@ -216,8 +225,8 @@ static bool probers_sustain_all_leases(const struct core *c, node_mask probers)
 }
 
 /*
- * The probers are all nodes that run a group, and as many others as the leases of the idle nodes
- * require (K19).
+ * Returns the nodes that stay awake and send probes during offload: all nodes that run a group, and
+ * as many others as are needed to sustain the leases of the sleeping nodes (K19).
  */
 static node_mask choose_probers(const struct core *c)
 {
@@ -231,7 +240,10 @@ static node_mask choose_probers(const struct core *c)
 	return probers;
 }
 
-/* Arbiters, quorum disks and sites depend on every heartbeat. */
+/*
+ * Returns whether the configuration allows heartbeat offload. Arbiters, quorum disks and sites rule
+ * it out, because they depend on every heartbeat.
+ */
 static bool is_offload_supported(const struct core *c)
 {
 	return c->cfg.offload_interval_us && c->cfg.kernel && c->cfg.n_nodes <= OFFLOAD_NODES_MAX &&
@@ -269,7 +281,10 @@ static bool is_cluster_quiescent(struct core *c)
 	return ha_time_before(c->now, ha_time_min(probe_late_at(c), heartbeat_overdue_at(c)));
 }
 
-/* With a longer round trip, a prober would consider every reply late. */
+/*
+ * Returns whether all round trips are short enough for offload. With a longer one, a probing node
+ * would consider every reply late.
+ */
 static bool are_probe_replies_prompt(const struct core *c)
 {
 	unsigned int n;
@@ -283,8 +298,8 @@ static bool are_probe_replies_prompt(const struct core *c)
 }
 
 /*
- * The lowest prober waits longest, so that all nodes have been awake for a timeout when it makes
- * its offer.
+ * Proposes heartbeat offload if the cluster is quiescent. The lowest-numbered probing node waits
+ * longest, so that all nodes have been awake for a timeout when it makes the first proposal.
  */
 static void offer_offload_if_ready(struct core *c)
 {

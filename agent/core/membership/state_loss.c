@@ -6,7 +6,10 @@
 #include "agent/core/state.h"
 #include "lib/util/hash.h"
 
-/* More epochs than a node can have accepted without its peers' knowledge. */
+/*
+ * An upper bound on the number of epochs that a node can have accepted without its peers'
+ * knowledge.
+ */
 #define LOST_EPOCHS_BOUND (1ULL << 20)
 
 static uint64_t *locate_stamp_filter_bit(struct core *c, ha_time stamp, uint64_t *ret_bit)
@@ -18,8 +21,8 @@ static uint64_t *locate_stamp_filter_bit(struct core *c, ha_time stamp, uint64_t
 }
 
 /*
- * Records the stamps sent before the first view. An echo of any other stamp reveals an incarnation
- * that this node does not remember.
+ * Remembers the timestamp of a heartbeat that is sent before this node's first view. If a peer
+ * echoes any other timestamp, it has seen an incarnation that this node does not remember.
  */
 void state_loss_record_sent_stamp(struct core *c, ha_time stamp)
 {
@@ -29,7 +32,10 @@ void state_loss_record_sent_stamp(struct core *c, ha_time stamp)
 		*word |= bit;
 }
 
-/* The filter has false positives, but no false negatives. */
+/*
+ * Returns whether this node may have sent a heartbeat with this timestamp. The answer can be a
+ * false positive, but never a false negative.
+ */
 static bool stamp_may_have_been_sent(struct core *c, ha_time stamp)
 {
 	uint64_t bit, *word = locate_stamp_filter_bit(c, stamp, &bit);
@@ -45,9 +51,9 @@ static bool echoes_local_stamp(struct core *c, const struct peer_entry *our_entr
 }
 
 /*
- * Whether a peer echoes an incarnation of this node that it does not remember. That is a newer one,
- * an earlier one with the same number, or, if this node has never joined, any that the peer knew
- * before it received our heartbeats.
+ * Returns whether a peer echoes an incarnation of this node that this node does not remember. That
+ * can be a newer incarnation, or an earlier one with the same number. If this node has never joined
+ * a view, it can be any incarnation that the peer knew before it received our heartbeats.
  */
 static bool echoes_unknown_incarnation(struct core *c, const struct peer_entry *our_entry)
 {
@@ -77,8 +83,8 @@ static void assume_outstanding_grants(struct core *c, uint64_t lease_us)
 }
 
 /*
- * Assumes the highest epoch that the lost state can have promised, and the longest lease that it
- * can have granted.
+ * After a loss of state, assumes that this node has promised the highest possible epoch and has
+ * granted the longest possible lease.
  */
 static void assume_worst_case_promises(struct core *c, uint64_t lease_us)
 {
@@ -91,9 +97,9 @@ static void assume_worst_case_promises(struct core *c, uint64_t lease_us)
 }
 
 /*
- * The heartbeats of such a peer are ignored, so that ours keep telling it of its earlier
- * incarnation. Its incarnation number proves nothing, because it may have started alone more often
- * than the old installation had.
+ * Returns whether the sender has lost its state and does not know it yet. Its heartbeats are then
+ * ignored, so that ours keep telling it of its earlier incarnation. Its incarnation number proves
+ * nothing, because it may have started alone more often than its old installation had.
  */
 bool state_loss_peer_is_unaware(struct core *c, uint8_t node, const struct heartbeat_header *h)
 {
@@ -108,7 +114,10 @@ bool state_loss_peer_is_unaware(struct core *c, uint8_t node, const struct heart
 	return false;
 }
 
-/* A node that has been in a view remembers everything since. */
+/*
+ * Returns whether this node may still discover that it has lost state. That is ruled out once it
+ * has been in a view, because it remembers everything since.
+ */
 static bool may_have_lost_state(const struct core *c)
 {
 	return (local_hb(c)->mode == NODE_MODE_STARTING || local_hb(c)->mode == NODE_MODE_ONLINE) &&
@@ -124,7 +133,8 @@ static void restart_above_incarnation(struct core *c, uint64_t incarnation, uint
 	if (incarnation > local_hb(c)->incarnation)
 		local_hb(c)->incarnation = incarnation;
 	if (c->lease.valid)
-		lease_terminate(c); /* Until now it had a lease without any peer. */
+		/* End the lease that this node has held so far without any peer. */
+		lease_terminate(c);
 	assume_worst_case_promises(c, lease_us);
 	node_mode_start_incarnation(c);
 	c->node.first_incarnation = local_hb(c)->incarnation;
@@ -135,13 +145,16 @@ void state_loss_check_heartbeat(struct core *c, const struct heartbeat_header *h
 	const struct peer_entry *our_entry = &h->peer[c->self];
 
 	/*
-	 * If the sender has other nodes configured, that entry may describe a different node (D4).
+	 * If the sender has other nodes configured, its entry at our index may describe a different
+	 * node (D4).
 	 */
 	if ((h->safety_hash != c->cfg.safety_hash && !member_change_sender_is_newer(c, h)) ||
 	    !may_have_lost_state(c))
 		return;
 	if (local_hb(c)->lost_state && h->lease_us > c->lease.longest_us)
-		/* The lost state no longer says how long our leases were. */
+		/*
+		 * The duration of our earlier grants was lost with the state, so assume the peer's.
+		 */
 		assume_outstanding_grants(c, h->lease_us);
 	if (!echoes_unknown_incarnation(c, our_entry))
 		return;
@@ -186,7 +199,10 @@ bool state_loss_has_caught_up(const struct core *c)
 
 void state_loss_update_recovery(struct core *c)
 {
-	/* In a single-node view, no peer can tell it what it has lost (A4). */
+	/*
+	 * A single-node view does not count as joining, because no peer can tell this node what it
+	 * has lost (A4).
+	 */
 	c->node.has_joined |= local_hb(c)->installed.epoch != 0 && !arbiter_in_single_node_view(c);
 	replicas_update_staleness(c);
 	local_hb(c)->never_joined = local_hb(c)->never_joined && !c->node.has_joined;
@@ -205,7 +221,10 @@ node_mask state_loss_affected_nodes(const struct core *c)
 	return mask;
 }
 
-/* The members of an installed view together know every request that was accepted before it. */
+/*
+ * Returns whether `nodes` include all members of a view that one of them has installed. Those
+ * members together know every request that was accepted before that view.
+ */
 static bool contains_installed_view(const struct core *c, node_mask nodes)
 {
 	unsigned int n;

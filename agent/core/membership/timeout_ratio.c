@@ -31,8 +31,8 @@ static uint64_t desired_lease_us(const struct core *c)
 }
 
 /*
- * The timeout for a peer is ours, capped at the lease duration that the peer reports, or the peer's
- * own timeout if that is larger (R4, R5).
+ * Returns the timeout for a peer: this node's timeout, capped at the lease duration that the peer
+ * reports, or the peer's own timeout if that is larger (R4, R5).
  */
 static uint64_t compute_peer_timeout_us(const struct core *c, const struct peer *p)
 {
@@ -53,8 +53,8 @@ static void raise_timeout_to(uint64_t *limit, uint64_t us)
 }
 
 /*
- * During a silence, the timeout can only grow. The heartbeat that ends the silence may lower it
- * (R4).
+ * Recomputes a peer's timeout when a heartbeat arrives from it. Only then may the timeout shrink;
+ * during a silence it can only grow (R4).
  */
 void timeout_reset_on_heartbeat(struct core *c, uint8_t node, uint8_t link)
 {
@@ -150,8 +150,8 @@ static void log_ratio_change(struct core *c, uint16_t ratio)
 }
 
 /*
- * The drivers get the multiplier from the record immediately, because they need not wait for our
- * disk.
+ * Passes a changed timeout multiplier to the drivers. They get it from the cluster record
+ * immediately, because they need not wait until it is on this node's disk.
  */
 static void send_ratio_to_drivers(struct core *c)
 {
@@ -169,8 +169,8 @@ static void send_ratio_to_drivers(struct core *c)
 }
 
 /*
- * A longer lease, and the longer timeout with it, takes effect only once it is on disk. Shorter
- * ones take effect immediately (P4, R5).
+ * Applies the timeout multiplier to this node's lease duration and timeout. Longer values take
+ * effect only once the lease duration is on disk. Shorter ones take effect immediately (P4, R5).
  */
 void timeout_ratio_apply(struct core *c)
 {
@@ -195,7 +195,8 @@ void timeout_ratio_apply(struct core *c)
 }
 
 /*
- * The coordinator ends the multiplier for all nodes, unless it has promised a newer view (R3, N2).
+ * On the coordinator, resets an expired timeout multiplier for all nodes. A coordinator that has
+ * promised a newer view must not do so (R3, N2).
  */
 static void reset_expired_ratio_record(struct core *c)
 {
@@ -208,8 +209,8 @@ static void reset_expired_ratio_record(struct core *c)
 }
 
 /*
- * The remaining time is written periodically, so that restarts cannot prolong the multiplier
- * forever (R6).
+ * Returns when the multiplier's remaining time must next be written to disk. It is written
+ * periodically, so that restarts cannot prolong the multiplier forever (R6).
  */
 static ha_time next_countdown_write_at(const struct core *c)
 {
@@ -247,8 +248,8 @@ void timeout_lower_max_lease(struct core *c)
 }
 
 /*
- * A shorter maximum lease counts as durable as soon as its write begins, and a longer one only when
- * the write has completed.
+ * Notes which maximum lease duration a new write of the state file contains. A shorter maximum
+ * counts as durable as soon as the write begins, and a longer one only when it has completed.
  */
 void timeout_ratio_on_write_start(struct core *c)
 {

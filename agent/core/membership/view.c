@@ -12,8 +12,8 @@
 #include <string.h>
 
 /*
- * Until the returned time, a member may have other objects than we do, because one of us is about
- * to apply a new configuration (C3).
+ * Returns the time until which member `n` may have other groups, resources or monitors than this
+ * node, because one of the two is about to apply a new configuration (C3).
  */
 static ha_time config_grace_period_end(const struct core *c, unsigned int n)
 {
@@ -27,8 +27,8 @@ static bool is_in_config_grace_period(const struct core *c, unsigned int n)
 }
 
 /*
- * A joining node must have the same objects as a quorum or, failing that, as all members, so that
- * all of them will propose it (C3).
+ * Returns whether the joining node `n` has the same groups, resources and monitors as a quorum or,
+ * failing that, as all members. Only then will all of them propose it as a member (C3).
  */
 static bool joiner_has_matching_objects(const struct core *c, unsigned int n)
 {
@@ -47,7 +47,10 @@ static bool joiner_has_matching_objects(const struct core *c, unsigned int n)
 	       (votes_is_quorate(c, same) || !(others & local_hb(c)->installed.members));
 }
 
-/* A node that is being removed joins no view, so that it continues to run nothing (J8). */
+/*
+ * Returns whether the current membership change removes `n`. Such a node joins no view, so that it
+ * continues to run nothing (J8).
+ */
 static bool is_being_removed(const struct core *c, unsigned int n)
 {
 	return c->desired.cluster.changes_members &&
@@ -65,8 +68,8 @@ static bool is_view_candidate(const struct core *c, unsigned int n)
 }
 
 /*
- * Drops the candidates that still have other objects after config_grace_period_end(), unless the
- * rest would have no quorum.
+ * Returns `candidates` without the nodes that still have other groups, resources or monitors after
+ * config_grace_period_end(), unless the rest would have no quorum.
  */
 static node_mask drop_mismatched_candidates(const struct core *c, node_mask candidates)
 {
@@ -108,8 +111,9 @@ static void build_clique_input(const struct core *c, const struct clique_cache_k
 }
 
 /*
- * A quorate view whose members reach each other is only ever extended. A node outside cannot break
- * it up, however many nodes it reaches (V1).
+ * Returns the best clique that contains this node. If the current view is quorate and its members
+ * reach each other, it is only ever extended: a node outside cannot break it up, however many nodes
+ * it reaches (V1).
  */
 static node_mask choose_best_clique(const struct core *c, const struct clique_input *in,
 				    const struct clique_cache_key *q)
@@ -123,9 +127,9 @@ static node_mask choose_best_clique(const struct core *c, const struct clique_in
 }
 
 /*
- * A node counts as unable to reach the nodes that it has quarantined, unless both are members of
- * the view. If that leaves no quorum, quarantines are ignored, because a flapping node is better
- * than none (D5).
+ * Returns the best clique, treating a node as unable to reach the nodes that it has quarantined,
+ * unless both are members of the view. If that leaves no quorum, quarantines are ignored, because a
+ * flapping node is better than none (D5).
  */
 static node_mask search_clique_with_quarantine(const struct core *c,
 					       const struct clique_cache_key *q)
@@ -208,8 +212,8 @@ static void log_view_event(struct core *c, enum event_id id, const struct view *
 }
 
 /*
- * An epoch may be promised only if it is within the reserve on disk (V4). Otherwise this schedules
- * a write and returns false.
+ * Returns whether `epoch` is within the epoch reserve on disk, and may therefore be promised (V4).
+ * If it is not, schedules a write.
  */
 static bool ensure_epoch_reserved(struct core *c, uint64_t epoch)
 {
@@ -221,8 +225,9 @@ static bool ensure_epoch_reserved(struct core *c, uint64_t epoch)
 }
 
 /*
- * A withdrawn view names no coordinator. One that ended with a lease still does, because it may
- * have been installed (V7).
+ * Returns whether a node has withdrawn its acceptance of a view (V7). A withdrawn view names no
+ * coordinator. A view that ended with the node's lease still names one, because it may have been
+ * installed.
  */
 static bool is_acceptance_withdrawn(const struct view *accepted)
 {
@@ -230,9 +235,9 @@ static bool is_acceptance_withdrawn(const struct view *accepted)
 }
 
 /*
- * Only its coordinator can install a view first (V5). So the view was never installed if its
- * coordinator has withdrawn it (V7), or has promised a newer one while an older one is still
- * installed (L8).
+ * Returns whether view `v` was certainly never installed on any node. Its coordinator must be the
+ * first to install it (V5), so this holds if the coordinator has withdrawn it (V7), or has promised
+ * a newer view while it still has an older one installed (L8).
  */
 static bool was_view_never_installed(const struct core *c, const struct view *v)
 {
@@ -246,9 +251,9 @@ static bool was_view_never_installed(const struct core *c, const struct view *v)
 }
 
 /*
- * An accepted view that was never installed must not count against the nodes that it excluded. Its
- * coordinator may report that only after another node's newer view has arrived, so this is checked
- * repeatedly.
+ * If view `v` was accepted but never installed, forgets that it excluded any nodes, so that their
+ * leases can be extended again. The view's coordinator may report this only after another node's
+ * newer view has arrived, so the check is repeated.
  */
 static void undo_aborted_view_exclusions(struct core *c, const struct view *v)
 {
@@ -288,7 +293,7 @@ static void accept_view(struct core *c, const struct view *v)
 	split_restore_votes(c, v->members);
 	node_mask_for_each (n, v->members) {
 		c->peers[n].member_incarnation = c->peers[n].header.incarnation;
-		/* Its earlier reports that it runs nothing no longer count (Q5). */
+		/* The member's earlier reports that it runs nothing no longer count (Q5). */
 		c->peers[n].included = v->epoch;
 	}
 	core_set_pending(c, TODO_PLACE | TODO_GROUPS | TODO_AGAIN);
@@ -306,8 +311,9 @@ static bool all_propose_same_members(const struct core *c)
 }
 
 /*
- * If all configured nodes are present and none has a view, no node can still join or be excluded,
- * so there is nothing to wait for (V3). Small clusters, which have short timeouts, wait anyway.
+ * Returns whether all nodes of a large cluster are present and none has a view. No node can then
+ * still join or be excluded, so the first view need not wait (V3). Small clusters, which have short
+ * timeouts, wait anyway.
  */
 static bool is_large_full_cold_start(const struct core *c)
 {
@@ -323,8 +329,9 @@ static bool is_large_full_cold_start(const struct core *c)
 }
 
 /*
- * Agreement requires that every node of the clique has been reachable for one timeout (V2). Links
- * come back one after another, and a transient clique must not exclude any node.
+ * Returns the time from which this node agrees to the proposed membership: when every node in it
+ * has been reachable for one timeout (V2). Links come back one after another, and a transient
+ * clique must not exclude any node.
  */
 static ha_time membership_agreed_at(const struct core *c)
 {
@@ -341,9 +348,9 @@ static ha_time membership_agreed_at(const struct core *c)
 }
 
 /*
- * Every node of the clique must propose it, and report that all others do too (V2). A node that has
- * just stopped receiving still reports its old peers as reachable, but can never confirm a newer
- * proposal.
+ * Returns whether every proposed member proposes the same membership and reports that all others do
+ * too (V2). The second condition guards against a node that has just stopped receiving: it still
+ * reports its old peers as reachable, but can never confirm a newer proposal.
  */
 bool view_is_agreed_by_all(const struct core *c)
 {
@@ -394,7 +401,10 @@ static bool is_local_proposal_pending(const struct core *c)
 	return true;
 }
 
-/* A proposal that adds no node and no new incarnation need not wait (V3). */
+/*
+ * Returns whether the membership `m` adds no node and no new incarnation to the installed view.
+ * Such a view can be proposed without waiting (V3).
+ */
 static bool proposal_only_removes_nodes(const struct core *c, node_mask m)
 {
 	unsigned int n;
@@ -421,7 +431,10 @@ static bool may_propose_view(const struct core *c)
 
 static ha_time earliest_proposal_time(const struct core *c)
 {
-	/* A flapping peer must not keep this node from serving (A3). */
+	/*
+	 * A single-node view waits only from this node's start, so that a flapping peer cannot keep
+	 * it from serving (A3).
+	 */
 	bool single_node = c->cfg.arbiter && local_hb(c)->proposed == node_bit(c->self);
 
 	if (proposal_only_removes_nodes(c, local_hb(c)->proposed) || is_large_full_cold_start(c))
@@ -431,8 +444,9 @@ static ha_time earliest_proposal_time(const struct core *c)
 }
 
 /*
- * The epoch of an even-split view must be on the quorum disk first, so that the other half later
- * continues above it (B12).
+ * Returns whether the epoch of view `v` needs no further write to the quorum disk. The epoch of a
+ * view with half of the votes must be on that disk first, so that the other half later continues
+ * with a higher one (B12).
  */
 static bool is_epoch_reserved_on_qdisk(const struct core *c, const struct view *v)
 {
@@ -532,7 +546,10 @@ static void install_view_if_accepted(struct core *c)
 	if (is_self(c, coordinator)
 		    ? !all_members_accepted(c, &local_hb(c)->accepted)
 		    : !view_equal(&c->peers[coordinator].header.installed, &local_hb(c)->accepted))
-		/* A member may still reject the view, and then no node may install it (V5). */
+		/*
+		 * The view may be installed only when all members have accepted it, and by the
+		 * coordinator first (V5).
+		 */
 		return;
 	local_hb(c)->installed = local_hb(c)->accepted;
 	c->membership.installed_at = c->now;

@@ -53,8 +53,9 @@ static bool is_group_movable(const struct core *c, uint16_t group)
 }
 
 /*
- * Counted failovers prevent a failback (G9). Failovers caused by a monitor, which may have
- * recovered, do so only when a single one is left before the limit, because that one may be needed.
+ * Returns whether the group's failover count rules out a failback (G9). Any counted failover does,
+ * except after a move caused by a monitor, which may have recovered. Such a move prevents a
+ * failback only if a single failover is left before the limit, because that one may be needed.
  */
 static bool failovers_prevent_failback(const struct core *c, uint16_t group)
 {
@@ -73,7 +74,7 @@ static bool is_colocation_set_movable(const struct core *c, uint16_t group, bool
 
 		if (!colocation_in_same_set(c, group, g))
 			continue;
-		/* This group is about to follow the others, or has failed. */
+		/* A group without an owner is either about to follow the others or has failed. */
 		if (record->owner == NODE_NONE) {
 			if (failback && record->target_state == TARGET_ONLINE &&
 			    !c->cfg.groups[g].failover_manual)
@@ -90,8 +91,8 @@ static bool is_colocation_set_movable(const struct core *c, uint16_t group, bool
 }
 
 /*
- * Returns how long a move waits, because a monitor that fails on `node` may be about to fail
- * elsewhere too.
+ * Returns how long a move away from `node` waits, because a preference monitor that fails there may
+ * be about to fail on the other nodes too.
  */
 static uint64_t preference_settle_time_us(const struct core *c, unsigned int node)
 {
@@ -136,8 +137,8 @@ static bool move_to_preferred_node(struct core *c, uint16_t group)
 }
 
 /*
- * A group that clients cannot reach moves if another node is certainly better (G16). A reachable
- * group may move to a node that its monitors prefer.
+ * Moves a group that clients cannot reach if another node is certainly better (G16), or a reachable
+ * group to a node that its monitors prefer. Returns true if a move was started.
  */
 bool auto_move_to_better_node(struct core *c, uint16_t group)
 {
@@ -157,8 +158,9 @@ bool auto_move_to_better_node(struct core *c, uint16_t group)
 }
 
 /*
- * There is no failback while failovers are counted, so that a broken preferred node cannot use up
- * the limit (G9, G10). Failbacks to a node with a flapping link are damped.
+ * Moves the group back to a preferred node, and returns true if it does. A group with counted
+ * failovers stays, so that a broken preferred node cannot use up its failover limit (G9, G10).
+ * Repeated failbacks to a node with a flapping link are delayed increasingly.
  */
 bool auto_move_fail_back(struct core *c, uint16_t group)
 {
@@ -185,9 +187,10 @@ bool auto_move_fail_back(struct core *c, uint16_t group)
 }
 
 /*
- * The group cannot run on the node of the groups that it follows, so all of them move (G21). A
- * location constraint or an unmet prerequisite may ban it from the next node too, so these moves
- * are damped. Moves after failed starts need no damping, because failure marks limit them.
+ * Moves a whole colocation set because `group` cannot run on the set's current node (G21). A
+ * location constraint or an unmet prerequisite may ban it from the next node too, so repeated moves
+ * are delayed increasingly. Moves after failed starts are not delayed, because failure marks limit
+ * them.
  */
 bool auto_move_colocation_set(struct core *c, uint16_t group)
 {
@@ -196,12 +199,13 @@ bool auto_move_colocation_set(struct core *c, uint16_t group)
 	bool failed = node_set_where_group_failed(c, group);
 	uint8_t target;
 
-	/* It has already failed everywhere, so do not move the others again. */
+	/* The group has already failed on every node, so do not move the other groups again. */
 	if (c->groups.entries[group].retries)
 		return false;
 	for (uint8_t i = 0; i < cfg->n_start_after; i++)
 		if (c->desired.groups[cfg->start_after[i]].owner == NODE_NONE)
-			return false; /* It is still waiting for that group. */
+			/* The group is still waiting for that other group to be assigned. */
+			return false;
 	if (!cfg->start_same_node || !is_colocation_set_movable(c, group, false))
 		return false;
 	target = placement_select_among(c, group, votes_all_nodes(c));

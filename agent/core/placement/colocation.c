@@ -50,8 +50,8 @@ bool colocation_move_is_pending(const struct group_desired *record)
 }
 
 /*
- * Whether the group itself has no reason to leave its node, regardless of the groups that it
- * follows.
+ * Returns whether the group itself has no reason to leave its node, regardless of the groups with
+ * which it is colocated.
  */
 static bool has_no_reason_to_move(const struct core *c, uint16_t group)
 {
@@ -76,7 +76,10 @@ bool colocation_group_stays(const struct core *c, uint16_t group)
 		if (!has_no_reason_to_move(c, at) ||
 		    c->desired.groups[at].owner != c->desired.groups[group].owner)
 			return false;
-		/* A group that can run without its leaders stays when they leave. */
+		/*
+		 * A group that can run without the groups in its `start_after` stays when they
+		 * leave.
+		 */
 		if (!cfg->start_same_node || cfg->start_wait_continue)
 			continue;
 		for (uint8_t i = 0; i < cfg->n_start_after; i++) {
@@ -107,10 +110,10 @@ static bool is_failure_cause(uint8_t cause)
 }
 
 /*
- * Whether the group should run and needs no request to start. The other groups of its set must then
- * be placed where it can run.
+ * Returns whether the group should run and can start without an administrator's request. If so, the
+ * other groups of its colocation set must be placed where it can run.
  */
-static bool group_constrains_placement(const struct core *c, uint16_t group)
+static bool group_constrains_colocation_set(const struct core *c, uint16_t group)
 {
 	const struct group_desired *record = &c->desired.groups[group];
 
@@ -124,9 +127,12 @@ bool colocation_set_fits_node(const struct core *c, uint16_t group, unsigned int
 {
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++) {
 		if (g == group || !colocation_in_same_set(c, group, g) ||
-		    !group_constrains_placement(c, g))
+		    !group_constrains_colocation_set(c, g))
 			continue;
-		/* A running group that excludes this one would conflict with it there too. */
+		/*
+		 * The node must suit `g`. A running `g` that excludes `group` would conflict with
+		 * it on any node.
+		 */
 		if (!placement_any_eligible(c, g, node_bit(node)) ||
 		    (c->desired.groups[g].owner != NODE_NONE &&
 		     exclusion_separates_groups(c, group, g)))

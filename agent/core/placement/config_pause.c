@@ -7,7 +7,10 @@
 #include "agent/core/state.h"
 
 #define REPORT_HEARTBEATS 3
-/* Groups stop waiting after this time, in case a member cannot apply the configuration. */
+/*
+ * Paused groups resume after this time at the latest, in case a member cannot apply the
+ * configuration.
+ */
 #define APPLY_LIMIT_US 60000000ULL
 
 bool config_pause_may_begin(const struct core *c)
@@ -28,8 +31,8 @@ static ha_time config_apply_deadline(const struct core *c)
 }
 
 /*
- * Whether a configuration was agreed but some member does not use it yet. A member that has only
- * just switched counts too, because it has had no time to report unmanaged resources (G22).
+ * Returns whether a configuration was agreed but some member does not use it yet. A member that has
+ * only just applied it counts too, because it has had no time to report unmanaged resources (G22).
  */
 static bool is_config_being_applied(const struct core *c)
 {

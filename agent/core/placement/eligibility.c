@@ -85,7 +85,10 @@ bool placement_is_recorded_off(const struct core *c, unsigned int node)
 	uint64_t incarnation = c->peers[node].header.incarnation;
 	unsigned int n;
 
-	/* A pair revokes the record (A13), and a node survives being cut off from storage (X13). */
+	/*
+	 * The check does not apply with an arbiter, where a running node's "off" record is revoked
+	 * (A13), or to a node that is fenced only from storage and so keeps running (X13).
+	 */
 	if (c->cfg.arbiter || c->cfg.nodes[node].storage_levels || !incarnation)
 		return false;
 	node_mask_for_each (n, local_hb(c)->installed.members & ~node_bit(node)) {
@@ -227,9 +230,10 @@ bool placement_at_failover_limit(const struct core *c, uint16_t group)
 }
 
 /*
- * Checks the resources too, because the failed stop of a single resource does not show in the
- * group's state (G12). Under arbiter quorum a floating IP is exempt, because this node probes
- * whether it is still in use (A5).
+ * Returns whether the group or one of its resources has failed to stop on `node`. The failed stop
+ * of a single resource does not show in the group's state (G12). In a single-node view with an
+ * arbiter, floating IPs are exempt, because this node checks by ARP or ND whether they are still in
+ * use (A5).
  */
 static bool group_stop_failed_on_node(const struct core *c, uint16_t group, unsigned int node)
 {

@@ -23,8 +23,8 @@ static node_mask stable_online_node(const struct core *c, uint16_t group)
 }
 
 /*
- * Returns the nodes for which all groups in `start_after` are online. If there are none,
- * *ret_missing is the first group that is missing.
+ * Returns the nodes on which the group may start because all groups in its `start_after` are
+ * online. If there are none, sets *ret_missing to the first of those groups that is not.
  */
 static node_mask nodes_with_predecessors_online(const struct core *c, uint16_t group,
 						uint16_t *ret_missing)
@@ -45,7 +45,10 @@ static node_mask nodes_with_predecessors_online(const struct core *c, uint16_t g
 	return nodes;
 }
 
-/* Whether the wait has timed out, and no request has begun a new attempt since. */
+/*
+ * Returns whether the group's wait for other groups to start has timed out, and no request has
+ * begun a new attempt since.
+ */
 static bool has_start_wait_expired(const struct core *c, uint16_t group)
 {
 	const struct group *g = &c->groups.entries[group];
@@ -63,8 +66,8 @@ node_mask ordering_allowed_nodes(const struct core *c, uint16_t group)
 }
 
 /*
- * Returns why the group cannot join its predecessors on `nodes`, or GROUP_BLOCK_NONE if the reason
- * is neither a monitor nor a missing prerequisite.
+ * Returns why the group cannot run on `nodes`, where the groups in its `start_after` run. Returns
+ * GROUP_BLOCK_NONE if the reason is neither a monitor nor a missing prerequisite.
  */
 static enum group_block block_reason_on_nodes(const struct core *c, uint16_t group, node_mask nodes)
 {
@@ -84,8 +87,8 @@ enum group_block ordering_start_block(const struct core *c, uint16_t group, uint
 		return GROUP_BLOCK_NONE;
 	node_mask nodes = nodes_with_predecessors_online(c, group, &missing);
 	/*
-	 * All predecessors are online, but not on a node where this group can run. If it has failed
-	 * there, the failure is reported instead.
+	 * The group also waits if all groups in `start_after` are online, but on a node where it
+	 * cannot run. If it has failed on that node, the failure is reported instead.
 	 */
 	if (nodes && cfg->start_same_node && !placement_any_eligible(c, group, nodes) &&
 	    !node_has_failed_group(c, group, node_mask_first(nodes)))
@@ -124,8 +127,8 @@ void ordering_track_start_wait(struct core *c, uint16_t group, uint16_t other)
 	ha_time until;
 
 	/*
-	 * There is no time limit if the group was stopped for its predecessors' sake, or if they
-	 * run and it cannot join them.
+	 * The wait has no time limit if the group was stopped because of the groups in its
+	 * `start_after`, or if they are running and it cannot join them.
 	 */
 	if (!c->cfg.groups[group].start_wait_continue &&
 	    (c->desired.groups[group].cause == CAUSE_COLOCATION ||
@@ -250,7 +253,10 @@ bool ordering_colocation_violated(const struct core *c, uint16_t group)
 
 	if (!cfg->start_same_node || !cfg->start_wait_continue)
 		return !colocation_group_stays(c, group);
-	/* The group can run without its leaders, but joins them whenever it can. */
+	/*
+	 * The group can run without the groups in its `start_after`, but joins them whenever it
+	 * can.
+	 */
 	return ordering_can_rejoin_leaders(c, group, c->desired.groups[group].owner);
 }
 

@@ -31,7 +31,10 @@ static bool has_been_online_for(struct core *c, uint16_t group, node_mask active
 	a = &c->peers[record->owner].groups[group];
 	if (a->state != GROUP_ONLINE)
 		return false;
-	/* `since` is on the owner's clock, so convert it through its age to our clock. */
+	/*
+	 * The time at which the group came online is on the owner's clock. Convert it to our clock
+	 * by way of its age.
+	 */
 	since = is_self(c, record->owner) ? c->now : c->peers[record->owner].header.stamp;
 	at = is_self(c, record->owner) ? c->now : c->peers[record->owner].header_received;
 	at = ha_time_add(at, limit_us);
@@ -43,8 +46,9 @@ static bool has_been_online_for(struct core *c, uint16_t group, node_mask active
 }
 
 /*
- * Failures expire only after the group has been online for a while. If they expired earlier, a
- * group that fails everywhere would move around forever.
+ * Clears the group's failure marks and failover count once it has been online for long enough, and
+ * returns true if it does. If they expired earlier, a group that fails everywhere would move around
+ * forever.
  */
 static bool expire_group_failures(struct core *c, uint16_t group, node_mask active)
 {
@@ -62,7 +66,11 @@ static bool expire_group_failures(struct core *c, uint16_t group, node_mask acti
 	return true;
 }
 
-/* Such a group is not retried, because each retry would take a node down. */
+/*
+ * Returns whether a failed start of one of the group's resources triggers a final action that is
+ * more drastic than stopping the group. Such a group is not retried, because each retry would take
+ * a node down.
+ */
 static bool has_node_level_final_action(const struct core *c, uint16_t group)
 {
 	const struct group *g = &c->groups.entries[group];

@@ -63,8 +63,8 @@ static void log_awaiting_confirmation(struct core *c, unsigned int a, ha_time at
 }
 
 /*
- * If a member has accepted another view, that view is imminent and may confirm the absent node down
- * without fencing.
+ * Returns whether all members still have this view as their accepted view. If one has accepted
+ * another, that view is imminent and may confirm an absent node down without fencing.
  */
 static bool all_members_accepted_view(const struct core *c)
 {
@@ -78,8 +78,8 @@ static bool all_members_accepted_view(const struct core *c)
 }
 
 /*
- * Returns the absent nodes that are not confirmed down, and so may still run groups (G3). Those
- * that waiting cannot confirm are added to *ret_need_fencing (X1).
+ * Returns the absent nodes that are not confirmed down, and so may still run groups (G3). Those for
+ * which waiting will bring no confirmation are added to *ret_need_fencing (X1).
  */
 static node_mask find_unconfirmed_absent_nodes(struct core *c, node_mask *ret_need_fencing)
 {
@@ -108,8 +108,9 @@ static node_mask find_unconfirmed_absent_nodes(struct core *c, node_mask *ret_ne
 }
 
 /*
- * After a configuration change, member `n` gets two heartbeats to report that it is probing whether
- * the new resources are already running (G22). Returns true once that time has passed.
+ * Returns whether two heartbeat intervals have passed since member `n` changed its configuration.
+ * It needs that time to report that it is checking whether the new resources are already running
+ * (G22).
  */
 static bool had_time_to_report_unmanaged(struct core *c, unsigned int n)
 {
@@ -157,10 +158,10 @@ static bool check_startup_wait_done(struct core *c)
 		const struct peer *p = &c->peers[n];
 
 		if (p->reachable && p->left_incarnation)
-			/* It has stopped cleanly, so waiting for it is pointless. */
+			/* The node has stopped cleanly, so waiting for it is pointless. */
 			accounted_for |= node_bit(n);
 		if (!p->reachable && node_mask_has(c->quorum.admin_confirmed, n))
-			/* an administrator has confirmed that it is off */
+			/* An administrator has confirmed that the node is off. */
 			accounted_for |= node_bit(n);
 	}
 	if (!local_hb(c)->startup_done &&
@@ -183,10 +184,12 @@ static bool check_startup_wait_done(struct core *c)
 
 /* What the members report about one group. */
 struct group_summary {
-	node_mask active;      /* starting or online */
-	node_mask not_offline; /* in any state other than confirmed stopped */
-	node_mask unmanaged;   /* A resource runs there that no daemon has started (G22). */
-	node_mask probing;     /* still probing for such resources */
+	node_mask active; /* members on which the group is starting or online */
+	/* members on which it is in any state other than confirmed stopped */
+	node_mask not_offline;
+	/* members that run a resource of the group that no daemon has started (G22) */
+	node_mask unmanaged;
+	node_mask probing; /* members that are still checking for such resources */
 };
 
 static struct group_summary summarize_group_reports(const struct core *c, uint16_t group)
@@ -210,7 +213,10 @@ static struct group_summary summarize_group_reports(const struct core *c, uint16
 	return s;
 }
 
-/* Writes a new version of the record. An `owner` of NODE_NONE unassigns the group. */
+/*
+ * Sets the group's owner in a new version of its record. An `owner` of NODE_NONE unassigns the
+ * group.
+ */
 static void set_group_owner(struct core *c, uint16_t group, uint8_t owner, uint8_t cause)
 {
 	struct group_desired *record = &c->desired.groups[group];
@@ -248,7 +254,7 @@ static void log_group_placed(struct core *c, uint16_t group)
  * Returns why the owner cannot keep the group, or CAUSE_NONE if it can. For a group without an
  * owner, returns the cause in the record.
  */
-static uint8_t owner_loss_cause(const struct core *c, uint16_t group)
+static uint8_t reason_owner_cannot_keep_group(const struct core *c, uint16_t group)
 {
 	const struct group_desired *record = &c->desired.groups[group];
 	uint8_t owner = record->owner;
@@ -266,7 +272,7 @@ static uint8_t owner_loss_cause(const struct core *c, uint16_t group)
 		return CAUSE_FAILOVER; /* Without the disk lock, the owner gets no lease (B10). */
 	if (connectivity_lacks_lease(c, owner) &&
 	    c->peers[owner].groups[group].state == GROUP_OFFLINE)
-		return CAUSE_FAILOVER; /* its grants arrive too late (L21) */
+		return CAUSE_FAILOVER; /* The owner's lease grants arrive too late (L21). */
 	if (!node_has_failed_group(c, group, owner) && replicas_unavailable_on(c, group, owner))
 		/* The owner lacks the data, which is not a failure of the group (U5). */
 		return CAUSE_START;
@@ -279,7 +285,7 @@ static uint8_t owner_loss_cause(const struct core *c, uint16_t group)
 	 */
 	if (c->peers[owner].groups[group].halted)
 		return CAUSE_NONE;
-	/* a lost disk is no failure of the group, and does not count as one (E23) */
+	/* The loss of a disk does not count as a failure of the group (E23). */
 	if (c->peers[owner].groups[group].by_monitor && !c->cfg.groups[group].failover_manual &&
 	    c->peers[owner].groups[group].unmet_prereq == PREREQ_MISSING)
 		return CAUSE_LINK;
@@ -287,9 +293,9 @@ static uint8_t owner_loss_cause(const struct core *c, uint16_t group)
 }
 
 /*
- * With manual failover, a group that has lost its node waits for a request. A cold start of the
- * cluster ends that wait if the record is older than the start: the cause becomes an ordinary start
- * (G8).
+ * Returns the cause to record for the group after a cold start of the cluster. With manual
+ * failover, a group that has lost its node normally waits for a request. If its record is older
+ * than the cold start, the cause becomes an ordinary start instead (G8).
  */
 static uint8_t reset_cause_after_cold_start(const struct core *c, uint16_t group, uint8_t cause)
 {
@@ -309,8 +315,8 @@ static void recommit_group_record(struct core *c, uint16_t group)
 {
 	struct group_desired *record = &c->desired.groups[group];
 	struct group_summary s = summarize_group_reports(c, group);
-	uint8_t owner = NODE_NONE,
-		cause = reset_cause_after_cold_start(c, group, owner_loss_cause(c, group));
+	uint8_t owner = NODE_NONE, cause = reset_cause_after_cold_start(
+					   c, group, reason_owner_cannot_keep_group(c, group));
 
 	/*
 	 * A group that must stop keeps its owner only while its stop waits for another group (G13).
@@ -324,9 +330,9 @@ static void recommit_group_record(struct core *c, uint16_t group)
 		return;
 	}
 	/*
-	 * If the group runs only on nodes other than its owner, the lowest of them keeps it. This
-	 * does not apply to an unassigned group, except with an arbiter, where the record may have
-	 * been written without that node (A8).
+	 * If the group runs only on nodes other than its recorded owner, the lowest-numbered of
+	 * them becomes the owner. An unassigned group is not adopted in this way, except with an
+	 * arbiter, where the record may have been written without that node's knowledge (A8).
 	 */
 	if (node_mask_has(s.active, record->owner))
 		owner = record->owner;
@@ -376,8 +382,8 @@ static void log_multiple_owners(struct core *c, uint16_t group, node_mask active
 }
 
 /*
- * If a final action has stopped the group on its owner, no other node may start it. This is stored
- * in the record, where it outlives the owner (G14). Returns true if the record has changed.
+ * Notes in the group's record that a final action has stopped it on its owner, so that no other
+ * node starts it even after the owner has gone (G14). Returns true if the record has changed.
  */
 static bool record_group_halt(struct core *c, uint16_t group)
 {
@@ -394,15 +400,16 @@ static bool record_group_halt(struct core *c, uint16_t group)
 }
 
 /*
- * Returns why the group must leave its owner, or CAUSE_NONE if it stays. In addition to
- * owner_loss_cause(), the group may have to be offline, have another node as its target, be paused
- * (C7), or be separated from the groups that it follows (G21).
+ * Returns why the group must leave its owner, or CAUSE_NONE if it stays. Besides the reasons why
+ * the owner cannot keep it, the group may have to be offline, have another node as its target, be
+ * paused (C7), or be separated from the groups with which it is colocated (G21).
  */
-static uint8_t unassign_cause(const struct core *c, uint16_t group)
+static uint8_t reason_to_unassign(const struct core *c, uint16_t group)
 {
 	const struct group_desired *record = &c->desired.groups[group];
-	uint8_t cause = record->target_state == TARGET_OFFLINE ? (uint8_t)CAUSE_ADMIN
-							       : owner_loss_cause(c, group);
+	uint8_t cause = record->target_state == TARGET_OFFLINE
+				? (uint8_t)CAUSE_ADMIN
+				: reason_owner_cannot_keep_group(c, group);
 
 	if (cause != CAUSE_NONE || node_has_failed_group(c, group, record->owner))
 		return cause;
@@ -438,7 +445,7 @@ static bool unassign_group_if_needed(struct core *c, uint16_t group)
 		record->target = NODE_NONE;
 		return true;
 	}
-	cause = unassign_cause(c, group);
+	cause = reason_to_unassign(c, group);
 	if (cause == CAUSE_NONE) {
 		ordering_clear_stop_wait(c, group);
 		return node_mask_has(local_hb(c)->installed.members, owner) &&
@@ -471,8 +478,8 @@ static bool unassign_group_if_needed(struct core *c, uint16_t group)
 }
 
 /*
- * Whether the block results from problems on particular nodes, which placement_nodes_blocked_by()
- * returns.
+ * Returns whether this reason for not placing a group concerns particular nodes, which
+ * placement_nodes_blocked_by() returns.
  */
 static bool is_per_node_block(enum group_block block)
 {
@@ -495,7 +502,7 @@ static void log_group_blocked(struct core *c, uint16_t group, enum group_block b
 	if (block == GROUP_BLOCK_NONE || block == GROUP_BLOCK_WAIT ||
 	    block == GROUP_BLOCK_UNCHECKED || block == GROUP_BLOCK_SITE ||
 	    block == GROUP_BLOCK_CONFIG_CHANGE)
-		return; /* these are short, or have events of their own */
+		return; /* These waits are short, or have events of their own. */
 	if (block == GROUP_BLOCK_LIMIT) {
 		core_log_group(c, EVENT_GROUP_FAILOVER_LIMIT, group, NODE_NONE, record->failovers,
 			       cfg->failover_limit, cfg->failover_window_us);
@@ -553,7 +560,7 @@ static bool assign_group_to_best_node(struct core *c, uint16_t group, const stru
 	uint8_t owner = placement_select_node(c, group);
 
 	/*
-	 * It cannot run on the node of the groups that it follows, so try to move them all (G21).
+	 * If the group cannot run on the node of its colocated groups, try to move them all (G21).
 	 */
 	if (owner == NODE_NONE &&
 	    (block == GROUP_BLOCK_NONE || block == GROUP_BLOCK_WAIT ||
@@ -577,11 +584,17 @@ static bool assign_group_to_best_node(struct core *c, uint16_t group, const stru
 	}
 	if (may_run_unmanaged_elsewhere(s, owner))
 		return !s->probing && announce_next_owner(c, group, owner);
-	/* Under arbiter quorum, its floating IPs must be confirmed unused (A5, A6). */
+	/*
+	 * In a single-node view with an arbiter, the group's floating IPs must first be confirmed
+	 * unused (A5, A6).
+	 */
 	if (!address_probe_allows_start(c, group))
 		return false;
 	c->groups.entries[group].no_target_attempt = 0;
-	/* only failures of the group count towards its failover limit, not lost nodes (G10) */
+	/*
+	 * Only failures of the group count towards its failover limit. The loss of a node does not
+	 * (G10).
+	 */
 	if ((record->cause == CAUSE_FAILURE || record->cause == CAUSE_MONITOR) &&
 	    record->failovers < FAILOVERS_HALTED - 1)
 		record->failovers++;
@@ -603,7 +616,10 @@ static bool reassign_to_stopping_node(struct core *c, uint16_t group, const stru
 	uint8_t node = (uint8_t)node_mask_first(s->not_offline);
 	uint16_t other;
 
-	/* The groups that it follows run elsewhere. */
+	/*
+	 * Leave the group unassigned if any of these conditions is unmet, or if it could rejoin its
+	 * colocated groups on another node.
+	 */
 	if (node_mask_count(s->not_offline) != 1 ||
 	    (record->cause != CAUSE_ADMIN && record->cause != CAUSE_LEAVE &&
 	     record->cause != CAUSE_COLOCATION && record->cause != CAUSE_SITE &&
@@ -620,9 +636,10 @@ static bool reassign_to_stopping_node(struct core *c, uint16_t group, const stru
 }
 
 /*
- * In a single-node view with an arbiter, a record is recommitted only if the group runs here, or
- * should run and is confirmed free. The peer may still rely on all other records (A7). Returns
- * false if the group must be skipped for now, and always true in any other view.
+ * In a single-node view with an arbiter, rewrites the group's record in the view's epoch, but only
+ * if the group runs here, or should run and is confirmed not to run on the peer. The peer may still
+ * rely on all other records (A7). Returns false if the group must be skipped for now, and always
+ * true in any other view.
  */
 static bool recommit_under_arbiter_quorum(struct core *c, uint16_t group, bool *changed)
 {
@@ -641,7 +658,10 @@ static bool recommit_under_arbiter_quorum(struct core *c, uint16_t group, bool *
 	return true;
 }
 
-/* A group without an owner no longer waits to stop, one with an owner no longer to start. */
+/*
+ * Ends ordering waits that no longer apply: the wait to stop if the group has no owner, and the
+ * wait to start if it has one.
+ */
 static void clear_obsolete_waits(struct core *c, uint16_t group)
 {
 	const struct group_desired *record = &c->desired.groups[group];
@@ -715,7 +735,8 @@ static bool schedule_all_groups(struct core *c, bool in_sync)
 			changed = true;
 	}
 	/*
-	 * A site that hands over the active role also needs every absent node confirmed down (Z6).
+	 * Before this site hands the active role to the other site, every absent node must be
+	 * confirmed down too (Z6).
 	 */
 	c->fencing.needed = needed | (c->desired.cluster.site == SITE_LEAVING ? need_fencing : 0);
 	site_update_drained_state(c, !unconfirmed && in_sync && !changed);
@@ -723,8 +744,8 @@ static bool schedule_all_groups(struct core *c, bool in_sync)
 }
 
 /*
- * Only the coordinator knows which groups are in transit (O1). Any other node clears the flags,
- * because another node decides meanwhile.
+ * On a node that is not the coordinator, forgets which groups were moving between nodes. Only the
+ * coordinator can keep that knowledge current (O1).
  */
 static void clear_in_transit_flags(struct core *c)
 {
@@ -736,7 +757,10 @@ void scheduler_place_groups(struct core *c)
 {
 	if (!core_is_pending(c, TODO_PLACE) && !ha_time_reached(c->placement.deadline, c->now))
 		return;
-	/* a group that failed or was found running here may have a better node now (G14, G22) */
+	/*
+	 * Re-evaluate the local groups: one that failed to start or was found running here may have
+	 * a better node now (G14, G22).
+	 */
 	if (c->groups.start_failed || c->groups.has_unmanaged)
 		core_set_pending(c, TODO_GROUPS);
 	core_clear_pending(c, TODO_PLACE);

@@ -6,7 +6,10 @@
  */
 #include "agent/core/state.h"
 
-/* outweighs all lesser penalties together */
+/*
+ * The rank penalty for a node that cannot run the whole colocation set. It outweighs all lesser
+ * penalties together.
+ */
 #define RANK_COLOCATION_PENALTY (4U * (GROUPS_MAX * (MONITORS_MAX + 1U) + 1U))
 #define RANK_RANGE		(2 * RANK_COLOCATION_PENALTY)
 
@@ -30,7 +33,10 @@ static unsigned int count_failed_preferences(const struct core *c, uint16_t grou
 	return sum;
 }
 
-/* A lower rank is better. Within one rank, the order of the group's node list decides. */
+/*
+ * Returns how suitable `node` is for the group. A lower rank is better. Within one rank, the order
+ * of the group's node list decides.
+ */
 static unsigned int rank_node(const struct core *c, uint16_t group, unsigned int node)
 {
 	/* A lost arbiter or late lease grants make a node a worse choice (A24, L21). */
@@ -44,8 +50,8 @@ static unsigned int rank_node(const struct core *c, uint16_t group, unsigned int
 }
 
 /*
- * An unmanaged resource that clients can reach is adopted without an interruption, so its node is
- * preferred (G22).
+ * Returns whether a resource of the group already runs unmanaged on `node` and clients can reach it
+ * there. Such a node is preferred, because the resource is adopted without an interruption (G22).
  */
 static bool runs_unmanaged_on(const struct core *c, uint16_t group, unsigned int node)
 {
@@ -54,9 +60,10 @@ static bool runs_unmanaged_on(const struct core *c, uint16_t group, unsigned int
 }
 
 /*
- * Prefers the target that a request has named, and otherwise the best eligible node in the group's
- * list (G5). The node on which the group ran before a configuration change ranks first only among
- * the nodes on which it is not already running (C7).
+ * Returns the node on which to start the group, or NODE_NONE: the target that a request has named,
+ * or otherwise the best eligible node in the group's list (G5). After a configuration change, the
+ * group's previous node ranks first, unless the group is already running unmanaged on another one
+ * (C7).
  */
 uint8_t placement_select_node(const struct core *c, uint16_t group)
 {
@@ -68,7 +75,10 @@ uint8_t placement_select_node(const struct core *c, uint16_t group)
 
 	for (uint8_t i = 0; i < g->n_nodes; i++) {
 		uint8_t n = g->nodes[i];
-		/* Its colocated groups that still run should not have to move for it. */
+		/*
+		 * After a configuration change, prefer the group's previous node. In any case,
+		 * avoid a node to which its running colocated groups would have to move.
+		 */
 		bool ran = n == record->target && record->cause == CAUSE_CONFIG_CHANGE;
 		unsigned int r = (ran ? 0 : rank_node(c, group, n)) +
 				 (runs_unmanaged_on(c, group, n) ? 0 : RANK_RANGE) +
@@ -97,8 +107,8 @@ uint8_t placement_select_among(const struct core *c, uint16_t group, node_mask n
 		uint8_t n = g->nodes[i];
 
 		/*
-		 * A group that follows no other group moves regardless, and its followers come
-		 * along if they can.
+		 * A group without `start_same_node` moves even if the node does not suit the groups
+		 * that are colocated with it. They come along if they can.
 		 */
 		if (node_mask_has(nodes, n) && placement_any_eligible(c, group, node_bit(n)) &&
 		    (!g->start_same_node || colocation_set_fits_node(c, group, n)) &&
@@ -121,7 +131,10 @@ uint8_t placement_find_preferred_node(const struct core *c, uint16_t group, uint
 	return better ? placement_select_among(c, group, better) : (uint8_t)NODE_NONE;
 }
 
-/* Fails back only to a node that has no penalty at all (G9). */
+/*
+ * Returns a node that precedes the owner in the group's list and has no rank penalty at all, or
+ * NODE_NONE (G9).
+ */
 uint8_t placement_find_failback_node(const struct core *c, uint16_t group)
 {
 	const struct core_group_config *g = &c->cfg.groups[group];
@@ -156,7 +169,11 @@ static bool needs_manual_failover(const struct core *c, uint16_t group)
 
 	if (!c->cfg.groups[group].failover_manual)
 		return false;
-	if (cause == CAUSE_GATE) /* It may restart only on the node where it ran (M8). */
+	/*
+	 * After a ban by a location constraint, the group may restart only on the node where it ran
+	 * (M8).
+	 */
+	if (cause == CAUSE_GATE)
 		return placement_select_node(c, group) != c->desired.groups[group].target;
 	return cause == CAUSE_FAILOVER || cause == CAUSE_FAILURE || cause == CAUSE_MONITOR;
 }

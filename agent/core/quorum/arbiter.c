@@ -35,8 +35,9 @@ void arbiter_on_admin_confirm(struct core *c)
 }
 
 /*
- * Rule A13. Once this node has lost its lease, a peer that was switched on again may have taken
- * over unheard. Replies count again from then on.
+ * Returns whether replies to ARP and ND probes are ignored because an administrator has confirmed
+ * that the peer is off (A13). Replies count again once this node has lost its lease, because the
+ * peer may since have been switched on and taken over unnoticed.
  */
 bool arbiter_ignores_probe_replies(const struct core *c)
 {
@@ -59,8 +60,9 @@ bool arbiter_peer_has_left(const struct core *c)
 }
 
 /*
- * The arbiter is not needed after the peer's clean stop (A12), or after an administrator's
- * confirmation until the arbiter is back (A13).
+ * Returns whether this node has a quorum without reaching an arbiter. It does after the peer's
+ * clean stop (A12), and after an administrator has confirmed the peer off, until an arbiter is
+ * reachable again (A13).
  */
 static bool is_quorate_without_arbiter(const struct core *c)
 {
@@ -167,8 +169,8 @@ void arbiter_record_ping_reply(struct core *c, const struct core_event *event)
 }
 
 /*
- * A single node is quorate if it needs no arbiter, or if it reaches one while the peer is
- * unreachable or runs nothing (A3).
+ * Returns whether this node alone has a quorum. It does if it needs no arbiter, or if it reaches
+ * one while the peer is unreachable or runs nothing (A3).
  */
 bool arbiter_gives_quorum(const struct core *c)
 {
@@ -185,29 +187,38 @@ bool arbiter_gives_quorum(const struct core *c)
 	       (is_arbiter_reachable(c) && (!other->reachable || peer_has_no_view_or_lease(other)));
 }
 
-/* Rule A13: after a confirmation the lease stays long, but only while the arbiter answers. */
-static bool has_long_lease(const struct core *c)
+/*
+ * Returns whether this node's lease may last as long as `stall_timeout`. It may if no arbiter is
+ * needed, and also after an administrator has confirmed the peer off, for as long as an arbiter
+ * answers (A13).
+ */
+static bool may_use_stall_timeout_lease(const struct core *c)
 {
 	return is_quorate_without_arbiter(c) ||
 	       (is_peer_confirmed_off(c) && is_arbiter_reachable(c));
 }
 
 /*
- * If the lease needs no arbiter, no peer renews it during a restart of holdfastd, and no peer waits
- * for it to expire. So it lasts as long as an unresponsive daemon keeps its groups (K16a).
+ * Returns the duration of a lease that needs no arbiter. No peer renews such a lease during a
+ * restart of holdfastd, and none waits for it to expire, so it may last as long as an unresponsive
+ * daemon keeps its groups (K16a).
  */
-static uint64_t unattended_lease_us(const struct core *c)
+static uint64_t stall_timeout_lease_us(const struct core *c)
 {
 	bool longer = c->cfg.kernel && c->cfg.stall_timeout_us > local_hb(c)->lease_us;
 
 	return longer ? c->cfg.stall_timeout_us : local_hb(c)->lease_us;
 }
 
-/* A peer that has returned waits only one ordinary lease before a takeover (A5). The long lease is
- * therefore cut back in the step that first hears the peer, before a heartbeat says so (K16a). */
+/*
+ * Returns the latest time at which this node's lease may end. A peer that has returned waits only
+ * one ordinary lease before a takeover (A5). A lease of the length of `stall_timeout` is therefore
+ * shortened as soon as the peer is heard, before any heartbeat tells the peer so (K16a).
+ */
 ha_time arbiter_lease_limit(const struct core *c)
 {
-	if (!c->cfg.arbiter || (has_long_lease(c) && !c->desired.cluster.changes_members))
+	if (!c->cfg.arbiter ||
+	    (may_use_stall_timeout_lease(c) && !c->desired.cluster.changes_members))
 		return HA_TIME_NEVER;
 	return ha_time_max(c->lease.quorum_until, ha_time_add(c->now, local_hb(c)->lease_us));
 }
@@ -228,8 +239,8 @@ ha_time arbiter_lease_until(const struct core *c)
 
 	if (!c->cfg.arbiter || c->desired.cluster.changes_members)
 		return HA_TIME_ZERO;
-	if (has_long_lease(c))
-		return ha_time_add(c->now, unattended_lease_us(c));
+	if (may_use_stall_timeout_lease(c))
+		return ha_time_add(c->now, stall_timeout_lease_us(c));
 	if (!from.us || ha_time_reached(ha_time_add(from, local_hb(c)->lease_us), c->now))
 		return HA_TIME_ZERO;
 	return ha_time_add(from, local_hb(c)->lease_us);
@@ -255,8 +266,8 @@ bool arbiter_is_view_superseded(const struct core *c, const struct view *v)
 }
 
 /*
- * One node uses the even epochs and the other the odd ones, so that no two views share an epoch
- * (A4).
+ * Returns the lowest epoch from `epoch` on that this node may propose. With an arbiter, one node
+ * uses the even epochs and the other the odd ones, so that no two views share an epoch (A4).
  */
 uint64_t arbiter_next_local_epoch(const struct core *c, uint64_t epoch)
 {
@@ -295,9 +306,9 @@ static uint64_t time_until_heartbeat_overdue(const struct core *c)
 }
 
 /*
- * The takeover wait begins with the first overdue heartbeat, before the timeout (A5). One lost
- * heartbeat is weak evidence, so this applies only if every group has an address that can be
- * probed.
+ * Returns whether the wait before a takeover may begin with the peer's first overdue heartbeat,
+ * rather than at the timeout (A5). One lost heartbeat is weak evidence, so this applies only if
+ * every group has a floating IP that can be probed.
  */
 static bool may_start_takeover_wait_early(const struct core *c)
 {
@@ -349,11 +360,13 @@ ha_time arbiter_next_deadline(const struct core *c)
 /* ---- groups that run on both nodes (A8) ---- */
 
 /*
- * The peer's newest heartbeat was sent before `at`, however recently it has arrived. It echoes a
- * stamp of this node's clock, and says how long the peer had held that stamp.
+ * Returns whether the peer's newest heartbeat was sent before `at`, however recently it arrived.
+ * The heartbeat echoes a timestamp of this node's clock, and says how long the peer had held that
+ * timestamp.
  *
- * The clock of a paused virtual machine stands still, so its heartbeats look as old. But they keep
- * coming, whereas a node that was cut off reported its groups online for a lease at most.
+ * The heartbeats of a virtual machine whose clock stood still during a pause look just as old. But
+ * they keep coming, whereas a node that was cut off reports its groups online for one lease at
+ * most. The result is therefore false once the peer has been reachable for a lease.
  */
 static bool peer_heartbeat_predates(const struct core *c, ha_time at)
 {
@@ -367,7 +380,10 @@ static bool peer_heartbeat_predates(const struct core *c, ha_time at)
 	       ha_time_before(ha_time_add(echo->stamp, age_us), at);
 }
 
-/* A heartbeat from before the group was started here is no evidence of two owners. */
+/*
+ * Returns whether the peer reports that it runs the group too. A heartbeat from before the group
+ * was started here does not count.
+ */
 static bool peer_also_runs_group(const struct core *c, uint16_t group)
 {
 	const struct peer *other = get_pair_peer(c);
@@ -385,7 +401,10 @@ static struct connectivity get_connectivity_report(const struct core *c, uint8_t
 				: heartbeat_connectivity(&c->peers[node].header);
 }
 
-/* The factor keeps a busy arbiter, which loses the pings of both nodes, from deciding. */
+/*
+ * Returns whether node `a` loses clearly more pings to the arbiter than node `b`. The factor of two
+ * keeps an overloaded arbiter, which loses the pings of both nodes, from deciding between them.
+ */
 static bool has_worse_ping_loss(const struct core *c, uint8_t a, uint8_t b)
 {
 	return get_connectivity_report(c, b).arbiter != ARBITER_REACH_UNKNOWN &&
@@ -395,8 +414,10 @@ static bool has_worse_ping_loss(const struct core *c, uint8_t a, uint8_t b)
 }
 
 /*
- * A lossy peer gives way as soon as one heartbeat reaches it, or loses its lease. If it does
- * neither, heartbeats do not pass at all, and only this node can end the conflict.
+ * Returns whether to keep a group that both nodes run, and wait for the peer to give it up because
+ * the peer loses more pings. The peer does so as soon as one heartbeat reaches it, or it loses its
+ * lease. If neither happens in time, no heartbeats pass at all, and only this node can end the
+ * conflict.
  */
 static bool should_wait_for_lossy_peer(const struct core *c, uint16_t group)
 {
@@ -416,8 +437,8 @@ bool arbiter_may_keep_group(const struct core *c, uint16_t group)
 	if (c->groups.entries[group].address_probe.yields)
 		return false;
 	/*
-	 * A record that the peer wrote in its own view takes away no group that the peer does not
-	 * run.
+	 * Give the group up at once only if a record of the installed view names another owner. A
+	 * record from the peer's own view does not take away a group that the peer does not run.
 	 */
 	if (!ours && record->version.epoch == local_hb(c)->installed.epoch)
 		return false;

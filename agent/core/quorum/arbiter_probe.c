@@ -1,19 +1,26 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * ARP and ND probes of two nodes with an arbiter (rules A5, A6, A8).
+ * Uses ARP and ND probes to find out whether floating IPs are in use, in a two-node cluster with an
+ * arbiter (A5, A6, A8).
  *
  * An unanswered probe proves nothing if this node is losing packets. Evidence is therefore
  * collected in rounds: one probe, followed at once by a control ping to the arbiter. A round is
- * valid only if the ping is answered and the probe is not. Whatever the number of groups, one round
- * is open at a time, so the groups that this node could take are judged in sets (enum probe_set).
+ * valid only if the ping is answered and the probe is not. Only one round is open at a time,
+ * whatever the number of groups, so the groups that this node could take over are judged in sets
+ * (enum probe_set). A last round, the claim, also announces that this node is about to take the
+ * addresses.
  *
- * Separately, and more slowly, a node that is alone probes the addresses that it holds.
+ * Separately, and more slowly, a node without its peer probes the addresses that it holds itself.
  */
 #include "agent/core/state.h"
 #include "include/pair.h"
 
-#define NO_GROUP       UINT16_MAX
-#define FOREIGN_ROUNDS 3 /* A third machine counts as gone after this many valid rounds. */
+#define NO_GROUP UINT16_MAX
+/*
+ * A host outside the cluster that answered for an address counts as gone after this many valid
+ * probe rounds without a reply.
+ */
+#define FOREIGN_ROUNDS 3
 
 static bool group_lists_node(const struct core *c, uint16_t group, uint8_t node)
 {
@@ -46,9 +53,9 @@ static bool is_without_peer(const struct core *c)
 }
 
 /*
- * This node probes from the first overdue heartbeat on. It also probes in a single-node view if the
- * peer is reachable but has other objects configured, because that peer's records do not show what
- * it serves (A8, C3).
+ * Returns whether this node probes floating IPs at present. It does from the peer's first overdue
+ * heartbeat on. It also does in a single-node view if the peer is reachable but has other groups
+ * configured, because the peer's records then do not show what it serves (A8, C3).
  */
 static bool may_probe_addresses(const struct core *c)
 {
@@ -61,7 +68,8 @@ static bool may_probe_addresses(const struct core *c)
 }
 
 /*
- * False if replies may have been missed since `at`, because the daemon stalled or was not probing.
+ * Returns whether this node has listened for probe replies without a gap since `at`. It has not if
+ * the daemon stalled or was not probing.
  */
 static bool has_listened_since(const struct core *c, ha_time at)
 {
@@ -69,7 +77,7 @@ static bool has_listened_since(const struct core *c, ha_time at)
 	       !ha_time_before(at, c->node.gap_end);
 }
 
-/* ---- the evidence ---- */
+/* ---- evidence that the floating IPs are unused ---- */
 
 static void reset_set_evidence(struct core *c, enum probe_set set)
 {
@@ -98,7 +106,10 @@ static unsigned int probe_rounds_needed(const struct core *c, enum probe_set set
 	return n > sweep ? n : sweep;
 }
 
-/* Rule A5: whether the evidence for `set` is complete at `at`, after `more` further rounds. */
+/*
+ * Returns whether, at time `at` and after `more` further valid rounds, there is enough evidence
+ * that the addresses of `set` are unused (A5).
+ */
 static bool is_evidence_complete(const struct core *c, enum probe_set set, unsigned int more,
 				 ha_time at)
 {
@@ -108,7 +119,10 @@ static bool is_evidence_complete(const struct core *c, enum probe_set set, unsig
 	       ha_time_reached(ha_time_add(count->since, down_arbiter_wait_us(c)), at);
 }
 
-/* Whether the peer has reported that it runs nothing, in which case a claim is enough (A6). */
+/*
+ * Returns whether the peer has reported that it runs nothing, in which case a single claim round is
+ * enough for a takeover (A6).
+ */
 static bool peer_holds_nothing(const struct core *c)
 {
 	ha_time at;
@@ -126,7 +140,7 @@ static bool evidence_covers_group(const struct core *c, uint16_t group)
 	return q->set == PROBE_SET_PEER || (q->set == PROBE_SET_UNKNOWN && q->valid_rounds > 0);
 }
 
-/* ---- the sets ---- */
+/* ---- dividing the groups into probe sets ---- */
 
 static void update_address_holder(struct core *c, uint16_t group)
 {
@@ -147,7 +161,9 @@ static enum probe_set choose_probe_set(const struct core *c, uint16_t group)
 {
 	const struct address_probe_state *q = &c->groups.entries[group].address_probe;
 
-	/* A group that failed to stop here needs evidence too before it may continue (rule G17). */
+	/*
+	 * A group that failed to stop here must be probed too before it may continue to run (G17).
+	 */
 	if (!may_probe_addresses(c) || c->groups.entries[group].run ||
 	    (is_group_active_locally(c, group) && !is_without_peer(c)) ||
 	    c->desired.groups[group].target_state != TARGET_ONLINE ||
@@ -158,7 +174,10 @@ static enum probe_set choose_probe_set(const struct core *c, uint16_t group)
 	return q->holder == PROBE_SET_NONE ? PROBE_SET_UNKNOWN : (enum probe_set)q->holder;
 }
 
-/* Earlier rounds say nothing about a group that has just joined a set. */
+/*
+ * Puts the group into its probe set. If the set changes, its evidence is reset, because earlier
+ * rounds say nothing about this group.
+ */
 static void assign_to_probe_set(struct core *c, uint16_t group)
 {
 	struct address_probe_state *q = &c->groups.entries[group].address_probe;
@@ -188,11 +207,15 @@ static void rebuild_probe_sets(struct core *c)
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++) {
 		struct address_probe_state *q = &c->groups.entries[g].address_probe;
 
-		q->claimed = false; /* A claim is valid only in the step in which it ends. */
+		/*
+		 * A successful claim allows a takeover only in the step of the core in which it
+		 * ends.
+		 */
+		q->claimed = false;
 		q->yields = q->yields && c->groups.entries[g].run;
 		q->replied = q->replied && may_probe_addresses(c);
 		if (q->operation && ha_time_since(c->now, q->sent) >= c->cfg.request_timeout_us)
-			q->operation = 0; /* its result was lost */
+			q->operation = 0; /* The probe's result was lost. */
 		update_address_holder(c, g);
 		assign_to_probe_set(c, g);
 	}
@@ -207,7 +230,10 @@ static uint64_t probe_round_interval_us(const struct core *c)
 	return pair_probe_interval_us(c->cfg.timeout_us);
 }
 
-/* On a slow path the round waits longer, or no control ping would ever return in time. */
+/*
+ * Returns how long a probe round waits for replies. The wait grows with the round trip, because on
+ * a slow path no control ping would otherwise return in time.
+ */
 static uint64_t probe_reply_wait_us(const struct core *c, bool claim)
 {
 	uint64_t us = 2 * c->arbiter.probing.rtt_us;
@@ -231,7 +257,10 @@ static struct core_action *emit_address_probe(struct core *c, uint16_t group, ui
 	a->address_probe.group = group;
 	a->address_probe.wait_us = us;
 	a->address_probe.address_index = q->address_index;
-	/* The rounds may not have reached the one address that the peer still serves (rule A6). */
+	/*
+	 * Send a claim by unicast too, because the earlier rounds may have missed the one address
+	 * that the peer still serves (A6).
+	 */
 	a->address_probe.unicast =
 		!q->assigned && c->arbiter.probing.round.claim && !peer_holds_nothing(c);
 	a->address_probe.peer = c->peers[core_pair_peer(c)].header.macs;
@@ -246,7 +275,7 @@ static bool can_probe_group(const struct core *c, uint16_t group, enum probe_set
 	       arbiter_group_has_fip(c, group);
 }
 
-/* The groups of a set are probed in round-robin order. */
+/* Returns the next group of `set` to probe, in round-robin order, or NO_GROUP. */
 static uint16_t next_group_to_probe(const struct core *c, enum probe_set set)
 {
 	for (uint16_t i = 0; i < c->cfg.n_groups; i++) {
@@ -259,7 +288,10 @@ static uint16_t next_group_to_probe(const struct core *c, enum probe_set set)
 	return NO_GROUP;
 }
 
-/* The peer listens only for the addresses of groups that it may run. */
+/*
+ * Returns the group of `set` whose address the claim round names. A group that the peer may run is
+ * preferred, because the peer listens only for the addresses of such groups.
+ */
 static uint16_t choose_group_to_claim(const struct core *c, enum probe_set set)
 {
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++)
@@ -284,8 +316,11 @@ static bool would_place_group_locally(const struct core *c, uint16_t group)
 	       placement_select_node(c, group) == c->self;
 }
 
-/* Rule A6: one more valid round would let this node take a group of the set. */
-static bool claim_is_due(const struct core *c, enum probe_set set)
+/*
+ * Returns whether to send a claim, because one more valid round would let this node take over a
+ * group of `set` (A6).
+ */
+static bool is_address_claim_due(const struct core *c, enum probe_set set)
 {
 	ha_time end = ha_time_add(c->now, probe_reply_wait_us(c, true)), at;
 	bool free;
@@ -306,7 +341,10 @@ static bool claim_is_due(const struct core *c, enum probe_set set)
 	return false;
 }
 
-/* The peer's groups come first, because their clients are waiting. */
+/*
+ * Returns the set to probe in the next round. The peer's groups have priority over those with an
+ * unknown holder, because their clients are waiting.
+ */
 static enum probe_set choose_next_probe_set(const struct core *c)
 {
 	bool peer = is_set_ready_to_probe(c, PROBE_SET_PEER),
@@ -324,8 +362,9 @@ static enum probe_set choose_next_probe_set(const struct core *c)
 }
 
 /*
- * One address is probed, but the node listens for all that it could take. It thus notices a late
- * reply to an earlier round, an announcement, and a claim for any of them.
+ * Begins a probe round. Only one address is probed, but the node listens for all that it could take
+ * over. It thus notices a late reply to an earlier round, an announcement, or the peer's claim for
+ * any of them.
  */
 static void begin_probe_round(struct core *c, enum probe_set set, bool claim)
 {
@@ -367,16 +406,18 @@ static void schedule_probe_rounds(struct core *c)
 		return;
 	if (!p->round.operation && ha_time_reached(p->next_round, c->now)) {
 		p->next_round = ha_time_add(c->now, probe_round_interval_us(c));
-		if (claim_is_due(c, PROBE_SET_PEER))
+		if (is_address_claim_due(c, PROBE_SET_PEER))
 			begin_probe_round(c, PROBE_SET_PEER, true);
-		else if (claim_is_due(c, PROBE_SET_UNKNOWN))
+		else if (is_address_claim_due(c, PROBE_SET_UNKNOWN))
 			begin_probe_round(c, PROBE_SET_UNKNOWN, true);
 		else if (choose_next_probe_set(c) != PROBE_SET_NONE)
 			begin_probe_round(c, choose_next_probe_set(c), false);
 	}
 	if (!p->round.operation)
 		c->arbiter.probe_deadline = p->next_round;
-	/* After that time, the last probe result ends the round. */
+	/*
+	 * Once `round.ends` has passed, no timer is needed: the last probe result ends the round.
+	 */
 	else if (ha_time_before(c->now, p->round.ends))
 		c->arbiter.probe_deadline = p->round.ends;
 }
@@ -387,8 +428,8 @@ static bool has_assigned_fip(const struct core *c, uint16_t group)
 }
 
 /*
- * Probes each locally assigned group at least once per timeout, but at no more than half the rate
- * of rounds, to detect a second owner (A8).
+ * Probes the floating IPs that this node holds, to detect a second owner (A8). Each group is probed
+ * once per timeout, but the probes are sent at no more than half the rate of takeover rounds.
  */
 static void probe_assigned_fips(struct core *c)
 {
@@ -451,7 +492,10 @@ static void record_probe_reply(struct core *c, uint16_t group, const struct core
 	q->replier_is_peer = by_peer;
 }
 
-/* Rule A5: one reply from the peer covers all of its groups. */
+/*
+ * Handles a probe reply from the peer. One reply shows that the peer is alive, and so counts for
+ * all its groups (A5).
+ */
 static void on_reply_from_peer(struct core *c, uint16_t group, const struct core_event *event)
 {
 	struct probing *p = &c->arbiter.probing;
@@ -471,8 +515,8 @@ static void on_reply_from_peer(struct core *c, uint16_t group, const struct core
 	p->count[PROBE_SET_PEER].next = ha_time_add(c->now, c->cfg.timeout_us);
 }
 
-static void on_reply_from_third_machine(struct core *c, uint16_t group,
-					const struct core_event *event)
+static void on_reply_from_foreign_host(struct core *c, uint16_t group,
+				       const struct core_event *event)
 {
 	c->groups.entries[group].address_probe.holder = PROBE_SET_FOREIGN;
 	c->groups.entries[group].address_probe.valid_rounds = 0;
@@ -494,12 +538,13 @@ static void apply_takeover_probe_result(struct core *c, uint16_t group,
 		round->spoiled = true;
 		break;
 	case ADDRESS_PROBE_FOREIGN:
-		on_reply_from_third_machine(c, group, event);
+		on_reply_from_foreign_host(c, group, event);
 		round->spoiled |= group == round->target;
 		break;
 	case ADDRESS_PROBE_CLAIMED:
 		if (round->claim && !core_is_higher_of_pair(c))
-			break; /* of two simultaneous claims the first node's wins (rule A6) */
+			/* Of two simultaneous claims, that of the lower-numbered node wins (A6). */
+			break;
 		reset_takeover_evidence(c);
 		round->spoiled = true;
 		break;
@@ -510,8 +555,9 @@ static void apply_takeover_probe_result(struct core *c, uint16_t group,
 }
 
 /*
- * If the peer answers for an address that is assigned here, the node with the higher number gives
- * the group up. It never yields to a third machine (A8).
+ * Handles the result of a probe for an address that this node holds. If the peer answers too, the
+ * node with the higher number gives the group up. A node never yields to a host outside the cluster
+ * (A8).
  */
 static void apply_assigned_probe_result(struct core *c, uint16_t group,
 					const struct core_event *event)
@@ -588,7 +634,11 @@ static void count_finished_round(struct core *c)
 	}
 }
 
-/* Rule A6. Without an arbiter there is no control ping, and after a clean stop none is needed. */
+/*
+ * Ends a claim round and, if the evidence suffices, marks the set's groups as free to be taken over
+ * (A6). The control ping need not be answered after the peer's clean stop, when the arbiter may be
+ * unreachable.
+ */
 static void finish_address_claim(struct core *c)
 {
 	const struct probe_round *round = &c->arbiter.probing.round;

@@ -6,8 +6,9 @@
 #include "agent/core/state.h"
 
 /*
- * Returns when the grants from `b` to `a` have expired, according to the newest heartbeat of `b`.
- * The largest value of the field means that no end is known.
+ * Returns when the grants from member `b` to node `a` have expired, according to the newest
+ * heartbeat of `b`. Returns HA_TIME_NEVER if the heartbeat reports UINT32_MAX, which means that no
+ * end is known.
  */
 static ha_time reported_grant_expiry(const struct core *c, unsigned int b, unsigned int a)
 {
@@ -30,7 +31,7 @@ static bool get_cluster_grant_expiry(const struct core *c, unsigned int a, ha_ti
 
 	if (node_mask_has(c->bpf.delegated, a)) {
 		/*
-		 * Our BPF responder may be granting to it right now, until the revocation is
+		 * Our BPF responder may be granting to `a` right now, until the revocation is
 		 * confirmed (K9).
 		 */
 		*ret_at = ha_time_add(c->now, lease_expiry_wait_us(c, c->bpf.longest_lease_us));
@@ -46,9 +47,9 @@ static bool get_cluster_grant_expiry(const struct core *c, unsigned int a, ha_ti
 }
 
 /*
- * A member that has seen no incarnation of `a` since it started may have dealt with one before.
- * Where lease expiry does not count, that incarnation has ended only if `a` was off at some point
- * after the member's start (Q4).
+ * Returns whether node `a` was off at some point after member `b` started. If `b` has seen no
+ * incarnation of `a` since its start, it may still have dealt with one before. Where an expired
+ * lease is no confirmation, only this shows that such an incarnation has ended (Q4).
  */
 static bool was_off_since_member_start(const struct core *c, unsigned int a, unsigned int b)
 {
@@ -71,12 +72,15 @@ static bool get_incarnation_end_time(const struct core *c, unsigned int a, uint6
 	unsigned int b;
 
 	if (node_mask_has(c->bpf.delegated,
-			  a)) /* Our BPF responder may be granting to it right now (K9). */
+			  a)) /* Our BPF responder may be granting to `a` right now (K9). */
 		return false;
 	node_mask_for_each (b, local_hb(c)->installed.members) {
 		const struct peer *p = &c->peers[b];
 		const struct peer_entry *e = &p->header.peer[a];
-		/* An entry without an age dates from before that member's start (P6). */
+		/*
+		 * An entry without an age was restored from the member's disk, and so dates from
+		 * before its start (P6).
+		 */
 		uint64_t newest = is_self(c, b)		    ? absent->echo_incarnation
 				  : e->age_us != UINT32_MAX ? e->incarnation
 							    : 0;
@@ -92,8 +96,8 @@ static bool get_incarnation_end_time(const struct core *c, unsigned int a, uint6
 }
 
 /*
- * Whether the time from get_incarnation_end_time() has been reached. If it lies in the future,
- * lowers *ret_at to it.
+ * Returns whether `incarnation` of `a` has ended and no member can have a running grant to a later
+ * one. If that will only hold at a future time, lowers *ret_at to that time.
  */
 static bool has_incarnation_ended(const struct core *c, unsigned int a, uint64_t incarnation,
 				  ha_time *ret_at)
@@ -122,8 +126,8 @@ static bool reports_holding_nothing(const struct core *c, unsigned int a)
 }
 
 /*
- * A node that may only have been fenced from its storage answers for its addresses until its lease
- * expires (X13).
+ * Returns whether the lease of `a` has expired, or true if `a` has no storage fencing. A node that
+ * was only fenced from its storage answers for its floating IPs until its lease expires (X13).
  */
 static bool storage_fenced_lease_expired(const struct core *c, unsigned int a, ha_time *ret_at)
 {
@@ -153,7 +157,10 @@ void down_update_released_nodes(struct core *c)
 	core_set_pending(c, TODO_PLACE | TODO_AGAIN);
 }
 
-/* Whether the report of `a` is newer than any view that member `b` has accepted with it. */
+/*
+ * Returns whether the report of `a` that it runs nothing is newer than any view with `a` that
+ * member `b` has accepted.
+ */
 static bool member_confirms_release(const struct core *c, unsigned int a, unsigned int b)
 {
 	const struct heartbeat_header *h = &c->peers[b].header;
@@ -167,8 +174,8 @@ static bool member_confirms_release(const struct core *c, unsigned int a, unsign
 }
 
 /*
- * Whether so many members confirm the release that the remaining nodes cannot have formed a quorum
- * that gave `a` a new lease.
+ * Returns whether so many members confirm the report of `a` that it runs nothing that the remaining
+ * nodes cannot have formed a quorum that gave `a` a new lease.
  */
 static bool is_release_confirmed_by_quorum(const struct core *c, unsigned int a)
 {
@@ -193,8 +200,8 @@ uint64_t down_arbiter_wait_us(const struct core *c)
 }
 
 /*
- * In an even split, down confirmations are valid only while the coordinator holds the disk lock
- * (B11).
+ * Returns whether the view has only half of the votes and this node does not hold the quorum disk
+ * lock. Down confirmations are not valid then (B11).
  */
 static bool view_lacks_disk_lock(const struct core *c)
 {
@@ -235,7 +242,9 @@ enum down_confirmation down_get_confirmation(const struct core *c, unsigned int 
 	if (votes_takeover_needs_fencing(c) || !node_has_accepted_view(c, c->self) ||
 	    !get_cluster_grant_expiry(c, a, &at))
 		return DOWN_UNCONFIRMED;
-	/* The arbiter may be extending its lease (A5). */
+	/*
+	 * The peer may be extending its own lease through the arbiter, so wait for that too (A5).
+	 */
 	if (c->cfg.arbiter)
 		at = c->arbiter.quorate_since.us
 			     ? ha_time_max(at, ha_time_add(c->arbiter.quorate_since,
@@ -292,8 +301,8 @@ void down_record_node_off(struct core *c, uint8_t target, uint64_t incarnation, 
 	struct peer *p = &c->peers[target];
 
 	/*
-	 * These are two independent facts: all incarnations up to this one have ended, and the node
-	 * was off at that time.
+	 * Two independent facts are recorded: all incarnations up to `incarnation` have ended, and
+	 * the node was off at some point after `at`. Return if neither is new.
 	 */
 	if (incarnation <= p->fenced_incarnation && !ha_time_before(p->fenced_at, at))
 		return;

@@ -7,8 +7,10 @@
 #include "agent/core/state.h"
 
 /*
- * This also holds for a node that has joined a half with an installed view, because some member of
- * that view has discounted the other voters (L9).
+ * Returns whether `mask` has half of the votes and that is enough for this node's lease (L9). All
+ * other voters must have shared a view with this incarnation, or `mask` must contain the installed
+ * view. In the second case, some member of that view has established that the other voters are
+ * down.
  */
 bool split_half_sustains_lease(const struct core *c, node_mask mask)
 {
@@ -40,17 +42,17 @@ static bool is_voter_confirmed_down(const struct core *c, unsigned int n)
 								     : p->fenced_incarnation;
 
 	/*
-	 * Here, only an administrator's confirmation can mark a node off without a known
-	 * incarnation.
+	 * A node can be marked off without a known incarnation, but at this point only by an
+	 * administrator's confirmation.
 	 */
 	return (ended || p->fenced_at.us) && newest_incarnation_in_clique(c, n) <= ended &&
 	       (!p->reachable || p->left_incarnation == p->header.incarnation);
 }
 
 /*
- * A member that has accepted the same view and reports the same records knows every request that
- * was ever accepted, and so do we (X4). The view alone is not enough, because a header may arrive
- * before the records.
+ * Adds to `synced_peers` the members that have accepted the same view and report the same records.
+ * This node then knows every request that was ever accepted (X4). The same view alone is not
+ * enough, because a heartbeat header may arrive before the records.
  */
 static void record_synced_members(struct core *c)
 {
@@ -92,8 +94,8 @@ void split_discount_down_voters(struct core *c)
 }
 
 /*
- * Called when a view with `members` is accepted. From now on they may learn more than we know, so
- * their votes count again.
+ * Makes the votes of `members` count again when a view with them is accepted, because from then on
+ * they may learn more than this node knows.
  */
 void split_restore_votes(struct core *c, node_mask members)
 {
@@ -107,10 +109,10 @@ void split_reset_state(struct core *c)
 }
 
 /*
- * After an administrator's confirmation, epochs jump to a block that only this node uses. Records
- * that the other half writes after a similar confirmation can then never be mistaken for ours. The
- * block grows with the Unix time in `seconds`, so the half that was confirmed last wins if the
- * clocks are right (X11).
+ * Returns the first epoch of a block that only this node uses, to which epochs jump after an
+ * administrator's confirmation. Records that the other half writes after a similar confirmation can
+ * then never be mistaken for ours. The block's position grows with the Unix time in `seconds`, so
+ * the half that was confirmed last wins if the clocks are right (X11).
  */
 static uint64_t next_private_epoch_block(const struct core *c, uint64_t seconds)
 {
@@ -131,7 +133,10 @@ uint8_t split_handle_admin_confirm(struct core *c, const struct request *r)
 
 	if (is_self(c, r->target))
 		return REPLY_BAD_TARGET;
-	/* rule A13: heartbeats in one direction, or a kernel with a lease, show that it runs */
+	/*
+	 * Reject the confirmation if the node evidently runs: its heartbeats arrive, even one way
+	 * only, or its kernel reports a valid lease (A13).
+	 */
 	if (p->reachable || (c->cfg.arbiter && (arbiter_receives_peer_heartbeats(c) ||
 						(p->responder.paths && p->responder.lease_valid))))
 		return REPLY_TARGET_UP;

@@ -100,7 +100,10 @@ static ha_time majority_grants_until(const struct core *c, const ha_time until_b
 	return sufficient_grants_until(c, until_by, votes_is_majority, ret_granting);
 }
 
-/* Counts only the grants from our half, and ends no later than the disk lock (B10). */
+/*
+ * Returns the end of a lease that rests on the quorum disk lock. Only grants from this node's half
+ * count, and the lease ends no later than the lock (B10).
+ */
 static ha_time disk_lock_lease_until(const struct core *c, const ha_time until_by[NODES_MAX],
 				     node_mask *ret_granting)
 {
@@ -114,8 +117,9 @@ static ha_time disk_lock_lease_until(const struct core *c, const ha_time until_b
 }
 
 /*
- * Returns the end of a lease without a majority (L9, A3, B10). Only the daemon can extend such a
- * lease, so it lasts no longer than peers wait for an unresponsive daemon.
+ * Returns the end of a lease that rests on half of the votes and a tie-breaker (L9, A3, B10). Only
+ * the daemon can extend such a lease, so it lasts no longer than peers wait for an unresponsive
+ * daemon.
  */
 static ha_time even_split_lease_until(const struct core *c, const ha_time until_by[NODES_MAX],
 				      node_mask *ret_granting)
@@ -137,8 +141,9 @@ static ha_time even_split_lease_until(const struct core *c, const ha_time until_
 }
 
 /*
- * With a quorum disk, a lease that a majority supports does not rely on the lock, so that the lock
- * can be released or lost (B10b).
+ * Returns whether the lease should be extended through the tie-breaker. With a quorum disk, a lease
+ * that a majority supports does not rely on the disk lock, so that the lock can be released or lost
+ * (B10b).
  */
 static bool needs_even_split_lease(const struct core *c)
 {
@@ -158,7 +163,8 @@ static node_mask peers_still_granting(const struct core *c)
 }
 
 /*
- * After this, the node may run nothing, and only a new view can give it a lease again (L3, L7, V6).
+ * Ends this node's lease and discards its view. The node may then run nothing, and only a new view
+ * can give it a lease again (L3, L7, V6).
  */
 void lease_terminate(struct core *c)
 {
@@ -189,7 +195,7 @@ void lease_end_on_exclusion(struct core *c, uint8_t node, uint64_t epoch)
 	core_log(c, EVENT_LEASE_REFUSED, node, epoch);
 	if (c->qdisk.lock_until.us)
 		core_log(c, EVENT_DISK_HOLD_LOST, c->self, 1);
-	/* until a disk cycle shows that the lock is still ours */
+	/* Treat the disk lock as lost until an I/O cycle shows that it is still ours. */
 	c->qdisk.lock_until = HA_TIME_ZERO;
 	lease_terminate(c);
 }
@@ -225,8 +231,8 @@ void lease_apply_heartbeat_grant(struct core *c, uint8_t node,
 }
 
 /*
- * A record from an epoch that we never promised comes from a view that was installed without us
- * (L6).
+ * Returns whether the record version `theirs` is newer than `ours`. If it is from an epoch that
+ * this node never promised, a view was installed without this node, so its lease ends (L6).
  */
 bool lease_check_newer_record(struct core *c, uint8_t node, const struct record_version *theirs,
 			      const struct record_version *ours)
@@ -234,8 +240,8 @@ bool lease_check_newer_record(struct core *c, uint8_t node, const struct record_
 	if (record_version_compare(theirs, ours) <= 0)
 		return false;
 	/*
-	 * With an arbiter, it may come from the peer's single-node view, which is no quorum against
-	 * us (A4).
+	 * With an arbiter the lease continues: the record may come from the peer's single-node
+	 * view, which does not overrule this node (A4).
 	 */
 	if (local_hb(c)->installed.epoch && theirs->epoch > local_hb(c)->promised &&
 	    !c->cfg.arbiter)
@@ -245,8 +251,9 @@ bool lease_check_newer_record(struct core *c, uint8_t node, const struct record_
 }
 
 /*
- * Only an installed view without this node ends its lease (L6). A view that is merely accepted may
- * be the proposal of a node that has long been outside, which no other node will follow.
+ * Ends this node's lease if the peer has installed a newer view without it (L6). A view that is
+ * merely accepted does not count: it may be the proposal of a node that has long been outside,
+ * which no other node will follow.
  */
 void lease_check_for_exclusion(struct core *c, uint8_t node, const struct heartbeat_header *header)
 {
@@ -258,8 +265,8 @@ void lease_check_for_exclusion(struct core *c, uint8_t node, const struct heartb
 }
 
 /*
- * A lease begins, or moves to a newer epoch, only through grants from nodes that have accepted that
- * view (L8).
+ * Begins a lease, or raises its epoch to that of the installed view. Only grants from nodes that
+ * have accepted that view count for this (L8).
  */
 static void try_acquire_lease(struct core *c)
 {
@@ -302,10 +309,15 @@ static void extend_lease_in_even_split(struct core *c, const ha_time until_by[NO
 	node_mask granting = 0;
 	ha_time until = even_split_lease_until(c, until_by, &granting);
 
-	/* Extend in large steps, because each one updates the BPF datapath. */
+	/*
+	 * Extend the lease rarely and by large amounts, because each extension updates the BPF
+	 * datapath.
+	 */
 	if (ha_time_since(until, c->now) / 2 > ha_time_since(c->lease.until, c->now))
 		c->lease.until = until;
-	/* Rule A20: a lease that is about to end uses all that the arbiter's last reply allows. */
+	/*
+	 * If the lease is about to end, extend it as far as the arbiter's last reply allows (A20).
+	 */
 	if (c->cfg.arbiter && ha_time_since(c->lease.until, c->now) < 2 * c->cfg.interval_us)
 		c->lease.until = ha_time_max(c->lease.until, until);
 }
@@ -324,8 +336,9 @@ static void update_even_split_flag(struct core *c)
 }
 
 /*
- * Any grant extends a valid lease (L3). The lease is shortened only by lease_terminate(), and when
- * the peer of a pair returns (K16a).
+ * Extends a valid lease by the grants received, from whichever view (L3). The lease is shortened
+ * only by lease_terminate(), and when the peer returns in a two-node cluster with an arbiter
+ * (K16a).
  */
 static void extend_lease(struct core *c)
 {
@@ -374,9 +387,9 @@ void lease_apply_bpf_grants(struct core *c, const struct core_event *event, uint
 }
 
 /*
- * The BPF datapath enforces this time even if no daemon runs, so it must not be later than the end
- * of the site lease (docs/design/sites.md, Z3). Once the site lease has ended, the daemon stops the
- * affected groups.
+ * Returns the end of the lease that the BPF datapath is to enforce. The datapath does so even if no
+ * daemon runs, so the time is capped at the end of the site lease (docs/design/sites.md, Z3). Once
+ * the site lease has ended, the cap no longer applies, and the daemon stops the affected groups.
  */
 static ha_time lease_end_for_datapath(const struct core *c)
 {

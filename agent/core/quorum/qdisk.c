@@ -14,7 +14,10 @@
 #include <errno.h>
 
 #define YIELDS_MAX 16
-/* Epochs reserved in the slot for even-split views, which then need no write of their own (B12). */
+/*
+ * The number of epochs that this node reserves in its slot on the quorum disk, so that a view with
+ * half of the votes normally needs no extra write (B12).
+ */
 #define EPOCHS_AHEAD 16
 
 static struct qdisk_heartbeat *get_peer_slot(struct core *c, unsigned int n)
@@ -30,7 +33,10 @@ static void expedite_next_cycle(struct core *c)
 	c->qdisk.next = ha_time_min(c->qdisk.next, ha_time_max(c->now, c->qdisk.retry_at));
 }
 
-/* Returns the nodes against which the lock is or would be held (B5). */
+/*
+ * Returns the rivals: the nodes of the other half, against which the disk lock is or would be held
+ * (B5).
+ */
 static node_mask get_rival_nodes(const struct core *c)
 {
 	const struct quorum_disk *d = &c->qdisk;
@@ -121,7 +127,7 @@ static bool has_even_split_proposal(const struct core *c)
  * Whether this node has lost members of its half and has no lease, so that the lock is of no
  * further use.
  */
-static bool is_remnant_of_half(const struct core *c)
+static bool has_lost_half_and_lease(const struct core *c)
 {
 	return !c->qdisk.half && !c->lease.valid &&
 	       (local_hb(c)->installed.members & ~local_hb(c)->proposed);
@@ -133,7 +139,10 @@ static bool is_recorded_lock_unused(const struct core *c)
 	return c->lease.valid ? !is_lock_needed(c) : node_local_holds_nothing(c);
 }
 
-/* Nothing relies on the lock after this. update_lock_state() later clears it in the slot. */
+/*
+ * Gives up the quorum disk lock, and ends the lease if it depends on the lock. update_lock_state()
+ * later clears the lock in this node's slot.
+ */
 static void end_disk_lock(struct core *c)
 {
 	struct quorum_disk *d = &c->qdisk;
@@ -148,7 +157,10 @@ static void end_disk_lock(struct core *c)
 	core_set_pending(c, TODO_AGAIN);
 }
 
-/* `reason` is the argument of EVENT_DISK_HOLD_LOST. */
+/*
+ * Logs the loss of the quorum disk lock and gives it up. `reason` is the argument of
+ * EVENT_DISK_HOLD_LOST.
+ */
 static void lose_disk_lock(struct core *c, unsigned int reason)
 {
 	if (c->qdisk.lock_until.us)
@@ -163,7 +175,7 @@ static void release_disk_lock(struct core *c)
 	end_disk_lock(c);
 }
 
-/* Another node wants the lock too, so this node waits before it claims again. */
+/* Delays this node's next claim, because another node wants the lock too. */
 static void back_off_from_rival(struct core *c)
 {
 	struct quorum_disk *d = &c->qdisk;
@@ -172,7 +184,10 @@ static void back_off_from_rival(struct core *c)
 	d->yields = d->yields < YIELDS_MAX ? (uint8_t)(d->yields + 1) : YIELDS_MAX;
 }
 
-/* Sets a claim that is higher than all claims that were read (B6 step 2, B8). */
+/*
+ * Sets this node's claim number above all that were read from the disk, and enters `phase` (B6 step
+ * 2, B8).
+ */
 static void raise_lock_claim(struct core *c, enum qdisk_lock_phase phase)
 {
 	uint64_t highest = c->qdisk.slot.claim;
@@ -187,8 +202,8 @@ static void raise_lock_claim(struct core *c, enum qdisk_lock_phase phase)
 }
 
 /*
- * Every write of the lock, including a retry, gets a new renewal number, because the lock's
- * duration counts from this write (B6 step 4, B7).
+ * Prepares the slot for the next write of the lock. Every write, including a retry, gets a new
+ * renewal number, because the lock's duration counts from that write (B6 step 4, B7).
  */
 static void prepare_lock_renewal(struct core *c)
 {
@@ -274,7 +289,8 @@ static void advance_lock_phase(struct core *c)
 		if (above)
 			contest_rival_claim(c);
 		/*
-		 * Checked only in this phase, so that a lock is not released just after it was
+		 * Leave the lock to the other half if only that half can run the groups. This is
+		 * checked only while holding, so that a lock is not released just after it was
 		 * claimed.
 		 */
 		else if (d->half && only_other_half_can_serve(c))
@@ -327,8 +343,9 @@ static void add_poison_pill_to_cycle(struct core *c, struct core_action *round)
 }
 
 /*
- * A node that has a valid lease, or two-way contact with the sender, has not been excluded. A node
- * that runs nothing blocks no takeover.
+ * Returns whether this node must obey a poison pill from `sender`. It need not if it has a valid
+ * lease or two-way contact with the sender, because it has then not been excluded. Nor need it if
+ * it runs nothing, because it then blocks no takeover.
  */
 static bool must_obey_poison_pill(const struct core *c, uint8_t sender)
 {
@@ -339,8 +356,8 @@ static bool must_obey_poison_pill(const struct core *c, uint8_t sender)
 }
 
 /*
- * A pill stays on the disk. It is obsolete if this node has been in a view with its sender since
- * first reading it.
+ * Returns whether a poison pill, which stays on the disk indefinitely, no longer applies. That is
+ * so if this node has joined a view with the sender since it first read the pill.
  */
 static bool is_poison_pill_obsolete(struct core *c, const struct qdisk_poison_pill *pill)
 {
@@ -388,13 +405,19 @@ static void on_slot_conflict(struct core *c, const struct qdisk_heartbeat *slot)
 	c->qdisk.state = QDISK_STATE_SLOT_CONFLICT;
 }
 
-/* The records that an earlier incarnation left on the disk are replaced once (B12a). */
+/*
+ * Returns whether the records that an earlier incarnation left on the quorum disk have yet to be
+ * replaced. That is done once (B12a).
+ */
 static bool must_replace_stored_records(const struct core *c)
 {
 	return !c->qdisk.replaced && state_loss_has_caught_up(c);
 }
 
-/* Whether this half decides alone, and its newest records are not yet on the quorum disk (B12). */
+/*
+ * Returns whether this node's view has only half of the votes, and its newest records are not yet
+ * on the quorum disk (B12).
+ */
 static bool must_store_records(const struct core *c)
 {
 	return c->qdisk.lock_until.us && c->qdisk.digest != c->persist.digest &&
@@ -409,8 +432,8 @@ static bool must_reserve_epochs(const struct core *c)
 }
 
 /*
- * A rival that has reported STOPPED is about to release its lock and grants no more leases, so the
- * disk must be read without a pause (B10b).
+ * Returns whether a node of the other half has reported STOPPED and is about to release its lock.
+ * That node grants no more leases, so the disk must be read without a pause (B10b).
  */
 static bool rival_is_releasing_lock(const struct core *c)
 {
@@ -474,8 +497,8 @@ static void mark_disk_lost(struct core *c, const char *text)
 }
 
 /*
- * The cycle's writes may or may not have reached the disk. The next write is read back before it
- * counts.
+ * Abandons the current I/O cycle, whose writes may or may not have reached the disk. The next write
+ * is read back before it counts.
  */
 static void abandon_disk_cycle(struct core *c)
 {
@@ -491,8 +514,8 @@ static void abandon_disk_cycle(struct core *c)
 }
 
 /*
- * The disk may have lost a rival's lock, so this node reads for a full lock duration before it
- * claims (B3b).
+ * Forbids a claim for one full lock duration, during which this node only reads, because the disk
+ * may have lost a rival's lock (B3b).
  */
 static void start_observation_period(struct core *c)
 {
@@ -500,7 +523,10 @@ static void start_observation_period(struct core *c)
 		ha_time_add(c->now, lease_expiry_wait_us(c, qdisk_lock_duration_us(c)));
 }
 
-/* -ESTALE means that the disk has lost our writes, and so perhaps those of other nodes. */
+/*
+ * Handles a failed I/O cycle. -ESTALE means that the disk has lost our writes, and so perhaps those
+ * of other nodes.
+ */
 static void on_disk_cycle_failed(struct core *c, const struct core_event *event)
 {
 	abandon_disk_cycle(c);
@@ -569,7 +595,10 @@ void qdisk_on_cycle_done(struct core *c, const struct core_event *event)
 	d->state = d->inherited ? QDISK_STATE_OK : QDISK_STATE_STARTING;
 }
 
-/* Records from a view that the other half had without this node end our lease (L6). */
+/*
+ * Merges the records that the other half has stored on the quorum disk. If they are from a view
+ * without this node, its lease ends (L6).
+ */
 void qdisk_on_peer_records(struct core *c, const struct core_event *event)
 {
 	restore_merge_peer_state(c, event->disk_records.state);
@@ -599,7 +628,9 @@ static void set_local_half(struct core *c, node_mask half)
 	d->half = half;
 	if (!half)
 		d->yields = 0;
-	/* The lock does not cover a node that has newly become a rival. */
+	/*
+	 * Release the lock if the other half now contains a node against which it was not claimed.
+	 */
 	if (half && d->phase != DISK_IDLE && (votes_all_nodes(c) & ~half & ~d->against))
 		release_disk_lock(c);
 	core_set_pending(c, TODO_AGAIN);
@@ -641,8 +672,8 @@ static ha_time earliest_claim_time(const struct core *c)
 }
 
 /*
- * The half without priority reads once more before it claims, because the other half may have the
- * lock by now.
+ * Claims the quorum disk lock. The half without priority first reads the disk once more, because
+ * the other half may have the lock by now.
  */
 static void begin_lock_claim(struct core *c)
 {
@@ -664,7 +695,7 @@ static void update_lock_state(struct core *c)
 
 	if (d->lock_until.us && ha_time_reached(d->lock_until, c->now))
 		lose_disk_lock(c, 0);
-	if (d->phase != DISK_IDLE && !d->half && (!is_lock_needed(c) || is_remnant_of_half(c)))
+	if (d->phase != DISK_IDLE && !d->half && (!is_lock_needed(c) || has_lost_half_and_lease(c)))
 		release_disk_lock(c);
 	/* Clear the recorded lock once nothing relies on it or it has expired (B9, B10b). */
 	if (d->slot.lock_us && d->phase == DISK_IDLE &&
@@ -702,9 +733,15 @@ void qdisk_update_state(struct core *c)
 		return;
 	set_local_half(c, split_find_local_half(c));
 	d->can_serve = split_writers_can_serve(c, d->half ? d->half : node_bit(c->self));
-	/* The interval shrinks when a timeout multiplier ends. */
+	/*
+	 * Bring the next cycle forward if the interval has shrunk, as it does when a timeout
+	 * multiplier ends.
+	 */
 	d->next = ha_time_min(d->next, ha_time_add(c->now, qdisk_cycle_interval_us(c)));
-	/* While there is a majority, no node holds the lock. */
+	/*
+	 * While the view has a majority, no node holds the lock, so there is no lost lock to wait
+	 * for.
+	 */
 	if (votes_is_majority(c, local_hb(c)->installed.members))
 		d->no_claim_until = c->now;
 	qdisk_evaluate_peer_slots(c);

@@ -17,8 +17,8 @@ static bool node_could_run_group(const struct core *c, uint16_t group, unsigned 
 }
 
 /*
- * This node counts while it holds the lock, because a disk that has just failed may recover before
- * the lock expires.
+ * Returns the nodes that write to the quorum disk. This node also counts while it holds the lock,
+ * because a disk that has just failed may recover before the lock expires.
  */
 static node_mask get_disk_writers(const struct core *c)
 {
@@ -44,7 +44,10 @@ bool split_half_can_serve(const struct core *c, node_mask nodes)
 	return !any;
 }
 
-/* Only nodes that write to the disk count, because a node without the lock gets no lease (B10). */
+/*
+ * Returns whether those of `nodes` that write to the quorum disk could run a group that should be
+ * online. The others do not count, because a node without the lock gets no lease (B10).
+ */
 bool split_writers_can_serve(const struct core *c, node_mask nodes)
 {
 	node_mask writers = nodes & get_disk_writers(c);
@@ -79,8 +82,8 @@ bool split_half_has_priority(const struct core *c, node_mask half)
 /* ---- late peers ---- */
 
 /*
- * Returns how long `n` has been silent or, if longer, by how much its echo of our stamp is older
- * than usual.
+ * Returns how long node `n` has been silent or, if that is longer, by how much the timestamp that
+ * it echoes back to us is older than usual.
  */
 static uint64_t time_without_echo_us(const struct core *c, unsigned int n)
 {
@@ -93,8 +96,9 @@ static uint64_t time_without_echo_us(const struct core *c, unsigned int n)
 }
 
 /*
- * The threshold tolerates one lost heartbeat, and leaves time for disk cycles before the lease
- * expires.
+ * Returns the silence after which peer `n` counts as late, so that an even split is suspected.
+ * `first` selects the shorter threshold, for the half with priority. Both tolerate one lost
+ * heartbeat and leave time for disk cycles before the lease expires.
  */
 static uint64_t late_threshold_us(const struct core *c, unsigned int n, bool first)
 {
@@ -104,7 +108,7 @@ static uint64_t late_threshold_us(const struct core *c, unsigned int n, bool fir
 	return us > beats_us ? us : beats_us;
 }
 
-static node_mask get_timely_nodes(const struct core *c, bool first)
+static node_mask get_nodes_that_are_not_late(const struct core *c, bool first)
 {
 	node_mask mask = local_hb(c)->proposed;
 	unsigned int n;
@@ -124,8 +128,8 @@ static bool runs_groups_under_lease(const struct core *c)
 
 static node_mask find_candidate_half(const struct core *c)
 {
-	node_mask half = local_hb(c)->proposed, first = get_timely_nodes(c, true),
-		  second = get_timely_nodes(c, false);
+	node_mask half = local_hb(c)->proposed, first = get_nodes_that_are_not_late(c, true),
+		  second = get_nodes_that_are_not_late(c, false);
 
 	if (votes_is_decidable_half(c, half))
 		return half;
@@ -139,8 +143,8 @@ static node_mask find_candidate_half(const struct core *c)
 }
 
 /*
- * A node that is cut off loses its peers one after another, so all remaining peers must have been
- * heard recently.
+ * Returns whether all peers in `half` have been heard recently. Without this check, a node that is
+ * cut off, and loses its peers one after another, would briefly see itself in a half.
  */
 static bool is_half_fully_reachable(const struct core *c, node_mask half)
 {
@@ -168,8 +172,8 @@ ha_time split_listening_done_at(const struct core *c)
 }
 
 /*
- * Two nodes that keep outbidding each other back off for longer each time, except for the lowest
- * node of the half with priority.
+ * Returns the extra wait before this node claims the lock again. It grows each time a rival outbids
+ * this node, except on the lowest-numbered node if its half has priority.
  */
 static uint64_t claim_backoff_us(const struct core *c, bool first)
 {

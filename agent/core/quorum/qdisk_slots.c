@@ -32,9 +32,9 @@ ha_time qdisk_peer_lock_expiry(const struct core *c, unsigned int n)
 }
 
 /*
- * A confirmation that an earlier incarnation is down says nothing about one that has taken the lock
- * since (Q2, Q3). No member need have seen the new incarnation, because two halves that hold the
- * lock in turn have no node in common.
+ * Discards the confirmations that node `n` is down if they concern an earlier incarnation than the
+ * one that has now taken the disk lock (Q2, Q3). It is possible that no member has seen the new
+ * incarnation, because two halves that hold the lock in turn have no node in common.
  */
 static void invalidate_down_confirmations(struct core *c, unsigned int n, uint64_t incarnation)
 {
@@ -59,7 +59,7 @@ void qdisk_on_peer_slot(struct core *c, unsigned int n, const struct qdisk_heart
 		return;
 	if (!s->read || !lock_fields_equal(&s->slot, slot)) {
 		s->lock_since = c->now;
-		/* This affects which nodes can get a lease (B10). */
+		/* A changed lock affects which nodes can get a lease (B10). */
 		core_set_pending(c, TODO_PLACE);
 	}
 	if (s->read && (s->slot.incarnation != slot->incarnation || s->slot.number != slot->number))
@@ -67,8 +67,8 @@ void qdisk_on_peer_slot(struct core *c, unsigned int n, const struct qdisk_heart
 	if (slot->renewal != s->slot.renewal)
 		invalidate_down_confirmations(c, n, slot->incarnation);
 	/*
-	 * A node that has acquired the lock has a higher claim and higher epochs than the previous
-	 * holder (B12). A delayed write of an old claim does not.
+	 * Detect that a rival has acquired the lock: it then has a higher claim and higher epochs
+	 * than the previous holder (B12). A delayed write of an old claim does not.
 	 */
 	c->qdisk.overtaken |= s->read && slot->renewal != s->slot.renewal &&
 			      slot->claim > c->qdisk.slot.claim &&
@@ -139,7 +139,7 @@ void qdisk_evaluate_peer_slots(struct core *c)
 		bool disk_only;
 
 		if (writing != node_mask_has(c->qdisk.writers, n))
-			/* This affects which nodes can get a lease (B10). */
+			/* The set of writers affects which nodes can get a lease (B10). */
 			core_set_pending(c, TODO_PLACE);
 		c->qdisk.writers = writing ? c->qdisk.writers | bit : c->qdisk.writers & ~bit;
 		detect_different_disk(c, n);
@@ -158,9 +158,10 @@ void qdisk_evaluate_peer_slots(struct core *c)
 /* ---- the slot of this node's previous incarnation (B9) ---- */
 
 /*
- * Returns 1 if the lock in our slot is no longer renewed, and 0 if it is too early to tell. Returns
- * -EBUSY if it is still renewed: this machine is then a copy of one that is running (B3). The wait
- * costs no time, because nothing is claimed while that lock may be valid.
+ * Checks whether the lock that the previous incarnation left in our slot has ended. Returns 1 if it
+ * is no longer renewed, and 0 if it is too early to tell. Returns -EBUSY if it is still renewed,
+ * which means that this machine is a copy of one that is running (B3). The wait delays nothing,
+ * because no claim is made while that lock may be valid.
  */
 static int check_previous_lock_ended(struct core *c, const struct qdisk_heartbeat *slot)
 {

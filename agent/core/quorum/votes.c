@@ -27,7 +27,9 @@ uint32_t votes_sum(const struct core *c, node_mask mask)
 	return votes;
 }
 
-/* Nodes without votes play no part in deciding an even split. */
+/*
+ * Returns the nodes that have at least one vote. The others play no part in deciding an even split.
+ */
 node_mask votes_voting_nodes(const struct core *c)
 {
 	node_mask mask = 0;
@@ -65,9 +67,9 @@ static bool fencing_could_decide_split(const struct core *c)
 }
 
 /*
- * During a membership change only majorities count, because only they are certain to intersect
- * (J4). If only `takeover` changes, fencing continues to decide, even on nodes that have switched
- * to leases (J9).
+ * Returns whether fencing is the tie-breaker at present. During a membership change it is not,
+ * because only majorities are certain to intersect (J4). If only `takeover` changes, fencing
+ * remains the tie-breaker, even on nodes that have already changed to takeover by lease (J9).
  */
 bool votes_fencing_decides_split(const struct core *c)
 {
@@ -85,8 +87,9 @@ bool votes_is_fencing_split(const struct core *c, node_mask mask)
 }
 
 /*
- * The disk does not decide during a membership change, except after a pure removal (J4). A change
- * of `takeover` affects neither the halves nor the disk (J9).
+ * Returns whether the quorum disk is the tie-breaker at present. During a membership change it is
+ * not, unless the change only removes nodes (J4). A change of `takeover` affects neither the halves
+ * nor the disk (J9).
  */
 static bool qdisk_decides_split(const struct core *c)
 {
@@ -110,9 +113,9 @@ bool votes_is_half_with_disk_lock(const struct core *c, node_mask mask)
 }
 
 /*
- * Half of the votes is enough in three cases: every voter of the other half is confirmed down (X9),
- * this node holds the quorum disk lock (B10), or this node is one of a pair and has the arbiter
- * (A3).
+ * Returns whether `mask` has a quorum. Besides a majority, half of the votes is enough in three
+ * cases: every voter of the other half is confirmed down (X9), this node holds the quorum disk lock
+ * (B10), or this node is one of two and reaches the arbiter (A3).
  */
 bool votes_is_quorate(const struct core *c, node_mask mask)
 {
@@ -125,8 +128,8 @@ bool votes_is_quorate(const struct core *c, node_mask mask)
 }
 
 /*
- * Every node of the half must reach the quorum disk, because each needs the lock for its lease
- * (B10).
+ * Returns whether `half` could take the quorum disk lock. Every node in it must reach the disk,
+ * because each needs the lock for its lease (B10).
  */
 static bool half_could_take_disk_lock(const struct core *c, node_mask half)
 {
@@ -140,8 +143,9 @@ static bool half_could_take_disk_lock(const struct core *c, node_mask half)
 }
 
 /*
- * The votes of nodes that leave gracefully are discounted (X9, A3). Nodes that are already absent
- * must have shared a view with this incarnation (L9).
+ * Returns whether `staying` would keep a quorum if all other members left gracefully. The votes of
+ * nodes that leave in this way are no longer needed (X9, A3). Nodes that are already absent must
+ * have shared a view with this incarnation (L9).
  */
 bool votes_keep_quorum_after_leave(const struct core *c, node_mask staying)
 {

@@ -60,9 +60,9 @@ static bool is_promotion_abandoned(const struct core *c, unsigned int v)
 }
 
 /*
- * Whether the record names only this replica although nothing was written here without the others.
- * That happens if a previous daemon prepared a standalone promotion and did not complete it. A
- * replica that an administrator has chosen does not count.
+ * Returns whether the volume's record lists only this replica as up to date, although nothing was
+ * written here without the others. That happens if a previous daemon prepared a standalone
+ * promotion and did not complete it. A replica that an administrator has chosen does not count.
  */
 static bool is_standalone_record_unused(const struct core *c, unsigned int v)
 {
@@ -75,8 +75,9 @@ static bool is_standalone_record_unused(const struct core *c, unsigned int v)
 }
 
 /*
- * If the promotion failed, nothing was written, and the record must be restored (U6). A resource
- * that has been online was promoted, even if it stopped before DRBD reported that.
+ * Ends a standalone promotion that has succeeded, or reverts one that has failed: nothing was
+ * written then, so the record must be restored (U6). A resource that has been online counts as
+ * promoted, even if it stopped before DRBD reported that.
  */
 static void update_standalone_state(struct core *c, unsigned int v)
 {
@@ -150,7 +151,9 @@ static node_mask compute_in_sync_replicas(const struct core *c, unsigned int v)
 		get_volume_config(c, v)->replica_nodes);
 }
 
-/* Returns true if the report has changed. */
+/*
+ * Updates this node's report of which replicas are in sync. Returns true if the report has changed.
+ */
 static bool update_in_sync_report(struct core *c, unsigned int v)
 {
 	const struct volume_desired *record = &c->desired.volumes[v];
@@ -171,7 +174,7 @@ static bool update_in_sync_report(struct core *c, unsigned int v)
 	return true;
 }
 
-/* ---- directives for DRBD (U4, U8, U16) ---- */
+/* ---- instructions for DRBD (U4, U8, U16) ---- */
 
 /*
  * Whether this replica may connect to the one on `node` (U8). Connecting is not always safe: DRBD
@@ -184,7 +187,10 @@ static bool may_connect_to_replica(const struct core *c, unsigned int v, unsigne
 
 	if (!node_mask_has(local_hb(c)->installed.members, node))
 		return false;
-	/* Both nodes are present, so DRBD determines the newer replica (U11). */
+	/*
+	 * The record may be stale, but both nodes are present, so let DRBD determine the newer
+	 * replica (U11).
+	 */
 	if (replicas_record_maybe_stale(c, v))
 		return !replicas_volume_in_use(c, v);
 	if (record->version.epoch != local_hb(c)->installed.epoch)
@@ -260,7 +266,10 @@ static void send_replica_directive(struct core *c, unsigned int v, bool committe
 	};
 
 	replica->disconnected = 0;
-	/* Permission to resume I/O applies to one report only. All other fields stay valid. */
+	/*
+	 * Send nothing if the instruction is unchanged. Only the permission to resume I/O must be
+	 * repeated for each new report, because it applies to one report only.
+	 */
 	if (replica->directive_sent && directive.resume_io == replica->directive.resume_io &&
 	    directive.leaving == replica->directive.leaving &&
 	    directive.never_used == replica->directive.never_used &&
@@ -301,8 +310,8 @@ static void log_suspended_writes(struct core *c, unsigned int v)
 }
 
 /*
- * Logs which replicas writes now continue without and how long they waited, or that all replicas
- * are back.
+ * Logs that writes now continue without some replicas, and how long they had to wait, or that all
+ * replicas are back.
  */
 static void log_missing_replicas(struct core *c, unsigned int v)
 {
@@ -321,8 +330,8 @@ static void log_missing_replicas(struct core *c, unsigned int v)
 }
 
 /*
- * Up-to-date peers that are present get a moment to connect, as after a cold start. Otherwise they
- * would need a resync.
+ * Returns until when the volume's promotion waits for up-to-date peers in the view to connect, as
+ * after a cold start. If it did not wait, they would need a resync.
  */
 static ha_time peer_connect_deadline(const struct core *c, unsigned int v)
 {
@@ -333,8 +342,8 @@ static ha_time peer_connect_deadline(const struct core *c, unsigned int v)
 }
 
 /*
- * A start waits until this time for permission to promote standalone. It is then attempted anyway,
- * so that it fails with a reason.
+ * Returns until when the volume's start waits for permission to promote without the other replicas.
+ * The start is then attempted anyway, so that it fails with a reason.
  */
 static ha_time standalone_approval_deadline(const struct core *c, unsigned int v)
 {
@@ -342,7 +351,7 @@ static ha_time standalone_approval_deadline(const struct core *c, unsigned int v
 			   c->cfg.resources[get_volume_config(c, v)->resource].start_timeout_us);
 }
 
-/* Schedules a step for the next deadline on which the volume's start depends. */
+/* Makes the core run again at the next deadline on which the volume's start depends. */
 static void schedule_promotion_deadline(struct core *c, unsigned int v)
 {
 	const struct local_replica *replica = &c->replicas.entries[v];
@@ -419,7 +428,10 @@ void replica_on_drbd_report(struct core *c, const struct core_event *event)
 		replica->reported ? replica->report.connected & ~report->connected : 0;
 	replica->report = *report;
 	replica->reported = true;
-	/* 0 means that the volume helper was started after our last directive. */
+	/*
+	 * An `applied_directive` of 0 means that the volume helper was started after our last
+	 * instruction, which must then be sent again.
+	 */
 	replica->directive_sent = replica->directive_sent && report->applied_directive;
 	core_set_pending(c, TODO_GROUPS);
 }
@@ -477,7 +489,10 @@ bool replica_prepare_promotion(struct core *c, uint16_t index)
 	if (replica->standalone == STANDALONE_NO) {
 		missing = get_volume_config(c, v)->replica_nodes & ~node_bit(c->self) &
 			  ~get_synchronous_peers(c, v);
-		/* No other node has the volume promoted (G3). */
+		/*
+		 * All replicas are connected, so promote at once. No other node has the volume
+		 * promoted (G3).
+		 */
 		if (!missing && replica_is_consistent(replica->report.state))
 			return true;
 		replica->waits =

@@ -69,9 +69,10 @@ void replicas_mark_records_stale(struct core *c)
 }
 
 /*
- * The local record is current again once it was written in a view that this node joined after its
- * loss of state, because the writer knew of the loss. With a quorum disk any member may continue
- * alone after a restart, so each member also takes on the staleness of its view.
+ * Clears the "possibly stale" mark of each volume record that was written in a view which this node
+ * joined after its loss of state, because the writer knew of that loss. With a quorum disk, any
+ * member may continue alone after a restart, so each member also sets the mark if the record may be
+ * stale in its view.
  */
 void replicas_update_staleness(struct core *c)
 {
@@ -92,8 +93,9 @@ void replicas_update_staleness(struct core *c)
 }
 
 /*
- * Returns what this node reports. A coordinator rewrites in its own epoch every record that is
- * known to be the newest. If it has an older one, the record may be stale in the whole view.
+ * Returns the enum record_staleness that this node reports for volume `v`. A coordinator rewrites
+ * in its own epoch every record that is known to be the newest. If its record is from an older
+ * epoch, the record may therefore be stale in the whole view.
  */
 uint8_t replicas_local_staleness(const struct core *c, unsigned int v)
 {
@@ -103,7 +105,10 @@ uint8_t replicas_local_staleness(const struct core *c, unsigned int v)
 	return c->replicas.entries[v].maybe_stale_before ? MAYBE_STALE_LOCAL : MAYBE_STALE_NO;
 }
 
-/* Uses the coordinator's assessment, or this node's own if there is no view. */
+/*
+ * Returns whether the record of volume `v` may be stale, according to the coordinator or, if there
+ * is no view, to this node.
+ */
 bool replicas_record_maybe_stale(const struct core *c, unsigned int v)
 {
 	const struct view *view = &local_hb(c)->installed;
@@ -174,8 +179,8 @@ static bool is_record_known_newest(const struct core *c, unsigned int v)
 /* ---- which replicas have the data (U5) ---- */
 
 /*
- * Goes by the replica's own metadata. After a split brain, the record decides which of the two
- * replicas counts.
+ * Returns whether a replica in this state is consistent according to its own metadata. That
+ * includes a split brain, after which the volume's record decides which of the two replicas counts.
  */
 bool replica_is_consistent(uint8_t state)
 {
@@ -226,8 +231,8 @@ bool replicas_never_assigned(const struct core *c, unsigned int v)
 }
 
 /*
- * Whether the volume was never used, and no lost record can say otherwise. There is no data to lose
- * then.
+ * Returns whether the volume was never used, and no lost record can say otherwise. It then has no
+ * data to lose.
  */
 static bool is_volume_never_used(const struct core *c, unsigned int v)
 {
@@ -236,8 +241,9 @@ static bool is_volume_never_used(const struct core *c, unsigned int v)
 }
 
 /*
- * Only the replicas that the record names matter, because no report could make another one up to
- * date.
+ * Returns whether `node` has not yet reported a replica that the group needs, or is still creating
+ * it. Only replicas that the record lists as up to date are considered, because no report could
+ * make another one up to date.
  */
 bool replicas_unreported_on(const struct core *c, uint16_t group, unsigned int node)
 {
@@ -352,7 +358,9 @@ static bool apply_owner_report(struct core *c, unsigned int v)
 	record->lost_s = observed->lost_s;
 	record->force = record->force && !replica_is_consistent(observed->replica_state);
 	if (node_mask_count(observed->in_sync) > 1)
-		/* The forced promotion no longer matters. */
+		/*
+		 * Another replica is in sync again, so forget the administrator's forced promotion.
+		 */
 		record->request = (struct request_id){.node = NODE_NONE};
 	record->version = records_next_version(c);
 	return true;
@@ -430,7 +438,7 @@ bool replicas_update_records(struct core *c)
 		if (record->version.epoch == local_hb(c)->installed.epoch) {
 			changed |= apply_owner_report(c, v) || assign_volume_to_group_owner(c, v);
 		} else if (is_record_known_newest(c, v)) {
-			/* Recommit the record in the epoch of this view (N3). */
+			/* Rewrite the record in the epoch of this view (N3). */
 			record->version = records_next_version(c);
 			(void)apply_owner_report(c, v);
 			changed = true;

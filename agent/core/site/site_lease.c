@@ -104,8 +104,8 @@ void site_lease_on_heartbeat(struct core *c, const struct heartbeat_header *h)
 		return;
 	}
 	/*
-	 * The heartbeat was sent after the stamp of ours that it echoes, so the remaining time is
-	 * counted from that stamp (Z3).
+	 * The heartbeat was sent after the timestamp of ours that it echoes, so it is safe to count
+	 * the remaining time from that timestamp (Z3).
 	 */
 	if (h->site_lease_left && our_entry->incarnation == local_hb(c)->incarnation &&
 	    ha_time_reached(our_entry->stamp, c->now))
@@ -128,8 +128,9 @@ uint16_t site_lease_encode_remaining(const struct core *c, ha_time now)
 }
 
 /*
- * The other site waits for the site lease, clock drift, and the time for which groups can keep
- * running here without a daemon.
+ * Returns how long the other site must wait after the last renewal of the site lease. The wait
+ * covers the lease, clock drift, and the time for which groups can keep running here without a
+ * daemon.
  */
 uint64_t site_lease_expiry_wait_us(const struct core *c)
 {

@@ -9,9 +9,9 @@
 #define ENCODED_MAX (UINT16_MAX - 1)
 
 /*
- * The lease lasts 1.5 times as long as a site with the same settings needs, which leaves time to
- * renew it. It depends only on the configuration, because a restarted node must assume that its
- * previous incarnation granted one.
+ * Returns the duration of the lease that the passive site grants. It is 1.5 times what an active
+ * site with the same settings needs, which leaves time to renew it. It depends only on the
+ * configuration, because a restarted node must assume that its previous incarnation granted one.
  */
 static uint64_t peer_lease_duration_us(const struct core *c)
 {
@@ -28,8 +28,9 @@ static ha_time local_promise_until(const struct core *c)
 }
 
 /*
- * A member of the passive site sends 0 if its version does not support peer-site leases. Otherwise
- * it sends the remaining time, rounded down, plus one.
+ * Returns how long the sender of the heartbeat promises that its site stays passive. The field is 0
+ * if the sender's Holdfast version does not support peer-site leases. Otherwise it is the remaining
+ * time, rounded down, plus one.
  */
 static uint64_t decode_promise_us(const struct heartbeat_header *h)
 {
@@ -51,8 +52,8 @@ void site_peer_lease_grant(struct core *c)
 }
 
 /*
- * Adopts a member's promise only if it is clearly longer than ours. Otherwise echoes would extend
- * it forever.
+ * Adopts another member's promise to keep this site passive, but only if it lasts clearly longer
+ * than ours. Otherwise the members would extend it forever by echoing it to each other.
  */
 void site_peer_lease_on_heartbeat(struct core *c, const struct heartbeat_header *h)
 {
@@ -65,8 +66,9 @@ void site_peer_lease_on_heartbeat(struct core *c, const struct heartbeat_header 
 }
 
 /*
- * Returns the time until which a peer's promise certainly lasts. It counts from the stamp of ours
- * that the peer's heartbeat echoes, because the heartbeat was sent after that.
+ * Returns the time until which a peer's promise to keep this site passive certainly lasts. It
+ * counts from the timestamp of ours that the peer's heartbeat echoes, because the heartbeat was
+ * sent after that.
  */
 static ha_time member_promise_until(const struct core *c, unsigned int node)
 {
@@ -80,8 +82,9 @@ static ha_time member_promise_until(const struct core *c, unsigned int node)
 }
 
 /*
- * An absent node that is not confirmed down might have activated this site just before it was lost,
- * and be running its groups.
+ * Returns whether every absent node is confirmed down or still bound by its promise to keep this
+ * site passive. Any other absent node might have activated this site just before it was lost, and
+ * be running its groups.
  */
 static bool absent_nodes_cannot_activate(const struct core *c, ha_time now)
 {
@@ -96,8 +99,9 @@ static bool absent_nodes_cannot_activate(const struct core *c, ha_time now)
 }
 
 /*
- * The coordinator reports no remaining time until all non-members are confirmed down, which only
- * the coordinator can know.
+ * Encodes for a heartbeat how long this node promises that its site stays passive. The coordinator
+ * reports no remaining time while an absent node might have activated the site, which only the
+ * coordinator can know.
  */
 uint16_t site_peer_lease_encode(const struct core *c, ha_time now)
 {
@@ -133,8 +137,8 @@ bool site_peer_lease_is_binding(const struct core *c)
 }
 
 /*
- * A node whose version does not support peer-site leases might activate the site despite the
- * promise.
+ * Returns false if `node` is known to run a Holdfast version without peer-site leases. Such a node
+ * might activate this site despite the promise to stay passive.
  */
 static bool node_supports_peer_lease(const struct core *c, unsigned int node)
 {
@@ -169,7 +173,10 @@ uint64_t site_peer_lease_remaining_us(const struct core *c, ha_time now)
 
 /* ---- at the active site ---- */
 
-/* True if less than 70 % of the site lease remains, which does not happen while etcd answers. */
+/*
+ * Returns whether the active site must ask the other site for a lease. It must if less than 70 % of
+ * the site lease remains, which does not happen while etcd answers.
+ */
 bool site_peer_lease_is_needed(const struct core *c, ha_time now)
 {
 	return c->cfg.site_lease_us && site_role_is_active(c->desired.cluster.site) &&
@@ -178,8 +185,9 @@ bool site_peer_lease_is_needed(const struct core *c, ha_time now)
 }
 
 /*
- * A node that has not held the site lease in this incarnation cannot start from a peer-site lease,
- * because it may belong to a copy of this cluster that was started elsewhere (Z4).
+ * Extends the site lease on the strength of the other site's promise to stay passive. A node that
+ * has not held the site lease in this incarnation cannot do so, because it may belong to a copy of
+ * this cluster that was started elsewhere (Z4).
  */
 void site_peer_lease_accept(struct core *c, const struct peer_site_report *report)
 {

@@ -13,7 +13,10 @@
 
 /* The other site counts as unreachable after this time. */
 #define PEER_SITE_TIMEOUT_US (10 * USEC_PER_SEC)
-/* time for the data to reach the other site, or for that site to become active */
+/*
+ * The time limit in a site switchover for the data to reach the other site, or for that site to
+ * become active.
+ */
 #define SWITCH_TIMEOUT_US  (60 * USEC_PER_SEC)
 #define RENEWALS_PER_LEASE 5			/* etcd requests per site lease */
 #define CONFLICT_RETRY_US  (20 * USEC_PER_MSEC) /* retry delay after another writer came first */
@@ -49,7 +52,8 @@ void site_on_cluster_record_change(struct core *c, const struct cluster_desired 
 static void write_site_role(struct core *c, enum site_role role, uint32_t term)
 {
 	const struct cluster_desired previous = c->desired.cluster;
-	bool first = role == SITE_TAKING && is_peer_site_reachable(c); /* No site is active yet. */
+	/* True if no site is active yet, so that this is the first activation. */
+	bool first = role == SITE_TAKING && is_peer_site_reachable(c);
 
 	c->desired.cluster.version = records_next_version(c);
 	c->desired.cluster.site = (uint8_t)role;
@@ -60,8 +64,8 @@ static void write_site_role(struct core *c, enum site_role role, uint32_t term)
 }
 
 /*
- * One site uses the odd terms and the other the even ones, so that no two switches share a term
- * (Z1).
+ * Returns the term for the next change of the active site. One site uses the odd terms and the
+ * other the even ones, so that no two changes share a term (Z1).
  */
 static uint32_t next_site_term(const struct core *c)
 {
@@ -81,9 +85,9 @@ static bool is_term_too_far_ahead(const struct core *c, uint32_t term)
 }
 
 /*
- * An unpaired site resets its term, so that a new pairing starts afresh (Z1). It waits first,
- * because members may still have the old configuration, in which the site lease belongs to that
- * term.
+ * Returns when a site that is no longer paired resets its term, so that a new pairing starts afresh
+ * (Z1). The reset is delayed because members may still have the old configuration, in which the
+ * site lease belongs to the old term.
  */
 static ha_time term_reset_time(const struct core *c)
 {
@@ -106,7 +110,7 @@ static void reset_site_term(struct core *c)
 
 /* ---- the record in etcd ---- */
 
-static bool is_record_renewed_by_other(const struct core *c)
+static bool is_site_record_renewed_by_other(const struct core *c)
 {
 	return c->site.renewed.us &&
 	       ha_time_since(c->now, c->site.renewed) < site_lease_expiry_wait_us(c);
@@ -129,7 +133,9 @@ static bool is_site_lease_free(const struct core *c)
 	       ha_time_since(c->now, s->unchanged_since) > wait + wait / 1000000 * c->cfg.drift_ppm;
 }
 
-/* True also while a request is in progress. */
+/*
+ * Returns whether etcd has answered this node's last request, or that request is still in progress.
+ */
 static bool etcd_answered_last_request(const struct core *c)
 {
 	return c->site.round || ha_time_reached(c->site.sent, c->site.read_at);
@@ -149,18 +155,19 @@ static bool can_hand_over_role(const struct core *c)
 }
 
 /*
- * The coordinator renews the record. Other members do so only when half of the site lease has
- * elapsed.
+ * Returns whether this node should renew the site record in etcd. The coordinator always does.
+ * Other members do so only when half of the site lease has elapsed.
  */
-static bool should_renew_record(const struct core *c)
+static bool should_renew_site_record(const struct core *c)
 {
 	return is_coordinator(c) ||
 	       ha_time_since(site_lease_end(c), c->now) < c->cfg.site_lease_us / 2;
 }
 
 /*
- * Either the site lease is valid, so that no other site can be active whatever the record says, or
- * this node's own write is still the newest one that etcd has.
+ * Returns whether this site may remain active without waiting. It may if the site lease is valid,
+ * so that no other site can be active whatever etcd says, or if this node's own write is still the
+ * newest one in etcd.
  */
 static bool may_continue_as_active(const struct core *c)
 {
@@ -171,9 +178,9 @@ static bool may_continue_as_active(const struct core *c)
 }
 
 /*
- * Builds the record to write, and returns false if no write is needed or allowed. A newer term is
- * never overwritten, because this node may not know yet that its site has handed over the role
- * (Z2).
+ * Builds the site record to write to etcd, and returns false if no write is needed or allowed. A
+ * newer term is never overwritten, because this node may not know yet that its site has handed over
+ * the active role (Z2).
  */
 static bool build_next_site_record(const struct core *c, struct site_record *ret)
 {
@@ -208,7 +215,7 @@ static bool build_next_site_record(const struct core *c, struct site_record *ret
 		ret->automatic = false;
 	}
 	if (may_continue_as_active(c))
-		return c->site.undo || should_renew_record(c);
+		return c->site.undo || should_renew_site_record(c);
 	return (r->ours || r->term < term) && is_site_lease_free(c);
 }
 
@@ -259,7 +266,9 @@ static void cache_site_record(struct core *c, const struct site_record *r, bool 
 	s->read_at = c->now;
 	s->record = *r;
 	s->term_rejected[1] = is_term_too_far_ahead(c, r->term);
-	/* Treat it as unreadable, like a record that was edited by hand. */
+	/*
+	 * Treat a record with an implausible term as unreadable, like one that was edited by hand.
+	 */
 	if (s->term_rejected[1])
 		s->record = (struct site_record){.revision = r->revision, .wait_us = r->wait_us};
 }
@@ -317,7 +326,10 @@ void site_dispatch_event(struct core *c, const struct core_event *event)
 		on_etcd_reply(c, event);
 }
 
-/* Adopts a switch that was decided elsewhere (Z5). */
+/*
+ * Adopts a change of the active site that was decided elsewhere, as learned from etcd or from the
+ * other site (Z5).
+ */
 static void adopt_newer_role(struct core *c)
 {
 	const struct site_record *r = &c->site.record;
@@ -326,13 +338,16 @@ static void adopt_newer_role(struct core *c)
 	uint32_t term = uses_etcd ? r->term : c->site.peer_report.term;
 	bool ours = uses_etcd ? r->ours : !site_role_is_active(c->site.peer_report.role);
 	/*
-	 * Without etcd, both sites may have been active before they were paired. One of them then
-	 * stays active.
+	 * True if this site's role need not change. Without etcd, both sites may have been active
+	 * before they were paired, and one of them then stays active.
 	 */
 	bool same = ours == site_role_is_active(c->desired.cluster.site) ||
 		    (!uses_etcd && (ours || c->cfg.site_odd));
 
-	/* Becoming passive is always safe. */
+	/*
+	 * If etcd cannot be read, follow the other site's report that it is active in a newer term.
+	 * Becoming passive is always safe.
+	 */
 	if (uses_etcd && !reads && is_peer_site_reachable(c) &&
 	    site_role_is_active(c->site.peer_report.role) &&
 	    c->site.peer_report.term > c->desired.cluster.site_term) {
@@ -342,22 +357,23 @@ static void adopt_newer_role(struct core *c)
 	if (!term || (term == c->desired.cluster.site_term && same))
 		return;
 	/*
-	 * A peer-site lease delays only a role that was taken. A role that was handed over may be
-	 * adopted immediately, because the other site has stopped (Z6).
+	 * A promise to stay passive delays the active role only if this site took it. A role that
+	 * the other site handed over may be adopted immediately, because that site has stopped
+	 * (Z6).
 	 */
 	if (ours && uses_etcd && r->held && !site_role_is_active(c->desired.cluster.site) &&
 	    site_peer_lease_is_binding(c))
 		return;
 	if (term < c->desired.cluster.site_term &&
-	    (!reads || !is_record_renewed_by_other(c) || site_lease_is_valid(c)))
+	    (!reads || !is_site_record_renewed_by_other(c) || site_lease_is_valid(c)))
 		return; /* etcd has lost later writes, or the other site does not know of them. */
 	write_site_role(c, ours ? SITE_ACTIVE : SITE_PASSIVE, term);
 	c->site.automatic = false;
 }
 
-/* ---- the steps of a switch, on the coordinator ---- */
+/* ---- the steps of a site switchover, on the coordinator ---- */
 
-static void roll_back_switch(struct core *c, enum site_undo reason)
+static void roll_back_site_switchover(struct core *c, enum site_undo reason)
 {
 	core_log(c, EVENT_SITE_UNDONE, NODE_NONE, reason);
 	c->site.undo = reason;
@@ -381,7 +397,10 @@ static bool any_site_group_stop_failed(const struct core *c)
 	return false;
 }
 
-/* The switch can be rolled back until the active role has been handed over (Z6). */
+/*
+ * Advances the handover of the active role to the other site, or rolls it back. A rollback is
+ * possible until the role has been handed over (Z6).
+ */
 static void advance_role_handover(struct core *c)
 {
 	const struct site *s = &c->site;
@@ -389,11 +408,12 @@ static void advance_role_handover(struct core *c)
 	if (s->undo)
 		return;
 	if (!is_peer_site_reachable(c))
-		roll_back_switch(c, SITE_UNDO_AWAY);
+		roll_back_site_switchover(c, SITE_UNDO_AWAY);
 	else if (any_site_group_stop_failed(c))
-		roll_back_switch(c, SITE_UNDO_GROUP);
+		roll_back_site_switchover(c, SITE_UNDO_GROUP);
 	else if (s->drained_at.us && ha_time_since(c->now, s->drained_at) > SWITCH_TIMEOUT_US)
-		roll_back_switch(c, s->peer_report.has_all_data ? SITE_UNDO_ETCD : SITE_UNDO_DATA);
+		roll_back_site_switchover(c, s->peer_report.has_all_data ? SITE_UNDO_ETCD
+									 : SITE_UNDO_DATA);
 	else if (!c->cfg.site_lease_us && can_hand_over_role(c))
 		write_site_role(c, SITE_PASSIVE, next_site_term(c));
 }
@@ -407,7 +427,7 @@ static void advance_role_takeover(struct core *c)
 	if (!c->cfg.site_lease_us) /* An administrator has declared the other site down (Z7). */
 		write_site_role(c, SITE_ACTIVE, next_site_term(c));
 	else if (ha_time_before(ha_time_add(s->since, c->cfg.site_lease_us), s->renewed))
-		roll_back_switch(c, SITE_UNDO_ACTIVE);
+		roll_back_site_switchover(c, SITE_UNDO_ACTIVE);
 }
 
 /* Whether the other site renews its record in a different etcd cluster (Z8). */
@@ -514,8 +534,8 @@ void site_after_reconfigure(struct core *c, const struct core_config *previous)
 	    !site_role_is_active(c->desired.cluster.site))
 		return;
 	/*
-	 * Until now, only an administrator could activate the other site, so there is time to write
-	 * the first record.
+	 * etcd has just been configured. Until now only an administrator could activate the other
+	 * site, so assume a site lease, which leaves time to write the first record.
 	 */
 	s->lease = (struct site_lease){ha_time_add(c->now, c->cfg.site_lease_us),
 				       c->desired.cluster.site_term};
@@ -542,7 +562,10 @@ bool site_ready_for_request(struct core *c)
 	struct site *s = &c->site;
 	uint64_t old_us = ha_time_since(c->now, s->read_at);
 
-	/* etcd is unavailable, so the request will be rejected. */
+	/*
+	 * Do not wait if there is no need to read etcd, the last read is recent, or etcd is
+	 * unavailable, in which case the request will be rejected.
+	 */
 	if (!c->cfg.site_lease_us || c->desired.cluster.site == SITE_LEAVING ||
 	    old_us < RECENT_READ_US ||
 	    (!etcd_answered_last_request(c) && old_us > c->cfg.site_lease_us / 2))
@@ -552,16 +575,19 @@ bool site_ready_for_request(struct core *c)
 	return false;
 }
 
-/* With `forced`, a record that was edited by hand does not prevent the switch. */
-static bool etcd_allows_switch(const struct core *c, bool forced)
+/*
+ * Returns whether etcd is not used, or has just been read and holds a valid site record. With
+ * `forced`, a record that was edited by hand does not prevent the switchover.
+ */
+static bool etcd_allows_site_switchover(const struct core *c, bool forced)
 {
 	return !c->cfg.site_lease_us || (ha_time_since(c->now, c->site.read_at) < RECENT_READ_US &&
 					 (forced || site_record_is_valid(c, c->now)));
 }
 
 /*
- * This site has the active role, but its site lease has expired. The request lets it resume on a
- * peer-site lease, even if it was restarted since (Z12).
+ * Handles a promote request at a site that has the active role but whose site lease has expired.
+ * The site may then resume on a lease from the other site, even if it was restarted since (Z12).
  */
 static uint8_t reactivate_with_peer_lease(struct core *c, const struct request *r)
 {
@@ -576,7 +602,7 @@ static uint8_t reactivate_with_peer_lease(struct core *c, const struct request *
 
 uint8_t site_handle_promote_request(struct core *c, const struct request *r)
 {
-	/* As far as both sites know, neither is active. */
+	/* True if, as far as both sites know, neither is active. */
 	bool first = is_peer_site_reachable(c) && c->site.peer_report.role == SITE_PASSIVE &&
 		     c->site.peer_report.term == c->desired.cluster.site_term &&
 		     (c->site.record.ours || !c->site.record.held);
@@ -586,13 +612,13 @@ uint8_t site_handle_promote_request(struct core *c, const struct request *r)
 	if (c->desired.cluster.site == SITE_TAKING)
 		return REPLY_BUSY;
 	if (c->desired.cluster.site == SITE_LEAVING) {
-		roll_back_switch(c, SITE_UNDO_ORDER);
+		roll_back_site_switchover(c, SITE_UNDO_ORDER);
 		return REPLY_NONE;
 	}
-	if (!etcd_allows_switch(c, r->force))
+	if (!etcd_allows_site_switchover(c, r->force))
 		return REPLY_NOT_READY;
-	if (!first &&
-	    (is_peer_site_reachable(c) || (c->cfg.site_lease_us && is_record_renewed_by_other(c))))
+	if (!first && (is_peer_site_reachable(c) ||
+		       (c->cfg.site_lease_us && is_site_record_renewed_by_other(c))))
 		return REPLY_TARGET_UP; /* The other site must hand the role over. */
 	if (!first && !r->force)
 		return REPLY_TARGET_DOWN;
@@ -609,7 +635,7 @@ uint8_t site_handle_demote_request(struct core *c, const struct request *r)
 		return write_requested_role(c, r, SITE_PASSIVE);
 	if (!is_peer_site_reachable(c))
 		return REPLY_TARGET_DOWN;
-	if (!etcd_allows_switch(c, false))
+	if (!etcd_allows_site_switchover(c, false))
 		return REPLY_NOT_READY;
 	if (down_nodes_needing_fencing(c))
 		/* The stopped groups could not be started again at either site. */
@@ -652,7 +678,7 @@ void core_get_site_info(const struct core *c, ha_time now, struct core_site_info
 		.needs_peer_lease = site_peer_lease_is_needed(c, now),
 		.peer_lease_us = site_peer_lease_remaining_us(c, now),
 		.by_peer_lease = serves && c->cfg.site_lease_us && !reads,
-		.renewed_by_other = is_record_renewed_by_other(c) && s->record.ours && !serves,
+		.renewed_by_other = is_site_record_renewed_by_other(c) && s->record.ours && !serves,
 		.read_us = s->read_at.us ? ha_time_since(now, s->read_at) : UINT64_MAX,
 		.record = s->record,
 		.report_age_us =

@@ -69,7 +69,7 @@ static bool equals_either(const char *text, const char *one, const char *other)
 	return strcmp(text, one) == 0 || strcmp(text, other) == 0;
 }
 
-static bool resolve_scope(struct parse_state *r, enum attr_tool tool)
+static bool resolve_attribute_scope(struct parse_state *r, enum attr_tool tool)
 {
 	const char *default_scope = tool == TOOL_ATTRD_UPDATER || r->score ? "reboot"
 				    : r->call.node			   ? "forever"
@@ -104,11 +104,15 @@ int attr_args_parse(enum attr_tool tool, int argc, char **argv, struct attr_call
 				     updater ? attrd_updater_options : crm_attribute_options,
 				     NULL)) > 0) {
 		if (option == 'p' && !updater && !optarg && optind < argc && *argv[optind] != '-')
-			optarg = argv[optind++]; /* this is how GLib parses an optional argument */
+			/*
+			 * as in GLib, which Pacemaker uses, an optional argument may be the next
+			 * word
+			 */
+			optarg = argv[optind++];
 		if (!apply_option(&r, updater ? map_updater_option(option) : option))
 			return -EINVAL;
 	}
-	if (optind < argc || !resolve_scope(&r, tool) ||
+	if (optind < argc || !resolve_attribute_scope(&r, tool) ||
 	    (r.call.name ? !is_valid_attr_name(r.call.name) : !r.score) ||
 	    (r.call.node && *r.call.node && !is_valid_attr_name(r.call.node)))
 		return -EINVAL;

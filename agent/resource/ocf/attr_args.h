@@ -12,20 +12,24 @@
 enum attr_tool { TOOL_CRM_ATTRIBUTE, TOOL_CRM_MASTER, TOOL_ATTRD_UPDATER };
 enum attr_action { CALL_QUERY, CALL_SET, CALL_DELETE };
 
-/* The strings point into the argument vector. */
+/*
+ * A parsed call of one of Pacemaker's attribute tools. The strings point into the argument vector.
+ */
 struct attr_call {
 	enum attr_action action;
 	enum attr_lifetime lifetime;
-	const char *node;     /* NULL: this node; "": the whole cluster */
-	const char *name;     /* NULL: the promotion score */
-	const char *resource; /* owner of the score; NULL: the caller's resource */
+	/* the node that the attribute belongs to; NULL: this node; "": the whole cluster */
+	const char *node;
+	const char *name;     /* name of the attribute; NULL: the promotion score */
+	const char *resource; /* the resource whose promotion score is meant; NULL: the caller's */
 	const char *value, *default_value;
 	bool quiet;
 	bool all; /* query all nodes */
 };
 
 /*
- * Returns -EINVAL if the real tool would reject the call, or if it uses a feature that ours lacks.
+ * Parses the command line of `tool`. Returns 0, or -EINVAL if Pacemaker's tool would reject the
+ * call or if the call uses a feature that Holdfast's replacement lacks.
  */
 _must_check_ int attr_args_parse(enum attr_tool tool, int argc, char **argv, struct attr_call *ret);
 

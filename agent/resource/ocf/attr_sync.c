@@ -16,7 +16,8 @@
 #include <string.h>
 #include <sys/file.h>
 
-#define STATUS_US   (2 * USEC_PER_SEC) /* short, because a demotion may wait for it */
+/* timeout of a status query; short, because a demotion may wait for it */
+#define STATUS_US   (2 * USEC_PER_SEC)
 #define EXCHANGE_US (12 * USEC_PER_SEC)
 
 int ocf_set_error(struct ocf *o, int result, const char *format, ...)
@@ -106,11 +107,11 @@ static int write_state_file(struct ocf *o, const char *suffix, const json_t *con
 }
 
 /*
- * Writes only the file that has changed: a full disk must not keep an agent from giving up its
- * score.
+ * Saves the attributes of one lifetime to their file, but only if they have changed. A full disk
+ * must not keep an agent from withdrawing its promotion score.
  */
-static int save_lifetime_if_changed(struct ocf *o, const json_t *before,
-				    enum attr_lifetime lifetime)
+static int save_attr_file_if_changed(struct ocf *o, const json_t *before,
+				     enum attr_lifetime lifetime)
 {
 	_cleanup_json_ json_t *old_part = attrs_filter_by_lifetime(before, lifetime);
 	_cleanup_json_ json_t *new_part = attrs_filter_by_lifetime(o->values, lifetime);
@@ -146,8 +147,8 @@ int attr_sync_update_local(struct ocf *o, change_fn *change, const void *arg)
 	if (r >= 0)
 		r = check_attrs_size(o);
 	if (r >= 0)
-		r = save_lifetime_if_changed(o, before, LIFETIME_FOREVER);
-	return r < 0 ? r : save_lifetime_if_changed(o, before, LIFETIME_REBOOT);
+		r = save_attr_file_if_changed(o, before, LIFETIME_FOREVER);
+	return r < 0 ? r : save_attr_file_if_changed(o, before, LIFETIME_REBOOT);
 }
 
 int attr_change_set(struct ocf *o, const void *arg)
@@ -182,8 +183,8 @@ int ocf_save_step_state(struct ocf *o)
 /* ---- replication ---- */
 
 /*
- * Sends attributes to a node, which merges them, and returns all that it has afterwards. On
- * failure, returns NULL and sets o->errmsg.
+ * Sends attributes to a node, which merges them with its own. Returns all attributes that the node
+ * has afterwards. On failure, returns NULL and sets o->errmsg.
  */
 static json_t *exchange_attrs_with_node(struct ocf *o, const char *node, const json_t *values)
 {
@@ -226,7 +227,10 @@ static int fail_with_stale_attrs(struct ocf *o)
 			     absent ? absent : "?");
 }
 
-/* A node that claims the quorum disk skips epochs, so the disk's epoch is needed as well. */
+/*
+ * Adds the epoch that is recorded on the quorum disk to o->status. It is needed to tell whether the
+ * attributes are current, because a node that claims the quorum disk skips epochs.
+ */
 static void fetch_qdisk_epoch(struct ocf *o, const json_t *empty)
 {
 	_cleanup_free_ char *text = attrs_to_string(empty);
@@ -277,7 +281,7 @@ int attr_sync_gather(struct ocf *o)
  * Records that the attributes are current in this view, and deletes the transient attributes of
  * non-members.
  */
-static void record_current_view(struct ocf *o)
+static void mark_attrs_current_in_view(struct ocf *o)
 {
 	json_int_t epoch = ocf_view_epoch(OCF_CONTEXT(o));
 	json_t *lives = json_object();
@@ -306,8 +310,9 @@ static int push_attrs_to_node(struct ocf *o, const char *node, const json_t *cop
 }
 
 /*
- * Writes the local copy last, and only if the view is unchanged: a later view may have gathered the
- * attributes before the members had the change.
+ * Sends the attributes to all members. The local copy is written last, and only if the view is
+ * unchanged, because a later view may have gathered the attributes before the members had received
+ * the change.
  */
 static int push_attrs_to_members(struct ocf *o, json_t *copies)
 {
@@ -324,8 +329,12 @@ static int push_attrs_to_members(struct ocf *o, json_t *copies)
 	return push_attrs_to_node(o, o->self, json_object_get(copies, o->self));
 }
 
-/* The era is based on the wall clock, so that it also exceeds the eras of absent nodes. */
-static void start_new_era(struct ocf *o)
+/*
+ * Starts a new generation of the attributes (the key "era"), which supersedes all earlier ones. The
+ * number is based on the wall clock, so that it also exceeds the generations that absent nodes
+ * hold.
+ */
+static void bump_attribute_generation(struct ocf *o)
 {
 	json_int_t next = field_get_int(o->values, "era") + 1;
 	json_int_t now = (json_int_t)(clock_wall_us() / USEC_PER_SEC);
@@ -345,8 +354,8 @@ static int replicate_change(struct ocf *o, bool force, change_fn *change, const 
 	if (r < 0 && !(r == -ESTALE && force))
 		return r;
 	if (r < 0)
-		start_new_era(o);
-	record_current_view(o);
+		bump_attribute_generation(o);
+	mark_attrs_current_in_view(o);
 	r = change ? change(o, arg) : 0;
 	if (r >= 0)
 		r = check_attrs_size(o);

@@ -6,8 +6,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#define KEY_SIZE   (2 * ATTR_NAME_MAX + 16)
-#define NUMBER_MAX (1LL << 60) /* leaves room for incrementing */
+#define KEY_SIZE (2 * ATTR_NAME_MAX + 16)
+/* upper limit of epochs and counters, so that incrementing cannot overflow */
+#define NUMBER_MAX (1LL << 60)
 
 enum { AT_EPOCH, AT_COUNTER, AT_TEXT, AT_COUNT_ };
 
@@ -84,7 +85,10 @@ static json_int_t get_entry_number(const json_t *entry, size_t at)
 	return json_integer_value(json_array_get(entry, at));
 }
 
-/* Ties are broken by the text, so that all nodes keep the same one of two concurrent writes. */
+/*
+ * Returns whether `entry` is newer than the entry `than`, by epoch and then by counter. Ties are
+ * broken by the text, so that all nodes keep the same one of two concurrent writes.
+ */
 static bool is_entry_newer(const json_t *entry, const json_t *than)
 {
 	const char *a = json_string_value(json_array_get(entry, AT_TEXT));
@@ -148,7 +152,7 @@ const char *attrs_get(const json_t *values, const struct attr_name *name)
 	return get_entry_text(values, key);
 }
 
-/* Stamps the entry so that it is newer than every entry known here. */
+/* Stores a value with an epoch and a counter that make it newer than every entry in `values`. */
 static void write_entry(json_t *values, const char *key, const char *text, json_int_t epoch)
 {
 	const char *was = get_entry_text(values, key), *other;

@@ -11,17 +11,22 @@
 
 struct ocf {
 	const char *resource, *socket;
-	/* NULL for an administrator's command, which goes through holdfastd */
+	/*
+	 * Both directories are NULL for an administrator's command, which accesses the attributes
+	 * through holdfastd.
+	 */
 	const char *state_directory, *run_directory;
 	const char *self;
-	bool promotable; /* if false, the attributes always count as current */
+	/* the clone is promotable; if not, its attributes always count as current */
+	bool promotable;
 	json_t *status, *values;
 	char errmsg[OCF_ERRMSG_SIZE]; /* describes the last failure */
 
-	/* For --step only. */
+	/* The remaining fields are used only with the option --step. */
 	char *agent;
-	json_t *nodes;	    /* the nodes of the resource's group */
-	json_t *step_state; /* saved between steps; see agent/resource/ocf/steps.c */
+	json_t *nodes; /* the nodes of the resource's group */
+	/* state that is kept between runs of --step; see agent/resource/ocf/steps.c */
+	json_t *step_state;
 };
 
 #define OCF_CONTEXT(o) (&(struct ocf_context){(o)->resource, (o)->status, (o)->values})
@@ -40,12 +45,15 @@ void attr_sync_load_local(struct ocf *o);
  * Callback that modifies o->values. If it returns -errno, with o->errmsg set, nothing is written.
  */
 typedef int change_fn(struct ocf *o, const void *arg);
-/* Applies a change on this node only. Returns 0 or -errno. */
+/*
+ * Applies `change` to this node's copy of the attributes, without replicating it. Returns 0 or
+ * -errno.
+ */
 _must_check_ int attr_sync_update_local(struct ocf *o, change_fn *change, const void *arg);
 /*
  * Merges the attributes of all members, applies `change` unless it is NULL, and writes the result
- * to all members (G71 to G74). Returns -ESTALE if the attributes are not current, or another
- * -errno.
+ * to all members (G71 to G74). Returns 0, -ESTALE if an absent node may hold newer attributes, or
+ * another -errno.
  */
 _must_check_ int attr_sync_replicate(struct ocf *o, change_fn *change, const void *arg);
 /*
@@ -53,14 +61,20 @@ _must_check_ int attr_sync_replicate(struct ocf *o, change_fn *change, const voi
  * (G78).
  */
 _must_check_ int attr_sync_force_replicate(struct ocf *o, change_fn *change, const void *arg);
-/* Only merges the attributes of all members. With -ESTALE they are available, but not current. */
+/*
+ * Merges the attributes of all members into o->values, without writing them back. If the result is
+ * -ESTALE, o->values is filled in, but an absent node may hold newer attributes.
+ */
 _must_check_ int attr_sync_gather(struct ocf *o);
 
 struct attr_setting {
 	struct attr_name name;
 	const char *text;
 };
-/* `arg` is a struct attr_setting, or the attributes to merge */
+/*
+ * Callbacks that set one attribute (`arg` is a struct attr_setting) and that merge a set of
+ * attributes (`arg` is that set).
+ */
 change_fn attr_change_set, attr_change_merge;
 
 void ocf_load_step_state(struct ocf *o);
@@ -68,7 +82,7 @@ _must_check_ int ocf_save_step_state(struct ocf *o);
 
 /* ---- Entry points; each returns the exit status ---- */
 int ocf_run_step(struct ocf *o, const char *step);
-/* Returns -1 if there is no tool of this name. */
+/* Emulates the Pacemaker tool `name`. Returns its exit status, or -1 if there is no such tool. */
 int ocf_run_pacemaker_tool(struct ocf *o, const char *name, int argc, char **argv);
 
 #endif

@@ -7,7 +7,7 @@
 #include <string.h>
 #include <sysexits.h>
 
-#define EXIT_NO_SUCH 105 /* as in Pacemaker */
+#define EXIT_NO_SUCH 105 /* Pacemaker's exit status for "no such object" */
 #define VERSION	     "Pacemaker 2.1.5 (as far as Holdfast stands in for it)"
 
 struct tool_call {
@@ -39,8 +39,8 @@ static int find_option_index(const struct tool_call *invocation, const char *sho
 /* ---- attributes ---- */
 
 /*
- * Ignores case, because some agents convert node names to lower case. Returns NULL if there is no
- * such node.
+ * Returns the configured spelling of a node name, or NULL if there is no such node. Case is
+ * ignored, because some agents convert node names to lower case.
  */
 static const char *resolve_node_name(const struct ocf *o, const char *name)
 {
@@ -56,8 +56,9 @@ static const char *resolve_node_name(const struct ocf *o, const char *name)
 }
 
 /*
- * A node's own transient attributes are written locally and replicated later, because agents write
- * them during a demotion, without quorum. All others are replicated first (G71).
+ * Sets or deletes an attribute. A node's own transient attributes are written locally and
+ * replicated later, because agents write them during a demotion, when there may be no quorum. All
+ * other attributes are replicated before the call returns (G71).
  */
 static int write_attribute(struct ocf *o, const struct tool_call *invocation,
 			   const struct attr_setting *setting)
@@ -181,8 +182,9 @@ static bool is_node_promoted(const struct ocf *o, const char *node)
 }
 
 /*
- * Agents search this output line by line, and expect the XML attributes in this order. It never
- * fails, because agents would retry forever, even during a demotion.
+ * Prints the cluster status as XML, like crm_mon. Agents search this output line by line, and
+ * expect the XML attributes in this order. A supported call never fails, because agents would retry
+ * it forever, even during a demotion.
  */
 static int emulate_crm_mon(struct ocf *o, const struct tool_call *invocation)
 {
@@ -242,7 +244,10 @@ static int emulate_crm_resource(struct ocf *o, const struct tool_call *invocatio
 	return EXIT_SUCCESS;
 }
 
-/* Agents only pass the output on to crm_mon. */
+/*
+ * Emulates `cibadmin --query` by printing an empty CIB. That is enough, because agents only pass
+ * the output on to crm_mon.
+ */
 static int emulate_cibadmin(struct ocf *, const struct tool_call *invocation)
 {
 	return invocation->argc == 2 && find_option_index(invocation, "-Q", "--query")
@@ -250,7 +255,10 @@ static int emulate_cibadmin(struct ocf *, const struct tool_call *invocation)
 		       : reject_unsupported_call(invocation);
 }
 
-/* Without this program, agents use the host name as the node name. */
+/*
+ * Emulates `pacemakerd --version`. If pacemakerd were missing, agents would use the host name as
+ * the node name.
+ */
 static int emulate_pacemakerd(struct ocf *, const struct tool_call *invocation)
 {
 	return find_option_index(invocation, "-$", "--version")

@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#define SCORE_MAX 1000000 /* the value of INFINITY */
+#define SCORE_MAX 1000000 /* the numeric value of Pacemaker's score INFINITY */
 
 /* ---- the status ---- */
 
@@ -60,9 +60,10 @@ bool ocf_is_instance_active(const struct ocf_context *s, const char *node)
 /* ---- are the attributes current? (G72) ---- */
 
 /*
- * Whether the node has not restarted since the last view with current attributes, and no other view
- * can have come between. The next epoch does not show that under arbiter quorum: both nodes can
- * then form a view with that epoch.
+ * Returns whether the node has not restarted since the last view in which the attributes were
+ * current, and no other view can have existed between that one and the present one. Consecutive
+ * epochs do not prove the latter if an arbiter is the tie-breaker, because both nodes can then form
+ * a view with the same epoch.
  */
 static bool has_no_intervening_view(const struct ocf_context *s, const json_t *server)
 {
@@ -118,7 +119,10 @@ bool ocf_attrs_still_current(const struct ocf_context *s)
 
 /* ---- which node may be promoted? (G76, G77) ---- */
 
-/* Returns false if the node has no score. A value that is not a number counts as 0. */
+/*
+ * Stores the node's promotion score in *ret, or returns false if the node has none. A value that is
+ * not a number counts as 0.
+ */
 static bool get_promotion_score(const struct ocf_context *s, const char *node, long *ret)
 {
 	char name[ATTR_NAME_MAX];
@@ -171,7 +175,10 @@ static bool has_unmet_prerequisite(const struct ocf_context *s, const char *node
 	return false;
 }
 
-/* Only nodes that the scheduler could choose count. Waiting for any other node would never end. */
+/*
+ * Returns whether the node could be promoted and the coordinator could assign the group to it.
+ * Waiting for any other node to be promoted would never end.
+ */
 static bool is_promotion_candidate(const struct ocf_context *s, const char *node,
 				   bool include_blocked)
 {

@@ -3,8 +3,8 @@
 #define HF_AGENT_RESOURCE_OCF_PROMOTION_H
 
 /*
- * Pure decisions based on the attributes and the status of holdfastd: whether the attributes are
- * current, and which node may be promoted (G72, G76, G77).
+ * Decides, from the attributes and the status of holdfastd, whether the attributes are current and
+ * which node may be promoted (G72, G76, G77). This module does no I/O.
  */
 
 #include "agent/resource/ocf/attrs.h"
@@ -13,7 +13,8 @@
 
 struct ocf_context {
 	const char *resource;
-	const json_t *status; /* from OcfLook; NULL: holdfastd did not reply */
+	/* the reply of holdfastd to the method OcfLook; NULL: there was none */
+	const json_t *status;
 	const json_t *values;
 };
 
@@ -21,19 +22,20 @@ struct ocf_context {
 json_int_t ocf_view_epoch(const struct ocf_context *s);
 bool ocf_is_member(const struct ocf_context *s, const char *node);
 const json_t *ocf_group_status(const struct ocf_context *s);
-/* Returns the node on which the promotion is complete, or "". */
+/* Returns the name of the node on which the resource is fully promoted, or "" if there is none. */
 const char *ocf_promoted_node(const struct ocf_context *s);
 bool ocf_is_demoting(const struct ocf_context *s, const char *node);
-/* Whether the node runs an instance, in any role. */
+/* Returns whether the node runs an instance of the clone, in any role. */
 bool ocf_is_instance_active(const struct ocf_context *s, const char *node);
 
 /*
- * Whether the merged attributes of all members are current, which means that no view can have
- * written without a member knowing it (G72). `informed` names the members whose own attributes were
- * current at some time. The status may contain "disk_epoch" from OcfExchange.
+ * Returns whether the merged attributes of all members are current: no other view can have changed
+ * them without a present member knowing of it (G72). `informed` names the members whose own
+ * attributes were current at some time. The status may contain "disk_epoch", the epoch on the
+ * quorum disk, from the method OcfExchange.
  */
 bool ocf_attrs_are_current(const struct ocf_context *s, const json_t *informed);
-/* Whether the attributes were already found to be current in the present view. */
+/* Returns whether the attributes were already found to be current in the present view. */
 bool ocf_attrs_still_current(const struct ocf_context *s);
 
 enum promotability {
@@ -44,13 +46,16 @@ enum promotability {
 	UNPROMOTABLE_NO_SCORE,
 	UNPROMOTABLE_LOW_SCORE
 };
-/* Whether the node may be promoted. The attributes must be current (G76). */
+/*
+ * Returns PROMOTABLE if the node may be promoted, and otherwise the reason why not. The caller must
+ * have checked that the attributes are current (G76).
+ */
 enum promotability ocf_check_promotability(const struct ocf_context *s, const char *node);
 bool ocf_has_admin_override(const struct ocf_context *s, const char *node);
 /*
- * Returns a node that should be promoted instead of `node`, or NULL (G77). `failed`: `node` was
- * promoted and has failed. `include_blocked`: also consider nodes with an unmet prerequisite, which
- * may be about to clear.
+ * Returns a node that should be promoted instead of `node`, or NULL (G77). `failed` means that
+ * `node` was promoted and has failed. If `include_blocked` is set, nodes with an unmet prerequisite
+ * count too, because it may be met soon.
  */
 const char *ocf_find_better_candidate(const struct ocf_context *s, const char *node, bool failed,
 				      bool include_blocked);

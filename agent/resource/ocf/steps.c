@@ -30,8 +30,9 @@ struct notify_operation {
 	const char *action, *node;
 };
 
-#define META		"OCF_RESKEY_CRM_meta_"
-#define TOOLS_DIRECTORY "pacemaker" /* next to this program */
+#define META "OCF_RESKEY_CRM_meta_"
+/* directory of the replacements for Pacemaker's tools, next to this program */
+#define TOOLS_DIRECTORY "pacemaker"
 #define LIST_SIZE	2048
 
 static void set_meta_variable(const char *name, const char *value)
@@ -67,7 +68,7 @@ static int prepare_agent_environment(struct ocf *o)
 				     TOOLS_DIRECTORY);
 	(void)snprintf(path, sizeof path, "%s:%s", tools, before ? before : "/usr/bin");
 	if (setenv("PATH", path, 1) < 0 || setenv("HA_SBIN_DIR", tools, 1) < 0 ||
-	    setenv("SHELL", "/bin/bash", 1) < 0 || /* ocf-shellfuncs passes it bash syntax */
+	    setenv("SHELL", "/bin/bash", 1) < 0 || /* ocf-shellfuncs passes bash syntax to $SHELL */
 	    setenv("OCF_RESKEY_crm_feature_set", "3.16.2", 1) < 0)
 		return ocf_set_error(o, -ENOMEM, "no memory");
 	json_array_foreach (o->nodes, i, node)
@@ -86,15 +87,19 @@ static int prepare_agent_environment(struct ocf *o)
 	return 0;
 }
 
-/* The agent writes to a pipe, as it does under Pacemaker. */
+/*
+ * Copies the agent's output to standard error. The agent itself writes to a pipe, as it does under
+ * Pacemaker.
+ */
 static void forward_to_stderr(const char *data, size_t n, void *)
 {
 	(void)fwrite(data, 1, n, stderr);
 }
 
 /*
- * Returns the agent's exit status, or 1 if it did not exit normally. A monitor gets an interval
- * because it would otherwise be a probe, at which agents reset their scores.
+ * Runs one action of the agent. Returns the agent's exit status, or 1 if it did not exit normally.
+ * The monitor action is given an interval, because the agent would otherwise take it for a probe
+ * and reset its promotion score.
  */
 static int run_agent_action(struct ocf *o, const char *action)
 {
@@ -126,9 +131,10 @@ static bool is_node_promoted(const struct ocf *o, const char *node)
 }
 
 /*
- * The pgsql agent forgets that it was promoted if it sees no unpromoted instance. During a
- * demotion, therefore, every node that could be promoted next counts, even if its state is unknown
- * here.
+ * Returns whether the node belongs in the list of unpromoted instances that is passed to the agent.
+ * During a demotion, every node that could be promoted next is listed, even if its state is unknown
+ * here. The reason is that the pgsql agent forgets that it was promoted if it sees no unpromoted
+ * instance.
  */
 static bool is_node_unpromoted(const struct ocf *o, const char *node,
 			       const struct notify_operation *operation)
@@ -164,7 +170,10 @@ static void append_to_list(char list[static LIST_SIZE], const char *item)
 	(void)snprintf(list + n, LIST_SIZE - n, "%s%s", n ? " " : "", item);
 }
 
-/* An empty list is represented by one space. */
+/*
+ * Sets Pacemaker's variables notify_LIST_uname and notify_LIST_resource for one list of nodes. An
+ * empty list is represented by one space.
+ */
 static void set_notify_list_variables(const struct ocf *o, const char *list,
 				      const struct notify_operation *operation)
 {
@@ -186,8 +195,9 @@ static void set_notify_list_variables(const struct ocf *o, const char *list,
 }
 
 /*
- * `type` is "pre" or "post". If it is NULL, only the variables for the operation itself are set.
- * The agent's result is ignored, as in Pacemaker.
+ * Sets the notification variables and runs the agent's notify action, whose result is ignored, as
+ * in Pacemaker. `type` is "pre" or "post". If `type` is NULL, only the variables are set, for use
+ * by the operation itself.
  */
 static void send_notification(struct ocf *o, const char *type,
 			      const struct notify_operation *operation)
@@ -207,7 +217,7 @@ static void send_notification(struct ocf *o, const char *type,
 	(void)unsetenv(META "notify_operation");
 }
 
-static bool notify_remote_action(struct ocf *o, const char *action, const char *node)
+static bool notify_agent_of_remote_action(struct ocf *o, const char *action, const char *node)
 {
 	if (!*node || strcmp(node, o->self) == 0)
 		return false;
@@ -216,7 +226,10 @@ static bool notify_remote_action(struct ocf *o, const char *action, const char *
 	return true;
 }
 
-/* A node that is being demoted still counts, because it may still be sending its data. */
+/*
+ * Returns the node to report to the agent as promoted, or "". A node that is being demoted still
+ * counts, because it may still be sending its data.
+ */
 static const char *get_promoted_for_notify(const struct ocf *o)
 {
 	const char *was = field_get_string(o->step_state, "promoted_one");
@@ -226,7 +239,10 @@ static const char *get_promoted_for_notify(const struct ocf *o)
 	return ocf_is_demoting(OCF_CONTEXT(o), was) ? was : ocf_promoted_node(OCF_CONTEXT(o));
 }
 
-/* Records that the agent knows the current state of all instances. */
+/*
+ * Records which instances are running and promoted, as the state of which the agent has been
+ * notified.
+ */
 static void record_notified_state(struct ocf *o)
 {
 	const char *promoted = o->promotable ? ocf_promoted_node(OCF_CONTEXT(o)) : "";
@@ -246,7 +262,8 @@ static void record_notified_state(struct ocf *o)
 }
 
 /*
- * Records which promoted node the local instance follows; "" for none (G79). Returns 0 or -errno.
+ * Records the promoted node from which the local instance replicates, or "" for none (G79). Returns
+ * 0 or -errno.
  */
 static int record_followed_node(struct ocf *o, const char *node)
 {
@@ -258,14 +275,14 @@ static int record_followed_node(struct ocf *o, const char *node)
 
 /*
  * Notifies the agent of the changes on other nodes since the last notification, in the order that
- * Pacemaker uses. Returns true if there were any.
+ * Pacemaker uses. Returns true if there were any changes.
  */
 static bool send_missed_notifications(struct ocf *o)
 {
 	const char *old_promoted = field_get_string(o->step_state, "promoted_one");
 	const char *new_promoted = get_promoted_for_notify(o);
 	bool other = strcmp(old_promoted, new_promoted) != 0,
-	     any = other && notify_remote_action(o, "demote", old_promoted);
+	     any = other && notify_agent_of_remote_action(o, "demote", old_promoted);
 	const json_t *name;
 	size_t i;
 
@@ -274,18 +291,19 @@ static bool send_missed_notifications(struct ocf *o)
 		bool active = ocf_is_instance_active(OCF_CONTEXT(o), node);
 
 		if (active != string_array_contains(field_get_array(o->step_state, "active"), node))
-			any |= notify_remote_action(o, active ? "start" : "stop", node);
+			any |= notify_agent_of_remote_action(o, active ? "start" : "stop", node);
 	}
 	if (record_followed_node(o, new_promoted) < 0)
 		return any; /* the notifications are repeated next time */
-	any |= other && notify_remote_action(o, "promote", new_promoted);
+	any |= other && notify_agent_of_remote_action(o, "promote", new_promoted);
 	record_notified_state(o);
 	return any;
 }
 
-#define TRIES	 20 /* attempts of a start or promotion that waits for other nodes */
+/* maximum number of attempts of a start or promotion that waits for other nodes */
+#define TRIES	 20
 #define PAUSE_US (500 * USEC_PER_MSEC)
-/* grace period for a better node to meet its prerequisites */
+/* How long to wait for a node with a higher promotion score to meet its prerequisites. */
 #define OUTRANKED_US (5 * USEC_PER_SEC)
 
 enum {
@@ -297,7 +315,7 @@ enum {
 	AGENT_DEGRADED_PROMOTED = 191
 };
 
-static int report_refusal(const struct ocf *o, int code)
+static int print_reason_and_return_code(const struct ocf *o, int code)
 {
 	const char *known = getenv(OCF_ENV_WAIT_REASON);
 
@@ -339,17 +357,17 @@ static int run_monitor_action(struct ocf *o)
 						 : code;
 }
 
-/* Converts the result of a monitor action to the exit status of a step. */
-static int check_monitor_result(struct ocf *o, int code, int expected)
+/* Converts the result of the agent's monitor action to this program's exit status. */
+static int monitor_result_to_exit_status(struct ocf *o, int code, int expected)
 {
 	if (code == expected)
 		return AGENT_OK;
 	if (code != AGENT_OK && code != AGENT_PROMOTED)
 		return code < RECONCILE_NO_PROMOTION ? code : AGENT_FAILED;
-	return report_refusal(o,
-			      ocf_set_error(o, AGENT_FAILED, "its agent says that it is %s",
-					    code == AGENT_OK ? "not promoted"
-							     : "promoted, which it must not be"));
+	return print_reason_and_return_code(
+		o, ocf_set_error(o, AGENT_FAILED, "its agent says that it is %s",
+				 code == AGENT_OK ? "not promoted"
+						  : "promoted, which it must not be"));
 }
 
 static int run_local_action(struct ocf *o, const char *action)
@@ -383,7 +401,10 @@ static int replicate_attrs(struct ocf *o, change_fn *change)
 	return r;
 }
 
-/* Contacts other nodes only if the view or the attributes have changed. */
+/*
+ * Applies `change`, if given, and replicates the attributes. Other nodes are contacted only if the
+ * view or the attributes have changed.
+ */
 static int replicate_attrs_if_changed(struct ocf *o, change_fn *change)
 {
 	attr_sync_load_local(o);
@@ -403,8 +424,9 @@ static int record_instance_stopped(struct ocf *o, const void *)
 }
 
 /*
- * Fails with -EAGAIN while another instance still follows this one, because it could copy
- * incomplete data from the restarting instance (G79).
+ * Records in the attributes that the local instance is being started. Fails with -EAGAIN while
+ * another instance still replicates from this one, because it could copy incomplete data from the
+ * restarting instance (G79).
  */
 static int record_instance_started(struct ocf *o, const void *)
 {
@@ -428,7 +450,10 @@ static int record_instance_started(struct ocf *o, const void *)
 	return 0;
 }
 
-/* Marks every node without a running instance as behind (G75). */
+/*
+ * Records the promotion of this node in the attributes, and marks every node without a running
+ * instance as having stale data (ATTR_BEHIND, G75).
+ */
 static int record_promotion(struct ocf *o, const void *)
 {
 	const json_t *name;
@@ -448,9 +473,10 @@ static int record_promotion(struct ocf *o, const void *)
 }
 
 /*
- * The flag stays if the followed node has gone meanwhile, or has run without this instance again.
+ * Removes this node's mark for stale data (ATTR_BEHIND). The mark stays if the node from which this
+ * instance replicates is no longer promoted, or has again run without this instance.
  */
-static int clear_behind_flag(struct ocf *o, const void *)
+static int clear_stale_data_attribute(struct ocf *o, const void *)
 {
 	const char *promoted = ocf_promoted_node(OCF_CONTEXT(o));
 
@@ -463,10 +489,10 @@ static int clear_behind_flag(struct ocf *o, const void *)
 /* ---- may this instance be promoted? ---- */
 
 /*
- * If the previously promoted node is healthy, the group was moved deliberately and scores do not
- * apply (G77).
+ * Returns whether the group was moved deliberately, which is assumed if the previously promoted
+ * node is healthy. Promotion scores do not apply then (G77).
  */
-static bool is_planned_move(const struct ocf *o)
+static bool group_was_moved_deliberately(const struct ocf *o)
 {
 	const char *last = field_get_string(o->step_state, "last_promoted");
 
@@ -476,10 +502,10 @@ static bool is_planned_move(const struct ocf *o)
 		       field_get_array(ocf_group_status(OCF_CONTEXT(o)), "failed_on"), last);
 }
 
-static bool is_outranked(struct ocf *o, bool include_blocked)
+static bool better_candidate_exists(struct ocf *o, bool include_blocked)
 {
 	bool failed = field_get_bool(o->step_state, "fell");
-	const char *better = *ocf_promoted_node(OCF_CONTEXT(o)) || is_planned_move(o)
+	const char *better = *ocf_promoted_node(OCF_CONTEXT(o)) || group_was_moved_deliberately(o)
 				     ? NULL
 				     : ocf_find_better_candidate(OCF_CONTEXT(o), o->self, failed,
 								 include_blocked);
@@ -510,8 +536,8 @@ static enum promotability check_local_promotability(struct ocf *o)
 }
 
 /*
- * Checks with all members that this node may be promoted (G76). Returns -EAGAIN if that is not
- * decided yet.
+ * Checks, using the attributes of all members, that this node may be promoted (G76). Returns 0 if
+ * it may, -EAGAIN if that is not decided yet, or another -errno.
  */
 static int check_promotion_allowed(struct ocf *o)
 {
@@ -522,7 +548,8 @@ static int check_promotion_allowed(struct ocf *o)
 	if (r < 0)
 		return r == -ESTALE ? r : -EAGAIN;
 	state = check_local_promotability(o);
-	if ((state != PROMOTABLE && state != UNPROMOTABLE_NO_SCORE) || is_outranked(o, false))
+	if ((state != PROMOTABLE && state != UNPROMOTABLE_NO_SCORE) ||
+	    better_candidate_exists(o, false))
 		return -EPERM;
 	(void)send_missed_notifications(o);
 	if (state == PROMOTABLE)
@@ -533,7 +560,7 @@ static int check_promotion_allowed(struct ocf *o)
 	return run_monitor_action(o) == AGENT_OK ? -EAGAIN : -EPERM;
 }
 
-static int try_register_start(struct ocf *o)
+static int try_record_start_on_members(struct ocf *o)
 {
 	int r = replicate_attrs(o, record_instance_started);
 
@@ -553,7 +580,10 @@ static int retry_while_eagain(struct ocf *o, int (*attempt)(struct ocf *o))
 
 /* ---- the four steps ---- */
 
-/* Some agents stop the service to demote it. The next reconciliation detects that. */
+/*
+ * Demotes the local instance. Some agents stop the service to demote it; the next periodic check
+ * detects that.
+ */
 static int demote_instance(struct ocf *o)
 {
 	int code = AGENT_OK;
@@ -566,7 +596,7 @@ static int demote_instance(struct ocf *o)
 		return code;
 	code = run_monitor_action(o);
 	if (code != AGENT_STOPPED && code != AGENT_OK)
-		return check_monitor_result(o, code, AGENT_OK);
+		return monitor_result_to_exit_status(o, code, AGENT_OK);
 	set_step_state(o, "promoted", json_false());
 	set_step_state(o, "monitored_us", json_integer(0));
 	if (code == AGENT_OK)
@@ -578,8 +608,8 @@ static int start_instance(struct ocf *o)
 {
 	int code;
 
-	if (retry_while_eagain(o, try_register_start) < 0)
-		return report_refusal(o, AGENT_FAILED);
+	if (retry_while_eagain(o, try_record_start_on_members) < 0)
+		return print_reason_and_return_code(o, AGENT_FAILED);
 	(void)json_object_del(o->step_state, "last_promoted");
 	record_notified_state(o);
 	code = run_local_action(o, "start");
@@ -588,8 +618,9 @@ static int start_instance(struct ocf *o)
 	notify_local_action(o, "post", "start");
 	code = run_monitor_action(o);
 	if (code != AGENT_PROMOTED || !o->promotable)
-		return check_monitor_result(o, code, AGENT_OK);
-	set_step_state(o, "promoted", json_true()); /* it was started outside Holdfast */
+		return monitor_result_to_exit_status(o, code, AGENT_OK);
+	/* the service was already running promoted, outside Holdfast */
+	set_step_state(o, "promoted", json_true());
 	return demote_instance(o);
 }
 
@@ -598,12 +629,12 @@ static int stop_instance(struct ocf *o)
 	bool promoted = field_get_bool(o->step_state, "promoted");
 	int code;
 
-	if (!promoted) /* if promoted, another node may be waiting for this stop */
+	if (!promoted) /* skip this if promoted, because another node may be waiting for the stop */
 		notify_local_action(o, "pre", "stop");
 	code = run_local_action(o, "stop");
 	if (code != AGENT_OK)
 		return code;
-	(void)record_followed_node(o, ""); /* on failure, the next reconciliation does it */
+	(void)record_followed_node(o, ""); /* if this fails, the next periodic check repeats it */
 	if (promoted)
 		set_step_state(o, "fell", json_true());
 	set_step_state(o, "promoted", json_false());
@@ -615,24 +646,24 @@ static int promote_instance(struct ocf *o)
 	int code;
 
 	if (retry_while_eagain(o, check_promotion_allowed) < 0)
-		return report_refusal(o, AGENT_FAILED);
+		return print_reason_and_return_code(o, AGENT_FAILED);
 	notify_local_action(o, "pre", "promote");
 	set_step_state(o, "promoted", json_true());
 	if (ocf_save_step_state(o) < 0)
-		return report_refusal(o, AGENT_FAILED);
-	ocf_refresh_status(o); /* the lease may have expired meanwhile (G42) */
+		return print_reason_and_return_code(o, AGENT_FAILED);
+	ocf_refresh_status(o); /* the node's lease may have expired meanwhile (G42) */
 	if (!ocf_view_epoch(OCF_CONTEXT(o)) ||
 	    !field_equals(ocf_group_status(OCF_CONTEXT(o)), "owner", o->self))
-		return report_refusal(o,
-				      ocf_set_error(o, AGENT_FAILED,
-						    "the node lost quorum before it was promoted"));
+		return print_reason_and_return_code(
+			o, ocf_set_error(o, AGENT_FAILED,
+					 "the node lost quorum before it was promoted"));
 	code = run_local_action(o, "promote");
 	if (code != AGENT_OK)
 		return code;
 	notify_local_action(o, "post", "promote");
 	for (int i = 1; replicate_attrs(o, record_promotion) < 0; i++) {
 		if (i == TRIES)
-			return report_refusal(o, AGENT_FAILED);
+			return print_reason_and_return_code(o, AGENT_FAILED);
 		(void)usleep(PAUSE_US);
 	}
 	set_step_state(o, "last_promoted", json_string(o->self));
@@ -641,7 +672,7 @@ static int promote_instance(struct ocf *o)
 	return AGENT_OK;
 }
 
-/* ---- reconciliation ---- */
+/* ---- reconciliation: the periodic check of the instance ---- */
 
 static int reconcile_stopped_instance(struct ocf *o)
 {
@@ -650,14 +681,15 @@ static int reconcile_stopped_instance(struct ocf *o)
 	if (!o->promotable)
 		return RECONCILE_READY;
 	if (r < 0 || check_local_promotability(o) == UNPROMOTABLE_BANNED)
-		return report_refusal(o, RECONCILE_NO_START);
-	return report_refusal(o,
-			      ocf_set_error(o, RECONCILE_NO_PROMOTION, "it has not started yet"));
+		return print_reason_and_return_code(o, RECONCILE_NO_START);
+	return print_reason_and_return_code(
+		o, ocf_set_error(o, RECONCILE_NO_PROMOTION, "it has not started yet"));
 }
 
 /*
- * Agents need several monitor runs on all nodes before they set a score, so monitor at every
- * opportunity until then.
+ * Returns whether the agent's monitor action should run now. While no node is promoted, or this
+ * node's data are stale, it runs at every opportunity, because agents need several runs on all
+ * nodes before they set a promotion score.
  */
 static bool is_monitor_due(const struct ocf *o)
 {
@@ -679,32 +711,34 @@ static int notify_and_monitor(struct ocf *o)
 
 	if (!send_missed_notifications(o) && !is_monitor_due(o))
 		return AGENT_OK;
-	code = check_monitor_result(o, run_monitor_action(o), promoted ? AGENT_PROMOTED : AGENT_OK);
+	code = monitor_result_to_exit_status(o, run_monitor_action(o),
+					     promoted ? AGENT_PROMOTED : AGENT_OK);
 	if (code != AGENT_OK)
 		return code;
 	set_step_state(o, "monitored_us", json_integer((json_int_t)began.us));
-	/* retried next time */
-	(void)replicate_attrs_if_changed(o, promoted ? NULL : clear_behind_flag);
+	/* If replication fails, the next periodic check repeats it. */
+	(void)replicate_attrs_if_changed(o, promoted ? NULL : clear_stale_data_attribute);
 	return AGENT_OK;
 }
 
-static int evaluate_readiness(struct ocf *o)
+static int check_ready_for_promotion(struct ocf *o)
 {
 	enum promotability state = check_local_promotability(o);
 	bool include_blocked = !field_get_int(o->step_state, "outranked_us") ||
 			       elapsed_since_saved_us(o, "outranked_us") < OUTRANKED_US;
 
 	if (state == UNPROMOTABLE_NO_SCORE &&
-	    (*ocf_promoted_node(OCF_CONTEXT(o)) || is_planned_move(o)))
+	    (*ocf_promoted_node(OCF_CONTEXT(o)) || group_was_moved_deliberately(o)))
 		return RECONCILE_READY;
 	if (state != PROMOTABLE)
-		return report_refusal(o, RECONCILE_NO_PROMOTION);
-	if (!is_outranked(o, true))
+		return print_reason_and_return_code(o, RECONCILE_NO_PROMOTION);
+	if (!better_candidate_exists(o, true))
 		set_step_state(o, "outranked_us", json_integer(0));
 	else if (!field_get_int(o->step_state, "outranked_us"))
 		set_step_state(o, "outranked_us", json_integer((json_int_t)clock_boottime().us));
-	return is_outranked(o, include_blocked) ? report_refusal(o, RECONCILE_NO_PROMOTION)
-						: RECONCILE_READY;
+	return better_candidate_exists(o, include_blocked)
+		       ? print_reason_and_return_code(o, RECONCILE_NO_PROMOTION)
+		       : RECONCILE_READY;
 }
 
 static int reconcile_running_instance(struct ocf *o)
@@ -716,15 +750,17 @@ static int reconcile_running_instance(struct ocf *o)
 	enum promotability state;
 
 	if (o->promotable && r < 0 && !ocf_attrs_still_current(OCF_CONTEXT(o)))
-		return r == -ENOLINK || r == -EAGAIN ? RECONCILE_UNKNOWN
-						     : report_refusal(o, RECONCILE_NO_START);
-	if (field_get_bool(o->status, "suspended")) /* an administrator may be working on it */
-		return o->promotable ? evaluate_readiness(o) : RECONCILE_READY;
+		return r == -ENOLINK || r == -EAGAIN
+			       ? RECONCILE_UNKNOWN
+			       : print_reason_and_return_code(o, RECONCILE_NO_START);
+	/* in maintenance mode, an administrator may be working on the service */
+	if (field_get_bool(o->status, "suspended"))
+		return o->promotable ? check_ready_for_promotion(o) : RECONCILE_READY;
 	state = o->promotable ? check_local_promotability(o) : PROMOTABLE;
 	if (state == UNPROMOTABLE_STOPPED || state == UNPROMOTABLE_BANNED)
-		return report_refusal(o, AGENT_FAILED);
+		return print_reason_and_return_code(o, AGENT_FAILED);
 	code = notify_and_monitor(o);
-	return code != AGENT_OK || !o->promotable || promoted ? code : evaluate_readiness(o);
+	return code != AGENT_OK || !o->promotable || promoted ? code : check_ready_for_promotion(o);
 }
 
 int ocf_run_step(struct ocf *o, const char *step)
@@ -745,10 +781,11 @@ int ocf_run_step(struct ocf *o, const char *step)
 	while (i < sizeof steps / sizeof *steps && strcmp(steps[i].name, step) != 0)
 		i++;
 	if (i == sizeof steps / sizeof *steps)
-		return report_refusal(o,
-				      ocf_set_error(o, AGENT_FAILED, "there is no step %s", step));
+		return print_reason_and_return_code(
+			o, ocf_set_error(o, AGENT_FAILED, "there is no step %s", step));
 	if (prepare_agent_environment(o) < 0)
-		return report_refusal(o, reconciles ? RECONCILE_NO_START : AGENT_FAILED);
+		return print_reason_and_return_code(o,
+						    reconciles ? RECONCILE_NO_START : AGENT_FAILED);
 	ocf_load_step_state(o);
 	attr_sync_load_local(o);
 	ocf_refresh_status(o);

@@ -39,7 +39,7 @@ struct resolver {
 };
 
 #define RESOLVE_INTERVAL_US (60 * USEC_PER_SEC)
-/* Used after a member failed to reply or could not be resolved. */
+/* Interval until the next lookup after an etcd member failed to reply or could not be resolved. */
 #define RESOLVE_RETRY_US   (5 * USEC_PER_SEC)
 #define RESOLVE_TIMEOUT_US (30 * USEC_PER_SEC)
 #define ADDRESSES_MAX	   4 /* Addresses kept per host name. */
@@ -115,7 +115,10 @@ static void resolver_start(struct resolver *resolver, ha_time now)
 		(void)close(ends[0]);
 }
 
-/* Returns false if no further result is available now. */
+/*
+ * Reads one result from the resolver child, waiting for up to `wait_ms`. Returns false if no
+ * further result is available.
+ */
 static bool resolver_read_result(struct resolver *resolver, int wait_ms)
 {
 	struct pollfd ready = {.fd = resolver->fd, .events = POLLIN};
@@ -161,7 +164,10 @@ static const char *resolver_get_addresses(struct resolver *resolver, size_t memb
 	return name->addresses;
 }
 
-/* Called when a member does not reply, since its address may have changed. */
+/*
+ * Schedules an early DNS lookup. Called when an etcd member does not reply, because its address may
+ * have changed.
+ */
 static void resolver_refresh_soon(struct resolver *resolver)
 {
 	resolver->next =
@@ -184,8 +190,8 @@ static void resolver_inherit_cache(struct resolver *resolver, const struct resol
 struct etcd_client {
 	struct etcd_settings settings;
 	CURL *curl;
-	size_t n, current;  /* Number of members, and the member that replied last. */
-	char *token;	    /* Authentication token; NULL if there is none or it has expired. */
+	size_t n, current; /* Number of etcd members, and the index of the one that replied last. */
+	char *token;	   /* Authentication token; NULL if there is none or it has expired. */
 	bool auth_disabled; /* A user is configured, but etcd has authentication disabled. */
 	struct resolver resolver;
 	char port[ETCD_MEMBERS_MAX][8];
@@ -385,8 +391,9 @@ static int log_in_with_password(struct etcd_client *c, size_t member, uint64_t l
 }
 
 /*
- * The file holds the password on its first line and optionally another on its second. To change the
- * password without an outage, the administrator first adds the new one above the old one.
+ * Logs in to etcd with the configured password file. The file holds the password on its first line,
+ * and optionally a second password on the next line. To change the password without an outage, the
+ * administrator first adds the new one above the old one.
  */
 static int log_in_from_file(struct etcd_client *c, size_t member, uint64_t limit_us,
 			    char errmsg[static ETCD_TEXT_SIZE])

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Main loop of the etcd helper, which handles one message at a time until the agent exits. */
+/* Main loop of the etcd helper, which handles one message at a time until holdfastd exits. */
 #include "agent/site/etcd/internal.h"
 
 #include "lib/util/clock.h"
@@ -70,7 +70,10 @@ static bool has_pairing_secret(const struct etcd_settings *s)
 	return any;
 }
 
-/* Returns the result of etcd_parse_txn_reply(), or -errno. */
+/*
+ * Sends the transaction for `round` to etcd and parses the reply into `ret`. Returns the result of
+ * etcd_parse_txn_reply(), or -errno.
+ */
 static int execute_txn(struct etcd_helper *etcd, const struct etcd_round *round, uint64_t now_s,
 		       struct etcd_state *ret, char errmsg[static ETCD_TEXT_SIZE])
 {
@@ -83,8 +86,9 @@ static int execute_txn(struct etcd_helper *etcd, const struct etcd_round *round,
 }
 
 /*
- * If the record is missing or invalid, keep the timing of the last valid record: the previously
- * active site may continue for as long as that record allows.
+ * Stores the state that was read from etcd. If the record of the active site is missing or invalid,
+ * the timing of the last valid record is kept, because the previously active site may continue for
+ * as long as that record allows.
  */
 static void update_cached_state(struct etcd_helper *etcd, const struct etcd_state *state)
 {
@@ -106,7 +110,10 @@ static void handle_round_request(struct etcd_helper *etcd, const struct etcd_rou
 	struct etcd_state state = {.errmsg = ""};
 	int r = -EKEYREJECTED;
 
-	/* Never overwrite a record that this process has not read, as is the case after startup. */
+	/*
+	 * Never overwrite an etcd record that this process has not read yet, for example just after
+	 * it has started.
+	 */
 	if (round.record.revision != etcd->known.version.revision)
 		round.write = false;
 	if (has_pairing_secret(&etcd->settings))
@@ -136,8 +143,8 @@ static void handle_round_request(struct etcd_helper *etcd, const struct etcd_rou
 }
 
 /*
- * Compacts etcd's history and checks its size. This runs after the reply, so the agent does not
- * wait for it.
+ * Compacts etcd's history and checks its database size. This runs after the reply has been sent, so
+ * that holdfastd does not wait for it.
  */
 static void run_etcd_maintenance(struct etcd_helper *etcd, const struct etcd_reply *reply)
 {
@@ -168,7 +175,7 @@ int etcd_helper_run(int fd)
 		if (n < 0 && errno == EINTR)
 			continue;
 		if (n <= 0)
-			break; /* the agent has ended */
+			break; /* holdfastd has exited */
 		if (n == (ssize_t)sizeof m.settings && m.kind == ETCD_SETTINGS) {
 			r = apply_settings(&etcd, &m.settings);
 		} else if (n == (ssize_t)sizeof m.round && m.kind != ETCD_SETTINGS) {

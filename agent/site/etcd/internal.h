@@ -17,15 +17,15 @@ _must_check_ int etcd_client_new(const struct etcd_settings *settings,
 				 const struct etcd_client *old, struct etcd_client **ret);
 struct etcd_client *etcd_client_free(struct etcd_client *client);
 /*
- * Posts the transaction `body` to the member that replied last, and on failure to the next member.
- * Returns 0 and a reply that the caller frees, or -errno with a message in `errmsg`. A failed
- * request may still have been executed.
+ * Posts the transaction `body` to the etcd member that replied last, and on failure to the next
+ * member. Returns 0 and a reply that the caller frees, or -errno with a message in `errmsg`. A
+ * failed request may still have been executed.
  */
 _must_check_ int etcd_client_post_txn(struct etcd_client *client, const char *body, char **ret,
 				      char errmsg[static ETCD_TEXT_SIZE]);
 /* Compacts the history before `revision`, which etcd would otherwise keep until it is full. */
 void etcd_client_compact(struct etcd_client *client, uint64_t revision);
-/* Fetches a member's status. The caller frees *ret. */
+/* Fetches the status of an etcd member as JSON text. The caller frees *ret. */
 _must_check_ int etcd_client_get_status(struct etcd_client *client, char **ret);
 
 #endif

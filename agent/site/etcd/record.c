@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Encodes the site record and the etcd transactions that read and write it. In etcd's JSON mapping
- * of gRPC, keys and values are base64, 64-bit numbers are strings, and field names come in two
- * styles.
+ * Encodes the record that says which site is active, and the etcd transactions that read and write
+ * it. In etcd's JSON mapping of gRPC, keys and values are base64, 64-bit numbers are strings, and
+ * field names may be in snake case or camel case.
  */
 #include "include/ipc/etcd.h"
 
@@ -37,7 +37,7 @@ static void encode_base64(const char *text, char ret[static BASE64_MAX])
 	ret[BASE64_ENCODE_RAW_LENGTH(n)] = '\0';
 }
 
-/* The result is NUL-terminated. Returns 0 or -EBADMSG. */
+/* Decodes base64 `text` into a NUL-terminated string. Returns 0 or -EBADMSG. */
 static int decode_base64(const char *text, char ret[static VALUE_MAX + 1])
 {
 	size_t n = text ? strlen(text) : 0, size = VALUE_MAX;
@@ -52,7 +52,10 @@ static int decode_base64(const char *text, char ret[static VALUE_MAX + 1])
 	return 0;
 }
 
-/* Accepts both "mod_revision" and "modRevision", which newer versions may use. */
+/*
+ * Returns the field `name` of a JSON object. It accepts both spellings, such as "mod_revision" and
+ * "modRevision", which newer etcd versions may use.
+ */
 static json_t *get_grpc_field(const json_t *object, const char *name)
 {
 	json_t *value = json_object_get(object, name);
@@ -101,7 +104,10 @@ static json_t *build_put_op(const char *key, json_t *value)
 	return json_pack("{s:{s:s, s:s}}", "request_put", "key", key, "value", coded);
 }
 
-/* The MAC covers all other fields of `value` and the name of its key. */
+/*
+ * Computes the MAC for an etcd value. It covers all fields of `value` except the MAC itself, and
+ * the name of the etcd key.
+ */
 static void compute_value_mac(const struct etcd_settings *settings, const char *name, json_t *value,
 			      char ret[static MAC_TEXT_SIZE])
 {
@@ -117,8 +123,9 @@ static void compute_value_mac(const struct etcd_settings *settings, const char *
 }
 
 /*
- * Only the two sites can sign a value. The value also includes the key's write count, so if an
- * attacker with write access to etcd replays an old value, etcd's count no longer matches.
+ * Returns a put operation for `value`, signed with a MAC that only the two sites can compute. The
+ * value also includes the etcd key's write count, so if an attacker with write access to etcd
+ * replays an old value, etcd's own count no longer matches.
  */
 static json_t *build_signed_put_op(const struct etcd_settings *settings, const char *name,
 				   json_t *value, const struct etcd_key_version *version)
@@ -133,7 +140,10 @@ static json_t *build_signed_put_op(const struct etcd_settings *settings, const c
 	return build_put_op(key, value);
 }
 
-/* The condition that a key is as it was read last. */
+/*
+ * Returns the transaction condition that the etcd key `name` still has this `revision`, that is,
+ * has not changed since it was last read.
+ */
 static json_t *build_revision_compare(const struct etcd_settings *settings, const char *name,
 				      uint64_t revision)
 {

@@ -14,9 +14,12 @@
 
 /* The first line of a connection states its purpose. */
 #define SITE_TALK "talk\n"
-/* Followed by the pair's UUID: state exchange with the node that has the volume. */
+/*
+ * Requests a state exchange with the node that uses a volume. The UUID of the site replication
+ * follows.
+ */
 #define SITE_PAIR  "pair "
-#define SITE_CARRY "carry " /* Followed by the pair's UUID: DRBD data. */
+#define SITE_CARRY "carry " /* Requests forwarding of DRBD data. The replication's UUID follows. */
 
 struct sockaddr_in site_loopback_address(const struct site_volume *volume, uint16_t port)
 {
@@ -30,7 +33,8 @@ struct sockaddr_in site_loopback_address(const struct site_volume *volume, uint1
 static int find_site_psk(struct relay *relay, const char *identity, size_t n,
 			 uint8_t ret[PROXY_SECRET_BYTES])
 {
-	static char origin[NAME_SIZE]; /* this process has one connection */
+	/* static is safe, because this process has only one connection */
+	static char origin[NAME_SIZE];
 	const struct site_settings *settings = &relay->sites->settings;
 	bool first;
 	int i = site_find_by_psk_identity(settings, identity, n, ret, &first);
@@ -48,8 +52,8 @@ static int find_site_psk(struct relay *relay, const char *identity, size_t n,
 }
 
 /*
- * As in the node proxy, the slot is marked before counting, so that two processes cannot both get
- * the last one.
+ * Claims an inbound connection slot, and returns false if the site has too many connections. The
+ * slot is marked before counting, so that two processes cannot both get the last one.
  */
 static bool claim_inbound_slot(const struct relay *relay)
 {
@@ -66,8 +70,8 @@ static bool claim_inbound_slot(const struct relay *relay)
 }
 
 /*
- * Returns the peer site's volume pair whose UUID follows `prefix` in the line, or NULL if it is not
- * on this node.
+ * Returns the volume whose replication UUID follows `prefix` in `line`. Returns NULL unless this
+ * node currently replicates that volume with the calling site.
  */
 static const struct site_volume *find_requested_volume(const struct relay *relay, const char *line,
 						       const char *prefix)
@@ -96,7 +100,10 @@ static void forward_to_local_drbd(struct relay *relay, const struct site_volume 
 		site_forward_drbd(relay);
 }
 
-/* The first line says what the connection is for. */
+/*
+ * Serves an authenticated inbound connection. Its first line says whether it is for a state
+ * exchange or for DRBD data.
+ */
 static void serve_site_request(struct relay *relay)
 {
 	const struct site_volume *sync_volume, *data_volume;
@@ -154,8 +161,9 @@ static int send_open_request(struct relay *relay, const char *line)
 }
 
 /*
- * Connects relay->remote. Returns -EKEYREJECTED if the site replies but does not know our key, or
- * another -errno. The details are in relay->attempts.
+ * Connects relay->remote to `site` and sends the opening `line`. Returns 0, -EKEYREJECTED if the
+ * site replies but does not know our key, or another -errno. The details of a failure are in
+ * relay->attempts.
  */
 static int connect_to_site(struct relay *relay, const struct site_link *site, const char *line)
 {
@@ -194,13 +202,14 @@ void site_run_drbd_relay(struct relay *relay)
 /* ---- State exchange ---- */
 
 /*
- * The local agent supplies a call, an agent of the other site replies, and the reply is passed back
- * to the local agent. This repeats for as long as the connection lasts.
+ * In a state exchange, the local holdfastd supplies a call, a daemon of the other site replies, and
+ * the reply is passed back to the local holdfastd. This repeats for as long as the connection
+ * lasts.
  */
 
 /*
- * Returns the reply, which may be an error reply. If there is none, returns NULL and sets
- * relay->errmsg.
+ * Calls `method` on the connection `end` and returns the reply, which may be an error reply. If no
+ * reply arrives, returns NULL and sets relay->errmsg.
  */
 static json_t *call_varlink_method(struct relay *relay, struct endpoint *end, const char *method,
 				   json_t *parameters)
@@ -232,15 +241,18 @@ static bool wait_for_next_sync(struct relay *relay, json_int_t ms)
 	return poll(ends, 2, ms > 0 && ms < 60000 ? (int)ms : 1000) == 0;
 }
 
-/* Valid only if the connection belongs to a volume pair. */
+/*
+ * Returns the volume that this connection is for. Call this only for a connection that belongs to a
+ * volume.
+ */
 static const struct site_volume *get_relay_volume(const struct relay *relay)
 {
 	return &relay->sites->settings.volume[relay->slot->volume - 1];
 }
 
 /*
- * Passes the last result to the local agent and returns the next call to make. Takes ownership of
- * `result`.
+ * Passes the result of the last remote call to the local holdfastd, and returns the next call to
+ * make, or NULL. Takes ownership of `result`.
  */
 static json_t *fetch_next_peer_call(struct relay *relay, const struct site_link *site,
 				    json_t *result)
@@ -258,7 +270,10 @@ static json_t *fetch_next_peer_call(struct relay *relay, const struct site_link 
 	return NULL;
 }
 
-/* Returns false when the exchange has ended. */
+/*
+ * Performs one round of the state exchange and waits for the next. Returns false when the exchange
+ * has ended.
+ */
 static bool run_sync_round(struct relay *relay, const struct site_link *site, json_t **result)
 {
 	json_auto_t *next_call = fetch_next_peer_call(relay, site, TAKE_PTR(*result));
@@ -290,7 +305,7 @@ void site_run_sync_relay(struct relay *relay)
 		(void)snprintf(line, sizeof line, SITE_PAIR "%s\n", get_relay_volume(relay)->uuid);
 	relay->origin = SITE_SYNC_ORIGIN;
 	if (!relay_connect_agent(relay, &relay->local))
-		return; /* The agent is exiting, so this process exits too. */
+		return; /* holdfastd is exiting, so this process exits too. */
 	r = connect_to_site(relay, site, line);
 	if (r >= 0) {
 		result = json_object();

@@ -18,11 +18,12 @@
 #include <poll.h>
 #include <sys/mman.h>
 
-#define FRAME_MAX	  16384 /* Payload bytes; a frame is about the size of a TLS record. */
+/* Maximum payload of a frame in bytes, about the size of a TLS record. */
+#define FRAME_MAX	  16384
 #define FRAME_HEADER_SIZE 4
 #define FRAMES_MAX	  3 /* Data frames that fit in a queue together with control frames. */
 #define PROGRESS_US	  USEC_PER_SEC
-#define READS_MAX	  16 /* Maximum reads before sending. */
+#define READS_MAX	  16 /* Maximum number of reads from DRBD before data is sent on. */
 /* Bytes of buffer memory that are not released when the buffer is empty. */
 #define RETAINED_MAX (1 << 20)
 
@@ -30,7 +31,10 @@ enum frame_kind { FRAME_DATA, FRAME_MARK, FRAME_PROGRESS, FRAME_KIND_COUNT_ };
 
 struct drbd_stream {
 	struct relay *relay;
-	/* Outgoing direction: the ring buffer holds bytes out..in of the local DRBD's stream. */
+	/*
+	 * Outgoing direction: a ring buffer that holds the local DRBD's output from stream offset
+	 * `out` to `in`.
+	 */
 	char *buffer;
 	size_t size;
 	uint64_t in, out;
@@ -51,7 +55,10 @@ struct drbd_stream {
 
 /* ---- Sending ---- */
 
-/* Returns -ENOBUFS if the buffer is full. */
+/*
+ * Reads the local DRBD's output into the ring buffer. Returns 1 if more may be available, 0 if not,
+ * -ENOBUFS if the buffer is full, or another -errno.
+ */
 static int read_from_drbd(struct drbd_stream *c)
 {
 	ssize_t n = 1;
@@ -103,8 +110,8 @@ static void queue_mark_frame(struct drbd_stream *c)
 }
 
 /*
- * Tells the other site how far behind it is. If the buffer is empty, a mark shows that it is up to
- * date.
+ * Queues a frame that tells the other site how far behind it is. If the buffer is empty, a mark
+ * frame shows that the other site is up to date.
  */
 static void queue_progress_frame(struct drbd_stream *c, ha_time now)
 {
@@ -118,7 +125,10 @@ static void queue_progress_frame(struct drbd_stream *c, ha_time now)
 	queue_mark_frame(c);
 }
 
-/* Fills the queue only when it is empty, so that control frames never wait behind much data. */
+/*
+ * Moves data from the ring buffer into frames for the other site. The send queue is filled only
+ * when it is empty, so that control frames never wait behind much data.
+ */
 static void queue_outgoing_frames(struct drbd_stream *c, ha_time now)
 {
 	struct relay_queue *out = &c->to_remote;
@@ -190,7 +200,10 @@ static int parse_incoming_frame(struct drbd_stream *c)
 		return 1;
 	}
 	if (c->kind != FRAME_DATA) {
-		/* DRBD gets all earlier data first */
+		/*
+		 * handle a control frame only when it is complete and DRBD has received all earlier
+		 * data
+		 */
 		if (n < c->left || relay_queue_length(out) > 0)
 			return 0;
 		r = handle_control_frame(c, in->data + in->start);
@@ -212,7 +225,10 @@ static int parse_incoming_frame(struct drbd_stream *c)
 
 /* ---- Main loop ---- */
 
-/* Returns 1 on progress, 0 if it would block, or -errno when the connection must end. */
+/*
+ * Moves data in both directions once. Returns 1 on progress, 0 if it would block, or -errno when
+ * the connection must end.
+ */
 static int transfer_data(struct drbd_stream *c)
 {
 	struct relay *relay = c->relay;

@@ -4,26 +4,30 @@
 
 /*
  * Internals of the site proxy. Like the node proxy, it has one listener and a process for each
- * connection. Unlike a node, a site is identified only by its key, and may call only the agent
- * methods meant for other sites.
+ * connection. Unlike a node, a site is identified only by its key, and may call only those methods
+ * of holdfastd that are meant for other sites.
  */
 
 #include "agent/proxy/internal.h"
 #include "include/ipc/site.h"
 
-#define SITE_INBOUND_MAX 12 /* Connections per site. */
+#define SITE_INBOUND_MAX 12 /* Maximum number of inbound connections per site. */
 #define SITE_TIMER_US	 (500 * USEC_PER_MSEC)
 #define SITE_RETRY_US	 (2 * USEC_PER_SEC) /* Interval between attempts to reach a site. */
-/* Initial backoff after a connection was closed for being too slow. */
+/*
+ * Initial backoff after a DRBD connection was closed because the link to the other site was too
+ * slow.
+ */
 #define SLOW_FIRST_US (10 * USEC_PER_SEC)
 #define SLOW_MAX_US   (600 * USEC_PER_SEC)
 
 /* ---- site_proxy.c ---- */
 
 struct site_proxy {
-	struct proxy proxy; /* Its ports are one per volume for DRBD, followed by SITES_PORT. */
+	/* Has one listening port per volume for DRBD, followed by SITES_PORT. */
+	struct proxy proxy;
 	struct site_settings settings, new_settings;
-	int settings_fd;		   /* Also used to send statistics to the agent. */
+	int settings_fd; /* Socket on which holdfastd sends settings and receives statistics. */
 	ha_time sync_at[SITES_MAX + 1];	   /* Time of the next connection attempt, per site. */
 	ha_time pair_at[SITE_VOLUMES_MAX]; /* Time of the next connection attempt, per volume. */
 	struct {
@@ -32,13 +36,14 @@ struct site_proxy {
 	} slow[SITE_VOLUMES_MAX];
 };
 
-/* ---- Pre-shared keys for connections between sites; pure functions ---- */
+/* ---- Pre-shared keys for connections between sites; no side effects ---- */
 
 /* Builds the PSK identity and key for connecting to a site. */
 void site_make_client_psk(const struct site_link *site, struct tls_key *ret);
 /*
- * Returns the index of the site with this identity, or -ENOENT. *ret_first is set if the identity
- * uses the pairing key, which is good only for obtaining the permanent secret.
+ * Returns the index of the site with this PSK identity and stores its key in `ret_key`, or returns
+ * -ENOENT. *ret_first is set if the identity uses the pairing key, which is valid only for
+ * obtaining the permanent secret.
  */
 _must_check_ int site_find_by_psk_identity(const struct site_settings *settings,
 					   const char *identity, size_t n,

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Text form of the keys that administrators copy between sites to pair sites and volumes. It is the
- * form that Element clients expect: hex-encoded compact JSON with fields in alphabetical order.
+ * Text form of the pairing keys that administrators copy between sites to pair sites and volumes.
+ * It is hex-encoded compact JSON with fields in alphabetical order, which is the form that clients
+ * of the NetApp Element API expect.
  */
 #include "include/ipc/site.h"
 
@@ -16,7 +17,9 @@
 
 /* ---- Hex-encoded JSON ---- */
 
-/* Takes ownership of `json`. */
+/*
+ * Returns `json` as hex-encoded text, which the caller frees, or NULL. Takes ownership of `json`.
+ */
 static char *encode_hex_json(json_t *json)
 {
 	char *text = json ? json_dumps(json, JSON_COMPACT) : NULL;
@@ -32,7 +35,10 @@ static char *encode_hex_json(json_t *json)
 	return ret;
 }
 
-/* Returns the JSON object in a key, or NULL if the text is not one. */
+/*
+ * Decodes the text of a pairing key. Returns its JSON object, or NULL if the text is not a
+ * hex-encoded JSON object.
+ */
 static json_t *decode_hex_json(const char *text)
 {
 	size_t n = strlen(text) / 2;
@@ -53,7 +59,10 @@ static json_t *decode_hex_json(const char *text)
 	return NULL;
 }
 
-/* Returns false if the field is not a string or does not fit. */
+/*
+ * Copies the string member `name` of `json` to `ret`. Returns false if it is not a string or does
+ * not fit.
+ */
 static bool copy_string_field(const json_t *json, const char *name, char *ret, size_t size)
 {
 	const json_t *member = json_object_get(json, name);
@@ -85,7 +94,7 @@ static bool matches_canonical_text(char *canonical, const char *text)
 	return same;
 }
 
-/* ---- the key of a pair of sites ---- */
+/* ---- the key for pairing two sites ---- */
 
 static json_t *site_key_to_json(const struct site_key *key)
 {
@@ -132,7 +141,7 @@ int site_key_parse(const char *text, struct site_key *ret)
 	return 0;
 }
 
-/* ---- the key of a pair of volumes ---- */
+/* ---- the key for pairing two volumes ---- */
 
 char *pair_key_format(const struct pair_key *key)
 {

@@ -7,8 +7,8 @@
 #include <linux/capability.h>
 
 /*
- * The proxy must switch its children to another user, kill them, and listen for DRBD on privileged
- * ports.
+ * The capabilities that the proxy keeps. It must switch its children to another user, kill them,
+ * and listen for DRBD on privileged ports.
  */
 #define CAPS_SWITCH_USER CAPABILITY(CAP_SETUID) | CAPABILITY(CAP_SETGID)
 #define CAPS_KEPT	 CAPS_SWITCH_USER | CAPABILITY(CAP_KILL) | CAPABILITY(CAP_NET_BIND_SERVICE)

@@ -26,7 +26,7 @@ void site_format_uuid(const uint8_t random[16], char ret[SITE_UUID_SIZE])
 	uint8_t b[16];
 
 	memcpy(b, random, sizeof b);
-	b[6] = (uint8_t)((b[6] & 0x0f) | 0x40); /* version 4 */
+	b[6] = (uint8_t)((b[6] & 0x0f) | 0x40); /* mark the UUID as version 4 (random) */
 	b[8] = (uint8_t)((b[8] & 0x3f) | 0x80);
 	hex_encode(b, sizeof b, hex);
 	(void)snprintf(ret, SITE_UUID_SIZE, "%.8s-%.4s-%.4s-%.4s-%.12s", hex, hex + 8, hex + 12,
@@ -96,7 +96,7 @@ static void hkdf_extract(const void *key, size_t n, uint8_t ret[DIGEST_BYTES])
 	digest_hmac(SALT, strlen(SALT), key, n, ret);
 }
 
-/* ---- the key of a pair of sites ---- */
+/* ---- the key for pairing two sites ---- */
 
 void site_key_derive_username(const struct site_key *key, char ret[sizeof key->username])
 {
@@ -158,7 +158,10 @@ struct encrypted_secret {
 _Static_assert(SITE_ENCRYPTED_SIZE == 9 + 2 * sizeof(struct encrypted_secret) + 1,
 	       "id, colon, digits, NUL");
 
-/* The same operation encrypts and decrypts. */
+/*
+ * XORs the secret with a keystream derived from `prk` and s->random. The same operation encrypts
+ * and decrypts.
+ */
 static void xor_keystream(const uint8_t prk[DIGEST_BYTES], struct encrypted_secret *s)
 {
 	char hex[2 * sizeof s->random + 1];

@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * The PSK identity of a connection is `hfs1:UUID:TAG:ROLE`: the site pair, the public part of its
- * secret, and the initiating side. Each direction has its own key, so a connection cannot be
- * reflected to its initiator. With the pairing key, the identity is `hfs1:UUID:first:guest`.
+ * The pre-shared keys for TLS between sites. The PSK identity of a connection is
+ * `hfs1:UUID:TAG:ROLE`. UUID identifies the pair of sites, TAG is the public part of their secret,
+ * and ROLE says which side initiates the connection. Each direction has its own key, so a
+ * connection cannot be reflected to its initiator. With the pairing key, the identity is
+ * `hfs1:UUID:first:guest`.
  */
 #include "agent/site/proxy/internal.h"
 
@@ -50,7 +52,11 @@ void site_make_client_psk(const struct site_link *site, struct tls_key *ret)
 		      : "it is not paired with this cluster any more";
 }
 
-/* A site that has used our pairing key has received a secret that starts with its own tag. */
+/*
+ * Returns whether `identity` is that of a site which has just used this cluster's pairing key, and
+ * if so derives its PSK. The secret of such a site is not stored yet, but can be derived from the
+ * tag in its identity.
+ */
 static bool match_newly_paired_site(const struct site_link *site, const char *identity,
 				    uint8_t ret_key[SITE_SECRET_BYTES])
 {

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * The listener of the site proxy. It applies the agent's settings, accepts connections and starts
- * outbound ones. It exits with the agent.
+ * The listener of the site proxy. It applies the settings from holdfastd, accepts connections and
+ * starts outbound ones. It exits together with holdfastd.
  */
 #include "agent/site/proxy/internal.h"
 
@@ -20,8 +20,8 @@ _Static_assert(SITES_PORT < PROXY_PORTS, "a port for each volume, and one more")
 /* ---- connections ---- */
 
 /*
- * Decides which origin a child may use toward the agent. A child knows the keys of all sites, so
- * any site's origin is allowed.
+ * Returns whether a child process may present the name `origin` to holdfastd. A child knows the
+ * keys of all sites, so the origin name of any site is allowed.
  */
 static bool is_origin_allowed(enum relay_kind kind, const char *origin)
 {
@@ -46,7 +46,10 @@ static int accept_site_connection(struct proxy *proxy, size_t, int fd,
 	return relay_spawn(proxy, fd, &info, site_run_inbound_relay);
 }
 
-/* `volume` is the volume index plus 1, or 0 for the connection of the site itself. */
+/*
+ * Returns whether an outbound state exchange with `site` is running. `volume` is the volume's index
+ * plus 1, or 0 for the exchange about the site itself.
+ */
 static bool has_sync_relay(const struct site_proxy *sites, uint8_t site, uint8_t volume)
 {
 	for (size_t i = 0; i < PROXY_SLOTS; i++) {
@@ -77,7 +80,11 @@ static void start_sync_relay_if_due(struct site_proxy *sites, uint8_t site, uint
 
 /* ---- volumes ---- */
 
-/* It is safe to reject the connection, because DRBD retries every few seconds. */
+/*
+ * Accepts a connection from the local DRBD and starts forwarding it to the other site. During the
+ * backoff after a slow link, the connection is closed instead, which is safe because DRBD retries
+ * every few seconds.
+ */
 static int accept_drbd_connection(struct proxy *proxy, size_t i, int fd,
 				  const struct sockaddr_storage *)
 {
@@ -93,7 +100,10 @@ static int accept_drbd_connection(struct proxy *proxy, size_t i, int fd,
 	return 0;
 }
 
-/* DRBD uses two connections, one of them for urgent messages, so their statistics are summed. */
+/*
+ * Adds up the statistics of a volume's DRBD connections, of which there are two: one for data and
+ * one for urgent messages. Returns false if there is no connection.
+ */
 static bool sum_transfer_stats(const struct site_proxy *sites, uint8_t volume,
 			       struct site_transfer_stats *stats)
 {
@@ -124,7 +134,10 @@ static void send_transfer_stats(const struct site_proxy *sites, uint8_t volume, 
 		(void)send(sites->settings_fd, &stats, sizeof stats, MSG_DONTWAIT | MSG_NOSIGNAL);
 }
 
-/* If the link was too slow for the write rate, reconnecting is delayed with exponential backoff. */
+/*
+ * Handles the exit of a process that forwarded DRBD data. If the link was too slow for the write
+ * rate, reconnecting is delayed with exponential backoff.
+ */
 static void on_relay_exit(struct proxy *proxy, const struct conn_slot *p)
 {
 	struct site_proxy *sites = (struct site_proxy *)proxy;

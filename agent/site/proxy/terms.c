@@ -13,8 +13,8 @@
 #include "include/ipc/site.h"
 
 /*
- * A split brain exists if the target has writes that the source lacks, or if administrators made
- * both sites the source.
+ * Returns whether the two sites are in split brain: either the receiving site has writes that the
+ * source lacks, or administrators have made both sites the source.
  */
 static bool is_split_brain(const struct pair_local_state *local,
 			   const struct pair_remote_state *remote)

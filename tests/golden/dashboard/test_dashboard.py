@@ -16,7 +16,8 @@ import pytest
 from harness import TOP
 
 PROMTOOL = shutil.which('promtool') or '/usr/local/lib/holdfast-test/promtool'
-# in the sample, no group fails over and the cluster's state is "unprotected"
+# Matches the queries that may return nothing for the sample metrics, in which no group fails over
+# and the cluster's state is "unprotected".
 MAY_BE_EMPTY = r'\[2m\]|^count\(.* == [013]\)$'
 MINUTES = 10
 LAPTOP_WIDTH = 1366  # screen width in pixels
@@ -202,8 +203,8 @@ def scenario_rule_test(board):
         )
 
     def expect_both(column, title, values, label=False):
-        """Checks the table of all clusters and each cluster's tile. `values` defaults to 0; None
-        means no result.
+        """Checks a value both in the table of all clusters and in each cluster's tile. `values`
+        maps scenarios to expected values. The default is 0, and None means no result.
         """
         values = dict.fromkeys(SCENARIOS, 0) | values
         expect(
@@ -295,7 +296,7 @@ def board():
 
 @pytest.fixture(scope='module')
 def questions(board):
-    """All PromQL expressions of the dashboard."""
+    """Returns all PromQL expressions of the dashboard."""
     found = [t['expr'] for p in board['panels'] for t in p.get('targets', [])]
     return found + [a['target']['expr'] for a in board['annotations']['list']]
 

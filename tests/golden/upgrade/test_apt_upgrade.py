@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""An upgrade with apt removes no package, whether all packages are named or only the first.
+"""An upgrade with apt removes no package, whether the command names all packages or only the first.
 
-The packages are empty and have the dependencies on each other that packaging/debian/control states.
+The test packages are empty, and depend on each other as packaging/debian/control states.
 """
 import re
 import shutil
@@ -34,7 +34,9 @@ def control_stanzas(version):
 
 @pytest.fixture
 def system(tmp_path):
-    """A directory with a dpkg status in which version 1 is installed, and version 2 as files."""
+    """A directory with a dpkg status file in which version 1 is installed, and with the package
+    files of version 2.
+    """
     for directory in ('lists/partial', 'archives/partial'):
         (tmp_path / directory).mkdir(parents=True)
     (tmp_path / 'status').write_text(
