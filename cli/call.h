@@ -43,8 +43,8 @@ enum cli_exit call_and_print_pairing_key(struct cli *cli, const char *method, js
 json_t *call_get_status(struct cli *cli);
 /*
  * Returns the cluster status for display. It is read from the manager's status socket if possible,
- * and otherwise from the agent chosen by call_redirect_to_member(). If `notice` is NULL, the local node
- * is queried even if it is not a cluster member.
+ * and otherwise from the agent chosen by call_redirect_to_member(). If `notice` is NULL, the local
+ * node is queried even if it is not a cluster member.
  */
 json_t *call_get_display_status(struct cli *cli, FILE *notice);
 

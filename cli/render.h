@@ -84,8 +84,8 @@ void render_colored_status(const struct render *render, const char *status, size
 void render_field_value(const struct render *render, const struct status_field *field,
 			const json_t *row, const char *between);
 /*
- * render_title() prints a title between `left` and `right` '=' characters. render_closing_separator_line()
- * prints the line of '=' that ends a block.
+ * render_title() prints a title between `left` and `right` '=' characters.
+ * render_closing_separator_line() prints the line of '=' that ends a block.
  */
 void render_title(const struct render *render, size_t left, const char *title, size_t right);
 void render_closing_separator_line(const struct render *render);

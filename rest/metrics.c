@@ -301,8 +301,8 @@ static const struct section status_sections[] = {
 		       "Whether a node is the one that runs a group, or is to run it; absent if "
 		       "this node is not in the cluster."),
 	 NULL, NULL},
-	{collect_locally_served_groups, VALUE("group_here", "Whether this node itself serves a group."),
-	 NULL, NULL},
+	{collect_locally_served_groups,
+	 VALUE("group_here", "Whether this node itself serves a group."), NULL, NULL},
 	{collect_unmet_prerequisites, VALUE("group_obstacle",
 			  "1 for each problem of a group on a node, such as conflict: another "
 			  "machine uses its floating IP; absent if there is none."),

@@ -498,8 +498,8 @@ static void describe_group_state(const struct request_context *q, const struct t
 }
 
 /*
- * Returns whether this reason for a blocked group (enum group_block) persists until somebody
- * intervenes.
+ * Returns whether this reason for a blocked group (enum group_block) persists until an
+ * administrator intervenes.
  */
 static bool is_block_permanent(uint8_t block)
 {

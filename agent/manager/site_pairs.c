@@ -642,7 +642,7 @@ json_t *pair_resolve_split_brain(struct request_context *q, const struct volume_
 					  edit_discard_local_data, JOB_PAIR_MODIFY);
 }
 
-/* ---- replication at snapshots ---- */
+/* ---- snapshot-based replication ---- */
 
 static void edit_request_snapshot_sync(struct config_job *change, struct config *config)
 {

@@ -21,7 +21,7 @@
 /* ---- lookups ---- */
 
 /*
- * Resets the runtime state `live` if its volume has been paired anew, because the state of the old
+ * Resets the runtime state `live` if its volume has been paired again, because the state of the old
  * site replication does not apply. Returns `live`.
  */
 static struct pair_runtime *reset_if_pair_replaced(const struct api *api, struct pair_runtime *live)

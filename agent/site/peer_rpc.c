@@ -211,8 +211,8 @@ void method_peer_pair(struct varlink_call *call, json_t *, void *userdata)
 }
 
 /*
- * Adds the site's secret to `msg`, encrypted for storage in the configuration. Returns false if it
- * cannot be derived.
+ * Adds the site's secret to `msg`, encrypted for storage in the configuration. Returns false if
+ * the secret cannot be derived.
  */
 static bool add_encrypted_secret(const struct api *api, const struct site_config *site, json_t *msg)
 {

@@ -981,9 +981,9 @@ static enum replica_step step_to_unblock_site_writes(struct volume_state *v)
 }
 
 /*
- * Kills a running query step if it may hang and thereby delay an urgent step (U9c). STEP_LIST makes
- * LVM read all disks of the machine, any of which may hang. STEP_QUERY waits for the I/O lock,
- * which a tool that hangs in blocked writes may hold.
+ * Kills a running query that could delay an urgent step (U9c). Two queries can block without limit.
+ * STEP_LIST makes LVM read every disk of the machine, including unresponsive ones. STEP_QUERY needs
+ * the I/O lock, and another tool may hold that lock while its writes are blocked.
  */
 static void preempt_blocking_query(struct volume_state *v)
 {

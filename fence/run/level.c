@@ -607,8 +607,8 @@ static bool prepare_level_units(struct level_run *level, bool inband)
 }
 
 /*
- * Returns whether this node is operating on itself and can reach its own BMC through /dev/ipmi0,
- * without a network.
+ * Returns whether the target of the task is the local node, and its BMC is reachable through
+ * /dev/ipmi0, without a network.
  */
 static bool can_use_inband_bmc(struct level_run *level)
 {

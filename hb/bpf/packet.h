@@ -102,7 +102,7 @@ struct packet {
 };
 
 /*
- * Reads skb->data or skb->data_end anew on each use. The BPF verifier would not accept a copy of
+ * Reads skb->data or skb->data_end again on each use. The BPF verifier would not accept a copy of
  * the pointer that the compiler had cached.
  */
 #define PACKET_POINTER(x) ((const char *)(long)*(const volatile __typeof__(x) *)&(x))

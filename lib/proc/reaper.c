@@ -314,8 +314,8 @@ static bool move_process_back_to_cgroup(int home, const char *name, const struct
 		return false;
 	moved = cgroup_move_process(home, name, pid);
 	/*
-	 * Send SIGKILL directly even to a moved process, because logind may move it out again
-	 * before the cgroup is killed.
+	 * Send SIGKILL directly even if the process was moved into our cgroup, because logind may
+	 * move it out again before the cgroup is killed.
 	 */
 	if (!moved || signal == SIGKILL)
 		(void)(pidfd < 0 ? kill(pid, signal) : pidfd_send_signal(pidfd, signal, NULL, 0));

@@ -421,7 +421,7 @@ def test_pair_tolerates_lossy_gateway(use_cluster, detection, drops):
         'nft',
         f'table ip busy {{ chain input {{ type filter hook input priority 0; {rules} }}; }}',
     )
-    # `config check` sends only a few pings. By chance all of them may be lost or most of them
+    # `config check` sends only a few pings. In one run, all of them may be lost or most of them
     # answered, so repeat the check until it warns.
     c.wait(
         'config check to warn',

@@ -71,7 +71,7 @@ def test_offload(use_cluster):
 
 @pytest.mark.serial
 def test_offload_reconfigured(use_cluster):
-    """detection_time changes while a standby is idle, to values with and without offload."""
+    """Changes detection_time on an idle cluster, to values that enable and disable offload."""
     c = use_cluster(make_bpf_cluster(detection=DETECTION_TIME).up())
     owner, w = wait_datapath_ready(c)
     standby, since = other_node(c, owner), w.now()

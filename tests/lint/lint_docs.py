@@ -16,7 +16,9 @@ Code, tests and mutants cite these rules by number. The invariants I1 to I6 are 
 and `make lint` checks that it is current.
 '''
 # `- **L3 Title.** Text`, or a paragraph that starts in the same way.
-RULE = re.compile(r'^(?: *- \**|\*\*)([A-Z][0-9]+[a-z]?) (?:((?:[^*\n]|\n +)+?)\.?\*\*)?', re.M)
+RULE = re.compile(
+    r'^(?: *- \**|\*\*)((?:EV|[A-Z])[0-9]+[a-z]?) (?:((?:[^*\n]|\n +)+?)\.?\*\*)?', re.M
+)
 
 LINK = re.compile(r'\]\(([^)\s]+)\)')
 WORD = re.compile(r'[\w.*/$~<>{},:@+-]+')

@@ -22,7 +22,7 @@
 static struct kernel_state s;
 static uint64_t stamp;
 
-/* Gives the local node a lease that its daemon has set. No peer has sent a grant yet. */
+/* Writes a lease into the state map, as the daemon does. No peer has sent a grant yet. */
 static int setup(void **)
 {
 	init_test_state_map(&s);

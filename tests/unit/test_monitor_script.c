@@ -61,7 +61,7 @@ TEST(hung_script_is_killed_with_its_group, monitor_fixture_setup, monitor_fixtur
 	enable_all_monitors(w);
 	s = await_status(w, 0, MONITOR_ERROR);
 	assert_string_equal(s->text, "not finished within 300ms");
-	/* The script may have been killed just in time for the next check, which also hangs. */
+	/* If the script was killed before the next check was due, that check times out too. */
 	for (int i = 0; i < 50 && strcmp(s->text, "not finished within 300ms") == 0; i++)
 		s = await_status(w, 0, MONITOR_ERROR);
 	assert_string_equal(s->text, "an earlier check did not end within 300ms");

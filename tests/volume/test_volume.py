@@ -386,8 +386,8 @@ def test_unkillable_command(lab):
 
 @pytest.mark.parametrize('version, stale', [(DRBD_8, False), (DRBD_8, True), (DRBD_9, False)])
 def test_stale_peer_state_forces_resync(lab, stale):
-    """After two empty replicas are declared in sync, a full resync happens only if one then
-    receives a stale state of its peer (rule U11c).
+    """Two empty replicas are declared in sync. A full resync follows only if DRBD on one node
+    receives an outdated state from its peer afterwards (rule U11c).
     """
     lab.standin.stale_state = stale
     a, b = lab.up()

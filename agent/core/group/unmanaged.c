@@ -97,7 +97,7 @@ static bool started_before_dependencies(const struct core *c, uint16_t index)
 	return false;
 }
 
-/* Whether the group's placement is known, and this node may act on it without a request. */
+/* Whether the group's placement is known, and this node may act on it automatically. */
 static bool is_placement_decided(const struct core *c, uint16_t group)
 {
 	return local_hb(c)->installed.epoch && c->lease.valid && local_hb(c)->startup_done &&
