@@ -126,6 +126,11 @@ def test_is_active_follows_site_role(use_cluster):
     )
     w.wait_is_active(n1=200, n2=200, m1=418, m2=418)
     w.freeze_etcd(['here', 'third'], False)
+    # The replies to is_active do not show that etcd is back, and the examples need etcd.
+    w.here.wait(
+        'the site to hold its lease in etcd again',
+        lambda: 'without etcd' not in w.here.cli('n1', 'status', check=False).stdout,
+    )
     w.wait_is_active(n1=200, n2=200, m1=418, m2=418)
     run_documented_examples(w)
     ends.set()
