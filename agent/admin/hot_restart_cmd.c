@@ -147,8 +147,8 @@ int hot_restart_running_daemon(const char *run_directory, uint64_t config)
 		return 0;
 	}
 	if (next == SUCCESSOR_COLD_START) {
-		log_warning("the next holdfastd did not go on where the former one was. To see "
-			    "why: holdfast events");
+		log_warning("the new holdfastd did not resume the saved state. For the reason, "
+			    "run: holdfast events");
 		return -ECHILD;
 	}
 	log_notice("version %s of holdfastd has taken over. The groups of this node kept running",

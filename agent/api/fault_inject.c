@@ -138,7 +138,7 @@ static void submit_undo_request(struct api *api, struct fault_injection *t)
 	event.request.object = r.object;
 	event.request.value = r.value;
 	event.request.token = t->token;
-	event.request.text = "holdfastd, since whoever tested this has gone";
+	event.request.text = "holdfastd, because the drill has disconnected";
 	api->ctx->post_event(api->ctx, &event);
 }
 

@@ -154,8 +154,8 @@ static void fail_request(struct queued_request *a)
 	else if (a->call)
 		api_reject_call(
 			a->call, "failed",
-			"holdfast-manager does not answer on %s. What runs goes on running. For "
-			"the reason, there: journalctl -u holdfast",
+			"holdfast-manager does not answer on %s. Groups keep running. For the "
+			"reason, run on that node: journalctl -u holdfast",
 			ctx->config->nodes[ctx->self].name);
 	else if (a->is_job)
 		log_warning("%s was not carried out: holdfast-manager does not answer", a->method);

@@ -153,8 +153,7 @@ static bool restarted_too_often(const struct state_header *header)
  * find_restart_blocker() returns the reason why no daemon can resume from the saved state. It
  * returns NULL if a daemon can resume, and "" if no daemon was killed.
  */
-static const char other_version[] =
-	"this version of holdfastd cannot go on where the former one was";
+static const char other_version[] = "this version of holdfastd cannot resume the saved state";
 
 static const char *find_restart_blocker(const struct state_header *header, const char *mismatch)
 {

@@ -920,7 +920,7 @@ static int on_hot_restart_signal(sd_event_source *, const struct signalfd_siginf
 
 	if (agent->leaving || loop_has_resource_in_transition(agent))
 		return 0;
-	log_notice("ending, so that another version of holdfastd goes on");
+	log_notice("exiting for a hot restart into another version of holdfastd");
 	hot_restart_exit(agent->hot_restart);
 	return 0;
 }

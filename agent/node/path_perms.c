@@ -68,7 +68,7 @@ static int check_socket_directory(const char *path)
 	if (!slash || slash == directory)
 		return 0;
 	*slash = '\0';
-	return check_directory_permissions("folder of the socket", directory);
+	return check_directory_permissions("socket directory", directory);
 }
 
 int path_perms_check_all(const struct config *config, const char *path)

@@ -130,7 +130,7 @@ class HealthCheckAudit:
             and os.path.realpath(os.path.dirname(words[0])) != os.path.dirname(words[0])
         ):
             problem = problem or (
-                f'this version of keepalived ignores it, because a folder of {words[0]} is a '
+                f'this version of keepalived ignores it, because a directory of {words[0]} is a '
                 'symbolic link'
             )
         self.add_finding(

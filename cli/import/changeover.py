@@ -249,7 +249,7 @@ class Changeover:
                 "this was not confirmed. To do it without a terminal: --yes",
             )
         if not yes:
-            print('Go on? [y/N] ', end='', file=sys.stderr, flush=True)
+            print('Continue? [y/N] ', end='', file=sys.stderr, flush=True)
             if sys.stdin.readline()[:1] not in ('y', 'Y'):
                 raise CutoverAborted('nothing was changed')
 

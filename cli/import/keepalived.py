@@ -27,7 +27,7 @@ MASTER, BACKUP, FAULT = 'online', 'standby', 'unavailable'
 TRACK_KEYWORDS = 'track_script', 'track_interface', 'track_process'
 
 NO_FILE = (
-    'there is no such file. Copy the whole folder /etc/keepalived of the node, and give the '
+    'there is no such file. Copy the whole directory /etc/keepalived of the node, and give the '
     'keepalived.conf in it'
 )
 

@@ -475,7 +475,7 @@ class Pacemaker:
                 for name in reversed(sort_groups_by_dependency(self.groups))
             ]
         return [
-            f'group {name}: Pacemaker leaves it alone, and Holdfast goes on with what runs. '
+            f'group {name}: Pacemaker leaves it alone, and Holdfast adopts its resources. '
             'Nobody is without it'
             for name in sort_groups_by_dependency(self.groups)
         ]

@@ -170,7 +170,7 @@ int machine_inspect_local(bool require_unconfigured, struct machine *ret,
 			errmsg, SETUP_ERRMSG_SIZE, -EEXIST,
 			"this machine is in a cluster already: " SETUP_DIRECTORY "/" SETUP_CONFIG
 			" exists. To change that cluster: holdfast config apply. To begin "
-			"anew, stop holdfast and rename the file");
+			"again, stop holdfast and rename the file");
 	if (getifaddrs(&all) < 0)
 		return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, -errno,
 				  "cannot read the addresses: %s", strerror(errno));

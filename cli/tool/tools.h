@@ -12,7 +12,7 @@
 static inline void *check_alloc(void *memory)
 {
 	if (!memory)
-		err(EX_OSERR, "cannot go on");
+		err(EX_OSERR, "cannot allocate memory");
 	return memory;
 }
 

@@ -225,14 +225,15 @@ static int reject_if_not_empty(struct qdisk_device *m, bool force)
 	int r = qdisk_read_label(m);
 
 	if (r >= 0 && !force)
-		return qdisk_fail(m, -EEXIST,
-				  "%s is already a quorum disk: %s of cluster %s. To make it anew: "
-				  "--force",
-				  m->device, m->label.name, m->label.cluster);
+		return qdisk_fail(
+			m, -EEXIST,
+			"%s is already a quorum disk: %s of cluster %s. To reinitialize it: "
+			"--force",
+			m->device, m->label.name, m->label.cluster);
 	if (r == -EBADMSG && !force)
 		return qdisk_fail(m, -EEXIST,
 				  "%s has the label of a quorum disk, damaged or of another "
-				  "version. To make it anew: --force",
+				  "version. To reinitialize it: --force",
 				  m->device);
 	if (r >= 0)
 		r = reject_if_a_node_is_writing(m);

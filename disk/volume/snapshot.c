@@ -50,7 +50,8 @@ bool snapshot_mount_readonly(struct volume_op *w, const char *name)
 	uint64_t bytes;
 
 	if (!w->path || w->path[0] != '/' || !is_empty_directory(w->path))
-		return volume_op_fail(w, "%.80s is no empty folder of this node", w->path ?: "?");
+		return volume_op_fail(w, "%.80s is not an empty directory on this node",
+				      w->path ?: "?");
 	return lvm_get_snapshot_size(w, name, &bytes) && lvm_activate_snapshot(w, name, device) &&
 	       RUN_TOOL(w, "cannot mount the snapshot", "mount", "-o",
 			is_xfs(device) ? "ro,nosuid,nodev,nouuid" : "ro,nosuid,nodev", device,

@@ -165,9 +165,9 @@ int volume_check_health(struct volume_op *w)
 	if (!drbd_query_state_fast(w, &d))
 		return DISK_FAILED;
 	if (!d.promoted)
-		(void)volume_op_fail(w, "somebody has given it up");
+		(void)volume_op_fail(w, "it was demoted outside Holdfast");
 	else if (is_public_device_missing(w->v))
-		(void)volume_op_fail(w, "somebody has removed its device");
+		(void)volume_op_fail(w, "its device was removed outside Holdfast");
 	else if (d.disk < DRBD_CONSISTENT &&
 		 (d.link != DRBD_CONNECTED || d.peer_disk != DRBD_UP_TO_DATE))
 		(void)volume_op_fail(w,

@@ -68,7 +68,7 @@ const char *group_block_description(enum group_block block)
 		[GROUP_BLOCK_HALTED] = "its final action stopped it after a failure",
 		[GROUP_BLOCK_DATA] = "no available node is known to have its newest data",
 		[GROUP_BLOCK_SITE] = "this site is not the active one",
-		[GROUP_BLOCK_IN_USE] = "somebody has its disk mounted on another node",
+		[GROUP_BLOCK_IN_USE] = "its disk is mounted on another node",
 		[GROUP_BLOCK_CONFIG_CHANGE] = "its configuration is being changed",
 	};
 	return NAME_OR(reasons, block, "");

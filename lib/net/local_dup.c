@@ -86,7 +86,7 @@ int net_remove_orphans(struct net *net, const struct net_fip_config *list, size_
 			continue;
 		r = fip_remove_address_verified(net, entry->link, &entry->ip);
 		if (r < 0)
-			/* Remember the error, but go on to remove the other addresses. */
+			/* Remember the error, but still remove the other addresses. */
 			failed = r;
 		else
 			removed++;

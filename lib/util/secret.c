@@ -74,8 +74,8 @@ static int check_component_perms(const char *path, const struct stat *st, bool l
 	if (!last)
 		return 0;
 	if (kind == KIND_DIRECTORY ? !S_ISDIR(st->st_mode) : !S_ISREG(st->st_mode))
-		return reject_path(errmsg, EINVAL, "%.250s is no %s", path,
-				   kind == KIND_DIRECTORY ? "folder" : "file");
+		return reject_path(errmsg, EINVAL, "%.250s is not a %s", path,
+				   kind == KIND_DIRECTORY ? "directory" : "file");
 	if (kind == KIND_SECRET && (st->st_mode & (S_IRGRP | S_IROTH)))
 		return reject_path(
 			errmsg, EINVAL,

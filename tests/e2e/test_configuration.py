@@ -196,7 +196,7 @@ def test_apply_restarts_changed_groups(use_cluster):
     text = base.replace(VIP, '10.90.0.201')
     out = c.apply(text, code=64)
     check('groups that must be restarted: web' in out and '--stop-groups' in out, out)
-    check(c.address_owners() != [], 'it goes on')
+    check(c.address_owners() != [], 'the floating IP is not served')
     wait_nothing_pending(c)
     c.cli('n1', 'group', 'move', 'web', 'n3', '--wait')
     c.apply(text, 'n1', '--stop-groups')

@@ -595,11 +595,11 @@ def test_cutover_from_pacemaker(use_cluster):
     )
     check(
         c.owners() == owner and c.served() == unit,
-        f'the unit has started anew: {c.served()}, before {unit}',
+        f'the unit has started again: {c.served()}, before {unit}',
     )
     check(
         os.stat(f'{c.here(owner[0])}/run/resource-agents/Dummy-app.state').st_ctime_ns == state,
-        'the program has started anew',
+        'the program has started again',
     )
     outages.append(watch.outage_ms(since, watch.now()))
     since = watch.now()

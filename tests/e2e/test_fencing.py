@@ -463,7 +463,7 @@ def test_graceful_shutdown_is_not_fenced(use_cluster):
     check_single_owner(w, since, w.now())
     check(
         not c.offs('n1') + c.offs('n2') and not any(b.orders() for b in c.bmc.values()),
-        'somebody was fenced',
+        'a node was fenced',
     )
     report(f'{asked - lost} of {asked} answered; the owner left: outage {outage:.0f} ms')
 
@@ -488,4 +488,4 @@ def test_node_booting_alone_does_not_fence(use_cluster):
     c.press_power_button('n2')
     wait_fencing_ready(c)
     check(c.address_owners() == ['n1'], 'the group must stay where it is')
-    check(not any(b.orders() for b in c.bmc.values()), 'somebody was fenced')
+    check(not any(b.orders() for b in c.bmc.values()), 'a node was fenced')

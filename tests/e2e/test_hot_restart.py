@@ -37,7 +37,7 @@ def kill_and_start(c, node, seconds=RESTART_DELAY_S):
     c.wait('the next agent to answer', lambda: c.status(node))
     if not has_resumed(c, node):
         reasons = [e['text'] for e in c.events(node, 'agent-not-resumed')]
-        check(False, f'it did not go on: {reasons}')
+        check(False, f'the daemon did not resume: {reasons}')
 
 
 def test_killed_owner_resumes_without_outage(use_cluster):
@@ -100,7 +100,7 @@ def test_resumed_coordinator_performs_failover(use_cluster):
     time.sleep(RESTART_DELAY_S)
     c.start(c.names[0])
     new_owner = wait_new_owner_answers(c, w, owner)
-    check(has_resumed(c, c.names[0]), 'it did not go on')
+    check(has_resumed(c, c.names[0]), 'the daemon did not resume')
     check_single_owner(w, since, w.now())
     report(f'{new_owner} answers, outage {w.outage_ms(since, w.now()):.0f} ms')
 
@@ -407,7 +407,7 @@ def test_other_state_version(use_cluster):
     """The saved state has the same fields, but another STATE_VERSION: it is never resumed."""
     c = use_cluster(make_bpf_cluster().up())
     owner, w = wait_datapath_ready(c)
-    since, reason = w.now(), 'this version of holdfastd cannot go on'
+    since, reason = w.now(), 'this version of holdfastd cannot resume'
     with open(f'{c.dir}/{owner}/run/memory', 'r+b') as f:
         # the version follows the magic number
         (version,) = struct.unpack('Q', os.pread(f.fileno(), 8, 8))

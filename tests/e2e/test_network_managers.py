@@ -523,7 +523,7 @@ def test_ip_addr(use_cluster):
         lambda: c.run_ip_commands(f'ip addr del {VIP}/24 dev eth0; ip addr del {VIP6}/64 dev eth0'),
     )
     c.step(
-        'own one anew',
+        'own one again',
         lambda: c.run_ip_commands(
             'ip addr del 10.90.0.1/24 dev eth0; ip addr add 10.90.0.1/24 dev eth0'
         ),

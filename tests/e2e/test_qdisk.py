@@ -463,7 +463,7 @@ def test_qdisk_with_fencing(use_cluster):
     time.sleep(SETTLE_TIME)
     check(
         c.address_owners() == [owner] and not any(c.offs(n) for n in c.names),
-        'somebody was fenced, or it moved',
+        'a node was fenced, or it moved',
     )
     c.cut_interconnect(up=True)
     check(wait_fencing_ready(c) == owner, 'it moved')

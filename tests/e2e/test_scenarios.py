@@ -550,7 +550,7 @@ def test_second_daemon_is_rejected(cluster):
     code = second.wait(timeout=60)
     text = open(f'{c.dir}/second.log', encoding='utf-8').read()
     check(code == 75 and str(c.agents[owner].pid) in text, f'exit {code}: {text}')
-    check(c.address_owners() == [owner], 'what runs goes on')
+    check(c.address_owners() == [owner], 'the owner has changed')
 
 
 def test_damaged_files(cluster):

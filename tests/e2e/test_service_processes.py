@@ -216,7 +216,7 @@ def test_unmanaged_service_on_new_node(use_cluster):
         c.wait_group('n1', n, current=['n3'])
     check(
         [os.stat(f'{c.dir}/n3/{n}').st_mtime_ns for n in names] == started_at,
-        'they were started anew',
+        'they were started again',
     )
     check(not c.events('n1', 'resource-stopping'), 'something was stopped')
     # The resource is changed to a service that already runs on another node.

@@ -97,7 +97,7 @@ def rotate_key(c):
     old_secret = sealed(c.names[0])
     sh(os.path.join(BIN, 'holdfast'), 'keygen', '--rotate', f'{c.dir}/key')
     reload()
-    c.wait('secrets to be sealed anew', lambda: old_secret not in map(sealed, c.names))
+    c.wait('secrets to be sealed again', lambda: old_secret not in map(sealed, c.names))
     with open(f'{c.dir}/key', 'r+', encoding='ascii') as f:
         keys = [line for line in f if line[0] != '#' and line.strip()]
         f.seek(0)

@@ -316,7 +316,7 @@ def test_snapshot_fails_when_daemon_is_killed(use_cluster):
     c.kill_agent(owner)
     c.start(owner)
     c.wait('the next agent to answer', lambda: c.status(owner))
-    check(c.events(owner, 'agent-resumed'), 'it did not go on')
+    check(c.events(owner, 'agent-resumed'), 'the daemon did not resume')
     for n in c.names:
         with Varlink(c.socket(n)) as agent:
             reply = agent.call('JobGet', job=job, wait_us=15000000)['parameters']['job']

@@ -233,7 +233,7 @@ def test_watchdog_resets_only_a_frozen_daemon(driver):
         + (f'reset seen {at - first:.2f} s later' if resets.fired else ''),
     )
     lab.wait(1)
-    check_step('it has booted anew', boot_id() != boot)
+    check_step('it has booted again', boot_id() != boot)
 
 
 def test_restarted_daemon_takes_over_watchdog(driver):

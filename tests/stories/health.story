@@ -422,7 +422,7 @@ story an unmet prerequisite on other nodes
 	it is UNPROTECTED with "two nodes that write to it destroy it. To free it there: \
 		umount /mnt"
 	g0 is blocked by IN_USE
-	it is DOWN with "g0 is not started: somebody has its disk mounted on another node"
+	it is DOWN with "g0 is not started: its disk is mounted on another node"
 
 story an unmet prerequisite on the group's own node
 	five nodes; g0 meets NO_LINK on n0..n4; set g0.prereq_text[n0]="web-ip: no link on eth1"

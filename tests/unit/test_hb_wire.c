@@ -458,7 +458,7 @@ static void check_seed(const char *name, size_t limits, const uint8_t *datagram,
 	r = fread(found, 1, sizeof found, f);
 	assert_int_equal(fclose(f), 0);
 	if (r != n + 1 || memcmp(found, expected, r) != 0)
-		fail_msg("%s is of another format: write it anew", path);
+		fail_msg("%s is of another format: write it again", path);
 	assert_int_equal(hb_wire_decode(&(struct hb_datagram){found + 1, r - 1},
 					&SEED_LIMITS[limits], &SEED_KEYS, &scratch, &d),
 			 HB_OK);

@@ -173,7 +173,7 @@ def test_former_replica_returns(lab):
         lab.write(a, b'newer %d' % moved)
         b.reports.clear()
         b.configure(moved=moved)
-        wait('it to begin anew', lambda before=before: b.hear() and formatted() > before)
+        wait('it to begin again', lambda before=before: b.hear() and formatted() > before)
         b.wait(copy=CONSISTENT, in_sync=1)
         copies = [r.copy for r in b.reports]  # the first report may predate the reconfiguration
         assert (

@@ -64,7 +64,7 @@ static int prepare_agent_environment(struct ocf *o)
 	int r = program_find_executable(TOOLS_DIRECTORY, tools);
 
 	if (r < 0)
-		return ocf_set_error(o, r, "the folder %s of Holdfast is not installed",
+		return ocf_set_error(o, r, "the Holdfast directory %s is not installed",
 				     TOOLS_DIRECTORY);
 	(void)snprintf(path, sizeof path, "%s:%s", tools, before ? before : "/usr/bin");
 	if (setenv("PATH", path, 1) < 0 || setenv("HA_SBIN_DIR", tools, 1) < 0 ||
@@ -521,7 +521,7 @@ static enum promotability check_local_promotability(struct ocf *o)
 {
 	static const char *const reasons[] = {
 		[UNPROMOTABLE_BANNED] = "its agent has banned it, see holdfast-ocf(8)",
-		[UNPROMOTABLE_STOPPED] = "its node was out of the cluster, so it is started anew",
+		[UNPROMOTABLE_STOPPED] = "its node was out of the cluster, so it is restarted",
 		[UNPROMOTABLE_NO_SCORE] = "waits for its agent to give a score",
 		[UNPROMOTABLE_LOW_SCORE] =
 			"its agent does not allow a promotion, its data may be old"};

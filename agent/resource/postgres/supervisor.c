@@ -369,7 +369,7 @@ static void advance_standby(struct supervisor *k)
 		return;
 	}
 	if (probe->sent_at.us && !probe->standby) {
-		log_err("somebody else has promoted this standby. It is stopped, and copied anew");
+		log_err("this standby was promoted outside Holdfast; stopping and rebuilding it");
 		(void)save_data_state(k, DATA_FOREIGN);
 		pg_server_stop(&k->server, true);
 		return;
