@@ -10,6 +10,7 @@
  */
 #include "agent/api/internal.h"
 
+#include "agent/api/config_restart.h"
 #include "agent/daemon/worker_client.h"
 #include "include/config_key.h"
 #include "include/config_values.h"
@@ -43,128 +44,6 @@
 /* ---- reload, hot restart or cluster stop ---- */
 
 /*
- * Asks the core whether the membership may change to that of `config`. Returns the result of
- * core_check_member_change(), or -ENOMEM.
- */
-static int check_membership_change(const struct daemon_context *ctx, const struct config *config)
-{
-	_cleanup_free_ struct core_config *next = calloc(1, sizeof *next);
-
-	if (!next)
-		return -ENOMEM;
-	config_to_core(config, ctx->self, next);
-	return core_check_member_change(ctx->core, next);
-}
-
-static node_mask nodes_removed_by_config(const struct daemon_context *ctx,
-					 const struct config *config)
-{
-	const struct config *from = ctx->config;
-	node_mask mask = 0;
-
-	for (uint8_t n = 0; n < from->n_nodes && n < config->n_nodes; n++)
-		mask |= !from->nodes[n].removed && config->nodes[n].removed ? node_bit(n) : 0;
-	return mask;
-}
-
-/*
- * Returns whether this node has been stopped as a cluster member. The daemon itself keeps running
- * in that state.
- */
-static bool is_cluster_service_stopped(const struct daemon_context *ctx)
-{
-	struct core_self_info self = {0};
-
-	if (ctx->core)
-		core_get_self_info(ctx->core, clock_boottime(), &self);
-	return self.mode == NODE_MODE_STOPPED;
-}
-
-/*
- * Returns whether a node in `removed` may still run groups. A node that has just stopped stays in
- * the view for a moment, so the check uses the node's state and not the view (J8).
- */
-static bool removed_node_may_run_groups(const struct daemon_context *ctx, node_mask removed)
-{
-	struct core_peer_info info;
-	unsigned int n;
-
-	node_mask_for_each (n, removed) {
-		core_get_peer_info(ctx->core, (uint8_t)n, clock_boottime(), &info);
-		if (info.state != PEER_LEFT && info.down_confirmation == DOWN_UNCONFIRMED)
-			return true;
-	}
-	return false;
-}
-
-/*
- * Returns whether a node outside the view is not known to be powered off. An expired lease does not
- * prove that a node is off (J9).
- */
-static bool absent_node_may_have_power(const struct daemon_context *ctx)
-{
-	struct core_self_info self;
-	struct core_peer_info info;
-
-	core_get_self_info(ctx->core, clock_boottime(), &self);
-	for (uint8_t n = 0; self.view.epoch && n < ctx->config->n_nodes; n++) {
-		if (node_mask_has(self.view.members, n) || ctx->config->nodes[n].removed)
-			continue;
-		core_get_peer_info(ctx->core, n, clock_boottime(), &info);
-		if (!down_implies_stopped(info.down_confirmation))
-			return true;
-	}
-	return false;
-}
-
-/*
- * Returns the message that explains why the `takeover` setting cannot change while groups run (J9).
- */
-static const char *takeover_change_error(const struct config *from, const struct config *to)
-{
-	for (uint8_t n = 0; from->takeover == TAKEOVER_FENCE && n < from->n_nodes; n++)
-		if (n < to->n_nodes && from->nodes[n].n_fence_levels &&
-		    !to->nodes[n].n_fence_levels)
-			return "takeover can change while groups run if the nodes keep their "
-			       "fencing devices. Remove these with another holdfast config apply";
-	return "takeover can change while groups run, but not together with nodes or votes";
-}
-
-/*
- * Returns why a hot restart cannot change nodes, votes, links or `takeover` while groups run, or
- * NULL if it can.
- */
-static const char *find_hot_restart_blocker(const struct config_txn *a, const struct config *config)
-{
-	int r;
-
-	if (!a->ctx->core)
-		return NULL; /* checked once the core exists */
-	if (is_cluster_service_stopped(a->ctx))
-		return "";
-	if (context_restart_blocker(a->ctx))
-		return context_restart_blocker(a->ctx);
-	if (!a->survives_restart)
-		return "groups would stop: kernel support does not protect all floating IPs here";
-	r = check_membership_change(a->ctx, config);
-	if (r == -EBUSY)
-		return "the nodes that are up now would not have a majority of the votes";
-	if (r == -EADDRINUSE)
-		return removed_node_may_run_groups(a->ctx, nodes_removed_by_config(a->ctx, config))
-			       ? CONFIG_TXN_MAY_STILL_RUN
-			       : NULL;
-	if (r < 0 && config->takeover != a->ctx->config->takeover)
-		return takeover_change_error(a->ctx->config, config);
-	if (config->takeover != a->ctx->config->takeover && absent_node_may_have_power(a->ctx))
-		return "a node cannot be reached, and may still have power. Start it; or, if it "
-		       "is off: "
-		       "holdfast fence confirm NODE";
-	return r < 0 ? "this cannot change while groups run. One vote or node at a time can, but "
-		       "not if one node alone is the majority"
-		     : NULL;
-}
-
-/*
  * Determines whether the pending configuration needs a hot restart or a cluster stop, and sets
  * pending_reasons.
  */
@@ -173,10 +52,12 @@ static int classify_pending_change(struct config_txn *a, const struct config *co
 	_cleanup_free_ char *all = config_list_restart_reasons(a->ctx->config, config, false);
 	_cleanup_free_ char *hard = config_list_restart_reasons(a->ctx->config, config, true);
 	const char *errmsg =
-		all && *all && hard && !*hard ? find_hot_restart_blocker(a, config) : "";
+		all && *all && hard && !*hard
+			? config_restart_find_blocker(a->ctx, config, a->survives_restart)
+			: "";
 
 	a->pending_removes_us =
-		node_mask_has(nodes_removed_by_config(a->ctx, config), a->ctx->self);
+		node_mask_has(config_restart_removed_nodes(a->ctx, config), a->ctx->self);
 	if (a->pending_removes_us) { /* this node only writes the file and exits (J8) */
 		a->pending_reasons = strdup("");
 		return a->pending_reasons ? 0 : -ENOMEM;
@@ -238,7 +119,7 @@ static void post_no_config_ready(struct daemon_context *ctx)
 static void post_config_ready(struct config_txn *a)
 {
 	struct core_event event = {.type = CORE_EVENT_CONFIG_READY};
-	int r = check_membership_change(a->ctx, a->pending);
+	int r = config_restart_check_members(a->ctx, a->pending);
 
 	if ((r < 0 && r != -EADDRINUSE) || a->pending_removes_us)
 		return; /* the configuration is reported as ready later, once that is possible */
@@ -247,7 +128,7 @@ static void post_config_ready(struct config_txn *a)
 	/* a membership change or hot restart must not overlap with another one */
 	event.config_ready.changes_members = r || a->pending_hot_restart;
 	event.config_ready.changes_takeover = a->ctx->config->takeover != a->pending->takeover;
-	event.config_ready.removes = nodes_removed_by_config(a->ctx, a->pending);
+	event.config_ready.removes = config_restart_removed_nodes(a->ctx, a->pending);
 	a->ctx->post_event(a->ctx, &event);
 }
 
@@ -349,7 +230,7 @@ static void check_config_for_this_node(const struct config_txn *a, const struct 
 	int n = config_find_node(config, self);
 
 	if (n < 0 && config_find_node_slot(config, self) >= 0) {
-		if (!is_cluster_service_stopped(ctx))
+		if (!config_restart_is_node_stopped(ctx))
 			config_report_error(report, 0,
 					    "it removes node %s, which runs. Use: holdfast node "
 					    "remove %s",

@@ -1,0 +1,120 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Decides whether a hot restart can apply a configuration change while groups run. */
+#include "agent/api/config_restart.h"
+
+#include "agent/api/config_txn.h"
+#include "lib/util/clock.h"
+
+#include <errno.h>
+#include <stdlib.h>
+
+int config_restart_check_members(const struct daemon_context *ctx, const struct config *config)
+{
+	_cleanup_free_ struct core_config *next = calloc(1, sizeof *next);
+
+	if (!next)
+		return -ENOMEM;
+	config_to_core(config, ctx->self, next);
+	return core_check_member_change(ctx->core, next);
+}
+
+node_mask config_restart_removed_nodes(const struct daemon_context *ctx,
+				       const struct config *config)
+{
+	const struct config *from = ctx->config;
+	node_mask mask = 0;
+
+	for (uint8_t n = 0; n < from->n_nodes && n < config->n_nodes; n++)
+		mask |= !from->nodes[n].removed && config->nodes[n].removed ? node_bit(n) : 0;
+	return mask;
+}
+
+bool config_restart_is_node_stopped(const struct daemon_context *ctx)
+{
+	struct core_self_info self = {0};
+
+	if (ctx->core)
+		core_get_self_info(ctx->core, clock_boottime(), &self);
+	return self.mode == NODE_MODE_STOPPED;
+}
+
+/*
+ * Returns whether a node in `removed` may still run groups. A node that has just stopped stays in
+ * the view for a moment, so the check uses the node's state and not the view (J8).
+ */
+static bool removed_node_may_run_groups(const struct daemon_context *ctx, node_mask removed)
+{
+	struct core_peer_info info;
+	unsigned int n;
+
+	node_mask_for_each (n, removed) {
+		core_get_peer_info(ctx->core, (uint8_t)n, clock_boottime(), &info);
+		if (info.state != PEER_LEFT && info.down_confirmation == DOWN_UNCONFIRMED)
+			return true;
+	}
+	return false;
+}
+
+/*
+ * Returns whether a node outside the view is not known to be powered off. An expired lease does not
+ * prove that a node is off (J9).
+ */
+static bool absent_node_may_have_power(const struct daemon_context *ctx)
+{
+	struct core_self_info self;
+	struct core_peer_info info;
+
+	core_get_self_info(ctx->core, clock_boottime(), &self);
+	for (uint8_t n = 0; self.view.epoch && n < ctx->config->n_nodes; n++) {
+		if (node_mask_has(self.view.members, n) || ctx->config->nodes[n].removed)
+			continue;
+		core_get_peer_info(ctx->core, n, clock_boottime(), &info);
+		if (!down_implies_stopped(info.down_confirmation))
+			return true;
+	}
+	return false;
+}
+
+/*
+ * Returns the message that explains why the `takeover` setting cannot change while groups run (J9).
+ */
+static const char *takeover_change_error(const struct config *from, const struct config *to)
+{
+	for (uint8_t n = 0; from->takeover == TAKEOVER_FENCE && n < from->n_nodes; n++)
+		if (n < to->n_nodes && from->nodes[n].n_fence_levels &&
+		    !to->nodes[n].n_fence_levels)
+			return "takeover can change while groups run if the nodes keep their "
+			       "fencing devices. Remove these with another holdfast config apply";
+	return "takeover can change while groups run, but not together with nodes or votes";
+}
+
+const char *config_restart_find_blocker(const struct daemon_context *ctx,
+					const struct config *config, bool survives_restart)
+{
+	int r;
+
+	if (!ctx->core)
+		return NULL; /* checked once the core exists */
+	if (config_restart_is_node_stopped(ctx))
+		return "";
+	if (context_restart_blocker(ctx))
+		return context_restart_blocker(ctx);
+	if (!survives_restart)
+		return "groups would stop: kernel support does not protect all floating IPs here";
+	r = config_restart_check_members(ctx, config);
+	if (r == -EBUSY)
+		return "the nodes that are up now would not have a majority of the votes";
+	if (r == -EADDRINUSE)
+		return removed_node_may_run_groups(ctx, config_restart_removed_nodes(ctx, config))
+			       ? CONFIG_TXN_MAY_STILL_RUN
+			       : NULL;
+	if (r < 0 && config->takeover != ctx->config->takeover)
+		return takeover_change_error(ctx->config, config);
+	if (config->takeover != ctx->config->takeover && absent_node_may_have_power(ctx))
+		return "a node cannot be reached, and may still have power. Start it; or, if it "
+		       "is off: "
+		       "holdfast fence confirm NODE";
+	return r < 0 ? "this cannot change while groups run. One vote or node at a time can, but "
+		       "not if one node alone is the majority"
+		     : NULL;
+}

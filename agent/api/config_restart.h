@@ -1,0 +1,33 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_AGENT_API_CONFIG_RESTART_H
+#define HF_AGENT_API_CONFIG_RESTART_H
+
+/* Whether a hot restart can apply a configuration change while groups run (C4, J7 to J9). */
+
+#include "agent/daemon/context.h"
+
+/*
+ * Asks the core whether the membership may change to that of `config`. Returns the result of
+ * core_check_member_change(), or -ENOMEM.
+ */
+int config_restart_check_members(const struct daemon_context *ctx, const struct config *config);
+
+/* Returns the nodes of the active configuration that `config` removes. */
+node_mask config_restart_removed_nodes(const struct daemon_context *ctx,
+				       const struct config *config);
+
+/*
+ * Returns whether this node has been stopped as a cluster member. The daemon itself keeps running
+ * in that state.
+ */
+bool config_restart_is_node_stopped(const struct daemon_context *ctx);
+
+/*
+ * Returns why a hot restart cannot change nodes, votes, links or `takeover` while groups run, or
+ * NULL if it can. The string is static. `survives_restart` says whether the local groups would
+ * survive a hot restart (K16).
+ */
+const char *config_restart_find_blocker(const struct daemon_context *ctx,
+					const struct config *config, bool survives_restart);
+
+#endif
