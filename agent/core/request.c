@@ -601,18 +601,15 @@ ha_time request_next_deadline(const struct core *c)
 
 /* ---- where the group runs ---- */
 
-static bool is_starting_or_online(uint8_t state)
-{
-	return state == GROUP_STARTING || state == GROUP_ONLINE;
-}
-
 /* Returns the member on which the group is starting or online, or NODE_NONE. */
 static uint8_t find_active_member(const struct core *c, uint16_t group)
 {
 	unsigned int n;
 
 	node_mask_for_each (n, local_hb(c)->installed.members) {
-		if (is_starting_or_online(c->peers[n].groups[group].state))
+		uint8_t state = c->peers[n].groups[group].state;
+
+		if (state == GROUP_STARTING || state == GROUP_ONLINE)
 			return (uint8_t)n;
 	}
 	return NODE_NONE;

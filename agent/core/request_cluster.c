@@ -310,11 +310,6 @@ static uint8_t power_action_for_request(uint8_t kind)
 									     : POWER_NONE;
 }
 
-static bool is_stopping_or_stopped(uint8_t mode)
-{
-	return mode == NODE_MODE_STOPPED || mode == NODE_MODE_STOPPING;
-}
-
 /*
  * Returns whether a request to leave would change nothing for `node`. The request is not redundant
  * if the node is stopping but its stop has been cancelled, which the node may not know yet.
@@ -326,7 +321,8 @@ static bool is_leave_redundant(const struct core *c, uint8_t node, uint8_t power
 	bool stays = record->version.epoch && record->incarnation == h->incarnation &&
 		     record->target_state == TARGET_ONLINE && h->mode == NODE_MODE_STOPPING;
 
-	return power == POWER_NONE && is_stopping_or_stopped(h->mode) && !stays;
+	return power == POWER_NONE &&
+	       (h->mode == NODE_MODE_STOPPED || h->mode == NODE_MODE_STOPPING) && !stays;
 }
 
 /*

@@ -583,12 +583,6 @@ static void find_outage_start(struct timeline_context *s)
 
 /* ---- Causes of downtime that involve the whole cluster ---- */
 
-static bool is_record_between(const struct event_record *r, const struct event_record *served,
-			      const struct event_record *placed)
-{
-	return r->number > served->number && r->number < placed->number;
-}
-
 enum downtime_cause timeline_downtime_cause(const struct timeline_source *source,
 					    const struct event_record *placed)
 {
@@ -609,7 +603,7 @@ enum downtime_cause timeline_downtime_cause(const struct timeline_source *source
 	for (size_t i = 0; i < source->n; i++) {
 		const struct event_record *r = &source->records[i];
 
-		if (!is_record_between(r, served, placed))
+		if (r->number <= served->number || r->number >= placed->number)
 			continue;
 		if (r->event.id == EVENT_NODE_LEAVING && r->event.node == served->event.origin)
 			return DOWNTIME_STOPPED;

@@ -26,12 +26,6 @@ int systemd_get_main_pid(struct systemd *systemd, const char *unit, const struct
 	return systemd_get_property(systemd, unit, SERVICE_INTERFACE, "MainPID", call);
 }
 
-static int get_egress_filter_path(struct systemd *systemd, const char *unit,
-				  const struct systemd_call *call)
-{
-	return systemd_get_property(systemd, unit, SERVICE_INTERFACE, "IPEgressFilterPath", call);
-}
-
 uint32_t systemd_read_main_pid(sd_bus_message *m)
 {
 	uint32_t pid = 0;
@@ -136,7 +130,8 @@ static int query_filter_path(struct unit_operation *op)
 {
 	const struct systemd_call call = {&op->call, on_filter_path_reply, op};
 
-	return get_egress_filter_path(op->systemd, op->unit, &call);
+	return systemd_get_property(op->systemd, op->unit, SERVICE_INTERFACE, "IPEgressFilterPath",
+				    &call);
 }
 
 static int on_daemon_reloaded(sd_bus_message *, void *userdata, sd_bus_error *)

@@ -25,11 +25,6 @@ bool config_pause_may_begin(const struct core *c)
 	return hash;
 }
 
-static ha_time config_apply_deadline(const struct core *c)
-{
-	return ha_time_add(c->reconfig.agreed_at, APPLY_LIMIT_US);
-}
-
 /*
  * Returns whether a configuration was agreed but some member does not use it yet. A member that has
  * only just applied it counts too, because it has had no time to report unmanaged resources (G22).
@@ -39,7 +34,7 @@ static bool is_config_being_applied(const struct core *c)
 	uint64_t hash = member_change_newest_record(c)->config_hash;
 	unsigned int n;
 
-	if (!hash || ha_time_reached(config_apply_deadline(c), c->now))
+	if (!hash || ha_time_reached(ha_time_add(c->reconfig.agreed_at, APPLY_LIMIT_US), c->now))
 		return false;
 	node_mask_for_each (n, local_hb(c)->installed.members) {
 		if (c->peers[n].header.pending_hash == hash ||
