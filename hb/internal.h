@@ -12,7 +12,7 @@
 #include "include/hb.h"
 #include "include/record_codec.h"
 
-#define WIRE_MAGIC 0x48466862U /* "HFhb" */
+#define WIRE_MAGIC 0x48466862U /* "HFhb" in ASCII */
 #define WIRE_MAJOR 5
 /*
  * The oldest supported major version of the heartbeat format. A node sends this version as long as

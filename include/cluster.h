@@ -17,16 +17,17 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define NODES_MAX	  32
-#define LINKS_MAX	  8 /* per node; link k of a node talks to link k of its peers */
+#define NODES_MAX 32
+/* Maximum number of heartbeat links per node. Link k of a node talks to link k of its peers. */
+#define LINKS_MAX	  8
 #define GROUPS_MAX	  128
 #define RESOURCES_MAX	  512
-#define DEPS_MAX	  8 /* direct dependencies of one resource */
+#define DEPS_MAX	  8 /* maximum number of direct dependencies of a resource */
 #define MONITORS_MAX	  512
 #define VOLUMES_MAX	  64
 #define RATIO_MAX	  10000 /* largest timeout multiplier */
 #define RATIO_TIME_MAX_US (30ULL * 24 * 3600 * 1000000)
-#define NAME_SIZE	  32 /* with the terminating NUL */
+#define NAME_SIZE	  32 /* buffer size of a name, including the NUL */
 
 #define NODE_NONE 0xff
 #define EPOCH_MAX (UINT64_MAX / 4) /* Larger epochs are rejected on the wire and on disk. */
@@ -152,12 +153,12 @@ struct cluster_desired {
 	uint16_t ratio;
 	/* Generation of the newest applied configuration; 0 if none was ever applied (C1). */
 	uint64_t config_generation;
-	uint64_t config_hash; /* hash of that configuration */
-	/* That configuration changes nodes or votes, and not all voters use it yet (J4). */
+	uint64_t config_hash; /* hash of the newest applied configuration */
+	/* The newest configuration changes nodes or votes, and not all voters use it yet (J4). */
 	bool changes_members;
 	/*
-	 * That configuration also changes `takeover`. Until all nodes use it, absent nodes must be
-	 * confirmed off (J9).
+	 * The newest configuration also changes the setting `takeover`. Until all nodes use it,
+	 * absent nodes must be confirmed off (J9).
 	 */
 	bool changes_takeover;
 	uint8_t site;	    /* enum site_role */
@@ -173,7 +174,8 @@ struct monitor_desired {
 };
 
 enum monitor_status {
-	MONITOR_OFFLINE, /* Not checking: its target is not active, or it has not started yet. */
+	/* The monitor is not checking, because its target is inactive or it has not started yet. */
+	MONITOR_OFFLINE,
 	MONITOR_NORMAL,
 	MONITOR_CAUTION, /* A check has failed and is being retried. */
 	MONITOR_ERROR,	 /* All retries have failed. */
@@ -190,7 +192,7 @@ struct monitor_observed {
 	 */
 	uint8_t restarts;
 	uint8_t failovers; /* failovers since the counters were last reset */
-	bool final;	   /* Its final action has been taken or suppressed. */
+	bool final;	   /* The monitor's final action has been taken or suppressed. */
 };
 
 /*
@@ -203,7 +205,10 @@ struct volume_desired {
 	struct request_id request;
 	/* Nodes whose replicas have every acknowledged write, provided that they are consistent. */
 	node_mask up_to_date;
-	/* The node that was last assigned the volume, or NODE_NONE. Only its reports count. */
+	/*
+	 * The node to which the volume was last assigned, or NODE_NONE. Only that node's reports of
+	 * which replicas are in sync are used.
+	 */
 	uint8_t last_owner;
 	/*
 	 * sequence number of the newest report from `last_owner` that the record includes; 0: none
@@ -221,7 +226,7 @@ enum replica_state {
 	REPLICA_CONSISTENT,
 	REPLICA_OUTDATED, /* The replica has been told that another replica continued without it. */
 	REPLICA_PARTIAL,  /* partly overwritten by an unfinished resync */
-	REPLICA_FAILED,	  /* Its disk has failed. */
+	REPLICA_FAILED,	  /* The replica's disk has failed. */
 	REPLICA_SPLIT_BRAIN, /* This replica and another one were written independently (U13). */
 	REPLICA_STATE_COUNT_
 };
@@ -263,14 +268,19 @@ struct node_desired {
 };
 
 enum resource_state {
-	RESOURCE_UNKNOWN, /* May be running: an orphan that has not been stopped yet. */
+	/*
+	 * The resource may be running: a previous daemon left it behind, and it has not been
+	 * stopped yet.
+	 */
+	RESOURCE_UNKNOWN,
 	RESOURCE_OFFLINE,
 	RESOURCE_STARTING,
 	RESOURCE_ONLINE,
 	RESOURCE_STOPPING,
 	RESOURCE_START_FAILED, /* Unusable, and must be stopped before it counts as offline. */
 	RESOURCE_STOP_FAILED,  /* May be running. Blocks every takeover until the node is fenced. */
-	RESOURCE_STANDBY, /* Reported instead of OFFLINE while its clone instance is up (G40). */
+	/* Reported instead of OFFLINE for a clone whose instance runs here unpromoted (G40). */
+	RESOURCE_STANDBY,
 	RESOURCE_STATE_COUNT_
 };
 
@@ -287,17 +297,20 @@ enum group_state {
 /* A condition that prevents or impairs a group on a node, as that node reports it (G16). */
 enum unmet_prereq {
 	PREREQ_OK,
-	/* The group can run, but only the daemon would stop it when the lease expires. */
+	/*
+	 * The group can run, but nothing other than the daemon would stop it when the lease
+	 * expires, so a hung daemon is a risk.
+	 */
 	PREREQ_LEASE_UNENFORCED,
 	PREREQ_NO_ROUTE,  /* A route or rule of an assigned floating IP cannot be added (G25). */
 	PREREQ_DISK_FULL, /* The group runs on the node, and its file system is full. */
-	/* Its floating IP is already in use, on this node or on the network. */
+	/* The group's floating IP is already in use, on this node or on the network. */
 	PREREQ_ADDRESS_CONFLICT,
-	PREREQ_NO_LINK, /* No link leads to its floating IP. */
+	PREREQ_NO_LINK, /* The network link for the group's floating IP is down. */
 	PREREQ_MISSING, /* A required interface, program or unit is missing. */
 	/*
-	 * Its disk is in use on this node outside the cluster, so no node may start the group
-	 * (G30).
+	 * The group's disk is in use on this node outside the cluster, so no node may start the
+	 * group (G30).
 	 */
 	PREREQ_DISK_IN_USE,
 	PREREQ_COUNT_
@@ -322,9 +335,12 @@ enum unmanaged_state {
 struct group_observed {
 	ha_time since; /* when `state` was entered, on the sender's clock */
 	uint8_t state; /* enum group_state */
-	/* group_desired.attempt of the last failure on this node; 0: none */
+	/*
+	 * number of the start attempt (group_desired.attempt) in which the group last failed here,
+	 * or 0
+	 */
 	uint8_t failed_attempt;
-	bool by_monitor; /* A monitor detected that failure (CAUSE_MONITOR). */
+	bool by_monitor; /* A monitor detected the group's last failure here (CAUSE_MONITOR). */
 	/* A final action stopped the group here, and no other node may take it (G14). */
 	bool halted;
 	uint8_t unmet_prereq; /* enum unmet_prereq */
@@ -381,7 +397,7 @@ struct peer_entry {
 	uint64_t incarnation;
 	/* The echo: the send time of the peer's newest heartbeat, on the peer's clock. */
 	ha_time stamp;
-	uint32_t age_us; /* time since that heartbeat was received; saturates */
+	uint32_t age_us; /* time since the peer's newest heartbeat arrived, capped at UINT32_MAX */
 	/* time until all lease grants to the peer have certainly expired (L4) */
 	uint32_t grant_expiry_us;
 	/*
@@ -399,12 +415,12 @@ enum request_kind {
 	REQUEST_GROUP_START,
 	REQUEST_GROUP_STOP,
 	REQUEST_GROUP_MOVE,
-	REQUEST_NODE_START, /* also ends a quarantine */
+	REQUEST_NODE_START, /* starts the cluster service on a node, and ends its quarantine */
 	REQUEST_NODE_STOP,
 	REQUEST_NODE_SHUTDOWN, /* stop gracefully, then power off */
 	REQUEST_NODE_REBOOT,
-	REQUEST_RESOURCE_START, /* also starts its dependencies */
-	REQUEST_RESOURCE_STOP,	/* also stops its dependents */
+	REQUEST_RESOURCE_START, /* starts a resource and its dependencies */
+	REQUEST_RESOURCE_STOP,	/* stops a resource and its dependents */
 	REQUEST_MONITOR_SUSPEND,
 	REQUEST_MONITOR_RESUME,
 	REQUEST_MONITOR_FAIL, /* makes every check of the monitor count as failed (dummy failure) */
@@ -477,19 +493,19 @@ enum reply_code {
 	REPLY_STORE_FAILED,  /* A member cannot write its state file. */
 	REPLY_TIMEOUT, /* No agreement within the time limit. The request may still take effect. */
 	REPLY_SUSPENDED,	  /* The cluster is in maintenance mode. */
-	REPLY_EXCLUDED,		  /* An exclusion rule forbids the group on that node. */
-	REPLY_MONITOR_ERROR,	  /* A critical monitor fails on that node. */
+	REPLY_EXCLUDED,		  /* An exclusion rule forbids the group on the target node. */
+	REPLY_MONITOR_ERROR,	  /* A critical monitor fails on the target node. */
 	REPLY_BAD_VALUE,	  /* The multiplier or duration is out of range. */
-	REPLY_NOT_READY,	  /* A member has not staged that configuration. */
+	REPLY_NOT_READY,	  /* A member has not staged the configuration to be committed. */
 	REPLY_TARGET_UP,	  /* The node is reachable or a member, so it is not off. */
 	REPLY_NOT_CONFIRMED_DOWN, /* The group would have to wait until an absent node is fenced. */
-	/* The group cannot run on that node (PREREQ_NO_LINK, PREREQ_MISSING). */
+	/* The group cannot run on the target node (PREREQ_NO_LINK, PREREQ_MISSING). */
 	REPLY_UNMET_PREREQ,
-	REPLY_COLOCATION,     /* A colocated group runs elsewhere, or cannot run on that node. */
+	REPLY_COLOCATION, /* A colocated group runs elsewhere, or cannot run on the target node. */
 	REPLY_RUNS_ELSEWHERE, /* The group runs on another node; it must be moved, not started. */
-	/* Without that node, the others would lose quorum and their groups. */
+	/* Without the target node, the others would lose quorum and stop their groups. */
 	REPLY_NEEDED_FOR_QUORUM,
-	REPLY_STALE_REPLICA, /* A replica on that node is not up to date (U5). */
+	REPLY_STALE_REPLICA, /* A replica on the target node is not up to date (U5). */
 	REPLY_CODE_COUNT_
 };
 
@@ -523,11 +539,11 @@ struct heartbeat_header {
 	node_mask quarantined; /* peers that the sender keeps out of views */
 	node_mask released; /* peers that have reported to the sender that they run nothing (Q5) */
 	/*
-	 * The distance in epochs from `accepted` back to the last view that the sender accepted
-	 * with a node that `accepted` excludes. UINT16_MAX means at least that many (Q5).
+	 * How many epochs before `accepted` the sender last accepted a view that contained a node
+	 * which `accepted` excludes. UINT16_MAX means that many or more (Q5).
 	 */
 	uint16_t left_out_epochs;
-	uint64_t lease_us; /* duration of the grants in `peer` */
+	uint64_t lease_us; /* duration of the lease grants in the entries of `peer` */
 	/*
 	 * The epoch of the view from which the sender's valid lease dates, or 0 if it has no lease
 	 * and runs nothing.
@@ -542,9 +558,10 @@ struct heartbeat_header {
 	 */
 	uint16_t site_lease_left;
 	struct cluster_desired cluster;
-	uint64_t desired_digest;  /* digest of all desired records that the sender knows */
-	uint64_t durable_digest;  /* digest of the desired records on its disk */
-	uint64_t observed_digest; /* digest of all its observed records */
+	uint64_t desired_digest; /* digest of all desired records that the sender knows */
+	/* digest of the desired records that the sender has saved to disk */
+	uint64_t durable_digest;
+	uint64_t observed_digest; /* digest of all the sender's observed records */
 	uint8_t node;
 	uint8_t mode; /* enum node_mode */
 	/* All nodes in `proposed` have reported that they propose the same set (V2). */
@@ -587,7 +604,7 @@ enum arbiter_reach {
 	ARBITER_REACH_GOOD,
 	/* the arbiter answers, but many pings are lost, or it was LOST recently */
 	ARBITER_REACH_UNSTABLE,
-	ARBITER_REACH_LOST, /* no reply for a timeout */
+	ARBITER_REACH_LOST, /* the arbiter has not replied within the timeout */
 };
 
 /* What a node reports about its own network. All zeros: nothing is known. */
@@ -596,7 +613,8 @@ struct connectivity {
 	/* share of the node's recent pings to the best arbiter that were lost */
 	uint8_t loss_percent;
 	bool starved; /* lease grants arrive too late to sustain a lease, or did recently (L21) */
-	uint16_t delay_ms; /* while `starved`: the round-trip time that is too long; saturates */
+	/* While `starved` is set: the excessive round-trip time, capped at UINT16_MAX. */
+	uint16_t delay_ms;
 	bool checks_paths; /* the node's Holdfast version reports lost paths to disks (E22) */
 };
 
@@ -669,7 +687,10 @@ struct bpf_probe_request {
 	uint64_t lease_epoch;	 /* the sender's lease epoch, as in struct heartbeat_header */
 	uint64_t installed;	 /* epoch of the prober's installed view; 0: none */
 	uint64_t to_incarnation; /* incarnation of the peer's daemon; 0: unknown */
-	/* the peer's token, its kernel's equivalent of a timestamp, from which the grant counts */
+	/*
+	 * A token from an earlier reply of the peer's kernel. It encodes the time from which the
+	 * lease grant counts.
+	 */
 	uint64_t token;
 	uint64_t lease_us;
 	uint64_t token_age_us; /* The grant begins this long after the token was issued (K22). */
@@ -687,11 +708,14 @@ struct bpf_probe_reply {
 	uint64_t from_incarnation; /* incarnation of the peer's daemon */
 	/* opaque value that a later probe returns in order to grant the peer a lease (K1) */
 	uint64_t token;
-	uint64_t lease_us;    /* duration of the grant for `stamp` */
+	uint64_t lease_us;    /* duration of the granted lease, counted from `stamp` */
 	uint64_t lease_epoch; /* the peer's lease epoch, as last written by its daemon */
 	uint64_t progress; /* sequence number of the last heartbeat that the peer's daemon sent */
-	uint64_t age_us;   /* age of that heartbeat when the reply was made */
-	/* No lease from a view up to this epoch will be valid on the peer; 0: no statement (K5). */
+	uint64_t age_us;   /* age of the peer's last heartbeat when the reply was made */
+	/*
+	 * The peer's kernel promises that no lease from a view up to this epoch will become valid
+	 * there, so its floating IPs stay blocked. 0 means no promise (K5).
+	 */
 	uint64_t fips_blocked_epoch;
 	uint8_t from;
 	bool grant; /* The responder grants a lease for `stamp` on its daemon's behalf (K8). */
@@ -703,10 +727,11 @@ struct bpf_probe_reply {
 /* The leases that this node's BPF responder may grant on the daemon's behalf (K8). */
 struct delegation {
 	uint64_t number;   /* increases with each new delegation */
-	uint64_t lease_us; /* duration of the grants */
-	/* by node: the incarnation that may be granted a lease; 0: none */
+	uint64_t lease_us; /* duration of the leases that the kernel grants */
+	/* For each node, the incarnation to which the kernel may grant a lease, or 0 for none. */
 	uint64_t incarnation[NODES_MAX];
-	uint64_t excluded[NODES_MAX]; /* by node: the lowest lease epoch that may be extended */
+	/* For each node, the lowest epoch from which its lease may date and still be extended. */
+	uint64_t excluded[NODES_MAX];
 };
 
 /*
@@ -763,11 +788,14 @@ struct durable_state {
 	struct stored_volume_record volumes[VOLUMES_MAX];
 	/* Used to detect that a node has lost its state (P6, P7). */
 	uint64_t last_seen[NODES_MAX]; /* newest incarnation received from each node; 0: none */
-	/* stamp of the first heartbeat received from that incarnation */
+	/*
+	 * For each node, the timestamp of the first heartbeat from its incarnation in `last_seen`.
+	 */
 	ha_time last_seen_stamp[NODES_MAX];
 	/*
-	 * Whether that incarnation had never been in a view. The node's own entry, which older
-	 * versions ignore and preserve, instead marks that the node has stopped cleanly (A12).
+	 * For each node, whether its incarnation in `last_seen` had never been in a view. This
+	 * node's own entry has another meaning: that this node has stopped cleanly (A12). Older
+	 * versions ignore and preserve that entry.
 	 */
 	bool last_seen_never_joined[NODES_MAX];
 	bool lost_state;

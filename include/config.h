@@ -18,7 +18,7 @@
 
 #define CONFIG_PATH "/etc/holdfast/holdfast.conf" /* The default path. */
 
-struct resource_type; /* include/resource.h */
+struct resource_type; /* defined in include/resource.h */
 
 /* The sections of the file. */
 enum config_section {
@@ -163,7 +163,7 @@ struct fence_device_config {
 
 /* One device of a fencing level, written as "device:plug". */
 struct fence_device_ref {
-	uint8_t device; /* index in fencing.devices */
+	uint8_t device; /* index of the device in fencing.devices */
 	char *plug;	/* Overrides the device's `plug` parameter, unless NULL. */
 };
 
@@ -187,7 +187,7 @@ struct fencing_config {
 	uint64_t retry_wait_us, priority_us, check_interval_us;
 	uint8_t n_devices;
 	struct fence_device_config devices[FENCE_DEVICES_MAX];
-	unsigned int line; /* 0: the file has no such section */
+	unsigned int line; /* line of the section in the file, or 0 if it is absent */
 };
 
 /* The section agent.watchdog. `device` is NULL if there is no watchdog. */
@@ -197,7 +197,7 @@ struct watchdog_config {
 	unsigned int line;
 };
 
-#define DISK_ID_SIZE 17 /* 16 hexadecimal digits */
+#define DISK_ID_SIZE 17 /* 16 hexadecimal digits and a NUL */
 
 /* The quorum disk (docs/design/disk.md). `device` is NULL if there is none. */
 struct quorum_disk_config {
@@ -252,7 +252,7 @@ struct volume_config {
  */
 struct database_config {
 	uint16_t resource;
-	uint32_t id;	     /* Like a volume ID, and distinct from all of them. */
+	uint32_t id;	     /* The database's ID, which differs from every volume ID. */
 	uint64_t timeout_us; /* How long commits wait for a hung standby. */
 };
 
@@ -443,7 +443,7 @@ static inline uint8_t config_count_core_volumes(const struct config *config)
 
 struct config_problem {
 	bool warning;	   /* A warning does not make the configuration invalid. */
-	unsigned int line; /* 0: the file as a whole */
+	unsigned int line; /* line number, or 0 if the problem concerns the whole file */
 	char text[400];	   /* The problem, with its key and value, and how to fix it. */
 };
 
@@ -615,7 +615,7 @@ struct config_failover_times {
 	struct config_span detection; /* The node is declared unreachable. */
 	struct config_span view;      /* The view without the node is installed. */
 	struct config_span lease;     /* The node's lease has certainly expired. */
-	/* With takeover = "fence": the first fencing level has confirmed it off. */
+	/* With takeover = "fence": the first fencing level has confirmed the node off. */
 	struct config_span fenced;
 	/* With takeover = "fence": the last fencing level has confirmed the node off. */
 	struct config_span last_level;
@@ -717,7 +717,7 @@ _must_check_ int config_find_node_slot(const struct config *config, const char *
 const struct node_config *config_get_present_node(const struct config *config, size_t i);
 /* Returns the number of nodes, excluding removed ones. */
 uint8_t config_count_nodes(const struct config *config);
-/* The name of a node; NULL: there is no such node. */
+/* Returns the name of a node, or NULL if there is no such node. */
 const char *config_node_name(const struct config *config, uint8_t node);
 /* Returns the name lookup for event_format_message(). It is valid as long as `config` is. */
 struct event_names config_event_names(const struct config *config);

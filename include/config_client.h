@@ -21,14 +21,17 @@
 struct txn_participant {
 	char name[64];
 	bool self; /* This is the node that the client contacts first. */
-	/* The first node reports this node as present, so the transaction must reach it. */
+	/*
+	 * The first node contacted reports this node as present, so the transaction must reach it.
+	 */
 	bool in_cluster;
 	/* NULL if the node is unreachable; `error` has the reason. */
 	struct varlink_client *client;
-	bool reserved;	  /* The node is reserved for the configuration sent on this connection. */
-	json_t *state;	  /* the reply of ConfigState */
+	/* The node has locked its configuration for the transaction on this connection. */
+	bool reserved;
+	json_t *state;	  /* the node's reply to the ConfigState call */
 	bool applied;	  /* The node runs the new configuration. */
-	json_t *prepared; /* the reply of ConfigPrepare */
+	json_t *prepared; /* the node's reply to the ConfigPrepare call */
 	int result;	  /* Result of the call that failed. */
 	bool failed;	  /* The call's failure blocks the transaction. */
 	char error[VARLINK_HOST_ERROR_SIZE + 64];
@@ -42,7 +45,10 @@ struct transaction {
 	/* Input from the caller. */
 	/* The daemon to contact first; `host` is NULL for the local one. */
 	const char *socket, *host;
-	/* That daemon's status, including nodes and groups. The transaction takes ownership. */
+	/*
+	 * The status from the first daemon contacted, including nodes and groups. The transaction
+	 * takes ownership.
+	 */
 	json_t *status;
 	const char *text; /* The new configuration, in UTF-8. */
 	/*

@@ -78,7 +78,7 @@ struct config_type {
 };
 
 struct config_key {
-	const char *name; /* NULL: end of the table */
+	const char *name; /* the key's name; NULL terminates the table */
 	/* NULL if the key introduces objects of `section`, which have their own keys. */
 	const struct config_type *type;
 	enum config_section section;

@@ -24,7 +24,7 @@ enum config_replica_role config_get_replica_role(const struct config *config,
 enum config_move_phase {
 	CONFIG_MOVE_NONE,
 	CONFIG_MOVE_CREATING, /* The new replica is being created. */
-	CONFIG_MOVE_SYNCING,  /* Data is being copied to it. */
+	CONFIG_MOVE_SYNCING,  /* Data is being copied to the new replica. */
 	CONFIG_MOVE_REMOVING, /* The old replica is being removed. */
 };
 enum config_move_phase config_get_move_phase(const struct config *config,

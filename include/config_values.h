@@ -23,8 +23,9 @@ _must_check_ int config_load_validated_text(const char *text, struct config **re
 char *config_report_to_lines(const struct config_report *report);
 /* Adds the problems from the output of config_report_to_lines(). */
 void config_report_add_lines(struct config_report *report, const char *lines);
-/* config_report_first_error() formats only the first error, as "line 7: ...", and returns `ret`. */
 #define CONFIG_BRIEF_SIZE 200
+
+/* Formats only the first error, as "line 7: ...", and returns `ret`. */
 const char *config_report_first_error(const struct config_report *report,
 				      char ret[CONFIG_BRIEF_SIZE]);
 

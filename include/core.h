@@ -63,7 +63,7 @@ enum core_event_type {
 	 * be the first event.
 	 */
 	CORE_EVENT_STAY_STOPPED,
-	/* At a cold start: the previous daemon ran without its peer (K16a). */
+	/* Passed at a cold start if the previous daemon was running without its peer (K16a). */
 	CORE_EVENT_PEER_WAS_ABSENT,
 	CORE_EVENT_MACS, /* the MAC addresses that this node uses for floating IPs (A8) */
 	/* Reports whether the disks that a group uses here have a working path (E21). */
@@ -103,7 +103,7 @@ enum address_probe_result {
 	ADDRESS_PROBE_REPLIED,
 	/* No reply came, but another host is claiming one of the addresses at the same time. */
 	ADDRESS_PROBE_CLAIMED,
-	/* A reply came, but not from a MAC address in `address_probe.peer`. */
+	/* A reply came from a MAC address that does not belong to the peer node. */
 	ADDRESS_PROBE_FOREIGN,
 	ADDRESS_PROBE_RESULT_COUNT_
 };
@@ -182,8 +182,9 @@ struct core_event {
 			uint16_t group, object;
 			/* the timeout multiplier or the `force` flag, as in struct request */
 			uint16_t ratio;
-			uint64_t value;	  /* for REQUEST_FENCE_CONFIRM: Unix time in seconds */
-			uint64_t token;	  /* returned in CORE_ACTION_REPLY */
+			uint64_t value; /* for REQUEST_FENCE_CONFIRM: Unix time in seconds */
+			/* opaque value that the core returns in CORE_ACTION_REPLY */
+			uint64_t token;
 			const char *text; /* the requester, for the event log, or NULL */
 		} request;
 		struct {
@@ -197,7 +198,8 @@ struct core_event {
 			const char *text;
 		} script_done;
 		struct {
-			uint64_t hash; /* 0: no configuration is staged any more */
+			/* hash of the staged configuration, or 0 if none is staged any more */
+			uint64_t hash;
 			/*
 			 * Whether the staged configuration was abandoned by its client (C7),
 			 * changes nodes or votes (see core_check_member_change()), and changes
@@ -241,7 +243,7 @@ struct core_event {
 		struct {
 			uint16_t group;
 			uint8_t prereq; /* enum unmet_prereq */
-			/* how long clients could not reach the group here, or 0 */
+			/* how long clients could not reach the group on this node, or 0 */
 			uint64_t unreachable_us;
 			const char *text; /* a description, or NULL */
 		} prereq;
@@ -313,10 +315,11 @@ struct core_event {
 			ha_time probed_at[OFFLOAD_NODES_MAX];
 		} kernel;
 		struct {
-			uint64_t number; /* number of the delegation that is now in force */
+			/* number of the struct delegation that the kernel now uses */
+			uint64_t number;
 			/*
-			 * For each node that the delegation omits, the time of the kernel's last
-			 * grant to it.
+			 * For each node to which the kernel may no longer grant leases, the time of
+			 * its last grant.
 			 */
 			ha_time granted_at[NODES_MAX];
 		} revoked;
@@ -414,7 +417,8 @@ struct core_action {
 			bool standalone, force;
 		} resource;
 		struct {
-			ha_time until;	    /* HA_TIME_ZERO: not valid */
+			/* when the lease expires; HA_TIME_ZERO if there is no lease */
+			ha_time until;
 			uint64_t number;    /* increases whenever a lease begins or ends (K1) */
 			uint64_t epoch;	    /* epoch of the view from which the lease dates */
 			uint64_t installed; /* epoch of the installed view */
@@ -435,12 +439,13 @@ struct core_action {
 			uint8_t step; /* enum recovery_step */
 		} script;
 		struct {
-			uint8_t action; /* enum final_action: SHUTDOWN, REBOOT, PANIC and later */
+			/* enum final_action: SHUTDOWN, REBOOT, PANIC or a higher value */
+			uint8_t action;
 			/* the resource or monitor whose final action this is, or UINT16_MAX */
 			uint16_t resource, monitor;
 		} power;
 		struct {
-			uint16_t ratio; /* at least 1 */
+			uint16_t ratio; /* the timeout multiplier, at least 1 */
 		} ratio;
 		struct {
 			uint64_t generation, hash;
@@ -481,7 +486,7 @@ struct core_action {
 		struct {
 			uint32_t round;
 			bool state, write, read_records;
-			uint8_t command_to; /* NODE_NONE: no command */
+			uint8_t command_to; /* the node that gets the poison pill, or NODE_NONE */
 			struct qdisk_poison_pill command;
 			struct qdisk_heartbeat beat;
 			uint64_t timeout_us; /* the current disk timeout */
@@ -602,10 +607,10 @@ void core_get_delegation(const struct core *core, struct delegation *ret);
 
 /* A snapshot of the whole cluster, as the status reports it, from which a simulation starts. */
 struct core_sim_state {
-	struct view view;  /* installed on the nodes in `up` */
+	struct view view;  /* the view that is installed on the nodes in `up` */
 	node_mask up;	   /* nodes whose daemons are running */
 	node_mask offline; /* the nodes in `up` whose cluster service is stopped */
-	/* those in `up` that get no reply from the arbiter; used only by the caller */
+	/* The nodes in `up` that get no reply from the arbiter. The core ignores this field. */
 	node_mask arbiter_lost;
 	struct cluster_desired cluster;
 	uint64_t ratio_left_us;
@@ -663,8 +668,9 @@ struct core_self_info {
 	node_mask proposed;
 	/* votes of all configured nodes, and of the members of the installed view */
 	uint32_t votes_total, votes_view;
-	bool holds_nothing;	  /* Every group is OFFLINE here. */
-	bool lease_by_even_split; /* Only half of the votes support the lease (L9). */
+	bool holds_nothing; /* Every group is OFFLINE here. */
+	/* The lease rests on grants from exactly half of the votes (L9). */
+	bool lease_by_even_split;
 	/* The reachable members have exactly half of the votes, so the others are being fenced. */
 	bool even_split;
 	/* nodes that have lost their state, among this node and its reachable peers (P7) */
@@ -686,14 +692,15 @@ void core_get_self_info(const struct core *core, ha_time now, struct core_self_i
 struct core_disk_info {
 	uint8_t state;		   /* enum qdisk_state */
 	bool locked;		   /* This node holds the disk lock (B5). */
-	node_mask against;	   /* the nodes against which it holds the lock */
+	node_mask against;	   /* the nodes that this node's disk lock excludes */
 	uint64_t lock_left_us;	   /* time until the lock expires unless it is renewed */
 	uint64_t since_success_us; /* time since the last successful I/O cycle; UINT64_MAX: none */
 	uint64_t round_us;	   /* duration of the last I/O cycle */
-	node_mask writers;	   /* peers that are writing their slots (B4) */
-	node_mask cut_off;	   /* those writers that are unreachable on every link */
-	node_mask holders;	   /* peers that have recorded a lock that may still be valid */
-	struct qdisk_heartbeat slots[NODES_MAX]; /* as last read */
+	node_mask writers;	   /* peers that are writing heartbeats to the quorum disk (B4) */
+	/* peers that write to the quorum disk but are unreachable on every link */
+	node_mask cut_off;
+	node_mask holders;			 /* peers whose disk lock may still be valid */
+	struct qdisk_heartbeat slots[NODES_MAX]; /* each node's disk heartbeat, as last read */
 };
 void core_get_disk_info(const struct core *core, ha_time now, struct core_disk_info *ret);
 
@@ -703,11 +710,11 @@ enum peer_state {
 	PEER_MEMBER,
 	/* A member whose BPF responder replies while its daemon does not run (K11). */
 	PEER_UNRESPONSIVE,
-	PEER_UNREACHABLE, /* was reachable earlier */
+	PEER_UNREACHABLE, /* The peer was reachable earlier, but no longer is. */
 	PEER_LEFT,	  /* left gracefully */
 	PEER_ISOLATED,	  /* reachable, but cannot reach enough members to be in the clique */
 	PEER_QUARANTINED, /* kept out of views for a while because it flapped */
-	PEER_MISMATCH,	  /* Its configured nodes or votes differ from ours. */
+	PEER_MISMATCH,	  /* The peer's configured nodes or votes differ from ours. */
 	PEER_STATE_COUNT_
 };
 /* These and the other *_to_string() functions return static strings. */
@@ -719,16 +726,17 @@ const char *reply_code_to_string(enum reply_code code);
 
 struct core_peer_info {
 	uint8_t state; /* enum peer_state */
-	uint8_t mode;  /* enum node_mode, from its newest heartbeat */
+	uint8_t mode;  /* enum node_mode, from the peer's newest heartbeat */
 	uint8_t paths; /* Bit k is set if link k delivered a heartbeat within the timeout. */
-	/* Bit k is set if its BPF responder replied on link k within the timeout. */
+	/* Bit k is set if the peer's BPF responder replied on link k within the timeout. */
 	uint8_t kernel_paths;
-	/* Its BPF responder has replied during this incarnation of its daemon. */
+	/* The peer's BPF responder has replied during the current incarnation of its daemon. */
 	bool kernel_known;
-	bool daemon_gone;	  /* Its BPF responder reports that no daemon is running. */
-	uint64_t unresponsive_us; /* how long its daemon has not run; 0: it is running */
-	uint64_t kernel_rtt_us;	  /* round trip of the newest probe */
-	uint8_t reaches_us;	  /* Bit 0 is set if the peer reports this node as reachable. */
+	bool daemon_gone; /* The peer's BPF responder reports that no daemon is running. */
+	/* how long the peer's daemon has been stalled, or 0 if it is running */
+	uint64_t unresponsive_us;
+	uint64_t kernel_rtt_us; /* round trip of the newest probe */
+	uint8_t reaches_us;	/* Bit 0 is set if the peer reports this node as reachable. */
 	uint64_t incarnation;
 	ha_time alive_at;	/* The peer has sent a heartbeat after this time, on our clock. */
 	uint64_t silence_us;	/* time since the newest heartbeat on any link */
@@ -743,16 +751,16 @@ struct core_peer_info {
 	uint8_t down_confirmation; /* enum down_confirmation, for a node outside the view */
 	struct view installed;
 	struct request_id last_request; /* the newest request about this node, if any */
-	/* the nodes that it reaches, according to its newest heartbeat */
+	/* the nodes that the peer reaches, according to its newest heartbeat */
 	node_mask reachable_peers;
 	/*
 	 * `mode` as shown to a client that waits for a request to complete: STARTING or STOPPING as
 	 * soon as the request is agreed, and STARTING until the node is in a view.
 	 */
 	uint8_t phase;
-	/* its report about its own network, from its newest heartbeat */
+	/* the peer's report about its own network, from its newest heartbeat */
 	struct connectivity connectivity;
-	bool lacks_lease; /* Its grants arrive too late, and it has no lease now (L21). */
+	bool lacks_lease; /* The peer has no lease now, because grants reach it too late (L21). */
 	/* the round trip to the peer if it is too long to sustain a lease (L20), otherwise 0 */
 	uint64_t delay_us;
 };
@@ -772,18 +780,22 @@ enum group_block {
 	GROUP_BLOCK_EXCLUDED, /* Exclusion rules leave no node (G11). */
 	/* A critical monitor or a location constraint fails on every available node. */
 	GROUP_BLOCK_MONITOR_ERROR,
-	GROUP_BLOCK_WAIT,	    /* It waits for another group. */
-	GROUP_BLOCK_WAIT_FAILED,    /* The other group did not come online in time. */
-	GROUP_BLOCK_UNRESPONSIVE,   /* It waits for a member whose daemon is unresponsive (K11). */
-	GROUP_BLOCK_MISSING,	    /* A prerequisite is missing on every available node (G16). */
-	GROUP_BLOCK_ADDRESS_IN_USE, /* Another host answers for one of its floating IPs (A5). */
-	/* Its location constraints or a replica have not been checked yet (M8). */
+	GROUP_BLOCK_WAIT,	 /* The group waits for another group. */
+	GROUP_BLOCK_WAIT_FAILED, /* A group that this one waits for did not come online in time. */
+	/* The group waits for a member whose daemon is unresponsive (K11). */
+	GROUP_BLOCK_UNRESPONSIVE,
+	GROUP_BLOCK_MISSING, /* A prerequisite is missing on every available node (G16). */
+	/* Another host answers for one of the group's floating IPs (A5). */
+	GROUP_BLOCK_ADDRESS_IN_USE,
+	/* The group's location constraints or a replica have not been checked yet (M8). */
 	GROUP_BLOCK_UNCHECKED,
-	GROUP_BLOCK_HALTED, /* a final action has stopped it (rule G14) */
-	GROUP_BLOCK_DATA,   /* No available node has up-to-date replicas of all its volumes (U5). */
-	GROUP_BLOCK_SITE,   /* this site is not the active one (docs/design/sites.md) */
-	GROUP_BLOCK_IN_USE, /* Its disk is in use outside the cluster on another node (G30). */
-	GROUP_BLOCK_CONFIG_CHANGE, /* It is paused for a configuration change (C7). */
+	GROUP_BLOCK_HALTED, /* A final action has stopped the group (G14). */
+	/* No available node has up-to-date replicas of all the group's volumes (U5). */
+	GROUP_BLOCK_DATA,
+	GROUP_BLOCK_SITE, /* this site is not the active one (docs/design/sites.md) */
+	/* The group's disk is in use outside the cluster on another node (G30). */
+	GROUP_BLOCK_IN_USE,
+	GROUP_BLOCK_CONFIG_CHANGE, /* The group is paused for a configuration change (C7). */
 	GROUP_BLOCK_COUNT_
 };
 const char *group_block_to_string(enum group_block block);
@@ -801,26 +813,27 @@ bool group_block_is_error(enum group_block block);
 
 struct core_group_info {
 	struct group_desired desired;
-	uint8_t state;	    /* enum group_state, over all members */
-	uint8_t current;    /* the node where it runs or is starting, or NODE_NONE */
-	uint8_t may_run_on; /* an absent node that is not confirmed down, or NODE_NONE */
-	bool failed;	    /* It should run, but has failed on every eligible node. */
-	uint16_t waits_for; /* a group that it waits for (G13), or UINT16_MAX */
+	uint8_t state;	 /* enum group_state, combined from the reports of all members */
+	uint8_t current; /* the node where the group runs or is starting, or NODE_NONE */
+	/* an absent node on which the group may still be running, or NODE_NONE */
+	uint8_t may_run_on;
+	bool failed;	    /* The group should run, but has failed on every eligible node. */
+	uint16_t waits_for; /* another group that this group waits for (G13), or UINT16_MAX */
 	/*
 	 * For GROUP_BLOCK_UNRESPONSIVE, the member that the group waits for. For
 	 * GROUP_BLOCK_ADDRESS_IN_USE, the node whose MAC address replied. Otherwise NODE_NONE.
 	 */
 	uint8_t waits_node;
-	uint8_t blocked; /* enum group_block: why it is not placed although it should run */
+	uint8_t blocked; /* enum group_block: why the group is not placed although it should run */
 	/*
 	 * For GROUP_BLOCK_ADDRESS_IN_USE, the host that replied; otherwise "". The string is valid
 	 * until the next core_step().
 	 */
 	const char *address_holder;
-	uint64_t online_us; /* how long it has been online */
+	uint64_t online_us; /* how long the group has been online */
 	uint64_t retry_us;  /* time until the next retry after a failure; 0: none, or unknown */
 	node_mask failed_on;
-	node_mask banned_on;		 /* nodes that its location constraints exclude (M8) */
+	node_mask banned_on; /* nodes that the group's location constraints exclude (M8) */
 	uint8_t unmet_prereq[NODES_MAX]; /* enum unmet_prereq, for the members and this node */
 	uint8_t local_unmet_prereq;	 /* enum unmet_prereq, as of the last CORE_EVENT_PREREQ */
 	uint8_t storage_access; /* enum storage_access, as of the last CORE_EVENT_STORAGE */
@@ -849,17 +862,18 @@ struct core_fence_info {
 	struct fence_target_record local; /* the record that this node reports */
 	/* the node that fences the target, as far as is known here, or NODE_NONE */
 	uint8_t executor;
-	uint8_t state; /* enum fence_state, of the executor */
+	uint8_t state; /* enum fence_state on the node that executes the fencing */
 	/* fencing level and try of the local attempt that is running; both count from 0 */
 	uint8_t level, try_number;
-	uint32_t rounds;	  /* failed local passes through all fencing levels */
+	/* how many times this node has tried all fencing levels without success */
+	uint32_t rounds;
 	uint64_t wait_us;	  /* time until fencing begins or is retried */
 	uint64_t off_incarnation; /* newest incarnation known to be off */
-	/* An administrator made the newest confirmation on this node (X11). */
+	/* The target was last confirmed off by an administrator, on this node (X11). */
 	bool confirmed_by_admin;
 	/*
-	 * Whether the target is known to be down, so that a quorum does not need its votes, and
-	 * whether it has shared a view and all records with this incarnation (X9).
+	 * `votes_discounted`: the target is known to be down, so a quorum does not need its votes.
+	 * `was_synced_member`: the target has shared a view and all records with this daemon (X9).
 	 */
 	bool votes_discounted, was_synced_member;
 	uint8_t check_by[NODES_MAX]; /* enum fence_check, as reported by each node */
@@ -871,8 +885,11 @@ const char *fence_check_to_string(enum fence_check check);
 
 struct core_monitor_info {
 	struct monitor_desired desired;
-	uint8_t status; /* the enum monitor_status over all nodes */
-	/* by node; MONITOR_UNUSED for nodes outside the monitor's list or the view */
+	uint8_t status; /* enum monitor_status, combined from the reports of all nodes */
+	/*
+	 * The monitor's state on each node. It is MONITOR_UNUSED for nodes outside the monitor's
+	 * list or the view.
+	 */
 	struct monitor_observed on[NODES_MAX];
 };
 void core_get_monitor_info(const struct core *core, uint16_t monitor,
@@ -889,7 +906,8 @@ struct core_volume_info {
 	bool at_other_site; /* Another site uses the volume, or may do so (Y5). */
 	/* `at_other_site` is set, and only the volumes of its group still run on this node. */
 	bool quiesced;
-	struct volume_observed on[NODES_MAX]; /* for the members and this node; otherwise zeros */
+	/* The volume's state on each member and on this node. Other entries are zero. */
+	struct volume_observed on[NODES_MAX];
 };
 void core_get_volume_info(const struct core *core, uint8_t volume, struct core_volume_info *ret);
 const char *replica_state_to_string(enum replica_state state);

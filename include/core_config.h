@@ -63,7 +63,7 @@ struct core_group_config {
 	bool start_same_node;
 	/* When start_wait_us has passed, start anyway instead of giving up. */
 	bool start_wait_continue;
-	uint8_t stop_wait_when; /* enum stop_wait, as bits */
+	uint8_t stop_wait_when; /* bit mask of enum stop_wait */
 	uint64_t start_wait_us, stop_wait_us;
 };
 
@@ -128,7 +128,8 @@ struct core_resource_config {
 	 */
 	bool reset_if_blocking;
 	uint8_t n_deps;
-	uint16_t deps[DEPS_MAX]; /* resources of the same group, with lower indexes */
+	/* Indexes of the resources that this one depends on. They precede it in the same group. */
+	uint16_t deps[DEPS_MAX];
 	uint64_t start_timeout_us;
 	uint64_t stop_timeout_us;
 };
@@ -149,7 +150,7 @@ enum location_constraint { LOCATION_NONE, LOCATION_REQUIRED, LOCATION_PREFERRED 
 
 struct core_monitor_config {
 	char name[NAME_SIZE];
-	node_mask nodes; /* the nodes on which it runs */
+	node_mask nodes; /* the nodes on which the monitor runs */
 	/*
 	 * The monitor checks only while this group is online locally; UINT16_MAX: no such
 	 * condition.
@@ -167,10 +168,15 @@ struct core_monitor_config {
 	uint8_t failovers;
 	uint8_t final; /* enum final_action, taken after the failovers */
 	bool final_alone;
-	bool critical;	      /* A node on which the monitor fails is assigned no group (G5). */
-	uint8_t gate;	      /* enum location_constraint, applied to `gated_group` */
-	uint16_t gated_group; /* UINT16_MAX: every group */
-	uint64_t lag_us; /* how much later another node may report an error with the same cause */
+	bool critical; /* A node on which the monitor fails is assigned no group (G5). */
+	uint8_t gate;  /* enum location_constraint, applied to `gated_group` */
+	/* the group that the monitor constrains, or UINT16_MAX for all groups */
+	uint16_t gated_group;
+	/*
+	 * If one fault affects several nodes, the longest time by which another node's monitor may
+	 * report it later.
+	 */
+	uint64_t lag_us;
 	uint8_t scripts; /* one bit per enum recovery_step that has a pre-recovery hook */
 	uint64_t script_timeout_us;
 };
@@ -179,8 +185,10 @@ struct core_monitor_config {
 struct core_volume_config {
 	char name[NAME_SIZE];
 	node_mask replica_nodes; /* the nodes that have a replica */
-	uint16_t resource;	 /* the resource that promotes it; UINT16_MAX: none */
-	bool paired; /* It is replicated to another site, which may be using it instead (Y5). */
+	/* the resource that promotes the volume, or UINT16_MAX if there is none */
+	uint16_t resource;
+	/* The volume is replicated to another site, which may be the one that uses it (Y5). */
+	bool paired;
 	/*
 	 * The volume is a database, whose replicas connect only after one has been promoted (U23).
 	 */
@@ -220,13 +228,13 @@ struct core_timing {
 struct core_config {
 	struct core_timing;
 	uint8_t n_nodes;
-	uint8_t self; /* index in nodes */
+	uint8_t self; /* index of the local node in `nodes` */
 	uint8_t n_links;
 	uint16_t n_groups;
 	uint16_t n_resources;
 	uint16_t n_monitors;
 	uint8_t n_exclusions;
-	uint8_t n_volumes; /* must be 0 with an arbiter (U11) */
+	uint8_t n_volumes; /* must be 0 if an arbiter is the tie-breaker (U11) */
 	uint8_t takeover;  /* enum takeover: how a lost owner must be confirmed down */
 	/* Two nodes use an external address to find out which of them is cut off (A1). */
 	bool arbiter;
@@ -237,8 +245,9 @@ struct core_config {
 	bool pings_arbiter;
 	uint64_t disk_timeout_us; /* duration of the quorum disk lock (B5); 0: no quorum disk */
 	/* Two sites, of which one is active (docs/design/sites.md). */
-	bool site;		/* This cluster is paired with another site. */
-	bool site_odd;		/* This site uses the odd terms for its site switchovers. */
+	bool site; /* This cluster is paired with another site. */
+	/* This site numbers its switchovers with odd terms, and the other site with even ones. */
+	bool site_odd;
 	uint64_t site_lease_us; /* duration of the site lease in etcd; 0: etcd is not used */
 	/* time allowed for groups to stop after the site lease has expired */
 	uint64_t site_margin_us;
@@ -252,8 +261,8 @@ struct core_config {
 	uint64_t offload_interval_us; /* heartbeat interval during offload (K19); 0: no offload */
 	bool kernel;		      /* This node has the BPF datapath (K1 to K12). */
 	/*
-	 * The caller calls core_build_probe() with each CORE_ACTION_SEND. The flag is needed to
-	 * replay a trace.
+	 * Set if the caller calls core_build_probe() with each CORE_ACTION_SEND. It is recorded so
+	 * that the replay of a trace can do the same.
 	 */
 	bool probes;
 	/* Fencing (docs/design/fencing.md). */

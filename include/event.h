@@ -27,17 +27,18 @@ enum event_id {
 	EVENT_CHANNEL_ENDED = 110,
 	EVENT_KERNEL_PATH = 111,	/* The BPF datapath is attached. */
 	EVENT_KERNEL_UNAVAILABLE = 112, /* The BPF datapath could not be set up. */
-	EVENT_KERNEL_INTERFACE = 113,	/* An interface could not be protected. */
+	EVENT_KERNEL_INTERFACE = 113, /* The lease filter could not be attached to an interface. */
 	EVENT_KERNEL_INTERFACE_OK = 114,
 	/* Holdfast's BPF filter was moved ahead of other programs' filters again. */
 	EVENT_KERNEL_FIRST = 115,
 	EVENT_AGENT_RESUMED = 116,     /* A hot restart has succeeded. */
 	EVENT_AGENT_NOT_RESUMED = 117, /* A hot restart was not possible. */
-	EVENT_STATE_LOST = 118,	       /* Peers know a later incarnation of this node. */
-	EVENT_NO_CGROUPS = 119,	       /* Without cgroups, processes can escape their resource. */
-	EVENT_CLOCK_SET = 120,	       /* An administrator or a program has set the wall clock. */
-	EVENT_MANAGER_ENDED = 121,     /* holdfast-manager has ended and is restarted. */
-	EVENT_PORT_HELD = 130,	       /* Another process uses the heartbeat port. */
+	/* This node has lost its saved state: peers know a later incarnation of it. */
+	EVENT_STATE_LOST = 118,
+	EVENT_NO_CGROUPS = 119,	   /* Without cgroups, processes can escape their resource. */
+	EVENT_CLOCK_SET = 120,	   /* An administrator or a program has set the wall clock. */
+	EVENT_MANAGER_ENDED = 121, /* holdfast-manager has ended and is restarted. */
+	EVENT_PORT_HELD = 130,	   /* Another process uses the heartbeat port. */
 	EVENT_PORT_FREE = 131,
 	EVENT_ARBITER_SILENT = 132, /* The arbiter has not answered this node for a while. */
 	EVENT_ARBITER_ANSWERS = 133,
@@ -162,7 +163,7 @@ enum event_id {
 	EVENT_GROUP_OBSTACLE = 426,   /* The group cannot run on a node, or not safely. */
 	EVENT_GROUP_CLEAR = 427,      /* The group's prerequisites are met again. */
 	EVENT_GROUP_RETRY_WAIT = 428, /* The group has failed and will be retried later. */
-	EVENT_GROUP_RETRY = 429,      /* The retry begins. */
+	EVENT_GROUP_RETRY = 429,      /* A failed group is being retried. */
 	EVENT_FINAL_ACTION = 430,     /* A final action was taken. */
 	/* A final action was skipped because no other node is healthy. */
 	EVENT_FINAL_SUPPRESSED = 431,
@@ -218,7 +219,7 @@ enum event_id {
 	EVENT_MONITOR_SKIPPED = 613, /* An error caused no recovery (enum monitor_skip). */
 	/* The monitor was healthy for long enough, and its counters are reset. */
 	EVENT_MONITOR_FORGOT = 614,
-	/* 7xx: volumes; below 740 arg[0] is the volume's index */
+	/* 7xx: volumes. For IDs below 740, arg[0] is the volume's index. */
 	EVENT_VOLUME_COPY_LOST = 700, /* Writes continue without a replica. */
 	EVENT_VOLUME_COMPLETE = 701,
 	EVENT_VOLUME_OLD_COPY = 702, /* An administrator has chosen a stale replica. */
@@ -404,14 +405,14 @@ enum job_kind {
  * meaning of `arg`; durations are in microseconds.
  */
 struct event {
-	ha_time at; /* when it occurred, on the clock of `origin` */
+	ha_time at; /* when the event occurred, on the clock of node `origin` */
 	uint64_t epoch;
 	uint64_t arg[4];
 	uint16_t id;		    /* enum event_id */
-	uint16_t group;		    /* index, UINT16_MAX: none */
-	uint16_t resource;	    /* index, UINT16_MAX: none */
-	uint8_t origin;		    /* the node whose daemon produced it */
-	uint8_t node;		    /* the node it is about; NODE_NONE: none */
+	uint16_t group;		    /* group index, or UINT16_MAX for none */
+	uint16_t resource;	    /* resource index, or UINT16_MAX for none */
+	uint8_t origin;		    /* the node whose daemon produced the event */
+	uint8_t node;		    /* the node that the event is about, or NODE_NONE */
 	char text[EVENT_TEXT_SIZE]; /* detail from a driver or the system; "" for none */
 };
 
@@ -419,7 +420,7 @@ struct event_info {
 	uint16_t id;
 	uint8_t severity;    /* enum event_severity; see event_get_severity() */
 	const char *name;    /* a stable machine-readable name, such as "node-silent" */
-	const char *arg[4];  /* what each argument is, NULL for unused */
+	const char *arg[4];  /* a description of each argument, or NULL if it is unused */
 	const char *message; /* template, see event_format_message() */
 };
 

@@ -46,8 +46,9 @@ uint64_t fence_op_timeout_us(const struct config *config, uint8_t target, uint8_
 
 /* What identifies a machine. A field of zeros is unknown. */
 struct fence_identity {
-	uint8_t uuid[FENCE_UUID_SIZE]; /* in the byte order of its source */
-	uint64_t serials[2];	       /* hashes of the system's and the board's serial number */
+	/* the machine's UUID, in the byte order in which it was reported */
+	uint8_t uuid[FENCE_UUID_SIZE];
+	uint64_t serials[2]; /* hashes of the system's and the board's serial number */
 };
 
 /*
@@ -92,8 +93,9 @@ struct fence_end {
 	char text[FENCE_TEXT];
 };
 
-/* One line of the process's output: the result of a step, or the final result. */
 #define FENCE_LINE_MAX 4096
+
+/* One line of the process's output: the result of a step, or the final result. */
 struct fence_line {
 	bool is_end;
 	/* in a final result: the fencing level has confirmed that the node is off */

@@ -18,14 +18,15 @@ enum fence_power_reading { FENCE_READ_UNKNOWN, FENCE_READ_ON, FENCE_READ_OFF };
  */
 enum fence_verification {
 	FENCE_UNVERIFIED,
-	FENCE_READS_OFF,     /* it read "off" while the node's heartbeats arrived */
-	FENCE_WRONG_MACHINE, /* it reported the identity of another machine */
+	/* the device reported "off" although the node's heartbeats kept arriving */
+	FENCE_READS_OFF,
+	FENCE_WRONG_MACHINE, /* the device reported the identity of another machine */
 	FENCE_TEST_FAILED,   /* for fencing levels only: the power-cycle test failed */
 	/* The following states are trusted, and are listed from the weakest to the strongest. */
 	FENCE_SCRIPT_ANSWERED, /* a script, which cannot read the power state, passed its check */
-	FENCE_SEEN_ON,	       /* it read "on" while the node's heartbeats arrived */
-	FENCE_IDENTIFIED,      /* it read "on" and also reported the node's own identity */
-	FENCE_POWER_CYCLED,    /* for fencing levels only: the power-cycle test passed */
+	FENCE_SEEN_ON,	    /* the device reported "on" while the node's heartbeats were arriving */
+	FENCE_IDENTIFIED,   /* the device reported "on", and also the identity of the right node */
+	FENCE_POWER_CYCLED, /* for fencing levels only: the power-cycle test passed */
 	FENCE_VERIFICATION_COUNT_
 };
 
@@ -48,7 +49,7 @@ static inline bool fence_verification_is_faulty(enum fence_verification verifica
 
 enum fence_match {
 	FENCE_MATCH_NOT_REPORTED, /* the device gave no usable identifier */
-	FENCE_MATCH_UNKNOWN,	  /* the node has no identifier to compare it with */
+	FENCE_MATCH_UNKNOWN,	  /* the node has no identifier to compare with the device's */
 	FENCE_MATCH_YES,
 	FENCE_MATCH_NO,
 };
@@ -69,7 +70,8 @@ struct fence_evidence {
 	uint8_t n_devices;
 	uint8_t device[FENCE_LEVEL_DEVICES_MAX]; /* enum fence_verification */
 	uint8_t test;				 /* enum fence_test_result */
-	uint32_t test_number; /* grows with each change of `test`; the highest one counts */
+	/* Increases with each change of `test`. The result with the highest number wins. */
+	uint32_t test_number;
 };
 
 /*

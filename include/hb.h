@@ -71,10 +71,12 @@ enum hb_drop_reason {
 	HB_DROP_OLD_VERSION, /* a major version that is too old */
 	HB_DROP_KEY,	     /* unknown key id */
 	HB_DROP_HMAC,
-	/* not from a configured peer, from ourselves, or from another node's address */
+	/*
+	 * The sender is not a configured peer, is this node itself, or uses another node's address.
+	 */
 	HB_DROP_SENDER,
 	HB_DROP_ADDRESS, /* from a peer, but not from its configured address */
-	HB_DROP_REPLAY,	 /* incarnation or sequence not newer */
+	HB_DROP_REPLAY,	 /* the incarnation or sequence number is not newer than one already seen */
 	HB_DROP_FORMAT,	 /* authentic but malformed or out of range */
 	/* queued in our socket for longer than `timeout`, because this daemon was not running */
 	HB_DROP_STALE,
@@ -166,13 +168,13 @@ struct hb_tx_state {
 	struct hb_cursor rotation, parts;
 	/* Whether `last_sent` is valid, and whether all records fit into one datagram. */
 	bool initialized, fits_one_part;
-	bool from_start; /* This stage started with the first record. */
+	bool from_start; /* The current sending stage started with the first record. */
 	uint8_t stage, period;
 	/* The number of datagrams produced for this heartbeat, and in the current stage. */
 	uint16_t part, n;
 	uint8_t reply;
 	bool use_continuation;
-	node_mask to[3]; /* Recipients of each stage. */
+	node_mask to[3]; /* Recipients of each sending stage. */
 	uint64_t digest; /* Digest of the records in `last_sent`. */
 	/* For each record as last sent, a hash of the fields that originate on this node. */
 	uint32_t last_sent[HB_RECORD_SECTIONS][RESOURCES_MAX];
@@ -195,7 +197,7 @@ struct hb_cursor *hb_tx_next_part(struct hb_tx_state *t, node_mask *ret_to);
 /* A small authenticated message to one peer, used to replicate events. */
 struct hb_event_msg {
 	uint8_t from, to;
-	uint64_t incarnation; /* of the sender */
+	uint64_t incarnation; /* the sender's incarnation */
 	/*
 	 * The receiver's incarnation, so that a recorded message cannot be replayed to a later
 	 * incarnation.
@@ -220,11 +222,11 @@ struct hb_decoded {
 	uint8_t from;
 	uint8_t minor;	     /* The sender's minor protocol version. */
 	bool continuation;   /* The part has no per-peer entries; those of part 0 apply. */
-	uint16_t part;	     /* For a heartbeat: hb_cursor.part. */
-	uint8_t key;	     /* index of the key that it was signed with */
-	uint32_t newest_key; /* id of the first key in the sender's file */
+	uint16_t part;	     /* For a heartbeat: the number of this datagram within it. */
+	uint8_t key;	     /* index of the key with which the datagram was signed */
+	uint32_t newest_key; /* ID of the first (newest) key in the sender's key file */
 	uint64_t incarnation, sequence;
-	struct heartbeat heartbeat; /* Its records point into the caller's buffer. */
+	struct heartbeat heartbeat; /* The heartbeat's records point into the caller's buffer. */
 	struct hb_event_msg event_msg;
 	/* For a probe reply, only this, `type` and `from` are set. */
 	struct bpf_probe_reply probe_reply;
@@ -252,7 +254,9 @@ struct hb_udp_config {
 	uint64_t timeout_us;
 	/* Percentage of timeout_us after which a heartbeat counts as late. */
 	uint32_t late_percent;
-	/* ss_family AF_UNSPEC: that node has no such link. Ports are ignored. */
+	/*
+	 * Each node's address on each link, or AF_UNSPEC if it has none there. Ports are ignored.
+	 */
 	struct sockaddr_storage address[NODES_MAX][LINKS_MAX];
 	struct hb_keys keys;
 };
@@ -277,7 +281,10 @@ struct hb_link_stats {
 	ha_time dropped_at, no_echo_at;
 	/* for HB_DROP_ADDRESS: the address that the datagram came from */
 	struct sockaddr_storage unexpected_address;
-	/* When the peer's kernel last rejected a heartbeat by ICMP. This can be forged too. */
+	/*
+	 * When the peer's kernel last rejected a heartbeat by ICMP. ICMP can be forged, so this is
+	 * only for diagnostics.
+	 */
 	ha_time closed_at;
 	/*
 	 * If `closed_at` is set: a firewall rejected the heartbeat. If false, no process was

@@ -105,8 +105,8 @@ unsigned int hb_bpf_count_attached(const struct hb_bpf *kernel);
 struct hb_bpf_problem {
 	int index;
 	char interface[16];
-	int error;		    /* -errno if leases are not enforced on it, otherwise 0. */
-	bool moved_first;	    /* Our program was moved ahead of foreign filters again. */
+	int error;	  /* -errno if leases are not enforced on the interface, otherwise 0. */
+	bool moved_first; /* Our program was moved ahead of foreign filters again. */
 	char text[HB_PROBLEM_SIZE]; /* Describes `error`, starting with the interface name. */
 };
 /*
@@ -160,7 +160,7 @@ void hb_bpf_delegate_grants(struct hb_bpf *kernel, const struct delegation *dele
 			    ha_time ret_granted_at[NODES_MAX]);
 
 struct hb_bpf_lease {
-	uint64_t number;	  /* The number of the lease that this describes. */
+	uint64_t number;	  /* The core's number for this lease. */
 	bool valid;		  /* The lease is valid at this moment (K3). */
 	ha_time until[NODES_MAX]; /* Expiry of each peer's grant; may be in the past. */
 	/* epoch of the view that ended the lease by excluding this node; 0: none */

@@ -19,10 +19,11 @@
 
 struct net;
 
-#define NET_FIPS_MAX	512
-#define NET_IFNAME_MAX	128 /* Including the NUL; alternative interface names can be long. */
-#define NET_TEXT_SIZE	96
-#define NET_DEVICE_SIZE 16 /* the primary name of an interface, with its NUL */
+#define NET_FIPS_MAX   512
+#define NET_IFNAME_MAX 128 /* Including the NUL; alternative interface names can be long. */
+#define NET_TEXT_SIZE  96
+/* buffer size for the primary name of an interface, including the NUL */
+#define NET_DEVICE_SIZE 16
 /*
  * The protocol (IFA_PROTO, Linux 5.18) that marks our addresses, so that those left by a crashed
  * daemon can be distinguished from other addresses. Older kernels ignore IFA_PROTO; there
@@ -46,8 +47,9 @@ struct net_prefix {
  */
 struct net_route {
 	bool rule;
-	bool onlink;	      /* the gateway need not be in a subnet of the interface */
-	bool any_source;      /* Use no `from` at all, not even the floating IP. */
+	bool onlink; /* the gateway need not be in a subnet of the interface */
+	/* Set no source address at all, instead of defaulting to the floating IP. */
+	bool any_source;
 	struct net_prefix to; /* If unset, matches all destinations. */
 	/*
 	 * For a route, the preferred source address; for a rule, the source prefix to match.
@@ -79,12 +81,13 @@ struct net_fip_config {
 	 * enforces the lease.
 	 */
 	uint32_t lifetime_s;
-	char **uplinks; /* Interfaces through which clients reach it; NULL for its own interface. */
+	/* Interfaces through which clients reach the floating IP, or NULL for its own interface. */
+	char **uplinks;
 	/* The group moves away after the link has been down this long; 0 for never. */
 	uint64_t link_timeout_us;
 	/*
-	 * The node's own connections to the address's subnet, and by the default route, use it as
-	 * their source address.
+	 * Use the floating IP as the source address of the node's own connections to its subnet and
+	 * over the default route.
 	 */
 	bool source;
 	/* The routes and rules of the floating IP. They are copied when it is started. */
@@ -118,7 +121,8 @@ enum net_query_result {
 	NET_QUERY_UNCONFIRMED, /* Not all probes could be sent. */
 	NET_QUERY_FREE,
 	NET_QUERY_IN_USE,
-	NET_QUERY_CLAIMED, /* Another host is probing for it, and so is about to take it. */
+	/* Another host is probing for the address, and so is about to take it. */
+	NET_QUERY_CLAIMED,
 	NET_QUERY_FOREIGN, /* A host other than net_query.peer replied. */
 };
 
@@ -287,10 +291,10 @@ bool net_is_fip_assigned(const struct net *net, const struct net_fip_config *con
 enum net_local_dup {
 	NET_LOCAL_DUP_NONE,
 	NET_LOCAL_DUP_NOARP, /* On loopback or another interface without ARP, where it may stay. */
-	/* The only address of its interface, so it may be the node's own. */
+	/* The duplicate is the only address of its interface, so it may be the node's own. */
 	NET_LOCAL_DUP_SOLE_ADDRESS,
-	NET_LOCAL_DUP_REMOVABLE, /* It should be removed. */
-	NET_LOCAL_DUP_RECURRING, /* It has been removed too often, and keeps coming back. */
+	NET_LOCAL_DUP_REMOVABLE, /* The duplicate should be removed. */
+	NET_LOCAL_DUP_RECURRING, /* The duplicate keeps coming back after it is removed. */
 };
 enum net_local_dup net_find_local_dup(const struct net *net, const struct net_fip_config *config,
 				      ha_time now, char ret_interface[NET_IFNAME_MAX]);
@@ -314,7 +318,7 @@ bool net_is_address_contended(const struct net *net, const struct net_fip_config
  * that never announces the address is found within a second, provided that we hold few addresses.
  */
 struct net_remote_dup {
-	char mac[18]; /* its hardware address */
+	char mac[18]; /* the other host's MAC address */
 };
 bool net_find_remote_dup(const struct net *net, const struct net_fip_config *config, ha_time now,
 			 struct net_remote_dup *ret);
@@ -351,12 +355,13 @@ _must_check_ int net_fip_stop(struct net *net, uint16_t fip);
  */
 size_t net_reannounce_all(struct net *net, ha_time now);
 
+/* Maximum number of gateways probed at a time, one per interface and address family. */
+#define NET_GATEWAYS_MAX 16
+
 /*
  * With each series of announcements, the default gateway of the interface is probed until it
  * answers. A late answer shows that the announcements were lost, and begins a new series.
  */
-/* Maximum number of gateways probed at a time, one per interface and address family. */
-#define NET_GATEWAYS_MAX 16
 struct net_gateway {
 	char address[INET6_ADDRSTRLEN];
 	char interface[NET_DEVICE_SIZE];
@@ -387,12 +392,12 @@ _must_check_ int net_resolve_next_hop(struct net *net, const struct net_fip_conf
  */
 void net_renew_lifetimes(struct net *net, ha_time now);
 
-/*
- * net_route_parse() parses a route or rule as written in the configuration: "10.9.0.0/16 via
- * 10.0.0.9", "from 10.0.0.100 table 100". Returns 0, or -EINVAL with a reason that completes a
- * sentence.
- */
 #define NET_ROUTE_ERRMSG_SIZE 160
+
+/*
+ * Parses a route or rule as written in the configuration: "10.9.0.0/16 via 10.0.0.9", "from
+ * 10.0.0.100 table 100". Returns 0, or -EINVAL with a reason that completes a sentence.
+ */
 _must_check_ int net_route_parse(const char *text, bool rule, struct net_route *ret,
 				 char ret_errmsg[static NET_ROUTE_ERRMSG_SIZE]);
 /*
@@ -414,9 +419,10 @@ struct net_local_address {
 	int family;		     /* AF_INET or AF_INET6 */
 	char text[INET6_ADDRSTRLEN]; /* as inet_ntop(3) writes it */
 	int link;		     /* interface index */
-	bool permanent;		     /* it has no lifetime, unlike those from DHCP or SLAAC */
+	bool permanent; /* the address has no lifetime, unlike one from DHCP or SLAAC */
 	bool link_local;
-	bool floating; /* it is marked with NET_ADDRESS_PROTO, and so is one of our floating IPs */
+	/* the address is marked with NET_ADDRESS_PROTO as one of our floating IPs */
+	bool floating;
 };
 /* Asks the kernel for all addresses, and needs no struct net. Returns their number, or -errno. The
  * caller frees *ret_list, which may be NULL if there are none. */

@@ -14,9 +14,13 @@
 #define PAIR_ROUNDS_CLEAN    9U	 /* valid probe rounds needed if no ping was lost */
 #define PAIR_ROUNDS_PER_LOSS 4U	 /* additional rounds needed for each lost ping */
 #define PAIR_RECENT_PINGS    50U /* number of recent periodic pings whose losses count as well */
-/* maximum rounds needed; also applies if the peer has just replied */
-#define PAIR_ROUNDS_MAX	    32U
-#define PAIR_ROUNDS_A_GROUP 2U /* minimum rounds per group that the peer is not known to run */
+/*
+ * Upper limit on the number of probe rounds required. This many are also required if the peer has
+ * just replied.
+ */
+#define PAIR_ROUNDS_MAX 32U
+/* minimum number of probe rounds for each group that the peer is not known to run */
+#define PAIR_ROUNDS_A_GROUP 2U
 /* a claim sends three probes, and so counts as three rounds for the rate limit */
 #define PAIR_CLAIM_ROUNDS 3U
 #define PAIR_ROUND_MIN_US UINT64_C(40000)

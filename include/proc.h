@@ -91,9 +91,9 @@ struct proc_program {
 
 enum proc_outcome {
 	PROC_NOT_RUN,	/* The program could not be started; `text` has the reason. */
-	PROC_EXITED,	/* `code` is its exit status */
-	PROC_SIGNALLED, /* `code` is the signal that killed it */
-	PROC_STUCK,	/* It was sent SIGKILL but did not exit. */
+	PROC_EXITED,	/* The program exited, and `code` is its exit status. */
+	PROC_SIGNALLED, /* The program was killed by the signal in `code`. */
+	PROC_STUCK,	/* The program was sent SIGKILL but did not exit. */
 };
 
 #define PROC_TEXT_SIZE 96
@@ -102,8 +102,11 @@ enum proc_outcome {
 struct proc_result {
 	enum proc_outcome outcome;
 	int code;
-	bool aborted; /* We terminated it, on timeout or through proc_job_abort(). */
-	/* Processes remained in its cgroup; with `kill_remaining` they were then terminated. */
+	bool aborted; /* The program was terminated on timeout or by proc_job_abort(). */
+	/*
+	 * The program left processes in its cgroup. With `kill_remaining`, they were then
+	 * terminated.
+	 */
 	bool left_processes;
 	uint64_t elapsed_us;
 	bool has_reason;	   /* `text` is the reason that the program itself printed. */
@@ -205,8 +208,8 @@ void proc_find_failure_reason(const char *text, size_t n, const char *prefix,
 
 /* Captures the output of a program. */
 struct proc_output {
-	bool inherit_stderr; /* Its standard error goes to ours. */
-	bool discard_stderr; /* Its standard error is discarded. */
+	bool inherit_stderr; /* The program inherits the caller's standard error. */
+	bool discard_stderr; /* The program's standard error is discarded. */
 	char *data;	     /* Holds the most recent `size` bytes. */
 	size_t size, n;
 	uint64_t total;
@@ -230,7 +233,7 @@ struct proc_watch {
 	int pidfd, output;
 	ha_time deadline; /* Call proc_watch_process_events() no later than this. */
 	struct proc_result result;
-	/* private */
+	/* The remaining fields are private to lib/proc/watch.c. */
 	int failure_fd;
 	ha_time started;
 	uint64_t timeout_us;
@@ -267,8 +270,10 @@ bool proc_find_in_path(const char *name, char ret[static PATH_MAX]);
 struct proc_users {
 	dev_t device;
 	enum {
-		PROC_USERS_OF_FILES, /* Processes with open files on its file system. */
-		/* Processes that have it mounted in another namespace, such as containers. */
+		PROC_USERS_OF_FILES, /* Processes with open files on the device's file system. */
+		/*
+		 * Processes that have the device mounted in another namespace, such as containers.
+		 */
 		PROC_USERS_OF_MOUNTS,
 		PROC_USERS_OF_DEVICE, /* Processes that have the device itself open. */
 	} kind;

@@ -29,7 +29,7 @@ struct exec_context {
 	uint8_t cause;	    /* enum placement_cause of the operation */
 	uint8_t priority;   /* 1-based position of this node in the group's node list */
 	bool stop;	    /* true for a stop, false for a start */
-	bool urgent;	    /* stop because the lease was lost */
+	bool urgent;	    /* the resource is being stopped because the lease was lost */
 	bool leaving;	    /* the daemon or its node is shutting down */
 	bool wanted_online; /* the group should run somewhere, so a stop is part of a move */
 	bool restart;	    /* the resource failed and is stopped for a local restart */
@@ -56,7 +56,8 @@ char **exec_env_free(char **env);
 
 /* One periodic health check of a resource, as recommended by its resource agent. */
 struct resource_check {
-	uint8_t depth; /* 0 is the quickest; a deeper check includes all quicker ones */
+	/* Depth of the check. 0 is the quickest, and a deeper check includes the shallower ones. */
+	uint8_t depth;
 	uint32_t interval_s, timeout_s;
 };
 #define RESOURCE_CHECKS_MAX 3
@@ -88,7 +89,8 @@ struct env_builder;
 
 /* The arguments of a call to a driver. */
 struct resource_command {
-	struct resources *resources; /* for the callbacks in agent/resource/types.h */
+	/* handle that the driver passes to the functions in agent/resource/types.h */
+	struct resources *resources;
 	const struct resource_config *config;
 	void *priv;	    /* the driver's part of the configuration */
 	void *state;	    /* per-type state, as created by init() */
@@ -97,9 +99,12 @@ struct resource_command {
 	bool stop;	    /* true for a stop, false for a start */
 	bool role_change;   /* demote (`stop`) or promote the running instance (G42) */
 	bool exclusive;	    /* for a start: no other node can be running the resource */
-	/* for a stop: a previous daemon may have started the resource, unknown to this one */
+	/*
+	 * For a stop: a previous daemon may have started the resource, so this daemon has no state
+	 * for it.
+	 */
 	bool orphan;
-	/* for reconcile(): the reason for waiting that the previous call returned */
+	/* For reconcile(): why the clone instance had to wait, according to the previous call. */
 	const char *wait_reason;
 	bool pending; /* for kill(): the operation has no result yet */
 	struct exec_context context;
@@ -367,7 +372,7 @@ struct resource_context {
 	const struct resource_type *const *types; /* normally resource_types */
 	const struct config *config;
 	sd_event *event;
-	int64_t priority; /* of the sd-event sources */
+	int64_t priority; /* priority of the sd-event sources */
 	struct net *net;
 	struct proc_jobs *jobs;
 

@@ -36,7 +36,10 @@ _must_check_ int disk_list_add_volume_group(struct disk_list *disks, const char 
 /* The node that holds or requests a reservation. */
 struct scsi_pr_node {
 	const char *cluster, *name;
-	/* epoch of the decision that assigned the disk to the node; 0: older than any */
+	/*
+	 * Epoch in which the cluster assigned the disk to the node. 0 counts as older than any
+	 * other epoch.
+	 */
 	uint32_t epoch;
 	const char *nodes;  /* all node names, separated by commas; identifies the owners of keys */
 	const char *fenced; /* nodes that are confirmed to be off, separated by commas */

@@ -48,20 +48,24 @@ static inline bool pair_state_has_link(enum pair_state state)
 /* Another site's report about a volume pair. */
 struct pair_report {
 	char uuid[SITE_UUID_SIZE];
-	char name[NAME_SIZE]; /* Name of the volume at that site. */
+	char name[NAME_SIZE]; /* Name of the volume at the other site. */
 	uint32_t id;
 	uint64_t bytes;
 	uint8_t mode; /* enum pair_mode */
 	bool wait_when_cut;
 	uint64_t changes; /* Counts the changes of `mode` and `wait_when_cut`. */
-	bool paused;	  /* Replication is paused at that site. */
+	bool paused;	  /* Replication is paused at the other site. */
 	bool waiting;	  /* The pairing key has not been used yet. */
-	bool serves;	  /* The volume is in use at that site. */
+	bool serves;	  /* The volume is in use at the other site. */
 	struct pair_term term;
-	char refresh[NAME_SIZE], kept[NAME_SIZE]; /* as in struct pair_config; "": none */
 	/*
-	 * The time up to which that site has all data, and the number of bytes that it lacks. Both
-	 * are reported by the node that has the volume, and are 0 if unknown.
+	 * In SnapshotsOnly mode: the snapshot being transferred and the newest one transferred, or
+	 * "".
+	 */
+	char refresh[NAME_SIZE], kept[NAME_SIZE];
+	/*
+	 * The time up to which the other site has all data, and the number of bytes that it lacks.
+	 * Both are reported by the node that has the volume, and are 0 if unknown.
 	 */
 	uint64_t complete_us, behind;
 };
@@ -77,7 +81,7 @@ struct remote_site_state {
 	bool connected;	   /* Whether the latest logged event reported the site as connected. */
 	/* Earliest time at which the site's entry in the configuration may be changed. */
 	ha_time change_at;
-	ha_time pairs_at; /* Time of its last report about our volume pairs, or zero. */
+	ha_time pairs_at; /* Time of the site's last report about our volume pairs, or zero. */
 	uint8_t n_pairs;
 	/*
 	 * The site's unanswered request that this site confirm it will stay passive; empty if there

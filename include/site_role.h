@@ -32,9 +32,9 @@ struct peer_site_report {
 /* The record in etcd that both sites share. */
 struct site_record {
 	uint64_t revision; /* changes with each write; 0: there is no record */
-	uint32_t term;	   /* as in struct cluster_desired; 0: the record is unreadable */
-	bool ours;	   /* The record names this site as the active one. */
-	bool held;	   /* The active site renews the record periodically. */
+	uint32_t term; /* number of the last site switchover, or 0 if the record is unreadable */
+	bool ours;     /* The record names this site as the active one. */
+	bool held;     /* The active site renews the record periodically. */
 	/* The site lease has expired if the record is not renewed for this long. */
 	uint64_t wait_us;
 	bool automatic;	      /* The last site switchover was not requested by an administrator. */
@@ -63,7 +63,7 @@ struct site_record_reply {
 struct core;
 struct core_site_info {
 	uint8_t role;  /* enum site_role */
-	uint32_t term; /* the term of that role */
+	uint32_t term; /* number of the site switchover that assigned the role */
 	/* All members have the role on disk, so it may be reported to the other site. */
 	bool durable;
 	bool known;  /* The role is certain: this node cannot have missed a site switchover. */

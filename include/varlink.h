@@ -36,7 +36,7 @@
 enum varlink_access {
 	VARLINK_ACCESS_NONE,
 	VARLINK_ACCESS_VIEW,	/* Read everything except secrets. */
-	VARLINK_ACCESS_OPERATE, /* Run the commands that the configuration allows. */
+	VARLINK_ACCESS_OPERATE, /* Run operational commands, such as starting and moving groups. */
 	VARLINK_ACCESS_ADMIN, /* Change the configuration, which names programs that run as root. */
 	VARLINK_ACCESS_COUNT_
 };
@@ -132,11 +132,12 @@ const char *varlink_call_method(const struct varlink_call *call);
  */
 uid_t varlink_call_uid(const struct varlink_call *call);
 pid_t varlink_call_pid(const struct varlink_call *call);
+#define VARLINK_REQUESTER_SIZE 64
+
 /*
  * Describes the requester for display: "root", "user 1000", "user 1000 on n2", or the name set by
  * Introduce.
  */
-#define VARLINK_REQUESTER_SIZE 64
 char *varlink_call_format_requester(const struct varlink_call *call,
 				    char requester[VARLINK_REQUESTER_SIZE]);
 /*
@@ -197,7 +198,7 @@ _must_check_ int varlink_read_peer_creds(int fd, const struct varlink_groups *gr
 					 struct varlink_peer *ret);
 
 struct varlink_listener {
-	int fd; /* -1: closed */
+	int fd; /* the listening socket, or -1 if it is closed */
 	struct sockaddr_un address;
 	dev_t dev;
 	ino_t ino;
@@ -248,12 +249,13 @@ struct varlink_client;
  * -EACCES.
  */
 _must_check_ int varlink_client_connect(const char *path, struct varlink_client **ret);
+#define VARLINK_HOST_ERROR_SIZE 512
+
 /*
  * Connects to the daemon of another node through the local proxy; `path` is the local daemon's
  * socket. Returns -EREMOTEIO if the node is unreachable and -ENXIO if it does not exist, with a
  * message in `error`. Other errors are those of varlink_client_connect().
  */
-#define VARLINK_HOST_ERROR_SIZE 512
 _must_check_ int varlink_client_connect_host(const char *path, const char *node,
 					     char error[VARLINK_HOST_ERROR_SIZE],
 					     struct varlink_client **ret);

@@ -44,7 +44,7 @@ struct rest_config {
 	/* How long a successful login is cached; default 10 seconds. 0 disables the cache. */
 	uint64_t login_cache_us;
 	char *socket;	   /* Path of the agent's socket. */
-	char *user;	   /* The user that the gateway runs as. */
+	char *user;	   /* The user that the unprivileged HTTP process runs as. */
 	char *pam_service; /* Name of the PAM service; default "holdfast-rest". */
 	/* Directory for the generated certificate; default /var/lib/holdfast-rest. */
 	char *state_directory;
@@ -72,11 +72,12 @@ _must_check_ int rest_config_read(const char *path, struct config_report *report
  */
 _must_check_ int rest_config_parse(const char *text, const char *name, struct config_report *report,
 				   struct rest_config **ret);
-/*
- * rest_config_get_port() returns the i-th port to listen on: `port` for i = 0, and `second_port`
- * for i = 1. It returns 0 if there is no such port.
- */
 #define REST_PORTS 2
+
+/*
+ * Returns the i-th port to listen on: `port` for i = 0, and `second_port` for i = 1. It returns 0
+ * if there is no such port.
+ */
 uint32_t rest_config_get_port(const struct rest_config *config, size_t i);
 /*
  * Formats all keys with their effective values in file syntax. The caller frees the result, which

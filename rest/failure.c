@@ -18,7 +18,7 @@
  */
 static const struct {
 	unsigned int http;
-	const char *message; /* NULL: use the cluster's message. */
+	const char *message; /* The fixed message, or NULL to pass on the cluster's message. */
 } kinds[FAILURE_KIND_COUNT_] = {
 	[FAILURE_NONE] = {200, ""},
 	[FAILURE_URL] = {400, "The requested URL has an error."},

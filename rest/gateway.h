@@ -53,8 +53,8 @@
  */
 #define BODY_DISCARD_MAX (16 * 1024 * 1024)
 /*
- * These timeouts avoid round numbers, so that a client polling every 10 or 30 s does not race with
- * the close.
+ * The following timeouts avoid round numbers, so that a connection is not closed just as a client
+ * that polls every 10 or 30 s sends its next request.
  */
 /* Time in which a new connection must send complete headers with a valid login. */
 #define HEAD_US (12 * USEC_PER_SEC)

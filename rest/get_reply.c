@@ -234,7 +234,7 @@ static const struct shape {
 	json_t *(*value)(struct reply_builder *s, const json_t *source);
 	/* Fields of each object; used if the function pointer `value` is NULL. */
 	const struct status_field *fields;
-	bool blank; /* The reply to a failed request contains this object with empty values. */
+	bool blank; /* If set, an error reply still contains this object, with empty values. */
 } shapes[ENDPOINT_COUNT_] = {
 	[ENDPOINT_CLUSTER] = {"cluster", NULL, build_cluster_reply, NULL, true},
 	[ENDPOINT_RATIO] = {"cluster", NULL, build_timeout_ratio_reply, NULL, true},

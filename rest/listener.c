@@ -39,7 +39,8 @@ static void close_connection(struct connection *c)
 		free_connection(c);
 	} else if (c->started) {
 		c->closing = true;
-		(void)shutdown(c->fd, SHUT_RDWR); /* libmicrohttpd will see that it is closed. */
+		/* libmicrohttpd notices the shutdown and closes the socket. */
+		(void)shutdown(c->fd, SHUT_RDWR);
 		c->deadline = HA_TIME_NEVER;
 	} else if (!c->closing) {
 		/*

@@ -285,7 +285,7 @@ static void collect_dropped_datagrams(struct metric_rows *rows, const json_t *st
 /* clang-format off */
 #define METRIC(key, text, meaning) \
 	{.name = key, .type = STATUS_NUMBER, .metric = text, .help = meaning}
-/* For rows that consist of a single JSON value rather than an object. */
+/* Defines the metric of a row that is a single JSON value rather than an object. */
 #define VALUE(text, meaning) \
 	(const struct status_field[]){METRIC("", text, meaning), {.name = NULL}}
 static const struct section status_sections[] = {
@@ -412,7 +412,8 @@ static bool get_metric_value(const struct status_field *field, const json_t *val
 	else if (json_is_integer(value))
 		*ret = json_integer_value(value);
 	else if (text || field->type == STATUS_JSON)
-		*ret = !json_is_null(value); /* 1 if the field is present. */
+		/* The metric is 1 if the field has a value, and 0 if it is null. */
+		*ret = !json_is_null(value);
 	else
 		return false;
 	return *ret != 0 || !field->rare || field->type != STATUS_US;

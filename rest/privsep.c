@@ -320,7 +320,8 @@ void privsep_start_login_check(struct gateway_process *g, struct login_request *
 	}
 	*login = (struct login){.parent = k, .gateway = g, .id = request->id};
 	compute_lockout_hashes(login, request);
-	if (is_locked_out(k, login)) { /* Reply as for a wrong password. */
+	/* A locked-out user gets the same reply as for a wrong password. */
+	if (is_locked_out(k, login)) {
 		send_login_reply(g, login->id, 0);
 		release_login_slot(login);
 		return;

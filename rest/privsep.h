@@ -14,7 +14,7 @@
 /* Parent and gateway exchange these structs over a SOCK_SEQPACKET socket pair, one per datagram. */
 
 struct login_request {
-	uint32_t id;	/* Chosen by the gateway. */
+	uint32_t id;	/* Request ID, which the gateway chooses and the reply repeats. */
 	char user[257]; /* All strings in this struct are NUL-terminated and padded with zeros. */
 	char password[513]; /* Holds PAM_MAX_RESP_SIZE bytes and the terminating NUL. */
 	char source[46];    /* The client's IP address as text, for PAM_RHOST. */

@@ -33,7 +33,7 @@ struct privsep_options {
 };
 
 #define LOCKOUT_KEY_SIZE 32 /* Same size as the HMAC's output. */
-#define PRIVSEP_SIGNALS	 3  /* TERM, INT, HUP */
+#define PRIVSEP_SIGNALS	 3  /* Number of signals handled: SIGTERM, SIGINT and SIGHUP. */
 
 enum gateway_state { GATEWAY_STARTING, GATEWAY_SERVING, GATEWAY_ENDING };
 
@@ -53,7 +53,7 @@ struct login {
 	struct privsep *parent;
 	struct gateway_process *gateway; /* The requesting gateway, or NULL if it has exited. */
 	uint32_t id;
-	pid_t pid;	/* 0 marks a free slot. */
+	pid_t pid;	/* PID of the process that checks the login, or 0 if the slot is free. */
 	bool timed_out; /* The process was killed because it timed out. */
 	/*
 	 * Client address, user hash and password hash, with which a wrong password is counted

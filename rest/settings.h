@@ -40,8 +40,9 @@ _must_check_ int settings_check(struct rest_config *config);
 /* Maps -errno to an exit code, and success to 0. */
 int settings_exit_code(int r);
 
-/* settings_format_endpoint() formats "10.0.0.1:29009" or "[::]:29009" and returns `buf`. */
 #define LISTEN_NAME_SIZE 64
+
+/* Formats "10.0.0.1:29009" or "[::]:29009" and returns `buf`. */
 char *settings_format_endpoint(const struct rest_config *config, uint32_t port,
 			       char buf[LISTEN_NAME_SIZE]);
 

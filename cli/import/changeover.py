@@ -235,7 +235,7 @@ class Changeover:
         meter.start()
         try:
             (self.old.roll_back_cutover if back else self.old.cut_over)(state)
-            time.sleep(1)  # let the measurement observe the after-effects
+            time.sleep(1)  # let the outage meter see what happens just after the cutover
         finally:
             found = meter.stop_and_report()
         return self.print_result(self.locate_groups(), found, wanted, in_json, back)

@@ -28,7 +28,7 @@ from target import (
 
 ROLES = {'Stopped', 'Started', 'Master', 'Slave', 'Promoted', 'Unpromoted'}
 ORDER_KINDS = {'Optional', 'Mandatory', 'Serialize'}
-GONE_IN_4 = {'master', 'rkt', 'lifetime'}  # elements that schema 4.0 does not have
+GONE_IN_4 = {'master', 'rkt', 'lifetime'}  # elements that version 4.0 of the CIB schema has removed
 MULTI_PROMOTED_REASON = 'only a single OCF agent can be promoted, and on one node at a time'
 UNIQUE_CLONE_REASON = 'clones that differ from each other (globally-unique) are not supported'
 TRUE_VALUES = ('on', 'true', 'yes', 'y', '1')

@@ -78,7 +78,8 @@ def convert_link_monitor(_source, out, node):
 
 def convert_script_monitor(source, out, node):
     normal = node.get('parameters/normalval')
-    node.get('parameters/default')  # implied by the path, so only mark it as used
+    # The script's path already implies this setting, so only mark it as imported.
+    node.get('parameters/default')
     source.convert_command(
         out, 'command', node, 'parameters/path', 'monitor.s', node.name, 'genw.sh'
     )
@@ -249,7 +250,8 @@ def convert_recovery_steps(source, out, node, recovers):
         out['final_action_on_last_node'] = True
     before = node.find('emergency/preaction') or EMPTY_ITEM
     before.get('path')
-    before.get('default')  # implied by the path, so only mark it as used
+    # The script's path already implies this setting, so only mark it as imported.
+    before.get('default')
     reported = False
     for path, key in (
         ('userestart', 'before_restart'),

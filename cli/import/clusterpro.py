@@ -386,7 +386,8 @@ class Clusterpro:
                 self.add_report_entry(cluster, path, remark)
 
     def read_last_node_policy(self, cluster):
-        """A value of 1 below `survive` suppresses final actions when no other node is healthy."""
+        """Reads whether final actions are suppressed when no other node is healthy. CLUSTERPRO
+        enables that with a value of 1 inside the element `survive`."""
         survive = cluster.find('survive') or EMPTY_ITEM
         start, stop = self.read_number(survive, 'rscact', 1, 1), self.read_number(
             survive, 'rscdeact', 1, 1
@@ -771,7 +772,7 @@ class Clusterpro:
         return made
 
     def convert(self):
-        # type declarations add nothing to the elements
+        # The lists of available types contain no settings, so they are not reported.
         for path in ('resource', 'monitor', 'heartbeat'):
             for types in (self.root.find(path) or EMPTY_ITEM).all('types'):
                 types.used = True

@@ -23,10 +23,10 @@ class Unit:
     def __init__(self, name, node, at=None):
         self.id, self.node, self.at = name, node, at  # `at` is the node of a clone instance
         self.resources, self.chained = [], True
-        # a promotable clone: runs on all nodes, and is promoted where it is placed
+        # True for a promotable clone, which runs on all nodes and is promoted on one.
         self.roles = False
         self.missing = self.down = None
-        # `stopped` is the reason why it only starts by command
+        # `stopped` is the reason why the unit starts only on an administrator's command.
         self.harmless, self.stopped = False, None
         self.scores, self.runs_on, self.failed_on = {}, set(), {}
         self.stickiness, self.priority, self.limit, self.gates = 0, 0, INFINITY, []

@@ -103,9 +103,9 @@ class GroupTracker:
         self.made, self.name, self.tell, self.only = made, made['name'], tell, units[0].at
         self.parts = {part.at.get('id') for unit in units for part in unit.resources}
         self.owners = OwnershipTracker(f'group {self.name}', self.say)
-        # failures that were seen before; the placement as in MoveReason
+        # The failures that were already seen, and the cluster's placement when the group last ran.
         self.known, self.before = set(), None
-        # for the current outage, and for each change of owner
+        # The MoveReason of the current outage, and that of each earlier change of owner.
         self.reason, self.reasons = None, []
 
     def say(self, at, text, *nodes):
@@ -183,7 +183,7 @@ class GroupTracker:
             and (not self.reason or self.reason.ask == f'move={self.name}')
         ):
             self.reason = self.find_move_reason(state, new_failures)
-        # it stopped and restarted between two polls
+        # The group stopped and restarted on the same node between two polls.
         if last in runs and new_failures and last in self.owners.runs:
             self.owners.record_gone(last)
         for node in runs:

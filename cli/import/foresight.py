@@ -8,7 +8,7 @@ import subprocess
 
 from owners import format_duration
 
-SIMULATIONS_MAX = 16  # distinct simulations; each costs some CPU time
+SIMULATIONS_MAX = 16  # limit on distinct simulations, because each costs CPU time
 
 
 def make_simulated_status(groups, names, before, up):

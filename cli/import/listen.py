@@ -50,7 +50,8 @@ class NetlinkMonitor:
     """Tracks the addresses and link states of this node through netlink."""
 
     def __init__(self):
-        self.down, self.links = set(), set()  # interface indexes: without carrier; being tracked
+        # indexes of the interfaces without carrier, and of those being tracked
+        self.down, self.links = set(), set()
         self.load_addresses()
 
     def load_addresses(self):
@@ -154,7 +155,7 @@ class ArpProber:
                 bytes(6),
                 socket.inet_aton(address),
             )
-            with contextlib.suppress(OSError):  # the interface may be down
+            with contextlib.suppress(OSError):  # sending fails while the interface is down
                 self.sock.sendto(packet, (self.name, ETH_P_ARP, 0, 0, to or b'\xff' * 6))
 
     def read_claims(self):
@@ -216,7 +217,8 @@ class WatchedAddress:
 
     def __init__(self, owners, index, ear, now):
         self.owners, self.index, self.ear = owners, index, ear
-        self.asked = {}  # MAC address: probes since its last reply
+        # maps each owner's MAC address to the number of probes since its last reply
+        self.asked = {}
         self.last_broadcast, self.began = 0, now
         # The source address of probes, whether this node has the address, and whether observation
         # is impossible.
@@ -242,7 +244,8 @@ class Listener:
         """`interfaces` maps addresses to interface names, as far as they are known."""
         self.kernel, self.probers, self.watched, self.unseen = NetlinkMonitor(), {}, {}, []
         self.floating = {one.address for one in owners}
-        self.stations = {}  # MAC address: an address of that machine that is not a floating IP
+        # maps a MAC address to an IP address of that machine that is not a floating IP
+        self.stations = {}
         self.next = self.began = time.monotonic()
         for one in owners:
             name = interfaces.get(one.address)

@@ -309,7 +309,9 @@ class Keepalived:
         for name in reversed(sort_groups_by_dependency(self.groups)):
             if state[name][0] in ('holdfast', 'both'):
                 self.holdfast.run_group_command('stop', name)
-        self.run_systemctl('enable')  # only now, so that a sudden reboot cannot start both
+        # Enable keepalived last, so that a sudden reboot cannot start both it and Holdfast's
+        # groups.
+        self.run_systemctl('enable')
         for node in self.others:
             self.run_script_or_abort(node, 'keepalived-start')
         self.wait_for_local_addresses(3 * self.takeover_seconds() + 5)
@@ -542,7 +544,8 @@ class Pacemaker:
                 for one in tops
             ),
         ]
-        # The script may contain a password, so it must not be an argument.
+        # Pass the script in a memory file, because it may contain a password and command lines are
+        # public.
         script = os.memfd_create('changeover')
         os.write(script, '\n'.join(steps).encode())
         with subprocess.Popen(

@@ -4,7 +4,9 @@
 This module does no network I/O, so tests can feed it any sequence of observations.
 """
 
-MIN_OVERLAP_S = 0.05  # A shorter overlap can be a reply that was in flight while the address moved.
+# Two machines count as simultaneous owners only after this long. A shorter overlap can be a reply
+# that was in flight while the address moved.
+MIN_OVERLAP_S = 0.05
 
 
 class OwnershipTracker:
@@ -14,10 +16,11 @@ class OwnershipTracker:
 
     def __init__(self, address, say):
         self.address, self.say = address, say
-        self.runs = {}  # machine: [first seen, last seen]
+        # maps each machine to [first time, last time] that it was seen with the address
+        self.runs = {}
         self.owner = None  # the current or most recent owner
         self.free = None  # since when the address has had no owner
-        self.dual_since = None  # since when it has had two owners
+        self.dual_since = None  # since when the address has had two owners
         self.changes, self.both = [], []
 
     def record_seen(self, who, at):

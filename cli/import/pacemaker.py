@@ -265,7 +265,7 @@ class Pacemaker:
                 self.cib.mark_subtree_used(device)
                 return None, {}
             if BMC_AGENTS.fullmatch(agent) and not options.peek('port_as_ip'):
-                # these agents ignore a plug, and Holdfast rejects one
+                # BMC agents ignore the plug number, and Holdfast rejects a plug for them.
                 targets = dict.fromkeys(targets)
             made = Settings(
                 name=self.cib.names.get(device.get('id') or 'device'), agent=agent, at=device

@@ -8,7 +8,7 @@ import ipaddress
 
 from target import Commented, Settings
 
-# reserved, so no host answers there
+# These networks are reserved for documentation, so no real host has such an address.
 DOCUMENTATION_NETWORKS = ('192.0.2.0/24', '198.51.100.0/24', '203.0.113.0/24')
 
 

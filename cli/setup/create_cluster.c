@@ -151,7 +151,7 @@ static int prompt_arbiter(struct setup_state *setup)
 		bmc, "", parse_and_test_arbiter};
 	struct sockaddr_storage gateway;
 
-	/* More than two nodes need no arbiter, because the majority continues. */
+	/* A cluster of more than two nodes needs no arbiter, because a majority decides. */
 	if (setup->node_count > 2) {
 		setup->plan.fence = bmc;
 		return 0;
@@ -276,7 +276,7 @@ static int probe_node_links(struct setup_state *setup, uint8_t node,
 	int r;
 
 	(void)!getrandom(&cookie, sizeof cookie, 0);
-	cookie >>= 1; /* JSON integers are signed. */
+	cookie >>= 1; /* Clear the top bit, because JSON integers are signed. */
 	for (uint8_t k = 0; k < setup->plan.n_links; k++) {
 		probe[k] = (struct link_probe){0};
 		(void)snprintf(probe[k].local, sizeof probe[k].local, "%s",
@@ -393,7 +393,7 @@ static int generate_cluster_key(json_t *files, char errmsg[SETUP_ERRMSG_SIZE])
 	size_t n = 0;
 	int r;
 
-	(void)unlink(path); /* Left over from an interrupted run. */
+	(void)unlink(path); /* An interrupted run may have left this file behind. */
 	r = hb_keys_generate(path, false, error);
 	if (r >= 0)
 		r = file_load(path, 4096, &text, &n, &(mode_t){0});

@@ -60,7 +60,8 @@ static void restore_previous_file(const char *name)
 
 void install_undo_files(const json_t *files)
 {
-	json_t *all = (json_t *)files; /* The iterator does not modify the object. */
+	/* Casting away const is safe: iterating does not modify the object. */
+	json_t *all = (json_t *)files;
 
 	for (void *i = json_object_iter(all); i; i = json_object_iter_next(all, i))
 		restore_previous_file(json_object_iter_key(i));

@@ -116,7 +116,7 @@ struct machine {
 	 * first machine.
 	 */
 	char remote_address[INET6_ADDRSTRLEN], local_address[INET6_ADDRSTRLEN];
-	int64_t ahead_us; /* How far its clock is ahead of ours. */
+	int64_t ahead_us; /* How far the machine's clock is ahead of the local clock. */
 	/* For each heartbeat link, the index into `address` of the address that the link uses. */
 	uint8_t link[LINKS_MAX];
 };
@@ -200,8 +200,10 @@ _must_check_ int plan_choose_links(struct cluster_plan *plan);
 void plan_drop_link(struct cluster_plan *plan, uint8_t link);
 const char *plan_get_link_address(const struct cluster_plan *plan, uint8_t node, uint8_t link);
 bool plan_is_same_network(const struct machine_address *a, const struct machine_address *b);
-/* The detection_time that is configured for floating IPs if the arbiter replies fast enough. */
-/* With this value, a two-node cluster recovers within 430 ms (A9). */
+/*
+ * The detection_time that is configured for floating IPs if the arbiter replies fast enough.
+ * With this value, a two-node cluster recovers within 430 ms (A9).
+ */
 #define PLAN_FAST_DETECTION "240ms"
 /* Returns the text of holdfast.conf, which the caller frees, or NULL if out of memory. */
 char *plan_format_config(const struct cluster_plan *plan);
@@ -221,13 +223,13 @@ void network_probe_links(struct link_probe *probe, uint8_t n, uint64_t cookie);
 
 /* ---- TLS in an unprivileged process ---- */
 
+int tunnel_main(void);
 /*
- * tunnel_spawn() starts the TLS tunnel process and returns our end of a socket connected to it, or
+ * Starts the TLS tunnel process and returns our end of a socket connected to it, or
  * -errno. On that socket, the process first sends the line "ok" or "error ID MESSAGE", and then
  * relays the peer's data. `tcp` is an accepted connection that is not yet authenticated, or -1 to
  * connect to the address `to`.
  */
-int tunnel_main(void);
 _must_check_ int tunnel_spawn(int tcp, const struct sockaddr_storage *to,
 			      const uint8_t key[PROXY_SECRET_BYTES], pid_t *ret_pid);
 

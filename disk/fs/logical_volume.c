@@ -20,7 +20,10 @@
 #include <time.h>
 
 #define DEVICES_FILE "/etc/lvm/devices/system.devices"
-/* attempts to find a new LUN; multipathd creates its map only after udev has finished */
+/*
+ * Number of attempts to find a new LUN. Several are needed, because multipathd creates its map only
+ * after udev has finished.
+ */
 #define NEW_LUN_TRIES 10
 #define NEW_LUN_NS    500000000L
 
@@ -188,7 +191,7 @@ static int remove_mapping_and_holders(const char *name, struct disk_list *rest,
 	int n = 0;
 
 	if (!*sysfs_read_text(name, "dm/name", label))
-		return 0; /* it was already removed, as a mapping above another one */
+		return 0; /* The mapping was already removed together with one below it. */
 	if (!sysfs_dm_uuid_has_prefix(name, "LVM-"))
 		return set_errmsg(errmsg, DISK_ERRMSG_SIZE, -EBUSY,
 				  "cannot refresh the logical volume: %.40s is mapped on it",
@@ -364,7 +367,10 @@ static int reload_lvs_recursively(const char *name, char errmsg[static DISK_ERRM
 	int r, n = 0;
 
 	if (!*sysfs_read_text(name, "dm/name", mapping))
-		/* not a mapping: a disk, or a DRBD device, whose backing volume is not shared */
+		/*
+		 * The device is not a device-mapper mapping, so there is nothing to reload. It is a
+		 * plain disk, or a DRBD device, whose backing volume is not shared.
+		 */
 		return 0;
 	if (sysfs_dm_uuid_has_prefix(name, "LVM-")) {
 		(void)snprintf(volume, sizeof volume, "/dev/mapper/%s", mapping);

@@ -160,7 +160,8 @@ static int open_hidden_mount_point(const char *around, const char *path, char re
 struct mount_record {
 	char *text; /* the allocated contents of the file; NULL: there is no valid file */
 	const char *device;
-	struct scsi_pr_node node; /* as in struct mount_spec, without `fenced` */
+	/* this node's identity for SCSI reservations; `fenced` is not recorded */
+	struct scsi_pr_node node;
 };
 
 /*
@@ -363,7 +364,9 @@ static bool shares_quorum_disk(struct mount_op *w)
 	const char *same;
 
 	if (!*w->spec->quorum || disk_list_add_backing(&quorum, w->spec->quorum, errmsg) < 0)
-		/* the quorum disk is not attached here, so it is none of these disks */
+		/*
+		 * The quorum disk is not attached to this node, so it cannot be one of these disks.
+		 */
 		return false;
 	same = disk_list_find_common(&w->disks, &quorum);
 	if (same)
@@ -799,12 +802,12 @@ static bool unmount_killing_users(struct mount_op *w, struct libmnt_fs *fs)
 
 	while (umount2(target, how) < 0) {
 		if (errno == EINVAL || errno == ENOENT)
-			break; /* another process has unmounted it */
+			break; /* another process has unmounted the file system */
 		if (errno == EBUSY && statx(AT_FDCWD, target, AT_STATX_DONT_SYNC | AT_NO_AUTOMOUNT,
 					    STATX_TYPE, &st) == 0) {
 			/*
-			 * Another process has just unmounted it. This is the directory underneath,
-			 * whose users must not be killed.
+			 * Another process has just unmounted the file system. The path now leads to
+			 * the directory underneath, whose users must not be killed.
 			 */
 			if (st.stx_attributes_mask & ~st.stx_attributes & STATX_ATTR_MOUNT_ROOT)
 				break;
@@ -899,7 +902,10 @@ static bool unmount_all_of_device(struct mount_op *w)
 			return false;
 		}
 		fs = find_next_mount_to_remove(w, top);
-		/* still there after the unmount, so its path leads to another mount */
+		/*
+		 * If the same mount is still listed after the unmount, its path leads to another
+		 * mount.
+		 */
 		if (mnt_fs_get_id(fs) == last) {
 			set_errmsg(w, "another mount hides %.64s", mnt_fs_get_target(fs));
 			return false;
@@ -1094,7 +1100,10 @@ enum mount_result mount_check_health(const struct mount_spec *spec, bool read,
 	if (!load_mounts_and_device(&w))
 		return MOUNT_FAILED;
 	fs = find_mount_at_target(&w);
-	/* perhaps only the device's udev link has gone */
+	/*
+	 * The file system is mounted but its device path is missing. Perhaps udev has only removed
+	 * the link.
+	 */
 	if (fs && (!w.device || access(w.device, F_OK) < 0)) {
 		free(w.device);
 		w.device = strdup(mnt_fs_get_source(fs));

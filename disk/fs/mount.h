@@ -19,7 +19,7 @@
 struct mount_spec {
 	const char *device; /* a path, or UUID=, LABEL=, PARTUUID=, PARTLABEL= */
 	const char *mount_point;
-	const char *filesystem; /* "": detect the type */
+	const char *filesystem; /* file system type, or "" to detect it */
 	const char *options;	/* as for mount(8) */
 	/* file in which the mounted device is recorded until it has been released */
 	const char *record_path;

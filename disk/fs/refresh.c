@@ -63,7 +63,8 @@ static int refresh_disk_size(const char *disk, char errmsg[static DISK_ERRMSG_SI
 
 	sysfs_list_running_paths(disk, &paths);
 	if (paths.n == 0)
-		return 0; /* not SCSI, or unreachable: the mount will report that */
+		/* The disk is not SCSI, or is unreachable, which the mount will report. */
+		return 0;
 	(void)sysfs_display_name(disk, label);
 	actual = scsi_read_capacity(disk);
 	if (actual == 0 || find_size_mismatch(&paths, actual))

@@ -92,7 +92,10 @@ bool ext_needs_fsck(const char *device)
 }
 
 struct mmp_owner {
-	/* the host that has it mounted; "": none, or multi-mount protection is off */
+	/*
+	 * Name of the host that has the file system mounted. Empty if there is none, or if
+	 * multi-mount protection is off.
+	 */
 	char name[MMP_NAME_SIZE + 1];
 	/* the start of the MMP block, which changes with each write */
 	uint8_t sequence[MMP_NAME_AT];

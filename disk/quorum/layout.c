@@ -131,7 +131,7 @@ static void codec_heartbeat_fields(struct codec *c, struct qdisk_heartbeat *hear
 	codec_bit(c, &bits, &heartbeat->empty);
 	codec_bit(c, &bits, &heartbeat->eligible);
 	codec_bits_end(c, &bits);
-	/* These limits ensure that additions cannot overflow. */
+	/* Reject huge values, so that later arithmetic on them cannot overflow. */
 	codec_validate(
 		c, heartbeat->incarnation <= EPOCH_MAX && heartbeat->claim <= EPOCH_MAX &&
 			   heartbeat->lock_us <= EVENT_TIME_MAX && heartbeat->epoch <= EPOCH_MAX &&

@@ -47,8 +47,8 @@ struct qdisk_record {
 	uint64_t timeout_us;	/* the quorum disk timeout that is configured on the writing node */
 	char writer[NAME_SIZE]; /* name of the writing node; "": unknown */
 	union {
-		struct qdisk_heartbeat heartbeat; /* QDISK_KIND_SLOT */
-		struct qdisk_poison_pill pill;	  /* QDISK_KIND_PILL */
+		struct qdisk_heartbeat heartbeat; /* valid for QDISK_KIND_SLOT */
+		struct qdisk_poison_pill pill;	  /* valid for QDISK_KIND_PILL */
 		/* for QDISK_KIND_STATE: checksum of the saved state in the following blocks */
 		uint32_t checksum;
 	};

@@ -25,7 +25,7 @@
 
 /* Which of a record's two copies (banks) is written next, and with which serial number. */
 struct next_write {
-	uint64_t serial; /* 0: not known yet */
+	uint64_t serial; /* serial number of the next write; 0 if not known yet */
 	unsigned int bank;
 	/* the last serial number that this process has written successfully; 0: none */
 	uint64_t written;
@@ -186,7 +186,10 @@ static int write_task_records(struct qdisk_worker *w, const struct qdisk_task *t
 {
 	struct qdisk_record state = {0}, pill = {.pill = task->pill},
 			    slot = {.heartbeat = task->heartbeat};
-	/* the position is not cached, because other nodes also write poison pills */
+	/*
+	 * Other nodes also write poison pills, so the next bank for a pill is looked up each time
+	 * instead of being cached.
+	 */
 	struct next_write shared_next = {0};
 	uint8_t self = w->quorum->node;
 	int r = task->state ? write_record(w, QDISK_KIND_STATE, self, &w->state, &state) : 0;

@@ -20,7 +20,10 @@
 #define OUTPUT_SIZE	 ((size_t)1 << 20)
 #define QUORUM_DEFAULT_S 5
 #define QUORUM_MAX_S	 600 /* the longest quorum disk timeout that the configuration accepts */
-/* added to the I/O stall after a path failure, for the retry and for scheduling */
+/*
+ * Seconds added to the expected I/O stall after a path failure, to allow for the retry and for
+ * scheduling delays.
+ */
 #define STALL_MARGIN_S	2
 #define STALL_ADVISED_S 30
 /* recommended time to queue I/O without a path; covers a typical controller restart */

@@ -9,7 +9,7 @@
 enum multipath_key {
 	MULTIPATH_KEY_NONE,
 	MULTIPATH_KEY_FILE,  /* "reservation_key file", which reservations need (rule E9) */
-	MULTIPATH_KEY_FIXED, /* a constant key */
+	MULTIPATH_KEY_FIXED, /* reservation_key is set to a constant */
 };
 
 struct multipath_settings {

@@ -20,12 +20,11 @@
 #include <stdio.h>
 #include <sys/ioctl.h>
 
-#define PROMPT_US \
-	/* \
-	 * A path counts as responsive if it has answered a probe this recently. HANDOVER_US in \
-	 * agent/core/group/storage_loss.c relies on this value. \
-	 */      \
-	(5 * USEC_PER_SEC)
+/*
+ * A path counts as responsive if it has answered a probe this recently. HANDOVER_US in
+ * agent/core/group/storage_loss.c relies on this value.
+ */
+#define PROMPT_US (5 * USEC_PER_SEC)
 /*
  * A path counts as failed if a probe has had no reply for this long. A busy disk can take many
  * seconds to reply.

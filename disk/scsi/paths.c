@@ -43,8 +43,9 @@ struct target {
 	struct takeover_needs takeover; /* result of the last check of takeover prerequisites */
 	/* result of the running check, in memory shared with its child process */
 	struct takeover_needs *result;
-	pid_t inspector;   /* the child process that checks the takeover prerequisites; 0: none */
-	ha_time inspected; /* when the last such check began; HA_TIME_ZERO: another one is due */
+	pid_t inspector; /* the child process that checks the takeover prerequisites; 0: none */
+	/* when the last takeover check began; HA_TIME_ZERO if a new check is due */
+	ha_time inspected;
 	bool has_problem;
 };
 

@@ -43,9 +43,9 @@ bool path_reply_is_good(unsigned int status, const uint8_t *sense, size_t n);
 
 struct takeover_needs {
 	struct disk_list group; /* the disks of the volume group; none without LVM */
-	/* why the list in `group` is incomplete; "": it is complete */
+	/* why the list in `group` is incomplete, or "" if it is complete */
 	char lvm_problem[DISK_ERRMSG_SIZE];
-	char problem[DISK_ERRMSG_SIZE]; /* why the disks cannot be reserved; "": they can */
+	char problem[DISK_ERRMSG_SIZE]; /* why the disks cannot be reserved, or "" if they can */
 };
 
 /*

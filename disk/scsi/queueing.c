@@ -169,7 +169,10 @@ static int restore_map_queueing(const char *name, char text[static DISK_ERRMSG_S
 		(void)snprintf(text, DISK_ERRMSG_SIZE, "map %.80s", map.alias);
 		return 1;
 	}
-	/* fall back to the kernel: queueing was on, or the map would not be in the journal */
+	/*
+	 * Fall back to turning queueing on in the kernel. It was on originally, or the map would
+	 * not be in the journal.
+	 */
 	if (!map.queueing)
 		(void)send_dm_message("queue_if_no_path", &map);
 	return set_errmsg(text, DISK_ERRMSG_SIZE, -EIO,

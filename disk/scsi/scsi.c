@@ -32,7 +32,7 @@
 #define PREEMPT_WITHOUT_ABORT 4
 #define TIMEOUT_S	      60 /* timeout of one SCSI command */
 #define TRIES		      250
-/* pause between attempts, which gives 5 s for all of them */
+/* Pause between attempts of a command. All pauses together take 5 s. */
 #define PAUSE_NS 20000000L
 #define NO_REPLY (-1)
 #define LOST_MAX 3 /* unanswered commands tolerated on a multipath device */
@@ -228,7 +228,7 @@ int scsi_test_preempt_abort(const struct scsi_disk *disk, uint64_t key,
 /* ---- checks before a mount ---- */
 
 #define CHECK_TIMEOUT_MS 10000
-/* attempts of a command; each pending unit attention makes one attempt fail */
+/* Maximum number of attempts of a command. Each pending unit attention makes one attempt fail. */
 #define CHECK_TRIES	8
 #define STATUS_CHECK	0x02
 #define STATUS_CONFLICT 0x18

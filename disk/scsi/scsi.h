@@ -43,7 +43,7 @@ enum scsi_pr_action {
 };
 struct scsi_pr_command {
 	enum scsi_pr_action action;
-	uint64_t key; /* our key */
+	uint64_t key; /* this node's reservation key */
 	uint64_t action_key;
 	bool aptpl; /* ask that a registration survives a power loss */
 };

@@ -93,7 +93,10 @@ static struct stack_stall read_path_stall(const char *name)
 			stall.detect_s,
 			read_sysfs_seconds("iscsi_session", ancestor, "recovery_tmo"));
 	} else if (device && find_sysfs_ancestor(device, "/rport-", ancestor)) {
-		/* The fabric reports a lost link at once; the port then blocks I/O. */
+		/*
+		 * Fibre Channel reports a lost link at once. The remote port then blocks I/O until
+		 * its timeout expires.
+		 */
 		unsigned int fast =
 			read_sysfs_seconds("fc_remote_ports", ancestor, "fast_io_fail_tmo");
 		unsigned int loss = read_sysfs_seconds("fc_remote_ports", ancestor, "dev_loss_tmo");

@@ -22,7 +22,7 @@ enum stack_transport { STACK_OTHER, STACK_ISCSI, STACK_FIBRE_CHANNEL };
 
 /* How long I/O waits on a path that has failed before the kernel returns it to multipath. */
 struct stack_stall {
-	/* the whole wait; 0: unknown, because the path is not a SCSI device */
+	/* total time that I/O waits; 0 if unknown, because the path is not a SCSI device */
 	unsigned int seconds;
 	unsigned int detect_s; /* the part of `seconds` that passes until the failure is detected */
 	enum stack_transport transport;

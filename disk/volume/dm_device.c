@@ -157,7 +157,8 @@ static bool create_mapper_link(struct volume_op *w)
 					       (int)strcspn(name, "/"), name);
 			}
 	globfree(&found);
-	if (*node && symlink(node, path) < 0 && errno != EEXIST) /* udev may have been faster */
+	/* udev may have created the link first */
+	if (*node && symlink(node, path) < 0 && errno != EEXIST)
 		return volume_op_fail(w, "cannot make %.48s: %.32s", path, strerror(errno));
 	return dm_device_exists(w->v) || volume_op_fail(w, "its device has no name");
 }

@@ -23,7 +23,7 @@ enum drbd_disk_state {
 };
 
 enum drbd_link_state {
-	DRBD_STANDALONE, /* not even trying to connect */
+	DRBD_STANDALONE, /* disconnected, and not trying to connect */
 	DRBD_CONNECTING,
 	DRBD_CONNECTED,
 };
@@ -39,7 +39,7 @@ enum drbd_resync_state {
 /* The state of one DRBD resource on this node. It is all zeros if the resource does not exist. */
 struct drbd_state {
 	bool up;
-	/* this node is Primary; the peer is Primary, as far as is known */
+	/* whether this node is Primary, and whether the peer is known to be Primary */
 	bool promoted, peer_promoted;
 	bool frozen; /* I/O is suspended because the peer was lost and may still be running */
 	bool split;  /* split brain: both sides were written, and will not connect */
@@ -73,13 +73,14 @@ enum drbd_event_result drbd_apply_event_line(char *line,
 									void *userdata),
 					     void *userdata);
 
-/*
- * struct drbd_path holds the addresses that DRBD currently uses for a connection. They may differ
- * from the configured ones, and DRBD 8.4 needs the current ones to disconnect.
- */
 #define DRBD_TOKEN_SIZE 72
+
+/*
+ * Holds the addresses that DRBD currently uses for a connection. They may differ from the
+ * configured ones, and DRBD 8.4 needs the current ones to disconnect.
+ */
 struct drbd_path {
-	/* "ipv4:10.0.0.1:7507"; "": not set */
+	/* addresses such as "ipv4:10.0.0.1:7507", or "" if not set */
 	char local[DRBD_TOKEN_SIZE], remote[DRBD_TOKEN_SIZE];
 	char secret[DRBD_TOKEN_SIZE];
 };

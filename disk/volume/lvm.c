@@ -14,8 +14,8 @@
  */
 #define TAG_UNFINISHED "holdfast_making"
 /*
- * Prefix of the LVM tag that has the number of the replica move (to another node) for which the
- * replica got new metadata.
+ * Prefix of the LVM tag that a replica gets when it is moved to this node and receives new
+ * metadata. The number of the move follows the prefix.
  */
 #define TAG_MOVED "holdfast_moved_"
 /*

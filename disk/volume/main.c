@@ -342,8 +342,8 @@ static int dispatch_action(struct volume_op *w, const char *action, const struct
 	if (strcmp(action, "hold") == 0)
 		return dm_device_suspend_for_snapshot(w);
 	/*
-	 * This fails if the snapshot already exists. That is intended, because the older snapshot
-	 * is the better one.
+	 * If the snapshot already exists, this fails and keeps it. That is intended, because an
+	 * interrupted resync may have overwritten part of the replica since.
 	 */
 	if (strcmp(action, "keep") == 0)
 		return lvm_create_snapshot(w, CONSISTENT_SNAPSHOT) ? 0 : DISK_FAILED;

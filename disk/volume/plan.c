@@ -164,10 +164,16 @@ static enum replica_step plan_maintenance_step(const struct replica *c)
 	step = plan_connection_step(c);
 	if (step != STEP_NONE)
 		return step;
-	/* start no slow LVM step now: permission to resume writes is imminent (U9c) */
+	/*
+	 * While writes are blocked, start no slow LVM step, because it would delay the step that
+	 * resumes them (U9c).
+	 */
 	if (d->promoted && d->frozen)
 		return STEP_NONE;
-	/* list before growing, so that a hung LVM blocks only a step that can be killed */
+	/*
+	 * List the snapshots before growing the replica. If LVM hangs, it then hangs in the
+	 * listing, which can safely be killed.
+	 */
 	if (!c->snapshots_listed)
 		return STEP_LIST;
 	if (is_replica_too_small(c))

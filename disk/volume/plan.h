@@ -13,7 +13,10 @@
 /* The operations on a replica. Each step runs in its own process; see disk/volume/main.c. */
 enum replica_step {
 	STEP_NONE,
-	/* after earlier commands have ended, ask DRBD which side has newer data, and how much */
+	/*
+	 * wait for earlier commands to end, then ask DRBD which replica has newer data, and how
+	 * much
+	 */
 	STEP_QUERY,
 	STEP_LIST,		/* list the snapshots and the free space */
 	STEP_UP,		/* create the replica if it is missing, and attach it to DRBD */
@@ -67,10 +70,14 @@ struct site_replication {
 	/* the snapshot to which the volume was rolled back since its promotion */
 	char rolled_back_to[NAME_SIZE];
 	struct drbd_state drbd;
-	bool queried; /* a STEP_QUERY has begun since the last change of DRBD's state */
-	/* `ahead`: this site has writes that the other lacks; valid if `ahead_known` */
+	/* a STEP_QUERY has begun since DRBD's state last changed, so no new query is needed */
+	bool queried;
+	/*
+	 * `ahead` is set if this site has writes that the other lacks. It is valid only if
+	 * `ahead_known` is set.
+	 */
 	bool ahead_known, ahead;
-	bool discarding;	   /* the last STEP_SITE_CONNECT had desired.discard set */
+	bool discarding; /* the last connection attempt told DRBD to discard this site's data */
 	uint64_t snapshot_wall_us; /* creation time of SITE_SNAPSHOT; 0: there is none */
 	uint64_t resync_total_kib; /* amount of data to copy when the resync began */
 	/* the report last sent to holdfastd; `kind` is 0 if there is none */
@@ -101,13 +108,19 @@ struct replica {
 	bool stop_abandoned;	/* a stop is incomplete, and no process is working on it */
 	/* DRBD is connected to a node that is no longer meant to have a replica (U17) */
 	bool peer_removed;
-	/* number of the last replica move (settings.moved) that STEP_UP has carried out */
+	/*
+	 * Identifies the last move of a replica to this node (settings.moved) for which STEP_UP has
+	 * created the replica.
+	 */
 	uint64_t created_for_move;
 	bool removed;		      /* STEP_REMOVE has deleted the replica */
 	bool has_consistent_snapshot; /* the snapshot CONSISTENT_SNAPSHOT exists (U14) */
 	uint64_t capacity;	      /* volume size in bytes that the replica has space for */
 	uint64_t resync_total_kib;    /* amount to copy when the resync began */
-	/* the core's newest instructions on what the replica may do; `number` 0: none yet */
+	/*
+	 * The core's newest instructions on what the replica may do. Its `number` is 0 until the
+	 * first ones arrive.
+	 */
 	struct volume_directive directive;
 	/* `number` of the newest `directive` that has been carried out */
 	uint32_t executed_directive;

@@ -10,7 +10,10 @@
 #include <unistd.h>
 
 #define CHUNK_SIZE (4 << 20)
-/* bytes compared at a time; equal pieces are not written, and use no space in the pool */
+/*
+ * Number of bytes that a rollback compares at a time. Unchanged pieces are not written, so they use
+ * no space in the thin pool.
+ */
 #define UNIT  (64 << 10)
 #define ALIGN 4096
 

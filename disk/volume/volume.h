@@ -25,10 +25,13 @@ struct volume {
 	char bytes[24];
 	char group[VOLUME_LVM_SIZE], pool[VOLUME_LVM_SIZE];
 	char here[ADDRESS_SIZE], there[ADDRESS_SIZE]; /* local and peer address, in DRBD's syntax */
-	char peer[NAME_SIZE];			      /* the other node */
+	char peer[NAME_SIZE]; /* name of the node that has the other replica */
 	char secret[VOLUME_LVM_SIZE];
 	uint64_t size; /* `bytes` as a number */
-	/* number of the move that brought this replica to this node (U17); "0": none */
+	/*
+	 * Identifies the move that brought this replica to this node (U17), or is "0" if it was
+	 * never moved.
+	 */
 	char moved[24];
 	char first[2]; /* "1" on exactly one of the two nodes; determines the DRBD node ID */
 	char link[4];  /* which cluster link DRBD uses; saved for the next daemon */

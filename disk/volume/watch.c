@@ -76,14 +76,20 @@ struct volume_state {
 
 	struct volume_report last_report;
 	enum replica_step running_step;
-	/* `running_step` was killed for a step that blocked writes or a takeover need */
+	/*
+	 * The running step was killed, because it was delaying a step that blocked writes or a
+	 * takeover wait for.
+	 */
 	bool preempted;
 	/*
 	 * Whether DRBD has reported a change of the connection to the peer, or to the other site,
 	 * since the running step began.
 	 */
 	bool link_changed, site_link_changed;
-	/* the number of the replica move (settings.moved) when the last STEP_UP began */
+	/*
+	 * The value of settings.moved, which identifies the latest replica move, when the last
+	 * STEP_UP began.
+	 */
 	uint64_t creating_for_move;
 	struct proc_watch child;
 	struct proc_output output;
@@ -105,7 +111,9 @@ struct volume_state {
 	char problem[PROC_TEXT_SIZE], pair_problem[PROC_TEXT_SIZE];
 	/* the pending command from holdfastd; its `number` is 0 if there is none */
 	struct volume_command command;
-	/* a VOLUME_ABORT_IO command that runs next; `number` 0: none */
+	/*
+	 * A VOLUME_ABORT_IO command that runs after `command`. Its `number` is 0 if there is none.
+	 */
 	struct volume_command pending_abort;
 	bool runs_command;  /* the running step executes `command` */
 	ha_time queried_at; /* when the last STEP_QUERY ended */
@@ -122,7 +130,9 @@ struct io_suspend {
 	struct proc_output output;
 	char printed[256];
 	int resume_fd; /* pipe to the child, closed to resume writes; -1: none */
-	/* this and `resume_number` identify commands that await a reply; 0: none */
+	/*
+	 * The numbers of the suspend and resume commands that await a reply, or 0 if there is none.
+	 */
 	uint32_t suspend_number;
 	uint32_t resume_number;
 };
@@ -137,7 +147,10 @@ struct volume_watcher {
 	size_t filled;
 	bool has_settings;   /* holdfastd has listed all volumes */
 	bool has_drbd_state; /* DRBD's initial state has been read completely */
-	/* change events arrived during the initial state, which may thus be partly stale */
+	/*
+	 * DRBD reported changes while it was printing its initial state, so parts of that state may
+	 * be outdated.
+	 */
 	bool mixed;
 	struct volume_state *found; /* the volume that the current line of DRBD events is about */
 	bool site;		  /* the current line is about that volume's inter-site resource */
@@ -654,7 +667,10 @@ static void on_drbd_state_change(struct volume_state *v, const struct drbd_state
 	 */
 	c->needs_resync |= is_withholding_writes(d) && drbd_is_version_84();
 	c->needs_resync &= d->up && !is_resyncing(d);
-	/* the volume may be written before its next promotion, so forget the rollback */
+	/*
+	 * Forget the completed rollback after a demotion, because another node may write to the
+	 * volume before it is promoted here again.
+	 */
 	if (!d->promoted)
 		c->pair.rolled_back_to[0] = '\0';
 	/*
@@ -897,10 +913,16 @@ static void begin_step(struct volume_state *v, enum replica_step step)
 	if (step == STEP_UP)
 		v->creating_for_move = v->replica.settings.moved;
 	if (step == STEP_QUERY)
-		/* These flags are cleared again if DRBD's state changes while the query runs. */
+		/*
+		 * Mark the state as queried now. A change of DRBD's state during the query clears
+		 * these flags again.
+		 */
 		v->replica.queried = v->replica.pair.queried = true;
 	if (step == STEP_READDRESS || step == STEP_CONNECT)
-		/* The flag is set again if new addresses arrive while the step runs. */
+		/*
+		 * Clear the flag before the step runs, so that addresses that arrive meanwhile set
+		 * it again.
+		 */
 		v->replica.addresses_changed = false;
 	if (step == STEP_SITE_CONNECT)
 		v->replica.pair.discarding = v->replica.pair.desired.discard;
@@ -963,7 +985,7 @@ static void check_for_abandoned_stop(struct volume_state *v, ha_time now)
 				    volume_is_stop_abandoned(v->directory, v->replica.settings.id);
 }
 
-/* Returns whether this is a step that blocked writes or a takeover wait for. */
+/* Returns whether the step is urgent, because blocked writes or a takeover are waiting for it. */
 static bool is_urgent_step(enum replica_step step)
 {
 	return step == STEP_RESUME_IO || step == STEP_FORCE_DISCONNECT;

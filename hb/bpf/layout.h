@@ -19,7 +19,7 @@
 #define KERNEL_KEYS_MAX	    2
 #define KERNEL_PROBE_BYTES  120
 #define KERNEL_SIGNED_BYTES 104
-#define KERNEL_MAGIC	    0x48466b70U /* "HFkp" */
+#define KERNEL_MAGIC	    0x48466b70U /* "HFkp" in ASCII */
 #define KERNEL_VERSION	    1
 
 enum kernel_probe_type { KERNEL_PROBE = 1, KERNEL_REPLY = 2 };
@@ -46,7 +46,7 @@ struct kernel_probe {
 	__u8 type; /* enum kernel_probe_type */
 	__u8 from, to;
 	__u8 link;
-	__u8 flags; /* enum kernel_probe_flag, as bits */
+	__u8 flags; /* bit mask of enum kernel_probe_flag */
 	__u8 pad[3];
 	__u64 incarnation; /* The prober's incarnation. */
 	/* The time on the prober's clock, in microseconds, at which it sent the probe. */

@@ -18,7 +18,7 @@
  * Holdfast's tc filters are identified by one of two consecutive handles. Their priority of 1 puts
  * them ahead of the filters of other programs.
  */
-#define KERNEL_TC_HANDLE   0x4846 /* "HF" */
+#define KERNEL_TC_HANDLE   0x4846 /* "HF" in ASCII */
 #define KERNEL_TC_HANDLES  2
 #define KERNEL_TC_PRIORITY 1
 /* If this environment variable is set, the loader behaves as if the kernel had no tcx. */
@@ -57,7 +57,7 @@ struct kernel_interface {
 	/* The interface is a port of a bridge or bond, and so gets no BPF programs. */
 	bool is_port;
 	bool deferred;	 /* Attaching is postponed; see hb_bpf_defer_container_ports(). */
-	ha_time seen_at; /* When it was first seen. */
+	ha_time seen_at; /* When the interface was first seen. */
 	/*
 	 * 0 if the ingress and egress programs are both active; otherwise -errno, with the reason
 	 * in `problem`.
@@ -111,7 +111,8 @@ struct hb_bpf {
 	/* The memory-mapped state map, which is shared with the BPF programs. */
 	struct kernel_state *state;
 	/*
-	 * The core's number for the lease that the current generation in the state map stands for.
+	 * The core's number for the lease that was last written to the state map. A new number
+	 * starts a new lease generation.
 	 */
 	uint64_t lease_number;
 	bool has_lease_number;

@@ -41,13 +41,13 @@ enum rx_order rx_classify_datagram(const struct rx_position *s, const struct dat
  */
 void rx_record_datagram(struct rx_position *s, const struct datagram_id *id);
 
+/* A missing heartbeat counts as lost once the sequence number has advanced by this much. */
+#define LINK_WINDOW 16
+
 /*
  * The receive window for one link to one peer. On a single link, heartbeat sequence numbers are
  * consecutive unless datagrams are lost.
  */
-/* A missing heartbeat counts as lost once the sequence number has advanced by this much. */
-#define LINK_WINDOW 16
-
 struct link_window {
 	struct rx_position newest;
 	/*

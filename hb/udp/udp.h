@@ -176,7 +176,10 @@ struct hb_udp {
 	 * sent.
 	 */
 	uint64_t incarnation;
-	uint64_t safety_hash; /* This node's safety hash, taken from the newest heartbeat sent. */
+	/*
+	 * This node's hash of the safety-relevant settings, taken from the newest heartbeat sent.
+	 */
+	uint64_t safety_hash;
 	uint64_t event_sequence;
 	struct hb_tx_state tx;
 	uint8_t out[HB_DATAGRAM_MAX];
@@ -210,8 +213,8 @@ struct udp_arrival {
 	const uint8_t *data;
 	size_t n;
 	uint8_t link;
-	ha_time at;  /* When the kernel received it. */
-	ha_time now; /* When we process it. */
+	ha_time at;  /* When the kernel received the datagram. */
+	ha_time now; /* When the daemon processes the datagram. */
 };
 
 /* Processes a probe reply that came from the address of `node`. */

@@ -22,9 +22,13 @@
 #define DISK_GONE   7 /* the disk is not mounted, or no longer usable */
 #define DISK_IN_USE 8 /* the disk is in use outside the cluster, on another mount point */
 
-/* `holdfast-disk audit` prints one line for each finding: one of these, a space, and the text. */
+/*
+ * The kinds of audit finding. `holdfast-disk audit` prints one line per finding: the kind's letter,
+ * a space, and the text.
+ */
 enum disk_finding {
-	DISK_FINDING_ADVICE = 'a',    /* the disk works, but handles some failure badly */
+	/* the disk works, but its settings cope badly with some kind of failure */
+	DISK_FINDING_ADVICE = 'a',
 	DISK_FINDING_UNKNOWN = '?',   /* a tool did not respond */
 	DISK_FINDING_NOT_READY = 'n', /* a start would fail until the node is repaired */
 	DISK_FINDING_MISSING = 'm',   /* the device does not exist */

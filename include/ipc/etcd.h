@@ -101,7 +101,7 @@ bool etcd_may_fail_over(const struct etcd_settings *settings, const struct etcd_
  * client already does.
  */
 struct etcd_history {
-	uint64_t revision; /* Revision written at `since`, or 0. */
+	uint64_t revision; /* The etcd revision that was written at the time `since`, or 0. */
 	ha_time since;
 };
 /*

@@ -52,8 +52,8 @@ enum request_queue {
 struct command {
 	struct request;
 	uint8_t code;	/* enum reply_code */
-	uint8_t from;	/* the node that ran the command's group before */
-	bool wait;	/* the client waits for its completion */
+	uint8_t from;	/* the node on which the affected group ran before the command */
+	bool wait;	/* the client waits until the command has completed */
 	bool submitted; /* the command reached the core; if false, holdfastd rejected it directly */
 };
 
@@ -67,7 +67,7 @@ struct manager_request {
 	uint8_t from;  /* the client's node */
 	uint32_t uid;
 	uint32_t id;		/* the volume or site of an internal job */
-	struct command command; /* for the method "command" */
+	struct command command; /* the command whose result to report, if `method` is "command" */
 	/* number of the configuration to which the command's indexes refer */
 	uint64_t config_number;
 };
@@ -88,8 +88,8 @@ enum manager_msg_kind {
 	MANAGER_MSG_VOLUME_GROWN, /* volume `id` now has `number` bytes */
 	MANAGER_MSG_PEER_CHECK,	  /* `text` says why commands cannot reach node `id`, or is "" */
 	/*
-	 * The process's last message: the call is valid, and holdfastd continues it, using `number`
-	 * or `key`.
+	 * The request process has validated the call and exits. holdfastd carries the call out,
+	 * with `number` or `key` as its argument.
 	 */
 	MANAGER_MSG_VALIDATED,
 	/*

@@ -35,7 +35,11 @@ struct monitor_stats {
 	uint64_t stuck; /* processes abandoned because they could not be killed */
 	uint64_t late_max_us;
 	uint64_t last_us, min_us, mean_us, max_us;
-	uint64_t p99_us;      /* over the last few thousand checks; up to 1/8 too high */
+	/*
+	 * 99th percentile of the duration of the last few thousand checks; may be up to 12.5 % too
+	 * high
+	 */
+	uint64_t p99_us;
 	ha_time last_good_at; /* time of the last successful check; ZERO: none */
 };
 

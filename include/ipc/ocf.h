@@ -24,7 +24,7 @@
 #define OCF_ENV_NODES	   "HOLDFAST_NODES" /* the nodes of the group, separated by spaces */
 #define OCF_ENV_PROMOTABLE "OCF_RESKEY_CRM_meta_promotable"
 #define OCF_ENV_MONITOR	   "HOLDFAST_MONITOR_MS"
-/* The reason for waiting that the previous reconciliation returned. */
+/* The reason why the instance must wait, as returned by its previous periodic check. */
 #define OCF_ENV_WAIT_REASON "HOLDFAST_WAITS"
 
 /* Prefix of the line on standard error that gives the reason for a failure. */

@@ -15,7 +15,7 @@
 /* The disk heartbeat in the slot of one node. All zeros: the node has not written yet. */
 struct qdisk_heartbeat {
 	uint64_t incarnation; /* incarnation of the daemon that wrote the slot */
-	uint64_t number;      /* counts the writes of that incarnation, from 1 */
+	uint64_t number; /* sequence number of this write within the incarnation, starting at 1 */
 	/* The disk lock (B5 to B9). */
 	uint64_t claim;	  /* the node's bid for the lock, unique among the nodes; 0: none */
 	uint64_t lock_us; /* duration of the lock that this write acquires or renews; 0: none */
@@ -26,8 +26,8 @@ struct qdisk_heartbeat {
 	 */
 	uint64_t epoch;
 	/* The remaining fields repeat the state in the node's network heartbeat (B4). */
-	uint64_t installed;  /* epoch of its view; 0: none */
-	node_mask reachable; /* the nodes that it reaches over the network */
+	uint64_t installed;  /* epoch of the node's installed view, or 0 */
+	node_mask reachable; /* the peers that the node reaches over the network */
 	uint8_t mode;	     /* enum node_mode */
 	bool empty;	     /* the node has no lease, and all its resources are stopped */
 	bool eligible;	     /* nothing prevents the node from running the groups */

@@ -186,7 +186,8 @@ struct site_link {
 	uint8_t state;	/* enum site_state */
 	bool made_here; /* The pairing key was issued by this site. */
 	uint8_t n_addresses;
-	struct sockaddr_storage address[SITE_ADDRESSES_MAX]; /* with ports */
+	/* The site's addresses, including their ports. */
+	struct sockaddr_storage address[SITE_ADDRESSES_MAX];
 	uint8_t secret[SITE_SECRET_BYTES];
 	/*
 	 * The initial shared secret, derived from the pairing key while that is offered or in use.
@@ -194,8 +195,9 @@ struct site_link {
 	uint8_t bootstrap_secret[SITE_SECRET_BYTES];
 };
 
-/* A volume pair whose data this node sends or receives (Y3). */
 #define SITE_VOLUMES_MAX 64
+
+/* A volume pair whose data this node sends or receives (Y3). */
 struct site_volume {
 	uint32_t id;		   /* The daemon's ID for the local volume; 0 marks a free entry. */
 	char uuid[SITE_UUID_SIZE]; /* UUID of the pair. */
@@ -229,8 +231,8 @@ struct site_settings {
 struct site_transfer_stats {
 	uint32_t id; /* Volume ID. */
 	/*
-	 * The connection was closed because the buffer was full; the other fields are from that
-	 * moment.
+	 * The connection was closed because the buffer was full. The other fields describe the
+	 * state at that time.
 	 */
 	bool full;
 	uint64_t written; /* Bytes received from the local DRBD. */

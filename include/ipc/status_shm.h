@@ -46,7 +46,8 @@ struct shm_bpf {
 struct shm_watchdog {
 	bool armed, expiring, nowayout;
 	uint64_t timeout_us;
-	char device[STATUS_SHM_TEXT_SIZE], identity[64], error[EVENT_TEXT_SIZE]; /* "": none */
+	/* Each string is empty if there is no value. */
+	char device[STATUS_SHM_TEXT_SIZE], identity[64], error[EVENT_TEXT_SIZE];
 };
 
 enum arbiter_state {
@@ -83,23 +84,24 @@ struct fence_summary {
 	char on_failure[FENCE_TEXT];
 };
 
-/* A node's report about its paths to shared disks (docs/storage-paths.md, E20). */
 /* Maximum number of disks reported. If there are more, those with failed paths are preferred. */
 #define NODE_DISKS_MAX 32
+
+/* A node's report about its paths to shared disks (docs/storage-paths.md, E20). */
 struct node_storage {
 	struct disk_paths disks[NODE_DISKS_MAX];
-	char problem[EVENT_TEXT_SIZE]; /* "": none */
+	char problem[EVENT_TEXT_SIZE]; /* description of a problem with the paths, or "" */
 };
 
 struct shm_node {
-	/* why commands cannot reach the node; "": they can */
+	/* Why commands cannot reach the node, or "" if they can. */
 	char command_error[STATUS_SHM_TEXT_SIZE];
 	bool off_disk; /* the node is a member, but has not written to the quorum disk */
-	/* when the latest attempt to power it off failed; 0: it did not fail */
+	/* When the latest attempt to power the node off failed, or 0 if it did not fail. */
 	uint64_t fence_failed_wall_us;
 	char fence_failure[FENCE_TEXT];
 	struct fence_summary fence;
-	struct hb_link_stats links[LINKS_MAX]; /* as of `links_at` */
+	struct hb_link_stats links[LINKS_MAX]; /* link statistics at the time `links_at` */
 	struct network_problems network;
 	struct node_storage storage;
 };
@@ -122,23 +124,22 @@ struct fence_device {
 
 /* ---- data from events ---- */
 
-/*
- * struct prereq_message holds a node's last message about an unmet prerequisite of a group. With
- * node NODE_NONE, it holds why the group last failed to start or stop on any node.
- */
 /* Maximum number of messages kept. Beyond it, only the kind of problem is shown. */
 #define PREREQ_MESSAGES_MAX 64
+
+/*
+ * Holds a node's last message about an unmet prerequisite of a group. With
+ * node NODE_NONE, it holds why the group last failed to start or stop on any node.
+ */
 struct prereq_message {
 	uint16_t group;
 	uint8_t node;
-	char text[EVENT_TEXT_SIZE]; /* "": the slot is free */
+	char text[EVENT_TEXT_SIZE]; /* the message, or "" if this entry is unused */
 };
 
-/*
- * struct replica_problem holds why a replica of a volume or database does not work, as reported by
- * its node.
- */
 #define REPLICA_PROBLEMS_MAX (VOLUMES_MAX * VOLUME_REPLICAS)
+
+/* Holds why a replica of a volume or database does not work, as reported by its node. */
 struct replica_problem {
 	uint32_t id; /* ID of the volume; 0: none */
 	uint8_t node;
@@ -152,9 +153,12 @@ struct shm_monitor {
 	char text[EVENT_TEXT_SIZE];
 };
 
-/* A job is an operation that continues after its client has disconnected (docs/design/volumes.md,
- * H1). */
 #define JOBS_MAX 256 /* Maximum number of jobs; only the newest are kept. */
+
+/*
+ * A job is an operation that continues after its client has disconnected (docs/design/volumes.md,
+ * H1).
+ */
 enum job_state { JOB_RUNNING, JOB_SUCCEEDED, JOB_FAILED, JOB_STATE_COUNT_ };
 struct job {
 	/*
@@ -169,22 +173,23 @@ struct job {
 	uint64_t uid;
 	uint64_t incarnation; /* incarnation of the node that started the job */
 	bool reached;	      /* an event has reported that the target value was reached */
-	bool process_running; /* the local process that started it is still running */
+	bool process_running; /* the local process that started the job is still running */
 	char from[NAME_SIZE]; /* the requester's node */
 	char object[EVENT_TEXT_SIZE];
-	char message[EVENT_TEXT_SIZE]; /* why it has failed */
+	char message[EVENT_TEXT_SIZE]; /* why the job has failed */
 	uint64_t began_wall_us, ended_wall_us;
 };
 
 /* ---- volumes ---- */
 
 struct shm_pair {
-	uint8_t state;	 /* enum pair_state */
-	bool consistent; /* the local data is consistent, or can be made so */
+	uint8_t state; /* enum pair_state */
+	/* the local data is consistent, or can be restored to a consistent state */
+	bool consistent;
 	/* replication is paused, according to the node that has the volume at the other site */
 	bool paused_remotely;
 	uint64_t newest_term;		  /* newest known term of the other site */
-	uint64_t since_us, complete_us;	  /* wall clock; 0: unknown */
+	uint64_t since_us, complete_us;	  /* wall-clock times, or 0 if unknown */
 	struct volume_pair_report report; /* `up` is false if this node does not have the volume */
 };
 
@@ -249,7 +254,8 @@ struct status_shm {
 	uint32_t failovers[GROUPS_MAX]; /* failovers of each group, as seen by this daemon */
 	/* when the built-in check last found the resource running; ZERO: never */
 	ha_time check_passed_at[RESOURCES_MAX];
-	bool blind_monitors[RESOURCES_MAX];   /* see resources_monitor_always_running() */
+	/* The resource's monitor reported "running" even after a successful stop (G22a). */
+	bool blind_monitors[RESOURCES_MAX];
 	int64_t database_behind[VOLUMES_MAX]; /* replication lag in bytes; -1: unknown */
 	struct prereq_message prereq_messages[PREREQ_MESSAGES_MAX];
 	struct replica_problem replica_problems[REPLICA_PROBLEMS_MAX];

@@ -92,11 +92,12 @@ struct volume_settings {
 	uint64_t bytes;
 	char name[NAME_SIZE];
 	char group[VOLUME_LVM_SIZE]; /* LVM volume group on this node */
-	char pool[VOLUME_LVM_SIZE];  /* thin pool; "": not thin, so no snapshots */
+	/* name of the thin pool, or "" for a thick volume, which cannot have snapshots */
+	char pool[VOLUME_LVM_SIZE];
 	struct {
 		char name[NAME_SIZE];
 		struct sockaddr_storage address; /* the port is ignored */
-	} replica[2];				 /* [0]: this node */
+	} replica[2]; /* element 0 is this node's replica, and element 1 the peer's */
 	char secret[VOLUME_LVM_SIZE]; /* secret of the replication link; letters and digits */
 	/*
 	 * Nonzero if the replica was moved to this node; the value identifies the move. The replica
@@ -104,7 +105,7 @@ struct volume_settings {
 	 * (U17).
 	 */
 	uint64_t moved;
-	bool first; /* set on exactly one of the two nodes */
+	bool first; /* set on exactly one of the two nodes, to give them different DRBD node IDs */
 	/*
 	 * Number of the link whose addresses are used, from 1. holdfast-volume saves it for the
 	 * next daemon, as a line such as "link=2" in the settings file (U9b).
@@ -148,8 +149,8 @@ struct volume_pair {
 };
 
 /*
- * A value of volume_pair.rollback that names no snapshot. The data is kept, but the users of the
- * volume start only once it has its device, as after the end of a site replication.
+ * A special value of volume_pair.rollback that rolls nothing back. It only makes the volume's
+ * services wait until its device exists, as is needed after a site replication has ended.
  */
 #define VOLUME_ROLLBACK_NONE "+now"
 
@@ -159,7 +160,10 @@ struct volume_pair {
  */
 struct volume_pair_report {
 	uint8_t kind;
-	bool up; /* the inter-site resource exists here; if not, ignore the rest */
+	/*
+	 * The inter-site DRBD resource exists on this node. If not, the other fields are invalid.
+	 */
+	bool up;
 	uint32_t id;
 	bool serves;	/* the volume has its device here, or may still be written to */
 	bool connected; /* DRBD is connected to the other site */
@@ -168,15 +172,19 @@ struct volume_pair_report {
 	 * the other site has every write on its disk.
 	 */
 	bool in_sync;
-	bool ahead;   /* the volume was or may have been written here since it was last in sync */
-	bool written; /* DRBD's generation UUIDs confirm such writes */
+	bool ahead; /* the volume was or may have been written here since it was last in sync */
+	/* DRBD's generation UUIDs confirm writes since the sites were last in sync */
+	bool written;
 	bool consistent;  /* the local data is not partly overwritten by a resync */
 	bool split;	  /* split brain: both sides were written, and do not connect */
 	bool frozen;	  /* writes wait for the other site */
-	bool rolled_back; /* volume_pair.rollback is complete; valid even without `up` */
+	bool rolled_back; /* the requested rollback is complete; valid even if `up` is false */
 	uint8_t percent;  /* progress of a resync in either direction; otherwise 100 */
-	uint64_t behind_bytes, left_us; /* as in struct volume_report */
-	/* if inconsistent: time of the snapshot of the last consistent state; 0: none */
+	uint64_t behind_bytes, left_us; /* data and time that remain in a resync */
+	/*
+	 * If the data is inconsistent: when the snapshot of its last consistent state was taken, or
+	 * 0 if there is none.
+	 */
 	uint64_t consistent_wall_us;
 	char problem[VOLUME_PROBLEM_SIZE];
 };
@@ -190,7 +198,8 @@ struct volume_directive {
 	uint8_t kind;
 	uint32_t id;
 	uint32_t number;
-	uint32_t change; /* `change` of the volume_report to which this responds */
+	/* the change counter of the volume_report to which this directive responds */
+	uint32_t change;
 	/*
 	 * Writes need not wait for the other replica. This is ignored if there is a newer report,
 	 * or a change that has yet to be reported (U4).
@@ -223,13 +232,18 @@ struct volume_report {
 	bool promoted;	    /* the replica is promoted on this node */
 	bool peer_promoted; /* the other replica is promoted, as far as is known */
 	bool frozen;	    /* writes are blocked */
-	bool ahead;	    /* its generation UUIDs show writes without the other replica (U8) */
+	/* DRBD's generation UUIDs show that this replica has writes that the other lacks (U8) */
+	bool ahead;
 	bool connected;
-	bool in_sync;	       /* connected, and the other replica has everything */
+	/* the replicas are connected, and the other one has all of this one's data */
+	bool in_sync;
 	uint8_t percent;       /* progress of a resync in either direction; otherwise 100 */
 	uint64_t behind_bytes; /* remaining data of the resync */
 	uint64_t left_us;      /* estimated remaining time; 0: unknown */
-	/* size of the device or, on a node that does not use it, the size that fits; 0: unknown */
+	/*
+	 * Size of the volume's device or, on a standby node, the size that the replica can hold. 0
+	 * if unknown.
+	 */
 	uint64_t bytes;
 	/* size and free space of the volume group or thin pool; 0: unknown */
 	uint64_t pool_bytes, pool_free;
@@ -275,7 +289,7 @@ struct volume_command {
 	uint8_t kind;
 	uint8_t type; /* enum volume_command_type */
 	uint32_t id;
-	uint32_t number; /* echoed in the reply; above 0 */
+	uint32_t number; /* a nonzero number that the reply echoes */
 	bool force; /* for VOLUME_DISCARD: proceed even if there is no space for the snapshot */
 	char name[NAME_SIZE]; /* name of a snapshot; for VOLUME_CHECK_SPACE, a number */
 	char path[VOLUME_PATH_SIZE];

@@ -147,7 +147,7 @@ static bool selects_different_machines(const struct target *a, const struct targ
 		{"systems_uri", "systems-uri"}, /* Redfish */
 		{"target"},			/* bridged IPMI */
 		{"uuid"},			/* hypervisors */
-		{"managed"},			/* fence_lpar */
+		{"managed"},			/* IBM Power partitions (fence_lpar) */
 		{"switch"},			/* chained PDUs */
 		{"unit"},			/* Modbus */
 	};

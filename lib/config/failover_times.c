@@ -163,7 +163,8 @@ static void compute_arbiter_times(const struct config *config, uint64_t lease,
 	const struct timing_config *t = &config->timing;
 	uint64_t probing = fip_probing_duration_us(t, lease, PAIR_ROUNDS_CLEAN);
 	uint64_t sweep = MAX(PAIR_ROUNDS_CLEAN, PAIR_ROUNDS_A_GROUP * config->n_groups);
-	uint64_t noticed = all_groups_have_fip(config) ? 0 : t->timeout_us; /* rule A5 */
+	/* A group without a floating IP to probe must also wait for the timeout (rule A5). */
+	uint64_t noticed = all_groups_have_fip(config) ? 0 : t->timeout_us;
 
 	times->lease.best_us = noticed + probing + t->interval_us / 4;
 	times->lease.typical_us = noticed + probing + t->interval_us * 3 / 4;

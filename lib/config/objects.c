@@ -17,8 +17,8 @@ static const struct {
 	size_t array, size, count, line;
 	uint8_t width; /* Size of the count field in bytes. */
 	/*
-	 * The offset of a string field that is non-NULL if the section is present in the file. 0
-	 * means that the section always counts as present.
+	 * The offset of a string field that is non-NULL only if the section is present in the file,
+	 * or 0 if the section always counts as present.
 	 */
 	size_t there;
 } layouts[CONFIG_SECTION_COUNT_] = {

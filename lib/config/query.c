@@ -83,7 +83,7 @@ bool config_fencing_breaks_tie(const struct config *config)
 		if (!config->nodes[i].removed &&
 		    (!config->nodes[i].votes || config->nodes[i].n_fence_levels == 0 ||
 		     config_storage_fence_levels(config, i)))
-			return false; /* rules X8, X13 */
+			return false; /* Each node needs a vote and power fencing (X8, X13). */
 	return true;
 }
 

@@ -65,8 +65,8 @@ bool config_check_cycle(const struct config *config, enum config_section section
 		start++;
 	while (left-- > 0)
 		/*
-		 * Following one dependency for each remaining object is certain to end inside the
-		 * cycle.
+		 * A walk with as many steps as there are remaining objects is certain to end inside
+		 * the cycle.
 		 */
 		start = first_remaining_dependency(&graph, start);
 	at = start;

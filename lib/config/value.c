@@ -345,7 +345,8 @@ static void print_failover_count(struct config_slot *slot)
 static int parse_bool(const struct config_slot *slot, const char *text,
 		      struct config_errmsg *errmsg)
 {
-	(void)errmsg; /* libconfig has already verified that it is a boolean. */
+	/* Parsing cannot fail, because libconfig has verified that the value is a boolean. */
+	(void)errmsg;
 	*(bool *)slot->field = strcmp(text, "true") == 0;
 	return 0;
 }

@@ -349,7 +349,10 @@ size_t net_reannounce_all(struct net *net, ha_time now)
 	for (size_t i = 0; i < net->fips_used; i++) {
 		struct fip *f = &net->fips[i];
 
-		/* A series that has just begun sends its next announcement within 50 ms. */
+		/*
+		 * Do not restart a series that has just begun, because it sends its next
+		 * announcement within 50 ms anyway.
+		 */
 		if (f->state != FIP_HELD || !f->running || f->announce_step <= 1)
 			continue;
 		start_announcement_series(f, true, now);

@@ -341,7 +341,8 @@ static int remove_from_other_links(struct net *net, const struct fip *f,
 	int r = 0;
 
 	if (net_ip_is_link_local(&f->address.ip) && f->address.ip.family == AF_INET6)
-		return 0; /* each link may have the same link-local address */
+		/* Several interfaces may legitimately have the same link-local address. */
+		return 0;
 	while (r >= 0 &&
 	       (entry = table_find_on_other_link(&net->table, f->address.link, &f->address.ip))) {
 		struct net_address copy = *entry;
@@ -742,7 +743,10 @@ static void report_fip_restored(struct net *net, struct fip *f, int was_away)
 	char ip[NET_IP_STRLEN];
 
 	if (removed && f->suppress_event) {
-		/* This also suppresses the event for the announcement that follows. */
+		/*
+		 * Mark the address as announced, so that its next announcement produces no event
+		 * either.
+		 */
 		f->announced = true;
 		return;
 	}

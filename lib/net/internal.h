@@ -314,7 +314,7 @@ _must_check_ int net_update_socket_filters(struct net *net);
  */
 void net_fix_address_order(struct net *net, ha_time now);
 
-/* announce.c */
+/* ---- announce.c ---- */
 /*
  * Begins a new series of announcements for the floating IP. The first announcement that is sent
  * produces a NET_EVENT_ANNOUNCED.
@@ -353,7 +353,7 @@ void dad_send_due_probe(struct net *net, struct fip *f, ha_time now);
  */
 void neighbours_flush_unresolved(struct net *net);
 
-/* gateway.c */
+/* ---- gateway.c ---- */
 /*
  * Starts probing the default gateway on the floating IP's interface. The probes are repeated until
  * the gateway answers.
@@ -402,7 +402,7 @@ void fip_query_handle_claim(struct net *net, struct fip *f, const struct packet_
 void fip_query_finish(struct net *net, struct fip *f, enum net_query_result result,
 		      const char *text);
 
-/* route.c */
+/* ---- route.c ---- */
 /* Replaces the routes stored for the floating IP with a copy of those in `config`. */
 _must_check_ int routes_copy_from_config(struct net *net, const struct fip *f,
 					 const struct net_fip_config *config);
@@ -455,7 +455,7 @@ void foreign_routes_restore(struct net *net, struct saved_routes *saved);
  */
 int foreign_routes_derive_source(const struct fip *f, struct net_route ret[static SOURCE_ROUTES]);
 
-/* fip.c */
+/* ---- fip.c ---- */
 /*
  * Chooses the interface for a floating IP, and sets f->address.link, f->address.prefix and f->name.
  * Returns -ENODEV or -ENETDOWN if no suitable interface is available at the moment, or -EINVAL if

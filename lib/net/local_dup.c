@@ -123,7 +123,8 @@ static enum net_local_dup classify_local_dup(const struct net *net, const struct
 	if (link == configured)
 		return NET_LOCAL_DUP_REMOVABLE;
 	if (entry->ip.family == AF_INET6 && net_ip_is_link_local(&entry->ip))
-		return NET_LOCAL_DUP_NONE; /* each link may have the same link-local address */
+		/* Several interfaces may legitimately have the same link-local address. */
+		return NET_LOCAL_DUP_NONE;
 	if (fip_is_ignored_on_link(net, config, link))
 		return NET_LOCAL_DUP_NOARP;
 	return table_is_sole_address(&net->table, entry) ? NET_LOCAL_DUP_SOLE_ADDRESS

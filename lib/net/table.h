@@ -26,8 +26,8 @@ enum link_kind {
 
 struct net_link {
 	int index;
-	unsigned int flags; /* IFF_... */
-	uint16_t type;	    /* ARPHRD_... */
+	unsigned int flags; /* the kernel's IFF_* interface flags */
+	uint16_t type;	    /* the kernel's ARPHRD_* hardware type */
 	char name[TABLE_NAME_SIZE];
 	uint8_t mac[NET_MAC_SIZE];
 	bool has_mac;
@@ -62,11 +62,11 @@ struct net_address {
 	struct net_ip subnet;
 	uint8_t prefix;
 	/*
-	 * The IFA_PROTO value, which tells who added the address, or 0 if the kernel does not
-	 * support it.
+	 * The IFA_PROTO value, which identifies the program that added the address, or 0 if the
+	 * kernel does not support it.
 	 */
 	uint8_t proto;
-	uint32_t flags; /* IFA_F_... */
+	uint32_t flags; /* the kernel's IFA_F_* address flags */
 	/*
 	 * The lifetime in seconds with which Holdfast adds the address, or 0 for a permanent
 	 * address.

@@ -164,7 +164,7 @@ void cgroup_close_base_dir(int home)
 	if (home < 0)
 		return;
 	get_fd_path(home, path);
-	(void)rmdir(path); /* Fails with EBUSY or ENOTEMPTY if it is still in use. */
+	(void)rmdir(path); /* This fails harmlessly if the directory is still in use. */
 	(void)close(home);
 }
 
@@ -263,7 +263,7 @@ void cgroup_for_each_process(int home, const char *name, void (*visit)(pid_t pid
 	const struct dirent *entry;
 
 	while (processes && fscanf(processes, "%d", &pid) == 1) /* NOLINT(cert-err34-c) */
-		if (pid > 0) /* 0 stands for a process in another PID namespace. */
+		if (pid > 0) /* cgroup.procs lists a process in another PID namespace as 0. */
 			visit(pid, userdata);
 	if (processes)
 		(void)fclose(processes);
@@ -322,7 +322,7 @@ unsigned int cgroup_signal(int home, const char *name, int number)
 	if (!processes)
 		return 0;
 	while (fscanf(processes, "%d", &pid) == 1) /* NOLINT(cert-err34-c) */
-		/* 0 stands for a process in another PID namespace. */
+		/* Skip PID 0, which stands for a process in another PID namespace. */
 		n += pid > 0 && signal_process_if_in_cgroup(name, pid, number);
 	(void)fclose(processes);
 	return n;

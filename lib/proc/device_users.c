@@ -142,7 +142,7 @@ static void signal_device_user(pid_t pid, const struct proc_users *users, int si
 	_cleanup_close_ int pidfd = pidfd_open(pid, 0);
 
 	if (pidfd >= 0 && process_uses_device(pid, users))
-		/* Fails with ESRCH if the process has exited. */
+		/* Ignore ESRCH, which means that the process has already exited. */
 		(void)pidfd_send_signal(pidfd, signal, NULL, 0);
 }
 

@@ -414,7 +414,8 @@ static bool receive_command(struct helper *h)
 		send_report(h, &unstarted);
 	}
 	for (unsigned int i = 0; i < passed.n; i++)
-		(void)close(passed.fd[i]); /* The program has its own copy. */
+		/* The forked program has its own copy of the descriptor. */
+		(void)close(passed.fd[i]);
 	return true;
 }
 
@@ -434,7 +435,7 @@ static bool on_program_exit(struct helper *h, struct process *p, const siginfo_t
 	 * cannot be reused for another process group.
 	 */
 	if (p->aborted)
-		/* Fails with ESRCH if the group has no other member. */
+		/* Ignore ESRCH, which means that the process group has no other member. */
 		(void)kill(-p->pid, SIGKILL);
 	(void)waitid(P_PID, (id_t)p->pid, &reaped, WEXITED | WNOHANG);
 	p->pid = 0;

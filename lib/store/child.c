@@ -53,7 +53,8 @@ static bool receive_write_requests(const struct store_child *child, struct write
 {
 	work->has_state = work->has_events = false;
 	while (!work->has_state || !work->has_events) {
-		static struct store_message message; /* Too large for the stack. */
+		/* Static, because it is too large for the stack. */
+		static struct store_message message;
 		ssize_t n = recv(child->socket, &message, sizeof message, MSG_DONTWAIT);
 
 		if (n < 0 && errno == EINTR)
@@ -90,7 +91,7 @@ static void perform_writes(const struct store_child *child, const struct write_r
 
 bool store_child_process_requests(const struct store_child *child)
 {
-	static struct write_requests work; /* Too large for the stack. */
+	static struct write_requests work; /* Static, because it is too large for the stack. */
 	bool more = receive_write_requests(child, &work);
 
 	perform_writes(child, &work);

@@ -59,7 +59,9 @@ int event_memory_new(uint32_t capacity, struct event_memory **ret)
 	if (!memory)
 		return -ENOMEM;
 	memory->capacity = capacity;
-	/* The first and the last block may be partial. */
+	/*
+	 * Allocate two extra index blocks, because the first and the last may be only partly used.
+	 */
 	memory->n_blocks = capacity / BLOCK_RECORDS + 2;
 	memory->blocks = calloc(memory->n_blocks, sizeof *memory->blocks);
 	r = memory->blocks ? create_shared_ring(memory) : -ENOMEM;

@@ -97,7 +97,7 @@ struct slot_info {
 	 * no sector is valid.
 	 */
 	uint64_t generation;
-	/* The generation that was the last one known to be on disk when that sector was written. */
+	/* The last generation known to be on disk when the write of `generation` began. */
 	uint64_t base;
 };
 void state_slot_inspect(const uint8_t in[STATE_SLOT_BYTES], struct slot_info *ret);
@@ -125,7 +125,7 @@ bool state_is_valid(const struct durable_state *state);
 struct state_position {
 	/* The generation of the newest state known to be on disk, or 0 if there is none. */
 	uint64_t confirmed;
-	unsigned int slot; /* The slot that holds that generation. */
+	unsigned int slot; /* The slot that holds the generation `confirmed`. */
 	bool dir_synced;   /* The file's directory entry is known to be on disk. */
 };
 

@@ -33,7 +33,7 @@
 static void reap_if_exited(pid_t *pid)
 {
 	if (*pid > 0 && waitpid(*pid, NULL, WNOHANG) != 0)
-		*pid = 0; /* It has exited, or was reaped elsewhere (ECHILD). */
+		*pid = 0; /* The child has exited, or was reaped elsewhere (ECHILD). */
 }
 
 /*

@@ -219,7 +219,7 @@ bool state_is_valid(const struct durable_state *state)
 struct sector {
 	uint16_t index;
 	uint64_t generation, base;
-	uint8_t *payload; /* STATE_SECTOR_PAYLOAD bytes */
+	uint8_t *payload; /* Points to the sector's STATE_SECTOR_PAYLOAD bytes of payload. */
 };
 
 static void codec_state_sector(struct codec *c, struct sector *sector)

@@ -142,6 +142,7 @@ int notify_journal(struct notify *notify, const struct notify_field *fields, siz
 		return 0;
 	if (errno == EAGAIN)
 		return -EAGAIN;
-	(void)close(TAKE_FD(notify->journal)); /* The next entry reconnects. */
+	/* Close the socket, so that the next journal entry reconnects. */
+	(void)close(TAKE_FD(notify->journal));
 	return -ENOTCONN;
 }

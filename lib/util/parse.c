@@ -135,8 +135,8 @@ char *format_time_span(char buf[DURATION_STRLEN], uint64_t us)
 {
 	static const struct {
 		/*
-		 * `us` is the length of the time unit in microseconds. The unit is used for
-		 * durations of less than `tenths` tenths of it.
+		 * `us` is the length of a time unit in microseconds. A duration is printed in this
+		 * unit if it is less than `tenths` / 10 units.
 		 */
 		uint64_t us, tenths;
 		const char *name;

@@ -28,26 +28,27 @@ struct secret_arena {
 _must_check_ int secret_arena_open(struct secret_arena *arena, size_t size);
 void secret_arena_close(struct secret_arena *arena);
 
-/*
- * secret_check_path_perms() verifies that only root can modify `path`: the file and all its parent
- * directories must belong to root and must not be writable by others. If `secret` is set, the file
- * must not be readable by others either. On success, it returns 0 and stores the resolved path.
- * Otherwise it returns -EINVAL, or the -errno of a failed lookup, with a message that includes the
- * command to fix the problem.
- */
 #define SECRET_ERRMSG_SIZE 640
+
+/*
+ * Verifies that only root can modify `path`: the file and all its parent directories must belong to
+ * root and must not be writable by others. If `secret` is set, the file must not be readable by
+ * others either. On success, it returns 0 and stores the resolved path. Otherwise it returns
+ * -EINVAL, or the -errno of a failed lookup, with a message that includes the command to fix the
+ * problem.
+ */
 _must_check_ int secret_check_path_perms(const char *path, bool secret, char ret_path[PATH_MAX],
 					 char errmsg[SECRET_ERRMSG_SIZE]);
 
 /* Like secret_check_path_perms(), but for a directory. */
 _must_check_ int secret_check_dir_perms(const char *path, char errmsg[SECRET_ERRMSG_SIZE]);
 
-/*
- * secret_read_file() reads the first line of a file that only root can read and modify. Nothing
- * else from the file remains in `value`, which is wiped on failure. The errors are those of
- * secret_check_path_perms().
- */
 #define SECRET_SIZE 514 /* Room for a secret of 512 bytes, a newline and a NUL. */
+
+/*
+ * Reads the first line of a file that only root can read and modify. Nothing else from the file
+ * remains in `value`, which is wiped on failure. The errors are those of secret_check_path_perms().
+ */
 _must_check_ int secret_read_file(const char *path, char value[SECRET_SIZE],
 				  char errmsg[SECRET_ERRMSG_SIZE]);
 

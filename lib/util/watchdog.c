@@ -151,7 +151,10 @@ int watchdog_open(const struct watchdog_io *io, const char *path, struct watchdo
 	}
 	r = configure_device(&w, path, times, error);
 	if (r == -ENOTTY) {
-		/* It is not a watchdog, so do not write the magic close character to it. */
+		/*
+		 * The file is not a watchdog, so close it without writing the magic close
+		 * character.
+		 */
 		(void)io->close(w.fd);
 		return r;
 	}

@@ -387,8 +387,8 @@ static unsigned int count_user_connections(const struct varlink_server *server, 
 static void evict_connection(struct varlink_server *server, const struct varlink_peer *peer)
 {
 	/*
-	 * Only a user with at least two more connections than `peer` loses one. In the weights
-	 * below, each connection counts as 2 and being idle adds 1.
+	 * Evict only from a user who has at least two more connections than the new client's user.
+	 * Each candidate scores 2 per connection of its user, plus 1 if it is idle.
 	 */
 	unsigned int most = 2 * count_user_connections(server, peer->uid) + 4;
 	struct varlink_conn *last = NULL, *conn = NULL;

@@ -763,7 +763,7 @@ def complete_volume_pairing(r, p):
     try:
         volume = r.get_volume(about)
     except Failure:
-        # Continue, so that an invalid key is reported in preference to a missing volume.
+        # Carry on without the volume, so that an invalid pairing key is reported first.
         volume = {}
     if get_str(decode_notes(volume), PAIRING_KEY_NOTE) == key:
         raise Failure(

@@ -737,7 +737,7 @@ def create_copy_pair(c):
         get_str(c.body, 'remoteDeviceGroupName') or group,
     )
 
-    def names(first, second):  # Each site lists its own device group first.
+    def names(first, second):  # Each site lists its own device group before that of the other site.
         return encode_notes(
             {
                 'copyGroupName': group,

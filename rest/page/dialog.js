@@ -11,7 +11,7 @@ const SHOWN_MS = 6000;      // how long a completed command is shown
 // An unfinished command is shown for this long. By then the health status explains the problem.
 const FOLLOWED_MS = 120000;
 
-let open = null;  // {kind, name}
+let open = null;  // {kind, name} of the object whose dialog is open
 let pendingCommand = null; // the command that awaits confirmation
 const sentCommands = [];
 

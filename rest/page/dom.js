@@ -18,7 +18,7 @@ function make(tag) {
 function setProp(node, name, value) {
 	if (name.startsWith('on'))
 		node[name] = value ? event => {
-			// discard the return value, because false would cancel the click
+			// Discard the handler's return value, because false would cancel the click.
 			value(event);
 		} : null;
 	else if (name === 'style')

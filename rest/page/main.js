@@ -103,7 +103,7 @@ function onUpdate(news) {
 		Object.assign(state, {status: news.status, sites: news.sites ?? [], roles: news.roles, source: news.node});
 	}
 	if (news.events) {
-		// events are sent again after a reconnect
+		// Skip known events, because the server sends them again after a reconnect.
 		const known = new Set(state.events.map(e => e.number));
 		state.events = [...state.events, ...news.events.filter(e => !known.has(e.number))].slice(-EVENTS_MAX);
 		invalidateFailovers();

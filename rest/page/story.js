@@ -31,7 +31,7 @@ async function load(node) {
 	redraw();
 }
 
-const MIN = 1e4, MAX = 6e8; // microseconds: 10 ms to 10 minutes
+const MIN = 1e4, MAX = 6e8; // range of the chart's time axis in microseconds: 10 ms to 10 minutes
 const height = us => 8 + 84 * (1 - Math.log(Math.min(MAX, Math.max(MIN, us)) / MIN) / Math.log(MAX / MIN));
 const link = f => `#story/${encodeURIComponent(f.origin)}/${f.wall_us}`;
 const kind = f => f.took_us == null ? 'bad' : f.planned ? 'planned' : 'failover';
