@@ -253,6 +253,11 @@ static void send_directive(struct pg_replica *replica, const struct database_con
 
 	memcpy(directive.peer, d->ctx->config->nodes[other].name, sizeof directive.peer);
 	fill_replication_addresses(d->ctx, other, state->working_links, &directive);
+	directive.n_peers = 1;
+	directive.peers[0].member = state->peer_present;
+	memcpy(directive.peers[0].name, directive.peer, NAME_SIZE);
+	memcpy(directive.peers[0].addresses, directive.peer_addresses,
+	       sizeof directive.peer_addresses);
 	digest_hmac(d->secret.bytes, sizeof d->secret.bytes, &replica->id, sizeof replica->id,
 		    digest);
 	hex_encode(digest, POSTGRES_SECRET_SIZE / 2, directive.secret);

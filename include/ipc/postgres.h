@@ -24,16 +24,30 @@
  * NAME.sock, for root only, and a directory NAME owned by the server's user.
  */
 #define POSTGRES_DIRECTORY    "postgres"
-#define POSTGRES_MESSAGE_SIZE 2048
+#define POSTGRES_MESSAGE_SIZE 4096
 #define POSTGRES_TEXT_SIZE    96 /* Size of a problem text; the same as that of an event's text. */
 #define POSTGRES_SECRET_SIZE  33
+#define POSTGRES_PEERS_MAX    4
+
+/* Another node that has a replica of the database. */
+struct postgres_peer {
+	char name[NAME_SIZE];
+	char addresses[LINKS_MAX][INET6_ADDRSTRLEN]; /* Unused entries are "". */
+	bool member;				     /* The node is a member of the cluster. */
+	bool in_record;				     /* The volume record names its replica. */
+	bool unusable; /* Its replica cannot stream until it has been repaired. */
+};
 
 /*
  * An instruction that says what the local replica may do now. holdfastd sends it after connecting,
  * and after each change.
  */
 struct postgres_directive {
-	char peer[NAME_SIZE]; /* the node that has the other replica */
+	/* All other replicas, sorted by node ID. */
+	struct postgres_peer peers[POSTGRES_PEERS_MAX];
+	uint8_t n_peers;
+	bool strict;	      /* Commits always need a standby. */
+	char peer[NAME_SIZE]; /* the peer to follow, if `follow` is set; otherwise any peer */
 	/* The addresses of the peer, best first, and of this node. Unused entries are "". */
 	char peer_addresses[LINKS_MAX][INET6_ADDRSTRLEN],
 		local_addresses[LINKS_MAX][INET6_ADDRSTRLEN];
@@ -79,7 +93,7 @@ struct postgres_report {
  * Implemented in agent/resource/postgres/protocol.c. The encoders return a new object, or NULL if
  * memory is short. The decoders return -EINVAL for an invalid message.
  */
-json_t *postgres_directive_to_json(const struct postgres_directive *clearance);
+json_t *postgres_directive_to_json(const struct postgres_directive *d);
 int postgres_directive_from_json(const json_t *json, struct postgres_directive *ret);
 json_t *postgres_report_to_json(const struct postgres_report *report);
 int postgres_report_from_json(const json_t *json, struct postgres_report *ret);

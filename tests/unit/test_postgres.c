@@ -313,12 +313,15 @@ TEST(admin_lines_are_preserved)
 
 TEST(agent_supervisor_messages)
 {
-	const struct postgres_directive directive = {.peer = "n2",
-						     .peer_addresses = {"10.0.0.2", "fd00::2"},
-						     .local_addresses = {"10.0.0.1"},
-						     .secret = "00ff",
-						     .chosen = UINT32_MAX,
-						     .allow_async = true};
+	const struct postgres_directive directive = {
+		.peers = {{.name = "n2", .addresses = {"10.0.0.2"}}},
+		.n_peers = 1,
+		.peer = "n2",
+		.peer_addresses = {"10.0.0.2", "fd00::2"},
+		.local_addresses = {"10.0.0.1"},
+		.secret = "00ff",
+		.chosen = UINT32_MAX,
+		.allow_async = true};
 	struct postgres_report report = {
 		.replica_state = REPLICA_OUTDATED, .behind_bytes = -1, .problem = "two\nlines"};
 	char dir[] = "/tmp/holdfast-test-XXXXXX";

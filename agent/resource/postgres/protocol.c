@@ -42,16 +42,47 @@ static bool addresses_from_json(const json_t *list, char ret[LINKS_MAX][INET6_AD
 	return json_array_size(list) > 0;
 }
 
-json_t *postgres_directive_to_json(const struct postgres_directive *clearance)
+static json_t *peers_to_json(const struct postgres_directive *d)
 {
-	return json_pack("{s:s, s:o, s:o, s:s, s:I, s:b, s:b, s:b, s:I, s:b, s:b, s:I}", "other",
-			 clearance->peer, "theirs", addresses_to_json(clearance->peer_addresses),
-			 "ours", addresses_to_json(clearance->local_addresses), "secret",
-			 clearance->secret, "timeout_ms", (json_int_t)clearance->timeout_ms,
-			 "there", clearance->peer_is_member, "follow", clearance->follow, "old",
-			 clearance->stale, "chosen", (json_int_t)clearance->chosen, "doubt",
-			 clearance->newest_unknown, "go_on", clearance->allow_async, "change",
-			 (json_int_t)clearance->change);
+	json_t *list = json_array();
+
+	for (const struct postgres_peer *p = d->peers; p < d->peers + d->n_peers; p++)
+		(void)json_array_append_new(
+			list, json_pack("{s:s, s:o, s:b, s:b, s:b}", "name", p->name, "addresses",
+					addresses_to_json(p->addresses), "member", p->member,
+					"in_record", p->in_record, "unusable", p->unusable));
+	return list;
+}
+
+static bool peers_from_json(const json_t *list, struct postgres_directive *ret)
+{
+	if (json_array_size(list) > POSTGRES_PEERS_MAX)
+		return false;
+	for (; ret->n_peers < json_array_size(list); ret->n_peers++) {
+		const json_t *json = json_array_get(list, ret->n_peers);
+		const char *name = json_string_value(json_object_get(json, "name"));
+		struct postgres_peer *peer = &ret->peers[ret->n_peers];
+
+		if (!name || parse_object_name(name) < 0 ||
+		    !addresses_from_json(json_object_get(json, "addresses"), peer->addresses))
+			return false;
+		(void)snprintf(peer->name, sizeof peer->name, "%s", name);
+		peer->member = json_is_true(json_object_get(json, "member"));
+		peer->in_record = json_is_true(json_object_get(json, "in_record"));
+		peer->unusable = json_is_true(json_object_get(json, "unusable"));
+	}
+	return ret->n_peers > 0;
+}
+
+json_t *postgres_directive_to_json(const struct postgres_directive *d)
+{
+	return json_pack("{s:s, s:o, s:o, s:s, s:I, s:b, s:b, s:b, s:I, s:b, s:b, s:I, s:o, s:b}",
+			 "other", d->peer, "theirs", addresses_to_json(d->peer_addresses), "ours",
+			 addresses_to_json(d->local_addresses), "secret", d->secret, "timeout_ms",
+			 (json_int_t)d->timeout_ms, "there", d->peer_is_member, "follow", d->follow,
+			 "old", d->stale, "chosen", (json_int_t)d->chosen, "doubt",
+			 d->newest_unknown, "go_on", d->allow_async, "change",
+			 (json_int_t)d->change, "peers", peers_to_json(d), "strict", d->strict);
 }
 
 int postgres_directive_from_json(const json_t *json, struct postgres_directive *ret)
@@ -67,7 +98,8 @@ int postgres_directive_from_json(const json_t *json, struct postgres_directive *
 			&other, "theirs", &theirs, "ours", &ours, "secret", &secret, "timeout_ms",
 			&timeout_ms, "there", &there, "follow", &follow, "old", &old, "chosen",
 			&chosen, "doubt", &doubt, "go_on", &go_on, "change", &change) < 0 ||
-	    parse_object_name(other) < 0 || !addresses_from_json(theirs, l.peer_addresses) ||
+	    !peers_from_json(json_object_get(json, "peers"), &l) || parse_object_name(other) < 0 ||
+	    !addresses_from_json(theirs, l.peer_addresses) ||
 	    !addresses_from_json(ours, l.local_addresses) ||
 	    !copy_validated_string(secret, "0123456789abcdef", l.secret, sizeof l.secret))
 		return -EINVAL;
@@ -80,6 +112,7 @@ int postgres_directive_from_json(const json_t *json, struct postgres_directive *
 	l.stale = old;
 	l.newest_unknown = doubt;
 	l.allow_async = go_on;
+	l.strict = json_is_true(json_object_get(json, "strict"));
 	*ret = l;
 	return 0;
 }
