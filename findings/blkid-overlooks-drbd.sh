@@ -1,12 +1,17 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-3.0-or-later
-# On a partition that sgdisk made, blkid does not see DRBD, and the copy below it can be mounted.
+# blkid does not detect DRBD on a partition made by sgdisk, so the backing device can be mounted.
 #
-# With internal metadata the file system starts where the partition starts. What keeps mount, fsck and `UUID=` off the lower device is that libblkid looks at the
-# end first, and says "drbd". But it looks 4096 bytes before the end, and DRBD keeps its block at a multiple of 4096 bytes: they meet only if the size is such
-# a multiple. `sgdisk -n 0:0:0` takes all sectors up to the last usable one, 7 too many. Then an fstab with the UUID mounts the lower device as soon as DRBD is
-# down: what is written there never reaches the other node, and DRBD does not know that its copies differ. `wipefs -a` leaves the metadata where it is.
-# Make such a partition with `sgdisk -I` (fdisk and sfdisk need no option), and mount /dev/drbdN by this name.
+# With internal metadata, the file system begins at the start of the partition. Normally mount, fsck
+# and `UUID=` avoid the backing device, because libblkid finds DRBD's metadata at its end and
+# reports the type "drbd". However, libblkid reads 4096 bytes before the end, whereas DRBD aligns
+# its metadata to 4096 bytes. The two agree only if the size is a multiple of 4096, and `sgdisk -n
+# 0:0:0` leaves 7 extra sectors. An fstab entry with the UUID then mounts the backing device
+# whenever DRBD is down. Writes to it never reach the peer, and DRBD does not notice that the
+# replicas differ. `wipefs -a` misses the metadata too.
+#
+# Workaround: create the partition with `sgdisk -I` (fdisk and sfdisk need no option), and mount
+# /dev/drbdN by name.
 #
 # Seen with util-linux 2.38.1-5+deb12u4, drbd-utils 9.22.0-1 and gdisk 1.0.9-2.1 of Debian 12, metadata of DRBD 8 and 9:
 #   sgdisk: 128991 sectors, v08 ext4, v09 ext4
@@ -23,7 +28,9 @@ LD_LIBRARY_PATH=$(find "$tmp/root" -name 'lib*.so*' -printf '%h\n' | sort -u | p
 export LD_LIBRARY_PATH
 "$tmp/root/sbin/blkid" -V
 
-look() { # OPTION...: what blkid says of a partition that takes the rest of a disk of 64 MiB
+# Arguments: sgdisk options. Prints the type that blkid reports for a partition that fills a 64 MiB
+# disk.
+look() {
 	local sectors format
 	rm -f "$tmp/disk"
 	truncate -s 64M "$tmp/disk"
@@ -34,7 +41,8 @@ look() { # OPTION...: what blkid says of a partition that takes the rest of a di
 		rm -f "$tmp/partition"
 		truncate -s $((sectors * 512)) "$tmp/partition"
 		"$tmp/root/sbin/mke2fs" -q -F -t ext4 "$tmp/partition" 60M
-		# It notes the size of the device in /var/lib/drbd, if there is one: not in this machine's.
+		# drbdmeta records the device size in /var/lib/drbd, so hide the host's directory
+		# from it.
 		# shellcheck disable=SC2046 # the last argument is optional
 		unshare -rm sh -c 'mount -t tmpfs none /var/lib && exec "$@"' sh "$tmp/root/sbin/drbdmeta" --force - $format "$tmp/partition" internal create-md \
 			$([ $format = v08 ] || echo 1) >"$tmp/log" 2>&1

@@ -1,16 +1,22 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-3.0-or-later
-# `conntrack -L -o save` leaves out the mark of a connection, so what `conntrack -R` restores has none.
+# `conntrack -L -o save` omits connection marks, so `conntrack -R` restores connections without
+# them.
 #
-# The two are made for each other: the one prints connections as options of conntrack, the other reads them, and conntrack(8) copies "all entries" so. A user who
-# hands the connections of a firewall over to its standby by them sees the same list there: addresses, translation, state, zone. But each mark is 0, and
-# `conntrack -R` ends with 0. Where the mark picks the uplink (`ct mark` or CONNMARK, `ip rule fwmark`), each connection that was alive before the failover now leaves
-# by the default route with the wrong sender, and hangs; new ones work, so a test of the failover with a new connection finds nothing.
-# Save once for each mark, and add it: conntrack -L -m 7 -o save | sed 's/$/ -m 7/' | conntrack -R -
+# conntrack(8) recommends this pair of commands for copying "all entries". When it is used to
+# transfer a firewall's connections to the standby, the addresses, NAT, state and zone arrive intact
+# and `conntrack -R` exits with 0, but every mark is 0. If the mark selects the uplink (`ct mark` or
+# CONNMARK with `ip rule fwmark`), existing connections then take the default route with the wrong
+# source address and hang. New connections work, so a failover test that opens a new connection
+# misses the problem.
+#
+# Workaround: save the connections of each mark separately, and append the mark:
+#
+# conntrack -L -m 7 -o save | sed 's/$/ -m 7/' | conntrack -R -
 #
 # Seen with conntrack 1:1.4.7-1+b2 of Debian 12 on Linux 6.18:
 #   at first: mark=7 zone=5, restored: mark=0 zone=5, restored with the mark added: mark=7 zone=5
-# Needs root and network namespaces; nothing leaves the two that it makes.
+# Needs root and network namespaces; all traffic stays inside them.
 set -eu
 tmp=$(mktemp -d)
 a=find$$a b=find$$b
@@ -27,7 +33,7 @@ LD_LIBRARY_PATH=$(find "$tmp/root" -name 'lib*.so*' -printf '%h\n' | sort -u | p
 export LD_LIBRARY_PATH
 ip netns add "$a"
 ip netns add "$b"
-ct() { # NAMESPACE OPTION...
+ct() { # arguments: NAMESPACE OPTION...
 	local where=$1
 	shift
 	ip netns exec "$where" "$tmp/root/usr/sbin/conntrack" "$@" 2>>"$tmp/log"

@@ -1,12 +1,16 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-3.0-or-later
-# conntrackd as Debian installs it copies no connections, and answers every order to do so with success.
+# With Debian's default configuration, conntrackd replicates nothing but reports success.
 #
-# A pair of firewalls uses it so that connections survive a failover: the script `primary-backup.sh` that comes with it, called by keepalived's notify or by a cluster, gives the
-# copied connections to the kernel (-c), empties the table of copies (-f), reads the kernel's again (-R) and sends all to the other node (-B), and logs an error if one
-# of them fails. The package's own configuration only counts (`Stats`): there are no copies, and nobody to send to. But each of the four commands ends with 0 and
-# says nothing, so the script, the log and the service look well on both nodes until the first failover cuts everything.
-# Ask for the statistics instead: only a daemon that copies says "cache internal" to `conntrackd -s`.
+# Firewall pairs use conntrackd so that connections survive a failover. Its script
+# `primary-backup.sh`, which keepalived or a cluster manager calls, commits the replicated
+# connections to the kernel (-c), flushes the caches (-f), resynchronizes with the kernel (-R) and
+# sends a bulk update to the peer (-B). The script logs an error if a command fails. The packaged
+# configuration only collects statistics (`Stats`), so there is no cache and no peer. All four
+# commands nevertheless exit with 0 and print nothing, and both nodes look healthy until the first
+# failover drops every connection.
+#
+# Workaround: check `conntrackd -s`, which prints "cache internal" only if the daemon replicates.
 #
 # Seen with conntrackd 1:1.4.7-1+b2 of Debian 12 on Linux 6.18:
 #   -c 0, -f 0, -R 0, -B 0, words: 0, tables of copies: 0
@@ -27,7 +31,7 @@ for deb in "$tmp"/deb/*.deb; do dpkg-deb -x "$deb" "$tmp/root"; done
 LD_LIBRARY_PATH=$(find "$tmp/root" -name 'lib*.so*' -printf '%h\n' | sort -u | paste -sd:)
 export LD_LIBRARY_PATH
 ip netns add "$ns"
-# The package's configuration, with files of our own, and without a word to systemd.
+# Use the packaged configuration, but with temporary paths and without systemd notification.
 sed "s:/var/lock/:$tmp/:; s:/var/run/:$tmp/:; s/Systemd on/Systemd off/; s/^\(\s*\)LogFile on/\1LogFile off/; s/Syslog on/Syslog off/; /Backlog/d" "$tmp/root/etc/conntrackd/conntrackd.conf" >"$tmp/conf"
 ctd() { ip netns exec "$ns" "$tmp/root/usr/sbin/conntrackd" -C "$tmp/conf" "$@"; }
 ctd >"$tmp/log" 2>&1 &

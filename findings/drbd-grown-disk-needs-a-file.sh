@@ -1,12 +1,16 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-3.0-or-later
-# A disk that was grown while DRBD was down can be opened again only with 34 bytes in /var/lib/drbd. They exist only on that machine, and belong to one minor number.
+# DRBD finds its metadata on a disk that was grown offline only through a 34-byte file in
+# /var/lib/drbd. That file is specific to one machine and one minor number.
 #
-# Internal metadata is at the end of the disk. After `lvextend` the end is elsewhere; `drbdadm up` finds the metadata all the same and moves it, so nobody
-# thinks of it. But it knows the former size only from drbd-minor-N.lkbd. If the system was reinstalled, /var was restored, the disk went to another
-# machine, or the resource got another minor number, then the disk has "no valid meta data", as if it had never been DRBD's. The next step of most guides
-# is create-md, which forgets what was changed and whose data are newer. Nothing is lost yet: make the disk as small as it was, bring it up, then grow it
-# again, best with DRBD running (`drbdadm resize`).
+# Internal metadata is stored at the end of the disk. After `lvextend`, `drbdadm up` finds the
+# metadata at the old end and moves it, but it knows the old size only from drbd-minor-N.lkbd. If
+# the system was reinstalled, /var was restored, the disk was moved to another machine or the minor
+# number was changed, DRBD reports "no valid meta data". Most guides then suggest create-md, which
+# discards the record of changed blocks and of which replica is newer.
+#
+# Workaround: shrink the disk to its previous size, bring the resource up, and grow the disk again,
+# preferably online with `drbdadm resize`.
 #
 # Seen with drbd-utils 9.22.0-1 of Debian 12, metadata of DRBD 8 and 9:
 #   v08: as it was: moved; without its file: no valid meta data; as another minor: no valid meta data; as small as before: found
@@ -22,7 +26,7 @@ truncate -s 64M "$tmp/disk"
 disk=$(losetup -f --show "$tmp/disk")
 export tmp disk
 
-look() { # FORMAT
+look() { # arguments: FORMAT
 	local meta=$tmp/root/sbin/drbdmeta peers=''
 	[ "$1" = v08 ] || peers=1
 	size() { truncate -s "$1" "$tmp/disk" && losetup -c "$disk"; }

@@ -2,10 +2,13 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 # `e2fsck -p` of a clean ext4 takes 11 s if the file system has `mmp`.
 #
-# A cluster checks a file system before it mounts it, and one would swear that this costs nothing when the last unmount was in order: without mmp it is
-# some milliseconds. With mmp (protection against two mounts, made for just such clusters) e2fsck first claims the file system for itself, and then waits
-# for twice the update interval (5 s by default) and one second to see whether anybody else does, also where the block says that nobody has it. Every
-# failover pays that. The mount itself replays the journal; a check is needed only if the superblock is marked with errors (`dumpe2fs -h`, "Filesystem state").
+# Cluster managers check a file system before they mount it. After a clean unmount, that normally
+# takes milliseconds. With multiple mount protection (mmp), e2fsck first claims the file system and
+# then waits for twice the update interval (5 s by default) plus one second, to detect other users.
+# It waits even if the MMP block marks the file system as unused, so every failover is delayed.
+#
+# Workaround: run e2fsck only if the superblock records errors ("Filesystem state" in `dumpe2fs
+# -h`). The mount itself replays the journal.
 #
 # Seen with e2fsprogs 1.47.0-2+b2 of Debian 12:
 #   without mmp: clean, at once
@@ -21,7 +24,8 @@ LD_LIBRARY_PATH=$(find "$tmp/root" -name 'lib*.so*' -printf '%h\n' | sort -u | p
 export LD_LIBRARY_PATH
 "$tmp/root/sbin/e2fsck" -V 2>&1 | head -1
 
-look() { # FEATURES: how a new file system is checked
+# Creates a file system with the features in $1, and reports how long e2fsck takes.
+look() {
 	local start end state
 	truncate -s 16M "$tmp/image"
 	"$tmp/root/sbin/mke2fs" -q -F -t ext4 -O "$1" "$tmp/image"

@@ -1,17 +1,22 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-3.0-or-later
-# An sd-event loop within another loop never hears of a change of /proc/self/mountinfo, though the outer loop wakes up for each.
+# An sd-event loop that is embedded in another event loop misses all changes of
+# /proc/self/mountinfo, although the outer loop wakes up for each of them.
 #
-# sd_event_get_fd(3) is there so that a program can put its sd-event loop into one of GLib, libuv or Qt. proc(5) says to wait for mounts with POLLPRI. Each works,
-# both together do not: the kernel reports a change once, to the first caller that polls. That is the outer loop, which asks the inner one's epoll, which asks the file.
-# When the inner loop then looks itself, there is nothing new. No error, no log: the program goes on with old mounts. With EPOLLIN | EPOLLET, as libmount's own
-# monitor does it, all changes arrive: the file can always be read, so that event does not go away.
+# sd_event_get_fd(3) lets a program embed its sd-event loop in that of GLib, libuv or Qt, and
+# proc(5) recommends POLLPRI to wait for mount changes. The combination fails, because the kernel
+# reports each change only to the first poll. The outer loop consumes the change when it polls the
+# inner loop's epoll descriptor, so the inner loop finds no event. The program silently continues
+# with an outdated mount table.
+#
+# Workaround: use EPOLLIN | EPOLLET, as libmount's monitor does. The file is always readable, so the
+# outer poll does not consume that event.
 #
 # Seen with libsystemd0 252.39-1~deb12u2 of Debian 12 on Linux 6.18:
 #   alone, EPOLLPRI: 10 of 10 mounts heard
 #   in another loop, EPOLLPRI: woken 10 times, 0 of 10 mounts heard
 #   in another loop, EPOLLIN | EPOLLET: woken 10 times, 10 of 10 mounts heard
-# Mounts are made in a namespace of its own (root).
+# Needs root. All mounts are made in a private namespace.
 set -eu
 tmp=$(mktemp -d)
 trap 'rm -rf "$tmp"' EXIT

@@ -1,18 +1,22 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-3.0-or-later
-# `etcdctl lock NAME COMMAND`: when the lock is lost the command runs on, and etcdctl says nothing and ends with 0.
+# `etcdctl lock NAME COMMAND` keeps the command running after the lock is lost, and reports no
+# error.
 #
-# It looks like the shortest way to have a program run on one node of several. Its manual says that the lock is held until etcdctl ends, and without a command that is
-# so: once the lease has run out it says "session expired" and fails. With a command it waits for the end of it, and for nothing else. A node that loses its
-# network for longer than --ttl keeps the program; another one gets the lock and starts it too; both run until the first ends by itself, and then its exit code
-# says that all was well.
-# Take the lock without a command, start the program some seconds after etcdctl has printed the key, and kill it when etcdctl ends: that was up to 0.9 s after
-# the other had the lock.
+# This command looks like a simple way to run a program on only one node. The manual says that the
+# lock is held until etcdctl exits. Without a command, etcdctl indeed fails with "session expired"
+# when its lease expires. With a command, it waits only for that command. If a node is disconnected
+# for longer than --ttl, its program keeps running while another node acquires the lock and starts a
+# second instance. The first etcdctl later exits with 0.
 #
-# Seen with etcd-server and etcd-client 3.4.23-4+b4 of Debian 12 (the source of August 2026 is the same there), the network of the first cut:
+# Workaround: take the lock without a command, and kill the program when etcdctl exits. Start the
+# program a few seconds after etcdctl has printed the key, because the previous holder was seen to
+# exit up to 0.9 s after losing the lock.
+#
+# Seen with etcd-server and etcd-client 3.4.23-4+b4 of Debian 12 (the source of August 2026 is the same there), with the first client disconnected:
 #   the second starts, the first still runs: ended, exit 0
 #   without a command: Error: session expired, exit 1
-# Needs root and network namespaces; nothing leaves the two that it makes.
+# Needs root and network namespaces; all traffic stays inside them.
 set -eu
 tmp=$(mktemp -d)
 a=find$$a b=find$$b
@@ -39,14 +43,16 @@ url=http://192.0.2.2:2379
 ip netns exec "$b" "$tmp/root/usr/bin/etcd" --data-dir "$tmp/data" --listen-client-urls $url --advertise-client-urls $url \
 	--listen-peer-urls http://127.0.0.1:2380 >"$tmp/log" 2>&1 &
 etcd=$!
-ctl() { # NAMESPACE ARGUMENT...
+ctl() { # arguments: NAMESPACE ARGUMENT...
 	local where=$1
 	shift
 	ETCDCTL_API=3 timeout 50 ip netns exec "$where" "$tmp/root/usr/bin/etcdctl" --endpoints $url "$@"
 }
 for _ in $(seq 100); do ctl "$b" endpoint health >/dev/null 2>&1 && break; sleep 0.1; done
 
-look() { # COMMAND...: what becomes of the first, whose network is cut for as long as the second needs
+# Arguments: the command to run under the lock. Disconnects the first lock holder until a second
+# client has the lock, and prints what happens to the first.
+look() {
 	local first code=0
 	rm -f "$tmp/first" "$tmp/end"
 	ctl "$a" lock --ttl 2 service -- "$@" >"$tmp/first" 2>&1 &
@@ -60,7 +66,7 @@ look() { # COMMAND...: what becomes of the first, whose network is cut for as lo
 	wait $first || code=$?
 	echo "$(tail -n 1 "$tmp/first"), exit $code"
 }
-# The command runs until it is told to end, or has nothing left to look at.
+# The command runs until it is told to exit or the temporary directory is removed.
 got=$(look sh -c "echo runs; while [ -d '$tmp' ] && [ ! -e '$tmp/end' ]; do sleep 0.1; done; echo ended"; look)
 echo "$got"
 [ "$got" = "the second starts

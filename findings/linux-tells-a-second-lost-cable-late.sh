@@ -1,13 +1,18 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-3.0-or-later
-# Linux: when a switch fails that two network cards are connected to, the second card is known to be without a link almost a second after the first.
+# If two network interfaces lose their carrier together, as when a switch fails, Linux reports the
+# second loss almost a second late.
 #
-# A program that listens to the kernel for lost cables (netlink, as `ip monitor`, NetworkManager, keepalived and teamd do) hears of one within milliseconds. But if any link of
-# the machine has changed in the second before, it hears of the next one only when that second is over, though the driver told the kernel at once; `ip link` shows
-# a working link as long. So a bond of two cards, or a cluster that moves a service by such news, reacts to the failure that takes both as if the second one
-# still worked. ARP monitoring, or heartbeats of one's own, do not wait.
-# In tests it hides: an ordinary veth pair counts as urgent, since its ends have different indexes, and is told at once. With the same index at both
-# ends, as here, it is treated as a network card is.
+# Programs that watch links through netlink (`ip monitor`, NetworkManager, keepalived, teamd)
+# normally learn of a lost carrier within milliseconds. However, the kernel processes such changes
+# at most once per second for the whole machine, even if the driver reports them at once. Until
+# then, `ip link` also shows the link as up. A bond or a cluster manager that relies on these
+# notifications therefore acts as if the second interface still worked. ARP monitoring and
+# heartbeats are not affected.
+#
+# Tests with ordinary veth pairs miss the delay: their two ends have different interface indexes,
+# which makes the kernel treat a change as urgent. This script gives both ends the same index, so
+# that they behave like a physical interface.
 #
 # Seen with Linux 6.18 and iproute2 6.1.0-3 of Debian 12:
 #   alone: at once; 0.1 s after another one: late; the same, ends with different indexes: at once
@@ -20,14 +25,16 @@ trap 'ip netns del $here 2>/dev/null; ip netns del $there 2>/dev/null; rm -rf "$
 dpkg-deb -x "$tmp"/*.deb "$tmp/root"
 ip() { "$tmp/root/bin/ip" "$@"; }
 
-lost() { # INDEX-THERE [OTHER]: how late it is known that the cable of `one` is out, 0.1 s after that of `two` if OTHER is given
+# Arguments: PEER_INDEX [OTHER]. Reports how late the carrier loss of interface `one` is announced.
+# With OTHER, interface `two` loses its carrier 0.1 s earlier.
+lost() {
 	local listener at told
 	ip netns add $here
 	ip netns add $there
 	ip link add one index 101 netns $here type veth peer name one index "$1" netns $there
 	ip link add two index 102 netns $here type veth peer name two index "$(($1 + 1))" netns $there
 	for end in $here $there; do ip -n "$end" link set one up; ip -n "$end" link set two up; done
-	sleep 3 # nothing has changed for a second then
+	sleep 3 # let the kernel's one-second rate limit expire
 	"$tmp/root/bin/ip" -n $here -ts monitor link >"$tmp/log" &
 	listener=$!
 	sleep 0.5

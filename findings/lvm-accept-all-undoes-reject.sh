@@ -2,11 +2,13 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 # LVM's filter = [ "r|^/dev/drbd|", "a|.*|" ] rejects nothing; without the second pattern it does.
 #
-# It reads like a firewall: the first pattern that fits counts, and the last one says what becomes of the rest. But patterns are tried for each
-# name of a device, and one name that is accepted outweighs all that are rejected. udev gives every block device a second name,
-# /dev/block/MAJOR:MINOR, which only "a|.*|" fits. A name that nothing fits says nothing, and a device of which nothing is said is accepted: so
-# the last pattern is never needed. lvm.conf tells the rule, but no command warns, and `pvs` shows the device only under its other name.
-# On a DRBD device whose writes wait, `lvs` then waits, too.
+# The filter looks like a list of firewall rules, in which the first match wins and the last pattern
+# is the default. However, LVM applies the patterns to each name of a device, and accepts the device
+# if any name is accepted. udev gives every block device a second name, /dev/block/MAJOR:MINOR,
+# which matches only "a|.*|". lvm.conf documents this rule, but no command warns, and `pvs` lists
+# the device only under its other name. `lvs` then hangs on a DRBD device whose I/O is suspended.
+#
+# Workaround: omit the final pattern. A device that matches no pattern is accepted anyway.
 #
 # Seen with lvm2 2.03.16-2 of Debian 12, a loop device with the names disk0 and block/7:N:
 #   "r|/disk0$|","a|.*|": block/7:N
@@ -34,7 +36,7 @@ cp -a "$loop" "$tmp/dev/disk0"
 ln -s ../disk0 "$tmp/dev/block/$(stat -c %Hr:%Lr "$loop")"
 "$lvm" pvcreate "$tmp/dev/disk0" >"$tmp/log" 2>&1
 
-look() { # FILTER
+look() { # arguments: FILTER
 	local seen
 	seen=$("$lvm" pvs --noheadings -o pv_name --config "devices { filter = [ $1 ] }" 2>"$tmp/log" | sed "s|^ *$tmp/dev/||; s/:[0-9]* *$/:N/")
 	echo "$1: ${seen:-nothing}"

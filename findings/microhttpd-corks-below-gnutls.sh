@@ -2,12 +2,16 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 # If GnuTLS puts the header and the body of a libmicrohttpd reply into one record, each reply is 200 ms late.
 #
-# The library sends both apart, two records and two packets by TLS. gnutls_record_cork() before the reply and gnutls_record_uncork() after it make one of them; the
-# latter returns when all was handed to the kernel. There it stays: the library has set TCP_CORK on the socket, has ended that while nothing was there to
-# send, by TCP_NODELAY, which sends once and does not take the cork out (tcp(7)), and the kernel waits 200 ms for more. To set TCP_NODELAY again, after
-# gnutls_record_uncork(), helps. A test that looks at the answers alone finds nothing.
+# libmicrohttpd sends the header and the body separately, which takes two TLS records and two
+# packets. Calling gnutls_record_cork() before the reply and gnutls_record_uncork() after it merges
+# them, but the data then stays in the kernel for 200 ms. The library has set TCP_CORK on the
+# socket, and has tried to flush with TCP_NODELAY while GnuTLS still held the data. TCP_NODELAY
+# flushes only once and does not clear TCP_CORK (tcp(7)). A test that checks only the content of
+# replies misses the delay.
 #
-# Seen with libmicrohttpd 0.9.75-6 and GnuTLS 3.7.9-2+deb12u7 of Debian 12, by one connection that is kept:
+# Workaround: set TCP_NODELAY again after gnutls_record_uncork().
+#
+# Seen with libmicrohttpd 0.9.75-6 and GnuTLS 3.7.9-2+deb12u7 of Debian 12, over a persistent connection:
 #   as it comes: at once, in one record: 200 ms late, with TCP_NODELAY: at once
 # Needs gcc, openssl and python3.
 set -eu

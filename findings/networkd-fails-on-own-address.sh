@@ -1,18 +1,21 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-3.0-or-later
-# systemd-networkd gives an interface up because the address that it is to set is there already.
+# systemd-networkd fails to configure an interface that already has the configured address.
 #
-# An administrator has typed `ip addr add 192.0.2.1/24 dev X` to get a machine back onto its network, then writes the same address into a .network
-# file and starts networkd. One would swear that it finds its work done. But `ip` sets no broadcast address unless told to (`brd +`), networkd
-# does, and with that difference it asks for the same address 65535 times on end, says "Numerical result out of range", and the interface has
-# "failed": nothing else of the file (routes, DNS, further addresses) is set. In most starts, that is, not in all: it depends on a random number.
-# With another address there, or none, all is well. Remove the address before the start, or add it with `brd +`.
+# An administrator runs `ip addr add 192.0.2.1/24 dev X` to restore connectivity, puts the same
+# address into a .network file, and starts networkd. Unlike networkd, `ip` sets no broadcast address
+# by default. Because of this difference, networkd requests the address 65535 times, logs "Numerical
+# result out of range" and marks the interface as "failed". The rest of the file (routes, DNS,
+# further addresses) is not applied. The failure depends on a random number and occurs in most
+# starts. It does not occur if the interface has a different address or none.
+#
+# Workaround: remove the address before starting networkd, or add it with `brd +`.
 #
 # Seen with systemd 252.39-1~deb12u2 of Debian 12 on Linux 6.18:
 #   192.0.2.1/24: failed in some of 10 starts
 #   192.0.2.1/24 brd +: failed in none of 10 starts
 #   192.0.2.2/24: failed in none of 10 starts
-# Needs root and network namespaces; nothing leaves the one that it makes.
+# Needs root and network namespaces; all traffic stays inside one.
 set -eu
 tmp=$(mktemp -d)
 ns=find$$
@@ -28,7 +31,8 @@ networkd=$tmp/root/lib/systemd/systemd-networkd
 libraries=$(find "$tmp/root" -name 'lib*.so*' -printf '%h\n' | sort -u | paste -sd:)
 LD_LIBRARY_PATH=$libraries "$tmp/root/bin/networkctl" --version | head -1 || true
 
-start() { # ADDRESS...: what becomes of an interface that has it when networkd starts
+# Adds the given address to an interface, starts networkd, and prints the interface's state.
+start() {
 	local state=''
 	rm -rf "$tmp"/run/*
 	mkdir -p "$tmp/run/systemd/network" "$tmp/run/systemd/netif"
@@ -39,7 +43,8 @@ start() { # ADDRESS...: what becomes of an interface that has it when networkd s
 	ip -n "$ns" link set peer up
 	ip -n "$ns" link set eth0 up
 	ip -n "$ns" addr add "$@" dev eth0
-	# A /run of its own; as the user and with the rights that its unit gives it. With a read-only /sys it does not wait for udev.
+	# Run networkd with a private /run, and with the user and capabilities of its unit. A
+	# read-only /sys keeps it from waiting for udev.
 	LD_LIBRARY_PATH=$libraries ip netns exec "$ns" sh -c "mount --bind $tmp/run /run && mount -o remount,ro,bind /sys && exec setpriv \
 		--reuid=65534 --regid=65534 --clear-groups --inh-caps=+net_admin,+net_raw --ambient-caps=+net_admin,+net_raw $networkd" >"$tmp/log" 2>&1 &
 	for _ in $(seq 200); do

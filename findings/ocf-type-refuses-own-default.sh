@@ -1,12 +1,15 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-3.0-or-later
-# OCF resource agents: the type that the metadata give a parameter can refuse the agent's own default.
+# Some OCF resource agents declare a parameter type that their own default value violates.
 #
-# The metadata of a resource agent name a type for each parameter: string, integer or boolean. A cluster manager that checks values by
-# it, as one would, refuses working configurations: rabbitmq-server-ha calls an IP address, a port and two paths boolean, pingd calls
-# its own name and a duration integer, and jboss a suffix for file names. Take the names of parameters from the metadata, not their types.
+# An agent's metadata declares each parameter as string, integer or boolean. A cluster manager that
+# validates values against these types rejects working configurations. rabbitmq-server-ha declares
+# an IP address, a port and two paths as boolean. pingd declares its name and a duration as integer,
+# and jboss does so for a file name suffix.
 #
-# Seen with resource-agents 1:4.12.0-2 of Debian 12: the seven lines at the end. Runs only the action meta-data, which starts nothing.
+# Workaround: validate only the parameter names against the metadata.
+#
+# Seen with resource-agents 1:4.12.0-2 of Debian 12: see the seven expected lines below. Runs only the action meta-data, which starts nothing.
 set -eu
 tmp=$(mktemp -d)
 trap 'rm -rf "$tmp"' EXIT

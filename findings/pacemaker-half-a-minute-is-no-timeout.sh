@@ -2,15 +2,18 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 # Pacemaker: an operation with timeout="0.5m" has no timeout at all, and 1.5m is one minute.
 #
-# The documentation asks for a number with a unit. One with a point is taken without complaint, also by `crm_verify`, but only the digits before the point count. So
-# half a minute is 0, and with 0 nobody ends the agent: the check of a service that hangs hangs with it, for good, and the failover never comes. Nothing tells
-# before that day. The newest source (July 2026) still reads it so.
-# Write whole numbers: 30s. What became of a timeout is in the graph of `crm_simulate -x cib.xml -G graph.xml`: CRM_meta_timeout, in ms.
+# The documentation specifies a number with a unit. Pacemaker and `crm_verify` accept a decimal
+# fraction without a warning, but ignore the digits after the point. Half a minute thus becomes 0,
+# which disables the timeout. The monitor of a hung service then hangs forever, and no failover
+# happens. The source of July 2026 still parses timeouts in this way.
+#
+# Workaround: use whole numbers, such as 30s. The effective timeout appears as CRM_meta_timeout, in
+# milliseconds, in the output of `crm_simulate -x cib.xml -G graph.xml`.
 #
 # Seen with pacemaker 2.1.5-1+deb12u1 of Debian 12, an agent that needs 4 s:
 #   90s is 90000 ms, 1.5m is 60000 ms, 0.5m is 0 ms
 #   timeout 2s: Timed Out, timeout 0.5s: ok
-# Needs root or user namespaces, libglib2.0-0 and libxslt1.1. The agent is seen by this script alone.
+# Needs root or user namespaces, libglib2.0-0 and libxslt1.1. Only this script sees the agent.
 set -eu
 tmp=$(mktemp -d)
 trap 'rm -rf "$tmp"' EXIT
@@ -29,7 +32,7 @@ echo '<resource-agent name="slow"><version>1.0</version><parameters/><actions><a
 END
 chmod +x "$tmp/lib/ocf/resource.d/find/slow"
 
-configure() { # TIMEOUT
+configure() { # arguments: TIMEOUT
 	cat >"$CIB_file" <<END
 <cib crm_feature_set="3.17.0" validate-with="pacemaker-3.9" epoch="1" num_updates="0" admin_epoch="0" have-quorum="1">
 <configuration><crm_config><cluster_property_set id="o"><nvpair id="s" name="stonith-enabled" value="false"/></cluster_property_set></crm_config>
@@ -39,14 +42,15 @@ configure() { # TIMEOUT
 <status><node_state id="1" uname="n1" in_ccm="true" crmd="online" join="member" expected="member"><lrm id="1"><lrm_resources/></lrm></node_state></status></cib>
 END
 }
-planned() { # TIMEOUT: what becomes of it in the order to start
+# Prints the effective timeout of the start operation if $1 is configured.
+planned() {
 	configure "$1"
 	"$tmp/root/usr/sbin/crm_verify" -x "$CIB_file"
 	"$tmp/root/usr/sbin/crm_simulate" -x "$CIB_file" -G "$tmp/graph.xml" >"$tmp/log"
 	echo "$1 is $(grep -A3 'operation="start"' "$tmp/graph.xml" | sed -n 's/.*CRM_meta_timeout="\([0-9]*\)".*/\1/p' | head -1) ms"
 }
-run() { # TIMEOUT: what becomes of a start that needs 4 s
-	# /usr/lib is this machine's with the agent in it, for this command alone.
+run() { # TIMEOUT: prints the result of a start that takes 4 s
+	# Add the test agent to /usr/lib in a way that only this command can see.
 	unshare -rm sh -c 'mount -t overlay -o "lowerdir=$1:/usr/lib" none /usr/lib && shift && exec "$@"' sh "$tmp/lib" \
 		"$tmp/root/usr/sbin/crm_resource" -r db --force-start --timeout "$1" >"$tmp/log" 2>&1 || true
 	echo "timeout $1: $(grep -o 'Timed Out\|(ok)' "$tmp/log" | tr -d '()')"

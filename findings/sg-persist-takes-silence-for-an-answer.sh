@@ -1,11 +1,14 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-3.0-or-later
-# sg_persist of Debian 12 says "there is NO reservation held", and exits with 0, of a disk that it did not reach.
+# On Debian 12, sg_persist prints "there is NO reservation held" and exits with 0 if the disk is
+# unreachable.
 #
-# The kernel took the command, and says in `host_status` that nothing came back: the path was cut, the iSCSI session has ended. Up to version 1.46 of
-# sg3_utils libsgutils2 then looks at errno, which is 0, and returns that: success, with a buffer that nobody has filled. So a caller that asks for keys or
-# for the reservation while a path breaks is told that there are none, and may stop a healthy service, or take a node for cut off that can still write.
-# Seen first on a real iSCSI session whose link was cut; here SG_IO answers as the kernel did then. Later versions return an error of their own (35).
+# When a path fails or an iSCSI session ends, the SG_IO call succeeds and reports the transport
+# error in `host_status`. Up to sg3_utils 1.46, libsgutils2 then returns errno, which is 0, together
+# with an empty buffer. A caller that queries keys or reservations at that moment is told that there
+# are none. It may stop a healthy service, or consider a node fenced that can still write. This was
+# first seen on a real iSCSI session whose link was cut; the script reproduces the kernel's reply to
+# SG_IO. Later versions exit with error 35.
 #
 # Seen with sg3-utils 1.46-3 of Debian 12. Needs gcc.
 set -eu

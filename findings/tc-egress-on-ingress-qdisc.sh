@@ -1,16 +1,19 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-3.0-or-later
-# tc on an interface that has only an "ingress" qdisc: a filter for "egress" is accepted, and runs on what comes IN.
+# If an interface has only an "ingress" qdisc, tc accepts an "egress" filter but applies it to
+# incoming packets.
 #
-# Outgoing packets are filtered with `tc filter add dev X egress ...`. That needs a clsact qdisc. With the older ingress
-# qdisc on the interface (much that shapes incoming traffic puts it there) the command ends with 0 all the same, and the filter is
-# listed for both directions. But that qdisc has one hook, whatever parent was asked for: the filter sees each incoming packet and no
-# outgoing one. What should guard what leaves then cuts off what arrives. Look for clsact (or use tcx, Linux 6.6) before you add.
+# `tc filter add dev X egress ...` needs a clsact qdisc. Many traffic shapers install the older
+# ingress qdisc instead. The command then still exits with 0, and the filter is listed for both
+# directions. However, that qdisc has only one hook, so the filter sees all incoming packets and no
+# outgoing ones. A filter that should block outgoing traffic blocks incoming traffic instead.
+#
+# Workaround: check for clsact before adding the filter, or use tcx (Linux 6.6).
 #
 # Seen with iproute2 6.1.0-3 of Debian 12 on Linux 6.18, a filter that drops all, and three echo requests sent out:
 #   ingress said=0 requests=3 unanswered     the requests arrived, their replies were dropped
 #   clsact said=0 requests=0 unanswered      the requests were dropped
-# Needs root, network namespaces and BPF; nothing leaves the two namespaces that it makes.
+# Needs root, network namespaces and BPF; all traffic stays inside the namespaces.
 set -eu
 tmp=$(mktemp -d)
 a=find$$a b=find$$b
@@ -27,7 +30,7 @@ for deb in "$tmp"/deb/*.deb; do dpkg-deb -x "$deb" "$tmp/root"; done
 tc=$(find "$tmp/root" -path '*/sbin/tc' | head -1)
 tc() { LD_LIBRARY_PATH=$(dirname "$(find "$tmp/root" -name 'libbpf.so.1' | head -1)") ip netns exec "$a" "$tc" "$@"; }
 
-# A filter that drops whatever it sees: r0 = 2 (TC_ACT_SHOT); exit.
+# Load a BPF filter that drops every packet: r0 = 2 (TC_ACT_SHOT); exit.
 mount -t bpf find "$tmp/bpf"
 python3 - "$tmp/bpf/drop" <<'EOF'
 import ctypes, os, struct, sys
@@ -52,12 +55,14 @@ ip -n "$a" addr add 192.0.2.1/24 dev v0
 ip -n "$b" addr add 192.0.2.2/24 dev v0
 ip -n "$a" link set v0 up
 ip -n "$b" link set v0 up
-# Neighbours by hand: the filter would drop ARP too.
+# Add static neighbour entries, because the filter would drop ARP too.
 ip -n "$a" neigh replace 192.0.2.2 lladdr "$(ip netns exec "$b" cat /sys/class/net/v0/address)" dev v0
 ip -n "$b" neigh replace 192.0.2.1 lladdr "$(ip netns exec "$a" cat /sys/class/net/v0/address)" dev v0
 
-requests() { ip netns exec "$b" awk '/^Icmp:/ && $10 ~ /^[0-9]+$/ { print $10 }' /proc/net/snmp; } # InEchos
-look() { # QDISC: does a ping from a reach b, and the answer a?
+# Prints the number of ICMP echo requests that namespace b has received (InEchos).
+requests() { ip netns exec "$b" awk '/^Icmp:/ && $10 ~ /^[0-9]+$/ { print $10 }' /proc/net/snmp; }
+# With the qdisc $1, reports whether pings from namespace a reach b, and whether the replies return.
+look() {
 	local said before reached
 	tc qdisc add dev v0 "$1"
 	said=0

@@ -1,10 +1,12 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-3.0-or-later
-# A disk of tgt takes persistent reservations, and refuses the one command that fences by them.
+# The iSCSI target tgt supports persistent reservations, but rejects the command that fencing needs.
 #
-# REGISTER, RESERVE and PREEMPT work, and so do the checks that fence agents make while all is well. PREEMPT AND ABORT, which a takeover needs so that
-# no write of the old owner is still on its way, is answered with ILLEGAL REQUEST, "invalid field in CDB". fence_scsi of fence-agents sends just that: `on` and
-# `monitor` succeed for years, and the first `off` fails. So a cluster that relies on a reservation must test that command before it needs it.
+# REGISTER, RESERVE and PREEMPT work, and so do the routine checks of fence agents. A takeover needs
+# PREEMPT AND ABORT, which also cancels the old owner's outstanding writes. tgt rejects that command
+# with ILLEGAL REQUEST, "invalid field in CDB". With fence_scsi, the actions `on` and `monitor`
+# therefore succeed, but the first `off` fails. A cluster that relies on reservations must test this
+# command in advance.
 #
 # Seen with tgt 1:1.0.85-1+deb12u1 and libiscsi 1.19.0-3 of Debian 12:
 #   register: good, reserve: good, preempt and abort: illegal request 2400, preempt: good
@@ -71,7 +73,7 @@ gcc -I"$tmp/root/usr/include" -o "$tmp/ask" "$tmp/ask.c" "$(find "$tmp/root" -na
 truncate -s 64M "$tmp/disk"
 ip netns add "$ns"
 ip -n "$ns" link set lo up
-# its socket is in a /run of its own
+# Give tgtd a private /run for its control socket.
 ip netns exec "$ns" unshare -m sh -c "mount -t tmpfs none /run && exec '$tmp/root/usr/sbin/tgtd' -f --iscsi portal=127.0.0.1:3260" >"$tmp/log" 2>&1 &
 daemon=$!
 tgtadm() { nsenter -t $daemon -m -n "$tmp/root/usr/sbin/tgtadm" --lld iscsi --mode "$@"; }

@@ -279,7 +279,8 @@ static void parse_and_submit_command(struct api *api, struct varlink_call *call,
 	if (command.kind == REQUEST_GROUP_STOP &&
 	    !check_group_runs_on_target(api, call, &command, clock_boottime()))
 		return;
-	if (idle) /* the core rejects it if another command arrived after the check */
+	/* The core rejects the command if another command has arrived since the manager's check. */
+	if (idle)
 		command.value = checked->number;
 	if (permit && (command.kind == REQUEST_NODE_STOP || command.kind == REQUEST_NODE_START))
 		command.value = VALUE_REBOOT_LOCK;

@@ -122,7 +122,11 @@ static void post_config_ready(struct config_txn *a)
 	int r = config_restart_check_members(a->ctx, a->pending);
 
 	if ((r < 0 && r != -EADDRINUSE) || a->pending_removes_us)
-		return; /* the configuration is reported as ready later, once that is possible */
+		/*
+		 * Do not report the configuration as ready while this node cannot apply its
+		 * membership change.
+		 */
+		return;
 	event.config_ready.hash = a->pending->hash;
 	event.config_ready.abandoned = a->abandoned;
 	/* a membership change or hot restart must not overlap with another one */
@@ -391,7 +395,11 @@ int config_txn_set_pending(struct config_txn *a, const char *text, struct config
 	if (r < 0)
 		return r;
 	if (was_ready)
-		post_no_config_ready(a->ctx); /* until the new text is on disk */
+		/*
+		 * Withdraw the earlier report. The new configuration is ready only once it is on
+		 * disk.
+		 */
+		post_no_config_ready(a->ctx);
 	a->state = CONFIG_TXN_SAVING;
 	a->on_saved = on_saved;
 	a->on_saved_userdata = userdata;
@@ -577,7 +585,7 @@ static void finish_own_removal(struct config_txn *a, ha_time now)
 	core_get_cluster_info(a->ctx->core, now, &info);
 	if (write_pending_config_file(a, info.desired.config_generation, on_removal_config_written,
 				      a) >= 0)
-		a->pending_removes_us = false; /* do this only once */
+		a->pending_removes_us = false; /* prevents a second run of this function */
 }
 
 /* ---- detecting manual edits that have not been applied (C9) ---- */
@@ -706,7 +714,10 @@ static int load_saved_pending_config(struct config_txn *a)
 		return r;
 	if (r < 0 || a->pending->hash == a->ctx->config->hash || a->pending_restart) {
 		free_pending_config(a);
-		/* obsolete; if this fails, the next pending file overwrites it */
+		/*
+		 * The saved file is obsolete. A failure to remove it is harmless, because the next
+		 * pending configuration overwrites it.
+		 */
 		(void)unlink(path);
 		return 0;
 	}

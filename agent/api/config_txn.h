@@ -43,10 +43,11 @@ struct config_txn {
 	bool survives_restart;
 
 	/* The active configuration. */
-	char path[PATH_MAX]; /* of the configuration file */
+	char path[PATH_MAX]; /* path of the configuration file */
 	char *text;	     /* source text of ctx->config */
-	uint64_t generation; /* 0: not applied by a command */
-	uint64_t wall_us;    /* when the configuration was applied; if unknown, the file's mtime */
+	/* counts applied changes; 0 if no command applied this configuration */
+	uint64_t generation;
+	uint64_t wall_us; /* when the configuration was applied; if unknown, the file's mtime */
 	uint64_t generation_max; /* highest generation ever applied here */
 
 	/* Detection of manual edits. */
@@ -99,7 +100,7 @@ struct config_txn {
 struct config_txn_params {
 	struct daemon_context *ctx;
 	struct worker_client *files;
-	const char *path; /* of the configuration file */
+	const char *path; /* path of the configuration file */
 };
 
 /*

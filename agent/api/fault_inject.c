@@ -62,7 +62,7 @@ void fault_inject_start(struct api *api, struct varlink_call *call, const struct
 		(void)snprintf(t->monitor, NAME_SIZE, "%s",
 			       api->ctx->config->monitors[command->object].name);
 	command_submit(api, call, *command);
-	if (api->last_token < token) /* the command was rejected */
+	if (api->last_token < token) /* the command was rejected before it reached the core */
 		*t = (struct fault_injection){0};
 }
 

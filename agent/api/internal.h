@@ -165,7 +165,7 @@ bool site_role_drop_call(struct api *api, const struct varlink_call *call);
 bool site_role_forward_promotion(struct api *api, struct varlink_call *call,
 				 const struct command *command);
 
-/* ---- agent/api/pair*.c: volumes that are replicated to another site ---- */
+/* ---- volumes that are replicated to another site ---- */
 
 /*
  * Returns the runtime state of the site replication (pair) of volume `id`, creating it if

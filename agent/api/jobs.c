@@ -132,7 +132,7 @@ void jobs_log_end(struct api *api, uint64_t number, const char *errmsg)
 	char text[2 * EVENT_TEXT_SIZE];
 
 	if (!job || job->state != JOB_RUNNING)
-		return; /* another process has already ended it */
+		return; /* another process has already ended the job */
 	event.arg[0] = job->kind;
 	event.arg[1] = number;
 	(void)snprintf(text, sizeof text, "%.40s%s%.100s", job->object, *errmsg ? ": " : "",

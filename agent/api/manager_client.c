@@ -53,7 +53,7 @@ static const struct {
 
 struct queued_request {
 	struct manager_request;
-	char *parameters; /* as JSON */
+	char *parameters; /* the call's parameters, serialized as JSON */
 	struct manager *manager;
 	struct varlink_call *call; /* NULL: no client waits for a reply */
 	bool is_job;		   /* the request continues if its client disconnects */
@@ -71,7 +71,7 @@ struct queued_request {
 	bool has_effects; /* the process may have changed state or replied, so no retry */
 	bool replying;	  /* the client may have received part of the reply */
 	bool overdue;
-	ha_time sent_at, due; /* `due`: deadline for its next message */
+	ha_time sent_at, due; /* `due` is the deadline for the process's next message */
 	uint64_t job;
 	TAILQ_ENTRY(queued_request) link;
 };
@@ -542,7 +542,10 @@ void manager_validate_call(struct manager *m, struct varlink_call *call,
 	a->config_number = m->api->shm->seqlock.config_number;
 	fill_requester_info(m->api->ctx, call, (struct manager_request *)a);
 	TAILQ_INSERT_TAIL(&m->requests, a, link);
-	/* otherwise requests start at the end of the loop iteration */
+	/*
+	 * Start the request now, unless the core is being updated. In that case, the request starts
+	 * at the end of the loop iteration.
+	 */
 	if (!status_shm_is_core_locked(m->api->shm))
 		schedule_queued_requests(m);
 }

@@ -80,14 +80,15 @@ struct api {
 	/* Other sites. */
 	struct remote_site_state remote_sites[SITES_MAX];
 	struct pair_runtime pairs[VOLUMES_MAX];
-	ha_time pairs_started_at;		    /* when this daemon first evaluated the pairs */
+	/* when this daemon first evaluated the site replications */
+	ha_time pairs_started_at;
 	ha_time pairs_at, sites_at, volume_move_at; /* next run of each periodic task */
 
 	/* State for the manager. */
 	struct status_shm *shm;
 	int shm_fd;
 	struct volume_condition deleted[VOLUMES_MAX], create_failed[VOLUMES_MAX];
-	/* per node: since when it is missing from the quorum disk, or zero */
+	/* for each node, the time since which it has been missing from the quorum disk, or zero */
 	ha_time off_disk_since[NODES_MAX];
 	ha_time cycle_at;	    /* start of the manager's last poll cycle */
 	uint64_t cycle_event_count; /* the snapshot's event count at `cycle_at` */

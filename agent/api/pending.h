@@ -71,20 +71,20 @@ struct fence_client {
 	bool confirms;		   /* a successful request confirms that the target node is off */
 };
 
-/* ---- agent/api/pair*.c ---- */
+/* ---- volumes that are replicated to another site ---- */
 
 /* The runtime state of a volume's replication to another site (a pair). */
 struct pair_runtime {
 	uint32_t id;		   /* ID of the local volume; 0: the slot is free */
 	char uuid[SITE_UUID_SIZE]; /* identifies the site replication */
 	uint8_t state;		   /* enum pair_state, from the newest event */
-	/* wall-clock times: of the last state change, and when last in sync */
+	/* wall-clock times of the last state change and of the last moment in sync */
 	uint64_t since_us, complete_us;
 	bool consistent;   /* the local data is consistent, or can be made so */
 	bool startup_done; /* the start-up wait for the other site is over (Y5) */
 	/* replication source last logged: 0 none, 1 the other site, 2 this site */
 	uint8_t last_source;
-	/* when the other site stopped listing the pair; zero while it lists it */
+	/* when the other site stopped listing this replication; zero while it is listed */
 	ha_time gone_since;
 	/* The remaining fields are used only on the node that uses the volume. */
 	/*
@@ -94,7 +94,7 @@ struct pair_runtime {
 	ha_time remote_at;
 	struct pair_report remote_config;
 	struct pair_remote_state remote;
-	/* the other site has certainly, not just possibly, written on its own */
+	/* the other site is known to have written to its replica independently */
 	bool remote_written;
 	char last_snapshot[NAME_SIZE]; /* the last snapshot that was requested here */
 	/* when `candidate` began to differ from `state`; zero while they are equal */
@@ -106,7 +106,7 @@ struct pair_runtime {
 
 /* A pending SiteComplete call, which uses the pairing key of another cluster. */
 struct site_pairing {
-	struct varlink_call *call; /* NULL: none */
+	struct varlink_call *call; /* the waiting call; NULL if there is none */
 	struct site_key key;
 	json_t *notes;
 	ha_time until;
@@ -116,7 +116,7 @@ struct site_pairing {
 
 /* A pending call to promote this site, for which the other site is asked to demote itself. */
 struct remote_demotion {
-	struct varlink_call *call; /* NULL: none */
+	struct varlink_call *call; /* the waiting call; NULL if there is none */
 	bool wait, accepts_loss;
 	uint32_t term; /* the site term that the request applies to; 0: any term */
 	bool sent;

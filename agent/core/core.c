@@ -357,7 +357,10 @@ void core_step(struct core *c, const struct core_event *event, ha_time now,
 	elapsed_us = offload_advance_time(c, event, elapsed_us);
 	if (event->type == CORE_EVENT_BPF_STATE)
 		lease_apply_bpf_grants(c, event, elapsed_us);
-	/* An expired lease must end before any new input is believed (T3). */
+	/*
+	 * End an expired lease before processing any input, so that a late grant cannot revive it
+	 * (T3).
+	 */
 	lease_end_if_expired(c);
 	detector_advance_time(c, elapsed_us);
 	group_time_out_operations(c);
@@ -384,7 +387,10 @@ void core_step(struct core *c, const struct core_event *event, ha_time now,
 		group_reconcile_all(c);
 		monitor_update_all(c);
 		persist_start_write_if_needed(c);
-		/* must follow the line above: it depends on which records are on disk */
+		/*
+		 * Replica directives depend on which records are on disk, so this call must follow
+		 * the previous one.
+		 */
 		replica_update_all_local(c);
 		cluster_apply_agreed_config(c);
 	}

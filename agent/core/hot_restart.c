@@ -75,7 +75,10 @@ static void fail_interrupted_operations(struct core *c)
 	for (uint16_t i = 0; i < c->cfg.n_resources; i++) {
 		struct resource *r = &c->groups.resources[i];
 
-		/* The check whether the resource runs ended with the old daemon. */
+		/*
+		 * The probe for an already running resource was interrupted when the old daemon
+		 * exited.
+		 */
 		if (r->unmanaged == UNMANAGED_PROBING)
 			r->unmanaged = UNMANAGED_NONE;
 		if (!r->operation)

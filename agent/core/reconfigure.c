@@ -302,7 +302,10 @@ static void migrate_core_state(const struct core *old, struct core *c, const str
 	for (uint8_t n = 0; n < c->cfg.n_nodes; n++) {
 		bool had = old->cfg.nodes[n].n_fence_levels, has = c->cfg.nodes[n].n_fence_levels;
 
-		/* The result of the last fence device check was for other devices. */
+		/*
+		 * The fence devices have changed, so the result of their last check no longer
+		 * applies.
+		 */
 		if (had != has && n != c->self)
 			c->peers[c->self].fences[n].check =
 				has ? FENCE_CHECK_UNKNOWN : FENCE_CHECK_NONE;
@@ -311,8 +314,8 @@ static void migrate_core_state(const struct core *old, struct core *c, const str
 	if (c->reconfig.ready_hash == c->cfg.config_hash)
 		cluster_on_config_staged(c, &(struct core_event){0});
 	local_hb(c)->desired_digest = records_desired_digest(c);
-	local_hb(c)->durable_digest = c->persist.digest =
-		0; /* No records have been written to disk with the new indexes yet. */
+	/* No records have been written to disk with the new indexes yet. */
+	local_hb(c)->durable_digest = c->persist.digest = 0;
 	local_hb(c)->observed_digest = records_observed_digest(c, &c->peers[c->self]);
 	core_set_pending(c, TODO_PLACE | TODO_GROUPS | TODO_MONITORS | TODO_PERSIST);
 	core_set_pending(c, TODO_SEND);

@@ -355,8 +355,8 @@ static void execute_request(struct core *c, const struct request *r)
 	if (is_request_already_applied(c, r))
 		a->code = REPLY_NONE;
 	/*
-	 * A member cannot write its state file, so the request could not become durable. Change
-	 * nothing.
+	 * Reject the request without changing anything: a member cannot write its state file, so
+	 * the request could not become durable.
 	 */
 	else if (any_member_store_failed(c))
 		a->code = REPLY_STORE_FAILED;

@@ -173,7 +173,11 @@ static bool is_request_unanswered(const struct core *c, const struct request_id 
 	const struct heartbeat_header *h = &c->peers[coordinator].header;
 
 	if (!local_hb(c)->installed.epoch)
-		return true; /* Without a view, the other nodes may never learn of the request. */
+		/*
+		 * Without a view, the request counts as pending, because the other nodes may never
+		 * learn of it.
+		 */
+		return true;
 	if (!is_self(c, coordinator) && !c->peers[coordinator].reachable)
 		return false;
 	for (uint8_t i = 0; i < h->n_replies; i++)

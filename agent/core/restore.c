@@ -331,8 +331,8 @@ void restore_initial_state(struct core *c, const struct durable_state *durable)
 		p->last_seen_stamp = durable->last_seen_stamp[i];
 		if (is_self(c, map.current[i]))
 			/*
-			 * In this node's own entry, the field stores whether the node has stopped
-			 * cleanly (A12).
+			 * This node's own entry reuses the field to store whether the node has
+			 * stopped cleanly (A12).
 			 */
 			c->arbiter.pair.stop_mark = durable->last_seen_never_joined[i];
 		else

@@ -56,13 +56,13 @@ struct peer_responder {
 	/* incarnation of the peer's daemon in the newest reply; 0: no reply yet */
 	uint64_t incarnation;
 	ha_time stamp;	     /* send time of the probe that was answered */
-	uint64_t silence_us; /* time since that probe was sent */
+	uint64_t silence_us; /* time since the answered probe was sent */
 	ha_time link_stamp[LINKS_MAX];
 	uint64_t link_silence_us[LINKS_MAX];
 	uint8_t paths; /* Bit k is set if replies arrive on link k. */
 	bool daemon_gone;
 	bool lease_valid;
-	bool daemon_late; /* The peer's daemon was late with a heartbeat when the reply was made. */
+	bool daemon_late; /* The peer's daemon had missed a heartbeat at the time of the reply. */
 	/*
 	 * The peer's kernel blocks floating IPs under any lease from a view up to this epoch, now
 	 * and in future (Q6).
@@ -100,12 +100,12 @@ struct peer {
 	ha_time outside_since;
 	/* The warning that the peer's heartbeats are late has been logged for this silence. */
 	bool late;
-	/* It has been logged that the peer is reachable but isolated from the view. */
+	/* The event that the peer is reachable but outside the view has been logged. */
 	bool isolated;
 	bool mismatch;
 	bool config_differs, config_diff_logged;
 	ha_time config_since;
-	/* time since its last heartbeat, counted only while this daemon runs (D3) */
+	/* time since the peer's last heartbeat, counted only while this daemon runs (D3) */
 	uint64_t silence_us;
 	uint64_t link_silence_us[LINKS_MAX];
 	ha_time link_received[LINKS_MAX]; /* arrival of the newest heartbeat on each link */
@@ -116,21 +116,25 @@ struct peer {
 
 	/* the peer's newest incarnation ever received, even before this daemon started (P6) */
 	uint64_t last_seen;
-	ha_time last_seen_stamp; /* stamp of the first heartbeat of that incarnation */
+	ha_time last_seen_stamp; /* timestamp of the first heartbeat from incarnation `last_seen` */
 	/*
-	 * Its newest heartbeat says that it has never joined a view, and so had no state to lose.
+	 * The peer's newest heartbeat says that it has never joined a view, so it had no state to
+	 * lose.
 	 */
 	bool never_joined;
 	/* The newest authenticated heartbeat, verified or not, which our heartbeats echo. */
 	uint64_t echo_incarnation, echo_sequence;
 	ha_time echo_stamp, echo_received;
 
-	ha_time lease_until;	     /* end of this peer's grant to us, on our clock (L2) */
-	ha_time grant_expiry;	     /* when our grants to this peer have certainly expired (L4) */
-	uint64_t member_incarnation; /* its incarnation when we accepted the current view */
-	uint64_t excluded;	     /* newest epoch that we accepted without this peer (L8) */
-	uint64_t excluded_before;    /* the value of `excluded` before the newest accepted view */
-	uint64_t included;	     /* newest epoch that we accepted with this peer (Q5) */
+	ha_time lease_until;  /* end of this peer's grant to us, on our clock (L2) */
+	ha_time grant_expiry; /* when our grants to this peer have certainly expired (L4) */
+	/* the peer's incarnation when this node accepted the current view */
+	uint64_t member_incarnation;
+	/* epoch of the newest accepted view that excludes this peer (L8) */
+	uint64_t excluded;
+	uint64_t excluded_before; /* the value of `excluded` before the newest accepted view */
+	/* epoch of the newest accepted view that includes this peer (Q5) */
+	uint64_t included;
 	/*
 	 * Sequence number of the first delegation table that no longer let the kernel grant leases
 	 * to this peer (K9).
@@ -155,7 +159,8 @@ struct peer {
 	 */
 	ha_time prereq_restored_at;
 
-	uint64_t observed_digest;   /* digest of our copy of its observed records below */
+	/* digest of the local copy of the peer's observed-state records */
+	uint64_t observed_digest;
 	bool observed_digest_stale; /* The digest must be recomputed. */
 	struct group_observed groups[GROUPS_MAX];
 	struct resource_observed resources[RESOURCES_MAX];
@@ -169,7 +174,7 @@ struct peer {
 	/* A change of this value means that the peer may lack records (heartbeat_tx.c). */
 	uint64_t sync_identity;
 	uint8_t full_syncs_due; /* how many more times all records are to be sent to the peer */
-	/* heartbeats since its desired records began to differ from ours */
+	/* number of heartbeats since the peer's desired-state records began to differ from ours */
 	uint8_t out_of_sync_beats;
 
 	/*
@@ -194,25 +199,30 @@ struct resource {
 	 * the start in progress takes over an instance that is already running.
 	 */
 	bool unmanaged_at_start, adopting;
-	/* It was found running on the wrong node, and has not been stopped yet (G22). */
+	/* The resource was found running on the wrong node, and has not been stopped yet (G22). */
 	bool misplaced;
 	uint8_t failures;
-	uint8_t losses;	     /* unexpected exits after which it was restarted here (G18) */
+	/* how often the resource has exited unexpectedly and been restarted here (G18) */
+	uint8_t losses;
 	uint8_t stop_tries;  /* immediate retries made so far for the current stop (G15, E13) */
 	uint8_t start_final; /* enum final_progress */
 	/* the group's start attempt in which the final action for a failed stop was taken */
 	uint8_t stop_final_attempt;
 	bool killed, standby;
-	/* A final action has stopped it. It stays stopped until the next request or group start. */
+	/*
+	 * A final action has stopped the resource. It stays stopped until the next request or group
+	 * start.
+	 */
 	bool halted;
-	bool stop;	      /* It must be stopped although the group runs (G12). */
-	bool restart;	      /* It must be stopped and then restarted in place (M2). */
-	bool failure_ignored; /* It failed, and its final action is to continue regardless. */
-	/* A later request wants it running, so its stop need not succeed (G17). */
+	bool stop;    /* The resource must be stopped although its group runs (G12). */
+	bool restart; /* The resource must be stopped and then restarted in place (M2). */
+	/* The resource has failed, but is configured to let the group continue. */
+	bool failure_ignored;
+	/* A later request starts the resource again, so the pending stop need not succeed (G17). */
 	bool stop_overruled;
 	uint32_t operation; /* the operation in progress; 0: none */
-	ha_time started;    /* start of that operation */
-	/* deadline of that operation, or time of the next retry of a failed stop */
+	ha_time started;    /* start time of `operation` */
+	/* deadline of `operation`, or time of the next retry of a failed stop */
 	ha_time deadline;
 };
 
@@ -223,10 +233,14 @@ struct resource {
  */
 enum probe_set {
 	PROBE_SET_NONE, /* the group is not to be taken over */
-	/* the peer has reported the group online or answered for it, or it has no floating IP */
+	/*
+	 * groups that the peer has reported online or answered probes for, and groups without a
+	 * floating IP
+	 */
 	PROBE_SET_PEER,
 	PROBE_SET_UNKNOWN, /* no machine is known to hold the group's floating IPs */
-	PROBE_SET_FOREIGN, /* a machine outside the cluster has answered for one of them */
+	/* a machine outside the cluster has answered for one of the group's floating IPs */
+	PROBE_SET_FOREIGN,
 	PROBE_SET_COUNT_
 };
 
@@ -238,14 +252,22 @@ struct address_probe_state {
 	ha_time sent;
 	ha_time next; /* after a probe could not be sent, the group is skipped until this time */
 	uint8_t set;  /* enum probe_set */
-	/* who last held the address, as an enum probe_set: PEER, FOREIGN, or NONE if unknown */
+	/*
+	 * last known holder of the address: PROBE_SET_PEER, PROBE_SET_FOREIGN, or PROBE_SET_NONE if
+	 * unknown
+	 */
 	uint8_t holder;
-	/* valid probe rounds for this group since it joined its set; saturates */
+	/*
+	 * number of valid probe rounds since the group joined its probe set (a saturating counter)
+	 */
 	uint8_t valid_rounds;
 	uint16_t address_index; /* which of the group's floating IPs is probed */
 	bool assigned;		/* `operation` probes an address that this node holds (rule A8) */
-	bool yields; /* the peer holds that address too, so this node gives the group up */
-	/* the group may be taken over; set only in the step in which its claim round ends */
+	bool yields; /* the peer holds the probed address too, so this node stops the group */
+	/*
+	 * The final probe round has succeeded, so the group may be taken over. The flag lasts for
+	 * one core_step() call.
+	 */
 	bool claimed;
 	bool replied;
 	bool replier_is_peer; /* `replier` is one of the peer's hardware addresses */
@@ -256,10 +278,14 @@ struct address_probe_state {
 struct probe_count {
 	ha_time since; /* time of the first probe round without a reply; ZERO: none */
 	ha_time next;  /* after a reply, the earliest time for the next round */
-	/* rounds since then whose ping to the arbiter was answered, or lost */
+	/*
+	 * numbers of probe rounds after `since` in which the ping to the arbiter was answered
+	 * (`valid`) or not (`lost`)
+	 */
 	uint16_t valid, lost;
-	uint16_t members, addressed; /* groups in the set; those of them with a floating IP */
-	uint16_t cursor;	     /* the group that is probed next */
+	/* number of groups in the set, and how many of them have a floating IP */
+	uint16_t members, addressed;
+	uint16_t cursor; /* the group that is probed next */
 };
 
 struct probe_round {
@@ -306,7 +332,8 @@ struct flap_damping {
 
 /* The state of a group for which this node has lost all paths to one of its disks (E21 to E23). */
 struct storage_loss {
-	uint8_t access;	  /* enum storage_access; if it is 0, only `gave_up` is valid */
+	/* enum storage_access; while it is 0, all other fields except `gave_up` are unused */
+	uint8_t access;
 	bool extended;	  /* `earliest` was postponed because a storage path answers again */
 	bool wait_logged; /* EVENT_STORAGE_WAIT has been logged */
 	bool gave_up;	  /* the group has failed on this node because its disk was unreachable */
@@ -316,10 +343,10 @@ struct storage_loss {
 
 struct group {
 	uint8_t state;	 /* enum group_state */
-	bool run;	 /* The goal: the group should run on this node. */
+	bool run;	 /* The group should run on this node. */
 	bool urgent;	 /* The stop is urgent because the lease is lost. */
 	bool exclusive;	 /* No other node can be running the group that is being started. */
-	bool restarting; /* A monitor's recovery is restarting it in place. */
+	bool restarting; /* A monitor's recovery is restarting the group in place. */
 	uint8_t failed_attempt;
 	uint8_t failed_cause; /* CAUSE_FAILURE or CAUSE_MONITOR */
 	/* for CAUSE_MONITOR: index of the monitor that failed the group, plus 1; 0: unknown */
@@ -333,8 +360,9 @@ struct group {
 	uint8_t unmet_prereq;  /* enum unmet_prereq, on this node */
 	/* This node cannot reach the arbiter, so the group reports PREREQ_NO_LINK (A24). */
 	bool cut_off;
-	struct request_id last_request; /* the last request seen in its desired record */
-	uint8_t cause;			/* why `run` last changed, as an enum placement_cause */
+	/* the last request seen in the group's desired-state record */
+	struct request_id last_request;
+	uint8_t cause; /* why `run` last changed, as an enum placement_cause */
 	/* Index of the group's first resource, and the number of its contiguous resources. */
 	uint16_t first, n;
 	/*
@@ -363,7 +391,7 @@ struct group {
 	bool conflict;
 	/* The group is stopped except for an unmanaged resource that was found here (G22). */
 	bool stopping_misplaced;
-	/* The group left its node for another one before maintenance mode began (O1). */
+	/* The group began to move to another node before maintenance mode began (O1). */
 	bool in_transit;
 	/*
 	 * The last logged reason why the group cannot be placed, and the start attempt in which it
@@ -390,18 +418,20 @@ struct group {
 };
 
 struct monitor {
-	uint8_t result;	    /* enum monitor_status; MONITOR_OFFLINE before the first result */
-	bool run, failing;  /* whether its driver was last told to run, and to simulate a failure */
+	uint8_t result; /* enum monitor_status; MONITOR_OFFLINE before the first result */
+	/* the last instructions to the monitor's driver: run the check, and simulate a failure */
+	bool run, failing;
 	bool suspended;	    /* whether the monitor was last logged as suspended */
 	bool result_logged; /* A result has been logged since the monitor started. */
-	bool recovery_due;  /* It has reported an error that has not been handled yet. */
-	bool recovering;    /* Its recovery is in progress, so it does not check (M3). */
+	bool recovery_due;  /* The monitor has reported an error that has not been handled yet. */
+	/* A recovery is in progress, so the monitor's checks are paused (M3). */
+	bool recovering;
 	/*
 	 * The reasons for skipping recovery that have been logged since the last recovery step or
 	 * successful check, with one bit for each enum monitor_skip.
 	 */
 	uint8_t skips;
-	bool final; /* Its final action was taken or suppressed. */
+	bool final; /* The monitor's final action was taken or suppressed. */
 	/*
 	 * The monitor was added while its target ran and has not succeeded since, so it may be
 	 * misconfigured (M3).
@@ -426,14 +456,11 @@ struct local_replica {
 	bool reported; /* `report` is current. */
 	/* `directive`, the core's current instruction, has been sent to the volume helper. */
 	bool directive_sent;
-	bool waits; /* Its start waits for the other replicas to connect. */
+	bool waits; /* The volume's start waits for the other replicas to connect. */
 	/* The volume's record confirms the standalone promotion and is safely on disk (U4a). */
 	bool ready;
 	uint8_t standalone; /* enum standalone_state */
-	/*
-	 * peers that were connected after the last instruction to the volume helper and no longer
-	 * are
-	 */
+	/* peers that have disconnected since the last instruction to the volume helper */
 	node_mask disconnected;
 	/* the up-to-date replicas in the record before standalone promotion was requested */
 	node_mask previous_up_to_date;
@@ -532,13 +559,16 @@ struct site_lease {
 /* The other site, and the record in etcd (docs/design/sites.md). */
 struct site {
 	struct peer_site_report peer_report;
-	ha_time peer_report_at; /* when that report arrived; ZERO: never */
+	ha_time peer_report_at; /* when the other site's last report arrived; ZERO: never */
 	/*
 	 * The last site term received was rejected as too far ahead: [0] from the other site, [1]
 	 * from etcd.
 	 */
 	bool term_rejected[2];
-	/* The whole cluster has started and does not know what the other site did meanwhile. */
+	/*
+	 * The whole cluster has just started, and does not know whether the other site became
+	 * active while it was down.
+	 */
 	bool cold_start;
 	/* The site record as last read from etcd. */
 	struct site_record record;
@@ -549,13 +579,17 @@ struct site {
 	ha_time renewed;
 	uint32_t round; /* the etcd operation in progress; 0: none */
 	ha_time sent, next;
-	bool writes;			   /* That operation writes the record. */
-	struct site_record pending_record; /* the record that it writes */
+	bool writes;			   /* The etcd operation in progress is a write. */
+	struct site_record pending_record; /* the site record that is being written to etcd */
 	bool etcd_lost_logged;
-	bool auto_failover;		  /* as last reported by the etcd helper */
+	/* whether automatic site failover is enabled, as last reported by the etcd helper */
+	bool auto_failover;
 	struct site_lease acquired_lease; /* the site lease that this node acquired itself */
 	struct site_lease lease;	  /* the site lease, including what peers have reported */
-	/* The other site's lease: this site will not become active before this time (Z12). */
+	/*
+	 * End of the lease granted to the other site. This site will not become active before then
+	 * (Z12).
+	 */
 	ha_time peer_lease_until;
 	/*
 	 * It has been logged that this site is active under a lease that the other site has
@@ -565,14 +599,14 @@ struct site {
 	/* The remaining fields describe the site switchover in progress. */
 	ha_time since; /* time of the last role change */
 	/*
-	 * Since when none of the groups that belong on the active site has run, or been able to
-	 * start, at this site. ZERO if one may run.
+	 * The time since which all groups that require the active site have been stopped and unable
+	 * to start here. ZERO if one of them may be running.
 	 */
 	ha_time drained_at;
 	uint8_t undo; /* enum site_undo: why this site must become active again */
 	/*
-	 * No write that hands the active role to the other site can have been sent since the
-	 * switchover began.
+	 * The current switchover has certainly not yet sent the write that hands the active role to
+	 * the other site.
 	 */
 	bool handover_unsent;
 	bool automatic; /* The switchover was not requested by an administrator. */
@@ -583,11 +617,12 @@ enum qdisk_lock_phase { DISK_IDLE, DISK_CLAIMING, DISK_HOLDING, DISK_CONTESTED }
 
 /* What another node has written to the quorum disk. */
 struct qdisk_peer_slot {
-	struct qdisk_heartbeat slot; /* as last read */
+	struct qdisk_heartbeat slot; /* the contents of the node's slot at the last read */
 	bool read;
 	ha_time lock_since; /* time of the first read that showed the current lock fields */
-	ha_time written;    /* time of the newest read that showed a change; ZERO: none has */
-	uint64_t locked_incarnation; /* its newest incarnation that has recorded a lock */
+	ha_time written;    /* when a read last showed a change in the slot; ZERO: never */
+	/* the node's newest incarnation that has written a lock to its slot */
+	uint64_t locked_incarnation;
 	/*
 	 * Since when the node has reported a working quorum disk, so that its writes should be
 	 * visible. ZERO if it does not report one.
@@ -600,15 +635,22 @@ struct quorum_disk {
 	uint8_t state;	/* enum qdisk_state */
 	uint8_t phase;	/* enum qdisk_lock_phase: the purpose of the newest I/O cycle */
 	bool inherited; /* `slot` continues from the slot of the previous incarnation (B9). */
-	/* until `inherited` is set: the sequence number found in this node's slot */
+	/*
+	 * the sequence number that the previous incarnation left in this node's slot; used until
+	 * `inherited` is set
+	 */
 	uint64_t inherited_number;
-	ha_time inherited_number_at; /* when that number was first read */
-	bool can_serve;		     /* This half could run some group that should be online. */
-	/* the I/O cycle in progress (0: none), and the last number used */
+	ha_time inherited_number_at; /* when `inherited_number` was first read */
+	/* This node's half of the split could run a group that should be online. */
+	bool can_serve;
+	/* IDs of the I/O cycle in progress (0: none) and of the most recent cycle */
 	uint32_t round, last_round;
-	ha_time sent, next; /* start of the current or last cycle, and of the next one */
+	ha_time sent, next; /* start times of the most recent I/O cycle and of the next one */
 	ha_time retry_at;   /* earliest time for the next cycle after a failed one */
-	/* end of the newest successful cycle, and of the one before the last claim */
+	/*
+	 * end times of the last successful I/O cycle and of the cycle that preceded the last lock
+	 * claim
+	 */
 	ha_time succeeded_at, claim_read_at;
 	/*
 	 * This node claims no lock until this time, because another node may hold one whose entry
@@ -620,16 +662,17 @@ struct quorum_disk {
 	uint64_t took_us;
 	struct qdisk_heartbeat slot; /* this node's slot as last written */
 	/*
-	 * Until when other nodes may still consider this node's recorded disk lock valid, although
-	 * it has ended.
+	 * This node's disk lock has ended, but other nodes may still consider it valid until this
+	 * time.
 	 */
 	ha_time stale_lock_until;
 	node_mask half; /* the nodes on this side of an even split, or 0 */
 	/* when the split began, or a rival node last won the race for the lock */
 	ha_time half_since;
-	uint8_t yields;	    /* consecutive races for the lock that a rival node has won */
-	node_mask against;  /* the nodes against which the lock is claimed or held */
-	ha_time lock_until; /* ZERO: the lock is not held */
+	uint8_t yields; /* consecutive races for the lock that a rival node has won */
+	/* the nodes that this node's disk lock excludes, or will exclude once it is acquired */
+	node_mask against;
+	ha_time lock_until; /* when this node's disk lock expires; ZERO: it is not held */
 	uint64_t epoch; /* the highest epoch for even-split views that our slot reserves (B12) */
 	/*
 	 * Digest of the records that this node has stored on the quorum disk, and of those being
@@ -637,8 +680,8 @@ struct quorum_disk {
 	 */
 	uint64_t digest, digest_in_flight;
 	/*
-	 * Whether those stored records are being replaced by the current I/O cycle, and whether
-	 * they have been replaced during this incarnation.
+	 * Whether this node's records on the quorum disk are being replaced by the current I/O
+	 * cycle, and whether they have been replaced during this incarnation.
 	 */
 	bool replaces, replaced;
 	/*
@@ -647,12 +690,12 @@ struct quorum_disk {
 	 */
 	node_mask writers, disk_only;
 	node_mask on_other_disk; /* peers that write to a different disk (B3a) */
-	/* by node: the incarnation for which a poison pill was written (B13) */
+	/* for each node, the incarnation for which a poison pill was written (B13) */
 	uint64_t poisoned[NODES_MAX];
 	/* the incarnation of this node at which a poison pill is aimed */
 	uint64_t pill_incarnation;
-	ha_time pill_read_at;  /* when that pill was first read */
-	uint64_t pill_handled; /* our incarnation whose pill needs no further action */
+	ha_time pill_read_at;  /* when the poison pill was first read */
+	uint64_t pill_handled; /* the incarnation of this node whose poison pill has been handled */
 	struct qdisk_peer_slot seen[NODES_MAX];
 };
 
@@ -667,7 +710,11 @@ struct offload_state {
 	 * its daemon woke up.
 	 */
 	node_mask tokens_needed;
-	bool grants_due; /* Such a token has just arrived, so a grant for it is due. */
+	/*
+	 * A lease token has just arrived from a node in `tokens_needed`, which must now be sent a
+	 * grant.
+	 */
+	bool grants_due;
 	ha_time probed_at[OFFLOAD_NODES_MAX];
 };
 
@@ -676,7 +723,9 @@ enum lease_phase { LEASE_RENEW, LEASE_BEGIN, LEASE_PHASE_COUNT_ };
 /* The round trip of heartbeats to one peer (L20). */
 struct round_trip {
 	uint64_t us;
-	/* since when it has been too long for each lease phase; ZERO: it is not */
+	/*
+	 * for each lease phase, the time since which the round trip has exceeded its limit, or ZERO
+	 */
 	ha_time slow_since[LEASE_PHASE_COUNT_];
 };
 
@@ -696,17 +745,18 @@ struct connectivity_state {
 };
 
 struct clique_input {
-	node_mask edges[NODES_MAX]; /* by node: its mutual neighbours among the candidates */
-	uint8_t groups[NODES_MAX];  /* by node: the number of groups assigned to it */
-	node_mask preferred;	    /* members of the newest installed view */
+	/* for each node, the candidates with which it has two-way connectivity */
+	node_mask edges[NODES_MAX];
+	uint8_t groups[NODES_MAX]; /* for each node, the number of groups assigned to it */
+	node_mask preferred;	   /* members of the newest installed view */
 };
 
 /* All inputs of the clique search. It is compared with memcmp(), so it must have no padding. */
 struct clique_cache_key {
-	node_mask reaches[NODES_MAX];	  /* by node: the candidates that it can reach */
-	node_mask quarantines[NODES_MAX]; /* by node: the nodes that it has quarantined */
+	node_mask reaches[NODES_MAX];	  /* for each node, the candidates that it can reach */
+	node_mask quarantines[NODES_MAX]; /* for each node, the nodes that it has quarantined */
 	node_mask candidates;
-	node_mask members;   /* of the newest installed view */
+	node_mask members;   /* members of the newest installed view */
 	uint64_t discounted; /* nodes known to be down, whose votes a quorum does not need */
 	/* nodes that the quorum disk lock excludes, whose votes a quorum does not need either */
 	uint64_t locked_out;
@@ -835,8 +885,8 @@ struct core_lease_state {
 	/* The end of the lease as far as a quorum has granted it. */
 	ha_time quorum_until;
 	/*
-	 * The lease continues only because half of the votes suffice in an even split (L9). This
-	 * has been logged.
+	 * The lease is supported by only half of the votes (L9), and the event for that has been
+	 * logged.
 	 */
 	bool by_even_split;
 	/* Grants for timestamps up to this time are ignored (L7). */
@@ -869,8 +919,8 @@ struct core_bpf_state {
 	 */
 	node_mask delegated;
 	/*
-	 * The peers in `delegated` for which a heartbeat was built while their revocation was
-	 * pending.
+	 * The peers in `delegated` that were sent a heartbeat while the revocation of their
+	 * delegation was pending.
 	 */
 	node_mask sent_while_revoking;
 	/* The longest lease that the BPF datapath may be granting. */
@@ -927,7 +977,7 @@ struct core_ratio_state {
 	ha_time stored_at;
 	/* The multiplier that the drivers were last given; 0: none yet. */
 	uint16_t reported;
-	/* The same multiplier was set again. */
+	/* The timeout multiplier was set again to its current value. */
 	bool renewed;
 	/*
 	 * The time since the local timeout became shorter, counted only while the daemon runs (R4).
@@ -977,7 +1027,7 @@ struct core_persist_state {
 	uint64_t incarnation_in_flight;
 	/* A write is in progress. */
 	bool busy;
-	/* After a failed write, the next one waits until then. */
+	/* The earliest time of the next write after a failed one. */
 	ha_time retry_at;
 };
 
@@ -1009,8 +1059,8 @@ struct core_monitors_state {
 struct core_replicas_state {
 	struct local_replica entries[VOLUMES_MAX];
 	/*
-	 * The subset of quorum.synced_peers for which this node has known all volume records ever
-	 * since the peer entered that set (U11a).
+	 * The peers in quorum.synced_peers for which no volume record has been in doubt on this
+	 * node since they entered that set (U11a).
 	 */
 	node_mask known_peers;
 	/*
@@ -1053,7 +1103,7 @@ struct core_requests_state {
 struct core_fencing_state {
 	/* On the coordinator: nodes whose down confirmation a group is waiting for (X1). */
 	node_mask needed;
-	/* Indexed by target. */
+	/* The fencing jobs, indexed by target node. */
 	struct fence_job jobs[NODES_MAX];
 };
 

@@ -134,7 +134,7 @@ static int print_scalar_schema(FILE *out, const struct btf *btf, const struct fi
 		return -EINVAL;
 	else if (btf_int_encoding(type) & BTF_INT_BOOL)
 		(void)fputs("bool", out);
-	else if (name && strcmp(name, "char") == 0) /* its sign depends on the architecture */
+	else if (name && strcmp(name, "char") == 0) /* signedness varies by CPU */
 		(void)fputs("char", out);
 	else
 		(void)fprintf(out, "%sint%u", btf_int_encoding(type) & BTF_INT_SIGNED ? "" : "u",

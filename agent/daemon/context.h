@@ -25,7 +25,7 @@ enum agent_priority {
 	AGENT_PRIORITY_EXEC = -5,
 	AGENT_PRIORITY_SIGNAL = 0,
 	AGENT_PRIORITY_STREAM = 10,
-	/* The sources of the API socket have the default priority, 0. */
+	/* The event sources of the API socket use sd-event's default priority, 0. */
 };
 
 /*

@@ -16,7 +16,7 @@
 
 #define MESSAGE_SIZE 512
 #define NUMBER_SIZE  24
-/* smallest jump of the wall clock that is reported; NTP slews by less */
+/* The smallest jump of the wall clock that is reported. Gradual NTP corrections stay below it. */
 #define CLOCK_STEP_US ((int64_t)USEC_PER_SEC)
 /* MESSAGE_ID in the journal; the last four digits are the event ID. */
 #define MESSAGE_ID_FORMAT "5c7a0c7e4f0b4c6f9a5ad1f3b0e1%04x"
@@ -54,7 +54,7 @@ void event_log_append(struct event_log *r, const struct event *event)
 				      .local_incarnation = r->incarnation};
 
 	detect_wall_clock_step(r);
-	/* If the event file was lost, do not reuse a number that a peer already has. */
+	/* If the event file was lost, skip the event numbers that peers may already have stored. */
 	if (r->local_number < floor)
 		r->local_number = floor;
 	record.origin_number = ++r->local_number;

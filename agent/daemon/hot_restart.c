@@ -59,20 +59,21 @@ struct state_header {
 	uint64_t core_size, types_size, types_hash;
 	uint64_t bpf_abi_hash; /* hb_bpf_map_abi() */
 	uint64_t config_hash;  /* hash of the active configuration */
-	uint64_t lease_number; /* the last lease given to the kernel */
+	uint64_t lease_number; /* number of the last lease that was passed to the BPF datapath */
 	ha_time lease_until;
-	ha_time restarted_at[RESTARTS_MAX]; /* ring buffer, indexed by n_restarts */
+	/* times of recent hot restarts; a ring buffer indexed by n_restarts */
+	ha_time restarted_at[RESTARTS_MAX];
 	uint32_t n_restarts;
 	pid_t pid;
 	uint8_t status;	     /* enum daemon_status */
-	uint8_t locked;	     /* the core is being changed */
+	uint8_t locked;	     /* the core's state is being modified and may be inconsistent */
 	uint8_t enforced;    /* the BPF filter covers all floating IPs */
 	uint8_t handed_over; /* the daemon exited on purpose, to be replaced */
 	uint8_t stopped;     /* enum admin_stop_state */
 	uint64_t text_hash;  /* hash_config_and_executable() of the active text; 0: unknown */
 	/*
-	 * when this node of a two-node cluster last ran without its peer; zero: never, or an older
-	 * build
+	 * When this node of a two-node cluster last ran without its peer. Zero if it never did, or
+	 * if an older build wrote the header.
 	 */
 	ha_time alone_at;
 };
@@ -310,8 +311,8 @@ static void on_fatal_signal(int number, siginfo_t *info, void *)
 		crash_handler_state.header->status = DAEMON_CRASHED;
 	(void)sigaction(number, &crash_handler_state.old_action[number], NULL);
 	/*
-	 * raise the signal again if a process sent it, because no faulting instruction will repeat
-	 * it
+	 * A real fault recurs when this handler returns. A signal that a process sent does not, so
+	 * raise it again.
 	 */
 	if (info->si_code <= 0)
 		(void)raise(number);
@@ -441,7 +442,8 @@ void hot_restart_exit(struct hot_restart *restart)
 	if (!restart->persistent)
 		return;
 	restart->header->handed_over = 1;
-	_exit(AGENT_EXIT_HOT_RESTART); /* no cleanup: everything stays as after a kill */
+	/* skip all cleanup, so that the next daemon finds the same state as after a kill */
+	_exit(AGENT_EXIT_HOT_RESTART);
 }
 
 void hot_restart_record_stopped(struct hot_restart *restart, enum admin_stop_state stopped)
@@ -511,8 +513,8 @@ void hot_restart_record_lease(struct hot_restart *restart, uint64_t number, ha_t
 
 /*
  * Returns whether systemd will start another daemon, as it does after a kill or a planned hot
- * restart (systemd.exec(5)). Returns false if an administrator runs --cleanup by hand, who wants
- * the addresses removed.
+ * restart (systemd.exec(5)). Returns false if an administrator runs --cleanup by hand, because the
+ * addresses must then be removed.
  */
 static bool systemd_will_restart_daemon(const struct state_header *header)
 {

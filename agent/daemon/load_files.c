@@ -121,7 +121,11 @@ int agent_load_config(const char *path, bool check, struct config **ret,
 		r = merge_managed_section(path, check, ret, report, ret_text);
 	if (r == -ENOEXEC)
 		return r;
-	if (r < 0) /* holdfast-work logs the warnings of a valid configuration */
+	/*
+	 * Log the report only on failure. For a valid configuration, holdfast-work logs the
+	 * warnings later.
+	 */
+	if (r < 0)
 		config_report_log(report, path);
 	if (r == -ENOENT)
 		log_err("there is no %s. To make a cluster: holdfast setup", path);

@@ -174,7 +174,7 @@ static void handle_store_reply(struct agent *agent, const struct store_result *a
 
 static void handle_emitted_event(struct agent *agent, const struct event *event)
 {
-	/* Events 2xx: a peer appeared, disappeared or changed. */
+	/* These events report that a peer has appeared, disappeared or changed. */
 	if (event->id >= EVENT_NODE_HEARD && event->id < EVENT_VIEW_PROPOSED) {
 		agent->peers_changed = true;
 		fencing_peers_changed(agent->fencing);
@@ -239,7 +239,8 @@ static void send_heartbeat(struct agent *agent, const struct core_action *action
 {
 	const struct heartbeat *v;
 
-	add_pending_fips(agent); /* first, because clients are waiting for these addresses */
+	/* add the floating IPs first, because clients are waiting for them */
+	add_pending_fips(agent);
 	if (agent->trace)
 		trace_record_heartbeat_sent(agent->trace, now);
 	hot_restart_begin_update(agent->hot_restart);
@@ -264,8 +265,8 @@ static void deliver_command_result(struct api *api, const struct core_action *ac
 static void exit_if_shutdown_done(struct agent *agent)
 {
 	if (agent->left && !resources_have_active_clones(agent->resources))
-		(void)sd_event_exit(agent->ctx.event,
-				    AGENT_EXIT_OK); /* fails only if the loop has finished */
+		/* sd_event_exit() fails only if the event loop has already ended. */
+		(void)sd_event_exit(agent->ctx.event, AGENT_EXIT_OK);
 }
 
 static void apply_replica_directive(struct agent *agent, const struct core_action *action)
@@ -500,7 +501,11 @@ static void settle_pending_work(struct agent *agent)
 					   ? ADMIN_STOP_NONE
 				   : self.mode == NODE_MODE_STOPPED ? ADMIN_STOP_DONE
 								    : ADMIN_STOP_IN_PROGRESS);
-	if (self.quorate) /* a view that has just expired says nothing about the peer */
+	/*
+	 * Record this only with a quorum, because an expired view does not show whether the peer is
+	 * absent.
+	 */
+	if (self.quorate)
 		hot_restart_record_peerless(agent->hot_restart,
 					    is_two_node_survivor(agent, &self, now) ? now
 										    : HA_TIME_ZERO);
@@ -631,7 +636,9 @@ static void run_housekeeping(struct agent *agent, ha_time now)
 	if (!ha_time_reached(agent->housekeeping_at, now))
 		return;
 	agent->housekeeping_at = ha_time_add(now, HOUSEKEEPING_INTERVAL_US);
-	/* these checks are cheap, so repeat them periodically */
+	/*
+	 * Re-evaluate peers and roles periodically even without a known change, which costs little.
+	 */
 	agent->peers_changed = agent->roles.dirty = true;
 	(void)hb_udp_reopen_links(agent->lan);
 	port_conflict_recheck(&agent->ports);
@@ -697,7 +704,7 @@ static void enforce_shutdown_deadline(struct agent *agent, ha_time now)
 		return;
 	}
 	log_err("some groups or resources did not stop in time. For details: holdfast events");
-	/* fails only if the loop has finished */
+	/* sd_event_exit() fails only if the event loop has already ended. */
 	(void)sd_event_exit(agent->ctx.event, AGENT_EXIT_FAILURE);
 	agent->leave_deadline = HA_TIME_NEVER;
 }

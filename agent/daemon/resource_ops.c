@@ -134,7 +134,10 @@ void resource_report_macs(struct agent *agent)
 		if (config->resources[i].fip)
 			complete = net_fip_collect_mac(agent->net, config->resources[i].fip,
 						       &event.macs);
-	/* with an incomplete list, the peer could mistake this node for a third machine */
+	/*
+	 * Do not report an incomplete list of MAC addresses, because the peer could then mistake
+	 * this node for a machine outside the cluster.
+	 */
 	if (!complete)
 		event.macs = (struct mac_list){0};
 	if (memcmp(&event.macs, &agent->macs, sizeof agent->macs) == 0)
@@ -278,7 +281,10 @@ void resource_probe_changed(struct agent *agent, const struct config *old)
 		    can_host_group(agent, config->resources[i].group) &&
 		    config_classify_change(config, old, i) != CONFIG_RESOURCE_UNCHANGED)
 			resources_probe(agent->resources, i);
-	/* do not defer any longer, because resource indexes have changed */
+	/*
+	 * Run the deferred probes now, because they are recorded by resource index and the indexes
+	 * have changed.
+	 */
 	resource_probe_deferred(agent);
 }
 
@@ -286,7 +292,10 @@ void resource_adopt_after_restart(struct agent *agent)
 {
 	resource_probe_all(agent);
 	agent->resources_changed = true;
-	/* the lease in the kernel is still valid (K16) */
+	/*
+	 * The floating IPs can be added at once, because the lease in the kernel has stayed valid
+	 * across the hot restart (K16).
+	 */
 	while (net_add_pending_fips(agent->net, clock_boottime())) {
 	}
 	resources_dispatch_events(agent->resources);

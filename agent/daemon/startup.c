@@ -226,7 +226,10 @@ static int create_core(struct agent *agent, struct core_config *config,
 		return r;
 	}
 	agent->ctx.core = hot_restart_store_core(agent->hot_restart, core, config->config_hash);
-	/* record the stop now, so that it is not forgotten if this start fails */
+	/*
+	 * Record the administrator's stop now, so that it stays in force even if this start-up
+	 * fails.
+	 */
 	if (agent->stays_stopped)
 		hot_restart_record_stopped(agent->hot_restart, ADMIN_STOP_IN_PROGRESS);
 	return agent->options->trace_path ? open_trace_file(agent, config, durable, now) : 0;

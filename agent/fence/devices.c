@@ -79,7 +79,8 @@ int fence_devices_rebuild(struct fencing *fencing)
 	size_t n = count_fence_devices(config);
 	struct fence_device *devices = calloc(n + 1, sizeof *devices);
 
-	if (!devices) { /* without the table nothing can be verified, so nothing is trusted */
+	/* Without the device table, no fencing level can be verified, so none is trusted. */
+	if (!devices) {
 		memset(fencing->targets, 0, sizeof fencing->targets);
 		fencing->n_devices = 0;
 		return -ENOMEM;
@@ -194,7 +195,10 @@ enum fence_check fence_check_result(const struct fencing *fencing, uint8_t targe
 			continue;
 		if (!fence_verification_is_trusted(grade))
 			check = FENCE_CHECK_UNKNOWN;
-		/* after a hot restart, the core still has the last result */
+		/*
+		 * The devices have not been checked yet. After a hot restart, the core still has
+		 * the previous result.
+		 */
 		else if (state == FENCE_DEVICE_UNKNOWN)
 			return info.local.check;
 		else

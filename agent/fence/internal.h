@@ -29,13 +29,13 @@ enum fence_command_phase { COMMAND_BEGUN, COMMAND_DONE, COMMAND_CONFIRMED, COMMA
 struct fence_observation {
 	uint8_t power; /* enum fence_power_reading */
 	struct fence_identity identity;
-	char machine[128]; /* the identity in readable form */
+	char machine[128]; /* the identity of the controlled machine, in readable form */
 };
 
 /* One run of the fencing process, for one fencing level of one target node. */
 struct fence_job {
 	struct fence_job *next;
-	uint32_t number;	 /* ID of its process job */
+	uint32_t number;	 /* ID of the job that runs the fencing process */
 	uint32_t core_operation; /* the core's operation number, for FENCE_JOB_CORE */
 	enum fence_job_kind kind;
 	enum fence_op action;
@@ -67,7 +67,7 @@ struct fence_job {
 	 * zero
 	 */
 	ha_time finished;
-	uint8_t result; /* enum resource_result, once it has finished */
+	uint8_t result; /* enum resource_result; valid once the process has finished */
 	char fault[FENCE_TEXT];
 
 	/*
@@ -93,7 +93,7 @@ struct fence_early {
 struct fence_level {
 	uint64_t fingerprint;
 	struct fence_evidence evidence;
-	uint8_t announced; /* enum fence_verification, as reported in the last event */
+	uint8_t announced; /* the last logged verification state (enum fence_verification) */
 	uint8_t controls;  /* the node that a miswired device controls, or NODE_NONE */
 	/* why this fencing level is not trusted; "": no fault was seen since the daemon started */
 	char fault[FENCE_TEXT];
@@ -115,7 +115,7 @@ struct fence_target {
 	/* State for powering the node on again after fencing (X7b). */
 	uint8_t on_level, on_tries;
 	char on_failure[FENCE_TEXT];
-	/* per level: start of the first unconfirmed power-off, or zero */
+	/* for each fencing level, when the first unconfirmed power-off began, or zero */
 	ha_time first_off[FENCE_LEVELS_MAX];
 	ha_time drained_at; /* by this time, no power-off command can still be queued in a device */
 };
@@ -140,8 +140,9 @@ enum power_test_phase {
 struct fence_power_test {
 	enum power_test_phase phase;
 	struct fence_manual_request request;
-	uint64_t fingerprint;		  /* fence_level_fingerprint() of the tested level */
-	ha_time began, since, due;	  /* start of the test, start of its phase, next poll */
+	uint64_t fingerprint; /* fence_level_fingerprint() of the tested level */
+	/* times at which the test began, its current phase began, and the next poll is due */
+	ha_time began, since, due;
 	uint64_t incarnations[NODES_MAX]; /* each node's incarnation before the power was cut */
 	/* the core's deferred fence operation for the target; 0: none */
 	uint32_t deferred_operation;
@@ -150,7 +151,7 @@ struct fence_power_test {
 
 struct fencing {
 	struct daemon_context *ctx;
-	struct hb_udp *lan; /* this and `files` are NULL before fencing_start() */
+	struct hb_udp *lan; /* `lan` and `files` are NULL until fencing_start() */
 	struct worker_client *files;
 	struct fence_job *jobs;
 	void (*job_ended)(struct fencing *fencing, struct fence_job *job, uint8_t result);
@@ -173,7 +174,8 @@ struct fencing {
 	struct fence_identity identities[NODES_MAX];
 	struct fence_peer peers[NODES_MAX];
 	struct fence_power_test power_test;
-	ha_time peers_at, settle_at, share_at, save_at; /* HA_TIME_NEVER: nothing is due */
+	/* deadlines of the verification timers; HA_TIME_NEVER: not scheduled */
+	ha_time peers_at, settle_at, share_at, save_at;
 	uint64_t resend_us;
 	/* hashes of the verification ledger on disk and of the one being written; 0: none */
 	uint64_t saved_hash, saving_hash;

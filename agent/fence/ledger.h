@@ -43,7 +43,10 @@ _must_check_ int fence_ledger_parse(const char *text, size_t n, struct fence_led
 
 /* One node's findings about the devices of one target. */
 struct fence_finding {
-	/* enum fence_verification of the first trusted fencing level; if there is none, `fault` */
+	/*
+	 * The enum fence_verification of the first trusted fencing level. If no level is trusted,
+	 * it equals `fault`.
+	 */
 	uint8_t verification;
 	/* enum fence_verification of the first faulty level; FENCE_UNVERIFIED: none */
 	uint8_t fault;

@@ -129,7 +129,10 @@ static void spawn_power_program(struct power *power)
 	char *argument;
 	int r;
 
-	/* actions without a built-in implementation reach here only with a power_command */
+	/*
+	 * An action without a built-in implementation gets here only if a power_command is
+	 * configured.
+	 */
 	if (!name)
 		name = final_action_to_string(power->program_action.power.action);
 	argument = (char *)(uintptr_t)name;

@@ -50,7 +50,10 @@ static void enter_test_phase(struct fence_power_test *test, enum power_test_phas
 {
 	test->phase = phase;
 	test->since = clock_boottime();
-	/* In OFF and ON a job is running, and its end advances the test. */
+	/*
+	 * The phases OFF and ON need no timer, because the end of their fence job advances the
+	 * test.
+	 */
 	test->due = phase == POWER_TEST_OFF || phase == POWER_TEST_ON ? HA_TIME_NEVER : test->since;
 }
 

@@ -25,8 +25,8 @@
 #define SAVE_LIMIT_US	 (30 * USEC_PER_SEC)
 #define SAVE_RETRY_US	 (10 * USEC_PER_SEC)
 /*
- * how long a node may outlive an "off" reading beyond the failure detection time, because a BMC may
- * report "off" early
+ * How long, beyond the failure detection time, a node may keep running after its device has
+ * reported "off". A BMC may report "off" before the power is gone.
  */
 #define SURVIVAL_US	 (2 * USEC_PER_SEC)
 #define SURVIVAL_POLL_US (500 * USEC_PER_MSEC)
@@ -420,8 +420,9 @@ static void adjust_storage_readings(const struct fencing *fencing, struct fence_
 		} else if (config_fence_agent_is(outlets[i].device, "fence_holdfast_scsi") &&
 			   !node_runs_disk_resource(fencing, job->target)) {
 			/*
-			 * The disk owner's SCSI reservation keeps this node out, so "off" is
-			 * normal. This device has no plug that could be miswired.
+			 * An "off" reading is normal here, because the disk owner's SCSI
+			 * reservation excludes the node. Count it as "on": this kind of device has
+			 * no outlet that could be miswired.
 			 */
 			*power = FENCE_READ_ON;
 		}
@@ -496,8 +497,8 @@ static bool add_verify_step(struct fencing *fencing, struct fence_job *job, uint
 	struct fence_step step = {.level = job->level, .outlet = i, .step = "verify"};
 
 	/*
-	 * In a periodic check, a device does not fail merely because it is still unverified, as it
-	 * is until its node has been running.
+	 * An unverified device does not fail a periodic check, because it cannot be verified until
+	 * its node has been seen running.
 	 */
 	step.ok =
 		fence_verification_is_trusted(grade) ||

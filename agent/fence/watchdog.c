@@ -58,7 +58,7 @@ static int find_inherited_watchdog_fd(void)
 	if (fd < 0)
 		return kept;
 	if (kept >= 0)
-		(void)close(kept); /* a duplicate of the same device */
+		(void)close(kept); /* this descriptor duplicates the one already adopted */
 	return fd;
 }
 

@@ -10,8 +10,8 @@
 #include <unistd.h>
 
 /*
- * longest timeout that is tried to speed up a forced reset; if the device accepts none, it keeps
- * its timeout
+ * To speed up a forced reset, watchdog timeouts of up to this many seconds are tried. A device that
+ * accepts none of them keeps its current timeout.
  */
 #define SHORTEST_MAX_S 8
 /*
@@ -95,9 +95,9 @@ static void shorten_device_timeout(struct watchdog_policy *g, unsigned int min_s
 }
 
 /*
- * Takes back a feeding that happened after the lease had expired, because the daemon was
- * descheduled between reading the clock and feeding. Restores the previous remaining time,
- * `left_us`, as closely as the device allows.
+ * Compensates for a watchdog keepalive that was sent after the lease had expired, because the
+ * daemon was descheduled between reading the clock and feeding. Restores the previous remaining
+ * time, `left_us`, as closely as the device allows.
  */
 static void undo_late_feeding(struct watchdog_policy *g, uint64_t left_us)
 {

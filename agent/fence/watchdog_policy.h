@@ -41,7 +41,7 @@ struct watchdog_policy {
 	/* the configured timeout, and the longest acceptable one (0: no limit) */
 	unsigned int timeout_s, max_s;
 	ha_time fed_at, next_at;
-	int failure;		    /* -errno of the last feeding, or 0 */
+	int failure;		    /* -errno of the last keepalive, or 0 */
 	unsigned int late_readings; /* consecutive readings of a countdown that is too slow (W6) */
 	char error[WATCHDOG_ERRMSG_SIZE];
 };

@@ -147,7 +147,7 @@ static void fail_if_reboot_lock_held(const struct request_context *q, const stru
 static _Noreturn void fail_with_competing_command(const struct request_context *q,
 						  const struct command *c, const char *name)
 {
-	/* If this command never reached the core, the other one is from this node. */
+	/* If this command never reached the core, the competing command was issued on this node. */
 	const char *node = c->submitted ? find_competing_command_node(q, c)
 					: config_node_name(q->config, q->self);
 

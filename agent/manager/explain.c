@@ -220,7 +220,7 @@ static struct timeline_query build_explain_query(const struct request_context *q
 	if (name) /* a group that no event mentions has no timeline */
 		query.group = *name ? find_name_in_list(&groups, name) : GROUPS_MAX;
 	if (query.group == GROUPS_MAX)
-		query.group++; /* use an index that matches no event */
+		query.group++; /* Use a group index that matches no event. */
 	return query;
 }
 
@@ -237,7 +237,8 @@ json_t *handle_explain(struct request_context *q)
 		fail_exit_with_error("NoSuchEvent",
 				     json_pack("{s:I}", "number", (json_int_t)query.number));
 	/*
-	 * check only now that the group exists, because a removed group may still have a timeline
+	 * Report an unknown group only if no timeline was found, because a group that has been
+	 * removed may still have one.
 	 */
 	if (r < 0 && param_get(q, "group"))
 		(void)param_required_object(q, "group", "group");

@@ -36,7 +36,7 @@ json_t *handle_get_settings(struct request_context *q)
 
 	if (!kind)
 		fail_exit_invalid_param("kind");
-	/* a type without a not-found error has only one object, so ignore the name */
+	/* Sections that occur only once have no "not found" error. Ignore the name for them. */
 	name = kind->error ? name : NULL;
 	for (size_t i = 0; (object = config_get_object(q->config, kind->section, i)); i++)
 		/*

@@ -152,7 +152,7 @@ static void collect_remote_view(const struct request_context *q)
 		facts->elsewhere = info.installed.members;
 	}
 	if (node_mask_has(facts->elsewhere, q->self))
-		/* this node is a member of that view and is about to install it */
+		/* This node is a member of the peer's view and is about to install it. */
 		facts->elsewhere = 0;
 }
 
@@ -231,7 +231,10 @@ static node_mask find_possible_disk_writers(const struct request_context *q, uin
 		core_get_peer_info(q->core, n, q->now, &peer);
 		if (!shared.reservation && peer.down_confirmation != DOWN_STORAGE_FENCED)
 			continue;
-		/* the node is a member, or its lease may still be valid */
+		/*
+		 * The node is not confirmed down. It counts as a possible writer only if it failed
+		 * to stop the resource.
+		 */
 		if (peer.down_confirmation == DOWN_UNCONFIRMED)
 			found |= state == RESOURCE_STOP_FAILED ? node_bit(n) : 0;
 		else if ((!down_implies_stopped(peer.down_confirmation) ||

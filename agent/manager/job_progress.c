@@ -83,7 +83,11 @@ static void end_job_if_finished(struct request_context *q, const struct job *job
 	if (progress.state == JOB_RUNNING || !is_responsible_for_job(q, job))
 		return;
 	if (progress.undo && !q->internal)
-		return; /* a query must not change anything; the periodic cycle reverts the job */
+		/*
+		 * Undoing the failed job is left to the periodic cycle, because a query must not
+		 * change the configuration.
+		 */
+		return;
 	agent_conn_end_job(job->number, progress.errmsg);
 	if (progress.undo)
 		config_job_apply(q, &change, progress.undo);

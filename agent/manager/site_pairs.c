@@ -19,7 +19,8 @@
 /* how long to wait for the other site to confirm that its pairing key was used */
 #define BIND_TIMEOUT_US (30 * USEC_PER_SEC)
 #define PAIR_SWITCH_S	120 /* a switchover between sites is abandoned after this time */
-#define PAIR_VALUE_HEAL 100 /* marks, in job.value, a PairModify job that resolves a split brain */
+/* value of job.value for a PairModify job that resolves a split brain */
+#define PAIR_VALUE_HEAL 100
 
 /* ---- lookups ---- */
 
@@ -554,8 +555,8 @@ json_t *handle_pair_switch(struct request_context *q)
 	if (state == PAIR_STATE_ACTIVE && !pair->source && !accept &&
 	    !is_remote_site_connected(q, pair))
 		/*
-		 * treat the link as down; with accept_data_loss, a graceful switchover is tried
-		 * first
+		 * Treat the other site as disconnected. With accept_data_loss, a graceful
+		 * switchover is tried first.
 		 */
 		state = PAIR_STATE_CUT;
 	if (state == PAIR_STATE_ACTIVE || (state == PAIR_STATE_SWITCHING && !accept))

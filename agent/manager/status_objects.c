@@ -119,8 +119,8 @@ static const char *node_status_name(const struct core_peer_info *info, bool link
 	if (info->state == PEER_MEMBER)
 		return member_status_name(info, links_ok);
 	/*
-	 * a reachable non-member that is not online is starting or stopped; one that is online is
-	 * being kept out of the view
+	 * A reachable node outside the view is either starting or stopped or, if its mode is
+	 * online, excluded from the view.
 	 */
 	if (info->state == PEER_REACHABLE && info->mode != NODE_MODE_ONLINE)
 		return info->mode == NODE_MODE_STOPPED ? "Offline" : "Online Pending";
@@ -187,7 +187,9 @@ json_t *status_node_to_json(const struct request_context *q, size_t index)
 	const struct node_config *config = config_get_present_node(q->config, index);
 	uint8_t n = (uint8_t)(config - q->config->nodes);
 	struct core_peer_info info;
-	/* the node is neither unreachable nor healthy */
+	/*
+	 * A node that is visible only on the quorum disk is shown as neither offline nor healthy.
+	 */
 	bool cut_off = q->health->nodes[n].cut_off;
 	bool seen, stalled, starved;
 

@@ -14,8 +14,9 @@
 #include <string.h>
 #include <sys/socket.h>
 
-#define PROCESSES_MAX	  4 /* maximum concurrent clients; further ones wait in the accept queue */
-#define PROCESS_TIMEOUT_S 1 /* a child is killed after this time, when its client has given up */
+#define PROCESSES_MAX 4 /* maximum concurrent clients; further ones wait in the accept queue */
+/* a child is killed after this time, by which its client has timed out */
+#define PROCESS_TIMEOUT_S 1
 
 static struct varlink_listener listener = {.fd = -1};
 static bool listen_attempted;

@@ -46,7 +46,7 @@ static void edit_remove_account(struct config_job *job, struct config *config)
 		CONFIG_LIST_REMOVE(config->accounts, config->n_accounts, &config->accounts[i]);
 		return;
 	}
-	/* if the ID is set, the first attempt removed the account and its reply was lost */
+	/* If job->id is set, an earlier attempt of this job has already removed the account. */
 	if (!job->id)
 		fail_exit("bad-target", "there is no such account");
 }

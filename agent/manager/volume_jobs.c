@@ -15,7 +15,7 @@
 #define ID_WANTED_MAX 65279
 /* time allowed for a new size to reach the configuration */
 #define RESIZE_TIMEOUT_US (180 * USEC_PER_SEC)
-/* a creation that reports a problem fails after this time */
+/* A job that creates a volume and reports a problem fails after this time. */
 #define CREATE_TIMEOUT_US (5 * USEC_PER_SEC)
 
 static uint64_t wall_clock_seconds(void)

@@ -73,7 +73,10 @@ static void edit_start_move(struct config_job *change, struct config *config)
 			  volume->name, from, to);
 	volume->from = from;
 	volume->to = to;
-	/* moved_s identifies the move, so it must be unique. */
+	/*
+	 * The timestamp moved_s also serves as the ID of the move, so it must differ from the
+	 * previous one.
+	 */
 	change->value = change->wall_s > volume->moved_s ? change->wall_s : volume->moved_s + 1;
 	volume->moved_s = change->value;
 }
@@ -321,14 +324,18 @@ struct job_progress volume_move_job_progress(const struct request_context *q, co
 		return job_progress_make(true, 0);
 	node = config_find_node(q->config,
 				phase == CONFIG_MOVE_REMOVING ? volume->from : volume->to);
-	if (phase == CONFIG_MOVE_REMOVING) /* a node that is down removes its replica later */
+	/*
+	 * Wait for the removal of the old replica only if its node is a member. An absent node
+	 * removes it later.
+	 */
+	if (phase == CONFIG_MOVE_REMOVING)
 		return job_progress_make(node < 0 || !q->health->nodes[node].member, 99);
 	if (node < 0)
 		return job_progress_make(false, 0);
 	if (phase == CONFIG_MOVE_CREATING && fact->problem[node] &&
 	    clock_wall_us() >= job->began_wall_us + REPORT_FAILURE_US)
 		return job_progress_failed("%s: %s", volume->to, fact->problem[node]);
-	/* DRBD reports 100 until the resync begins. */
+	/* DRBD reports a progress of 100 % until the resync begins. */
 	if (phase == CONFIG_MOVE_SYNCING && fact->on[node].replica_state == REPLICA_PARTIAL)
 		return job_progress_make(false, fact->on[node].percent % 100U);
 	return job_progress_make(false, 0);

@@ -9,13 +9,14 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* short, because the peer answers from memory without disk I/O */
+/* Timeout for querying a peer. It can be short, because the peer answers from memory. */
 #define QUERY_TIMEOUT_US (5 * USEC_PER_SEC)
 
 struct snapshot_listing {
 	const struct config *config;
 	const char *volume; /* NULL: all volumes */
-	json_t *found; /* the snapshots and the nodes that have them, by keys like "7/monday" */
+	/* the snapshots found so far, with their nodes; keyed by "VOLUME_ID/SNAPSHOT_NAME" */
+	json_t *found;
 	node_mask missing;
 };
 
@@ -30,7 +31,10 @@ static void merge_snapshot(json_t *found, json_t *snapshot)
 	existing = json_object_get(found, key);
 	if (existing && llabs(field_get_int(existing, "created_wall_us") - created) >
 				VOLUME_SNAPSHOT_APART_US) {
-		/* use another key: this is a different snapshot with the same name */
+		/*
+		 * This is a different snapshot with the same name, so store it under a separate
+		 * key.
+		 */
 		key[strcspn(key, "/")] = '+';
 		existing = NULL;
 	}

@@ -111,7 +111,7 @@ const char *lowercase_strerror(int error)
 	static char text[EVENT_TEXT_SIZE];
 
 	(void)snprintf(text, sizeof text, "%s", strerror(error));
-	/* Keep the capital letter of an abbreviation. */
+	/* Lower-case the first letter, unless the text starts with an abbreviation. */
 	if (!isupper((unsigned char)text[1]))
 		text[0] = (char)tolower((unsigned char)text[0]);
 	return text;
@@ -127,7 +127,10 @@ static bool send_report(struct worker *w, const struct monitor_report *report)
 {
 	if (send(w->socket, report, sizeof *report, MSG_DONTWAIT | MSG_NOSIGNAL) >= 0)
 		return true;
-	/* Any other error means that the daemon has gone, which EOF on the socket will show. */
+	/*
+	 * Wait for buffer space. Any other error means that the daemon has exited, which is handled
+	 * at EOF on the socket.
+	 */
 	if ((errno == EAGAIN || errno == ENOBUFS) &&
 	    sd_event_source_set_io_events(w->socket_source, EPOLLIN | EPOLLOUT) >= 0)
 		w->congested = true;

@@ -29,9 +29,8 @@
  */
 #define DESCRIPTORS_NEEDED (3 * MONITORS_MAX)
 /*
- * No further child is forked while this many have been busy for less than SLOW_US, because more
- * children would not be faster. A check then waits until a child becomes free or has been busy for
- * longer than that.
+ * Limits forking: while this many children have each been busy for less than SLOW_US, more would
+ * not be faster. A new check then waits until a child becomes free or exceeds SLOW_US.
  */
 #define QUICK_MAX     8
 #define SLOW_US	      (100 * USEC_PER_MSEC)
@@ -282,9 +281,8 @@ static bool receive_child_message(struct child *child)
 static int on_child_socket(sd_event_source *source, int, uint32_t, void *userdata)
 {
 	if (!receive_child_message(userdata) && errno != EAGAIN && errno != EINTR)
-		(void)sd_event_source_set_enabled(source,
-						  /* SIGCHLD will report the child's exit */
-						  SD_EVENT_OFF);
+		/* Stop watching the socket. SIGCHLD will report the exit. */
+		(void)sd_event_source_set_enabled(source, SD_EVENT_OFF);
 	return 0;
 }
 
@@ -303,7 +301,8 @@ static void reap_child(struct worker *w, const siginfo_t *si)
 		(void)child_signal_group(child->pid, SIGKILL);
 	(void)waitid(P_PID, (id_t)si->si_pid, &reaped, WEXITED | WNOHANG);
 	if (!child)
-		return; /* an adopted descendant of a child, or a child whose setup failed */
+		/* the process is not in the pool: it is an adopted orphan, or its setup failed */
+		return;
 	child->code = si->si_code;
 	child->status = si->si_status;
 	while (receive_child_message(child))
@@ -360,7 +359,7 @@ void job_log_line(const char *line)
 	struct message message = {.is_line = true};
 
 	(void)snprintf(message.line, sizeof message.line, "%s", line);
-	/* if this fails, sending the result will too, and the child then exits */
+	/* Ignore errors: sending the result would fail too, which makes the child exit. */
 	(void)send_to_parent(&message);
 }
 
@@ -546,7 +545,8 @@ void child_pool_start_job(struct monitor *m, const struct check_job *job)
 		dispatch_or_enqueue_job(m);
 		return;
 	}
-	if (job->begun) /* a hanging child of the previous check counts as this job running */
+	/* If the previous check's child still hangs, the new job counts as having begun. */
+	if (job->begun)
 		job->begun(m);
 	if (m->child->phase == CHILD_GIVEN_UP) {
 		check_time_out(m, "process %d of an earlier check hangs and cannot be killed",

@@ -109,7 +109,10 @@ static void on_process_exit(uint32_t job, const struct proc_result *end, void *u
 	char text[EVENT_TEXT_SIZE];
 
 	if (job != m->job)
-		return; /* an earlier process, from which the daemon has already disconnected */
+		/*
+		 * ignore the exit of an earlier monitor process that has already been disconnected
+		 */
+		return;
 	(void)snprintf(text, sizeof text, "the monitor process has ended (%.60s)",
 		       end->text[0] ? end->text : "exit status 0");
 	/*
@@ -138,7 +141,10 @@ static void send_commands(struct monitors *m, bool end)
 	if (send(m->socket, &commands, MONITOR_COMMANDS_SIZE(m->n), MSG_DONTWAIT | MSG_NOSIGNAL) >=
 	    0)
 		m->unsent = false;
-	/* Any other error means that the process has died, which EOF on the socket will show. */
+	/*
+	 * Wait for buffer space. Any other error means that the monitor process has died, which is
+	 * handled at EOF on the socket.
+	 */
 	else if ((errno == EAGAIN || errno == ENOBUFS) &&
 		 sd_event_source_set_io_events(m->source, EPOLLIN | EPOLLOUT) >= 0)
 		m->full = true;
@@ -266,8 +272,8 @@ static int spawn_monitor_job(struct monitors *m)
 				       .argv = argv,
 				       .env = environ,
 				       /*
-				        * not killed at shutdown, so that it can stop a watchdog
-				        * first
+				        * The process is not killed at shutdown, because it may have
+				        * to disarm a watchdog first.
 				        */
 				       .survives_shutdown = true};
 	int fds[2];

@@ -150,7 +150,7 @@ static void check_process_by_name(struct monitor *m)
 
 /* The program to look for. Its path may contain symbolic links, such as /bin on many systems. */
 struct program {
-	const char *path; /* as configured */
+	const char *path; /* the program's path as configured */
 	/* the path with symbolic links resolved in its directory part only */
 	char in_real_dir[PATH_MAX];
 	char target[PATH_MAX]; /* the path with all symbolic links resolved */
@@ -197,7 +197,10 @@ static bool process_runs_program(int32_t pid, const struct program *program)
 	if (n <= 0)
 		return false;
 	called[n] = '\0';
-	/* One executable may be several programs, depending on the name by which it is called. */
+	/*
+	 * Compare the name under which the process was started, because one executable may
+	 * implement several programs.
+	 */
 	return strcmp(called, program->path) == 0 ||
 	       (file[0] && strcmp(file, program->target) == 0 &&
 		has_same_basename(called, program->path));

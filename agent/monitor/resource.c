@@ -24,9 +24,10 @@ struct check_schedule {
 	unsigned int current; /* index of the running check */
 	struct resource_check checks[RESOURCE_CHECKS_MAX];
 	ha_time due[RESOURCE_CHECKS_MAX];
-	/* each check: it has succeeded at least once since the monitor started */
+	/* for each check, whether it has succeeded since the monitor started */
 	bool good[RESOURCE_CHECKS_MAX];
-	bool agent_ran;	   /* the last check ran the agent; a check that did not is not counted */
+	/* the last check actually ran the agent; otherwise its result is not counted */
+	bool agent_ran;
 	uint16_t failures; /* the monitor's failure count before the last check */
 };
 

@@ -20,7 +20,7 @@
 /* The state of one tcp or http check, which makes one connection. */
 struct tcp_check {
 	sd_event_source *source;      /* owns the socket */
-	char endpoint[ENDPOINT_SIZE]; /* "10.0.0.9:80" */
+	char endpoint[ENDPOINT_SIZE]; /* address and port for messages, such as "10.0.0.9:80" */
 	bool connected;
 	/* The remaining fields are used only by the http monitor. */
 	char request[REQUEST_SIZE]; /* the HTTP request; empty for the tcp monitor */

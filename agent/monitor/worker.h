@@ -68,7 +68,7 @@ struct worker {
 	struct monitor *monitors; /* array of `n` monitors */
 	uint16_t ratio;
 	uint32_t last_stats_seq; /* sequence number of the last request for statistics */
-	/* equal to `last_stats_seq` until that request is answered, then 0 */
+	/* sequence number of the unanswered request for statistics; 0: none */
 	uint32_t pending_stats_seq;
 	bool has_results;	    /* results may be waiting to be sent */
 	bool congested;		    /* the socket is full */
@@ -82,7 +82,7 @@ struct worker {
 struct job_result {
 	int32_t outcome;      /* enum monitor_outcome; initially MONITOR_GOOD */
 	bool must_exit;	      /* the child must not be reused, and exits */
-	unsigned int omitted; /* output lines of its program that were not logged */
+	unsigned int omitted; /* number of program output lines that were not logged */
 	union {
 		uint64_t value[3];
 		/*

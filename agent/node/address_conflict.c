@@ -196,7 +196,10 @@ bool conflicts_on_probe_result(struct address_conflicts *c, const struct core_ev
 	if (group >= c->ctx->config->n_groups || event->asked.result == ADDRESS_PROBE_UNCONFIRMED)
 		return true;
 	core_get_group_info(c->ctx->core, group, now, &info);
-	/* the event below would also clear this unrelated prerequisite */
+	/*
+	 * Leave a missing prerequisite in force. The event below would clear it, although it has
+	 * nothing to do with the address.
+	 */
 	if (info.local_unmet_prereq == PREREQ_MISSING)
 		return true;
 	gone = c->in_use[group] && event->asked.result == ADDRESS_PROBE_NO_REPLY;
@@ -293,6 +296,6 @@ void conflicts_reload(struct address_conflicts *c)
 	memset(c->muted, 0, sizeof c->muted);
 	memset(c->in_use, 0, sizeof c->in_use);
 	memset(c->freed_at, 0, sizeof c->freed_at);
-	/* the next scan blocks the addresses again if necessary */
+	/* Unblock all addresses. The next scan blocks them again where necessary. */
 	datapath_unmute_fip(c->bpf, NULL);
 }

@@ -127,7 +127,7 @@ int datapath_resume_lease(struct bpf_datapath *k, uint64_t incarnation, ha_time 
 	k->lease_number = number;
 	r = hb_bpf_attach_all(k->programs, error);
 	if (r < 0)
-		log_debug("%s", error); /* the attacher reports each interface */
+		log_debug("%s", error); /* holdfast-attach reports the problem for each interface */
 	r = start_attacher(k);
 	if (r < 0)
 		datapath_stop(k);

@@ -22,12 +22,13 @@ struct bpf_datapath {
 	struct attacher *attacher;   /* non-NULL whenever `programs` is */
 	int load_error;		     /* -errno if loading failed; 0 if loaded or disabled */
 	char problem[HB_ERROR_SIZE]; /* message for load_error */
-	uint64_t incarnation;	     /* sent in replies to the peers' probes; 0: none yet */
-	uint64_t sequence;	     /* sequence number of the last heartbeat */
-	ha_time lease_until;	     /* end of the lease, as last set by the core */
+	/* this node's incarnation, as sent in replies to probes; 0: none yet */
+	uint64_t incarnation;
+	uint64_t sequence;   /* sequence number of the last heartbeat */
+	ha_time lease_until; /* end of the lease, as last set by the core */
 	uint64_t lease_number;
 	ha_time check_at; /* time of the next check of the interfaces */
-	/* removed addresses are still filtered, until datapath_prune_retired_fips() */
+	/* some removed floating IPs are still filtered; see datapath_prune_retired_fips() */
 	bool retains;
 };
 

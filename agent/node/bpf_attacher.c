@@ -92,7 +92,10 @@ static void attach_and_report(int fd, struct hb_bpf *programs, uint32_t request)
 	int r = hb_bpf_recheck_interfaces(programs, error);
 
 	if (r < 0) {
-		/* -EINTR: interfaces changed during the dump; netlink will report that */
+		/*
+		 * -EINTR means that interfaces changed during the dump, for which a netlink
+		 * notification follows.
+		 */
 		if (r != -EINTR)
 			log_warning("%s", error[0] ? error : strerror(-r));
 		return;
@@ -122,7 +125,10 @@ static void run_attacher_child(int fd, void *userdata)
 	ha_time due = HA_TIME_NEVER;
 	struct attach_request request = {0};
 
-	/* start afresh, because the previous child has consumed netlink notifications */
+	/*
+	 * After a restart, attach to all interfaces again, because the previous child may have
+	 * consumed netlink notifications without acting on them.
+	 */
 	if (a->restarted)
 		(void)!hb_bpf_attach_all(a->programs, (char[HB_ERROR_SIZE]){0});
 	for (;;) {

@@ -26,13 +26,14 @@
 struct finding {
 	enum unmet_prereq obstacle;
 	/*
-	 * if the group runs here: the duration of the current outage of its floating IPs, and of
-	 * one that has just ended
+	 * Durations of the current outage of the group's floating IPs, and of an outage that has
+	 * just ended. Set only if the group runs here.
 	 */
 	uint64_t lost_us, outage_us;
 	char text[EVENT_TEXT_SIZE];
 	/*
-	 * checksum of `text` if a clone instance waits, so that a changed reason is reported again
+	 * While a clone instance waits, the checksum of `text`. It is used to report a changed
+	 * reason again.
 	 */
 	uint32_t wait_checksum;
 };

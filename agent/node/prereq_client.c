@@ -81,7 +81,8 @@ static void on_scan_reply(void *userdata, bool ok, const char *reply, size_t n)
 
 	m->in_progress = false;
 	if (m->hash != m->ctx->config->hash)
-		return; /* resource indexes have changed */
+		/* discard the reply, because the configuration has changed since the scan began */
+		return;
 	if (!text) {
 		log_debug("cannot look for programs that groups need: %s", reply);
 		return;

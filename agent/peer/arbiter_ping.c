@@ -13,7 +13,7 @@
 #include <sys/random.h>
 
 /*
- * Rule A20. Routers limit the rate of their replies, and some block a host that pings too often. An
+ * Routers limit the rate of their replies, and some block a host that pings too often (A20). An
  * unanswered ping is therefore repeated early only if the regular rate is below the limit of
  * ARBITER_PING_GAP_US, and only while a reply can still save the lease.
  */
@@ -47,7 +47,7 @@ struct arbiter {
 	uint64_t since_wall_us, rtt_us, n_pings, n_replies;
 	uint64_t unanswered; /* pings since the last reply, repeated ones included */
 	uint64_t regular;    /* number of regular pings sent so far */
-	/* bit i is set if the regular ping i places before the newest is unanswered */
+	/* history of the regular pings, newest in bit 0; a set bit means no reply */
 	uint64_t missing;
 	unsigned int misses;
 	enum arbiter_state state;
@@ -305,9 +305,9 @@ static void send_ping(struct arbiters *a, struct arbiter *arbiter, ha_time now)
 {
 	unsigned int slot = arbiter->n_pings % PING_SLOTS;
 	/*
-	 * Confirming the neighbour entry with the ping keeps it from changing its state twice a
-	 * minute. That matters because, after each change, Linux ignores an ARP reply with a new
-	 * address for one second (locktime).
+	 * Let the ping confirm the kernel's neighbour entry, which would otherwise change state
+	 * twice a minute. After each such change, Linux ignores ARP replies with a new MAC address
+	 * for one second (locktime).
 	 */
 	struct echo echo = {.id = a->id,
 			    .sequence = (uint16_t)arbiter->n_pings,
@@ -328,7 +328,8 @@ static void send_ping(struct arbiters *a, struct arbiter *arbiter, ha_time now)
 	reresolve_next_hop(a, arbiter, now);
 	arbiter->unanswered++;
 	if (echo_send_request(&a->sockets[v6], &arbiter->to, &echo) < 0)
-		arbiter->pings[slot].cookie = 0; /* for example no route; counts as a lost ping */
+		/* a ping that cannot be sent, for example without a route, counts as lost */
+		arbiter->pings[slot].cookie = 0;
 }
 
 /*

@@ -14,7 +14,10 @@
 
 struct event_filter {
 	uint64_t last[NODES_MAX]; /* number of the last first-contact event about each node */
-	/* nodes about which a different event was logged since this daemon started */
+	/*
+	 * nodes for which an event other than a first contact has been logged since this daemon
+	 * started
+	 */
 	node_mask changed;
 };
 

@@ -39,18 +39,24 @@ struct sync_message {
 struct sync_peer {
 	bool reachable;
 	bool has_gossiped;
-	bool behind;	 /* the peer may still lack records */
-	bool packs;	 /* the peer's newest message was packed; older versions cannot unpack */
-	ha_time sent_at; /* when records were last sent */
+	bool behind; /* the peer may still lack records */
+	/* the peer's last message used FORMAT_PACKED, which older versions cannot read */
+	bool packs;
+	ha_time sent_at;	  /* when records were last sent */
 	unsigned int unconfirmed; /* messages sent since the peer last reported progress */
-	/* record messages received since our last gossip to the peer */
+	/* number of record messages from the peer that have not been acknowledged yet */
 	unsigned int unacked_received;
-	/* per origin: newest record that the peer has, from its last gossip */
+	/* for each originating node, the newest record that the peer has acknowledged */
 	uint64_t has[NODES_MAX];
-	uint64_t had[NODES_MAX]; /* `has` one gossip period ago */
-	/* per origin: newest record sent; reset to `has` if messages were lost */
+	uint64_t had[NODES_MAX]; /* the value of `has` one gossip period ago */
+	/*
+	 * for each originating node, the newest record sent; reset to `has` if messages were lost
+	 */
 	uint64_t sent[NODES_MAX];
-	/* per origin: gossip periods in which the peer lagged without progress */
+	/*
+	 * for each originating node, the number of gossip periods in which the peer has been behind
+	 * without catching up
+	 */
 	uint8_t stuck[NODES_MAX];
 };
 
@@ -67,7 +73,8 @@ struct event_sync {
 	node_mask reply_to;
 	uint32_t gossips;
 	uint64_t local_floor; /* the highest number of this node's events that any peer has */
-	uint8_t first;	      /* origin that goes first in the next batch, so that none starves */
+	/* the node whose events are sent first in the next batch; rotates for fairness */
+	uint8_t first;
 	struct sync_peer peers[NODES_MAX];
 };
 
@@ -117,7 +124,8 @@ void event_sync_on_local_event(struct event_sync *re, ha_time now)
 void event_sync_set_peer_reachable(struct event_sync *re, uint8_t peer, bool reachable)
 {
 	if (reachable && !re->peers[peer].reachable)
-		schedule_gossip_reply(re, peer, HA_TIME_ZERO); /* tell it which records we have */
+		/* tell the peer which records this node has */
+		schedule_gossip_reply(re, peer, HA_TIME_ZERO);
 	re->peers[peer].reachable = reachable;
 }
 
@@ -280,8 +288,8 @@ static void receive_records(struct event_sync *re, uint8_t peer, const struct sy
 	uint64_t newest = storage->newest(re->config.userdata, b->origin);
 
 	/*
-	 * The sender waits for our confirmation. For only a few messages, the next regular gossip
-	 * is soon enough.
+	 * Acknowledge early once several messages have arrived, because the sender may be waiting.
+	 * Otherwise the next regular gossip is soon enough.
 	 */
 	if (++re->peers[peer].unacked_received >= EVENT_SYNC_BURST)
 		schedule_gossip_reply(re, peer, ha_time_add(now, EVENT_SYNC_PACE_US));

@@ -16,14 +16,15 @@
 #include <stdbool.h>
 
 #define EVENT_SYNC_GOSSIP_US USEC_PER_SEC
-/* the gossip period grows by EVENT_SYNC_GOSSIP_US for each this many nodes */
+/* The gossip period is EVENT_SYNC_GOSSIP_US per this many nodes. */
 #define EVENT_SYNC_GOSSIP_NODES 16
 #define EVENT_SYNC_BURST	4	 /* maximum number of messages to one peer in one batch */
 #define EVENT_SYNC_WINDOW	8	 /* maximum number of unconfirmed messages per peer */
 #define EVENT_SYNC_PACE_US	20000ULL /* interval between batches while records remain */
 /* delay before a new event is sent, so that several fit into one message */
-#define EVENT_SYNC_DELAY_US    3000ULL
-#define EVENT_SYNC_PER_NODE_US 8000ULL /* times the number of nodes: minimum gap between batches */
+#define EVENT_SYNC_DELAY_US 3000ULL
+/* The minimum gap between batches is this time multiplied by the number of nodes. */
+#define EVENT_SYNC_PER_NODE_US 8000ULL
 /* a message that is unconfirmed for this long counts as lost */
 #define EVENT_SYNC_CONFIRM_US	  (100 * USEC_PER_MSEC)
 #define EVENT_SYNC_ABSENT_GOSSIPS 8 /* an unreachable peer gets only every 8th gossip */

@@ -283,8 +283,12 @@ struct proxy_port {
 	 * closes `fd`.
 	 */
 	struct sockaddr_storage address;
-	char log_suffix[64]; /* Follows the address in log messages, as in " (link 1)". */
-	/* Consequence of a failure, as in "other nodes cannot send commands by link 1". */
+	/* Text that follows the address in log messages, such as " (link 1)". */
+	char log_suffix[64];
+	/*
+	 * Log text for the effect of failing to open this port, such as "other nodes cannot send
+	 * commands by link 1".
+	 */
 	char impact[96];
 	int fd;		   /* The listening socket; 0 if it is closed. */
 	bool error_logged; /* The failure to open the port has been logged. */

@@ -45,9 +45,10 @@ void proxy_log_ratelimited(struct log_ratelimit *limit, enum log_level level, co
 /* ---- Connections to holdfastd that the listener opens for its children ---- */
 
 /*
- * A process that any host can reach runs as user "nobody", so an attacker who takes it over has
- * neither root's files nor root access to holdfastd. Once the peer has authenticated, the parent
- * opens a single connection to holdfastd, lowers its access level and passes it to the child.
+ * A child process that accepts network input runs as user "nobody", so compromising it gives an
+ * attacker neither root's files nor root access to holdfastd. Once the peer has authenticated, the
+ * parent opens a single connection to holdfastd, lowers its access level and passes it to the
+ * child.
  */
 
 /*
@@ -296,7 +297,7 @@ static int open_tcp_listener(const struct sockaddr_storage *address, int *ret)
 
 	if (fd < 0 || setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on) < 0)
 		return -errno;
-	tcp_limit_segment_size(fd); /* accepted connections inherit this */
+	tcp_limit_segment_size(fd); /* accepted connections inherit the limit */
 	if (bind(fd, (const struct sockaddr *)address, n) < 0 || listen(fd, BACKLOG) < 0)
 		return -errno;
 	*ret = TAKE_FD(fd);

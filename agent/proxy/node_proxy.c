@@ -12,7 +12,7 @@
 #include <string.h>
 
 struct node_proxy {
-	/* Has one listening port per heartbeat link, followed by the local socket. */
+	/* The listener, with one port per heartbeat link, followed by the local socket. */
 	struct proxy proxy;
 	struct proxy_settings settings, new_settings;
 	struct varlink_groups groups;
@@ -370,7 +370,10 @@ bool proxy_admits_client(const struct client_counts *counts, const struct varlin
 		return counts->all < PROXY_CLIENTS_MAX;
 	if (peer->access == VARLINK_ACCESS_VIEW && counts->readers >= PROXY_READERS_MAX)
 		return false;
-	/* An administrator who applies a configuration needs a connection to every node. */
+	/*
+	 * Administrators are exempt from the per-user limit, because applying a configuration needs
+	 * a connection to every node.
+	 */
 	return (counts->same < PROXY_CLIENTS_UID_MAX || peer->access == VARLINK_ACCESS_ADMIN) &&
 	       counts->others < PROXY_CLIENTS_MAX - PROXY_CLIENTS_ROOT;
 }

@@ -99,7 +99,8 @@ void event_names_store(struct event_record *record, const struct event_names *na
 	(void)resolve_and_store_name(&writer, NAMED_RESOURCE, event->resource);
 	(void)resolve_and_store_name(&writer, NAMED_MONITOR, event_monitor_index(event));
 	/*
-	 * Format the message only to store all other names that it uses. Lists of nodes come last.
+	 * The message text is discarded. Formatting it makes the recorder store every other name
+	 * that the event mentions, with lists of nodes last.
 	 */
 	(void)event_format_message(event, &recorder, message, sizeof message);
 }

@@ -28,7 +28,10 @@ const char *health_level_to_string(enum health_level level)
  * status and for the group's state in the socket API, the web UI, the REST API and the metrics.
  */
 static const struct {
-	/* `one` follows "1 of 3 groups", and `many` follows "2 of 3 groups". */
+	/*
+	 * `word` is the state's keyword. `one` and `many` are the singular and plural phrases that
+	 * follow a count such as "2 of 3 groups".
+	 */
 	const char *word, *one, *many;
 	bool served;
 } services[SERVICE_COUNT_] = {
@@ -245,7 +248,7 @@ static void report_blocked_group(const struct health_input *f, const struct heal
 	char reason[HEALTH_TEXT_SIZE];
 
 	if (f->unconfirmed && g->blocked == GROUP_BLOCK_SITE)
-		return; /* Reported by check_site_role(). */
+		return; /* check_site_role() reports this case. */
 	if (g->blocked == GROUP_BLOCK_ADDRESS_IN_USE && g->waits_node < f->n_nodes) {
 		other = f->nodes[g->waits_node].name;
 		health_add_reason(

@@ -83,11 +83,12 @@ struct health_node {
 	/* Any other storage problem that the node reports; NULL or "": none. */
 	const char *storage_problem;
 	/* Fencing state; see docs/design/fencing.md. */
-	uint8_t fence_check;	 /* An enum fence_check, combined over all members. */
-	uint8_t fence_state;	 /* The enum fence_state of an operation that targets this node. */
-	uint8_t fence_executor;	 /* The node that executes that fence operation, or NODE_NONE. */
-	bool fence_pending;	 /* No member has verified the node's fence devices yet (X16). */
-	bool fence_survived;	 /* The node's current incarnation was confirmed off (X21). */
+	uint8_t fence_check;	/* An enum fence_check, combined over all members. */
+	uint8_t fence_state;	/* The enum fence_state of an operation that targets this node. */
+	uint8_t fence_executor; /* The node that executes that fence operation, or NODE_NONE. */
+	bool fence_pending;	/* No member has verified the node's fence devices yet (X16). */
+	/* The node still runs although a fence device confirmed it off (X21). */
+	bool fence_survived;
 	const char *fence_fault; /* Reason why a fencing level is not trusted, or NULL. */
 	/* Why the node could not be powered on after fencing, or NULL. */
 	const char *fence_on_failure;
@@ -109,7 +110,7 @@ struct health_group {
 	node_mask allowed; /* Nodes that may run the group and have replicas of its volumes. */
 	/* Each node's message about its unmet prerequisite; NULL if unknown. */
 	const char *prereq_text[NODES_MAX];
-	const char *failure;	   /* Reason for its last failure; NULL if unknown. */
+	const char *failure;	   /* Reason for the group's last failure; NULL if unknown. */
 	const char *blind_monitor; /* A resource whose monitor always reports "running", or NULL. */
 	/* Name of a resource of the running group that a command has stopped, or "". */
 	char stopped[NAME_SIZE];
@@ -183,7 +184,7 @@ struct health_input {
 	bool arbiter_answers;	 /* At least one arbiter replies. */
 	bool arbiter_is_local;	 /* The arbiter that does not reply is an address of this node. */
 	char arbiter_silent[48]; /* The first arbiter that does not reply, or empty. */
-	/* Address of the best arbiter if even that one misses too many pings; otherwise empty. */
+	/* The address of the most reliable arbiter if it loses too many pings; otherwise empty. */
 	char arbiter_partly[48];
 	unsigned int arbiter_percent; /* Percentage of pings that the best arbiter answers. */
 	struct {
@@ -191,7 +192,7 @@ struct health_input {
 		node_mask holders;   /* Other nodes that may hold the quorum disk's vote. */
 		const char *problem; /* Why the quorum disk is unusable; empty if unknown. */
 	} disk;
-	uint16_t ratio; /* Timeout multiplier; 0 and 1 both mean as configured. */
+	uint16_t ratio; /* Timeout multiplier; 0 and 1 both leave the timeouts unchanged. */
 	uint64_t ratio_left_us;
 	const char *etcd_warning; /* Warning about an impending etcd problem, or NULL. */
 	/*

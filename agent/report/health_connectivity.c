@@ -47,7 +47,7 @@ static void check_arbiter_lost(const struct health_input *f, struct health_repor
 			"reach %.32s either. Check the cable, switch port and firewall there",
 			health_format_node_names(f, answered, others),
 			health_format_node_names(f, lost, names), names);
-	/* Skip this if the report already has a reason that names the silent arbiter's address. */
+	/* Avoid a duplicate message if the arbiter has already been reported as unreachable. */
 	else if (!f->arbiter || f->arbiter_answers)
 		health_add_reason(v, "the arbiter does not answer %s. Test it there with ping",
 				  health_format_node_names(f, lost, names));

@@ -20,7 +20,9 @@
 
 /* ---- the clocks of the nodes ---- */
 
-/* Within this time, clocks drift apart by less than the delay of replicating an event. */
+/*
+ * The period over which clock drift is negligible compared with the delay of replicating an event.
+ */
 #define STEADY_US ((int64_t)(60 * USEC_PER_SEC))
 
 static bool is_from_incarnation(const struct incarnation_clock *incarnation,
@@ -62,8 +64,9 @@ static void measure_clock_lag(struct timeline_clock *clock, const struct event_r
 }
 
 /*
- * Computes the offset of an incarnation's clock from the reference clock. That is possible if one
- * incarnation of this node has received events from both.
+ * Computes the offset between the clock of one daemon run (incarnation) and the timeline's
+ * reference clock. This is possible only if the local daemon has received events from both clocks
+ * without restarting in between.
  */
 static void relate_to_anchor_clock(const struct timeline_clock *clock,
 				   struct incarnation_clock *incarnation)
@@ -689,7 +692,7 @@ static bool enforce_causal_order(struct timeline *x, size_t i)
  */
 static int64_t sort_steps_by_time(struct timeline *x)
 {
-	const int rounds = 8; /* More than the longest chain of causes. */
+	const int rounds = 8; /* More passes than the longest chain of dependent events needs. */
 	bool changed = true;
 	int64_t first;
 
@@ -698,7 +701,8 @@ static int64_t sort_steps_by_time(struct timeline *x)
 		for (size_t i = 0; i < x->n_steps; i++)
 			changed |= enforce_causal_order(x, i);
 	}
-	for (size_t i = 1; i < x->n_steps; i++) { /* Stable insertion sort. */
+	/* An insertion sort keeps steps with equal times in order. */
+	for (size_t i = 1; i < x->n_steps; i++) {
 		struct timeline_step step = x->steps[i];
 		size_t k = i;
 

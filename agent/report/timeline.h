@@ -56,7 +56,7 @@ struct timeline {
 	struct timeline_step steps[TIMELINE_STEPS_MAX];
 	/* Number of summary sentences, which describe the most important steps. */
 	size_t n_evidence;
-	/* The summary sentences. The extra entry says where the group has been placed since. */
+	/* The summary sentences. The extra entry is for a later placement of the group. */
 	char evidence[TIMELINE_EVIDENCE_MAX + 1][TIMELINE_TEXT_SIZE];
 	/*
 	 * Start and end of the outage, relative to the first step. Each is -1 if it did not happen

@@ -27,7 +27,7 @@ struct incarnation_clock {
 	 */
 	bool related;
 	uint64_t incarnation, local_incarnation;
-	/* Time, on this clock, of the event that is nearest to the anchor event. */
+	/* The timestamp, on this clock, of its event closest to the timeline's central event. */
 	int64_t near_us;
 	int64_t lag_us;	  /* How far this clock was behind this node's clock at `near_us`. */
 	int64_t shift_us; /* Offset that converts a time on this clock to the reference clock. */

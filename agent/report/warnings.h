@@ -14,7 +14,7 @@
 #define WARNINGS_MAX 64 /* further warnings are dropped */
 
 struct warnings {
-	/* total number, and how many at the start are about the configuration */
+	/* total number of warnings, of which the first `n_config` are about the configuration */
 	size_t n, n_config;
 	char *text[WARNINGS_MAX];
 };

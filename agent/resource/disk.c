@@ -301,7 +301,7 @@ static void add_operation_arguments(struct env_builder *b, const struct config *
 	env_add(b, "node=%s", config->nodes[context->node].name);
 	add_node_list_argument(b, "nodes", config, UINT32_MAX);
 	env_add(b, "epoch=%" PRIu64, context->epoch);
-	/* also needed by a start, which may have to remove a dead mount first */
+	/* A start needs this argument too, because it may first have to remove a dead mount. */
 	if (context->unconfirmed)
 		add_node_list_argument(b, "unconfirmed", config, context->unconfirmed);
 	if (config->quorum_disk.device)

@@ -30,9 +30,10 @@
 #define QUORUM_US (10 * USEC_PER_SEC)
 
 enum audit_mode {
-	CHECK_ELSEWHERE, /* not on a cluster node, so device names may mean other disks */
+	/* the check runs outside the cluster, where device names may mean other disks */
+	CHECK_ELSEWHERE,
 	CHECK_ON_NODE,
-	CHECK_WITHOUT_DISKS, /* on a node whose storage may be disconnected */
+	CHECK_WITHOUT_DISKS, /* the check runs on a node whose storage may be disconnected */
 	APPLY, /* a new or changed disk is being applied, and groups will be stopped for it */
 };
 

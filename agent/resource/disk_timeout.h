@@ -14,7 +14,7 @@
 struct disk_io_timeout {
 	uint64_t longest_s; /* longest time for which I/O blocks, in seconds; 0: unknown */
 	char setting[256];  /* path of the sysfs file whose timeout determines `longest_s` */
-	/* how many times the kernel lets that timeout expire before it gives up */
+	/* how many times the timeout in `setting` must expire before the kernel fails the I/O */
 	unsigned int tries;
 };
 

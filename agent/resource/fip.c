@@ -107,8 +107,9 @@ void resources_probe_addresses(struct resources *resources, const struct core_ac
 	}
 	*q = (struct group_probe){.operation = action->address_probe.operation,
 				  /*
-				 * an extra count, which is dropped once all probes have been sent
-				 */
+				   * Start at 1, so that the probe cannot complete before all
+				   * requests have been sent.
+				   */
 				  .pending = 1,
 				  .result = ADDRESS_PROBE_NO_REPLY};
 	for (uint16_t i = 0; i < n; i++) {
@@ -440,7 +441,10 @@ static int stop_fip(const struct resource_command *cmd)
 
 	if (r >= 0 && cmd->orphan)
 		r = net_remove_orphans(ctx->net, cmd->priv, 1);
-	/* a copy that other software has added on this node would also answer probes (G24) */
+	/*
+	 * Also remove the address if other software has added it on this node, because it would
+	 * still answer probes (G24).
+	 */
 	if (r >= 0)
 		r = net_remove_local_dup(ctx->net, cmd->priv, clock_boottime());
 	if (r < 0)
@@ -527,7 +531,9 @@ static void handle_net_event(struct resources *resources, const struct net_event
 		break;
 	case NET_EVENT_CONFLICT:
 		resources_log_event(resources, event->fip, EVENT_FIP_CONFLICT, event->text);
-		/* so that the status shows the conflict soon */
+		/*
+		 * Trigger a network check, so that the status shows the address conflict promptly.
+		 */
 		ctx->network_changed(false, ctx->userdata);
 		break;
 	case NET_EVENT_ROUTE_RESTORED:

@@ -28,7 +28,7 @@
 #include <sys/sysmacros.h>
 #include <systemd/sd-login.h>
 
-/* a footprint file in the run directory is named this plus the resource name */
+/* Prefix of the name of a footprint file in the run directory. The resource name follows. */
 #define RECORD_PREFIX "footprint-"
 #define TEXT_MAX      ((size_t)64 << 20)
 #define SCRIPT_MAX    ((size_t)256 << 10)
@@ -61,7 +61,10 @@ struct items {
 	char **sessions;
 	/* The remaining fields are used only for a footprint file. */
 	const char *group;
-	/* when a start began whose new items are not recorded yet; 0: none */
+	/*
+	 * when the resource began to start, if its new mounts and addresses are not recorded yet;
+	 * otherwise 0
+	 */
 	uint64_t pending_since_us;
 	bool stopped; /* the driver has reported the stop as done */
 };
@@ -660,7 +663,7 @@ static const struct footprint_item *find_declared_mount(const struct query *quer
 	const struct footprint_item *found = *point ? find_mount(query, kernel, point) : NULL;
 	char canonical[PATH_MAX];
 
-	/* The literal path comes first, because realpath() hangs on a dead network mount. */
+	/* Try the literal path first, because realpath() hangs on a dead network mount. */
 	if (found || !*point || !realpath(point, canonical))
 		return found;
 	return find_mount(query, kernel, canonical);

@@ -67,7 +67,10 @@ struct footprint_item {
 	bool named; /* the configuration or the script of the resource contains `name` */
 	/* the item existed before the resource started, and is not part of its footprint */
 	bool baseline;
-	/* a writable mount, a static address or an untracked session; this flag is not saved */
+	/*
+	 * The item could belong to a resource: it is a writable mount, a static address or an
+	 * untracked session. This flag is not saved.
+	 */
 	bool candidate;
 };
 

@@ -45,7 +45,8 @@ struct clone_state {
 	/* whether the core has been sent a state, and whether that state was "up" */
 	bool reported, reported_up;
 	char text[EVENT_TEXT_SIZE]; /* result text of the last start, stop, promotion or demotion */
-	char errmsg[EVENT_TEXT_SIZE]; /* result text of the last such operation that failed */
+	/* result text of the last failed start, stop, promotion or demotion */
+	char errmsg[EVENT_TEXT_SIZE];
 	/* Results of the driver's last periodic check of the instance (reconciliation, G48). */
 	bool may_start, ready;
 	bool timed_out; /* the last reconciliation timed out */
@@ -75,7 +76,10 @@ struct verification {
 	enum verify_stage stage;
 	uint32_t job, operation;
 	bool aborted;
-	/* the postponed start, in STAGE_BEFORE; a reload invalidates its pointers */
+	/*
+	 * The start command that waits during STAGE_BEFORE. A configuration reload invalidates its
+	 * pointers.
+	 */
 	struct resource_command cmd;
 	uint8_t result; /* `result` and `text` are the outcome that the driver has reported */
 	char text[EVENT_TEXT_SIZE];

@@ -69,7 +69,7 @@ bool mounts_find_writable_shared(pid_t process, char ret[static EVENT_TEXT_SIZE]
 
 	(void)snprintf(path, sizeof path, "/proc/%d/mountinfo", (int)process);
 	lines = fopen(path, "re");
-	if (!lines) { /* if in doubt, assume that the process can write to one */
+	if (!lines) { /* if the mounts cannot be read, assume that a shared one is writable */
 		(void)snprintf(ret, EVENT_TEXT_SIZE, "cannot read its mounts");
 		return true;
 	}

@@ -37,8 +37,8 @@ enum ocf_exit {
 _must_check_ int ocf_agent_path(const char *agent, char ret[static OCF_PATH_SIZE]);
 
 struct ocf_priv {
-	char *agent;	   /* "heartbeat:IPaddr2" */
-	char **parameters; /* "name=value" */
+	char *agent;	   /* the agent's name, such as "heartbeat:IPaddr2" */
+	char **parameters; /* the agent's parameters, each as "name=value" */
 	char **secrets;	   /* "name=file": the value is the first line of the file */
 	/* The remaining fields apply only to clones. */
 	bool promotable;

@@ -369,7 +369,10 @@ void resources_begin_operation(struct resources *r, struct resource_command *cmd
 				    .demote = cmd->stop && cmd->role_change,
 				    .urgent = cmd->context.urgent,
 				    .number = cmd->number};
-	/* only programs need the context, and there may be many floating IPs */
+	/*
+	 * Floating IPs run no program and need no context. Skipping it saves time if there are
+	 * many.
+	 */
 	if (!type->is_address)
 		r->ctx.describe(index, &cmd->context, r->ctx.userdata);
 	/*
@@ -568,7 +571,10 @@ static void start_probe(struct resources *r, uint16_t index, bool background)
 	if (r->runs[index].operation ||
 	    (cmd.config->everywhere &&
 	     (cmd.config->type->reconcile || !r->clones[cmd.number].instance.up)))
-		/* the operation in progress, or the clone's periodic check, will give the state */
+		/*
+		 * No probe is needed: the pending operation or the clone's periodic check will
+		 * report the state.
+		 */
 		return;
 	if (!r->runs[index].watch_job &&
 	    run_marker_has_processes(r->marker_dir_fd, cmd.config->name))

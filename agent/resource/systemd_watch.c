@@ -29,7 +29,10 @@ struct unit_watch {
 	sd_event_source *isolation_timer;
 	sd_bus_slot *main_pid_call;
 	bool isolation_lost; /* the previous check found the unit no longer isolated */
-	/* since when the unit is active, and restarting; HA_TIME_NEVER: it is not */
+	/*
+	 * the times since which the unit has been active and has been restarting; HA_TIME_NEVER if
+	 * it is not in that state
+	 */
 	ha_time active_since, restarts_since;
 };
 
@@ -158,7 +161,7 @@ static int on_properties_changed(sd_bus_message *, void *userdata, sd_bus_error 
 {
 	struct unit_watch *watch = userdata;
 
-	if (!watch->timer) /* otherwise the running timer will query the state soon */
+	if (!watch->timer) /* if the timer is running, it will query the state soon */
 		query_active_state(watch);
 	return 0;
 }
@@ -232,7 +235,8 @@ static int subscribe_to_unit(struct unit_watch *watch)
 					      "PropertiesChanged", on_properties_changed,
 					      systemd_log_reply_error, watch);
 	if (r >= 0)
-		query_active_state(watch); /* signals sent before the subscription were missed */
+		/* the state may have changed before the subscription began */
+		query_active_state(watch);
 	return r;
 }
 

@@ -12,8 +12,8 @@
 #define DESCRIPTORS_INSPECTED 128
 
 struct unit_priv {
-	char *unit;    /* "nginx.service" */
-	bool isolated; /* its traffic is blocked when the lease expires (K18) */
+	char *unit;    /* the unit's name, such as "nginx.service" */
+	bool isolated; /* the unit's traffic is blocked when the lease expires (K18) */
 };
 
 /* clang-format off */
@@ -135,7 +135,10 @@ static bool has_packet_socket(pid_t process, char errmsg[static EVENT_TEXT_SIZE]
 		char path[48], target[8], protocol[32] = "";
 
 		(void)snprintf(path, sizeof path, "/proc/%d/fd/%d", (int)process, fd);
-		/* getxattr() on anything but a socket could wait for a disk */
+		/*
+		 * Check first that the descriptor is a socket, because getxattr() on a file could
+		 * block on a disk.
+		 */
 		if (readlink(path, target, sizeof target) != sizeof target ||
 		    memcmp(target, "socket:[", sizeof target) != 0 ||
 		    getxattr(path, "system.sockprotoname", protocol, sizeof protocol - 1) < 0 ||

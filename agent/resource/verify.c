@@ -21,7 +21,10 @@
 
 #define OBSERVE_US (5 * USEC_PER_SEC)
 #define VERIFY_US  (20 * USEC_PER_SEC)
-/* how long beyond the timeouts a new item counts as the start's; allows a daemon restart */
+/*
+ * A new mount or address is attributed to a resource's start until this long after its timeouts.
+ * The margin allows for a daemon restart.
+ */
 #define WINDOW_US (60 * USEC_PER_SEC)
 
 static struct verification **get_verification_slot(struct resources *r, uint16_t index)

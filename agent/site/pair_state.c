@@ -104,7 +104,10 @@ static bool is_split_brain(const struct pair_runtime *live, const struct pair_lo
 	struct pair_local_state staying = *local;
 	struct pair_remote_state remote = live->remote;
 
-	/* pair_next_step() would return PAIR_CANCEL_LEAVE before it reports the split */
+	/*
+	 * Ignore a pending switchover, because pair_next_step() would cancel it instead of
+	 * reporting the split brain.
+	 */
 	staying.leaving = false;
 	staying.diverged = ours;
 	remote.diverged = theirs;

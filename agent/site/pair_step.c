@@ -22,7 +22,9 @@ struct pair_snapshot {
 	struct pair_runtime *live;
 	bool here;   /* the volume is promoted on this node */
 	bool frozen; /* writes are suspended, and another node may take the volume over (U2) */
-	/* NULL if `here` is false or there is no report yet */
+	/*
+	 * the local replica's report; NULL if the volume is not promoted here or has no report yet
+	 */
 	const struct volume_pair_report *report;
 	struct core_volume_info info;
 	struct pair_local_state local; /* if `report` is NULL, only the configured fields are set */

@@ -101,7 +101,8 @@ static json_t *build_hello_message(struct api *api, const struct site_config *si
 
 	if (site_client_decrypt_secret(api->sites, site->secret, secret) >= 0)
 		hex_encode(secret, SITE_SECRET_BYTES, tag);
-	tag[2 * SITE_TAG_BYTES] = '\0'; /* send only the tag at the start; the rest is secret */
+	/* Send only the public tag at the start of the string; the rest is secret. */
+	tag[2 * SITE_TAG_BYTES] = '\0';
 	explicit_bzero(secret, sizeof secret);
 	(void)json_object_set_new(msg, "tag", json_string(tag));
 	return msg;

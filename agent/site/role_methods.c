@@ -18,7 +18,7 @@
 #define SITE_REACHABLE_US   SITE_TIMEOUT_US
 #define FORWARD_TIMEOUT_US  (20 * USEC_PER_SEC) /* how long to wait for the other site's reply */
 #define MESSAGE_INTERVAL_MS 1000
-/* a longer promise of the other site to stay passive is ignored */
+/* The longest promise to stay passive that is accepted from the other site. */
 #define PEER_LEASE_MAX_US (3600 * USEC_PER_SEC)
 
 /* ---- messages between sites ---- */
@@ -101,8 +101,8 @@ void site_role_add_to_message(struct api *api, const struct site_config *site, j
 }
 
 /*
- * The interval is shorter while one site can stay active only because the other promises to stay
- * passive.
+ * Messages between the sites are sent more often while the active site depends on a lease from the
+ * passive site.
  */
 unsigned int site_role_message_interval_ms(const struct api *api)
 {

@@ -3,8 +3,8 @@
 #include "agent/storage/link_select.h"
 
 /*
- * delay before leaving a link that does not work, because nodes that have just met see each other
- * on one link first
+ * Delay before switching away from a link that appears to be down. When two nodes first connect,
+ * their links do not all come up at the same moment.
  */
 #define LINK_SETTLE_US (500 * USEC_PER_MSEC)
 /* a better link must work this long before it is used */

@@ -13,7 +13,8 @@
 
 struct link_selection {
 	bool chosen;
-	bool inherited; /* `link` is the previous daemon's choice, not the best link */
+	/* `link` was taken over from the previous daemon and may not be the best link */
+	bool inherited;
 	/*
 	 * 0-based link numbers: the selected link, and the best one according to the configuration
 	 */

@@ -12,7 +12,7 @@
 #include <string.h>
 #include <sys/socket.h>
 
-#define STALE_US (15 * USEC_PER_SEC) /* an older report is discarded */
+#define STALE_US (15 * USEC_PER_SEC) /* a report older than this is discarded */
 
 /* ---- the process ---- */
 

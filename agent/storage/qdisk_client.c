@@ -184,7 +184,10 @@ static void on_helper_exited(void *userdata, uint64_t pause_us, const char *errm
 	struct qdisk_client *l = userdata;
 	char text[QDISK_TEXT_SIZE];
 
-	/* later exits appear only in the status, to avoid flooding the journal */
+	/*
+	 * Log only the first few exits of the helper. Later ones appear only in the status, to
+	 * avoid flooding the journal.
+	 */
 	if (pause_us < PAUSE_MAX_US)
 		log_warning("the process that uses the quorum disk has ended (%s). Starting it "
 			    "again",

@@ -223,8 +223,8 @@ static bool site_may_use_volume(struct volumes *v, uint8_t volume)
 /* ---- settings for the helper ---- */
 
 /*
- * Like local_replica_position(), but during a move, the incoming and the outgoing replica each have
- * the position of their counterpart.
+ * Returns this node's index among the volume's replicas, like local_replica_position(). During a
+ * move, the new replica and the one that it replaces share an index.
  */
 static int effective_replica_position(const struct daemon_context *ctx,
 				      const struct volume_config *volume)
@@ -783,7 +783,8 @@ static void release_suspended_writes(struct volumes *v, struct volume_replica *r
 	    !must_release_suspended_writes(v, replica, now))
 		return;
 	if (volumes_send_command(v, &command, on_writes_released, v) >= 0)
-		replica->frozen_at = HA_TIME_NEVER; /* do this only once */
+		/* prevents the writes from being aborted a second time */
+		replica->frozen_at = HA_TIME_NEVER;
 }
 
 /*

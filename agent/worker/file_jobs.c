@@ -224,7 +224,10 @@ static char *check_config_on_this_node(const char *text, const char *changes,
 	if (!(tiebreakers & TIEBREAKER_DISK))
 		config_check_quorum_device(config, report);
 	config_check_local_machine(config, 0, report);
-	/* do this last, so that its warnings cannot crowd out an error */
+	/*
+	 * Run the general validation last, so that its warnings cannot fill the report before an
+	 * error is added.
+	 */
 	config_validate(config, report);
 	config_report_sort(report);
 	(void)config_free(config);

@@ -36,7 +36,8 @@ static int mlock_executable(struct dl_phdr_info *program, size_t, void *)
 {
 	for (const ElfW(Phdr) *part = program->dlpi_phdr;
 	     part < program->dlpi_phdr + program->dlpi_phnum; part++)
-		if (part->p_type == PT_LOAD) /* if locking is not permitted, the daemon warns */
+		/* errors are ignored; the daemon itself warns if memory cannot be locked */
+		if (part->p_type == PT_LOAD)
 			(void)mlock((void *)(program->dlpi_addr + part->p_vaddr), part->p_filesz);
 	return 1; /* stop here: the remaining objects are libraries */
 }

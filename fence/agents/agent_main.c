@@ -585,7 +585,7 @@ int fence_agent_main(const struct fence_driver *driver, int argc, char **argv)
 		r = FENCE_EXIT_FAILED;
 	}
 	if (fflush(stdout) != 0 && r == FENCE_EXIT_OK && !actions[p.args.action].off)
-		r = FENCE_EXIT_FAILED; /* the requested output was lost */
+		r = FENCE_EXIT_FAILED; /* the output could not be written */
 	if (driver->close)
 		driver->close(p.state.data);
 	secret_arena_close(&p.arena);

@@ -94,7 +94,11 @@ struct fence_param {
 	const char *old_name;
 	char letter; /* short option; 0: none */
 	enum fence_kind kind;
-	bool secret; /* a secret: wiped after use, not allowed on the command line, has NAME_file */
+	/*
+	 * The value is wiped after use and is not allowed on the command line. It can be read from
+	 * a file with the parameter NAME_file.
+	 */
+	bool secret;
 	const char *default_value; /* NULL: none */
 	const char *options;	   /* the choices for FENCE_KIND_SELECT, as "a|b|c" */
 	uint64_t min, max;	   /* the valid range for FENCE_KIND_INTEGER */

@@ -169,7 +169,8 @@ static int fence_parse_seconds(const char *s, uint64_t *ret_us)
 	char text[24]; /* the digits followed by a unit, as parse_duration_us() expects */
 	size_t n = strlen(s);
 
-	if (n > 0 && s[n - 1] == 's') /* Pacemaker's users write "20s" */
+	/* accept a unit, as in "20s", which is common in Pacemaker configurations */
+	if (n > 0 && s[n - 1] == 's')
 		n--;
 	if (n == 0 || n > 16 || strspn(s, "0123456789.") < n)
 		return -EINVAL;

@@ -15,7 +15,7 @@ enum fence_ipmi_interface { FENCE_IPMI_LAN_2_0, FENCE_IPMI_LAN_1_5, FENCE_IPMI_I
 struct fence_ipmi_settings {
 	enum fence_ipmi_interface interface;
 	char host[FENCE_IPMI_HOST_SIZE]; /* HOST:PORT for libfreeipmi, or the device file */
-	const char *username;		 /* NULL: the null user */
+	const char *username;		 /* NULL selects IPMI's anonymous (null) user */
 	const char *password;		 /* NULL: none */
 	unsigned char kg[FENCE_IPMI_KG_MAX];
 	unsigned int kg_bytes;

@@ -49,7 +49,7 @@ const struct fence_param fence_ipmi_params[FENCE_IPMI_PARAMS] = {
 
 struct workaround_flag {
 	const char *name;
-	/* the flag's bit for each interface; 0: it does not apply there */
+	/* libfreeipmi's flag for each IPMI interface; 0 if it does not apply to that interface */
 	unsigned int lan_1_5, lan_2_0, in_band;
 };
 

@@ -42,7 +42,7 @@ struct redfish {
 	struct redfish_system system; /* the computer system as it was last read */
 	bool has_system;
 	struct command command;
-	/* the state PoweringOff was read, and only PoweringOff or Off since then */
+	/* The BMC has reported PoweringOff, and since then only PoweringOff or Off. */
 	bool saw_powering_off;
 };
 

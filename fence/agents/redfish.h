@@ -25,7 +25,10 @@ enum redfish_auth { REDFISH_AUTH_AUTO, REDFISH_AUTH_BASIC, REDFISH_AUTH_SESSION 
 struct redfish_settings {
 	char host[REDFISH_HOST_SIZE]; /* "host:port" as in a URL */
 	char root[REDFISH_PATH_SIZE]; /* the service root, without a trailing slash */
-	/* path of the system, without a trailing slash; "": the BMC must have exactly one */
+	/*
+	 * URL path of the computer system, without a trailing slash. If it is "", the BMC must
+	 * manage exactly one system.
+	 */
 	char system[REDFISH_PATH_SIZE];
 	const char *username, *password;
 	const char *ca_file; /* NULL: the system's trust store, unless `pin` or `insecure` is set */

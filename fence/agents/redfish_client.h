@@ -18,16 +18,23 @@ struct redfish_client {
 	struct redfish_settings settings;
 	CURL *curl;
 	bool use_session; /* the BMC has rejected HTTP Basic authentication */
-	/* the BMC has closed a connection during a command, so commands use new ones */
+	/*
+	 * The BMC has closed a connection during a command, so each command now opens a new
+	 * connection.
+	 */
 	bool no_reuse;
-	char token[REDFISH_TOKEN_SIZE];	 /* "": no session is open */
+	/* the session's authentication token; "" if no session is open */
+	char token[REDFISH_TOKEN_SIZE];
 	char session[REDFISH_PATH_SIZE]; /* path of the open session */
 };
 
 struct redfish_request {
 	const char *path;
 	const char *body; /* JSON text of a POST; NULL: a GET */
-	/* path of the system; a redirect to another system is rejected; NULL: no check */
+	/*
+	 * If not NULL, the path of the computer system. A redirect to any other system is then
+	 * rejected.
+	 */
 	const char *system;
 	ha_time until; /* the time at which the request is abandoned */
 };
@@ -42,7 +49,7 @@ enum redfish_delivery {
 
 struct redfish_reply {
 	long status;  /* HTTP status */
-	json_t *json; /* NULL: the body is not a JSON object */
+	json_t *json; /* the parsed body; NULL if it is not a JSON object */
 	/* path from the Location header; "": none, or it names another host */
 	char location[REDFISH_PATH_SIZE];
 	enum redfish_delivery delivery;

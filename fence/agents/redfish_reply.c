@@ -95,7 +95,10 @@ json_t *redfish_parse_body(char *body, size_t n)
 		if ((unsigned char)body[i] > 0x7f)
 			body[i] = '?';
 	json = json_loadb(body, n, JSON_ALLOW_NUL | JSON_REJECT_DUPLICATES, &error);
-	/* A duplicate key must not prevent fencing either, unless it may be the power state. */
+	/*
+	 * Tolerate duplicate JSON keys, so that they do not prevent fencing, unless the duplicate
+	 * may be the power state.
+	 */
 	if (!json && json_error_code(&error) == json_error_duplicate_key &&
 	    !occurs_twice(body, n, "\"PowerState\""))
 		json = json_loadb(body, n, JSON_ALLOW_NUL, &error);

@@ -40,7 +40,10 @@ static bool is_same_uuid_any_order(const uint8_t a[FENCE_UUID_SIZE],
 		reorder_uuid_bytes(b, order, other);
 		if (memcmp(a, other, sizeof other) == 0)
 			return true;
-		/* also try the other direction: the fourth order is not its own inverse */
+		/*
+		 * Also convert in the other direction, because one of the four byte orders is not
+		 * its own inverse.
+		 */
 		reorder_uuid_bytes(a, order, other);
 		if (memcmp(b, other, sizeof other) == 0)
 			return true;

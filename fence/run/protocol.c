@@ -44,7 +44,10 @@ uint64_t fence_op_timeout_us(const struct config *config, uint8_t target, uint8_
 	uint64_t us = config_fence_level_timeout_us(config, target, level);
 
 	switch (op) {
-	/* these read the metadata first, and may need both a power-off and a power-on */
+	/*
+	 * These operations read the agent's metadata first, and may need both a power-off and a
+	 * power-on.
+	 */
 	case FENCE_OP_RESET:
 	case FENCE_OP_CYCLE:
 	case FENCE_OP_DIAG:

@@ -30,8 +30,11 @@ enum fence_unit_kind fence_unit_classify_agent(const char *agent)
 
 	if (strcmp(name, "fence_holdfast_script") == 0)
 		return FENCE_UNIT_SCRIPT;
-	if (strcmp(name, "fence_holdfast_scsi") ==
-	    0) /* treated as third-party, because it does not switch power, as its metadata say */
+	/*
+	 * This agent does not switch power. Treat it like a third-party agent, so that its metadata
+	 * are checked.
+	 */
+	if (strcmp(name, "fence_holdfast_scsi") == 0)
 		return FENCE_UNIT_THIRD_PARTY;
 	return is_holdfast_agent(agent) ? FENCE_UNIT_OWN : FENCE_UNIT_THIRD_PARTY;
 }

@@ -42,8 +42,8 @@ static enum fence_verification next_verification_state(enum fence_verification s
 		return FENCE_WRONG_MACHINE;
 	if (state == FENCE_WRONG_MACHINE) {
 		/*
-		 * A device of the wrong machine stays so marked if it merely stops reporting an
-		 * identifier (X18).
+		 * A device that is known to control the wrong machine stays marked as such, even if
+		 * it no longer reports the machine's identifier (X18).
 		 */
 		if (reading->match == FENCE_MATCH_NOT_REPORTED)
 			return state;
@@ -82,8 +82,8 @@ bool fence_evidence_add_test(struct fence_evidence *evidence, uint32_t number,
 			     enum fence_test_result result)
 {
 	/*
-	 * Two nodes may give their power-cycle tests the same number. The less favourable result
-	 * then counts.
+	 * Two nodes may give their power-cycle tests the same sequence number. This table ranks the
+	 * results, so that the less favourable one is kept.
 	 */
 	static const uint8_t severity[] = {
 		[FENCE_TEST_PASSED] = 0, [FENCE_UNTESTED] = 1, [FENCE_TEST_NOT_PASSED] = 2};

@@ -5,8 +5,10 @@
  */
 #include "agent/core/state.h"
 
-/* Whether some group should run, and this half has up-to-date data for it (docs/design/volumes.md,
- * U5). */
+/*
+ * Returns whether some group should run and this half of an even split has up-to-date data for it
+ * (docs/design/volumes.md, U5).
+ */
 static bool half_has_group_to_run(const struct core *c)
 {
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++)
@@ -71,7 +73,10 @@ static uint64_t max_group_stop_time_us(const struct core *c, unsigned int n)
 ha_time fence_grace_period_end(const struct core *c, unsigned int n)
 {
 	const struct peer *p = &c->peers[n];
-	/* time for the node's report that it has stopped everything to reach a new view */
+	/*
+	 * Allow time for the node to report that it has stopped all groups, and for a new view to
+	 * form.
+	 */
 	uint64_t report_us = 2 * local_hb(c)->timeout_us;
 	uint64_t us = lease_expiry_wait_us(c, local_hb(c)->lease_us) + max_group_stop_time_us(c, n);
 	ha_time since = ha_time_max(p->outside_since, p->reachable_since);

@@ -429,8 +429,8 @@ static void emit_resource_action(struct core *c, enum core_action_type type, uin
 	a->resource.resource = index;
 	a->resource.cause = g->restarting ? (uint8_t)CAUSE_RESTART : g->cause;
 	/*
-	 * A resource that restarts alone in an online group is not known to be exclusive, because
-	 * another host may have taken it, such as its address, meanwhile.
+	 * When a single resource restarts within an online group, do not assume exclusive use:
+	 * another host may have taken the resource, such as an IP address, while it was stopped.
 	 */
 	a->resource.exclusive = g->exclusive && g->state != GROUP_ONLINE;
 	a->resource.urgent = g->urgent;
@@ -533,8 +533,8 @@ static void reset_node_if_stop_blocks_takeover(struct core *c, const struct fina
 }
 
 /*
- * Handles a failed stop. It is first retried immediately, then the final action is taken, and after
- * that the stop is retried periodically (G15).
+ * Handles a resource that has failed to stop. The stop is first retried immediately. Then the
+ * configured final action is taken, and after that the stop is retried periodically (G15).
  */
 static void on_stop_failed(struct core *c, uint16_t index)
 {
@@ -706,7 +706,10 @@ static void stop_resource_when_ready(struct core *c, const struct group *g, uint
 	if (r->state == RESOURCE_STARTING && !address) {
 		kill_resource_operation(c, i);
 	} else if (r->state == RESOURCE_STARTING) {
-		/* Starting a floating IP runs no process that would have to be killed. */
+		/*
+		 * A floating IP can be stopped at once, because its start runs no process that
+		 * would have to be killed first.
+		 */
 		stop_resource(c, i);
 	} else if (r->state == RESOURCE_STOP_FAILED) {
 		if (ha_time_reached(r->deadline, c->now))
@@ -998,8 +1001,9 @@ static void update_group_state(struct core *c, uint16_t group)
 	struct group *g = &c->groups.entries[group];
 	uint8_t state = compute_group_state(c, g);
 	/*
-	 * The start of the duration that is logged. A resource that exited is restarted without a
-	 * new goal for its group, so in that case the duration counts from the last state change.
+	 * Determine the start of the duration that is logged. The restart of an exited resource
+	 * does not change the group's goal, so its duration counts from the last state change
+	 * instead.
 	 */
 	ha_time began =
 		state == GROUP_ONLINE ? ha_time_max(g->goal_since, g->since) : g->goal_since;

@@ -363,7 +363,7 @@ static void continue_after_hook(struct core *c, uint16_t monitor, bool ok, const
 	if (next_recovery_step(c, monitor) == m->step)
 		execute_recovery_step(c, monitor, (enum recovery_step)m->step);
 	else
-		/* That step is no longer possible, so choose another one. */
+		/* The planned recovery step is no longer possible, so choose another step. */
 		m->recovery_due = true;
 }
 

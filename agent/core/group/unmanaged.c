@@ -123,7 +123,10 @@ bool unmanaged_is_misplaced(const struct core *c, uint16_t index)
 		return r->unmanaged_at_start && record->request.number;
 	next = record->owner != NODE_NONE ? record->owner
 	       : record->paused && record->cause == CAUSE_CONFIG_CHANGE
-		       /* A paused group resumes wherever it is running (C7). */
+		       /*
+		        * A group that was paused for a configuration change resumes wherever it is
+		        * running (C7).
+		        */
 		       ? (uint8_t)NODE_NONE
 		       : record->target;
 	if (next != c->self)

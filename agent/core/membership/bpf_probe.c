@@ -8,8 +8,8 @@
 #include <string.h>
 
 /*
- * With fewer heartbeat intervals per timeout than this, no probe is skipped, because every one may
- * be needed.
+ * If the timeout spans fewer heartbeat intervals than this, no probe is skipped, because every
+ * probe may be needed.
  */
 #define PROBE_BEATS_MIN	   6
 #define QUEUED_BEATS	   2
@@ -396,8 +396,8 @@ void delegation_on_revoked(struct core *c, const struct core_event *event)
 			continue;
 		c->bpf.delegated &= ~node_bit(n);
 		/*
-		 * The kernel last granted at `at`. Assume that it was for the longest lease
-		 * duration (P4).
+		 * The BPF responder made its last grant at time `at`. Assume that this grant had
+		 * the longest lease duration (P4).
 		 */
 		if (at.us)
 			p->grant_expiry = ha_time_max(

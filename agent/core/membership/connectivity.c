@@ -192,8 +192,8 @@ void connectivity_measure_round_trip(struct core *c, uint8_t node)
 	struct round_trip *trip = &c->connectivity.round_trips[node];
 	uint64_t us = ha_time_since(c->now, echo->stamp);
 
-	if (ha_time_before(echo->stamp,
-			   c->node.gap_end)) /* our own stall is not the network's delay */
+	/* a stall of this daemon must not count as network delay */
+	if (ha_time_before(echo->stamp, c->node.gap_end))
 		return;
 	trip->us = echo->reachable && us > echo->age_us ? us - echo->age_us : 0;
 	for (enum lease_phase phase = 0; phase < LEASE_PHASE_COUNT_; phase++) {

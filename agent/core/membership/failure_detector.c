@@ -191,7 +191,10 @@ static void update_unresponsive_state(struct core *c, uint8_t node, bool heartbe
 		core_log(c, EVENT_NODE_STALLED, node, age_us, limit_us,
 			 count_active_groups(c, node));
 		p->unresponsive_since = p->header_received;
-		/* During offload, its last sign of life was a probe, not a heartbeat (K20). */
+		/*
+		 * During heartbeat offload, the last packet from the peer was a probe, not a
+		 * heartbeat (K20).
+		 */
 		if (heartbeat_offload_probers(&p->header))
 			p->unresponsive_since = ha_time_max(p->unresponsive_since,
 							    (ha_time){c->now.us - p->silence_us});

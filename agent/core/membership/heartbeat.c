@@ -279,7 +279,8 @@ static void apply_peer_header(struct core *c, uint8_t node, const struct heartbe
 	records_observe_epoch(c, h->promised);
 	records_observe_epoch(c, h->accepted.epoch);
 	records_observe_epoch(c, h->installed.epoch);
-	if (p->mismatch) { /* Its node numbers may refer to other nodes (D4). */
+	/* The peer has another node list, so its node numbers may differ from ours (D4). */
+	if (p->mismatch) {
 		apply_mismatched_header(c, node, h);
 		return;
 	}

@@ -8,12 +8,12 @@
 
 /* How many times per interval queued heartbeats are read while the cluster is quiescent. */
 #define READS_PER_INTERVAL 5
-/* repetitions of our heartbeat while a member's heartbeat is missing */
+/* How many times per interval our heartbeat is repeated while a member's is missing. */
 #define RESENDS_PER_INTERVAL 4
 #define RESEND_GAP_MIN_US    (5 * USEC_PER_MSEC)
 /*
- * With fewer intervals per timeout than this, heartbeats are neither repeated after a loss nor
- * timed to follow the coordinator's.
+ * If the timeout spans fewer heartbeat intervals than this, heartbeats are neither repeated after a
+ * loss nor synchronized with the coordinator's.
  */
 #define FAST_INTERVALS_MIN 5
 
@@ -240,7 +240,9 @@ static void schedule_next_heartbeat(struct core *c, bool triggered)
 {
 	uint64_t interval = c->cfg.interval_us;
 
-	/* Keep the phase, and do not make up for heartbeats that were missed during a stall. */
+	/*
+	 * Stay on the periodic schedule, but skip the heartbeats that were missed during a stall.
+	 */
 	c->heartbeat.next_at = ha_time_add(triggered ? c->now : c->heartbeat.next_at, interval);
 	if (ha_time_reached(c->heartbeat.next_at, c->now))
 		c->heartbeat.next_at = ha_time_add(c->now, interval);

@@ -75,8 +75,8 @@ static node_mask nodes_removed_by(const struct core_config *a, const struct core
 }
 
 /*
- * Returns whether at least two voters remain if `b` removes nodes. A returning node could not tell
- * a sole remaining voter from one that is cut off.
+ * Returns whether at least two voters remain if `b` removes nodes. With only one, a returning node
+ * could not tell whether that voter is the whole cluster or is merely partitioned.
  */
 static bool enough_voters_remain(const struct core_config *a, const struct core_config *b)
 {
@@ -397,8 +397,8 @@ ha_time member_change_view_frozen_until(const struct core *c)
 }
 
 /*
- * Removes the removed nodes from the monitor records, so that their settings do not apply to a
- * later node with the same number (J8).
+ * Deletes the nodes that are no longer configured from the monitor records, so that their settings
+ * do not apply to a later node with the same number (J8).
  */
 static void purge_removed_from_monitors(struct core *c)
 {

@@ -90,7 +90,7 @@ static bool is_stop_announcement_done(const struct core *c)
 		ha_time_since(c->now, c->node.stopped_at) >= 2 * c->cfg.timeout_us);
 }
 
-/* Takes over the reboot or shutdown that was requested together with this node's leave (O2). */
+/* Schedules the reboot or shutdown that was requested together with this node's leave (O2). */
 static void apply_requested_power_action(struct core *c)
 {
 	const struct node_desired *record = &c->desired.nodes[c->self];

@@ -20,8 +20,8 @@ static node_mask get_peer_offer(const struct core *c, unsigned int node)
 }
 
 /*
- * Returns the set of probing nodes that a peer proposes as the lowest-numbered of them, or 0 if no
- * peer does.
+ * Returns the set of probing nodes proposed by a peer that is itself the lowest-numbered node of
+ * that set, or 0 if there is no such proposal.
  */
 static node_mask get_lead_prober_offer(const struct core *c)
 {

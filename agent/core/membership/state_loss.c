@@ -133,7 +133,10 @@ static void restart_above_incarnation(struct core *c, uint64_t incarnation, uint
 	if (incarnation > local_hb(c)->incarnation)
 		local_hb(c)->incarnation = incarnation;
 	if (c->lease.valid)
-		/* End the lease that this node has held so far without any peer. */
+		/*
+		 * This node has not joined any peer yet, but may hold a lease on its own. End that
+		 * lease.
+		 */
 		lease_terminate(c);
 	assume_worst_case_promises(c, lease_us);
 	node_mode_start_incarnation(c);
@@ -153,7 +156,8 @@ void state_loss_check_heartbeat(struct core *c, const struct heartbeat_header *h
 		return;
 	if (local_hb(c)->lost_state && h->lease_us > c->lease.longest_us)
 		/*
-		 * The duration of our earlier grants was lost with the state, so assume the peer's.
+		 * The duration of this node's earlier lease grants was lost with its state, so
+		 * assume the lease duration that the peer reports.
 		 */
 		assume_outstanding_grants(c, h->lease_us);
 	if (!echoes_unknown_incarnation(c, our_entry))

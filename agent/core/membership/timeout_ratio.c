@@ -135,7 +135,10 @@ void timeout_ratio_start_countdown(struct core *c, uint64_t left_us)
 	c->ratio.until = until;
 }
 
-/* Adopts a peer's countdown for the same record if it ends earlier (R2). */
+/*
+ * Adopts the remaining time that a peer reports for the same timeout multiplier, if it is shorter
+ * than the local one (R2).
+ */
 void timeout_ratio_sync_countdown(struct core *c, uint64_t left_us)
 {
 	if (c->desired.cluster.ratio > 1)
@@ -262,7 +265,10 @@ void timeout_ratio_on_write_start(struct core *c)
 ha_time timeout_ratio_next_deadline(const struct core *c)
 {
 	if (desired_ratio(c) == 1)
-		/* If the multiplier has expired locally, a coordinator resets the record. */
+		/*
+		 * No timeout multiplier is counting down. If one has just expired, the coordinator
+		 * resets its record.
+		 */
 		return HA_TIME_NEVER;
 	return ha_time_reached(next_countdown_write_at(c), c->now)
 		       ? c->ratio.until

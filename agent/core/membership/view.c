@@ -277,7 +277,10 @@ static void accept_view(struct core *c, const struct view *v)
 		c->membership.unconfirmed_view = local_hb(c)->accepted;
 	undo_aborted_view_exclusions(c, &c->membership.unconfirmed_view);
 	if (is_self(c, c->membership.unconfirmed_view.coordinator))
-		/* This was our own proposal and was not undone above, so it was installed. */
+		/*
+		 * The unconfirmed view was this node's own proposal. It was not aborted, so it must
+		 * have been installed.
+		 */
 		c->membership.unconfirmed_view.members = 0;
 	local_hb(c)->promised = v->epoch;
 	local_hb(c)->accepted = *v;
@@ -285,7 +288,10 @@ static void accept_view(struct core *c, const struct view *v)
 	c->membership.left_out_epoch = 0;
 	node_mask_for_each (n, votes_all_nodes(c) & ~v->members) {
 		c->peers[n].excluded_before = c->peers[n].excluded;
-		/* An older lease of that node is no longer extended (L8). */
+		/*
+		 * The new view excludes node `n`, so stop extending its lease from older views
+		 * (L8).
+		 */
 		c->peers[n].excluded = v->epoch;
 		if (c->peers[n].included > c->membership.left_out_epoch)
 			c->membership.left_out_epoch = c->peers[n].included;
@@ -395,7 +401,7 @@ static bool is_local_proposal_pending(const struct core *c)
 			return false;
 		if (p->header.promised >= local_hb(c)->accepted.epoch &&
 		    !view_equal(&p->header.accepted, &local_hb(c)->accepted))
-			/* That node has promised another view, or its lease has expired. */
+			/* The member has promised another view, or its lease has expired. */
 			return false;
 	}
 	return true;
@@ -606,6 +612,9 @@ ha_time view_next_deadline(const struct core *c)
 	if (!c->node.incarnation_stored || !may_propose_view(c))
 		return t;
 	at = earliest_proposal_time(c);
-	/* If the time has passed, the proposal is waiting for a disk write. */
+	/*
+	 * If the earliest proposal time has passed, the proposal is waiting for a disk write and
+	 * needs no timer.
+	 */
 	return ha_time_reached(at, c->now) ? t : ha_time_min(t, at);
 }

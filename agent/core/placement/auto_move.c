@@ -204,7 +204,10 @@ bool auto_move_colocation_set(struct core *c, uint16_t group)
 		return false;
 	for (uint8_t i = 0; i < cfg->n_start_after; i++)
 		if (c->desired.groups[cfg->start_after[i]].owner == NODE_NONE)
-			/* The group is still waiting for that other group to be assigned. */
+			/*
+			 * The group is still waiting for another group of its colocation set to be
+			 * assigned.
+			 */
 			return false;
 	if (!cfg->start_same_node || !is_colocation_set_movable(c, group, false))
 		return false;

@@ -130,8 +130,8 @@ bool colocation_set_fits_node(const struct core *c, uint16_t group, unsigned int
 		    !group_constrains_colocation_set(c, g))
 			continue;
 		/*
-		 * The node must suit `g`. A running `g` that excludes `group` would conflict with
-		 * it on any node.
+		 * Reject the node if the colocated group `g` cannot run there, or if `g` is running
+		 * and may not share a node with `group`.
 		 */
 		if (!placement_any_eligible(c, g, node_bit(node)) ||
 		    (c->desired.groups[g].owner != NODE_NONE &&

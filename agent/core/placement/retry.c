@@ -32,8 +32,8 @@ static bool has_been_online_for(struct core *c, uint16_t group, node_mask active
 	if (a->state != GROUP_ONLINE)
 		return false;
 	/*
-	 * The time at which the group came online is on the owner's clock. Convert it to our clock
-	 * by way of its age.
+	 * The time at which the group came online is on the owner's clock. Convert it to the local
+	 * clock by subtracting the time that has elapsed since.
 	 */
 	since = is_self(c, record->owner) ? c->now : c->peers[record->owner].header.stamp;
 	at = is_self(c, record->owner) ? c->now : c->peers[record->owner].header_received;

@@ -135,7 +135,8 @@ static bool are_members_in_sync(struct core *c)
 			return false;
 		if (is_self(c, n))
 			continue;
-		if (!node_has_same_objects(c, n)) /* Its indexes may refer to other groups (C3). */
+		/* The member's indexes may refer to other groups (C3). */
+		if (!node_has_same_objects(c, n))
 			return false;
 		if (c->peers[n].header.desired_digest != local_hb(c)->desired_digest ||
 		    !records_peer_is_complete(c, n))
@@ -185,11 +186,11 @@ static bool check_startup_wait_done(struct core *c)
 /* What the members report about one group. */
 struct group_summary {
 	node_mask active; /* members on which the group is starting or online */
-	/* members on which it is in any state other than confirmed stopped */
+	/* members on which the group is not confirmed stopped */
 	node_mask not_offline;
 	/* members that run a resource of the group that no daemon has started (G22) */
 	node_mask unmanaged;
-	node_mask probing; /* members that are still checking for such resources */
+	node_mask probing; /* members that are still probing for unmanaged resources */
 };
 
 static struct group_summary summarize_group_reports(const struct core *c, uint16_t group)
@@ -356,8 +357,8 @@ static void recommit_all_records(struct core *c)
 	if (arbiter_in_single_node_view(c))
 		return;
 	/*
-	 * Volumes come first, because a group that keeps its owner assigns its volumes based on
-	 * these records.
+	 * Rewrite the volume records first, because they are needed to assign the volumes of a
+	 * group that keeps its owner.
 	 */
 	(void)replicas_update_records(c);
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++)
@@ -466,7 +467,10 @@ static bool unassign_group_if_needed(struct core *c, uint16_t group)
 	    (healthy && ordering_must_delay_stop(c, group)))
 		return false;
 	set_group_owner(c, group, NODE_NONE, cause);
-	/* A group in transit is placed even if maintenance mode begins meanwhile (O1). */
+	/*
+	 * Remember that the group is moving, so that the move completes even if maintenance mode
+	 * begins meanwhile (O1).
+	 */
 	c->groups.entries[group].in_transit = healthy && !core_in_maintenance_mode(c);
 	/*
 	 * With manual failover, the group waits until its location constraint passes again on the
@@ -569,8 +573,8 @@ static bool assign_group_to_best_node(struct core *c, uint16_t group, const stru
 		return true;
 	log_group_blocked(c, group, block);
 	if (is_per_node_block(block) || (block == GROUP_BLOCK_NONE && owner == NODE_NONE))
-		c->groups.entries[group].in_transit =
-			false; /* No node can take it, so its move has ended. */
+		/* No node is eligible, so the move is over. */
+		c->groups.entries[group].in_transit = false;
 	if (block == GROUP_BLOCK_WAIT)
 		ordering_track_start_wait(c, group, other);
 	if (block == GROUP_BLOCK_CONFIG_CHANGE)
@@ -714,8 +718,9 @@ static bool schedule_all_groups(struct core *c, bool in_sync)
 		c->groups.entries[g].may_run_on =
 			placement_find_blocking_absentee(c, g, unconfirmed);
 		/*
-		 * Fence the nodes that waiting cannot confirm down. If all are confirmed, fence the
-		 * node on which the group failed to stop or its disk is in use (Q4, G30).
+		 * Request fencing of the absent nodes that cannot be confirmed down by waiting. If
+		 * all absent nodes are confirmed down, request it for the node on which the group
+		 * failed to stop or its disk is in use (Q4, G30).
 		 */
 		if (is_ready_to_assign(c, g))
 			needed |=
@@ -781,8 +786,8 @@ void scheduler_place_groups(struct core *c)
 		recommit_all_records(c);
 	}
 	/*
-	 * Volumes come first, because the reports of their last owner count only until they are
-	 * reassigned.
+	 * Update the volume records before placing groups, because the reports of a volume's last
+	 * owner count only until the volume is reassigned.
 	 */
 	bool volumes_changed = replicas_update_records(c);
 	if (schedule_all_groups(c, in_sync) || volumes_changed)

@@ -8,7 +8,10 @@
 #include "agent/core/state.h"
 #include "include/pair.h"
 
-/* An arbiter counts as back after it has replied without a break for this many timeouts. */
+/*
+ * An arbiter counts as stable again after it has replied without interruption for this many
+ * heartbeat timeouts.
+ */
 #define STEADY_TIMEOUTS 4
 
 static const struct peer *get_pair_peer(const struct core *c)
@@ -140,8 +143,8 @@ static void update_stop_mark(struct core *c)
 /* ---- running without the peer (A3) ---- */
 
 /*
- * Whether the peer is reachable and reports that it runs nothing and has no view. Such a peer
- * receives no heartbeats, or is waiting.
+ * Returns whether the peer is reachable but reports that it runs nothing and has no view. Such a
+ * peer either does not receive our heartbeats or is still waiting to form a view.
  */
 static bool peer_has_no_view_or_lease(const struct peer *other)
 {
@@ -211,9 +214,10 @@ static uint64_t stall_timeout_lease_us(const struct core *c)
 }
 
 /*
- * Returns the latest time at which this node's lease may end. A peer that has returned waits only
- * one ordinary lease before a takeover (A5). A lease of the length of `stall_timeout` is therefore
- * shortened as soon as the peer is heard, before any heartbeat tells the peer so (K16a).
+ * Returns the latest time at which this node's lease may end. Without its peer, a node may hold a
+ * lease as long as `stall_timeout`, but a returning peer waits only for one ordinary lease before a
+ * takeover (A5). The long lease is therefore shortened as soon as the peer's first heartbeat
+ * arrives, before this node acknowledges that heartbeat (K16a).
  */
 ha_time arbiter_lease_limit(const struct core *c)
 {
@@ -275,8 +279,8 @@ uint64_t arbiter_next_local_epoch(const struct core *c, uint64_t epoch)
 }
 
 /*
- * Whether the peer is reachable but does not receive our heartbeats, for longer than it would take
- * to report a link that has come back.
+ * Returns whether the link works in one direction only: the peer's heartbeats arrive, but they have
+ * not acknowledged ours for longer than a restored link would explain.
  */
 static bool is_link_one_way(const struct core *c)
 {
@@ -374,7 +378,8 @@ static bool peer_heartbeat_predates(const struct core *c, ha_time at)
 	const struct peer_entry *echo = &other->header.peer[c->self];
 	uint64_t age_us = echo->age_us + (uint64_t)echo->age_us * c->cfg.drift_ppm / 1000000;
 
-	return echo->age_us < UINT32_MAX - 1 && /* A larger value has saturated. */
+	/* The age field saturates, so its largest values are not reliable. */
+	return echo->age_us < UINT32_MAX - 1 &&
 	       ha_time_since(other->header_received, other->reachable_since) <
 		       local_hb(c)->lease_us &&
 	       ha_time_before(ha_time_add(echo->stamp, age_us), at);

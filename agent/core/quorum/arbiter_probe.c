@@ -132,7 +132,10 @@ static bool peer_holds_nothing(const struct core *c)
 	       (proof == DOWN_LEFT && arbiter_peer_has_left(c));
 }
 
-/* Whether the evidence for the group's set applies to this group. */
+/*
+ * Returns whether the results of the address probes for the group's probe set also apply to this
+ * group.
+ */
 static bool evidence_covers_group(const struct core *c, uint16_t group)
 {
 	const struct address_probe_state *q = &c->groups.entries[group].address_probe;
@@ -208,8 +211,8 @@ static void rebuild_probe_sets(struct core *c)
 		struct address_probe_state *q = &c->groups.entries[g].address_probe;
 
 		/*
-		 * A successful claim allows a takeover only in the step of the core in which it
-		 * ends.
+		 * A successful claim of the addresses allows a takeover only during the core_step()
+		 * call in which it completes, so clear the flag.
 		 */
 		q->claimed = false;
 		q->yields = q->yields && c->groups.entries[g].run;
@@ -317,8 +320,8 @@ static bool would_place_group_locally(const struct core *c, uint16_t group)
 }
 
 /*
- * Returns whether to send a claim, because one more valid round would let this node take over a
- * group of `set` (A6).
+ * Returns whether the next probe round should announce the takeover (a claim round). That is the
+ * case if one more valid round would let this node take over a group of `set` (A6).
  */
 static bool is_address_claim_due(const struct core *c, enum probe_set set)
 {
@@ -389,7 +392,10 @@ static void begin_probe_round(struct core *c, enum probe_set set, bool claim)
 		if (arbiter_group_has_fip(c, g))
 			emit_address_probe(c, g, us)->address_probe.listen = true;
 	}
-	/* The probe and the ping leave back to back, so that a burst of loss hits both. */
+	/*
+	 * Send the address probe and the ping to the arbiter back to back, so that a burst of
+	 * packet loss affects both.
+	 */
 	if (target != NO_GROUP) {
 		emit_address_probe(c, target, us)->address_probe.claim = claim;
 		c->groups.entries[target].address_probe.address_index++;
@@ -543,12 +549,16 @@ static void apply_takeover_probe_result(struct core *c, uint16_t group,
 		break;
 	case ADDRESS_PROBE_CLAIMED:
 		if (round->claim && !core_is_higher_of_pair(c))
-			/* Of two simultaneous claims, that of the lower-numbered node wins (A6). */
+			/*
+			 * If both nodes claim the address at the same time, the lower-numbered node
+			 * wins (A6).
+			 */
 			break;
 		reset_takeover_evidence(c);
 		round->spoiled = true;
 		break;
-	default: /* No address of the group can be probed now. Other groups get its turns. */
+	/* No address of this group can be probed now, so probe the other groups instead. */
+	default:
 		q->next = ha_time_add(c->now, c->cfg.timeout_us);
 		round->spoiled |= group == round->target;
 	}
@@ -600,7 +610,7 @@ void address_probe_on_result(struct core *c, const struct core_event *event)
 void address_probe_on_ping_reply(struct core *c, const struct core_event *event)
 {
 	if (!ha_time_reached(event->arbiter.asked, c->now))
-		return; /* A time in the future cannot be from this clock. */
+		return; /* Ignore a timestamp that lies in the future. */
 	arbiter_record_ping_reply(c, event);
 	c->arbiter.probing.rtt_us = ha_time_since(c->now, event->arbiter.asked);
 	if (event->arbiter.operation &&

@@ -47,9 +47,10 @@ static bool get_cluster_grant_expiry(const struct core *c, unsigned int a, ha_ti
 }
 
 /*
- * Returns whether node `a` was off at some point after member `b` started. If `b` has seen no
- * incarnation of `a` since its start, it may still have dealt with one before. Where an expired
- * lease is no confirmation, only this shows that such an incarnation has ended (Q4).
+ * Returns whether the absent node `a` was powered off at some point after member `b` started.
+ * Member `b` does not remember which incarnations of `a` it granted leases to before its start. If
+ * lease expiry is not accepted as a confirmation, only such a power-off proves that those
+ * incarnations have ended (Q4).
  */
 static bool was_off_since_member_start(const struct core *c, unsigned int a, unsigned int b)
 {
@@ -59,9 +60,10 @@ static bool was_off_since_member_start(const struct core *c, unsigned int a, uns
 }
 
 /*
- * Given that `incarnation` of `a` has ended, sets *ret_at to the time from which no member can have
- * a grant to a later one (Q2, Q3). Returns false if that cannot be established. A member that has
- * seen no incarnation since it started may have granted before its start (L5).
+ * Sets *ret_at to the time from which no member can have an unexpired grant to an incarnation of
+ * node `a` newer than `incarnation`, which is known to have ended (Q2, Q3). Returns false if that
+ * time is unknown. A member that has not seen `a` since it started may still have granted a lease
+ * before its start (L5).
  */
 static bool get_incarnation_end_time(const struct core *c, unsigned int a, uint64_t incarnation,
 				     ha_time *ret_at)
@@ -71,8 +73,8 @@ static bool get_incarnation_end_time(const struct core *c, unsigned int a, uint6
 	ha_time at = HA_TIME_ZERO;
 	unsigned int b;
 
-	if (node_mask_has(c->bpf.delegated,
-			  a)) /* Our BPF responder may be granting to `a` right now (K9). */
+	/* The local BPF responder may still be granting leases to node `a` (K9). */
+	if (node_mask_has(c->bpf.delegated, a))
 		return false;
 	node_mask_for_each (b, local_hb(c)->installed.members) {
 		const struct peer *p = &c->peers[b];
@@ -167,15 +169,18 @@ static bool member_confirms_release(const struct core *c, unsigned int a, unsign
 
 	if (is_self(c, b))
 		return node_mask_has(local_hb(c)->released, a);
-	/* Either `b` received the report itself, or we did and the epochs show that it is newer. */
+	/*
+	 * Either member `b` has received the report of `a` itself, or this node has, and the epochs
+	 * show that the report is newer than any view that `b` shared with `a`.
+	 */
 	return node_mask_has(h->released, a) ||
 	       (node_mask_has(local_hb(c)->released, a) &&
 		c->peers[a].header.promised + h->left_out_epochs >= h->accepted.epoch);
 }
 
 /*
- * Returns whether so many members confirm the report of `a` that it runs nothing that the remaining
- * nodes cannot have formed a quorum that gave `a` a new lease.
+ * Node `a` has reported that it runs nothing. Returns whether enough members confirm this report
+ * that the remaining nodes cannot have formed a quorum and given `a` a new lease.
  */
 static bool is_release_confirmed_by_quorum(const struct core *c, unsigned int a)
 {

@@ -42,8 +42,8 @@ static bool is_voter_confirmed_down(const struct core *c, unsigned int n)
 								     : p->fenced_incarnation;
 
 	/*
-	 * A node can be marked off without a known incarnation, but at this point only by an
-	 * administrator's confirmation.
+	 * `fenced_at` can be set although no incarnation is known. Here, that can only result from
+	 * an administrator's confirmation that the node is off.
 	 */
 	return (ended || p->fenced_at.us) && newest_incarnation_in_clique(c, n) <= ended &&
 	       (!p->reachable || p->left_incarnation == p->header.incarnation);
@@ -94,8 +94,8 @@ void split_discount_down_voters(struct core *c)
 }
 
 /*
- * Makes the votes of `members` count again when a view with them is accepted, because from then on
- * they may learn more than this node knows.
+ * Makes the votes of `members` required for a quorum again. Called when a view with these nodes is
+ * accepted, because from then on they may have newer records than this node.
  */
 void split_restore_votes(struct core *c, node_mask members)
 {

@@ -293,8 +293,8 @@ static void try_acquire_lease(struct core *c)
 	c->lease.valid = true;
 	c->lease.number++;
 	/*
-	 * Earlier grants were made to a node that reported no lease, and must not extend this one
-	 * (L7).
+	 * Ignore all earlier grants. The peers made them while this node reported no lease, so they
+	 * must not extend the new lease (L7).
 	 */
 	c->lease.grants_after = c->now;
 	for (uint8_t n = 0; n < c->cfg.n_nodes; n++)

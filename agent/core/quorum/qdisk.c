@@ -47,8 +47,8 @@ static node_mask get_rival_nodes(const struct core *c)
 }
 
 /*
- * Whether a rival has the other half of the votes, writes to the disk, and could run a group that
- * no node in this half can.
+ * Returns whether the other half of an even split writes to the quorum disk and could run a group,
+ * while this half could not.
  */
 static bool only_other_half_can_serve(const struct core *c)
 {
@@ -66,7 +66,7 @@ static bool only_other_half_can_serve(const struct core *c)
 	return false;
 }
 
-/* ---- the slots of rivals ---- */
+/* ---- the disk slots of the nodes in the other half (rivals) ---- */
 
 static ha_time rival_locks_expire_at(const struct core *c)
 {
@@ -89,7 +89,10 @@ static bool rival_has_higher_claim(const struct core *c)
 	return false;
 }
 
-/* Whether a rival has recorded a lock since the read on which our claim is based. */
+/*
+ * Returns whether a node of the other half has written a lock to the quorum disk since the read on
+ * which our claim is based.
+ */
 static bool rival_locked_since_claim(const struct core *c)
 {
 	unsigned int n;
@@ -124,8 +127,8 @@ static bool has_even_split_proposal(const struct core *c)
 }
 
 /*
- * Whether this node has lost members of its half and has no lease, so that the lock is of no
- * further use.
+ * Returns whether some nodes of this half of the split are gone and this node has no lease, so that
+ * the quorum disk lock is of no further use.
  */
 static bool has_lost_half_and_lease(const struct core *c)
 {
@@ -133,7 +136,10 @@ static bool has_lost_half_and_lease(const struct core *c)
 	       (local_hb(c)->installed.members & ~local_hb(c)->proposed);
 }
 
-/* Whether nothing on this node still relies on the lock that its slot records (B10b). */
+/*
+ * Returns whether the lock that is recorded in this node's slot on the quorum disk is no longer
+ * needed (B10b).
+ */
 static bool is_recorded_lock_unused(const struct core *c)
 {
 	return c->lease.valid ? !is_lock_needed(c) : node_local_holds_nothing(c);
@@ -212,8 +218,8 @@ static void prepare_lock_renewal(struct core *c)
 	if (c->membership.highest_epoch + EPOCHS_AHEAD / 2 > d->slot.epoch)
 		d->slot.epoch = c->membership.highest_epoch + EPOCHS_AHEAD;
 	/*
-	 * A lease that was granted under a timeout multiplier outlasts the multiplier, and the lock
-	 * must cover it.
+	 * The disk lock must last as long as any outstanding lease, including a longer one that was
+	 * granted under an earlier timeout multiplier.
 	 */
 	d->slot.lock_us = qdisk_lock_duration_us(c);
 	if (is_lock_needed(c) && ha_time_since(c->lease.until, c->now) > d->slot.lock_us)
@@ -222,7 +228,10 @@ static void prepare_lock_renewal(struct core *c)
 	d->slot.renewal++;
 }
 
-/* Makes all our later epochs higher than any that the other half may have used alone (B12). */
+/*
+ * Raises this node's epoch above the epochs reserved on the quorum disk, because the other half of
+ * a split may have used them (B12).
+ */
 static void adopt_slot_epochs(struct core *c)
 {
 	for (uint8_t n = 0; n < c->cfg.n_nodes; n++)
@@ -234,7 +243,8 @@ static void on_lock_renewed(struct core *c)
 	struct quorum_disk *d = &c->qdisk;
 	ha_time until = ha_time_add(d->sent, d->slot.lock_us);
 
-	if (ha_time_reached(until, c->now)) { /* The cycle took longer than the lock lasts. */
+	/* The disk I/O took so long that the lock has already expired. */
+	if (ha_time_reached(until, c->now)) {
 		lose_disk_lock(c, 0);
 		return;
 	}
@@ -250,8 +260,9 @@ static void on_lock_renewed(struct core *c)
 }
 
 /*
- * Reacts to a rival's higher claim (B8). If this node does not hold the lock yet, it starts over,
- * because the rival may have held it meanwhile.
+ * Handles a competing claim for the disk lock with a higher number than ours (B8). If this node
+ * does not hold the lock yet, it starts over, because the other node may have held the lock
+ * meanwhile.
  */
 static void contest_rival_claim(struct core *c)
 {
@@ -343,9 +354,9 @@ static void add_poison_pill_to_cycle(struct core *c, struct core_action *round)
 }
 
 /*
- * Returns whether this node must obey a poison pill from `sender`. It need not if it has a valid
- * lease or two-way contact with the sender, because it has then not been excluded. Nor need it if
- * it runs nothing, because it then blocks no takeover.
+ * Returns whether this node must obey a poison pill from `sender`. The pill is ignored if this node
+ * has a valid lease or two-way contact with the sender, which shows that it has not been excluded.
+ * The pill is also ignored if this node runs nothing and so blocks no takeover.
  */
 static bool must_obey_poison_pill(const struct core *c, uint8_t sender)
 {
@@ -507,7 +518,7 @@ static void abandon_disk_cycle(struct core *c)
 	d->round = 0;
 	d->digest_in_flight = d->digest = 0;
 	d->retry_at = ha_time_add(d->sent, qdisk_cycle_interval_us(c));
-	/* Poison pills may not have been written either. */
+	/* The abandoned I/O cycle may not have written its poison pills, so write them again. */
 	memset(d->poisoned, 0, sizeof d->poisoned);
 	if (d->phase != DISK_IDLE && !ha_time_before(c->now, d->lock_until))
 		end_disk_lock(c);
@@ -589,7 +600,7 @@ void qdisk_on_cycle_done(struct core *c, const struct core_event *event)
 	}
 	handle_poison_pill(c, &event->disk.poison_pill);
 	if (d->took_us >= qdisk_lock_duration_us(c))
-		return; /* A cycle this slow does not show that the disk works. */
+		return; /* The I/O cycle took too long to count as evidence that the disk works. */
 	if (d->state == QDISK_STATE_LOST)
 		core_log(c, EVENT_DISK_BACK, c->self);
 	d->state = d->inherited ? QDISK_STATE_OK : QDISK_STATE_STARTING;
@@ -636,7 +647,10 @@ static void set_local_half(struct core *c, node_mask half)
 	core_set_pending(c, TODO_AGAIN);
 }
 
-/* Whether a rival uses a different disk, or may do so because its configuration differs (B3a). */
+/*
+ * Returns whether a node of the other half uses a different quorum disk, or may do so because its
+ * configuration differs (B3a).
+ */
 static bool rival_may_use_other_disk(const struct core *c)
 {
 	unsigned int n;
@@ -657,8 +671,8 @@ static bool may_claim_lock(const struct core *c)
 	const struct quorum_disk *d = &c->qdisk;
 
 	/*
-	 * A half that may not form a view after a loss of state (P7) must not keep the other half
-	 * from forming one.
+	 * Do not claim the lock if a loss of state prevents this half from forming a view (P7). The
+	 * lock would only block the other half.
 	 */
 	return d->half && state_loss_allows_view(c, d->half) && d->phase == DISK_IDLE &&
 	       d->inherited && !d->slot.lock_us && !d->round && !only_other_half_can_serve(c) &&

@@ -39,7 +39,10 @@ bool qdisk_lock_is_released(const struct core *c)
 {
 	const struct quorum_disk *d = &c->qdisk;
 
-	/* The release must also be on the disk: no cycle is in progress or due. */
+	/*
+	 * The release counts only once it is on the disk, that is, when no I/O cycle is in progress
+	 * or due.
+	 */
 	return d->state != QDISK_STATE_OK ||
 	       (!d->slot.lock_us && !d->round && ha_time_before(c->now, d->next));
 }

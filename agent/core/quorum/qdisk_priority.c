@@ -8,7 +8,7 @@
 
 static bool node_could_run_group(const struct core *c, uint16_t group, unsigned int node)
 {
-	/* A starting node still has to stop its orphans. */
+	/* A starting node must first stop the resources that its previous daemon left running. */
 	return c->peers[node].header.mode != NODE_MODE_STARTING &&
 	       !placement_has_unmet_prereq(c, group, node) &&
 	       !placement_is_banned_by_monitor(c, group, node) &&

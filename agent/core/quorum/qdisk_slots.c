@@ -67,8 +67,9 @@ void qdisk_on_peer_slot(struct core *c, unsigned int n, const struct qdisk_heart
 	if (slot->renewal != s->slot.renewal)
 		invalidate_down_confirmations(c, n, slot->incarnation);
 	/*
-	 * Detect that a rival has acquired the lock: it then has a higher claim and higher epochs
-	 * than the previous holder (B12). A delayed write of an old claim does not.
+	 * Detect that a node of the other half has acquired the lock. Its claim number and epochs
+	 * are then higher than the previous holder's (B12), which distinguishes it from a delayed
+	 * write of an old claim.
 	 */
 	c->qdisk.overtaken |= s->read && slot->renewal != s->slot.renewal &&
 			      slot->claim > c->qdisk.slot.claim &&
@@ -86,8 +87,8 @@ static bool missed_slot_updates(const struct core *c)
 
 /*
  * Detects that `n` reports a working quorum disk over the network but does not write to ours (B3a).
- * Time is measured up to its last heartbeat, because a dead node still counts as reachable for a
- * while.
+ * The time without a write is counted only up to the node's last heartbeat, because a dead node
+ * still counts as reachable for a while.
  */
 static void detect_different_disk(struct core *c, unsigned int n)
 {

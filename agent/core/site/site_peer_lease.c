@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
  * The peer-site lease, which replaces etcd while etcd is unavailable (docs/design/sites.md, Z12).
- * Every member of the passive site keeps the promise itself, as with node leases, so the promise
- * outlives any coordinator.
+ * The passive site promises to stay passive for a limited time. Each of its members tracks that
+ * promise itself, so the promise outlives any coordinator.
  */
 #include "agent/core/site/site_peer_lease.h"
 

@@ -18,9 +18,10 @@
  * become active.
  */
 #define SWITCH_TIMEOUT_US  (60 * USEC_PER_SEC)
-#define RENEWALS_PER_LEASE 5			/* etcd requests per site lease */
-#define CONFLICT_RETRY_US  (20 * USEC_PER_MSEC) /* retry delay after another writer came first */
-#define RECENT_READ_US	   (100 * USEC_PER_MSEC)
+#define RENEWALS_PER_LEASE 5 /* etcd requests per site lease */
+/* delay before retrying an etcd write that conflicted with another writer */
+#define CONFLICT_RETRY_US (20 * USEC_PER_MSEC)
+#define RECENT_READ_US	  (100 * USEC_PER_MSEC)
 
 static bool is_peer_site_reachable(const struct core *c)
 {
@@ -209,7 +210,10 @@ static bool build_next_site_record(const struct core *c, struct site_record *ret
 		ret->ours = ret->held = ret->automatic = false;
 		return true;
 	}
-	/* A new term invalidates any handover write that may still be in flight. */
+	/*
+	 * Roll back with a new term, so that a handover write that is still in flight cannot take
+	 * effect.
+	 */
 	if (c->site.undo) {
 		ret->term = next_site_term(c);
 		ret->automatic = false;
@@ -253,7 +257,9 @@ static void cache_site_record(struct core *c, const struct site_record *r, bool 
 {
 	struct site *s = &c->site;
 	const struct site_record *old = &s->record;
-	/* A record that was not watched continuously may have changed in any way meanwhile. */
+	/*
+	 * Unless the etcd record was read recently, assume that it has changed since the last read.
+	 */
 	bool watched = site_record_is_recent(c, c->now);
 
 	if (!watched || r->revision != old->revision) {
@@ -285,8 +291,8 @@ static void on_etcd_reply(struct core *c, const struct core_event *event)
 	log_etcd_availability(c, event);
 	if (event->site_record.result < 0)
 		/*
-		 * The outcome is unknown, but the next write succeeds only if this one did not take
-		 * effect (Z2).
+		 * It is unknown whether the write reached etcd. That is safe, because the next
+		 * write is conditional and fails if this one took effect (Z2).
 		 */
 		return;
 	s->auto_failover = event->site_record.auto_failover;
@@ -357,16 +363,20 @@ static void adopt_newer_role(struct core *c)
 	if (!term || (term == c->desired.cluster.site_term && same))
 		return;
 	/*
-	 * A promise to stay passive delays the active role only if this site took it. A role that
-	 * the other site handed over may be adopted immediately, because that site has stopped
-	 * (Z6).
+	 * If this site took the active role itself, it must first wait for its promise to stay
+	 * passive to expire. If the other site handed the role over, no wait is needed, because
+	 * that site has stopped its groups (Z6).
 	 */
 	if (ours && uses_etcd && r->held && !site_role_is_active(c->desired.cluster.site) &&
 	    site_peer_lease_is_binding(c))
 		return;
 	if (term < c->desired.cluster.site_term &&
 	    (!reads || !is_site_record_renewed_by_other(c) || site_lease_is_valid(c)))
-		return; /* etcd has lost later writes, or the other site does not know of them. */
+		/*
+		 * Ignore the older term: etcd has lost later writes, or the other site has not seen
+		 * them.
+		 */
+		return;
 	write_site_role(c, ours ? SITE_ACTIVE : SITE_PASSIVE, term);
 	c->site.automatic = false;
 }
@@ -523,7 +533,8 @@ void site_after_reconfigure(struct core *c, const struct core_config *previous)
 {
 	struct site *s = &c->site;
 
-	if (!c->cfg.site) { /* The last reports do not apply to a site that is paired later. */
+	/* No site is paired any more, so discard the former peer site's reports. */
+	if (!c->cfg.site) {
 		s->peer_report = (struct peer_site_report){0};
 		s->record = (struct site_record){0};
 		s->peer_report_at = s->read_at = HA_TIME_ZERO;
@@ -638,7 +649,10 @@ uint8_t site_handle_demote_request(struct core *c, const struct request *r)
 	if (!etcd_allows_site_switchover(c, false))
 		return REPLY_NOT_READY;
 	if (down_nodes_needing_fencing(c))
-		/* The stopped groups could not be started again at either site. */
+		/*
+		 * Reject the request, because the groups would stop and could not start at either
+		 * site.
+		 */
 		return REPLY_NOT_CONFIRMED_DOWN;
 	(void)write_requested_role(c, r, SITE_LEAVING);
 	c->site.handover_unsent = true;

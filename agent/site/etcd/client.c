@@ -237,7 +237,9 @@ static void reset_curl_options(const struct etcd_client *c, uint64_t limit_us)
 	(void)curl_easy_setopt(c->curl, CURLOPT_CONNECTTIMEOUT_MS, ms);
 	(void)curl_easy_setopt(c->curl, CURLOPT_WRITEFUNCTION, on_curl_data);
 	set_curl_option_if_set(c->curl, CURLOPT_CAINFO, s->ca);
-	/* Otherwise every connection would load and trust all system CAs. */
+	/*
+	 * Clear the default CA directory, or every connection would load and trust all system CAs.
+	 */
 	(void)curl_easy_setopt(c->curl, CURLOPT_CAPATH, NULL);
 	set_curl_option_if_set(c->curl, CURLOPT_SSLCERT, s->certificate);
 	set_curl_option_if_set(c->curl, CURLOPT_SSLKEY, s->key);

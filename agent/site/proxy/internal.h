@@ -24,7 +24,7 @@
 /* ---- site_proxy.c ---- */
 
 struct site_proxy {
-	/* Has one listening port per volume for DRBD, followed by SITES_PORT. */
+	/* The listener, with one DRBD port per volume, followed by SITES_PORT. */
 	struct proxy proxy;
 	struct site_settings settings, new_settings;
 	int settings_fd; /* Socket on which holdfastd sends settings and receives statistics. */

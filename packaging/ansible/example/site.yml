@@ -2,7 +2,7 @@
 # Two machines with a floating IP: ansible-playbook -i inventory.yml site.yml
 - hosts: front
   become: true
-  gather_facts: false # the role needs none
+  gather_facts: false # the role does not use Ansible facts
   roles: [holdfast]
   tasks:
     - name: Say how the cluster is

@@ -61,8 +61,8 @@
   check_mode: false
   when: inventory_hostname == holdfast_running | first | default('')
 
-# It is tried on a copy first: what Holdfast itself has written into the file, such as volumes, stays there.
-# A node must get its configuration while its storage is disconnected, too.
+# The change is tried on a copy of the file first. The sections that Holdfast maintains, such as
+# volumes, are preserved. This must also work while the node's storage is disconnected.
 - name: Write the configuration of a cluster that does not run
   ansible.builtin.shell:
     cmd: |
