@@ -30,7 +30,7 @@ export LD_LIBRARY_PATH
 
 # Arguments: sgdisk options. Prints the type that blkid reports for a partition that fills a 64 MiB
 # disk.
-look() {
+run_case() {
 	local sectors format
 	rm -f "$tmp/disk"
 	truncate -s 64M "$tmp/disk"
@@ -50,7 +50,7 @@ look() {
 	done
 	echo
 }
-got=$(look; look -I)
+got=$(run_case; run_case -I)
 echo "$got"
 [ "$got" = "sgdisk: 128991 sectors, v08 ext4, v09 ext4
 sgdisk -I: 126976 sectors, v08 drbd, v09 drbd" ] || { echo "it behaves otherwise now"; exit 1; }

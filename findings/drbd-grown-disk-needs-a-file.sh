@@ -26,7 +26,7 @@ truncate -s 64M "$tmp/disk"
 disk=$(losetup -f --show "$tmp/disk")
 export tmp disk
 
-look() { # arguments: FORMAT
+run_case() { # arguments: FORMAT
 	local meta=$tmp/root/sbin/drbdmeta peers=''
 	[ "$1" = v08 ] || peers=1
 	size() { truncate -s "$1" "$tmp/disk" && losetup -c "$disk"; }
@@ -45,8 +45,8 @@ look() { # arguments: FORMAT
 	size 64M
 	echo "; as small as before: $(has 8)"
 }
-export -f look
-got=$(for format in v08 v09; do unshare -m bash -euc "look $format"; done)
+export -f run_case
+got=$(for format in v08 v09; do unshare -m bash -euc "run_case $format"; done)
 echo "$got"
 [ "$got" = "v08: as it was: moved; without its file: no valid meta data; as another minor: no valid meta data; as small as before: found
 v09: as it was: moved; without its file: no valid meta data; as another minor: no valid meta data; as small as before: found" ] || { echo "it behaves otherwise now"; exit 1; }

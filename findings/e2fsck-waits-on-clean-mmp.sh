@@ -25,7 +25,7 @@ export LD_LIBRARY_PATH
 "$tmp/root/sbin/e2fsck" -V 2>&1 | head -1
 
 # Creates a file system with the features in $1, and reports how long e2fsck takes.
-look() {
+run_case() {
 	local start end state
 	truncate -s 16M "$tmp/image"
 	"$tmp/root/sbin/mke2fs" -q -F -t ext4 -O "$1" "$tmp/image"
@@ -35,8 +35,8 @@ look() {
 	rm "$tmp/image"
 	if [ $(((end - start) / 1000000)) -gt 10000 ]; then echo "$state, after more than 10 s"; else echo "$state, at once"; fi
 }
-got="without mmp: $(look ^mmp)
-with mmp: $(look mmp)"
+got="without mmp: $(run_case ^mmp)
+with mmp: $(run_case mmp)"
 echo "$got"
 [ "$got" = "without mmp: clean, at once
 with mmp: clean, after more than 10 s" ] || { echo "it behaves otherwise now"; exit 1; }

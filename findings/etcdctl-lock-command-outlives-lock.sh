@@ -52,7 +52,7 @@ for _ in $(seq 100); do ctl "$b" endpoint health >/dev/null 2>&1 && break; sleep
 
 # Arguments: the command to run under the lock. Disconnects the first lock holder until a second
 # client has the lock, and prints what happens to the first.
-look() {
+run_case() {
 	local first code=0
 	rm -f "$tmp/first" "$tmp/end"
 	ctl "$a" lock --ttl 2 service -- "$@" >"$tmp/first" 2>&1 &
@@ -67,7 +67,7 @@ look() {
 	echo "$(tail -n 1 "$tmp/first"), exit $code"
 }
 # The command runs until it is told to exit or the temporary directory is removed.
-got=$(look sh -c "echo runs; while [ -d '$tmp' ] && [ ! -e '$tmp/end' ]; do sleep 0.1; done; echo ended"; look)
+got=$(run_case sh -c "echo runs; while [ -d '$tmp' ] && [ ! -e '$tmp/end' ]; do sleep 0.1; done; echo ended"; run_case)
 echo "$got"
 [ "$got" = "the second starts
 the first still runs

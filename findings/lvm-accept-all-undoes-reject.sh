@@ -36,12 +36,12 @@ cp -a "$loop" "$tmp/dev/disk0"
 ln -s ../disk0 "$tmp/dev/block/$(stat -c %Hr:%Lr "$loop")"
 "$lvm" pvcreate "$tmp/dev/disk0" >"$tmp/log" 2>&1
 
-look() { # arguments: FILTER
+run_case() { # arguments: FILTER
 	local seen
 	seen=$("$lvm" pvs --noheadings -o pv_name --config "devices { filter = [ $1 ] }" 2>"$tmp/log" | sed "s|^ *$tmp/dev/||; s/:[0-9]* *$/:N/")
 	echo "$1: ${seen:-nothing}"
 }
-got=$(look '"r|/disk0$|","a|.*|"'; look '"r|/disk0$|"')
+got=$(run_case '"r|/disk0$|","a|.*|"'; run_case '"r|/disk0$|"')
 echo "$got"
 [ "$got" = '"r|/disk0$|","a|.*|": block/7:N
 "r|/disk0$|": nothing' ] || { echo "it behaves otherwise now"; exit 1; }

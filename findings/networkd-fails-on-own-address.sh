@@ -57,7 +57,7 @@ start() {
 	ip netns del "$ns"
 	echo "${state:-neither}"
 }
-look() {
+run_case() {
 	local failed=none
 	for _ in $(seq 10); do
 		if [ "$(start "$@")" = failed ]; then
@@ -67,7 +67,7 @@ look() {
 	done
 	echo "$*: failed in $failed of 10 starts"
 }
-got=$(look 192.0.2.1/24; look 192.0.2.1/24 brd +; look 192.0.2.2/24)
+got=$(run_case 192.0.2.1/24; run_case 192.0.2.1/24 brd +; run_case 192.0.2.2/24)
 echo "$got"
 [ "$got" = "192.0.2.1/24: failed in some of 10 starts
 192.0.2.1/24 brd +: failed in none of 10 starts

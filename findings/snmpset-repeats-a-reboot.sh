@@ -55,7 +55,7 @@ ask() { # arguments: PROGRAM OPTION...
 for _ in $(seq 20); do ask snmpget 127.0.0.1 $outlet && break; done
 
 # Sends one reboot command with the given snmpset options, and reports how often it was executed.
-look() {
+run_case() {
 	local code=0 times
 	: >"$tmp/orders"
 	ask snmpset "$@" 127.0.0.1 $outlet i 3 || code=$?
@@ -63,7 +63,7 @@ look() {
 	times=$(grep -c '^3$' "$tmp/orders")
 	echo "snmpset${*:+ $*}: exit $code, rebooted $([ "$times" = 1 ] && echo once || echo more than once)"
 }
-got=$(look; look -r 0 -t 30)
+got=$(run_case; run_case -r 0 -t 30)
 echo "$got"
 [ "$got" = "snmpset: exit 0, rebooted more than once
 snmpset -r 0 -t 30: exit 0, rebooted once" ] || { echo "it behaves otherwise now"; exit 1; }

@@ -62,7 +62,7 @@ ip -n "$b" neigh replace 192.0.2.1 lladdr "$(ip netns exec "$a" cat /sys/class/n
 # Prints the number of ICMP echo requests that namespace b has received (InEchos).
 requests() { ip netns exec "$b" awk '/^Icmp:/ && $10 ~ /^[0-9]+$/ { print $10 }' /proc/net/snmp; }
 # With the qdisc $1, reports whether pings from namespace a reach b, and whether the replies return.
-look() {
+run_case() {
 	local said before reached
 	tc qdisc add dev v0 "$1"
 	said=0
@@ -73,7 +73,7 @@ look() {
 	echo "$1 said=$said requests=$(($(requests) - before)) $reached"
 	tc qdisc del dev v0 "$1"
 }
-got=$(look ingress; look clsact)
+got=$(run_case ingress; run_case clsact)
 echo "$got"
 [ "$got" = "ingress said=0 requests=3 unanswered
 clsact said=0 requests=0 unanswered" ] || { echo "it behaves otherwise now"; exit 1; }
