@@ -152,6 +152,33 @@ static void record_replica_problem(struct api *api, const struct event *event)
 	memcpy(slot->text, event->text, sizeof slot->text);
 }
 
+static void record_database_warning(struct api *api, const struct event *event)
+{
+	const struct config *config = api->ctx->config;
+	bool restarted = event->id == EVENT_AGENT_STARTED || event->id == EVENT_AGENT_RESUMED;
+	struct database_warning next = {.node = event->origin, .topic = (uint8_t)event->arg[0]};
+	struct database_warning *slot = NULL;
+
+	if (!restarted && event->id != EVENT_DATABASE_WARNING &&
+	    event->id != EVENT_DATABASE_WARNING_CLEARED)
+		return;
+	for (uint8_t i = 0; i < config->n_databases; i++)
+		if (config->databases[i].resource == event->resource)
+			next.id = config->databases[i].id;
+	for (size_t i = 0; i < DATABASE_WARNINGS_MAX; i++) {
+		struct database_warning *w = &api->shm->database_warnings[i];
+
+		if (w->id && w->node == next.node &&
+		    (restarted || (w->id == next.id && w->topic == next.topic)))
+			w->id = 0;
+		if (!slot && !volume_or_database_exists(config, w->id))
+			slot = w;
+	}
+	memcpy(next.text, event->text, sizeof next.text);
+	if (slot && event->id == EVENT_DATABASE_WARNING && next.node < NODES_MAX)
+		*slot = next;
+}
+
 void status_shm_apply_event(struct api *api, const struct event *event,
 			    const struct event_record *record)
 {
@@ -160,6 +187,7 @@ void status_shm_apply_event(struct api *api, const struct event *event,
 	record_monitor_event(api, event, record->wall_us);
 	count_failover(api, event);
 	record_replica_problem(api, event);
+	record_database_warning(api, event);
 	pair_apply_event(api, event, record);
 	jobs_apply_event(api, event, record);
 	seqlock_increment(&api->shm->seqlock.status_seq);

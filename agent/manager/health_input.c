@@ -317,6 +317,15 @@ static void collect_replica_health(const struct request_context *q, uint8_t i, u
 		if (q->shm->replica_problems[k].id == id)
 			fact->problem[q->shm->replica_problems[k].node] =
 				q->shm->replica_problems[k].text;
+	for (size_t k = 0; k < DATABASE_WARNINGS_MAX && fact->n_warnings < HEALTH_WARNINGS_MAX;
+	     k++) {
+		const struct database_warning *warning = &q->shm->database_warnings[k];
+
+		if (warning->id != id || !node_mask_has(fact->replicas, warning->node))
+			continue;
+		fact->warning_nodes[fact->n_warnings] = warning->node;
+		fact->warnings[fact->n_warnings++] = warning->text;
+	}
 	if (fact->group != UINT16_MAX)
 		q->health->groups[fact->group].allowed &= fact->replicas;
 }

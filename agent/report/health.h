@@ -147,6 +147,8 @@ struct health_monitor {
 	node_mask in_error, suspended, failing;
 };
 
+#define HEALTH_WARNINGS_MAX 8
+
 struct health_volume {
 	struct core_volume_info;
 	char name[NAME_SIZE];
@@ -162,6 +164,9 @@ struct health_volume {
 	const char *site;		/* The site to which the volume is replicated. */
 	const char *restore_snapshot;	/* The snapshot that is being restored, or NULL. */
 	uint64_t pair_old_us;		/* Lag of the replica at the other site; 0 if unknown. */
+	/* Warnings about a database, which do not affect its ability to fail over. */
+	const char *warnings[HEALTH_WARNINGS_MAX];
+	uint8_t warning_nodes[HEALTH_WARNINGS_MAX], n_warnings;
 };
 
 struct health_input {

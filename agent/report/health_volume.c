@@ -363,6 +363,18 @@ void health_check_volume(const struct health_input *f, const struct health_volum
 		check_replica_in_sync(f, volume, (uint8_t)n, v);
 }
 
+static void report_database_warnings(const struct health_input *f,
+				     const struct health_volume *volume, struct health_report *v)
+{
+	for (uint8_t i = 0; i < volume->n_warnings; i++) {
+		const struct health_node *node = &f->nodes[volume->warning_nodes[i]];
+
+		if (node->member)
+			health_add_problem(v, HEALTH_DEGRADED, "database %s on %s: %s",
+					   volume->name, node->name, volume->warnings[i]);
+	}
+}
+
 void health_check_all_volumes(const struct health_input *f, struct health_report *v)
 {
 	if (f->pool_used >= FULL_PERCENT)
@@ -374,4 +386,6 @@ void health_check_all_volumes(const struct health_input *f, struct health_report
 			f->pool_used);
 	for (uint8_t i = 0; i < f->n_volumes; i++)
 		health_check_volume(f, &f->volumes[i], v);
+	for (uint8_t i = 0; i < f->n_volumes; i++)
+		report_database_warnings(f, &f->volumes[i], v);
 }

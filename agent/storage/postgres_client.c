@@ -34,7 +34,8 @@ struct pg_replica {
 	struct postgres_report report;
 	struct replica_directive directive; /* what the core currently allows this replica to do */
 	struct directive_state last_sent;
-	bool needs_resend; /* the whole directive must be sent again */
+	bool needs_resend;	  /* the whole directive must be sent again */
+	node_mask warned_members; /* the members that have been sent the current warnings */
 };
 
 struct databases {
@@ -122,6 +123,48 @@ static void post_replica_state(const struct pg_replica *replica)
 						.wall_s = clock_wall_us() / USEC_PER_SEC}});
 }
 
+static void log_warning_event(const struct pg_replica *replica, uint16_t id, size_t topic,
+			      const char *text)
+{
+	struct daemon_context *ctx = replica->client->ctx;
+	struct event event = context_make_event(ctx, id);
+
+	event.resource = find_database_config(replica)->resource;
+	event.group = ctx->config->resources[event.resource].group;
+	event.arg[0] = topic;
+	(void)snprintf(event.text, sizeof event.text, "%s", text);
+	ctx->log_event(ctx, &event);
+}
+
+static void log_changed_warnings(const struct pg_replica *replica,
+				 const struct postgres_report *last)
+{
+	for (size_t i = 0; i < PG_WARNING_COUNT_; i++) {
+		const char *text = replica->report.warnings[i];
+
+		if (strcmp(text, last->warnings[i]) == 0)
+			continue;
+		if (i != PG_LAST_ACTION && *text)
+			log_warning_event(replica, EVENT_DATABASE_WARNING, i, text);
+		else if (i != PG_LAST_ACTION)
+			log_warning_event(replica, EVENT_DATABASE_WARNING_CLEARED, i,
+					  last->warnings[i]);
+		else if (*text && last->replica_state != REPLICA_UNKNOWN)
+			log_warning_event(replica, EVENT_DATABASE_ACTION, 0, text);
+	}
+}
+
+/* Other nodes learn of warnings through events, so a new member needs them repeated. */
+static void repeat_warnings_for_new_members(struct pg_replica *replica, ha_time now)
+{
+	struct core_self_info self;
+
+	core_get_self_info(replica->client->ctx->core, now, &self);
+	if (self.view.members & ~replica->warned_members)
+		log_changed_warnings(replica, &(struct postgres_report){0});
+	replica->warned_members = self.view.members;
+}
+
 static void handle_supervisor_report(struct pg_replica *replica,
 				     const struct postgres_report *report)
 {
@@ -135,6 +178,7 @@ static void handle_supervisor_report(struct pg_replica *replica,
 	    last.percent != report->percent || last.promoted != report->promoted ||
 	    last.in_sync != report->in_sync)
 		post_replica_state(replica);
+	log_changed_warnings(replica, &last);
 	if (strcmp(last.problem, report->problem) == 0)
 		return;
 	event.resource = find_database_config(replica)->resource;
@@ -167,6 +211,7 @@ static int on_supervisor_message(sd_event_source *, int, uint32_t, void *userdat
 		disconnect_supervisor(replica);
 		report.promoted = report.in_sync = report.frozen = false;
 		report.behind_bytes = -1;
+		memset(report.warnings, 0, sizeof report.warnings);
 	}
 	json_decref(json);
 	handle_supervisor_report(replica, &report);
@@ -323,6 +368,7 @@ void databases_update_supervisors(struct databases *d, ha_time now)
 			reset_stopped_replica_state(replica, database, now);
 		if (!database || replica->fd < 0)
 			continue;
+		repeat_warnings_for_new_members(replica, now);
 		state = compute_directive_state(replica, database, now);
 		if (replica->needs_resend || memcmp(&state, &replica->last_sent, sizeof state) != 0)
 			send_directive(replica, database, &state);

@@ -24,7 +24,7 @@
  * NAME.sock, for root only, and a directory NAME owned by the server's user.
  */
 #define POSTGRES_DIRECTORY    "postgres"
-#define POSTGRES_MESSAGE_SIZE 4096
+#define POSTGRES_MESSAGE_SIZE 8192
 #define POSTGRES_TEXT_SIZE    96 /* Size of a problem text; the same as that of an event's text. */
 #define POSTGRES_SECRET_SIZE  33
 #define POSTGRES_PEERS_MAX    4
@@ -72,6 +72,25 @@ struct postgres_directive {
 };
 
 /*
+ * The topics of warnings: conditions that an administrator should correct, but that affect no
+ * decision. A replica has at most one warning per topic. Events carry these numbers, so add new
+ * topics at the end.
+ */
+enum postgres_warning {
+	PG_LAST_ACTION,	    /* not a warning: the latest automatic action, which is only logged */
+	PG_WARNING_ARCHIVE, /* WAL cannot be archived at present */
+	PG_WARNING_ARCHIVE_GAP,	 /* WAL was lost before it was archived */
+	PG_WARNING_CONFIG_ERROR, /* a configuration file is invalid */
+	PG_WARNING_SLOTS, /* a replication slot would not survive a failover, or is left over */
+	PG_WARNING_REPLAY_LAG, /* the standby's replay is delayed */
+	PG_WARNING_SETTINGS,   /* settings differ between the nodes */
+	PG_WARNING_HBA,	       /* pg_hba.conf differs between the nodes */
+	PG_WARNING_DURABILITY, /* a setting weakens durability */
+	PG_WARNING_RESTART,    /* a setting waits for a restart */
+	PG_WARNING_COUNT_
+};
+
+/*
  * The state of the local replica. The supervisor sends it after the first postgres_directive, and
  * after each change.
  */
@@ -87,6 +106,7 @@ struct postgres_report {
 	bool ahead;	      /* this replica may have acknowledged commits that the other lacks */
 	int64_t behind_bytes; /* WAL that the standby lacks; -1: unknown */
 	char problem[POSTGRES_TEXT_SIZE]; /* a problem to show to the administrator; "": none */
+	char warnings[PG_WARNING_COUNT_][POSTGRES_TEXT_SIZE]; /* by topic; "": none */
 };
 
 /*

@@ -146,6 +146,14 @@ struct replica_problem {
 	char text[EVENT_TEXT_SIZE];
 };
 
+/* A warning about a database, as reported by one node (enum postgres_warning). */
+#define DATABASE_WARNINGS_MAX 64
+struct database_warning {
+	uint32_t id; /* ID of the database; 0: the slot is free */
+	uint8_t node, topic;
+	char text[EVENT_TEXT_SIZE];
+};
+
 struct shm_monitor {
 	struct monitor_stats stats;
 	/* wall-clock time of the monitor's last result on this node; 0: none yet */
@@ -259,6 +267,7 @@ struct status_shm {
 	int64_t database_behind[VOLUMES_MAX]; /* replication lag in bytes; -1: unknown */
 	struct prereq_message prereq_messages[PREREQ_MESSAGES_MAX];
 	struct replica_problem replica_problems[REPLICA_PROBLEMS_MAX];
+	struct database_warning database_warnings[DATABASE_WARNINGS_MAX];
 	size_t n_arbiters, n_warnings, n_devices, n_jobs;
 	struct arbiter_info arbiters[CONFIG_ARBITERS_MAX];
 

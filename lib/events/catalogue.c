@@ -720,6 +720,12 @@ static const struct event_info catalogue[] = {
 	 "database {resource} has a problem on {node}{text}. Holdfast tries again by itself"},
 	{EVENT_DATABASE_WORKS, EVENT_NOTICE, "database-works", {NULL},
 	 "the problem of database {resource} on {node} is over{text}"},
+	{EVENT_DATABASE_WARNING, EVENT_WARNING, "database-warning", {"topic"},
+	 "database {resource} needs attention on {node}{text}"},
+	{EVENT_DATABASE_WARNING_CLEARED, EVENT_NOTICE, "database-warning-cleared", {"topic"},
+	 "a warning about database {resource} on {node} no longer applies{text}"},
+	{EVENT_DATABASE_ACTION, EVENT_NOTICE, "database-action", {NULL},
+	 "automatic action for database {resource} on {node}{text}"},
 	/* ---- paths to shared disks ---- */
 	{EVENT_DISK_PATHS, EVENT_INFO, "disk-paths",
 	 {"working paths", "paths; 0 if the disk is no longer checked", "identity of the disk"},

@@ -117,13 +117,30 @@ int postgres_directive_from_json(const json_t *json, struct postgres_directive *
 	return 0;
 }
 
+static json_t *warnings_to_json(const struct postgres_report *r)
+{
+	json_t *list = json_array();
+
+	for (size_t i = 0; i < PG_WARNING_COUNT_; i++)
+		(void)json_array_append_new(list, json_string(r->warnings[i]));
+	return list;
+}
+
+/* Copies a text that will be logged. `text` may be NULL, and `ret` must be zeroed. */
+static void copy_printable_text(const char *text, char ret[static POSTGRES_TEXT_SIZE])
+{
+	for (size_t i = 0; text && i < POSTGRES_TEXT_SIZE - 1 && text[i]; i++)
+		ret[i] = (char)(text[i] < ' ' || text[i] > '~' ? '?' : text[i]);
+}
+
 json_t *postgres_report_to_json(const struct postgres_report *r)
 {
-	return json_pack("{s:s, s:i, s:i, s:I, s:b, s:b, s:b, s:b, s:I, s:s}", "other", r->peer,
-			 "copy", r->replica_state, "percent", r->percent, "change",
+	return json_pack("{s:s, s:i, s:i, s:I, s:b, s:b, s:b, s:b, s:I, s:s, s:o}", "other",
+			 r->peer, "copy", r->replica_state, "percent", r->percent, "change",
 			 (json_int_t)r->change, "promoted", r->promoted, "in_sync", r->in_sync,
 			 "frozen", r->frozen, "ahead", r->ahead, "behind_bytes",
-			 (json_int_t)r->behind_bytes, "problem", r->problem);
+			 (json_int_t)r->behind_bytes, "problem", r->problem, "warnings",
+			 warnings_to_json(r));
 }
 
 int postgres_report_from_json(const json_t *json, struct postgres_report *ret)
@@ -148,9 +165,11 @@ int postgres_report_from_json(const json_t *json, struct postgres_report *ret)
 					.ahead = ahead,
 					.behind_bytes = behind};
 	(void)snprintf(ret->peer, sizeof ret->peer, "%s", other);
-	/* The text will be logged, so keep it printable. */
-	for (size_t i = 0; i < sizeof ret->problem - 1 && problem[i]; i++)
-		ret->problem[i] = (char)(problem[i] < ' ' || problem[i] > '~' ? '?' : problem[i]);
+	copy_printable_text(problem, ret->problem);
+	for (size_t i = 0; i < PG_WARNING_COUNT_; i++)
+		copy_printable_text(
+			json_string_value(json_array_get(json_object_get(json, "warnings"), i)),
+			ret->warnings[i]);
 	return 0;
 }
 

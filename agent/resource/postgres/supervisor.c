@@ -12,6 +12,7 @@
 
 #include "agent/resource/postgres/jobs.h"
 #include "agent/resource/postgres/primary.h"
+#include "agent/resource/postgres/warnings.h"
 #include "lib/util/clock.h"
 #include "lib/util/log.h"
 
@@ -580,9 +581,11 @@ static void send_report_if_changed(struct supervisor *k)
 	memcpy(r.peer, k->directive.peer, sizeof r.peer);
 	for (const char *at = get_problem_text(k), *start = at; *at; at++)
 		r.problem[at - start] = (char)(*at & 0x80 ? '?' : *at);
+	pg_warnings_fill_report(&r);
 	if (k->reported && !changed && r.replica_state == last->replica_state &&
 	    r.percent == last->percent && r.behind_bytes == last->behind_bytes &&
-	    strcmp(r.problem, last->problem) == 0)
+	    strcmp(r.problem, last->problem) == 0 &&
+	    memcmp(r.warnings, last->warnings, sizeof r.warnings) == 0)
 		return;
 	k->report = r;
 	k->reported =
@@ -744,7 +747,8 @@ int pg_supervisor_main(struct pg_instance *instance, int listener)
 			       /* so that no directive for a previous supervisor matches */
 			       .report.change = (uint32_t)(clock_boottime().us / USEC_PER_MSEC)};
 
-	if (pg_job_init(&k.job) < 0 || prctl(PR_SET_CHILD_SUBREAPER, 1) < 0)
+	if (pg_job_init(&k.job) < 0 || pg_warnings_init() < 0 ||
+	    prctl(PR_SET_CHILD_SUBREAPER, 1) < 0)
 		return EXIT_FAILURE;
 	prober_reset(&k.prober);
 	pgdata_load_state(k.data);
