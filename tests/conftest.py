@@ -35,7 +35,8 @@ def pytest_configure(config):
     if not is_worker(config):
         directory = os.environ[SESSION_VARIABLE] = tempfile.mkdtemp(prefix='holdfast-session-')
         config.add_cleanup(lambda: shutil.rmtree(directory))
-        environment.privilege_level()  # the workers inherit the result of this probe
+        # Detect the privileges once, so that the xdist workers inherit the result.
+        environment.privilege_level()
 
 
 def pytest_collect_file(file_path, parent):

@@ -6,7 +6,8 @@ $(B)/lib/libtest.a: $(B)/obj/tests/unit/core_fixture.o
 	$(call say,AR,$@)mkdir -p $(@D); rm -f $@; ar rcs $@ $^
 # Optimize the only test code that has hot loops of its own.
 $(patsubst %,$(B)/obj/tests/unit/%.o,core_fixture test_store_anomaly test_bpf_lease test_site_terms): OPT := -O2 -g
-# Debug information more than doubles the time of a link. DEBUG=1 keeps it, as sanitizers do.
+# Strip debug information, which more than doubles the link time. DEBUG=1 and sanitizer builds keep
+# it.
 $(B)/test/%: private LDFLAGS += $(if $(SAN)$(DEBUG),,-Wl$(comma)--strip-debug)
 
 # Most tests wait for timeouts, so there are more workers than processors.
@@ -68,7 +69,7 @@ check-net: $(PROGRAMS) $(UNIT_TESTS) ## the cmocka tests that need the kernel: n
 	$(needs) check
 	$(call pytest,-n $(JOBS) -m "root or netns" tests/unit tests/stories)
 
-# Fence agents against ipmi_sim, a Modbus server and fence-agents, on loopback.
+# The emulated devices for the tests of the fence agents: a Modbus PDU and the kernel's IPMI driver.
 $(B)/test/fence_pdu: $(B)/obj/tests/fence/fence_pdu.o
 	$(call own_link,$(FENCE_MODBUS_LIBS))
 $(B)/test/fence_ipmi_kernel.so: tests/fence/ipmi_kernel.c

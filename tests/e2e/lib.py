@@ -83,7 +83,8 @@ STATES = {
     'Offline Failure',
 }
 seen_states = set()
-SEEN_STATES_FILE = os.path.join(BUILD, 'seen-states')  # for test_whole_run.py
+# test_whole_run.py reads this file to check that every status value has occurred.
+SEEN_STATES_FILE = os.path.join(BUILD, 'seen-states')
 cluster_numbers = itertools.count(1)
 # The fixtures close these clusters if a test fails before it has registered them for cleanup.
 open_clusters = []
@@ -966,8 +967,8 @@ groups = {self.groups or self.default_groups()};
         return self.wait(f'{node} to be in a view of {members}', same)
 
     def wait_owner(self, among=None):
-        # `among` limits the search, because a dead node can keep the address configured
-        # indefinitely. Its eBPF lease filter blocks the traffic.
+        # `among` limits the search to some nodes, because a node whose daemon is dead can keep the
+        # address configured, although its eBPF lease filter blocks the traffic.
         def one():
             h = [n for n in self.address_owners() if among is None or n in among]
             return h[0] if len(h) == 1 else None
@@ -1128,8 +1129,8 @@ def check_lost_requests(c, w, since, most):
     until, counts = w.now(), []
     c.wait('the client to send requests', lambda: len(w.questions(until)) > 1)
 
-    # A later sample of the counters still includes every lost request, but no longer the requests
-    # whose replies were only delayed.
+    # Wait for a later sample of the client's counters. Delayed replies have arrived by then, so
+    # only lost requests remain unanswered.
     def answered():
         counts.append(w.lost(since, w.now()))
         return counts[-1][0] <= most

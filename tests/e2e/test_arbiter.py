@@ -345,7 +345,7 @@ def test_pair_split_with_gateway_on_both_sides():
 def test_pair_simulation_predicts_failover(use_cluster):
     """`holdfast simulate` predicts the results of the other tests in this file."""
     c = use_cluster(Pair().up())
-    # this happens if n1 started only after startup_wait
+    # The group is on the other node if n1 started only after startup_wait had expired.
     if c.wait('all to be well', c.whole)['web'] != 'n1':
         c.cli('n1', 'group', 'move', 'web', 'n1', '--wait')
         c.wait('all to be well', c.whole)

@@ -409,7 +409,7 @@ def test_concurrent_apply_is_rejected():
             for n, text in wanted.items():
                 with open(f'{c.dir}/new-{n}', 'w', encoding='utf-8') as f:
                     f.write(text)
-            # keeps the accepted command from finishing before the other has begun
+            # A slow stop keeps the accepted command running until the competing command has begun.
             c.order('svc', 'slow-stop')
             both = [
                 pool.submit(

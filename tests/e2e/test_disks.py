@@ -340,15 +340,17 @@ def test_incomplete_stop(use_cluster):
     owner = c.group('n1', 'db')['current']
     target = other_node(c, owner)
 
-    # E14: queued I/O is made to fail while the service still hangs, before the disk resource is
-    # stopped. The service already hangs when the group is stopped, so `group stop` begins no new
-    # operation.
+    # Queued I/O must be made to fail while the service's stop still hangs, before the disk resource
+    # is stopped (E14). The test stops the service first, so that its stop already hangs when `group
+    # stop` arrives.
     hold = pathlib.Path(c.dir, 'hold')
     hold.touch()
     stops = len(c.calls(owner, 'stop'))
     c.cli(owner, 'resource', 'stop', 'sdb')
     c.wait('the stop of the service', lambda: c.events(owner, 'resource-stopping'))
-    time.sleep(1)  # let the first round pass; a scheduling delay here can only hide a defect
+    # Allow time for the daemon to fail the queued I/O by mistake. A scheduling delay here cannot
+    # make the test fail.
+    time.sleep(1)
     check(not c.calls(owner, 'unblock'), 'I/O was failed although the disk is to stay')
     c.cli(owner, 'group', 'stop', 'db')
     c.wait('queued I/O to be failed', lambda: c.calls(owner, 'unblock'))
@@ -423,7 +425,8 @@ def test_takeover_after_storage_fencing(use_cluster):
     c.ready('db')
     owner = c.group('n1', 'db')['current']
     left = other_node(c, owner)
-    # This includes the standby nodes, although the reservation keeps them from writing.
+    # The fencing of every node must become verified, including the standby nodes, which the
+    # reservation already keeps from writing.
     for n in c.names:
         c.wait(
             f'{n} to verify the fencing of the other nodes',

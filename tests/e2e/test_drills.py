@@ -220,11 +220,12 @@ def test_scheduled_drill_reports_regressions(use_cluster):
         (f['outage_us'] or 0) // 1000
         for f in json.loads(c.cli(coordinator, 'explain', '--list', '--json').stdout)['failovers']
     ]
-    # The two figures are computed at different times and rounded down separately.
+    # Allow a difference of 1 ms, because the drill and the nodes round the outage down separately.
     check(took > 0 and any(abs(took - ms) <= 1 for ms in known), f'{took} ms were kept, of {known}')
     well()
     with open(f'{c.dir}/drills/app', 'w', encoding='ascii') as f:
-        # With negative outages in the history, every drill counts as slower than before.
+        # Put a negative outage into the history, so that the next drill counts as slower than
+        # before.
         f.write('2026-01-01T04:30:00 -9000\n' * 3)
     check(sorted(run_scheduled_drill(c, *c.names)) == [0, 0, 1], 'it took longer')
     check(len(told()) == 1 and 'group app took ' in told()[0], f'{told()}')

@@ -188,7 +188,8 @@ def test_swapped_outlets_and_cold_start(use_cluster):
         c.wait(f'{n} to save the failed test and both BMCs', lambda n=n: is_saved(c, n))
 
     for n in c.names:
-        c.freeze(n)  # otherwise the remaining nodes would fence the first one
+        # Freeze all nodes first, so that none can fence another while they are being shut down.
+        c.freeze(n)
     for n in c.names:
         c.crash(n)
     for n in ('n1', 'n3'):

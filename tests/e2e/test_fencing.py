@@ -394,7 +394,8 @@ def test_false_bmc_success_prevents_takeover(use_cluster):
     until it works.
     """
     c = PoweredCluster(fencing='retries = 0; retry_wait = "1s";')
-    # Only the wait for "off" is short, because this BMC does reply, if slowly under load.
+    # Shorten only the wait for "off". The other timeouts stay long, because the BMC may reply
+    # slowly under load.
     for n in c.names:
         c.devices[f'bmc-{n}'] = c.ipmi(
             n, timeout='20s', more='power_timeout = "2"; workaround_flags = "opensesspriv";'
@@ -476,7 +477,9 @@ def test_node_booting_alone_does_not_fence(use_cluster):
     wait_fencing_ready(c)
     start_served_watch(c)
     for n in c.names:
-        c.freeze(n)  # otherwise the second node would fence the first
+        # Freeze both nodes first, so that neither can fence the other while they are being shut
+        # down.
+        c.freeze(n)
     for n in c.names:
         c.die(n)
     c.press_power_button('n1')

@@ -122,7 +122,7 @@ def test_services_survive_daemon_restart(use_cluster):
     use_cluster(c.up())
     owner, w = wait_datapath_ready(c)
     c.wait('the program to run', lambda: c.running('app') == [owner])
-    # The new daemon would repeat a start that the old one has not seen finish.
+    # Wait until the start has completed. Otherwise the new daemon would repeat it.
     c.wait('its start to be recorded', lambda: c.group(owner, 'web')['status'] == 'Online')
     log, since = c.told('app'), w.now()
     kill_and_start(c, owner)
@@ -284,7 +284,8 @@ def test_stopped_node_stays_stopped_on_restart(use_cluster):
     c.cli(new_owner, 'server', 'start', owner, '--wait')
     c.wait('it to be a member', lambda: node_state(c, new_owner, owner) == 'member')
     c.cli(new_owner, 'server', 'stop', owner, '--yes', '--wait')
-    c.signal(owner, signal.SIGTERM, tree=False)  # systemctl restart holdfast
+    # This is the signal that `systemctl restart holdfast` sends.
+    c.signal(owner, signal.SIGTERM, tree=False)
     c.agents[owner].wait()
     c.start(owner)
     c.wait('it to answer', lambda: c.status(owner))

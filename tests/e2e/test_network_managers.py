@@ -330,8 +330,8 @@ class NetworkManagerCluster(Cluster):
                 self.wrong.append(
                     f'{what}: {failure}: {[text for _, text in self.interface_log.lines(since)]}'
                 )
-        # A late removal by the previous command and one by this command produce a single event if
-        # they are less than 0.1 s apart.
+        # The daemon logs a single event for two removals of the address that are less than 0.1 s
+        # apart, even if the first removal belongs to the previous test step.
         self.repaired = repaired
         self.said.append(f'{what} {missed[0]}/{missed[1]}')
 

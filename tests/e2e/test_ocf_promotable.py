@@ -166,7 +166,8 @@ class Redis(DatabaseMixin):
     def ask(self, node, *words):
         """Runs a Redis command on `node`, or through the floating IP if `node` is None."""
         where = ['-s', f'{self.home(node)}/run/redis.sock'] if node else ['-h', VIP]
-        # seconds; only requests to the floating IP get lost and are repeated
+        # The timeout in seconds. It is short for the floating IP, where a request can be lost and
+        # must then be repeated.
         limit = '20' if node else '3'
         return self.run_in(
             'c', 'timeout', limit, 'redis-cli', *where, *words, check=False

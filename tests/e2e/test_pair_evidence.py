@@ -68,7 +68,8 @@ class MultiGroupPair(Pair):
     def wait_ready(self):
         self.wait_stable()
         for group in self.status(self.owner)['groups']:
-            # this happens if the owner started only after startup_wait
+            # The group is on the other node if its preferred owner started only after startup_wait
+            # had expired.
             if group['current'] != self.owner:
                 self.cli(self.owner, 'group', 'move', group['name'], self.owner, '--wait')
         self.wait_serves(self.owner)

@@ -83,7 +83,8 @@ def test_own_address_stays_source(use_cluster):
                     lambda: c.source(owner, to) == own,
                     10,
                 )
-            # reordering the addresses does not remove the floating IP (G27)
+            # No request may be lost, because reordering the addresses never removes the floating IP
+            # (G27).
             check_lost_requests(c, w, served, 50)
             longest = max(longest, w.outage_ms(start, w.now()))
             # Holdfast delays the repair after a second removal within 100 ms (G26), so pause to

@@ -15,5 +15,6 @@ def test_every_status_was_seen():
     """
     with open(lib.SEEN_STATES_FILE, encoding='ascii') as file:
         seen = set(file.read().splitlines())
-    # "Unused" needs a link that only one of two nodes has; test_cli_render covers it.
+    # The status "Unused" cannot occur here, because it needs a link that only one of two nodes has.
+    # test_cli_render covers it.
     assert lib.STATES - {'Unused'} <= seen

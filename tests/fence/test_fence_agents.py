@@ -260,7 +260,7 @@ def test_ipmi_cipher_17(start_peer):
         'cipher suite 3',
         within=PROMPT,
     )
-    # The emulator lacks the IPMI command behind `identify`.
+    # `identify` reports nothing, because the emulator lacks the IPMI command that this action uses.
     assert not expect(agent('ipmi', action='identify', **params), 0).out
     for bmc.refusal, status in ((b'\xc0', 1), (b'\xd4', 0), (b'\xff', 0), (b'\xc1', 0)):
         assert not expect(agent('ipmi', action='identify', **params), status).out  # 0xc0 means busy

@@ -221,7 +221,7 @@ def test_several_systems(start_bmc):
     bmc = start_bmc(systems)
     refused(bmc, 'several systems', 'systems_uri', SYSTEM, actions=['status', 'off', 'identify'])
     refused(bmc, 'HTTP 404', 'systems_uri', systems_uri=f'{ROOT}/Systems/3')
-    # the chassis reports the power state Off
+    # The agent must reject a chassis resource, even though it reports the power state Off.
     refused(bmc, 'not a computer system', systems_uri=f'{ROOT}/Chassis/1')
     refused(bmc, 'not a computer system', systems_uri=f'{ROOT}/Systems', actions=['off'])
     assert expect(redfish(bmc, 'list'), 0).out.split() == [f'{s.path},' for s in systems]

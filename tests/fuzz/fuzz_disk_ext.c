@@ -28,7 +28,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		return 0;
 	(void)snprintf(path, sizeof path, "/proc/self/fd/%d", fd);
 	(void)ext_needs_fsck(path);
-	/* no node is fenced, so the block must not be cleared */
+	/* No node is fenced, so the multi-mount protection block must not be cleared. */
 	assert(ext_clear_mmp_if_safe(path, "") <= 0);
 	return 0;
 }

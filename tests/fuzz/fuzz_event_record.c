@@ -35,7 +35,8 @@ static void check_record_round_trip(const uint8_t bytes[EVENT_RECORD_BYTES])
 	assert(memcmp(bytes, again, sizeof again) == 0);
 	(void)event_format_message(&record.event, NULL, text, sizeof text);
 	assert(strlen(text) < sizeof text);
-	event_record_sanitize(&record); /* must find nothing to change */
+	/* Sanitizing an accepted record must not change it. */
+	event_record_sanitize(&record);
 	event_record_encode(&record, again);
 	assert(event_record_decode(again, &record) == 0);
 }

@@ -5,7 +5,8 @@ import os
 import signal
 import subprocess
 
-# gives a tenth of the normal CPU share; with less, a run on a busy machine would not finish
+# This nice value gives a tenth of the normal CPU share. With a smaller share, the tests would not
+# finish on a busy machine.
 NICE = 10
 
 

@@ -74,7 +74,7 @@ def mount(name, device, options):
     return primitive(name, 'Filesystem', device=device, directory=f'/srv/{name}', options=options)
 
 
-# The resources, and a part of each warning about them.
+# Each entry has the resources to import, and a substring of each warning that they must cause.
 FAULTS = {
     'short': (mount('short', '/dev/sdb1', 'loop'), ['overlooks its own mount', 'sdb10 for sdb1']),
     'long': (mount('long', '/dev/sdb10', 'noatime'), []),
@@ -93,7 +93,8 @@ FAULTS = {
 
 
 def test_known_faults(tmp_path):
-    """The importer, `config check` and the manual agree."""
+    """The importer, `config check` and the manual describe the same known bugs of resource agents.
+    """
     (tmp_path / 'cib.xml').write_text(cib(''.join(xml for xml, _ in FAULTS.values())))
     imported = json.loads(
         subprocess.run(

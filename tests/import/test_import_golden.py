@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""holdfast-import on the files in tests/golden/import, unchanged and damaged.
+"""Tests holdfast-import on the files in tests/golden/import, unchanged and damaged.
 
 After a deliberate change, run this module with GOLDEN_UPDATE=1 and read `git diff`.
 """

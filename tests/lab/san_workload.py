@@ -15,7 +15,8 @@ from vm_service import NODES, Client, Failure, map_nodes, guest, lab, on_both, s
 
 TRACED_WRITE = re.compile(r'lab:(vm\d) <- LUN (\d+) ')
 TIMEOUT = 240  # seconds
-# seconds; the build of commit a331a953 needs 12 minutes after the loss of all paths
+# In seconds. The timeout is long so that old builds can be measured too: commit a331a953 needs 12
+# minutes to take over after the loss of all paths.
 TAKEOVER_TIMEOUT = 1000
 
 
@@ -359,7 +360,9 @@ class Workload:
             with self.uninterrupted(pauses):
                 san.lose_paths(owner, [path])
                 wait_for_paths(owner, 1)
-                time.sleep(10)  # a reset by the watchdog would come later than the failed path
+                # Keep observing, because a watchdog reset would occur some time after the path
+                # failure.
+                time.sleep(10)
                 san.restore_paths(owner)
                 wait_for_paths(owner)
         lab.power(peer(owner), 'on')

@@ -146,7 +146,8 @@ def lose_tokyo(mode, more=0):
     assert 'Connected ->' not in guest(owner, 'dmesg'), 'the link was cut for the other mode'
     if more:
         lab.cut(owner, 0, 'drop')
-        wait_pair('cut', ['tokyo'])  # until then Tokyo's writes are still destined for both sites
+        # Wait until Tokyo has noticed the cut. Until then it still tries to replicate its writes.
+        wait_pair('cut', ['tokyo'])
         wait('tokyo to go on alone', lambda reached=last() + more: last() > reached)
     # Power off the owner last, so that the other node cannot briefly take over.
     for i in sorted(SITES['tokyo'], key=lambda i: i == owner):

@@ -324,7 +324,7 @@ def verify_service(name, client, since, former):
     servers = client.served_since(since)
     if len(servers) > 1 and servers != [f'vm{former}', servers[-1]]:
         return f'{name} was served by {", ".join(servers)}'
-    # take these before reading the files, which must contain them all
+    # Collect the acknowledged numbers before reading the files, which must then contain them all.
     acknowledged = client.numbers()
     owner = int(servers[-1][2:])
     wrong = verify_files(owner, name, acknowledged)

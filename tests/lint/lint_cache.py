@@ -8,7 +8,7 @@ import os
 import re
 import tempfile
 
-MAX_ENTRIES = 20000  # about seven full runs that share nothing
+MAX_ENTRIES = 20000  # enough for about seven full runs with entirely different files
 DIRECTIVE = re.compile(r'^[ \t]*#.*(?:\\\n.*)*', re.M)
 FILE_NAME = re.compile(r'["<]([\w./+-]+\.\w+)[">]')
 
@@ -90,7 +90,8 @@ class Cache:
         except OSError:
             return None
         with contextlib.suppress(OSError):
-            os.utime(path)  # for prune()
+            # Mark the entry as recently used, so that prune() keeps it.
+            os.utime(path)
         return value
 
     def put(self, key, value):

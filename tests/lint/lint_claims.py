@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Keeps the documents' claims no stronger than docs/guarantees.md."""
+"""Checks that no document promises more than docs/guarantees.md does."""
 import re
 
 from lint_cache import snapshot
@@ -7,7 +7,7 @@ from lint_cache import snapshot
 DOCUMENTS = r'README\.md|docs/(?!decisions/).*\.(md|[1-9])|packaging/.*'
 RISK_KEY = re.compile(r'accept_split_brain_risk["\']?\s*[=:]\s*(true|yes)', re.I)
 
-# Statements that hold for no cluster, or only for some.
+# Claims that documents must not make, because they are false for some or all clusters.
 TOO_STRONG = [
     r'(services?|programs?) never runs? (on two \w+|twice)',
     r'never (runs? )?(on|to) two \w+ at once',
@@ -38,7 +38,9 @@ def paragraphs(text):
 
 
 def examples(path, text):
-    """The text that a reader would copy; the rest of a manual may explain the key."""
+    """Returns the examples of a document, which readers would copy. The prose is left out, because
+    it may mention a risky key in order to explain it.
+    """
     if re.search(r'\.[1-9]$', path):
         return re.findall(r'(?ms)^\.(?:EX|nf|Bd)\b.*?^\.(?:EE|fi|Ed)\b', text)
     if path.endswith('.md'):

@@ -136,7 +136,9 @@ class Expander:
             self.skip_past(';')
 
     def is_loop(self, start):
-        """Also recognizes loop macros: they look like a call that a statement follows."""
+        """Returns whether the statement is a loop. A call that is directly followed by a statement
+        counts as a loop macro.
+        """
         if self.words[start] in ('for', 'while'):
             return True
         if not self.words[start].isidentifier() or self.words[start + 1] != '(':
@@ -150,12 +152,13 @@ class Expander:
         self.skip_past(';')
         end = self.position - 1
         if word == 'goto':
-            self.gotos.append((start, end, live))  # its label may come later
+            # Resolve the goto later, because its label may not have been parsed yet.
+            self.gotos.append((start, end, live))
         elif word != 'return':
             self.call_before(start, end, live[len(targets[word]) :])
         elif end == start + 1:
             self.call_before(start, end, live)
-        elif live:  # the value is computed before the cleanups run
+        elif live:  # the return value must be computed before the cleanups run
             self.replace(start, '{ __auto_type result_ = (')
             self.replace(end, f'); {calls(live)}return result_; }}')
 

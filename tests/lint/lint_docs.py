@@ -15,7 +15,8 @@ Code, tests and mutants cite these rules by number. The invariants I1 to I6 are 
 [protocol.md](protocol.md#the-invariants). `make rule-index` generates this file from the documents,
 and `make lint` checks that it is current.
 '''
-# `- **L3 Title.** Text`, or a paragraph that starts in the same way.
+# Matches the definition of a rule: `- **L3 Title.** Text`, or a paragraph that starts in the same
+# way.
 RULE = re.compile(
     r'^(?: *- \**|\*\*)((?:EV|[A-Z])[0-9]+[a-z]?) (?:((?:[^*\n]|\n +)+?)\.?\*\*)?', re.M
 )
@@ -41,7 +42,9 @@ def prose_lines(path):
 
 
 def line_lengths(paths):
-    """Tables, headings, code blocks and single words or links cannot be wrapped, and are exempt."""
+    """Reports overlong lines. Tables, headings, code blocks and single words or links are exempt,
+    because they cannot be wrapped.
+    """
     for path in paths:
         for number, line in prose_lines(path):
             if len(line) > MAX_COLUMNS and not re.fullmatch(r' *([|#].*|\S+|!?\[.*\)\S?)', line):
@@ -71,7 +74,7 @@ class FileNames:
 
     def __init__(self, files):
         self.top = {path.partition('/')[0] for path in files if '/' in path}
-        self.paths = collections.defaultdict(set)  # by each of their suffixes
+        self.paths = collections.defaultdict(set)  # path suffix -> full paths
         for path in files:
             parts = path.split('/')
             for end in range(1, len(parts) + 1):
@@ -93,7 +96,8 @@ class FileNames:
 
 
 def references(paths, files):
-    """Links, file names and pytest IDs in the documents `paths` refer to something in `files`."""
+    """Checks that the links, file names and pytest IDs in the documents `paths` exist in `files`.
+    """
     names = FileNames(files)
     for path in paths:
         for number, line in enumerate(snapshot(path).text.split('\n'), 1):
@@ -138,7 +142,7 @@ def format_rule_index(paths):
 
 
 def rules(paths):
-    """Each rule has a title and a number of its own, and is listed in the index."""
+    """Checks that each rule has a title and a unique number, and is listed in the index."""
     documents = {}
     for number, title, path in rule_definitions(paths):
         if number in documents:
@@ -151,7 +155,7 @@ def rules(paths):
 
 
 def decisions(paths):
-    """Each decision record has a number of its own."""
+    """Checks that each decision record has a unique number."""
     first = {}
     for path in paths:
         other = first.setdefault(os.path.basename(path).partition('-')[0], path)

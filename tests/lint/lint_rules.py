@@ -45,7 +45,9 @@ def definitions(symbols, paths):
 
 
 def duplicates(symbols):
-    """A global symbol is defined in one file only, even if no program links both files."""
+    """Checks that each global symbol is defined in only one file, even among files that are never
+    linked together.
+    """
     files = collections.defaultdict(list)
     for path in sorted(symbols):
         for name in definitions(symbols, [path]):
@@ -56,7 +58,9 @@ def duplicates(symbols):
 
 
 def purity(symbols):
-    """Pure files call only each other and an allow-list: no clock, no I/O and no allocation."""
+    """Checks that the pure files use no clock, I/O or allocation. They may call only each other and
+    the functions on an allow-list.
+    """
     pure = set()
     for pattern in PURE_FILES:
         matches = fnmatch.filter(symbols, pattern)
@@ -77,7 +81,7 @@ def purity(symbols):
 
 
 def cycles(symbols):
-    """At most MAX_CYCLE files may depend on each other."""
+    """Checks that no dependency cycle has more than MAX_CYCLE files."""
     defined = definitions(symbols, symbols)
     graph = {path: collections.defaultdict(list) for path in symbols}
     for path, names in symbols.items():
@@ -115,7 +119,7 @@ def readmes(directories):
 
 
 def units(paths):
-    """The systemctl commands in messages and documents name units that exist."""
+    """Checks that the systemctl commands in messages and documents name existing units."""
     for path in paths:
         for number, line in enumerate(snapshot(path).text.split('\n'), 1):
             if 'systemctl' not in line:
@@ -128,7 +132,9 @@ def units(paths):
 
 
 def sandbox():
-    """No unit is more exposed than its own comment and holdfast-security(7) state."""
+    """Checks that no systemd unit has a worse security exposure score than its own comment and
+    holdfast-security(7) state.
+    """
     manual = 'docs/man/holdfast-security.7'
     for unit in sorted(glob.glob('packaging/*.service')):
         match = re.search(r'analyze security` rates this unit (\d+\.\d)', snapshot(unit).text)

@@ -15,15 +15,17 @@ from lint_cache import closure, included_files, snapshot
 LIBRARIES = 'libsystemd libnl-3.0 libconfig jansson gnutls libfreeipmi libmodbus libpq'.split()
 DEFINES = ['-I.', '-D_GNU_SOURCE', '-DHOLDFAST_VERSION="lint"']
 DIALECT = ['-std=gnu17', '-fms-extensions']
-FORMAT_VERSION = '14'  # Debian 12's; other versions lay out the same code differently
+# The clang-format version of Debian 12. Other versions format the same code differently.
+FORMAT_VERSION = '14'
 
-# The analyzer abandons a function after this many steps. A third of clang's default takes less than
-# half of the time, and visits the same basic blocks (debug.Stats) on fewer paths.
+# The analyzer abandons a function after this many steps. The limit is a third of clang's default,
+# which more than halves the run time. According to debug.Stats, the same basic blocks are still
+# visited.
 MAX_NODES = 75000
 MAX_NODES_DEEP = 225000
 
-# Structures in headers group their fields by subject, and the layout of some is part of the state
-# that a hot restart preserves. The advice to reorder fields applies only to private structures.
+# Matches padding warnings for structures in headers, which are ignored. These structures group
+# their fields by subject, and a hot restart depends on the layout of some.
 HEADER_PADDING = re.compile(r'\S+\.h:\d+:\d+: warning: Excessive padding in ')
 
 # `findings` is a list of messages. `data` is the output that is cached if there are none.
@@ -43,7 +45,9 @@ def execute(command, **environment):
 
 
 def findings_of(process, path):
-    """Any output is a finding, and so is a failure without output."""
+    """Returns the findings of a tool run. Any output counts as a finding, and so does a failure
+    without output.
+    """
     lines = (process.stdout + process.stderr).splitlines()
     if process.returncode and not lines:
         return [f'{path}: {process.args[0]} exited with status {process.returncode}']
@@ -76,7 +80,7 @@ class Tool:
     options = ()
     configuration = ()  # files that affect every result
     batch_size = 1
-    statuses = (0, 1)  # of a complete run, without and with findings
+    statuses = (0, 1)  # exit statuses of a completed run, without and with findings
     version_option = '--version'
 
     def __init__(self, files):
@@ -89,7 +93,7 @@ class Tool:
 
     @functools.cached_property
     def settings(self):
-        """Everything except for input files that can change a result."""
+        """Returns all inputs that can change a result, other than the checked files."""
         with open(shutil.which(self.program), 'rb') as file:
             return self.name, self.options, self.version, hashlib.sha256(file.read()).hexdigest()
 
@@ -110,7 +114,9 @@ class Tool:
             findings
         ):
             failure = findings + [f'{self.program} exited with status {process.returncode}']
-            return [Result(failure) for _ in paths]  # it may not have reached every file
+            # Report the failure for all files, because the tool may have stopped before checking
+            # each one.
+            return [Result(failure) for _ in paths]
         return [Result(by_path[path]) for path in paths]
 
 
@@ -178,7 +184,8 @@ class ClangTidy(Analyzer):
             for line in process.stdout.splitlines()
             if re.search(f'(^|: )({self.shown}): ', line)
         ]
-        findings = re.split(r'\n(?!.*: note: )', '\n'.join(lines))  # each with its notes
+        # Split the output into findings, keeping each one together with its notes.
+        findings = re.split(r'\n(?!.*: note: )', '\n'.join(lines))
         findings = [
             finding for finding in findings if finding and not HEADER_PADDING.match(finding)
         ]
@@ -247,7 +254,8 @@ class ClangFormat(Tool):
         process = execute([self.program, *self.options, *paths])
         findings = findings_of(process, paths[0])
         findings = [line for line in findings if ': error: ' in line] or findings
-        return [Result(findings) for _ in paths]  # one finding leaves the whole batch uncached
+        # Attribute the findings to every file, so that no file of the batch is cached as clean.
+        return [Result(findings) for _ in paths]
 
 
 class Flake8(Tool):
@@ -292,5 +300,5 @@ class Manuals(Tool):
     def check(self, paths):
         (path,) = paths
         process = execute([self.program, *self.options, path], MANROFFSEQ='')
-        process.stdout = ''  # the formatted page
+        process.stdout = ''  # discard the formatted page; only warnings matter
         return [Result([f'{path}: {line}' for line in findings_of(process, path)])]

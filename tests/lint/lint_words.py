@@ -57,7 +57,7 @@ HASH_COMMENT = re.compile(r'(?:^|\s)#\s(.*)')
 
 
 def erase(match):
-    """Replaces a match, and keeps the numbers of the following lines."""
+    """Returns a replacement for the match that preserves the line numbers of the following text."""
     return ' ' + '\n' * match[0].count('\n')
 
 

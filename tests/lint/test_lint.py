@@ -106,7 +106,7 @@ def test_only_memory_without_cleanup_leaks(repository, tool):
     repository.write('new/a.c', f'{PROLOGUE}char *f(int n) {{ _cleanup_free_ {body} }}\n')
     repository.lint(tool)
     repository.write('new/a.c', f'{PROLOGUE}char *f(int n) {{ {body} }}\n')
-    for _ in range(2):  # a finding is never cached as clean
+    for _ in range(2):  # run twice, because the cache must not hide the finding
         assert re.search('^new/a.c:2:.*leak', repository.lint(tool, fails=True), re.M)
 
 
@@ -256,7 +256,8 @@ def test_expanded_cleanups_behave_like_the_compiler(tmp_path):
         return subprocess.check_output([tmp_path / 'program'])
 
     expanded = lint_cleanup.expand(CONTROL_FLOW, [])
-    assert expanded.count('TRACED') == expanded.count('_cleanup_') == 1  # the #define
+    # After the expansion, the cleanup attribute remains only in the macro's definition.
+    assert expanded.count('TRACED') == expanded.count('_cleanup_') == 1
     assert expanded.count('\n') == CONTROL_FLOW.count('\n')
     assert output(expanded) == output(CONTROL_FLOW)
 

@@ -7,7 +7,10 @@
  *
  * The check is a single d_step that ends the run, so none of its states are stored.
  */
-/* The bounds EMAX and ROWS do not apply here. */
+/*
+ * True if j belongs to `set` but has not accepted the view of coordinator c. The recovery phase may
+ * exceed the bounds EMAX and ROWS.
+ */
 #define DIFFERS(c,j,set) (HAS(set, j) && \
 	(accepted[j] != set || promised[j] != promised[c]))
 #define GRANTED(i,b) ((b) != (i) && HAS(accepted[b], i) && HAS(stamp[b], i) && \
@@ -34,13 +37,14 @@ inline calm_live(set, i)
 {
 	if
 	:: HAS(set, i) && group[i] == LEFT -> stop(i)
-	:: HAS(set, i) && group[i] == ON && (version[i] & 7) && owner[i] != i -> stop(i) /* G2 */
+	/* A node stops a group that is assigned to another node (G2). */
+	:: HAS(set, i) && group[i] == ON && (version[i] & 7) && owner[i] != i -> stop(i)
 	:: HAS(set, i) && CAN_START(i) -> group[i] = ON; assert(I1)
 	:: else
 	fi
 }
 
-/* V2, G3 to G5 */
+/* Coordinator c proposes a view of `set` if necessary, and assigns the group (V2, G3 to G5). */
 inline calm_coordinate(set, c)
 {
 	highest = promised[0];
@@ -78,8 +82,9 @@ inline calm(set, c)
 		calm_live(set, 0); calm_live(set, 1); calm_live(set, 2);
 		tick()
 	}
-	assert(SERVES(0, set) + SERVES(1, set) + SERVES(2, set) == 1); /* I2 */
-	assert((kept & lapsed) == 0) /* I3 */
+	/* Exactly one node serves the group (I2). */
+	assert(SERVES(0, set) + SERVES(1, set) + SERVES(2, set) == 1);
+	assert((kept & lapsed) == 0) /* no healthy owner has lost its lease (I3) */
 }
 
 inline wipe(j)

@@ -49,39 +49,43 @@
 
 /* State of node i. Its accepted view is (promised, accepted); accepted is 0 if it has none. */
 byte promised[N];
-byte accepted[N];  /* members */
-byte installed[N]; /* epoch; 0: none */
-byte since[N];	   /* epoch of its current lease; 0: no valid lease (L8) */
-byte lease[N];	   /* ticks left; the node and one granter form a quorum */
+byte accepted[N];  /* member mask of the accepted view */
+byte installed[N]; /* epoch of the installed view; 0: none */
+byte since[N];	   /* epoch of the node's current lease; 0: no valid lease (L8) */
+byte lease[N];	   /* ticks until the lease expires; one peer's grant is enough */
 byte group[N];
 #define OFF  0
 #define ON   1
 #define LEFT 2	   /* stopping after lease expiry, or orphaned; may still serve */
-byte owner[N];	   /* the group's record in the accepted view */
-byte version[N];   /* version of that record: epoch * 8 + counter */
+byte owner[N];	   /* the group's owner according to this node's record */
+byte version[N];   /* version of the group's record: epoch * 8 + counter */
 
-/* Member masks that a coordinator builds from heartbeats that accept its view. */
+/*
+ * For each coordinator, the masks of the members that have accepted its view, that run the group,
+ * and that have stopped the group.
+ */
 byte told[N], on[N], off[N];
 byte acked[N];	      /* members that have the newest record */
-byte wait[N];	      /* ticks until their grants to the absent node expire */
+byte wait[N];	      /* ticks until the members' grants to the absent node expire */
 
 /* Grants of node i to other nodes. */
-byte stamp[N];	      /* mask of nodes whose timestamp it holds and grants */
-byte given[N * N];    /* ticks until its grants have certainly expired (L4) */
+byte stamp[N];	      /* mask of the peers to which the node is granting a lease */
+byte given[N * N];    /* ticks until the grants of i to j have certainly expired (L4) */
 byte excluded[N * N]; /* highest epoch that i may have accepted without j (L8) */
-byte before[N * N];   /* `excluded` before the accepted view, if that view omits j */
+/* The previous value of `excluded`, which is restored if a view without j is abandoned. */
+byte before[N * N];
 byte restarts;
 #ifdef WORD
-/* Q5 */
-byte word[N * N];     /* promise + 1 if j's last heartbeat had no view and no group */
+/* State for confirming an absent node as down by its own report that it runs nothing (Q5). */
+byte word[N * N];     /* 1 + j's promise if j last reported no view and no group */
 byte included[N * N]; /* highest epoch that i may have accepted with j */
 byte left_out[N];     /* coordinator: the members' highest `included` for the absent node */
 #endif
 #ifdef V7
-byte drew[N]; /* the newest own view that it has withdrawn (L8) */
+byte drew[N]; /* epoch of the last proposal that the node has withdrawn (L8) */
 #endif
 #ifdef I4
-byte high[N]; /* highest epoch that it has ever accepted */
+byte high[N]; /* highest epoch that the node has ever accepted */
 #endif
 
 /* The heartbeat being received (v_), and the delayed heartbeat (l_). */
@@ -170,8 +174,8 @@ inline forget_view(j)
 }
 
 /*
- * Grants do not count for timestamps that j sent before its lease expired, before it restarted, or,
- * within the same view, before its lease began (L7, D1).
+ * Discards the heartbeat timestamps of j that peers hold, so that grants based on them no longer
+ * count. This happens when j's lease begins or expires, and when j restarts (L7, D1).
  */
 inline forget_stamps(j)
 {
@@ -289,7 +293,8 @@ inline propose(i, e, m)
 #ifdef MUTANT_LEFTOVER
 #define MAY_BEGIN(j) true
 #else
-#define MAY_BEGIN(j) (group[j] != LEFT) /* L9 */
+/* A new lease cannot begin while the group is still stopping or orphaned (L9). */
+#define MAY_BEGIN(j) (group[j] != LEFT)
 #endif
 #ifdef MUTANT_STALE_EPOCH
 #define NEWER(j,e) ((e) != promised[j])
@@ -382,14 +387,17 @@ inline receive(j, i, takes)
 	fi;
 #ifdef WORD
 	word[P(j, i)] = (!v_accepted && v_group == OFF -> v_promised + 1 : 0);
-	/* V7 */
+	/*
+	 * A node without a view raises its promise to the epoch of an installed view that excludes
+	 * it (V7).
+	 */
 	if
 	:: !accepted[j] && v_accepted && v_installed == v_promised && !HAS(v_accepted, j) &&
 	   v_promised > promised[j] -> promised[j] = v_promised
 	:: else
 	fi;
 #endif
-	/* V4 */
+	/* Accept the coordinator's proposal if it includes j and is newer than j's promise (V4). */
 	if
 	:: takes && HAS(v_accepted, j) && COORD(v_accepted) == i && NEWER(j, v_promised) ->
 		accept(j, v_promised, v_accepted)
@@ -441,7 +449,7 @@ inline read(j, i, takes)
 {
 	load(j, i);
 #ifdef LATE
-	/* D2 */
+	/* A newer heartbeat supersedes the delayed one from the same sender (D2). */
 	if
 	:: l_to == j && l_from == i -> forget_late()
 	:: else
@@ -457,7 +465,7 @@ inline read(j, i, takes)
 inline exchange(i, takes)
 {
 #ifdef MUTANT_ARBITER_BOTH
-	promised[2] = 0; /* it forgets its promise */
+	promised[2] = 0; /* the arbiter forgets its promise */
 #endif
 	read(2, i, takes);
 	read(i, 2, 0)
@@ -486,7 +494,10 @@ inline receive_late(j, i, takes)
 	v_group = l_group; v_owner = l_owner; v_version = l_version;
 	v_grant = l_grant; v_clear = l_clear;
 	receive(j, i, takes);
-	/* L2 counts from the time of sending. Counting from now is the worse case. */
+	/*
+	 * A real grant runs from the time at which the heartbeat was sent (L2). The model counts
+	 * from its arrival, which is the worst case for safety.
+	 */
 	if
 	:: l_stamped -> take_stamp(j, i, l_since)
 	:: else
@@ -510,7 +521,7 @@ inline receive_late(j, i, takes)
 #elif defined(MUTANT_G3_LAST_OWNER)
 #define PROOF(j) (known[j] == NOBODY || HAS(accepted[j], known[j]) || \
 	wait[j] == 0 && given[P(j, OTHER(accepted[j]))] == 0)
-#elif defined(WORD) /* Q5 is the only confirmation, as with takeover = fence */
+#elif defined(WORD) /* only the absent node's own report counts (Q5), as with fencing */
 #define ABSENT(j) P(j, OTHER(accepted[j]))
 #ifdef MUTANT_Q5_ANY_PROMISE
 #define PROOF(j) (accepted[j] == ALL || word[ABSENT(j)])
@@ -551,7 +562,7 @@ inline write_row(j, n)
 	settle_done(j)
 }
 
-/* G1 */
+/* True if the group is assigned to i in its current, installed view (G1). */
 #ifdef MUTANT_G1_OFF
 #define ORDERED(i) (installed[i] && installed[i] == version[i] / 8 && owner[i] == (i))
 #elif defined(MUTANT_V6_OFF)
@@ -578,7 +589,7 @@ inline restart(j)
 	forget_view(j);
 	forget_stamps(j);
 #ifdef LATE
-	/* D1 */
+	/* Drop a delayed heartbeat that was meant for the previous incarnation (D1). */
 	if
 	:: l_to == j -> forget_late()
 	:: else
@@ -604,7 +615,7 @@ inline restart(j)
 	settle_dead(j)
 }
 
-/* j takes no step between the expiry of its lease and this handler (T3). */
+/* Ends the expired grants and the expired lease of j, before j can take any other step (T3). */
 inline expire(j)
 {
 	for (k : 0 .. N - 1) { stamp[j] = (given[P(j, k)] -> stamp[j] : stamp[j] & ~BIT(k)) }
@@ -687,7 +698,7 @@ inline begin(j)
 	:: d_step { restarts < RESTARTS -> restart(i);                                         \
 		SAY("%d restarts, promise %d\n", i, promised[i]) }
 
-/* V7 */
+/* Node i withdraws from a view that it has accepted but not installed (V7). */
 #define WITHDRAWS(i)                                                                           \
 	:: d_step { accepted[i] && !installed[i] -> withdraw(i);                               \
 		SAY("%d withdraws, promise %d\n", i, promised[i]) }

@@ -22,9 +22,9 @@ bool held[2];
 bool written[2]; /* the slot has changed since the other side read it */
 
 /* Timers, which saturate at WAIT. */
-byte left[2];	 /* remaining validity of its lock */
-byte age[2];	 /* age of its pending write; initially, time since start-up */
-byte quiet[2];	 /* time since it last saw the other slot change */
+byte left[2];	 /* ticks until the side's lock expires */
+byte age[2];	 /* ticks since the side submitted its write, or since it started */
+byte quiet[2];	 /* ticks since the side last saw the other slot change */
 byte restarts;
 
 #define UP(x) x = (x < WAIT -> x + 1 : WAIT)
@@ -42,7 +42,7 @@ active proctype clock()
 	od
 }
 
-/* These steps are the moments at which a read or a submitted write takes effect. */
+/* Disk operations. Each models the instant at which a read or a submitted write takes effect. */
 inline look()
 {
 	d_step {
@@ -80,12 +80,17 @@ proctype side(byte i)
 
 start:	atomic { above = false; other = false; news = false; age[i] = 0; quiet[i] = 0 }
 #ifndef MUTANT_START
-	if /* B9 */
+	/*
+	 * After a start, the side waits until a lock of its previous incarnation no longer matters
+	 * (B9).
+	 */
+	if
 	:: age[i] == WAIT
-	:: left[i] = 0 /* it has stopped the orphans of its previous incarnation */
+	:: left[i] = 0 /* the side has stopped the orphans of its previous incarnation */
 	fi;
 #endif
-free:	/* The other side has no lock, or has not written for the duration of a lock (B6). */
+/* Wait until the other side has no lock, or has not written for the duration of a lock (B6). */
+free:
 	atomic {
 		look();
 		if
@@ -125,13 +130,14 @@ take:	age[i] = 0;
 		left[i] = (age[i] < L && left[i] < L - age[i] -> L - age[i] : left[i]);
 		if
 		:: left[i] -> goto take
-		:: left[i] = 0 /* it releases the lock, or renews too late */
+		:: left[i] = 0 /* the side releases the lock, or renews it too late */
 		MAY_END
 		fi
 	}
 	put(false);
 	goto free;
-more:	/* The other side claims the lock, which this side may hold or has just written (B8). */
+/* The other side has written a higher claim while this side may hold the lock. Claim again (B8). */
+more:
 	claim(true);
 	atomic {
 		look();

@@ -26,7 +26,7 @@
 #endif
 #define LIVES(i) ((i) == 0 -> LIVES0 : LIVES1)
 #ifndef VIEWS
-#define VIEWS 4 /* highest epoch within a block */
+#define VIEWS 4 /* highest epoch within each block of BLOCK epochs */
 #endif
 #ifndef COMMANDS
 #define COMMANDS 2
@@ -51,11 +51,11 @@ byte row[2];	   /* epoch of the record; at most one write per view */
 byte value[2];	   /* number of the command that wrote the record */
 
 /* State of the daemon. */
-bit stopped[2];	   /* S3 */
+bit stopped[2];	   /* the node has left the cluster gracefully (S3) */
 byte seen[2];	   /* highest epoch seen */
 byte accepted[2];  /* members of the view with epoch promised[i]; 0: none */
-bit installed[2];  /* that view is installed */
-byte owner[2];	   /* the group's owner in that view */
+bit installed[2];  /* the accepted view is installed */
+byte owner[2];	   /* the group's owner in the accepted view */
 byte heard[2];	   /* newest known incarnation of the peer */
 byte over[2];	   /* newest incarnation of the peer known to have ended (Q2, Q3) */
 #define UNBORN 9   /* the peer was off before any incarnation of it was seen */
@@ -63,7 +63,7 @@ bit with[2], waived[2];
 /* The coordinator's (node 0) knowledge of node 1, from its newest heartbeat. */
 bit newborn;	   /* node 1 has restarted since the view was proposed */
 bit same;	   /* node 1 has the same records (N3) */
-byte tells;	   /* 0: unknown; otherwise 1 + the state of its group */
+byte tells;	   /* 0: unknown; otherwise 1 + the state of the group on node 1 */
 
 /* Request by i to power the peer off. */
 byte order[2];
@@ -77,7 +77,10 @@ byte order_life[2]; /* incarnation to which the confirmation applies */
  */
 bit lies[2], verified[2], changed;
 
-byte commands, must; /* commands written; the newest one answered "accepted" */
+/*
+ * The number of commands written so far, and the newest accepted command, which must never be lost.
+ */
+byte commands, must;
 
 #define AUTHORITY(i) (up[i] && accepted[i] && installed[i])
 #define ALONE(i)     (AUTHORITY(i) && accepted[i] == BIT(i))
@@ -114,7 +117,11 @@ inline forget(i)
 	with[i] = 0;
 #endif
 	waived[i] = 0;
-	order[i] = 0; order_life[i] = 0 /* late execution equals a power loss of the peer */
+	/*
+	 * Drop the pending fence request. If it were executed late, the effect would equal a power
+	 * loss of the peer, which the model already covers.
+	 */
+	order[i] = 0; order_life[i] = 0
 }
 
 inline switch_off(i)
@@ -181,7 +188,8 @@ inline same_view(j, i)
 
 inline merge(j, i)
 {
-	assert(row[i] != row[j] || value[i] == value[j]); /* I4 */
+	/* Equal record versions must have equal contents (I4). */
+	assert(row[i] != row[j] || value[i] == value[j]);
 	if
 	:: row[i] > row[j] -> row[j] = row[i]; value[j] = value[i]
 	:: else
@@ -281,7 +289,7 @@ inline carry_out(i)
 #define READS_ON(i) (!lies[i])
 #endif
 
-/* X20 */
+/* New settings point the fence device at the wrong target, and reset its verification (X20). */
 inline change_settings(i)
 {
 	changed = 1; lies[i] = 1;
@@ -313,7 +321,8 @@ inline confirm_by_person(i)
 	order_life[i] = 0;
 	if
 	:: !with[i] ->
-		must = value[i]; /* the manual warns of this loss */
+		/* Commands that only the peer has accepted are lost, as the manual warns. */
+		must = value[i];
 #ifdef MUTANT_JUMP_SAME
 		seen[i] = NEXT(seen[i]);
 #elif defined(MUTANT_JUMP_CLOCKLESS)
@@ -328,9 +337,15 @@ inline confirm_by_person(i)
 
 /* ---- groups and commands ---- */
 
-/* N2, N3 */
+/*
+ * True if i may write records: it is alone in its view, or it coordinates and both nodes have the
+ * same records (N2, N3).
+ */
 #define WRITES(i) (AUTHORITY(i) && (accepted[i] == BIT(i) || (i) == 0 && same && !newborn))
-/* G3, G4 */
+/*
+ * The group may be assigned to n if n already runs it (G4), or if the other node certainly does not
+ * (G3).
+ */
 #define RUNS(n)	 ((n) == 0 -> group[0] == ON : tells == 1 + ON)
 #define QUIET(n) ((n) == 1 -> group[0] == OFF : tells == 1 + OFF)
 #define CAN_OWN(i,n) (WRITES(i) && owner[i] == NOBODY && (accepted[i] == BOTH -> \

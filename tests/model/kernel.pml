@@ -47,22 +47,26 @@ byte promised[3], accepted[3];
 byte told[3]; /* coordinator: members that accepted its view; installed when all have */
 
 /* State of A's core. */
-byte installed, since, lease; /* two epochs (L8); ticks left */
+byte installed, since, lease; /* view epoch; lease epoch (L8); ticks until the lease expires */
 /* The map update that A's daemon still has to store. */
 byte todo;
 #define WORD  1 /* extends the current lease */
 #define BEGIN 2
 #define END   3
-byte half; /* the store that is already done; the two may occur in either order */
 /*
- * State of A's kernel. Generations are not numbered; state of an older generation is dropped at
- * once.
+ * A map update consists of two stores, in either order. This is the one already done; 0: neither.
  */
-byte k_lease; /* ticks left, from the daemon or any one granter (K3) */
+byte half;
+/*
+ * State of A's kernel. The model does not number lease generations; it drops the state of the old
+ * generation when a new one begins.
+ */
+byte k_lease; /* ticks until the lease in the kernel expires (K3) */
 byte k_epoch; /* lease_epoch in the map */
-byte k_begun; /* not in the map: epoch in which this generation's lease began */
+byte k_begun; /* epoch in which the lease began; used only by the invariant */
 bit k_refused;
-#ifdef DARK /* adds its installed epoch and the newest known view without A (K5) */
+/* With DARK, the kernel also knows A's installed epoch and the newest view that excludes A (K5). */
+#ifdef DARK
 byte k_installed, k_dark;
 bit reborn; /* k_dark is to be reset after a restart (K10) */
 #define OVER	  (k_refused || k_installed < k_dark)
@@ -82,16 +86,24 @@ byte at[2]; /* the daemon's next action */
 #define READ	    2 /* read granted_at */
 #define START_CLEAR 3 /* the same two actions at daemon start-up */
 #define START_NOW   4
-byte given[2];		      /* ticks until its grants have certainly expired (L4) */
-byte excluded[2];	      /* L8 */
-byte stamp[2], stamp_epoch[2]; /* A's newest timestamp: ticks left of a grant, lease epoch */
-byte token[2], token_epoch[2]; /* the same for a token from A's kernel */
+byte given[2];		      /* ticks until the node's grants to A have certainly expired (L4) */
+byte excluded[2];	      /* highest epoch that the node has accepted without A (L8) */
+/* For A's newest heartbeat: the ticks that remain of a grant based on it, and its lease epoch. */
+byte stamp[2], stamp_epoch[2];
+/*
+ * For the newest token from A's kernel: the ticks that remain of a grant based on it, and its lease
+ * epoch.
+ */
+byte token[2], token_epoch[2];
 #ifdef MUTANT_START_KEEPS
-bit restarted[2]; /* unaware of its predecessor's delegation, which is still in force */
+/*
+ * The daemon has restarted, and does not know that its predecessor's delegation is still in force.
+ */
+bit restarted[2];
 #endif
 /* State of the granters' kernels. */
 byte deleg[2]; /* 0: no delegation; otherwise 1 + grant_excluded (K8) */
-byte granted_at[2]; /* expressed as ticks left of the delegated grant */
+byte granted_at[2]; /* ticks until the kernel's last delegated grant expires */
 /* A probe of A inside a granter's kernel, which may be preempted while processing it. */
 byte p_state, p_at, p_left, p_epoch;
 #define CHECKED 1
@@ -103,8 +115,8 @@ byte cleared = 0; /* newest view without A whose coordinator has confirmed A dow
 byte restarts;
 #ifdef LATE
 byte l_kind, l_to, l_left;
-#define GRANT  1 /* to A's kernel; l_left: ticks */
-#define ANSWER 2 /* from A's kernel; l_left: lease epoch */
+#define GRANT  1 /* a delayed grant to A's kernel; l_left is its remaining ticks */
+#define ANSWER 2 /* a delayed reply from A's kernel; l_left is its lease epoch */
 #endif
 hidden byte r;
 #ifdef CALM
@@ -125,7 +137,10 @@ hidden byte round, kept, highest, k;
 #else
 #define TOKEN_OK(b,e) ((e) && SINCE(e, b))
 #endif
-#define STAMP_OK(b,e) ((e) == 0 || (e) >= excluded[b]) /* L8 */
+/*
+ * True if b may grant to A: A has no lease, or b has not excluded A since the lease's epoch e (L8).
+ */
+#define STAMP_OK(b,e) ((e) == 0 || (e) >= excluded[b])
 #define GRANTS(b)     (HAS(accepted[b], A))
 /* The delegation as stored in the map (K8). */
 #ifdef MUTANT_K8_EXCLUDED
@@ -171,7 +186,8 @@ inline forget_stamps()
 /* Earlier tokens no longer count (K1). */
 inline next_generation()
 {
-#ifndef MUTANT_GENERATION /* only a precaution; see README.md */
+/* Dropping old tokens is a precaution on which safety does not depend; see README.md. */
+#ifndef MUTANT_GENERATION
 	token[0] = 0; token[1] = 0; token_epoch[0] = 0; token_epoch[1] = 0;
 	forget_late();
 #endif
@@ -180,7 +196,7 @@ inline next_generation()
 
 /* ---- A's daemon ---- */
 
-/* V6 */
+/* A's lease ends, and A discards its view (V6). */
 inline lapse()
 {
 	since = 0; lease = 0; installed = 0; accepted[A] = 0; told[A] = 0;
@@ -188,7 +204,10 @@ inline lapse()
 	todo = END
 }
 
-/* Runs at the start of every step of the core (K7, T3). */
+/*
+ * Reads the kernel's lease state and handles an expired lease. This begins every step of the core
+ * (K7, T3).
+ */
 inline look()
 {
 	if
@@ -210,7 +229,10 @@ inline look()
 	fi
 }
 
-/* Runs at the end of every step of the core. */
+/*
+ * Schedules a map update if the core's lease differs from the kernel's. This ends every step of the
+ * core.
+ */
 inline leave()
 {
 	todo = (todo == 0 && since && (since != k_epoch || UNTOLD || lease > k_lease && !k_refused) ->
@@ -247,12 +269,12 @@ inline hear(b, takes)
 	look();
 	r = (GRANTS(b) && stamp[b] -> stamp[b] : 0);
 	given[b] = MAX(given[b], r);
-	/* L6 */
+	/* A's lease ends when A learns of a newer view that excludes it (L6). */
 	if
 	:: since && accepted[b] && !HAS(accepted[b], A) && promised[b] > installed -> lapse(); r = 0
 	:: else
 	fi;
-	/* V4 */
+	/* Accept the proposed view (V4). */
 	if
 	:: takes -> accept(A, promised[b], accepted[b])
 	:: else
@@ -273,7 +295,7 @@ inline hear_answer()
 	leave()
 }
 
-/* One of the two stores into the map (K2). */
+/* Stores the lease expiry, which is one of the two stores of a map update (K2). */
 inline store_word()
 {
 	if
@@ -316,10 +338,14 @@ inline restart_holder()
 
 /* ---- A's kernel ---- */
 
-/* K4 */
+/* A grant extends the kernel's lease, but cannot revive an expired one (K4). */
 inline take_grant(left)
 {
-#ifdef MUTANT_LAPSE /* only a precaution; see README.md */
+/*
+ * This mutant lets a grant revive an expired lease. Forbidding that is only a precaution; see
+ * README.md.
+ */
+#ifdef MUTANT_LAPSE
 	k_lease = (k_begun && !k_refused && (left) > k_lease -> (left) : k_lease);
 #else
 	k_lease = (LEASE && (left) > k_lease -> (left) : k_lease);
@@ -327,7 +353,7 @@ inline take_grant(left)
 	assert(I1)
 }
 
-/* K5 */
+/* A peer's refusal ends the kernel's lease at once (K5). */
 inline refuse()
 {
 	k_lease = 0; k_refused = 1
@@ -388,7 +414,7 @@ inline take_back(b)
 	:: at[b] == START_CLEAR -> deleg[b] = 0; at[b] = START_NOW
 	:: at[b] == START_NOW ->
 #ifndef MUTANT_START_NOW
-		given[b] = L; /* L5 */
+		given[b] = L; /* assume that the previous daemon has just granted a lease (L5) */
 #endif
 		at[b] = 0
 	fi
@@ -427,7 +453,10 @@ inline hear_told()
 	wait = (accepted[0] == OUTSIDE -> MAX(wait, given[1]) : 0)
 }
 
-/* Q1 */
+/*
+ * True if node 0 may confirm that A is down: it has a view without A, and all grants to A have
+ * expired (Q1).
+ */
 #define PROOF (accepted[0] == OUTSIDE && told[0] == OUTSIDE && at[0] == 0 && wait == 0 && \
 	given[0] == 0 && cleared != promised[0])
 

@@ -64,14 +64,14 @@ inline calm_stalled()
 		tick()
 	}
 	assert(!kept || k_lease); /* A keeps its group while its kernel gets grants (I3) */
-	calm_propose(OUTSIDE); /* stall_timeout */
+	calm_propose(OUTSIDE); /* stall_timeout has expired, so A is evicted */
 	for (round : 1 .. L + 1) {
 		tick()
 	}
 	assert(PROOF && !k_lease) /* the group can be taken over (I2) */
 }
 
-/* As above, but A's daemon resumes before it is evicted (K7). */
+/* A's daemon freezes, but resumes before the other nodes evict it (K7). */
 inline calm_thawed()
 {
 	calm_granters();
@@ -83,7 +83,7 @@ inline calm_thawed()
 	calm_stores();
 	look(); leave();
 	calm_stores();
-	assert(!kept || since && k_lease) /* I3 */
+	assert(!kept || since && k_lease) /* A has kept its lease (I3) */
 }
 
 /* Node 1's daemon is frozen and node 0 is unreachable. Node 1's kernel keeps A's lease alive. */
@@ -104,7 +104,7 @@ inline calm_named()
 		fi;
 		tick()
 	}
-	assert(!kept || k_lease) /* I3 */
+	assert(!kept || k_lease) /* A has kept its lease (I3) */
 }
 
 /* All daemons run. A must keep its lease or get a new one, in a view of all nodes. */
@@ -132,7 +132,7 @@ inline calm_awake()
 		calm_probe(0); calm_probe(1);
 		tick()
 	}
-	assert(k_lease && k_begun) /* I2 */
+	assert(k_lease && k_begun) /* A has a valid lease (I2) */
 }
 
 #define CALMS                                                                                  \

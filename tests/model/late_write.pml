@@ -1,13 +1,15 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Late writes to a reserved disk (docs/design/disk.md, rules E3, E6 to E8 and E13; docs/disk-stop.md).
+ * Spin model of late writes to a reserved disk (docs/design/disk.md, rules E3, E6 to E8 and E13;
+ * docs/disk-stop.md).
  *
- * A node's writes wait in a queue, for any length of time, until a path works. The target accepts
- * a write if it has no reservation or the writer is registered. Checked: it never accepts a write
- * that was issued before another node mounted the disk.
+ * A node's writes wait in a queue, for any length of time, until a path works. The target accepts a
+ * write if it has no reservation or the writer is registered. The model checks that the target
+ * never accepts a write that was issued before another node mounted the disk.
  *
- * FORGET: the target may lose all registrations. HANG: a daemon may hang or be cut off while its
- * kernel runs on. WATCHDOG: such a node is reset before its lease counts as expired (W3).
+ * With FORGET, the target may lose all registrations. With HANG, a daemon may hang or be cut off
+ * while its kernel keeps running. With WATCHDOG, such a node is reset before its lease counts as
+ * expired (W3).
  */
 
 #define N    3
@@ -18,13 +20,13 @@
 #define STOPPING    2
 #define STOP_FAILED 3
 
-byte state[N];	/* as the daemon reports it */
+byte state[N];	/* state of the disk resource, as the daemon reports it */
 bool absent[N]; /* the daemon does not act, and its lease has expired */
 bool mounted[N];
 bool queued[N]; /* writes in the page cache, in multipath or in the SCSI layer */
 bool stale[N];	/* another node has mounted the disk since this one did */
 bool no_path[N];
-byte holder = NONE; /* of the reservation; only the holder is registered (E1) */
+byte holder = NONE; /* the reservation holder, which is the only registered node (E1) */
 
 #define MEMBER_STOPPED(n) (!absent[n] && state[n] == OFFLINE)
 #define MAY_REGISTER	  (holder == i || !mounted[i])
@@ -64,8 +66,9 @@ end:	do
 #endif
 
 	/* ---- the daemon ---- */
+	/* Reserve and mount the disk only if no other node may be using it (E3, E6). */
 	:: d_step { !absent[i] && !no_path[i] && state[i] != ONLINE && MAY_REGISTER &&
-		    MAY_TAKE_FROM(0) && MAY_TAKE_FROM(1) && MAY_TAKE_FROM(2) -> /* E3, E6 */
+		    MAY_TAKE_FROM(0) && MAY_TAKE_FROM(1) && MAY_TAKE_FROM(2) ->
 		holder = i;
 		mounted[i] = true;
 		state[i] = ONLINE;
@@ -75,12 +78,17 @@ end:	do
 	:: d_step { !absent[i] && (state[i] == ONLINE || state[i] == STOP_FAILED) ->
 		state[i] = STOPPING
 	   }
-	:: d_step { !absent[i] && state[i] >= STOPPING && no_path[i] -> queued[i] = false } /* E14 */
-	:: d_step { !absent[i] && state[i] == STOPPING && DRAINED -> /* E13 */
+	/* A stop without a working path makes the queued writes fail (E14). */
+	:: d_step { !absent[i] && state[i] >= STOPPING && no_path[i] -> queued[i] = false }
+	/* A stop succeeds only when no write is queued (E13). */
+	:: d_step { !absent[i] && state[i] == STOPPING && DRAINED ->
 		mounted[i] = false;
 		stale[i] = stale[i] && queued[i];
 		state[i] = OFFLINE;
-		if /* E8 */
+		/*
+		 * Release the reservation only if all other nodes are known to have stopped (E8).
+		 */
+		if
 		:: holder == i && !no_path[i] && CONFIRMED(0) && CONFIRMED(1) && CONFIRMED(2) ->
 			holder = NONE
 		:: else

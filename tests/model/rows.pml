@@ -26,9 +26,13 @@
 /* Per node: whether it runs, its view, and the record's epoch and flag in memory and on disk. */
 bool up[N], word[N], disk_word[N];
 byte view[N], row[N], disk_row[N];
-byte with[N];  /* nodes whose records it has seen in this incarnation (X4) */
-byte sure[N];  /* those of them for which it knew the volume's current record */
-byte lost[N];  /* it may have lost records from before this view; NEVER: any record */
+byte with[N];  /* nodes whose records this node has seen in this incarnation (X4) */
+/* The value of `with` when this node last knew the volume's current record. */
+byte sure[N];
+/*
+ * The node may have lost the records from before this epoch. 0: none are lost; NEVER: any may be.
+ */
+byte lost[N];
 #define NEVER 255
 byte loses = LOSES;
 
@@ -36,8 +40,13 @@ byte last = 1;		   /* the newest view */
 byte members[EMAX + 1];
 byte know[EMAX + 1];	   /* per view: nodes that have reported the flag */
 byte keep[EMAX + 1];	   /* per view: nodes that have the flag on disk */
-byte stood;		   /* newest earlier view of any member of the newest view */
-byte synced = 1, known = 1; /* newest view with records merged; with the record recommitted */
+/* The highest epoch that any member of the newest view had before that view. */
+byte stood;
+/*
+ * The newest view in which the records were merged, and the newest in which the record was
+ * recommitted.
+ */
+byte synced = 1, known = 1;
 bool known_word;
 bool acted;
 
@@ -170,7 +179,7 @@ proctype node(byte i)
 		!up[i] && loses && !lost[i] ->
 		loses--; lost[i] = NEVER; row[i] = 0; word[i] = false; disk_row[i] = 0; disk_word[i] = false
 	   }
-	:: d_step { view[i] -> view[i] = 0 } /* its lease has ended */
+	:: d_step { view[i] -> view[i] = 0 } /* the node's lease has ended */
 	:: d_step { view[i] && NEWER(LOWEST(members[view[i]]), i) -> learn(i, LOWEST(members[view[i]])) }
 
 	/* The coordinator sets the flag, and the members report it. */
@@ -191,7 +200,7 @@ proctype node(byte i)
 		assert(known <= view[i] || known_word); acted = true
 	   }
 
-	/* views */
+	/* Propose a view with any set of members that includes this node. */
 	:: atomic {
 		up[i] && last < EMAX ->
 		m = BIT(i);

@@ -35,32 +35,32 @@ mtype = { none, flies, late, done }; /* state of a write; `late`: its reply is n
 byte term = 1;
 bit who = 0;
 bool held = true;
-byte stands = 0; /* ticks since it was written */
-byte writer = NOBODY; /* the node that wrote it, unless that node has restarted */
+byte stands = 0; /* ticks since the record was written */
+byte writer = NOBODY; /* the record's last writer, unless that node has restarted */
 
 typedef node_state {
 	mtype role;
-	byte term;    /* of the site's role record, as known to this node */
-	bool runs;    /* its groups are running */
+	byte term;    /* term of the site's role record, as known to this node */
+	bool runs;    /* the node's groups are running */
 	byte right;   /* ticks left of the site lease */
 	byte rterm;   /* term of the site lease */
 	bool kept;    /* a handover has begun, but its write has not been sent */
 	bool undo;
-	/* A write that acquires or renews the record. It is in flight, or its reply is. */
+	/* The node's pending write, which acquires or renews the etcd record. */
 	mtype order;
-	bool good;    /* the record has not changed since */
+	bool good;    /* the record has not changed since the write was sent */
 	bool old;     /* sent by a previous incarnation */
 	byte oterm;
 	byte age;
 	/* A write that hands the record over to the other site. */
-	byte gives;   /* its term; 0: it cannot take effect */
+	byte gives;   /* term of the handover; 0 if no handover can take effect */
 	/* A request for a peer-site lease. */
 	byte asked;   /* 1 + ticks since the request; 0: none */
 	bool promised /* granted; the reply is in flight */
 }
 node_state s[3];
 byte restarts;
-byte pledge[2]; /* ticks during which that site must not become active */
+byte pledge[2]; /* by site: ticks during which the site must not become active */
 
 #define SITE(n) (n == 1)
 #define HOLDS(n) (s[n].right > 0 && s[n].rterm == s[n].term)
@@ -82,7 +82,10 @@ byte pledge[2]; /* ticks during which that site must not become active */
 /* True if the node's site may remain the active one. */
 #define MINE(n) (NEWEST(n) && (HOLDS(n) || (who == SITE(n) && (FREE || (writer == n && term == s[n].term)))))
 
-/* The other site may be active on a peer-site lease from this one (Z12). */
+/*
+ * A site must not take over while a site lease that it has granted to the other site may be valid
+ * (Z12).
+ */
 #define MAY_TAKE(n) (!pledge[n])
 #ifdef MUTANT_PLEDGE
 #define MAY_FOLLOW(n) true
@@ -176,7 +179,7 @@ inline lives(n)
 		fi }
 	:: s[n].order == done -> d_step { gets_right(n); forgets(n) }
 	:: s[n].order == flies && s[n].good -> s[n].order = late; s[n].age = 0
-	/* the write failed, or it or its reply was lost */
+	/* The write has failed, or the request or its reply was lost. */
 	:: s[n].order != none -> d_step { forgets(n) }
 	:: s[n].role == acts && HOLDS(n) && !s[n].runs ->
 		s[n].runs = true;
@@ -200,7 +203,7 @@ proctype site(bit i)
 end:	do
 	:: atomic { lives(i) }
 
-	/* Z5 */
+	/* The site adopts the role that a newer term in etcd gives it (Z5). */
 	:: atomic { term > s[i].term && MAY_FOLLOW(i) -> d_step {
 		s[i].term = term; s[i].undo = false; s[i].kept = false;
 		if
@@ -208,7 +211,7 @@ end:	do
 		:: else -> s[i].role = passive; s[i].runs = false; s[i].right = 0; s[i].rterm = 0
 		fi } }
 
-	/* Z6 */
+	/* The active site begins to hand over to the other site (Z6). */
 	:: atomic { s[i].role == acts -> s[i].role = leaves; s[i].kept = true }
 	:: atomic { s[i].role == leaves && s[i].runs -> s[i].runs = false }
 	:: atomic { s[i].role == leaves && !s[i].undo -> d_step {
@@ -232,7 +235,7 @@ end:	do
 	:: atomic { s[i].role == takes && s[i].order == none && NEWEST(i) && FREE && MAY_TAKE(i) && NEXT(i) <= TERMS ->
 		n_term = NEXT(i); orders(i) }
 #ifdef PLEDGE
-	/* its write may still take effect */
+	/* The site abandons its takeover, although its write to etcd may still take effect. */
 	:: atomic { s[i].role == takes -> s[i].role = passive }
 #endif
 

@@ -183,7 +183,7 @@ MUTANTS = {
     'w_unguarded': 'FORGET HANG WATCHDOG',
 }
 
-# What `make check` runs: the small configurations, and a mutant of every model.
+# `make check` runs only the small configurations and a mutant of every model.
 QUICK_CONFIGURATIONS = (
     'pair',
     'k_dark_cold',
@@ -232,7 +232,7 @@ class Search:
 
     def run(self, *command):
         self.commands.append(shlex.join(command))
-        # A search mostly waits for memory, so huge pages make it much faster.
+        # Use huge pages, because the speed of a search is limited by memory latency.
         result = run_idle(
             command,
             cwd=self.directory,

@@ -11,50 +11,50 @@
 #define L 2
 #endif
 #ifndef WAIT
-#define WAIT (L + 1) /* A5: a lease and the margin */
+#define WAIT (L + 1) /* wait before a takeover: one lease plus the margin (A5) */
 #endif
 #ifndef FAULTS
 #define FAULTS 4
 #endif
 /*
- * Loss is arbitrary, except that it cannot tell a probe from a ping: between two replies of the
- * owner, it drops the reply and passes the control ping at most LUCK times. Rule A5 gives the
- * probability that this assumption fails.
+ * Packet loss is arbitrary, but is assumed not to single out address probes. Between two replies of
+ * the owner, there are at most LUCK rounds in which the probe's reply is lost while the control
+ * ping succeeds. Rule A5 gives the probability that this assumption fails.
  */
 #define LUCK   2
 #define ROUNDS (LUCK + 1)
-#define LIMIT  1 /* broadcasts in a tick that a limiting switch passes */
+#define LIMIT  1 /* broadcasts per tick that a rate-limiting switch forwards */
 #ifdef MUTANT_BUDGET
 #define PROBES 2 /* one for each group; only one of the groups is modelled */
 #else
 #define PROBES 1
 #endif
 
-bool port[2] = true;  /* its cable to the segment is plugged in */
+bool port[2] = true;  /* the node's network cable is plugged in */
 bool arbiter = true;  /* the arbiter is up */
 bool filter;	      /* only heartbeats between the two nodes are dropped */
-bool lossy[2];	      /* while it is a standby, its inbound packets may be lost or late */
+bool lossy[2];	      /* while the node is a standby, packets to it may be lost or late */
 bool limited;	      /* the switch limits broadcasts */
-byte state[2];	      /* of the daemon */
+byte state[2];	      /* state of the node's daemon */
 #define RUNS	0
-#define FROZEN	1     /* its kernel keeps running */
+#define FROZEN	1     /* the daemon hangs, but its kernel keeps running */
 #define STOPPED 2     /* stopped gracefully */
 
 bool on[2];	      /* the address is configured */
-byte lease[2];	      /* ticks left in the kernel, which serves the address until then */
+byte lease[2];	      /* ticks until the lease expires and the kernel blocks the address */
 byte silent[2];	      /* ticks without a heartbeat from the peer */
-byte unserved[2];     /* ticks in which its probes of the address got no reply */
-byte valid[2];	      /* those of them in which the control ping was answered */
-byte luck[2];	      /* how much of LUCK has been used */
-bool late[2];	      /* a reply to its probe is on the way */
+byte unserved[2];     /* ticks in which the node's address probes got no reply */
+byte valid[2];	      /* ticks of `unserved` in which the control ping was answered */
+byte luck[2];	      /* rounds counted so far against the limit LUCK */
+bool late[2];	      /* a delayed reply to the node's probe is in flight */
 bool left[2];	      /* the peer's last heartbeat announced a stop (A3) */
-bool mark[2];	      /* the stop mark on its disk (A12) */
-bool queued[2];	      /* its queue holds a heartbeat that says that it serves */
-bool outdated[2];     /* the peer has started the group since that was queued */
+bool mark[2];	      /* the node has recorded its graceful stop on disk (A12) */
+bool queued[2];	      /* a heartbeat that names this node as the owner is stuck in its queue */
+bool outdated[2];     /* the peer has started the group since the heartbeat was queued */
 byte newer;	      /* node with the newer record: the last to take over (A4) */
 byte none;	      /* ticks in which no node served the address */
 byte faults, quiet;   /* quiet: ticks since the last fault */
-bool claim[2];	      /* it has sent a claim, announcing that it will take over */
+bool claim[2];	      /* the node has announced that it will take over */
 
 /* What each node observes in the current tick; false between ticks. */
 bool hears[2], serves[2], reaches[2], claims[2], replied[2], echoed[2], stale[2];
@@ -94,7 +94,11 @@ inline act(i)
 {
 	if
 	:: state[i] != RUNS ->
-		unserved[i] = 0; valid[i] = 0; /* it will notice the gap in time */
+		/*
+		 * A daemon that resumes notices that it was not running, and discards its earlier
+		 * probe results.
+		 */
+		unserved[i] = 0; valid[i] = 0;
 		claim[i] = false
 	:: else ->
 		silent[i] = (hears[i] -> 0 : MIN(silent[i] + 1, WAIT));
@@ -117,8 +121,8 @@ inline act(i)
 		if
 		:: on[i] && !lease[i] -> on[i] = false
 		/*
-		 * If both have the address, the older record yields; without heartbeats, node 1
-		 * does (A8).
+		 * If both nodes have the address, the node with the older record releases it.
+		 * Without heartbeats, node 1 releases it (A8).
 		 */
 		:: on[i] && hears[i] && serves[1 - i] && newer != i -> on[i] = false
 		:: on[i] && !hears[i] && replied[i] && i == 1 -> on[i] = false
@@ -210,7 +214,7 @@ inline choose_loss(i)
 		maybe(drop_beat[i]);
 		if
 		:: drop_ping[i] = true; drop_control[i] = true
-		:: drop_control[i] = true /* a reply to another ping arrives */
+		:: drop_control[i] = true /* only the control ping is lost */
 		:: skip
 		fi;
 		if
@@ -257,7 +261,11 @@ active proctype world()
 	do
 	:: atomic { faults < FAULTS -> fault() }
 	:: atomic {
-		skip; /* otherwise the `else` below would wait until no fault is left */
+		/*
+		 * Keep this branch always enabled, so that time can pass before all faults have
+		 * been injected.
+		 */
+		skip;
 #ifdef LOSS
 		choose_loss(0); choose_loss(1);
 #endif

@@ -14,7 +14,7 @@
 byte current = BOTH; /* the record: replicas with every acknowledged write */
 bool known = true;   /* the record still exists; otherwise the replicas decide (U11) */
 #define NONE   2
-byte owner;	     /* of the group */
+byte owner;	     /* the node to which the group is assigned */
 
 /* State of DRBD. */
 #define CUT    0
@@ -23,19 +23,27 @@ byte owner;	     /* of the group */
 byte link = SAME;
 bool primary[2];
 bool alone[2]; /* acknowledges writes without the peer; otherwise CUT suspends I/O */
-bool good[2];  /* its metadata says that it is consistent and not outdated */
-bool ahead[2]; /* its generation IDs show writes without the peer */
-bool has[2];   /* ground truth: it has every acknowledged write */
+bool good[2];  /* the replica's metadata marks it as consistent and not outdated */
+bool ahead[2]; /* the replica's generation IDs show writes without the peer */
+bool has[2];   /* ground truth: the replica has every acknowledged write */
 #define OFF    1
 #define BOOTED 2
-byte anew[2]; /* since the last connection: OFF after a power loss, BOOTED after rejoining */
+/*
+ * Whether the node has lost power since the replicas were last connected: OFF until it rejoins,
+ * then BOOTED.
+ */
+byte anew[2];
 
 /* A daemon's report on the volume, and its progress. */
 byte word[2];	/* in-sync replicas according to the owner; 0: no report */
 byte heard[2];	/* the report as received by the coordinator */
 bool newest[2]; /* `heard` is the newest report */
 bool in_row[2]; /* the record reflects the newest report */
-byte leave[2];	/* 1: the daemon has seen that; 2: it has, for an older report */
+/*
+ * Whether the daemon has seen the record confirm a report: 1 for its newest report, 2 for an older
+ * one.
+ */
+byte leave[2];
 bool solo[2];	/* about to be promoted standalone, so it does not connect */
 byte before[2]; /* the record before the standalone promotion began */
 
@@ -128,8 +136,8 @@ proctype side(byte i)
 		link = CUT; good[o] = false; alone[i] = true; ahead[i] = true; SOUND
 	   }
 	/*
-	 * The replicas connect (U8). If neither is ahead, either may be the source, as the last
-	 * primary.
+	 * The replicas connect (U8). If neither is ahead, the last primary is the resync source,
+	 * and the model lets that be either one.
 	 */
 	:: d_step {
 		link == CUT && !primary[o] && !solo[0] && !solo[1] && !ahead[o] && good[i] &&
@@ -170,7 +178,8 @@ proctype side(byte i)
 		before[i] = (FOR_NOTHING(i) -> BOTH : current);
 		cut(); solo[i] = true; say(BIT(i)); SOUND
 	   }
-	:: d_step { solo[i] -> forget(i) } /* its daemon restarts meanwhile, in another view */
+	/* The daemon restarts in another view before the standalone promotion completes. */
+	:: d_step { solo[i] -> forget(i) }
 	:: d_step { owner == i && !solo[i] && word[i] != BOTH && FOR_NOTHING(i) -> say(BOTH) }
 	:: d_step {
 		owner == i && solo[i] && word[i] == BIT(i) && SHRUNK(i) ->
@@ -185,7 +194,7 @@ proctype side(byte i)
 	:: d_step { /* power loss */
 		primary[i] = false; alone[i] = false; link = CUT; anew[i] = OFF; forget(i); SOUND
 	   }
-	:: d_step { /* it rejoins a view: earlier reports that name it are void */
+	:: d_step { /* the node rejoins, which voids earlier reports that it is in sync */
 		anew[i] == OFF -> anew[i] = BOOTED;
 		if
 		:: heard[o] & BIT(i) -> heard[o] = 0; newest[o] = false

@@ -6,7 +6,8 @@ import pytest
 @pytest.fixture
 def r(use_cluster):
     """Three nodes with an API server each. The test runs in the clients' network namespace."""
-    import rig  # imports jsonschema, which sessions without REST tests do not need
+    # Import late, because rig needs jsonschema, which sessions without REST tests do not need.
+    import rig
 
     cluster = use_cluster(rig.RestCluster().up())
     cluster.enter()

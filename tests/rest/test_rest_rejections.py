@@ -351,7 +351,8 @@ def test_concurrent_operations(r):
             r.wait('server2 to stop', lambda: r.state('servers/server2')['status'] == 'Offline')
             expect(rig.retry_while_busy(r, lambda: c.post('servers/server2/start')), 200)
             reply = c.post('servers/server2/stop')
-            if reply.status != 200:  # otherwise the node had already joined a view, so try again
+            # Status 200 means that the node had already joined a view. In that case, try again.
+            if reply.status != 200:
                 break
         expect(reply, 409, 'busy')  # the node is reachable but not yet in a view
     r.wait('server2 to start', lambda: r.state('servers/server2')['status'] == 'Online')

@@ -130,7 +130,7 @@ def test_worker_is_unprivileged_and_restarted(r):
 def test_compromised_process(r):
     """An attacker who controls the network-facing process cannot get the cluster key.
 
-    The attacker can issue operator commands in any user's name, but nothing more.
+    The attacker can issue operator commands in any user's name, but can do nothing else.
     """
     with open(f'{r.dir}/key', encoding='ascii') as f:
         key = next(word for word in f.read().split() if len(word) == 64)

@@ -142,14 +142,15 @@ void sim_arbiter_on_ping_event(struct world *w, struct node *n, const struct sim
  */
 static bool is_serving_group(const struct world *w, const struct node *n, unsigned int group)
 {
-	/* each group has one resource */
+	/* Each group has one resource, so the group's index is also the resource's. */
 	return n->resource[group].running && n->up && !n->paused &&
 	       (!w->s->config.resources[group].address || node_has_valid_lease(w, n));
 }
 
 static bool group_has_address(const struct world *w, unsigned int group)
 {
-	return w->s->config.resources[group].address; /* each group has one resource */
+	/* Each group has one resource, so the group's index is also the resource's. */
+	return w->s->config.resources[group].address;
 }
 
 static bool is_segment_connected(const struct world *w)
@@ -535,7 +536,7 @@ void sim_arbiter_on_fault_end(struct world *w)
 
 void sim_arbiter_check_stop(struct world *w, const struct node *n, unsigned int resource)
 {
-	/* each group has one resource */
+	/* Each group has one resource, so the resource's index is also the group's. */
 	if (w->s->arbiter && node_mask_has(w->arbiter.must_continue[resource], n->id))
 		world_report_violation(w, "I3", "n%u gives up g%u though heartbeats pass again",
 				       n->id, resource);

@@ -50,7 +50,7 @@ struct sim_arbiter {
 	struct sim_address_probe address_probe[PAIR_SIZE][ARBITER_GROUPS_MAX];
 	/* since when both nodes serve the group on one segment, or NEVER */
 	uint64_t both_since[ARBITER_GROUPS_MAX];
-	/* how much of that double ownership rule A8 allows */
+	/* By group: for how long rule A8 permits the current double ownership. */
 	uint64_t excused_us[ARBITER_GROUPS_MAX];
 	uint64_t none_since[ARBITER_GROUPS_MAX]; /* since when no node serves the group, or NEVER */
 	/*
@@ -68,7 +68,10 @@ struct sim_arbiter {
 	struct sim_port_state port[FAULTS_MAX][2];
 	/* history of lost pings, one bit each, the newest in bit 0 */
 	uint64_t pings_lost[PAIR_SIZE];
-	/* run ID of the daemon that was last told its MAC address */
+	/*
+	 * By node: the run ID of the last daemon to which the simulator has reported its MAC
+	 * address.
+	 */
 	uint64_t macs_run_id[PAIR_SIZE];
 	uint64_t protected_groups; /* bit g: schedule.healthy_node must keep group g */
 	bool protected_groups_set;

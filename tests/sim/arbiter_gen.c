@@ -14,10 +14,11 @@
 #include <string.h>
 
 #define CUT_SETS 64
-/* for each owner, with and without the BPF datapath */
+/* One seed for each set of cuts and each owner, with and without the BPF datapath. */
 #define SEEDS_WHILE_SERVING (CUT_SETS * 2 * 2)
-#define SEEDS_AT_STARTUP    (CUT_SETS * 3) /* for a start of node 0, of node 1 and of both */
-#define PHASES_MAX	    6
+/* One seed for each set of cuts and each kind of start: node 0, node 1, or both. */
+#define SEEDS_AT_STARTUP (CUT_SETS * 3)
+#define PHASES_MAX	 6
 
 enum cut_bit {
 	HEARTBEATS_01 = 1,
@@ -279,7 +280,10 @@ static void gen_maintenance_scenario(struct schedule *s, uint64_t at, struct rng
 	add_cut_set_faults(s, at + rng_below(rng, away_us),
 			   HEARTBEATS | FRAMES | ARBITER_0 << s->healthy_node, for_us);
 	s->faults_end_us = at + away_us + for_us;
-	s->healthy_from_us = NEVER; /* check_isolated_node_stops() applies instead */
+	/*
+	 * Disable the checks of the healthy node. check_isolated_node_stops() covers this scenario.
+	 */
+	s->healthy_from_us = NEVER;
 }
 
 /*

@@ -32,7 +32,10 @@ struct sim_bpf {
 	bool enabled; /* this node has the BPF datapath */
 	bool sends_probes;
 	struct kernel_state map;
-	/* generation in the map that corresponds to the current daemon's lease number 0 */
+	/*
+	 * The lease generation in the BPF map from which the current daemon counts its lease
+	 * numbers.
+	 */
 	uint64_t base_generation;
 	struct kernel_probe *queued; /* probes that reached a paused machine */
 	size_t n_queued;

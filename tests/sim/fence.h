@@ -31,7 +31,10 @@ struct sim_fence_op {
 /* Fencing state of one incarnation of a node's daemon. */
 struct sim_fencer {
 	uint64_t incarnation;
-	/* nodes with which it has shared a view, or that an admin confirmed off (X4, X11) */
+	/*
+	 * The nodes with which this daemon has shared a view, or that an administrator has
+	 * confirmed off (X4, X11).
+	 */
 	node_mask shared_view_with;
 	/*
 	 * By target: the number of faults that keep this node from reaching the target's fence
@@ -47,7 +50,7 @@ struct sim_fencer {
 	 * peer is a member.
 	 */
 	uint64_t excluded_at[NODES_MAX];
-	uint64_t lease_epoch; /* epoch of the view in which its newest lease began */
+	uint64_t lease_epoch; /* epoch of the view in which the node's newest lease began */
 };
 
 struct sim_fence_state {
@@ -60,10 +63,10 @@ struct sim_fence_state {
 	 * on disk, so it survives restarts (X20).
 	 */
 	struct fence_evidence evidence[SIM_FENCED_NODES][SIM_FENCED_NODES][SIM_LEVELS_MAX];
-	/* Ground truth. The next two arrays hold an incarnation for each node. */
-	/* the newest that was fenced or has left, and was reported as down */
+	/* Ground truth, against which the fencing decisions are checked. */
+	/* By node: the newest incarnation that was fenced or has left, and was reported as down. */
 	uint64_t confirmed_down[NODES_MAX];
-	/* the newest that has installed a view and so may run groups */
+	/* By node: the newest incarnation that has installed a view and so may run groups. */
 	uint64_t last_in_view[NODES_MAX];
 	unsigned int late_fence_count; /* nodes powered off since the faults ended */
 	/* State of a fence race between the two healthy sides of an even split (X10). */

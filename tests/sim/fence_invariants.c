@@ -81,7 +81,11 @@ void sim_fence_on_daemon_start(struct node *n)
 	struct sim_fencer reset = {0};
 
 	memcpy(reset.device_cuts, n->fencer.device_cuts, sizeof(reset.device_cuts));
-	reset.lease_epoch = n->fencer.lease_epoch; /* orphaned resources date from that epoch */
+	/*
+	 * Keep the epoch of the last lease, because orphaned resources were started under that
+	 * lease.
+	 */
+	reset.lease_epoch = n->fencer.lease_epoch;
 	n->fencer = reset;
 }
 
@@ -218,7 +222,11 @@ void sim_fence_check_request(struct world *w, struct node *n, const struct core_
 		world_report_violation(w, "X3", "n%u orders n%u off, which it hears", n->id,
 				       target);
 	if (is_cancelled_in_step(w, a->fence.operation))
-		return; /* the state after this step no longer shows the reason for the request */
+		/*
+		 * Skip the check, because the state that led to the request has already changed
+		 * within this step.
+		 */
+		return;
 	if (even_split && !sim_may_fence_even_split(w))
 		world_report_violation(w, "X3", "n%u orders n%u off, view %llu of %#x", n->id,
 				       target, (unsigned long long)self.view.epoch,

@@ -44,11 +44,12 @@ void invariant_check_view_history(struct world *w, const struct node *n, const s
 
 	check_view_unique(w, n, v);
 	if (history->state_lost && !history->had_records)
-		history->state_lost = false; /* it had no state to lose */
+		history->state_lost = false; /* the node had no state to lose */
 	if (history->state_lost && history->restored_backup) {
 		/*
-		 * The node cannot detect its state loss, so end the run. Since the restore it has
-		 * restarted alone as often as before, and equally long after its boot.
+		 * End the run, because no node could detect this state loss. The node was restored
+		 * from a backup, and has since reached the same incarnation number at the same
+		 * uptime as before.
 		 */
 		w->ends_at = w->now;
 		return;

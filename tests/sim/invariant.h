@@ -26,10 +26,12 @@ struct node_history {
 	uint64_t incarnation, promised, installed;
 	struct view accepted;	  /* the newest accepted view that had members */
 	uint64_t accepted_before; /* highest epoch accepted in previous incarnations */
-	/* its disk was replaced; checks pause until it has a new incarnation (P6) */
+	/*
+	 * The node's disk was replaced. The checks pause until the node has a new incarnation (P6).
+	 */
 	bool state_lost;
 	bool restored_backup; /* the new disk holds an old backup */
-	bool had_records;     /* it has lost records that other nodes know too */
+	bool had_records;     /* the node has lost records that other nodes know too */
 	/* State of the current incarnation. */
 	uint64_t digest;
 	struct record_version group[GROUPS_MAX], member[NODES_MAX], cluster;
@@ -54,10 +56,10 @@ struct desired_record {
 /* A command that was seen in a heartbeat, as a request or in a record. */
 struct command_seen {
 	struct request_id id;
-	/* version of the first record that it produced; epoch 0: none yet */
+	/* Version of the first record that the command produced. Epoch 0 means none yet. */
 	struct record_version first;
-	uint64_t incarnation;  /* the incarnation in that record */
-	uint64_t first_at;     /* when that record was first sent */
+	uint64_t incarnation;  /* the incarnation in the command's first record */
+	uint64_t first_at;     /* when the command's first record was first sent */
 	uint64_t forwarded_at; /* when a heartbeat last forwarded the command to the coordinator */
 	uint8_t target_state;
 };

@@ -10,7 +10,7 @@
 
 #define MEMBER_CHANGE_STREAM 16
 #define REMOVE_STREAM	     17
-/* random stream; chosen so that the recorded seeds still catch their mutants */
+/* Number of the random stream. With this value, the recorded seeds still catch their mutants. */
 #define TAKEOVER_STREAM 35
 
 /*

@@ -293,7 +293,10 @@ void node_boot(struct world *w, struct node *n)
 	n->run_id++;
 	sim_back_up_node_disk(n);
 	n->booted_at = w->now;
-	/* counts as a stall, so that orphans may stop late */
+	/*
+	 * Treat the time without a daemon as a stall, so that the checks allow orphaned resources
+	 * to stop late.
+	 */
 	n->stalled_local = node_local_time(n, w->now);
 	n->view = (struct view){0};
 	n->frozen = n->paused = n->leave_requested = false;

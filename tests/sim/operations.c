@@ -529,8 +529,8 @@ void ops_apply_config(struct world *w, struct node *n, uint64_t hash)
 	apply_config_variant(w, hash, &config);
 	/*
 	 * Delay the reload, so that many events occur while the nodes use different configurations.
-	 * This is skipped if a node is being removed: a node that lost its disk before the leaving
-	 * node had reloaded could recover its state only from the leaving node (P7).
+	 * Do not delay it while a node is being removed: a node that lost its disk in that period
+	 * would depend on the leaving node to recover its state (P7).
 	 */
 	if (w->s->takeover_changes && !w->s->removes_node && !w->faults_over &&
 	    rng_chance(&n->rng, 850)) {

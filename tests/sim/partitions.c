@@ -239,7 +239,7 @@ static node_mask serving_nodes(const struct world *w)
 	node_mask mask = 0;
 
 	for (unsigned int g = 0; g < w->s->config.n_groups; g++)
-		mask |= w->inv.running[g]; /* each group has one resource */
+		mask |= w->inv.running[g]; /* each group has one resource, with the same index */
 	return mask;
 }
 

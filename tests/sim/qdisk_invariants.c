@@ -151,7 +151,7 @@ static node_mask serving_nodes(const struct world *w)
 	node_mask mask = 0;
 
 	for (unsigned int g = 0; g < w->s->config.n_groups; g++)
-		mask |= w->inv.running[g]; /* each group has one resource */
+		mask |= w->inv.running[g]; /* each group has one resource, with the same index */
 	return mask;
 }
 
@@ -250,8 +250,8 @@ uint64_t sim_qdisk_extra_recovery_us(const struct schedule *s)
 	const struct core_config *c = &s->config;
 
 	/*
-	 * Allow for the expiry of a dead holder's lock, for colliding claims, and for one hung or
-	 * failed cycle plus the next one.
+	 * The bound allows for the expiry of a dead node's disk lock, for competing claims, and for
+	 * one hung or failed I/O cycle followed by a successful one.
 	 */
 	return grant_expiry_us(c, c->disk_timeout_us) + 3 * c->disk_timeout_us + 4 * c->timeout_us +
 	       16 * sim_qdisk_max_cycle_us(s);
@@ -267,9 +267,9 @@ uint64_t sim_qdisk_recovery_bound(const struct schedule *s)
 	 */
 	uint64_t bound = c->timeout_us + 3 * c->interval_us + 4 * sim_qdisk_max_cycle_us(s);
 
-	/* The expiry of the previous holder's disk lock. */
+	/* Add the time until the previous holder's disk lock expires. */
 	bound += grant_expiry_us(c, c->disk_timeout_us) + c->disk_timeout_us / 5;
-	/* the admission of a returning node (V3) */
+	/* Add the time needed to admit a returning node (V3). */
 	bound += 2 * c->timeout_us + 3 * c->interval_us;
 	bound += grant_expiry_us(c, c->lease_us) + 8 * latency_us + 4 * s->disk_us;
 	bound += 2 * (s->start_us + s->stop_us);

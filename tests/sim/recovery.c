@@ -581,8 +581,8 @@ static void repair_group(struct world *w, uint16_t group)
 }
 
 /*
- * Boots the nodes that were meant to stay off. A node that restarts too quickly to accept any
- * command stabilizes once another node is up.
+ * Boots the nodes that were meant to stay off. This helps a lone node that keeps restarting too
+ * quickly to accept a command, because that node stabilizes once a peer is up.
  */
 static void boot_absent_nodes(struct world *w)
 {

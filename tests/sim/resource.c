@@ -176,7 +176,7 @@ void sim_resource_start_op(struct world *w, struct node *n, const struct core_ac
 		check_start_order(w, n, index);
 		if (action->resource.cause != CAUSE_RESTART)
 			check_no_unmanaged_duplicate(w, n, index);
-		r->unmanaged = false; /* the daemon has adopted it */
+		r->unmanaged = false; /* the daemon has adopted the resource */
 		/*
 		 * A daemon that resumes in mid-step may start a resource after its lease has ended
 		 * (README.md).

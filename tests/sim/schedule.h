@@ -195,7 +195,8 @@ struct schedule {
 	bool arbiter;	     /* two nodes with an arbiter: tests/sim/arbiter.c */
 	bool exchange_macs;  /* the two nodes know each other's MAC addresses */
 	bool impaired_ports; /* the schedule has the port faults of tests/sim/arbiter_net.c */
-	bool qdisk_checks; /* it has only the faults that tests/sim/qdisk_invariants.c can check */
+	/* The schedule has only the faults that tests/sim/qdisk_invariants.c can check. */
+	bool qdisk_checks;
 	bool started_at_boot; /* systemd starts the services at boot (G22) */
 	bool isolated;	      /* the kernel isolates services when the lease ends (K18) */
 	bool clones;	      /* services are promotable clones (G40) */

@@ -17,10 +17,10 @@ enum site_event_kind {
 	SITES_ETCD_REPLY,     /* etcd's reply reaches the daemon */
 	SITES_ETCD_TIMEOUT,   /* the daemon stops waiting for the reply */
 	SITES_SEND_STATUS,    /* a site sends its role and term */
-	SITES_RECEIVE_STATUS, /* the other site receives them */
+	SITES_RECEIVE_STATUS, /* the other site receives the role and term */
 	SITES_LEASE_POLL,     /* a node requests a site lease from the other site if it needs one */
-	SITES_LEASE_REQUEST,  /* a node of the other site handles that request */
-	SITES_LEASE_REPLY,    /* its reply arrives */
+	SITES_LEASE_REQUEST,  /* a node of the other site handles the lease request */
+	SITES_LEASE_REPLY,    /* the reply to the lease request arrives */
 	SITES_FAULT,
 	SITES_COMMAND,
 	SITES_CHECK,

@@ -30,11 +30,11 @@ struct sim_replica {
 	bool last_primary; /* was promoted last, and has not connected to the peer since */
 	bool reattached;   /* has been attached again since it was last connected */
 	bool split_brain;
-	bool may_connect; /* it is allowed to connect, and tries to */
+	bool may_connect; /* the replica is allowed to connect, and tries to */
 	/* Ground truth. */
-	bool has_all_writes; /* it has every acknowledged write */
+	bool has_all_writes; /* the replica has every acknowledged write */
 	/* State of the volume helper. */
-	uint32_t change, reported; /* counter of kernel state changes; its last reported value */
+	uint32_t change, reported; /* count of kernel state changes; last reported count */
 	/* numbers of the last applied and reported replica directives */
 	uint32_t applied_directive, reported_directive;
 	struct replica_directive directive; /* the newest replica directive from the daemon */

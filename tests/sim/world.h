@@ -96,10 +96,10 @@ struct event_heap {
 struct sim_resource {
 	bool running;	/* may serve: from the start request until a successful stop */
 	bool online;	/* the last start succeeded */
-	bool unmanaged; /* it runs, but no daemon has started it */
+	bool unmanaged; /* the resource runs, but no daemon has started it */
 	bool pending;	/* an operation is in progress */
-	bool starting;	/* that operation is a start */
-	bool hangs;	/* that operation ends only when killed */
+	bool starting;	/* the pending operation is a start */
+	bool hangs;	/* the pending operation ends only when killed */
 	bool killed;
 	bool stop_failed;
 	bool excused;		/* it may outlive the lease without violating I1; see README.md */
@@ -138,7 +138,7 @@ struct deferred_event {
 /* The plan for FAULT_FREEZE_IN_STEP: the daemon freezes before an action of a step. */
 struct step_interruption {
 	bool armed;
-	bool mid_action;       /* the first part of that action is executed */
+	bool mid_action;       /* freeze after the first part of a two-part action */
 	bool from_delegate;    /* skip_actions counts only from the next CORE_ACTION_DELEGATE */
 	bool key_actions_only; /* skip_actions counts only lease, delegation and send actions */
 	bool kill;	       /* kill the daemon instead of freezing it */
@@ -162,10 +162,10 @@ struct node {
 	struct view view; /* the installed view after its last step */
 	struct core_config config;
 	struct rng rng;
-	/* clock */
+	/* The node's clock. */
 	uint64_t base_true, base_local, paused_at_local;
 	uint64_t rate; /* local microseconds per million true ones */
-	/* daemon */
+	/* State of the daemon. */
 	uint64_t next_tick_at;
 	uint64_t last_step_at;
 	uint32_t steps_at_once;
@@ -173,19 +173,24 @@ struct node {
 	uint64_t send_interval_at;
 	struct step_interruption interruption;
 	struct interrupted_step *interrupted; /* the remaining actions of an interrupted step */
-	bool resuming_step;		      /* those actions are being executed */
+	/* The actions of the interrupted step are being executed. */
+	bool resuming_step;
 	/* lease filter of a node without the BPF datapath */
 	ha_time lease_until;
 	uint64_t lease_end_local; /* when the lease ends or ended */
 	bool watchdog_armed;
 	uint64_t woke_local; /* when the last pause ended, for the exemption of L6 */
-	bool just_woke;	     /* exempt from I1: it has not learned of an eviction since the pause */
+	/*
+	 * The node has resumed from a pause and has not yet learned of an eviction, so I1 is not
+	 * checked for it.
+	 */
+	bool just_woke;
 	uint64_t stalled_local; /* end of the last freeze or pause */
-	/* disk */
+	/* The node's state disk. */
 	bool has_state_file, disk_pending;
 	struct durable_state disk, disk_next, backup;
 	bool has_backup;
-	/* resources */
+	/* The node's resources. */
 	struct sim_resource resource[RESOURCES_MAX];
 	struct sim_instance instance[RESOURCES_MAX];
 	uint32_t instance_steps;
@@ -194,7 +199,7 @@ struct node {
 	uint8_t disk_slow, disk_fail, start_slow, stop_slow, start_fail, stop_fail, hang;
 	uint32_t disk_slow_us, start_slow_us, stop_slow_us;
 	uint64_t resource_fault_local; /* when the last of these faults ended, in local time */
-	uint8_t client_link_faults;    /* number of faults that cut it off from clients */
+	uint8_t client_link_faults;    /* number of faults that cut the node off from clients */
 	/* input that waits while the daemon is stalled */
 	struct inbox inbox[NODES_MAX];
 	size_t n_deferred;
@@ -209,8 +214,8 @@ struct node {
 	uint32_t monitor_failing;    /* one bit per monitor with a simulated failure */
 	bool suspended;		     /* in maintenance mode, according to its newest record */
 	uint64_t pending_config;     /* hash of a configuration that the node has prepared */
-	bool reload_delayed;	     /* it has postponed applying that configuration */
-	struct hb_tx_state tx_state; /* tracks which records it has sent */
+	bool reload_delayed;	     /* the node has postponed applying pending_config */
+	struct hb_tx_state tx_state; /* tracks which records the node has sent */
 	struct sim_bpf bpf;
 	struct sim_fencer fencer;
 	/* This field comes last, because it is large and is not cleared between runs. */
@@ -239,7 +244,7 @@ struct sim_net {
 /* ---- active faults ---- */
 
 struct active_fault {
-	struct fault fault; /* with its roles resolved */
+	struct fault fault; /* the fault, with its roles resolved to node IDs */
 	bool in_effect;
 	bool disruptive; /* counted by invariant_count_disruption() */
 	bool released;	 /* a flapping link is up, or an overloaded daemon runs */
@@ -279,11 +284,11 @@ struct partition_checker {
 	uint64_t view_changed_at[NODES_MAX]; /* by node */
 	uint64_t changed_at;		     /* last change of the reachability */
 	node_mask serving;  /* nodes that served at changed_at, if the cluster was stable */
-	bool must_continue; /* those nodes must keep serving */
+	bool must_continue; /* the nodes in `serving` must keep serving */
 };
 
 struct trace_output {
-	FILE *file;	/* NULL: none */
+	FILE *file;	/* NULL if the trace is not written to a file */
 	bool datagrams; /* also trace every datagram */
 	char (*ring)[256];
 	size_t ring_capacity, ring_n;
@@ -308,7 +313,7 @@ struct world {
 	struct trace_output trace;
 	struct core_actions actions, nested_actions;
 	const struct core_actions *decided; /* the actions of the step being checked */
-	/* recovery phase */
+	/* State of the recovery phase, which follows the faults. */
 	bool faults_over;
 	bool recovered;
 	bool steady; /* healthy and undisturbed, so I3 is checked */

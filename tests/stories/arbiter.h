@@ -24,7 +24,7 @@ struct node {
 	ha_time now, next_question, answer_at;
 	struct core_action ask; /* the pending address probe; operation 0: none */
 	uint32_t ping;		/* the core's ping to the arbiter that awaits its reply; 0: none */
-	/* pings sent; only every n-th gets a reply, where n is `passing` */
+	/* The number of pings sent. If `passing` is n, only every n-th ping gets a reply. */
 	unsigned int pings, passing;
 	uint8_t loss_percent;
 	bool disk_fails;
@@ -33,7 +33,7 @@ struct node {
 	bool arbiter;			   /* the arbiter replies to this node */
 	bool runs, stuck; /* whether the resource runs, and whether stopping it fails */
 	unsigned int asked, claims;
-	struct heartbeat_header queued; /* see queue_heartbeat() */
+	struct heartbeat_header queued; /* a delayed heartbeat, saved by queue_heartbeat() */
 	struct group_observed queued_actual;
 	struct group_desired queued_intent;
 	struct event last[700]; /* the newest event of each ID */

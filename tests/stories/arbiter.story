@@ -37,7 +37,8 @@ story a lone node has no view without the arbiter, and loses its lease with it (
 	set n0.arbiter=yes; n0 runs for (TIMEOUT + 2 * LEASE); n0 serves
 	set n0.arbiter=no; n0 runs for (LEASE - 200ms); n0 serves
 	n0 runs for 200ms; n0 waits; not self(n0).lease_valid
-	set n0.arbiter=yes; n0 runs for (TIMEOUT + 2 * LEASE); n0 serves # without an administrator
+	# The node resumes without an administrator's help.
+	set n0.arbiter=yes; n0 runs for (TIMEOUT + 2 * LEASE); n0 serves
 
 # The pings are not synchronized with the heartbeats.
 story the lease lasts its full time after the arbiter's last reply (A20)
@@ -53,7 +54,8 @@ story a group whose address is answered is not taken over, and the status names 
 	group(n1).blocked = GROUP_BLOCK_ADDRESS_IN_USE; group(n1).address_holder = "02:aa"
 	severity(n1,EVENT_ADDRESS_ANSWERED) = EVENT_NOTICE
 	the probes of n1 for the address get UNCONFIRMED; n1 runs for 1s; n1 waits
-	the probes of n1 for the address get NO_REPLY; n1 runs for 1200ms; n1 waits # its peer was alive
+	# The address was answered recently, so n1 needs more probe rounds before it takes over.
+	the probes of n1 for the address get NO_REPLY; n1 runs for 1200ms; n1 waits
 	n1 runs for 500ms; n1 serves
 
 story the higher-ranked node wins simultaneous claims (A6)
@@ -79,7 +81,8 @@ story the highest-ranked node need not have number 0 (A6, A8, J8)
 story probes that went unanswered while the daemon was stalled do not count (A5)
 	n1 starts alone; the probes of n1 for the address get REPLIED; n1 runs for 2s
 	the probes of n1 for the address get NO_REPLY; n1 runs for 1200ms
-	set n1.now.us=(n1.now.us + 250ms) # no lease has expired yet
+	# Stall the daemon for less than one lease.
+	set n1.now.us=(n1.now.us + 250ms)
 	n1 runs for 1200ms; n1 waits; n1 runs for 500ms; n1 serves
 
 story a start command overrides a failed stop if no other host answers for the address (G17)
@@ -92,7 +95,7 @@ story a start command overrides a failed stop if no other host answers for the a
 	the probes of n1 for the address get NO_REPLY; the claims of n1 get NO_REPLY
 	n1 runs for 3s; group(n1).state = GROUP_ONLINE
 
-# When they reconnect, neither node can interpret the other's records.
+# When the two nodes reconnect, neither can interpret the other's records.
 story one of two owners with different configurations stops when they reconnect (A8, C3)
 	two nodes; start n0 n1; wait 2s; n0 serves; n1 serves
 	set n0.config.config_hash=1 n0.config.objects_hash=1; call reconfigure n0
@@ -249,14 +252,14 @@ story a third machine delays a takeover until it has gone (A5)
 story after a clean stop a node starts no group until it has reached its peer (A12)
 	n0 is the owner; n1 leaves; they lose each other; set n0.arbiter=no; n1 boots
 	wait 5s; only n0 serves; self(n1).awaits_peer; n1.last[EVENT_AWAITING_PEER].id
-	n1 boots; wait 5s; only n0 serves # however often it starts
+	n1 boots; wait 5s; only n0 serves # n1 keeps waiting after another reboot
 	set n0.arbiter=yes; they hear each other; wait 2s; only n0 serves; not self(n1).awaits_peer
 	they lose each other; n1 boots; n1 runs for 3s; n1 serves
 
 story a confirmation that the peer is off ends the wait after a clean stop (A12, A13)
 	n0 is the owner; n1 leaves; they lose each other; n1 boots; n1 runs for 100ms
 	n1 gets REQUEST kind=REQUEST_FENCE_CONFIRM target=n0
-	n1 runs for 500ms; n1 serves # before the end of startup_wait
+	n1 runs for 500ms; n1 serves # n1 does not wait for the end of startup_wait
 
 story the node that stopped last may start alone, and the other one may not (A12)
 	n0 is the owner; n0 leaves; they lose each other; n1 leaves; n0 boots; n1 boots
@@ -291,7 +294,7 @@ story with an arbiter that answers, a confirmation still lets the lease outlast 
 	the daemon of n0 restarts after 2s; n0 runs for 1s; n0 has no event GROUP_STOPPING
 	set n0.arbiter=no; n0 runs for (TIMEOUT + LEASE + 100ms); n0 waits
 
-# The node was only unplugged, or was a paused virtual machine, and returns in the same incarnation.
+# The peer that was confirmed off was only unplugged or paused, and returns in the same incarnation.
 story an ended confirmation does not apply when the peer next becomes unreachable (A13)
 	n0 is the owner; they lose each other; the probes of n1 for the address get REPLIED
 	set n0.arbiter=no; wait 2s; n1 gets REQUEST kind=REQUEST_FENCE_CONFIRM target=n0; wait 1s

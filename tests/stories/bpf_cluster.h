@@ -2,7 +2,7 @@
 #ifndef HF_TEST_STORY_BPF_CLUSTER_H
 #define HF_TEST_STORY_BPF_CLUSTER_H
 
-/* C helpers for kernels.words, which simulate the BPF datapath. */
+/* C helpers for bpf_cluster.words, which simulate the BPF datapath. */
 #include "tests/unit/core_fixture.h"
 
 /*

@@ -3,8 +3,8 @@
 #define HF_TEST_STORY_BPF_DATAPATH_H
 
 /*
- * Fixture: the real BPF datapath of one node, between network namespaces. kernel_path.words defines
- * the scenario steps.
+ * Fixture: the real BPF datapath of one node, between network namespaces. bpf_datapath.words
+ * defines the scenario steps.
  */
 #include "tests/unit/bpf_net_fixture.h"
 

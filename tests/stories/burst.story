@@ -49,7 +49,7 @@ story two stalls are not added up
 	thaw n1; during 1s n0 holds the group
 	no event NODE_SILENT VIEW_ACCEPTED
 
-# One wakeup then serves both receiving and sending, and the heartbeat rate stays the same.
+# A member then wakes up only once to receive and to send, at an unchanged heartbeat rate.
 story members send their heartbeats right after the coordinator
 	three nodes with heartbeats every 50ms; clear sent
 	for beat in 1..100

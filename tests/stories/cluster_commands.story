@@ -9,7 +9,8 @@ condition all are $mode: each n in all: $n is down or $n.mode = NODE_MODE_$mode
 
 # ---- two commands for the same object (N4) ----
 
-# A command carries the latest command that its sender knew of when it last read the status.
+# Notes the newest command that a node knows for the object. The node's next command carries it as a
+# precondition.
 define $n looks before $kind for $target: let known_$n = newest($n, REQUEST_$kind, $target)
 define $n gives $order... -> $answer: $n requests $order with value=known_$n -> $answer
 
@@ -96,7 +97,7 @@ story a suspended cluster refuses commands that would start or stop anything
 
 story suspension survives coordinator and cluster restarts, and lost groups stay down
 	suspended; power off n0; wait 2s; g0 nowhere; n1.g0.blocked = GROUP_BLOCK_SUSPENDED
-	boot n0; wait 2s; g0 nowhere # its node is back, and nothing starts by itself
+	boot n0; wait 2s; g0 nowhere # the group stays down although its node is back
 	reboot all; wait 5s
 	n1.view.members = {n0,n1,n2}; n2.cluster.desired.mode = CLUSTER_SUSPENDED; g0 nowhere
 	n2 requests CLUSTER_RESUME -> ACCEPTED; g0 on n0
@@ -152,7 +153,7 @@ story a machine is shut down or rebooted when its groups have stopped
 story a node is ineligible as soon as its stop is recorded, before it reports that
 	started; freeze n1; wait 5ms; n0 submits NODE_STOP for n1; wait 5ms
 	n0 submits GROUP_MOVE; thaw n1; wait 3s
-	g0 on n2; starts = 4 # two resources on each of two nodes
+	g0 on n2; starts = 4 # the two resources started on n0 and n2, but never on n1
 
 # ---- the last vote for quorum (O5) ----
 
@@ -160,7 +161,7 @@ define one of three is away: started; power off n2; wait 1s
 
 story a node whose vote keeps groups running is stopped only by force
 	one of three is away
-	for target in n0 n1 # the group could also run elsewhere
+	for target in n0 n1 # the votes of both the owner and the standby are needed
 		for kind in STOP SHUTDOWN REBOOT: n1 requests NODE_$kind for $target -> NEEDED_FOR_QUORUM
 	g0 on n0; all are ONLINE
 	boot n2; wait 2s; n1 requests NODE_STOP for n1 -> ACCEPTED
@@ -204,7 +205,8 @@ story an administrator releases the reboot lock of a node that does not return
 	n2 requests NODE_START for n1 -> TARGET_DOWN; n2 asks for the reboot lock -> BUSY
 	n3 takes the reboot lock from n1 -> ACCEPTED; n3 takes the reboot lock from n1 -> TARGET_DOWN
 	n2 asks for the reboot lock -> ACCEPTED
-	n3 takes the reboot lock from n2 -> ACCEPTED; n2.mode = NODE_MODE_ONLINE # it was still running
+	# n2 was still running, so it rejoins.
+	n3 takes the reboot lock from n2 -> ACCEPTED; n2.mode = NODE_MODE_ONLINE
 	boot n1; wait 2s; all are ONLINE
 
 # ---- the whole cluster (O3) ----
@@ -264,20 +266,20 @@ story no node applies a configuration before all have the agreement on disk
 	all but n2 have agreed; no node has applied it
 	quick disk on n2; wait 100ms; reply ACCEPTED; each n in all: applied[$n] = 1
 
-# That node had no view for a moment. Two halves with different configurations could never form a
-# view again.
+# A node can apply the configuration early if it was without a view for a moment. The others must
+# follow, because two halves with different configurations could never form a view again.
 story once one node has applied a configuration, the others follow
 	all but n2 have agreed
 	configure config_hash=0xbeef objects_hash=0xbeef; n1 is reconfigured; wait 100ms
-	applied[n0] = 1; applied[n2] = 0 # not before it is on the local disk
+	applied[n0] = 1; applied[n2] = 0 # n2 waits until the record is on its own disk
 	quick disk on n2; wait 100ms; applied[n2] = 1
 
 story the change completes if the coordinator dies after replicating it but before replying
 	all but n2 have agreed; power off n0; quick disk on n2; wait 2s
 	reply ACCEPTED; applied[n1] = 1; applied[n2] = 1
 
-# It would permanently run a configuration that the cluster never agreed on, with a newer
-# generation.
+# Otherwise the coordinator would permanently run a newer configuration that the cluster never
+# agreed on.
 story an isolated coordinator does not apply an unreplicated configuration record
 	started; all prepare 0xbeef; isolate n0
 	n0 submits CONFIG with value=0xbeef; wait 500ms; not reply ACCEPTED
@@ -289,8 +291,10 @@ story a returning node receives the record, and applies it as soon as it has the
 	one of three is away; n0 n1 prepare 0xbeef; n1 proposes 0xbeef -> ACCEPTED
 	boot n2; wait 2s; n2.cluster.desired.config_hash = 0xbeef; applied[n2] = 0
 	n2 prepares 0xbeef; applied[n2] = 1
-	wait 1s; applied[n2] = 1 # once
-	n2 prepares 0xbeef; applied[n2] = 2 # the first attempt failed, which the node signals by preparing again
+	wait 1s; applied[n2] = 1 # the configuration is applied only once
+	# A node whose attempt has failed prepares the configuration again, and then applies it
+	# again.
+	n2 prepares 0xbeef; applied[n2] = 2
 
 story generations continue from the configured one if the records on disk were lost
 	cluster of 3; configure config_generation=7 config_hash=0xbeee; boot all; wait 2s

@@ -31,7 +31,8 @@ story colocated groups move together, and the follower stops first
 story the follower stops and starts with the leader, which can run without it
 	started; request GROUP_STOP of g0 -> ACCEPTED; wait 1s; the follower has stopped first
 	n1 sees g1 blocked by WAIT; n1.g1.waits_for = g0
-	wait 3min # longer than the wait of a first start
+	# Wait beyond the time for which a first start would wait for the leader.
+	wait 3min
 	request GROUP_START of g0 on n2 -> ACCEPTED; wait 1s; both are on n2
 	request GROUP_STOP of g1 -> ACCEPTED; g0 is online on n2
 	request GROUP_START of g1 on n0 -> COLOCATION
@@ -73,7 +74,7 @@ story a later start command cancels the follower's stop (G17)
 	request GROUP_STOP of g0 -> ACCEPTED; n1.g1.desired.owner = nobody
 	request GROUP_START of g0 -> ACCEPTED; g0 is online on n0; n1.g1.desired.owner = n0
 	r2 succeeds on n0; wait 1s; both are on n0
-	n_stopped = 2 # no resource of the group that it follows
+	n_stopped = 2 # only the follower's resources were stopped
 
 story a cancelled move leaves the leader running if it has not stopped yet (G17)
 	started; set slow[n0]={r2}
@@ -101,7 +102,7 @@ story colocated groups fail over and fail back together
 
 story colocated groups use a common node, and without one only the leader runs
 	colocated groups; give g0 nodes=[n1,n2]; give g1 nodes=[n0,n2]
-	boot all; wait 2s; both are on n2 # although g0 prefers n1
+	boot all; wait 2s; both are on n2 # n2 is the only common node, although g0 prefers n1
 	request GROUP_MOVE of g0 to n1 -> COLOCATION; request GROUP_MOVE of g0 -> NO_TARGET
 	power off n2; wait 1s; g0 is online on n1; g1 is not online
 	boot n2; wait 2s; both are on n2
@@ -112,11 +113,11 @@ story the leader is not moved around for a follower that an exclusion blocks
 
 story a failing follower moves the leader along while another node is available
 	started; set broken[n0]={r2} broken[n1]={r2}
-	r2 ends on n0; wait 3s; both are on n2 # via n1
+	r2 ends on n0; wait 3s; both are on n2 # the groups try n1 first, where r2 fails too
 	# No other node is left, so the healthy group stays.
 	set broken[n2]={r2}; r2 ends on n2; wait 3s
 	g0 is online on n2; g1 is not online; n1.g1.failed
-	# The follower is retried there without disturbing the leader.
+	# The follower is retried on its current node, without disturbing the leader.
 	clear n_stopped; wait 2min; g0 is online on n2
 	each i in 0..63: $i >= n_stopped or stopped[$i] >= r2
 	set broken[n2]={}; wait 6min; both are on n2

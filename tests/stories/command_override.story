@@ -16,9 +16,9 @@ story a start command cancels a node shutdown that is in progress
 	n1 requests NODE_START for n0 -> ACCEPTED; n0.mode = NODE_MODE_ONLINE
 	n0.incarnation = life; event NODE_STAYS once; n1.g0.desired.owner = n0
 	n1 requests NODE_START for n0 -> NOTHING_TO_DO
-	r1 succeeds on n0; wait 1s # the stop works after all
+	r1 succeeds on n0; wait 1s # the hung stop finally succeeds
 	n0.mode = NODE_MODE_ONLINE; n0 runs r0 r1; power[n0] = FINAL_NONE
-	n_stopped = 3 # of this group, only the resource that hung
+	n_stopped = 3 # both resources of g1 were stopped, but of g0 only r1
 	# Now the stop is the later command.
 	set slow[n0]={}; n1 requests NODE_STOP for n0 -> ACCEPTED
 	wait 1s; n0.mode = NODE_MODE_STOPPED

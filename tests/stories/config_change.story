@@ -67,7 +67,8 @@ story which groups must stop
 define $keys with $old changed to $new is $fate
 	web runs with ("{ name = 'r'; " $keys " }"); change $old to $new; fate(r0) = CONFIG_$fate
 
-# Stopping the new unit would not stop the old one.
+# A changed unit name makes a new resource, because stopping the new unit would not stop the old
+# one.
 story a new stop program keeps the resource's identity, but a different unit does not
 	"type = 'exec'; start = [ '/a' ]; stop = [ '/b' ];" with "/b" changed to "/c" is RESOURCE_CHANGED
 	"type = 'exec'; start = [ '/a' ]; stop = [ '/b' ];" with "'exec'; start = [ '/a' ]; stop = \

@@ -19,9 +19,9 @@ define g0 is paused on n1 [with $settings...=failback=no]
 
 story a paused group resumes on its node when the change is abandoned
 	g0 is paused on n1 with failback=yes
-	# One node is enough, because the configuration can then no longer be agreed on.
+	# If a single node abandons the change, the configuration can no longer be agreed on.
 	n2 gives up the change; within 1s g0 on n1
-	wait 5s; g0 on n1 # it stays where the command had put it (G9)
+	wait 5s; g0 on n1 # the group stays where the move command had put it (G9)
 
 story a paused group resumes only when all nodes have the new configuration
 	g0 is paused on n1; the change is agreed on

@@ -19,7 +19,7 @@ define $n is fenced by $device: $n has "fence = ( { devices = '$device'; } );"
 define fencing decides
 	the cluster has "takeover = 'fence';"; add a program; add devices for n0 and n1
 define two nodes that fence: a cluster of two; fencing decides; n0 has "fence_delay = '2s';"
-# n2 runs nothing that other nodes could take over.
+# n2 needs no fence device, because it runs nothing that other nodes could take over.
 define three nodes of which two fence
 	a cluster of three; fencing decides; g has "nodes = [ 'n0', 'n1' ];"
 define a device of n2 cuts $what
@@ -50,7 +50,8 @@ story tie-breaking needs devices for all hosting nodes (X8), except those with n
 story vote distributions that allow an even split
 	two nodes that fence; config_is_even_split_possible()
 	set n1.votes=2; not config_is_even_split_possible(); set n1.votes=3; not config_is_even_split_possible()
-	set n_nodes=3 n2.votes=2; config_is_even_split_possible(); set n_nodes=2 # 1 + 2 against 3
+	# The nodes with 1 and 2 votes together balance the node with 3.
+	set n_nodes=3 n2.votes=2; config_is_even_split_possible(); set n_nodes=2
 
 story fence device changes need no restart, and may differ between nodes (C3)
 	two nodes that fence; it runs; it needs no restart
@@ -121,7 +122,8 @@ define a unit that is isolated
 	add the group db with "{ name = 'u'; type = 'systemd'; unit = 'u.service'; \
 		isolate_on_quorum_loss = true; }"
 	add a watchdog of 4s
-# `db` is whether that group needs this node's watchdog.
+# `waits`: whether a takeover waits for watchdogs. `db`: whether the group db needs this node's
+# watchdog.
 define watchdogs are waited for $waits and needed by db $db
 	config_waits_for_watchdogs() = $waits; config_watchdog_enforces() = $waits
 	(timing.lease_margin_us > 8s) = $waits; config_group_needs_watchdog(g0) = $db
@@ -136,7 +138,8 @@ story no node waits for a watchdog that no group needs (K18)
 	change "sdb1" to "holdfast/volume/v"; watchdogs are waited for no and needed by db no
 	instead add a second group b with EXEC("s"); it runs
 	watchdogs are waited for yes and needed by db no
-	b accepts the risk; watchdogs are waited for yes and needed by db no # it has no watchdog then
+	# A group that accepts the risk of split brain may run without a watchdog.
+	b accepts the risk; watchdogs are waited for yes and needed by db no
 	instead b has "nodes = 'n0';"; watchdogs are waited for no and needed by db no
 	# With an arbiter, both nodes may hold a lease.
 	a cluster of two; the cluster has "arbiter = '10.0.0.9';"; a unit that is isolated
@@ -146,7 +149,8 @@ story no node waits for a watchdog that no group needs (K18)
 # ---- kernel support and timing ----
 
 story the kernel enforces the lease for addresses unless disabled, but never for services
-	a cluster of three; add a program; g has "nodes = 'n2';" # no other node can take it over
+	# A group that is restricted to one node is never taken over.
+	a cluster of three; add a program; g has "nodes = 'n2';"
 	add a second group web with FIP("ip"); web accepts the risk; problems().n = 0
 	not config_is_group_unenforced(g0); not config_group_needs_bpf(g0)
 	not config_is_group_unenforced(g1); config_group_needs_bpf(g1)
@@ -168,7 +172,7 @@ story a monitor can ban a node or express a preference
 		a cluster of three
 		add "monitors = ( { name = 'm'; type = 'ping'; addresses = '10.0.0.254'; } );"
 		m has ("gate = " $value ";"); core(n0).monitors[m0].gate = $gate
-		core(n0).monitors[m0].lag_us = 61s # a minute between checks
+		core(n0).monitors[m0].lag_us = 61s # includes the check interval of one minute
 
 # ---- removed nodes (docs/design/protocol.md, J8) ----
 
@@ -185,7 +189,8 @@ story a removed node keeps only its number
 	n1 is removed
 	add the group a with FIP("ip"); a has "nodes = [ 'n1', 'n2' ];"
 	add a second group b with ""
-	n_nodes = 3; config_count_nodes() = 2; config_has_arbiter() # two nodes
+	# The removed node keeps its slot, but the cluster counts as a two-node cluster.
+	n_nodes = 3; config_count_nodes() = 2; config_has_arbiter()
 	(config_get_present_node(1) == &nodes[n2]); not config_get_present_node(2)
 	config_find_node("n1") = -ENOENT; config_find_node_slot("n1") = 1
 	g0.n_nodes = 1; g0.nodes[0] = n2; g1.n_nodes = 2
@@ -213,7 +218,8 @@ story site settings with etcd
 	a paired site with "lease = '10s'; etcd = [ 'https://192.0.2.20:2379' ];"
 	partner().name = "d"; config_group_needs_site_lease(g0)
 	the output contains "etcd asks for no login"; not was_said("not encrypted")
-	config_site_takeover_wait_us() > (10s + timing.stall_timeout_us) # plus clock drift
+	# The wait also includes a margin for clock drift.
+	config_site_takeover_wait_us() > (10s + timing.stall_timeout_us)
 	core(n0).site; core(n0).groups[g0].site; not core(n0).site_odd; core(n0).site_lease_us = 10s
 
 story site settings without etcd

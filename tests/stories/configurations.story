@@ -59,7 +59,8 @@ define $setting gets $error
 story an invalid transition is rejected, and the core keeps running
 	n1.votes=3 gets EINVAL; n2.name="other" gets EINVAL; n2.hosts=no gets EINVAL
 	n_nodes=2 gets EINVAL; self=n1 gets EINVAL; timeout_us=config.interval_us gets EINVAL
-	n1.votes=2 gets EBUSY; takeover=TAKEOVER_FENCE gets EBUSY # the other nodes have not agreed to it
+	# These changes are valid, but the other nodes have not agreed to them.
+	n1.votes=2 gets EBUSY; takeover=TAKEOVER_FENCE gets EBUSY
 
 define the votes are $votes...
 	configure n_nodes=0
@@ -73,13 +74,15 @@ story allowed vote changes while groups run (J1, J2)
 	of 3 nodes votes 1 1 1 before 1 1 1 give 0
 	of 3 nodes votes 1 1 1 before 1 1 1 1 give 1
 	of 3 nodes votes 1 1 1 before 1 1 1 0 give 1
-	of 3 nodes votes 1 1 1 before 1 1 1 2 give -EINVAL # two of the old, three of the new
+	# An old majority (2 of 3 votes) and a new one (3 of 5) need not overlap.
+	of 3 nodes votes 1 1 1 before 1 1 1 2 give -EINVAL
 	of 2 nodes votes 1 1 before 1 1 1 give 1
 	of 3 nodes votes 1 1 1 before 2 1 1 give 1
 	of 3 nodes votes 1 1 1 before 1 1 0 give 1
 	of 3 nodes votes 1 1 1 before 2 2 1 give -EINVAL
 	of 3 nodes votes 1 1 1 before 0 1 2 give -EINVAL
-	of 3 nodes votes 3 1 1 before 3 1 2 give -EINVAL # the first node's lease never expires
+	# The first node was a majority by itself, so its old lease would never expire.
+	of 3 nodes votes 3 1 1 before 3 1 2 give -EINVAL
 	of 3 nodes votes 3 1 1 before 3 1 0 give 1
 	of 3 nodes votes 1 1 1 before 1 1 give -EINVAL
 
@@ -92,8 +95,8 @@ story a membership change must keep the quorum disk (J4)
 
 story only a node known to run nothing is removed, and two nodes must remain (J8)
 	three nodes run; configure config_hash=0x200 n2.removed=yes
-	no core starts with it # with a vote
+	no core starts with it # a removed node must not have a vote
 	configure n2.votes=0; regroups() = -EADDRINUSE
 	power off n2; wait 5s; regroups() = 1
 	give n1 removed=yes votes=0; regroups() = -EINVAL
-	configure self=n1; no core starts with it # this node has no role in that configuration
+	configure self=n1; no core starts with it # a removed node cannot run the configuration

@@ -57,7 +57,7 @@ story when a node leaves there is no lease to wait for
 
 story a cut in one direction changes the view once, and the lower ids stay (V1)
 	started; let before = seen[EVENT_VIEW_PROPOSED]
-	cut n1 to n2; wait 3s # n0 hears both
+	cut n1 to n2; wait 3s # n0 still reaches both n1 and n2
 	(seen[EVENT_VIEW_PROPOSED] - before) between 1 2; g0 on n0; event NODE_ISOLATED
 
 story a flapping node is quarantined until a command releases it
@@ -85,7 +85,7 @@ story a stopped node leaves gracefully and restarts with a new incarnation
 story a command needs the disks, but a failover does not
 	started; set disk_fails[n1]=yes
 	n2 submits GROUP_STOP of g0; wait 1500ms; reply STORE_FAILED
-	not g0 on n0 # it was moving when the failure was detected
+	not g0 on n0 # the stop had already begun when the disk failure was detected
 	# Once the disk failure is known, a command that cannot be accepted changes nothing.
 	n2 submits GROUP_START of g0; reply NONE; not within 500ms g0 on n0; reply STORE_FAILED
 	set disk_fails[n1]=no; wait 3s; event STORE_RECOVERED
@@ -106,7 +106,7 @@ story a group that fails to start tries other nodes, but not forever
 story a failure is forgotten when the group has been online elsewhere for a minute
 	g0 has failed to start on n0; wait 1s; n0.g0.failed_on = {n0}
 	set fail_start[n0]=no; wait 65s; n0.g0.failed_on = {}
-	g0 on n1; starts = 3 # and it stays where it is
+	g0 on n1; starts = 3 # the group does not move back to n0
 
 story a lost resource makes its group fail over
 	started; n0 gets RESOURCE_LOST resource=r0 text="gone"; within 500ms g0 on n1
@@ -119,8 +119,8 @@ story a node that rejoins is eligible again after a failure
 story a failed stop blocks the move until a retry succeeds
 	started; set fail_stop[n0]=yes
 	n0 submits GROUP_MOVE of g0 to n1; wait 1s; n1 runs none of r0 r1
-	set fail_stop[n0]=no; within 2min g0 on n1 # the stop is retried periodically,
+	set fail_stop[n0]=no; within 2min g0 on n1 # the failed stop is retried periodically
 	wait 100ms; set fail_stop[n1]=yes
 	n0 submits GROUP_MOVE of g0 to n0; not within 1s g0 on n0
-	set fail_stop[n1]=no # and immediately for a new command
+	set fail_stop[n1]=no # the next command retries the failed stop immediately
 	n0 submits GROUP_MOVE of g0 to n0; within 1s g0 on n0

@@ -60,7 +60,7 @@ story any node can report an address conflict, even one that never runs the grou
 	n2 reports the unmet prerequisite ADDRESS_CONFLICT; g0 is online on n0
 	g0.unmet_prereq[n2] = PREREQ_ADDRESS_CONFLICT; n2.g0.unmet_prereq[n2] = PREREQ_ADDRESS_CONFLICT
 
-# This happens long before the next scheduled retry (G20).
+# The group starts long before its next scheduled retry (G20).
 story after an address conflict, the first node to find the address free starts it (G24)
 	two groups on 3 nodes with 1 witness
 	for n in all: set fail_start[$n]=yes
@@ -79,7 +79,8 @@ story a group without a client link moves only to a node that has one
 	n2 reports no unmet prerequisite; g0 is online on n2; g1 is online on n0
 	g0.desired.cause = CAUSE_LINK; g0.failed_on = {}; g0.desired.failovers = 0
 	request GROUP_MOVE of g0 to n0 -> UNMET_PREREQ
-	power off n2; wait 1s; g0 is online on n0 # better than running nowhere
+	# A node without a client link is used if no other node is left.
+	power off n2; wait 1s; g0 is online on n0
 
 story a group fails back when the link returns, with backoff for a flapping link
 	two groups on 3 nodes; give g0 failback=yes failover_limit=1; start all
@@ -98,6 +99,7 @@ story a group stops failing back to a link that is lost every five minutes
 story a group with manual failover is not moved by a link loss
 	two groups on 3 nodes; give g0 failover_manual=yes; start all
 	n0 reports the unmet prerequisite NO_LINK; wait 1s; g0 is online on n0
-	n0 reports the unmet prerequisite LEASE_UNENFORCED # a risk, but no reason to move
+	# An unenforced lease is a risk, but no reason to move the group.
+	n0 reports the unmet prerequisite LEASE_UNENFORCED
 	request GROUP_MOVE of g0 to n1 -> ACCEPTED
 	request GROUP_MOVE of g0 to n0 -> ACCEPTED; g0 is online on n0

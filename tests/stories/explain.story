@@ -71,8 +71,10 @@ define that failover is explained
 
 story a failover
 	web fails over; explain g0; that failover is explained
-	down_us = 25ms; up_us between 381ms 385ms # down between the last heartbeat and the next
-	explain ANY; title contains "group db" # the newest one
+	# The outage is estimated to begin midway between the last heartbeat and the first missing
+	# one.
+	down_us = 25ms; up_us between 381ms 385ms
+	explain ANY; title contains "group db" # without a group, the newest failover is chosen
 
 story any event of a failover selects the same timeline
 	web fails over
@@ -124,7 +126,8 @@ story a late gateway counts for a failover only if it was silent when the new ow
 	set newest().event.arg[0]=7950ms; explain g0; up_us between 8381ms 8385ms
 	title contains "in 38"; title contains "; the gateway answered 8 s later"
 
-# Measured by the clock of the node that placed the group, to within the event replication delay.
+# Checks the time of an event on the clock of the node that placed the group. The tolerance is the
+# event replication delay.
 condition record $i was at $time: time_of($i,10) between ($time - COPY_US) ($time + COPY_US)
 
 story wall clocks and later reboots do not affect the timeline
@@ -134,7 +137,8 @@ story wall clocks and later reboots do not affect the timeline
 	for i in 7..17 # n0 boots, and receives the other events later
 		set records[$i].local_incarnation=2
 		set records[$i].local_us=(records[$i].local_us - 100200ms - CLOCKS[n0].boot_us)
-	record 6 was at 100302ms; record 1 was at 2ms # from its previous incarnation
+	# Record 1 dates from before n0's reboot.
+	record 6 was at 100302ms; record 1 was at 2ms
 	set newest().event.at.us=5s newest().origin_incarnation=2 # n2 has booted, too
 	record 17 was at 900s
 
@@ -160,7 +164,8 @@ story fencing steps appear in the timeline, and a failed attempt is evidence
 
 story the state of an unfinished fence request is derived from its events
 	for time,id in 1s,STARTED 1100ms,FAILED 1200ms,CONFIRMED: at $time n1 logs FENCE_$id of n0
-	call tell_fence n0; fence.since_wall_us = 0; fence.failed = "" # it has ended
+	# A completed fence request is not reported.
+	call tell_fence n0; fence.since_wall_us = 0; fence.failed = ""
 	at 5s n1 logs FENCE_ORDERED of n0; at 5001ms n1 logs FENCE_STARTED of n0
 	at 5002ms n2 logs FENCE_FAILED of n1
 	for time,try in 6001ms,1 6002ms,2
@@ -198,12 +203,12 @@ story a move begins with its own command, not with earlier requests
 	at 5005ms n2 has web REQUEST_RECEIVED with arg[1]=2
 	at 5006ms n2 has web REQUEST_ANSWERED with arg[1]=2 arg[2]=REPLY_BUSY
 	at 5010ms n0 has web GROUP_STOPPING; at 5020ms n0 has web GROUP_OFFLINE
-	at 5030ms n1 assigns g0 to n1 for ADMIN # it was unassigned from n0 earlier
+	at 5030ms n1 assigns g0 to n1 for ADMIN # the group was unassigned from n0 earlier
 	at 5031ms n1 has web GROUP_STARTING; at 5050ms n1 has web GROUP_ONLINE
 	explain g0; title contains "group web moved from n0 to n1 in 50 ms"
-	down_us between 9ms 10500us # still up when the command was acknowledged
+	down_us between 9ms 10500us # the outage begins with the stop, not with the command
 	up_us between 49ms 50500us
-	n_evidence = 4 # includes the command, but not the rejected one
+	n_evidence = 4 # the evidence includes the accepted command, but not the rejected one
 	number_of(n1,EVENT_GROUP_ONLINE) = 120; number_of(n0,EVENT_GROUP_OFFLINE) = 90
 
 story the timeline of a new group begins with its first start
@@ -243,7 +248,7 @@ story a failover after an unsuccessful local restart includes that restart
 	at 61001ms n0 has web GROUP_RESTARTING with arg[0]=m0; at 61100ms n0 has web GROUP_ONLINE
 	at 62s monitor m0 reports ERROR; at 62s monitor m0 reports FAILOVER with group=g0
 	at 62010ms n1 assigns g0 to n2 from n0 for MONITOR
-	at 500ms n1 has the view PROPOSED # relates the clocks
+	at 500ms n1 has the view PROPOSED # a view change lets the timeline align the nodes' clocks
 	for n in n0 n2: at 501ms $n has the view ACCEPTED
 	at 62100ms n2 has web GROUP_ONLINE; explain g0
 	title contains "group web failed over from n0 to n2 in 2.1 s: a monitor reported an error"
@@ -259,7 +264,8 @@ story a successful local restart has its own timeline, unless there is a failove
 	at 61s monitor m0 reports ERROR; at 61s monitor m0 reports RESTART with group=g0
 	at 61050ms n0 has web RESOURCE_STOPPING with resource=r0; at 61125ms n0 has web GROUP_ONLINE
 	at 62s monitor m0 reports NORMAL; at 99s monitor m1 reports NORMAL
-	for group,number in g0,0 ANY,records[2].number ANY,records[3].number # the error and the restart
+	# Select the timeline by the group, by the monitor error and by the restart event.
+	for group,number in g0,0 ANY,records[2].number ANY,records[3].number
 		tell($group,$number) = 0
 		title = "group web was restarted on n0 in 125 ms: monitor http reported an error"
 		the first step is "monitor reports an error: http"; the last step is "group online"

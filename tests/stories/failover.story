@@ -11,7 +11,8 @@ story a group with manual failover waits for a command when its node is lost
 	started with failover_manual=yes; g0 is online on n0; g1 is online on n0
 	power off n0; wait 1s; g1 is online on n1
 	g0 is not online; g0 is blocked by MANUAL; event GROUP_BLOCKED once
-	boot n0; wait 1s; g0 is blocked by MANUAL # also when its old node is back
+	# The group stays blocked even when its previous node returns.
+	boot n0; wait 1s; g0 is blocked by MANUAL
 	request GROUP_START of g0 -> ACCEPTED; g0 is online on n0; g0 is blocked by NONE
 	request NODE_STOP for n0; g0 is online on n1 # a graceful leave is not a failure
 
@@ -25,7 +26,7 @@ story a group with manual failover also waits after its own failure, until a col
 story a group with failback returns to its first node
 	started with failback=yes; power off n0; wait 1s; g0 is online on n1
 	boot n0; wait 1s; g0 is online on n0; g0.desired.cause = CAUSE_FAILBACK
-	g1 is online on n1 # this group does not have the setting
+	g1 is online on n1 # g1 has no failback, so it stays
 	# A group stays on the node to which a command has moved it.
 	request GROUP_MOVE of g0 to n2 -> ACCEPTED; wait 1s; g0 is online on n2
 	power off n2; wait 1s; g0 is online on n0
@@ -34,10 +35,11 @@ story a failback avoids a node on which the group recently failed
 	two groups on 3 nodes; give g0 failback=yes failover_limit=2 failover_window_us=10s
 	configure failure_expiry_us=6s; set broken[n0]={r1}
 	start all; g0 is online on n1; let before = starts
-	wait 2s; g0 is online on n1; starts = before # it does not bounce
+	wait 2s; g0 is online on n1; starts = before # the group does not try n0 again yet
 	wait 5s; g0.failed_on = {}; starts = before # the failure mark has expired, but the failover still counts
-	wait 4s; g0 is online on n1; starts = (before + 4) # both have expired: one more attempt
-	wait 30s; g0 is online on n1 # that attempt does not exhaust the limit
+	# Once the failover count has expired too, the group tries n0 once more.
+	wait 4s; g0 is online on n1; starts = (before + 4)
+	wait 30s; g0 is online on n1 # the failed failback does not exhaust the failover limit
 
 story a failback waits while an absent node is not confirmed down
 	two groups on 4 nodes; configure takeover=TAKEOVER_FENCE

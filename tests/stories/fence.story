@@ -7,12 +7,12 @@ use fencing
 story a lost owner is taken over only after its fencing is confirmed (X1, X5, Q2)
 	3 nodes that fence; let life = n0.incarnation
 	power off n0; within 500ms a device is busy
-	n1 is fencing n0; n1.fence[n0].state = FENCE_RUNNING # the coordinator itself
+	n1 is fencing n0; n1.fence[n0].state = FENCE_RUNNING # the coordinator executes the fencing
 	during 49ms g0 nowhere; no event FENCE_CONFIRMED
 	within 100ms g0 on n1; 1 power-off in total; event FENCE_ORDERED once; event FENCE_CONFIRMED once
 	last FENCE_CONFIRMED has arg[2] life; last PROOF has arg[0] DOWN_FENCED
-	wait 5s; 1 power-off in total # once is enough
-	n2.fence[n0].off_incarnation = life # X6: the other node knows it too
+	wait 5s; 1 power-off in total # the node is not fenced a second time
+	n2.fence[n0].off_incarnation = life # n2 has learned of the confirmation too (X6)
 
 story a hung owner could resume, so it is powered off before the takeover
 	3 nodes that fence; freeze n0; within 500ms a device is busy
@@ -24,7 +24,8 @@ story storage fencing also waits for the lease, as the node keeps its addresses 
 	bring it up; freeze n0; within 200ms a device is busy
 	wait 10ms; event FENCE_CONFIRMED once; n0 is leased; not g0 on n1
 	within 500ms g0 on n1; last PROOF has arg[0] DOWN_STORAGE_FENCED; not n0 is leased; n0 is up
-	wait 1s; ons[n0] = 0; 1 power-off in total # X14
+	# Only the fenced node itself may restore its storage access (X14).
+	wait 1s; ons[n0] = 0; 1 power-off in total
 	thaw n0; wait 5s; g0 on n1; n0.lease_valid
 
 story a node that has left gracefully is not fenced (Q3)
@@ -49,7 +50,7 @@ story without a device an admin must confirm, which a reachable node rules out (
 	n1 submits FENCE_CONFIRM for n0; reply TARGET_UP
 	n1 submits FENCE_CONFIRM for n1; reply BAD_TARGET
 	power off n0; during 5s g0 nowhere; no power-off
-	n2 submits FENCE_CONFIRM for n0; reply ACCEPTED # the requesting node does not matter
+	n2 submits FENCE_CONFIRM for n0; reply ACCEPTED # any member accepts the confirmation
 	within 200ms g0 on n1; event FENCE_BY_PERSON once; n2.fence[n0].confirmed_by_admin
 
 # ---- commands that would need a down confirmation ----
@@ -65,7 +66,8 @@ story a node stop is refused if its groups could not start elsewhere (O5)
 	for n in n0 n1 n2: $n finds the devices of n3 ERROR
 	power off n3; during 1s g0 on n0
 	n1 submits NODE_STOP for n0; during 1s g0 on n0; reply NOT_CONFIRMED_DOWN
-	n0 submits NODE_STOP for n1; during 1s g0 on n0; reply ACCEPTED # it runs nothing
+	# n1 may stop, because it runs no group.
+	n0 submits NODE_STOP for n1; during 1s g0 on n0; reply ACCEPTED
 
 story a node stop is accepted if it only has to wait for a working fence device (O5)
 	4 nodes that fence; power off n3; during 1s g0 on n0
@@ -74,11 +76,11 @@ story a node stop is accepted if it only has to wait for a working fence device 
 # ---- X5: choice of the fence executor ----
 
 story a member with a good device check fences, and the coordinator does if it dies (X5)
-	fencing cluster of 3; give n1 votes=3 # quorate alone
+	fencing cluster of 3; give n1 votes=3 # n1 has quorum by itself
 	bring it up; set device_us=200ms
 	n1 finds the devices of n0 ERROR; wait 100ms
 	power off n0; within 500ms a device is busy; n2 is fencing n0
-	device 0 of n0 fails # so that even its fence request fails
+	device 0 of n0 fails # make the fence request that n2 has already sent fail
 	power off n2; set fencing[n2][n0].busy=no
 	within 500ms a device is busy; n1 is fencing n0
 	device 0 of n0 works; during 100ms g0 nowhere
@@ -106,7 +108,8 @@ story if all levels fail, fencing is retried forever and no timeout allows a tak
 	power off n0; during 2s g0 nowhere; seen[EVENT_FENCE_EXHAUSTED] >= 2
 	during 1min g0 nowhere; last FENCE_EXHAUSTED has arg[2] 5s
 	let before = shots(); during 1min g0 nowhere
-	(shots() - before) between (2 * 60 / 6) (2 * 2 * 60 / 5) # by one or both nodes
+	# Fencing is retried about every 5 s, by one or both surviving nodes.
+	(shots() - before) between (2 * 60 / 6) (2 * 2 * 60 / 5)
 	device 1 of n0 works; within 6s g0 on n1
 
 story a device that never answers times out and counts as failed (X7)
@@ -145,7 +148,7 @@ story if cancelling is too late, the device's result counts and fencing is not r
 story the takeover does not wait for power-on, and the old owner rejoins as standby (X7b)
 	3 nodes that fence with fence_reboot=yes; set device_us=200ms
 	power off n0; within 1s g0 on n1
-	n1 is fencing n0; ons[n0] = 0 # it is powering n0 on
+	n1 is fencing n0; ons[n0] = 0 # the operation in progress is the power-on of n0
 	during 3s g0 on n1; ons[n0] = 1; n1.view.members = {n0,n1,n2}; 1 power-off in total
 
 story a fenced node stays off unless a reboot is configured
@@ -175,7 +178,8 @@ story lease expiry does not replace fencing for a forgotten incarnation (X6a)
 	power off n2; within 1s g0 on n1; wait 200ms
 	isolate n0; boot n2; wait 2s; n2.view.members = {n1,n2}
 	n1 submits GROUP_MOVE of g0 to n2; within 1s g0 on n2; wait 200ms
-	let before = shots(); the devices of n2 fail; freeze n2 # its resources keep running
+	# The resources of the frozen node keep running.
+	let before = shots(); the devices of n2 fail; freeze n2
 	reconnect n0; isolate n2; boot n1; wait 100ms
 	during 5s g0 nowhere; n0.view.members = {n0,n1}; shots() > before
 	device 0 of n2 works; within 6s g0 on n1; n2 is down
@@ -183,7 +187,8 @@ story lease expiry does not replace fencing for a forgotten incarnation (X6a)
 story an external fencing confirmation counts without a fence request (X12, Q2)
 	3 nodes that fence; let life = n0.incarnation
 	the devices of n0 fail; power off n0; during 1s g0 nowhere
-	n2 gets FENCED node=n0 incarnation=life; within 200ms g0 on n1 # X6: learned from its records
+	# The coordinator n1 learns of the confirmation from the records of n2 (X6).
+	n2 gets FENCED node=n0 incarnation=life; within 200ms g0 on n1
 
 # ---- X16: verification ----
 

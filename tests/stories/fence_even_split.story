@@ -27,7 +27,7 @@ story the owner keeps running before and after its peer is fenced (L9)
 
 story the owner keeps running while fencing is unconfirmed (L9)
 	2 nodes that fence; the devices of n1 fail; power off n1; during 20s g0 on n0
-	n0.view.members = {n0,n1} # no other view has authority
+	n0.view.members = {n0,n1} # the old view stays in force until the fencing is confirmed
 
 story a standby that leaves gracefully is not fenced (X9, Q3)
 	2 nodes that fence; n1 leaves; during 3s g0 on n0; n1 is down; no power-off
@@ -118,7 +118,7 @@ story an admin's confirmation replaces fencing, and starts a disjoint epoch rang
 	# The other node returns after all, and learns the group's current state.
 	boot n0; during 3s g0 on n1; n0.view.members = {n0,n1}
 
-# The confirmation carries the calendar time in seconds.
+# An administrator's confirmation carries the wall-clock time in seconds.
 define $n continues after an admin confirms the loss of $other
 	boot $n; during 2s g0 nowhere
 	$n submits FENCE_CONFIRM for $other with value=(1800000000+now.us/1s); reply ACCEPTED
@@ -141,10 +141,10 @@ story confirming a former member breaks the tie without an epoch jump (X11, X9)
 
 story a fenced node rejoins without disturbing the survivor (X7b, L9)
 	2 nodes that fence with fence_reboot=yes
-	for turn in 1 2 # more would count as flapping
+	for turn in 1 2 # only twice, because more failures would count as flapping
 		freeze n1; during 3s g0 on n0; ons[n1] = $turn
 		each n in all: $n.view.members = {n0,n1}
-		not n0 has discounted n1 # X9: a view with it was accepted
+		not n0 has discounted n1 # n1's vote counts again once it is in a view (X9)
 		n0.fence[n1].was_synced_member; n1.fence[n0].was_synced_member
 	2 power-offs in total
 

@@ -11,7 +11,7 @@ story without a final action, a group that may not fail over stays partly starte
 	wait 5s; event RESOURCE_START_FAILED 3 times
 	# After the repair, a start command retries on the same node.
 	clear broken n_stopped; request GROUP_START of g0 -> ACCEPTED
-	g0 is online on n0; not g0.failed; n_stopped = 1 # only the failed resource
+	g0 is online on n0; not g0.failed; n_stopped = 1 # only the failed resource was stopped
 
 story a failed group without another eligible node stays as it is until one joins
 	two groups on 3 nodes with 1 witness; set broken[n0]={r1}; start all; g0 is online on n1
@@ -56,9 +56,11 @@ story a stop is retried up to its limit, and again after a delay
 story a failed stop shuts the node down gracefully, which does not confirm it down
 	two groups on 3 nodes; r1 will not stop on n0, and calls for SHUTDOWN
 	request GROUP_MOVE of g0 to n1; event FINAL_ACTION once; power[n0] = FINAL_SHUTDOWN
-	g1 is online on n1 # it was moved before
-	g0 is not online; n1.n0.mode = NODE_MODE_STOPPING # "stopped" would be wrong
-	isolate n0; kill n0; wait 1s; g0 is not online; g0.may_run_on = n0 # by Q4
+	g1 is online on n1 # g1 was moved away before the shutdown
+	# n0 must not count as stopped, because r1 may still be running.
+	g0 is not online; n1.n0.mode = NODE_MODE_STOPPING
+	# After a failed stop, lease expiry does not permit a takeover (Q4).
+	isolate n0; kill n0; wait 1s; g0 is not online; g0.may_run_on = n0
 
 story a failed start stops the node's cluster service until the next command
 	r1 fails for good on n0, and calls for STOP_SERVICE
@@ -73,8 +75,9 @@ story a reboot follows a clean stop of the groups
 story a forceful action is taken immediately, and once per attempt
 	two groups on 3 nodes; r1 will not stop on n0, and calls for PANIC
 	request GROUP_STOP of g0; power[n0] = FINAL_PANIC
-	g1 is online on n0 # no other action replaced it
-	set power[n0]=FINAL_NONE; wait 31s; power[n0] = FINAL_NONE # tried again, and failed again
+	g1 is online on n0 # the panic does not move the other group away first
+	# The stop is retried and fails again, but the panic is not repeated.
+	set power[n0]=FINAL_NONE; wait 31s; power[n0] = FINAL_NONE
 	request GROUP_START of g0; power[n0] = FINAL_PANIC
 
 story the only hosting node is not shut down, and its other group keeps running
@@ -94,7 +97,8 @@ story a node is not rebooted if its healthy peer would lose quorum
 
 story a node is not rebooted in reliance on a peer that is stopping
 	two groups on 3 nodes; give r1 start_final=FINAL_REBOOT failovers=0; start all
-	set slow[n0]={r3} broken[n1]={r1}; n0 leaves; wait 1s # g0 has left it, and g1 has not yet
+	# n0 is leaving: it has stopped g0, but is still stopping g1.
+	set slow[n0]={r3} broken[n1]={r1}; n0 leaves; wait 1s
 	power[n1] = FINAL_NONE; event FINAL_SUPPRESSED once; no event FINAL_ACTION
 	n0.mode = NODE_MODE_STOPPING; g0.failed_on = {n1}
 

@@ -11,7 +11,7 @@ story a resource stops with its dependents and starts with its dependencies
 	started; clear n_stopped
 	request RESOURCE_STOP of r0 -> ACCEPTED
 	n_stopped = 2; stopped[0] = r1; stopped[1] = r0; g0.desired.stopped[0] = {r0,r1}
-	g0 is online on n0 # with no resources left
+	g0 is online on n0 # the group stays online although all its resources are stopped
 	request RESOURCE_STOP of r0 -> NOTHING_TO_DO
 	# The resources stay stopped after a move.
 	request GROUP_MOVE of g0 to n1 -> ACCEPTED; g0 is online on n1; n1 runs none of r0 r1
@@ -65,7 +65,7 @@ story stopped resources are persisted by name (P5)
 story a failed stop is never followed by a start elsewhere without a down confirmation
 	started; set stuck[n0]={r1}
 	request RESOURCE_STOP of r1 -> ACCEPTED; n0.r1 = RESOURCE_STOP_FAILED
-	g0 is online on n0; n0 runs r0 # the rest of the group
+	g0 is online on n0; n0 runs r0 # the rest of the group keeps running
 	isolate n0; wait 2s; g0 nowhere; n1.g0.may_run_on = n0
 	n1.g1.current = n1 # for the other group, lease expiry is enough
 	power off n0; n1 gets FENCED node=n0 incarnation=n0.incarnation
@@ -112,7 +112,7 @@ story a stop waits for another group
 	at a stop of GROUP g0 waits 60s for g1
 	stop both; reply ACCEPTED
 	g0.desired.target_state = TARGET_OFFLINE; g0.waits_for = g1; g0 is online on n0
-	set stuck[n0]={}; wait 31s # until the stop is tried again
+	set stuck[n0]={}; wait 31s # wait until the failed stop is retried
 	n0 runs none of r0..r3
 
 story a stop does not wait for ever
@@ -145,12 +145,14 @@ story while the cluster is suspended nothing is restarted, moved or started
 	request CLUSTER_SUSPEND -> ACCEPTED; r1 is lost on n0; wait 5s
 	g0.current = n0; n0 runs r0; not n0 runs r1; no event GROUP_FAILED
 	request GROUP_START of g0 -> SUSPENDED; request RESOURCE_START of r1 -> SUSPENDED
-	request CLUSTER_RESUME -> ACCEPTED; wait 1s; n0 runs r1 # now it is started again,
-	r1 is lost on n0; g0 is online on n1 # and then fails over
+	# Once the cluster resumes, the lost resource is restarted.
+	request CLUSTER_RESUME -> ACCEPTED; wait 1s; n0 runs r1
+	r1 is lost on n0; g0 is online on n1 # a further failure causes a failover
 	request CLUSTER_SUSPEND; power off n0; wait 1s
 	g1 is not online; g1 is blocked by SUSPENDED
 	request CLUSTER_RESUME; wait 1s; g1 is online on n1
-	request CLUSTER_SUSPEND; boot n0; wait 2s; g1 is online on n1 # no failback either
+	# A suspended cluster does not fail back either.
+	request CLUSTER_SUSPEND; boot n0; wait 2s; g1 is online on n1
 	# Suspension disables final actions, but not the safety rules.
 	set stuck[n1]={r1}; isolate n1; wait 1s
 	n1 runs none of r2 r3; power[n1] = FINAL_NONE

@@ -102,14 +102,16 @@ story problems of a member
 		affected. Open TCP port 7411"
 	five nodes; give n1 state=PEER_UNRESPONSIVE unresponsive_us=12990ms usable=no
 	it is DEGRADED with "holdfastd on n1 has not responded for 13 s"
-	n2 is out as UNREACHABLE; set votes_view=5 # so that only the spare nodes matter
+	# Keep all votes, so that only the lack of a spare node is reported.
+	n2 is out as UNREACHABLE; set votes_view=5
 	it is UNPROTECTED with "n0 fails, group g0 stops"
 	five nodes; give n1 state=PEER_UNREACHABLE reachable=no usable=no
 	it is DOWN with "group g1 does not answer: node n1, which ran it, does not respond"
 	the first line is "1 of 2 groups does not answer (nodes 5 of 5)"
 
 story with most daemons down but their kernels up, groups run but nothing can be decided
-	five nodes; set n2.state=PEER_UNREACHABLE n3.state=PEER_UNREACHABLE # the next view is imminent
+	# Two members have just become unreachable, and the view has not changed yet.
+	five nodes; set n2.state=PEER_UNREACHABLE n3.state=PEER_UNREACHABLE
 	not verdict().reasons[0] contains "no failover or command is possible"
 	set n4.state=PEER_UNREACHABLE; verdict().level = HEALTH_UNPROTECTED
 	verdict().reasons[0] contains "does not respond on n2, n3, n4 (2 of 5 votes present)"
@@ -146,7 +148,7 @@ story two nodes are off, and two others have a different configuration
 	five nodes; the quorum is lost; n1 n2 are out as UNREACHABLE; n3 n4 are out as REACHABLE
 	for n in n3 n4: give $n receives_from={n0,n3,n4} config_differs=yes
 	it is UNPROTECTED with "node n4 and this node form no cluster: their configurations differ"
-	set elsewhere={n3,n4} # these form a cluster, and this node has the wrong file
+	set elsewhere={n3,n4} # n3 and n4 form a cluster, so this node has the wrong configuration
 	it is UNPROTECTED with "this node cannot join the cluster: its configuration differs from \
 		that of node n3"
 	set n0.leaving=yes; it is UNPROTECTED with "node n4 uses a different configuration"
@@ -164,7 +166,9 @@ story one more failure would cost the quorum
 		2, nodes 3 of 5)"
 	g1 has failed everywhere; it is DOWN with "g1 is down"
 	five nodes; set lease_valid=no; it is UNPROTECTED with "may not run groups"
-	two nodes # no configuration of two nodes survives a loss, so that is not reported
+	# No vote distribution lets two nodes survive the loss of either, so the status stays
+	# healthy.
+	two nodes
 	it is HEALTHY with "if node n0 fails, all groups stop"
 
 story no quorum
@@ -197,7 +201,7 @@ story this node is stopped
 	it is UNPROTECTED with "service on this node is stopped"
 	for n in n0..n4: give $n state=PEER_LEFT reachable=yes
 	it is DOWN with "stopped on all nodes. To start it: holdfast cluster start"
-	set n4.reachable=no # it may be running again, unreachable
+	set n4.reachable=no # an unreachable node may have been started again
 	it is UNPROTECTED with "on this node is stopped. To start it: holdfast server start n0"
 
 define two nodes with an arbiter: two nodes; set arbiter=yes arbiter_answers=yes
@@ -206,7 +210,8 @@ story an arbiter
 	two nodes with an arbiter; it is HEALTHY
 	set arbiter_partly="10.0.0.254" arbiter_percent=40
 	it is DEGRADED with "arbiter 10.0.0.254 answers only 40 % of pings"
-	two nodes with an arbiter; set arbiter_silent="10.0.0.254" # one of two
+	# One of two arbiter addresses does not reply.
+	two nodes with an arbiter; set arbiter_silent="10.0.0.254"
 	it is DEGRADED with "arbiter 10.0.0.254 does not answer. Test it"
 	set arbiter_answers=no
 	it is UNPROTECTED with "10.0.0.254 does not answer: if a node fails now, all groups stop. \
@@ -214,7 +219,7 @@ story an arbiter
 	set arbiter_is_local=yes; it is UNPROTECTED with "10.0.0.254 is an address of this node"
 	set arbiter_is_local=no; n1 is out as UNREACHABLE; the quorum is lost
 	it is UNPROTECTED with "reaches neither the other node nor arbiter 10.0.0.254"
-	give n1 state=PEER_MISMATCH reachable=yes # its vote table differs
+	give n1 state=PEER_MISMATCH reachable=yes # n1 is configured with different votes
 	it is UNPROTECTED with "forms no cluster with the other node and does not reach arbiter \
 		10.0.0.254"
 	two nodes with an arbiter; n1 is out as UNREACHABLE
@@ -300,7 +305,8 @@ story the fence devices of a node do not respond
 	it is UNPROTECTED with "no fencing device of node n1 responds: if n1 fails now, group g1"
 	set g1.current=n0; it is DEGRADED with "no fencing device of node n1 responds. Check"
 	set g1.current=n1 takeover_fence=no fence_tie=no
-	set votes_total=3 votes_view=3 n0.votes=2 # so that only the check matters
+	# Give n0 a majority, so that only the failed device check is reported.
+	set votes_total=3 votes_view=3 n0.votes=2
 	it is DEGRADED with "no fencing device of node n1 responds. Check"
 
 story the fence devices of a node are not verified or not trusted
@@ -309,7 +315,7 @@ story the fence devices of a node are not verified or not trusted
 	set n1.fence_pending=no n1.fence_check=FENCE_CHECK_ERROR n1.fence_fault="bmc: controls node n0"
 	it is UNPROTECTED with "node n1 cannot be fenced: bmc: controls node n0"
 	set g1.current=n0; it is DEGRADED with "node n1 cannot be fenced"
-	set n1.fence_check=FENCE_CHECK_NORMAL # a later level is the faulty one
+	set n1.fence_check=FENCE_CHECK_NORMAL # now only a fallback fence level is faulty
 	it is DEGRADED with "fencing of node n1 is degraded: bmc: controls node n0"
 
 story a node has survived its fencing
@@ -339,7 +345,7 @@ story an even split that fencing must resolve
 	it is UNPROTECTED with "fencing the other; groups that run here keep running"
 	two nodes that fence; n1 is out as UNKNOWN; the quorum is lost; set n1.shared_view=no
 	it is UNPROTECTED with "waiting for node n1: it has been unreachable since"
-	set n1.refused=HB_DROP_KEY # it has power, so it must not be confirmed off
+	set n1.refused=HB_DROP_KEY # n1 sends packets, so it must not be confirmed off
 	it is UNPROTECTED with "waiting for node n1: no groups start without it"
 
 # ---- groups ----
@@ -401,12 +407,12 @@ story stopped by command
 
 story no other node can run a group
 	five nodes; n1 n2 are out as UNREACHABLE; set g1.current=n0
-	set votes_view=5 # so that only the spare nodes matter
+	set votes_view=5 # keep all votes, so that only the lack of a spare node is reported
 	it is UNPROTECTED with "n0 fails, group g0 stops"
 	the first line is "all groups are online, but one more failure can stop them (groups 2 of \
 		2, nodes 3 of 5)"
 	five nodes; set g0.failed_on={n1,n2}; it is UNPROTECTED with "if node n0 fails, group"
-	set g0.failover_manual=yes # once is enough
+	set g0.failover_manual=yes # with manual failover, the lack of a spare is no problem
 	it is HEALTHY with "group g0 does not fail over by itself"
 	five nodes; set n1.hosts=no n2.hosts=no g1.current=n0
 	it is UNPROTECTED with "no other node can run it"

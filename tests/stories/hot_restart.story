@@ -3,7 +3,8 @@
 use bpf_cluster
 include tests/stories/hot_restart.h
 
-# The machine and the resources keep running. The remaining actions of the current step are lost.
+# Kills the daemon, which loses the remaining actions of its current step. The machine and the
+# resources keep running.
 define kill -9 $n
 	kill $n; the kernel of $n finds no daemon; set n_rest[$n]=0 budget[$n]=-1 frozen[$n]=no
 define resume $n: resume($n) = 0
@@ -41,7 +42,7 @@ story an unacknowledged disk write is repeated with a higher generation
 	kill -9 n1; wait 300ms; set disk_slow[n1]=no
 	resume n1; wait 100ms; disk[n1].generation > generation
 
-# The daemon is killed before each action in the steps of two heartbeats.
+# The story is repeated with the daemon killed before each action in turn, over two heartbeats.
 story the lost actions of an interrupted step are made up for
 	for n in n0 n1: for actions in 0..29
 		3 nodes that may stall for 5s; set budget[$n]=$actions

@@ -8,7 +8,7 @@ define reset the counters: clear n_stopped starts begun[n0]
 story a resource is restarted together with its dependents
 	m0 watches r0; call note_row n1 g0; reset the counters; clear events; set slow[n0]={r1}
 	m0 finds an error on n0; n_stopped = 1; stopped[0] = r1; cause[n0] = CAUSE_RESTART
-	not n0 checks m0 # rule M1
+	not n0 checks m0 # a monitor is stopped while its target restarts (M1)
 	n1.g0.state = GROUP_STARTING; n1 sees m0 ERROR on n0 # there is no newer result yet
 	r1 succeeds on n0; n_stopped = 2; stopped[1] = r0; starts = 2; cause[n0] = CAUSE_RESTART
 	wait a moment; n0 checks m0; begun[n0] = 1
@@ -29,7 +29,8 @@ story a group restart stops all resources before it starts any
 		add monitor $m with recovery=RECOVER_GROUP target=$g restarts=1
 	start all; m1 reports NORMAL on n0; reset the counters; set slow[n0]={r2}
 	m0 finds an error on n0
-	n0 checks none of m0 m1 # although they always check, because their target is restarting
+	# Even monitors that are configured to check always are stopped while their target restarts.
+	n0 checks none of m0 m1
 	n0 checks m2; n2 sees m1 NORMAL on n0
 	n_stopped = 2; not n0 runs r3; starts = 0
 	r2 succeeds on n0; wait a moment; starts = 2; n0 runs r2 r3; n0 checks m0 m1
@@ -41,8 +42,9 @@ story the recovery of a node restarts all of its groups, and then moves them
 	start all; reset the counters
 	m0 finds an error on n0; n_stopped = 4; starts = 4; event GROUP_RESTARTING 2 times
 	set slow[n0]={r0}; reset the counters
-	m0 finds an error on n0; n1 sees m0 ERROR on n0; not n0 checks m0 # until its groups have stopped
-	r0 succeeds on n0; wait 1s; begun[n0] = 1 # rule M3
+	# The monitor stays stopped until the node's groups have stopped.
+	m0 finds an error on n0; n1 sees m0 ERROR on n0; not n0 checks m0
+	r0 succeeds on n0; wait 1s; begun[n0] = 1 # the monitor has been started again (M3)
 	g0 on n1; n1 runs r2 r3; n2.g1.desired.cause = CAUSE_MONITOR
 	# The monitor keeps checking there with no group left to recover, so only the final action
 	# remains.
@@ -53,7 +55,7 @@ story a failed start during a restart gets all its retries, and then the group f
 	n0 gets RESOURCE_LOST resource=r1 # an old failure, which no longer counts
 	wait a moment; g0 on n0
 	set broken[n0]={r1}; reset the counters; m0 finds an error on n0; within 1s g0 on n1
-	starts = (3 + 2) # three on this node, two on the other
+	starts = (3 + 2) # three starts on n0, and two on n1
 	n2.g0.desired.cause = CAUSE_FAILURE
 
 story after a failed stop during a restart, nothing starts until a stop succeeds (Q4)
@@ -63,7 +65,8 @@ story after a failed stop during a restart, nothing starts until a stop succeeds
 
 define the lease ends while r1 is $slow
 	m0 watches r1; set $slow[n0]={r1}; m0 finds an error on n0; reset the counters
-	isolate n0; within 1s g0 on n1; starts = 4 # two groups of two resources, on the other node
+	# n1 starts both groups, which have two resources each.
+	isolate n0; within 1s g0 on n1; starts = 4
 define nothing is left of the restart
 	wait 1s; starts = 4; n0 runs none of r0..r3
 	set slow_start[n0]={}; reconnect n0; wait 1s; starts = 4; g0 on n1
@@ -75,7 +78,7 @@ story a restart is abandoned if the lease ends between its stop and its start (L
 story unassigning a group cancels its restart
 	m0 watches r0; set slow[n0]={r1}; m0 finds an error on n0; reset the counters
 	n2 requests GROUP_MOVE of g0 to n2; not n2 runs r0
-	r1 succeeds on n0; cause[n0] = CAUSE_ADMIN # the cause of r0's stop
+	r1 succeeds on n0; cause[n0] = CAUSE_ADMIN # r0 is stopped for the move, not the restart
 	wait 1s; g0 on n2; starts = 2
 	set slow[n0]={}; n2 requests GROUP_MOVE of g0 to n0
-	wait 1s; g0 on n0 # nothing is left of the restart
+	wait 1s; g0 on n0 # the cancelled restart does not affect the group's return

@@ -20,9 +20,9 @@ story a monitor checks always, or with its group, or with its resource, and only
 
 story a monitor stops when the stop is requested, not when it completes
 	two plain groups; add monitor m0 with active_resource=r0; start all; n0 checks m0
-	set slow[n0]={r1} # r0 must wait for it
+	set slow[n0]={r1} # r0 cannot stop until r1 has stopped
 	n0 requests GROUP_STOP of g0; n0 runs r0; not n0 checks m0
-	m0 reports ERROR on n0 # in flight when the monitor was stopped
+	m0 reports ERROR on n0 # this result was in flight when the monitor was stopped
 	n0 sees m0 OFFLINE on n0; no event MONITOR_ERROR
 	r1 succeeds on n0; not n0 runs r0
 	# The same applies to a resource that is stopped while its group keeps running.
@@ -41,7 +41,8 @@ story a monitor does not check before the start is complete
 
 define m0 is $status on $n: m0 reports $status on $n
 define m0 is SUSPENDED on $n: n2 requests MONITOR_SUSPEND of m0 on $n
-define m0 is OFFLINE on $n: $n sees m0 OFFLINE on $n # until its first result
+# A monitor has the status OFFLINE until its first result.
+define m0 is OFFLINE on $n: $n sees m0 OFFLINE on $n
 define $a $b $c make $sum
 	one monitor; m0 is $a on n0; m0 is $b on n1; m0 is $c on n2; wait a moment
 	for at in all
@@ -189,7 +190,7 @@ story the largest possible step fits into the action buffer
 	for i in 0..3: add check m$i of r$i
 	call repeat_monitors; start all; checking(n0) = MONITORS_MAX
 	call all_monitors_say n0 MONITOR_NORMAL; wait a moment
-	n2 sees m511 NORMAL on n0; MONITORS_MAX = 512 # the last one
+	n2 sees m511 NORMAL on n0; MONITORS_MAX = 512 # m511 is the last possible monitor
 	# All monitors report an error, and recovery runs once per group.
 	set slow[n0]={r0,r1,r2,r3}; call all_monitors_say n0 MONITOR_ERROR; wait a moment
 	event MONITOR_RESTART 2 times

@@ -4,7 +4,7 @@ use monitors
 
 # ---- a mandatory monitor, or "gate" (M8) ----
 
-# g1 has no such monitor. No check has run yet.
+# Gives g0, but not g1, a mandatory monitor whose first check has not run yet.
 define g0 has a gate [and $settings...=failback=no]
 	two plain groups; add monitor m0 with gate=LOCATION_REQUIRED gated_group=g0; give g0 $settings
 	boot all; wait 1s
@@ -13,7 +13,7 @@ define the gate closes on $nodes...: m0 reports ERROR on $nodes; wait 1s
 
 story a group does not start before the first check of its mandatory monitor
 	g0 has a gate; g0 nowhere; n0 sees g0 blocked by UNCHECKED; no event GROUP_BLOCKED
-	n0 runs r2 # the other group has no gate
+	n0 runs r2 # the other group has no mandatory monitor
 	m0 reports ERROR on n0; the gate opens on n1; g0 on n1
 
 story a group leaves when its mandatory monitor fails, and fails back when it recovers
@@ -61,12 +61,13 @@ define $n has 2 errors: m0 reports ERROR on $n; m1 reports ERROR on $n
 define the nodes have $a $b $c errors: n0 has $a errors; n1 has $b errors; n2 has $c errors; wait 1s
 
 story a group moves to the node with the fewest failed checks, and always keeps running
-	g0 has two preferences; g0 on n0 # before any check
+	g0 has two preferences; g0 on n0 # the group starts before any check has run
 	the nodes have 0 0 0 errors
 	the nodes have 1 0 0 errors; g0 on n1
 	n0.g0.desired.cause = CAUSE_GATE; n0.g0.desired.failovers = 1
 	n0 runs r2 # the other group is unaffected
-	the nodes have 1 1 1 errors; g0 on n1; n0.g0.desired.failovers = 1 # no node is better, so it stays
+	# No node is better than the owner, so the group stays.
+	the nodes have 1 1 1 errors; g0 on n1; n0.g0.desired.failovers = 1
 	the nodes have 2 2 1 errors; g0 on n2
 	the nodes have 2 2 2 errors; g0 on n2
 
@@ -79,12 +80,13 @@ story a monitor without a result neither attracts nor repels a group
 story flapping checks move a group only up to its failover limit
 	g0 has two preferences and failback=yes; the nodes have 0 0 0 errors
 	the nodes have 1 0 0 errors; g0 on n1; n0.g0.desired.failovers = 1
-	the nodes have 0 0 0 errors; g0 on n0 # it moves back immediately
+	the nodes have 0 0 0 errors; g0 on n0 # the group fails back immediately
 	the nodes have 1 0 0 errors; g0 on n1; n0.g0.desired.failovers = 2
-	the nodes have 0 0 0 errors; g0 on n1 # it stays for now
+	the nodes have 0 0 0 errors; g0 on n1 # the second failback is postponed
 	the nodes have 0 1 0 errors; g0 on n0
-	the nodes have 1 0 0 errors; g0 on n0 # that would be a fourth move
-	the nodes have 0 0 0 errors; wait 31s; n0.g0.desired.failovers = 0 # healthy for long enough
+	the nodes have 1 0 0 errors; g0 on n0 # the failover limit prevents another move
+	# The failover count is reset after a healthy period.
+	the nodes have 0 0 0 errors; wait 31s; n0.g0.desired.failovers = 0
 	the nodes have 1 0 0 errors; g0 on n1
 
 story a group stays if the same check fails on the other nodes shortly afterwards

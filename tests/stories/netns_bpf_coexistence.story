@@ -26,7 +26,7 @@ story an existing ingress qdisc allows only ingress filtering without tcx
 
 story the programs move ahead of a foreign filter that was inserted first
 	a daemon with floating IPs; neither is answered
-	call put_before; 10.0.0.99 is found # shows that the other program has an effect
+	call put_before; 10.0.0.99 is found # the foreign filter now bypasses the lease filter
 	the daemon checks its hooks; neither is answered; announce_and_count() = 0; raised() = 1
 	the daemon checks its hooks; raised() = 0; probes are answered; lease 1; 10.0.0.99 is found
 
@@ -39,7 +39,7 @@ story a foreign filter that keeps moving ahead is left alone and reported
 		the daemon checks its hooks; problems() = 0; raised() = 0; NEWS_ERROR = 0
 
 story a later filter that drops everything still works, but probes are answered first
-	a daemon; probes are answered # neighbours know each other now
+	a daemon; probes are answered # this also fills the neighbour caches of both hosts
 	call foreign 1 5 TC_ACT_SHOT; call foreign 1 KERNEL_TC_PRIORITY TC_ACT_UNSPEC
 	call ask; not there shell "ping -c 1 -W 1 10.0.0.1 >/dev/null"
 	try_attach_datapath() = 1; detach() >= 1
@@ -47,7 +47,7 @@ story a later filter that drops everything still works, but probes are answered 
 	not "tc filter show dev left ingress" shows "hf_"; not "tc filter show dev left egress" shows "."
 	"tc qdisc show dev left" shows "clsact"; not there shell "ping -c 1 -W 1 10.0.0.1 >/dev/null"
 
-# tcx has no handles.
+# Only tc filters have handles, so this conflict cannot occur with tcx.
 story a conflict on both tc handles is reported, and other interfaces are still attached
 	a daemon; detach() >= 1; let i = 0
 	while i < KERNEL_TC_HANDLES: call foreign (KERNEL_TC_HANDLE + i) KERNEL_TC_PRIORITY TC_ACT_UNSPEC; let i = (i + 1)
@@ -103,8 +103,10 @@ story an interface recreated with a reused index is checked within one scan cycl
 
 story the removal of a qdisc is noticed through netlink
 	a daemon; the daemon checks its hooks
-	while changed(): the daemon checks its hooks # our own changes
-	call add_fips; add 8 pairs # so that a periodic scan alone would take long
+	# Consume the notifications that the daemon's own changes have caused.
+	while changed(): the daemon checks its hooks
+	# With many interfaces, the periodic scan alone would take long to notice the removal.
+	call add_fips; add 8 pairs
 	while changed(): the daemon checks its hooks
 	for time in 1..5
 		shell "tc qdisc add dev left clsact 2>/dev/null; tc qdisc del dev left clsact"
@@ -148,7 +150,7 @@ story a guest reaches the new owner, though the addresses are still here without
 	not ping_succeeds(GUEST, V4, no); not ping_succeeds(GUEST, V6, no); neither is answered
 	there ip addr add 10.0.0.99/24 dev right; there ip addr add fd00::99/64 dev right nodad
 	runs_at_guest("ip neigh flush all nud all"); ping_succeeds(GUEST, V4, yes); ping_succeeds(GUEST, V6, yes)
-	probes are answered # by the bridge
+	probes are answered # the programs on the bridge answer the probes
 
 story a guest that has cached the old owner learns the new one from its announcement
 	a daemon on a bridge; lease 1; call add_fip "br0" V4; ping_succeeds(GUEST, V4, yes)

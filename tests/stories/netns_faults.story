@@ -35,7 +35,8 @@ story another host's claim is reported once, and the address is defended
 		# One more announcement follows once the other host is known not to answer.
 		count_announcements("$ip") <= (before + 2); $ip answers
 
-# Each claim diverts clients, but an attacker could send claims forever.
+# Each foreign claim of the address diverts clients and must be answered. The answers are
+# rate-limited, because an attacker could send claims forever.
 story the first claims are answered immediately, and then four per second
 	two hosts; 10.0.0.99 has settled; let began = now(); let claims = 0
 	while claims < 60: the other host claims 10.0.0.99; wait 35ms; let claims = (claims + 1)
@@ -49,12 +50,14 @@ story two interfaces on the same segment are no conflict
 	there ip link add name wire type bridge; there ip link set wire up; there ip addr add 10.0.0.2/24 dev wire
 	there ip link set right master wire; there ip link set right2 master wire up
 	start 10.0.0.99 with interface="left" check_ms=300; wait 600ms; no CONFLICT of 10.0.0.99
-	the other host claims 10.0.0.99; await CONFLICT of 10.0.0.99 # from `right` to `left`, as before
+	# A claim by another host is still detected as a conflict.
+	the other host claims 10.0.0.99; await CONFLICT of 10.0.0.99
 
 story unrelated traffic does not wake the daemon
 	two hosts; start both; wait 100ms
 	for ip in 10.0.0.2 fd00::2: 50 times the other host claims $ip
-	10.0.0.99 answers; fd00::99 answers; not woken(0) # they were resolved by ARP and ND
+	# The kernel answers ARP and ND requests without waking the daemon.
+	10.0.0.99 answers; fd00::99 answers; not woken(0)
 	the other host claims 10.0.0.99; woken(WAIT_LIMIT_MS)
 
 # ---- removal of the address by another program ----
@@ -73,7 +76,7 @@ story each removal is repaired immediately, and only the first few are reported
 story continuous removal by another program causes a backoff and is reported
 	two hosts; start 10.0.0.99; wait 20ms; 9 times call remove_at_once "10.0.0.99"
 	it has no place as EADDRNOTAVAIL "10.0.0.99: another program keeps removing it from left"
-	no REPAIRED of 10.0.0.99 number 2 # it was one removal
+	no REPAIRED of 10.0.0.99 number 2 # the rapid removals count as a single one
 	soon 10.0.0.99 on left; its place is left
 
 story floating IPs are restored after a flush of the interface
@@ -86,7 +89,8 @@ story the address table is reread after a netlink overflow
 	two hosts; start 10.0.0.99; wait 20ms; shrink_buffer() = 0
 	add a hundred addresses; remove 10.0.0.99; not 10.0.0.99 on left
 	await REPAIRED of 10.0.0.99; 10.0.0.99 on left
-	del a hundred addresses; add 10.8.0.1 to left; wait 20ms # its netlink message is lost, too
+	# The netlink notification for the added address is lost in the overflow too.
+	del a hundred addresses; add 10.8.0.1 to left; wait 20ms
 	start 10.8.0.99; await STARTED of 10.8.0.99
 
 # ---- links ----
@@ -186,7 +190,7 @@ story a start adopts an orphan on the same interface and removes orphans elsewhe
 condition it is $stray on $interface: is_stray(NET_LOCAL_DUP_$stray, "$interface")
 condition it is not misplaced: is_stray(NET_LOCAL_DUP_NONE, "")
 
-# Servers behind LVS have such non-ARP addresses, for direct routing or tunnels.
+# Servers behind LVS have the floating IP as a non-ARP address, for direct routing or tunnels.
 story a non-ARP address survives start, stop and cleanup, and does not count as served
 	for ip,quiet in 10.0.0.99,10.0.0.99/32 fd00::99,fd00::99/128
 		two hosts; add interface dummy0; ip link set dummy0 arp off
@@ -203,7 +207,8 @@ story a local duplicate is removed, until another program has restored it too of
 		two hosts; take $ip; it is not misplaced; not is_contended(); add $ip to left
 		for time in 1..5: soon it is REMOVABLE on left; remove_stray() = 0; not $ip on left; add $ip to left
 		soon it is RECURRING on left; is_contended()
-		ip addr add $ip dev lo; wait 20ms; not is_contended(); ip addr del $ip dev lo # it is needed there
+		# The address on lo is legitimate, so it does not count as contended.
+		ip addr add $ip dev lo; wait 20ms; not is_contended(); ip addr del $ip dev lo
 		start $ip; it is not misplaced; stop $ip; remove_stray() = 0; it is not misplaced
 
 story a node's own address is not removed if it is configured as a floating IP by mistake

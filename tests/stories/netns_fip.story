@@ -9,7 +9,7 @@ story an address is added, announced at 0, 50 ms, 200 ms, 1 s and 3 s, and remov
 		two hosts; start $ip; $ip on left
 		await STARTED of $ip; await ANNOUNCED of $ip; changes > 0; $ip answers
 		try_start_fip(number("$ip"), &CONFIG) = -EALREADY; try_start_fip(0, &CONFIG) = -EADDRINUSE
-		call await_announcement "$ip" yes 4 # the other ARP form, for IPv4
+		call await_announcement "$ip" yes 4 # IPv4 is also announced as an ARP reply
 		let first = announced_at("$ip", 1)
 		let gap = (announced_at("$ip", 5) - first); gap >= 2900ms and gap <= 8s
 		let gap = (announced_at("$ip", 2) - first); gap >= 45ms and gap <= 2s
@@ -106,7 +106,7 @@ story an interface is found and reported by its alternative name
 		call name_longest; its place is left # a name of the maximum length
 		an event is logged when ip link property del dev left altname $alias
 		not has_interface("$alias"); has_interface("l")
-		call crash; restart() = 0 # the new instance reads them from a dump
+		call crash; restart() = 0 # a new daemon reads the names from a netlink dump
 		not has_interface("$alias"); has_interface("l"); has_interface(LONGEST_NAME)
 		clean(CONFIG) = 1
 
@@ -129,22 +129,26 @@ story one of two floating IPs in a subnet stays when the other is removed
 	for ip in 10.0.0.98 10.0.0.99: start $ip with interface="left" prefix=24
 	"ip -o addr show dev left" shows "10.0.0.99/24.*secondary"
 	wait 20ms; stop 10.0.0.98; 10.0.0.99 on left; not 10.0.0.98 on left
-	wait 100ms; no REPAIRED of 10.0.0.99; 10.0.0.99 answers # it was never removed
-	shell "grep -q 0 /proc/sys/net/ipv4/conf/left/promote_secondaries" # as before
+	# The remaining address needed no repair, because it was never removed.
+	wait 100ms; no REPAIRED of 10.0.0.99; 10.0.0.99 answers
+	# The sysctl promote_secondaries has its original value again.
+	shell "grep -q 0 /proc/sys/net/ipv4/conf/left/promote_secondaries"
 
 story the node's own address and a floating IP can be removed independently
 	two hosts; start 10.0.0.99; wait 20ms
 	remove 10.0.0.1 # this also removes the floating IP
 	await REPAIRED of 10.0.0.99; await ANNOUNCED of 10.0.0.99 number 2; 10.0.0.99 on left
-	add 10.0.0.1 to left; "ip -o addr show dev left" shows "10.0.0.1/24.*secondary" # for a moment
+	# The node's own address is secondary until the daemon reorders the addresses.
+	add 10.0.0.1 to left; "ip -o addr show dev left" shows "10.0.0.1/24.*secondary"
 	stop 10.0.0.99; 10.0.0.1 on left; not 10.0.0.99 on left
 
 story an address stays while it is refreshed, and expires in the kernel without the daemon
 	for ip in 10.0.0.99 fd00::99
 		two hosts; start $ip with lifetime_s=2; let began = now()
 		while (now() - began) < 5s: call confirm; wait 100ms; $ip on left
-		no REPAIRED of $ip # it was never removed
-		while $ip on left: (now() - began) < 60s # network events are no longer processed
+		no REPAIRED of $ip # the address has never expired
+		# Wait for the address to expire, without running the daemon's event loop.
+		while $ip on left: (now() - began) < 60s
 		stop $ip
 
 story loopback has no neighbours, so nothing is checked and nothing is announced
@@ -198,7 +202,8 @@ story a probe is inconclusive if it or its reply may have been lost
 	add interface none; ip link set none arp off; add 10.9.0.1 to none; wait 50ms
 	ask for 10.9.0.99; nothing is known of 10.9.0.99 as "nobody can be asked on none"
 
-# A remote duplicate is not reported as a conflict then, because the core already knows of it.
+# A duplicate that such a probe finds is not also reported as a conflict, because the probe's result
+# already informs the core.
 story an assigned address is probed too, and announced as soon as a duplicate is gone
 	for ip in 10.0.0.99 fd00::99
 		two hosts; wait 50ms; start $ip; await ANNOUNCED of $ip; the series of $ip ends; clear events
@@ -206,7 +211,8 @@ story an assigned address is probed too, and announced as soon as a duplicate is
 		the other host takes $ip; ask for $ip; await QUERY_DONE of $ip number 2
 		EVENT.query_result = NET_QUERY_IN_USE; EVENT.text = ("" RIGHT_MAC)
 		let before = count_announcements("$ip"); wait 1s
-		count_announcements("$ip") = (before + (log_n > 2)) # one defence
+		# The address is defended by at most one announcement.
+		count_announcements("$ip") = (before + (log_n > 2))
 		let before = count_announcements("$ip"); the other host drops $ip
 		await announcement (before + 1) of $ip; wait 500ms; count_announcements("$ip") = (before + 1)
 		announce() = 1; await announcement (before + 6) of $ip; stop $ip

@@ -31,7 +31,7 @@ story a failover is as fast with heartbeat offload as without
 	for phase in 0..9ms/1ms
 		3 nodes that are idle; wait $phase; add the time of a failover to asleep
 		3 nodes that are idle with an offload interval of 0; wait $phase; add the time of a failover to awake
-	asleep <= (awake + 10ms) # 1 ms each
+	asleep <= (awake + 10ms) # allow 1 ms for each failover
 
 # The stall begins at each phase of the interval, including before the probe replies have been read.
 story a prober that stalls keeps its lease and its group
@@ -39,7 +39,7 @@ story a prober that stalls keeps its lease and its group
 		3 nodes that are idle; wait $phase; freeze n0; during 100ms n0 holds the group
 		n1 takes n0 for UNRESPONSIVE; no event NODE_SILENT LEASE_EXPIRED
 
-# This happens on a busy virtualization host.
+# All nodes can pause together on a busy virtualization host.
 story idle nodes keep their leases when all nodes pause briefly (K22)
 	for phase in 0..9ms/1ms
 		3 nodes that are idle; wait $phase; the clock jumps by 18ms
@@ -48,7 +48,7 @@ story idle nodes keep their leases when all nodes pause briefly (K22)
 story no node is declared unreachable when all nodes pause until their leases expire
 	for time in 20ms..60ms/1500us
 		3 nodes that are idle; the clock jumps by $time
-		n1 gets TICK # before the prober
+		n1 gets TICK # the idle node n1 wakes up before the node that probes it
 		wait 100ms; no event NODE_SILENT
 
 story a lost idle node is detected in time, and no node sleeps while it is missing

@@ -14,11 +14,12 @@ story a needed node without power is powered on, and no node is fenced
 
 story power-on is retried until the power returns
 	a group that can run on n0 alone; set unable[n1]=yes unable[n2]=yes; power off n0
-	wait 1min; looks[n0] between 10 20 # with backoff: 0.5 s, 1, 2, 4, then every 5 s
+	# The power state is read after 0.5, 1, 2 and 4 s, and then every 5 s.
+	wait 1min; looks[n0] between 10 20
 	event NODE_NEEDED once
 	clear unable; within 6s g0 on n0
 
-# The node is booting, hung or cut off.
+# An unreachable node that has power may be booting, hung or cut off.
 story the power of an unreachable node that is on is not switched
 	a group that can run on n0 alone; freeze n0; wait 5s
 	looks[n0] > 1; ons[n0] = 0; no power-off
@@ -30,7 +31,7 @@ story a node that has left stays off
 story a node that an administrator has powered off stays off until its next boot
 	for n in n1 n2
 		a group that can run on n0 alone; power off n0
-		# This happens before the node's heartbeats have timed out.
+		# The administrator powers the node off before its heartbeats have timed out.
 		$n gets FENCED node=n0 incarnation=n0.incarnation since=now by_admin=yes
 		wait 10s; looks[n0] = 0
 		boot n0; within 5s g0 on n0

@@ -39,7 +39,7 @@ story an owner that has neither the link nor the disk is taken over
 
 story after the lock holder dies, the other node waits for the disk lock to expire
 	started; cut n0 n1; wait 300ms; n0 has the disk lock; n1.disk.holders = {n0}
-	power off n0; within 200ms g0 on n1 # one disk lock period and the takeover
+	power off n0; within 200ms g0 on n1 # allow for the lock's expiry and the takeover
 	during 500ms g0 on n1
 
 story the first node serves when two nodes start partitioned

@@ -18,7 +18,7 @@ story a reboot waits until the groups have stopped
 	wait 500ms; not n0 acts
 	set slow[n0]={}; r1 succeeds on n0; within 200ms n0 acts
 	power[n0] = FINAL_REBOOT; n0 runs none of r0 r1; g0 on n1
-	event QUORUM_LOSS once # only here, and once
+	event QUORUM_LOSS once # only n0 logs the quorum loss, and only once
 
 story a shutdown does not wait for a stop that has failed
 	three nodes that take SHUTDOWN; set stuck[n0]={r1}
@@ -33,7 +33,8 @@ story actions that reset the machine do not wait
 story a stopped cluster service returns by `server start`, and can lose its lease again
 	three nodes that take STOP_SERVICE
 	isolate n0; within 500ms n0.mode = NODE_MODE_STOPPED; wait 200ms
-	reconnect n0; wait 500ms; n0.mode = NODE_MODE_STOPPED # it does not restart by itself
+	# The stopped node does not rejoin by itself.
+	reconnect n0; wait 500ms; n0.mode = NODE_MODE_STOPPED
 	not n0 acts; g0 on n1
 	n1 requests NODE_START for n0; n0.mode = NODE_MODE_ONLINE
 	isolate n0; wait 500ms; event QUORUM_LOSS 2 times; n0.mode = NODE_MODE_STOPPED
@@ -42,7 +43,7 @@ story exclusion from a new view counts as quorum loss even before the lease expi
 	three nodes that take PANIC; restart with a long lease; clear events
 	cut n0 to n1; cut n0 to n2; within 300ms n0 acts
 	event LEASE_REFUSED once; no event LEASE_EXPIRED; event QUORUM_LOSS once
-	wait 300ms; event QUORUM_LOSS once # it has no quorum left to lose
+	wait 300ms; event QUORUM_LOSS once # the action is not repeated while quorum stays lost
 
 story the action is taken even if no other node is healthy, as F2 covers only recovery
 	three nodes that take REBOOT; restart with a long lease

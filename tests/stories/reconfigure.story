@@ -53,7 +53,8 @@ story nothing is lost when nodes apply a configuration at different times
 	started; let epoch = n0.view.epoch; add a group behind
 	for n in n2 n1 n0
 		$n takes it; wait 200ms; g0 on n0; n0.g0.state = GROUP_ONLINE
-		if $n != n0: each k in all: not $k runs r2 # not before all nodes have the same configuration
+		# The new group starts only when all nodes have the same configuration.
+		if $n != n0: each k in all: not $k runs r2
 	wait 1s; n0 runs r2; n1.view.epoch = epoch
 
 # If only names differ, the records and digests look the same.
@@ -67,14 +68,16 @@ condition n0 continues as before: n0 runs r0 r1 and n0 is up and n0 is leased
 
 story a command from a node with different objects is not executed
 	started; add a group in front; n2 takes it
-	n2 requests GROUP_STOP of g0 -> NONE after 900ms; n0 continues as before # its g0 is the new one
+	# On n2, the index g0 already refers to the new group.
+	n2 requests GROUP_STOP of g0 -> NONE after 900ms; n0 continues as before
 	wait 1s; not reply ACCEPTED; n0 continues as before
 
 story a member that stays different leaves the view after request_timeout until it matches
 	started; add a group behind; n1 n2 take it
 	wait 900ms; n2.view.members = {n0,n1,n2}
 	wait 1s; n2.view.members = {n1,n2}; n1.n0.config_differs; n1 runs r0 r1 r2; not n0 runs r0
-	wait 2s; n2.view.members = {n1,n2}; no event NODE_ISOLATED # its network works
+	# n0 is excluded, but is not reported as isolated, because its network works.
+	wait 2s; n2.view.members = {n1,n2}; no event NODE_ISOLATED
 	n0 takes it; wait 1s; n2.view.members = {n0,n1,n2}; not n1.n0.config_differs
 
 # Neither half would have quorum alone.
@@ -90,16 +93,18 @@ story a mismatch is not reported while a change is being applied, but is if it p
 	no event CONFIG_MISMATCH CONFIG_MATCH; applied[n0] = 1
 	# An administrator has edited the file by hand.
 	configure config_hash=(HASH_NEW + 1); n2 takes it; wait 500ms; no event CONFIG_MISMATCH
-	wait 1s; event CONFIG_MISMATCH 4 times # in both directions, with both peers
+	# n2 logs the mismatch for both peers, and each peer logs it for n2.
+	wait 1s; event CONFIG_MISMATCH 4 times
 	configure config_hash=HASH_NEW; n2 takes it; wait 100ms; event CONFIG_MATCH 4 times
 
-# Its hot restart takes longer than the time that a hung node is allowed.
+# The first daemon's hot restart takes so long that its node is removed from the view.
 story the other nodes wait a limited time for the first daemon's hot restart (J7)
 	started; all have HASH_NEW ready with changes_members=yes; wait 100ms
 	n0 submits CONFIG with value=HASH_NEW; wait 100ms; applied[n0] = 1
 	freeze n0; wait config.request_timeout_us
 	n1.view.members = {n1,n2}; applied[n1] = 0; applied[n2] = 0
-	wait (2 * config.request_timeout_us); applied[n1] = 1; applied[n2] = 0 # it has failed
+	# The wait for n0 has timed out, so the next node applies the configuration.
+	wait (2 * config.request_timeout_us); applied[n1] = 1; applied[n2] = 0
 
 # ---- state that is carried over ----
 
@@ -125,7 +130,8 @@ story a configuration change can fix or remove a resource whose stop has failed 
 story a pending operation is matched by its number, even if its resource is renumbered
 	started; set slow[n0]={r1}; n0 submits GROUP_MOVE to n1; wait 100ms
 	let stop = unanswered[n0][r1]; stop != 0
-	set slow[n0]={}; all take a group in front; wait 100ms; n0 runs r2 # no second stop command
+	# The pending stop is not issued a second time.
+	set slow[n0]={}; all take a group in front; wait 100ms; n0 runs r2
 	set running[n0][r2]=no; n0 gets RESOURCE_DONE operation=stop result=RESOURCE_RESULT_OK
 	wait 1s; n1 runs r1 r2; not n0 runs r1
 
@@ -135,7 +141,8 @@ define $n drops the group in front
 	set running[$n][r0]=running[$n][r1] running[$n][r1]=running[$n][r2] running[$n][r2]=no
 
 story a pending command follows its object, and is refused if the object is removed
-	started; isolate n0; n2 submits GROUP_MOVE of g0 to n2 # the coordinator does not receive it
+	# The command stays pending, because the coordinator n0 does not receive it.
+	started; isolate n0; n2 submits GROUP_MOVE of g0 to n2
 	all take a group in front; reconnect n0; wait 1s
 	reply ACCEPTED; n2 runs r1 r2; n0 runs r0 # the new group has not moved
 	n0 requests GROUP_STOP of g0 -> ACCEPTED
@@ -146,10 +153,11 @@ story stopped resources and suspended monitors survive a configuration change
 	started; add monitor m0; reboot all; wait 2s
 	n1 requests RESOURCE_STOP of r1 -> ACCEPTED; n1 requests MONITOR_SUSPEND of m0 on n2 -> ACCEPTED
 	n0 runs r0; not n0 runs r1; m0 reports ERROR on n1
-	configure n_monitors=2 m1=config.m0; give m0 name="new" # a monitor in front, too
+	# Insert a monitor at index 0, which renumbers the existing monitor.
+	configure n_monitors=2 m1=config.m0; give m0 name="new"
 	all take a group in front; wait 2s; n0 runs r0 r1; not n0 runs r2
 	n0.m1.on[n2].status = MONITOR_SUSPENDED; event MONITOR_SUSPENDED once
-	n0.m1.on[n1].status = MONITOR_ERROR # until its next result
+	n0.m1.on[n1].status = MONITOR_ERROR # the old status is kept until the next result
 	n0.m0.on[n2].status = MONITOR_OFFLINE # running, but without a result yet
 	n2 checks m0; not n2 checks m1; n1 checks m1
 

@@ -51,7 +51,7 @@ story there is no failover without a candidate
 	m0 finds an error on n0; no event MONITOR_FAILOVER; the final action was STOP_RESOURCE
 	wait a moment; n0 runs r0; not n0 runs r1; not n0 checks m0
 
-# The group would not be placed again, so it is better left where it is.
+# Beyond its failover limit, a stopped group would not be placed again, so it is left running.
 story there is no failover beyond the limit of the group (G10)
 	m0 fails over at once, and g0 has failover_limit=1
 	m0 finds an error on n0; within 1s g0 on n1; wait 1s
@@ -100,7 +100,7 @@ story a group has one recovery at a time
 	start all; m0 finds an error on n0; clear n_stopped
 	for m in m1 m2 m2: $m finds an error on n0
 	n_stopped = 0; event MONITOR_SKIPPED 2 times; the last skip was for BUSY
-	m3 finds an error on n0; n_stopped = 2 # of the other group: no reason to wait
+	m3 finds an error on n0; n_stopped = 2 # m3 recovers the other group, so it need not wait
 	clear n_stopped; set slow[n0]={r1}; the program of n0 succeeds
 	m1 reports ERROR on n0; m2 reports ERROR on n0; wait a moment; n_stopped = 1
 	set slow[n0]={}; r1 succeeds on n0; wait a moment
@@ -109,7 +109,8 @@ story a group has one recovery at a time
 
 story a dummy failure requested on another node is recovered like a real one
 	m0 watches r1; n2 requests MONITOR_FAIL of m0 on n0 -> ACCEPTED; failing[n0][m0]
-	for round in 1..10: if n0 checks m0: m0 finds an error on n0 # the driver's result
+	# Report the errors that the monitor driver would produce for the dummy failure.
+	for round in 1..10: if n0 checks m0: m0 finds an error on n0
 	within 1s g0 on n1; event MONITOR_RESTART once; not failing[n1][m0]
 
 # ---- pre-recovery hooks ----
@@ -122,21 +123,23 @@ story each step waits for its hook, whether that succeeds or fails
 		last MONITOR_SCRIPT has arg[1] $step; last MONITOR_SCRIPT has arg[2] 0
 		# The monitor keeps checking, but does not start a second hook.
 		m0 finds an error on n0; event MONITOR_SCRIPT (2 * $stops + 1) times
-		n0 gets SCRIPT_DONE operation=(script[n0] + 1) ok=yes # a different operation
+		# The result of a different operation is ignored.
+		n0 gets SCRIPT_DONE operation=(script[n0] + 1) ok=yes
 		wait a moment; n_stopped = $stops
 		the program of n0 $ends; last MONITOR_SCRIPT has arg[2] $result
 		the program of n0 succeeds # a second result is ignored
 		event MONITOR_SCRIPT (2 * $stops + 2) times; event MONITOR_RESTART once
 	within 1s g0 on n1; n0 requests NODE_STOP for n2; wait a moment
-	m0 finds an error on n1; the program of n1 succeeds # its restart
+	m0 finds an error on n1; the program of n1 succeeds # the first error on n1 causes a restart
 	m0 finds an error on n1; stage[n1] = RECOVERY_FINAL; g0 on n1 # n0 is marked as failed, and n2 is down
 	the program of n1 succeeds; the final action was STOP_GROUP; wait 1s; g0 nowhere
 
 story a hook that never completes times out
 	m0 watches r1 with scripts={RECOVERY_RESTART}; m0 finds an error on n0
-	wait 14s; no event MONITOR_RESTART # 5 s, plus 10 s for the driver to end it
+	# The core waits for the hook's timeout of 5 s, plus 10 s for the driver to kill it.
+	wait 14s; no event MONITOR_RESTART
 	wait 2s; event MONITOR_RESTART once; last MONITOR_SCRIPT has arg[2] 2
-	the program of n0 succeeds; event MONITOR_SCRIPT 2 times # late
+	the program of n0 succeeds; event MONITOR_SCRIPT 2 times # a late result is ignored
 
 define no restart follows if during the program $something...
 	m0 watches r1 with scripts={RECOVERY_RESTART}; m0 finds an error on n0

@@ -73,11 +73,12 @@ story the life cycle of a replica
 	an idle replica; next is NONE; set queried=no; next is QUERY
 	set queried=yes; clear drbd; DRBD has peer_disk=DRBD_DISK_UNKNOWN; next is UP
 	DRBD has up=yes disk=DRBD_CONSISTENT; the directive has number=0
-	next is NONE # it does not connect without a directive
+	next is NONE # the replica does not connect without a directive
 	the directive has number=1; next is CONNECT
-	DRBD has split=yes; next is NONE # an administrator decides
+	DRBD has split=yes; next is NONE # only an administrator resolves a split brain
 	an idle replica; DRBD has disk=DRBD_DISKLESS promoted=yes; next is UP # the disk has failed
-	DRBD has link=DRBD_CONNECTING; next is NONE # it may lack data that only the peer has
+	# The replica may lack data that only the peer has.
+	DRBD has link=DRBD_CONNECTING; next is NONE
 	an idle replica; set addresses_changed=yes; next is READDRESS
 	the directive has link=no; next is FORCE_DISCONNECT; the directive has leaving=yes; next is DISCONNECT
 	an idle replica; set settings.bytes=(16 * MIB); next is GROW
@@ -91,7 +92,7 @@ story data may stem from an earlier replica, and the primary informs the departi
 
 story removal of a replica
 	an idle replica; set settings.target_state=VOLUME_PURGED
-	DRBD has promoted=yes; next is NONE # its user must release it first
+	DRBD has promoted=yes; next is NONE # a replica that is in use is not removed
 	DRBD has promoted=no; next is DOWN; DRBD has up=no; next is REMOVE
 	set settings.target_state=VOLUME_KEPT; next is NONE
 	set settings.target_state=VOLUME_PURGED listed=no
@@ -116,7 +117,8 @@ story only one of two empty replicas declares itself up to date
 story a directive counts as applied when the kernel state matches and no older step is pending
 	an idle replica; the directive has number=4 link=no; set executed_directive=3
 	it reports; TOLD.directive = 3
-	DRBD has link=DRBD_STANDALONE; set busy=yes; it reports; TOLD.directive = 3 # it may connect
+	# The directive does not count as applied yet, because the running step may still connect.
+	DRBD has link=DRBD_STANDALONE; set busy=yes; it reports; TOLD.directive = 3
 	set busy=no; it reports; TOLD.directive = 4; not TOLD.connected; not TOLD.in_sync
 
 define a disk that is $disk is reported as $copy
@@ -164,10 +166,12 @@ story a replica is not reported until it is known whether it was written standal
 
 story the split-brain victim is demoted first and connects with the discard flag
 	a replica in use with a site pair; the pair is to have link=yes serves=yes discard=yes
-	set pair.drbd.promoted=yes; the pair needs NONE # the services that use it are being stopped
+	# The demotion waits until the services that use the volume have stopped.
+	set pair.drbd.promoted=yes; the pair needs NONE
 	the pair is to have serves=no; set pair.drbd.promoted=no; the pair needs SITE_CONNECT
 	set pair.discarding=yes pair.drbd.link=DRBD_CONNECTING; the pair needs NONE
-	set pair.discarding=no; the pair needs SITE_DISCONNECT # it was connecting before
+	# A connection attempt that began without the discard flag must be ended first.
+	set pair.discarding=no; the pair needs SITE_DISCONNECT
 	the pair is to have discard=no; the pair needs NONE
 	the pair is to have discard=yes; set pair.drbd.link=DRBD_CONNECTED; the pair needs NONE
 	the pair is to have link=no; the pair needs SITE_DISCONNECT

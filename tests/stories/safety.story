@@ -43,12 +43,12 @@ story after lease expiry, a resource that cannot stop keeps no other resource ru
 	give r0 address=no; boot all; set stuck[n0]={}; it comes up
 	set stuck[n0]={r1}; n0 submits GROUP_STOP of g0; wait 100ms; n0 runs r0 r1
 	set stuck[n0]={}; isolate n0; wait 100ms; not n0 runs r0
-	not n0 runs r1 # and it was tried again at once
+	not n0 runs r1 # the failed stop of r1 was retried at once
 
 # ---- down confirmations ----
 
 define started with a long lease: cluster of 3; configure lease_us=200ms; boot all; it comes up
-# A member of the view has seen that incarnation, but the coordinator n1 has not.
+# Another member of the view sees the new incarnation of n0, but the coordinator n1 does not.
 define n0 comes back, has the group, and loses it, all unheard by n1
 	cut n0 n1; boot n0; cut n1 n2; within 2s g0 on n0; wait 500ms
 	restore n1 n2; cut n0 n2; within 2s g0 on n1
@@ -56,7 +56,7 @@ define n0 comes back, has the group, and loses it, all unheard by n1
 story fencing confirms nothing about the node's next incarnation (Q2)
 	started with a long lease; power off n0; clear lease[n0]; wait 50ms
 	n1 gets FENCED node=n0 incarnation=n0.incarnation
-	within 100ms g0 on n1 # before the lease has expired
+	within 100ms g0 on n1 # the fencing lets n1 take over before the lease has expired
 	n0 comes back, has the group, and loses it, all unheard by n1
 
 story a graceful leave confirms nothing about the node's next incarnation (Q3)
@@ -72,7 +72,7 @@ story lease expiry does not confirm that a resource with a failed stop is down (
 # without n0, in which n1 has a lease again (Q5).
 define n0 is overtaken, and gives the group to $heir rather than $other
 	cluster of 3; set strict=yes; give g0 nodes=[n1,$heir,$other]
-	configure takeover=TAKEOVER_FENCE lease_us=2s # so that n0 still has one
+	configure takeover=TAKEOVER_FENCE lease_us=2s # a long lease, so that n0 keeps its lease
 	boot all; within 5s g0 on n1; wait 100ms
 	isolate n1; wait 100ms
 	isolate n0; restore n1 n2; restore n1 to n0; within 100ms says_empty(n1,n0)
@@ -98,14 +98,14 @@ story the newer view places no group until the old coordinator is confirmed down
 # that proposal before they learn that the first one has failed.
 story an owner keeps its lease if the view that excludes it is never installed (L8)
 	cluster of 4; configure interval_us=3ms timeout_us=30ms lease_us=36ms
-	for g,r in g1,r1 g2,r2 # n3 has more of them
+	for g,r in g1,r1 g2,r2 # n3 runs more groups than the other nodes
 		add group $g like g0 with nodes=[n3,n1,n2,n0]; add resource $r like r0 with group=$g
 	boot all; wait 2s; n0 runs r0; n3 runs r1 r2; let before = seen[EVENT_LEASE_EXPIRED]
 	cut n0 n3; within 200ms last VIEW_PROPOSED has origin n1
 	power off n3; wait 200ms; event LEASE_EXPIRED before times; n0 runs r0
 
 story each late heartbeat causes a warning, not just the first one
-	cluster of 3; configure timeout_us=35ms # late: 28 ms
+	cluster of 3; configure timeout_us=35ms # a heartbeat counts as late after 28 ms
 	boot all; within 500ms g0 on n0
 	for count in 1..3
 		wait 100ms; cut n0 to n1; wait 20ms; restore n0 to n1; wait 50ms

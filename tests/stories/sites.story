@@ -90,7 +90,7 @@ story a switch is undone when the other site is lost before it has all data
 	B is lost; A serves within 12s; A serves for 1s
 	cluster(A).last[EVENT_SITE_UNDONE].arg[0] = SITE_UNDO_AWAY
 
-# Meanwhile the member's site lease continues, and appears to need another renewal.
+# The member's site lease is still valid during the handover, so the member tries to renew it.
 story a member that misses the handover of the active role does not disturb it
 	sites with leases of 200ms and 400ms; A becomes active; set incomplete=yes; wait 200ms
 	A requests DEMOTE -> ACCEPTED; nobody serves within 1s; wait 200ms
@@ -106,7 +106,8 @@ story a role that was never handed over is regained at once, even without etcd
 
 story the role returns if the other site is lost just after the handover
 	A is active; cut B from etcd; A requests DEMOTE -> ACCEPTED; wait 1s; A is PASSIVE
-	B is lost; A is lost; A comes back # the requester is forgotten as well
+	# The restart makes site A forget the origin of the handover request.
+	B is lost; A is lost; A comes back
 	wait 55s; nobody serves; A serves within 10s
 	B comes back; restore B to etcd; A serves for 2s
 
@@ -140,8 +141,8 @@ story a correctly signed record with an implausible term is rewritten
 	A serves for 1s; record.site.term < 10; record.active = A
 	A hands over to B
 
-# This happens by mistake, or before B's configuration has changed. No node renews the record that B
-# reads.
+# The sites can use different etcd clusters by mistake, or during a configuration change. No node
+# then renews the record that B reads.
 story site B learns that A is active even if A is configured with a different etcd
 	A is active; set fails_over=yes second.active=NO_SITE strays=(A + 1); A serves for 5s
 	set strays=0; wait 1s; A serves within 1s

@@ -5,11 +5,12 @@ use bpf_cluster
 story a kernel path that appears or disappears is logged once, and changes nothing else
 	cluster of 3; boot with kernels and a stall timeout of 5s
 	the kernel of n2 answers nothing; wait 3s
-	event KERNEL_UP 4 times; no event KERNEL_DOWN # of n0 and n1, at two nodes each
+	# The kernels of n0 and n1 are each logged by two peers.
+	event KERNEL_UP 4 times; no event KERNEL_DOWN
 	n0.n1.kernel_paths = 1; n0.n1.kernel_known; n0.n1.kernel_rtt_us = (2 * DELAY_US)
 	n0.n2.kernel_paths = 0; not n0.n2.kernel_known
 	drop probes and replies from n0 to n1; wait 1s
-	event KERNEL_DOWN 2 times # for the probes of n0, and for its replies
+	event KERNEL_DOWN 2 times # both ends log it: n0's probes and n0's replies are lost
 	last KERNEL_DOWN has arg[0] 0; last KERNEL_DOWN has arg[1] between 30ms 40ms
 	n0 takes n1 for MEMBER; no event NODE_SILENT LINK_DOWN
 	clear kernels().lose; wait 1s; event KERNEL_UP 6 times; event KERNEL_DOWN 2 times
@@ -43,7 +44,7 @@ story the group fails over when a stall has expired
 	last NODE_STALL_EXPIRED has arg[1] 300ms
 	event NODE_SILENT once # the event that external tools watch for
 	n0 holds the group; within 100ms g0 on n1; not n0 holds the group
-	n0 runs r0 # its daemon is unaware of it
+	n0 runs r0 # the frozen daemon has not stopped the resource
 	# The daemon wakes up and finds that its kernel was refused the lease (K5).
 	thaw n0; wait 5ms; event LEASE_REFUSED once; no event LEASE_KEPT; not n0 runs r0
 	wait 1s; n1 takes n0 for MEMBER; n1 holds the group
@@ -157,7 +158,7 @@ story a new incarnation is a restart, not the end of a stall
 story an unreachable node that also stalls stays unreachable until a heartbeat arrives
 	2 nodes that may stall for 10s; drop heartbeats from n0 to n1; within 45ms event NODE_SILENT
 	freeze n0; wait 200ms; no event NODE_STALLED; n1 takes n0 for UNREACHABLE
-	n1.view.members = {n0,n1} # its kernel keeps granting
+	n1.view.members = {n0,n1} # the kernel of n0 keeps granting n1's lease
 
 story a longer timeout does not end a stall
 	3 nodes that may stall for 10s; freeze n0; within 60ms event NODE_STALLED; wait 0
@@ -185,7 +186,8 @@ story a stalled node outside the view is not waited for
 
 story a daemon's own stall does not count against its peers' timeouts (D3)
 	3 nodes that may stall for 2s; freeze n0; wait 500ms; freeze n1; wait 1s
-	thaw n1; wait 0; n1 takes n0 for UNRESPONSIVE # before it receives anything
+	# n1 has not received any packet since it resumed.
+	thaw n1; wait 0; n1 takes n0 for UNRESPONSIVE
 	wait 100ms; no event NODE_STALL_EXPIRED NODE_SILENT
 	n1 takes n0 for UNRESPONSIVE; n0 holds the group
 

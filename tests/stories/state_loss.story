@@ -12,7 +12,8 @@ define replace the disk of $n: switch off $n; wipe $n; boot $n
 
 story any node with a new disk, even the coordinator, rejoins above all its earlier promises
 	for n in n0..n2
-		3 nodes have settled; restart $n # gives its previous incarnation a distinct number
+		# The restart gives the node an incarnation number that differs from its first one.
+		3 nodes have settled; restart $n
 		let life = $n.incarnation; let reserve = disk[$n].epoch_reserve; no event STATE_LOST
 		replace the disk of $n; within 2s all are in
 		$n.incarnation > life; disk[$n].epoch_reserve > reserve
@@ -32,7 +33,8 @@ story restarted peers detect a state loss from the incarnations on their own dis
 
 story a command survives when one acceptor loses its state and the other is absent (P7)
 	3 nodes have settled; restart n1
-	switch off n2; n0 submits GROUP_STOP; wait 300ms; reply ACCEPTED # by n0 and n1
+	# Only n0 and n1 have stored the command.
+	switch off n2; n0 submits GROUP_STOP; wait 300ms; reply ACCEPTED
 	power off n0; replace the disk of n1; boot n2; wait 5s
 	n1.view.epoch = 0; n2.view.epoch = 0
 	boot n0; within 2s all are in; n2.g0.desired.target_state = TARGET_OFFLINE
@@ -45,7 +47,9 @@ story all disks can be replaced in turn, and each node learns the state from its
 # The node learns the records before it reaches the nodes that knew its earlier incarnation.
 story records learned from a peer that never knew the node do not hide its state loss
 	4 nodes have settled; power off n3
-	replace the disk of n2; wait 2s; event STATE_LOST once # it receives nothing from n3
+	# n3 is off, so the new n2 learns nothing about it.
+	replace the disk of n2; wait 2s; event STATE_LOST once
 	switch off n0 n1 n2; wipe n3; boot n2 n3; wait 1s; event STATE_LOST once
-	cut n0 to n3; cut n1 to n3; boot n0 n1; wait 50ms # it can send before it can receive
+	# n3 can send to n0 and n1 before it can receive from them.
+	cut n0 to n3; cut n1 to n3; boot n0 n1; wait 50ms
 	restore all; within 5s all are in; event STATE_LOST 2 times

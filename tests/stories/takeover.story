@@ -19,7 +19,7 @@ define both get ready
 define $n proposes it: $n submits CONFIG with value=0x200
 define $n switches mode: $n is reconfigured; call check_core $n
 
-# Afterwards both nodes still use the old mode.
+# Both nodes agree on the change, but neither has switched to the new mode yet.
 define two nodes agree to go from $former to $next
 	two nodes that use $former; the next configuration uses $next
 	both get ready; n0 proposes it; wait 100ms; reply ACCEPTED
@@ -55,7 +55,7 @@ story a survivor that still uses fencing fences its peer and takes over
 
 story a survivor that still uses the arbiter fences and takes over after its own change
 	two nodes agree to go from arbiter to fencing; n0 switches mode
-	n0 is lost; n1 switches mode # it had no fence devices before
+	n0 is lost; n1 switches mode # n1 can fence only once it has switched
 	n1 switches it off and takes over
 
 # One half has continued with the quorum disk, and may do so again under the old configuration.
@@ -63,7 +63,7 @@ story the new configuration waits until the other half is confirmed down (J3)
 	fencing cluster of 2 with fence_tie=no config_hash=0x100 safety_hash=0x100
 	configure disk_timeout_us=100ms stall_timeout_us=100ms interval_us=5ms; bring it up
 	the devices of n1 fail; let life = n1.incarnation; both get ready
-	set disk_slow[n1]=yes # it is lost before the record is on its disk
+	set disk_slow[n1]=yes # n1 will be lost before the record is on its disk
 	n0 proposes it; wait 10ms; power off n1; wait 5s
 	n0.view.members = {n0}; g0 on n0; n0.cluster.desired.changes_members; applied[n0] = 0
 	n0 gets FENCED node=n1 incarnation=life; wait 100ms

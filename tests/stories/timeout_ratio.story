@@ -11,7 +11,8 @@ define ratio $ratio is in force
 	for n in all: if $n is up
 		$n.cluster.timeout_us = (config.timeout_us * $ratio)
 		$n.cluster.lease_us = (config.lease_us * $ratio)
-		ratio[$n] = $ratio or ratio[$n] = 0 and $ratio = 1 # the value that the drivers received
+		# The drivers must have received the ratio, unless it has always been 1.
+		ratio[$n] = $ratio or ratio[$n] = 0 and $ratio = 1
 define $n stalls for $time: freeze $n; wait $time; thaw $n
 condition $n hears $other: $n.$other.state = PEER_MEMBER
 
@@ -22,7 +23,8 @@ story a ratio multiplies the timeout and the lease, and ends by itself
 	# A stall of 200 ms is now tolerated.
 	for n in all all all n0: $n stalls for 200ms; wait 100ms
 	no event NODE_SILENT LEASE_EXPIRED; n2.view.epoch = epoch; g0 on n0
-	wait 1min; ratio 1 is in force; n2.cluster.desired.ratio = 1 # rule R3
+	# When the ratio expires, its record is reset too (R3).
+	wait 1min; ratio 1 is in force; n2.cluster.desired.ratio = 1
 	event RATIO_ENDED 3 times; last RATIO_ENDED has arg[0] 10; last RATIO_ENDED has arg[1] 0
 	n1 stalls for 50ms; wait 1s; event NODE_SILENT
 
@@ -67,11 +69,11 @@ story a heartbeat gap keeps the longer local timeout even if the peer never anno
 	cluster of 3; configure lease_us=400ms; boot all; wait 2s
 	slow disk on n2; n0 sets ratio 10 for 600ms -> NONE
 	n2.cluster.timeout_us = 30ms; n0.cluster.timeout_us = 300ms
-	freeze n2; wait 200ms; n0.cluster.timeout_us = 30ms # it has ended
+	freeze n2; wait 200ms; n0.cluster.timeout_us = 30ms # the ratio has expired on n0
 	thaw n2; quick disk on n2; wait 1s; no event NODE_SILENT
 
 story a node that died under a large ratio is detected after it, and its lease is awaited
-	started; n1 sets ratio 5000 for 10s # 150 s, and a lease of 200 s
+	started; n1 sets ratio 5000 for 10s # the timeout is now 150 s and the lease 200 s
 	kill n0; wait 11s; let then = now.us; n1.cluster.timeout_us = 30ms; no event NODE_SILENT
 	wait 61s; event NODE_SILENT 2 times
 	within 200s g0 on n1; now.us > (then + 180s)
@@ -84,7 +86,8 @@ story a longer timeout does not make an unreachable node reachable again
 story the long lease of an isolated node is still awaited after the ratio decreases
 	started; n1 sets ratio 10 for 1min; isolate n0; let then = now.us
 	wait 20ms; n1 submits RATIO_RESET; within 2s g0 on n1
-	now.us >= (then + 390ms); now.us < (then + 450ms) # counted from its last heartbeat
+	# The lease of 400 ms counts from n0's last heartbeat.
+	now.us >= (then + 390ms); now.us < (then + 450ms)
 	# The node returns with the old record and learns the new one.
 	reconnect n0; wait 1s; ratio 1 is in force; n1 hears n0
 
@@ -93,7 +96,7 @@ story the long lease of an isolated node is still awaited after the ratio decrea
 story a longer lease waits for the disk
 	started; slow disk on n2; n0 sets ratio 10 for 1min -> NONE
 	n0.cluster.lease_us = 400ms; n2.cluster.lease_us = 40ms; n2.cluster.timeout_us = 30ms
-	ratio[n2] = 10 # drivers need not wait for that
+	ratio[n2] = 10 # the drivers get the new ratio without waiting for the disk
 	quick disk on n2; wait 100ms; reply ACCEPTED; ratio 10 is in force
 
 story an increasing ratio keeps its old value while a disk is slow, and does not fall to 1
@@ -144,7 +147,7 @@ story a ratio persists and still ends across repeated restarts of all nodes
 	started; let left = 5min; n0 sets ratio 10 for left
 	for round in 1..3
 		wait 90s; reboot all; wait 2s; ratio 10 is in force
-		# Each restart loses less than a minute of the elapsed time.
+		# A restart extends the ratio's remaining time by less than a minute.
 		n1.cluster.ratio_left_us < (left - 30s); let left = n1.cluster.ratio_left_us
 	wait (left + 1ms); ratio 1 is in force
 
@@ -152,7 +155,7 @@ story a ratio ends on a restarted node without quorum or coordinator
 	started; n0 sets ratio 10 for 1min; wait 10s
 	kill n0 n1; reboot n2; wait 1s; ratio 10 is in force; n2.view.epoch = 0
 	wait 1min; ratio 1 is in force
-	n2.cluster.desired.ratio = 10 # the record waits for a coordinator
+	n2.cluster.desired.ratio = 10 # only a coordinator can reset the record
 	# The other nodes were down when the ratio ended, and start with the time that they had
 	# left.
 	boot n0 n1; wait 5s; ratio 1 is in force; n1.cluster.desired.ratio = 1

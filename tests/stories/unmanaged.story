@@ -19,14 +19,14 @@ story the only running instance is adopted
 	at their start the nodes find NONE NONE RUNNING; event RESOURCE_FOUND once
 	wait 10s; g0 on n2; n_stopped = 0
 
-# This happens when all nodes boot with the unit enabled.
+# The resource runs on all nodes, as if they had booted with its systemd unit enabled.
 story the best node adopts its instance, and the group starts after all others have stopped
 	at their start the nodes find RUNNING RUNNING RUNNING
 	set slow[n2]={r1}; wait 500ms; n_stopped = 2; starts = 0
 	r1 succeeds on n2; wait 10s; g0 on n0; n_stopped = 2
 
 story the group is not placed before all nodes have probed it
-	for last in n0 n1 # the coordinator, then another node
+	for last in n0 n1 # the last node to probe is first the coordinator, then another node
 		cluster of 3; $last probes r1; wait 10s; starts = 0
 		$last does not find r1; wait 1s; g0 on n0
 
@@ -46,7 +46,7 @@ story a floating IP added by hand is removed, even where the group never runs (G
 
 story a stop command applies after a reboot, but not to a resource started by hand later
 	nothing is found, and g0 starts; n0 requests GROUP_STOP of g0; wait 1s; clear n_stopped
-	n1 probes r1 # its unit has changed
+	n1 probes r1 # as after a state change of the resource's unit
 	n1 finds r1 RUNNING; wait 1s; n_stopped = 0
 	boot n2; n2 probes r1; n2 finds r1 RUNNING; wait 1s; n_stopped = 1
 	# A start command places the group where the resource already runs.
@@ -93,7 +93,7 @@ story a disk in use elsewhere blocks moves and starts until it is free again
 	n0 requests GROUP_MOVE of g0 to n2; n0 requests GROUP_MOVE of g0
 	wait 1s; g0 on n0; n_stopped = 0
 	power off n0; wait 10s; g0 nowhere; n2 sees g0 blocked by IN_USE
-	n1 probes r1; wait 1s; g0 nowhere # it blocks the group until the probe ends
+	n1 probes r1; wait 1s; g0 nowhere # the group is blocked until the probe ends
 	n1 does not find r1; wait 1s; g0 on n1
 	event DISK_FREE once; n2.g0.unmet_prereq[n1] = PREREQ_OK
 

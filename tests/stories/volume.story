@@ -14,7 +14,7 @@ define started on $count nodes that fence each other [with $reboot=fence_reboot=
 	for n in all: give $n n_fence_levels=1 fence_timeout_us[0]=1s; boot $n
 	wait 3s; g0 is online on n0
 
-# Unlike `order`, these steps let DRBD run while they wait.
+# These steps only submit their command, so that the DRBD model can run during the following wait.
 define move g0 to $n: n0 submits GROUP_MOVE of g0 to $n
 define promote $n -> $answer
 	n2 submits VOLUME_PROMOTE of v0 on $n with value=77; wait 500ms; reply $answer
@@ -81,7 +81,7 @@ story the other replica is promoted standalone when the owner has lost power (U6
 story a start does not wait forever for the record to reach a disk (U6)
 	started; set disk_slow[n2]=yes broken[n1]={r0}
 	power off n0; wait 1s; not n1 runs r0
-	wait config.r0.start_timeout_us # n1 is tried, and refuses
+	wait config.r0.start_timeout_us # the start on n1 is attempted after this timeout, and fails
 	not n1 was directed to promote standalone; event RESOURCE_START_FAILED
 
 story a failed promotion wrote nothing, so the other replica stays current (U6)
@@ -203,7 +203,7 @@ story a replica stays possibly stale if the node that had the record has lost it
 story confirming nodes that left gracefully casts no doubt on a replica in an even split
 	started on 4 nodes that fence each other
 	for n in n2 n3: $n leaves; wait 1s; kill $n
-	boot n1; wait 3s # it has not been connected in this incarnation
+	boot n1; wait 3s # n1 restarts, and so forgets its earlier connections
 	for at in n0 n1: for n in n2 n3: $at submits FENCE_CONFIRM for $n
 	wait 1s; g0 is online on n0; not n0.v0.maybe_stale
 	the replicas disconnect; wait 100ms; n0 writes standalone
@@ -258,7 +258,8 @@ story a moved replica becomes current once it is in sync (U17)
 
 story neither the old nor the new replica is used before a move has completed (U17)
 	n2 gets a replica instead of n1
-	power off n0; wait 5s; g0 lacks its data # although the old replica is consistent according to its disk
+	# The old replica must not be used, although its own metadata says that it is consistent.
+	power off n0; wait 5s; g0 lacks its data
 	# This holds whatever the new replica reports about itself.
 	the new replica reports seq=1001 state=REPLICA_CONSISTENT; wait 5s; g0 is not online
 

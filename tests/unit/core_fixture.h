@@ -89,7 +89,7 @@ struct world {
 	bool checks[N_MAX][MONITORS_MAX], failing[N_MAX][MONITORS_MAX];
 	unsigned int begun[N_MAX]; /* Number of monitor starts, including restarts. */
 	uint32_t script[N_MAX];	   /* Operation number of the latest pre-recovery hook. */
-	uint8_t stage[N_MAX];	   /* enum recovery_step of that hook */
+	uint8_t stage[N_MAX];	   /* enum recovery_step of the latest pre-recovery hook */
 	struct event last[800];	   /* The latest event with each ID. */
 	ha_time lease[N_MAX];
 	uint16_t stopped[64]; /* Resources, in the order in which they were stopped. */
@@ -152,7 +152,7 @@ struct world {
 	uint64_t round_us;
 	struct round round[N_MAX];
 	unsigned int applied[N_MAX]; /* Number of actions that apply a configuration. */
-	/* Arguments of the latest such action. */
+	/* Arguments of the latest action that applied a configuration. */
 	uint64_t apply_generation[N_MAX], apply_hash[N_MAX];
 };
 

@@ -16,7 +16,7 @@ disk() {
 	ln -s "$B/$1" "/sys/dev/block/240:$minor"
 }
 
-# mapping KERNEL_NAME NAME UUID SLAVE...
+# Usage: mapping KERNEL_NAME NAME UUID SLAVE... Creates a fake device-mapper device.
 mapping() {
 	new=$1
 	mkdir -p "$B/$new/dm" "$B/$new/holders" "$B/$new/slaves"
@@ -54,7 +54,7 @@ set_pvs() {
 	mv /etc/lvm/backup/new /etc/lvm/backup/vg
 }
 
-# Like the real one, -ay keeps the table of an active volume.
+# Like the real lvchange, -ay does not reload the table of a volume that is already active.
 lvchange() {
 	[ "$1" != -ay ] || [ ! -e $B/data ] || return 0
 	extents=$(cat extents)

@@ -114,7 +114,7 @@ static int sim_end_call(struct sim *sim, int r)
 	if (!sim->cut_after)
 		return r;
 	sim->crashed = true;
-	return -EIO; /* A real caller would never see this result. */
+	return -EIO; /* The power is off, so a real caller would not be running. */
 }
 
 static int sim_open(void *userdata, const char *name, int flags)

@@ -402,7 +402,10 @@ TEST(probe_reply_fields, setup)
 #define RACE_S	    2	  /* seconds of racing; sufficient if each thread has a CPU */
 #define RACE_MAX_S  60	  /* seconds; the time limit for a busy machine */
 #define RACE_GRANTS 3000U /* target number of rounds with a grant */
-/* minimum number of such rounds if the threads rarely run in parallel */
+/*
+ * The minimum number of rounds with a grant, for machines on which the threads rarely run in
+ * parallel.
+ */
 #define RACE_MIN_GRANTS 100U
 
 struct race {

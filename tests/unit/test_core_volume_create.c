@@ -98,10 +98,13 @@ static void simulate_drbd_connection(struct world *w)
 		return;
 	if (!creation.consistent[0] && !creation.consistent[1] && w->clearance[0].never_used &&
 	    !w->frozen[0])
-		/* As after STEP_SKIP_INITIAL_SYNC. */
+		/*
+		 * Both replicas are empty, so the initial sync is skipped (STEP_SKIP_INITIAL_SYNC).
+		 */
 		creation.consistent[0] = creation.consistent[1] = true;
 	else if (creation.consistent[0] || creation.consistent[1])
-		creation.consistent[0] = creation.consistent[1] = true; /* As after a resync. */
+		/* A resync from the consistent replica completes instantly. */
+		creation.consistent[0] = creation.consistent[1] = true;
 }
 
 static void simulate_volume_helper(struct world *w, uint8_t i)

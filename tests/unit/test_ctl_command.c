@@ -421,7 +421,7 @@ API_TEST(idle_option_rejects_when_busy)
 {
 	assert_int_equal(call_command_method("GroupMove", "{'group':'web','idle':true}")->value,
 			 100 + REQUEST_GROUP_MOVE);
-	/* The state of stopped nodes is unknown, so there is nothing to compare. */
+	/* ClusterStart carries no precondition, because the state of stopped nodes is unknown. */
 	assert_int_equal(call_command_method("ClusterStart", "{'idle':true}")->value, 0);
 	assert_int_equal(fake_core.posted.request.kind, REQUEST_CLUSTER_START);
 	web->desired.stopped[0] = 1 << EXEC1; /* exec1 should be stopped, but still runs. */

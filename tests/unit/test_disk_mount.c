@@ -177,7 +177,8 @@ TEST(device_symlink_may_disappear, setup, teardown)
 	assert_int_equal(start_mount(f), MOUNT_DONE);
 	must_run(f, "rm link");
 	assert_int_equal(probe_mount(f), MOUNT_DONE);
-	f->spec.record_path = ""; /* As in the periodic check of an online resource. */
+	/* Probe without a state file, as the periodic check of an online resource does. */
+	f->spec.record_path = "";
 	assert_int_equal(probe_mount(f), MOUNT_DONE);
 	f->spec.record_path = f->state_file;
 	assert_int_equal(mount_probe(&f->spec, f->errmsg), MOUNT_DONE);
@@ -206,7 +207,8 @@ TEST(unsafe_mounts_are_rejected, setup, teardown)
 	assert_non_null(strstr(f->errmsg, "already mounted on /var/tmp/hf-disk-"));
 	assert_int_equal(mount_check_health(&other, false, f->errmsg), MOUNT_GONE);
 	assert_int_equal(mount_probe(&other, f->errmsg), MOUNT_DONE);
-	other.record_path = ""; /* As if another program had mounted it. */
+	/* Without a state file, the mount looks like that of another program. */
+	other.record_path = "";
 	assert_int_equal(mount_stop(&other, f->errmsg), MOUNT_FAILED);
 	assert_non_null(strstr(f->errmsg, "but not by Holdfast"));
 	assert_int_equal(probe_mount(f), MOUNT_DONE);
@@ -238,7 +240,7 @@ TEST(stop_removes_nested_mounts, setup, teardown)
 	assert_int_equal(probe_mount(f), MOUNT_GONE);
 	assert_int_equal(stop_mount(f), MOUNT_DONE);
 	assert_int_equal(start_mount(f), MOUNT_DONE);
-	/* As if udev had removed the link. */
+	/* The stop must succeed even if udev has removed the device's symlink. */
 	f->spec.device = "UUID=00000000-0000-0000-0000-000000000001";
 	assert_int_equal(stop_mount(f), MOUNT_DONE);
 	must_run(f, "! grep -q $PWD /proc/mounts");

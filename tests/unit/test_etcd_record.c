@@ -176,7 +176,10 @@ TEST(replayed_or_forged_record_is_invalid)
 
 	read_record_written_by(&settings, &record, false, &s);
 	assert_int_equal(s.record.term, 3);
-	/* Replay by overwriting, then by deleting first. */
+	/*
+	 * The attacker replays the old record in two ways: by overwriting the key, and by deleting
+	 * and recreating it.
+	 */
 	for (int again = 0; again < 2; again++) {
 		writes += !again;
 		created += (unsigned int)again;

@@ -78,7 +78,7 @@ TEST(icmpv4_classification)
 	assert_int_equal(classify_icmp(v4, sizeof v4, NO_CHANGE, 0), 1);
 	assert_int_equal(classify_icmp(v4, sizeof v4, V4_AT_TYPE + 1, 13), 2);
 	assert_int_equal(classify_icmp(v4, sizeof v4, V4_AT_TYPE + 1, 10), 2);
-	/* Host unreachable. */
+	/* "Host unreachable" says nothing about the heartbeat port. */
 	assert_int_equal(classify_icmp(v4, sizeof v4, V4_AT_TYPE + 1, 1), 0);
 	assert_int_equal(classify_icmp(v4, sizeof v4, V4_AT_TYPE, 11), 0);
 	/* An error from a router's firewall, not from the peer. */

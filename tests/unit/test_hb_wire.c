@@ -429,8 +429,8 @@ TEST(event_message_round_trip)
 #define SEEDS "tests/fuzz/corpus/wire"
 
 static const struct hb_keys SEED_KEYS = {.n = 1, .id = {0x01020304}, .key = {{1, 2, 3}}};
-static const struct hb_limits SEED_LIMITS[] = {/* The first of the limits in fuzz_wire.c. */
-					       {7, 3, 2, 5, 4, 2, 0},
+/* These entries must match the first entries of the limits in fuzz_wire.c. */
+static const struct hb_limits SEED_LIMITS[] = {{7, 3, 2, 5, 4, 2, 0},
 					       {7, 32, 128, 512, 512, 64, 0},
 					       {7, 1, 0, 0, 0, 0, 0},
 					       {7, 8, 16, 40, 60, 3, 0}};

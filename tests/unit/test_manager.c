@@ -378,7 +378,8 @@ FAKE(void, health_input_collect)(const struct request_context *)
 
 FAKE(uint64_t, agent_conn_send)(struct manager_msg)
 {
-	return (uint64_t)usleep(100); /* the child rewrites the snapshot anyway */
+	/* Only wait, because the child keeps rewriting the snapshot without being asked. */
+	return (uint64_t)usleep(100);
 }
 
 /*

@@ -170,7 +170,7 @@ ARBITER_TEST(packet_loss_is_measured_and_retried)
 	f->config.timing.timeout_us = USEC_PER_SEC;
 	n_sent = get_arbiter_info(f, 0).n_probes;
 	begin = clock_boottime();
-	/* would take 10 s if lost pings were not repeated */
+	/* These 60 pings would take 10 s if lost pings were not repeated early. */
 	while (get_arbiter_info(f, 0).n_probes < n_sent + 60)
 		run_and_discard_events(f);
 	assert_in_range(us_since(begin), 0, 9 * USEC_PER_SEC);

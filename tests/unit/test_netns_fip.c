@@ -559,7 +559,7 @@ FIP_TEST(group_probe_takes_worst_result)
 	assert_int_equal(probe_group(w, resources, 10), ADDRESS_PROBE_NO_REPLY);
 	assert_false(net_fip_can_probe(w->net, config->resources[0].fip));
 	assert_true(net_fip_can_probe(w->net, config->resources[1].fip));
-	for (int i = 0; i < 3; i++) /* each interface counts once */
+	for (int i = 0; i < 3; i++) /* repeated calls add the interface's MAC address only once */
 		assert_true(net_fip_collect_mac(w->net, config->resources[1].fip, &macs));
 	assert_int_equal(macs.n, 1);
 	shell("ip link set left down");

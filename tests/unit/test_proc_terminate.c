@@ -80,7 +80,10 @@ TEST(time_limit_terminates_program, proc_fixture_setup, proc_fixture_teardown)
 	wait_for_completions(f, 1);
 	assert_true(f->end.aborted);
 	assert_true(f->end.elapsed_us >= program.timeout_us);
-	/* The signal is 15, or 9 on a busy machine. */
+	/*
+	 * The signal number is not checked: it is usually SIGTERM, but may be SIGKILL on a busy
+	 * machine.
+	 */
 	assert_memory_equal(f->end.text, "killed by signal ", 17);
 }
 

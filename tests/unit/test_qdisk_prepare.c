@@ -140,7 +140,8 @@ TEST(init_and_wipe, setup, teardown)
 	assert_int_equal(qdisk_wipe_label(&f->medium), 0);
 	assert_int_equal(qdisk_wipe_label(&f->medium), -ENOENT);
 	assert_int_equal(image_checksum(f, QDISK_BLOCK), rest);
-	assert_int_equal(init_qdisk(f, false), 0); /* The remaining data is Holdfast's own. */
+	/* Initializing needs no force, because the disk holds only Holdfast's own data. */
+	assert_int_equal(init_qdisk(f, false), 0);
 }
 
 TEST(init_rejects_unsuitable_disks, setup, teardown)

@@ -442,7 +442,10 @@ TEST(start_and_stop_all_groups)
 	CHECK_PATCHED(table);
 	assert_int_equal(operate_build_plan(&route, body, status, &plan, &f), 0);
 	assert_true(plan.any);
-	/* The group should be online, so the reply "busy" does not count as a success. */
+	/*
+	 * The group's desired state is still online, so the daemon's reply "busy" must not count as
+	 * a success.
+	 */
 	assert_false(plan.calls[0].already_requested);
 	operate_plan_cleanup(&plan);
 	assert_int_equal(json_object_set_new(json_array_get(json_object_get(status, "groups"), 0),

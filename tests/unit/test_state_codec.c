@@ -188,7 +188,7 @@ static const uint8_t layout_body[] = {
 	0,
 };
 
-#define MODE_AT 65 /* offsets in layout_body */
+#define MODE_AT 65 /* MODE_AT and TERM_AT are byte offsets in layout_body. */
 #define TERM_AT 84
 
 TEST(state_layout)

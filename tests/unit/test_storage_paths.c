@@ -101,7 +101,7 @@ TEST(stale_counts_are_ignored)
 	path_monitor_apply_event(&storage, &(struct event){.id = EVENT_AGENT_STARTED, .origin = 1});
 	expect_health(NULL);
 	report_path_counts(1, 1, 0, 2);
-	report_path_counts(1, 1, 0, 0); /* removed from the configuration */
+	report_path_counts(1, 1, 0, 0); /* the disk was removed from the configuration */
 	expect_health(NULL);
 }
 

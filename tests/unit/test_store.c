@@ -697,7 +697,7 @@ STORE_TEST(store_process_inherits_nothing)
 	assert_string_equal(read_text_file(format_text("/proc/%d/comm", child)),
 			    "holdfast-store\n");
 	shell("test $(ls /proc/%d/fd | grep -cvx '[012]') = 3",
-	      child); /* socket, directory, lock */
+	      child); /* only the socket, the directory and the lock are open */
 	(void)close(pipe_fds[0]);
 	(void)close(pipe_fds[1]);
 	/*
@@ -749,7 +749,8 @@ STORE_TEST(pending_write_survives_agent_death)
 	assert_false(f->sim->hang);
 	assert_int_equal(f->state.generation, 2);
 	WAIT_FOR(has_exited(child));
-	assert_int_equal(f->store->memory->next, 1); /* only the event that was already in flight */
+	/* Only the event that was already in flight has been written. */
+	assert_int_equal(f->store->memory->next, 1);
 	wait_exit_code(releaser);
 	(void)close(ready[0]);
 	(void)close(ready[1]);

@@ -493,7 +493,8 @@ TEST(damage_of_events_is_noticed)
 	static const uint64_t totals[] = {50, 130, 300};
 
 	for (size_t i = 0; i < 3; i++) {
-		uint64_t confirmed = totals[i] - 5; /* as recorded in the last batch */
+		/* The last batch of five records marks all earlier records as confirmed. */
+		uint64_t confirmed = totals[i] - 5;
 		unsigned int refused = 0;
 
 		fill_ring(totals[i], 5);
@@ -507,7 +508,11 @@ TEST(damage_of_events_is_noticed)
 			*byte ^= 0x40;
 			r = ring_file_load(&sim->io, &image, error);
 			*byte ^= 0x40;
-			if (behind < STORE_BATCH) { /* the last batch, or the oldest records */
+			/*
+			 * Damage in the slots of the last batch looks like a torn write and is
+			 * tolerated.
+			 */
+			if (behind < STORE_BATCH) {
 				assert_int_equal(r, 1);
 				assert_true(image.last >= confirmed);
 				ring_image_free_items(&image);

@@ -93,10 +93,7 @@ static bool check_isolation(uint32_t process, char errmsg[static EVENT_TEXT_SIZE
 
 /* ---- the fake systemd ---- */
 
-/*
- * Sends a signal, with a sender name as the bus would set it. The client cannot resolve names here,
- * and accepts that sender.
- */
+/* Sends a D-Bus signal. There is no bus daemon in this test, so the sender name is set here. */
 static void send_signal(struct fixture *w, sd_bus_message *m)
 {
 	assert_true(sd_bus_message_set_sender(m, ":1.0") >= 0);

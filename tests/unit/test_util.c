@@ -229,7 +229,7 @@ TEST(codec_reserve)
 	assert_true(codec_reserve(&r, 2));
 	codec_u8(&r, &one);
 	assert_int_equal(one, 3);
-	codec_u64(&r, &eight); /* more than was checked, and more than remains */
+	codec_u64(&r, &eight); /* reads beyond the reserved bytes and the end of the buffer */
 	assert_true(r.failed && eight == 0);
 	assert_int_equal(codec_get_u8(&r), 0);
 }

@@ -51,7 +51,7 @@ TEST(parse_proc_drbd_of_8_4)
 	assert_true(drbd_parse_proc_entry(text, "7204", &d));
 	assert_true(d.promoted && !d.frozen && d.link == DRBD_CONNECTED &&
 		    d.resync == RESYNC_ESTABLISHED);
-	/* A start of the volume can coincide with this state (U11c). */
+	/* DRBD can be between two resync states when the volume starts (U11c). */
 	assert_true(drbd_parse_proc_entry(text, "7205", &d));
 	assert_true(d.link == DRBD_CONNECTED && d.resync == RESYNC_OTHER);
 }

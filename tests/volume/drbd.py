@@ -146,7 +146,9 @@ class Resource:
         self.secret = ''
         self.other_state, self.resync, self.left = 'DUnknown', 'Off', 0
         self.new_uuid_due = False
-        self.marked = 0  # KiB written only here, although the UUIDs do not show it (rule U11c)
+        # The amount of data, in KiB, that only this replica has, although the generation UUIDs do
+        # not show that (U11c).
+        self.marked = 0
         # for site replication: whether to suspend writes when the connection is lost
         self.waits = False
         self.peer = False  # DRBD 9: the peer has been configured

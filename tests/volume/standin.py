@@ -751,7 +751,8 @@ class FakeStorage:
                 f'device-mapper: reload ioctl on {name} failed: Wrong medium type\nCommand failed.',
             )
         loop, size = None, int(table.split()[1]) * 512
-        # in the other cases only DRBD uses the device, so no loop device is needed
+        # Create a loop device only for devices that services use. Devices that only DRBD uses need
+        # none.
         if self.loops and lower.disk and '+' not in name:
             loop = loop_device.attach(lower.disk.path, '--sizelimit', str(size))
         os.symlink(loop or lower.disk.path, f'{node.folder}/mapper/{name}')

@@ -66,7 +66,9 @@ def sites(version):
     """
     with contextlib.ExitStack() as stack:
         ports = [stack.enter_context(socket.socket()) for _ in range(2)]
-        for port in ports:  # keeps other tests off the port; the fake DRBD can still listen on it
+        # Bind the ports to keep other tests off them. With SO_REUSEADDR, the fake DRBD can still
+        # listen.
+        for port in ports:
             port.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
             port.bind(('127.0.0.1', 0))
         ports = [port.getsockname()[1] for port in ports]

@@ -24,7 +24,8 @@ start_node() {
 		sleep 0.3
 	done
 }
-hook_active() { echo "${NODES%% *}"; }          # no VIP: the first node is the one to be cut
+# BFD manages no VIP, so treat the first node as active. The harness cuts that node's link.
+hook_active() { echo "${NODES%% *}"; }
 hook_events() {
 	local n
 	for n in $NODES; do

@@ -43,11 +43,13 @@ start_node() {
 	bg "$n" "$w/log" "$BUILD/bin/holdfastd" --config "$w/conf" --node "$n"
 }
 
-hook_move() { # FROM TO
+# Usage: hook_move FROM TO. Moves the group and waits until it is online.
+hook_move() {
 	"$BUILD/bin/holdfast" --socket "$WORK/$1/sock" group move web "$2" --wait >&2
 }
 
-hook_events() { # the events that originate on each node
+# Prints the events that originated on each node.
+hook_events() {
 	local n
 	for n in $NODES; do
 		"$BUILD/bin/holdfast" --socket "$WORK/$n/sock" events --json -n 200 2>/dev/null | python3 -c '

@@ -25,7 +25,9 @@ start_node() {
 	  virtual_ipaddress { $VIP/24 dev $DEV }
 	}
 	CONF
-	rm -f "$w"/*pid         # as an init system would; a stale one (zombie) stops the start: "daemon is already running"
+	# Remove stale PID files, as an init system would. If one names a zombie, keepalived refuses
+	# to start with "daemon is already running".
+	rm -f "$w"/*pid
 	# shellcheck disable=SC2016
 	[ -z "${P_root:-}" ] || inside=(unshare --mount sh -c 'mount --bind "$0/etc" /etc && mount --bind "$0/usr" /usr && exec "$@"' "$P_root")
 	bg "$n" "$w/log" "${inside[@]}" keepalived -n -l -D -P -f "$w/keepalived.conf" -p "$w/pid" -r "$w/vrrp.pid" -b "$w/bfd.pid" # keepalived 2.3 locks the BFD pid file even with -P

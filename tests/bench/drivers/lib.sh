@@ -5,21 +5,24 @@
 # expression of process names), and may override any hook.
 set -u
 ns() { echo "$PFX$1"; }            # network namespace of a node
-ip_of() { echo "10.77.0.${1#n}"; } # its own address
-bg() { # NODE LOG COMMAND...: in its namespace, in the background
+ip_of() { echo "10.77.0.${1#n}"; } # the node's own IP address
+# Usage: bg NODE LOG COMMAND... Runs COMMAND in the background, in the node's namespace.
+bg() {
 	local n=$1 log=$2
 	shift 2
 	setsid ip netns exec "$(ns "$n")" "$@" >>"$log" 2>&1 </dev/null &
 }
 
-hook_pids() { # the product's processes on NODE, in our namespace alone
+# Prints the PIDs of the product's processes in the network namespace of the given node.
+hook_pids() {
 	local p
 	for p in $(ip netns pids "$(ns "$1")"); do
 		grep -qxE "$PROCS" "/proc/$p/comm" 2>/dev/null && echo "$p"
 	done
 	return 0
 }
-hook_active() { # nodes that have the address now
+# Prints the nodes on which the VIP is currently configured.
+hook_active() {
 	local n
 	for n in $NODES; do
 		ip -n "$(ns "$n")" -4 -o addr show | grep -qF " $VIP/" && echo "$n"

@@ -91,7 +91,8 @@ start_node() {
 		pacemakerd -f >>"$w/log" 2>&1 </dev/null &
 }
 
-after_start() {         # once per cluster: the resource
+# Configures the cluster's properties and the VIP resource, unless that has been done already.
+after_start() {
 	local f=${NODES%% *}
 	[ -e "$WORK/configured" ] && return
 	for _ in $(seq 60); do enter "$f" crm_mon -1 2>/dev/null | grep -q "Online:.*${NODES// /.*}" && break; sleep 1; done
@@ -106,7 +107,9 @@ after_start() {         # once per cluster: the resource
 }
 
 eval "_$(declare -f hook_stop)"
-hook_stop() {           # also end the holders: the next start is a fresh cluster
+# Also kills the processes that keep the nodes' namespaces alive, so that the next start creates a
+# fresh cluster.
+hook_stop() {
 	local n h
 	_hook_stop "$@"
 	for n in ${1:-$NODES}; do h=$(holder "$n"); [ -z "$h" ] || kill -9 "$h" 2>/dev/null; rm -f "$WORK/$n/holder"; done
