@@ -49,6 +49,12 @@ static const struct cli_option yes_options[] = {{"yes", 'y', NULL, "do not ask f
 						{0}};
 static const struct cli_option wait_options[] = {WAIT_OPTIONS, {0}};
 
+static const struct cli_option group_move_options[] = {
+	WAIT_OPTIONS,
+	{"force", 0, NULL, "even if the replication of a promotable clone is not verified"},
+	{0},
+};
+
 static const struct cli_option stop_options[] = {
 	WAIT_OPTIONS,
 	{"yes", 'y', NULL, "do not ask for confirmation"},
@@ -377,7 +383,8 @@ const struct cli_command cli_commands[] = {
 	{"group stop", "NAME", 1, 1, "stop a group", ACCEPTED, wait_options, cli_run_change_command,
 	 CHANGE("GroupStop", "group", "group")},
 	{"group move", "NAME [NODE]", 1, 2, "move a group to NODE or to the next best node",
-	 ACCEPTED, wait_options, cli_run_change_command, CHANGE("GroupMove", "group", "group")},
+	 ACCEPTED, group_move_options, cli_run_change_command,
+	 CHANGE("GroupMove", "group", "group")},
 	{"group list", "[NAME]", 0, 1, "list the groups", NULL, NULL, cli_list_objects, NULL},
 	{"resource start", "NAME", 1, 1, "start a resource and the resources it depends on",
 	 ACCEPTED, server_options, cli_run_change_command,

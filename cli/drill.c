@@ -58,6 +58,8 @@ struct drill {
 	json_t *steps;
 	unsigned int n;
 	bool failed;
+	/* The replication is not verified. The cluster is then degraded, so --force was given. */
+	bool unverified;
 };
 
 /* ---- Reporting the steps of the drill ---- */
@@ -136,6 +138,11 @@ static bool check_group_can_move(struct drill *d)
 	report_drill_step(
 		d, count_failover_targets(d, group) > 0, "another node can run the group",
 		count_failover_targets(d, group) ? "" : "no other node of its list is available");
+	/* An injected fault bypasses the coordinator's check of planned actions (G80). */
+	if (field_equals(group, "switchover", "not-in-sync"))
+		report_drill_step(d, false, "another replica is in sync",
+				  "for the reason: holdfast status");
+	d->unverified = field_equals(group, "switchover", "unverified");
 	return !d->failed;
 }
 
@@ -245,6 +252,12 @@ static json_t *build_fault_parameters(const struct drill *d)
 			 d->method == DRILL_MONITOR ? d->monitor : NULL);
 }
 
+static json_t *build_move_parameters(const struct drill *d, const char *node)
+{
+	return json_pack("{s:s, s:s*, s:o*}", "group", d->group, "server", node, "force",
+			 d->unverified ? json_true() : NULL);
+}
+
 static bool inject_reversible_fault(struct drill *d)
 {
 	json_t *parameters = build_fault_parameters(d), *reply = NULL;
@@ -265,10 +278,9 @@ static bool trigger_failover(struct drill *d)
 	if (drill_methods[d->method].undo)
 		return inject_reversible_fault(d);
 	if (drill_methods[d->method].method)
-		return call_and_report_step(
-			d, drill_methods[d->method].method,
-			json_pack("{s:s, s:s*}", "group", d->group, "server", d->args->arg[1]),
-			drill_methods[d->method].begun);
+		return call_and_report_step(d, drill_methods[d->method].method,
+					    build_move_parameters(d, d->args->arg[1]),
+					    drill_methods[d->method].begun);
 	fprintf(d->cli->err,
 		"Now cut the power of %s, or its network, or whatever is to be tested.\n", d->from);
 	return true;
@@ -446,6 +458,24 @@ static void remove_injected_fault(struct drill *d)
 		(void)wait_for_node_online(d);
 }
 
+/* Waits until the former primary has caught up. After the timeout, the move back is refused. */
+static void wait_for_replica_in_sync(struct drill *d)
+{
+	const json_t *before = field_find_by_name(d->before, "groups", d->group);
+	ha_time until = ha_time_add(clock_boottime(), d->timeout_us);
+
+	while (json_array_size(field_get_array(before, "standbys_in_sync")) &&
+	       ha_time_before(clock_boottime(), until)) {
+		_cleanup_json_ json_t *status = call_get_status(d->cli);
+		const json_t *group = field_find_by_name(status, "groups", d->group);
+
+		if (!group ||
+		    string_array_contains(field_get_array(group, "standbys_in_sync"), d->from))
+			return;
+		(void)poll(NULL, 0, POLL_MS);
+	}
+}
+
 static void move_group_back(struct drill *d)
 {
 	uint64_t outage_us = d->outage_us; /* Preserve the outage of the actual failover. */
@@ -457,8 +487,8 @@ static void move_group_back(struct drill *d)
 	/* If the administrator caused the fault by hand, wait until the node has been repaired. */
 	if (d->method == DRILL_MANUAL && !wait_for_node_online(d))
 		return;
-	if (!call_and_report_step(d, "GroupMove",
-				  json_pack("{s:s, s:s}", "group", d->group, "server", d->from),
+	wait_for_replica_in_sync(d);
+	if (!call_and_report_step(d, "GroupMove", build_move_parameters(d, d->from),
 				  "the group is moving back"))
 		return;
 	copy_string(there, sizeof there, d->from);

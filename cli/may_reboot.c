@@ -102,6 +102,27 @@ static void check_target_reaches_arbiter(struct reboot_check *m, const json_t *s
 			field_get_string(group, "name"), name);
 }
 
+/* Blocks the reboot while the node has a group whose data no standby is known to have (G80). */
+static void check_replicas_in_sync(struct reboot_check *m, const json_t *status)
+{
+	const json_t *group;
+
+	field_each (group, status, "groups") {
+		const char *name = field_get_string(group, "name");
+
+		if (!field_equals(group, "current", m->node))
+			continue;
+		if (field_equals(group, "switchover", "not-in-sync"))
+			add_blocking_reason(m, "no other replica of group %s is in sync", name);
+		if (field_equals(group, "switchover", "unverified"))
+			add_blocking_reason(
+				m,
+				"the replication of group %s is not verified. Check the "
+				"replicas, then: holdfast group move %s --force",
+				name, name);
+	}
+}
+
 static void check_groups_survive_node_stop(struct reboot_check *m, const json_t *status)
 {
 	_cleanup_json_ json_t *prediction = tool_simulate_fault(m->cli, "leave", m->node);
@@ -142,6 +163,7 @@ static void evaluate_reboot_safety(struct reboot_check *m)
 	}
 	check_reboot_lock_free(m, status);
 	check_heartbeat_delays(m, status);
+	check_replicas_in_sync(m, status);
 	if (!field_get_bool(status, "quorate"))
 		add_blocking_reason(m, "node %s has no quorum", field_get_string(status, "self"));
 	else if (field_equals(status, "mode", "suspended"))

@@ -811,6 +811,15 @@ bool group_block_needs_start(enum group_block block);
  */
 bool group_block_is_error(enum group_block block);
 
+/* Whether a planned action may move a group without endangering its data (G80). */
+enum switchover_state {
+	SWITCHOVER_SAFE, /* A standby is in sync, or the group has no replicated data. */
+	SWITCHOVER_NOT_IN_SYNC,
+	SWITCHOVER_UNVERIFIED, /* A clone has no replication check; an administrator must decide. */
+	SWITCHOVER_STATE_COUNT_
+};
+const char *switchover_state_to_string(enum switchover_state state);
+
 struct core_group_info {
 	struct group_desired desired;
 	uint8_t state;	 /* enum group_state, combined from the reports of all members */
@@ -832,6 +841,8 @@ struct core_group_info {
 	const char *address_holder;
 	uint64_t online_us; /* how long the group has been online */
 	uint64_t retry_us;  /* time until the next retry after a failure; 0: none, or unknown */
+	uint8_t switchover; /* enum switchover_state, for a move to any other node */
+	node_mask standbys_in_sync; /* 0 for a group without replicated data */
 	node_mask failed_on;
 	node_mask banned_on; /* nodes that the group's location constraints exclude (M8) */
 	uint8_t unmet_prereq[NODES_MAX]; /* enum unmet_prereq, for the members and this node */

@@ -98,6 +98,13 @@ enum final_action {
 /* Returns the action's name in the configuration, as a static string. */
 const char *final_action_to_string(enum final_action action);
 
+/* Whether the instances of a promotable clone hold replicas, and how these are verified (G80). */
+enum clone_replication {
+	REPLICATION_NONE, /* This includes databases, which the core treats as volumes. */
+	REPLICATION_CHECKED,
+	REPLICATION_UNVERIFIED /* There is no replication check for the clone's agent. */
+};
+
 struct core_resource_config {
 	char name[NAME_SIZE];
 	uint16_t group;
@@ -111,6 +118,7 @@ struct core_resource_config {
 	 * do not depend on this.
 	 */
 	bool everywhere;
+	uint8_t replication; /* enum clone_replication */
 	uint8_t start_retries;
 	/*
 	 * The number of immediate retries before a stop counts as failed. After that, the stop is

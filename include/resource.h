@@ -171,6 +171,8 @@ struct resource_type {
 	 * `role_change`. NULL means that all instances are equal (G42).
 	 */
 	bool (*is_promotable)(const struct resource_config *resource);
+	/* For a clone: how its replicas are verified (G80). NULL means REPLICATION_NONE. */
+	enum clone_replication (*get_replication)(const struct resource_config *resource);
 
 	/*
 	 * For a database, which runs on both nodes of its group with a replica on each: returns its

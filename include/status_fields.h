@@ -213,6 +213,8 @@ FIELD(group, JSON, failed_on,
 FIELD(group, TEXT, may_run_on)
 FIELD(group, TEXT, cause)
 FIELD(group, JSON, obstacles)
+FIELD(group, TEXT, switchover)
+FIELD(group, JSON, standbys_in_sync)
 END
 
 OBJECT(resource)

@@ -266,7 +266,8 @@ static void parse_and_submit_command(struct api *api, struct varlink_call *call,
 	    !api_get_flag_param(call, parameters, "while_connected", &while_connected) ||
 	    !api_get_flag_param(call, parameters, "permit", &permit))
 		return;
-	if (command.kind >= REQUEST_NODE_STOP && command.kind <= REQUEST_NODE_REBOOT)
+	if (command.kind == REQUEST_GROUP_MOVE ||
+	    (command.kind >= REQUEST_NODE_STOP && command.kind <= REQUEST_NODE_REBOOT))
 		command.force = force;
 	if (idle && !checked) {
 		manager_validate_call(api->manager, call,

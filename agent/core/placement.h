@@ -151,4 +151,15 @@ bool auto_move_colocation_set(struct core *c, uint16_t group);
 /* ---- agent/core/placement/scheduler.c: the coordinator's assignment of groups to nodes ---- */
 void scheduler_place_groups(struct core *c);
 
+/* ---- agent/core/placement/switchover.c: planned moves of replicated data (G80) ---- */
+/* Whether the group has several nodes, and a volume, a database or a replicating clone. */
+bool switchover_group_has_replicas(const struct core *c, uint16_t group);
+/* Returns the members, other than the owner, on which all replicas of the group are in sync. */
+node_mask switchover_in_sync_standbys(const struct core *c, uint16_t group);
+/* Returns whether a planned action may move the group to at least one of `targets`. */
+enum switchover_state switchover_check(const struct core *c, uint16_t group, node_mask targets);
+/* Returns the worst result for the assigned groups that would move together with `group` (G21). */
+enum switchover_state switchover_check_colocated(const struct core *c, uint16_t group,
+						 node_mask targets);
+
 #endif

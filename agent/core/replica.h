@@ -23,8 +23,6 @@ bool replicas_usable_on(const struct core *c, unsigned int volume, unsigned int 
  */
 bool replicas_up_to_date_on(const struct core *c, uint16_t group, unsigned int node);
 bool replicas_up_to_date_on_any(const struct core *c, uint16_t group, node_mask nodes);
-/* Whether some of `nodes` have data of the group's volumes, but none of them is up to date. */
-bool replicas_all_stale_on(const struct core *c, uint16_t group, node_mask nodes);
 /* Whether a volume of the group is neither up to date nor already promoted on `node`. */
 bool replicas_unavailable_on(const struct core *c, uint16_t group, unsigned int node);
 /* Whether `node` has not yet reported a replica that the group needs, or is still creating it. */

@@ -210,6 +210,18 @@ static void enqueue_request(struct core *c, const struct request *r, uint64_t to
 					 .restarted = restarted};
 }
 
+/*
+ * Whether the request moves a clone whose replication is not verified (G80). That follows from the
+ * configuration, so the submitting node decides it, and heartbeats need no force flag for a move.
+ */
+static bool is_unverified_move(const struct core *c, const struct request *r)
+{
+	node_mask targets = r->target == NODE_NONE ? votes_all_nodes(c) : node_bit(r->target);
+
+	return r->kind == REQUEST_GROUP_MOVE &&
+	       switchover_check_colocated(c, r->group, targets) == SWITCHOVER_UNVERIFIED;
+}
+
 void request_submit(struct core *c, const struct core_event *event)
 {
 	bool stopped = local_hb(c)->mode == NODE_MODE_STOPPED && !c->node.leave_requested;
@@ -223,7 +235,10 @@ void request_submit(struct core *c, const struct core_event *event)
 		.id = {local_hb(c)->incarnation, ++c->requests.last_number, c->self},
 	};
 	struct event *e = core_log(c, EVENT_REQUEST_RECEIVED, get_request_node(&r));
+	bool force = r.force;
 
+	if (r.kind == REQUEST_GROUP_MOVE)
+		r.force = 0;
 	e->group = get_request_group(c, &r);
 	e->arg[0] = r.kind;
 	e->arg[1] = r.id.number;
@@ -234,6 +249,8 @@ void request_submit(struct core *c, const struct core_event *event)
 	} else if (r.kind == REQUEST_FENCE_CONFIRM) {
 		/* An administrator's confirmation that a node is off is handled locally. */
 		reply_to_client(c, event->request.token, &r, split_handle_admin_confirm(c, &r));
+	} else if (!force && is_unverified_move(c, &r)) {
+		reply_to_client(c, event->request.token, &r, REPLY_STALE_REPLICA);
 	} else if (c->requests.n_queued == REQUESTS_MAX) {
 		reply_to_client(c, event->request.token, &r, REPLY_BUSY);
 	} else if (r.kind == REQUEST_NODE_START && is_self(c, r.target) && stopped) {
@@ -723,6 +740,9 @@ static uint8_t validate_colocated_target(const struct core *c, uint16_t group, u
 		    c->desired.groups[g].target_state == TARGET_ONLINE &&
 		    validate_target_node(c, g, target))
 			code = REPLY_COLOCATION;
+	if (code == REPLY_NONE && target != NODE_NONE &&
+	    switchover_check_colocated(c, group, node_bit(target)) == SWITCHOVER_NOT_IN_SYNC)
+		return REPLY_STALE_REPLICA;
 	return code;
 }
 

@@ -375,11 +375,7 @@ static uint8_t check_leave_is_safe(const struct core *c, uint8_t node)
 	}
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++)
 		if (node_mask_has(members_running_group(c, g), node) &&
-		    replicas_all_stale_on(c, g, staying))
-			/*
-			 * The other nodes have only stale replicas, so the group could run nowhere
-			 * until `node` is back.
-			 */
+		    switchover_check(c, g, staying) != SWITCHOVER_SAFE)
 			return REPLY_STALE_REPLICA;
 	return REPLY_NONE;
 }

@@ -335,6 +335,35 @@ static void explain_node_rejection(const struct command *c, const char *name)
 		fail_with_node_unreachable(c, name);
 }
 
+/* Fails a planned action with the group whose replicas prevent it, if there is one (G80). */
+static void explain_switchover_rejection(const struct request_context *q, const struct command *c,
+					 const char *name)
+{
+	const char *code = reply_code_to_string(REPLY_STALE_REPLICA);
+	bool move = c->kind == REQUEST_GROUP_MOVE;
+	uint8_t node = move ? q->health->groups[c->group].current : c->target;
+
+	if (move && q->health->groups[c->group].switchover == SWITCHOVER_NOT_IN_SYNC)
+		return;
+	for (uint16_t g = 0; g < q->config->n_groups; g++) {
+		const struct health_group *group = &q->health->groups[g];
+
+		if (group->current == node && group->switchover == SWITCHOVER_UNVERIFIED)
+			fail_exit(
+				code,
+				"%s: refused, because the replication of group %s is not verified "
+				"and a switchover could lose data. Configure replication_check, or "
+				"check the replicas yourself and repeat the command with --force",
+				name, group->name);
+		if (group->current == node && group->switchover == SWITCHOVER_NOT_IN_SYNC && !move)
+			fail_exit(code,
+				  "%s: refused, because no other replica of group %s is in sync. "
+				  "Wait for a replica to catch up (holdfast status), or accept the "
+				  "outage with --force",
+				  name, group->name);
+	}
+}
+
 static _Noreturn void fail_with_rejection_reason(const struct request_context *q,
 						 const struct command *c, const char *name)
 {
@@ -349,6 +378,9 @@ static _Noreturn void fail_with_rejection_reason(const struct request_context *q
 		explain_volume_rejection(q, c, name);
 	if (command_object_type(c) == REQUEST_ON_NODE)
 		explain_node_rejection(c, name);
+	if (code == REPLY_STALE_REPLICA &&
+	    (c->kind == REQUEST_GROUP_MOVE || command_object_type(c) == REQUEST_ON_NODE))
+		explain_switchover_rejection(q, c, name);
 	if (code == REPLY_UNMET_PREREQ && command_concerns_group(c)) {
 		fail_if_disk_in_use(q, c->group);
 		reason = health_input_prereq_message(q, c->group, c->target);

@@ -589,6 +589,11 @@ static void check_failover_target(const struct health_input *f, const struct hea
 
 	if (!g->wanted || g->state != GROUP_ONLINE || g->current >= f->n_nodes)
 		return;
+	if (g->switchover == SWITCHOVER_UNVERIFIED)
+		health_add_problem(v, HEALTH_DEGRADED,
+				   "group %s: replication is not verified, so a failover may lose "
+				   "data. Set replication_check for its promotable clone",
+				   g->name);
 	spare &= ~node_bit(g->current);
 	for (uint8_t n = 0; n < f->n_nodes; n++)
 		if (!f->nodes[n].usable || !f->nodes[n].hosts || f->nodes[n].ineligible ||

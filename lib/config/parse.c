@@ -352,6 +352,9 @@ static void read_object(struct parser *parser, const struct object *object)
 	read_object_keys(parser, object);
 	if (object->section == CONFIG_RESOURCE && resource->type && resource->type->database)
 		resource->everywhere = true;
+	if (parser->report->errors == before && object->section == CONFIG_RESOURCE &&
+	    resource->everywhere && resource->type && resource->type->get_replication)
+		resource->replication = (uint8_t)resource->type->get_replication(resource);
 	if (object->section == CONFIG_NODE && node->removed) {
 		node->witness = true;
 		node->votes = 0;

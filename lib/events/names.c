@@ -174,6 +174,9 @@ DEFINE_ENUM_TO_STRING(reply_code_to_string, reply_code, code, REPLY_CODE_COUNT_,
 		      "unfit", "bad-value", "not-ready", "target-up", "unproven", "obstacle",
 		      "together", "elsewhere", "needed", "old-copy")
 
+DEFINE_ENUM_TO_STRING(switchover_state_to_string, switchover_state, state, SWITCHOVER_STATE_COUNT_,
+		      "?", "safe", "not-in-sync", "unverified")
+
 DEFINE_ENUM_TO_STRING(site_role_to_string, site_role, role, SITE_ROLE_COUNT_, "?", "passive",
 		      "taking", "active", "leaving")
 

@@ -1062,6 +1062,10 @@ static void publish_observed_state(struct core *c)
 		c->groups.has_unmanaged |= local->groups[i].unmanaged == UNMANAGED_RUNNING;
 	c->groups.deadline = HA_TIME_NEVER;
 	for (uint16_t i = 0; i < c->cfg.n_resources; i++) {
+		/* A failback may be waiting for this standby (G80). */
+		if (c->cfg.resources[i].replication &&
+		    local->resources[i].state != core_get_resource_state(c, i, c->self))
+			core_set_pending(c, TODO_PLACE | TODO_AGAIN);
 		local->resources[i] = (struct resource_observed){
 			.state = (uint8_t)core_get_resource_state(c, i, c->self),
 			.failures = c->groups.resources[i].failures,

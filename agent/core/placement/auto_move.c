@@ -117,7 +117,8 @@ static bool move_to_preferred_node(struct core *c, uint16_t group)
 	uint8_t target = placement_find_preferred_node(c, group, record->owner);
 	ha_time at;
 
-	if (target == NODE_NONE || placement_at_failover_limit(c, group)) {
+	if (target == NODE_NONE || placement_at_failover_limit(c, group) ||
+	    switchover_check_colocated(c, group, node_bit(target)) != SWITCHOVER_SAFE) {
 		g->worse_since = HA_TIME_ZERO;
 		return false;
 	}

@@ -46,6 +46,24 @@ static bool has_been_online_for(struct core *c, uint16_t group, node_mask active
 }
 
 /*
+ * Returns how long the group must be online before its failure marks expire. They expire at once if
+ * they bar its last in-sync standby (G81). The failover limit then ends a series of failures. A
+ * group that would fail back to where a monitor has failed keeps its marks.
+ */
+static uint64_t failure_expiry_us(const struct core *c, uint16_t group)
+{
+	const struct core_group_config *cfg = &c->cfg.groups[group];
+	node_mask standbys = switchover_in_sync_standbys(c, group);
+
+	if (!switchover_group_has_replicas(c, group) || !cfg->failover_limit ||
+	    (cfg->failback && c->desired.groups[group].cause == CAUSE_MONITOR) ||
+	    !(standbys & node_set_where_group_failed(c, group)) ||
+	    placement_any_eligible(c, group, standbys))
+		return c->cfg.failure_expiry_us;
+	return c->cfg.failure_expiry_us ? 1 : 0;
+}
+
+/*
  * Clears the group's failure marks and failover count once it has been online for long enough, and
  * returns true if it does. If they expired earlier, a group that fails everywhere would move around
  * forever.
@@ -54,7 +72,7 @@ static bool expire_group_failures(struct core *c, uint16_t group, node_mask acti
 {
 	struct group_desired *record = &c->desired.groups[group];
 	bool marks = node_set_where_group_failed(c, group) &&
-		     has_been_online_for(c, group, active, c->cfg.failure_expiry_us);
+		     has_been_online_for(c, group, active, failure_expiry_us(c, group));
 	bool count = record->failovers && record->failovers != FAILOVERS_HALTED &&
 		     has_been_online_for(c, group, active, c->cfg.groups[group].failover_window_us);
 

@@ -148,7 +148,8 @@ uint8_t placement_find_failback_node(const struct core *c, uint16_t group)
 		uint8_t n = g->nodes[i];
 
 		if (node_mask_has(nodes, n) && placement_is_eligible(c, group, n) &&
-		    rank_node(c, group, n) == 0)
+		    rank_node(c, group, n) == 0 &&
+		    switchover_check_colocated(c, group, node_bit(n)) == SWITCHOVER_SAFE)
 			return n;
 	}
 	return NODE_NONE;

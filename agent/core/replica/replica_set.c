@@ -317,24 +317,6 @@ bool replicas_up_to_date_on_any(const struct core *c, uint16_t group, node_mask 
 	return false;
 }
 
-bool replicas_all_stale_on(const struct core *c, uint16_t group, node_mask nodes)
-{
-	node_mask with_data = 0;
-	unsigned int n;
-
-	for (unsigned int v = 0; v < c->cfg.n_volumes; v++) {
-		uint16_t resource = get_volume_config(c, v)->resource;
-
-		if (resource == UINT16_MAX || c->cfg.resources[resource].group != group)
-			continue;
-		node_mask_for_each (n, nodes & get_volume_config(c, v)->replica_nodes)
-			with_data |= replica_has_data(c->peers[n].volumes[v].replica_state)
-					     ? node_bit(n)
-					     : 0;
-	}
-	return with_data && !replicas_up_to_date_on_any(c, group, with_data);
-}
-
 /* ---- the coordinator's updates of the record (U3, U4) ---- */
 
 /*

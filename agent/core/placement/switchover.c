@@ -1,0 +1,82 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * Decides whether a planned action may take a group away from its node (G80). Volumes, databases
+ * and promotable clones differ only in how a replica shows that it is in sync.
+ */
+#include "agent/core/state.h"
+
+static bool has_clone_with(const struct core *c, uint16_t group, enum clone_replication kind)
+{
+	const struct group *g = &c->groups.entries[group];
+
+	for (uint16_t i = g->first; i < g->first + g->n; i++)
+		if (c->cfg.resources[i].replication == kind)
+			return true;
+	return false;
+}
+
+bool switchover_group_has_replicas(const struct core *c, uint16_t group)
+{
+	const struct group *g = &c->groups.entries[group];
+
+	for (uint16_t i = g->first; c->cfg.groups[group].n_nodes > 1 && i < g->first + g->n; i++)
+		if (c->cfg.resources[i].replication || replicas_resource_is_volume(c, i))
+			return true;
+	return false;
+}
+
+/* An instance that runs but is not in sync reports a missing prerequisite (G48). */
+static bool are_clones_in_sync(const struct core *c, uint16_t group, unsigned int node)
+{
+	const struct group *g = &c->groups.entries[group];
+	const struct peer *p = &c->peers[node];
+
+	for (uint16_t i = g->first; i < g->first + g->n; i++)
+		if (c->cfg.resources[i].replication &&
+		    !record_stops_resource(&c->desired.groups[group], i - g->first) &&
+		    (p->resources[i].state != RESOURCE_STANDBY ||
+		     p->groups[group].unmet_prereq >= PREREQ_MISSING))
+			return false;
+	return true;
+}
+
+node_mask switchover_in_sync_standbys(const struct core *c, uint16_t group)
+{
+	node_mask in_sync = 0;
+	unsigned int n;
+
+	node_mask_for_each (n, local_hb(c)->installed.members)
+		if (n != c->desired.groups[group].owner &&
+		    placement_group_lists_node(c, group, n) && !node_is_leaving(c, n) &&
+		    replicas_up_to_date_on(c, group, n) && are_clones_in_sync(c, group, n))
+			in_sync |= node_bit(n);
+	return in_sync;
+}
+
+enum switchover_state switchover_check(const struct core *c, uint16_t group, node_mask targets)
+{
+	if (!switchover_group_has_replicas(c, group))
+		return SWITCHOVER_SAFE;
+	if (has_clone_with(c, group, REPLICATION_UNVERIFIED))
+		return SWITCHOVER_UNVERIFIED;
+	return switchover_in_sync_standbys(c, group) & targets ? SWITCHOVER_SAFE
+							       : SWITCHOVER_NOT_IN_SYNC;
+}
+
+enum switchover_state switchover_check_colocated(const struct core *c, uint16_t group,
+						 node_mask targets)
+{
+	enum switchover_state worst = SWITCHOVER_SAFE;
+
+	for (uint16_t g = 0; g < c->cfg.n_groups; g++) {
+		uint8_t owner = c->desired.groups[g].owner;
+		enum switchover_state state;
+
+		if (!colocation_in_same_set(c, group, g) || owner == NODE_NONE ||
+		    targets == node_bit(owner))
+			continue;
+		state = switchover_check(c, g, targets);
+		worst = state > worst ? state : worst;
+	}
+	return worst;
+}

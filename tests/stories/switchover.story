@@ -1,0 +1,53 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+# Planned actions on groups with replicated data (G80), and the retry on an in-sync standby (G81).
+use volumes
+
+define a running volume
+	a volume on 3 nodes with 1 witness; configure failure_expiry_us=1min; give g0 failover_limit=5
+	boot all; wait 3s; g0 is online on n0
+
+story the owner is not stopped while the other replica has not reported
+	a running volume; g0.switchover = SWITCHOVER_SAFE; g0.standbys_in_sync = {n1}
+	DRBD of n1 reports state=REPLICA_UNKNOWN; wait 100ms without DRBD
+	g0.switchover = SWITCHOVER_NOT_IN_SYNC
+	for kind in STOP SHUTDOWN REBOOT: request NODE_$kind for n0 -> STALE_REPLICA
+	request NODE_STOP for n0 with ratio=1 -> ACCEPTED
+
+story the owner is not stopped while the other replica is absent
+	a running volume; power off n1; wait 1s; request NODE_STOP for n0 -> STALE_REPLICA
+
+story an in-sync standby takes over at once despite an earlier failure
+	a running volume
+	r1 is lost on n0
+	wait 1s; g0 is online on n1; g0.desired.failovers = 1
+	r1 is lost on n1
+	wait 1s; g0 is online on n0
+
+story an in-sync standby with an earlier failure replaces a lost node at once
+	a running volume
+	r1 is lost on n0
+	wait 1s; g0 is online on n1; power off n1; wait 2s; g0 is online on n0
+
+define a clone that is $kind
+	cluster of 3 with 1 witnesses; give r0 address=no everywhere=yes replication=REPLICATION_$kind
+define later: wait 2s without DRBD
+define the instance on $n is up: $n gets UNMANAGED resource=r0 unmanaged=UNMANAGED_STANDBY; later
+define $n reports $prereq: $n gets PREREQ group=g0 prereq=PREREQ_$prereq; later
+
+story a clone moves only to an instance that runs and is in sync
+	a clone that is CHECKED; boot all; later; later; g0 is online on n0
+	request GROUP_MOVE of g0 to n1 -> STALE_REPLICA
+	the instance on n1 is up; n1 reports MISSING; request NODE_STOP for n0 -> STALE_REPLICA
+	n1 reports OK; request NODE_STOP for n0 -> ACCEPTED
+
+story a clone without a replication check moves only by force
+	a clone that is UNVERIFIED; boot all; later; later; the instance on n1 is up
+	request GROUP_MOVE of g0 -> STALE_REPLICA; request NODE_STOP for n0 -> STALE_REPLICA
+	request GROUP_MOVE of g0 to n0 -> NOTHING_TO_DO
+	n2 requests GROUP_MOVE of g0 to n1 with ratio=1 -> ACCEPTED; later; g0 is online on n1
+
+story a failback waits for a verified replica
+	for kind,node in CHECKED,n0 UNVERIFIED,n1
+		a clone that is $kind; give g0 failback=yes; boot all; later; later
+		power off n0; later; boot n0; later; later; g0 is online on n1
+		the instance on n0 is up; g0 is online on $node
