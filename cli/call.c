@@ -110,7 +110,7 @@ static enum cli_exit report_unknown_object(struct cli *cli, const char *error, c
 		const char *error, *parameter, *kind, *shown_by;
 	} entries[] = {
 		{"NoSuchGroup", "group", "group", "group list"},
-		{"NoSuchServer", "server", "node", "server list"},
+		{"NoSuchServer", "server", "node", "node list"},
 		{"NoSuchResource", "resource", "resource", "resource list"},
 		{"NoSuchMonitor", "monitor", "monitor", "monitor list"},
 		{"NoSuchExclusion", "exclusion", "exclusion", "status --xcl"},
@@ -157,7 +157,7 @@ static enum cli_exit report_rejected_request(struct cli *cli, const json_t *p)
 	if (strcmp(answer, "timeout") == 0)
 		code = CLI_TIMEOUT;
 	else if (strcmp(answer, "no-quorum") == 0)
-		code = CLI_UNSAFE;
+		code = CLI_DOWN;
 	return cli_report_error(cli, code, *answer ? answer : "Refused", "refused: %s",
 				*message ? message : answer);
 }

@@ -268,8 +268,8 @@ static json_t *build_call_parameters(const struct change_request *req, const str
 	const char *server = req->change->parameter ? args->arg[1] : NULL;
 
 	for (const struct cli_option *o = args->options; o->name; o++)
-		if (strcmp(o->name, "server") == 0 && !server)
-			server = cli_option_value(args, "server");
+		if (strcmp(o->name, "node") == 0 && !server)
+			server = cli_option_value(args, "node");
 		else if (strcmp(o->name, "force") == 0 && cli_has_option(args, "force"))
 			(void)json_object_set_new(p, "force", json_true());
 	if (req->change->parameter)
@@ -317,7 +317,7 @@ enum cli_exit cli_run_change_command(struct cli *cli, const struct cli_args *arg
 	return change_execute(cli, args, NULL);
 }
 
-/* ---- `holdfast toratio`: a temporary multiplier for all timeouts ---- */
+/* ---- `holdfast timeouts`: a temporary multiplier for all timeouts ---- */
 
 enum cli_exit cli_set_timeout_ratio(struct cli *cli, const struct cli_args *args)
 {
@@ -331,7 +331,7 @@ enum cli_exit cli_set_timeout_ratio(struct cli *cli, const struct cli_args *args
 	if (ratio > 1 && !time)
 		cli_usage_error(
 			cli,
-			"a ratio above 1 must end again: say after how long, as in 'toratio set "
+			"a ratio above 1 must end again: say after how long, as in 'timeouts set "
 			"%s 2m'",
 			text);
 	if (time && (parse_duration_us(time, &us) < 0 || us == 0 || us > RATIO_TIME_MAX_US))

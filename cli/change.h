@@ -44,7 +44,7 @@ struct fence_command {
 };
 
 /*
- * Runs the command, honoring --wait, --timeout and --server. Takes ownership of `more`, which holds
+ * Runs the command, honoring --wait, --timeout and --node. Takes ownership of `more`, which holds
  * additional parameters.
  */
 enum cli_exit change_execute(struct cli *cli, const struct cli_args *args, json_t *more);

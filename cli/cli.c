@@ -32,10 +32,19 @@ void cli_flush_and_exit(struct cli *cli, enum cli_exit code)
 	_exit((int)code);
 }
 
+static bool compat_exit_codes;
+
+void cli_use_compat_exit_codes(void)
+{
+	compat_exit_codes = true;
+}
+
 enum cli_exit cli_exit_unless_keep_going(struct cli *cli, enum cli_exit code)
 {
+	bool shifted = compat_exit_codes && (code == CLI_DOWN || code == CLI_NO_AGENT);
+
 	if (!cli->keep_going)
-		cli_flush_and_exit(cli, code);
+		cli_flush_and_exit(cli, (enum cli_exit)(code + shifted));
 	return cli->failure = code;
 }
 

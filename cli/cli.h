@@ -21,10 +21,9 @@
  */
 enum cli_exit {
 	CLI_OK = 0,	  /* The cluster is healthy, or the command succeeded. */
-	CLI_FAILED = 1,	  /* The cluster is degraded, or the command failed. */
-	CLI_DOWN = 2,	  /* A service is down. */
-	CLI_UNSAFE = 3,	  /* The cluster's health is "unprotected", or it has no quorum. */
-	CLI_NO_AGENT = 4, /* The agent cannot be reached. */
+	CLI_FAILED = 1,	  /* The cluster is degraded or in maintenance, or the command failed. */
+	CLI_DOWN = 2,	  /* A service is down, or there is no quorum. */
+	CLI_NO_AGENT = 3, /* The agent cannot be reached. */
 	CLI_USAGE = 64,
 	CLI_DENIED = 77,
 	CLI_TIMEOUT = 124,
@@ -78,8 +77,9 @@ struct cli_args {
 typedef enum cli_exit cli_function(struct cli *cli, const struct cli_args *args);
 
 struct cli_command {
-	const char *name;      /* One or two words, such as "status" or "group start". */
-	const char *arguments; /* As shown in the help, such as "NAME [SERVER]". */
+	const char *name; /* One or two words, such as "status" or "group start". */
+	/* As shown in the help, such as "GROUP [NODE]". complete.c interprets these words. */
+	const char *arguments;
 	unsigned int args_min, args_max;
 	const char *summary;		  /* One-line description for the help. */
 	const char *details;		  /* Additional text for --help, or NULL. */
@@ -112,6 +112,32 @@ char *cli_capture_finish(FILE *f);
 extern const struct cli_command cli_commands[];
 extern const struct cli_option cli_common_options[];
 
+/* ---- Help and completion (help.c, complete.c) ---- */
+
+/* Returns the current name for the first word of a command, which may be an older alias. */
+const char *cli_resolve_alias(const char *word);
+/*
+ * Returns true if the command's name is "first" or "first second". If `second` is NULL, any second
+ * word matches.
+ */
+bool cli_command_matches(const struct cli_command *command, const char *first, const char *second);
+/* Returns the command that the words name in full, or NULL. Either word may be NULL. */
+const struct cli_command *cli_find_command(const char *first, const char *second);
+/* Returns the option that `arg` names, as "--name", "--name=value" or "-n", or NULL. */
+const struct cli_option *cli_find_option(const struct cli_option *options, const char *arg);
+void cli_print_overview(FILE *f);
+void cli_print_command_help(FILE *f, const struct cli_command *command);
+/* These functions exit with a usage error that suggests what the user may have meant. */
+_Noreturn void cli_fail_unknown_command(struct cli *cli, const char *first, const char *second);
+_Noreturn void cli_fail_unknown_option(struct cli *cli, const struct cli_command *command,
+				       const char *arg);
+/*
+ * Prints the completions of the last of `words`, a NULL-terminated command line without the program
+ * name. Each line is a candidate, optionally followed by a tab and a description. The single line
+ * ":files" asks the shell to complete a file name.
+ */
+enum cli_exit cli_complete(struct cli *cli, char *const *words);
+
 /* Returns the value of the command's option `name`, or NULL if the option was not given. */
 const char *cli_option_value(const struct cli_args *args, const char *name);
 static inline bool cli_has_option(const struct cli_args *args, const char *name)
@@ -126,6 +152,11 @@ uint64_t cli_option_number(struct cli *cli, const struct cli_args *args, const c
 uint64_t cli_option_duration_us(struct cli *cli, const struct cli_args *args, const char *name,
 				uint64_t default_us);
 
+/*
+ * Makes this process and its children report errors with the exit codes of the clp* commands: 3
+ * without quorum, and 4 if the agent cannot be reached.
+ */
+void cli_use_compat_exit_codes(void);
 _Noreturn void cli_flush_and_exit(struct cli *cli, enum cli_exit code);
 /*
  * Prints an error, also as JSON with --json, and exits with `code`. `error_id` is a stable name for
@@ -183,8 +214,8 @@ cli_function cli_volume_create, cli_volume_resize, cli_volume_snapshot, cli_volu
 cli_function cli_config_check, cli_config_apply, cli_config_export, cli_config_diff,
 	cli_config_show;
 cli_function cli_postgres_create, cli_postgres_promote;
-/* Describes database objects to cli_list_objects(). */
-extern const struct render_kind cli_databases;
+/* These describe databases and nodes to cli_list_objects(). */
+extern const struct render_kind cli_databases, cli_nodes;
 cli_function cli_disk_init, cli_disk_show, cli_disk_wipe;
 cli_function cli_import_config, cli_observe_other_cluster, cli_cutover_cluster_manager,
 	cli_may_reboot, cli_generate_cluster_key, cli_print_version, cli_print_help;

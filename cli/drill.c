@@ -34,7 +34,7 @@ static const struct {
 	[DRILL_MOVE] = {"move", NULL, "GroupMove", "the group is moving", NULL, NULL},
 	[DRILL_MONITOR] = {"monitor", "fail", "MonitorFail", "the monitor reports an error",
 			   "MonitorUnfail", "the test failure has ended"},
-	[DRILL_SERVER] = {"server", "leave", "ServerStop", "the node is stopping", "ServerStart",
+	[DRILL_SERVER] = {"node", "leave", "ServerStop", "the node is stopping", "ServerStart",
 			  "the node is starting"},
 	[DRILL_MANUAL] = {"hand", "down", NULL, NULL, NULL, NULL},
 };
@@ -113,7 +113,7 @@ static bool check_cluster_healthy(struct drill *d)
 	if (field_get_int(d->before, "ratio") > 1)
 		report_drill_step(d, false, "timeouts are as configured",
 				  "the times would not be the real ones. To restore them: holdfast "
-				  "toratio reset");
+				  "timeouts reset");
 	return !d->failed;
 }
 
@@ -506,7 +506,7 @@ static enum drill_method parse_drill_method(struct cli *cli, const char *by)
 	for (enum drill_method method = DRILL_MOVE; method < DRILL_METHOD_COUNT_; method++)
 		if (strcmp(by ? by : "move", drill_methods[method].name) == 0)
 			return method;
-	cli_usage_error(cli, "--by is move, monitor, server or hand, not '%s'", by);
+	cli_usage_error(cli, "--by is move, monitor, node or hand, not '%s'", by);
 }
 
 static void run_drill_steps(struct drill *d)

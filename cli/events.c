@@ -3,12 +3,15 @@
 #include "cli/call.h"
 #include "include/status.h"
 #include "cli/text.h"
+#include "lib/util/clock.h"
+#include "lib/util/parse.h"
 #include "lib/util/time.h"
 
 #include <errno.h>
 #include <poll.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 
 #define PAGE	     1000 /* Events per reply, and the number shown by default. */
 #define FOLLOW_BACK  10
@@ -31,8 +34,9 @@ static const struct severity {
 
 struct filter {
 	size_t severity; /* Index of the lowest severity to show. */
-	uint64_t since, lines;
-	bool has_since, has_lines;
+	uint64_t after, lines;
+	bool has_after, has_lines;
+	json_int_t from_wall_us; /* Older events are not shown; 0 if there is no such limit. */
 };
 
 /*
@@ -61,12 +65,18 @@ static void print_event(struct cli *cli, const json_t *event)
 		    field_get_string(event, "message"));
 }
 
+static bool is_too_old(const json_t *event, const struct filter *filter)
+{
+	return filter->from_wall_us && field_get_int(event, "here_wall_us") < filter->from_wall_us;
+}
+
 static json_t *filter_events(const json_t *reply, const struct filter *filter)
 {
 	json_t *chosen = json_array(), *event;
 
 	field_each (event, reply, "events")
-		if (parse_severity(field_get_string(event, "severity")) >= filter->severity)
+		if (parse_severity(field_get_string(event, "severity")) >= filter->severity &&
+		    !is_too_old(event, filter))
 			(void)json_array_append(chosen, event);
 	return chosen;
 }
@@ -210,11 +220,11 @@ static json_t *fetch_event_page(struct cli *cli, const char *from, uint64_t numb
 	return call_agent(cli, "GetEvents", parameters, TIMEOUT_US);
 }
 
-/* Fetches all events after number filter->since, in ascending order. */
+/* Fetches all events after number filter->after, in ascending order. */
 static void fetch_events_since(struct cli *cli, const struct filter *filter,
 			       struct event_backlog *past)
 {
-	past->newest = filter->since;
+	past->newest = filter->after;
 	do {
 		_cleanup_json_ json_t *reply = fetch_event_page(cli, "since", past->newest, PAGE);
 		_cleanup_json_ json_t *chosen = filter_events(reply, filter);
@@ -230,12 +240,16 @@ static void fetch_events_since(struct cli *cli, const struct filter *filter,
 static void fetch_newest_events(struct cli *cli, const struct filter *filter,
 				struct event_backlog *past)
 {
-	/* With a severity filter, all matching events are shown by default. */
-	uint64_t wanted = filter->has_lines ? filter->lines : filter->severity ? UINT64_MAX : PAGE;
+	/*
+	 * With a filter, all matching events are shown by default. The search cannot end at the first
+	 * old event, because a node that returns delivers old events late.
+	 */
+	bool filtered = filter->severity || filter->from_wall_us;
+	uint64_t wanted = filter->has_lines ? filter->lines : filtered ? UINT64_MAX : PAGE;
 	uint64_t before = 0;
 
 	do {
-		uint64_t left = filter->severity ? PAGE : wanted - json_array_size(past->events);
+		uint64_t left = filtered ? PAGE : wanted - json_array_size(past->events);
 		_cleanup_json_ json_t *reply =
 			fetch_event_page(cli, before ? "before" : NULL, before, left ? left : 1);
 		json_t *chosen = filter_events(reply, filter);
@@ -255,7 +269,7 @@ static uint64_t print_past_events(struct cli *cli, const struct filter *filter, 
 {
 	struct event_backlog past = {.events = json_array()};
 
-	(filter->has_since ? fetch_events_since : fetch_newest_events)(cli, filter, &past);
+	(filter->has_after ? fetch_events_since : fetch_newest_events)(cli, filter, &past);
 	while (filter->has_lines && json_array_size(past.events) > filter->lines)
 		(void)json_array_remove(past.events, 0);
 	if (cli->json && !stream)
@@ -317,22 +331,53 @@ static enum cli_exit follow_events_with_reconnect(struct cli *cli, const struct 
 	}
 }
 
+/* Returns the wall-clock time in microseconds that --since names, or 0 without the option. */
+static json_int_t parse_since_option(struct cli *cli, const struct cli_args *args)
+{
+	static const char *const formats[] = {"%F %T", "%FT%T", "%F %R", "%F",
+					      "%T",    "%R",	"today", "yesterday"};
+	const char *text = cli_option_value(args, "since");
+	uint64_t now_us = clock_wall_us(), us;
+	time_t now = (time_t)(now_us / USEC_PER_SEC);
+	struct tm tm;
+
+	if (!text)
+		return 0;
+	if (parse_duration_us(text + (*text == '-'), &us) >= 0)
+		return us < now_us ? (json_int_t)(now_us - us) : 1;
+	for (size_t i = 0; i < sizeof formats / sizeof *formats && localtime_r(&now, &tm); i++) {
+		const char *end;
+
+		tm.tm_hour = tm.tm_min = tm.tm_sec = 0;
+		tm.tm_isdst = -1;
+		tm.tm_mday -= strcmp(text, "yesterday") == 0;
+		end = strptime(text, formats[i], &tm);
+		if (end && !*end)
+			return mktime(&tm) * (json_int_t)USEC_PER_SEC;
+	}
+	cli_usage_error(
+		cli,
+		"--since: '%s' is not a duration (30m, 1h, 2d) or a time (14:30, 2026-01-31 14:30). For an event number, use --after",
+		text);
+}
+
 enum cli_exit cli_show_events(struct cli *cli, const struct cli_args *args)
 {
-	struct filter filter = {.has_since = cli_has_option(args, "since"),
+	struct filter filter = {.has_after = cli_has_option(args, "after"),
 				.has_lines = cli_has_option(args, "lines")};
 	const char *severity = cli_option_value(args, "severity");
 	bool stream = cli_has_option(args, "follow");
 	uint64_t newest;
 
-	filter.since = cli_option_number(cli, args, "since");
+	filter.after = cli_option_number(cli, args, "after");
+	filter.from_wall_us = parse_since_option(cli, args);
 	filter.lines = cli_option_number(cli, args, "lines");
 	filter.severity = severity ? parse_severity(severity) : 0;
 	if (filter.severity == SEVERITIES)
 		cli_usage_error(cli, "--severity: '%s' is none of info, notice, warning, error",
 				severity);
 	cli->json_lines = stream;
-	if (stream && !filter.has_since && !filter.has_lines) {
+	if (stream && !filter.has_after && !filter.from_wall_us && !filter.has_lines) {
 		filter.has_lines = true;
 		filter.lines = FOLLOW_BACK;
 	}

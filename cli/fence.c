@@ -25,7 +25,7 @@ static json_t *fetch_fence_status(struct cli *cli, const char *name)
 
 	if (name && !field_find_by_name(fencing, "servers", name))
 		cli_fail_exit(cli, CLI_FAILED, "NoSuchServer",
-			      "there is no node '%s'. To list them: holdfast server list", name);
+			      "there is no node '%s'. To list them: holdfast node list", name);
 	return fencing;
 }
 
@@ -247,7 +247,7 @@ static void confirm_fence_command(struct cli *cli, const struct cli_args *args)
 		    server, command->power);
 	print_fence_devices(cli, target);
 	if (field_get_bool(target, "member"))
-		text_printf(cli->err, "  To stop it cleanly instead: holdfast server shutdown %s\n",
+		text_printf(cli->err, "  To stop it cleanly instead: holdfast node shutdown %s\n",
 			    server);
 	(void)confirm_print_group_impact(cli, status, server, "down");
 	confirm_unless_yes(cli, args, "%s node %s", command->verb, server);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * `group list`, `resource list`, `monitor list` and `server list`. Each object gets one line that
+ * `group list`, `resource list`, `monitor list` and `node list`. Each object gets one line that
  * starts with its name, to suit awk and shell completion. The columns are defined in
  * include/status_fields.h.
  */
@@ -12,6 +12,8 @@
 
 const struct render_kind cli_databases = {0, "Database", "database", "databases",
 					  fields_of_database};
+
+const struct render_kind cli_nodes = {0, "Server", "node", "servers", fields_of_server};
 
 /* Prints the monitor's status on each node, separated by commas. */
 static void print_monitor_status_per_node(const struct render *render, const json_t *monitor)
@@ -55,6 +57,18 @@ static void print_site_replication(const struct render *render, const json_t *vo
 		render_replica_state(render, pair);
 }
 
+/* Prints a state of the status overview in its color. */
+static void print_condition(const struct render *render, const char *text)
+{
+	static const char *const planned[] = {"starting", "stopping",	 "stopped",
+					      "standby",  "maintenance", "at other site"};
+	enum text_color color = strcmp(text, "online") == 0 ? TEXT_GOOD : TEXT_BAD;
+
+	for (size_t i = 0; i < sizeof planned / sizeof *planned; i++)
+		color = strstr(text, planned[i]) ? TEXT_WARNING : color;
+	text_printf_color(render->out, render->color, color, "%s", text);
+}
+
 /* Prints one table cell, or the column heading if `row` is NULL. */
 static void print_cell(const struct render *render, const struct status_field *column,
 		       const json_t *row)
@@ -65,6 +79,8 @@ static void print_cell(const struct render *render, const struct status_field *c
 		print_monitor_status_per_node(render, row);
 	else if (strcmp(column->name, "copies") == 0)
 		print_replica_states(render, row);
+	else if (strcmp(column->name, "condition") == 0)
+		print_condition(render, field_get_string(row, "condition"));
 	else if (strcmp(column->name, "pair") == 0)
 		print_site_replication(render, row);
 	else

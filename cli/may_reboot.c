@@ -151,7 +151,7 @@ static void evaluate_reboot_safety(struct reboot_check *m)
 	server = field_find_by_name(status, "servers", m->node);
 	if (!server)
 		cli_fail_exit(m->cli, CLI_FAILED, "NoSuchServer",
-			      "there is no node '%s'. To list them: holdfast server list", m->node);
+			      "there is no node '%s'. To list them: holdfast node list", m->node);
 	m->holds_lock = field_get_bool(server, "permit") && field_equals(server, "mode", "stopped");
 	if (m->holds_lock)
 		return;

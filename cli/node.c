@@ -85,7 +85,7 @@ static void check_node_removable(struct cli *cli, const json_t *status, const ch
 
 	if (!server)
 		cli_fail_exit(cli, CLI_FAILED, "NoSuchNode",
-			      "there is no node %s. To list them: holdfast server list", name);
+			      "there is no node %s. To list them: holdfast node list", name);
 	if (json_array_size(json_object_get(status, "servers")) < 3)
 		cli_fail_exit(cli, CLI_FAILED, "TooFewNodes",
 			      "without %s only one node would be left, which is no cluster. To put "
@@ -163,7 +163,7 @@ static void apply_config_without_node(struct cli *cli, const char *name, int fd)
 	text_printf(
 		cli->err,
 		"%s is stopped, but not removed. Repeat this command, or start it again: holdfast"
-		" server start %s\n",
+		" node start %s\n",
 		name, name);
 	cli_flush_and_exit(cli, code);
 }
@@ -186,7 +186,7 @@ enum cli_exit cli_node_remove(struct cli *cli, const struct cli_args *args)
 		(void)confirm_print_group_impact(cli, status, name, "leave");
 	confirm_unless_yes(cli, args, "Remove node %s", name);
 	drop_purged_volumes(cli, reply);
-	code = present ? run_subcommand(cli, "server", "stop", name, "--wait") : CLI_OK;
+	code = present ? run_subcommand(cli, "node", "stop", name, "--wait") : CLI_OK;
 	if (code != CLI_OK)
 		return code;
 	wait_until_confirmed_down(cli, name);

@@ -134,7 +134,7 @@ static void choose_standby_node(struct cli *cli, const json_t *status, struct po
 	if (n != 1)
 		cli_usage_error(cli,
 				"--standby needs the name of another node that can run groups. To "
-				"list them: holdfast server list");
+				"list them: holdfast node list");
 }
 
 static void prompt_floating_ip(struct cli *cli, const char *specified, struct postgres_plan *plan)

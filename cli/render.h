@@ -3,8 +3,8 @@
 #define HF_CLI_RENDER_H
 
 /*
- * Renders a Status object as text, in the layouts that existing clpstat scripts parse. Their
- * columns are fixed; see holdfast(8), OUTPUT.
+ * Renders a Status object as text. Except for the overview, the layouts are those that existing
+ * clpstat scripts parse, and their columns are fixed; see holdfast(8), OUTPUT.
  */
 
 #include "include/status.h"
@@ -55,6 +55,15 @@ struct render {
 
 /* Prints the health line and its notes, without the summary block. */
 void render_health_report(const struct render *render, const json_t *status);
+/* Prints the tables of nodes and groups; with `only` or `detail`, also resources and monitors. */
+void render_overview(const struct render *render, const json_t *status);
+/*
+ * Returns a new object with the lists "servers", "groups", "resources" and "monitors", reduced to
+ * the objects related to `name`, or complete if it is NULL. `name` may also be the address, unit or
+ * mount point of a resource. Returns NULL if nothing matches. The caller owns the result.
+ */
+json_t *render_select_related(const json_t *status, const char *name);
+/* Prints the block of clpstat. */
 void render_status_summary(const struct render *render, const json_t *status);
 void render_group_map(const struct render *render, const json_t *status);
 void render_heartbeat_map(const struct render *render, const json_t *status);

@@ -153,9 +153,10 @@ void render_status_summary(const struct render *render, const json_t *status)
 
 static void print_health_line(const struct render *render, const char *level, const char *text)
 {
-	enum text_color color = strcmp(level, "healthy") == 0	 ? TEXT_GOOD
-				: strcmp(level, "degraded") == 0 ? TEXT_WARNING
-								 : TEXT_BAD;
+	enum text_color color =
+		strcmp(level, "healthy") == 0					      ? TEXT_GOOD
+		: strcmp(level, "degraded") == 0 || strcmp(level, "maintenance") == 0 ? TEXT_WARNING
+										      : TEXT_BAD;
 	size_t n = strlen(level);
 
 	/* The text already starts with the health level. */
@@ -349,7 +350,8 @@ void render_health_report(const struct render *render, const json_t *status)
 	print_bulleted_messages(render, field_get_array(status, "warnings"), "!", text);
 	print_group_problems(render, status);
 	print_members_line(render, status);
-	print_lease_line(render, status);
+	if (render->detail)
+		print_lease_line(render, status);
 	print_arbiter_lines(render, status);
 	print_quorum_disk_line(render, status);
 	print_bpf_support_line(render, status);

@@ -90,10 +90,11 @@ struct view_option {
 };
 
 /*
- * The views of `holdfast status`, by option name. Only the summary is preceded by the health line;
- * the maps start with their title, as scripts expect.
+ * The views of `holdfast status`, by option name. The first is the default. The verdict precedes
+ * the overview and the summary; the maps start with their title, as scripts expect.
  */
 static const struct view_option views[] = {
+	{NULL, render_overview, 0},
 	{"summary", render_status_summary, 0},
 	{"groups", render_group_map, 0},
 	{"heartbeats", render_heartbeat_map, 0},
@@ -126,7 +127,7 @@ static const struct view_option *parse_view_option(struct cli *cli, const struct
 {
 	const struct view_option *chosen = NULL;
 
-	for (size_t i = 0; i < sizeof(views) / sizeof(*views); i++) {
+	for (size_t i = 1; i < sizeof(views) / sizeof(*views); i++) {
 		if (!cli_has_option(args, views[i].name))
 			continue;
 		if (chosen)
@@ -134,10 +135,11 @@ static const struct view_option *parse_view_option(struct cli *cli, const struct
 					views[i].name);
 		chosen = &views[i];
 	}
-	chosen = chosen ? chosen : &views[0];
+	if (!chosen)
+		return &views[0];
 	if (args->arg[0] && !get_object_kind_listed_by_view(chosen)->member)
-		cli_usage_error(cli, "--%s takes no name: '%s' is one argument too many",
-				chosen->name, args->arg[0]);
+		cli_usage_error(cli, "--%s takes no name: unexpected argument '%s'", chosen->name,
+				args->arg[0]);
 	return chosen;
 }
 
@@ -146,12 +148,12 @@ static enum cli_exit health_to_exit_code(const json_t *status)
 	static const struct {
 		const char *level;
 		enum cli_exit code;
-	} levels[] = {{"healthy", CLI_OK}, {"degraded", CLI_FAILED}, {"down", CLI_DOWN}};
+	} levels[] = {{"healthy", CLI_OK}, {"maintenance", CLI_FAILED}, {"degraded", CLI_FAILED}};
 
 	for (size_t i = 0; i < sizeof(levels) / sizeof(*levels); i++)
 		if (field_equals(field_get_object(status, "verdict"), "level", levels[i].level))
 			return levels[i].code;
-	return CLI_UNSAFE; /* "unprotected", or a level that this version does not know. */
+	return CLI_DOWN; /* "down", "no quorum", or a level that this version does not know. */
 }
 
 /* Adds the settings of all objects of one kind to their status entries. */
@@ -206,12 +208,25 @@ static enum cli_exit print_status_view(struct cli *cli, const struct cli_args *a
 				      .detail = cli_has_option(args, "detail"),
 				      .parts = view->parts,
 				      .only = name};
+	bool overview = view->render == render_overview;
+	bool verdict = overview || view->render == render_status_summary;
 	/* The output of a map view must start with its title, so notices go to standard error. */
-	FILE *notice = view->render == render_status_summary && !cli->json ? cli->out : cli->err;
+	FILE *notice = verdict && !cli->json ? cli->out : cli->err;
 	json_t *status =
 		call_get_display_status(cli, cli_has_option(args, "local") ? NULL : notice);
 
-	if (name && !field_find_by_name(status, kind->member, name))
+	if (name && overview) {
+		json_t *related = *name ? render_select_related(status, name) : NULL;
+
+		if (!related)
+			cli_fail_exit(
+				cli, CLI_FAILED, "NoSuchObject",
+				"there is no group, node, resource, monitor or floating IP '%s'",
+				name);
+		if (cli->json)
+			(void)json_object_update(status, related);
+	}
+	if (name && !overview && !field_find_by_name(status, kind->member, name))
 		cli_fail_exit(cli, CLI_FAILED, "NoSuchObject", "there is no %s '%s'", kind->kind,
 			      name);
 	for (const struct render_kind *k = render_kinds; k->part && render.detail; k++)
@@ -224,7 +239,7 @@ static enum cli_exit print_status_view(struct cli *cli, const struct cli_args *a
 			       rows ? json_pack("{s:o}", kind->member, rows) : json_incref(status));
 		return health_to_exit_code(status);
 	}
-	if (view->render == render_status_summary) {
+	if (verdict) {
 		render_health_report(&render, status);
 		print_protection_advice(cli->out, status);
 	}

@@ -119,6 +119,8 @@ struct shared_disk {
 	bool lvm, reservation;
 };
 
+#define RESOURCE_DESCRIPTION_SIZE 160
+
 struct resource_type {
 	const char *name; /* as in the configuration file: type = "fip" */
 
@@ -136,6 +138,12 @@ struct resource_type {
 	 * May be NULL.
 	 */
 	void (*check)(const struct config *config, uint16_t index, struct config_report *report);
+	/*
+	 * Writes what the resource provides, such as its address, unit or mount point, for the
+	 * status. The text must contain no secret, and so no arguments of a command. May be NULL.
+	 */
+	void (*describe)(const struct config *config, const struct resource_config *resource,
+			 char ret[static RESOURCE_DESCRIPTION_SIZE]);
 	/*
 	 * Writes prerequisite `i` of the resource to `ret`: "program PATH", "device PATH" or "unit
 	 * NAME". Returns false if there are no more. NULL if the type has no prerequisites, or if

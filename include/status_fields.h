@@ -79,8 +79,10 @@ FIELD(cluster, JSON, counters)
 END
 
 OBJECT(verdict)
-FIELD(verdict, TEXT, level, .words = "healthy|degraded|down|unprotected",
+FIELD(verdict, TEXT, level, .words = "healthy|maintenance|degraded|down|no quorum",
       METRIC("verdict", "Result of holdfast status in one word."))
+FIELD(verdict, FLAG, at_risk,
+      METRIC("at_risk", "Whether the cluster is degraded so that one more failure stops a group."))
 FIELD(verdict, TEXT, text)
 FIELD(verdict, JSON, reasons)
 END
@@ -95,6 +97,7 @@ OBJECT(server)
 FIELD(server, TEXT, name, .column = "NAME", .rest = 1)
 FIELD(server, NUMBER, id, .label = "Number")
 FIELD(server, FLAG, self)
+FIELD(server, JSON, addresses)
 FIELD(server, STATE, status, .column = "STATUS", .rest = 1,
       .words = "Online|Offline|Online Pending|Offline Pending|Caution|Unknown",
       METRIC("server_status", "State of a node."))
@@ -189,7 +192,7 @@ FIELD(group, TEXT, comment, .label = "Comment")
 FIELD(group, TEXT, start, .label = "Startup Attribute")
 FIELD(group, TEXT, failover, .label = "Failover Attribute")
 FIELD(group, TEXT, failback, .label = "Failback Attribute")
-FIELD(group, JSON, servers, .label = "Startup Order", .column = "SERVERS")
+FIELD(group, JSON, servers, .label = "Startup Order", .column = "NODES")
 FIELD(group, JSON, resources, .label = "Resources", .rest = 2)
 FIELD(group, JSON, start_after, .label = "Starts After", .rare = true)
 FIELD(group, JSON, stop_after, .label = "Stops After", .rare = true)
@@ -228,6 +231,7 @@ FIELD(resource, TEXT, current, .column = "CURRENT", .none = "None", .rest = 1)
 FIELD(resource, TEXT, type, .label = "Type", .column = "TYPE", .rest = 1)
 FIELD(resource, TEXT, comment, .label = "Comment")
 FIELD(resource, TEXT, group, .label = "Group", .column = "GROUP", .rest = 2)
+FIELD(resource, TEXT, provides, .column = "PROVIDES", .none = "-")
 FIELD(resource, US, found_us, .label = "Last Found Running (ms ago)", .detail = true, .rare = true,
       METRIC("resource_found_seconds",
              "Time since the own check of a resource last found it running."))
@@ -246,7 +250,7 @@ FIELD(monitor, TEXT, comment, .label = "Comment")
 FIELD(monitor, TEXT, recovery, .label = "Recovery Target", .column = "RECOVERS", .none = "-")
 FIELD(monitor, FLAG, critical, .label = "Critical", .rare = true, .words = "yes")
 FIELD(monitor, JSON, nodes)
-FIELD(monitor, JSON, servers, .column = "SERVERS", .rest = 1)
+FIELD(monitor, JSON, servers, .column = "NODES", .rest = 1)
 FIELD(monitor, TEXT, elsewhere)
 FIELD(monitor, JSON, statistics)
 END
@@ -287,7 +291,7 @@ FIELD(volume, BYTES, bytes, .label = "Size", .column = "SIZE",
       METRIC("volume_size_bytes", "Size of a volume."))
 FIELD(volume, TEXT, device, .label = "Device")
 FIELD(volume, TEXT, group, .label = "Group")
-FIELD(volume, JSON, copies, .column = "COPIES")
+FIELD(volume, JSON, copies, .column = "REPLICAS")
 FIELD(volume, FLAG, thin, .label = "Thin", .rare = true, .words = "yes")
 FIELD(volume, FLAG, target, .label = "Copy of Another Site", .rare = true, .words = "yes")
 FIELD(volume, JSON, snapshots,
@@ -306,7 +310,7 @@ FIELD(database, STATE, status, .column = "STATUS", .words = "Normal|Caution|Erro
       METRIC("database_status", "State of a PostgreSQL and its standby."))
 FIELD(database, TEXT, current, .column = "PRIMARY", .none = "None")
 FIELD(database, TEXT, group)
-FIELD(database, JSON, copies, .column = "COPIES")
+FIELD(database, JSON, copies, .column = "REPLICAS")
 FIELD(database, NUMBER, behind_bytes, .column = "LAG_BYTES", .none = "-", .rare = true,
       METRIC("database_lag_bytes", "How much of the log the standby lacks, as this node knows it."))
 FIELD(database, FLAG, created)

@@ -260,6 +260,19 @@ static void collect_resource_rows(struct metric_rows *rows, const json_t *status
 	}
 }
 
+static void collect_resource_info(struct metric_rows *rows, const json_t *status,
+				  const struct section *section)
+{
+	collect_resource_rows(rows, status, section);
+	for (size_t i = 0; i < rows->n; i++) {
+		struct metric_row *row = &rows->row[i];
+
+		add_row_label(row, "type", field_get_string(row->object, "type"));
+		add_row_label(row, "provides", field_get_string(row->object, "provides"));
+		row->object = json_true();
+	}
+}
+
 static void collect_monitor_statistics(struct metric_rows *rows, const json_t *status,
 				       const struct section *section)
 {
@@ -308,6 +321,9 @@ static const struct section status_sections[] = {
 			  "machine uses its floating IP; absent if there is none."),
 	 NULL, NULL},
 	{collect_resource_rows, fields_of_resource, NULL, NULL},
+	{collect_resource_info,
+	 VALUE("resource_info", "Always 1; the labels give the address, unit or mount point."),
+	 NULL, NULL},
 	{collect_named_objects, fields_of_monitor, "monitors", "monitor"},
 	{collect_failed_monitors, VALUE("monitor_in_error",
 				  "1 for each monitor in error on a node; absent if it is not."),

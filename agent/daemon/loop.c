@@ -191,7 +191,7 @@ static void handle_emitted_event(struct agent *agent, const struct event *event)
 		fencing_on_fence_delayed(agent->fencing, event->node);
 	if (event->id == EVENT_CLUSTER_RESUMED)
 		resource_probe_deferred(agent);
-	/* `server start` after `server stop` begins a new incarnation in the same process. */
+	/* `node start` after `node stop` begins a new incarnation in the same process. */
 	if (event->id == EVENT_AGENT_STARTED)
 		event_log_set_incarnation(&agent->event_log, event->arg[0]);
 	agent->roles.dirty = true;

@@ -476,7 +476,7 @@ int fencing_start_manual_request(struct fencing *fencing,
 		return fail_with(
 			errmsg, EINVAL,
 			"%s is this node. Run the command on another node, or use 'holdfast "
-			"server shutdown' or 'reboot'",
+			"node shutdown' or 'reboot'",
 			name);
 	if (fencing->ctx->config->nodes[request->target].n_fence_levels == 0)
 		return fail_with(errmsg, ENODEV, "no fencing device is configured for %s", name);

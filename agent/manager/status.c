@@ -91,15 +91,16 @@ static json_t *warnings_to_json(const struct status_shm *shm, const struct healt
  * "Error" if a service is down, and "Suspend" in maintenance mode, in which a service may be down
  * without being recovered.
  */
-static const char *cluster_status_name(enum health_level level, const struct health_input *facts)
+static const char *cluster_status_name(const struct health_report *verdict,
+				       const struct health_input *facts)
 {
 	if (!facts->quorate || !facts->lease_valid)
 		return "Error";
 	if (facts->suspended)
 		return "Suspend";
-	if (level == HEALTH_DOWN)
+	if (verdict->level == HEALTH_DOWN)
 		return "Error";
-	return level == HEALTH_HEALTHY ? "Normal" : "Caution";
+	return verdict->all_working ? "Normal" : "Caution";
 }
 
 static json_t *health_to_json(const struct health_report *verdict)
@@ -109,7 +110,8 @@ static json_t *health_to_json(const struct health_report *verdict)
 	for (size_t i = 0; i < verdict->n_reasons; i++)
 		(void)json_array_append_new(reasons, status_string_to_json(verdict->reasons[i]));
 	return status_json(verdict, .level = health_level_to_string(verdict->level),
-			   .text = verdict->text, .reasons = reasons);
+			   .at_risk = verdict->level == HEALTH_AT_RISK, .text = verdict->text,
+			   .reasons = reasons);
 }
 
 static json_t *view_to_json(const struct config *config, const struct view *view)
@@ -194,7 +196,7 @@ static json_t *cluster_summary_to_json(const struct request_context *q)
 	return status_json(
 		cluster, .cluster = config->cluster_name, .self = config->nodes[q->self].name,
 		.version = HOLDFAST_VERSION, .now_wall_us = q->shm->wall_us,
-		.status = cluster_status_name(verdict.level, q->health),
+		.status = cluster_status_name(&verdict, q->health),
 		.mode = cluster.desired.mode == CLUSTER_SUSPENDED ? "suspended" : "running",
 		.verdict = health_to_json(&verdict), .warnings = warnings_to_json(shm, q->health),
 		.view = view_to_json(config, &self.view), .quorate = self.quorate,

@@ -182,6 +182,18 @@ static const char *arbiter_reachability_name(const struct health_node *node)
 	return node->reachable ? state_names[node->connectivity.arbiter] : NULL;
 }
 
+static json_t *node_addresses_to_json(const struct config *config, const struct node_config *node)
+{
+	json_t *addresses = json_array();
+	char text[INET6_ADDRSTRLEN];
+
+	for (uint8_t k = 0; k < config->n_links; k++)
+		if (node->link[k].ss_family != AF_UNSPEC)
+			(void)json_array_append_new(
+				addresses, json_string(config_format_link(&node->link[k], text)));
+	return addresses;
+}
+
 json_t *status_node_to_json(const struct request_context *q, size_t index)
 {
 	const struct node_config *config = config_get_present_node(q->config, index);
@@ -199,7 +211,7 @@ json_t *status_node_to_json(const struct request_context *q, size_t index)
 	starved = q->health->nodes[n].reachable && info.connectivity.starved;
 	return status_json(
 		server, .name = config->name, .id = n, .self = n == q->self, .votes = config->votes,
-		.hosts = !config->witness,
+		.hosts = !config->witness, .addresses = node_addresses_to_json(q->config, config),
 		.status = cut_off ? "Caution"
 				  : node_status_name(&info, are_all_links_up(q->health, n)),
 		.state = cut_off ? "cut-off" : peer_state_to_string((enum peer_state)info.state),
@@ -391,7 +403,10 @@ json_t *status_resource_to_json(const struct request_context *q, size_t index)
 	struct resource_summary all = status_summarize_resource(q->config, q->core, i, q->known);
 	json_t *servers = json_array();
 	bool unknown = !is_cluster_state_known(q);
+	char provides[RESOURCE_DESCRIPTION_SIZE] = "";
 
+	if (config->type->describe)
+		config->type->describe(q->config, config, provides);
 	for (uint8_t k = 0; k < group->n_nodes; k++) {
 		uint8_t node = group->nodes[k];
 		enum resource_state state = core_get_resource_state(q->core, i, node);
@@ -408,16 +423,16 @@ json_t *status_resource_to_json(const struct request_context *q, size_t index)
 							      q->config->nodes[node].name, "status",
 							      resource_state_display_name(state)));
 	}
-	return status_json(resource, .name = config->name,
-			   .status = all.current == NODE_NONE && unknown
-					     ? "Unknown"
-					     : resource_state_display_name(all.state),
-			   .current = config_node_name(q->config, all.current),
-			   .type = config->type->name, .comment = config->comment,
-			   .group = group->name, .found_us = time_since_check_passed_us(q, i),
-			   .stopped = is_resource_stopped_by_admin(q->config, q->core, i, q->now),
-			   .servers = servers,
-			   .standby = status_node_names_json(q->config, all.standby));
+	return status_json(
+		resource, .name = config->name,
+		.status = all.current == NODE_NONE && unknown
+				  ? "Unknown"
+				  : resource_state_display_name(all.state),
+		.current = config_node_name(q->config, all.current), .type = config->type->name,
+		.provides = provides, .comment = config->comment, .group = group->name,
+		.found_us = time_since_check_passed_us(q, i),
+		.stopped = is_resource_stopped_by_admin(q->config, q->core, i, q->now),
+		.servers = servers, .standby = status_node_names_json(q->config, all.standby));
 }
 
 /* ---- monitors ---- */

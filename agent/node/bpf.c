@@ -273,7 +273,7 @@ void datapath_on_heartbeat_sent(struct bpf_datapath *k, const struct heartbeat *
 	/*
 	 * Pass a new incarnation to the kernel only with its first heartbeat. For the peers, that
 	 * is when the incarnation begins, and it has been saved to disk by then (P1). A new
-	 * incarnation begins at start-up, and after `server stop` followed by `server start`.
+	 * incarnation begins at start-up, and after `node stop` followed by `node start`.
 	 */
 	if (k->incarnation != v->header.incarnation) {
 		k->incarnation = v->header.incarnation;

@@ -18,7 +18,7 @@
 
 /*
  * Returns whether `event` clears a node's known problems. After each start of the daemon, and after
- * each `server start`, the node reports its problems again.
+ * each `node start`, the node reports its problems again.
  */
 static bool event_resets_problems(const struct event *event)
 {

@@ -15,7 +15,9 @@ const char *health_level_to_string(enum health_level level)
 		[HEALTH_HEALTHY] = "healthy",
 		[HEALTH_DEGRADED] = "degraded",
 		[HEALTH_DOWN] = "down",
-		[HEALTH_UNPROTECTED] = "unprotected",
+		[HEALTH_AT_RISK] = "degraded",
+		[HEALTH_MAINTENANCE] = "maintenance",
+		[HEALTH_NO_QUORUM] = "no quorum",
 	};
 
 	return level < HEALTH_LEVEL_COUNT_ ? names[level] : "unknown";
@@ -149,7 +151,7 @@ static void check_cluster_mode(const struct health_input *f, struct health_repor
 
 	if (f->suspended)
 		health_add_problem(
-			v, HEALTH_UNPROTECTED,
+			v, HEALTH_MAINTENANCE,
 			"the cluster is in maintenance mode: no automatic start, stop or "
 			"failover. To end it: holdfast cluster resume");
 	if (f->ratio > 1)
@@ -316,7 +318,7 @@ static void check_queued_disk_writes(const struct health_input *f, const struct 
 	for (uint8_t n = 0; n < f->n_nodes; n++)
 		if (node_mask_has(g->late_writers, n))
 			health_add_problem(
-				v, HEALTH_UNPROTECTED,
+				v, HEALTH_AT_RISK,
 				"node %s has not released a disk of group %s and may still "
 				"have writes queued for it. Do not clear the reservation or "
 				"restart the storage before %s is rebooted or off",
@@ -345,7 +347,7 @@ static void check_site_role(const struct health_input *f, struct health_report *
 		health_add_problem(v, HEALTH_DEGRADED, "etcd: %s", f->etcd_warning);
 	if (f->by_peer_lease)
 		health_add_problem(
-			v, HEALTH_UNPROTECTED,
+			v, HEALTH_AT_RISK,
 			"etcd does not answer: this site stays active, since the other one "
 			"promises to stay passive. If they lose each other too, its groups "
 			"stop");
@@ -371,7 +373,7 @@ static void check_disk_in_foreign_use(const struct health_input *f, const struct
 		if (g->unmet_prereq[n] != PREREQ_DISK_IN_USE)
 			continue;
 		health_add_problem(
-			v, HEALTH_UNPROTECTED,
+			v, HEALTH_AT_RISK,
 			"a disk of group %s is in use on %s, but not by Holdfast%s. To free "
 			"it there: %s",
 			g->name, f->nodes[n].name,
@@ -404,7 +406,7 @@ static void check_group_running(const struct health_input *f, const struct healt
 	check_queued_disk_writes(f, g, v);
 	if (health_classify_group(f, g) == SERVICE_STOPPED && !g->wanted)
 		health_add_problem(
-			v, HEALTH_DEGRADED,
+			v, HEALTH_MAINTENANCE,
 			"group %s is stopped by command. To start it: holdfast group start %s",
 			g->name, g->name);
 	if (!g->wanted || is_group_online(f, g) || runs_at_other_site(f, g) ||
@@ -416,7 +418,7 @@ static void check_group_running(const struct health_input *f, const struct healt
 		return; /* The group may run on another node. */
 	/* If the floating IP answers, the other node is most likely serving the group. */
 	if (f->quorate)
-		health_raise_level(v, g->blocked == GROUP_BLOCK_ADDRESS_IN_USE ? HEALTH_UNPROTECTED
+		health_raise_level(v, g->blocked == GROUP_BLOCK_ADDRESS_IN_USE ? HEALTH_AT_RISK
 									       : HEALTH_DOWN);
 	if (is_group_node_unreachable(f, g))
 		report_group_on_lost_node(f, g, v);
@@ -510,7 +512,7 @@ static void check_arbiter_replies(const struct health_input *f, struct health_re
 			f->arbiter_partly, f->arbiter_percent);
 	if (!*unreachable)
 		return;
-	health_raise_level(v, f->arbiter_answers ? HEALTH_DEGRADED : HEALTH_UNPROTECTED);
+	health_raise_level(v, f->arbiter_answers ? HEALTH_DEGRADED : HEALTH_AT_RISK);
 	if (f->arbiter_is_local)
 		health_add_reason(
 			v,
@@ -547,10 +549,18 @@ static bool check_unreachable_members(const struct health_input *f, struct healt
 	if (!unreachable || f->even_split || 2 * present > f->votes_total)
 		return false;
 	health_add_problem(
-		v, HEALTH_UNPROTECTED,
+		v, HEALTH_AT_RISK,
 		"no failover or command is possible: holdfastd does not respond on %s (%u "
 		"of %u votes present). To start it there: systemctl start holdfast",
 		health_format_node_names(f, unreachable, names), present, f->votes_total);
+	return true;
+}
+
+static bool are_all_absences_planned(const struct health_input *f)
+{
+	for (const struct health_node *n = f->nodes; n < f->nodes + f->n_nodes; n++)
+		if (!n->member && !n->removed && !health_is_planned_absence(n))
+			return false;
 	return true;
 }
 
@@ -574,7 +584,7 @@ static void check_quorum_redundancy(const struct health_input *f, struct health_
 			continue;
 		}
 		health_add_problem(
-			v, HEALTH_UNPROTECTED,
+			v, are_all_absences_planned(f) ? HEALTH_MAINTENANCE : HEALTH_AT_RISK,
 			"if node %s fails too, the cluster loses quorum and all groups stop "
 			"(%u of %u votes present)",
 			f->nodes[n].name, f->votes_view, f->votes_total);
@@ -586,6 +596,7 @@ static void check_failover_target(const struct health_input *f, const struct hea
 				  struct health_report *v)
 {
 	node_mask spare = g->allowed & ~g->failed_on;
+	bool planned = false;
 
 	if (!g->wanted || g->state != GROUP_ONLINE || g->current >= f->n_nodes)
 		return;
@@ -595,6 +606,8 @@ static void check_failover_target(const struct health_input *f, const struct hea
 				   "data. Set replication_check for its promotable clone",
 				   g->name);
 	spare &= ~node_bit(g->current);
+	for (uint8_t n = 0; n < f->n_nodes; n++)
+		planned |= node_mask_has(spare, n) && health_is_planned_absence(&f->nodes[n]);
 	for (uint8_t n = 0; n < f->n_nodes; n++)
 		if (!f->nodes[n].usable || !f->nodes[n].hosts || f->nodes[n].ineligible ||
 		    g->unmet_prereq[n] == PREREQ_NO_LINK || g->unmet_prereq[n] == PREREQ_MISSING)
@@ -609,7 +622,7 @@ static void check_failover_target(const struct health_input *f, const struct hea
 		health_add_reason(v, "group %s can run on one node only", g->name);
 		return;
 	}
-	health_add_problem(v, HEALTH_UNPROTECTED,
+	health_add_problem(v, planned ? HEALTH_MAINTENANCE : HEALTH_AT_RISK,
 			   "if node %s fails, group %s stops: no other node can run it",
 			   f->nodes[g->current].name, g->name);
 }
@@ -631,7 +644,7 @@ static void check_stopped_resources(const struct health_input *f, const struct h
 	}
 	if (g->n_stopped > 1)
 		(void)snprintf(more, sizeof more, " (and %u more)", g->n_stopped - 1U);
-	health_add_problem(v, HEALTH_DEGRADED,
+	health_add_problem(v, HEALTH_MAINTENANCE,
 			   "resource %s%s of group %s is stopped by command. To start it: holdfast "
 			   "resource start %s",
 			   g->stopped, more, g->name, g->stopped);
@@ -678,10 +691,11 @@ static const char *get_all_online_text(enum health_level level)
 {
 	static const char *const texts[HEALTH_LEVEL_COUNT_] = {
 		[HEALTH_HEALTHY] = "all groups are online",
-		[HEALTH_DEGRADED] =
-			"all groups are online and protected, but something needs attention",
+		[HEALTH_MAINTENANCE] = "all groups are online",
+		[HEALTH_NO_QUORUM] = "all groups are online",
+		[HEALTH_DEGRADED] = "all groups are online, but something needs attention",
 		[HEALTH_DOWN] = "all groups are online, but not all of them work",
-		[HEALTH_UNPROTECTED] = "all groups are online, but one more failure can stop them",
+		[HEALTH_AT_RISK] = "all groups are online, but one more failure can stop them",
 	};
 
 	return level < HEALTH_LEVEL_COUNT_ ? texts[level] : "unknown";
@@ -722,8 +736,7 @@ static void format_headline(const struct health_input *f, struct health_report *
 	unsigned int online = 0, members = 0, kinds;
 	char sum[HEALTH_TEXT_SIZE];
 
-	if ((!f->quorate && v->level == HEALTH_UNPROTECTED) ||
-	    (!f->lease_valid && f->quorate && v->level == HEALTH_UNPROTECTED)) {
+	if ((!f->quorate || !f->lease_valid) && v->level != HEALTH_DOWN) {
 		format_non_member_headline(f, v);
 		return;
 	}
@@ -736,12 +749,11 @@ static void format_headline(const struct health_input *f, struct health_report *
 		(void)snprintf(
 			v->text, sizeof v->text, "%.150s%s%s (nodes %u of %u)", sum,
 			f->unconfirmed ? ", since neither etcd nor the other site answers" : "",
-			v->level == HEALTH_UNPROTECTED ? ", and one more failure can stop more"
-						       : "",
+			v->level == HEALTH_AT_RISK ? ", and one more failure can stop more" : "",
 			members, count_configured_nodes(f));
 	else
 		(void)snprintf(v->text, sizeof v->text, "%s (groups %u of %u, nodes %u of %u)",
-			       f->by_peer_lease && v->level == HEALTH_UNPROTECTED
+			       f->by_peer_lease && v->level == HEALTH_AT_RISK
 				       ? "all groups are online without etcd, and stop if the "
 					 "sites lose each other"
 				       : get_all_online_text(v->level),
@@ -756,6 +768,22 @@ static void summarize_excess_reasons(struct health_report *v)
 	(void)snprintf(v->reasons[HEALTH_REASONS_MAX - 1], HEALTH_TEXT_SIZE, "and %zu more reasons",
 		       v->n_reasons - HEALTH_REASONS_MAX + 1);
 	v->n_reasons = HEALTH_REASONS_MAX;
+}
+
+/*
+ * Raises the level for settings with which a single failure would not be survived, although
+ * everything works. The other checks have already listed the reasons.
+ */
+static void raise_level_for_settings(const struct health_input *f, struct health_report *v)
+{
+	for (uint16_t m = 0; m < f->n_monitors; m++)
+		if (f->monitors[m].suspended)
+			health_raise_level(v, HEALTH_MAINTENANCE);
+	if (!f->quorate || f->arbiter || count_configured_nodes(f) < 2)
+		return;
+	for (uint8_t n = 0; n < f->n_nodes; n++)
+		if (is_node_always_required(f, n))
+			health_raise_level(v, HEALTH_AT_RISK);
 }
 
 void health_evaluate(const struct health_input *input, struct health_report *ret)
@@ -791,6 +819,8 @@ void health_evaluate(const struct health_input *input, struct health_report *ret
 	health_check_storage(input, ret);
 	health_check_fencing(input, ret);
 	check_all_monitors(input, ret);
+	ret->all_working = ret->level == HEALTH_HEALTHY;
+	raise_level_for_settings(input, ret);
 	format_headline(input, ret);
 	summarize_excess_reasons(ret);
 }

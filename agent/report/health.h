@@ -14,17 +14,17 @@
 
 #include <netinet/in.h>
 
-/*
- * The values are the exit codes of `holdfast status`. They are not in order of severity: an actual
- * outage is worse than the risk of one.
- */
+/* The levels in order of severity. health_level_to_string() returns the verdict that users see. */
 enum health_level {
 	HEALTH_HEALTHY,
-	/* Something has failed, but the service is up and would survive another failure. */
+	/* Nothing has failed, but an administrator has taken something out of service. */
+	HEALTH_MAINTENANCE,
+	/* Something has failed, but the services are up. */
 	HEALTH_DEGRADED,
-	HEALTH_DOWN, /* A group that should run is not running. */
-	/* This node has no quorum, or losing one more node would stop the service. */
-	HEALTH_UNPROTECTED,
+	/* Also shown as "degraded"; in addition, one more failure could stop a service. */
+	HEALTH_AT_RISK,
+	HEALTH_NO_QUORUM, /* This node may run no groups, and does not know whether others do. */
+	HEALTH_DOWN,	  /* A group that should run is known not to be running. */
 	HEALTH_LEVEL_COUNT_
 };
 
@@ -228,6 +228,8 @@ struct health_input {
 
 struct health_report {
 	enum health_level level;
+	/* Everything is online and works, even if a setting keeps `level` from being healthy. */
+	bool all_working;
 	char text[HEALTH_TEXT_SIZE];
 	size_t n_reasons;
 	char reasons[HEALTH_REASONS_MAX][HEALTH_TEXT_SIZE];
@@ -300,6 +302,8 @@ void health_check_storage(const struct health_input *facts, struct health_report
 void health_check_unresponsive(const struct health_node *node, struct health_report *verdict);
 /* Returns true if there is any sign that the node is powered on, even if it is unreachable. */
 bool health_node_has_power(const struct health_node *node);
+/* Returns true if the node takes no groups because it was taken out of service, not by a fault. */
+bool health_is_planned_absence(const struct health_node *node);
 /* Returns true if every node reports that its cluster service is stopped. */
 bool health_all_nodes_stopped(const struct health_input *facts);
 void health_check_all_volumes(const struct health_input *facts, struct health_report *verdict);

@@ -39,7 +39,7 @@ static void check_arbiter_lost(const struct health_input *f, struct health_repor
 
 	if (!lost)
 		return;
-	health_raise_level(v, f->arbiter ? HEALTH_UNPROTECTED : HEALTH_DEGRADED);
+	health_raise_level(v, f->arbiter ? HEALTH_AT_RISK : HEALTH_DEGRADED);
 	if (answered)
 		health_add_reason(
 			v,
@@ -98,7 +98,7 @@ static void check_heartbeat_delay(const struct health_input *f, const struct hea
 	char delay[DURATION_STRLEN];
 
 	if (n->lacks_lease && !survives_node_failure(f))
-		health_raise_level(v, HEALTH_UNPROTECTED);
+		health_raise_level(v, HEALTH_AT_RISK);
 	if (n->connectivity.starved)
 		health_add_problem(
 			v, HEALTH_DEGRADED,

@@ -41,8 +41,7 @@ static void check_peer_qdisk_writes(const struct health_input *f, struct health_
 
 		if (f->nodes[n].off_disk)
 			health_add_problem(
-				v,
-				would_need_qdisk_vote(f, n) ? HEALTH_UNPROTECTED : HEALTH_DEGRADED,
+				v, would_need_qdisk_vote(f, n) ? HEALTH_AT_RISK : HEALTH_DEGRADED,
 				"node %s does not write to the quorum disk: it has lost the "
 				"disk, or uses a copy of it, and cannot take over if half of "
 				"the nodes fail. Run on %s: holdfast status",
@@ -64,7 +63,7 @@ bool health_check_qdisk(const struct health_input *f, struct health_report *v)
 	} else if (needed) {
 		then = ". Groups keep running, but if another node fails now, they stop";
 	}
-	health_add_problem(v, needed ? HEALTH_UNPROTECTED : HEALTH_DEGRADED,
+	health_add_problem(v, needed ? HEALTH_AT_RISK : HEALTH_DEGRADED,
 			   "this node cannot use the quorum disk (%.95s)%s",
 			   health_qdisk_problem(f), then);
 	return needed;
@@ -179,13 +178,13 @@ static void check_fence_devices(const struct health_input *f, uint8_t node, stru
 {
 	const struct health_node *n = &f->nodes[node];
 	const struct health_group *group = find_group_needing_fence(f, node);
-	enum health_level lost = n->member && group ? HEALTH_UNPROTECTED : HEALTH_DEGRADED;
+	enum health_level lost = n->member && group ? HEALTH_AT_RISK : HEALTH_DEGRADED;
 	bool fenceable =
 		n->fence_check == FENCE_CHECK_NORMAL || n->fence_check == FENCE_CHECK_DEGRADED;
 
 	if (n->fence_survived && n->member)
 		health_add_problem(
-			v, HEALTH_UNPROTECTED,
+			v, HEALTH_AT_RISK,
 			"node %s was confirmed off but is still a member. If it keeps running, "
 			"reboot it: until then it gets no groups, and counts as off whenever it is "
 			"unreachable",
@@ -208,7 +207,7 @@ static void check_fence_devices(const struct health_input *f, uint8_t node, stru
 			n->name, n->name);
 	else if (n->fence_check == FENCE_CHECK_ERROR && n->member && group)
 		health_add_problem(
-			v, HEALTH_UNPROTECTED,
+			v, HEALTH_AT_RISK,
 			"no fencing device of node %s responds: if %s fails now, group %s stays "
 			"down until %s is back or confirmed off",
 			n->name, n->name, group->name, n->name);
@@ -267,7 +266,7 @@ void health_check_even_split(const struct health_input *f, struct health_report 
 {
 	if (f->even_split)
 		health_add_problem(
-			v, HEALTH_UNPROTECTED,
+			v, HEALTH_AT_RISK,
 			"the cluster is split into equal halves. This half is fencing the other%s",
 			f->lease_by_even_split ? "; groups that run here keep running" : "");
 	else if (f->fence_tie && !f->quorate && f->self_mode == NODE_MODE_ONLINE)
@@ -283,6 +282,11 @@ bool health_all_nodes_stopped(const struct health_input *f)
 		    (f->nodes[n].state != PEER_LEFT || !f->nodes[n].reachable))
 			return false;
 	return true;
+}
+
+bool health_is_planned_absence(const struct health_node *n)
+{
+	return n->member ? n->leaving : n->state == PEER_LEFT;
 }
 
 bool health_node_has_power(const struct health_node *n)
@@ -313,7 +317,7 @@ static void report_service_stopped(const struct health_input *f, struct health_r
 		health_add_reason(
 			v,
 			"the cluster service on this node is stopped. To start it: holdfast "
-			"server start %s",
+			"node start %s",
 			f->nodes[f->self].name);
 }
 
@@ -374,10 +378,12 @@ static void check_state_loss(const struct health_input *f, struct health_report 
 
 void health_check_quorum(const struct health_input *f, struct health_report *v)
 {
+	bool stopped = f->self_mode == NODE_MODE_STOPPED || f->self_mode == NODE_MODE_STOPPING;
+
 	if (f->quorate && f->lease_valid)
 		return;
-	health_raise_level(v, HEALTH_UNPROTECTED);
-	if (f->self_mode == NODE_MODE_STOPPED || f->self_mode == NODE_MODE_STOPPING)
+	health_raise_level(v, stopped && f->elsewhere ? HEALTH_MAINTENANCE : HEALTH_NO_QUORUM);
+	if (stopped)
 		report_service_stopped(f, v);
 	else if (!f->quorate)
 		report_no_quorum(f, v);
@@ -522,7 +528,7 @@ static void report_isolated_node(const struct health_input *f, uint8_t node,
 static void report_stopped_node(const struct health_node *n, struct health_report *v)
 {
 	if (n->reachable)
-		health_add_reason(v, "node %s is stopped. To start it: holdfast server start %s",
+		health_add_reason(v, "node %s is stopped. To start it: holdfast node start %s",
 				  n->name, n->name);
 	else
 		health_add_reason(v, "node %s has stopped cleanly%s", n->name,
@@ -588,7 +594,7 @@ static void report_non_member(const struct health_input *f, uint8_t node, struct
 			health_add_reason(
 				v,
 				"node %s is kept out of the cluster: it was lost repeatedly. To "
-				"admit it now: holdfast server start %s",
+				"admit it now: holdfast node start %s",
 				n->name, n->name);
 		else
 			report_unreachable_node(f, n, v);
@@ -617,13 +623,14 @@ static void check_node_membership(const struct health_input *f, uint8_t node,
 	if (n->member || node == f->self)
 		return;
 	if (f->quorate) {
-		health_raise_level(v, HEALTH_DEGRADED);
+		health_raise_level(v, health_is_planned_absence(n) ? HEALTH_MAINTENANCE
+								   : HEALTH_DEGRADED);
 		report_non_member(f, node, v);
 	} else if (n->keeps_us_out) {
 		health_add_reason(
 			v,
 			"node %s keeps this node out of the cluster: it was lost repeatedly. To "
-			"admit it now, run on %s: holdfast server start %s",
+			"admit it now, run on %s: holdfast node start %s",
 			n->name, n->name, f->nodes[f->self].name);
 	} else if (f->self_mode != NODE_MODE_STOPPED) {
 		report_non_member(f, node, v);
@@ -686,7 +693,7 @@ static void check_config_differs(const struct health_input *f, uint8_t node,
 				   n->name, n->name);
 	else if (f->elsewhere)
 		health_add_problem(
-			v, HEALTH_UNPROTECTED,
+			v, HEALTH_AT_RISK,
 			"this node cannot join the cluster: its configuration differs from "
 			"that of node %s. To compare: holdfast config diff %s. Stop holdfastd "
 			"here, install that file (holdfast config apply --offline FILE) and "
@@ -701,7 +708,7 @@ static void check_config_differs(const struct health_input *f, uint8_t node,
 			n->name, n->name);
 	else
 		health_add_problem(
-			v, HEALTH_UNPROTECTED,
+			v, HEALTH_AT_RISK,
 			"node %s and this node form no cluster: their configurations differ. "
 			"To compare: holdfast config diff %s. Stop holdfastd on one, install "
 			"the file of the other there (holdfast config apply --offline FILE) "
@@ -714,7 +721,7 @@ static const struct {
 	const char *advice;
 } network_problems[NETWORK_PROBLEM_COUNT_] = {
 	[NETWORK_INTERFACE_DOWN] = {true, "Before you take down the last link of a node, run: "
-					  "holdfast server stop"},
+					  "holdfast node stop"},
 	[NETWORK_GATEWAY_SILENT] = {true, "Clients may not reach the floating IPs there. Check the "
 					  "gateway and the switch port"},
 	[NETWORK_BOND_PORT_FAILED] = {true, "Check the cable and the switch port"},
@@ -765,7 +772,7 @@ static void check_node_state(const struct health_input *f, uint8_t node, struct 
 	}
 	check_node_membership(f, node, v);
 	if (n->member && n->leaving)
-		health_add_problem(v, HEALTH_DEGRADED, "node %s is stopping", n->name);
+		health_add_problem(v, HEALTH_MAINTENANCE, "node %s is stopping", n->name);
 	health_check_unresponsive(n, v);
 	check_config_differs(f, node, v);
 	check_command_port(f, node, v);

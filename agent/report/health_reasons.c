@@ -23,14 +23,7 @@ void health_add_reason(struct health_report *v, const char *format, ...)
 
 void health_raise_level(struct health_report *v, enum health_level level)
 {
-	static const uint8_t badness[HEALTH_LEVEL_COUNT_] = {
-		[HEALTH_HEALTHY] = 0,
-		[HEALTH_DEGRADED] = 1,
-		[HEALTH_UNPROTECTED] = 2,
-		[HEALTH_DOWN] = 3,
-	};
-
-	if (badness[level] > badness[v->level])
+	if (level > v->level)
 		v->level = level;
 }
 

@@ -101,14 +101,13 @@ static void check_replica_in_sync(const struct health_input *f, const struct hea
 		 * sync.
 		 */
 		if (volume->database && volume->problem[node])
-			health_add_problem(v, HEALTH_UNPROTECTED,
-					   "database %s has a problem on %s: %s", volume->name,
-					   name, volume->problem[node]);
+			health_add_problem(v, HEALTH_AT_RISK, "database %s has a problem on %s: %s",
+					   volume->name, name, volume->problem[node]);
 		return;
 	}
 	format_resync_progress(volume, node, state, how);
 	health_add_problem(
-		v, HEALTH_UNPROTECTED,
+		v, HEALTH_AT_RISK,
 		"%s %s has only one complete copy: the copy on %s cannot be used (%s)%s%s",
 		health_volume_type_name(volume), volume->name, name, how,
 		volume->problem[node] ? ": " : "",
@@ -222,14 +221,14 @@ static void check_site_replication(const struct health_volume *volume, struct he
 
 	if (volume->pair == PAIR_STATE_SPLIT)
 		health_add_problem(
-			v, HEALTH_UNPROTECTED,
+			v, HEALTH_AT_RISK,
 			"volume %s has different data here and at site %s: both were written "
 			"without the other (split brain). Decide which site has the right data, "
 			"and replace the other copy: holdfast volume heal %s --keep SITE",
 			volume->name, volume->site, volume->name);
 	else if (reasons[volume->pair])
 		health_add_problem(
-			v, HEALTH_UNPROTECTED,
+			v, HEALTH_AT_RISK,
 			"volume %s and its copy at another site (%s) are not the same%s%s: %s",
 			volume->name, volume->site, volume->pair_old_us ? " for " : "",
 			volume->pair_old_us ? format_time_span(old, volume->pair_old_us) : "",
@@ -341,7 +340,7 @@ void health_check_volume(const struct health_input *f, const struct health_volum
 			health_volume_type_name(volume), volume->name);
 	if (split) {
 		health_add_problem(
-			v, HEALTH_UNPROTECTED,
+			v, HEALTH_AT_RISK,
 			"the copies of volume %s differ, as %s says: each was written "
 			"without the other (split brain). Decide which node has the right "
 			"data, and replace the other copy: holdfast volume heal %s --keep NODE",
@@ -379,7 +378,7 @@ void health_check_all_volumes(const struct health_input *f, struct health_report
 {
 	if (f->pool_used >= FULL_PERCENT)
 		health_add_problem(
-			v, HEALTH_UNPROTECTED,
+			v, HEALTH_AT_RISK,
 			"the thin pool of volumes on this node is %u %% full. When it is "
 			"full, the copies here fail. Enlarge it with lvextend, or remove "
 			"snapshots: holdfast volume snapshot NAME SNAPSHOT --delete",

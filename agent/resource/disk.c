@@ -390,8 +390,17 @@ enum resource_probe_result resources_parse_storage_exit(const struct proc_result
 					  : RESOURCE_PROBE_UNKNOWN;
 }
 
+static void describe_resource(const struct config *, const struct resource_config *r,
+			      char ret[static RESOURCE_DESCRIPTION_SIZE])
+{
+	const struct disk_priv *priv = r->priv;
+
+	(void)snprintf(ret, RESOURCE_DESCRIPTION_SIZE, "%s", priv->mount_point);
+}
+
 const struct resource_type resource_disk = {
 	.name = "disk",
+	.describe = describe_resource,
 	.keys = keys,
 	.priv_size = sizeof(struct disk_priv),
 	.check = check_disk_config,

@@ -99,8 +99,17 @@ static void add_footprint_options(const struct resource_config *resource, const 
 		env_add(options, "word=%s", *arg);
 }
 
+static void describe_resource(const struct config *, const struct resource_config *r,
+			      char ret[static RESOURCE_DESCRIPTION_SIZE])
+{
+	const struct exec_priv *priv = r->priv;
+
+	(void)snprintf(ret, RESOURCE_DESCRIPTION_SIZE, "%s", priv->start[0]);
+}
+
 const struct resource_type resource_exec = {
 	.name = "exec",
+	.describe = describe_resource,
 	.keys = keys,
 	.priv_size = sizeof(struct exec_priv),
 	.check = check_exec_config,

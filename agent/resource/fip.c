@@ -557,8 +557,15 @@ static void dispatch_net_events(struct resources *resources)
 		handle_net_event(resources, &event);
 }
 
+static void describe_resource(const struct config *, const struct resource_config *r,
+			      char ret[static RESOURCE_DESCRIPTION_SIZE])
+{
+	(void)inet_ntop(r->fip->family, &r->fip->address, ret, RESOURCE_DESCRIPTION_SIZE);
+}
+
 const struct resource_type resource_fip = {
 	.name = "fip",
+	.describe = describe_resource,
 	.keys = keys,
 	.priv_size = sizeof(struct net_fip_config),
 	.is_address = true,

@@ -342,8 +342,23 @@ static void add_footprint_options(const struct resource_config *resource, const 
 		env_add(options, "word=%s", priv->parameters[i]);
 }
 
+static void describe_resource(const struct config *, const struct resource_config *r,
+			      char ret[static RESOURCE_DESCRIPTION_SIZE])
+{
+	const struct ocf_priv *priv = r->priv;
+	const char *value = NULL;
+
+	/* The standard agents use these parameters for an address and for a mount point. */
+	for (char **p = priv->parameters; p && *p; p++)
+		if (strncmp(*p, "ip=", 3) == 0 || strncmp(*p, "directory=", 10) == 0)
+			value = strchr(*p, '=') + 1;
+	(void)snprintf(ret, RESOURCE_DESCRIPTION_SIZE, "%s%s%s", priv->agent, value ? " " : "",
+		       value ?: "");
+}
+
 const struct resource_type resource_ocf = {
 	.name = "ocf",
+	.describe = describe_resource,
 	.keys = keys,
 	.priv_size = sizeof(struct ocf_priv),
 	.check = ocf_check_faults,

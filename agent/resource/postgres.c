@@ -129,8 +129,17 @@ static int run_postgres_helper(const struct resource_command *cmd)
 	return r;
 }
 
+static void describe_resource(const struct config *, const struct resource_config *r,
+			      char ret[static RESOURCE_DESCRIPTION_SIZE])
+{
+	const struct postgres_priv *priv = r->priv;
+
+	(void)snprintf(ret, RESOURCE_DESCRIPTION_SIZE, "postgresql:%u", priv->port);
+}
+
 const struct resource_type resource_postgres = {
 	.name = "postgres",
+	.describe = describe_resource,
 	.keys = keys,
 	.priv_size = sizeof(struct postgres_priv),
 	.check = check_postgres_config,

@@ -241,8 +241,17 @@ static void add_footprint_options(const struct resource_config *, const void *st
 		env_add(options, "cgroup=%s", cgroup);
 }
 
+static void describe_resource(const struct config *, const struct resource_config *r,
+			      char ret[static RESOURCE_DESCRIPTION_SIZE])
+{
+	const struct unit_priv *priv = r->priv;
+
+	(void)snprintf(ret, RESOURCE_DESCRIPTION_SIZE, "%s", priv->unit);
+}
+
 const struct resource_type resource_systemd = {
 	.name = "systemd",
+	.describe = describe_resource,
 	.keys = keys,
 	.priv_size = sizeof(struct unit_priv),
 	.check = check_unit_config,

@@ -84,8 +84,16 @@ static int probe_volume(const struct resource_command *cmd)
 	return run_volume_action(cmd, "find");
 }
 
+static void describe_resource(const struct config *config, const struct resource_config *r,
+			      char ret[static RESOURCE_DESCRIPTION_SIZE])
+{
+	(void)snprintf(ret, RESOURCE_DESCRIPTION_SIZE, "/dev/holdfast/volume/%s",
+		       config->volumes[r->volume].name);
+}
+
 const struct resource_type resource_volume = {
 	.name = "volume",
+	.describe = describe_resource,
 	.keys = keys,
 	.check = check_volume_config,
 	.is_self_fencing = is_self_fencing,

@@ -321,7 +321,7 @@ void path_monitor_update(struct path_monitor *s, ha_time now)
 
 /*
  * Returns whether `event` clears a node's known disk paths. After each start of the daemon, and
- * after each `server start`, the node announces its paths again.
+ * after each `node start`, the node announces its paths again.
  */
 static bool event_resets_paths(const struct event *event)
 {

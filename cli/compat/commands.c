@@ -112,7 +112,7 @@ static int run_clprsc(struct compat *c)
 		return compat_report_success(compat_run(c, "resource", "stop", name, "--wait"));
 	if (compat_has_option(c, 's'))
 		return compat_report_success(
-			compat_run(c, "resource", "start", name, "--wait", "--server", self));
+			compat_run(c, "resource", "start", name, "--wait", "--node", self));
 	if (!field_find_by_name(c->status, "resources", name))
 		return print_node_running_object(c, "resources");
 	text_printf(stdout, "%s\n",
@@ -127,8 +127,8 @@ static int stop_cluster_service(struct compat *c, const char *self, const char *
 	if (compat_has_option(c, 'a'))
 		return compat_run(c, "cluster", "stop", "--yes", wait);
 	if (compat_has_option(c, 'F'))
-		return compat_run(c, "server", "stop", self, "--yes", "--force", wait);
-	return compat_run(c, "server", "stop", self, "--yes", wait);
+		return compat_run(c, "node", "stop", self, "--yes", "--force", wait);
+	return compat_run(c, "node", "stop", self, "--yes", wait);
 }
 
 static int start_or_stop_service(struct compat *c, const char *title)
@@ -143,7 +143,7 @@ static int start_or_stop_service(struct compat *c, const char *title)
 	else if (compat_has_option(c, 'a'))
 		code = compat_run(c, "cluster", "start", wait);
 	else
-		code = compat_run(c, "server", "start", self, wait);
+		code = compat_run(c, "node", "start", self, wait);
 	field_each (server, code == CLI_OK ? c->status : NULL, "servers")
 		if (compat_has_option(c, 'a') || field_equals(server, "name", self))
 			text_printf(stdout, "%s %s : Command succeeded.\n", title,
@@ -196,14 +196,14 @@ static int run_monitor_control_action(struct compat *c, const char *name, const 
 	int code = CLI_OK;
 
 	if (compat_has_option(c, 'e'))
-		return compat_run(c, "monitor", "fail", name, "--server", self);
+		return compat_run(c, "monitor", "fail", name, "--node", self);
 	if (compat_has_option(c, 'n'))
-		return compat_run(c, "monitor", "unfail", name, "--server", self);
+		return compat_run(c, "monitor", "unfail", name, "--node", self);
 	/* Resuming a suspended monitor resets its counters. */
 	if (compat_has_option(c, 's') || compat_has_option(c, 'c'))
-		code = compat_run(c, "monitor", "suspend", name, "--server", self);
+		code = compat_run(c, "monitor", "suspend", name, "--node", self);
 	if (code == CLI_OK && !compat_has_option(c, 's'))
-		code = compat_run(c, "monitor", "resume", name, "--server", self);
+		code = compat_run(c, "monitor", "resume", name, "--node", self);
 	return code;
 }
 

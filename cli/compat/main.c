@@ -86,6 +86,7 @@ int main(int argc, char **argv)
 			    stderr);
 		return CLI_USAGE;
 	}
+	cli_use_compat_exit_codes();
 	c.cli.command = command->name;
 	if (!parse_compat_options(command, argc, argv, &c.options))
 		compat_usage_error(&c);

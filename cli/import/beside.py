@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""`holdfast beside`: observes the old cluster that runs on this machine, without changing anything.
+"""`holdfast observe`: observes the old cluster that runs on this machine, and changes nothing.
 """
 import datetime
 import json

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""`holdfast changeover`: the cutover from the old cluster on this node to Holdfast, and back.
+"""`holdfast cutover`: the cutover from the old cluster on this node to Holdfast, and back.
 
 The command keeps no state. It derives its progress from where the groups run. See
 docs/design/cutover.md.

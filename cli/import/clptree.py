@@ -57,7 +57,7 @@ REASONS = [
             'on_stop_failure',
         ),
         ('cluster/survive', 'final_action_on_last_node sets this for starts and stops together'),
-        ('cluster/toratio', "this is not a setting. Use 'holdfast toratio set'"),
+        ('cluster/toratio', "this is not a setting. Use 'holdfast timeouts set'"),
         ('cluster/haltp', SHUTDOWN_REASON),
         ('haltp', SHUTDOWN_REASON),
         ('cluster/forcestop', FORCED_STOP_REASON),

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The cutover steps for keepalived and Pacemaker, used by `holdfast changeover`.
+"""The cutover steps for keepalived and Pacemaker, used by `holdfast cutover`.
 
 Both follow docs/design/cutover.md, so that a group never runs on two machines at once.
 """
@@ -324,7 +324,7 @@ class Keepalived:
             "restart it: it would stop what it finds"
             if back
             else (
-                'keepalived is stopped and disabled on all nodes. To go back: holdfast changeover '
+                'keepalived is stopped and disabled on all nodes. To go back: holdfast cutover '
                 '--back'
             )
         )

@@ -18,7 +18,7 @@ NODES_MAX, LINKS_MAX, GROUPS_MAX, RESOURCES_MAX, EXCLUSIONS_MAX, MONITORS_MAX = 
 )
 WAITS_MAX = DEPENDS_MAX = 8
 # the comment on groups that the old cluster still runs
-UNTIL_CUTOVER = "until 'holdfast changeover'"
+UNTIL_CUTOVER = "until 'holdfast cutover'"
 RENAMED = (
     f'renamed to %s, because names can have at most {NAME_MAX} of the characters A-Z a-z 0-9 _ - .'
 )

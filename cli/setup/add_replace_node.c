@@ -87,7 +87,7 @@ static int load_cluster_config(struct new_node *s)
 		return 0;
 	if (config_find_node(s->config, s->name) < 0)
 		return set_errmsg(s->errmsg, SETUP_ERRMSG_SIZE, -ENOENT,
-				  "there is no node %.31s. To list them: holdfast server list",
+				  "there is no node %.31s. To list them: holdfast node list",
 				  s->name);
 	if (strcmp(s->name, s->self.name) == 0)
 		return set_errmsg(s->errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
@@ -120,7 +120,7 @@ static int check_old_node_is_gone(struct new_node *s)
 	else if (strcmp(state, "silent") != 0 && strcmp(state, "unknown") != 0 &&
 		 strcmp(state, "left") != 0)
 		r = set_errmsg(s->errmsg, SETUP_ERRMSG_SIZE, -EBUSY,
-			       "%s is still there. Power it off first: holdfast server shutdown %s",
+			       "%s is still there. Power it off first: holdfast node shutdown %s",
 			       s->name, s->name);
 	json_decref(reply);
 	(void)varlink_client_free(client);

@@ -157,7 +157,7 @@ static const struct event_info catalogue[] = {
 	{EVENT_NODE_QUARANTINED, EVENT_WARNING, "node-quarantined",
 	 {"quarantine", "times that it was lost"},
 	 "node {node} is kept out of the cluster for {0time}: it was unreachable {1} "
-	 "{1?times|time|times} in a short time{text}. To admit it now: holdfast server start "
+	 "{1?times|time|times} in a short time{text}. To admit it now: holdfast node start "
 	 "{node}"},
 	{EVENT_NODE_RELEASED, EVENT_NOTICE, "node-released", {NULL},
 	 "node {node} is no longer kept out of the cluster, and joins it{text}"},

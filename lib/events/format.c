@@ -268,11 +268,11 @@ static void append_command_line(struct message_buffer *out, uint64_t operand)
 	if (kind == REQUEST_RESOURCE_START || kind == REQUEST_RESOURCE_STOP) {
 		append_string(out, " ");
 		append_resource_name(out, operand);
-		on = " --server ";
+		on = " --node ";
 	} else if (kind >= REQUEST_MONITOR_SUSPEND && kind <= REQUEST_MONITOR_UNFAIL) {
 		append_string(out, " ");
 		append_monitor_name(out, operand);
-		on = " --server ";
+		on = " --node ";
 	} else if (kind == REQUEST_VOLUME_PROMOTE) {
 		append_string(out, " ");
 		append_volume_name(out, operand);

@@ -39,9 +39,9 @@ groups:
         annotations:
           summary: "group {{ $labels.group }} has failed over"
           description: "Why, and how long it took: holdfast explain {{ $labels.group }}"
-      - alert: HoldfastUnprotected
+      - alert: HoldfastAtRisk
         expr: |
-          max by (job) (holdfast_verdict{level="unprotected"} == 1 and on (job, instance) holdfast_quorate == 1)
+          max by (job) (holdfast_at_risk == 1 and on (job, instance) holdfast_quorate == 1)
           unless on (job) max by (job) (holdfast_suspended) == 1
           unless on (job) max by (job) (holdfast_server_state{state="left"}) == 1
         for: 10m

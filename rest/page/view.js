@@ -12,7 +12,7 @@ import * as net from './net.js';
 export function healthSummary(status, briefly) {
 	const {level, text, reasons} = status.verdict;
 	const rest = text.toLowerCase().startsWith(level) ? text.slice(level.length).replace(/^[:, ]+/, '') : text;
-	return h('section', {class: `verdict ${level}`},
+	return h('section', {class: `verdict ${level.replace(' ', '-')}`},
 		h('h1', {tabindex: -1}, h('span', {role: 'status'}, h('b', null, level), ' ', rest)),
 		!briefly && reasons.filter(r => r !== text).length > 0 &&
 			h('ul', null, reasons.filter(r => r !== text).map(r => h('li', {key: r}, sentence(r)))),

@@ -120,7 +120,7 @@ def visit(mode, options=(), prefix=()):
 
 
 def check_break_and_repair(visitor):
-    assert 'web-check' in visitor.run('holdfast status')
+    assert 'web-check' in visitor.run('holdfast status --detail')
     node = visitor.serving_node()
     assert visitor.printed('democtl break') == f'democtl break {node}'
     visitor.run(visitor.printed('democtl break'))

@@ -927,7 +927,7 @@ groups = {self.groups or self.default_groups()};
         for a, b in itertools.product(self.names, repeat=2):
             self.wait(
                 f'{a} to reach {b}',
-                lambda a=a, b=b: self.cli(a, '-h', b, 'group', 'list', check=False).returncode == 0,
+                lambda a=a, b=b: self.cli(a, '-H', b, 'group', 'list', check=False).returncode == 0,
             )
 
     def wait_agreed(self):

@@ -135,7 +135,7 @@ type filter hook forward priority 0
             self.power_off(node)
 
     def leave(self, node):
-        self.cli(node, 'server', 'stop', node, '--wait', '--yes')
+        self.cli(node, 'node', 'stop', node, '--wait', '--yes')
 
 
 # The expected placement of the groups during a fault.
@@ -179,11 +179,11 @@ FAULTS = {
         None,
     ),
     'stopped': Fault(
-        Pair.leave, lambda c, n: c.cli(c.peer(n), 'server', 'start', n, '--wait'), PEER, 'left'
+        Pair.leave, lambda c, n: c.cli(c.peer(n), 'node', 'start', n, '--wait'), PEER, 'left'
     ),
     'stopped-without-gateway': Fault(
         lambda c, n: (c.cut('g'), c.leave(n)),
-        lambda c, n: (c.cli(c.peer(n), 'server', 'start', n, '--wait'), c.mend('g')),
+        lambda c, n: (c.cli(c.peer(n), 'node', 'start', n, '--wait'), c.mend('g')),
         PEER,
         'left',
     ),
@@ -371,7 +371,7 @@ def test_pair_reports_unreachable_arbiter(use_cluster):
     c.wait('an event', lambda: any(e['origin'] == 'n1' for e in c.events('n1', 'arbiter-silent')))
     result = c.cli('n1', 'status', check=False)
     check(
-        result.returncode == 3 and f'Test it: ping {GATEWAY}' in result.stdout,
+        result.returncode == 1 and f'Test it: ping {GATEWAY}' in result.stdout,
         f'exit {result.returncode}: {result.stdout}',
     )
     checked = c.run_in(

@@ -787,7 +787,7 @@ def test_missing_interface(use_cluster):
         )
         c.wait(
             f'{n} to miss a spare node',
-            lambda n=n: c.status(n)['verdict']['level'] == 'unprotected',
+            lambda n=n: c.status(n)['verdict']['at_risk'],
         )
     c.wait(
         'the event on another node',

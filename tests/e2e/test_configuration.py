@@ -251,7 +251,7 @@ def test_apply_waits_for_restarting_proxy(use_cluster):
     c = use_cluster(ConfigCluster().up())
     c.wait(
         'n1 to reach n3',
-        lambda: c.cli('n1', '-h', 'n3', 'group', 'list', check=False).returncode == 0,
+        lambda: c.cli('n1', '-H', 'n3', 'group', 'list', check=False).returncode == 0,
     )
     for pid in c.tree('n3'):  # the proxy is restarted one second later
         with contextlib.suppress(OSError), open(f'/proc/{pid}/cmdline', 'rb') as f:
@@ -616,7 +616,7 @@ def test_returning_node_fetches_config(use_cluster):
     )
     c.wait(
         'n1 to reach n2',
-        lambda: c.cli('n1', '-h', 'n2', 'group', 'list', check=False).returncode == 0,
+        lambda: c.cli('n1', '-H', 'n2', 'group', 'list', check=False).returncode == 0,
     )
     r = c.cli('n1', 'config', 'diff', 'n2', check=False)
     check(
@@ -786,17 +786,17 @@ def test_commands_are_forwarded_between_nodes(use_cluster):
     c = use_cluster(ConfigCluster(links=2).up())
     for a in c.names:
         for b in c.names:
-            s = json.loads(c.cli(a, '-h', b, 'status', '--json', check=False).stdout)
+            s = json.loads(c.cli(a, '-H', b, 'status', '--json', check=False).stdout)
             check(s['self'] == b, f'{a} asked {b}, {s["self"]} answered')
     check(
-        json.loads(c.cli('n1', '-h', '10.91.0.3', 'status', '--json').stdout)['self'] == 'n3',
+        json.loads(c.cli('n1', '-H', '10.91.0.3', 'status', '--json').stdout)['self'] == 'n3',
         'by address',
     )
-    r = c.cli('n1', '-h', 'nobody', 'status', check=False)
-    check(r.returncode == 4 and "'nobody'" in r.stderr, r.stderr)
-    c.cli('n3', 'group', 'move', 'web', '-h', 'n1', '--wait')
+    r = c.cli('n1', '-H', 'nobody', 'status', check=False)
+    check(r.returncode == 3 and "'nobody'" in r.stderr, r.stderr)
+    c.cli('n3', 'group', 'move', 'web', '-H', 'n1', '--wait')
     c.cut('n2', 0)
-    check(c.cli('n1', '-h', 'n2', 'group', 'list').returncode == 0, 'by the other link')
+    check(c.cli('n1', '-H', 'n2', 'group', 'list').returncode == 0, 'by the other link')
     c.mend('n2', 0)
     parents = {
         int(p.split()[0]): int(p.split()[1])
@@ -810,12 +810,12 @@ def test_commands_are_forwarded_between_nodes(use_cluster):
     c.wait('an event', lambda: c.events('n2', 'channel-ended'))
     c.wait(
         'a new channel',
-        lambda: c.cli('n1', '-h', 'n2', 'group', 'list', check=False).returncode == 0,
+        lambda: c.cli('n1', '-H', 'n2', 'group', 'list', check=False).returncode == 0,
     )
     c.wait_members('n2', c.names)
     c.power_off('n3')
-    r = c.cli('n1', '-h', 'n3', 'status', check=False)
-    check(r.returncode == 4 and 'link 1 (10.90.0.3:7411)' in r.stderr, r.stderr)
+    r = c.cli('n1', '-H', 'n3', 'status', check=False)
+    check(r.returncode == 3 and 'link 1 (10.90.0.3:7411)' in r.stderr, r.stderr)
 
 
 @pytest.mark.root
@@ -828,7 +828,7 @@ def test_forwarding_with_mtu_mismatch_and_firewall(use_cluster):
     for n in c.names:  # gso_max_segs also prevents the kernel from splitting long segments later.
         sh('ip', '-n', c.ns(n), 'link', 'set', 'eth0', 'mtu', '9000', 'gso_max_segs', '1')
     for n in c.names[1:]:
-        remote_status = json.loads(c.cli('n1', '-h', n, 'status', '--json', check=False).stdout)
+        remote_status = json.loads(c.cli('n1', '-H', n, 'status', '--json', check=False).stdout)
         check(
             remote_status['self'] == n and len(json.dumps(remote_status)) > 2000,
             f'{n} answers through the switch',

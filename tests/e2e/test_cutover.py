@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests `holdfast changeover` and its rollback with the real keepalived and Pacemaker.
+"""Tests `holdfast cutover` and its rollback with the real keepalived and Pacemaker.
 
 A client sends a request every 10 ms. The command is also killed midway and run again.
 """
@@ -483,7 +483,7 @@ class OldPacemaker(Old):
 
 
 def follow(c, owner):
-    """Checks that `holdfast beside` reports Pacemaker's actions, their reasons, and the actions
+    """Checks that `holdfast observe` reports Pacemaker's actions, their reasons, and the actions
     that Holdfast would have taken.
     """
 

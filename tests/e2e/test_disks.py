@@ -139,7 +139,7 @@ def test_mount_on_standby_blocks_takeover(use_cluster):
         c.wait(f'{n} to report it', lambda n=n: 'umount' in str(c.status(n)['verdict']['reasons']))
     told = c.status(free)['verdict']
     check(
-        told['level'] == 'unprotected'
+        told['at_risk']
         and any(f'umount {c.dir}/peek' in r for r in told['reasons']),
         f'the status says {told}',
     )

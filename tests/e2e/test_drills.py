@@ -119,20 +119,20 @@ def test_killed_drill_leaves_no_fault(use_cluster):
         c.start(owner)
         c.wait('the next agent', lambda: c.status(owner))
 
-    play('the order', 'server', lambda owner: c.events(owner, 'request-received'))
+    play('the order', 'node', lambda owner: c.events(owner, 'request-received'))
     play(
         'a stop that takes its time',
-        'server',
+        'node',
         lambda owner: node_mode(c, owner) == 'stopping',
         before=lambda: c.order('sapp', 'slow-stop'),
         after=lambda *_: c.repair('sapp', 'slow-stop'),
     )
-    play('a node that has stopped', 'server', stopped)
-    play('one that stopped itself', 'server', stopped, here=True)
-    play('one whose agent was killed, too', 'server', stopped, left=killed)
+    play('a node that has stopped', 'node', stopped)
+    play('one that stopped itself', 'node', stopped, here=True)
+    play('one whose agent was killed, too', 'node', stopped, left=killed)
     play(
         'a node that lost its power',
-        'server',
+        'node',
         stopped,
         left=lambda at, _: c.power_off(at),
         after=lambda at, _: c.boot(at),
@@ -146,13 +146,13 @@ def test_killed_drill_leaves_no_fault(use_cluster):
     owner = c.group('n1', 'app')['current']
     at = next(n for n in c.names if n != owner)
     c.order('sapp', 'slow-start')
-    p = start_drill(c, at, 'server')
+    p = start_drill(c, at, 'node')
     c.wait('it to have stopped', lambda: stopped(owner) or not goes_on(c, p))
     p.send_signal(signal.SIGSTOP)  # the drill sends no further commands
     c.repair('sapp', 'slow-start')
-    c.cli(at, 'server', 'start', owner, '--wait')
+    c.cli(at, 'node', 'start', owner, '--wait')
     c.wait('it to be back', lambda: is_cluster_healthy(c, c.names))
-    c.cli(at, 'server', 'stop', owner, '--yes', '--wait')
+    c.cli(at, 'node', 'stop', owner, '--yes', '--wait')
     p.kill()
     p.wait()
     # This move takes longer than the node would need to rejoin if it were wrongly started.

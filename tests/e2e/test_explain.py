@@ -72,11 +72,11 @@ def restart_group(c, owner):
 
 
 def stop_node(c, owner):
-    c.cli(other_nodes(c, owner)[0], 'server', 'stop', owner, '--wait', '--yes')
+    c.cli(other_nodes(c, owner)[0], 'node', 'stop', owner, '--wait', '--yes')
 
 
 def start_node(c, owner):
-    c.cli(other_nodes(c, owner)[0], 'server', 'start', owner, '--wait')
+    c.cli(other_nodes(c, owner)[0], 'node', 'start', owner, '--wait')
 
 
 def break_quorum(c, owner):
@@ -332,10 +332,10 @@ def test_returning_node_causes_one_event(cluster):
     nodes."""
     c = cluster
     c.wait_stable()
-    c.cli('n1', 'server', 'stop', 'n3', '--wait', '--yes')
+    c.cli('n1', 'node', 'stop', 'n3', '--wait', '--yes')
     c.wait_members('n1', ['n1', 'n2'])
     before = c.events('n1')[-1]['number']
-    c.cli('n1', 'server', 'start', 'n3', '--wait')
+    c.cli('n1', 'node', 'start', 'n3', '--wait')
     c.wait_stable()
     notable = [
         e
@@ -372,11 +372,12 @@ def test_unknown_is_not_online(use_cluster):
     use_cluster(c.up())
     for i in (1, 2, 3):
         c.wait_group('n3', f'g{i}', current=[f'n{i}'])
-    c.cli('n3', 'server', 'stop', 'n1', '--yes', '--wait')
+    c.cli('n3', 'node', 'stop', 'n1', '--yes', '--wait')
     c.wait_group('n3', 'g1', current=['n2', 'n3'])
     code, line = first_line(c, 'n3')
     check(
-        code == 3 and 'all groups are online' in line, f'after a planned stop: exit {code}, {line}'
+        code == 1 and 'maintenance: all groups are online' in line,
+        f'after a planned stop: exit {code}, {line}',
     )
     on = {g['name']: g['current'] for g in c.status('n3')['groups']}
     c.freeze('n2')
@@ -413,7 +414,7 @@ def test_unknown_is_not_online(use_cluster):
 @pytest.mark.slow
 def test_stop_is_reported(cluster):
     """If a group or a resource is stopped by command, the first line of the status reports
-    "degraded".
+    "maintenance".
     """
     c = cluster
     c.wait_stable()
@@ -427,7 +428,7 @@ def test_stop_is_reported(cluster):
             'all nodes to say it',
             lambda: all(
                 first_line(c, n)
-                == (1, 'degraded: 1 of 1 group is stopped by command (nodes 3 of 3)')
+                == (1, 'maintenance: 1 of 1 group is stopped by command (nodes 3 of 3)')
                 for n in c.names
             ),
         )

@@ -940,9 +940,9 @@ def test_simulate_and_drill_match_reality(use_cluster):
     result = simulate_fault(c, 'n2', '--fail', 'watch@n1')
     c.cli('n2', 'simulate', '--save', f'{c.dir}/state.json')
     check(os.stat(f'{c.dir}/state.json').st_mode & 0o077 == 0, 'others can read what was saved')
-    c.cli('n2', 'monitor', 'fail', 'watch', '--server', 'n1')
+    c.cli('n2', 'monitor', 'fail', 'watch', '--node', 'n1')
     check_prediction(c, 'n2', result)
-    c.cli('n2', 'monitor', 'unfail', 'watch', '--server', 'n1')
+    c.cli('n2', 'monitor', 'unfail', 'watch', '--node', 'n1')
     c.wait_monitor('n1', 'watch', 'Normal')
     result = simulate_fault(c, 'n3', '--down', 'n2')
     c.power_off('n2')
@@ -950,9 +950,9 @@ def test_simulate_and_drill_match_reality(use_cluster):
     c.boot('n2')
     c.ready()
     result = simulate_fault(c, 'n2', '--leave', 'n1')
-    c.cli('n2', 'server', 'stop', 'n1', '--yes', '--wait')
+    c.cli('n2', 'node', 'stop', 'n1', '--yes', '--wait')
     check_prediction(c, 'n2', result)
-    c.cli('n2', 'server', 'start', 'n1', '--wait')
+    c.cli('n2', 'node', 'start', 'n1', '--wait')
     for g in 'abd':
         c.wait_group('n2', g)
     took = [run_drill(c, 'a', way) for way in ('move', 'monitor', 'server')]
@@ -1072,7 +1072,7 @@ def check_script_logs(c):
     os.chmod(f'{c.dir}/scripts/hello', 0o755)
     os.mkdir(f'{c.dir}/logs')
     os.chmod(f'{c.dir}/logs', 0o1777)
-    for way in ([], ['-h', 'n2']):
+    for way in ([], ['-H', 'n2']):
         r = run_as_group_member(
             c, 'daemon', 'n1', *way, 'script', 'run', 'hello', '--log', f'{c.dir}/logs/hello'
         )
@@ -1104,7 +1104,7 @@ def check_no_privilege_escalation(c):
             )
         )
     os.chmod(theirs, 0o644)
-    for way in ([], ['-h', 'n2']):
+    for way in ([], ['-H', 'n2']):
         for args in (
             ('config', 'apply', '--yes', theirs),
             ('config', 'export', '--yes', f'{c.dir}/logs/out'),
@@ -1132,15 +1132,15 @@ def test_remote_commands_keep_permissions(use_cluster):
             output = json.loads(c.cli(at, '--host', n, 'status', '--json').stdout)
             check(output['self'] == n, f'{output["self"]} answered for {n}')
     check(
-        json.loads(c.cli('n1', '-h', c.address('n2', 0), 'status', '--json').stdout)['self']
+        json.loads(c.cli('n1', '-H', c.address('n2', 0), 'status', '--json').stdout)['self']
         == 'n2',
         'by its address',
     )
-    c.cli('n1', '-h', 'n3', 'group', 'stop', 'app', '--wait')
+    c.cli('n1', '-H', 'n3', 'group', 'stop', 'app', '--wait')
     check(not c.running('sapp'), 'it obeys from afar')
-    r = run_as_viewer(c, 'n1', '-h', 'n2', 'status', '--json')
+    r = run_as_viewer(c, 'n1', '-H', 'n2', 'status', '--json')
     check(json.loads(r.stdout).get('self') == 'n2', f'a viewer may look: {r}')
-    for way in ([], ['-h', 'n2'], ['-h', 'n1']):
+    for way in ([], ['-H', 'n2'], ['-H', 'n1']):
         r = run_as_viewer(c, 'n1', *way, 'group', 'start', 'app')
         check(
             r.returncode not in (0, 4) and 'ermission' in r.stderr + r.stdout,
@@ -1152,10 +1152,10 @@ def test_remote_commands_keep_permissions(use_cluster):
     )
     check_script_logs(c)
     check_no_privilege_escalation(c)
-    check_rejected(c, 'n1', '-h', 'nowhere', 'status', says='nowhere')
-    c.cli('n2', '-h', 'n1', 'group', 'start', 'app', '--wait')
+    check_rejected(c, 'n1', '-H', 'nowhere', 'status', says='nowhere')
+    c.cli('n2', '-H', 'n1', 'group', 'start', 'app', '--wait')
     c.power_off('n3')
     since = time.monotonic()
-    check_rejected(c, 'n1', '-h', 'n3', 'status', says='n3')
+    check_rejected(c, 'n1', '-H', 'n3', 'status', says='n3')
     took = time.monotonic() - since
     report(f'nine ways, view-only rights hold; a dead server is told after {took:.1f} s')

@@ -318,7 +318,7 @@ def test_failing_state_disk(use_cluster):
     for args in (
         ('group', 'stop', 'web'),
         ('group', 'move', 'web', third),
-        ('server', 'stop', owner, '--yes'),
+        ('node', 'stop', owner, '--yes'),
     ):
         r = c.cli(third, *args, check=False)
         check(
@@ -410,7 +410,7 @@ def test_missing_and_recreated_interface(use_cluster):
     c.wait('n3 to answer', lambda: c.status('n3'))
     links = [k for s in c.status('n3')['servers'] for k in s['links']]
     check(links and not any(k['open'] for k in links), f'{links}')
-    check(c.cli('n3', 'status', check=False).returncode in (2, 3), 'exit code of status')
+    check(c.cli('n3', 'status', check=False).returncode == 2, 'exit code of status')
     c.make_link('n3', 0)
     c.wait_stable()
     sh('ip', '-n', c.ns(owner), 'link', 'del', 'eth0')
@@ -527,7 +527,7 @@ def test_ports_in_use(use_cluster):
     c.wait('an event', lambda: 'port-free' in c.cli('n1', 'events', '--json').stdout)
     c.wait(
         'the channel',
-        lambda: c.cli('n2', '-h', 'n1', 'status', '--json', check=False).returncode != 4,
+        lambda: c.cli('n2', '-H', 'n1', 'status', '--json', check=False).returncode != 3,
     )
     second = c.spawn('n1', c.agents['n1'].args[4:], 'second')
     check(
@@ -731,7 +731,7 @@ def test_socket_abuse(cluster):
             # Root's 200 connections may exhaust the connection limit; those of an ordinary user
             # must not.
             check(
-                code in (0, 1) or uid == 0 and code == 4,
+                code in (0, 1) or uid == 0 and code == 3,
                 f'the command line of root: exit {code}, abused by {uid}',
             )
         messages = out.read()

@@ -249,7 +249,7 @@ def test_stopped_node_stays_stopped_on_restart(use_cluster):
     c = use_cluster(make_bpf_cluster().up())
     owner, w = wait_datapath_ready(c)
     since, programs = w.now(), os.environ.get('NEXT', lib.BIN)
-    c.cli(other_node(c, owner), 'server', 'stop', owner, '--yes', '--wait')
+    c.cli(other_node(c, owner), 'node', 'stop', owner, '--yes', '--wait')
     new_owner = c.wait_owner([n for n in c.names if n != owner])
 
     def still(what, n):
@@ -281,9 +281,9 @@ def test_stopped_node_stays_stopped_on_restart(use_cluster):
     c.start(owner, programs)
     check(upgrade.wait() == 0, 'the upgrade says that it has failed')
     still('upgraded', 2)
-    c.cli(new_owner, 'server', 'start', owner, '--wait')
+    c.cli(new_owner, 'node', 'start', owner, '--wait')
     c.wait('it to be a member', lambda: node_state(c, new_owner, owner) == 'member')
-    c.cli(new_owner, 'server', 'stop', owner, '--yes', '--wait')
+    c.cli(new_owner, 'node', 'stop', owner, '--yes', '--wait')
     # This is the signal that `systemctl restart holdfast` sends.
     c.signal(owner, signal.SIGTERM, tree=False)
     c.agents[owner].wait()
@@ -469,7 +469,7 @@ def test_pair_hot_restart_without_peer(use_cluster):
 
     c.boot(peer)
     c.wait_stable()
-    c.cli(owner, 'server', 'stop', peer, '--yes', '--wait')
+    c.cli(owner, 'node', 'stop', peer, '--yes', '--wait')
     c.power_off(peer)
     c.wait('the owner to serve alone', serves_alone)
     since = w.now()

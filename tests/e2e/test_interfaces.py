@@ -141,7 +141,7 @@ def test_restart_of_networking_hands_over(use_cluster):
     c.wait_stable()
 
     # A node that an administrator has stopped stays stopped across a network restart.
-    c.cli(standby, 'server', 'stop', owner, '--yes', '--wait')
+    c.cli(standby, 'node', 'stop', owner, '--yes', '--wait')
     check('holdfast' not in ifupdown.run('ifdown -a') + ifupdown.run('ifup -a'), 'the hook acted')
 
     for node in c.names:

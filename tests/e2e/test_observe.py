@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests `holdfast beside`, which observes a pair of Debian's keepalived during a failover and
+"""Tests `holdfast observe`, which observes a pair of Debian's keepalived during a failover and
 during a duplicate address.
 
 Its report is compared with what a client saw. Observing must not change the state of any node.
@@ -24,7 +24,7 @@ CHECK = 'vrrp_script gone { script "/nowhere/check" }\n'
 
 
 class Observer:
-    """A `holdfast beside` process on one node, with text or JSON output."""
+    """A `holdfast observe` process on one node, with text or JSON output."""
 
     def __init__(self, c, node, *options):
         self.c, self.path = c, f'{c.dir}/{node}.beside'

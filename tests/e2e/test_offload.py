@@ -78,7 +78,7 @@ def test_offload_reconfigured(use_cluster):
     c.wait(
         'the standby to reach all',
         lambda: all(
-            c.cli(standby, '-h', n, 'group', 'list', check=False).returncode == 0 for n in c.names
+            c.cli(standby, '-H', n, 'group', 'list', check=False).returncode == 0 for n in c.names
         ),
     )
     for steps in ((1000, 90), (100,)):

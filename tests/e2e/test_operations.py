@@ -239,7 +239,7 @@ def test_maintenance_mode_prevents_failover(use_cluster):
             f'{n} does not say so',
         )
     check(
-        c.cli(rest[0], 'status', check=False).returncode == 3,
+        c.cli(rest[0], 'status', check=False).returncode == 1,
         'a suspended cluster is not protected',
     )
     for words in (
@@ -247,7 +247,7 @@ def test_maintenance_mode_prevents_failover(use_cluster):
         ['group', 'stop', 'web'],
         ['group', 'start', 'web'],
         ['resource', 'stop', 'a'],
-        ['server', 'stop', owner, '--yes'],
+        ['node', 'stop', owner, '--yes'],
         ['cluster', 'stop', '--yes'],
     ):
         c.refused(rest[0], *words, says='maintenance mode')
@@ -287,25 +287,25 @@ def test_node_stop_start_reboot_shutdown(use_cluster):
     """
     c = use_cluster(FlagFileCluster(one_group).up())
     owner = c.current('n1', 'web')
-    c.refused(owner, 'server', 'stop', owner, code=64, says='will probably move to')
+    c.refused(owner, 'node', 'stop', owner, code=64, says='will probably move to')
     c.refused(
-        owner, 'server', 'reboot', 'n3' if owner != 'n3' else 'n2', code=64, says='will be rebooted'
+        owner, 'node', 'reboot', 'n3' if owner != 'n3' else 'n2', code=64, says='will be rebooted'
     )
-    c.do(owner, 'server', 'stop', owner, '--yes')
+    c.do(owner, 'node', 'stop', owner, '--yes')
     rest = [n for n in c.names if n != owner]
     c.wait_state(rest[0], 'groups', 'web', 'Online')
     check(c.current(rest[0], 'web') != owner, 'it must have moved')
     c.wait('it to have left', lambda: c.object(rest[0], 'servers', owner)['state'] == 'left')
     check(not c.events(rest[0], 'node-silent'), 'that is no death')
     check(c.powered(owner) == [], 'stop is no shutdown')
-    c.do(rest[0], 'server', 'start', owner)
+    c.do(rest[0], 'node', 'start', owner)
     c.settle()
     owner = c.current('n1', 'web')
     rest = [n for n in c.names if n != owner]
-    c.do(rest[0], 'server', 'reboot', owner, '--yes')
+    c.do(rest[0], 'node', 'reboot', owner, '--yes')
     c.wait('the reboot', lambda: c.powered(owner) == ['reboot'])
     c.wait_state(rest[0], 'groups', 'web', 'Online')
-    c.do(rest[0], 'server', 'shutdown', rest[1], '--yes', '--force')
+    c.do(rest[0], 'node', 'shutdown', rest[1], '--yes', '--force')
     c.wait('the shutdown', lambda: c.powered(rest[1]) == ['shutdown'])
     c.wait(
         'the timeline to show the orderly stop',
@@ -347,14 +347,14 @@ def test_stopping_last_needed_voter_needs_force(use_cluster):
         'it was refused',
     )
     c.refused(
-        'n1', 'server', 'stop', 'n1', '--force', code=64, says='group db will stop on n2, too'
+        'n1', 'node', 'stop', 'n1', '--force', code=64, says='group db will stop on n2, too'
     )
-    c.do('n1', 'server', 'stop', 'n1', '--yes', '--force')
+    c.do('n1', 'node', 'stop', 'n1', '--yes', '--force')
     c.wait('all groups to stop', lambda: not c.runs())
     c.wait(
         'who insisted to be told',
         lambda: any(
-            'server stop n1 --force' in e['message'] for e in c.events('n2', 'request-answered')
+            'node stop n1 --force' in e['message'] for e in c.events('n2', 'request-answered')
         ),
     )
 
@@ -376,7 +376,7 @@ def test_cluster_stop_start_reboot_shutdown(use_cluster):
     check(len(c.events('n1', 'group-starting')) == placed, 'a group wandered during the stop')
     check(not c.runs(), f'still running: {c.runs()}')
     check(c.cli('n2', 'status', check=False).returncode == 2, 'all services are down')
-    c.refused('n2', 'group', 'start', 'web', code=3, says='To start it: holdfast cluster start')
+    c.refused('n2', 'group', 'start', 'web', code=2, says='To start it: holdfast cluster start')
     check(not c.events('n1', 'group-no-target'), 'nobody is missing where all were told to stop')
     c.do('n2', 'cluster', 'start')
     c.settle()
@@ -491,7 +491,7 @@ def test_monitor_states(use_cluster):
     c.refused('n1', 'group', 'move', 'web', 'n3', says='a monitor reports an error on node n3')
     c.flag('sick-critical', False)
     c.wait_state('n2', 'monitors', 'critical', 'Normal')
-    c.do('n1', 'monitor', 'fail', 'well', '--server', 'n1')
+    c.do('n1', 'monitor', 'fail', 'well', '--node', 'n1')
     c.wait_state('n3', 'monitors', 'well', 'Caution')
     c.do('n2', 'monitor', 'fail', 'well')
     c.wait_state('n3', 'monitors', 'well', 'Error')
@@ -502,7 +502,7 @@ def test_monitor_states(use_cluster):
     c.do('n1', 'monitor', 'suspend', 'well')
     c.wait_state('n2', 'monitors', 'well', 'Suspend')
     checks = c.object('n1', 'monitors', 'well')['statistics']['checks']
-    c.do('n2', 'monitor', 'resume', 'well', '--server', 'n2')
+    c.do('n2', 'monitor', 'resume', 'well', '--node', 'n2')
     check('n1=Suspend,n2=' in c.cli('n2', 'monitor', 'list', 'well').stdout, 'resumed on n2 only')
     c.do('n2', 'monitor', 'resume', 'well')
     c.wait('figures', lambda: c.object('n1', 'monitors', 'well')['statistics']['checks'] > checks)
@@ -521,7 +521,7 @@ def test_monitor_recovery(use_cluster):
     c = use_cluster(FlagFileCluster(one_group, monitor_configs).up())
     owner = c.current('n1', 'web')
     c.wait_state('n1', 'monitors', 'follower', 'Normal')
-    c.do('n1', 'monitor', 'fail', 'follower', '--server', owner)
+    c.do('n1', 'monitor', 'fail', 'follower', '--node', owner)
     new_owner = c.wait(
         'the group to move',
         lambda: next(
@@ -572,7 +572,7 @@ def test_invalid_commands_are_rejected(use_cluster):
     c.refused('n1', 'group', 'start', 'nope', says="there is no group 'nope'")
     c.refused('n1', 'resource', 'stop', 'nope', says="there is no resource 'nope'")
     c.refused('n1', 'monitor', 'suspend', 'nope', says="there is no monitor 'nope'")
-    c.refused('n1', 'server', 'reboot', 'nope', '--yes', says="there is no node 'nope'")
+    c.refused('n1', 'node', 'reboot', 'nope', '--yes', says="there is no node 'nope'")
     c.refused('n1', 'status', '--xcl', 'nope', says="there is no exclusion 'nope'")
     c.refused('n1', 'group', 'move', 'web', 'n3', says='node n3 is not in its list')
     c.refused('n1', 'group', 'move', 'db', says='db is stopped')
@@ -582,7 +582,7 @@ def test_invalid_commands_are_rejected(use_cluster):
     check(c.state('n1', 'groups', 'db') == 'Offline', 'nothing half done')
     c.cut('n3')
     c.wait('n3 to be alone', lambda: not (c.status('n3') or {}).get('quorate', True))
-    c.refused('n3', 'cluster', 'suspend', code=3, says='no quorum')
+    c.refused('n3', 'cluster', 'suspend', code=2, says='no quorum')
     c.wait('n1 to miss n3', lambda: c.object('n1', 'servers', 'n3')['state'] == 'silent')
     c.refused(
         'n1',
@@ -604,7 +604,7 @@ def check_start_does_not_move(c, owner, others):
     )
     for more in ([], ['--wait']):
         c.refused('n1', 'group', 'start', 'web', others[0], *more, says=move)
-        c.refused('n1', 'resource', 'start', 'a', '--server', others[0], *more, says=move)
+        c.refused('n1', 'resource', 'start', 'a', '--node', others[0], *more, says=move)
     out = c.cli('n1', 'group', 'start', 'web', owner).stdout
     check(out == f'group web is online on {owner}: nothing to do\n', out)
     check(c.current('n1', 'web') == owner, 'it has moved')
@@ -687,11 +687,11 @@ def test_commands_outside_cluster(use_cluster):
     owner = c.current('n1', 'web')
     n, other = [x for x in c.names if x != owner]
     asked = f'asked node {{}}, since {n} is not in the cluster\n'
-    c.do(owner, 'server', 'stop', n, '--yes')
+    c.do(owner, 'node', 'stop', n, '--yes')
     r = c.cli(n, 'status', check=False)
     check(
-        any(r.stdout.startswith(asked.format(m) + 'unprotected: ') for m in (owner, other))
-        and r.returncode == 3,
+        any(r.stdout.startswith(asked.format(m) + 'maintenance: ') for m in (owner, other))
+        and r.returncode == 1,
         f'{r}',
     )
     check(
@@ -708,7 +708,7 @@ def test_commands_outside_cluster(use_cluster):
     )
     c.cli(n, 'group', 'move', 'web', other, '--wait')
     check(c.current(other, 'web') == other, 'the order was not carried out')
-    c.cli(n, 'server', 'start', n, '--wait')
+    c.cli(n, 'node', 'start', n, '--wait')
     c.settle()
     c.deafen(n)  # The node receives no heartbeats, but can still forward commands.
     c.wait('it to be outside', lambda: not c.status(n)['quorate'])
@@ -725,7 +725,7 @@ def test_commands_outside_cluster(use_cluster):
         took = time.monotonic() - began
     check(
         f'{n} is not in the cluster, and no node that is can be reached' in r.stderr
-        and r.returncode == 3,
+        and r.returncode == 2,
         f'{r}',
     )
     check(took < 4, f'the command waited {took:.1f} s for unreachable nodes')

@@ -134,10 +134,10 @@ def test_last_command_wins(use_cluster):
         .ready('web', 'app')
     )
     c.order('sweb', 'hang-stop')
-    c.cli('n2', 'server', 'stop', 'n1', '--yes')
+    c.cli('n2', 'node', 'stop', 'n1', '--yes')
     c.wait('the stop to hang', lambda: c.told('sweb')[-1] == ('n1', 'stop'))
     c.wait_group('n2', 'app', current=['n2'])
-    c.cli('n2', 'server', 'start', 'n1', '--wait')
+    c.cli('n2', 'node', 'start', 'n1', '--wait')
     server = next(s for s in c.status('n2')['servers'] if s['name'] == 'n1')
     check(
         server['mode'] == 'online' and c.events('n1', 'node-stays'), f'it stays: {server["mode"]}'
@@ -159,7 +159,7 @@ def test_last_command_wins(use_cluster):
         f'started as it was: {c.told("sweb")}',
     )
     c.repair('sweb', 'hang-stop')
-    c.cli('n2', 'server', 'stop', 'n1', '--yes', '--wait')
+    c.cli('n2', 'node', 'stop', 'n1', '--yes', '--wait')
     c.wait_group('n2', 'web', current=['n2', 'n3'])
     c.check_no_double_start()
 
@@ -236,7 +236,7 @@ def test_broken_stop_is_fixed_by_config_change(use_cluster):
     c.wait(
         'a channel to all',
         lambda: all(
-            c.cli('n1', '-h', n, 'group', 'list', check=False).returncode == 0 for n in c.names
+            c.cli('n1', '-H', n, 'group', 'list', check=False).returncode == 0 for n in c.names
         ),
     )
     base = c.config_text('n1')

@@ -257,7 +257,7 @@ def test_qdisk_partition(use_cluster):
     c.check_service_stays(owner, 3 * QDISK_TIMEOUT_S)
     result = c.cli(standby, 'status', check=False)
     check(
-        result.returncode == 3 and f'{owner} has the vote of the quorum disk' in result.stdout,
+        result.returncode == 2 and f'{owner} has the vote of the quorum disk' in result.stdout,
         result.stdout,
     )
     check(
@@ -286,7 +286,7 @@ def test_qdisk_loss_moves_nothing(use_cluster):
         )
     c.check_service_stays(owner, 3 * QDISK_TIMEOUT_S)
     result = c.cli(owner, 'status', check=False)
-    check(result.returncode == 3 and 'cannot use the quorum disk' in result.stdout, result.stdout)
+    check(result.returncode == 1 and 'cannot use the quorum disk' in result.stdout, result.stdout)
     check(not c.events(owner, 'node-silent'), 'a heartbeat was missed')
     later = max(c.status(n)['counters']['loop_late_us_max'] - late[n] for n in c.names)
     for n in c.names:
@@ -431,7 +431,7 @@ def test_qdisk_graceful_shutdown(use_cluster):
     outages = []
     for node in (other_node(c, owner), owner):
         at, since = other_node(c, node), w.now()
-        c.cli(at, 'server', 'stop', node, '--wait', '--yes')
+        c.cli(at, 'node', 'stop', node, '--wait', '--yes')
         c.wait(
             f'{at} alone to have it',
             lambda at=at: c.address_owners() == [at] and c.disk(at).get('vote'),
@@ -441,7 +441,7 @@ def test_qdisk_graceful_shutdown(use_cluster):
         if node != owner:
             check_lost_requests(c, w, since, 300)
         check(not c.events(at, 'node-silent'), f'{node} was treated as failed')
-        c.cli(at, 'server', 'start', node, '--wait')
+        c.cli(at, 'node', 'start', node, '--wait')
         check(c.wait_stable() == at, 'it moved')
         check_single_owner(w, since, w.now())
     check(outages[1] < 1000 * c.DISK_TIMEOUT / 2, f'the move waited for the disk: {outages} ms')

@@ -128,10 +128,10 @@ def test_minority_stops_its_groups(cluster):
     c.wait('it to lose quorum', lambda: not c.status(owner)['quorate'])
     s = c.status(owner)
     check(
-        not s['quorate'] and s['verdict']['level'] in ('unprotected', 'down'),
+        not s['quorate'] and s['verdict']['level'] in ('no quorum', 'down'),
         f"verdict {s['verdict']}",
     )
-    check(c.cli(owner, 'status', check=False).returncode in (2, 3), 'exit code of status')
+    check(c.cli(owner, 'status', check=False).returncode == 2, 'exit code of status')
     back = other_node(c, owner)
     start = w.now()
     c.boot(back)
@@ -203,7 +203,7 @@ def test_flapping_link(cluster):
         flaps += 1
         check(flaps < 10, 'no quarantine')
     check(c.address_owners() == [owner], 'the owner is not concerned')
-    c.cli(owner, 'server', 'start', bad, '--wait')
+    c.cli(owner, 'node', 'start', bad, '--wait')
     c.wait_stable()
     check_single_owner(w, since, w.now())
     report(
@@ -318,15 +318,15 @@ def test_basic_commands(cluster):
     c.cli(owner, 'group', 'move', 'web', target, '--wait')
     check(c.address_owners() == [target], 'group move')
     moved = w.outage_ms(since + 200000, w.now())
-    c.cli(target, 'server', 'stop', target, '--wait', '--yes')
-    check(c.wait_owner([n for n in c.names if n != target]), 'server stop')
+    c.cli(target, 'node', 'stop', target, '--wait', '--yes')
+    check(c.wait_owner([n for n in c.names if n != target]), 'node stop')
     c.wait('it to be offline', lambda: node_state(c, owner, target) == 'left')
-    c.cli(owner, 'server', 'start', target, '--wait')
+    c.cli(owner, 'node', 'start', target, '--wait')
     c.wait_stable()
     for args, code in (
         (('group', 'move', 'nothing'), 1),
         (('group', 'start', 'web', 'n9'), 1),
-        (('server', 'stop', 'n9', '--yes'), 1),
+        (('node', 'stop', 'n9', '--yes'), 1),
         (('group', 'frob', 'web'), 64),
     ):
         r = c.cli(owner, *args, check=False)

@@ -55,11 +55,11 @@ def choose_command(chance, c, status):
         ('start', f'{group}@{node}', ['group', 'start', group, node]),
     ]
     if len(up) == len(c.names):
-        commands += [('leave', node, ['server', 'stop', node, '--yes'])] * 2
+        commands += [('leave', node, ['node', 'stop', node, '--yes'])] * 2
     # `simulate` has no option for starting a node. This command only brings the cluster into
     # another state.
     if away:
-        commands += [(None, None, ['server', 'start', chance.choice(away)])] * 3
+        commands += [(None, None, ['node', 'start', chance.choice(away)])] * 3
     return chance.choice(commands)
 
 

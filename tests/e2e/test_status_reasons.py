@@ -49,10 +49,10 @@ def test_wrong_key_name_or_firewall_is_reported(use_cluster):
     )
     wait_status_reason(c, 'n1', 'node n6 belongs to a cluster of another name')
     wait_status_reason(
-        c, 'n1', 'node n7 runs, but receives no heartbeats of this node', 'UDP port 7410', code=3
+        c, 'n1', 'node n7 runs, but receives no heartbeats of this node', 'UDP port 7410', code=1
     )
     wait_status_reason(
-        c, 'n5', 'node n1 signs its heartbeats with another key', 'from n1 to n5', code=3
+        c, 'n5', 'node n1 signs its heartbeats with another key', 'from n1 to n5', code=2
     )
     wait_status_reason(c, 'n6', 'node n1 belongs to a cluster of another name')
     wait_status_reason(c, 'n7', 'no heartbeats of other nodes arrive', 'firewall')
@@ -95,7 +95,7 @@ def test_wrong_port_or_address_is_reported(use_cluster):
     c.agents['n5'].terminate()
     c.agents['n5'].wait()
     wait_status_reason(
-        c, 'n1', 'node n5 has stopped cleanly. To start it there: systemctl start holdfast', code=3
+        c, 'n1', 'node n5 has stopped cleanly. To start it there: systemctl start holdfast', code=1
     )
     c.run_in('n6', 'nft', 'add', 'table', 'inet', 'wall')
     c.run_in(

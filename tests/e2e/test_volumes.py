@@ -364,7 +364,7 @@ def test_volume_duplicate_snapshot_name(use_cluster):
     c.cli('n3', 'volume', 'create', 'db', '8M', '--thin', '--wait')
     c.wait_group('n3', 'db')
     c.cli('n3', 'volume', 'snapshot', 'db', 'nightly', '--wait')
-    c.cli('n3', 'server', 'stop', 'n2', '--wait', '--yes')
+    c.cli('n3', 'node', 'stop', 'n2', '--wait', '--yes')
     c.kill_agent('n2')
     c.drbd.nodes['n2'].volumes['vg0/hf-1.nightly'].time -= 86400  # make the snapshot a day older
     c.wait_group('n3', 'db', current='n1')
@@ -373,7 +373,7 @@ def test_volume_duplicate_snapshot_name(use_cluster):
     c.start('n2')
     c.wait(
         'n2 to join',
-        lambda: c.cli('n2', 'server', 'start', 'n2', '--wait', check=False).returncode == 0,
+        lambda: c.cli('n2', 'node', 'start', 'n2', '--wait', check=False).returncode == 0,
     )
     c.wait_replicas('n3', 'db', n1='complete', n2='complete')
     c.cli('n3', 'group', 'stop', 'db', '--wait')
@@ -398,7 +398,7 @@ def test_volume_duplicate_snapshot_name(use_cluster):
     c.wait(
         'the order to fail', lambda: 'of another time' in json.dumps(agent.call('JobGet', job=job))
     )
-    c.cli('n3', 'server', 'stop', 'n2', '--wait', '--yes')
+    c.cli('n3', 'node', 'stop', 'n2', '--wait', '--yes')
     c.cli('n3', 'volume', 'restore', 'db', 'nightly', '--yes')
     c.cli('n3', 'group', 'start', 'db')
     c.wait('its data to come back', lambda: c.events('n1', 'volume-back'))
@@ -679,10 +679,10 @@ def test_volume_split_brain_is_healed(use_cluster):
     out = f'node {owner} has a copy of volume db, and is not in the cluster'
     c.wait_replicas('n3', 'other', n1='complete', n2='complete')
     with invalidated_job(c, peer, 'VolumeHeal', out, keep=peer):
-        c.cli('n3', 'server', 'stop', owner, '--yes', '--wait')
+        c.cli('n3', 'node', 'stop', owner, '--yes', '--wait')
     output = c.cli('n3', *heal, check=False).stderr
     check(out in output, output)
-    c.cli('n3', 'server', 'start', owner, '--wait')
+    c.cli('n3', 'node', 'start', owner, '--wait')
     c.wait('both to be there', lambda: c.cli('n3', *heal, check=False).returncode == 0)
     c.wait_replicas('n3', 'db', n1='complete', n2='complete')
     check(c.read(peer, 'db') == b'kept', 'the wrong copy was kept')

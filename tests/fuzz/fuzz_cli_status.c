@@ -14,9 +14,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	static void (*const all[])(const struct render *render, const json_t *status) = {
-		render_health_report, render_status_summary, render_group_map,
-		render_heartbeat_map, render_monitor_map,    render_config_list,
-		render_fence_status,  render_fence_history,  render_quorum_disk};
+		render_health_report, render_overview,	    render_status_summary,
+		render_group_map,     render_heartbeat_map, render_monitor_map,
+		render_config_list,   render_fence_status,  render_fence_history,
+		render_quorum_disk};
 	json_t *status = json_loadb((const char *)data, size, 0, NULL);
 	char *text = NULL;
 	size_t n = 0;

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests how `holdfast beside` interprets the output of crm_mon."""
+"""Tests how `holdfast observe` interprets the output of crm_mon."""
 import types
 
 import pytest

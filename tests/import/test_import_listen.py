@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests the listener of `holdfast beside` with corrupt or excessive input: packets from unknown
+"""Tests the listener of `holdfast observe` with corrupt or excessive input: packets from unknown
 hosts and address changes from the kernel.
 """
 import errno

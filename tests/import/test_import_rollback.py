@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests how `holdfast changeover --back` returns a group to Pacemaker, with and without a failing
+"""Tests how `holdfast cutover --back` returns a group to Pacemaker, with and without a failing
 step.
 """
 import os

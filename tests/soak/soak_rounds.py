@@ -126,7 +126,7 @@ class Round:
                 self.rig.restore_power(node)
             for reason in status['verdict']['reasons'] if status else ():
                 # The status reasons for a quarantine and for failover_limit end with a suggested
-                # command, as in "... To admit it now: holdfast server start n1".
+                # command, as in "... To admit it now: holdfast node start n1".
                 advice = reason.partition(' holdfast ')[2].split()
                 is_limit = 'lost repeatedly' in reason or 'failover_limit' in reason
                 if is_limit and advice[1:2] == ['start'] and reason not in self.advice_taken:

@@ -44,7 +44,7 @@ story a restart whose stop hangs is not called starting
 
 story a node that may still write to a reserved disk is named
 	five nodes; n2 is out as UNREACHABLE; set g0.late_writers={n2}
-	it is UNPROTECTED with "node n2 has not released a disk of group g0"
+	it is AT_RISK with "node n2 has not released a disk of group g0"
 
 # ---- nodes ----
 
@@ -62,13 +62,13 @@ story reasons why a node is not a member
 	it is DEGRADED with "n4 runs, but holdfastd does not, or it uses another"
 	set n4.firewall=yes; it is DEGRADED with "the firewall of node n4 rejects heartbeats"
 	give n4 firewall=no state=PEER_LEFT
-	it is DEGRADED with "n4 has stopped cleanly. To start it there: systemctl start holdfast"
+	it is MAINTENANCE with "n4 has stopped cleanly. To start it there: systemctl start holdfast"
 	five nodes; n4 is out as LEFT
-	it is DEGRADED with "node n4 is stopped. To start it: holdfast server start n4"
-	set n4.reachable=no; it is DEGRADED with "node n4 has stopped cleanly"
+	it is MAINTENANCE with "node n4 is stopped. To start it: holdfast node start n4"
+	set n4.reachable=no; it is MAINTENANCE with "node n4 has stopped cleanly"
 	five nodes; n4 is out as REACHABLE; it is DEGRADED with "n4 is reachable and is joining"
 	five nodes; n4 is out as QUARANTINED
-	it is DEGRADED with "admit it now: holdfast server start n4"
+	it is DEGRADED with "admit it now: holdfast node start n4"
 	set n4.reachable=no; it is DEGRADED with "node n4 is unreachable"
 
 story a node does not receive heartbeats from all others
@@ -96,7 +96,7 @@ story reasons why a node's heartbeats are rejected
 
 story problems of a member
 	five nodes; set store_ok=no; it is DEGRADED with "cannot write its state directory"
-	five nodes; set n1.leaving=yes; it is DEGRADED with "node n1 is stopping"
+	five nodes; set n1.leaving=yes; it is MAINTENANCE with "node n1 is stopping"
 	five nodes; set n1.command_error="it does not answer" channel_port=7411
 	it is DEGRADED with "commands do not reach node n1: it does not answer. Groups are not \
 		affected. Open TCP port 7411"
@@ -104,7 +104,7 @@ story problems of a member
 	it is DEGRADED with "holdfastd on n1 has not responded for 13 s"
 	# Keep all votes, so that only the lack of a spare node is reported.
 	n2 is out as UNREACHABLE; set votes_view=5
-	it is UNPROTECTED with "n0 fails, group g0 stops"
+	it is AT_RISK with "n0 fails, group g0 stops"
 	five nodes; give n1 state=PEER_UNREACHABLE reachable=no usable=no
 	it is DOWN with "group g1 does not answer: node n1, which ran it, does not respond"
 	the first line is "1 of 2 groups does not answer (nodes 5 of 5)"
@@ -113,7 +113,7 @@ story with most daemons down but their kernels up, groups run but nothing can be
 	# Two members have just become unreachable, and the view has not changed yet.
 	five nodes; set n2.state=PEER_UNREACHABLE n3.state=PEER_UNREACHABLE
 	not verdict().reasons[0] contains "no failover or command is possible"
-	set n4.state=PEER_UNREACHABLE; verdict().level = HEALTH_UNPROTECTED
+	set n4.state=PEER_UNREACHABLE; verdict().level = HEALTH_AT_RISK
 	verdict().reasons[0] contains "does not respond on n2, n3, n4 (2 of 5 votes present)"
 
 define link $bits between $a and $b is down: set $a.links_down[$b]=$bits $b.links_down[$a]=$bits
@@ -147,62 +147,62 @@ story another node has a different configuration
 story two nodes are off, and two others have a different configuration
 	five nodes; the quorum is lost; n1 n2 are out as UNREACHABLE; n3 n4 are out as REACHABLE
 	for n in n3 n4: give $n receives_from={n0,n3,n4} config_differs=yes
-	it is UNPROTECTED with "node n4 and this node form no cluster: their configurations differ"
+	it is NO_QUORUM with "node n4 and this node form no cluster: their configurations differ"
 	set elsewhere={n3,n4} # n3 and n4 form a cluster, so this node has the wrong configuration
-	it is UNPROTECTED with "this node cannot join the cluster: its configuration differs from \
+	it is NO_QUORUM with "this node cannot join the cluster: its configuration differs from \
 		that of node n3"
-	set n0.leaving=yes; it is UNPROTECTED with "node n4 uses a different configuration"
+	set n0.leaving=yes; it is NO_QUORUM with "node n4 uses a different configuration"
 	# This node is about to join. The wrong file belongs to a node that is also outside the
 	# cluster.
 	set n0.leaving=no n3.config_differs=no elsewhere={n3}
-	it is UNPROTECTED with "node n4 uses a different configuration"
+	it is NO_QUORUM with "node n4 uses a different configuration"
 
 # ---- the quorum ----
 
 story one more failure would cost the quorum
 	five nodes; n3 is out as UNREACHABLE; n4 is out as LEFT
-	it is UNPROTECTED with "the cluster loses quorum and all groups stop (3 of 5"
+	it is AT_RISK with "the cluster loses quorum and all groups stop (3 of 5"
 	the first line is "all groups are online, but one more failure can stop them (groups 2 of \
 		2, nodes 3 of 5)"
 	g1 has failed everywhere; it is DOWN with "g1 is down"
-	five nodes; set lease_valid=no; it is UNPROTECTED with "may not run groups"
+	five nodes; set lease_valid=no; it is NO_QUORUM with "may not run groups"
 	# No vote distribution lets two nodes survive the loss of either, so the status stays
 	# healthy.
 	two nodes
-	it is HEALTHY with "if node n0 fails, all groups stop"
+	it is AT_RISK with "if node n0 fails, all groups stop"
 
 story no quorum
 	five nodes that hear nothing
-	it is UNPROTECTED with "node n4 is unreachable" "no heartbeats of other nodes arrive. \
+	it is NO_QUORUM with "node n4 is unreachable" "no heartbeats of other nodes arrive. \
 		Check the network and firewall of this node (UDP port 7410), and start nodes that \
 		are down"
 	the first line is "this node has no quorum and runs no groups (it reaches 0 of 4 other \
 		nodes)" # whether groups run elsewhere is not known
 	set n4.refused=HB_DROP_KEY
-	it is UNPROTECTED with "not in a majority of the cluster (3 of 5" "node n4 signs its \
+	it is NO_QUORUM with "not in a majority of the cluster (3 of 5" "node n4 signs its \
 		heartbeats with another key. Copy /etc/holdfast/key from n4 to n0, then run there: \
 		systemctl reload holdfast"
 	five nodes that hear nothing; set n1.lost_state=yes
-	it is UNPROTECTED with "node n1 lost its state directory"
+	it is NO_QUORUM with "node n1 lost its state directory"
 	five nodes that hear nothing; set suspended=yes
-	it is UNPROTECTED with "the cluster is in maintenance mode"
+	it is NO_QUORUM with "the cluster is in maintenance mode"
 	five nodes that hear nothing; set g0.state=GROUP_STOP_FAILED g1.current=nobody
-	it is UNPROTECTED with "group g0 did not stop on n0"
+	it is NO_QUORUM with "group g0 did not stop on n0"
 
 story this node is quarantined
 	five nodes that hear nothing; for n in n1..n4: give $n reachable=yes state=PEER_REACHABLE
 	set elsewhere={n1,n2,n3,n4} n1.keeps_us_out=yes
-	it is UNPROTECTED with "node n1 keeps this node out of the cluster: it was lost \
-		repeatedly. To admit it now, run on n1: holdfast server start n0" \
+	it is NO_QUORUM with "node n1 keeps this node out of the cluster: it was lost \
+		repeatedly. To admit it now, run on n1: holdfast node start n0" \
 		"this node is not a member of the cluster, which n1, n2, n3, n4 form without it"
 
 story this node is stopped
 	five nodes that hear nothing; set self_mode=NODE_MODE_STOPPED
-	it is UNPROTECTED with "service on this node is stopped"
+	it is NO_QUORUM with "service on this node is stopped"
 	for n in n0..n4: give $n state=PEER_LEFT reachable=yes
 	it is DOWN with "stopped on all nodes. To start it: holdfast cluster start"
 	set n4.reachable=no # an unreachable node may have been started again
-	it is UNPROTECTED with "on this node is stopped. To start it: holdfast server start n0"
+	it is NO_QUORUM with "on this node is stopped. To start it: holdfast node start n0"
 
 define two nodes with an arbiter: two nodes; set arbiter=yes arbiter_answers=yes
 
@@ -214,23 +214,23 @@ story an arbiter
 	two nodes with an arbiter; set arbiter_silent="10.0.0.254"
 	it is DEGRADED with "arbiter 10.0.0.254 does not answer. Test it"
 	set arbiter_answers=no
-	it is UNPROTECTED with "10.0.0.254 does not answer: if a node fails now, all groups stop. \
+	it is AT_RISK with "10.0.0.254 does not answer: if a node fails now, all groups stop. \
 		Test it: ping 10"
-	set arbiter_is_local=yes; it is UNPROTECTED with "10.0.0.254 is an address of this node"
+	set arbiter_is_local=yes; it is AT_RISK with "10.0.0.254 is an address of this node"
 	set arbiter_is_local=no; n1 is out as UNREACHABLE; the quorum is lost
-	it is UNPROTECTED with "reaches neither the other node nor arbiter 10.0.0.254"
+	it is NO_QUORUM with "reaches neither the other node nor arbiter 10.0.0.254"
 	give n1 state=PEER_MISMATCH reachable=yes # n1 is configured with different votes
-	it is UNPROTECTED with "forms no cluster with the other node and does not reach arbiter \
+	it is NO_QUORUM with "forms no cluster with the other node and does not reach arbiter \
 		10.0.0.254"
 	two nodes with an arbiter; n1 is out as UNREACHABLE
 	g0 is blocked by ADDRESS_IN_USE; set g0.address_holder="02:00:00:00:00:02" g0.waits_node=NODE_NONE
-	it is UNPROTECTED with "g0 is not started: another machine answers for its floating IP \
+	it is AT_RISK with "g0 is not started: another machine answers for its floating IP \
 		(02:00:00:00:00:02)"
 	set g0.waits_node=n1
-	it is UNPROTECTED with "the MAC of node n1 (02:00:00:00:00:02) answers for its IP. If that \
+	it is AT_RISK with "the MAC of node n1 (02:00:00:00:00:02) answers for its IP. If that \
 		node has no power: holdfast fence confirm n1"
 	two nodes with an arbiter; n1 is out as UNREACHABLE; the quorum is lost; set awaited="n1"
-	it is UNPROTECTED with "stopped cleanly and has not heard n1 since"
+	it is NO_QUORUM with "stopped cleanly and has not heard n1 since"
 
 define the arbiter is $reach for $nodes...
 	for n in $nodes: set $n.connectivity.arbiter=ARBITER_REACH_$reach
@@ -239,11 +239,11 @@ story arbiter reachability as the nodes report it (A22)
 	for lost,text in n0,"answers n1 but not n0" n1,"answers n0 but not n1"
 		two nodes with an arbiter; the arbiter is GOOD for n0 n1; it is HEALTHY
 		the arbiter is LOST for $lost
-		it is UNPROTECTED with $text
+		it is AT_RISK with $text
 		the arbiter is UNSTABLE for $lost; it is DEGRADED with "lost the arbiter a moment ago"
 		set $lost.connectivity.loss_percent=60
 		it is DEGRADED with "loses 60 % of its pings to the arbiter, and may be unable"
-	the arbiter is LOST for n0 n1; it is UNPROTECTED with "the arbiter does not answer n0, n1"
+	the arbiter is LOST for n0 n1; it is AT_RISK with "the arbiter does not answer n0, n1"
 	five nodes; the arbiter is LOST for n3; it is HEALTHY # a witness serves no client
 	the arbiter is LOST for n2; the arbiter is GOOD for n0 n1
 	it is DEGRADED with "the arbiter answers n0, n1 but not n2"
@@ -254,7 +254,7 @@ story heartbeats are too slow for a lease (L20, L21)
 	give n2 connectivity.starved=yes connectivity.delay_ms=440 lacks_lease=yes
 	it is DEGRADED with "n2 cannot get a lease and is given no groups: its heartbeats take 440 ms"
 	set n2.lacks_lease=no; it is DEGRADED with "node n2 lost its lease recently"
-	n4 is out as UNREACHABLE; set n2.lacks_lease=yes; it is UNPROTECTED with "cannot get a lease"
+	n4 is out as UNREACHABLE; set n2.lacks_lease=yes; it is AT_RISK with "cannot get a lease"
 
 define the disk is $state: set disk.state=QDISK_STATE_$state
 define two nodes with a disk: two nodes; set disk.state=QDISK_STATE_OK disk.problem=""
@@ -262,25 +262,25 @@ define two nodes with a disk: two nodes; set disk.state=QDISK_STATE_OK disk.prob
 story a quorum disk
 	two nodes with a disk; it is HEALTHY
 	the disk is LOST
-	it is UNPROTECTED with "cannot use the quorum disk (it does not answer). Groups keep \
+	it is AT_RISK with "cannot use the quorum disk (it does not answer). Groups keep \
 		running, but if another node fails now, they stop"
-	the disk is SLOT_CONFLICT; it is UNPROTECTED with "another machine writes to it as this node"
+	the disk is SLOT_CONFLICT; it is AT_RISK with "another machine writes to it as this node"
 	two nodes with a disk; set n1.off_disk=yes
-	it is UNPROTECTED with "node n1 does not write to the quorum disk"
+	it is AT_RISK with "node n1 does not write to the quorum disk"
 	five nodes; the disk is LOST; set disk.problem="/dev/sdb: No such file or directory"
 	it is DEGRADED with "(/dev/sdb: No such file or directory). Groups keep running while the \
 		nodes reach"
 
 story a node without its peer, with a quorum disk
 	two nodes with a disk; n1 is out as UNREACHABLE; set n1.on_disk=yes n1.cut_off=yes g1.current=n0
-	it is UNPROTECTED with "node n1 runs, but is cut off"
-	the disk is LOST; it is UNPROTECTED with "stops its groups unless the disk answers"
+	it is AT_RISK with "node n1 runs, but is cut off"
+	the disk is LOST; it is AT_RISK with "stops its groups unless the disk answers"
 	the disk is OK; the quorum is lost; set disk.holders={n1}
-	it is UNPROTECTED with "n1 has the vote of the quorum disk and runs without this node"
+	it is NO_QUORUM with "n1 has the vote of the quorum disk and runs without this node"
 	give n1 on_disk=no cut_off=no
-	it is UNPROTECTED with "n1 had the vote of the quorum disk and may still run groups"
+	it is NO_QUORUM with "n1 had the vote of the quorum disk and may still run groups"
 	the disk is LOST
-	it is UNPROTECTED with "neither a majority of the cluster nor the quorum disk (it does not \
+	it is NO_QUORUM with "neither a majority of the cluster nor the quorum disk (it does not \
 		answer)"
 
 story two sites without etcd (docs/design/sites.md, Z12)
@@ -302,30 +302,30 @@ story the fence devices of a node do not respond
 	set n1.fence_check=FENCE_CHECK_DEGRADED
 	it is DEGRADED with "fencing of node n1 is degraded"
 	set n1.fence_check=FENCE_CHECK_ERROR
-	it is UNPROTECTED with "no fencing device of node n1 responds: if n1 fails now, group g1"
+	it is AT_RISK with "no fencing device of node n1 responds: if n1 fails now, group g1"
 	set g1.current=n0; it is DEGRADED with "no fencing device of node n1 responds. Check"
 	set g1.current=n1 takeover_fence=no fence_tie=no
 	# Give n0 a majority, so that only the failed device check is reported.
 	set votes_total=3 votes_view=3 n0.votes=2
-	it is DEGRADED with "no fencing device of node n1 responds. Check"
+	it is AT_RISK with "no fencing device of node n1 responds. Check"
 
 story the fence devices of a node are not verified or not trusted
 	two nodes that fence; set n1.fence_check=FENCE_CHECK_UNKNOWN n1.fence_pending=yes
-	it is UNPROTECTED with "node n1 cannot be fenced until its fencing devices are verified"
+	it is AT_RISK with "node n1 cannot be fenced until its fencing devices are verified"
 	set n1.fence_pending=no n1.fence_check=FENCE_CHECK_ERROR n1.fence_fault="bmc: controls node n0"
-	it is UNPROTECTED with "node n1 cannot be fenced: bmc: controls node n0"
+	it is AT_RISK with "node n1 cannot be fenced: bmc: controls node n0"
 	set g1.current=n0; it is DEGRADED with "node n1 cannot be fenced"
 	set n1.fence_check=FENCE_CHECK_NORMAL # now only a fallback fence level is faulty
 	it is DEGRADED with "fencing of node n1 is degraded: bmc: controls node n0"
 
 story a node has survived its fencing
 	two nodes that fence; set n1.fence_survived=yes
-	it is UNPROTECTED with "node n1 was confirmed off but is still a member"
+	it is AT_RISK with "node n1 was confirmed off but is still a member"
 
 story a fenced node could not be switched on again
 	two nodes that fence; set g1.current=n0; n1 is out as UNREACHABLE
 	set n1.fence_on_failure="bmc: power is off"
-	it is UNPROTECTED with "node n1 was fenced and is not on again: bmc: power is off"
+	it is AT_RISK with "node n1 was fenced and is not on again: bmc: power is off"
 
 story a group waits for a node to be fenced
 	two nodes that fence; n1 is out as UNREACHABLE; g1 is offline; set g1.may_run_on=n1
@@ -342,11 +342,11 @@ story an even split that fencing must resolve
 	two nodes that fence; set n1.state=PEER_UNREACHABLE even_split=yes lease_by_even_split=yes
 	it is DOWN with "group g1 is down: node n1 may still run it"
 	set g1.current=n0
-	it is UNPROTECTED with "fencing the other; groups that run here keep running"
+	it is AT_RISK with "fencing the other; groups that run here keep running"
 	two nodes that fence; n1 is out as UNKNOWN; the quorum is lost; set n1.shared_view=no
-	it is UNPROTECTED with "waiting for node n1: it has been unreachable since"
+	it is NO_QUORUM with "waiting for node n1: it has been unreachable since"
 	set n1.refused=HB_DROP_KEY # n1 sends packets, so it must not be confirmed off
-	it is UNPROTECTED with "waiting for node n1: no groups start without it"
+	it is NO_QUORUM with "waiting for node n1: no groups start without it"
 
 # ---- groups ----
 
@@ -366,7 +366,7 @@ story a group is not online
 	it is DOWN with "node n0 may still run it"
 	set suspended=yes g0.blocked=GROUP_BLOCK_SUSPENDED
 	it is DOWN with "group g0 is not started: the cluster is in maintenance mode"
-	five nodes; set suspended=yes; it is UNPROTECTED with "the cluster is in maintenance mode"
+	five nodes; set suspended=yes; it is MAINTENANCE with "the cluster is in maintenance mode"
 
 define blocked by $block the status contains $part: g0 is blocked by $block; it is DOWN with $part
 
@@ -394,13 +394,13 @@ story a stop has failed
 story stopped by command
 	five nodes; g0 is offline; set g0.wanted=no; it is HEALTHY
 	set g0.stopped_by_command=yes
-	it is DEGRADED with "group g0 is stopped by command. To start it: holdfast group start g0"
+	it is MAINTENANCE with "group g0 is stopped by command. To start it: holdfast group start g0"
 	the first line is "1 of 2 groups is stopped by command (nodes 5 of 5)"
 	five nodes; give g0 stopped="fip1" n_stopped=3 n_resources=3
 	the first line is "1 of 2 groups is stopped by command (nodes 5 of 5)"
 	set g0.n_resources=4
 	the first line is "1 of 2 groups is partly stopped by command (nodes 5 of 5)"
-	it is DEGRADED with "resource fip1 (and 2 more) of group g0 is stopped by command. To \
+	it is MAINTENANCE with "resource fip1 (and 2 more) of group g0 is stopped by command. To \
 		start it: holdfast resource start fip1"
 	set g0.still_runs=yes
 	it is DEGRADED with "resource fip1 of group g0 was told to stop and may still run on n0"
@@ -408,24 +408,24 @@ story stopped by command
 story no other node can run a group
 	five nodes; n1 n2 are out as UNREACHABLE; set g1.current=n0
 	set votes_view=5 # keep all votes, so that only the lack of a spare node is reported
-	it is UNPROTECTED with "n0 fails, group g0 stops"
+	it is AT_RISK with "n0 fails, group g0 stops"
 	the first line is "all groups are online, but one more failure can stop them (groups 2 of \
 		2, nodes 3 of 5)"
-	five nodes; set g0.failed_on={n1,n2}; it is UNPROTECTED with "if node n0 fails, group"
+	five nodes; set g0.failed_on={n1,n2}; it is AT_RISK with "if node n0 fails, group"
 	set g0.failover_manual=yes # with manual failover, the lack of a spare is no problem
 	it is HEALTHY with "group g0 does not fail over by itself"
 	five nodes; set n1.hosts=no n2.hosts=no g1.current=n0
-	it is UNPROTECTED with "no other node can run it"
+	it is AT_RISK with "no other node can run it"
 	five nodes; set g0.allowed={n0}; it is HEALTHY with "g0 can run on one node only"
 
 story an unmet prerequisite on other nodes
 	five nodes; g0 meets MISSING on n1
 	set g0.prereq_text[n1]="10.0.0.9: there is no interface eth7"
 	it is DEGRADED with "group g0 cannot run on n1: 10.0.0.9: there is no interface eth7"
-	five nodes; g0 meets MISSING on n1..n4; it is UNPROTECTED with "n0 fails, group g0 stops"
+	five nodes; g0 meets MISSING on n1..n4; it is AT_RISK with "n0 fails, group g0 stops"
 	give g0 wanted=no state=GROUP_OFFLINE; it is HEALTHY
 	five nodes; g0 meets DISK_IN_USE on n1; set g0.prereq_text[n1]="umount /mnt"
-	it is UNPROTECTED with "two nodes that write to it destroy it. To free it there: \
+	it is AT_RISK with "two nodes that write to it destroy it. To free it there: \
 		umount /mnt"
 	g0 is blocked by IN_USE
 	it is DOWN with "g0 is not started: its disk is mounted on another node"
@@ -459,7 +459,7 @@ define a monitor with $settings...
 
 story monitors
 	a monitor with in_error={n1,n2}; it is DEGRADED with "monitor m1 reports an error on n1, n2"
-	a monitor with suspended={n0}; it is HEALTHY with "monitor m1 is paused on n0"
+	a monitor with suspended={n0}; it is MAINTENANCE with "monitor m1 is paused on n0"
 	a monitor with failing={n0,n1,n2,n3,n4}
 	it is HEALTHY with "monitor m1 has a test failure on n0, n1, n2, n3, n4"
 	a monitor with gate=LOCATION_PREFERRED in_error={n1}
@@ -468,7 +468,7 @@ story monitors
 	set m1.in_error={n0,n1,n2,n3,n4}; it is DEGRADED with "n3, n4: group g0 keeps running on n0"
 	a monitor with critical=yes in_error={n2}; set n2.ineligible=yes
 	it is DEGRADED with "critical monitor m1 reports an error on n2: no group starts there"
-	set n1.ineligible=yes; it is UNPROTECTED with "n0 fails, group g0 stops"
+	set n1.ineligible=yes; it is AT_RISK with "n0 fails, group g0 stops"
 
 # ---- volumes ----
 
@@ -483,26 +483,26 @@ define only $n has the data
 story problems of a volume that is in use
 	a volume; it is HEALTHY
 	set pool_used=93
-	it is UNPROTECTED with "the thin pool of volumes on this node is 93 % full"
+	it is AT_RISK with "the thin pool of volumes on this node is 93 % full"
 	a volume; give v0 desired.up_to_date={n0} up_to_date={n0} left_us=2min on[n1].percent=43
 	the replicas are CONSISTENT and PARTIAL
-	it is UNPROTECTED with "volume db has only one complete copy: the copy on n1 cannot be \
+	it is AT_RISK with "volume db has only one complete copy: the copy on n1 cannot be \
 		used (copying, 43 %, 2 min left)"
 	the replicas are CONSISTENT and FAILED
 	give v0 on[n1].percent=0 problem[n1]="the disk does not answer"
-	it is UNPROTECTED with "the copy on n1 cannot be used (failed): the disk does not answer"
+	it is AT_RISK with "the copy on n1 cannot be used (failed): the disk does not answer"
 	a volume; give v0 database=yes problem[n1]="it does not replay the log"
-	it is UNPROTECTED with "database db has a problem on n1: it does not replay the log"
+	it is AT_RISK with "database db has a problem on n1: it does not replay the log"
 	a volume; the replicas are SPLIT_BRAIN and SPLIT_BRAIN
-	it is UNPROTECTED with "holdfast volume heal db --keep NODE"
+	it is AT_RISK with "holdfast volume heal db --keep NODE"
 	set v0.deleted=yes; it is HEALTHY
 	a volume; set v0.frozen=yes; it is DOWN with "writes to volume db wait"
 
 story a volume with a replica at another site
 	a volume; give v0 pair=PAIR_STATE_CUT site="osaka" pair_old_us=5min
-	it is UNPROTECTED with "volume db and its copy at another site (osaka) are not the same \
+	it is AT_RISK with "volume db and its copy at another site (osaka) are not the same \
 		for 5 min"
-	set v0.pair=PAIR_STATE_SPLIT; it is UNPROTECTED with "holdfast volume heal db --keep SITE"
+	set v0.pair=PAIR_STATE_SPLIT; it is AT_RISK with "holdfast volume heal db --keep SITE"
 
 story the peer wrote to a volume standalone and is now absent
 	a volume; only n1 has the data; n1 is out as UNREACHABLE; the replicas are CONSISTENT and UNKNOWN

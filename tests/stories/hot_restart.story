@@ -83,7 +83,7 @@ story the core state is position-independent
 condition $n has stopped: $n.mode = NODE_MODE_STOPPED
 condition $n takes part: $n.mode = NODE_MODE_ONLINE and $n.lease_valid
 
-story a stopped node stays stopped until `server start`, even across daemon restarts
+story a stopped node stays stopped until `node start`, even across daemon restarts
 	3 nodes that may stall for 5s; not n0.service_stopped
 	n1 submits NODE_STOP for n0; within 1s n0 has stopped
 	for time in first second

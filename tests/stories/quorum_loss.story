@@ -30,7 +30,7 @@ story actions that reset the machine do not wait
 		isolate n0; within 200ms n0 acts; power[n0] = FINAL_$action; n0 runs r1
 		event LEASE_EXPIRED once; (now.us - last[EVENT_LEASE_EXPIRED].at.us) < 1ms
 
-story a stopped cluster service returns by `server start`, and can lose its lease again
+story a stopped cluster service returns by `node start`, and can lose its lease again
 	three nodes that take STOP_SERVICE
 	isolate n0; within 500ms n0.mode = NODE_MODE_STOPPED; wait 200ms
 	# The stopped node does not rejoin by itself.

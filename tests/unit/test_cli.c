@@ -10,63 +10,64 @@
 TEST(usage_errors_and_help)
 {
 	expect_cli("", CLI_USAGE, NULL, "Usage: holdfast COMMAND");
-	expect_cli("--help", CLI_OK, "group move NAME [NODE]", NULL);
-	expect_cli("help", CLI_OK, "group move NAME [NODE]", NULL);
-	expect_cli("help group", CLI_OK, "group stop NAME", NULL);
-	expect_cli("help group move", CLI_OK, "Usage: holdfast group move [OPTION...] NAME", NULL);
-	expect_cli("group move --help", CLI_OK, "--timeout S", NULL);
+	expect_cli("--help", CLI_OK, "group move GROUP [NODE]", NULL);
+	expect_cli("help", CLI_OK, "group move GROUP [NODE]", NULL);
+	expect_cli("help group", CLI_OK, "group stop GROUP", NULL);
+	expect_cli("help group move", CLI_OK, "Usage: holdfast group move [OPTION...] GROUP", NULL);
+	expect_cli("group move --help", CLI_OK, "--timeout TIME", NULL);
 	expect_cli("help staus", CLI_USAGE, NULL, "did you mean 'status'?");
 	expect_cli("--version", CLI_OK, "holdfast " HOLDFAST_VERSION "\n", NULL);
 	expect_cli("version", CLI_OK, "holdfast " HOLDFAST_VERSION "\n", NULL);
 	expect_cli("staus", CLI_USAGE, NULL, "unknown command 'staus'; did you mean 'status'?");
 	expect_cli("frobnicate", CLI_USAGE, NULL, "unknown command 'frobnicate'\n");
-	expect_cli("group", CLI_USAGE, NULL, "'group' needs one more word");
+	expect_cli("group", CLI_USAGE, NULL, "'group' needs a subcommand");
 	expect_cli("group strat web", CLI_USAGE, NULL, "did you mean 'group start'?");
-	expect_cli("group start", CLI_USAGE, NULL, "needs an argument: NAME [NODE]");
-	expect_cli("group stop a b", CLI_USAGE, NULL, "'b' is one argument too many");
+	expect_cli("group start", CLI_USAGE, NULL, "needs an argument: GROUP [NODE]");
+	expect_cli("group stop a b", CLI_USAGE, NULL, "unexpected argument 'b'");
 	expect_cli("status --wacth", CLI_USAGE, NULL, "did you mean '--watch'?");
 	expect_cli("status --frobnicate", CLI_USAGE, NULL,
 		   "unknown option '--frobnicate'\nTry 'holdfast status --help'.");
 	expect_cli("status -x", CLI_USAGE, NULL, "unknown option '-x'");
-	expect_cli("status -h other", CLI_NO_AGENT, NULL,
+	expect_cli("status -H other", CLI_NO_AGENT, NULL,
 		   "cannot reach other nodes through peer.sock");
-	expect_cli("-h other status", CLI_NO_AGENT, NULL,
+	expect_cli("-H other status", CLI_NO_AGENT, NULL,
 		   "cannot reach other nodes through peer.sock");
-	expect_cli("status -h", CLI_USAGE, NULL, "option '--host' needs an argument");
+	expect_cli("status -H", CLI_USAGE, NULL, "option '--host' needs an argument");
 	expect_cli("status --host=", CLI_USAGE, NULL, "--host needs the name or address of a node");
 	expect_cli("status -g -m", CLI_USAGE, NULL, "choose one of --groups and --monitors");
-	expect_cli("status web", CLI_USAGE, NULL, "--summary takes no name: 'web' is one argument");
+	expect_cli("status -s web", CLI_USAGE, NULL, "--summary takes no name");
 	expect_cli("status -m web", CLI_USAGE, NULL, "--monitors takes no name");
 	expect_cli("status --cl web", CLI_USAGE, NULL, "--cl takes no name");
 	expect_cli("status --grp --mon", CLI_USAGE, NULL, "choose one of --grp and --mon");
-	expect_cli("toratio", CLI_USAGE, NULL, "'toratio' needs one more word");
-	expect_cli("toratio set", CLI_USAGE, NULL, "needs an argument: RATIO [TIME]");
-	expect_cli("toratio set 3", CLI_USAGE, NULL,
-		   "say after how long, as in 'toratio set 3 2m'");
-	expect_cli("toratio set 1 2m", CLI_USAGE, NULL, "takes no time");
-	expect_cli("toratio set 0 2m", CLI_USAGE, NULL, "'0' is not a ratio from 1 to 10000");
-	expect_cli("toratio set 10001 2m", CLI_USAGE, NULL, "'10001' is not a ratio");
-	expect_cli("toratio set 2.5 2m", CLI_USAGE, NULL, "'2.5' is not a ratio");
-	expect_cli("toratio set 2 31d", CLI_USAGE, NULL, "'31d' is not a time of up to 30 days");
-	expect_cli("toratio set 2 0", CLI_USAGE, NULL, "'0' is not a time");
-	expect_cli("toratio set 2 soon", CLI_USAGE, NULL, "'soon' is not a time");
-	expect_cli("toratio set 2 90", CLI_USAGE, NULL, "'90' is not a time");
-	expect_cli("cluster stop web", CLI_USAGE, NULL, "'web' is one argument too many");
-	expect_cli("monitor fail", CLI_USAGE, NULL, "needs an argument: NAME");
-	expect_cli("resource start fip1 beta", CLI_USAGE, NULL, "'beta' is one argument too many");
+	expect_cli("toratio", CLI_USAGE, NULL, "'toratio' needs a subcommand");
+	expect_cli("timeouts set", CLI_USAGE, NULL, "needs an argument: RATIO [TIME]");
+	expect_cli("timeouts set 3", CLI_USAGE, NULL,
+		   "say after how long, as in 'timeouts set 3 2m'");
+	expect_cli("timeouts set 1 2m", CLI_USAGE, NULL, "takes no time");
+	expect_cli("timeouts set 0 2m", CLI_USAGE, NULL, "'0' is not a ratio from 1 to 10000");
+	expect_cli("timeouts set 10001 2m", CLI_USAGE, NULL, "'10001' is not a ratio");
+	expect_cli("timeouts set 2.5 2m", CLI_USAGE, NULL, "'2.5' is not a ratio");
+	expect_cli("timeouts set 2 31d", CLI_USAGE, NULL, "'31d' is not a time of up to 30 days");
+	expect_cli("timeouts set 2 0", CLI_USAGE, NULL, "'0' is not a time");
+	expect_cli("timeouts set 2 soon", CLI_USAGE, NULL, "'soon' is not a time");
+	expect_cli("timeouts set 2 90", CLI_USAGE, NULL, "'90' is not a time");
+	expect_cli("cluster stop web", CLI_USAGE, NULL, "unexpected argument 'web'");
+	expect_cli("monitor fail", CLI_USAGE, NULL, "needs an argument: MONITOR");
+	expect_cli("resource start fip1 beta", CLI_USAGE, NULL, "unexpected argument 'beta'");
 	expect_cli("status --json=yes", CLI_USAGE, NULL, "takes no argument");
 	expect_cli("status --watch=never", CLI_USAGE, NULL, "--watch: 'never' is not a time");
 	expect_cli("status --watch=0", CLI_USAGE, NULL, "longer than 0");
 	expect_cli("status --watch=10ms", CLI_USAGE, NULL, "at least 0.1");
 	expect_cli("status --socket", CLI_USAGE, NULL, "'--socket' needs an argument: PATH");
 	expect_cli("status --socket=", CLI_USAGE, NULL, "--socket needs a path");
-	expect_cli("events --since x", CLI_USAGE, NULL, "--since: 'x' is not a number");
+	expect_cli("events --since x", CLI_USAGE, NULL, "--since: 'x' is not a duration");
+	expect_cli("events --since 20", CLI_USAGE, NULL, "use --after");
 	expect_cli("events -n -5", CLI_USAGE, NULL, "--lines: '-5' is not a number");
 	expect_cli("events --severity bad", CLI_USAGE, NULL, "'bad' is none of info");
 	expect_cli("explain web --event 5", CLI_USAGE, NULL, "not both");
 	expect_cli("group stop web --timeout soon", CLI_USAGE, NULL, "'soon' is not a time");
-	expect_cli("status \x1b[2J", CLI_USAGE, NULL, "'\\x1b[2J' is one argument too many");
-	expect_cli("status a b", CLI_USAGE, NULL, "'b' is one argument too many");
+	expect_cli("status -s \x1b[2J", CLI_USAGE, NULL, "unexpected argument '\\x1b[2J'");
+	expect_cli("status a b", CLI_USAGE, NULL, "unexpected argument 'b'");
 	expect_cli("disk init", CLI_USAGE, NULL, "needs an argument: DEVICE");
 	expect_cli("disk init /dev/x --cluster c --name a/b", CLI_USAGE, NULL,
 		   "--name: 'a/b' is not a name");
@@ -74,43 +75,63 @@ TEST(usage_errors_and_help)
 		   "disks are prepared on the node");
 }
 
-/* Every command and option must appear in the manual page and in all completion scripts. */
+TEST(usual_spellings_work)
+{
+	expect_cli("-h", CLI_OK, "Everyday commands:\n  status ", NULL);
+	expect_cli("-V", CLI_OK, "holdfast " HOLDFAST_VERSION "\n", NULL);
+	expect_cli("group --help", CLI_OK, "Usage: holdfast group SUBCOMMAND", NULL);
+	expect_cli("status web -h", CLI_OK, "Usage: holdfast status", NULL);
+	expect_cli("server stop -h", CLI_OK, "Usage: holdfast node stop", NULL);
+	expect_cli("gruop list", CLI_USAGE, NULL, "did you mean 'group list'?");
+	expect_cli("group stop web --wait --no-wait", CLI_USAGE, NULL, "choose one of");
+}
+
+TEST(terms_of_other_tools_lead_to_our_commands)
+{
+	expect_cli("resource migrate web n2", CLI_USAGE, NULL, "holdfast group move");
+	expect_cli("resource cleanup", CLI_USAGE, NULL, "holdfast group start");
+	expect_cli("resource unmanage web", CLI_USAGE, NULL, "holdfast maintenance on");
+	expect_cli("node online n1", CLI_USAGE, NULL, "holdfast node unstandby");
+	expect_cli("stonith status", CLI_USAGE, NULL, "holdfast fence status");
+	expect_cli("help vip", CLI_USAGE, NULL, "holdfast status [ADDRESS]");
+	expect_cli("monitor stop disk", CLI_USAGE, NULL, "the subcommands are: list, suspend");
+}
+
+static void expect_options_in_manual(const char *manual, const struct cli_option *options)
+{
+	char word[64];
+
+	for (const struct cli_option *o = options; o && o->name; o++) {
+		snprintf(word, sizeof(word), "--%s", o->name);
+		if (!strstr(manual, word))
+			fail_msg("holdfast(8) lacks option %s", word);
+	}
+}
+
+/* Every command must appear in the help overview, and with its options in the manual page. */
 TEST(commands_are_documented)
 {
-	static const char *const files[] = {
-		"docs/man/holdfast.8", "packaging/completions/holdfast.bash",
-		"packaging/completions/_holdfast", "packaging/completions/holdfast.fish"};
-	static char text[65536], plain[65536], word[64];
+	static char manual[1 << 17];
+	FILE *f = fopen("docs/man/holdfast.8", "r");
+	struct result help = run_cli("--help");
+	char line[64];
+	size_t n = 0;
 
-	for (size_t i = 0; i < sizeof(files) / sizeof(*files); i++) {
-		FILE *f = fopen(files[i], "r");
-		size_t n, m = 0;
-
-		assert_non_null(f);
-		n = fread(text, 1, sizeof(text) - 1, f);
-		fclose(f);
-		for (size_t k = 0; k < n; k++)
-			if (text[k] != '\\')
-				plain[m++] = text[k];
-		plain[m] = '\0';
-		for (const struct cli_command *c = cli_commands; c->name; c++) {
-			const char *last = strrchr(c->name, ' ');
-
-			if (!strstr(plain, i == 0 ? c->name : last ? last + 1 : c->name))
-				fail_msg("%s lacks command %s", files[i], c->name);
-			for (const struct cli_option *o = c->options; o && o->name; o++) {
-				snprintf(word, sizeof(word), "%s%s", i == 3 ? "-l " : "--",
-					 o->name);
-				if (!strstr(plain, word))
-					fail_msg("%s lacks option %s", files[i], word);
-			}
-		}
-		for (const struct cli_option *o = cli_common_options; o->name; o++) {
-			snprintf(word, sizeof(word), "%s%s", i == 3 ? "-l " : "--", o->name);
-			if (!strstr(plain, word))
-				fail_msg("%s lacks option %s", files[i], word);
-		}
+	assert_non_null(f);
+	for (int c; n + 1 < sizeof manual && (c = fgetc(f)) != EOF;)
+		if (c != '\\')
+			manual[n++] = (char)c;
+	fclose(f);
+	for (const struct cli_command *c = cli_commands; c->name; c++) {
+		snprintf(line, sizeof line, "\n  %.*s ", (int)strcspn(c->name, " "), c->name);
+		if (!strstr(help.out, line))
+			fail_msg("no section in cli/help.c has command %s", c->name);
+		if (!strstr(manual, c->name))
+			fail_msg("holdfast(8) lacks command %s", c->name);
+		expect_options_in_manual(manual, c->options);
 	}
+	expect_options_in_manual(manual, cli_common_options);
+	result_free(&help);
 }
 
 TEST(bash_completion)
@@ -125,22 +146,19 @@ TEST(bash_completion)
 		{"holdfast events --severity w", "warning\n"},
 		{"holdfast status -n --wat", "--watch\n"},
 		{"holdfast events -n 5 --fol", "--follow\n"},
-		/* Object names come from the daemon. Here a shell function replaces the query. */
-		{"holdfast group start w", "web wiki\n"},
-		{"holdfast explain wi", "wiki\n"},
-		{"holdfast group move web ", "alpha beta\n"},
+		{"holdfast group start f", "failover1 failover2\n"},
+		{"holdfast group move web ", "alpha beta gamma\n"},
+		{"holdfast group move web beta ", "\n"},
 		{"holdfast server stop a", "alpha\n"},
-		{"holdfast server re", "reboot\n"},
-		{"holdfast cluster st", "start stop\n"},
-		{"holdfast cluster stop --y", "--yes\n"},
-		{"holdfast resource stop f", "fip1\n"},
-		{"holdfast monitor fail ", "disk http\n"},
-		{"holdfast monitor fail --server ", "alpha beta\n"},
-		{"holdfast monitor fail --server alpha d", "disk\n"},
-		{"holdfast toratio ", "set reset show\n"},
-		{"holdfast toratio set 3 ", "\n"},
-		{"holdfast status --mon h", "http\n"},
-		{"holdfast status --grp w", "web wiki\n"},
+		{"holdfast node reb", "reboot\n"},
+		{"holdfast help cluster st", "start stop\n"},
+		{"holdfast resource stop e", "exec1\n"},
+		{"holdfast monitor fail --node = b", "beta\n"},
+		{"holdfast monitor fail --node alpha w", "web-http\n"},
+		{"holdfast timeouts ", "set reset show\n"},
+		{"holdfast site failover ", "on off\n"},
+		{"holdfast import a b Makef", "Makefile\n"},
+		{"holdfast status g", "gamma\n"},
 		{"holdfast status --de", "--detail\n"},
 		{"holdfast fence ", "status test off on reset cycle history confirm\n"},
 		{"holdfast fence off a", "alpha\n"},
@@ -152,21 +170,19 @@ TEST(bash_completion)
 		{"holdfast disk init --name a --f", "--force\n"},
 	};
 
+	agent_start("monitors");
 	for (size_t i = 0; i < sizeof(cases) / sizeof(*cases); i++) {
 		char command[1024], got[256] = "";
 		FILE *f;
 
 		snprintf(command, sizeof(command),
-			 "bash -c '. packaging/completions/holdfast.bash; holdfast() { "
-			 "case $1 in group) printf \"NAME S\\nweb o\\nwiki o\\n\";; "
-			 "resource) printf \"NAME S\\nfip1 o\\n\";; "
-			 "monitor) printf \"NAME S\\ndisk o\\nhttp o\\n\";; "
-			 "*) printf \"NAME S\\nalpha o\\nbeta o\\n\";; esac; }; line=\"%s\"; "
+			 "PATH=$(dirname $(readlink /proc/%d/exe))/../bin:$PATH "
+			 "bash -c '. packaging/completions/holdfast.bash; line=\"%s\"; "
 			 "read -ra COMP_WORDS <<<\"$line\"; "
 			 "[[ $line != *\" \" ]] || COMP_WORDS+=(\"\"); "
 			 "COMP_CWORD=$((${#COMP_WORDS[@]} - 1)); _holdfast; "
 			 "echo \"${COMPREPLY[*]}\"'",
-			 cases[i].words);
+			 getpid(), cases[i].words);
 		f = popen(command, "r");
 		assert_non_null(f);
 		(void)!fgets(got, sizeof(got), f);
@@ -186,11 +202,11 @@ TEST(unreachable_daemon_is_reported)
 	expect_cli("status --socket /no/such/socket", CLI_NO_AGENT, NULL,
 		   "holdfastd not reachable at /no/such/socket: No such file");
 	expect_cli("group stop web", CLI_NO_AGENT, NULL, "holdfastd not reachable");
-	expect_cli("server stop web", CLI_NO_AGENT, NULL, "holdfastd not reachable");
+	expect_cli("node stop web", CLI_NO_AGENT, NULL, "holdfastd not reachable");
 	expect_cli("cluster stop", CLI_NO_AGENT, NULL, "holdfastd not reachable");
 	expect_cli("cluster suspend", CLI_NO_AGENT, NULL, "holdfastd not reachable");
-	expect_cli("toratio show", CLI_NO_AGENT, NULL, "holdfastd not reachable");
-	expect_cli("toratio set 2 1m", CLI_NO_AGENT, NULL, "holdfastd not reachable");
+	expect_cli("timeouts show", CLI_NO_AGENT, NULL, "holdfastd not reachable");
+	expect_cli("timeouts set 2 1m", CLI_NO_AGENT, NULL, "holdfastd not reachable");
 	expect_cli("events -f", CLI_NO_AGENT, NULL, "holdfastd not reachable");
 	json = run_cli_json("status --json", CLI_NO_AGENT);
 	assert_string_equal(

@@ -21,11 +21,10 @@ TEST(group_and_node_commands)
 	expect_cli("group stop idle", CLI_OK, "group idle is online on alpha: nothing to do\n",
 		   NULL);
 	expect_cli("group move nope", CLI_FAILED, NULL, "there is no group 'nope'");
-	expect_cli("server stop nope", CLI_FAILED, NULL, "there is no node 'nope'");
+	expect_cli("node stop nope", CLI_FAILED, NULL, "there is no node 'nope'");
 	expect_cli("group move refused", CLI_FAILED, NULL,
 		   "refused: no server can take group refused\n");
-	expect_cli("server start alpha", CLI_FAILED, NULL,
-		   "holdfastd does not know 'server start'");
+	expect_cli("node start alpha", CLI_FAILED, NULL, "holdfastd does not know 'node start'");
 	expect_cli("group stop slow --timeout 0.05", CLI_TIMEOUT, NULL,
 		   "group 'slow': not answered in time");
 	json = run_cli_json("group start web --json", CLI_OK);
@@ -55,7 +54,7 @@ TEST(cluster_resource_monitor_commands)
 	expect_cli("resource stop slow --timeout 50ms", CLI_TIMEOUT, NULL,
 		   "resource 'slow': not answered in time");
 	expect_cli("monitor suspend disk", CLI_OK, "monitor disk: {\"monitor\":\"disk\"}\n", NULL);
-	expect_cli("monitor resume disk --server alpha", CLI_OK,
+	expect_cli("monitor resume disk --node alpha", CLI_OK,
 		   "{\"monitor\":\"disk\",\"server\":\"alpha\"}\n", NULL);
 	expect_cli("monitor fail nope", CLI_FAILED, NULL, "there is no monitor 'nope'");
 	expect_cli("monitor unfail disk", CLI_OK, "monitor disk: ", NULL);
@@ -72,26 +71,26 @@ TEST(timeout_ratio_commands)
 	json_t *json;
 
 	agent_start("healthy");
-	expect_cli("toratio show", CLI_OK,
+	expect_cli("timeouts show", CLI_OK,
 		   "present toratio : 1\ntimeout         : 1000 ms\nlease           : 1200 ms\n",
 		   NULL);
 	agent_start("monitors");
-	expect_cli("toratio show", CLI_OK,
+	expect_cli("timeouts show", CLI_OK,
 		   "present toratio : 3\ntime left       : 2 h\ntimeout         : 3000 ms\n"
 		   "lease           : 3600 ms\n",
 		   NULL);
-	json = run_cli_json("toratio show --json", CLI_OK);
+	json = run_cli_json("timeouts show --json", CLI_OK);
 	assert_int_equal(json_integer_value(json_object_get(json, "ratio")), 3);
 	json_decref(json);
-	expect_cli("toratio set 3 2m", CLI_OK,
+	expect_cli("timeouts set 3 2m", CLI_OK,
 		   "timeout ratio: {\"ratio\":3,\"time_us\":120000000}\n", NULL);
-	expect_cli("toratio set 10000 30d", CLI_OK, "\"time_us\":2592000000000}", NULL);
-	expect_cli("toratio set 2 4h --wait", CLI_FAILED,
+	expect_cli("timeouts set 10000 30d", CLI_OK, "\"time_us\":2592000000000}", NULL);
+	expect_cli("timeouts set 2 4h --wait", CLI_FAILED,
 		   "{\"ratio\":2,\"time_us\":14400000000,\"wait\":true}",
 		   "before the command "
 		   "was done");
-	expect_cli("toratio set 1", CLI_OK, "timeout ratio: {\"ratio\":1}\n", NULL);
-	expect_cli("toratio reset", CLI_OK, "timeout ratio: {}\n", NULL);
+	expect_cli("timeouts set 1", CLI_OK, "timeout ratio: {\"ratio\":1}\n", NULL);
+	expect_cli("timeouts reset", CLI_OK, "timeout ratio: {}\n", NULL);
 }
 
 TEST(wait_reports_progress_and_result)
@@ -124,22 +123,22 @@ TEST(disruptive_commands_need_yes)
 {
 	agent_start("stopped");
 	/* alpha runs no groups. */
-	expect_cli("server stop alpha", CLI_OK, "node alpha: accepted", NULL);
+	expect_cli("node stop alpha", CLI_OK, "node alpha: accepted", NULL);
 	agent_start("node-down");
-	expect_cli("server stop beta", CLI_USAGE, NULL,
+	expect_cli("node stop beta", CLI_USAGE, NULL,
 		   "  group failover1 will move, or stop if no other node can run it\n"
 		   "  group failover2 will move, or stop if no other node can run it\n"
-		   "holdfast: 'server stop' was not confirmed. To do this without a terminal: "
+		   "holdfast: 'node stop' was not confirmed. To do this without a terminal: "
 		   "--yes");
-	expect_cli("server stop beta --yes", CLI_OK, "node beta: accepted", NULL);
-	expect_cli("server stop -y beta --wait", CLI_OK, "node beta: done", NULL);
-	expect_cli("server shutdown beta", CLI_USAGE, NULL,
+	expect_cli("node stop beta --yes", CLI_OK, "node beta: accepted", NULL);
+	expect_cli("node stop -y beta --wait", CLI_OK, "node beta: done", NULL);
+	expect_cli("node shutdown beta", CLI_USAGE, NULL,
 		   "  group failover1 will move, or stop if no other node can run it\n"
 		   "  group failover2 will move, or stop if no other node can run it\n"
 		   "  node beta will be powered off\n");
-	expect_cli("server reboot gamma", CLI_USAGE, NULL, "  node gamma will be rebooted\n");
-	expect_cli("server reboot gamma --yes", CLI_OK, "node gamma: accepted", NULL);
-	expect_cli("server shutdown nope", CLI_FAILED, NULL, "there is no node 'nope'");
+	expect_cli("node reboot gamma", CLI_USAGE, NULL, "  node gamma will be rebooted\n");
+	expect_cli("node reboot gamma --yes", CLI_OK, "node gamma: accepted", NULL);
+	expect_cli("node shutdown nope", CLI_FAILED, NULL, "there is no node 'nope'");
 	expect_cli("cluster stop", CLI_USAGE, NULL,
 		   "  group failover1 will stop\n  group failover2 will stop\n"
 		   "holdfast: 'cluster stop' was not confirmed");
@@ -174,13 +173,13 @@ TEST(confirmation_on_terminal)
 {
 	agent_start("node-down");
 	check_prompt_on_terminal(
-		"server stop beta", "y\n", CLI_OK, "node beta: accepted by the cluster\n",
+		"node stop beta", "y\n", CLI_OK, "node beta: accepted by the cluster\n",
 		"  group failover2 will move, or stop if no other node can run it\n"
 		"Stop node beta? [y/N] ");
-	check_prompt_on_terminal("server stop beta", "n\n", CLI_FAILED, "", "Stop node beta? ");
-	check_prompt_on_terminal("server stop beta", "\n", CLI_FAILED, "", "Stop node beta? ");
+	check_prompt_on_terminal("node stop beta", "n\n", CLI_FAILED, "", "Stop node beta? ");
+	check_prompt_on_terminal("node stop beta", "\n", CLI_FAILED, "", "Stop node beta? ");
 	/* The user types Ctrl-D (end of file). */
-	check_prompt_on_terminal("server stop beta", "\x04", CLI_FAILED, "", "?");
+	check_prompt_on_terminal("node stop beta", "\x04", CLI_FAILED, "", "?");
 	check_prompt_on_terminal("fence off beta", "y\n", CLI_OK,
 				 "beta: level 1: bmc: off: ok, ordered \\x1b (0.21 s)\n"
 				 "beta: is off, confirmed (3.20 s)\n",

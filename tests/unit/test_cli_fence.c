@@ -36,7 +36,7 @@ TEST(fence_status_and_history)
 	json_decref(json);
 	agent_stop();
 	expect_cli("fence status", CLI_NO_AGENT, NULL, "holdfastd not reachable");
-	expect_cli("fence status -h other", CLI_NO_AGENT, NULL, "cannot reach other nodes");
+	expect_cli("fence status -H other", CLI_NO_AGENT, NULL, "cannot reach other nodes");
 	expect_cli("fence off beta", CLI_NO_AGENT, NULL, "holdfastd not reachable");
 }
 
@@ -53,7 +53,7 @@ TEST(fence_power_commands)
 		   "  group failover2 will move, or stop if no other node can run it\n"
 		   "holdfast: 'fence off' was not confirmed. To do this without a terminal: --yes");
 	expect_cli("fence reset zeta", CLI_USAGE, NULL,
-		   "  To stop it cleanly instead: holdfast server shutdown zeta");
+		   "  To stop it cleanly instead: holdfast node shutdown zeta");
 	expect_cli("fence cycle beta", CLI_USAGE, NULL,
 		   "will be switched off and on again at once");
 	expect_cli("fence off nope", CLI_FAILED, NULL, "there is no node 'nope'");

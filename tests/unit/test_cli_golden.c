@@ -176,6 +176,15 @@ static void check_fence(const char *name)
 	json_decref(reply);
 }
 
+static void check_overview(const char *name)
+{
+	static const struct view view = {"overview", true, render_overview, 0, false, NULL};
+	json_t *status = load_golden_json(name);
+
+	check_golden_view(name, status, &view);
+	json_decref(status);
+}
+
 static void check_disk(const char *name)
 {
 	static const struct view view = {"disk", false, render_quorum_disk, 0, false, NULL};
@@ -293,6 +302,9 @@ GOLDEN_TEST(kernel, check_golden, "kernel")
 GOLDEN_TEST(kernel_refused, check_golden, "kernel-refused")
 GOLDEN_TEST(fencing, check_golden, "fencing")
 GOLDEN_TEST(quorum_disk, check_golden, "quorum-disk")
+GOLDEN_TEST(overview_healthy, check_overview, "healthy")
+GOLDEN_TEST(overview_no_quorum, check_overview, "no-quorum")
+GOLDEN_TEST(overview_hostile, check_overview, "hostile")
 GOLDEN_TEST(fence_normal, check_fence, "fence-normal")
 GOLDEN_TEST(fence_orders, check_fence, "fence-orders")
 GOLDEN_TEST(fence_hostile, check_fence, "fence-hostile")

@@ -14,8 +14,8 @@ TEST(status_exit_code_shows_health)
 		{"healthy", CLI_OK, "healthy: both groups are online"},
 		{"node-down", CLI_FAILED, "degraded: all groups"},
 		{"failover", CLI_DOWN, "down: group failover1"},
-		{"no-quorum", CLI_UNSAFE, "unprotected: no quorum"},
-		{"hostile", CLI_UNSAFE, "\\x1b[31mhealthy"},
+		{"no-quorum", CLI_DOWN, "no quorum: "},
+		{"hostile", CLI_DOWN, "\\x1b[31mhealthy"},
 	};
 
 	for (size_t i = 0; i < sizeof(cases) / sizeof(*cases); i++) {
@@ -83,33 +83,48 @@ TEST(status_views)
 	json_decref(want);
 }
 
+TEST(status_of_one_object)
+{
+	json_t *json;
+
+	agent_start("healthy");
+	expect_cli("status 10.0.0.102", CLI_OK,
+		   "RESOURCES\nfailover2  online  beta  10.0.0.102\n\n", NULL);
+	expect_cli("status failover1", CLI_OK, "\nexec1  Online  alpha", NULL);
+	expect_cli("status gamma", CLI_OK, "GROUPS\ngamma  online", NULL);
+	expect_cli("status nope", CLI_FAILED, NULL, "there is no group, node");
+	json = run_cli_json("status fip1 --json", CLI_OK);
+	assert_int_equal(json_array_size(json_object_get(json, "groups")), 1);
+	json_decref(json);
+}
+
 TEST(list_commands)
 {
 	json_t *json;
 
 	agent_start("healthy");
 	expect_cli("group list", CLI_OK,
-		   "NAME       STATUS  CURRENT  WANTED  SERVERS\n"
+		   "NAME       STATUS  CURRENT  WANTED  NODES\n"
 		   "failover1  Online  alpha    online  alpha,beta,gamma\n"
 		   "failover2  Online  beta     online  beta,gamma\n",
 		   NULL);
-	expect_cli("server list beta", CLI_OK,
+	expect_cli("node list beta", CLI_OK,
 		   "NAME  STATUS  STATE   MODE    ROLE\n"
 		   "beta  Online  member  online  host\n",
 		   NULL);
 	expect_cli("resource list fip1", CLI_OK,
-		   "NAME  STATUS  CURRENT  TYPE  GROUP\n"
-		   "fip1  Online  alpha    fip   failover1\n",
+		   "NAME  STATUS  CURRENT  TYPE  GROUP      PROVIDES\n"
+		   "fip1  Online  alpha    fip   failover1  10.0.0.101\n",
 		   NULL);
 	expect_cli("resource list nope", CLI_FAILED, NULL, "there is no resource 'nope'");
 	expect_cli("monitor list nope", CLI_FAILED, NULL, "there is no monitor 'nope'");
 	expect_cli("group list nope", CLI_FAILED, NULL, "there is no group 'nope'");
-	json = run_cli_json("server list --json", CLI_OK);
+	json = run_cli_json("node list --json", CLI_OK);
 	assert_int_equal(json_array_size(json_object_get(json, "servers")), 3);
 	json_decref(json);
 	agent_start("monitors");
 	expect_cli("monitor list web-http", CLI_OK,
-		   "NAME      STATUS   TYPE  RECOVERS   SERVERS\n"
+		   "NAME      STATUS   TYPE  RECOVERS   NODES\n"
 		   "web-http  Caution  http  failover1  alpha=Caution,beta=Offline,gamma=Error\n",
 		   NULL);
 }
@@ -151,13 +166,16 @@ TEST(events_paging_and_filters)
 	result_free(&r);
 	expect_lines("events -n 3", 3, "    23  ");
 	expect_lines("events -n0", 0, "");
-	expect_lines("events --since 20", 5, "    21  ");
+	expect_lines("events --after 20", 5, "    21  ");
+	expect_lines("events --since 1h", 0, "");
+	expect_lines("events --since 2024-11-23", 25, "     1  ");
+	expect_lines("events --since 2024-11-23T22:13:43", 3, "    23  ");
 	/* Errors and worse, including a severity that this client does not know. */
 	expect_lines("events --severity error", 10, "     3  ");
 	expect_lines("events --severity warning --lines 4", 4, "    19  ");
 	expect_lines("events --follow", 13, "    16  ");
 	expect_lines("events -f -n 1", 4, "    25  ");
-	expect_lines("events -f --since 22 --severity error", 3, "    23  ");
+	expect_lines("events -f --after 22 --severity error", 3, "    23  ");
 	json = run_cli_json("events --json -n 2", CLI_OK);
 	assert_int_equal(json_array_size(json_object_get(json, "events")), 2);
 	json_decref(json);

@@ -87,13 +87,15 @@ static void randomize_input(struct rng *r, struct health_input *f)
 	healthy(f);
 	if (rng_chance(r, 800))
 		randomize_cluster(r, f);
+	f->store_ok = rng_chance(r, 800);
+	f->suspended |= rng_chance(r, 100);
 	for (unsigned int g = 0; g < f->n_groups; g++)
 		randomize_group(r, f, g);
 }
 
 static void check_health_invariants(const struct health_input *f, const struct health_report *v)
 {
-	bool good = v->level == HEALTH_HEALTHY || v->level == HEALTH_DEGRADED, all_up = true;
+	bool good = v->level <= HEALTH_DEGRADED, all_up = true;
 
 	for (unsigned int g = 0; g < f->n_groups; g++) {
 		const struct health_group *group = &f->groups[g];
@@ -107,7 +109,11 @@ static void check_health_invariants(const struct health_input *f, const struct h
 		if (f->quorate && group->blocked != GROUP_BLOCK_ADDRESS_IN_USE)
 			assert_int_equal(v->level, HEALTH_DOWN);
 	}
-	assert_false(good && (!all_up || !f->quorate || !f->lease_valid || f->suspended));
+	/* A node that an administrator has stopped reports maintenance if the cluster goes on. */
+	good = good && !(f->elsewhere &&
+			 (f->self_mode == NODE_MODE_STOPPED || f->self_mode == NODE_MODE_STOPPING));
+	assert_false(good && (!all_up || !f->quorate || !f->lease_valid));
+	assert_false(v->level == HEALTH_HEALTHY && f->suspended);
 	if (f->quorate && all_up)
 		assert_int_not_equal(v->level, HEALTH_DOWN);
 	assert_true(v->level == HEALTH_HEALTHY || v->n_reasons > 0);

@@ -124,9 +124,10 @@ TEST(encode_status_objects)
 	json_t *json = status_json(resource, .name = "web", .status = "Online", .type = "\xff\x01",
 				   .stopped = true, .servers = json_pack("[s]", "n1"),
 				   .standby = json_array());
-	json_t *want = json_pack("{s:s, s:s, s:n, s:s, s:n, s:n, s:i, s:b, s:[s], s:[]}", "name",
-				 "web", "status", "Online", "current", "type", "?\x01", "comment",
-				 "group", "found_us", 0, "stopped", 1, "servers", "n1", "standby");
+	json_t *want =
+		json_pack("{s:s, s:s, s:n, s:s, s:n, s:n, s:i, s:b, s:[s], s:[], s:n}", "name",
+			  "web", "status", "Online", "current", "type", "?\x01", "comment", "group",
+			  "found_us", 0, "stopped", 1, "servers", "n1", "standby", "provides");
 
 	assert_non_null(want);
 	assert_true(json_equal(json, want));

@@ -233,7 +233,7 @@ void node_mode_cancel_leave(struct core *c)
 	core_log(c, EVENT_NODE_STAYS, c->self);
 }
 
-/* Begins a new incarnation within the same process, as for `server start` after `server stop`. */
+/* Begins a new incarnation within the same process, as for `node start` after `node stop`. */
 void node_mode_start_incarnation(struct core *c)
 {
 	local_hb(c)->incarnation++;

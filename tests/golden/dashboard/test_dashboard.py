@@ -17,7 +17,7 @@ from harness import TOP
 
 PROMTOOL = shutil.which('promtool') or '/usr/local/lib/holdfast-test/promtool'
 # Matches the queries that may return nothing for the sample metrics, in which no group fails over
-# and the cluster's state is "unprotected".
+# and the cluster's state is "degraded".
 MAY_BE_EMPTY = r'\[2m\]|^count\(.* == [013]\)$'
 MINUTES = 10
 LAPTOP_WIDTH = 1366  # screen width in pixels
@@ -31,7 +31,7 @@ HEALTHY = {
     'holdfast_group_wanted{group="g"}': 1,
     'holdfast_group_online{group="g"}': 1,
     'holdfast_group_failovers_total{group="g"}': 0,
-    **{f'holdfast_verdict{{level="{level}"}}': 0 for level in ('degraded', 'unprotected', 'down')},
+    **{f'holdfast_verdict{{level="{level}"}}': 0 for level in ('maintenance', 'degraded', 'down')},
 }
 NO_AGENT = dict.fromkeys(HEALTHY) | {'holdfast_up{}': 0}
 UNSERVED = {'holdfast_group_online{group="g"}': 0}
@@ -41,7 +41,7 @@ NO_QUORUM = {
 }
 ONE_FAILOVER = {'holdfast_group_failovers_total{group="g"}': 1}
 SCENARIOS = {
-    'recovered': [(n, 10, 20, {'holdfast_verdict{level="degraded"}': 1}) for n in 'ab'],
+    'recovered': [(n, 10, 20, {'holdfast_verdict{level="maintenance"}': 1}) for n in 'ab'],
     'down': [(n, 50, NOW, UNSERVED | {'holdfast_verdict{level="down"}': 1}) for n in 'ab'],
     'silent': [(n, 30, NOW, None) for n in 'ab'],
     'no-agents': [(n, 30, NOW, NO_AGENT) for n in 'ab'],
@@ -109,7 +109,9 @@ def table_width(panel):
 
 def find_misleading(board):
     """Yields the places where Grafana would display correct query results in a misleading way."""
-    ranks = dict(re.findall(r'\[HEALTH_(\w+)\] = (\d)', read('agent/report/health_reasons.c')))
+    levels = re.findall(r'\tHEALTH_(\w+),', read('agent/report/health.h'))
+    shown = [level for level in levels if level not in ('AT_RISK', 'NO_QUORUM')]
+    ranks = {level: str(rank) for rank, level in enumerate(shown)}
     text = json.dumps(board).replace('\\"', '"')
     numbers = re.findall(r'(?:(\d) \* )?holdfast_verdict{level="(\w+)"', text) + re.findall(
         r'"(\d)": {"text": "(\w+)"', text

@@ -88,10 +88,7 @@
   ansible.builtin.shell: |
     for i in $(seq 300); do
       said=$(holdfast status --local --json)
-      case $? in
-        0 | 1) break ;;
-        3) echo "$said" | grep -q '"quorate": *true' && break ;; # degraded: the groups run, but another failure can stop them
-      esac
+      [ $? -le 1 ] && echo "$said" | grep -q '"quorate": *true' && break
       sleep 0.2
     done
     echo "$said"

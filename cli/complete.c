@@ -1,0 +1,153 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * Shell completion, derived from the command table. The scripts in packaging/completions only call
+ * `holdfast __complete WORD...`, so they never need to change with the commands.
+ */
+#include "cli/call.h"
+#include "cli/text.h"
+#include "include/status.h"
+
+#include <string.h>
+
+#define WORD_SIZE	 64
+#define QUERY_TIMEOUT_US 2000000 /* The shell is blocked while the daemon is queried. */
+
+static void offer(struct cli *cli, const char *prefix, const char *word, const char *description)
+{
+	if (strncmp(word, prefix, strlen(prefix)) == 0)
+		text_printf(cli->out, description ? "%s\t%s\n" : "%s%s\n", word, description ?: "");
+}
+
+static void offer_options(struct cli *cli, const char *prefix, const struct cli_option *options)
+{
+	char word[WORD_SIZE];
+
+	for (const struct cli_option *o = options; o && o->name; o++) {
+		snprintf(word, sizeof word, "--%s", o->name);
+		offer(cli, prefix, word, o->help);
+	}
+}
+
+/* Offers the subcommands of `first`, or all first words if it is NULL. */
+static void offer_commands(struct cli *cli, const char *prefix, const char *first)
+{
+	char word[WORD_SIZE] = "";
+
+	for (const struct cli_command *c = cli_commands; c->name; c++) {
+		size_t n = strcspn(c->name, " ");
+
+		if (first && c->name[n] && cli_command_matches(c, first, NULL))
+			offer(cli, prefix, c->name + n + 1, c->summary);
+		if (first || cli_command_matches(c, word, NULL))
+			continue;
+		snprintf(word, sizeof word, "%.*s", (int)n, c->name);
+		offer(cli, prefix, word, c->name[n] ? NULL : c->summary);
+	}
+}
+
+static void offer_objects(struct cli *cli, const char *prefix, const char *list)
+{
+	struct cli quiet = cli_copy_quiet(cli);
+	bool sites = strcmp(list, "sites") == 0;
+	_cleanup_json_ json_t *reply =
+		call_agent(&quiet, sites ? "SiteList" : "GetStatus", NULL, QUERY_TIMEOUT_US);
+	const json_t *object;
+
+	field_each (object, sites ? reply : field_get_object(reply, "status"), list)
+		offer(cli, prefix, field_get_string(object, "name"), NULL);
+}
+
+/* Offers the values for a placeholder of the help, such as "[NODE]", "FILE..." or "on|off". */
+static void offer_values(struct cli *cli, const char *prefix, const char *placeholder)
+{
+	/* The list in the status that has the names, or NULL for a file name. */
+	static const char *const kinds[][2] = {
+		{"GROUP", "groups"},
+		{"GROUPS", "groups"},
+		{"NODE", "servers"},
+		{"NODES", "servers"},
+		{"FROM", "servers"},
+		{"TO", "servers"},
+		{"RESOURCE", "resources"},
+		{"MONITOR", "monitors"},
+		{"MONITORS", "monitors"},
+		{"VOLUME", "volumes"},
+		{"DATABASE", "databases"},
+		{"SITE", "sites"},
+		{"OBJECT", "groups"},
+		{"OBJECT", "servers"},
+		{"OBJECT", "resources"},
+		{"OBJECT", "monitors"},
+		{"FILE", NULL},
+		{"PATH", NULL},
+		{"DIR", NULL},
+		{"DEVICE", NULL},
+	};
+	char word[WORD_SIZE], *rest = word;
+
+	placeholder += strspn(placeholder, "[=");
+	snprintf(word, sizeof word, "%.*s", (int)strcspn(placeholder, " .]"), placeholder);
+	for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++)
+		if (strcmp(word, kinds[i][0]) == 0 && kinds[i][1])
+			offer_objects(cli, prefix, kinds[i][1]);
+		else if (strcmp(word, kinds[i][0]) == 0)
+			fputs(":files\n", cli->out);
+	for (bool choices = strchr(word, '|'); choices && rest;)
+		offer(cli, prefix, strsep(&rest, "|"), NULL);
+}
+
+/* Returns the placeholders that remain after one argument. One that ends in "..." repeats. */
+static const char *skip_placeholder(const char *arguments)
+{
+	const char *space = strchr(arguments, ' ');
+
+	if (space)
+		return space + 1;
+	return strstr(arguments, "...") ? arguments : "";
+}
+
+enum cli_exit cli_complete(struct cli *cli, char *const *words)
+{
+	const struct cli_command *command = NULL;
+	const struct cli_option *pending = NULL; /* The option whose value is the next word. */
+	const char *first = NULL, *arguments = "";
+
+	if (!*words)
+		return CLI_USAGE;
+	for (; words[1]; words++) {
+		const char *word = *words;
+
+		if (strcmp(word, "=") == 0 || (!first && strcmp(word, "help") == 0))
+			continue; /* Bash splits "--name=value" into three words. */
+		if (pending) {
+			cli->socket = strcmp(pending->name, "socket") == 0 ? word : cli->socket;
+			pending = NULL;
+		} else if (word[0] == '-' && word[1]) {
+			const struct cli_option *o =
+				cli_find_option(command ? command->options : NULL, word)
+					?: cli_find_option(cli_common_options, word);
+			bool attached =
+				word[1] == '-' ? strchr(word, '=') != NULL : word[2] != '\0';
+
+			pending = o && o->argument && *o->argument != '=' && !attached ? o : NULL;
+		} else if (command) {
+			arguments = skip_placeholder(arguments);
+		} else {
+			command = first ? cli_find_command(first, word)
+					: cli_find_command(word, NULL);
+			arguments = command ? command->arguments : "";
+			first = first ?: word;
+		}
+	}
+	if (pending) {
+		offer_values(cli, strcmp(*words, "=") == 0 ? "" : *words, pending->argument);
+	} else if (**words == '-') {
+		offer_options(cli, *words, command ? command->options : NULL);
+		offer_options(cli, *words, cli_common_options);
+	} else if (command) {
+		offer_values(cli, *words, arguments);
+	} else {
+		offer_commands(cli, *words, first);
+	}
+	return CLI_OK;
+}
