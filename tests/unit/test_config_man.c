@@ -56,8 +56,8 @@ static int free_page(void **state)
 static const char *const headings[CONFIG_SECTION_COUNT_] = {
 	[CONFIG_CLUSTER] = "cluster",	   [CONFIG_AGENT] = "agent",
 	[CONFIG_WATCHDOG] = "watchdog",	   [CONFIG_QUORUM_DISK] = "quorum_disk",
-	[CONFIG_FENCING] = "fencing",	   [CONFIG_DEVICE] = "devices of fencing",
-	[CONFIG_NODE] = "nodes",	   [CONFIG_LEVEL] = "fence of nodes",
+	[CONFIG_FENCING] = "fencing",	   [CONFIG_DEVICE] = "fence devices",
+	[CONFIG_NODE] = "nodes",	   [CONFIG_LEVEL] = "fencing levels",
 	[CONFIG_GROUP] = "groups",	   [CONFIG_RESOURCE] = "resources of every type",
 	[CONFIG_EXCLUSION] = "exclusions", [CONFIG_MONITOR] = "monitors of every type",
 	[CONFIG_STORAGE] = "storage",	   [CONFIG_LOCAL_SITE] = "site",
