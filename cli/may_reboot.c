@@ -48,11 +48,11 @@ static void check_reboot_lock_free(struct reboot_check *m, const json_t *status)
 		const char *name = field_get_string(server, "name");
 
 		if (strcmp(name, m->node) != 0 && field_get_bool(server, "permit"))
-			add_blocking_reason(
-				m,
-				"node %s was stopped first and is not back. If it does not come "
-				"back: holdfast may reboot %s --release",
-				name, name);
+			add_blocking_reason(m,
+					    "node %s holds the reboot lock and has not returned. "
+					    "If it does not come "
+					    "back: holdfast may reboot %s --release",
+					    name, name);
 	}
 }
 

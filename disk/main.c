@@ -31,37 +31,34 @@
 
 static const char usage[] =
 	"Usage: holdfast-disk start|stop|find|look|read|test NAME=VALUE...\n"
-	"Mounts a file system on this node, unmounts it with all that uses it, or tells whether\n"
-	"it is mounted there and works (exit status 0) or not (7); read: also whether its device\n"
-	"answers; find: also whether others use it (8); test: whether its disks can be reserved.\n"
+	"start mounts a file system; stop kills its users and unmounts it. look checks that it "
+	"is\n"
+	"mounted and working (exit status 0, otherwise 7). read also reads from the device, "
+	"find\n"
+	"also detects use outside Holdfast (8), and test checks that its disks can be reserved.\n"
 	"Names: device, mount_point, filesystem, options, lvm, check, urgent, guest, note, off;\n"
 	"cluster, node, nodes, epoch and quorum to keep other nodes from writing to its disks.\n"
-	"holdfastd runs it for resources of type disk: see holdfast.conf(5).\n"
-	"\n"
+	"holdfastd runs it for resources of type disk: see holdfast.conf(5).\n\n"
 	"       holdfast-disk unblock|requeue NAME=VALUE...\n"
-	"Fails the I/O that multipath has queued for a file system without paths, or restores the\n"
-	"configured queueing. Names as above. With unconfirmed=NODES, stop keeps the reservation.\n"
-	"\n"
-	"       holdfast-disk changes FORMER\n"
-	"Waits until other disks are mounted on this node than FORMER tells, and prints the next\n"
-	"one.\n"
-	"\n"
+	"Fails the I/O that multipath has queued for a file system without paths, or restores "
+	"the\n"
+	"configured queueing. Names as above. With unconfirmed=NODES, stop keeps the "
+	"reservation.\n\n"
+	"       holdfast-disk changes DIGEST\n"
+	"Waits until the mounted disks no longer match DIGEST, and prints the new digest.\n\n"
 	"       holdfast-disk paths NUMBER:FLAGS:DEVICE...\n"
-	"Reports the paths to these devices to holdfastd, which is at its standard input.\n"
-	"\n"
+	"Reports the paths to these devices to holdfastd, which is connected to standard "
+	"input.\n\n"
 	"       holdfast-disk quorum NAME=VALUE...\n"
-	"Reads and writes the quorum disk for holdfastd, which is at its standard input.\n"
-	"Names: device, id, cluster, node, nodes, name, lock.\n"
-	"\n"
+	"Reads and writes the quorum disk for holdfastd, which is connected to standard input.\n"
+	"Names: device, id, cluster, node, nodes, name, lock.\n\n"
 	"       holdfast-disk init|status|dump|wipe|label device=DEVICE [NAME=VALUE...]\n"
-	"For holdfast(8), with an answer in JSON, and for udev(7). Names: name, cluster, force.\n"
-	"\n"
+	"Used by holdfast(8), with JSON output, and by udev(7). Names: name, cluster, force.\n\n"
 	"       holdfast-disk audit device=DEVICE [NAME=VALUE...]\n"
 	"Prints the problems of the multipath, iSCSI and LVM settings below a device.\n"
-	"Names: lvm, reservation, quorum, timeout_us.\n"
-	"\n"
+	"Names: lvm, reservation, quorum, timeout_us.\n\n"
 	"       holdfast-disk compare device=DEVICE cluster=NAME id=ID\n"
-	"Whether it is the quorum disk of that cluster (exit status 0), or why not (1).\n";
+	"Checks that DEVICE is the quorum disk of that cluster (exit status 0, otherwise 1).\n";
 
 /* An argument of the form NAME=VALUE. */
 struct argument {
@@ -185,7 +182,7 @@ static void raise_priority_and_lock_memory(void)
 {
 	if (mlockall(MCL_CURRENT | MCL_FUTURE) < 0 || setpriority(PRIO_PROCESS, 0, -20) < 0 ||
 	    syscall(SYS_ioprio_set, IOPRIO_PROCESS, 0, IOPRIO_FIRST) < 0)
-		log_warning("the quorum disk may be late under load: %m");
+		log_warning("quorum disk I/O may be delayed under load: %m");
 	lower_oom_score();
 }
 
@@ -212,8 +209,7 @@ static int run_quorum_command(char **args)
 	r = qdisk_serve_daemon(&q, STDIN_FILENO);
 	if (r < 0)
 		log_err("cannot serve holdfastd: %s",
-			r == -EBADMSG ? "it is of another version and has to be restarted"
-				      : strerror(-r));
+			r == -EBADMSG ? "version mismatch; restart holdfastd" : strerror(-r));
 	return r < 0 ? DISK_FAILED : 0;
 }
 
@@ -314,8 +310,8 @@ static int init_quorum_disk(struct qdisk_device *m, const char *name, const char
 		read_cluster_name(label.cluster);
 	if (parse_object_name(label.name) < 0 || parse_object_name(label.cluster) < 0)
 		r = qdisk_fail(m, -EINVAL,
-			       "which cluster will use the disk? " CONFIG
-			       " does not name it: --cluster NAME");
+			       "cannot read the cluster name from " CONFIG ". Specify it with "
+			       "--cluster NAME");
 	else
 		r = qdisk_format(m, &label, force);
 	if (r < 0)

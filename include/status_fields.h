@@ -26,7 +26,7 @@ FIELD(cluster, US, timeout_us, .label = "Heartbeat Timeout (ms)")
 FIELD(cluster, US, lease_us, .label = "Lease (ms)")
 FIELD(cluster, US, stall_timeout_us, .label = "Stall Timeout (ms)", .rare = true)
 FIELD(cluster, NUMBER, votes_total, .label = "Votes",
-      METRIC("votes_configured", "Votes of all nodes of the configuration."))
+      METRIC("votes_configured", "Total votes of all configured nodes."))
 FIELD(cluster, TEXT, config_hash, .label = "Configuration Hash")
 FIELD(cluster, TEXT, version, .label = "Agent Version")
 FIELD(cluster, STATE, status, .label = "Status", .detail = true,
@@ -49,11 +49,11 @@ FIELD(cluster, LEFT, ratio_left_us, .label = "Timeout Ratio Left", .detail = tru
       METRIC("timeout_ratio_left_seconds", "Time until timeouts are as configured again."))
 FIELD(cluster, US, timeout_in_force_us, .label = "Heartbeat Timeout in Force (ms)", .detail = true,
       METRIC("timeout_seconds",
-             "Time without heartbeats after which a node counts as unreachable."))
+             "Time without heartbeats after which a node is considered unreachable."))
 FIELD(cluster, US, lease_in_force_us, .label = "Lease in Force (ms)", .detail = true,
       METRIC("lease_seconds", "Length of a lease."))
 FIELD(cluster, NUMBER, config_generation, .label = "Configuration Generation", .detail = true,
-      METRIC("config_generation", "Number of the configuration that was applied last by command."))
+      METRIC("config_generation", "Generation of the most recently applied configuration."))
 FIELD(cluster, WALL, config_applied_wall_us, .label = "Configuration Applied", .detail = true,
       METRIC("config_applied_timestamp_seconds",
              "When the present configuration was applied on this node."))
@@ -67,7 +67,7 @@ FIELD(cluster, FLAG, store_ok,
 FIELD(cluster, FLAG, realtime, METRIC("realtime", "Whether holdfastd has real-time priority."))
 FIELD(cluster, FLAG, memory_locked,
       METRIC("memory_locked", "Whether the memory of holdfastd is locked."))
-FIELD(cluster, JSON, warnings, METRIC("warnings", "Number of standing warnings of this node."))
+FIELD(cluster, JSON, warnings, METRIC("warnings", "Number of active warnings of this node."))
 FIELD(cluster, JSON, verdict)
 FIELD(cluster, JSON, view)
 FIELD(cluster, JSON, arbiters)
@@ -88,7 +88,7 @@ FIELD(verdict, JSON, reasons)
 END
 
 OBJECT(view)
-FIELD(view, NUMBER, epoch, METRIC("view_epoch", "Number of changes of the cluster members."))
+FIELD(view, NUMBER, epoch, METRIC("view_epoch", "Number of membership changes."))
 FIELD(view, TEXT, coordinator)
 FIELD(view, JSON, members, METRIC("view_members", "Number of cluster members."))
 END
@@ -103,7 +103,8 @@ FIELD(server, STATE, status, .column = "STATUS", .rest = 1,
       METRIC("server_status", "State of a node."))
 FIELD(server, TEXT, state, .column = "STATE",
       .words = "member|heard|silent|left|isolated|quarantined|mismatch|stalled|cut-off|unknown",
-      METRIC("server_state", "What this node knows of a node; left: it stopped cleanly."))
+      METRIC("server_state",
+             "State of a node as seen by this node; left means that it stopped cleanly."))
 ALSO(server, state, .words = "member",
      METRIC("server_member", "Whether a node is a cluster member."))
 FIELD(server, TEXT, mode, .column = "MODE")
@@ -118,9 +119,10 @@ FIELD(server, US, stalled_us,
              "Time for which holdfastd on a node has not responded, while the node runs."))
 FIELD(server, US, quarantine_us,
       METRIC("server_quarantine_seconds",
-             "Time for which a node is still kept out of the cluster."))
+             "Remaining quarantine time of a node."))
 FIELD(server, US, kernel_rtt_us,
-      METRIC("server_kernel_rtt_seconds", "Newest round trip to the kernel of a node."))
+      METRIC("server_kernel_rtt_seconds",
+             "Latest round-trip time to the eBPF heartbeat responder of a node."))
 FIELD(server, FLAG, config_differs,
       METRIC("server_config_differs",
              "Whether a node uses a different configuration than this one."))
@@ -137,7 +139,7 @@ FIELD(server, JSON, monitors_in_error, .label = "Monitors in Error", .detail = t
       METRIC("server_monitors_in_error", "Number of monitors in error on a node."))
 FIELD(server, JSON, critical_in_error,
       METRIC("server_critical_monitors_in_error",
-             "Number of monitors in error that keep groups away from a node."))
+             "Number of failed monitors that ban groups from a node."))
 FIELD(server, JSON, links)
 END
 
@@ -155,24 +157,25 @@ FIELD(link, NUMBER, received, METRIC("link_received_datagrams_total", "Heartbeat
 FIELD(link, NUMBER, lost, METRIC("link_lost_datagrams_total", "Heartbeats that were lost."))
 FIELD(link, NUMBER, late, METRIC("link_late_datagrams_total", "Heartbeats that were late."))
 FIELD(link, US, gap_us_max, .rare = true,
-      METRIC("link_gap_max_seconds", "Longest time between two heartbeats that was no loss."))
+      METRIC("link_gap_max_seconds", "Longest gap between two heartbeats, excluding outages."))
 FIELD(link, US, heard_us)
 FIELD(link, NUMBER, duplicate,
       METRIC("link_duplicate_datagrams_total", "Heartbeats that were received twice."))
 FIELD(link, NUMBER, send_errors,
       METRIC("link_send_errors_total", "Heartbeats that could not be sent."))
 FIELD(link, US, rtt_us_p50, .rare = true,
-      METRIC("link_rtt_median_seconds", "Median of the newest 128 round trips."))
+      METRIC("link_rtt_median_seconds", "Median of the last 128 round trips."))
 FIELD(link, US, rtt_us_p99, .rare = true,
-      METRIC("link_rtt_p99_seconds", "99th percentile of the newest 128 round trips."))
+      METRIC("link_rtt_p99_seconds", "99th percentile of the last 128 round trips."))
 FIELD(link, US, rtt_us_max, .rare = true,
-      METRIC("link_rtt_max_seconds", "Longest of the newest 128 round trips."))
+      METRIC("link_rtt_max_seconds", "Longest of the last 128 round trips."))
 FIELD(link, TEXT, kernel_status, .words = "Normal",
-      METRIC("link_kernel_up", "Whether the kernel of a node answers on this link."))
+      METRIC("link_kernel_up",
+             "Whether the eBPF heartbeat responder of a node answers on this link."))
 FIELD(link, NUMBER, kernel_probes,
-      METRIC("link_kernel_probes_total", "Requests sent to the kernel of a node."))
+      METRIC("link_kernel_probes_total", "Probes sent to the eBPF heartbeat responder of a node."))
 FIELD(link, NUMBER, kernel_answers,
-      METRIC("link_kernel_answers_total", "Answers of the kernel of a node."))
+      METRIC("link_kernel_answers_total", "Replies from the eBPF heartbeat responder of a node."))
 END
 
 OBJECT(group)
@@ -182,7 +185,7 @@ FIELD(group, STATE, status, .column = "STATUS", .rest = 1,
       METRIC("group_status", "State of a group."))
 FIELD(group, TEXT, service, .label = "Service", .detail = true,
       .words = "online|partly|full|stopped|answered|starting|unreached|unknown|down|elsewhere|off",
-      METRIC("group_service", "What clients get of a group, as far as this node knows."))
+      METRIC("group_service", "Availability of a group to clients, as seen by this node."))
 FIELD(group, FLAG, served, METRIC("group_online", "Whether clients are served by a group."))
 FIELD(group, TEXT, current, .column = "CURRENT", .none = "None", .rest = 1)
 FIELD(group, TEXT, wanted, .column = "WANTED", .words = "online",
@@ -202,14 +205,15 @@ FIELD(group, US, uptime_us,
       METRIC("group_uptime_seconds", "Time since a group went online; 0 if it is not."))
 FIELD(group, NUMBER, failovers, .label = "Failovers Counted", .detail = true,
       METRIC("group_failovers",
-             "Failovers since a command or quiet time; those of a lost node do not count."))
+             "Failovers that count towards failover_limit; node failures are excluded."))
 FIELD(group, NUMBER, failovers_total,
       METRIC("group_failovers_total",
-             "Failovers of a group since holdfastd started here, also those of a lost node."))
+             "Failovers of a group since holdfastd started here, including those after node "
+	     "failures."))
 FIELD(group, NUMBER, failover_limit, .label = "Failover Limit", .detail = true,
-      METRIC("group_failover_limit", "Number of failovers that are allowed; 0 is any number."))
+      METRIC("group_failover_limit", "Maximum number of failovers; 0 means unlimited."))
 FIELD(group, JSON, blocked, .label = "Not Started", .detail = true, .rare = true,
-      METRIC("group_blocked", "Whether a group that should run is not started for a reason."))
+      METRIC("group_blocked", "Whether a group that should run is blocked from starting."))
 FIELD(group, TEXT, waits_for, .label = "Waits for", .detail = true, .rare = true)
 FIELD(group, JSON, failed_on,
       METRIC("group_failed_servers", "Number of nodes on which a group has failed."))
@@ -234,7 +238,7 @@ FIELD(resource, TEXT, group, .label = "Group", .column = "GROUP", .rest = 2)
 FIELD(resource, TEXT, provides, .column = "PROVIDES", .none = "-")
 FIELD(resource, US, found_us, .label = "Last Found Running (ms ago)", .detail = true, .rare = true,
       METRIC("resource_found_seconds",
-             "Time since the own check of a resource last found it running."))
+             "Time since the built-in check of a resource last found it running."))
 FIELD(resource, FLAG, stopped)
 FIELD(resource, JSON, servers)
 FIELD(resource, JSON, standby, .label = "Standby On", .rare = true)
@@ -261,15 +265,15 @@ FIELD(statistics, NUMBER, checks, .label = "Checks",
 FIELD(statistics, NUMBER, failures, .label = "Failed Checks",
       METRIC("monitor_check_failures_total", "Checks that failed."))
 FIELD(statistics, NUMBER, timeouts, .label = "Timed Out Checks",
-      METRIC("monitor_check_timeouts_total", "Checks that took too long."))
+      METRIC("monitor_check_timeouts_total", "Checks that timed out."))
 FIELD(statistics, US, last_us, .label = "Last Duration (ms)",
-      METRIC("monitor_check_last_seconds", "Time that the newest check took."))
+      METRIC("monitor_check_last_seconds", "Duration of the latest check."))
 FIELD(statistics, US, mean_us, .label = "Mean Duration (ms)",
-      METRIC("monitor_check_mean_seconds", "Mean time of a check."))
+      METRIC("monitor_check_mean_seconds", "Mean duration of a check."))
 FIELD(statistics, US, p99_us, .label = "99th Percentile of Durations (ms)",
-      METRIC("monitor_check_p99_seconds", "99th percentile of the time of a check."))
+      METRIC("monitor_check_p99_seconds", "99th percentile of the check duration."))
 FIELD(statistics, US, max_us, .label = "Longest Duration (ms)",
-      METRIC("monitor_check_max_seconds", "Time of the longest check."))
+      METRIC("monitor_check_max_seconds", "Duration of the longest check."))
 FIELD(statistics, WALL, last_wall_us, .label = "Last Verdict")
 FIELD(statistics, TEXT, text, .label = "Verdict")
 END
@@ -293,7 +297,7 @@ FIELD(volume, TEXT, device, .label = "Device")
 FIELD(volume, TEXT, group, .label = "Group")
 FIELD(volume, JSON, copies, .column = "REPLICAS")
 FIELD(volume, FLAG, thin, .label = "Thin", .rare = true, .words = "yes")
-FIELD(volume, FLAG, target, .label = "Copy of Another Site", .rare = true, .words = "yes")
+FIELD(volume, FLAG, target, .label = "Replication Target", .rare = true, .words = "yes")
 FIELD(volume, JSON, snapshots,
       METRIC("volume_snapshots", "Snapshots of a volume that this node has."))
 FIELD(volume, WALL, created_wall_us, .label = "Created")
@@ -328,11 +332,11 @@ FIELD(pair, TEXT, when_cut)
 FIELD(pair, FLAG, source)
 FIELD(pair, TEXT, state,
       .words = "waiting|copying|active|idle|paused|cut|slow|full|switching|taken-over|split|broken",
-      METRIC("volume_pair", "State of a volume and its copy at another site."))
+      METRIC("volume_pair", "State of a volume and its replica at another site."))
 FIELD(pair, WALL, since_wall_us)
 FIELD(pair, TEXT, paused)
 FIELD(pair, US, behind_us,
-      METRIC("volume_pair_behind_seconds", "How far the copy at the other site is behind."))
+      METRIC("volume_pair_behind_seconds", "Replication lag of the other site."))
 FIELD(pair, BYTES, behind_bytes)
 FIELD(pair, WALL, complete_wall_us)
 FIELD(pair, NUMBER, percent)
@@ -344,11 +348,11 @@ END
 OBJECT(copy)
 FIELD(copy, TEXT, server)
 FIELD(copy, TEXT, state, .words = "complete|copying|old|failed|split|missing|unknown",
-      METRIC("volume_copy", "State of one copy of a volume."))
+      METRIC("volume_copy", "State of one replica of a volume."))
 FIELD(copy, NUMBER, percent,
-      METRIC("volume_copied_percent", "How much of what a copy lacks has been copied to it."))
+      METRIC("volume_copied_percent", "Resync progress of a replica."))
 FIELD(copy, US, left_us,
-      METRIC("volume_copy_left_seconds", "Time until a copy is complete."))
+      METRIC("volume_copy_left_seconds", "Estimated time until a replica is in sync."))
 FIELD(copy, WALL, old_since_wall_us)
 END
 
@@ -385,10 +389,11 @@ FIELD(arbiter, TEXT, address)
 FIELD(arbiter, STATE, status, .words = "Normal|Error|Unknown",
       METRIC("arbiter_status", "Whether an arbiter answers this node."))
 FIELD(arbiter, WALL, since_wall_us)
-FIELD(arbiter, US, rtt_us, METRIC("arbiter_rtt_seconds", "Newest round trip to an arbiter."))
+FIELD(arbiter, US, rtt_us, METRIC("arbiter_rtt_seconds", "Latest round-trip time to an arbiter."))
 FIELD(arbiter, NUMBER, asked,
-      METRIC("arbiter_questions_total", "Questions to an arbiter since holdfastd started."))
-FIELD(arbiter, NUMBER, answered, METRIC("arbiter_answers_total", "Those that it answered."))
+      METRIC("arbiter_questions_total", "Pings sent to an arbiter since holdfastd started."))
+FIELD(arbiter, NUMBER, answered,
+      METRIC("arbiter_answers_total", "Ping replies from an arbiter since holdfastd started."))
 END
 
 OBJECT(quorum_disk)
@@ -408,7 +413,7 @@ FIELD(quorum_disk, US, answered_us,
       METRIC("quorum_disk_silence_seconds", "Time since the quorum disk last answered."))
 FIELD(quorum_disk, US, round_us,
       METRIC("quorum_disk_round_seconds",
-             "Time of the newest write to the quorum disk, with the read that follows."))
+             "Duration of the latest write and read cycle on the quorum disk."))
 END
 
 OBJECT(fencing)
@@ -419,7 +424,7 @@ FIELD(fencing, TEXT, check_text)
 FIELD(fencing, TEXT, verification,
       .words = "unverified|reads-off|wrong-machine|test-failed|script|seen-on|identified|"
 	       "power-cycled",
-      METRIC("fencing_verification", "How far the devices that fence a node are verified."))
+      METRIC("fencing_verification", "Verification level of the fencing devices of a node."))
 FIELD(fencing, TEXT, state, .words = "idle|delayed|running|failed|confirmed",
       METRIC("fencing_state", "State of the fencing of a node."))
 FIELD(fencing, TEXT, executor)
@@ -443,21 +448,22 @@ END
 
 OBJECT(kernel)
 FIELD(kernel, TEXT, state, .words = "on|off|refused",
-      METRIC("kernel_path", "State of kernel support on this node."))
+      METRIC("kernel_path", "State of the eBPF programs on this node."))
 FIELD(kernel, TEXT, reason)
 FIELD(kernel, NUMBER, interfaces,
-      METRIC("kernel_interfaces", "Number of interfaces with kernel support."))
+      METRIC("kernel_interfaces", "Number of interfaces with the eBPF programs attached."))
 FIELD(kernel, JSON, unenforced)
 FIELD(kernel, FLAG, lease_valid,
-      METRIC("kernel_lease_valid", "Whether the kernel of this node lets floating IPs answer."))
+      METRIC("kernel_lease_valid",
+             "Whether the eBPF lease filter of this node passes floating IP traffic."))
 FIELD(kernel, JSON, counters)
 FIELD(kernel, JSON, programs)
 END
 
 OBJECT(counters)
 FIELD(counters, JSON, refused)
-FIELD(counters, NUMBER, events_lost, METRIC("lost_events_total", "Events that could not be kept."))
+FIELD(counters, NUMBER, events_lost, METRIC("lost_events_total", "Events that were dropped."))
 FIELD(counters, US, loop_late_us_max,
-      METRIC("loop_late_max_seconds", "Longest delay of holdfastd since it started."))
+      METRIC("loop_late_max_seconds", "Longest scheduling delay of holdfastd since it started."))
 END
 /* clang-format on */

@@ -32,14 +32,15 @@ static void describe_call_error(const struct varlink_client *client, uint64_t ti
 		(void)operate_translate_error(varlink_client_error(client),
 					      varlink_client_error_parameters(client), f);
 	else if (r == -EBADMSG)
-		(void)failure_set(f, FAILURE_ANALYZING, "the answer of holdfastd is not Varlink");
+		(void)failure_set(f, FAILURE_ANALYZING, "invalid Varlink reply from holdfastd");
 	else if (r == -ECONNRESET)
 		(void)failure_set(f, FAILURE_PROCESSING, "holdfastd closed the connection");
 	else if (r == -ETIMEDOUT)
-		(void)failure_set(f, FAILURE_PROCESSING, "holdfastd gave no answer in %llu s",
+		(void)failure_set(f, FAILURE_PROCESSING, "holdfastd did not reply within %llu s",
 				  (unsigned long long)(timeout_us / USEC_PER_SEC));
 	else
-		(void)failure_set(f, FAILURE_PROCESSING, "cannot ask holdfastd: %s", strerror(-r));
+		(void)failure_set(f, FAILURE_PROCESSING, "cannot query holdfastd: %s",
+				  strerror(-r));
 }
 
 json_t *rest_query_agent_throttled(struct gateway *g, const struct operate_call *call,

@@ -337,7 +337,7 @@ static int on_login_reply(sd_event_source *source, int fd, uint32_t, void *userd
 	 * process.
 	 */
 	if (n <= 0) {
-		log_err("holdfast-rest has ended");
+		log_err("holdfast-rest has exited");
 		return sd_event_exit(sd_event_source_get_event(source), 1);
 	}
 	while (q && (!q->sent || q->request.id != a.id))
@@ -539,7 +539,7 @@ int auth_new(struct gateway *g, const uint8_t *token_key, struct authenticator *
 		r = gnutls_hmac_init(&auth->hmac, GNUTLS_MAC_SHA256, key, sizeof key);
 	explicit_bzero(key, sizeof key);
 	if (r < 0) {
-		log_err("cannot make a key: %s", gnutls_strerror(r));
+		log_err("cannot generate a key: %s", gnutls_strerror(r));
 		r = -EIO;
 	}
 	if (r >= 0)

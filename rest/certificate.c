@@ -138,7 +138,7 @@ static int check_private_key(const char *path, const char *pem)
 	if (code < 0)
 		return log_invalid_pem(path, code);
 	if (secret_check_path_perms(path, true, real, errmsg) < 0)
-		log_warning("the key of the certificate is not safe: %s", errmsg);
+		log_warning("the private key of the certificate is insecure: %s", errmsg);
 	return 0;
 }
 
@@ -343,7 +343,7 @@ static void log_fingerprint(const char *path, gnutls_x509_crt_t crt)
 		return;
 	for (size_t i = 0; i < n; i++)
 		(void)snprintf(text + 3 * i, 4, "%02X%s", hash[i], i + 1 < n ? ":" : "");
-	log_notice("made a certificate for this node, %s; its SHA-256 fingerprint is %s", path,
+	log_notice("generated a certificate for this node, %s; its SHA-256 fingerprint is %s", path,
 		   text);
 }
 
@@ -400,8 +400,8 @@ int certificate_load(const struct rest_config *config, struct certificate *ret)
 	if (lstat(certificate, &st) >= 0 || errno != ENOENT) {
 		r = load_cert_and_key(certificate, key, ret);
 		if (r < 0)
-			log_err("holdfast-rest made this certificate. To get a new one, which "
-				"clients must accept again, remove %s",
+			log_err("holdfast-rest generated this certificate. To get a new one, "
+				"which clients must accept again, remove %s",
 				certificate);
 		return r;
 	}
@@ -409,7 +409,7 @@ int certificate_load(const struct rest_config *config, struct certificate *ret)
 	if (r >= 0)
 		r = generate_self_signed(certificate, key, ret);
 	if (r < 0)
-		log_err("cannot make a certificate in %s: %s", config->state_directory,
+		log_err("cannot create a certificate in %s: %s", config->state_directory,
 			strerror(-r));
 	return r;
 }

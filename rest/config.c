@@ -44,8 +44,8 @@ static int parse_listen(const struct config_slot *slot, const char *text,
 	if (inet_pton(AF_INET, text, &address) != 1 &&
 	    (inet_pton(AF_INET6, text, &address) != 1 || IN6_IS_ADDR_LINKLOCAL(&address)))
 		return config_set_errmsg(errmsg,
-					 "must be a numeric address of IPv4 or IPv6, but none "
-					 "of fe80::");
+					 "must be a numeric IPv4 or IPv6 address that is not "
+					 "link-local");
 	return config_set_text(slot, text);
 }
 
@@ -169,7 +169,8 @@ static void check_cert_and_key_set(const struct rest_config *config, struct conf
 	if (certificate != key)
 		config_report_error(
 			report, 0,
-			"gateway: %s is given without %s: give both, or neither to have them made",
+			"gateway: %s is given without %s: give both, or neither to have them "
+			"generated",
 			key ? "key" : "certificate", key ? "certificate" : "key");
 }
 
@@ -201,8 +202,8 @@ int rest_config_read(const char *path, struct config_report *report, struct rest
 	r = config_text_load(path, &text, &mode, report);
 	if (r >= 0 && mode & (S_IWGRP | S_IWOTH)) {
 		config_report_error(report, 0,
-				    "others than its owner may write it, and so give themselves "
-				    "every right: chmod go-w %s",
+				    "the file is writable by other users, who could grant "
+				    "themselves full access. Run: chmod go-w %s",
 				    path);
 		return -EPERM;
 	}

@@ -215,8 +215,9 @@ static struct MHD_Response *start_event_stream(struct request *r, json_t *parame
 	s = r->stream ? calloc(1, sizeof *s) : NULL;
 	if (!s) {
 		(void)failure_set(&r->failure, FAILURE_FULL,
-				  "%d streams are open, or %d of this user", STREAMS_MAX,
-				  STREAMS_PER_USER);
+				  "too many event streams: the limit is %d in total and %d per "
+				  "user",
+				  STREAMS_MAX, STREAMS_PER_USER);
 		return NULL;
 	}
 	*s = (struct stream){.gateway = g,
@@ -257,7 +258,8 @@ static void parse_number_parameter(struct request *r, const char *name, const ch
 	uint64_t value;
 
 	if (text && parse_u64(text, 0, NUMBER_MAX, &value) < 0)
-		(void)failure_set(&r->failure, FAILURE_URL, "%s: \"%s\" is no number", name, text);
+		(void)failure_set(&r->failure, FAILURE_URL, "%s: \"%s\" is not a number", name,
+				  text);
 	else if (text)
 		(void)json_object_set_new(parameters, name, json_integer((json_int_t)value));
 }

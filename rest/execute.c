@@ -105,7 +105,7 @@ void rest_run_operation(struct request *r)
 	struct gateway *g = r->gateway;
 
 	if (g->n_operations >= REST_OPERATIONS_MAX) {
-		(void)failure_set(&r->failure, FAILURE_FULL, "too many operations are under way");
+		(void)failure_set(&r->failure, FAILURE_FULL, "too many operations are in progress");
 	} else {
 		g->n_operations++;
 		plan_and_execute(r, needs);
@@ -119,7 +119,7 @@ bool rest_check_may_operate(struct request *r)
 	if (r->login & LOGIN_MAY_OPERATE)
 		return true;
 	(void)failure_set(&r->failure, FAILURE_RIGHT,
-			  "this user is in none of the groups that may operate");
+			  "this user is not in any of the operate_groups");
 	return false;
 }
 
@@ -158,7 +158,7 @@ void rest_log_operation(const struct request *r, const char *operation)
 	    !may_log_rejection(r->gateway, &r->connection->address, &suppressed))
 		return;
 	if (suppressed)
-		log_info("%u more orders from %s were refused", suppressed, source);
+		log_info("%u more commands from %s were refused", suppressed, source);
 	log_info("%s by %s%s from %s: %s%s%s", operation, known ? "user " : "anybody",
 		 known ? auth_format_user_name(r, user) : "", source,
 		 r->failure.kind == FAILURE_NONE ? "accepted" : "refused",
@@ -208,7 +208,7 @@ json_t *rest_send_command_timeout(struct request *r, const char *method, json_t 
 	if (!check_parameters_allocated(r, parameters))
 		return NULL;
 	if (g->n_operations >= REST_OPERATIONS_MAX) {
-		(void)failure_set(&r->failure, FAILURE_FULL, "too many operations are under way");
+		(void)failure_set(&r->failure, FAILURE_FULL, "too many operations are in progress");
 	} else {
 		g->n_operations++;
 		status_cache_get_node_to_query(g, call.server);

@@ -31,7 +31,7 @@ static const struct {
 	[FAILURE_SENDING] = {500, "An error occurred while sending the request."},
 	[FAILURE_PROCESSING] = {500, "An error occurred while processing the request."},
 	[FAILURE_ANALYZING] = {500, "An error occurred while analyzing the response data."},
-	[FAILURE_FULL] = {503, "All connections are taken. Try again later."},
+	[FAILURE_FULL] = {503, "All connections are in use. Try again later."},
 };
 
 int failure_set(struct failure *f, enum failure_kind kind, const char *format, ...)

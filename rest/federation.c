@@ -113,7 +113,7 @@ static const json_t *get_site_roles(struct request *r)
 				  field_get_string(roles->json, "message"));
 	else if (!is_role_cache_valid(g))
 		(void)failure_set(&r->failure, FAILURE_PROCESSING,
-				  "holdfastd answered too late to know which site is active");
+				  "holdfastd replied too late, so the active site is unknown");
 	return r->failure.kind == FAILURE_NONE ? roles->json : NULL;
 }
 
@@ -276,12 +276,12 @@ static void route_federation_request(struct request *r)
 		(void)failure_set(&r->failure, FAILURE_URL, "there is no path \"%s\"", r->path);
 	} else if (!route_accepts_method(row, r)) {
 		r->allowed = row->post ? "POST" : READ_METHODS;
-		(void)failure_set(&r->failure, FAILURE_METHOD, "this path takes only %s",
+		(void)failure_set(&r->failure, FAILURE_METHOD, "this path accepts only %s",
 				  r->allowed);
 	} else if (row->role <= config->anonymous_role) {
 		r->route.right = PERMISSION_NONE;
 	} else if (config->https != (r->connection->scheme == SCHEME_HTTPS)) {
-		(void)failure_set(&r->failure, FAILURE_METHOD, "%s is served here",
+		(void)failure_set(&r->failure, FAILURE_METHOD, "this port serves %s",
 				  config->https ? "https" : "http");
 	} else {
 		r->route.right = row->role == ROLE_INFO ? PERMISSION_READ : PERMISSION_OPERATE;

@@ -147,7 +147,7 @@ int gateway_main(const struct gateway_params *start)
 	if (r >= 0)
 		r = sd_event_get_exit_code(g.event, &code);
 	if (r < 0)
-		log_err("the gateway ends: %s", strerror(-r));
+		log_err("the API server is exiting: %s", strerror(-r));
 	/*
 	 * If connections remain, their threads may still be blocked, so the cleanup is left to
 	 * process exit.

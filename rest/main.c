@@ -86,17 +86,15 @@ enum action { ACTION_RUN, ACTION_CHECK, ACTION_PRINT, ACTION_HELP, ACTION_VERSIO
 
 static const char usage[] = "Usage: holdfast-rest [--config FILE] [--debug]\n"
 			    "       holdfast-rest --check [--json] [--config FILE]\n"
-			    "       holdfast-rest --print [--json] [--config FILE]\n"
-			    "\n"
-			    "The REST gateway of Holdfast.\n"
-			    "\n"
+			    "       holdfast-rest --print [--json] [--config FILE]\n\n"
+			    "The API server of Holdfast.\n\n"
 			    "  -c, --config FILE  settings (default " REST_CONFIG_PATH ")\n"
-			    "      --debug        log more\n"
+			    "      --debug        enable debug logging\n"
 			    "      --check        check the settings\n"
 			    "      --print        print all settings\n"
 			    "      --json         with --check and --print: as JSON\n"
 			    "  -V, --version      print the version\n"
-			    "  -h, --help         print this\n";
+			    "  -h, --help         print this help\n";
 
 struct arguments {
 	enum action action;
@@ -153,7 +151,7 @@ static int parse_arguments(int argc, char **argv, struct arguments *a)
 		r = -EINVAL;
 	}
 	if (r >= 0 && a->json && a->action == ACTION_RUN) {
-		(void)fputs("holdfast-rest: --json goes with --check and --print\n", stderr);
+		(void)fputs("holdfast-rest: --json requires --check or --print\n", stderr);
 		r = -EINVAL;
 	}
 	if (r < 0)

@@ -302,7 +302,8 @@ static void collect_dropped_datagrams(struct metric_rows *rows, const json_t *st
 #define VALUE(text, meaning) \
 	(const struct status_field[]){METRIC("", text, meaning), {.name = NULL}}
 static const struct section status_sections[] = {
-	{collect_info_labels, VALUE("info", "Always 1; the labels say what runs here."), NULL,
+	{collect_info_labels, VALUE("info",
+	 "Always 1; the labels identify this node and its version."), NULL,
 	 NULL},
 	{collect_single_object, fields_of_cluster, NULL, NULL},
 	{collect_single_object, fields_of_verdict, "verdict", NULL},
@@ -311,8 +312,8 @@ static const struct section status_sections[] = {
 	{collect_link_rows, fields_of_link, NULL, NULL},
 	{collect_named_objects, fields_of_group, "groups", "group"},
 	{collect_group_owners, VALUE("group_owner",
-		       "Whether a node is the one that runs a group, or is to run it; absent if "
-		       "this node is not in the cluster."),
+		       "Whether a group is assigned to a node; absent if this node is not in the "
+		       "cluster."),
 	 NULL, NULL},
 	{collect_locally_served_groups,
 	 VALUE("group_here", "Whether this node itself serves a group."), NULL, NULL},
@@ -338,7 +339,7 @@ static const struct section status_sections[] = {
 	{collect_named_objects, fields_of_fencing, "fencing", "server"},
 	{collect_single_object, fields_of_watchdog, "watchdog", NULL},
 	{collect_single_object, fields_of_kernel, "kernel", NULL},
-	{collect_bpf_counters, VALUE("kernel_events_total", "Counters of kernel support."),
+	{collect_bpf_counters, VALUE("kernel_events_total", "Counters of the eBPF programs."),
 	 "counters", "event"},
 	{collect_single_object, fields_of_counters, "counters", NULL},
 	{collect_dropped_datagrams,
@@ -349,15 +350,16 @@ static const struct section status_sections[] = {
 static const struct section gateway_sections[] = {
 	{collect_single_object, (const struct status_field[]){
 		METRIC("up", "up",
-		       "Whether holdfastd answers; if not, only holdfast_rest_ metrics are here."),
-		METRIC("connections", "rest_connections", "Open connections to the gateway."),
+		       "Whether holdfastd answers; if not, only holdfast_rest_ metrics are "
+		       "exported."),
+		METRIC("connections", "rest_connections", "Open connections to the API server."),
 		METRIC("refused", "rest_refused_connections_total",
 		       "Connections that were refused because there were too many."),
 		METRIC("logins_failed", "rest_failed_logins_total", "Logins that failed."),
 		{.name = NULL},
 	 }, NULL, NULL},
 	{collect_counter_map, VALUE("rest_replies_total",
-			"Replies of the gateway by the class of their HTTP status."),
+			"Replies of the API server by the class of their HTTP status."),
 	 "replies", "class"},
 	{.collect = NULL},
 };

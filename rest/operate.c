@@ -91,14 +91,14 @@ int operate_parse_body(const char *text, size_t n, json_t **ret, struct failure 
 		body = json_loadb(literal, n_literal, JSON_REJECT_DUPLICATES, &again);
 	if (!body)
 		return failure_set(f, FAILURE_URL,
-				   "the request body is no JSON: line %d, column %d: %s",
+				   "the request body is not valid JSON: line %d, column %d: %s",
 				   error.line, error.column, error.text);
 	if (json_is_object(body)) {
 		*ret = body;
 		return 0;
 	}
 	json_decref(body);
-	return failure_set(f, FAILURE_URL, "the request body is no JSON object");
+	return failure_set(f, FAILURE_URL, "the request body is not a JSON object");
 }
 
 #define COMMAND_US	(20 * USEC_PER_SEC)
@@ -245,11 +245,13 @@ static int plan_timeout_ratio(const struct plan_input *a, struct operate_plan *p
 		return failure_set(a->f, FAILURE_URL, "\"ratio\" must be 1 to %d", RATIO_MAX);
 	if (ratio == 1 && time)
 		return failure_set(a->f, FAILURE_URL,
-				   "\"time\" cannot be given with ratio 1, which restores");
+				   "\"time\" cannot be given with ratio 1, which resets the "
+				   "timeouts");
 	if (ratio == 1)
 		return add_call_to_plan(plan, "RatioReset", json_object());
 	if (!time)
-		return failure_set(a->f, FAILURE_URL, "\"time\" is missing: how long, as in 3h");
+		return failure_set(a->f, FAILURE_URL,
+				   "\"time\" is missing: specify a duration such as 3h");
 	if (!digits || !time[digits] || !strchr("mhd", time[digits]) || time[digits + 1] ||
 	    parse_duration_us(time, &us) < 0 || us == 0 || us > RATIO_TIME_MAX_US)
 		return failure_set(
@@ -609,7 +611,7 @@ static int translate_permission_error(const json_t *parameters, struct failure *
 
 	return failure_set(
 		f, FAILURE_PROCESSING,
-		"holdfastd does not accept commands of the gateway. Its user must be in the "
+		"holdfastd does not accept commands from the API server. Its user must be in the "
 		"group \"%s\" (agent.%s_group)",
 		*group ? group : "holdfast", view ? "view" : "operate");
 }
@@ -617,15 +619,15 @@ static int translate_permission_error(const json_t *parameters, struct failure *
 static const char *describe_pairing_key_error(const char *reason)
 {
 	static const char *const problems[][2] = {
-		{"used", "the key was used already: make a new one"},
-		{"old", "the key is older than 24 hours: make a new one"},
-		{"own", "the key was made by this cluster: use it at the other one"},
-		{"other", "this is a key of another kind"}};
+		{"used", "the key was already used: create a new one"},
+		{"old", "the key is older than 24 hours: create a new one"},
+		{"own", "the key was created by this cluster: use it at the other one"},
+		{"other", "this is the wrong type of pairing key"}};
 
 	for (size_t i = 0; i < sizeof problems / sizeof *problems; i++)
 		if (strcmp(problems[i][0], reason) == 0)
 			return problems[i][1];
-	return "the key is damaged, or was made by another program";
+	return "the key is damaged, or was created by another program";
 }
 
 /*
@@ -643,7 +645,7 @@ static bool translate_volume_error(const char *varlink_error, const json_t *para
 		{AGENT "NoSuchSite", "no-site", "site", "there is no site ", ""},
 		{AGENT "NoSuchJob", "no-job", "job", "there is no job ", ""},
 		{AGENT "AlreadyPaired", "already-paired", "volume", "volume ",
-		 " is paired already"},
+		 " is already paired"},
 		{AGENT "TooMany", "too-many", "limit", "there can be no more than ", ""},
 	};
 	const json_t *value;
@@ -696,7 +698,7 @@ int operate_translate_error(const char *varlink_error, const json_t *parameters,
 		return translate_permission_error(parameters, f);
 	if (strcmp(varlink_error, AGENT "Busy") == 0)
 		return failure_set(f, FAILURE_SENDING,
-				   "the gateway has too many connections to holdfastd");
+				   "the API server has too many connections to holdfastd");
 	if (strcmp(varlink_error, VARLINK "InvalidParameter") == 0)
 		return failure_set(
 			f, FAILURE_URL, "\"%s\" is not valid",
@@ -729,7 +731,7 @@ int operate_check_script_reply(const json_t *reply, struct failure *f)
 	if (json_integer_value(code) == 0 && !timed_out)
 		return 0;
 	if (timed_out)
-		(void)failure_set(f, FAILURE_REFUSED, "the script took too long and was killed");
+		(void)failure_set(f, FAILURE_REFUSED, "the script timed out and was killed");
 	else
 		(void)failure_set(f, FAILURE_REFUSED,
 				  "the script failed: exit code %" JSON_INTEGER_FORMAT,

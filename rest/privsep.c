@@ -160,7 +160,8 @@ static void send_login_reply(const struct gateway_process *g, uint32_t id, uint3
 	const struct login_reply result = {id, bits};
 
 	if (g && send(g->fd, &result, sizeof result, MSG_DONTWAIT | MSG_NOSIGNAL) < 0)
-		log_warning("an answer to gateway %d is lost: %s", (int)g->pid, strerror(errno));
+		log_warning("cannot send a reply to API server %d: %s", (int)g->pid,
+			    strerror(errno));
 }
 
 static void release_login_slot(struct login *login)
@@ -210,7 +211,7 @@ static int on_login_process_exit(sd_event_source *, const siginfo_t *info, void 
 	if (info->si_code == CLD_EXITED)
 		bits = login_from_exit_status(info->si_status);
 	else if (!login->timed_out)
-		log_warning("the process that checks a login was ended by signal %d (%s)",
+		log_warning("the process that checks a login was killed by signal %d (%s)",
 			    info->si_status, strsignal(info->si_status));
 	if (bits == 0)
 		(void)lockout_record_failure(&k->lockout, &login->source, login->user, login->guess,
@@ -226,7 +227,7 @@ static int on_login_timeout(sd_event_source *, uint64_t, void *userdata)
 	struct login *login = userdata;
 
 	login->timed_out = true;
-	log_warning("PAM (service \"%s\") has not answered for %u s: is a module of it waiting for "
+	log_warning("PAM (service \"%s\") has not answered for %u s: is a PAM module waiting for "
 		    "a server?",
 		    login->parent->settings->config->pam_service,
 		    (unsigned int)(login->parent->options->login_us / USEC_PER_SEC));
@@ -314,7 +315,7 @@ void privsep_start_login_check(struct gateway_process *g, struct login_request *
 
 	if (!is_valid_login_request(request) || !login) {
 		if (log_ratelimit(&k->malformed, clock_boottime().us, &suppressed))
-			log_warning("gateway %d sent an invalid request, which is ignored",
+			log_warning("API server %d sent an invalid request, which is ignored",
 				    (int)g->pid);
 		return;
 	}
@@ -398,7 +399,7 @@ static void run_gateway_process(int fd, void *userdata)
 	if (r >= 0)
 		r = drop_privileges(args->parent, s);
 	if (r < 0) {
-		log_err("the gateway cannot give up its rights: %s", strerror(-r));
+		log_err("the API server cannot drop privileges: %s", strerror(-r));
 		_exit(EXIT_FAILURE);
 	}
 	_exit(args->privsep->options->gateway(&start));
@@ -486,8 +487,8 @@ static int on_gateway_timeout(sd_event_source *, uint64_t, void *userdata)
 {
 	const struct gateway_process *g = userdata;
 
-	log_warning("gateway %d %s in time: it is killed", (int)g->pid,
-		    g->state == GATEWAY_STARTING ? "was not ready" : "did not end");
+	log_warning("API server %d %s in time; killing it", (int)g->pid,
+		    g->state == GATEWAY_STARTING ? "was not ready" : "did not exit");
 	(void)kill(g->pid, SIGKILL);
 	return 0;
 }
@@ -655,7 +656,7 @@ static int on_restart_timer(sd_event_source *, uint64_t, void *userdata)
 	k->restart = sd_event_source_disable_unref(k->restart);
 	r = has_active_gateway(k) ? 0 : spawn_gateway(k, k->settings);
 	if (r < 0) {
-		log_err("cannot start a gateway: %s", strerror(-r));
+		log_err("cannot start the API server: %s", strerror(-r));
 		schedule_gateway_restart(k);
 	}
 	return 0;
@@ -666,7 +667,7 @@ static void schedule_gateway_restart(struct privsep *k)
 	const struct privsep_options *o = k->options;
 
 	k->backoff_us = backoff_next_us(k->backoff_us, o->backoff_min_us, o->backoff_max_us);
-	(void)sd_notify(0, "STATUS=The gateway has ended and is being restarted");
+	(void)sd_notify(0, "STATUS=The API server exited and is being restarted");
 	if (arm_oneshot_timer(k, &k->restart, k->backoff_us, on_restart_timer, k) < 0)
 		(void)sd_event_exit(k->event, EXIT_FAILURE);
 }
@@ -676,10 +677,10 @@ static void log_gateway_death(const struct gateway_process *was, int code)
 	const char *when = was->state == GATEWAY_STARTING ? " before it was ready" : "";
 
 	if (code > 128)
-		log_err("gateway %d was ended by signal %d (%s)%s", (int)was->pid, code - 128,
+		log_err("API server %d was killed by signal %d (%s)%s", (int)was->pid, code - 128,
 			strsignal(code - 128), when);
 	else
-		log_err("gateway %d has ended with status %d%s", (int)was->pid, code, when);
+		log_err("API server %d exited with status %d%s", (int)was->pid, code, when);
 }
 
 static void handle_gateway_exit(struct privsep *k, const struct gateway_process *was, int code)
@@ -785,7 +786,7 @@ static int run_event_loop(struct privsep *k)
 	if (r >= 0)
 		r = sd_event_loop(k->event);
 	if (r < 0)
-		log_err("ends: %s", strerror(-r));
+		log_err("exiting: %s", strerror(-r));
 	return r < 0 ? EXIT_FAILURE : r;
 }
 
@@ -818,7 +819,7 @@ int privsep_run_with_options(const struct privsep_options *options)
 	int r, code;
 
 	if (geteuid() != 0) {
-		log_err("only root can ask about users and read the key of the certificate");
+		log_err("must be started as root to authenticate users and read the TLS key");
 		return EX_NOPERM;
 	}
 	if (getrandom(k.lockout_key, sizeof k.lockout_key, 0) != sizeof k.lockout_key)

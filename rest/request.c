@@ -211,13 +211,14 @@ static void validate_and_route(struct request *r)
 
 	(void)MHD_get_connection_values(r->http, MHD_HEADER_KIND, check_body_length_header, r);
 	if (https != (scheme == SCHEME_HTTPS) && !(r->compat_api && r->compat_api->any_scheme))
-		(void)failure_set(&r->failure, FAILURE_METHOD, "%s is served here, not %s",
+		(void)failure_set(&r->failure, FAILURE_METHOD, "this port serves %s, not %s",
 				  https ? "https" : "http", https ? "http" : "https");
 	else if (head && head->header_size > HEAD_MAX)
 		(void)failure_set(&r->failure, FAILURE_HEAD_SIZE, "at most %d bytes", HEAD_MAX);
 	else if (r->framing == FRAMING_UNCLEAR)
 		(void)failure_set(&r->failure, FAILURE_URL,
-				  "a body has one Content-Length, or Transfer-Encoding: chunked");
+				  "a request body requires exactly one Content-Length, or "
+				  "Transfer-Encoding: chunked");
 	else
 		web_ui_check_origin(r);
 	if (r->failure.kind != FAILURE_NONE || r->is_preflight)
@@ -293,8 +294,8 @@ static void check_permission(struct request *r)
 	else if (!(r->login & needed))
 		(void)failure_set(&r->failure, FAILURE_RIGHT,
 				  r->route.right == PERMISSION_OPERATE
-					  ? "this user is in none of the groups that may operate"
-					  : "this user is in none of the groups that may read");
+					  ? "this user is not in any of the operate_groups"
+					  : "this user is not in any of the read_groups");
 }
 
 static void set_body_too_large(struct request *r)
@@ -329,7 +330,7 @@ static void authenticate_and_authorize(struct request *r)
 		return;
 	if (!connection_claim_authenticated_slot(r->connection)) {
 		r->connection->closing = true;
-		(void)failure_set(&r->failure, FAILURE_FULL, "%u may be open at once",
+		(void)failure_set(&r->failure, FAILURE_FULL, "the limit is %u connections",
 				  r->gateway->config->connections);
 		return;
 	}

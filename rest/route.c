@@ -110,7 +110,7 @@ static const struct endpoint_row *find_route_entry(const char *method, const cha
 static int reject_newer_api_feature(struct failure *f, unsigned int since, unsigned int version)
 {
 	return failure_set(f, FAILURE_URL,
-			   "this came with version 1.%u of the API; here version 1.%u is served",
+			   "this requires version 1.%u of the API, but version 1.%u is configured",
 			   since, version);
 }
 
@@ -123,7 +123,8 @@ static int parse_route_object_name(const struct route_part *part, struct route *
 		if (part->n == 0 || parse_object_name(route->name) >= 0)
 			return 0;
 	}
-	return failure_set(f, FAILURE_URL, "\"%.*s\" cannot be a name", (int)part->n, part->text);
+	return failure_set(f, FAILURE_URL, "\"%.*s\" is not a valid name", (int)part->n,
+			   part->text);
 }
 
 /*
@@ -162,7 +163,7 @@ int route_resolve_request(const struct route_request *request, struct route *ret
 	int r;
 
 	if (!post && strcmp(request->method, "GET") != 0)
-		return failure_set(f, FAILURE_METHOD, "there are only GET and POST");
+		return failure_set(f, FAILURE_METHOD, "only GET and POST are supported");
 	known = row = find_route_entry(request->method, request->path, &name);
 	if (!row)
 		known = find_route_entry(post ? "GET" : "POST", request->path, &name);
@@ -171,7 +172,7 @@ int route_resolve_request(const struct route_request *request, struct route *ret
 	if (known->since > request->version)
 		return reject_newer_api_feature(f, known->since, request->version);
 	if (!row)
-		return failure_set(f, FAILURE_METHOD, "this path takes only %s", known->method);
+		return failure_set(f, FAILURE_METHOD, "this path accepts only %s", known->method);
 	route = (struct route){.endpoint = row->endpoint, .right = row->right};
 	r = parse_route_object_name(&name, &route, f);
 	if (r >= 0)

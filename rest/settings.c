@@ -64,7 +64,8 @@ static int bind_with_freebind(int fd, const struct sockaddr_storage *endpoint, c
 	if (r >= 0)
 		r = try_bind(fd, endpoint);
 	if (r >= 0)
-		log_warning("no interface has the address of %s. Serving it as soon as one has",
+		log_warning("no interface has the address of %s. Listening starts when the address "
+			    "appears",
 			    name);
 	return r;
 }
@@ -121,7 +122,7 @@ static int listen_on_port(const struct rest_config *config, uint32_t port, int o
 		r = create_listen_socket(&endpoint, old, name, ret);
 	}
 	if (r == -EADDRINUSE)
-		log_err("another program listens on port %u of %s already", port, config->address);
+		log_err("another program already listens on port %u of %s", port, config->address);
 	else if (r < 0)
 		log_err("cannot listen on %s: %s", name, strerror(-r));
 	return r;
@@ -201,13 +202,13 @@ static int resolve_gateway_user(struct settings *s)
 	errno = 0;
 	account = getpwnam(user);
 	if (!account) {
-		log_err("there is no user \"%s\", as whom the gateway is to run%s%s: "
-			"'systemd-sysusers holdfast.conf' makes those of the package",
+		log_err("the API server's user \"%s\" does not exist%s%s: run 'systemd-sysusers "
+			"holdfast.conf' to create the default users",
 			user, errno ? ": " : "", errno ? strerror(errno) : "");
 		return -ESRCH;
 	}
 	if (account->pw_uid == 0) {
-		log_err("user = \"%s\": the gateway must not run as root", user);
+		log_err("user = \"%s\": the API server must not run as root", user);
 		return -EINVAL;
 	}
 	s->uid = account->pw_uid;

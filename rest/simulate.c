@@ -148,7 +148,7 @@ static void simulate_and_parse(struct request *r, struct tool *t)
 	r->result = output ? json_loads(output, 0, NULL) : NULL;
 	free(output);
 	if (!r->result)
-		(void)failure_set(&r->failure, FAILURE_ANALYZING, "the answer makes no sense");
+		(void)failure_set(&r->failure, FAILURE_ANALYZING, "invalid simulation result");
 }
 
 void rest_handle_simulate(struct request *r)

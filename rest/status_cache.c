@@ -34,7 +34,7 @@ json_t *status_fetch_from_agent(const struct gateway *g, const struct operate_ca
 	json_t *status = json_incref(json_object_get(reply, "status"));
 
 	if (reply && !json_is_object(status))
-		(void)failure_set(f, FAILURE_ANALYZING, "the answer of holdfastd has no status");
+		(void)failure_set(f, FAILURE_ANALYZING, "the reply from holdfastd has no status");
 	json_decref(reply);
 	return status;
 }
@@ -76,8 +76,7 @@ static void fetch_member_status(struct gateway *g, struct agent_reply *ret)
 	(void)snprintf(member, OPERATE_SERVER_SIZE, "%s", r > 0 ? found.name : "");
 	if (r == -EHOSTUNREACH)
 		(void)failure_set(&ret->failure, FAILURE_PROCESSING,
-				  "node %s is not in the cluster, and no node that is can be "
-				  "reached",
+				  "node %s has no quorum: no cluster member is reachable",
 				  found.self);
 	/*
 	 * If `member` is empty, the local agent is asked: this node has rejoined the cluster, or

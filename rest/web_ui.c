@@ -141,7 +141,8 @@ void web_ui_issue_token(struct request *r)
 	char user[AUTH_USER_SIZE], token[TOKEN_TEXT_SIZE];
 
 	if (auth_create_token(r, until_s, token) < 0) {
-		(void)failure_set(&r->failure, FAILURE_PROCESSING, "the login cannot be encrypted");
+		(void)failure_set(&r->failure, FAILURE_PROCESSING,
+				  "the session token cannot be encrypted");
 		return;
 	}
 	r->result = json_pack("{s:s, s:s, s:b, s:i, s:o}", "token", token, "user",
@@ -187,7 +188,7 @@ void web_ui_check_origin(struct request *r)
 					    get_url_scheme(r), host, origin);
 	if (kind == ORIGIN_FOREIGN)
 		(void)failure_set(&r->failure, FAILURE_RIGHT,
-				  "pages of other sites may not ask this cluster");
+				  "cross-site requests are not allowed");
 	r->from_peer_ui = kind == ORIGIN_PEER;
 	r->is_preflight = r->from_peer_ui && strcmp(r->method, MHD_HTTP_METHOD_OPTIONS) == 0;
 }

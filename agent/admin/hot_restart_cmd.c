@@ -94,55 +94,54 @@ int hot_restart_running_daemon(const char *run_directory, uint64_t config)
 	int r;
 
 	if ((blocker && !*blocker) || (old.pid && !is_holdfastd_process(old.pid))) {
-		log_notice("no holdfastd runs on this node");
+		log_notice("holdfastd is not running on this node");
 		return 0;
 	}
 	if (blocker && !old.stopped) {
-		log_warning("the holdfastd that runs on this node stays, and its groups with it: "
-			    "%s. To move them and use this version: systemctl restart holdfast",
+		log_warning("the running holdfastd was not replaced, and its groups keep "
+			    "running: %s. To move them and use this version: systemctl restart "
+			    "holdfast",
 			    blocker);
 		return -EBUSY;
 	}
 	if (old.config_hash != config && !old.stopped) {
-		log_warning(
-			"the holdfastd that runs on this node stays: its configuration file was "
-			"changed, and that is not in force yet. Put it in force (holdfast config "
-			"apply) or take it back, then: holdfastd --hand-over");
+		log_warning("the running holdfastd was not replaced: its configuration file has "
+			    "changes that were not applied. Apply them (holdfast config apply) or "
+			    "revert them, then run: holdfastd --hand-over");
 		return -EBUSY;
 	}
 	if (!old.stopped && hot_restart_lease_needs_daemon(run_directory)) {
-		log_warning(
-			"the running holdfastd stays, because a restart could interrupt its "
-			"groups: the other node is unreachable and did not stop cleanly, so "
-			"they run only while holdfastd keeps asking the arbiter. When that node "
-			"is back, run: holdfastd --hand-over. To restart the groups and use this "
-			"version now: systemctl restart holdfast");
+		log_warning("the running holdfastd was not replaced, because a restart could "
+			    "interrupt its groups: the other node is unreachable and did not stop "
+			    "cleanly, so they run only while holdfastd keeps pinging the arbiter. "
+			    "When that node is back, run: holdfastd --hand-over. To restart the "
+			    "groups and use this version now: systemctl restart holdfast");
 		return -EBUSY;
 	}
 	if (program_find_executable(WORKER_PROGRAM, (char[PATH_MAX]){0}) < 0) {
-		log_warning(
-			"the holdfastd that runs on this node stays: the next one would check no "
-			"monitors, since " WORKER_PROGRAM " is missing. Install Holdfast again");
+		log_warning("the running holdfastd was not replaced: " WORKER_PROGRAM
+			    " is missing, "
+			    "so the new one could not run monitors. Reinstall Holdfast");
 		return -EBUSY;
 	}
 	r = signal_daemon_until_exit(old.pid, deadline);
 	if (r == -ETIMEDOUT)
-		log_warning("the holdfastd that runs on this node stays: groups are still starting "
+		log_warning("the running holdfastd was not replaced: groups are still starting "
 			    "or stopping. Try again later: holdfastd --hand-over");
 	else if (r < 0)
-		log_err("cannot end the holdfastd that runs on this node: %s", strerror(-r));
+		log_err("cannot stop the running holdfastd: %s", strerror(-r));
 	if (r < 0)
 		return r == -ETIMEDOUT ? -EBUSY : r;
 	enum successor_result next = wait_for_next_daemon(
 		run_directory, &old, ha_time_add(clock_boottime(), HAND_OVER_TIMEOUT_US));
 	if (next == SUCCESSOR_NONE) {
-		log_err("no holdfastd has started after the one that has ended. To see why: "
+		log_err("the old holdfastd exited, but no new one has started. To see why: "
 			"systemctl status holdfast");
 		return -ECHILD;
 	}
 	if (old.stopped) {
 		log_notice("version %s of holdfastd has taken over. This node stays stopped, as "
-			   "ordered",
+			   "requested",
 			   HOLDFAST_VERSION);
 		return 0;
 	}

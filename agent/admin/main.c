@@ -118,8 +118,8 @@ int main(int argc, char **argv)
 		return validate_config_from_stdin(argv[2]);
 	(void)snprintf(abi_hash, sizeof abi_hash, ABI_HASH_FORMAT, hot_restart_abi_hash());
 	if (argc > ARG_CONFIG && strcmp(argv[ARG_ABI_HASH], abi_hash) != 0) {
-		log_err(ADMIN_PROGRAM " is of another version than holdfastd, and changes nothing. "
-				      "Install Holdfast again");
+		log_err(ADMIN_PROGRAM " does not match the version of holdfastd; nothing was "
+				      "changed. Reinstall Holdfast");
 		return AGENT_EXIT_FAILURE;
 	}
 	if (argc > ARG_CONFIG && strcmp(option, "--hand-over") == 0)
@@ -128,6 +128,8 @@ int main(int argc, char **argv)
 		return parse_reset_options(argv, &reset)
 			       ? run_reset_or_hot_restart(argv[ARG_CONFIG], &reset)
 			       : AGENT_EXIT_USAGE;
-	(void)fputs(ADMIN_PROGRAM " is a part of holdfastd(8), which starts it\n", stderr);
+	(void)fputs(ADMIN_PROGRAM
+		    " is an internal helper of holdfastd(8); do not run it directly\n",
+		    stderr);
 	return AGENT_EXIT_USAGE;
 }

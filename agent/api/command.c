@@ -215,7 +215,7 @@ void command_submit(struct api *api, struct varlink_call *call, struct command c
 	}
 	if (!slot) {
 		api_reject_call(call, "busy",
-				"too many commands are under way on this node. Try again later");
+				"too many commands are in progress on this node. Try again later");
 		return;
 	}
 	command.submitted = true;

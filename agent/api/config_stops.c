@@ -81,8 +81,8 @@ bool config_txn_node_can_apply(const struct daemon_context *ctx, const struct co
 		    (state != RESOURCE_STANDBY &&
 		     node_loses_database_replica(from, config, i, node))) {
 			(void)snprintf(errmsg, CONFIG_TXN_ERROR_SIZE,
-				       "group %s uses the copy of its data on %s, which is to go. "
-				       "Move it first: holdfast group move %s",
+				       "group %s uses the replica on %s, which would be removed. "
+				       "Move the group first: holdfast group move %s",
 				       group, at, group);
 			return false;
 		}
@@ -97,8 +97,8 @@ bool config_txn_node_can_apply(const struct daemon_context *ctx, const struct co
 		else if (fate == CONFIG_RESOURCE_REMOVED && !leave_running)
 			(void)snprintf(errmsg, CONFIG_TXN_ERROR_SIZE,
 				       "resource %s of group %s has not stopped on %s, and may "
-				       "still run there afterwards. Stop it by hand, or accept "
-				       "that: --leave-running",
+				       "still run there afterwards. Stop it by hand, or use "
+				       "--leave-running",
 				       r->name, group, at);
 		else
 			continue;

@@ -188,7 +188,7 @@ void config_txn_discard(struct config_txn *a)
 	post_no_config_ready(a->ctx);
 	remove_pending_file(a);
 	if (on_saved)
-		on_saved(a->on_saved_userdata, false, "it was dropped meanwhile");
+		on_saved(a->on_saved_userdata, false, "the pending configuration was discarded");
 }
 
 /*
@@ -217,8 +217,8 @@ static void check_fip_interface_exists(const struct config_txn *a, const struct 
 		if (g->nodes[i] == a->ctx->self && r->fip && r->fip->interface[0] &&
 		    !net_has_interface(a->net, r->fip->interface))
 			config_report_error(report, r->line,
-					    "resource \"%s\": there is no interface \"%s\" on this "
-					    "server",
+					    "resource \"%s\": there is no interface \"%s\" on "
+					    "this node",
 					    r->name, r->fip->interface);
 }
 
@@ -236,16 +236,16 @@ static void check_config_for_this_node(const struct config_txn *a, const struct 
 	if (n < 0 && config_find_node_slot(config, self) >= 0) {
 		if (!config_restart_is_node_stopped(ctx))
 			config_report_error(report, 0,
-					    "it removes node %s, which runs. Use: holdfast node "
-					    "remove %s",
+					    "it removes node %s, which is running. Use: holdfast "
+					    "node remove %s",
 					    self, self);
 		return;
 	}
 	if (n < 0) {
 		config_report_error(
 			report, 0,
-			"nodes: \"%s\" is missing. To remove it: holdfast node remove %s. "
-			"To rename it: remove it, and add it by its new name",
+			"nodes: \"%s\" is missing. To remove it: holdfast node remove %s. To "
+			"rename it: remove it, and add it under its new name",
 			self, self);
 		return;
 	}
@@ -567,7 +567,7 @@ static void on_removal_config_written(void *userdata, bool ok, const char *errms
 	if (ok)
 		a->reexec_at = HA_TIME_ZERO;
 	else
-		log_err("this node was removed, but its configuration file cannot say so: %s",
+		log_err("this node was removed, but its configuration file cannot be updated: %s",
 			errmsg);
 }
 
@@ -864,7 +864,7 @@ static const char *get_string_param(json_t *parameters, const char *name)
 static void reject_as_reserved(const struct api *api, struct varlink_call *call)
 {
 	api_reject_call(call, "busy",
-			"another 'config apply' is under way, on node %s. Wait until it has ended",
+			"another 'config apply' is in progress on node %s. Wait until it finishes",
 			api->config_calls.reserved_by);
 }
 
@@ -942,7 +942,7 @@ void method_config_put(struct varlink_call *call, json_t *parameters, void *user
 	r = append_upload_chunk(upload, text, strlen(text));
 	if (r == -EFBIG) {
 		free_upload(upload);
-		api_reject_call(call, "too-long", "a configuration has at most 1 MiB");
+		api_reject_call(call, "too-long", "the configuration must not exceed 1 MiB");
 		return;
 	}
 	api_reply_or_oom(call, r < 0 ? NULL : json_pack("{s:I}", "size", (json_int_t)upload->n));
@@ -1077,7 +1077,7 @@ static bool is_base_config_outdated(const struct api *api, const char *base)
 static void reject_prepare_call(struct varlink_call *call, int error)
 {
 	if (error == -ESTALE)
-		api_reject_call(call, "busy", "the configuration has changed meanwhile");
+		api_reject_call(call, "busy", "the configuration has changed in the meantime");
 	else if (error == -EBUSY)
 		api_reject_call(call, "busy",
 				"another configuration is being applied on this node");
@@ -1093,8 +1093,8 @@ static void warn_about_manual_edits(const struct config_txn *a, struct config_re
 {
 	if (a->edited && a->file_hash != a->pending->hash)
 		config_report_warning(report, 0,
-				      "%s was changed by hand on this node. That is not in force, "
-				      "and is replaced now",
+				      "%s has manual edits on this node that were never applied; "
+				      "they are being overwritten",
 				      a->path);
 }
 
@@ -1110,7 +1110,7 @@ static void on_upload_validated(void *userdata, bool ok, const char *problems, s
 	if (!call)
 		return; /* the client has disconnected */
 	if (!ok || !report) {
-		api_reject_call(call, "store-failed", "%s", report ? problems : "no memory");
+		api_reject_call(call, "store-failed", "%s", report ? problems : "out of memory");
 		return;
 	}
 	config_report_add_lines(report, problems);
@@ -1209,8 +1209,7 @@ void method_config_forget(struct varlink_call *call, json_t *, void *userdata)
 	struct api *api = userdata;
 
 	if (is_pending_config_agreed(api->config_txn)) {
-		api_reject_call(call, "busy",
-				"the cluster is already changing to this configuration");
+		api_reject_call(call, "busy", "the cluster is already applying this configuration");
 		return;
 	}
 	config_txn_discard(api->config_txn);
@@ -1272,9 +1271,8 @@ static bool may_change_arbiter(const struct api *api, struct varlink_call *call)
 		    info.state == PEER_LEFT || down_implies_stopped(info.down_confirmation))
 			continue;
 		api_reject_call(call, "unproven",
-				"node %s is unreachable, and may still use the former "
-				"arbiter. Start it; or, if it has no power: holdfast fence "
-				"confirm %s",
+				"node %s is unreachable, and may still use the previous arbiter. "
+				"Start it; or, if it is powered off: holdfast fence confirm %s",
 				config->nodes[n].name, config->nodes[n].name);
 		return false;
 	}
@@ -1294,7 +1292,7 @@ void method_config_commit(struct varlink_call *call, json_t *parameters, void *u
 		return;
 	if (a->state != CONFIG_TXN_READY || a->pending->hash != hash || a->pending_restart) {
 		api_reject_call(call, "not-ready",
-				"this node does not have the new configuration ready");
+				"the new configuration is not prepared on this node");
 		return;
 	}
 	if (!all_members_can_apply(api, call, leave_running) || !may_change_arbiter(api, call))
@@ -1361,7 +1359,7 @@ void method_config_install(struct varlink_call *call, json_t *parameters, void *
 	}
 	if (a->state != CONFIG_TXN_READY || a->pending->hash != hash) {
 		api_reject_call(call, "not-ready",
-				"this node does not have the new configuration ready");
+				"the new configuration is not prepared on this node");
 		return;
 	}
 	r = write_pending_config_file(api->config_txn, generation, send_install_reply, api);
@@ -1392,7 +1390,8 @@ void method_config_get(struct varlink_call *call, json_t *parameters, void *user
 		text = a->state == CONFIG_TXN_READY && a->pending->hash == hash ? a->pending_text
 										: NULL;
 	if (!text) {
-		api_reject_call(call, "no-such-configuration", "this node does not have it");
+		api_reject_call(call, "no-such-configuration",
+				"this node does not have that configuration");
 		return;
 	}
 	n = strlen(text);
@@ -1407,5 +1406,6 @@ void method_config_get(struct varlink_call *call, json_t *parameters, void *user
 	if (reply)
 		varlink_reply(call, reply);
 	else
-		api_reject_call(call, "not-utf-8", "the file is not UTF-8, or there is no memory");
+		api_reject_call(call, "not-utf-8",
+				"the file is not valid UTF-8, or memory is exhausted");
 }

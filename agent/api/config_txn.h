@@ -22,7 +22,7 @@
 #define CONFIG_TXN_TEXT_MAX   (1024 * 1024)
 #define CONFIG_TXN_ERROR_SIZE 200
 #define CONFIG_TXN_MAY_STILL_RUN                                                            \
-	"a node that is removed may still run groups. Stop it, or confirm that it is off: " \
+	"the node being removed may still run groups. Stop it, or confirm that it is off: " \
 	"holdfast fence confirm NODE"
 /* a pending configuration expires after this time unless the cluster agrees on it */
 #define CONFIG_TXN_PENDING_US (10 * 60 * USEC_PER_SEC)

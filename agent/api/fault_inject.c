@@ -42,16 +42,15 @@ void fault_inject_start(struct api *api, struct varlink_call *call, const struct
 	struct fault_injection *t = api->injections;
 
 	if (command->kind == REQUEST_NODE_STOP && command->target != api->ctx->self) {
-		api_reject_call(
-			call, "elsewhere",
-			"a node can be stopped for a drill only by a command to that node itself");
+		api_reject_call(call, "elsewhere",
+				"a drill can stop a node only if the command is sent to that node");
 		return;
 	}
 	while (t < api->injections + INJECTIONS_MAX && t->undo)
 		t++;
 	if (t == api->injections + INJECTIONS_MAX) {
 		api_reject_call(call, "busy",
-				"too many drills are under way on this node. Try again later");
+				"too many drills are in progress on this node. Try again later");
 		return;
 	}
 	*t = (struct fault_injection){.undo = undo_request_kind(command),

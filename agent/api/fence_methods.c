@@ -112,7 +112,7 @@ void method_fence_action(struct varlink_call *call, json_t *parameters, void *us
 	request.level = (uint8_t)(level - 1);
 	if (!w) {
 		api_reject_call(call, "busy",
-				"too many fencing commands are under way on this node");
+				"too many fencing commands are in progress on this node");
 		return;
 	}
 	request.target = (uint8_t)target;

@@ -149,8 +149,8 @@ static void fail_request(struct queued_request *a)
 	else if (a->call && a->has_effects)
 		api_reject_call(
 			a->call, "failed",
-			"the command was interrupted, since a process of holdfast-manager has "
-			"ended. It may have taken effect. Check: holdfast status");
+			"the command was interrupted because a holdfast-manager process exited. "
+			"It may have taken effect. Check: holdfast status");
 	else if (a->call)
 		api_reject_call(
 			a->call, "failed",
@@ -158,7 +158,7 @@ static void fail_request(struct queued_request *a)
 			"reason, run on that node: journalctl -u holdfast",
 			ctx->config->nodes[ctx->self].name);
 	else if (a->is_job)
-		log_warning("%s was not carried out: holdfast-manager does not answer", a->method);
+		log_warning("%s was not executed: holdfast-manager does not answer", a->method);
 	free_request(a);
 }
 
@@ -197,7 +197,7 @@ bool manager_drop_call(struct manager *m, const struct varlink_call *call)
 	a->call = NULL;
 	a->abandoned = !a->is_job;
 	if (a->on_checked)
-		log_notice("a command is not carried out: its client did not wait for the check");
+		log_notice("discarding a command: the client disconnected before it was validated");
 	if (a->abandoned && (a->control_fd < 0 || a->accepted)) {
 		free_request(a);
 		m->retry_at = clock_boottime(); /* another request can start now */
@@ -399,7 +399,7 @@ static void kill_unresponsive_process(struct queued_request *a, ha_time now)
 	a->overdue = true;
 	a->due = ha_time_add(now, PROGRESS_TIMEOUT_US);
 	if (a->pid > 0) {
-		log_warning("the process for %s was silent for too long, and is killed", a->method);
+		log_warning("the process for %s stopped responding; killing it", a->method);
 		(void)kill(a->pid, SIGKILL);
 	} else {
 		restart_hung_manager(m);
@@ -526,7 +526,8 @@ void manager_validate_call(struct manager *m, struct varlink_call *call,
 			api_reject_call(call, "too-long", "the parameters are too long");
 		else if (call)
 			api_reject_call(call, "busy",
-					"too many commands wait on this node. Try again later");
+					"too many commands are queued on this node. Try again "
+					"later");
 		return;
 	}
 	*a = (struct queued_request){.parameters = TAKE_PTR(text),
@@ -636,7 +637,7 @@ int manager_new(struct api *api, struct manager **ret)
 						.on_exited = on_manager_exited,
 						.fd = -1};
 	if (program_find_executable(MANAGER_PROGRAM, m->program) < 0)
-		log_err("cannot find " MANAGER_PROGRAM ": there is no status on this node");
+		log_err("cannot find " MANAGER_PROGRAM ": status is unavailable on this node");
 	m->program_fd = open(m->program, O_PATH | O_CLOEXEC);
 	return 0;
 }

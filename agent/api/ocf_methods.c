@@ -186,7 +186,7 @@ static void on_values_stored(uint32_t job, const struct proc_result *end, void *
 		api_reply_or_oom((*at)->call, json_pack("{s:s, s:o}", "values", text, "disk_epoch",
 							find_absent_nodes_epoch(api->ctx)));
 	else if ((*at)->call)
-		api_reject_call((*at)->call, "failed", "the values cannot be stored: %s",
+		api_reject_call((*at)->call, "failed", "the node attributes cannot be stored: %s",
 				end->text);
 	free_exchange(at);
 }

@@ -24,7 +24,7 @@ void api_reply_or_oom(struct varlink_call *call, json_t *parameters)
 	if (parameters)
 		varlink_reply(call, parameters);
 	else
-		api_reject_call(call, "no-memory", "holdfastd has no memory for this reply");
+		api_reject_call(call, "no-memory", "holdfastd ran out of memory for this reply");
 }
 
 bool api_get_number_param(struct varlink_call *call, const json_t *parameters, const char *name,
@@ -89,16 +89,14 @@ void command_reply_without_manager(struct varlink_call *call, const struct comma
 	const char *code_name = reply_code_to_string((enum reply_code)command->code);
 
 	if (command->code != REPLY_ACCEPTED && command->code != REPLY_NOTHING_TO_DO)
-		api_reject_call(
-			call, code_name,
-			"the cluster has answered \"%s\". holdfast-manager, which would explain "
-			"that, does not answer",
-			code_name);
+		api_reject_call(call, code_name,
+				"the command returned \"%s\". No details are available because "
+				"holdfast-manager does not answer",
+				code_name);
 	else if (command->wait)
-		api_reject_call(
-			call, reply_code_to_string(REPLY_TIMEOUT),
-			"the command was accepted, but holdfast-manager, which would tell how it "
-			"ends, does not answer");
+		api_reject_call(call, reply_code_to_string(REPLY_TIMEOUT),
+				"the command was accepted, but its result is unknown because "
+				"holdfast-manager does not answer");
 	else
 		api_reply_or_oom(call, json_pack("{s:s}", "answer", code_name));
 }

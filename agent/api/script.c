@@ -21,8 +21,8 @@ const char *script_error_to_string(int code)
 	case SCRIPT_ERROR_UNSAFE:
 		return "it must be a regular file, owned by root and writable only by root";
 	case SCRIPT_ERROR_DIRECTORY:
-		return "the script directory of that node can be changed by others than root. The "
-		       "journal of the node has the command that repairs this";
+		return "the script directory of that node is writable by users other than root. "
+		       "See the node's journal for the fix";
 	case SCRIPT_ERROR_LOG:
 		return "the log file cannot be opened";
 	case SCRIPT_ERROR_EXEC:
@@ -50,7 +50,7 @@ static void on_script_exit(uint32_t job, const struct proc_result *end, void *us
 	while (s->job != job)
 		s++;
 	if (end->aborted)
-		log_warning("script %s took too long and was killed", s->name);
+		log_warning("script %s timed out and was killed", s->name);
 	context_log_event(api->ctx, EVENT_SCRIPT_ENDED, (uint64_t)code, end->elapsed_us, s->name);
 	if (s->call && script_error_to_string(code))
 		api_reject_call(s->call, "not-run", "script %s: %s", s->name,
@@ -156,7 +156,7 @@ void method_script_run(struct varlink_call *call, json_t *parameters, void *user
 	if (same || !s) {
 		api_reject_call(call, "busy", "script %s: %s", params.name,
 				same ? "already running on this node"
-				     : "too many scripts are running already");
+				     : "too many scripts are already running");
 		return;
 	}
 	limit_us = params.timeout_s * USEC_PER_SEC;

@@ -271,8 +271,8 @@ static void write_config_status(const struct api *api, struct status_shm *b)
 		COPY_TEXT(b->warnings[b->n_warnings], api->warnings->text[b->n_warnings]);
 	if (apply->edited)
 		(void)snprintf(b->warnings[b->n_warnings++], STATUS_SHM_TEXT_SIZE,
-			       "%.200s was changed by hand and is not in force. To apply it: "
-			       "holdfast config apply %.200s",
+			       "%.200s was changed by hand and has not been applied. To apply "
+			       "it: holdfast config apply %.200s",
 			       apply->path, apply->path);
 }
 

@@ -25,13 +25,14 @@ static bool is_executable_replaced(void)
 const char *context_restart_blocker(const struct daemon_context *ctx)
 {
 	if (!getenv("INVOCATION_ID"))
-		return "holdfastd has to restart for this, but systemd does not run it here";
+		return "this change requires a restart of holdfastd, which is not managed by "
+		       "systemd here";
 	if (is_executable_replaced())
-		return "holdfastd has to restart for this, but an upgrade is pending here. First "
-		       "run: holdfastd --hand-over";
+		return "this change requires a restart of holdfastd, but an upgrade is pending "
+		       "here. First run: holdfastd --hand-over";
 	if (core_lease_needs_daemon(ctx->core))
-		return "holdfastd has to restart for this, and groups could stop while the other "
-		       "node is unreachable";
+		return "this change requires a restart of holdfastd, and groups could stop while "
+		       "the other node is unreachable";
 	return NULL;
 }
 

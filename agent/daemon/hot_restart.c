@@ -167,11 +167,11 @@ static const char *find_restart_blocker(const struct state_header *header, const
 	    header->version != build.version || header->bpf_abi_hash != build.bpf_abi_hash)
 		return *mismatch ? mismatch : other_version;
 	if (header->status == DAEMON_CRASHED)
-		return "holdfastd ended because of an internal error";
+		return "holdfastd exited because of an internal error";
 	if (header->locked)
-		return "holdfastd was killed in the middle of a decision";
+		return "holdfastd was killed while updating its state";
 	if (!header->enforced)
-		return "kernel support does not protect all floating IPs";
+		return "the eBPF lease filter does not protect all floating IPs";
 	if (restarted_too_often(header))
 		return "holdfastd was killed several times within 10 minutes";
 	return NULL;
@@ -228,7 +228,7 @@ static void *read_and_migrate_core(int fd, struct state_header *header,
 		return NULL;
 	if (layout_migrate_struct(&types, saved, &current, core, error) < 0) {
 		(void)snprintf(mismatch, HOT_RESTART_REASON_SIZE,
-			       "this version cannot map the saved state: %s", error);
+			       "this version cannot convert the saved state: %s", error);
 		return NULL;
 	}
 	header->core_size = build.core_size;
@@ -371,7 +371,7 @@ static const char *core_resume_error_text(int r)
 	case ESHUTDOWN:
 		return "the node was stopping, or had not joined the cluster";
 	default:
-		return "the node had lost quorum, or its kernel support";
+		return "the node had lost quorum or its eBPF lease filter";
 	}
 }
 

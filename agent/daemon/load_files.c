@@ -99,7 +99,8 @@ static int merge_managed_section(const char *path, bool check, struct config **c
 	joined = config_replace_managed_part(*text, managed);
 	if (!joined || strcmp(joined, *text) == 0)
 		return joined ? 0 : -ENOMEM;
-	log_notice("%s lacks what Holdfast wrote there last, which is taken from %s", path, file);
+	log_notice("%s lacks the latest section written by Holdfast; using the one in %s", path,
+		   file);
 	r = validate_and_parse_config(path, joined, check, &merged, report);
 	if (r < 0)
 		return r;
@@ -128,7 +129,7 @@ int agent_load_config(const char *path, bool check, struct config **ret,
 	if (r < 0)
 		config_report_log(report, path);
 	if (r == -ENOENT)
-		log_err("there is no %s. To make a cluster: holdfast setup", path);
+		log_err("%s does not exist. To create a cluster: holdfast setup", path);
 	else if (r < 0 && report->errors == 0)
 		log_err("cannot read %s: %s", path, strerror(-r));
 	if (r == -EINVAL)

@@ -567,10 +567,9 @@ static void read_store_replies(struct agent *agent)
 		int r = store_dispatch(agent->store, &answer);
 
 		if (r == -EPIPE)
-			log_err("the process that writes to disk has ended. The next write starts "
-				"it again");
+			log_err("holdfast-store exited; it is restarted on the next write");
 		else if (r < 0)
-			log_err("cannot talk to the process that writes to disk: %s", strerror(-r));
+			log_err("cannot communicate with holdfast-store: %s", strerror(-r));
 		if (r <= 0)
 			return;
 		handle_store_reply(agent, &answer);
@@ -628,7 +627,7 @@ static void log_dropped_datagrams(struct agent *agent, ha_time now)
 	for (unsigned int r = 0; r < HB_DROP_REASON_COUNT_; r++)
 		counts[r] = hb_udp_get_drop_count(agent->lan, (enum hb_drop_reason)r);
 	if (drop_log_format_if_due(&agent->drop_log, counts, now, text))
-		log_warning("%s. If a node is missing, holdfast status says why", text);
+		log_warning("%s. If a node is missing, see holdfast status", text);
 }
 
 static void run_housekeeping(struct agent *agent, ha_time now)
@@ -894,7 +893,7 @@ static int on_shutdown_signal(sd_event_source *, const struct signalfd_siginfo *
 
 	if (agent->leaving)
 		return 0;
-	log_notice("stopping the cluster service, because of signal %" PRIu32, si->ssi_signo);
+	log_notice("received signal %" PRIu32 "; stopping the cluster service", si->ssi_signo);
 	begin_iteration(agent);
 	agent->leaving = true;
 	set_shutdown_deadline(agent, clock_boottime());
@@ -946,7 +945,7 @@ static int on_reload_keys_signal(sd_event_source *, const struct signalfd_siginf
 	begin_iteration(agent);
 	hb_udp_set_keys(agent->lan, &keys);
 	modules_set_keys(agent, &keys);
-	log_notice("read %s again: %u key%s, signing with %08" PRIx32, agent->ctx.config->key_file,
+	log_notice("reloaded %s: %u key%s, signing with %08" PRIx32, agent->ctx.config->key_file,
 		   keys.n, keys.n == 1 ? "" : "s", keys.id[0]);
 	hb_keys_wipe(&keys);
 	finish_iteration(agent);

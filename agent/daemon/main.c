@@ -46,25 +46,24 @@ static const char usage[] =
 	"       holdfastd --cleanup [--config FILE]\n"
 	"       holdfastd --hand-over [--config FILE]\n"
 	"       holdfastd --kernel-detach\n"
-	"       holdfastd --reset-state --epoch N --incarnation N --lease TIME [--config FILE]\n"
-	"\n"
-	"The daemon of one node of a Holdfast cluster.\n"
-	"To check a configuration: holdfast config check FILE\n"
-	"\n"
+	"       holdfastd --reset-state --epoch N --incarnation N --lease TIME [--config "
+	"FILE]\n\n"
+	"The Holdfast cluster daemon, which runs on every node.\n"
+	"To check a configuration: holdfast config check FILE\n\n"
 	"  -c, --config FILE    configuration (default " CONFIG_PATH ")\n"
 	"  -n, --node NAME      name of this node (default: the host name)\n"
-	"      --foreground     accepted for compatibility; holdfastd always stays there\n"
-	"      --debug          log more\n"
-	"      --trace FILE     record all input of the decisions, to replay them\n"
+	"      --foreground     accepted for compatibility; holdfastd never daemonizes\n"
+	"      --debug          enable debug logging\n"
+	"      --trace FILE     record all decision inputs for later replay\n"
 	"      --cleanup        remove floating IPs that holdfastd left behind\n"
-	"      --hand-over      after an upgrade: this version takes over while groups run\n"
-	"      --kernel-detach  remove kernel support from all interfaces (uninstall)\n"
+	"      --hand-over      hot restart into this version without stopping groups\n"
+	"      --kernel-detach  remove the eBPF programs from all interfaces (uninstall)\n"
 	"      --reset-state    replace a damaged or lost state file; read holdfastd(8) first\n"
 	"      --epoch N        with --reset-state: highest epoch that other nodes show\n"
 	"      --incarnation N  with --reset-state: highest incarnation of this node they show\n"
 	"      --lease TIME     with --reset-state: longest lease that was ever configured\n"
 	"  -V, --version        print the version\n"
-	"  -h, --help           print this\n";
+	"  -h, --help           print this help\n";
 
 enum long_option {
 	OPTION_FOREGROUND = 256,
@@ -193,7 +192,7 @@ static int reexec_daemon(char *const *argv)
 		self[n - (sizeof deleted - 1)] = '\0';
 	realtime_disable();
 	(void)execv(self, argv);
-	log_err("cannot start %s again: %s", self, strerror(errno));
+	log_err("cannot restart %s: %s", self, strerror(errno));
 	return AGENT_EXIT_FAILURE;
 }
 
@@ -221,7 +220,7 @@ static void exec_admin_tool(char **argv)
 	argv[0] = (char *)ADMIN_PROGRAM;
 	if (r >= 0 && execv(path, argv) < 0)
 		r = -errno;
-	log_err("cannot run " ADMIN_PROGRAM ": %s. Install Holdfast again", strerror(-r));
+	log_err("cannot run " ADMIN_PROGRAM ": %s. Reinstall Holdfast", strerror(-r));
 }
 
 static int exec_admin_action(const char *option, const struct arguments *a)

@@ -60,11 +60,10 @@ int orphans_clean_at_cold_start(struct agent *agent)
 	int removed = remove_orphaned_fips(agent->net, agent->ctx.config), r;
 
 	if (removed > 0)
-		log_notice("removed %d floating IP%s left from before", removed,
-			   removed == 1 ? "" : "s");
+		log_notice("removed %d leftover floating IP%s", removed, removed == 1 ? "" : "s");
 	if (removed < 0)
-		log_warning("cannot remove all floating IPs left from before (%s). Trying again "
-			    "before this node joins the cluster",
+		log_warning("cannot remove all leftover floating IPs (%s). Trying again before "
+			    "this node joins the cluster",
 			    strerror(-removed));
 	resources_find_orphans(agent->resources);
 	if (removed < 0)

@@ -117,7 +117,7 @@ static void on_hook_exit(uint32_t job, const struct proc_result *end, void *user
 
 	while (hook->job != job)
 		hook++;
-	(void)snprintf(timeout_text, sizeof timeout_text, "stopped, because it took longer than %s",
+	(void)snprintf(timeout_text, sizeof timeout_text, "timed out after %s",
 		       format_duration(limit, hook->limit_us));
 	post_hook_result(hooks->ctx, hook->operation, proc_succeeded(end),
 			 end->aborted ? timeout_text : end->text);

@@ -117,7 +117,7 @@ static int activate_pending_config(struct agent *agent, uint64_t generation,
 	r = prepare_new_core(agent, config, generation, &prepared);
 	if (r < 0) {
 		(void)snprintf(errmsg, CONFIG_TXN_ERROR_SIZE, "%s",
-			       r == -EBUSY ? "a group that loses a resource must be stopped first"
+			       r == -EBUSY ? "stop the group before removing one of its resources"
 			       : r == -EADDRINUSE ? CONFIG_TXN_MAY_STILL_RUN
 						  : strerror(-r));
 		return r;
@@ -169,12 +169,12 @@ static void reload_by_hot_restart(struct agent *agent, ha_time now)
 	r = prepare_new_core(agent, apply->pending, apply->due_generation, &prepared);
 	if (r < 0) {
 		config_txn_retry_later(apply, now,
-				       r == -EBUSY
-					       ? "a change of the cluster's members is under way"
-					       : strerror(-r));
+				       r == -EBUSY ? "a membership change is in progress"
+						   : strerror(-r));
 		return;
 	}
-	log_notice("holdfastd restarts, because nodes or links have changed in the configuration");
+	log_notice(
+		"holdfastd is restarting because nodes or links have changed in the configuration");
 	agent->ctx.publish_events(&agent->ctx);
 	switch_to_new_core(agent, &prepared);
 	hot_restart_exit(agent->hot_restart);
@@ -190,7 +190,7 @@ static void on_config_warnings(void *userdata, bool ok, const char *reply, size_
 	if (ok)
 		warnings_set_from_config(userdata, reply);
 	else
-		log_warning("cannot find the warnings of the configuration: %s", reply);
+		log_warning("cannot check the configuration for warnings: %s", reply);
 }
 
 void reload_collect_warnings(struct agent *agent, bool log)

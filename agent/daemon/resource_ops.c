@@ -253,7 +253,7 @@ bool resource_defer_loss(struct agent *agent, const struct core_event *event)
 	core_get_cluster_info(agent->ctx.core, clock_boottime(), &info);
 	if (info.desired.mode != CLUSTER_SUSPENDED)
 		return false;
-	(void)snprintf(text, sizeof text, "%.45s. Nothing is done until maintenance mode ends",
+	(void)snprintf(text, sizeof text, "%.45s. No recovery until maintenance mode ends",
 		       reason && *reason ? reason : "unknown reason");
 	if (!agent->loss_deferred[i])
 		log_resource_event(EVENT_RESOURCE_LOST, i, text, agent);

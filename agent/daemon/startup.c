@@ -48,9 +48,8 @@ static int find_local_node(struct agent *agent)
 	}
 	n = config_find_node(agent->ctx.config, name);
 	if (n < 0 && config_find_node_slot(agent->ctx.config, name) >= 0) {
-		log_err("this node, %s, was removed from cluster %s, so holdfastd does not run "
-			"here. To let it in again, run on a node of that cluster: holdfast node "
-			"add",
+		log_err("this node, %s, was removed from cluster %s, so holdfastd will not "
+			"start. To add it again, run on a node of that cluster: holdfast node add",
 			name, agent->ctx.config->cluster_name);
 		return -EINVAL;
 	}
@@ -58,7 +57,8 @@ static int find_local_node(struct agent *agent)
 		log_err("%s has no node named \"%s\"%s", agent->options->config_path, name,
 			agent->options->node
 				? ""
-				: " (the host name). Give its name with --node, or rename it");
+				: " (the host name). Specify the node name with --node, or "
+				  "rename the host");
 		return -EINVAL;
 	}
 	agent->ctx.self = (uint8_t)n;
@@ -117,7 +117,7 @@ static int start_helper_processes(struct agent *agent)
 		r = proc_jobs_new_fork_server(agent->ctx.event, AGENT_PRIORITY_EXEC, &work,
 					      &agent->ctx.worker);
 	if (r < 0)
-		log_err("cannot start the process that starts programs: %s", strerror(-r));
+		log_err("cannot start the program launcher: %s", strerror(-r));
 	else
 		r = recovery_hook_start_monitors(&agent->ctx, &agent->monitors);
 	if (r >= 0)
@@ -311,7 +311,7 @@ static void log_daemon_started(struct agent *agent)
 	event.arg[0] = agent->event_log.incarnation;
 	event.arg[1] = (uint64_t)getpid();
 	(void)snprintf(event.text, sizeof event.text, "%sversion %s",
-		       agent->stays_stopped    ? "the node stays stopped, as ordered; "
+		       agent->stays_stopped    ? "the node stays stopped, as requested; "
 		       : !agent->hot_restarted ? ""
 		       : agent->handed_over    ? "replaced by "
 					       : "it was killed; ",
@@ -358,10 +358,10 @@ static bool try_hot_restart(struct agent *agent, const struct core_config *confi
 	const char *blocker = hot_restart_try_restore(agent->hot_restart, config, state, &lease);
 
 	if (!blocker && agent->options->trace_path)
-		blocker = "a trace begins with a start";
+		blocker = "--trace requires a cold start";
 	if (!blocker &&
 	    datapath_resume_lease(&agent->bpf, lease.incarnation, lease.until, lease.number) < 0)
-		blocker = "the node had lost quorum, or its kernel support";
+		blocker = "the node had lost quorum or its eBPF lease filter";
 	if (blocker) {
 		hot_restart_invalidate(agent->hot_restart);
 		agent->stays_stopped = stopped;
@@ -511,7 +511,7 @@ int agent_new(const struct agent_options *options, struct agent **ret)
 	int r;
 
 	if (!agent) {
-		log_err("no memory");
+		log_err("out of memory");
 		return -ENOMEM;
 	}
 	agent->options = options;
@@ -521,7 +521,7 @@ int agent_new(const struct agent_options *options, struct agent **ret)
 	r = start_all_modules(agent);
 	if (r < 0) {
 		if (r == -ENOMEM)
-			log_err("no memory");
+			log_err("out of memory");
 		(void)agent_free(agent);
 		return r;
 	}

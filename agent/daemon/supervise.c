@@ -75,7 +75,7 @@ static void on_helper_exit(uint32_t job, const struct proc_result *end, void *us
 		return;
 	c->job = 0;
 	supervise_close_socket(c);
-	schedule_restart_with_backoff(c, end->text[0] ? end->text : "it ended unexpectedly");
+	schedule_restart_with_backoff(c, end->text[0] ? end->text : "it exited unexpectedly");
 	c->ctx->run_iteration(c->ctx);
 }
 

@@ -164,14 +164,14 @@ int worker_submit_job(struct worker_client *files, const struct worker_job *job)
 
 static void read_reply_and_complete(struct job_queue *queue, const struct proc_result *end)
 {
-	const char *text = end->aborted ? "it took too long" : end->text;
+	const char *text = end->aborted ? "it timed out" : end->text;
 	_cleanup_free_ char *reply = NULL;
 	bool ok = proc_succeeded(end);
 	int memory = queue->job[0].memfd;
 	size_t n = 0;
 
 	if (lseek(memory, 0, SEEK_SET) < 0 || file_read_all(memory, REPLY_MAX, &reply, &n) < 0)
-		complete_first_job(queue, false, "no memory", 9);
+		complete_first_job(queue, false, "out of memory", 9);
 	else if (ok || (n > 0 && end->outcome == PROC_EXITED && !end->aborted))
 		/* if the job failed, its reply is the error message */
 		complete_first_job(queue, ok, reply, n);
@@ -221,7 +221,7 @@ int worker_check_config_sync(const char *name, const char *text, struct config_r
 		if (check.result.outcome == PROC_EXITED && check.result.code == EX_CONFIG)
 			return -EINVAL;
 	}
-	log_err("cannot run " ADMIN_PROGRAM " to check %s: %s. Install Holdfast again", name,
+	log_err("cannot run " ADMIN_PROGRAM " to check %s: %s. Reinstall Holdfast", name,
 		r < 0 ? strerror(-r) : check.result.text);
 	return -ENOEXEC;
 }

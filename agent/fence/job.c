@@ -31,7 +31,7 @@ static void parse_output_line(struct fence_job *job)
 
 	if (job->overlong || fence_parse_result_line(job->line, job->n_line, &line) < 0) {
 		if (!job->bad_line)
-			log_warning("ignoring a line from the fencing process that cannot be read");
+			log_warning("ignoring malformed output from the fencing process");
 		job->bad_line = true;
 	} else if (line.is_end) {
 		job->has_end = true;
@@ -230,7 +230,7 @@ static void apply_exit_status(struct fence_job *job, const struct proc_result *h
 	if (job->action == FENCE_OP_OFF)
 		end->power = FENCE_READ_UNKNOWN;
 	if (how->aborted)
-		(void)snprintf(end->text, sizeof end->text, "took too long, or was stopped");
+		(void)snprintf(end->text, sizeof end->text, "timed out or was cancelled");
 	else if (!job->has_end || !end->text[0])
 		(void)snprintf(end->text, sizeof end->text, "the fencing process failed: %s",
 			       how->text[0] ? how->text : "no result");

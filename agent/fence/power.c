@@ -97,7 +97,7 @@ static void schedule_power_retry(struct power *power, const char *reason)
 {
 	struct event event;
 
-	log_err("cannot switch off or reboot this node: %s", reason);
+	log_err("cannot power off or reboot this node: %s", reason);
 	if (!is_power_action_still_due(power)) {
 		log_power_event(power->ctx, &power->program_action, EVENT_FINAL_IMPOSSIBLE, reason);
 		return;
@@ -112,7 +112,7 @@ static void schedule_power_retry(struct power *power, const char *reason)
 static void on_power_program_exit(uint32_t, const struct proc_result *end, void *userdata)
 {
 	if (proc_succeeded(end))
-		log_notice("this node is switching off or rebooting");
+		log_notice("this node is powering off or rebooting");
 	else
 		schedule_power_retry(userdata, end->text);
 }
@@ -188,7 +188,7 @@ static void on_self_fencing_done(const struct fence_end *end, void *userdata)
 
 	(void)snprintf(text, sizeof text, "%.95s", end->text);
 	if (end->ok)
-		log_notice("the fencing devices of this node are switching its power");
+		log_notice("the fencing devices of this node are cutting its power");
 	else
 		log_action_impossible(power->ctx, &power->device_action, text);
 }
@@ -310,7 +310,7 @@ static int reboot_via_syscall(const char *name, int command)
 	const struct proc_program program = {
 		.name = "sync", .argv = argv, .entry = sync_file_systems, .timeout_us = SYNC_US};
 
-	log_warning("asking the kernel for %s, without stopping the system first", name);
+	log_warning("requesting an immediate %s from the kernel, without a clean shutdown", name);
 	if (proc_run_command(&program, NULL) != 0)
 		log_warning("not all cached data could be written to the disks");
 	if (reboot(command) < 0)

@@ -298,14 +298,15 @@ static void watch_power_off_effect(struct fencing *fencing, ha_time now)
 	if (other != NODE_NONE)
 		lost = late || !fence_peer_is_reachable(fencing, other, &info);
 	if (lost && survived)
-		record_test_failure(fencing, true, "node %s went away instead of node %s",
+		record_test_failure(fencing, true, "node %s went down instead of node %s",
 				    get_node_name(fencing, other), name);
 	else if (lost && (!reachable || late))
-		record_test_failure(fencing, true, "node %s went away together with node %s",
+		record_test_failure(fencing, true, "node %s went down together with node %s",
 				    get_node_name(fencing, other), name);
 	else if (other == NODE_NONE && (survived || (reachable && late)))
 		record_test_failure(fencing, true,
-				    "the devices read off, but node %s is still running", name);
+				    "the devices report power off, but node %s is still running",
+				    name);
 	else if (other == NODE_NONE && !reachable)
 		confirm_target_went_down(fencing);
 	else
@@ -331,7 +332,8 @@ static void wait_for_target_restart(struct fencing *fencing, ha_time now)
 				    "node %s did not restart: the devices cut only its network",
 				    name);
 	else
-		report_test_step(fencing, "restart", "the node has restarted and is heard again");
+		report_test_step(fencing, "restart",
+				 "the node has restarted and is reachable again");
 	finish_power_test(fencing);
 }
 

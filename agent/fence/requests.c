@@ -416,8 +416,8 @@ static void confirm_manual_power_off(struct fencing *fencing, struct fence_job *
 	job->end.ok = false;
 	job->end.power = FENCE_READ_UNKNOWN;
 	(void)snprintf(job->end.text, sizeof job->end.text,
-		       "the devices read off, but they are not verified. Check the machine, then "
-		       "run: holdfast fence confirm %s",
+		       "the devices report power off, but they are not verified. Check the "
+		       "machine, then run: holdfast fence confirm %s",
 		       config_node_name(fencing->ctx->config, job->target));
 }
 

@@ -181,11 +181,11 @@ static void format_finding_fault(const struct config *config, uint8_t target,
 		(void)snprintf(ret, FENCE_TEXT, "a device controls %s%s, not node %s",
 			       other ? "node " : "another machine", other ? other : "", name);
 	else if (finding->fault == FENCE_READS_OFF)
-		(void)snprintf(ret, FENCE_TEXT, "a device reads off although node %s is running",
-			       name);
-	else if (finding->fault == FENCE_TEST_FAILED)
 		(void)snprintf(ret, FENCE_TEXT,
-			       "a real fencing or the power-cycle test of node %s failed", name);
+			       "a device reports power off although node %s is running", name);
+	else if (finding->fault == FENCE_TEST_FAILED)
+		(void)snprintf(ret, FENCE_TEXT, "fencing or the power-cycle test of node %s failed",
+			       name);
 }
 
 /*

@@ -166,7 +166,7 @@ void fence_verify_load(struct fencing *fencing)
 	if (r >= 0)
 		r = fence_ledger_parse(text, n, &ledger);
 	if (r < 0 && r != -ENOENT)
-		log_warning("cannot read %s: %s. Fence devices are verified again", path,
+		log_warning("cannot read %s: %s. Fence devices will be verified again", path,
 			    strerror(-r));
 	import_ledger(fencing, &ledger);
 	fencing->identities[fencing->ctx->self] =
@@ -462,13 +462,14 @@ static void describe_device_verification(const struct fencing *fencing, const st
 			name);
 	else if (grade == FENCE_TEST_FAILED)
 		(void)snprintf(ret, FENCE_TEXT,
-			       "a real fencing or the power-cycle test of node %s failed. Correct "
-			       "the fault and run the test",
+			       "fencing or the power-cycle test of node %s failed. Correct the "
+			       "fault and run the test",
 			       name);
 	else if (state == FENCE_READS_OFF && !fence_verification_is_trusted(grade))
 		(void)snprintf(
 			ret, FENCE_TEXT,
-			"reads off although node %s is running. Correct its address or plug%s",
+			"reports power off although node %s is running. Correct its address or "
+			"plug%s",
 			name,
 			level->evidence.n_devices > 1
 				? "; if that power supply is really off, run the power-cycle "
@@ -476,7 +477,8 @@ static void describe_device_verification(const struct fencing *fencing, const st
 				: "");
 	else if (!fence_verification_is_trusted(grade))
 		(void)snprintf(ret, FENCE_TEXT,
-			       "not verified: it has not yet read on while node %s was running",
+			       "not verified: it has not yet reported power on while node %s was "
+			       "running",
 			       name);
 	else if (off && target_was_alive_after_job(fencing, job) &&
 		 !is_off_reading_plausible(fencing, job))

@@ -93,20 +93,19 @@ static void log_watchdog_armed(struct daemon_watchdog *watchdog, bool taken_over
 	const char *device = watchdog->ctx->config->watchdog.device;
 	char text[EVENT_TEXT_SIZE];
 
-	(void)snprintf(text, sizeof text, "%.30s, %.24s%s%s", device ? device : "a former device",
+	(void)snprintf(text, sizeof text, "%.30s, %.24s%s%s", device ? device : "a previous device",
 		       w->identity, taken_over ? ", taken over" : "",
 		       w->nowayout ? ", nowayout" : "");
 	context_log_event(watchdog->ctx, EVENT_WATCHDOG_ARMED, w->timeout_s * USEC_PER_SEC, 0,
 			  text);
 	if (strcmp(w->identity, "Software Watchdog") == 0)
 		watchdog->ctx->warn(watchdog->ctx,
-				    "the watchdog is softdog, a part of the kernel. It cannot "
+				    "the watchdog is softdog, a software watchdog. It cannot "
 				    "reset this node if the kernel hangs");
 	if (w->nowayout || !w->has_magic_close)
 		watchdog->ctx->warn(watchdog->ctx,
-				    "the watchdog cannot be switched off: it resets this node when "
-				    "holdfastd is "
-				    "stopped for longer than %u s",
+				    "the watchdog cannot be disarmed: it resets this node when "
+				    "holdfastd is stopped for longer than %u s",
 				    w->timeout_s);
 }
 
@@ -215,10 +214,10 @@ static void log_watchdog_change(struct daemon_watchdog *watchdog, enum watchdog_
 		log_notice("all groups have stopped: the watchdog will not reset this node");
 		break;
 	case WATCHDOG_FAILING:
-		log_err("the watchdog fails: %s", g->error);
+		log_err("watchdog failure: %s", g->error);
 		break;
 	case WATCHDOG_RECOVERED:
-		log_notice("the watchdog works again");
+		log_notice("the watchdog has recovered");
 		break;
 	case WATCHDOG_DISARMED:
 		notify_service_manager(watchdog->notify, "FDSTOREREMOVE=1\nFDNAME=" FD_NAME);
@@ -279,7 +278,7 @@ bool watchdog_trigger_reset(struct daemon_watchdog *watchdog)
 void watchdog_trigger_panic(struct daemon_watchdog *watchdog)
 {
 	if (watchdog->policy && !watchdog_policy_force_panic(watchdog->policy))
-		log_debug("the watchdog cannot cause a panic before its reset");
+		log_debug("the watchdog does not support a pretimeout panic");
 }
 
 /* ---- shutdown ---- */
@@ -296,7 +295,7 @@ void watchdog_shutdown(struct daemon_watchdog *watchdog, bool graceful)
 		watchdog_policy_disarm(watchdog->policy);
 		context_log_event(watchdog->ctx, EVENT_WATCHDOG_CLOSED, 0, 0, "");
 	} else if (watchdog->policy->armed) {
-		log_warning("the watchdog is still on: it resets this node unless holdfastd "
+		log_warning("the watchdog is still armed: it resets this node unless holdfastd "
 			    "starts again");
 	}
 	free(watchdog->policy);

@@ -136,7 +136,7 @@ static enum watchdog_change record_feed_failure(struct watchdog_policy *g, int r
 
 	g->failure = r;
 	(void)snprintf(g->error, sizeof g->error,
-		       r == -ERANGE  ? "the device takes %u s and more: too long"
+		       r == -ERANGE  ? "the device's minimum timeout of %u s is too long"
 		       : r == -ETIME ? "the device does not count down from its timeout of %u s"
 				     : "the device does not respond within %u s: %s",
 		       g->device.timeout_s, strerror(-r));

@@ -237,6 +237,6 @@ void *exit_if_null(void *memory)
 {
 	if (memory)
 		return memory;
-	log_warning("there is no memory for an answer");
+	log_warning("out of memory while building a reply");
 	_exit(EXIT_FAILURE);
 }

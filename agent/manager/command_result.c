@@ -60,7 +60,7 @@ static const struct {
 	const char *text, *after_node;
 } rejection_texts[REPLY_CODE_COUNT_] = {
 	[REPLY_NO_QUORUM] = {": command refused, this node has no quorum", NULL},
-	[REPLY_BAD_TARGET] = {": node ", " is not in its list of nodes, or runs no groups"},
+	[REPLY_BAD_TARGET] = {": node ", " is not in its node list, or is a witness"},
 	[REPLY_TARGET_DOWN] = {": node ", " is not in the cluster, or is stopping"},
 	[REPLY_NO_TARGET] = {": no other node can run it", NULL},
 	[REPLY_OFFLINE] = {" is stopped: start it instead", NULL},
@@ -74,16 +74,16 @@ static const struct {
 			     NULL},
 	[REPLY_EXCLUDED] = {": an exclusion rule forbids it on node ", ""},
 	[REPLY_UNMET_PREREQ] = {": cannot run on node ", ""},
-	[REPLY_COLOCATION] = {": cannot run on node ", " without the groups that share its node"},
+	[REPLY_COLOCATION] = {": cannot run on node ", " without its colocated groups"},
 	[REPLY_MONITOR_ERROR] = {": a monitor reports an error on node ", ""},
 	[REPLY_BAD_VALUE] = {": the ratio must be 1 to 10000, the time up to 30 days", NULL},
 	[REPLY_NOT_CONFIRMED_DOWN] =
-		{": not moved or stopped, it might not start again. A node is "
-		 "unreachable and not confirmed off. Find it with 'holdfast fence "
-		 "status', then run 'holdfast fence off NODE'",
+		{": not moved or stopped, because it might not start again. A node is "
+		 "unreachable and not confirmed off. Find it with 'holdfast fence status', then "
+		 "run 'holdfast fence off NODE'",
 		 NULL},
-	[REPLY_STALE_REPLICA] = {": the copy of its data on node ",
-				 " is not complete. Check: holdfast status"},
+	[REPLY_STALE_REPLICA] = {": the replica of its data on node ",
+				 " is not in sync. Check: holdfast status"},
 	[REPLY_TARGET_UP] = {" is reachable, so it is not off", NULL},
 };
 
@@ -132,11 +132,11 @@ static void fail_if_reboot_lock_held(const struct request_context *q, const stru
 	for (uint8_t n = 0; c->value == VALUE_REBOOT_LOCK && n < config->n_nodes; n++) {
 		core_get_peer_info(q->core, n, q->now, &info);
 		if (n != c->target && !config->nodes[n].removed && info.has_reboot_lock)
-			fail_exit(
-				reply_code_to_string(REPLY_BUSY),
-				"%s has to stay: node %s was stopped first and is not back. If it "
-				"does not come back: holdfast may reboot %s --release",
-				name, config->nodes[n].name, config->nodes[n].name);
+			fail_exit(reply_code_to_string(REPLY_BUSY),
+				  "%s must stay up: node %s holds the reboot lock and has not "
+				  "returned. If it will not return: holdfast may reboot %s "
+				  "--release",
+				  name, config->nodes[n].name, config->nodes[n].name);
 	}
 }
 
@@ -153,8 +153,8 @@ static _Noreturn void fail_with_competing_command(const struct request_context *
 
 	fail_if_reboot_lock_held(q, c, name);
 	fail_exit(reply_code_to_string(REPLY_BUSY),
-		  "%s: another command, given %s%s%sat the same moment, came first. To replace it, "
-		  "repeat this one",
+		  "%s: a conflicting command, issued %s%s%sat the same time, came first. Repeat "
+		  "this command to override it",
 		  name, node ? "on node " : "", node ? node : "", node ? " " : "");
 }
 
@@ -236,13 +236,14 @@ static _Noreturn void fail_with_config_not_ready(const struct request_context *q
 			  "again");
 	if (node->member)
 		fail_exit(code,
-			  "configuration: %s has another one. To compare: holdfast config diff %s",
+			  "configuration: %s has a different configuration. To compare: holdfast "
+			  "config diff %s",
 			  node->name, node->name);
 	if (info.desired.changes_members)
 		fail_exit(code,
 			  "configuration: the last change of nodes, votes or takeover is not "
-			  "complete on %s. Start it; or put another machine in its place: "
-			  "holdfast node replace %s",
+			  "complete on %s. Start that node, or replace it: holdfast node replace "
+			  "%s",
 			  node->name, node->name);
 	fail_exit(code,
 		  "configuration: this change needs %s, which cannot be reached. Start "
@@ -258,12 +259,11 @@ static void fail_if_disk_in_use(const struct request_context *q, uint16_t group)
 {
 	for (uint8_t n = 0; n < q->config->n_nodes; n++)
 		if (q->health->groups[group].unmet_prereq[n] == PREREQ_DISK_IN_USE)
-			fail_exit(
-				reply_code_to_string(REPLY_UNMET_PREREQ),
-				"group %s cannot start on another node: its disk is in use on %s, "
-				"but not by Holdfast. To free it there: %s",
-				q->config->groups[group].name, q->config->nodes[n].name,
-				health_input_prereq_message(q, group, n) ?: "umount");
+			fail_exit(reply_code_to_string(REPLY_UNMET_PREREQ),
+				  "group %s cannot start on another node: its disk is in use on %s "
+				  "outside Holdfast's control. To release it: %s",
+				  q->config->groups[group].name, q->config->nodes[n].name,
+				  health_input_prereq_message(q, group, n) ?: "umount");
 }
 
 /*
@@ -276,20 +276,20 @@ static void explain_site_rejection(const struct request_context *q, const struct
 
 	if (c->code == REPLY_NOT_READY)
 		fail_exit(code_name,
-			  "etcd cannot say which site is active, so nothing was switched: %s",
+			  "cannot read the active site from etcd, so nothing was changed: %s",
 			  *q->shm->etcd.text ? q->shm->etcd.text : "it has not answered yet");
 	if (c->code == REPLY_TARGET_UP)
 		fail_exit(code_name,
-			  "the other site is active, and only that site can give this up. It is "
-			  "unreachable from here: run 'holdfast site demote' there. If it was lost "
-			  "just now, try again in a few seconds");
+			  "the other site is active and unreachable from here. Run 'holdfast "
+			  "site demote' there. If it has only just failed, try again in a few "
+			  "seconds");
 	if (c->code == REPLY_TARGET_DOWN && c->kind == REQUEST_SITE_DEMOTE)
 		fail_exit(code_name, "the other site is unreachable, so it cannot become active");
 	if (c->code == REPLY_TARGET_DOWN)
 		fail_exit(code_name,
-			  "the other site is unreachable. What it wrote last may be missing here, "
-			  "and if it still runs both could be active. To accept that: holdfast "
-			  "site promote --accept-data-loss");
+			  "the other site is unreachable. Its latest writes may be missing here, "
+			  "and if it is still running, both sites could be active. To proceed "
+			  "anyway: holdfast site promote --accept-data-loss");
 }
 
 /*
@@ -304,10 +304,10 @@ static void explain_volume_rejection(const struct request_context *q, const stru
 
 	if (c->code == REPLY_STALE_REPLICA && !c->submitted)
 		fail_exit("data-loss",
-			  "the copy of %s on %s %s%s%s: what was written since then would be lost. "
-			  "To accept that: --accept-data-loss",
+			  "the replica of %s on %s %s%s%s: newer writes would be lost. To "
+			  "proceed anyway: --accept-data-loss",
 			  name, q->config->nodes[c->target].name,
-			  fact->maybe_stale ? "may be old" : "is old",
+			  fact->maybe_stale ? "may be stale" : "is stale",
 			  fact->stale_us ? " for " : "",
 			  fact->stale_us ? format_time_span(since, fact->stale_us) : "");
 	if (c->code == REPLY_RUNS_ELSEWHERE)
@@ -385,7 +385,7 @@ static _Noreturn void fail_with_rejection_reason(const struct request_context *q
 		fail_if_disk_in_use(q, c->group);
 		reason = health_input_prereq_message(q, c->group, c->target);
 		if (c->target < q->health->n_nodes && q->health->nodes[c->target].lacks_lease)
-			reason = "its heartbeats are too slow for a lease";
+			reason = "its heartbeat latency is too high to hold a lease";
 	}
 	if (code == REPLY_BUSY)
 		fail_with_competing_command(q, c, name);
@@ -446,7 +446,7 @@ static enum command_outcome report_replaced_command(const struct request_context
 						    const struct request_id *by, char *text)
 {
 	return outcome_with_text(text, OUTCOME_REPLACED,
-				 "a later command, given on node %s, took its place",
+				 "superseded by a later command issued on node %s",
 				 node_name(q, by->node));
 }
 
@@ -756,8 +756,8 @@ static enum command_outcome evaluate_group_command(const struct request_context 
 
 		return outcome_with_text(
 			text, disconnected ? OUTCOME_FAILED : OUTCOME_RUNNING,
-			disconnected ? "%s is not in the cluster any more and cannot tell the "
-				       "result of this command"
+			disconnected ? "%s has left the cluster and cannot report the result of "
+				       "this command"
 				     : "waiting: node %s has no quorum",
 			node_name(q, q->self));
 	}
@@ -922,7 +922,7 @@ static enum command_outcome evaluate_ratio_command(const struct tracked_command 
 	char left[DURATION_STRLEN];
 
 	if (ratio == 1)
-		(void)snprintf(text, COMMAND_TEXT_SIZE, "timeouts are as configured");
+		(void)snprintf(text, COMMAND_TEXT_SIZE, "timeouts have their configured values");
 	else
 		(void)snprintf(text, COMMAND_TEXT_SIZE, "timeouts are multiplied by %u for %s",
 			       ratio, format_time_span(left, info->ratio_left_us));
@@ -1007,7 +1007,7 @@ static enum command_outcome evaluate_volume_command(const struct request_context
 		core_get_group_info(q->core, c->group, q->now, &group);
 	if (c->group == UINT16_MAX || group.desired.target_state != TARGET_ONLINE ||
 	    group.state == GROUP_ONLINE)
-		return outcome_with_text(text, OUTCOME_DONE, "the copy on %s is used",
+		return outcome_with_text(text, OUTCOME_DONE, "the replica on %s is used",
 					 node_name(q, c->target));
 	describe_group_state(q, c, &group, text);
 	return is_group_start_stuck(q, c, &group, text) ? OUTCOME_FAILED : OUTCOME_RUNNING;
@@ -1056,8 +1056,8 @@ static enum command_outcome evaluate_site_command(const struct request_context *
 	if (condition_held_for(q, c, undone, DISCONNECTED_US))
 		return outcome_with_text(
 			text, OUTCOME_FAILED,
-			"the switch was undone. For the reason, at the site that was active: "
-			"holdfast events");
+			"the switchover was rolled back. For the reason, run at the previously "
+			"active site: holdfast events");
 	return OUTCOME_RUNNING;
 }
 
@@ -1081,7 +1081,7 @@ enum command_outcome command_evaluate_progress(const struct request_context *q,
 
 /* ---- the reply ---- */
 
-#define CONFIG_CHANGED_TEXT "the configuration has changed meanwhile. Check: holdfast status"
+#define CONFIG_CHANGED_TEXT "the configuration has changed in the meantime. Check: holdfast status"
 
 /* Returns true if the configuration has changed since the command's indexes were resolved. */
 static bool has_stale_indexes(const struct request_context *q)
@@ -1176,9 +1176,9 @@ json_t *handle_idle_check(struct request_context *q)
 
 	if (has_stale_indexes(q))
 		fail_exit(reply_code_to_string(REPLY_BUSY),
-			  "the configuration has changed just now. Try again");
+			  "the configuration has just changed. Try again");
 	if (command_is_in_progress(q->config, q->core, c, q->now))
-		fail_exit(reply_code_to_string(REPLY_BUSY), "%s: another operation is under way",
+		fail_exit(reply_code_to_string(REPLY_BUSY), "%s: another operation is in progress",
 			  command_object_name(q->config, c));
 	/* a stopped cluster has no previous command to compare with */
 	if (c->kind != REQUEST_CLUSTER_START)

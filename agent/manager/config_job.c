@@ -55,7 +55,7 @@ char *config_job_new_uuid(void)
 	uint8_t random[16];
 
 	if (getrandom(random, sizeof random, 0) != sizeof random)
-		fail_exit("failed", "there are no random numbers");
+		fail_exit("failed", "cannot generate random numbers");
 	site_format_uuid(random, uuid);
 	return uuid;
 }
@@ -73,7 +73,7 @@ struct volume_config *config_job_get_volume(struct config_job *job, struct confi
 	int i = config_find_volume_by_id(config, job->id);
 
 	if (i < 0)
-		fail_exit("in-use", "volume %s is not there any more", job->object);
+		fail_exit("in-use", "volume %s no longer exists", job->object);
 	return &config->volumes[i];
 }
 
@@ -87,7 +87,7 @@ void config_job_set_notes(const struct config_job *job, char **notes)
 	char *text = config_job_string_param(job, "notes");
 
 	if (text && strlen(text) > NOTES_MAX)
-		fail_exit("bad-value", "notes have at most %d bytes", NOTES_MAX);
+		fail_exit("bad-value", "notes must not exceed %d bytes", NOTES_MAX);
 	if (text)
 		*notes = text;
 }

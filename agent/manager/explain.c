@@ -245,7 +245,7 @@ json_t *handle_explain(struct request_context *q)
 	if (r < 0) { /* send an empty timeline, so that the client still sees current delays */
 		memset(timeline, 0, sizeof *timeline);
 		(void)snprintf(timeline->title, sizeof timeline->title,
-			       "there was no failover yet");
+			       "no failover has been recorded");
 	}
 	return timeline_to_json(events, timeline, current_waits_to_json(q, events));
 }

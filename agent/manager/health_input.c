@@ -446,8 +446,8 @@ static void collect_qdisk_health(const struct request_context *q)
 	 */
 	if (info.state == QDISK_STATE_STARTING && info.since_success_us != UINT64_MAX) {
 		facts->disk.state = QDISK_STATE_LOST;
-		facts->disk.problem = "the state directory of this node was new. To use the disk, "
-				      "restart holdfastd here";
+		facts->disk.problem = "the state directory of this node was recreated. To use "
+				      "the disk, restart holdfastd here";
 	}
 	for (uint8_t n = 0; n < NODES_MAX && n < facts->n_nodes; n++) {
 		facts->nodes[n].on_disk = node_mask_has(info.writers, n);

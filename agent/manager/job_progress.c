@@ -32,9 +32,8 @@ static struct job_progress progress_always_done(const struct request_context *, 
 static struct job_progress progress_of_step_job(const struct request_context *,
 						const struct job *job)
 {
-	return job->process_running
-		       ? job_progress_make(false, 0)
-		       : job_progress_failed("interrupted, since its process has ended");
+	return job->process_running ? job_progress_make(false, 0)
+				    : job_progress_failed("interrupted because its process exited");
 }
 
 static const struct {

@@ -20,8 +20,8 @@
 
 #define NICE 10 /* nice value for long queries, which any user with read access can repeat */
 
-static const char usage[] = "holdfastd starts holdfast-manager, which has no options. "
-			    "See holdfast-manager(8).\n";
+static const char usage[] = "holdfast-manager is started by holdfastd and has no options. See "
+			    "holdfast-manager(8).\n";
 
 /* ---- the process of a request ---- */
 
@@ -195,7 +195,7 @@ int main(int argc, char **argv)
 		return help ? EXIT_SUCCESS : EX_USAGE;
 	}
 	if (r < 0)
-		log_err("cannot work for holdfastd: %s",
-			r == -EBADMSG ? "it is of another version" : strerror(-r));
+		log_err("cannot attach to holdfastd: %s",
+			r == -EBADMSG ? "version mismatch" : strerror(-r));
 	return r < 0 ? EXIT_FAILURE : EXIT_SUCCESS;
 }

@@ -18,7 +18,7 @@
  */
 static bool probe_proxy_connection(const struct config *config, struct manager_msg *msg)
 {
-	char errmsg[VARLINK_HOST_ERROR_SIZE] = "it gives no answer";
+	char errmsg[VARLINK_HOST_ERROR_SIZE] = "no response";
 	struct varlink_client *client = NULL;
 	int r = varlink_client_connect_host(config->socket_path, config->nodes[msg->id].name,
 					    errmsg, &client);

@@ -49,7 +49,7 @@ static struct site_config *find_or_add_site(struct config_job *job, struct confi
 			CONFIG_LIST_REMOVE(config->sites, config->n_sites, &config->sites[i]);
 	if (config->n_sites == SITES_MAX)
 		fail_exit("busy",
-			  "another site was paired just now, and the cluster can have no more");
+			  "another site has just been paired, and the site limit is reached");
 	site = &config->sites[config->n_sites++];
 	*site = (struct site_config){.line = 1, .id = config_job_allocate_id(config)};
 	job->id = site->id;
@@ -97,7 +97,7 @@ static void parse_site_identity(struct config_job *job, const struct config *con
 
 	if (parse_object_name(name) < 0 || !site_is_valid_uuid(uuid) ||
 	    !parse_site_addresses(msg, site))
-		fail_exit("bad-value", "the answer of the other cluster cannot be read. Do both "
+		fail_exit("bad-value", "the reply from the other cluster cannot be read. Do both "
 				       "have the same version of Holdfast?");
 	same = config_find_object(config, CONFIG_SITE, name);
 	if (same >= 0 && &config->sites[same] != site)
@@ -123,7 +123,7 @@ void site_edit_update_identity(struct config_job *job, struct config *config)
 		site->key_until_s = 0;
 		parse_site_identity(job, config, site);
 	} else if (!parse_site_addresses(job->q->parameters, site)) {
-		fail_exit("bad-value", "the new address of site %s is none", site->name);
+		fail_exit("bad-value", "the new address of site %s is invalid", site->name);
 	}
 }
 
@@ -144,12 +144,11 @@ void site_edit_replace_secret(struct config_job *job, struct config *config)
 static void check_pairing_permission(const struct request_context *q)
 {
 	if (!q->admin && !q->config->site.operators_pair)
-		fail_exit(
-			"not-ready",
-			"only an administrator may pair sites, because a paired site can become "
-			"root here. As root: holdfast site pair. To let operators and storage "
-			"clients do it, set accept_pairing_by_operators = true in the section site "
-			"of holdfast.conf");
+		fail_exit("not-ready",
+			  "only an administrator may pair sites, because a paired site can gain "
+			  "root access here. As root: holdfast site pair. To let operators and "
+			  "storage clients do it, set accept_pairing_by_operators = true in the "
+			  "section site of holdfast.conf");
 }
 
 /* Fails unless this cluster has a site address and can have one more site. */
@@ -227,7 +226,7 @@ json_t *handle_site_check_key(struct request_context *q)
 			fail_key_rejected("used");
 	for (uint8_t i = 0; i < config->n_sites; i++)
 		if (strcmp(config->sites[i].cluster_uuid ?: "", msg.key.cluster) == 0)
-			fail_exit("exists", "this cluster is paired with %s already",
+			fail_exit("exists", "this cluster is already paired with %s",
 				  config->sites[i].name);
 	check_can_add_site(config);
 	agent_conn_return_validated(msg);
@@ -245,7 +244,7 @@ json_t *handle_site_pairing_failed(struct request_context *q)
 	if (*field_get_string(answer, "reason"))
 		fail_key_rejected(field_get_string(answer, "reason"));
 	fail_exit("target-down", "cannot reach the other site at %s: %s",
-		  param_required_string(q, "address"), *error ? error : "it refuses");
+		  param_required_string(q, "address"), *error ? error : "request refused");
 }
 
 /*
@@ -277,8 +276,8 @@ static void edit_remove_site(struct config_job *job, struct config *config)
 		return; /* already removed */
 	if (count_pairs_with_site(config, site) > 0)
 		fail_exit("paired",
-			  "volumes are paired with site %s. To end their pairs: holdfast "
-			  "volume unpair NAME",
+			  "volumes are paired with site %s. To unpair them: holdfast volume "
+			  "unpair NAME",
 			  site->name);
 	memcpy(job->object, site->name, NAME_SIZE);
 	CONFIG_LIST_REMOVE(config->sites, config->n_sites, site);
@@ -310,21 +309,22 @@ static const char *describe_site_state(const struct site_config *site,
 		(void)snprintf(
 			message, 320, "%s",
 			site->key_until_s * USEC_PER_SEC > clock_wall_us()
-				? "its key is not used yet. At the other cluster: holdfast "
-				  "site pair --key"
-				: "its key was not used in time. To make a new one: holdfast "
+				? "its pairing key has not been used yet. On the other cluster, "
+				  "run: holdfast site pair --key"
+				: "its pairing key has expired. To create a new one: holdfast "
 				  "site pair");
 		return "waiting";
 	}
 	if (site_is_connected(remote, now)) {
 		if (strcmp(remote->version, HOLDFAST_VERSION) == 0)
 			return "connected";
-		(void)snprintf(message, 320, "it has another version of Holdfast");
+		(void)snprintf(message, 320, "it runs a different version of Holdfast");
 		return "misconfigured";
 	}
 	if (remote->unknown)
 		(void)snprintf(message, 320,
-			       "it was removed there. To remove it here: holdfast site remove %s",
+			       "the other site has removed the pairing. To remove it here: "
+			       "holdfast site remove %s",
 			       site->name);
 	else
 		(void)snprintf(message, 320, "%s", remote->problem);

@@ -64,11 +64,10 @@ void pair_check_remote_size(const struct request_context *q, const struct volume
 	char size[SIZE_STRLEN];
 
 	if (remote && remote->bytes < bytes)
-		fail_exit(
-			"too-small",
-			"the copy at site %s has only %s. Enlarge it first, there: holdfast volume "
-			"resize %s SIZE",
-			pair->site, format_size(size, remote->bytes), remote->name);
+		fail_exit("too-small",
+			  "the replica at site %s has only %s. Enlarge it at that site first: "
+			  "holdfast volume resize %s SIZE",
+			  pair->site, format_size(size, remote->bytes), remote->name);
 }
 
 /* ---- parameters ---- */
@@ -92,10 +91,10 @@ static const struct pair_config *get_bound_pair_or_fail(const struct request_con
 	const struct pair_config *pair = pair_find_by_volume_id(q->config, volume->id);
 
 	if (!pair)
-		fail_exit("not-paired", "volume %s has no copy at another site", volume->name);
+		fail_exit("not-paired", "volume %s has no replica at another site", volume->name);
 	if (!pair->site[0])
 		fail_exit("not-paired",
-			  "the key of volume %s has not been used at another site yet",
+			  "the pairing key of volume %s has not been used at another site yet",
 			  volume->name);
 	return pair;
 }
@@ -118,7 +117,7 @@ static struct pair_config *find_pair_or_fail(const struct config_job *change,
 	struct pair_config *pair = pair_find_by_volume_id(config, change->id);
 
 	if (!pair)
-		fail_exit("not-paired", "volume %s is not paired any more", change->object);
+		fail_exit("not-paired", "volume %s is no longer paired", change->object);
 	return pair;
 }
 
@@ -159,7 +158,7 @@ static void edit_offer_pair(struct config_job *change, struct config *config)
 
 	if (volume < 0 || (pair && pair->site[0]))
 		fail_exit("paired", "volume %.40s %s", change->object,
-			  pair ? "is paired already" : "is not there any more");
+			  pair ? "is already paired" : "no longer exists");
 	if (!pair)
 		pair = add_pair_to_config(change, config, &config->volumes[volume]);
 	pair->uuid = config_job_string_param(change, "uuid");
@@ -184,8 +183,8 @@ json_t *handle_pair_start(struct request_context *q)
 		fail_already_paired(volume);
 	if (volume->target)
 		fail_exit("not-ready",
-			  "volume %s is a copy of another site. To use it here first: holdfast "
-			  "volume unpair %s",
+			  "volume %s is a replication target of another site. To use it here, "
+			  "first run: holdfast volume unpair %s",
 			  volume->name, volume->name);
 	if (config->n_sites == 0 || !config->site.address)
 		fail_exit("not-ready",
@@ -208,7 +207,7 @@ static void edit_join_pair(struct config_job *change, struct config *config)
 	if (pair && field_equals(p, "uuid", pair->uuid))
 		return; /* the first attempt of this job has already added the pair */
 	if (volume < 0 || pair)
-		fail_exit("paired", "volume %.40s is paired already", change->object);
+		fail_exit("paired", "volume %.40s is already paired", change->object);
 	pair = add_pair_to_config(change, config, &config->volumes[volume]);
 	config->volumes[volume].target = true;
 	pair->uuid = config_job_string_param(change, "uuid");
@@ -250,8 +249,8 @@ static void check_volume_can_join_pair(const struct request_context *q,
 			  volume->name, format_size(size, remote->bytes));
 	if (!overwrite && !volume->target)
 		fail_exit("data-loss",
-			  "all data of volume %s will be overwritten by those of volume %s at "
-			  "the other site. If that is right, add --overwrite",
+			  "all data on volume %s will be overwritten by volume %s of the other "
+			  "site. To confirm, add --overwrite",
 			  volume->name, remote->name);
 	if (user)
 		fail_exit("in-use",
@@ -355,10 +354,10 @@ static void edit_modify_pair(struct config_job *change, struct config *config)
 	uint8_t mode = get_mode_param(change->q, pair->mode);
 
 	if (cut && !wait && strcmp(cut, "continue") != 0)
-		fail_exit("bad-value", "when_cut is wait or continue");
+		fail_exit("bad-value", "when_cut must be wait or continue");
 	wait = cut ? wait : pair->wait_when_cut && mode == PAIR_SYNC;
 	if (wait && mode != PAIR_SYNC)
-		fail_exit("bad-value", "writes can wait for the other site in mode Sync only");
+		fail_exit("bad-value", "writes can wait for the other site only in Sync mode");
 	if (mode != pair->mode || wait != pair->wait_when_cut)
 		pair->changes++;
 	pair->mode = mode;
@@ -376,13 +375,16 @@ json_t *handle_pair_modify(struct request_context *q)
 
 	if (json_is_false(paused) && !pair->paused && status->paused_remotely)
 		fail_exit("elsewhere",
-			  "copying of volume %s was paused at site %s. Resume it there",
+			  "replication of volume %s was paused at site %s. Resume it there",
 			  volume->name, pair->site);
 	if (json_is_true(paused) && status->state == PAIR_STATE_SPLIT)
-		fail_exit("busy", "volume %s is not copied: it was written at both sites",
+		fail_exit("busy",
+			  "volume %s is not being replicated: it was modified at both sites (split "
+			  "brain)",
 			  volume->name);
 	if (json_is_true(paused) && status->state == PAIR_STATE_SWITCHING)
-		fail_exit("busy", "volume %s is changing to the other site", volume->name);
+		fail_exit("busy", "volume %s is being switched over to the other site",
+			  volume->name);
 	return config_job_apply_and_track(q, config_job_for_volume(volume), edit_modify_pair,
 					  JOB_PAIR_MODIFY);
 }
@@ -404,7 +406,7 @@ static void edit_remove_pair(struct config_job *change, struct config *config)
 	if (!pair)
 		return;
 	if (pair->until_s)
-		fail_exit("busy", "volume %s is changing to the other site", pair->name);
+		fail_exit("busy", "volume %s is being switched over to the other site", pair->name);
 	CONFIG_LIST_REMOVE(config->pairs, config->n_pairs, pair);
 }
 
@@ -413,7 +415,7 @@ json_t *handle_pair_remove(struct request_context *q)
 	const struct volume_config *volume = get_volume_param(q);
 
 	if (!volume->target && !pair_find_by_volume_id(q->config, volume->id))
-		fail_exit("not-paired", "volume %s has no copy at another site", volume->name);
+		fail_exit("not-paired", "volume %s has no replica at another site", volume->name);
 	return config_job_apply_and_track(q, config_job_for_volume(volume), edit_remove_pair,
 					  JOB_PAIR_REMOVE);
 }
@@ -512,12 +514,12 @@ static _Noreturn void fail_with_data_loss_warning(const struct pair_config *pair
 
 	if (complete_us && complete_us < now)
 		fail_exit("data-loss",
-			  "site %s cannot be reached. The copy here lacks what was written there "
-			  "in the last %s. To use it nevertheless: --accept-data-loss",
+			  "site %s cannot be reached. The local replica lacks the writes made "
+			  "there in the last %s. To use it anyway: --accept-data-loss",
 			  pair->site, format_time_span(span, now - complete_us));
 	fail_exit("data-loss",
-		  "site %s cannot be reached, and it is not known how old the copy here "
-		  "is. To use it nevertheless: --accept-data-loss",
+		  "site %s cannot be reached, and the lag of the local replica is unknown. To "
+		  "use it anyway: --accept-data-loss",
 		  pair->site);
 }
 
@@ -530,15 +532,14 @@ static json_t *check_and_force_takeover(struct request_context *q,
 
 	/* a reachable site that still uses the volume must release it first */
 	if (remote && remote->serves && is_remote_site_connected(q, pair))
-		fail_exit(
-			"in-use",
-			"volume %s is in use at site %s, and the copy here does not have all data "
-			"yet. Wait until it has ('holdfast volume list'), or stop the volume's "
-			"group there first. If that site was lost just now, repeat this in 10 s",
-			volume->name, pair->site);
+		fail_exit("in-use",
+			  "volume %s is in use at site %s, and the local replica is not in sync "
+			  "yet. Wait for the resync ('holdfast volume list'), or stop the volume's "
+			  "group there first. If that site has only just failed, retry in 10 s",
+			  volume->name, pair->site);
 	if (!status->consistent)
 		fail_exit("data-loss",
-			  "the copy of volume %s here is not complete, and cannot be used",
+			  "the local replica of volume %s is inconsistent and cannot be used",
 			  volume->name);
 	if (!param_optional_flag(q, "accept_data_loss"))
 		fail_with_data_loss_warning(pair, status->complete_us);
@@ -564,18 +565,17 @@ json_t *handle_pair_switch(struct request_context *q)
 						  edit_begin_switch, JOB_PAIR_SWITCH);
 	if (state == PAIR_STATE_SPLIT)
 		fail_exit("busy",
-			  "volume %s was written at both sites. First decide which data are kept: "
+			  "volume %s was written at both sites. First decide which data to keep: "
 			  "holdfast volume heal %s --keep SITE",
 			  volume->name, volume->name);
 	if (state == PAIR_STATE_IDLE)
-		fail_exit(
-			"busy",
-			"volume %s is copied at snapshots only. First have it copied all the time: "
-			"holdfast volume pair %s --mode Async",
-			volume->name, volume->name);
+		fail_exit("busy",
+			  "volume %s replicates only snapshots. Enable continuous replication "
+			  "first: holdfast volume pair %s --mode Async",
+			  volume->name, volume->name);
 	if (pair->source)
 		fail_exit("target-down",
-			  "site %s does not have all data of volume %s: see 'holdfast volume list'",
+			  "site %s is not in sync for volume %s: see 'holdfast volume list'",
 			  pair->site, volume->name);
 	return check_and_force_takeover(q, volume, pair);
 }
@@ -590,12 +590,13 @@ static void edit_automatic_takeover(struct config_job *change, struct config *co
 	const struct shm_pair *status = get_pair_status(change->q, change->id);
 
 	if (!pair->source && !status->consistent)
-		fail_exit("data-loss", "volume %s is not taken over: the copy here is not complete",
+		fail_exit("data-loss",
+			  "volume %s was not promoted: the local replica is inconsistent",
 			  change->object);
 	if (!pair->source &&
 	    (pair_state_has_link(status->state) || is_remote_site_connected(change->q, pair)))
-		fail_exit("in-use", "volume %s is not taken over: site %s is back", change->object,
-			  pair->site);
+		fail_exit("in-use", "volume %s was not promoted: site %s is reachable again",
+			  change->object, pair->site);
 	edit_become_source(change, config);
 }
 
@@ -631,13 +632,14 @@ json_t *pair_resolve_split_brain(struct request_context *q, const struct volume_
 				 bool ours)
 {
 	if (get_pair_status(q, volume->id)->state != PAIR_STATE_SPLIT)
-		fail_exit("nothing-to-do", "volume %s was not written at two sites", volume->name);
+		fail_exit("nothing-to-do", "volume %s has no split brain between sites",
+			  volume->name);
 	if (ours)
 		return start_become_source_job(q, volume->id, true);
 	if (!volume->thin && !param_optional_flag(q, "accept_data_loss"))
 		fail_exit("data-loss",
-			  "no snapshot can be kept of the data that are overwritten: volume %s is "
-			  "not thin. To accept that: --accept-data-loss",
+			  "volume %s is not thin-provisioned, so the overwritten data cannot be "
+			  "saved in a snapshot. To proceed anyway: --accept-data-loss",
 			  volume->name);
 	return config_job_apply_and_track(q, make_volume_job(q, volume->id, PAIR_VALUE_HEAL),
 					  edit_discard_local_data, JOB_PAIR_MODIFY);
@@ -784,23 +786,23 @@ static void describe_pair_state(const struct pair_config *pair, enum pair_state 
 	text[0] = '\0';
 	if (remote && pair_report_is_too_far_ahead(pair, remote))
 		(void)snprintf(text, 320,
-			       "site %s tells a number of switches that cannot be right. End the "
-			       "pairing at both sites, and pair the volume again: holdfast volume "
-			       "unpair %s",
+			       "site %s reports an implausible switchover count. Unpair the "
+			       "volume at both sites, then pair it again: holdfast volume unpair "
+			       "%s",
 			       pair->site, pair->name);
 	else if (state == PAIR_STATE_WAITING)
 		(void)snprintf(text, 320,
-			       "its key is not used yet. At the other site: holdfast volume pair "
-			       "NAME --key");
+			       "its pairing key has not been used yet. At the other site, run: "
+			       "holdfast volume pair NAME --key");
 	else if (state == PAIR_STATE_SPLIT)
 		(void)snprintf(text, 320,
-			       "written at both sites without each other. To keep the data of one: "
-			       "holdfast volume heal %s --keep SITE",
+			       "split brain: written at both sites independently. To keep one "
+			       "site's data: holdfast volume heal %s --keep SITE",
 			       pair->name);
 	else if (state == PAIR_STATE_PAUSED && pair->paused)
 		(void)snprintf(text, 320, "to continue: holdfast volume resume %s", pair->name);
 	else if (state == PAIR_STATE_TAKEN_OVER)
-		(void)snprintf(text, 320, "taken over without site %s, which does not know it yet",
+		(void)snprintf(text, 320, "forcibly promoted; site %s has not been informed yet",
 			       pair->site);
 	else if (report)
 		(void)snprintf(text, 320, "%s", report->problem);
@@ -851,7 +853,7 @@ struct job_progress pair_job_progress(const struct request_context *q, const str
 	const struct pair_report *remote = pair ? get_remote_pair_info(q, pair) : NULL;
 
 	if (!pair)
-		return job_progress_failed("the pair was ended meanwhile");
+		return job_progress_failed("the volume was unpaired in the meantime");
 	if (job->kind == JOB_PAIR_COMPLETE)
 		return job_progress_make((remote && !remote->waiting) ||
 						 clock_wall_us() >
@@ -866,6 +868,6 @@ struct job_progress pair_job_progress(const struct request_context *q, const str
 		return job_progress_make(true, 0);
 	if (pair->until_s)
 		return job_progress_make(false, 0);
-	return job_progress_failed("not possible in time. It stays at %s",
+	return job_progress_failed("the switchover timed out. The volume stays at %s",
 				   pair->source ? "this site" : pair->site);
 }

@@ -47,9 +47,8 @@ void status_socket_open(const struct request_context *q)
 		r = varlink_listener_open(&listener, address.sun_path);
 	}
 	if (r < 0)
-		log_notice("cannot listen on %s" VARLINK_STATUS_SUFFIX
-			   ": %s. holdfast status still works, "
-			   "but takes more time of holdfastd",
+		log_notice("cannot listen on %s" VARLINK_STATUS_SUFFIX ": %s. holdfast status "
+			   "still works, but puts more load on holdfastd",
 			   q->config->socket_path, strerror(-r));
 }
 

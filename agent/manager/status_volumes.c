@@ -71,8 +71,8 @@ static void describe_pending_move(const struct config *config, const struct volu
 		if (strcmp(config->nodes[volume->nodes[i]].name, volume->from) != 0)
 			(void)snprintf(
 				message, HEALTH_TEXT_SIZE,
-				"its copy on %s is to move to %s. That begins when the group "
-				"of volume %s runs on %s",
+				"its replica on %s will move to %s once the group of volume %s "
+				"runs on %s",
 				volume->from, volume->to, volume->name,
 				config->nodes[volume->nodes[i]].name);
 }
@@ -89,7 +89,7 @@ static const char *evaluate_volume_status(const struct request_context *q,
 	message[0] = '\0';
 	if (q->config->volumes[fact - facts->volumes].purged_s) {
 		(void)snprintf(message, HEALTH_TEXT_SIZE,
-			       "its data are being removed, on all nodes that have a copy");
+			       "its data is being removed from all replicas");
 		return "Suspend";
 	}
 	if (fact->deleted) {
@@ -105,17 +105,17 @@ static const char *evaluate_volume_status(const struct request_context *q,
 	if (verdict.n_reasons)
 		(void)snprintf(message, HEALTH_TEXT_SIZE, "%s", verdict.reasons[0]);
 	else if (troubled >= 0)
-		(void)snprintf(message, HEALTH_TEXT_SIZE, "the copy on %s: %s",
+		(void)snprintf(message, HEALTH_TEXT_SIZE, "the replica on %s: %s",
 			       facts->nodes[troubled].name, fact->problem[troubled]);
 	else if (q->config->volumes[fact - facts->volumes].target && !fact->pair)
 		(void)snprintf(message, HEALTH_TEXT_SIZE,
-			       "it is a copy for another site, which does not update it. To use it "
-			       "here: holdfast volume unpair %s",
+			       "it is a replication target that the other site no longer "
+			       "updates. To use it here: holdfast volume unpair %s",
 			       fact->name);
 	else if (fact->restore_snapshot && fact->group < facts->n_groups)
 		(void)snprintf(message, HEALTH_TEXT_SIZE,
-			       "it gets the data of snapshot %s when its group starts: holdfast "
-			       "group start %s",
+			       "it will be rolled back to snapshot %s when its group starts: "
+			       "holdfast group start %s",
 			       fact->restore_snapshot, facts->groups[fact->group].name);
 	if (!*message)
 		describe_pending_move(q->config, &q->config->volumes[fact - facts->volumes],

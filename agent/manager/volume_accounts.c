@@ -16,17 +16,17 @@ static void edit_add_account(struct config_job *job, struct config *config)
 	struct account_config *account = &config->accounts[config->n_accounts];
 
 	if (!name || !*name || strlen(name) >= ACCOUNT_SIZE || !utf8_is_printable(name))
-		fail_exit("bad-value", "the name of an account has 1 to %d printable characters",
+		fail_exit("bad-value", "an account name must have 1 to %d printable characters",
 			  ACCOUNT_SIZE - 1);
 	for (uint8_t i = 0; i < config->n_accounts; i++) {
 		if (config->accounts[i].id == job->id &&
 		    strcmp(config->accounts[i].name, name) == 0)
 			return; /* the first attempt of this job has already added the account */
 		if (strcmp(config->accounts[i].name, name) == 0)
-			fail_exit("exists", "there is an account %s already", name);
+			fail_exit("exists", "account %s already exists", name);
 	}
 	if (config->n_accounts == ACCOUNTS_MAX)
-		fail_exit("too-long", "a cluster has at most %d accounts", ACCOUNTS_MAX);
+		fail_exit("too-long", "a cluster can have at most %d accounts", ACCOUNTS_MAX);
 	*account = (struct account_config){.line = 1, .id = config_job_allocate_id(config)};
 	(void)snprintf(account->name, sizeof account->name, "%s", name);
 	job->id = account->id;

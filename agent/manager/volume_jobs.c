@@ -32,7 +32,7 @@ static uint64_t get_size_param(const struct request_context *q)
 	json_int_t bytes = json_integer_value(param_get(q, "bytes"));
 
 	if (param_get(q, "bytes") && (bytes <= 0 || bytes > (json_int_t)VOLUME_BYTES_MAX))
-		fail_exit("bad-value", "a volume has 4 MiB to 1024 TiB");
+		fail_exit("bad-value", "the volume size must be between 4 MiB and 1024 TiB");
 	return ((uint64_t)bytes + VOLUME_BYTES_UNIT - 1) / VOLUME_BYTES_UNIT * VOLUME_BYTES_UNIT;
 }
 
@@ -51,19 +51,19 @@ static void check_new_volume_name(const struct config *config, const char *name)
 
 	if (parse_object_name(name) < 0 || parse_u64(name, 0, UINT64_MAX, &number) >= 0)
 		fail_exit("bad-value",
-			  "the name of a volume has 1 to %d of the characters A-Z a-z 0-9 "
-			  "_ - . and is no number",
+			  "a volume name must have 1 to %d of the characters A-Z a-z 0-9 _ - . "
+			  "and must not be a number",
 			  NAME_SIZE - 1);
 	if (i >= 0 && !config->volumes[i].purged_s)
-		fail_exit("exists", "there is a volume %s already%s%s", name,
+		fail_exit("exists", "volume %s already exists%s%s", name,
 			  config->volumes[i].deleted_s
 				  ? ". It is deleted; to remove its data: holdfast volume "
 				    "delete --purge "
 				  : "",
 			  config->volumes[i].deleted_s ? name : "");
 	if (config_find_group(config, name) >= 0 || config_find_resource(config, name) >= 0)
-		fail_exit("exists", "there is a group or resource %s already. Choose another name",
-			  name);
+		fail_exit("exists",
+			  "a group or resource named %s already exists. Choose another name", name);
 }
 
 static void choose_replica_nodes(struct config_job *change, const struct config *config,
@@ -82,7 +82,7 @@ static void choose_replica_nodes(struct config_job *change, const struct config 
 		    memchr(volume->nodes, n, volume->n_nodes))
 			fail_exit("bad-target",
 				  "a volume needs two nodes that run groups; %.40s %s", name,
-				  n < 0 ? "is no node" : "cannot be one of them");
+				  n < 0 ? "is not a node" : "cannot be one of them");
 		volume->nodes[volume->n_nodes++] = (uint8_t)n;
 	}
 	if (volume->n_nodes < VOLUME_REPLICAS)
@@ -113,8 +113,8 @@ static void assign_volume_id(struct config_job *change, struct config *config,
 	if (wanted <= 0 || wanted > ID_WANTED_MAX ||
 	    config_job_peek_next_id(config, (uint32_t)wanted) != wanted)
 		fail_exit("bad-value",
-			  "a new volume cannot have this number: it was given already, "
-			  "or is not free. The next one is %" PRIu32,
+			  "this volume ID is in use or was used before. The next free ID is "
+			  "%" PRIu32,
 			  next);
 	volume->id = config->managed.last_id = (uint32_t)wanted;
 }
@@ -141,19 +141,18 @@ static void edit_create_volume(struct config_job *change, struct config *config)
 		return;
 	check_new_volume_name(config, name);
 	if (config_has_arbiter(config))
-		fail_exit(
-			"no-device",
-			"with an arbiter alone both nodes could change a volume while they cannot "
-			"reach each other. Add a third node, of any size, while all keeps running: "
-			"holdfast node add. Other ways: holdfast-two-nodes(7)");
+		fail_exit("no-device",
+			  "an arbiter alone cannot prevent split brain on a volume. Add a third "
+			  "node, which can be small and needs no downtime: holdfast node add. For "
+			  "alternatives, see holdfast-two-nodes(7)");
 	if (!config->storage.volume_group)
 		fail_exit("no-device",
-			  "the cluster has no storage for volumes. Name a volume group of "
-			  "LVM that its nodes have: holdfast volume create %s SIZE "
+			  "the cluster has no storage for volumes. Specify an LVM volume group "
+			  "that exists on its nodes: holdfast volume create %s SIZE "
 			  "--volume-group VG",
 			  name);
 	if (config->n_volumes == VOLUMES_MAX)
-		fail_exit("too-long", "a cluster has at most %d volumes", VOLUMES_MAX);
+		fail_exit("too-long", "a cluster can have at most %d volumes", VOLUMES_MAX);
 	*volume = (struct volume_config){.line = 1,
 					 .thin = json_is_true(param_get(change->q, "thin")),
 					 .created_s = change->wall_s};
@@ -199,13 +198,14 @@ static void edit_modify_volume(struct config_job *change, struct config *config)
 	config_job_set_notes(change, &volume->notes);
 	check_not_deleted(volume);
 	if (change->value && change->value < volume->bytes)
-		fail_exit("too-small", "volume %s has %s already, and cannot shrink", volume->name,
-			  format_size(now, volume->bytes));
+		fail_exit("too-small", "volume %s is already %s in size and cannot shrink",
+			  volume->name, format_size(now, volume->bytes));
 	if (change->value)
 		volume->bytes = change->value;
 	if (!target || volume->target == json_is_true(target))
 		return;
-	fail_if_volume_paired(config, volume, "To use it at the other one: holdfast volume switch");
+	fail_if_volume_paired(config, volume,
+			      "To use it at the other site: holdfast volume switch");
 	if (volume->target)
 		volume->back = (char *)VOLUME_ROLLBACK_NONE;
 	volume->target = !volume->target;
@@ -258,7 +258,7 @@ static void edit_delete_volume(struct config_job *change, struct config *config)
 	struct volume_config *volume = config_job_get_volume(change, config);
 
 	check_volume_unused(config, volume);
-	fail_if_volume_paired(config, volume, "First: holdfast volume unpair");
+	fail_if_volume_paired(config, volume, "First run: holdfast volume unpair");
 	change->value = json_is_true(param_get(change->q, "purge"));
 	if (!volume->deleted_s)
 		volume->deleted_s = wall_clock_seconds();
@@ -304,11 +304,10 @@ json_t *handle_volume_delete(struct request_context *q)
 	if (forgets && volume->purged_s &&
 	    (!are_replicas_removed(q, (uint8_t)(volume - q->config->volumes), false) ||
 	     (from >= 0 && q->health->nodes[from].member)))
-		fail_exit(
-			"busy",
-			"the data of volume %s are still being removed. Repeat this command later. "
-			"Details: holdfast volume list",
-			volume->name);
+		fail_exit("busy",
+			  "the data of volume %s is still being removed. Repeat this command "
+			  "later. Details: holdfast volume list",
+			  volume->name);
 	return config_job_apply_and_track(q, config_job_for_volume(volume),
 					  forgets ? edit_remove_purged_volume : edit_delete_volume,
 					  JOB_VOLUME_DELETE);
@@ -355,7 +354,8 @@ static void edit_undelete_volume(struct config_job *change, struct config *confi
 	struct volume_config *volume = config_job_get_volume(change, config);
 
 	if (volume->purged_s)
-		fail_exit("offline", "the data of volume %s are removed already", volume->name);
+		fail_exit("offline", "the data of volume %s has already been removed",
+			  volume->name);
 	volume->deleted_s = 0;
 }
 
@@ -485,7 +485,7 @@ struct job_progress volume_job_progress(const struct request_context *q, const s
 	if (i < 0)
 		return job->kind == JOB_VOLUME_DELETE
 			       ? job_progress_make(true, 0)
-			       : job_progress_failed("the volume was deleted meanwhile");
+			       : job_progress_failed("the volume was deleted in the meantime");
 	if (job->kind == JOB_VOLUME_CREATE)
 		return evaluate_create_job(q, job, (uint8_t)i);
 	if (job->kind == JOB_VOLUME_DELETE)
@@ -495,8 +495,7 @@ struct job_progress volume_job_progress(const struct request_context *q, const s
 		return job_progress_make(true, 0);
 	if ((job->kind == JOB_VOLUME_RESTORE || q->config->volumes[i].bytes < job->value) &&
 	    clock_wall_us() > job->began_wall_us + RESIZE_TIMEOUT_US)
-		return job_progress_failed(
-			"the nodes did not accept the change of the configuration");
+		return job_progress_failed("the nodes rejected the configuration change");
 	if (job->kind == JOB_VOLUME_MODIFY && q->internal)
 		report_volume_grown(job, &q->shm->volumes[i].report);
 	return job_progress_make(false, 0);

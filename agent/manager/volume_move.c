@@ -65,11 +65,11 @@ static void edit_start_move(struct config_job *change, struct config *config)
 	else if (reverses_current_move(volume, from, to))
 		replace_replica_node(config, volume, from, to);
 	else if (phase == CONFIG_MOVE_CREATING || phase == CONFIG_MOVE_SYNCING)
-		fail_exit("busy", "a copy of volume %s is moving from %s to %s already",
+		fail_exit("busy", "a replica of volume %s is already moving from %s to %s",
 			  volume->name, volume->from, volume->to);
 	else if (replica_position(config, volume, from) < 0 ||
 		 replica_position(config, volume, to) >= 0)
-		fail_exit("bad-target", "volume %s has no copy on %s, or one on %s already",
+		fail_exit("bad-target", "volume %s has no replica on %s, or already has one on %s",
 			  volume->name, from, to);
 	volume->from = from;
 	volume->to = to;
@@ -231,8 +231,8 @@ static void check_move_can_be_reversed(const struct request_context *q, uint8_t 
 	    is_replica_active_and_in_sync(q, i, stays))
 		return;
 	fail_exit("data-loss",
-		  "the copy of volume %s on %s is complete, and has to stay until the group runs "
-		  "on %s",
+		  "the replica of volume %s on %s is in sync and must be kept until the group "
+		  "runs on %s",
 		  volume->name, name, config->nodes[stays].name);
 }
 
@@ -244,9 +244,9 @@ static void check_move_target(const struct request_context *q, uint8_t i, uint8_
 	uint16_t group = q->health->volumes[i].group;
 
 	if (config->nodes[to].witness)
-		fail_exit("bad-target", "node %s is a witness, which has no volumes", name);
+		fail_exit("bad-target", "node %s is a witness and cannot store volumes", name);
 	if (memchr(volume->nodes, to, volume->n_nodes))
-		fail_exit("bad-target", "node %s has a copy of volume %s already", name,
+		fail_exit("bad-target", "node %s already has a replica of volume %s", name,
 			  volume->name);
 	if (!q->health->nodes[to].member)
 		fail_exit("target-down", "node %s is not in the cluster", name);
@@ -266,23 +266,24 @@ static void check_move_source(const struct request_context *q, uint8_t i, uint8_
 	int previous = volume->from ? config_find_node(config, volume->from) : -1;
 
 	if (!memchr(volume->nodes, from, volume->n_nodes))
-		fail_exit("nothing-to-do", "node %s has no copy of volume %s", name, volume->name);
+		fail_exit("nothing-to-do", "node %s has no replica of volume %s", name,
+			  volume->name);
 	stays = config->nodes[remaining_replica_node(config, volume, name)].name;
 	group = fact->group < q->health->n_groups ? q->health->groups[fact->group].name : "";
 	if (is_replica_active_and_in_sync(q, i, remaining_replica_node(config, volume, name))) {
 		if (previous < 0 || !q->health->nodes[previous].member)
 			return;
-		fail_exit("busy", "volume %s is moving already: see holdfast volume list",
+		fail_exit("busy", "volume %s is already moving: see holdfast volume list",
 			  volume->name);
 	} else if (!node_mask_has(fact->up_to_date, remaining_replica_node(config, volume, name))) {
 		fail_exit("data-loss",
-			  "the copy of volume %s on %s is not complete, so the one on %s has to "
-			  "stay: see holdfast volume list",
+			  "the replica of volume %s on %s is not in sync, so the one on %s must "
+			  "be kept: see holdfast volume list",
 			  volume->name, stays, name);
 	} else {
 		fail_exit("in-use",
-			  "the new copy is made from the one on %s, where group %s has to run "
-			  "meanwhile: holdfast group %s %s %s",
+			  "the new replica is synchronised from %s, so group %s must run there "
+			  "during the move: holdfast group %s %s %s",
 			  stays, group, q->health->groups[fact->group].wanted ? "move" : "start",
 			  group, stays);
 	}
@@ -316,9 +317,9 @@ struct job_progress volume_move_job_progress(const struct request_context *q, co
 	enum config_move_phase phase;
 
 	if (i < 0 || volume->deleted_s)
-		return job_progress_failed("the volume was deleted meanwhile");
+		return job_progress_failed("the volume was deleted in the meantime");
 	if (volume->moved_s != job->value)
-		return job_progress_failed("it was taken back");
+		return job_progress_failed("the move was cancelled");
 	phase = config_get_move_phase(q->config, volume);
 	if (phase == CONFIG_MOVE_NONE)
 		return job_progress_make(true, 0);

@@ -128,7 +128,8 @@ static void fail_if_no_replica_replied(const struct snapshot_listing *l,
 		if (!node_mask_has(l->missing, volume->nodes[k]))
 			return;
 	fail_exit("target-down",
-		  "no node with a copy of volume %s can be reached, so its snapshots are not known",
+		  "no node with a replica of volume %s can be reached, so its snapshots are not "
+		  "known",
 		  volume->name);
 }
 

@@ -93,9 +93,8 @@ static void compare_snapshot_times(struct step_run *run, const struct running_st
 		    field_equals(snapshot, "name", b->step->name))
 			run->checked_wall_us = field_get_int(snapshot, "created_wall_us");
 	if (before && llabs(run->checked_wall_us - before) > VOLUME_SNAPSHOT_APART_US)
-		record_step_failure(
-			run, b, -ENOTUNIQ,
-			"its snapshot of this name is of another time than that of the other copy");
+		record_step_failure(run, b, -ENOTUNIQ,
+				    "the two replicas have different snapshots with this name");
 }
 
 /*
@@ -199,8 +198,8 @@ static void check_volume_is_thin(const struct volume_config *volume)
 {
 	if (!volume->thin)
 		fail_exit("not-thin",
-			  "volume %s is not thin, so it cannot have snapshots. They need a volume "
-			  "that was created with --thin",
+			  "volume %s is not thin-provisioned. Snapshots require a volume that "
+			  "was created with --thin",
 			  volume->name);
 }
 
@@ -263,7 +262,8 @@ static json_t *remove_snapshot(struct request_context *q, const struct volume_co
 	struct volume_steps steps = {.id = volume->id};
 
 	if (volume->back && strcmp(volume->back, name) == 0)
-		fail_exit("in-use", "volume %s gets the data of snapshot %s when its group starts",
+		fail_exit("in-use",
+			  "volume %s will be rolled back to snapshot %s when its group starts",
 			  volume->name, name);
 	add_step_for_replicas(q, &steps, VOLUME_SNAPSHOT_REMOVE, name);
 	agent_conn_end_job(
@@ -287,9 +287,9 @@ json_t *handle_volume_snapshot(struct request_context *q)
 	if (remove)
 		return remove_snapshot(q, volume, name);
 	if (name && has_snapshot(&q->shm->volumes[i], name))
-		fail_exit("exists", "volume %s has a snapshot %s already", volume->name, name);
+		fail_exit("exists", "volume %s already has a snapshot %s", volume->name, name);
 	if (q->shm->volumes[i].n_snapshots == VOLUME_SNAPSHOTS_MAX)
-		fail_exit("too-long", "volume %s has %d snapshots already. Delete one first",
+		fail_exit("too-long", "volume %s already has %d snapshots. Delete one first",
 			  volume->name, VOLUME_SNAPSHOTS_MAX);
 	make_timestamp_name("", by_time);
 	agent_conn_end_job(snapshot_all_replicas(q, i, name ?: by_time), "");
@@ -302,7 +302,7 @@ static uint8_t volume_index_or_fail(const struct request_context *q, uint32_t id
 	int i = config_find_volume_by_id(q->config, id);
 
 	if (i < 0)
-		fail_exit("in-use", "the volume is not there any more");
+		fail_exit("in-use", "the volume no longer exists");
 	return (uint8_t)i;
 }
 
@@ -315,19 +315,19 @@ void snapshot_check_can_restore(const struct request_context *q, uint32_t id)
 		fact->group < q->health->n_groups ? &q->health->groups[fact->group] : NULL;
 
 	if (volume->deleted_s)
-		fail_exit("offline", "volume %s is deleted. First: holdfast volume restore %s",
+		fail_exit("offline", "volume %s is deleted. First run: holdfast volume restore %s",
 			  volume->name, volume->name);
 	if (config_find_object(q->config, CONFIG_PAIR, volume->name) >= 0 || volume->target)
 		fail_exit("paired",
-			  "volume %s is paired with one at another site. First: holdfast volume "
-			  "unpair %s",
+			  "volume %s is paired with one at another site. First run: holdfast "
+			  "volume unpair %s",
 			  volume->name, volume->name);
 	if (group && (group->wanted || group->current != NODE_NONE))
 		fail_exit("group-running",
 			  "volume %s is in use. First stop its group: holdfast group stop %s",
 			  volume->name, group->name);
 	if (!fact->up_to_date)
-		fail_exit("target-down", "no complete copy of volume %s can be reached",
+		fail_exit("target-down", "no in-sync replica of volume %s is reachable",
 			  volume->name);
 	check_volume_is_thin(volume);
 }
@@ -382,17 +382,17 @@ static void check_split_can_be_healed(const struct request_context *q, uint32_t 
 	node_mask_for_each (n, fact->replicas)
 		split |= fact->on[n].replica_state == REPLICA_SPLIT_BRAIN;
 	if (!node_mask_has(fact->replicas, keep))
-		fail_exit("bad-target", "node %s has no copy of volume %s", name, volume->name);
+		fail_exit("bad-target", "node %s has no replica of volume %s", name, volume->name);
 	if (!split)
-		fail_exit("nothing-to-do", "the copies of volume %s are not split", volume->name);
+		fail_exit("nothing-to-do", "volume %s has no split brain", volume->name);
 	if (out != NODE_NONE)
 		fail_exit("target-down",
-			  "node %s has a copy of volume %s, and is not in the cluster. Repeat "
-			  "this command when it is",
+			  "node %s has a replica of volume %s but is not in the cluster. Retry "
+			  "when it has rejoined",
 			  q->config->nodes[out].name, volume->name);
 	if (!node_mask_has(fact->desired.up_to_date, keep))
 		fail_exit("in-use",
-			  "volume %s works with the data of another node. To use those of %s "
+			  "volume %s is using the replica of another node. To use the one on %s "
 			  "instead: holdfast group stop %s, then holdfast volume promote %s %s "
 			  "--accept-data-loss, then repeat this command",
 			  volume->name, name,
@@ -401,8 +401,8 @@ static void check_split_can_be_healed(const struct request_context *q, uint32_t 
 			  volume->name, name);
 	if (!volume->thin && !param_optional_flag(q, "accept_data_loss"))
 		fail_exit("data-loss",
-			  "no snapshot can be kept of the data that are overwritten: volume %s is "
-			  "not thin. To accept that: --accept-data-loss",
+			  "volume %s is not thin-provisioned, so the overwritten data cannot be "
+			  "saved in a snapshot. To proceed anyway: --accept-data-loss",
 			  volume->name);
 }
 

@@ -124,7 +124,7 @@ static void on_child_group_gone(struct child *child)
 	int code = child->code, status = child->status;
 
 	if (m && child->phase == CHILD_GIVEN_UP)
-		log_notice("monitor %s: the process that could not be killed has ended",
+		log_notice("monitor %s: the process that could not be killed has exited",
 			   m->config->name);
 	free_child(child);
 	if (!m || !detach_child_from_monitor(m))
@@ -146,8 +146,8 @@ static void abandon_stuck_child(struct child *child)
 		return;
 	m->durations.stats.stuck++;
 	m->stats_dirty = true;
-	log_err("monitor %s: process %d hangs in the kernel and cannot be killed. No other "
-		"check is started until it ends",
+	log_err("monitor %s: process %d hangs in the kernel and cannot be killed. No other check "
+		"is started until it exits",
 		m->config->name, (int)child->pid);
 }
 
@@ -341,7 +341,7 @@ static void raise_descriptor_limit(void)
 	original_nofile_limit = limit;
 	limit.rlim_cur = limit.rlim_max < DESCRIPTORS_NEEDED ? limit.rlim_max : DESCRIPTORS_NEEDED;
 	if (setrlimit(RLIMIT_NOFILE, &limit) < 0)
-		log_debug("the limit of descriptors stays as it is: %s", strerror(errno));
+		log_debug("cannot raise the file descriptor limit: %s", strerror(errno));
 }
 
 static bool send_to_parent(const struct message *message)
@@ -449,7 +449,7 @@ static void schedule_queue_poll(struct worker *w)
 	w->queue_timer = sd_event_source_disable_unref(w->queue_timer);
 	if (sd_event_add_time_relative(w->event, &w->queue_timer, CLOCK_BOOTTIME, QUEUE_POLL_US,
 				       USEC_PER_MSEC, on_queue_timer, w) < 0)
-		log_debug("no memory: checks wait for a process to become free");
+		log_debug("out of memory: checks are queued until a worker process is free");
 }
 
 void child_pool_dequeue(struct monitor *m)
@@ -509,7 +509,7 @@ static void dispatch_or_enqueue_job(struct monitor *m)
 {
 	struct worker *w = m->worker;
 
-	check_set_timeout_text(m, "no process was free");
+	check_set_timeout_text(m, "no worker process was free");
 	if (TAILQ_EMPTY(&w->queue)) {
 		if (try_dispatch_job(m) != -EAGAIN)
 			return;
@@ -553,6 +553,6 @@ void child_pool_start_job(struct monitor *m, const struct check_job *job)
 			       (int)m->child->pid);
 	} else {
 		m->waits_for_old_child = true;
-		check_set_timeout_text(m, "an earlier check did not end");
+		check_set_timeout_text(m, "an earlier check did not finish");
 	}
 }

@@ -36,11 +36,11 @@ static int check_free_space(const struct monitor *m, struct job_result *ret)
 	unsigned int percent;
 
 	if (statvfs(m->config->path, &fs) < 0)
-		return fail_with_errno(m, ret, "cannot tell its free space", errno);
+		return fail_with_errno(m, ret, "cannot read its free space", errno);
 	used = fs.f_blocks - fs.f_bfree;
 	all = used + fs.f_bavail;
 	if (all == 0) /* a pseudo file system such as proc */
-		return fail_with_errno(m, ret, "has no size", ENOTSUP);
+		return fail_with_errno(m, ret, "reports a size of zero", ENOTSUP);
 	percent = (unsigned int)((used * 100 + all - 1) / all);
 	if (percent < m->config->limit_percent)
 		return MONITOR_GOOD;

@@ -59,7 +59,7 @@ static bool refresh_net_state(struct monitor *m)
 		r = sd_event_add_io(w->event, &source, net_fd(net), EPOLLIN, on_netlink_readable,
 				    w);
 	if (r < 0) {
-		check_fail(m, "cannot ask the kernel: %s", lowercase_strerror(-r));
+		check_fail(m, "cannot query the kernel: %s", lowercase_strerror(-r));
 		return false;
 	}
 	process_net_events(w);

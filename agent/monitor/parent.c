@@ -113,7 +113,7 @@ static void on_process_exit(uint32_t job, const struct proc_result *end, void *u
 		 * ignore the exit of an earlier monitor process that has already been disconnected
 		 */
 		return;
-	(void)snprintf(text, sizeof text, "the monitor process has ended (%.60s)",
+	(void)snprintf(text, sizeof text, "the monitor process exited (%.60s)",
 		       end->text[0] ? end->text : "exit status 0");
 	/*
 	 * If the process never ran, it received no commands, so the monitors' initial grace periods

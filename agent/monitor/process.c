@@ -128,7 +128,7 @@ static void evaluate_process_count(struct monitor *m, uint64_t count)
 	else if (count == 0)
 		check_fail(m, "no process %.60s is running", m->config->process);
 	else
-		check_fail(m, "%llu processes %.40s are running, at least %u should",
+		check_fail(m, "%llu %.40s processes are running, expected at least %u",
 			   (unsigned long long)count, m->config->process, minimum);
 }
 
@@ -314,7 +314,7 @@ static const char *watch_pid_file_process(struct monitor *m, const struct pid_fi
 		return "is not running";
 	if (watched->start_ticks && is_same_pid_file(&watched->file, file) &&
 	    watched->start_ticks != stat.start_ticks)
-		return "has ended; another process has its number now";
+		return "has exited; its PID was reused";
 	unwatch_process(m);
 	watched->file = *file;
 	watched->start_ticks = stat.start_ticks;
@@ -357,7 +357,7 @@ static void read_pid_file(const struct monitor *m, struct job_result *ret)
 	if (n < 0)
 		job_failed(ret, "%.50s: %s", path, lowercase_strerror(errno));
 	else if (pid_file_parse(text, (size_t)n, &pid) < 0)
-		job_failed(ret, "%.60s has no process number", path);
+		job_failed(ret, "%.60s contains no PID", path);
 	ret->value[0] = (uint64_t)pid;
 	ret->value[1] = st.st_ino;
 	ret->value[2] = (uint64_t)st.st_mtim.tv_sec * 1000000000ULL + (uint64_t)st.st_mtim.tv_nsec;

@@ -145,7 +145,7 @@ static void on_recommended_checks_received(struct monitor *m, const struct job_r
 static const struct check_job metadata_job = {.run = query_recommended_checks,
 					      .done = on_recommended_checks_received,
 					      .timeout_text =
-						      "its resource agent gives no metadata"};
+						      "its resource agent returns no metadata"};
 static const struct check_job check_job = {.run = run_resource_check,
 					   .done = on_check_job_done,
 					   .begun = on_check_job_started,

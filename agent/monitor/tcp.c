@@ -58,10 +58,10 @@ static void read_http_reply(struct monitor *m, int fd)
 	if (n < 0 && errno != EAGAIN && errno != EINTR)
 		fail_endpoint(m, lowercase_strerror(errno));
 	else if (n == 0)
-		fail_endpoint(m, "closed before its answer was complete");
+		fail_endpoint(m, "closed before the response was complete");
 	else if (r < 0)
-		fail_endpoint(m, r == -EMSGSIZE ? "the header of its answer is too long"
-						: "its answer is not HTTP");
+		fail_endpoint(m, r == -EMSGSIZE ? "the response header is too long"
+						: "the response is not HTTP");
 	else if (r > 0)
 		evaluate_http_status(m, tcp->reply.status);
 }
@@ -79,9 +79,9 @@ static void send_http_request(struct monitor *m, int fd)
 	tcp->sent += (size_t)n;
 	if (tcp->sent < tcp->request_n)
 		return;
-	check_set_timeout_text(m, "%.60s: no complete answer", tcp->endpoint);
+	check_set_timeout_text(m, "%.60s: incomplete response", tcp->endpoint);
 	if (sd_event_source_set_io_events(tcp->source, EPOLLIN) < 0)
-		check_fail(m, "no memory");
+		check_fail(m, "out of memory");
 }
 
 /* ---- connections ---- */

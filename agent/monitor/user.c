@@ -175,7 +175,7 @@ static void on_userspace_tests_passed(struct monitor *m, const struct job_result
 
 static const struct check_job user_job = {.run = run_userspace_tests,
 					  .done = on_userspace_tests_passed,
-					  .timeout_text = "programs made no progress"};
+					  .timeout_text = "user space made no progress"};
 
 static void open_watchdog_and_check(struct monitor *m);
 
@@ -240,7 +240,7 @@ static void stop_userspace_monitor(struct monitor *m)
 
 	if (user->open) {
 		watchdog_close(&user->watchdog);
-		log_notice("monitor %s: has stopped the watchdog %s", m->config->name,
+		log_notice("monitor %s: disarmed the watchdog %s", m->config->name,
 			   m->config->watchdog);
 	}
 	*user = (struct userspace_check){0};

@@ -289,6 +289,6 @@ int monitor_process_main(int argc, char **argv)
 	if (r >= 0 && argc == 2 && strtoull(argv[1], NULL, 16) == config->objects_hash)
 		return monitor_run_event_loop(config);
 	log_err("the monitor process cannot read the configuration: %s",
-		r < 0 ? strerror(-r) : "holdfastd finds other monitors in it");
+		r < 0 ? strerror(-r) : "its monitors differ from those in holdfastd");
 	return EXIT_FAILURE;
 }

@@ -255,7 +255,7 @@ static void describe_fip_conflict(struct address_conflicts *c, uint16_t resource
 		[NET_LOCAL_DUP_NONE] = {"", ""},
 		[NET_LOCAL_DUP_NOARP] = {" on ", " answers ARP. Run: sysctl "
 						 "net.ipv4.conf.all.arp_ignore=1"},
-		[NET_LOCAL_DUP_REMOVABLE] = {" is on ", ", but Holdfast did not put it there"},
+		[NET_LOCAL_DUP_REMOVABLE] = {" is on ", ", but Holdfast did not add it"},
 		[NET_LOCAL_DUP_RECURRING] = {" on ", ": another program keeps adding it"},
 		[NET_LOCAL_DUP_SOLE_ADDRESS] = {" is the only address of ",
 						", so it is not removed"},

@@ -24,8 +24,8 @@ int datapath_detach_all(void)
 	int r = hb_bpf_detach_all(error);
 
 	if (r < 0)
-		log_err("cannot remove old kernel support from the interfaces. It may still "
-			"answer for this node: %s",
+		log_err("cannot detach the old eBPF programs, which may still answer probes for "
+			"this node: %s",
 			error[0] ? error : strerror(-r));
 	return r;
 }
@@ -98,7 +98,7 @@ int datapath_start(struct bpf_datapath *k)
 		else
 			(void)snprintf(k->problem, sizeof k->problem, "%s", error);
 	}
-	log_debug("kernel support took %" PRIu64 " us", clock_boottime().us - began_us);
+	log_debug("loading the eBPF programs took %" PRIu64 " us", clock_boottime().us - began_us);
 	if (r >= 0)
 		return start_attacher(k);
 	k->programs = hb_bpf_free(k->programs);
@@ -141,7 +141,8 @@ void datapath_log_start_result(struct bpf_datapath *k)
 				  0, "");
 	if (!k->load_error)
 		return;
-	log_warning("no kernel support: %s. If holdfastd hangs, floating IPs are not protected",
+	log_warning("cannot load the eBPF programs: %s. If holdfastd hangs, floating IPs are not "
+		    "protected",
 		    k->problem);
 	context_log_event(k->ctx, EVENT_KERNEL_UNAVAILABLE, (uint64_t)-k->load_error, 0,
 			  k->problem);
@@ -400,7 +401,7 @@ int datapath_pin_unit_filter(const struct bpf_datapath *k, char ret[static PATH_
 
 	if (!k->programs || n < 0 || n >= PATH_MAX) {
 		(void)snprintf(errmsg, HB_ERROR_SIZE, "%s",
-			       k->problem[0] ? k->problem : "kernel support is off");
+			       k->problem[0] ? k->problem : "kernel_support is off");
 		return -EOPNOTSUPP;
 	}
 	for (char *c = ret + strlen(BPF_FS_DIRECTORY); *c; c++)
@@ -418,10 +419,10 @@ bool datapath_enforces_process(const struct bpf_datapath *k, pid_t process,
 			     : hb_bpf_is_cgroup_filtered(k->programs, cgroup);
 
 	if (r < 0)
-		(void)snprintf(errmsg, HB_ERROR_SIZE, "cannot look at its cgroup: %s",
+		(void)snprintf(errmsg, HB_ERROR_SIZE, "cannot inspect its cgroup: %s",
 			       strerror(-r));
 	else if (r == 0)
 		(void)snprintf(errmsg, HB_ERROR_SIZE,
-			       "the kernel would not stop its traffic without quorum");
+			       "the eBPF lease filter cannot isolate it on quorum loss");
 	return r > 0;
 }

@@ -19,7 +19,7 @@ static int make_directory(const char *path, mode_t mode)
 	if (mkdir(path, mode) < 0 && errno != EEXIST) {
 		int r = -errno;
 
-		log_err("cannot make the directory %s: %s", path, strerror(-r));
+		log_err("cannot create the directory %s: %s", path, strerror(-r));
 		return r;
 	}
 	return 0;

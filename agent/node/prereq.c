@@ -71,7 +71,7 @@ static void describe_link_loss(const struct fip_reachability *reach,
 
 	if (place->text[0] || !reach->lost) {
 		(void)snprintf(text, EVENT_TEXT_SIZE, "%s",
-			       reach->lost ? place->text : "its floating IP was lost just now");
+			       reach->lost ? place->text : "its floating IP has just been lost");
 		return;
 	}
 	n = snprintf(text, EVENT_TEXT_SIZE, "%.40s: no link on", r->name);
@@ -216,7 +216,7 @@ static void record_instance_not_running(const struct prereqs *o, uint16_t i,
 {
 	char text[EVENT_TEXT_SIZE];
 
-	(void)snprintf(text, sizeof text, "resource %s does not run there: %.50s",
+	(void)snprintf(text, sizeof text, "resource %s is not running there: %.50s",
 		       o->ctx->config->resources[i].name,
 		       resources_clone_failure_reason(o->conflicts.resources, i));
 	record_finding(finding, PREREQ_MISSING, text);
@@ -246,7 +246,7 @@ static void check_watchdog_prereq(const struct prereqs *o, uint16_t g, struct fi
 	if (!o->watchdog_error || !*o->watchdog_error ||
 	    !config_group_needs_watchdog(o->ctx->config, g))
 		return;
-	(void)snprintf(text, sizeof text, "its watchdog fails: %s", o->watchdog_error);
+	(void)snprintf(text, sizeof text, "its watchdog has failed: %s", o->watchdog_error);
 	record_finding(finding, PREREQ_LEASE_UNENFORCED, text);
 }
 

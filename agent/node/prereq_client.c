@@ -84,7 +84,7 @@ static void on_scan_reply(void *userdata, bool ok, const char *reply, size_t n)
 		/* discard the reply, because the configuration has changed since the scan began */
 		return;
 	if (!text) {
-		log_debug("cannot look for programs that groups need: %s", reply);
+		log_debug("cannot check the programs that groups require: %s", reply);
 		return;
 	}
 	memset(m->text, 0, sizeof m->text);

@@ -111,9 +111,10 @@ int proxy_client_new(struct daemon_context *ctx, const struct hb_keys *keys,
 	*ret = p;
 	r = program_find_executable(PROXY_PROGRAM, p->program);
 	if (r < 0) {
-		log_warning("cannot find " PROXY_PROGRAM ": no commands to and from other nodes");
-		ctx->warn(ctx, PROXY_PROGRAM " is not installed: no commands to and from "
-					     "other nodes");
+		log_warning("cannot find " PROXY_PROGRAM ": commands cannot be forwarded between "
+			    "nodes");
+		ctx->warn(ctx, PROXY_PROGRAM " is not installed: commands cannot be forwarded "
+					     "between nodes");
 		return 0;
 	}
 	fill_proxy_settings(ctx, &p->settings);

@@ -37,7 +37,7 @@ void proxy_log_ratelimited(struct log_ratelimit *limit, enum log_level level, co
 	(void)vsnprintf(text, sizeof text, format, ap);
 	va_end(ap);
 	if (suppressed)
-		log_at_level(level, "%s (%u more like it were not logged)", text, suppressed);
+		log_at_level(level, "%s (%u similar messages suppressed)", text, suppressed);
 	else
 		log_at_level(level, "%s", text);
 }
@@ -144,7 +144,7 @@ bool relay_connect_agent(struct relay *relay, struct endpoint *end)
 				 proxy->name);
 	else
 		relay_send_error(relay, "agent", "holdfastd on %s refuses the connection: %s",
-				 proxy->name, dot ? dot + 1 : "it does not speak Varlink");
+				 proxy->name, dot ? dot + 1 : "invalid Varlink reply");
 	return false;
 }
 
@@ -263,7 +263,7 @@ void proxy_limit_handshakes(struct proxy *proxy, const struct conn_slot *info)
 	if (n < PROXY_HANDSHAKES_MAX)
 		return;
 	proxy_log_ratelimited(&proxy->shared->members, LOG_LEVEL_WARNING,
-			      "%s: %s opens too many connections without logging in", proxy->label,
+			      "%s: too many unauthenticated connections from %s", proxy->label,
 			      info->address);
 	relay_kill(proxy, oldest);
 }
@@ -324,8 +324,8 @@ static void try_open_port(const struct proxy *proxy, struct proxy_port *port, ha
 			    port->log_suffix, strerror(-r));
 	} else { /* We can see which user owns the conflicting socket, but not which process. */
 		port_describe_holder(&holder, holder_text);
-		log_err("TCP port %s is in use by %s: %s until that ends. Trying again every 2 s. "
-			"To find it: ss -ltnp",
+		log_err("TCP port %s is in use by %s: %s until the port is free. Trying again "
+			"every 2 s. To find it: ss -ltnp",
 			strrchr(text, ':') + 1, holder_text, port->impact);
 	}
 }
@@ -400,8 +400,7 @@ static int receive_settings(struct proxy *proxy, int fd)
 								     : -EBADMSG;
 	explicit_bzero(proxy->new_settings, proxy->settings_size);
 	if (r == -EBADMSG)
-		log_err("%s: holdfastd has another version, or sent something invalid",
-			proxy->label);
+		log_err("%s: version mismatch or invalid message from holdfastd", proxy->label);
 	return r;
 }
 

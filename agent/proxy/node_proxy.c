@@ -54,8 +54,8 @@ static int connect_via_link(struct relay *relay, uint8_t link, const struct prox
 	const struct proxy_node *server = &s->node[relay->slot->node];
 	/* Bind to our address on the same link, because the peer identifies us by it. */
 	struct sockaddr_storage from = s->node[s->self].link[link], to = server->link[link];
-	struct tls_key key = {.unknown = "it does not accept our key: are the key file and the "
-					 "names of the nodes the same on both?"};
+	struct tls_key key = {.unknown = "it rejected the cluster key. Check that both nodes "
+					 "have the same key file and node names"};
 	char address[PROXY_ADDRESS_SIZE], target[2 * PROXY_ADDRESS_SIZE];
 	int r;
 
@@ -128,13 +128,13 @@ static bool read_target_name(struct relay *relay, char name[PROXY_TARGET_SIZE])
 	ssize_t n = relay_read_line(relay, &relay->local, '\n', &line);
 
 	if (n == -ETIMEDOUT)
-		relay_send_error(relay, "protocol", "no line came in time");
+		relay_send_error(relay, "protocol", "timed out waiting for the request");
 	else if (n == -EMSGSIZE)
-		relay_send_error(relay, "protocol", "the line is too long");
+		relay_send_error(relay, "protocol", "the request line is too long");
 	else if (n >= 0 && line_parse_target(line, (size_t)n, name) < 0)
-		relay_send_error(relay, "protocol", "this is no name or address of a node");
+		relay_send_error(relay, "protocol", "invalid node name or address");
 	else if (n >= 0 && relay_queue_length(&relay->local.in) > 0)
-		relay_send_error(relay, "protocol", "more was sent before the answer");
+		relay_send_error(relay, "protocol", "unexpected data before the reply");
 	else
 		return n >= 0;
 	return false;
@@ -158,7 +158,7 @@ static void open_remote_session(struct relay *relay, const char *name)
 	} else if (n < 0) {
 		relay_send_error(relay, "unreachable", "%s closed the connection", name);
 	} else if (r == -EINVAL) {
-		relay_send_error(relay, "protocol", "%s does not answer as it should", name);
+		relay_send_error(relay, "protocol", "%s sent an invalid reply", name);
 	} else if (r < 0) {
 		reply[n] = '\n';
 		(void)relay_send_all(relay, &relay->local, reply, (size_t)n + 1);
@@ -190,8 +190,8 @@ static void run_outbound_relay(struct relay *relay)
 		if (relay_connect_agent(relay, &relay->remote))
 			relay_forward_until_closed(relay);
 	} else if (is_reader_limit_reached(relay)) {
-		relay_send_error(relay, "busy",
-				 "too many connections to %s by users who may only read", name);
+		relay_send_error(relay, "busy", "too many connections to %s by read-only users",
+				 name);
 	} else if (connect_to_node(relay, get_node_name(channel, relay->slot->node))) {
 		open_remote_session(relay, get_node_name(channel, relay->slot->node));
 	}
@@ -202,7 +202,7 @@ static void run_outbound_relay(struct relay *relay)
 static void log_rejected_connection(const struct relay *relay, const char *reason)
 {
 	proxy_log_ratelimited(&relay->proxy->shared->members, LOG_LEVEL_WARNING,
-			      "channel: connection of %s (%s) refused: %s",
+			      "channel: connection from %s (%s) refused: %s",
 			      get_node_name(relay->channel, relay->slot->node),
 			      relay->slot->address, reason);
 }
@@ -221,15 +221,15 @@ static void describe_unknown_identity(struct relay *relay, const char *identity,
 	}
 	if (end != number + 8)
 		(void)snprintf(relay->errmsg, sizeof relay->errmsg,
-			       "it is not holdfastd, or of another version");
+			       "the peer is not holdfastd, or runs a different version");
 	else if (id == relay->channel->settings.secret[0].id)
 		(void)snprintf(relay->errmsg, sizeof relay->errmsg,
-			       "it has our key %08lx, but takes itself or us for another node, or "
-			       "is of another cluster",
+			       "the peer has cluster key %08lx, but its node names or cluster "
+			       "name do not match",
 			       id);
 	else
 		(void)snprintf(relay->errmsg, sizeof relay->errmsg,
-			       "it uses the key %08lx, which is not in our key file", id);
+			       "it uses the key %08lx, which is not in the local key file", id);
 }
 
 static int find_node_psk(struct relay *relay, const char *identity, size_t n,
@@ -303,18 +303,18 @@ static bool read_open_request(struct relay *relay)
 	char *line = NULL;
 	ssize_t n = relay_read_line(relay, &relay->remote, '\n', &line);
 	int r = n < 0 ? (int)n : line_parse_open_request(line, (size_t)n, &relay->open);
-	const char *errmsg = r == -EMSGSIZE	     ? "its line is too long"
-			     : r == -EPROTONOSUPPORT ? "it speaks another version"
-			     : n >= 0 && r < 0	     ? "its line is not understood"
+	const char *errmsg = r == -EMSGSIZE	     ? "its request line is too long"
+			     : r == -EPROTONOSUPPORT ? "protocol version mismatch"
+			     : n >= 0 && r < 0	     ? "its request line is malformed"
 						     : NULL;
 
 	if (errmsg) {
 		log_rejected_connection(relay, errmsg);
 		relay_send_error(relay, "protocol", "%s", errmsg);
 	} else if (n == -ETIMEDOUT) {
-		log_rejected_connection(relay, "no line came in time");
+		log_rejected_connection(relay, "timed out waiting for the request");
 	} else if (n >= 0 && relay_queue_length(&relay->remote.in) > 0) {
-		relay_send_error(relay, "protocol", "more was sent before the answer");
+		relay_send_error(relay, "protocol", "unexpected data before the reply");
 	} else {
 		return n >= 0;
 	}
@@ -329,7 +329,7 @@ static void run_inbound_relay(struct relay *relay)
 	if (tls_accept(relay, find_node_psk) < 0) {
 		log_rejected_connection(relay, relay->errmsg);
 	} else if (!claim_inbound_slot(relay)) {
-		relay_send_error(relay, "busy", "%s has too many connections of %s",
+		relay_send_error(relay, "busy", "%s has too many connections from %s",
 				 relay->proxy->name, relay->origin);
 	} else {
 		relay_set_timeout(relay, PROXY_LINE_US);
@@ -359,7 +359,7 @@ static int accept_node_connection(struct proxy *proxy, size_t link, int fd,
 	(void)close(fd);
 	proxy_log_ratelimited(
 		&proxy->shared->unknown_peers, LOG_LEVEL_WARNING,
-		"channel: connection of %s refused: it is no other node's address on link %zu",
+		"channel: connection from %s refused: not the address of a peer on link %zu",
 		info.address, link + 1);
 	return 0;
 }
@@ -415,9 +415,9 @@ static int accept_local_client(struct proxy *proxy, size_t, int fd, const struct
 	if (r < 0)
 		(void)close(fd);
 	else if (info.peer.access == VARLINK_ACCESS_NONE)
-		reject_client(fd, "denied", "no right to view");
+		reject_client(fd, "denied", "no read permission");
 	else if (!client_has_slot(channel, &info.peer))
-		reject_client(fd, "busy", "too many connections of this user to other nodes");
+		reject_client(fd, "busy", "this user has too many connections to other nodes");
 	else
 		r = relay_spawn(proxy, fd, &info, run_outbound_relay);
 	return r;
@@ -433,7 +433,7 @@ static int open_listeners(struct node_proxy *channel)
 	if (r >= 0)
 		r = varlink_listener_open(&channel->clients, path.sun_path);
 	if (r < 0) {
-		log_err("channel: cannot listen on " VARLINK_PEER_SOCKET " beside %s: %s",
+		log_err("channel: cannot listen on " VARLINK_PEER_SOCKET " next to %s: %s",
 			s->agent_socket, strerror(-r));
 		return -EIO;
 	}
@@ -447,7 +447,7 @@ static int open_listeners(struct node_proxy *channel)
 		address_set_port(&port.address, s->port);
 		(void)snprintf(port.log_suffix, sizeof port.log_suffix, " (link %u)", i + 1U);
 		(void)snprintf(port.impact, sizeof port.impact,
-			       "other nodes cannot send commands by link %u", i + 1U);
+			       "other nodes cannot send commands over link %u", i + 1U);
 		proxy_set_port(&channel->proxy, i, &port);
 	}
 	return 0;

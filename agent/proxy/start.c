@@ -44,14 +44,15 @@ int proxy_helper_main(int argc, const char *name, uint64_t kept, int (*run)(int 
 	if (argc > 1 || getsockopt(STDIN_FILENO, SOL_SOCKET, SO_TYPE, &type, &n) < 0 ||
 	    type != SOCK_SEQPACKET) {
 		(void)fprintf(stderr,
-			      "%s: is started by holdfastd, with its settings on standard input\n",
+			      "%s: internal helper of holdfastd; expects its settings on "
+			      "standard input\n",
 			      name);
 		return 64;
 	}
 	(void)signal(SIGPIPE, SIG_IGN);
 	r = drop_privileges(kept);
 	if (r < 0) {
-		log_err("%s: cannot give up privileges: %s", name, strerror(-r));
+		log_err("%s: cannot drop privileges: %s", name, strerror(-r));
 		return 1;
 	}
 	return run(STDIN_FILENO);

@@ -32,7 +32,8 @@ static int on_psk_lookup(gnutls_session_t session, const gnutls_datum_t *name, g
 	key->size = PROXY_SECRET_BYTES;
 	if (relay->find_key(relay, (const char *)name->data, name->size, key->data) < 0)
 		return -1;
-	(void)snprintf(relay->errmsg, sizeof relay->errmsg, "its key of this id is another one");
+	(void)snprintf(relay->errmsg, sizeof relay->errmsg,
+		       "the peer has a different key with this ID");
 	return 0;
 }
 
@@ -107,7 +108,7 @@ static int check_peer_speaks_tls(struct relay *relay)
 		return 0;
 	if (header[0] == 22 && (n < 2 || header[1] == 3))
 		return 0;
-	(void)snprintf(relay->errmsg, sizeof relay->errmsg, "it does not speak TLS");
+	(void)snprintf(relay->errmsg, sizeof relay->errmsg, "the peer does not use TLS");
 	return -EPROTO;
 }
 
@@ -120,9 +121,9 @@ static const char *describe_tls_alert(gnutls_session_t session, const struct tls
 		return key ? key->unknown : NULL;
 	case GNUTLS_A_DECRYPT_ERROR:
 	case GNUTLS_A_ILLEGAL_PARAMETER:
-		return "it has another key of the same id";
+		return "the peer has a different key with the same ID";
 	case GNUTLS_A_PROTOCOL_VERSION:
-		return "it does not speak TLS 1.3";
+		return "the peer does not support TLS 1.3";
 	default:
 		return NULL;
 	}
@@ -137,12 +138,12 @@ static void describe_handshake_error(struct relay *relay, const struct tls_key *
 	if (code == GNUTLS_E_FATAL_ALERT_RECEIVED)
 		message = describe_tls_alert(relay->remote.tls, key);
 	else if (code == GNUTLS_E_UNSUPPORTED_VERSION_PACKET)
-		message = "it does not speak TLS 1.3";
+		message = "the peer does not support TLS 1.3";
 	else if (code == GNUTLS_E_NO_CIPHER_SUITES || code == GNUTLS_E_NO_COMMON_KEY_SHARE ||
 		 code == GNUTLS_E_INSUFFICIENT_CREDENTIALS || code == GNUTLS_E_MISSING_EXTENSION)
 		message = "it does not offer TLS 1.3 with a pre-shared key";
 	else if (code == GNUTLS_E_PREMATURE_TERMINATION || code == GNUTLS_E_PULL_ERROR)
-		message = "it closed the connection within the handshake";
+		message = "it closed the connection during the handshake";
 	(void)snprintf(relay->errmsg, sizeof relay->errmsg, "%s",
 		       message ? message : gnutls_strerror(code));
 }
@@ -185,7 +186,7 @@ int tls_connect(struct relay *relay, const struct tls_key *key)
 	if (r >= 0)
 		r = run_tls_handshake(relay, key);
 	if (r == -ETIMEDOUT)
-		(void)snprintf(relay->errmsg, sizeof relay->errmsg, "no TLS handshake in time");
+		(void)snprintf(relay->errmsg, sizeof relay->errmsg, "the TLS handshake timed out");
 	else if (r < 0 && !relay->errmsg[0])
 		(void)snprintf(relay->errmsg, sizeof relay->errmsg, "%s", strerror(-r));
 	return r < 0 && key && strcmp(relay->errmsg, key->unknown) == 0 ? -EKEYREJECTED : r;

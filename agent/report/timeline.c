@@ -1207,8 +1207,8 @@ static void collect_timeline_steps(const struct timeline_context *s, struct time
 
 		(void)snprintf(label, sizeof label, "last %s %s",
 			       s->unreachable				    ? "heartbeat from"
-			       : s->cut->event.id == EVENT_STORAGE_HANDOVER ? "reply of the disk to"
-									    : "link of clients to",
+			       : s->cut->event.id == EVENT_STORAGE_HANDOVER ? "disk response on"
+									    : "client link on",
 			       name ? name : "?");
 		append_step(x, s->unreachable ? s->unreachable : s->cut,
 			    s->unreachable ? timeline_last_heartbeat_us(&s->unreachable->event)

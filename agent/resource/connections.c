@@ -48,13 +48,14 @@ static void check_connections_config(const struct config *config, uint16_t index
 
 		if (r->fip && r->group == resource->group && !depends_directly_on(r, index))
 			config_error(report, CONFIG_RESOURCE, r,
-				     "packets would arrive before their connections are known. Add "
-				     "depends = \"%s\"",
+				     "packets would arrive before the connection tracking state "
+				     "is restored. Add depends = \"%s\"",
 				     resource->name);
 		if (r->type == resource->type && i < index)
 			config_error(report, CONFIG_RESOURCE, resource,
-				     "resource \"%s\" is of this type already. A node has one "
-				     "table of connections, so put all floating IPs into its group",
+				     "resource \"%s\" already has this type. A node has only one "
+				     "connection tracking table, so put all floating IPs into "
+				     "that resource's group",
 				     r->name);
 	}
 }

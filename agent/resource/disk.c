@@ -116,8 +116,8 @@ static void check_node_key_collisions(const struct config *config, const struct 
 			if (scsi_pr_hash_name(config->nodes[i].name) ==
 			    scsi_pr_hash_name(config->nodes[k].name))
 				config_error(report, CONFIG_RESOURCE, r,
-					     "reservation: a disk cannot tell the names of nodes "
-					     "\"%s\" and \"%s\" apart. Rename one of them",
+					     "reservation: the names of nodes \"%s\" and \"%s\" "
+					     "map to the same reservation key. Rename one of them",
 					     config->nodes[k].name, config->nodes[i].name);
 }
 
@@ -180,7 +180,7 @@ static void check_disk_config(const struct config *config, uint16_t index,
 			  strncmp(priv->device, "/dev/disk/", 10) == 0))
 		config_error(report, CONFIG_RESOURCE, r,
 			     "lvm: device must be the path of the logical volume, such as "
-			     "\"/dev/vg1/data\": it has no other name before it is active");
+			     "\"/dev/vg1/data\": other names exist only after activation");
 	if (priv->reservation)
 		check_node_key_collisions(config, r, report);
 	for (uint16_t i = 0; i < index; i++) {
@@ -195,8 +195,8 @@ static void check_disk_config(const struct config *config, uint16_t index,
 		if ((priv->reservation || other_priv->reservation) && other->group != r->group &&
 		    in_same_volume_group(priv, other_priv))
 			config_error(report, CONFIG_RESOURCE, r,
-				     "reservation: resource \"%s\" of another group uses the same "
-				     "volume group, whose disks only one node can have",
+				     "reservation: resource \"%s\" of another group uses the "
+				     "same volume group, whose disks only one node can reserve",
 				     other->name);
 	}
 }

@@ -55,8 +55,8 @@ static void check_exec_config(const struct config *config, uint16_t index,
 			     priv->promote ? "demote" : "promote");
 	else if (priv->promote && !r->everywhere)
 		config_error(report, CONFIG_RESOURCE, r,
-			     "promote is for a resource that runs on all nodes. Set everywhere = "
-			     "true, or remove promote and demote");
+			     "promote requires a clone. Set everywhere = true, or remove promote "
+			     "and demote");
 }
 
 static bool is_promotable(const struct resource_config *resource)

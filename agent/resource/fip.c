@@ -102,7 +102,7 @@ void resources_probe_addresses(struct resources *resources, const struct core_ac
 	if (!q) {
 		post_probe_result(resources, &(struct group_probe){
 						     .operation = action->address_probe.operation,
-						     .text = "no memory"});
+						     .text = "out of memory"});
 		return;
 	}
 	*q = (struct group_probe){.operation = action->address_probe.operation,
@@ -318,8 +318,8 @@ static void check_routes(const struct config_slot *slot, struct config_report *r
 		if (fip->routes[i].rule == (slot->key->type == &rules) && family &&
 		    family != fip->family)
 			config_error(report, CONFIG_RESOURCE, slot->object,
-				     "%s = \"%s\": must be IPv%c, as the address", slot->key->name,
-				     net_route_format(text, &fip->routes[i]),
+				     "%s = \"%s\": must be IPv%c, like the floating IP",
+				     slot->key->name, net_route_format(text, &fip->routes[i]),
 				     fip->family == AF_INET ? '4' : '6');
 	}
 }
@@ -396,7 +396,7 @@ static void check_fip_config(const struct config *config, uint16_t i, struct con
 			if (is_link_address(fip, &config->nodes[n].link[k]))
 				config_error(report, CONFIG_RESOURCE, resource,
 					     "node \"%s\" uses this address in links. Use an "
-					     "address that belongs to no machine",
+					     "unused address",
 					     config->nodes[n].name);
 	if (fip->family == AF_INET6 && IN6_IS_ADDR_LINKLOCAL(&fip->address.v6) &&
 	    !fip->interface[0])
@@ -406,8 +406,8 @@ static void check_fip_config(const struct config *config, uint16_t i, struct con
 	if (resource->start_timeout_us < min_us)
 		config_report_error(
 			report, resource->line,
-			"resource \"%s\": start_timeout = \"%s\" must be at least \"%s\", which is "
-			"check (%" PRIu32 " ms) and one second",
+			"resource \"%s\": start_timeout = \"%s\" must be at least \"%s\", which "
+			"is check (%" PRIu32 " ms) plus one second",
 			resource->name, format_duration(is, resource->start_timeout_us),
 			format_duration(must, min_us), fip->check_ms);
 }
@@ -573,7 +573,7 @@ const struct resource_type resource_fip = {
 	.init = probe_table_new,
 	.destroy = probe_table_free,
 	.start_stop = start_stop_fip,
-	.error_prefix = {"cannot start the address", "cannot remove the address"},
+	.error_prefix = {"cannot add the address", "cannot remove the address"},
 	.kill = abort_fip_start,
 	.timeout_text = "the address did not come up in time",
 	.probe = adopt_existing_fip,

@@ -84,7 +84,7 @@ static void check_disk_io_timeout(const struct resource_config *r, struct config
 	static const char kind[] = "device ";
 	const struct disk_priv *priv = r->priv;
 	unsigned int stop_s = (unsigned int)(r->stop_timeout_us / USEC_PER_SEC);
-	char file[RESOURCE_PREREQ_SIZE], path[PATH_MAX], time[24] = "for ever";
+	char file[RESOURCE_PREREQ_SIZE], path[PATH_MAX], time[24] = "indefinitely";
 	struct disk_io_timeout timeout;
 
 	if (!realpath(r->type->get_prerequisite(r, 0, file) ? file + strlen(kind) : priv->device,
@@ -152,8 +152,8 @@ static void inspect_connections(const struct config *config, struct config_repor
 		if (config->resources[i].type == &resource_connections &&
 		    is_conntrack_sync_broken(errmsg))
 			config_warning(report, CONFIG_RESOURCE, &config->resources[i],
-				       "a failover from or to this node would cut all connections: "
-				       "%s",
+				       "a failover from or to this node would drop all "
+				       "connections: %s",
 				       errmsg);
 }
 
@@ -223,7 +223,7 @@ void resource_check_drbd_config(const struct config *config, const char *directo
 				"resource \"%s\": DRBD calls crm-fence-peer when a node is lost "
 				"(%.200s), which fails without Pacemaker. Then DRBD stops all "
 				"writes, and no failover works. Use holdfast-fence-peer instead: "
-				"man holdfast-from-pacemaker. Or use a volume of Holdfast",
+				"man holdfast-from-pacemaker. Or use a Holdfast volume",
 				r->name, found);
 	}
 }

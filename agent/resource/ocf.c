@@ -264,10 +264,10 @@ const char *ocf_exit_to_string(int code)
 	static const char *const texts[] = {
 		[OCF_SUCCESS] = "success",
 		[OCF_ERR_GENERIC] = "generic error",
-		[OCF_ERR_ARGS] = "wrong arguments",
-		[OCF_ERR_UNIMPLEMENTED] = "the resource agent does not know this action",
-		[OCF_ERR_PERM] = "not enough rights",
-		[OCF_ERR_INSTALLED] = "something that it needs is not installed",
+		[OCF_ERR_ARGS] = "invalid arguments",
+		[OCF_ERR_UNIMPLEMENTED] = "the resource agent does not implement this action",
+		[OCF_ERR_PERM] = "insufficient privileges",
+		[OCF_ERR_INSTALLED] = "a required component is not installed",
 		[OCF_ERR_CONFIGURED] = "a parameter is missing or wrong",
 		[OCF_NOT_RUNNING] = "not running",
 	};

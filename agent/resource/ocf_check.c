@@ -110,13 +110,11 @@ static void check_roles_and_monitor(const struct agent_check *check)
 	if (check->resource->everywhere)
 		return;
 	if (check->meta->by_role)
-		warn(check,
-		     "the resource agent is for services that run on several nodes, of which "
-		     "one is promoted. Holdfast starts it on one node and never promotes it. "
-		     "Set everywhere = true");
+		warn(check, "the resource agent is designed for a promotable clone, but would be "
+			    "started on one node and never promoted. Set everywhere = true");
 	else if (check->meta->n_checks == 0)
-		warn(check, "the resource agent has no regular monitor action, so nobody notices "
-			    "when the service stops. Add a monitor");
+		warn(check, "the resource agent has no regular monitor action, so a service "
+			    "failure would go undetected. Add a monitor");
 }
 
 /* ---- the agent's own validation ---- */
@@ -139,7 +137,7 @@ static void run_validate_all(const struct agent_check *check)
 	proc_watch_wait(&watch);
 	proc_find_failure_reason(data, output.n, OCF_REASON, reason);
 	if (!proc_succeeded(&watch.result))
-		warn(check, "the resource agent refuses it on this machine: %s",
+		warn(check, "the resource agent's validation failed on this machine: %s",
 		     reason[0] ? reason : ocf_describe_exit(&watch.result, reason));
 }
 
@@ -186,8 +184,9 @@ void ocf_check_agents(const struct config *config, struct config_report *report)
 		r = ocf_metadata_read(path, meta, errmsg);
 		if (r < 0)
 			warn(&check,
-			     "the resource agent gives no metadata (%s), so the resource is not "
-			     "checked while it is online. To test it: OCF_ROOT=%s %s meta-data",
+			     "the resource agent returns no metadata (%s), so the resource is "
+			     "not checked while it is online. To test it: OCF_ROOT=%s %s "
+			     "meta-data",
 			     errmsg, OCF_ROOT, path);
 		for (uint16_t k = i; k < config->n_resources; k++) {
 			if (strcmp(get_agent_name(&config->resources[k]), get_agent_name(first)) !=

@@ -148,7 +148,7 @@ int ocf_metadata_parse(const char *xml, size_t n, struct ocf_metadata *ret,
 	int r = meta ? xml_parse(&reader, "resource-agent", xml, n) : -ENOMEM;
 
 	if (r == -ENOMEM)
-		(void)snprintf(errmsg, EVENT_TEXT_SIZE, "no memory");
+		(void)snprintf(errmsg, EVENT_TEXT_SIZE, "out of memory");
 	if (r >= 0)
 		*ret = *meta;
 	return r;
@@ -171,7 +171,7 @@ int ocf_metadata_read(const char *path, struct ocf_metadata *ret,
 	struct proc_watch watch;
 
 	if (!data) {
-		(void)snprintf(errmsg, EVENT_TEXT_SIZE, "no memory");
+		(void)snprintf(errmsg, EVENT_TEXT_SIZE, "out of memory");
 		return -ENOMEM;
 	}
 	proc_watch_start(&watch, &program, &output);

@@ -179,9 +179,8 @@ static void record_resource_stopped(struct resources *r, uint16_t index)
 	int k = config->type->is_address ? 0 : run_marker_remove(r->marker_dir_fd, config->name);
 
 	if (k < 0) /* a stale marker only causes an unnecessary stop after a crash */
-		log_warning(
-			"cannot remove the note that %s runs from the run directory: %s, ignoring",
-			config->name, strerror(-k));
+		log_warning("cannot remove the run marker of %s: %s, ignoring", config->name,
+			    strerror(-k));
 	if (r->orphans[index])
 		r->ctx.log_event(EVENT_CLEANED_LEFTOVER, index, "", r->ctx.userdata);
 	r->orphans[index] = false;
@@ -223,7 +222,7 @@ static void complete_operation(struct resources *r, uint32_t operation, uint8_t 
 			handle_probe_result(r, index, result, text);
 		if (is_failed_stop_harmless(r, index, result)) {
 			(void)snprintf(left, sizeof left,
-				       "not completely, which harms no other node: %.60s",
+				       "incomplete stop, but safe for other nodes: %.60s",
 				       text ? text : "");
 			text = left;
 			result = RESOURCE_RESULT_OK;
@@ -383,7 +382,7 @@ void resources_begin_operation(struct resources *r, struct resource_command *cmd
 		k = run_marker_create(r->marker_dir_fd, cmd->config->name);
 	if (k < 0) {
 		fail_operation(r, cmd->operation,
-			       "cannot write a note that it runs to the run directory", k);
+			       "cannot write its marker file in the run directory", k);
 		return;
 	}
 	if (!verify_before_start(r, index, cmd))
@@ -517,14 +516,14 @@ static void on_last_process_exit(uint32_t job, const struct proc_result *end, vo
 		 * the processes either.
 		 */
 		if (run_marker_create(r->marker_dir_fd, resources_config_at(r, i)->name) < 0)
-			log_warning("cannot note in the run directory that %s is not watched",
+			log_warning("cannot record in the run directory that %s is not watched",
 				    resources_config_at(r, i)->name);
 		resources_log_event(
 			r, r->runs[i].number, EVENT_RESOURCE_CHECK,
-			"its processes are in another cgroup now, as those of su(1) are");
+			"its processes have moved to another cgroup, as happens with su(1)");
 		return;
 	}
-	handle_resource_lost(r, i, "its last process has ended");
+	handle_resource_lost(r, i, "its last process has exited");
 	r->ctx.process_events(r->ctx.userdata);
 }
 
@@ -554,8 +553,9 @@ static const char *watch_started_processes(struct resources *r, uint16_t index,
 		return "not watched, because its start program left no process running";
 	k = run_marker_set_processes(r->marker_dir_fd, config->name);
 	if (k < 0)
-		log_warning("cannot note in the run directory that %s has processes: %s, ignoring",
-			    config->name, strerror(-k));
+		log_warning(
+			"cannot record in the run directory that %s has processes: %s, ignoring",
+			config->name, strerror(-k));
 	start_process_watch(r, index);
 	return "";
 }
@@ -593,7 +593,7 @@ static void start_probe(struct resources *r, uint16_t index, bool background)
 	k = cmd.config->type->probe(&cmd);
 	if (k == 0)
 		return;
-	log_warning("cannot ask whether %s runs: %s, ignoring", cmd.config->name, strerror(-k));
+	log_warning("cannot probe %s: %s, ignoring", cmd.config->name, strerror(-k));
 	r->runs[index].operation = 0;
 	if (!background)
 		resources_post_found(r, index, UNMANAGED_NONE, NULL);
@@ -639,7 +639,7 @@ static const char *describe_program_exit(const struct resources *r, uint16_t ind
 	const struct resource_config *config = resources_config_at(r, index);
 
 	if (proc_succeeded(end) && r->runs[index].stop && end->left_processes)
-		return "processes that its stop program left running were ended";
+		return "terminated processes that its stop program left running";
 	if (end->aborted && end->outcome != PROC_STUCK) {
 		(void)snprintf(buf, EVENT_TEXT_SIZE,
 			       "its program was aborted. Output: journalctl -t holdfast-%s",

@@ -115,7 +115,7 @@ static int on_disconnected(sd_bus_message *m, void *userdata, sd_bus_error *erro
 	if (!systemd->disconnect_source &&
 	    sd_event_add_defer(systemd->config.event, &systemd->disconnect_source,
 			       handle_connection_lost, systemd) < 0)
-		log_err("no memory to notice that the connection to systemd is lost");
+		log_err("out of memory; cannot watch the connection to systemd");
 	return 0;
 }
 
@@ -160,7 +160,8 @@ int systemd_log_reply_error(sd_bus_message *m, void *userdata, sd_bus_error *err
 	(void)userdata;
 	(void)error;
 	if (e)
-		log_warning("systemd does not send signals: %s", e->message ? e->message : e->name);
+		log_warning("cannot subscribe to systemd signals: %s",
+			    e->message ? e->message : e->name);
 	return 0;
 }
 
@@ -281,7 +282,7 @@ static int on_cgroup_reply(sd_bus_message *m, void *userdata, sd_bus_error *)
 		systemd_fail_operation(op, "%s is %s", op->unit,
 				       op->failed ? "failed" : "inactive");
 	else if (!cgroup)
-		systemd_fail_operation(op, "%s: systemd does not say whether processes remain",
+		systemd_fail_operation(op, "%s: systemd did not report whether processes remain",
 				       op->unit);
 	else
 		complete_operation(op, RESOURCE_RESULT_OK, NULL);
@@ -346,10 +347,10 @@ static int on_active_state_reply(sd_bus_message *m, void *userdata, sd_bus_error
 		return 0;
 	}
 	if (!state) {
-		systemd_fail_operation(op, "%s: systemd's answer cannot be read", op->unit);
+		systemd_fail_operation(op, "%s: invalid reply from systemd", op->unit);
 		return 0;
 	}
-	(void)snprintf(help, sizeof help, "systemctl disable %.40s keeps it from starting at boot",
+	(void)snprintf(help, sizeof help, "to prevent its start at boot: systemctl disable %.40s",
 		       op->unit);
 	if (op->probe_only && !systemd_is_stopped(state))
 		complete_operation(op, RESOURCE_RESULT_OK, help);
@@ -364,7 +365,7 @@ static int on_active_state_reply(sd_bus_message *m, void *userdata, sd_bus_error
 	else if (strcmp(state, "failed") == 0 && strlen(op->unit) <= MAX_UNIT_IN_HINT)
 		systemd_fail_operation(op, "%s has failed: journalctl -u %s", op->unit, op->unit);
 	else
-		systemd_fail_operation(op, "%s is %s, its job: %s", op->unit, state, op->result);
+		systemd_fail_operation(op, "%s is %s, job result: %s", op->unit, state, op->result);
 	return 0;
 }
 
@@ -391,7 +392,7 @@ static void query_active_state(struct unit_operation *op)
 	int r = systemd_get_property(op->systemd, op->unit, UNIT_INTERFACE, "ActiveState", &call);
 
 	if (r < 0)
-		systemd_fail_operation(op, "%s: cannot ask for its state: %s", op->unit,
+		systemd_fail_operation(op, "%s: cannot query its state: %s", op->unit,
 				       strerror(-r));
 }
 
@@ -413,7 +414,7 @@ static int on_job_queued(sd_bus_message *m, void *userdata, sd_bus_error *error)
 		return 0;
 	}
 	if (sd_bus_message_read(m, "o", &job) < 0 || strlen(job) >= sizeof op->job) {
-		systemd_fail_operation(op, "%s: systemd's answer cannot be read", op->unit);
+		systemd_fail_operation(op, "%s: invalid reply from systemd", op->unit);
 		return 0;
 	}
 	(void)snprintf(op->job, sizeof op->job, "%s", job);
@@ -467,7 +468,7 @@ static void reset_failed_unit(struct systemd *systemd, const char *unit)
 	if (sd_bus_call_method_async(systemd->bus, NULL, MANAGER_NAME, MANAGER_PATH,
 				     MANAGER_INTERFACE, "ResetFailedUnit", NULL, NULL, "s",
 				     unit) < 0)
-		log_warning("cannot reset the failures of %s, ignoring", unit);
+		log_warning("cannot reset the failed state of %s, ignoring", unit);
 }
 
 static int send_start_stop_call(struct unit_operation *op)
@@ -556,7 +557,7 @@ void systemd_cancel_operation(struct systemd *systemd, uint32_t operation)
 	    sd_bus_call_method_async(systemd->bus, NULL, MANAGER_NAME, op->job, MANAGER_NAME ".Job",
 				     "Cancel", systemd_log_reply_error, NULL, NULL) < 0)
 		log_warning("cannot cancel the job of %s, ignoring", op->unit);
-	(void)snprintf(text, sizeof text, "%.60s: its job did not end in time", op->unit);
+	(void)snprintf(text, sizeof text, "%.60s: its systemd job timed out", op->unit);
 	complete_operation(op, RESOURCE_RESULT_TIMEOUT, text);
 }
 

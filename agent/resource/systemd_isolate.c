@@ -120,7 +120,7 @@ static int on_filter_path_reply(sd_bus_message *m, void *userdata, sd_bus_error 
 		systemd_continue_operation(op);
 	else if (reloaded)
 		systemd_fail_operation(
-			op, "cannot be isolated: a file of its unit has other IP filters");
+			op, "cannot be isolated: its unit already sets other IP filters");
 	else if (request_daemon_reload(op->systemd, &call) < 0)
 		systemd_fail_operation(op, "cannot be isolated: systemd does not answer");
 	return 0;
@@ -155,9 +155,9 @@ static int on_triggered_by_reply(sd_bus_message *m, void *userdata, sd_bus_error
 
 	op->call = sd_bus_slot_unref(op->call);
 	if (!read_triggering_socket(m, by))
-		systemd_fail_operation(op, "%s: systemd does not say how it is started", op->unit);
+		systemd_fail_operation(op, "%s: cannot query the triggers of the unit", op->unit);
 	else if (by[0])
-		systemd_fail_operation(op, "cannot be isolated: its sockets are those of %s", by);
+		systemd_fail_operation(op, "cannot be isolated: it is socket-activated by %s", by);
 	else if (query_filter_path(op) < 0)
 		systemd_fail_operation(op, "cannot be isolated: systemd does not answer");
 	return 0;

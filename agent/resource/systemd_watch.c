@@ -96,7 +96,7 @@ static int on_substate_reply(sd_bus_message *m, void *userdata, sd_bus_error *)
 		return 0;
 	watch->restarts_since = ha_time_min(watch->restarts_since, now);
 	if (ha_time_since(now, watch->restarts_since) >= RESTART_LOOP_US)
-		report_unit_lost(watch, "restarted by systemd again and again");
+		report_unit_lost(watch, "repeatedly restarted by systemd");
 	else if (!watch->restart_loop_timer)
 		(void)sd_event_add_time(watch->systemd->config.event, &watch->restart_loop_timer,
 					CLOCK_BOOTTIME, watch->restarts_since.us + RESTART_LOOP_US,
@@ -217,7 +217,7 @@ void systemd_watch_unit_isolation(struct systemd *systemd, uint16_t number)
 	    sd_event_add_time_relative(systemd->config.event, &watch->isolation_timer,
 				       CLOCK_BOOTTIME, ISOLATION_CHECK_US, USEC_PER_SEC,
 				       on_isolation_timer, watch) < 0)
-		log_err("no memory to watch whether %s is isolated", watch->unit);
+		log_err("out of memory; cannot watch the isolation of %s", watch->unit);
 }
 
 static int subscribe_to_unit(struct unit_watch *watch)
@@ -259,7 +259,7 @@ void systemd_schedule_reconnect(struct systemd *systemd)
 	    sd_event_add_time_relative(systemd->config.event, &systemd->reconnect_timer,
 				       CLOCK_BOOTTIME, RECONNECT_US, USEC_PER_MSEC,
 				       on_reconnect_timer, systemd) < 0)
-		log_err("no memory to watch the units of systemd");
+		log_err("out of memory; cannot watch systemd units");
 }
 
 void systemd_unwatch_unit(struct systemd *systemd, uint16_t number)
@@ -296,7 +296,7 @@ void systemd_watch_unit(struct systemd *systemd, uint16_t number, const char *un
 
 	systemd_unwatch_unit(systemd, number);
 	if (!watch || !(watch->unit = strdup(unit))) {
-		log_err("no memory to watch %s", unit);
+		log_err("out of memory; cannot watch %s", unit);
 		free(watch);
 		return;
 	}

@@ -53,14 +53,13 @@ static void check_unit_config(const struct config *config, uint16_t index,
 			"unit \"holdfast.service\" is Holdfast itself, which systemd starts on "
 			"each node. Remove this resource");
 	if (is_isolated(r) && config->kernel_support == KERNEL_SUPPORT_OFF)
-		config_error(
-			report, CONFIG_RESOURCE, r,
-			"isolate_on_quorum_loss is done by the kernel. Remove kernel_support = "
-			"\"off\"");
+		config_error(report, CONFIG_RESOURCE, r,
+			     "isolate_on_quorum_loss requires the eBPF lease filter. Remove "
+			     "kernel_support = \"off\"");
 	if (is_isolated(r) && r->everywhere)
 		config_error(report, CONFIG_RESOURCE, r,
-			     "isolate_on_quorum_loss would cut off a unit that runs on all nodes "
-			     "anyway. Remove one of the two");
+			     "isolate_on_quorum_loss cannot be used with a clone, which runs on "
+			     "all nodes. Remove one of the two settings");
 	if (is_isolated(r) && !is_service_unit(unit))
 		config_error(report, CONFIG_RESOURCE, r,
 			     "isolate_on_quorum_loss is for services: unit \"%.100s\" has no "

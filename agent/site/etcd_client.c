@@ -102,8 +102,7 @@ void etcd_client_start_cycle(struct etcd_client_process *l, const struct core_ac
 	l->sent = clock_boottime();
 	if (l->process.fd < 0)
 		fail_etcd_cycle(l, -ENOTCONN,
-				*l->reply.text ? l->reply.text
-					       : "the process that asks it does not run");
+				*l->reply.text ? l->reply.text : "holdfast-etcd is not running");
 	else if (send(l->process.fd, &request, sizeof request, MSG_DONTWAIT | MSG_NOSIGNAL) < 0)
 		fail_etcd_cycle(l, -errno, strerror(errno));
 }
@@ -181,7 +180,7 @@ ha_time etcd_client_deadline(const struct etcd_client_process *l)
 void etcd_client_run_timers(struct etcd_client_process *l, ha_time now)
 {
 	if (ha_time_reached(cycle_timeout_at(l), now))
-		fail_etcd_cycle(l, -ETIMEDOUT, "the process that asks it does not respond");
+		fail_etcd_cycle(l, -ETIMEDOUT, "holdfast-etcd does not respond");
 	if (is_etcd_needed(l))
 		supervise_start_if_due(&l->process, now);
 }

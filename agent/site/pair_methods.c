@@ -63,7 +63,7 @@ void method_site_start_pairing(struct varlink_call *call, json_t *parameters, vo
 
 	if (getrandom(seed, sizeof seed, 0) != sizeof seed ||
 	    site_client_encrypt_secret(api->sites, seed, encrypted) < 0) {
-		api_reject_call(call, "failed", "there are no random numbers");
+		api_reject_call(call, "failed", "cannot generate random numbers");
 		return;
 	}
 	hex_encode(seed, SITE_SECRET_BYTES, text);

@@ -188,7 +188,7 @@ static void format_pair_state_text(const struct pair_config *pair, enum pair_sta
 		[PAIR_STATE_PAUSED] = " (paused)",
 		[PAIR_STATE_CUT] = " cannot be reached",
 		[PAIR_STATE_SLOW] = " (the link is too slow)",
-		[PAIR_STATE_TAKEN_OVER] = " does not know yet that it has been taken over",
+		[PAIR_STATE_TAKEN_OVER] = " has not been informed of the takeover yet",
 	};
 	uint64_t now = clock_wall_us();
 	char span[DURATION_STRLEN];
@@ -197,7 +197,7 @@ static void format_pair_state_text(const struct pair_config *pair, enum pair_sta
 
 	(void)snprintf(text, EVENT_TEXT_SIZE, "%s%s%s%s", pair->site,
 		       reasons[state] ? reasons[state] : "",
-		       behind ? ". The copy lacks at least the last " : "",
+		       behind ? ". The replica lags by at least " : "",
 		       behind ? format_time_span(span, now - complete_us) : "");
 }
 

@@ -166,7 +166,7 @@ static void queue_remote_demotion(struct api *api, struct remote_demotion reques
 {
 	if (api->remote_demotion.call) {
 		api_reject_call(request.call, reply_code_to_string(REPLY_BUSY),
-				"another command about the sites is under way on this node");
+				"another site command is in progress on this node");
 		return;
 	}
 	request.until = ha_time_add(clock_boottime(), FORWARD_TIMEOUT_US);
@@ -360,7 +360,7 @@ void method_peer_demote(struct varlink_call *call, json_t *parameters, void *use
 	if (&api->ctx->config->sites[i] != config_get_paired_site(api->ctx->config) ||
 	    info.role != SITE_ACTIVE || (term && info.term != term)) {
 		api_reject_call(call, reply_code_to_string(REPLY_BUSY),
-				"another switch between the sites came first");
+				"another site switchover came first");
 		return;
 	}
 	command.value = core_get_request_revision(api->ctx->core, (const struct request *)&command);
@@ -398,9 +398,10 @@ void method_site_set_failover(struct varlink_call *call, json_t *parameters, voi
 	else
 		api_reject_call(
 			call, r == -EBUSY ? "busy" : "not-ready",
-			r == -EBUSY ? "the same command is under way on this node. Try again later"
-				    : "this node does not use etcd, without which no site fails "
-				      "over by itself");
+			r == -EBUSY
+				? "the same command is in progress on this node. Try again later"
+				: "automatic site failover requires etcd, which this node "
+				  "does not use");
 }
 
 /* ---- SiteStatus ---- */
@@ -432,16 +433,18 @@ static const char *etcd_outage_advice(const struct core_site_info *info)
 
 	if (info->serves)
 		return info->by_peer_lease
-			       ? "This site stays active, since the other one promises to stay "
-				 "passive. If they lose each other too, its groups stop"
-			       : "Another node of this site gets an answer, or got one just now";
+			       ? "This site stays active because the other site confirms that it "
+				 "is passive. If the link between the sites also fails, the "
+				 "groups stop"
+			       : "Another node of this site can reach etcd, or could a moment ago";
 	if (info->role == SITE_PASSIVE)
-		return info->peer_lease_us ? "This site has promised the other one to stay passive"
-					   : "The other site may be active";
+		return info->peer_lease_us
+			       ? "This site has confirmed to the other site that it stays passive"
+			       : "The other site may be active";
 	return passive ? "The other site confirms that it is passive. To run the "
 			 "groups here: holdfast site promote"
-		       : "Nor does the other site say that it is passive. Make one of the two "
-			 "reachable; if etcd is lost for good, set up a new one";
+		       : "The other site has not confirmed that it is passive. Restore access to "
+			 "it or to etcd; if etcd is permanently lost, set up a new one";
 }
 
 #define MESSAGE_SIZE (ETCD_TEXT_SIZE + 200)
@@ -467,17 +470,17 @@ static const char *describe_site_problem(const struct api *api, const struct cor
 		if (info->read_us == UINT64_MAX)
 			return "etcd has not answered this node yet";
 		if (info->renewed_by_other)
-			return "another cluster with the identity of this one is active. Stop that "
-			       "copy";
+			return "another cluster with the same identity is active. Stop the "
+			       "duplicate";
 	}
 	if (info->term_rejected)
-		return "the other site tells a number of switches that cannot be right. Remove the "
+		return "the other site reports an implausible switchover count. Remove the "
 		       "pairing at both sites, and pair them again after a minute: holdfast site "
 		       "remove";
 	if (!info->term)
-		return "no site is active yet. To begin here: holdfast site promote";
+		return "no site is active yet. To activate this site: holdfast site promote";
 	if (!info->known)
-		return "waiting until no other site can be active any more";
+		return "waiting for the lease of the other site to expire";
 	return info->report_age_us < SITE_REACHABLE_US || !config_get_paired_site(api->ctx->config)
 		       ? NULL
 		       : "the other site is unreachable";

@@ -111,8 +111,8 @@ static bool fill_site_settings(const struct site_client *p, const struct site_co
 				   .made_here = site->key_here};
 	(void)snprintf(link->uuid, sizeof link->uuid, "%s", site->uuid);
 	if (site_client_decrypt_secret(p, site->secret, link->secret) < 0) {
-		log_warning("the secret of site %s cannot be read with the present cluster key. "
-			    "Remove the site at both clusters, and pair them again",
+		log_warning("the secret of site %s cannot be decrypted with the current cluster "
+			    "key. Remove the site at both clusters, and pair them again",
 			    site->name);
 		return false;
 	}

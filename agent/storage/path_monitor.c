@@ -43,7 +43,7 @@ static void on_helper_exited(void *userdata, uint64_t pause_us, const char *errm
 {
 	(void)userdata;
 	(void)pause_us;
-	log_debug("the check of the paths to shared disks has ended: %s", errmsg);
+	log_debug("the path monitor for shared disks exited: %s", errmsg);
 }
 
 void path_monitor_init(struct path_monitor *s, struct daemon_context *ctx, ha_time *check_at)

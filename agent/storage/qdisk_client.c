@@ -97,7 +97,7 @@ static void post_peer_state(struct qdisk_client *l)
 		l->ctx->post_event(l->ctx, &event);
 		return;
 	}
-	(void)snprintf(errmsg, sizeof errmsg, "what node %s has written there cannot be read",
+	(void)snprintf(errmsg, sizeof errmsg, "the slot of node %s is unreadable",
 		       name ? name : "?");
 	fail_io_cycle(l, -EBADMSG, errmsg);
 }
@@ -158,7 +158,7 @@ void qdisk_client_start_cycle(struct qdisk_client *l, const struct core_action *
 	l->cycle = action->disk.round;
 	if (l->process.fd < 0) {
 		fail_io_cycle(l, -ENOTCONN,
-			      l->problem[0] ? l->problem : "its process does not run");
+			      l->problem[0] ? l->problem : "its helper process is not running");
 		return;
 	}
 	n = build_io_task(l, action);
@@ -189,10 +189,8 @@ static void on_helper_exited(void *userdata, uint64_t pause_us, const char *errm
 	 * avoid flooding the journal.
 	 */
 	if (pause_us < PAUSE_MAX_US)
-		log_warning("the process that uses the quorum disk has ended (%s). Starting it "
-			    "again",
-			    errmsg);
-	(void)snprintf(text, sizeof text, "its process ended: %s", errmsg);
+		log_warning("the quorum disk helper exited (%s). Restarting it", errmsg);
+	(void)snprintf(text, sizeof text, "its helper exited: %s", errmsg);
 	if (l->cycle)
 		fail_io_cycle(l, -EPIPE, text);
 	else

@@ -586,12 +586,9 @@ static void on_helper_exited(void *userdata, uint64_t pause_us, const char *errm
 
 		v->commands[i] = (struct pending_volume_command){0};
 		if (command.number)
-			command.done(command.userdata, false, "its process has ended");
+			command.done(command.userdata, false, "its helper has exited");
 	}
-	(void)snprintf(v->problem, sizeof v->problem,
-		       "the process that looks after volumes has "
-		       "ended: %.80s",
-		       errmsg);
+	(void)snprintf(v->problem, sizeof v->problem, "holdfast-volume exited: %.80s", errmsg);
 	context_log_event(v->ctx, EVENT_VOLUMES_ENDED, pause_us, 0, errmsg);
 }
 
@@ -744,7 +741,7 @@ void volumes_links_changed(struct volumes *v, ha_time now)
 static void on_writes_released(void *, bool ok, const char *problem)
 {
 	if (!ok)
-		log_warning("writes to a volume still wait: %s", problem);
+		log_warning("writes to a volume are still blocked: %s", problem);
 }
 
 /*

@@ -51,7 +51,7 @@ void method_volume_step(struct varlink_call *call, json_t *parameters, void *use
 	}
 	if (step == VOLUME_SNAPSHOT &&
 	    volumes_get_snapshot(api->volumes, (uint32_t)id, VOLUME_SNAPSHOTS_MAX - 1)) {
-		api_reject_call(call, "too-long", "it has %d snapshots already. Delete one first",
+		api_reject_call(call, "too-long", "it already has %d snapshots. Delete one first",
 				VOLUME_SNAPSHOTS_MAX);
 		return;
 	}

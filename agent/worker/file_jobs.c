@@ -78,7 +78,7 @@ static int job_check_config(char *const *, char *text)
 	if (config_load_text("the new file", text, &config, &report) >= 0)
 		(void)config_free(config);
 	lines = config_report_to_lines(&report);
-	return lines && write_reply(lines, strlen(lines)) >= 0 ? 0 : reply_error("no memory");
+	return lines && write_reply(lines, strlen(lines)) >= 0 ? 0 : reply_error("out of memory");
 }
 
 static bool config_text_has_error(const char *text, char errmsg[static CONFIG_BRIEF_SIZE])
@@ -99,7 +99,7 @@ static bool config_text_has_error(const char *text, char errmsg[static CONFIG_BR
 bool etcd_is_reachable(const struct config *config, char errmsg[static ETCD_TEXT_SIZE])
 {
 	const struct etcd_round round = {.kind = ETCD_ROUND, .round = 1};
-	struct etcd_reply reply = {.result = -EPIPE, .text = "the process that asks it has failed"};
+	struct etcd_reply reply = {.result = -EPIPE, .text = "holdfast-etcd failed"};
 	struct etcd_settings settings = {0};
 	char program[PATH_MAX], *argv[] = {(char[]){ETCD_PROGRAM}, NULL};
 	int fds[2];
@@ -184,7 +184,7 @@ static void warn_if_change_reverted(const struct config *config,
 	unsigned int n = 0;
 
 	if (ignored && config_load_text("the file", history->active, &active, ignored) >= 0 &&
-	    config_load_text("the former file", history->previous, &previous, ignored) >= 0 &&
+	    config_load_text("the previous file", history->previous, &previous, ignored) >= 0 &&
 	    previous->hash != active->hash) {
 		back = config_format_differences(active, previous);
 		to = config_format_differences(active, config);
@@ -194,8 +194,8 @@ static void warn_if_change_reverted(const struct config *config,
 	if (n)
 		config_report_warning(
 			report, 0,
-			"it takes back what configuration %s changed (%u of the differences, such "
-			"as: %.*s). If it is an old copy, begin with a new one: "
+			"it reverts changes made by configuration %s (%u of the differences, "
+			"such as: %.*s). If the file is outdated, start from a current one: "
 			"holdfast config export",
 			history->generation, n, (int)strcspn(first, "\n"), first);
 	(void)config_free(active);
@@ -252,7 +252,7 @@ static int save_and_check_pending(char *const *args, const char *text,
 		return reply_error("cannot write %s in %s: %s", CONFIG_PENDING, args[0],
 				   strerror(-r));
 	found = check_config_on_this_node(text, args[1], history);
-	return found && write_reply(found, strlen(found)) >= 0 ? 0 : reply_error("no memory");
+	return found && write_reply(found, strlen(found)) >= 0 ? 0 : reply_error("out of memory");
 }
 
 static int job_save_pending(char *const *args, char *text)
@@ -306,7 +306,7 @@ static int job_list_config_warnings(char *const *args, char *text)
 	FILE *out;
 
 	if (!report || config_load_text(args[0], text, &config, report) < 0)
-		return reply_error("no memory");
+		return reply_error("out of memory");
 	config_check_local_machine(config, stat(args[0], &st) < 0 ? 0 : st.st_mode, report);
 	(void)config_free(config);
 	if (strcmp(args[1], "log") == 0)
@@ -314,7 +314,8 @@ static int job_list_config_warnings(char *const *args, char *text)
 	out = open_memstream(&found, &n);
 	for (size_t i = 0; out && i < report->n; i++)
 		(void)fprintf(out, "%s\n", report->problem[i].text);
-	return out && fclose(out) == 0 && write_reply(found, n) >= 0 ? 0 : reply_error("no memory");
+	return out && fclose(out) == 0 && write_reply(found, n) >= 0 ? 0
+								     : reply_error("out of memory");
 }
 
 static int job_find_missing_prereqs(char *const *, char *text)
@@ -324,9 +325,9 @@ static int job_find_missing_prereqs(char *const *, char *text)
 	FILE *out = open_memstream(&found, &n);
 
 	if (!out)
-		return reply_error("no memory");
+		return reply_error("out of memory");
 	prereq_scan_run(text, out);
-	return fclose(out) == 0 && write_reply(found, n) >= 0 ? 0 : reply_error("no memory");
+	return fclose(out) == 0 && write_reply(found, n) >= 0 ? 0 : reply_error("out of memory");
 }
 
 static int job_save_fence_ledger(char *const *args, char *text)
@@ -387,10 +388,10 @@ static int install_config_file(char *const *args, const char *text, bool managed
 	int r;
 
 	if (!*text)
-		return reply_error("there is no text");
+		return reply_error("the configuration is empty");
 	contents = managed ? merge_with_admin_file(args[1], text) : strdup(text);
 	if (!contents)
-		return reply_error("no memory");
+		return reply_error("out of memory");
 	r = write_applied_marker(args);
 	if (r >= 0)
 		r = save_managed_section(args[0], text);
@@ -465,7 +466,7 @@ static int reply_if_valid_config(const char *text, size_t n)
 
 	if (config_text_has_error(text, errmsg))
 		return reply_error("%s", errmsg);
-	return write_reply(text, n) < 0 ? reply_error("no memory") : 0;
+	return write_reply(text, n) < 0 ? reply_error("out of memory") : 0;
 }
 
 static int job_fetch_config(char *const *args, char *)
@@ -481,12 +482,12 @@ static int job_fetch_config(char *const *args, char *)
 		return reply_error("%s", *error ? error : strerror(-r));
 	out = open_memstream(&text, &size);
 	if (!out)
-		return reply_error("no memory");
+		return reply_error("out of memory");
 	r = fetch_config_text(client, args[2], out);
 	if (fclose(out) != 0 && r >= 0)
 		r = -ENOMEM;
 	if (r == -EREMOTEIO)
-		return reply_error("%s does not have it (%s)", args[1],
+		return reply_error("%s does not have that configuration (%s)", args[1],
 				   varlink_client_error(client));
 	if (r < 0)
 		return reply_error("%s: %s", args[1], strerror(-r));
@@ -517,10 +518,10 @@ int file_jobs_main(int argc, char **argv)
 
 	if (lseek(STDIN_FILENO, 0, SEEK_SET) < 0 ||
 	    file_read_all(STDIN_FILENO, INPUT_MAX, &text, &n) < 0)
-		return reply_error("no memory");
+		return reply_error("out of memory");
 	for (size_t i = 0; argc > 1 && i < sizeof verbs / sizeof *verbs; i++)
 		if (strcmp(argv[1], verbs[i].verb) == 0 && (size_t)argc - 2 == verbs[i].n)
 			return verbs[i].run(argv + 2, text);
-	(void)reply_error("there is no such work on files");
+	(void)reply_error("unknown file operation");
 	return 64;
 }

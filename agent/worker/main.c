@@ -46,8 +46,8 @@ int main(int argc, char **argv)
 {
 	log_set_name(WORKER_PROGRAM);
 	if (argc < 2 || strcmp(argv[1], work_form) != 0) {
-		log_err(WORKER_PROGRAM " works only for the holdfastd of its own version. After an "
-				       "upgrade: holdfastd --hand-over");
+		log_err(WORKER_PROGRAM " does not match the version of the running holdfastd. "
+				       "After an upgrade, run: holdfastd --hand-over");
 		return EX_USAGE;
 	}
 	if (argc > 2)

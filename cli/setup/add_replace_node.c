@@ -49,7 +49,9 @@ static int load_file_for_transfer(struct new_node *s, const char *path)
 				  strerror(-r));
 	r = json_object_set_new(s->files, strrchr(path, '/') + 1, json_string(text));
 	explicit_bzero(text, n);
-	return r < 0 ? set_errmsg(s->errmsg, SETUP_ERRMSG_SIZE, -EINVAL, "%s is no text", path) : 0;
+	return r < 0 ? set_errmsg(s->errmsg, SETUP_ERRMSG_SIZE, -EINVAL, "%s is not a text file",
+				  path)
+		     : 0;
 }
 
 /*
@@ -67,7 +69,8 @@ static int load_secret_files(struct new_node *s)
 		if (install_is_allowed_file_name(strrchr(found.gl_pathv[i], '/') + 1))
 			r = load_file_for_transfer(s, found.gl_pathv[i]);
 		else
-			log_warning("%s has a strange name, and is not copied", found.gl_pathv[i]);
+			log_warning("%s has an unsupported file name and is not copied",
+				    found.gl_pathv[i]);
 	globfree(&found);
 	return r;
 }
@@ -91,7 +94,8 @@ static int load_cluster_config(struct new_node *s)
 				  s->name);
 	if (strcmp(s->name, s->self.name) == 0)
 		return set_errmsg(s->errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
-				  "%s is this machine. Run this on a node that stays", s->name);
+				  "%s is this machine. Run this on one of the remaining nodes",
+				  s->name);
 	return 0;
 }
 
@@ -116,11 +120,12 @@ static int check_old_node_is_gone(struct new_node *s)
 	if (r < 0)
 		r = set_errmsg(
 			s->errmsg, SETUP_ERRMSG_SIZE, r,
-			"holdfastd does not run on this machine. Run this on a node that works");
+			"holdfastd is not running on this machine. Run this on a working node");
 	else if (strcmp(state, "silent") != 0 && strcmp(state, "unknown") != 0 &&
 		 strcmp(state, "left") != 0)
 		r = set_errmsg(s->errmsg, SETUP_ERRMSG_SIZE, -EBUSY,
-			       "%s is still there. Power it off first: holdfast node shutdown %s",
+			       "%s is still running. Power it off first: holdfast node "
+			       "shutdown %s",
 			       s->name, s->name);
 	json_decref(reply);
 	(void)varlink_client_free(client);
@@ -139,7 +144,7 @@ static int check_replacement_addresses(struct new_node *s)
 		    !machine_has_address(&s->machine, address))
 			return set_errmsg(
 				s->errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
-				"%s has the address %s in the configuration. Give it to the "
+				"%s has the address %s in the configuration. Assign it to the "
 				"new machine, then run 'holdfast join' again",
 				s->name, address);
 	}
@@ -193,7 +198,7 @@ static int add_node_to_config(struct new_node *s)
 		return r;
 	if (config_find_node(s->config, s->machine.name) >= 0)
 		return set_errmsg(s->errmsg, SETUP_ERRMSG_SIZE, -EEXIST,
-				  "there is a node %s already. Give the new machine another name: "
+				  "node %s already exists. Give the new machine another name: "
 				  "hostnamectl set-hostname NAME",
 				  s->machine.name);
 	(void)snprintf(entry, sizeof entry, "{ name = \"%s\"; links = [%s ]; }", s->machine.name,
@@ -202,14 +207,14 @@ static int add_node_to_config(struct new_node *s)
 	if (!next || !report)
 		return set_errmsg(
 			s->errmsg, SETUP_ERRMSG_SIZE, -ENOENT,
-			"%s has no list of nodes that could be added to. Write this into a "
-			"copy of it, and apply that: %s",
+			"cannot find the node list in %s. Add this entry to a copy of the file, "
+			"and apply the copy: %s",
 			SETUP_CONFIG, entry);
 	r = config_load_text(SETUP_CONFIG, next, &config, report);
 	(void)config_free(config);
 	if (r < 0)
 		return set_errmsg(s->errmsg, SETUP_ERRMSG_SIZE, r,
-				  "with %s the configuration has an error: %s", s->machine.name,
+				  "adding %s makes the configuration invalid: %s", s->machine.name,
 				  report->n ? report->problem[0].text : "");
 	r = json_object_set_new(s->files, SETUP_CONFIG, json_string(next));
 	s->name = s->machine.name;
@@ -226,11 +231,10 @@ static int validate_new_machine(struct new_node *s, const struct join_connection
 	if (r < 0)
 		return r;
 	if (!s->is_addition && strcmp(s->machine.name, s->name) != 0)
-		return set_errmsg(
-			s->errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
-			"the new machine is called %s. Name it as the old one: hostnamectl "
-			"set-hostname %s",
-			s->machine.name, s->name);
+		return set_errmsg(s->errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
+				  "the new machine is called %s. Give it the name of the old node: "
+				  "hostnamectl set-hostname %s",
+				  s->machine.name, s->name);
 	return s->is_addition ? add_node_to_config(s) : check_replacement_addresses(s);
 }
 
@@ -307,7 +311,7 @@ static int add_or_replace_node(const struct setup_options *options, bool is_addi
 	if (r < 0)
 		log_err("%s", s->errmsg);
 	else if (is_addition)
-		(void)printf("%s waits for the others to know it\n", s->name);
+		(void)printf("%s is waiting for the other nodes to accept it\n", s->name);
 	else
 		(void)printf("the new machine is node %s of the cluster\n", s->name);
 	(void)varlink_client_free(s->client);

@@ -64,7 +64,7 @@ static int prompt_bmc_password(const struct setup_options *options, struct bmc *
 	if (file)
 		r = secret_read_file(file, line, errmsg);
 	else if (options->interactive)
-		r = prompt_read_line("Its password", true, line);
+		r = prompt_read_line("BMC password", true, line);
 	else
 		return set_errmsg(
 			errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
@@ -94,7 +94,7 @@ static int parse_protocol_options(const struct setup_options *options, struct bm
 				  "--bmc-system takes a path such as /redfish/v1/Systems/1");
 	if (protocol && strcmp(protocol, "redfish") != 0 && strcmp(protocol, "ipmi") != 0)
 		return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
-				  "--bmc-protocol is redfish or ipmi");
+				  "--bmc-protocol must be redfish or ipmi");
 	if (*bmc->pin || *bmc->system) {
 		if (protocol && strcmp(protocol, "ipmi") == 0)
 			return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
@@ -111,12 +111,12 @@ int bmc_prompt_settings(const struct setup_options *options, struct bmc *ret,
 	*errmsg = '\0';
 	if (parse_protocol_options(options, ret, errmsg) < 0)
 		return -EINVAL;
-	if (prompt_bmc_field(options, "bmc", "Address of the BMC of this machine", ret->ip,
+	if (prompt_bmc_field(options, "bmc", "BMC address of this machine", ret->ip,
 			     sizeof ret->ip) < 0)
 		return set_errmsg(
 			errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
 			"the address of the BMC of this machine is missing: --bmc ADDRESS");
-	if (prompt_bmc_field(options, "bmc-user", "Its user", ret->username, sizeof ret->username) <
+	if (prompt_bmc_field(options, "bmc-user", "BMC user", ret->username, sizeof ret->username) <
 	    0)
 		return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
 				  "the user of the BMC is missing: --bmc-user NAME");
@@ -152,7 +152,7 @@ static int run_fence_agent(const char *agent, const char *input, char captured[S
 	if (r < 0)
 		(void)snprintf(captured, SETUP_ERRMSG_SIZE, "%s: %s", agent,
 			       r == -ENOENT  ? "not installed"
-			       : r == -ETIME ? "no answer in time"
+			       : r == -ETIME ? "timed out"
 					     : strerror(-r));
 	else if (r != 0)
 		captured[strcspn(captured, "\n")] = '\0';
@@ -245,8 +245,8 @@ int bmc_test_access(struct bmc *bmc, char errmsg[SETUP_ERRMSG_SIZE])
 		bmc_is_redfish(bmc)
 			? "The option --bmc-system sets systems_uri, --bmc-pin sets ssl_pin, "
 			  "and --bmc-protocol ipmi selects IPMI instead"
-			: "Check its address, user and password, and that Redfish or IPMI "
-			  "over LAN is on and reaches the other node");
+			: "Check its address, user and password, and that Redfish or IPMI over "
+			  "LAN is enabled and reachable from the other node");
 }
 
 /* ---- JSON for the other machine ---- */

@@ -47,7 +47,8 @@ static int parse_cluster_name(struct cluster_plan *plan, const char *answer,
 	if (parse_object_name(answer) < 0)
 		return set_errmsg(
 			errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
-			"\"%.100s\" is not a name: 1 to 31 of the characters A-Z a-z 0-9 _ - .",
+			"\"%.100s\" is not a valid name: use 1 to 31 of the characters A-Z a-z "
+			"0-9 _ - .",
 			answer);
 	memcpy(plan->cluster, answer, strlen(answer) + 1);
 	return 0;
@@ -60,8 +61,8 @@ static int parse_floating_ip(struct cluster_plan *plan, const char *answer,
 
 	if (!*answer)
 		return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
-				  "no free address was found for clients. Name one, or none: --ip "
-				  "ADDRESS, --ip none");
+				  "no free address was found for the floating IP. Use --ip "
+				  "ADDRESS or --ip none");
 	if (strcmp(answer, "none") == 0)
 		answer = "";
 	else
@@ -80,9 +81,9 @@ static int parse_and_test_arbiter(struct cluster_plan *plan, const char *answer,
 	if (!*answer)
 		return set_errmsg(
 			errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
-			"no gateway answers ping. Name another address outside both nodes that "
-			"always does (--arbiter ADDRESS), or the BMC of this machine (--bmc "
-			"ADDRESS)");
+			"no gateway answers ping. Specify another always-reachable address "
+			"outside both nodes (--arbiter ADDRESS), or the BMC of this machine "
+			"(--bmc ADDRESS)");
 	plan->fence = strcmp(answer, "bmc") == 0;
 	plan->arbiter[0] = '\0';
 	if (plan->fence)
@@ -99,7 +100,7 @@ static int parse_and_test_arbiter(struct cluster_plan *plan, const char *answer,
 	percent = echo_measure_reply_rate(&to, FAST_PING_MS);
 	if (percent == 0)
 		return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
-				  "%s does not answer ping. The arbiter must do that always",
+				  "%s does not answer ping. The arbiter must always be reachable",
 				  answer);
 	plan->arbiter_is_fast = percent >= FAST_REPLY_PERCENT;
 	(void)snprintf(plan->arbiter, sizeof plan->arbiter, "%s", answer);
@@ -146,8 +147,8 @@ static int prompt_arbiter(struct setup_state *setup)
 	const char *bmc = setup_get_option(setup->options, "bmc") ? "bmc" : NULL;
 	struct setup_prompt q = {
 		"arbiter",
-		"Arbiter: an address outside both nodes that always answers ping, or "
-		"bmc to switch nodes off by their BMC",
+		"Arbiter: an address outside both nodes that always answers ping, or bmc to "
+		"fence nodes through their BMCs",
 		bmc, "", parse_and_test_arbiter};
 	struct sockaddr_storage gateway;
 
@@ -170,7 +171,7 @@ static int prompt_cluster_settings(struct setup_state *setup)
 	setup->node_count = 2;
 	if (nodes && parse_u64(nodes, 2, NODES_MAX, &setup->node_count) < 0)
 		return set_errmsg(setup->errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
-				  "--nodes: a cluster has 2 to %d nodes", NODES_MAX);
+				  "--nodes: a cluster must have 2 to %d nodes", NODES_MAX);
 	r = prompt_cluster_name(setup);
 	if (r >= 0)
 		r = prompt_floating_ip(setup);
@@ -201,8 +202,8 @@ static int check_node_name_unique(struct setup_state *setup, const struct machin
 		if (strcmp(plan->node[n].name, machine->name) == 0)
 			return set_errmsg(
 				setup->errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
-				"there is a node %s already. Give the machine at %s another "
-				"name: hostnamectl set-hostname NAME",
+				"node %s already exists. Give the machine at %s another name: "
+				"hostnamectl set-hostname NAME",
 				machine->name, machine->remote_address);
 	return 0;
 }
@@ -216,8 +217,8 @@ static void warn_about_clock_skew(const struct machine *machine)
 		return;
 	format_time_span(text, (uint64_t)(ahead_us < 0 ? -(ahead_us + 1) : ahead_us));
 	log_warning(
-		"the clock of %s is %s %s that of this machine. The cluster works all the same, "
-		"but its events have wrong times. On both: timedatectl set-ntp true",
+		"the clock of %s is %s %s that of this machine. The cluster will work, but event "
+		"timestamps will be wrong. On both machines, run: timedatectl set-ntp true",
 		machine->name, text, ahead_us < 0 ? "behind" : "ahead of");
 }
 
@@ -312,14 +313,14 @@ static int test_heartbeat_links(struct setup_state *setup, uint8_t node)
 
 	for (uint8_t k = plan->n_links; r >= 0 && k-- > 0;) {
 		(void)printf("network %s - %s: %s\n", probe[k].local, probe[k].remote,
-			     probe[k].reachable ? "works" : "no heartbeats pass");
+			     probe[k].reachable ? "works" : "heartbeats are blocked");
 		if (probe[k].reachable)
 			continue;
 		if (plan->n_links == 1)
 			return set_errmsg(
 				setup->errmsg, SETUP_ERRMSG_SIZE, -EHOSTUNREACH,
-				"no heartbeats pass between %s and %s. Let UDP port %d pass "
-				"through the firewalls of both machines, then run this again",
+				"heartbeats are blocked between %s and %s. Open UDP port %d in "
+				"the firewalls of both machines, then run this again",
 				probe[k].local, probe[k].remote, SETUP_HEARTBEAT_PORT);
 		plan_drop_link(plan, k);
 	}
@@ -341,8 +342,8 @@ static int run_bmc_check_from_other_node(struct setup_state *setup, uint8_t node
 		return step(bmc, setup->errmsg);
 	r = call_joined_node(setup, 1, method, json_pack("{s:o}", "bmc", bmc_to_json(bmc)), &reply);
 	if (r >= 0 && bmc_from_json(json_object_get(reply, "bmc"), bmc) < 0)
-		r = set_errmsg(setup->errmsg, SETUP_ERRMSG_SIZE, -EBADMSG,
-			       "the answer of %s cannot be read", setup->plan.node[1].name);
+		r = set_errmsg(setup->errmsg, SETUP_ERRMSG_SIZE, -EBADMSG, "invalid reply from %s",
+			       setup->plan.node[1].name);
 	json_decref(reply);
 	return r;
 }
@@ -360,7 +361,7 @@ static int test_node_bmc(struct setup_state *setup, uint8_t node)
 		r = run_bmc_check_from_other_node(setup, node, bmc_test_access,
 						  SETUP_INTERFACE "TestBmc");
 	if (r >= 0)
-		(void)printf("BMC of %s: answers (%s)\n", machine->name,
+		(void)printf("BMC of %s: reachable (%s)\n", machine->name,
 			     bmc_is_redfish(&machine->bmc) ? "Redfish" : "IPMI");
 	return r;
 }
@@ -371,9 +372,8 @@ static int test_links_and_bmcs(struct setup_state *setup)
 	int r = plan_choose_links(plan);
 
 	if (r < 0)
-		return set_errmsg(
-			setup->errmsg, SETUP_ERRMSG_SIZE, r,
-			"these machines have no network in common that all of them are in");
+		return set_errmsg(setup->errmsg, SETUP_ERRMSG_SIZE, r,
+				  "these machines have no network in common");
 	if (plan->skipped[0])
 		(void)printf("%s\n", plan->skipped);
 	for (uint8_t n = 1; n < plan->n_nodes && r >= 0; n++)
@@ -399,7 +399,7 @@ static int generate_cluster_key(json_t *files, char errmsg[SETUP_ERRMSG_SIZE])
 		r = file_load(path, 4096, &text, &n, &(mode_t){0});
 	(void)unlink(path);
 	if (r < 0)
-		return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, r, "cannot make a key: %s",
+		return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, r, "cannot generate a key: %s",
 				  *error ? error : strerror(-r));
 	return json_object_set_new(files, SETUP_KEY, json_string(text));
 }
@@ -469,17 +469,15 @@ static int start_all_nodes(struct setup_state *setup)
 {
 	int r = 0;
 
-	(void)printf("key and configuration are written on all nodes\n");
+	(void)printf("wrote the cluster key and the configuration on all nodes\n");
 	for (uint8_t n = 1; n < setup->plan.n_nodes; n++) {
 		json_t *reply = NULL;
 
 		if (call_joined_node(setup, n, SETUP_INTERFACE "Start", NULL, &reply) < 0) {
 			r = -EIO;
-			log_err("%s. If " SETUP_DIRECTORY "/" SETUP_CONFIG
-				" is missing there, copy it "
-				"and " SETUP_DIRECTORY "/" SETUP_KEY
-				" from this machine. Then, there: "
-				"systemctl enable --now holdfast",
+			log_err("%s. If " SETUP_DIRECTORY "/" SETUP_CONFIG " is missing there, "
+				"copy it and " SETUP_DIRECTORY "/" SETUP_KEY " from this "
+				"machine. Then run there: systemctl enable --now holdfast",
 				setup->errmsg);
 		}
 		json_decref(reply);

@@ -74,7 +74,7 @@ int install_files(const json_t *files, char errmsg[SETUP_ERRMSG_SIZE])
 
 	if (mkdir(SETUP_DIRECTORY, 0755) < 0 && errno != EEXIST)
 		r = set_errmsg(errmsg, SETUP_ERRMSG_SIZE, -errno,
-			       "cannot make " SETUP_DIRECTORY ": %s", strerror(errno));
+			       "cannot create " SETUP_DIRECTORY ": %s", strerror(errno));
 	for (void *i = json_object_iter(all); i && r >= 0; i = json_object_iter_next(all, i)) {
 		const char *name = json_object_iter_key(i);
 		json_t *text = json_object_iter_value(i);
@@ -116,18 +116,17 @@ void install_firewall_service(const struct setup_options *options)
 	    RUN(captured, "firewall-cmd", "--quiet", "--query-service=holdfast") == 0)
 		return;
 	if (options->interactive &&
-	    prompt_read_line(
-		    "Let the nodes reach each other through firewalld (service holdfast)? [Y/n]",
-		    false, line) >= 0 &&
+	    prompt_read_line("Open the cluster ports in firewalld (service holdfast)? [Y/n]", false,
+			     line) >= 0 &&
 	    (line[0] == 'n' || line[0] == 'N'))
 		return;
 	if (RUN(captured, "firewall-cmd", "--quiet", "--permanent", "--add-service=holdfast") ==
 		    0 &&
 	    RUN(captured, "firewall-cmd", "--quiet", "--reload") == 0)
-		(void)printf("firewalld lets Holdfast pass: service holdfast\n");
+		(void)printf("enabled the firewalld service holdfast\n");
 	else
-		log_warning("firewalld does not take the service holdfast: %s. Let UDP port %d and "
-			    "TCP port %d pass",
+		log_warning("cannot enable the firewalld service holdfast: %s. Open UDP port %d "
+			    "and TCP port %d manually",
 			    captured, SETUP_HEARTBEAT_PORT, SETUP_PORT);
 }
 
@@ -137,7 +136,7 @@ int install_start_service(char errmsg[SETUP_ERRMSG_SIZE])
 	int r;
 
 	if (access("/run/systemd/system", F_OK) < 0) {
-		(void)printf("systemd does not run here. Start holdfastd on this machine\n");
+		(void)printf("systemd is not running. Start holdfastd on this machine manually\n");
 		return 0;
 	}
 	r = RUN(captured, "systemctl", "enable", "--quiet", "--now", "holdfast");

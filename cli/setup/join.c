@@ -78,7 +78,7 @@ static json_t *run_requested_bmc_check(struct joiner *joiner, const json_t *para
 	struct bmc bmc;
 
 	if (bmc_from_json(json_object_get(parameters, "bmc"), &bmc) < 0) {
-		(void)snprintf(joiner->errmsg, sizeof joiner->errmsg, "the BMC is not understood");
+		(void)snprintf(joiner->errmsg, sizeof joiner->errmsg, "invalid BMC settings");
 		return NULL;
 	}
 	return step(&bmc, joiner->errmsg) < 0 ? NULL : json_pack("{s:o}", "bmc", bmc_to_json(&bmc));
@@ -107,7 +107,7 @@ static json_t *handle_write_files(struct joiner *joiner, const json_t *parameter
 	(void)config_free(config);
 	if (r < 0) {
 		(void)snprintf(joiner->errmsg, sizeof joiner->errmsg,
-			       "the configuration is not accepted here");
+			       "this machine rejected the configuration");
 		return NULL;
 	}
 	if (install_files(files, joiner->errmsg) < 0)
@@ -127,7 +127,8 @@ static json_t *handle_rejection(struct joiner *joiner, const json_t *parameters)
 {
 	const char *reason = json_string_value(json_object_get(parameters, "why"));
 
-	log_err("not joined: %.600s", reason ? reason : "the first machine has ended the setup");
+	log_err("cannot join: %.600s",
+		reason ? reason : "the first machine has cancelled the setup");
 	joiner->refused = true;
 	return json_object();
 }
@@ -161,7 +162,7 @@ static json_t *dispatch_setup_request(struct joiner *joiner, const json_t *reque
 		return json_pack("{s:o}", "parameters", parameters);
 	if (!joiner->errmsg[0])
 		(void)snprintf(joiner->errmsg, sizeof joiner->errmsg,
-			       "it has another version of Holdfast");
+			       "it runs a different version of Holdfast");
 	log_err("%s", joiner->errmsg);
 	return json_pack("{s:s, s:{s:s}}", "error", SETUP_INTERFACE "Failed", "parameters", "why",
 			 joiner->errmsg);
@@ -222,8 +223,8 @@ static int read_join_code(struct joiner *joiner, char ret[CODE_SIZE])
 	if (r < 0)
 		(void)set_errmsg(
 			joiner->errmsg, SETUP_ERRMSG_SIZE, r,
-			"\"%.40s\" is not a code, which has 12 letters and digits, such as "
-			"k7qm-x2vd-9ahr. 'holdfast setup' shows it on the first machine",
+			"\"%.40s\" is not a valid join code (12 letters and digits, such as "
+			"k7qm-x2vd-9ahr). 'holdfast setup' shows it on the first machine",
 			line);
 	explicit_bzero(line, sizeof line);
 	return r;
@@ -291,8 +292,8 @@ static int join_cluster(struct joiner *joiner)
 	if (joiner->files)
 		install_undo_files(joiner->files);
 	if (!joiner->refused)
-		log_err("the connection to the first machine has ended, and nothing was changed "
-			"here. See what 'holdfast setup' says there: %s",
+		log_err("the connection to the first machine was closed, and nothing was changed "
+			"here. See the output of 'holdfast setup' there: %s",
 			strerror(-r));
 	joiner->errmsg[0] = '\0';
 	return -ECANCELED;

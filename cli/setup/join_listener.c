@@ -77,7 +77,8 @@ static int open_join_listener(struct join_listener *listener, uint16_t port,
 		port_describe_holder(&holder, holder_text);
 	return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, r,
 			  r == -EADDRINUSE
-				  ? "TCP port %d is in use by %s. End it, and run this again"
+				  ? "TCP port %d is in use by %s. Stop that program and run this "
+				    "again"
 				  : "cannot listen on TCP port %d, which %s may hold",
 			  port, holder_text);
 }
@@ -128,7 +129,7 @@ static int check_joiner_authenticated(struct join_listener *listener, struct pen
 	}
 	(void)waitpid(conn->pid, NULL, 0);
 	if (log_ratelimit(&listener->reject_log_limit, clock_boottime().us, &suppressed))
-		log_warning("%s was not let in: %s", conn->remote_address,
+		log_warning("%s was rejected: %s", conn->remote_address,
 			    *error ? error : "it closed the connection");
 	return 0;
 }
@@ -198,7 +199,7 @@ int join_invite_machine(const char *target, const char *address, uint16_t port,
 
 	if (getrandom(&random, sizeof random, 0) != sizeof random)
 		return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, -EIO,
-				  "the system has no random numbers");
+				  "cannot generate random numbers");
 	join_code_format(random, code);
 	join_code_derive_key(code, key);
 	if (port != SETUP_PORT)
@@ -223,8 +224,8 @@ int join_format_call_error(const struct varlink_client *client, const char *name
 			json_object_get(varlink_client_error_parameters(client), "why"));
 	return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, r, "%s: %.500s", name,
 			  text		    ? text
-			  : r == -ETIMEDOUT ? "no answer in time"
-					    : "the connection has ended");
+			  : r == -ETIMEDOUT ? "timed out"
+					    : "the connection was closed");
 }
 
 int join_call_machine(struct varlink_client *client, const char *method, json_t *parameters,
@@ -257,8 +258,8 @@ static int validate_joiner(const struct machine *machine, const struct machine *
 	if (machine_has_address(self, machine->remote_address))
 		return set_errmsg(
 			errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
-			"this is the machine that waits for others. Run 'holdfast join' on "
-			"another one");
+			"this machine is running the setup. Run 'holdfast join' on another "
+			"machine");
 	if (!version || strcmp(version, HOLDFAST_VERSION) != 0)
 		return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
 				  "%s has version %.32s of Holdfast, %s has " HOLDFAST_VERSION
@@ -267,7 +268,7 @@ static int validate_joiner(const struct machine *machine, const struct machine *
 	if (!machine_has_address(machine, machine->remote_address))
 		return set_errmsg(
 			errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
-			"%s comes from %s, which is none of its addresses. The nodes must "
+			"%s connects from %s, which is not one of its addresses. The nodes must "
 			"reach each other without address translation (NAT)",
 			machine->name, machine->remote_address);
 	return 0;
@@ -284,7 +285,8 @@ int join_fetch_machine_info(const struct join_connection *joiner, json_t *parame
 		return join_format_call_error(joiner->client, joiner->remote_address, r, errmsg);
 	if (machine_from_json(json_object_get(reply, "machine"), ret) < 0)
 		return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, -EBADMSG,
-				  "%s: it has another version of Holdfast", joiner->remote_address);
+				  "%s: it runs a different version of Holdfast",
+				  joiner->remote_address);
 	memcpy(ret->remote_address, joiner->remote_address, sizeof ret->remote_address);
 	memcpy(ret->local_address, joiner->local_address, sizeof ret->local_address);
 	ret->ahead_us = time_diff_saturated_us(

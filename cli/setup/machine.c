@@ -127,9 +127,9 @@ static int read_host_name(struct machine *machine, char errmsg[SETUP_ERRMSG_SIZE
 	if (parse_object_name(host) < 0 || strcmp(host, "localhost") == 0)
 		return set_errmsg(
 			errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
-			"the host name \"%s\" cannot be the name of a node, which has 1 to 31 "
-			"of the characters A-Z a-z 0-9 _ - . and is not localhost. To change "
-			"it: hostnamectl set-hostname NAME",
+			"the host name \"%s\" is not a valid node name, which must have 1 to 31 "
+			"of the characters A-Z a-z 0-9 _ - . and must not be localhost. To "
+			"change it: hostnamectl set-hostname NAME",
 			host);
 	memcpy(machine->name, host, strlen(host) + 1);
 	return 0;
@@ -168,9 +168,9 @@ int machine_inspect_local(bool require_unconfigured, struct machine *ret,
 	    !was_removed_from_cluster())
 		return set_errmsg(
 			errmsg, SETUP_ERRMSG_SIZE, -EEXIST,
-			"this machine is in a cluster already: " SETUP_DIRECTORY "/" SETUP_CONFIG
-			" exists. To change that cluster: holdfast config apply. To begin "
-			"again, stop holdfast and rename the file");
+			"this machine is already in a cluster: " SETUP_DIRECTORY "/" SETUP_CONFIG
+			" exists. To change that cluster: "
+			"holdfast config apply. To start over, stop holdfast and rename the file");
 	if (getifaddrs(&all) < 0)
 		return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, -errno,
 				  "cannot read the addresses: %s", strerror(errno));

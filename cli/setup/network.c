@@ -228,8 +228,7 @@ int network_check_address_free(const char *address, char errmsg[SETUP_ERRMSG_SIZ
 	if (result.query_result == NET_QUERY_IN_USE || result.query_result == NET_QUERY_CLAIMED)
 		return set_errmsg(
 			errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
-			"%s is in use (%s). Choose an address that no machine has, and that "
-			"no DHCP server gives away",
+			"%s is in use (%s). Choose an unused address outside any DHCP range",
 			address, result.text);
 	return 0;
 }

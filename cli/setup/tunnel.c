@@ -22,9 +22,9 @@
 
 #define NOBODY	  65534
 #define PARAMS_FD 3 /* Descriptor from which the process reads its parameters. */
-#define CODE_USED_WARNING                                                                   \
-	"If it was used, and not by you, a stranger may have the key of the cluster: 'man " \
-	"holdfast-security' says what to do"
+#define CODE_USED_WARNING                                                         \
+	"If someone else used the code, they may have the cluster key: see 'man " \
+	"holdfast-security'"
 
 /* Parameters of the tunnel process. */
 struct tunnel_params {
@@ -61,7 +61,7 @@ static int find_tunnel_psk(struct relay *relay, const char *identity, size_t n,
 	const struct tls_key *key = &((struct tunnel *)relay)->key;
 
 	if (n != strlen(key->identity) || memcmp(identity, key->identity, n) != 0) {
-		(void)snprintf(relay->errmsg, sizeof relay->errmsg, "it has another code");
+		(void)snprintf(relay->errmsg, sizeof relay->errmsg, "wrong join code");
 		return -ENOENT;
 	}
 	memcpy(ret, key->bytes, sizeof key->bytes);
@@ -82,14 +82,14 @@ static int connect_to_first_machine(struct tunnel *tunnel, const struct sockaddr
 	if (r == -ECONNREFUSED)
 		relay_send_error(
 			relay, "unreachable",
-			"nobody waits for other nodes at %s: a code is valid once, and for 10 "
-			"minutes. " CODE_USED_WARNING,
+			"no setup is waiting for nodes at %s: a join code can be used once, "
+			"within 10 minutes. " CODE_USED_WARNING,
 			address);
 	else if (r < 0)
 		relay_send_error(
 			relay, "unreachable",
-			"%s cannot be reached on TCP port %s: %s. If the address is right, let "
-			"that port and UDP port %d pass through the firewalls of both machines",
+			"%s cannot be reached on TCP port %s: %s. If the address is right, open "
+			"that port and UDP port %d in the firewalls of both machines",
 			address, port, relay->errmsg, SETUP_HEARTBEAT_PORT);
 	if (r < 0)
 		return r;
@@ -97,14 +97,14 @@ static int connect_to_first_machine(struct tunnel *tunnel, const struct sockaddr
 	if (r == -EKEYREJECTED)
 		relay_send_error(
 			relay, "denied",
-			"%s does not know this code: it was mistyped, used, or is older than "
-			"10 minutes. Use the one that is shown there now. " CODE_USED_WARNING,
+			"%s rejected this code: it was mistyped, already used, or is older than "
+			"10 minutes. Use the code currently shown there. " CODE_USED_WARNING,
 			address);
 	else if (r < 0)
 		relay_send_error(
 			relay, "denied",
-			"%s does not let this machine in: %s. If it is in a cluster already, "
-			"no 'holdfast setup' waits there",
+			"%s rejected this machine: %s. Check that 'holdfast setup' or 'holdfast "
+			"node add' is running there",
 			address, relay->errmsg);
 	return r;
 }

@@ -37,7 +37,7 @@ static void parse_node_fault_option(struct simulation *p, const char *option, ch
 	uint8_t node = find_node_or_exit(p, option, name);
 
 	if (!node_mask_has(p->seed->up, node))
-		errx(EX_DATAERR, "--%s: node %s is down already", option, name);
+		errx(EX_DATAERR, "--%s: node %s is already down", option, name);
 	*(*option == 'd' ? &p->scenario.down : &p->scenario.leave) |= node_bit(node);
 }
 
@@ -158,7 +158,7 @@ static json_t *read_state_from_stdin(void)
 		     error.text);
 	if (!json_is_string(json_object_get(root, "config")) ||
 	    !json_is_object(json_object_get(root, "status")))
-		errx(EX_DATAERR, "the state on standard input needs a text \"config\" and an "
+		errx(EX_DATAERR, "the state on standard input needs a string \"config\" and an "
 				 "object \"status\"");
 	return root;
 }
@@ -238,7 +238,7 @@ static void describe_group_outage(const struct simulation *p, uint16_t group, ch
 		programs |= p->config->resources[i].group == group && !p->config->resources[i].fip;
 	(void)snprintf(text, size, ", out of service for %s%s",
 		       format_time_span(time, p->result.outage_us[group]),
-		       programs ? " and the time that its programs take" : "");
+		       programs ? " plus the time that its services take" : "");
 }
 
 /*
@@ -383,7 +383,7 @@ int simulate_main(int argc, char **argv)
 	for (int i = 1; i < argc; i++)
 		parse_scenario_option(&p, argv[i]);
 	if (simulate_run_scenario(p.config, p.seed, &p.scenario, &p.result) < 0)
-		errx(EX_DATAERR, "the configuration and the state do not fit together");
+		errx(EX_DATAERR, "the configuration and the state do not match");
 	budget = check_alloc(config_format_failover_times(p.config));
 	(json ? print_result_json : print_result_text)(&p, budget);
 	return fflush(stdout) == 0 ? EX_OK : EX_IOERR;

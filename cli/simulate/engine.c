@@ -359,7 +359,7 @@ static void deliver_monitor_result(struct simulator *w, struct scheduled_event *
 	if (e->round != *round)
 		return;
 	e->event.monitor.status = bad ? MONITOR_ERROR : MONITOR_NORMAL;
-	e->event.monitor.text = bad ? "as asked for" : NULL;
+	e->event.monitor.text = bad ? "simulated failure" : NULL;
 	feed_event_to_core(w, e->node, &e->event);
 	if (bad && w->nodes[e->node].core && e->round == *round) /* The monitor keeps failing. */
 		schedule_event(w, e->node, &e->event, (m->retries + 1) * m->interval_us)->round =

@@ -266,9 +266,9 @@ const char *simulate_load_status(const struct config *config, const json_t *stat
 	if (!json_is_object(status))
 		return "status: not an object";
 	if (!ret->up)
-		return "status.servers: no server of the configuration is up";
+		return "status.servers: no node of the configuration is up";
 	if (!ret->view.members)
-		return "the node that was asked has no quorum, so it starts nothing. Ask "
-		       "a cluster member: --host NODE";
+		return "the queried node has no quorum, so it starts nothing. Query a cluster "
+		       "member: --host NODE";
 	return NULL;
 }

@@ -219,7 +219,7 @@ static int replace_config_file(const char *path, const char *text)
 		       : r == -ENOENT		   ? EX_NOINPUT
 						   : EXIT_FAILURE;
 	}
-	log_notice("%s is replaced, the former one is %s.previous", path, path);
+	log_notice("replaced %s; the old file is %s.previous", path, path);
 	return EX_OK;
 }
 
@@ -238,7 +238,7 @@ int config_install_main(int argc, char **argv)
 	if (r < 0)
 		return r == -EINVAL ? CHECK_EXIT_ERRORS : EX_NOINPUT;
 	if (is_agent_running(config))
-		log_err("holdfastd runs on this node: apply it without --offline");
+		log_err("holdfastd is running on this node: apply it without --offline");
 	else
 		merged = keep_daemon_managed_section(path, text);
 	if (merged)

@@ -67,16 +67,16 @@ static void format_move_replica_first_error(const struct config *config,
 			to = config->nodes[n].name;
 	if (to)
 		(void)snprintf(errmsg, ERRMSG_SIZE,
-			       "%s has a copy of volume %s. Move that first, while everything "
-			       "runs: holdfast volume move %s %s %s --wait",
+			       "%s has a replica of volume %s. Move the replica first (no "
+			       "downtime): holdfast volume move %s %s %s --wait",
 			       name, volume->name, volume->name, name, to);
 	else
 		(void)snprintf(
 			errmsg, ERRMSG_SIZE,
-			"%s has a copy of volume %s, and no other node can have it. Add one: "
-			"holdfast node add. To let another machine take the place of %s: switch "
-			"%s off, then holdfast node replace %s. Or remove the volume with all its "
-			"data: holdfast volume delete %s --purge",
+			"%s has a replica of volume %s, and no other node can store it. Add one: "
+			"holdfast node add. To replace %s with another machine, power %s off and "
+			"run holdfast node replace %s. Or remove the volume with all its data: "
+			"holdfast volume delete %s --purge",
 			name, volume->name, name, name, name, volume->name);
 }
 
@@ -126,7 +126,8 @@ static char *remove_node_from_config(const char *text, const char *name, json_t 
 		format_move_replica_first_error(from, volume, name, errmsg);
 	else if (!from || (next && parse_config_text(next, &to, problem) < 0))
 		(void)snprintf(errmsg, ERRMSG_SIZE,
-			       "without %s the configuration has an error: %.500s", name, problem);
+			       "removing %s makes the configuration invalid: %.500s", name,
+			       problem);
 	else if (!next || !are_other_nodes_unchanged(from, to, name))
 		(void)snprintf(
 			errmsg, ERRMSG_SIZE,

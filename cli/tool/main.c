@@ -31,6 +31,7 @@ int main(int argc, char **argv)
 	for (size_t i = 0; argc > 1 && i < sizeof tools / sizeof *tools; i++)
 		if (strcmp(argv[1], tools[i].word) == 0)
 			return tools[i].run(argc - 1, argv + 1);
-	(void)fputs("holdfast-tool is a part of holdfast(8), which starts it\n", stderr);
+	(void)fputs("holdfast-tool is an internal helper of holdfast(8); do not run it directly\n",
+		    stderr);
 	return EX_USAGE;
 }

@@ -370,8 +370,7 @@ static bool shares_quorum_disk(struct mount_op *w)
 		return false;
 	same = disk_list_find_common(&w->disks, &quorum);
 	if (same)
-		set_errmsg(w,
-			   "the quorum disk is on the same disk (%s), and all nodes write to that",
+		set_errmsg(w, "the quorum disk, which all nodes write to, is on the same disk (%s)",
 			   same);
 	return same;
 }
@@ -388,8 +387,7 @@ static bool reserve_backing_disks(struct mount_op *w)
 	if (w->device)
 		(void)try_exclusive_open_and_flush(w->device);
 	if (w->device && btrfs_is_multi_device(w->device)) {
-		set_errmsg(w,
-			   "btrfs has several devices, and reservation needs to know all. Use LVM");
+		set_errmsg(w, "reservation does not support multi-device btrfs. Use LVM");
 		return false;
 	}
 	return (w->spec->lvm ? lv_find_disks(w->spec->device, &w->disks, w->errmsg) >= 0
@@ -581,7 +579,7 @@ static bool run_fsck_if_needed(struct mount_op *w, const char *filesystem)
 	code = run_system_program(argv);
 	if (code == -ENOENT || (code >= 0 && (code & ~3) == 0))
 		return true;
-	set_errmsg(w, "%.32s needs a check by hand: %.24s ended with %d", w->device, program, code);
+	set_errmsg(w, "%.32s needs a manual check: %.24s exited with %d", w->device, program, code);
 	return false;
 }
 
@@ -682,7 +680,7 @@ static enum mount_result prepare_storage_and_mount(struct mount_op *w)
 	}
 	r = create_mount_point(w->spec->mount_point);
 	if (r < 0) {
-		set_errmsg(w, "cannot make its mount point: %.48s", strerror(-r));
+		set_errmsg(w, "cannot create its mount point: %.48s", strerror(-r));
 		return MOUNT_FAILED;
 	}
 	return fsck_and_mount(w);
@@ -750,7 +748,7 @@ enum mount_result mount_start(const struct mount_spec *spec, char errmsg[static 
 static void report_killed_users(struct mount_op *w, const struct proc_users *users)
 {
 	if (users->names[0])
-		set_errmsg(w, "ended %.56s%s, which still used it", users->names,
+		set_errmsg(w, "killed %.56s%s, which still used it", users->names,
 			   users->n > 2 ? " and others" : "");
 }
 
@@ -1120,11 +1118,11 @@ enum mount_result mount_check_health(const struct mount_spec *spec, bool read,
 	if (ours != SCSI_PR_OK)
 		return ours == SCSI_PR_TAKEN ? MOUNT_GONE : MOUNT_FAILED;
 	if (has_gone_read_only(spec, fs)) {
-		set_errmsg(&w, "it has become read-only, as after an error of the disk");
+		set_errmsg(&w, "it has become read-only, possibly after a disk error");
 		return MOUNT_GONE;
 	}
 	if (is_filesystem_shut_down(spec->mount_point)) {
-		set_errmsg(&w, "the file system has shut down, as after an error of the disk");
+		set_errmsg(&w, "the file system has shut down, possibly after a disk error");
 		return MOUNT_GONE;
 	}
 	return read && !check_device_readable(&w) ? MOUNT_GONE : MOUNT_DONE;

@@ -85,7 +85,7 @@ int qdisk_read_label(struct qdisk_device *disk)
 	r = qdisk_decode_label(disk->data, &disk->label);
 	if (r == -ENOENT)
 		return qdisk_fail(disk, r,
-				  "%.40s is no quorum disk. To make it one: holdfast disk init",
+				  "%.40s is not a quorum disk. To create one: holdfast disk init",
 				  disk->device);
 	if (r < 0)
 		return qdisk_fail(disk, r, "the label of %.48s is damaged", disk->device);
@@ -201,7 +201,7 @@ static void write_change_uevent(const char *path)
 	_cleanup_close_ int fd = open(path, O_WRONLY | O_CLOEXEC);
 
 	if (fd >= 0 && write(fd, "change", 6) < 0)
-		(void)fprintf(stderr, "cannot tell udev of a disk: %s: %m\n", path);
+		(void)fprintf(stderr, "cannot notify udev of a disk: %s: %m\n", path);
 }
 
 void udev_trigger_device(dev_t device)

@@ -72,8 +72,8 @@ static int report_device_user(struct qdisk_device *m, dev_t device)
 		(void)qdisk_fail(m, 0, "%s is a part of /dev/%s", m->device, holder);
 	else
 		(void)qdisk_fail(m, 0,
-				 "%s is in use by another program, such as holdfastd, or one of "
-				 "its partitions is",
+				 "%s or one of its partitions is in use by another program, such "
+				 "as holdfastd",
 				 m->device);
 	mnt_unref_table(mounts);
 	return -EBUSY;
@@ -87,7 +87,7 @@ static int open_device_exclusively(struct qdisk_device *m, struct stat *ret)
 	if (stat(m->device, ret) < 0)
 		return qdisk_fail(m, -errno, "%s: %s", m->device, strerror(errno));
 	if (!S_ISBLK(ret->st_mode))
-		return qdisk_fail(m, -ENOTBLK, "%s is no disk or partition", m->device);
+		return qdisk_fail(m, -ENOTBLK, "%s is not a disk or partition", m->device);
 	r = qdisk_open(m, O_RDWR | O_EXCL);
 	return r == -EBUSY ? report_device_user(m, ret->st_rdev) : r;
 }
@@ -170,14 +170,14 @@ static int reject_found_signature(struct qdisk_device *m, blkid_probe probe, boo
 				  m->device, table, m->device);
 	if (!force)
 		return qdisk_fail(m, -EEXIST, "%s contains data: %s%s%s. To overwrite it: --force",
-				  m->device, type ? type : "of a known kind", label ? " " : "",
+				  m->device, type ? type : "unnamed signature", label ? " " : "",
 				  label ? label : "");
 	if (at && strtoull(at, NULL, 10) >= QDISK_BYTES)
 		return qdisk_fail(
 			m, -EEXIST,
-			"%s contains data (%s) behind what would be overwritten. To remove "
-			"it: wipefs -a %s",
-			m->device, type ? type : "of a known kind", m->device);
+			"%s contains data (%s) beyond the area that would be overwritten. To "
+			"remove it: wipefs -a %s",
+			m->device, type ? type : "unnamed signature", m->device);
 	return 0;
 }
 
@@ -232,8 +232,8 @@ static int reject_if_not_empty(struct qdisk_device *m, bool force)
 			m->device, m->label.name, m->label.cluster);
 	if (r == -EBADMSG && !force)
 		return qdisk_fail(m, -EEXIST,
-				  "%s has the label of a quorum disk, damaged or of another "
-				  "version. To reinitialize it: --force",
+				  "%s has a damaged or incompatible quorum disk label. To "
+				  "reinitialize it: --force",
 				  m->device);
 	if (r >= 0)
 		r = reject_if_a_node_is_writing(m);
@@ -259,7 +259,7 @@ static int zero_area_and_write_label(struct qdisk_device *m, struct qdisk_label 
 		r = qdisk_write(m, at, chunk, CHUNK);
 	label->bytes = QDISK_BYTES;
 	if (r >= 0 && getrandom(&label->id, sizeof label->id, 0) != sizeof label->id)
-		r = qdisk_fail(m, -errno, "there are no random numbers: %s", strerror(errno));
+		r = qdisk_fail(m, -errno, "cannot generate random numbers: %s", strerror(errno));
 	if (r < 0)
 		return r;
 	qdisk_encode_label(label, chunk);

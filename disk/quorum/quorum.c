@@ -61,8 +61,7 @@ static int acquire_writer_lock(struct qdisk_worker *w)
 				  strerror(errno));
 	while (flock(fd, LOCK_EX | LOCK_NB) < 0)
 		if (errno != EWOULDBLOCK || !pause_before_retry(&tries))
-			return qdisk_fail(&w->disk, -EBUSY,
-					  "an earlier access to %.40s still hangs",
+			return qdisk_fail(&w->disk, -EBUSY, "earlier I/O to %.40s is still hung",
 					  w->quorum->device);
 	w->lock = TAKE_FD(fd);
 	return 0;
@@ -245,7 +244,7 @@ static int read_heartbeats(struct qdisk_worker *w, struct qdisk_heartbeat heartb
 			r = fail_damaged_record(w, "the slot", node);
 	}
 	if (r >= 0 && has_lost_writes(w, &slots[q->node]))
-		r = qdisk_fail(&w->disk, -ESTALE, "%.48s has lost what was written to it",
+		r = qdisk_fail(&w->disk, -ESTALE, "%.48s has lost acknowledged writes",
 			       w->disk.device);
 	return r;
 }

@@ -57,7 +57,7 @@ static json_t *state_to_json(const uint8_t bytes[STATE_SLOT_BYTES])
 
 	if (state_decode_slot(bytes, &state) < 0)
 		return json_pack("{s:o, s:s}", "groups", groups, "problem",
-				 "of another version of Holdfast");
+				 "from a different Holdfast version");
 	for (unsigned int g = 0; g < state.n_groups; g++) {
 		const struct group_desired *record = &state.desired_groups[g];
 		bool owned = record->owner < state.n_nodes;

@@ -145,7 +145,8 @@ int disk_list_add_backing(struct disk_list *disks, const char *device,
 	(void)snprintf(link, sizeof link, "/sys/dev/block/%u:%u", major(st.st_rdev),
 		       minor(st.st_rdev));
 	if (!S_ISBLK(st.st_mode) || !realpath(link, path))
-		return set_errmsg(errmsg, DISK_ERRMSG_SIZE, -ENOTBLK, "%.64s is no disk", device);
+		return set_errmsg(errmsg, DISK_ERRMSG_SIZE, -ENOTBLK, "%.64s is not a disk",
+				  device);
 	r = collect_backing_disks(strrchr(path, '/') + 1, &top);
 	return r < 0 ? set_errmsg(errmsg, DISK_ERRMSG_SIZE, r,
 				  "cannot find the disks of %.32s: %.24s", device, strerror(-r))

@@ -118,8 +118,8 @@ static int register_on_all_paths(const struct scsi_disk *disk, const struct scsi
 	int r;
 
 	if (multipath_repair_prkeys_file(KEYS) > 0)
-		(void)fprintf(stderr,
-			      DISK_REASON KEYS " was damaged by a power cut and is repaired\n");
+		(void)fprintf(stderr, DISK_REASON KEYS
+			      " was damaged by a power cut and has been repaired\n");
 	r = run_mpathpersist(disk, cmd, errmsg);
 	return r == 0 && cmd->action_key && has_unregistered_path(disk, cmd->action_key)
 		       ? run_mpathpersist(disk, cmd, errmsg)

@@ -153,7 +153,8 @@ static int send_command_and_reread(struct pr_operation *op, struct scsi_pr_comma
 	 */
 	cmd.aptpl = cmd.action == SCSI_REGISTER && cmd.action_key && op->repeats % 2 == 0;
 	op->repeats++;
-	(void)snprintf(op->error, sizeof op->error, "%s: orders have no effect", op->disk.path);
+	(void)snprintf(op->error, sizeof op->error, "%s: reservation commands are ignored",
+		       op->disk.path);
 	(void)scsi_send_pr_command(&op->disk, &cmd, op->error);
 	return scsi_read_pr_state(&op->disk, true, &op->state, op->errmsg);
 }
@@ -354,7 +355,7 @@ static enum scsi_pr_result check_disk_reservation(struct pr_operation *op)
 		return SCSI_PR_OK;
 	if (state->type == SCSI_FREE)
 		(void)snprintf(op->errmsg, DISK_ERRMSG_SIZE,
-			       "its reservation is gone, as after a restart of the storage");
+			       "its reservation was lost, possibly in a storage restart");
 	else
 		(void)snprintf(op->errmsg, DISK_ERRMSG_SIZE, "%s has taken the disk",
 			       describe_key_owner(op->node, state->holder, name));
@@ -390,7 +391,7 @@ static enum scsi_pr_result join_shared_reservation(struct pr_operation *op)
 	 */
 	if (state->type != SCSI_FREE && (uint32_t)state->holder &&
 	    !is_same_node_key(state->holder, local_node_key(op->node))) {
-		(void)snprintf(op->errmsg, DISK_ERRMSG_SIZE, "%s has the disk for itself",
+		(void)snprintf(op->errmsg, DISK_ERRMSG_SIZE, "%s has reserved the disk",
 			       describe_key_owner(op->node, state->holder, name));
 		return SCSI_PR_TAKEN;
 	}

@@ -73,7 +73,7 @@ static int format_scsi_error(const struct scsi_disk *disk, int status,
 
 	if (is_unsupported_status(status))
 		return set_errmsg(errmsg, DISK_ERRMSG_SIZE, -EOPNOTSUPP,
-				  "%s has no SCSI-3 persistent reservations", disk->path);
+				  "%s does not support SCSI-3 persistent reservations", disk->path);
 	if (status > 0)
 		(void)sg_get_category_sense_str(status, sizeof text, text, 0);
 	return set_errmsg(errmsg, DISK_ERRMSG_SIZE, -EIO, "%s: %s", disk->path, text);
@@ -222,7 +222,7 @@ int scsi_test_preempt_abort(const struct scsi_disk *disk, uint64_t key,
 	    is_unsupported_status(send_pr_out(disk, &cmd, PREEMPT_WITHOUT_ABORT)))
 		return 0;
 	return set_errmsg(errmsg, DISK_ERRMSG_SIZE, -EOPNOTSUPP,
-			  "%s has no PREEMPT AND ABORT, which a failover needs", disk->path);
+			  "%s lacks PREEMPT AND ABORT, which a failover needs", disk->path);
 }
 
 /* ---- checks before a mount ---- */

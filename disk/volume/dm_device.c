@@ -76,7 +76,7 @@ static bool create_public_link(struct volume_op *w)
 	}
 	(void)unlink(link);
 	return symlink(path, link) == 0 ||
-	       volume_op_fail(w, "cannot make %.48s: %.32s", link, strerror(errno));
+	       volume_op_fail(w, "cannot create %.48s: %.32s", link, strerror(errno));
 }
 
 static void remove_public_link(const struct volume *v)
@@ -159,7 +159,7 @@ static bool create_mapper_link(struct volume_op *w)
 	globfree(&found);
 	/* udev may have created the link first */
 	if (*node && symlink(node, path) < 0 && errno != EEXIST)
-		return volume_op_fail(w, "cannot make %.48s: %.32s", path, strerror(errno));
+		return volume_op_fail(w, "cannot create %.48s: %.32s", path, strerror(errno));
 	return dm_device_exists(w->v) || volume_op_fail(w, "its device has no name");
 }
 
@@ -176,7 +176,7 @@ static bool create_dm_device(struct volume_op *w, const char *error_prefix, cons
 
 bool dm_device_map(struct volume_op *w, uint64_t capacity_kib)
 {
-	static const char error_prefix[] = "cannot make its device";
+	static const char error_prefix[] = "cannot create its device";
 	char table[80];
 
 	format_linear_table(w->v, capacity_kib, table);
@@ -232,7 +232,7 @@ void dm_device_resume_if_left_suspended(struct volume_op *w)
 	_cleanup_close_ int fd = lock_suspend_marker(w->v, 0, path);
 
 	if (fd >= 0 && (!dm_device_exists(w->v) ||
-			RUN_TOOL(w, "writes stay held", "dmsetup", "resume", w->v->dm_name)))
+			RUN_TOOL(w, "writes remain suspended", "dmsetup", "resume", w->v->dm_name)))
 		(void)unlink(path);
 }
 
@@ -248,7 +248,7 @@ int dm_device_suspend_for_snapshot(struct volume_op *w)
 	_cleanup_close_ int fd = lock_suspend_marker(w->v, O_CREAT, path);
 	bool suspended =
 		     fd >= 0 &&
-		     RUN_TOOL(w, "writes cannot be held", "dmsetup", "suspend", w->v->dm_name) &&
+		     RUN_TOOL(w, "cannot suspend writes", "dmsetup", "suspend", w->v->dm_name) &&
 		     site_flush_writes(w),
 	     released = false;
 
@@ -256,14 +256,14 @@ int dm_device_suspend_for_snapshot(struct volume_op *w)
 		released = poll(&input, 1, SUSPEND_MAX_MS) > 0;
 	if (fd >= 0 && !dm_device_exists(w->v)) {
 		(void)unlink(path);
-		(void)volume_op_fail(w, "it was stopped or moved meanwhile");
+		(void)volume_op_fail(w, "it was stopped or moved in the meantime");
 		return DISK_FAILED;
 	}
-	if (fd < 0 || !RUN_TOOL(w, "writes stay held", "dmsetup", "resume", w->v->dm_name))
+	if (fd < 0 || !RUN_TOOL(w, "writes remain suspended", "dmsetup", "resume", w->v->dm_name))
 		return DISK_FAILED;
 	(void)unlink(path);
 	if (suspended && !released)
-		(void)volume_op_fail(w, "it took longer than writes may wait");
+		(void)volume_op_fail(w, "writes were suspended for too long");
 	return released ? 0 : DISK_FAILED;
 }
 
@@ -301,7 +301,7 @@ bool dm_device_retry_killing_users(struct volume_op *w, const char *path, bool u
 	}
 	if (users.names[0])
 		(void)snprintf(w->killed_text, sizeof w->killed_text,
-			       "ended %s%s, which still used it", users.names,
+			       "killed %s%s, which still used it", users.names,
 			       users.n > 2 ? " and others" : "");
 	return true;
 }

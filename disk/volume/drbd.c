@@ -131,7 +131,7 @@ bool drbd_query_state(struct volume_op *w, struct drbd_state *ret)
 	if (r == 0 && known)
 		return true;
 	return volume_op_fail(w, r == -ENOENT ? "drbdsetup is not installed"
-					      : "DRBD does not tell its state");
+					      : "cannot read the DRBD state");
 }
 
 static uint64_t read_device_size_kib(const struct volume *v)
@@ -191,7 +191,7 @@ bool drbd_was_written_without_peer(struct volume_op *w, const struct drbd_state 
 		return true; /* without a disk there are no UUIDs */
 	bitmap = strchr(read_generation_uuids(w), ':');
 	if (!bitmap)
-		return volume_op_fail(w, "DRBD does not tell whether it was written alone");
+		return volume_op_fail(w, "cannot read whether DRBD was written while disconnected");
 	*ret = bitmap[1 + strspn(bitmap + 1, "0")] != ':';
 	return true;
 }
@@ -215,11 +215,11 @@ static bool create_peer_and_path(struct volume_op *w)
 	char name[48];
 
 	(void)snprintf(name, sizeof name, "--_name=%s", v->peer);
-	return RUN_TOOL(w, "cannot prepare its connection", "drbdsetup", "new-peer", v->resource,
-			peer_node_id(v), name, protocol_option(v, false), fencing_option(v),
-			"--cram-hmac-alg=sha256", TIMING_OF(v)) &&
-	       RUN_TOOL(w, "cannot prepare its connection", "drbdsetup", "new-path", v->resource,
-			peer_node_id(v), v->here, v->there);
+	return RUN_TOOL(w, "cannot set up its DRBD connection", "drbdsetup", "new-peer",
+			v->resource, peer_node_id(v), name, protocol_option(v, false),
+			fencing_option(v), "--cram-hmac-alg=sha256", TIMING_OF(v)) &&
+	       RUN_TOOL(w, "cannot set up its DRBD connection", "drbdsetup", "new-path",
+			v->resource, peer_node_id(v), v->here, v->there);
 }
 
 static bool create_resource(struct volume_op *w)
@@ -241,7 +241,7 @@ bool drbd_create_metadata(struct volume_op *w)
 {
 	const struct volume *v = w->v;
 
-	return RUN_TOOL(w, "cannot prepare the copy", "drbdmeta", "--force", v->minor,
+	return RUN_TOOL(w, "cannot prepare the replica", "drbdmeta", "--force", v->minor,
 			is_drbd_9() ? "v09" : "v08", v->backing, "internal", "create-md",
 			is_drbd_9() ? "1" : NULL);
 }
@@ -273,7 +273,7 @@ int drbd_check_site_metadata_uuid(struct volume_op *w)
 		return strncasecmp(w->output, mark, strlen(mark)) == 0;
 	if (r == NO_METADATA || r == 255)
 		return 0;
-	(void)volume_op_fail(w, "cannot read DRBD's record of the other site");
+	(void)volume_op_fail(w, "cannot read the DRBD metadata for the other site");
 	return -1;
 }
 
@@ -283,7 +283,7 @@ bool drbd_write_site_metadata_uuid(struct volume_op *w)
 	char mark[17];
 
 	format_pair_uuid_prefix(v, mark);
-	return RUN_TOOL(w, "cannot prepare the copy", "drbdmeta", "--force", v->minor,
+	return RUN_TOOL(w, "cannot prepare the replica", "drbdmeta", "--force", v->minor,
 			is_drbd_9() ? "v09" : "v08", v->backing, "internal", "write-dev-uuid",
 			mark);
 }
@@ -294,7 +294,7 @@ bool drbd_write_site_metadata_uuid(struct volume_op *w)
  */
 static bool attach_backing_disk(struct volume_op *w)
 {
-	static const char error_prefix[] = "cannot use the disk of the copy";
+	static const char error_prefix[] = "cannot attach the backing disk";
 	const struct volume *v = w->v;
 	const char *format = is_drbd_9() ? "v09" : "v08";
 
@@ -329,7 +329,7 @@ bool drbd_bring_up(struct volume_op *w)
 		return true;
 	if (d.promoted && (d.link != DRBD_CONNECTED || d.peer_disk != DRBD_UP_TO_DATE))
 		return volume_op_fail(w,
-				      "its disk has failed, and the other copy is not connected");
+				      "its disk has failed, and the peer replica is not connected");
 	if (d.promoted)
 		return attach_backing_disk(w);
 	if (d.up && !drbd_take_down(w))
@@ -358,14 +358,14 @@ static bool install_usermode_helper(struct volume_op *w)
 	int r = drbd_helper_install(w->v->directory);
 
 	return r >= 0 ||
-	       volume_op_fail(w, "cannot set the program that DRBD asks: %.32s", strerror(-r));
+	       volume_op_fail(w, "cannot set the DRBD user-mode helper: %.32s", strerror(-r));
 }
 
 /* ---- the connection ---- */
 
 static bool query_current_addresses(struct volume_op *w, struct drbd_path *ret)
 {
-	if (!RUN_TOOL(w, "DRBD does not tell its addresses", "drbdsetup", "show", w->v->resource))
+	if (!RUN_TOOL(w, "cannot read the DRBD addresses", "drbdsetup", "show", w->v->resource))
 		return false;
 	drbd_parse_show_addresses(w->output, ret);
 	return true;
@@ -404,7 +404,7 @@ static bool update_peer_settings(struct volume_op *w)
 
 bool drbd_connect(struct volume_op *w, bool discard)
 {
-	static const char error_prefix[] = "cannot connect to the other copy";
+	static const char error_prefix[] = "cannot connect to the peer replica";
 	const struct volume *v = w->v;
 	const char *more = discard ? "--discard-my-data" : NULL;
 	char secret[96];
@@ -422,7 +422,7 @@ bool drbd_connect(struct volume_op *w, bool discard)
 
 static bool run_disconnect(struct volume_op *w, const char *here, const char *there, bool force)
 {
-	static const char error_prefix[] = "cannot cut the connection to the other copy";
+	static const char error_prefix[] = "cannot disconnect from the peer replica";
 	const struct volume *v = w->v;
 	const char *more = force ? "--force" : NULL;
 
@@ -475,13 +475,13 @@ bool drbd_demote(struct volume_op *w)
 {
 	const struct volume *v = w->v;
 
-	return RUN_TOOL(w, "cannot be given up", "drbdsetup", "secondary",
+	return RUN_TOOL(w, "cannot be demoted", "drbdsetup", "secondary",
 			is_drbd_9() ? v->resource : v->minor);
 }
 
 bool drbd_resume_io(struct volume_op *w)
 {
-	return RUN_TOOL(w, "writes still wait", "drbdsetup", "resume-io", w->v->minor);
+	return RUN_TOOL(w, "writes are still blocked", "drbdsetup", "resume-io", w->v->minor);
 }
 
 static bool is_diskless(const struct drbd_state *d)
@@ -519,7 +519,7 @@ bool drbd_detach_and_resume_io(struct volume_op *w)
 {
 	return wait_for_drbd_state(w, has_no_pending_disk_io,
 				   "its disk does not answer: reboot this node") &&
-	       RUN_TOOL(w, "cannot give up its disk", "drbdsetup", "detach", w->v->minor,
+	       RUN_TOOL(w, "cannot detach its disk", "drbdsetup", "detach", w->v->minor,
 			"--force") &&
 	       wait_for_drbd_state(w, is_diskless, "DRBD cannot detach its disk") &&
 	       drbd_resume_io(w);
@@ -569,8 +569,8 @@ static bool is_connected(const struct drbd_state *d)
 
 bool drbd_wait_connected(struct volume_op *w)
 {
-	return wait_for_drbd_state(
-		w, is_connected, "the other site cannot be reached, and writes are to wait for it");
+	return wait_for_drbd_state(w, is_connected,
+				   "the other site is unreachable, and writes must wait for it");
 }
 
 /*
@@ -595,20 +595,20 @@ bool drbd_flush_to_remote_site(struct volume_op *w)
 
 bool drbd_skip_initial_sync(struct volume_op *w)
 {
-	return RUN_TOOL(w, "cannot begin with two empty copies", "drbdsetup", "new-current-uuid",
+	return RUN_TOOL(w, "cannot initialise the empty replicas", "drbdsetup", "new-current-uuid",
 			w->v->minor, "--clear-bitmap");
 }
 
 bool drbd_invalidate_peer(struct volume_op *w)
 {
-	return RUN_TOOL(w, "cannot begin to copy to the other node", "drbdsetup",
-			"invalidate-remote", w->v->minor);
+	return RUN_TOOL(w, "cannot start the initial sync", "drbdsetup", "invalidate-remote",
+			w->v->minor);
 }
 
 bool drbd_new_current_uuid(struct volume_op *w)
 {
-	return RUN_TOOL(w, "cannot note that the other copy is old", "drbdsetup",
-			"new-current-uuid", w->v->minor);
+	return RUN_TOOL(w, "cannot mark the peer replica as stale", "drbdsetup", "new-current-uuid",
+			w->v->minor);
 }
 
 /*

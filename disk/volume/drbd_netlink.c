@@ -46,10 +46,10 @@ static const struct {
 static const struct {
 	int32_t code;
 	const char *text;
-} known_errors[] = {{102, "another resource of DRBD has this node's address"},
-		    {103, "another resource of DRBD has the address of the other copy"},
+} known_errors[] = {{102, "another DRBD resource uses this node's address"},
+		    {103, "another DRBD resource uses the peer's address"},
 		    {120, "the kernel lacks hmac(sha256)"},
-		    {125, "it has a connection already"}};
+		    {125, "it is already connected"}};
 
 struct drbd_header {
 	uint32_t minor;
@@ -210,6 +210,6 @@ int drbd_netlink_main(int, char **argv)
 		(void)fprintf(stderr, "%s\n",
 			      errno == ENOENT ? "DRBD is not loaded" : strerror(errno));
 	else
-		(void)fprintf(stderr, "DRBD refuses it with number %d\n", (int)code);
+		(void)fprintf(stderr, "DRBD returned error code %d\n", (int)code);
 	return 1;
 }

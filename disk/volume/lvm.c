@@ -105,7 +105,7 @@ static bool query_logical_volume(struct volume_op *w, const char *name, struct l
 	/* NOLINTNEXTLINE(cert-err34-c) */
 	if (r != 0 || sscanf(w->output, " %" SCNu64 " %2047s", &ret->bytes, tags) < 1)
 		return volume_op_fail(
-			w, r < 0 ? "lvs does not answer" : "cannot look at the volume group %.40s",
+			w, r < 0 ? "lvs does not answer" : "cannot inspect the volume group %.40s",
 			w->v->group);
 	ret->exists = true;
 	ret->unfinished = strstr(tags, TAG_UNFINISHED) != NULL;
@@ -143,7 +143,7 @@ static bool has_size_tag(const struct lv_info *lv, uint64_t size)
 
 static bool create_replica_lv(struct volume_op *w, const char *size)
 {
-	static const char error_prefix[] = "cannot make the copy";
+	static const char error_prefix[] = "cannot create the replica";
 	const struct volume *v = w->v;
 
 	if (*v->pool)
@@ -169,7 +169,8 @@ bool lvm_invalidate_old_replica(struct volume_op *w, bool *ret)
 		return false;
 	*ret = lv.exists && (lv.predates_move || lv.unfinished);
 	return !*ret || lv.unfinished ||
-	       RUN_TOOL(w, "cannot prepare the copy", "lvchange", "--addtag", TAG_UNFINISHED, path);
+	       RUN_TOOL(w, "cannot prepare the replica", "lvchange", "--addtag", TAG_UNFINISHED,
+			path);
 }
 
 /*
@@ -178,7 +179,7 @@ bool lvm_invalidate_old_replica(struct volume_op *w, bool *ret)
  */
 static bool tag_replica_finished(struct volume_op *w, const char *path, const char *size)
 {
-	static const char error_prefix[] = "cannot make the copy";
+	static const char error_prefix[] = "cannot create the replica";
 	char moved[64];
 
 	(void)snprintf(moved, sizeof moved, TAG_MOVED "%s", w->v->moved);
@@ -191,7 +192,7 @@ static bool tag_replica_finished(struct volume_op *w, const char *path, const ch
 
 bool lvm_ensure_replica(struct volume_op *w)
 {
-	static const char error_prefix[] = "cannot make the copy";
+	static const char error_prefix[] = "cannot create the replica";
 	/* Leave room for the metadata of two DRBD layers: within the cluster, and between sites. */
 	uint64_t bytes = volume_size_with_metadata(volume_size_with_metadata(w->v->size));
 	char size[32], path[192], tag[48];
@@ -202,7 +203,7 @@ bool lvm_ensure_replica(struct volume_op *w)
 	if (!query_replica_lv(w, &lv) || (!lv.exists && !create_replica_lv(w, size)))
 		return false;
 	if (lv.exists &&
-	    !RUN_TOOL(w, "cannot activate the copy", "lvchange", "--activate", "y", path))
+	    !RUN_TOOL(w, "cannot activate the replica", "lvchange", "--activate", "y", path))
 		return false;
 	(void)snprintf(tag, sizeof tag, TAG_SIZE "%" PRIu64, w->v->size);
 	if ((!lv.exists || lv.unfinished) &&
@@ -212,7 +213,7 @@ bool lvm_ensure_replica(struct volume_op *w)
 	    !RUN_TOOL(w, error_prefix, "lvchange", "--addtag", tag, path))
 		return false;
 	return !lv.exists || lv.bytes >= bytes ||
-	       RUN_TOOL(w, "cannot enlarge the copy", "lvextend", "--size", size, path);
+	       RUN_TOOL(w, "cannot enlarge the replica", "lvextend", "--size", size, path);
 }
 
 /* ---- snapshots ---- */
@@ -222,11 +223,11 @@ bool lvm_create_snapshot(struct volume_op *w, const char *name)
 	char path[192], snapshot[NAME_SIZE + 20], tag[48];
 
 	if (!*w->v->pool)
-		return volume_op_fail(w, "it is not thin, so it has no snapshots");
+		return volume_op_fail(w, "snapshots require a thin volume");
 	format_lv_path(w->v, "", path);
 	(void)snprintf(snapshot, sizeof snapshot, "%s.%s", w->v->resource, name);
 	(void)snprintf(tag, sizeof tag, TAG_SIZE "%" PRIu64, w->v->size);
-	return RUN_TOOL(w, "cannot make the snapshot", "lvcreate", "--yes", "--snapshot",
+	return RUN_TOOL(w, "cannot create the snapshot", "lvcreate", "--yes", "--snapshot",
 			"--addtag", tag, "--name", snapshot, path);
 }
 
@@ -378,11 +379,11 @@ bool lvm_has_space_to_grow(struct volume_op *w, uint64_t bytes)
 	if (!query_replica_lv(w, &lv))
 		return false;
 	if (!lv.exists)
-		return volume_op_fail(w, "its copy is not there");
+		return volume_op_fail(w, "its replica does not exist");
 	if (*w->v->pool || lv.bytes >= needed)
 		return true;
 	if (!lvm_get_free_space(w, &all, &left))
-		return volume_op_fail(w, "cannot look at the volume group %.40s", w->v->group);
+		return volume_op_fail(w, "cannot inspect the volume group %.40s", w->v->group);
 	return needed - lv.bytes <= left ||
 	       volume_op_fail(w, "volume group %.40s has %s left, and %s more are needed",
 			      w->v->group, format_size(rest, left),

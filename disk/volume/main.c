@@ -35,14 +35,14 @@
 #define PAIR_WAIT_TRIES 1000
 
 static const char usage[] =
-	"Usage: holdfast-volume start|stop|find|look id=ID name=NAME folder=FOLDER NAME=VALUE...\n"
-	"Puts a replicated volume in use on this node, gives it up with all that uses it, or\n"
-	"tells whether it is in use here (exit status 0) or not (7).\n"
-	"Names: alone, force (start without the other copy), urgent (stop at once).\n"
-	"holdfastd runs it for resources of type volume: see holdfast.conf(5).\n"
-	"\n"
-	"       holdfast-volume watch folder=FOLDER\n"
-	"Works on all volumes for holdfastd, which is at its standard input.\n";
+	"Usage: holdfast-volume start|stop|find|look id=ID name=NAME folder=DIRECTORY "
+	"NAME=VALUE...\n"
+	"start promotes a replicated volume on this node; stop kills its users and demotes it.\n"
+	"find and look check whether it is primary here (exit status 0, otherwise 7).\n"
+	"Names: alone, force (start without the peer replica), urgent (stop at once).\n"
+	"holdfastd runs it for resources of type volume: see holdfast.conf(5).\n\n"
+	"       holdfast-volume watch folder=DIRECTORY\n"
+	"Manages all volumes for holdfastd, which is connected to standard input.\n";
 
 /* ---- steps in the life cycle of a replica ---- */
 
@@ -83,7 +83,7 @@ static bool release_obsolete_replica(struct volume_op *w)
 	if (!lvm_invalidate_old_replica(w, &recreate) || !drbd_query_state(w, &d))
 		return false;
 	if (recreate && d.promoted)
-		return volume_op_fail(w, "its former copy is in use here");
+		return volume_op_fail(w, "its previous replica is in use here");
 	return !recreate || !d.up || drbd_take_down(w);
 }
 
@@ -151,12 +151,12 @@ static bool enlarge_all_layers(struct volume_op *w)
 		/* only the node where the volume is promoted resizes the DRBD device */
 		return true;
 	if (d.size_kib * 1024 < needed && d.link != DRBD_CONNECTED)
-		return volume_op_fail(w, "it is enlarged when the other copy is connected");
+		return volume_op_fail(w, "it will be resized when the peer replica is connected");
 	if (d.size_kib * 1024 < needed && (!drbd_resize(w) || !drbd_query_state(w, &d)))
 		return false;
 	return d.size_kib * 1024 >= needed
 		       ? site_grow_resource(w)
-		       : volume_op_fail(w, "the other copy is not enlarged yet");
+		       : volume_op_fail(w, "the peer replica has not been resized yet");
 }
 
 /*
@@ -201,7 +201,7 @@ static bool check_space_for_size(struct volume_op *w, const char *name)
 {
 	uint64_t bytes;
 
-	return parse_u64(name, 1, UINT64_MAX / 2, &bytes) < 0 ? volume_op_fail(w, "no such size")
+	return parse_u64(name, 1, UINT64_MAX / 2, &bytes) < 0 ? volume_op_fail(w, "invalid size")
 							      : lvm_has_space_to_grow(w, bytes);
 }
 
@@ -210,8 +210,7 @@ static bool check_snapshot_usable(struct volume_op *w, const char *name)
 	uint64_t bytes;
 
 	return lvm_get_snapshot_size(w, name, &bytes) &&
-	       (bytes ||
-		volume_op_fail(w, "it is not known how large the volume was at snapshot %s", name));
+	       (bytes || volume_op_fail(w, "the volume size at snapshot %s is unknown", name));
 }
 
 /* Lets the peer overwrite the local replica, after saving the local data as the snapshot `name`. */

@@ -96,7 +96,7 @@ bool site_query_drbd(struct volume_op *w, struct drbd_state *ret, bool *ret_ahea
  */
 static bool map_site_backing_device(struct volume_op *w, const struct volume *site, uint64_t bytes)
 {
-	static const char error_prefix[] = "cannot prepare the copy for another site";
+	static const char error_prefix[] = "cannot prepare the replica for another site";
 	const char *name = site->backing + strlen(MAPPER);
 	char table[80];
 
@@ -164,7 +164,7 @@ int site_lock_for_restore(struct volume_op *w)
 	fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
 	if (fd >= 0 && flock(fd, LOCK_EX | LOCK_NB) == 0)
 		return TAKE_FD(fd);
-	(void)volume_op_fail(w, "older data are being written into it");
+	(void)volume_op_fail(w, "a rollback is in progress");
 	return -1;
 }
 
@@ -193,7 +193,7 @@ static bool promote_site_resource(struct volume_op *w, const struct drbd_state *
 	bool is_new = d->disk == DRBD_INCONSISTENT && drbd_has_fresh_metadata(w);
 
 	if (d->disk == DRBD_INCONSISTENT && !is_new)
-		return volume_op_fail(w, "only a part of the other site's data is here");
+		return volume_op_fail(w, "the resync from the other site is incomplete");
 	return drbd_promote(w, is_new || d->disk == DRBD_OUTDATED);
 }
 
@@ -284,7 +284,7 @@ bool site_needs_no_setup(const struct volume *v)
 
 static bool remove_site_backing_device(struct volume_op *w)
 {
-	return RUN_TOOL(w, "cannot stop its copying to another site", "dmsetup", "remove",
+	return RUN_TOOL(w, "cannot stop replication to the other site", "dmsetup", "remove",
 			w->v->backing + strlen(MAPPER));
 }
 
@@ -468,7 +468,7 @@ bool site_restore_snapshot(struct volume_op *w)
 	       (volume_op_run_tool(w, RESTORE_US,
 				   ARGV("dd", out, in, count, "bs=1M", "iflag=direct,count_bytes",
 					"oflag=direct", "conv=notrunc", "status=none")) == 0 ||
-		volume_op_fail(w, "cannot restore the last whole state: %.60s", w->output));
+		volume_op_fail(w, "cannot restore the consistent state: %.58s", w->output));
 }
 
 /* ---- size ---- */
@@ -485,15 +485,13 @@ bool site_grow_resource(struct volume_op *w)
 	if (d.size_kib * 1024 < w->v->size) {
 		/* The metadata must move, which DRBD does only while the sites are in sync. */
 		if (d.link != DRBD_CONNECTED || d.resync != RESYNC_ESTABLISHED)
-			return volume_op_fail(w,
-					      "it is enlarged when its data are the same at both "
-					      "sites");
+			return volume_op_fail(w, "it will be resized when both sites are in sync");
 		if (!map_site_backing_device(w, &site, w->v->size) ||
 		    !run_on_site_resource(w, &site, drbd_resize) ||
 		    !query_site_resource(w, &site, &d))
 			return false;
 	}
 	if (d.size_kib * 1024 < w->v->size)
-		return volume_op_fail(w, "the volume of the other site is not enlarged yet");
+		return volume_op_fail(w, "the volume at the other site has not been resized yet");
 	return !d.promoted || run_on_site_resource(w, &site, dm_device_grow);
 }

@@ -155,7 +155,7 @@ bool snapshot_roll_back_volume(struct volume_op *w, const char *name)
 	if (!lvm_get_snapshot_size(w, name, &bytes))
 		return false;
 	if (!d.promoted || !bytes || bytes > w->v->size)
-		return volume_op_fail(w, d.promoted ? "it is not known how large it was"
+		return volume_op_fail(w, d.promoted ? "its previous size is unknown"
 						    : "it is not in use here");
 	return lvm_activate_snapshot(w, name, from) && dm_device_map(w, d.size_kib) &&
 	       write_snapshot_to_volume(w, from, bytes) && dm_device_map_and_publish(w, d.size_kib);

@@ -16,12 +16,13 @@ static bool check_promotion_preconditions(struct volume_op *w, const struct drbd
 					  const struct start_stop_options *options)
 {
 	if (!d->up)
-		return volume_op_fail(w, "its copy here is not ready");
+		return volume_op_fail(w, "the local replica is not ready");
 	if (options->standalone)
 		return d->link == DRBD_STANDALONE ||
-		       volume_op_fail(w, "the other copy may be connected");
+		       volume_op_fail(w, "the peer replica may be connected");
 	if (d->link != DRBD_CONNECTED || d->resync == RESYNC_OFF || d->disk != DRBD_UP_TO_DATE)
-		return volume_op_fail(w, "the other copy has gone, or this one is not complete");
+		return volume_op_fail(
+			w, "the peer replica disconnected, or the local one is not in sync");
 	return !d->peer_promoted || volume_op_fail(w, "it is still in use on the other node");
 }
 
@@ -40,7 +41,7 @@ static bool promote_replica(struct volume_op *w, const struct start_stop_options
 		options->standalone ? drbd_helper_lock_standalone(w->v->directory, w->v->id) : -1;
 
 	if (options->standalone && standalone_lock < 0)
-		return volume_op_fail(w, "cannot tell the kernel about the other copy: %.32s",
+		return volume_op_fail(w, "cannot pass the peer replica's state to DRBD: %.32s",
 				      strerror(-standalone_lock));
 	return drbd_promote(w, options->force);
 }
@@ -51,7 +52,7 @@ int volume_start_resource(struct volume_op *w, const struct start_stop_options *
 
 	volume_set_stop_marker(w->v, false);
 	if (*w->v->told != '1')
-		(void)volume_op_fail(w, "it is not known whether another site has it in use");
+		(void)volume_op_fail(w, "cannot determine whether another site is using it");
 	if (*w->v->told != '1' || !drbd_query_state_fast(w, &d))
 		return DISK_FAILED;
 	if (!d.promoted && (!check_promotion_preconditions(w, &d, options) ||
@@ -170,8 +171,8 @@ int volume_check_health(struct volume_op *w)
 		(void)volume_op_fail(w, "its device was removed outside Holdfast");
 	else if (d.disk < DRBD_CONSISTENT &&
 		 (d.link != DRBD_CONNECTED || d.peer_disk != DRBD_UP_TO_DATE))
-		(void)volume_op_fail(w,
-				     "this copy is not whole, and the other one is not connected");
+		(void)volume_op_fail(w, "the local replica is inconsistent, and the peer is not "
+					"connected");
 	else
 		return 0;
 	return DISK_GONE;

@@ -472,6 +472,6 @@ bool volume_op_run_checked(struct volume_op *w, const char *error_prefix, const 
 	if (r == -ETIME)
 		return volume_op_fail(w, "%s: %s hangs", error_prefix, argv[0]);
 	if (is_read_only_tool(argv[0]))
-		return volume_op_fail(w, "%s: %s fails", error_prefix, argv[0]);
+		return volume_op_fail(w, "%s: %s failed", error_prefix, argv[0]);
 	return volume_op_fail(w, "%s: %.60s", error_prefix, extract_tool_error(w->output));
 }

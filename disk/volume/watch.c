@@ -49,7 +49,7 @@
 #define START_US	 (3 * USEC_PER_SEC) /* delay of STEP_SITE_CONFIGURE after a promotion */
 
 /* The message with which a command is rejected while the volume's writes are blocked (U9c). */
-#define WRITES_WAIT "writes to it wait just now: try again"
+#define WRITES_WAIT "writes are currently blocked: try again"
 
 /*
  * The delay before a step is repeated. A step that has failed or has just run is not started again
@@ -208,7 +208,7 @@ static void send_to_daemon(int daemon_fd, const void *message, size_t n)
 {
 	/* holdfastd reads promptly. If it has exited, the main loop notices that. */
 	if (send(daemon_fd, message, n, MSG_NOSIGNAL) < 0 && errno != EPIPE)
-		log_err("cannot tell holdfastd of volumes: %m");
+		log_err("cannot report the volume state to holdfastd: %m");
 }
 
 static void reply_to_command(int daemon_fd, uint32_t number, const char *problem)
@@ -585,7 +585,7 @@ static void queue_volume_command(struct volume_state *v, const struct volume_com
 		 */
 		v->pending_abort = *cmd;
 	} else if (v->command.number) {
-		reply_to_command(v->daemon_fd, cmd->number, "busy with it: try again");
+		reply_to_command(v->daemon_fd, cmd->number, "the volume is busy: try again");
 	} else {
 		v->command = *cmd;
 	}
@@ -596,7 +596,7 @@ static void on_resume_command(struct volume_watcher *w, const struct volume_comm
 	struct io_suspend *h = find_volume_suspend(w, cmd->id);
 
 	if (!h) {
-		reply_to_command(w->daemon_fd, cmd->number, "it took longer than writes may wait");
+		reply_to_command(w->daemon_fd, cmd->number, "writes were suspended for too long");
 		return;
 	}
 	h->resume_number = cmd->number;
@@ -900,7 +900,7 @@ static void begin_step(struct volume_state *v, enum replica_step step)
 {
 	if (step == STEP_SITE_RESTORE || step == STEP_ROLL_BACK) {
 		(void)snprintf(v->pair_problem, sizeof v->pair_problem,
-			       "its last whole state is being restored");
+			       "its last consistent state is being restored");
 		(void)snprintf(v->restored, sizeof v->restored, "%s",
 			       step == STEP_ROLL_BACK ? v->replica.pair.desired.rollback : "");
 		v->replica.pair.restoring = true;
@@ -1222,7 +1222,7 @@ static void poll_restore_process(struct volume_state *v)
 	}
 	(void)snprintf(v->pair_problem, sizeof v->pair_problem, "%s: %.50s",
 		       *v->restored ? "cannot restore its snapshot"
-				    : "cannot go back to its last complete copy",
+				    : "cannot roll back to its last consistent state",
 		       v->restorer.result.text);
 	delay_step_retry(v, *v->restored ? STEP_ROLL_BACK : STEP_SITE_RESTORE);
 }

@@ -331,8 +331,8 @@ static int read_parameters(struct fence_agent_state *p, int argc, char **argv,
 		return 1;
 	}
 	if (p->args.unknown) {
-		(void)fprintf(stderr, "%s: parameter %.64s is not known and is ignored\n",
-			      p->driver->name, p->args.unknown);
+		(void)fprintf(stderr, "%s: ignoring unknown parameter %.64s\n", p->driver->name,
+			      p->args.unknown);
 	}
 	return 0;
 }
@@ -412,7 +412,7 @@ static int run_reboot_action(struct fence_agent_state *p, enum fence_power_comma
 		return -EIO;
 	r = fence_sequence_power_on(&p->sequence, error);
 	if (r < 0)
-		print_agent_error(p, "it was off, but does not come back", error->text);
+		print_agent_error(p, "powered off, but failed to power on again", error->text);
 	(void)puts(r < 0 ? "Success: Powered OFF" : "Success: Rebooted");
 	return FENCE_EXIT_OK;
 }
@@ -434,8 +434,9 @@ static int run_reset_or_diag_action(struct fence_agent_state *p, enum fence_powe
 
 	if (r < 0)
 		return r;
-	(void)printf("%s was accepted, which proves nothing: wait for a new incarnation\n",
-		     how == FENCE_CMD_RESET ? "Reset" : "Diagnostic interrupt");
+	(void)printf(
+		"%s was accepted, but its effect is not confirmed; wait for the node to rejoin\n",
+		how == FENCE_CMD_RESET ? "Reset" : "Diagnostic interrupt");
 	return FENCE_EXIT_OK;
 }
 
@@ -567,7 +568,7 @@ int fence_agent_main(const struct fence_driver *driver, int argc, char **argv)
 	if (r >= 0)
 		r = secret_arena_open(&p.state, driver->device_size);
 	if (r < 0) {
-		print_agent_error(&p, "no memory", strerror(-r));
+		print_agent_error(&p, "out of memory", strerror(-r));
 		return FENCE_EXIT_FAILED;
 	}
 	r = read_parameters(&p, argc, argv, &error);

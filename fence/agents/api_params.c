@@ -17,13 +17,13 @@
  */
 /* clang-format off */
 static const struct fence_param common_params[] = {
-	{.name = "action", .old_name = "option", .letter = 'o', .text = "What to do"},
+	{.name = "action", .old_name = "option", .letter = 'o', .text = "Fencing action"},
 	{.name = "delay", .kind = FENCE_KIND_SECOND, .default_value = "0",
 	 .text = "Wait X seconds before an action that switches power"},
 	{.name = "power_timeout", .kind = FENCE_KIND_SECOND, .default_value = "20",
-	 .text = "Test X seconds for the state after an order"},
+	 .text = "Wait up to X seconds for the power state to change after a command"},
 	{.name = "power_wait", .kind = FENCE_KIND_SECOND, .default_value = "0",
-	 .text = "Wait X seconds after an order before the state is read"},
+	 .text = "Wait X seconds after a command before the state is read"},
 	{.name = "login_timeout", .kind = FENCE_KIND_SECOND, .default_value = "5",
 	 .text = "Wait X seconds for a session with the device"},
 	{.name = "shell_timeout", .kind = FENCE_KIND_SECOND, .default_value = "3",
@@ -33,10 +33,9 @@ static const struct fence_param common_params[] = {
 	{.name = "confirm_wait", .kind = FENCE_KIND_SECOND, .default_value = "0.5",
 	 .text = "Sleep X seconds between the two readings that confirm off"},
 	{.name = "retry_on", .kind = FENCE_KIND_INTEGER, .default_value = "1", .max = 100,
-	 .text = "Further attempts to power on"},
+	 .text = "Number of power-on retries"},
 	{.name = "deadline", .kind = FENCE_KIND_SECOND,
-	 .text = "End of the whole program after X seconds (default: what the other timeouts add "
-		 "up to)"},
+	 .text = "Abort after X seconds in total (default: the sum of the other timeouts)"},
 	{.name = "verbose", .letter = 'v', .kind = FENCE_KIND_BOOLEAN, .text = "Print each step"},
 };
 /* clang-format on */
@@ -262,11 +261,11 @@ static int check_param_value(const struct fence_param *p, const char *value,
 		return 0;
 	case FENCE_KIND_SELECT:
 		if (find_choice_index(p->options, value) < 0)
-			return fence_set_error(error, true, "%s=%.64s is none of %s", p->name,
+			return fence_set_error(error, true, "%s=%.64s is not one of %s", p->name,
 					       value, p->options);
 		return 0;
 	}
-	return fence_set_error(error, true, "%s has no kind", p->name);
+	return fence_set_error(error, true, "%s has no type", p->name);
 }
 
 /* Checks the values of all parameters, and returns the first error. */
@@ -298,7 +297,7 @@ int fence_args_validate(struct fence_args *args, struct fence_error *error)
 		a++;
 	if (a == FENCE_ACTION_COUNT ||
 	    !(fence_supported_actions(args->driver) & FENCE_ACTION_BIT(a)))
-		return fence_set_error(error, true, "action=%.64s is not known to %s", text,
+		return fence_set_error(error, true, "action=%.64s is not supported by %s", text,
 				       args->driver->name);
 	args->action = (enum fence_action)a;
 	return args->action == FENCE_ACTION_METADATA ? 0 : check_all_param_values(args, error);
@@ -422,7 +421,7 @@ static int set_param_from_option(struct fence_args *args, const struct fence_par
 		return fence_args_set(args, p->name, value);
 	explicit_bzero(value, strlen(value));
 	return fence_set_error(error, true,
-			       "%s on the command line is visible to everybody: pass it on the "
+			       "%s on the command line is visible to all users: pass it on the "
 			       "standard input or by %s_file",
 			       p->name, p->name);
 }
@@ -467,8 +466,8 @@ int fence_args_parse_argv(struct fence_args *args, int argc, char **argv, bool *
 		if (*ret_stop)
 			break;
 		if (!p) /* do not print the argument: it may be a misplaced password */
-			return fence_set_error(error, true, "argument %d is no option, see --help",
-					       i);
+			return fence_set_error(error, true,
+					       "argument %d is not an option, see --help", i);
 		/* `verbose` is the only option without a value. -vv is the same as -v. */
 		value = strcmp(p->name, "verbose") == 0 ? yes : get_inline_option_value(argv[i]);
 		if (!value && i + 1 == argc)

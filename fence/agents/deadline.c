@@ -54,7 +54,7 @@ void fence_deadline_arm(const char *program, uint64_t us)
 	(void)signal(SIGPIPE, SIG_IGN);
 	if (timer_create(CLOCK_BOOTTIME, NULL, &timer) < 0 ||
 	    timer_settime(timer, 0, &t, NULL) < 0) {
-		(void)fputs("no timer: the deadline cannot be kept\n", stderr);
+		(void)fputs("cannot create a timer to enforce the deadline\n", stderr);
 		exit(1);
 	}
 }

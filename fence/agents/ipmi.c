@@ -60,7 +60,7 @@ static int fail_session_open(const struct ipmi *ipmi, ipmi_ctx_t ctx, int cipher
 	return fence_set_error(
 		error, is_permanent_error(number), "no session with BMC %.100s%s: %.150s%s",
 		ipmi->settings.host, suite, ipmi_ctx_errormsg(ctx),
-		number == IPMI_ERR_IPMI_ERROR ? " (it may not know the cipher suite)" : "");
+		number == IPMI_ERR_IPMI_ERROR ? " (it may not support the cipher suite)" : "");
 }
 
 /* Tries to open a session with the BMC. Returns 0 on success, or libfreeipmi's error number. */
@@ -184,7 +184,7 @@ static int fail_command(const struct ipmi *ipmi, ipmi_ctx_t ctx, fiid_obj_t repl
 		return fence_set_error(error, false,
 				       "BMC %.100s refused to %s: completion code %02Xh%s",
 				       ipmi->settings.host, what, (unsigned int)code,
-				       code == 0xd5 ? " (not in its present state)" : "");
+				       code == 0xd5 ? " (not supported in the present state)" : "");
 	return fence_set_error(error, is_permanent_error(number), "BMC %.100s did not %s: %.150s",
 			       ipmi->settings.host, what, ipmi_ctx_errormsg(ctx));
 }
@@ -204,9 +204,9 @@ static int ipmi_read_power_state(void *device, ha_time until, enum fence_power *
 	if (!reply)
 		return fence_set_error(error, true, "out of memory");
 	if (ipmi_cmd_get_chassis_status(ctx, reply) < 0)
-		r = fail_command(ipmi, ctx, reply, "tell its power state", error);
+		r = fail_command(ipmi, ctx, reply, "report its power state", error);
 	else if (fiid_obj_get(reply, "current_power_state.power_is_on", &on) != 1)
-		r = fence_set_error(error, false, "BMC %.100s: the answer has no power state",
+		r = fence_set_error(error, false, "BMC %.100s: the response has no power state",
 				    ipmi->settings.host);
 	else
 		*ret_power = on ? FENCE_POWER_ON : FENCE_POWER_OFF;
@@ -228,7 +228,7 @@ static int ipmi_send_chassis_control(void *device, enum fence_power_command comm
 		[FENCE_CMD_DIAG] = {IPMI_CHASSIS_CONTROL_PULSE_DIAGNOSTIC_INTERRUPT,
 				    "pulse the diagnostic interrupt"},
 		[FENCE_CMD_SOFT] = {IPMI_CHASSIS_CONTROL_INITIATE_SOFT_SHUTDOWN,
-				    "shut down softly"},
+				    "shut down gracefully"},
 	};
 	struct ipmi *ipmi = device;
 	_cleanup_(close_session) ipmi_ctx_t ctx = NULL;
@@ -290,7 +290,7 @@ static int ipmi_print_system_guid(void *device, ha_time until, FILE *out, struct
 
 const struct fence_driver fence_ipmi_driver = {
 	.name = "fence_holdfast_ipmi",
-	.short_text = "Fence agent for IPMI, by libfreeipmi",
+	.short_text = "Fence agent for IPMI, using libfreeipmi",
 	.long_text =
 		"Switches the power of a server through its BMC (IPMI 1.5 and 2.0, LAN or in "
 		"band). "

@@ -36,8 +36,8 @@ const struct fence_param fence_ipmi_params[FENCE_IPMI_PARAMS] = {
 	{.name = "hexadecimal_kg_file",
 	 .text = "File, readable by root only, that holds the K_g key"},
 	{.name = "workaround_flags", .letter = 'W',
-	 .text = "Workarounds for this BMC, as freeipmi names them, with commas (opensesspriv, "
-		 "supermicro20, intel20, sun20, authcap, ...)"},
+	 .text = "Workarounds for this BMC, as freeipmi names them, comma-separated "
+		 "(opensesspriv, supermicro20, intel20, sun20, authcap, ...)"},
 	{.name = "inband", .kind = FENCE_KIND_BOOLEAN, .default_value = "0",
 	 .text = "Use the BMC of the node on which this runs, through its kernel driver"},
 	{.name = "device", .default_value = "/dev/ipmi0", .text = "Device file for inband"},
@@ -104,8 +104,7 @@ static int parse_workaround_flags(const char *text, struct fence_ipmi_settings *
 		if (i < FENCE_LENGTH(flags) && get_workaround_bit(&flags[i], s->interface) == 0)
 			return fence_set_error(
 				error, true,
-				"workaround_flags: %s does not belong to this kind of "
-				"connection",
+				"workaround_flags: %s does not apply to this kind of connection",
 				flags[i].name);
 		if (i < FENCE_LENGTH(flags))
 			s->workarounds |= get_workaround_bit(&flags[i], s->interface);
@@ -132,7 +131,7 @@ static int parse_kg_key(const char *text, struct fence_ipmi_settings *s, struct 
 				       2 * FENCE_IPMI_KG_MAX);
 	for (size_t i = 0; i < n; i += 2) {
 		if (!isxdigit((unsigned char)text[i]) || !isxdigit((unsigned char)text[i + 1]))
-			return fence_set_error(error, true, "hexadecimal_kg has a wrong digit");
+			return fence_set_error(error, true, "hexadecimal_kg has an invalid digit");
 		s->kg[i / 2] = (unsigned char)(hex_digit_value(text[i]) * 16 +
 					       hex_digit_value(text[i + 1]));
 	}
@@ -154,7 +153,8 @@ static int parse_cipher_suite(const char *text, struct fence_ipmi_settings *s,
 	if (strcmp(text, "auto") == 0)
 		return 0;
 	if (strcmp(text, "0") == 0)
-		return fence_set_error(error, true, "cipher=0 is refused: it authenticates nobody");
+		return fence_set_error(error, true,
+				       "cipher=0 is refused: it disables authentication");
 	for (size_t i = 0; i < FENCE_LENGTH(known); i++)
 		if (parse_u64(text, (uint64_t)known[i], (uint64_t)known[i], &number) == 0)
 			s->cipher = known[i];
@@ -177,10 +177,11 @@ static int parse_host(const struct fence_args *args, struct fence_ipmi_settings 
 
 	if (s->interface == FENCE_IPMI_IN_BAND) {
 		if (ip)
-			return fence_set_error(error, true, "ip and inband exclude each other");
+			return fence_set_error(error, true, "ip and inband are mutually exclusive");
 		ip = fence_args_get_string(args, "device");
 		if (ip[0] != '/' || strlen(ip) >= sizeof s->host)
-			return fence_set_error(error, true, "device=%.64s is no absolute path", ip);
+			return fence_set_error(error, true, "device=%.64s is not an absolute path",
+					       ip);
 		(void)snprintf(s->host, sizeof s->host, "%s", ip);
 		return 0;
 	}
@@ -190,8 +191,8 @@ static int parse_host(const struct fence_args *args, struct fence_ipmi_settings 
 	brackets = ip[0] == '[' && n > 2 && ip[n - 1] == ']';
 	for (size_t i = 0; i < n; i++) {
 		if (!isalnum((unsigned char)ip[i]) && !strchr(".-_:%[]", ip[i]))
-			return fence_set_error(error, true, "ip=%.64s is no address or hostname",
-					       ip);
+			return fence_set_error(error, true,
+					       "ip=%.64s is not an address or hostname", ip);
 	}
 	if (n > 255)
 		return fence_set_error(error, true, "ip is longer than 255 characters");
@@ -231,14 +232,14 @@ static int check_settings_consistent(const struct fence_args *args,
 	    strcmp(fence_args_get_string(args, "method"), "cycle") != 0)
 		return fence_set_error(
 			error, true,
-			"a server cannot switch itself on again: use method=cycle or the "
-			"action reset");
+			"a node cannot power itself on again: use method=cycle or the action "
+			"reset");
 	if (s->username && strlen(s->username) > 16)
 		return fence_set_error(error, true, "username is longer than 16 bytes");
 	if (s->password && strlen(s->password) > max)
 		return fence_set_error(error, true, "password is longer than %zu bytes", max);
 	if (s->interface != FENCE_IPMI_LAN_2_0 && s->kg_bytes > 0)
-		return fence_set_error(error, true, "hexadecimal_kg is of IPMI 2.0 only");
+		return fence_set_error(error, true, "hexadecimal_kg requires IPMI 2.0");
 	return 0;
 }
 

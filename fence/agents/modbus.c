@@ -167,7 +167,7 @@ static int modbus_switch_outlets(void *device, enum fence_power_command command,
 	if (first < 0)
 		return first;
 	if (command != FENCE_CMD_ON && command != FENCE_CMD_OFF)
-		return fence_set_error(error, true, "an outlet knows on and off only");
+		return fence_set_error(error, true, "an outlet supports only on and off");
 	for (size_t i = 0; i < m->settings.n; i++) {
 		int address = m->settings.outlets[i].write, n;
 		struct fence_error failure = {0};
@@ -229,11 +229,10 @@ static int modbus_check_reachable(void *device, ha_time until, struct fence_erro
 
 const struct fence_driver fence_modbus_driver = {
 	.name = "fence_holdfast_modbus",
-	.short_text = "Fence agent for Modbus power strips and relays",
-	.long_text =
-		"Switches outlets of a power strip or relay board through Modbus TCP or RTU. "
-		"off succeeds only after the device has reported all outlets of the node as off "
-		"twice; only then reboot switches the first one on again.",
+	.short_text = "Fence agent for Modbus PDUs and relays",
+	.long_text = "Switches outlets of a PDU or relay board through Modbus TCP or RTU. off "
+		     "succeeds only after the device has reported all outlets of the node as off "
+		     "twice; reboot switches no outlet on before that.",
 	.params = fence_modbus_params,
 	.n_params = FENCE_MODBUS_PARAMS,
 	.actions = FENCE_ACTION_BIT(FENCE_ACTION_STATUS) | FENCE_ACTION_BIT(FENCE_ACTION_LIST) |

@@ -21,7 +21,8 @@ const struct fence_param fence_modbus_params[FENCE_MODBUS_PARAMS] = {
 	 .min = 1, .max = 65535, .text = "TCP port of the device"},
 	{.name = "device", .text = "Serial line, in place of ip (Modbus RTU)"},
 	{.name = "baud", .kind = FENCE_KIND_SELECT, .default_value = "19200",
-	 .options = "1200|2400|4800|9600|19200|38400|57600|115200", .text = "Speed of the line"},
+	 .options = "1200|2400|4800|9600|19200|38400|57600|115200",
+	 .text = "Baud rate of the serial line"},
 	{.name = "parity", .kind = FENCE_KIND_SELECT, .default_value = "even",
 	 .options = "even|odd|none", .text = "Parity of the line"},
 	{.name = "data_bits", .kind = FENCE_KIND_INTEGER, .default_value = "8", .min = 7, .max = 8,
@@ -29,18 +30,19 @@ const struct fence_param fence_modbus_params[FENCE_MODBUS_PARAMS] = {
 	{.name = "stop_bits", .kind = FENCE_KIND_INTEGER, .default_value = "1", .min = 1, .max = 2,
 	 .text = "Stop bits of the line"},
 	{.name = "unit", .kind = FENCE_KIND_INTEGER, .default_value = "1", .max = 255,
-	 .text = "Unit id; a serial line has 1 to 247"},
+	 .text = "Unit ID (1 to 247 on a serial line)"},
 	{.name = "plug", .old_name = "port", .letter = 'n',
-	 .text = "Outlets of the server: addresses from 0, WRITE[/READ], or names, with commas"},
+	 .text = "Comma-separated outlets of the node: zero-based addresses, WRITE[/READ], or "
+		 "names"},
 	{.name = "outlets", .text = "Names for plug: NAME:OUTLET[+OUTLET...],..."},
 	{.name = "table", .kind = FENCE_KIND_SELECT, .default_value = "coil",
-	 .options = "coil|holding", .text = "What is written: coils or holding registers"},
+	 .options = "coil|holding", .text = "Modbus table to write: coils or holding registers"},
 	{.name = "on_value", .kind = FENCE_KIND_INTEGER, .default_value = "1", .max = 65535,
 	 .text = "Value that switches an outlet on"},
 	{.name = "off_value", .kind = FENCE_KIND_INTEGER, .default_value = "0", .max = 65535,
 	 .text = "Value that switches an outlet off"},
 	{.name = "read_table", .kind = FENCE_KIND_SELECT, .options = "coil|discrete|holding|input",
-	 .text = "What is read back (default: table)"},
+	 .text = "Modbus table to read the state from (default: table)"},
 	{.name = "read_offset", .kind = FENCE_KIND_INTEGER, .default_value = "0", .max = 65535,
 	 .text = "Added to the address of an outlet without /READ to read it back"},
 	{.name = "read_on_value", .kind = FENCE_KIND_INTEGER, .max = 65535,
@@ -48,7 +50,7 @@ const struct fence_param fence_modbus_params[FENCE_MODBUS_PARAMS] = {
 	{.name = "read_off_value", .kind = FENCE_KIND_INTEGER, .max = 65535,
 	 .text = "Value that reads as off (default: off_value)"},
 	{.name = "read_mask", .kind = FENCE_KIND_INTEGER, .default_value = "65535", .min = 1,
-	 .max = 65535, .text = "Bits of the value read back that count"},
+	 .max = 65535, .text = "Bit mask applied to the value read back"},
 	{.name = "method", .letter = 'm', .kind = FENCE_KIND_SELECT, .default_value = "onoff",
 	 .options = "onoff", .text = "How to reboot: off and on"},
 };
@@ -104,16 +106,16 @@ static int parse_outlet_list(struct fence_modbus_settings *s, const char **at, u
 
 		if (r < 0)
 			return fence_set_error(error, true,
-					       "%.40s is no outlet: an address from 0 to 65535, or "
-					       "WRITE/READ",
+					       "%.40s is not an outlet: use an address from 0 to "
+					       "65535, or WRITE/READ",
 					       *at);
 		for (size_t i = 0; i < s->n; i++) {
 			if (s->outlets[i].write == outlet.write)
-				return fence_set_error(error, true, "outlet %u is there twice",
+				return fence_set_error(error, true, "outlet %u is listed twice",
 						       outlet.write);
 		}
 		if (s->n == FENCE_MODBUS_OUTLETS)
-			return fence_set_error(error, true, "a server has at most %d outlets",
+			return fence_set_error(error, true, "a node can have at most %d outlets",
 					       FENCE_MODBUS_OUTLETS);
 		s->outlets[s->n++] = outlet;
 		if (**at != '+')
@@ -231,7 +233,7 @@ static int parse_on_off_values(const struct fence_args *args, struct fence_modbu
 			error, true,
 			"read_on_value and read_off_value are the same under read_mask");
 	if (s->write_table == FENCE_MODBUS_COIL && (s->write_on > 1 || s->write_off > 1))
-		return fence_set_error(error, true, "a coil has the values 0 and 1");
+		return fence_set_error(error, true, "a coil accepts only the values 0 and 1");
 	bits = s->read_table == FENCE_MODBUS_COIL || s->read_table == FENCE_MODBUS_DISCRETE;
 	if (bits && (s->read_on > 1 || s->read_off > 1 || !(s->read_mask & 1)))
 		return fence_set_error(error, true, "a coil or discrete input reads as 0 or 1");
@@ -245,10 +247,11 @@ static int parse_transport(const struct fence_args *args, struct fence_modbus_se
 	s->serial = fence_args_get_string(args, "device");
 	if (!s->ip == !s->serial)
 		return fence_set_error(error, true,
-				       s->ip ? "ip and device exclude each other"
+				       s->ip ? "ip and device are mutually exclusive"
 					     : "ip (or device, a serial line) is missing");
 	if (s->serial && s->serial[0] != '/')
-		return fence_set_error(error, true, "device=%.64s is no absolute path", s->serial);
+		return fence_set_error(error, true, "device=%.64s is not an absolute path",
+				       s->serial);
 	(void)snprintf(s->port, sizeof s->port, "%s", fence_args_get_string(args, "ipport"));
 	s->baud = (int)fence_args_get_integer(args, "baud");
 	s->parity = (char)toupper((unsigned char)fence_args_get_string(args, "parity")[0]);
@@ -257,7 +260,8 @@ static int parse_transport(const struct fence_args *args, struct fence_modbus_se
 	s->unit = (int)fence_args_get_integer(args, "unit");
 	/* Unit 0 is not allowed, because it is the broadcast address, which gets no reply. */
 	if (s->serial && (s->unit < 1 || s->unit > 247))
-		return fence_set_error(error, true, "unit=%d: a serial line has 1 to 247", s->unit);
+		return fence_set_error(error, true, "unit=%d: must be 1 to 247 on a serial line",
+				       s->unit);
 	return 0;
 }
 
@@ -280,7 +284,7 @@ int fence_modbus_parse_settings(const struct fence_args *args, struct fence_modb
 		return r;
 	if (s.n == 0 && action != FENCE_ACTION_MONITOR && action != FENCE_ACTION_LIST &&
 	    action != FENCE_ACTION_VALIDATE)
-		return fence_set_error(error, true, "plug is missing: the outlets of the server");
+		return fence_set_error(error, true, "plug is missing: the outlets of the node");
 	s.login_us = fence_args_get_duration_us(args, "login_timeout");
 	s.shell_us = fence_args_get_duration_us(args, "shell_timeout");
 	*ret = s;

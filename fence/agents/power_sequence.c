@@ -64,9 +64,9 @@ static int send_power_command(const struct fence_sequence *seq, enum fence_power
 			      ha_time until, struct fence_error *error)
 {
 	static const char *const names[] = {
-		[FENCE_CMD_OFF] = "order off",	   [FENCE_CMD_ON] = "order on",
-		[FENCE_CMD_RESET] = "order reset", [FENCE_CMD_CYCLE] = "order cycle",
-		[FENCE_CMD_DIAG] = "order diag",   [FENCE_CMD_SOFT] = "order soft",
+		[FENCE_CMD_OFF] = "command off",     [FENCE_CMD_ON] = "command on",
+		[FENCE_CMD_RESET] = "command reset", [FENCE_CMD_CYCLE] = "command cycle",
+		[FENCE_CMD_DIAG] = "command diag",   [FENCE_CMD_SOFT] = "command soft",
 	};
 	int r;
 
@@ -85,7 +85,7 @@ static int read_power_state(const struct fence_sequence *seq, ha_time until,
 	error->final = false;
 	r = seq->driver->read(seq->device, session_deadline(seq, until), &power, error);
 	if (r >= 0 && power != FENCE_POWER_ON && power != FENCE_POWER_OFF)
-		r = fence_set_error(error, false, "the device said neither on nor off");
+		r = fence_set_error(error, false, "the device reported neither on nor off");
 	print_trace_line(seq, "state",
 			 r < 0			    ? error->text
 			 : power == FENCE_POWER_OFF ? "off"
@@ -185,11 +185,11 @@ static void describe_unconfirmed_off(const struct off_attempt *off, struct fence
 	else if (off->accepted && last[0] == '\0')
 		(void)fence_set_error(
 			error, false,
-			"not confirmed off: the order was accepted, but power %s after %g s",
+			"not confirmed off: the command was accepted, but power %s after %g s",
 			off->off_readings > 0 ? "read off only once" : "is on", seconds);
 	else
 		(void)fence_set_error(error, false, "not confirmed off after %g s: %.250s", seconds,
-				      last[0] ? last : "no order was accepted");
+				      last[0] ? last : "no command was accepted");
 }
 
 static uint64_t next_poll_delay_us(const struct off_attempt *off, const struct fence_error *error)

@@ -440,7 +440,7 @@ static int redfish_show_certificate(void *device, ha_time until, FILE *out,
 
 const struct fence_driver fence_redfish_driver = {
 	.name = "fence_holdfast_redfish",
-	.short_text = "Fence agent for Redfish, by libcurl",
+	.short_text = "Fence agent for Redfish, using libcurl",
 	.long_text = "Switches the power of a computer system through its BMC (Redfish over "
 		     "HTTPS). off succeeds only after the BMC has reported PowerState Off twice; "
 		     "a transitional state or an error never counts as off. reset and diag do not "

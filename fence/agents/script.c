@@ -22,10 +22,10 @@ struct script {
 };
 
 static const struct fence_param params[] = {
-	{.name = "script", .text = "The script; only root may be able to write it"},
-	{.name = "plug", .old_name = "port", .letter = 'n', .text = "Name of the server to stop"},
-	{.name = "nodename", .text = "The same, if there is no plug"},
-	{.name = "server_local", .text = "Name of this server (default: its hostname)"},
+	{.name = "script", .text = "Path of the script, which must be writable only by root"},
+	{.name = "plug", .old_name = "port", .letter = 'n', .text = "Name of the node to stop"},
+	{.name = "nodename", .text = "Name of the node to stop, used if plug is not set"},
+	{.name = "server_local", .text = "Name of this node (default: its hostname)"},
 };
 
 static int script_init_settings(const struct fence_args *args, void *device,
@@ -42,14 +42,14 @@ static int script_init_settings(const struct fence_args *args, void *device,
 	if (!down)
 		down = fence_args_get_string(args, "nodename");
 	if (!down && fence_args_get_action(args) == FENCE_ACTION_OFF)
-		return fence_set_error(error, true, "plug is missing: the server to stop");
+		return fence_set_error(error, true, "plug is missing: the node to stop");
 	if (!local) {
 		if (gethostname(host, sizeof host - 1) < 0)
 			return fence_set_error(error, true, "no hostname: %s", strerror(errno));
 		local = host;
 	}
 	if ((down && strlen(down) >= NAME_SIZE) || strlen(local) >= NAME_SIZE)
-		return fence_set_error(error, true, "the name of a server is longer than %d bytes",
+		return fence_set_error(error, true, "the name of a node is longer than %d bytes",
 				       NAME_SIZE - 1);
 	(void)snprintf(s->down, sizeof s->down, "CLP_SERVER_DOWN=%s", down ? down : "");
 	(void)snprintf(s->local, sizeof s->local, "CLP_SERVER_LOCAL=%s", local);
@@ -92,7 +92,7 @@ const struct fence_driver fence_script_driver = {
 	.short_text = "Fence agent that runs a forced-stop script",
 	.long_text =
 		"Runs a custom forced-stop script of CLUSTERPRO X: CLP_FORCESTOP_MODE is 1 for "
-		"off and 0 for monitor. Its exit code 0 is believed; nothing is read back.",
+		"off and 0 for monitor. Exit code 0 is trusted; the power state is not verified.",
 	.params = params,
 	.n_params = FENCE_LENGTH(params),
 	.actions = FENCE_ACTION_BIT(FENCE_ACTION_OFF),

@@ -23,12 +23,13 @@ struct scsi {
 static const struct fence_param params[] = {
 	{.name = "devices",
 	 .letter = 'd',
-	 .text = "Shared disks, with commas between them; multipath devices and logical volumes "
-		 "stand for the disks below them"},
+	 .text = "Comma-separated shared disks; multipath devices and logical volumes are "
+		 "resolved to their underlying disks"},
 	{.name = "cluster",
-	 .text = "Name of the cluster, the same on all nodes; that of holdfast.conf with Holdfast"},
+	 .text = "Name of the cluster, the same on all nodes; with Holdfast, the name in "
+		 "holdfast.conf"},
 	{.name = "plug", .old_name = "port", .letter = 'n', .text = "Name of the node"},
-	{.name = "nodename", .text = "The same, if there is no plug"},
+	{.name = "nodename", .text = "Name of the node to stop, used if plug is not set"},
 	{.name = "server_local", .text = "Name of this node (default: its hostname)"},
 };
 
@@ -59,11 +60,11 @@ static int scsi_init_settings(const struct fence_args *args, void *device,
 	s->node = (struct scsi_pr_node){
 		.cluster = cluster, .name = s->local, .nodes = s->target, .fenced = ""};
 	if (off && strcmp(s->target, s->local) == 0)
-		return fence_set_error(error, true, "%s is this node, which cannot cut itself off",
+		return fence_set_error(error, true, "%s is this node, which cannot fence itself",
 				       s->local);
 	if (on && strcmp(s->target, s->local) != 0)
 		return fence_set_error(error, true,
-				       "%s can get its disks back only by itself: run this there",
+				       "%s must unfence itself: run this command on that node",
 				       s->target);
 	return 0;
 }
@@ -71,7 +72,7 @@ static int scsi_init_settings(const struct fence_args *args, void *device,
 static int resolve_configured_disks(const struct scsi *s, struct disk_list *ret,
 				    struct fence_error *error)
 {
-	char errmsg[DISK_ERRMSG_SIZE] = "devices names none";
+	char errmsg[DISK_ERRMSG_SIZE] = "devices is empty";
 
 	*ret = (struct disk_list){0};
 	for (const char *at = s->devices; *at;) {
@@ -128,9 +129,10 @@ const struct fence_driver fence_scsi_driver = {
 	.name = "fence_holdfast_scsi",
 	.short_text = "Fence agent for shared disks with SCSI-3 persistent reservations",
 	.long_text =
-		"Cuts a node off from shared disks: only nodes with a registered key can write to "
-		"them, and off removes that of the node. The node runs on, so this is no proof "
-		"that it has stopped anything else. Each node needs the action on at its start.",
+		"Cuts a node off from shared disks: only nodes with a registered key can write "
+		"to them, and off removes that of the node. The node keeps running, so its other "
+		"services may still be active. Each node must be unfenced (action on) when it "
+		"starts.",
 	.params = params,
 	.n_params = FENCE_LENGTH(params),
 	.actions = FENCE_ACTION_BIT(FENCE_ACTION_OFF) | FENCE_ACTION_BIT(FENCE_ACTION_ON) |

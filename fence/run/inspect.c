@@ -64,7 +64,7 @@ static int read_agent_metadata(struct inspection *i, struct fence_metadata *meta
 		i->unusable = r < 0 && fence_unit_classify_agent(agent) == FENCE_UNIT_THIRD_PARTY;
 	}
 	if (r < 0)
-		report_problem(r == -ENOMEM ? "no memory" : errmsg, i);
+		report_problem(r == -ENOMEM ? "out of memory" : errmsg, i);
 	return r;
 }
 

@@ -167,7 +167,7 @@ static bool poll_until_all_off(struct level_run *level, ha_time until)
 	}
 	for (size_t i = 0; i < runner->n; i++)
 		if (on[i])
-			append_result_text(level, i, "told to switch off, but still on");
+			append_result_text(level, i, "still on after the power-off command");
 	return fail_with_unit_errors(level, units_with_status_mask(runner), "status");
 }
 
@@ -300,7 +300,8 @@ static bool power_off_level(struct level_run *level)
 	if (!verify_agents_by_metadata(level, send_off_and_confirm(level)))
 		return false;
 	if (storage_units_mask(level->runner) == all_units_mask(level->runner))
-		append_result_text(level, 0, "cut off from its storage; the node itself runs on");
+		append_result_text(level, 0,
+				   "cut off from its storage; the node itself keeps running");
 	return true;
 }
 
@@ -327,7 +328,7 @@ static bool query_level_status(struct level_run *level)
 
 	level->end.power = combine_power_states(level->runner);
 	if (!units_with_status_mask(level->runner))
-		return fail_with_text(level, 0, "a script cannot tell whether the power is on");
+		return fail_with_text(level, 0, "a script cannot report the power state");
 	return ok || fail_with_unit_errors(level, units_with_status_mask(level->runner), "status");
 }
 
@@ -420,7 +421,7 @@ static bool run_periodic_check(struct level_run *level)
 static bool read_unit_metadata(struct level_run *level, size_t i)
 {
 	struct fence_result *r = &level->runner->result[i];
-	char errmsg[FENCE_METADATA_ERRMSG_SIZE] = "no memory";
+	char errmsg[FENCE_METADATA_ERRMSG_SIZE] = "out of memory";
 	ha_time begin = clock_boottime();
 	int ret = fence_metadata_read(level->runner->unit[i].path, level->meta, errmsg);
 
@@ -523,7 +524,7 @@ static bool reset_cycle_or_diag(struct level_run *level, enum fence_meta_action 
 	struct fence_agent_call action;
 
 	if (level->runner->n > 1 && wanted == FENCE_META_DIAG)
-		return fail_with_text(level, 0, "diag takes a level of one device");
+		return fail_with_text(level, 0, "diag requires a level with a single device");
 	if (level->runner->n > 1)
 		return power_off_then_on(level);
 	if (!read_unit_metadata(level, 0))
@@ -698,7 +699,7 @@ int fence_level_run_task(const struct fence_task *task)
 		runner->arena = secrets;
 		code = run_task_and_print_result(task, runner);
 	} else {
-		log_err("no memory: %s", strerror(-r));
+		log_err("out of memory: %s", strerror(-r));
 	}
 	secret_arena_close(&secrets);
 	secret_arena_close(&arena);
@@ -727,7 +728,7 @@ static int parse_task_arguments(char **argv, const struct config *config, struct
 	if (self < 0 || target < 0 || op < 0)
 		return -EINVAL;
 	if (parse_u64(argv[LEVEL], 1, config->nodes[target].n_fence_levels, &level) < 0) {
-		log_err("node %s has no level %s of fencing devices", argv[TARGET], argv[LEVEL]);
+		log_err("node %s has no fencing level %s", argv[TARGET], argv[LEVEL]);
 		return -EINVAL;
 	}
 	task->config = config;

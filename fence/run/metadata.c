@@ -190,8 +190,8 @@ const char *fence_metadata_unusable_reason(const struct fence_metadata *meta,
 		       "that a node is off. Use one that switches power, or set cuts = "
 		       "\"storage\" if it cuts off storage";
 	if (!meta->isolates && device->cuts == FENCE_CUTS_STORAGE)
-		return "the fence agent does not say that it cuts off storage (on automatic=\"1\" "
-		       "in its metadata). Remove cuts = \"storage\"";
+		return "the fence agent does not declare unfencing (on automatic=\"1\" in its "
+		       "metadata). Remove cuts = \"storage\"";
 	return NULL;
 }
 
@@ -249,7 +249,7 @@ void fence_metadata_read_start(struct fence_metadata_reader *reader, const char 
 					      .data = malloc(FENCE_METADATA_MAX),
 					      .size = FENCE_METADATA_MAX,
 					      .max_total = FENCE_OUTPUT_MAX};
-	reader->process = (struct proc_watch){.result.text = "no memory"};
+	reader->process = (struct proc_watch){.result.text = "out of memory"};
 	if (reader->output.data && input >= 0)
 		proc_watch_start(&reader->process, &program, &reader->output);
 }

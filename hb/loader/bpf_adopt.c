@@ -193,7 +193,7 @@ static int adopt_maps_at_hook(const struct iface_hook *hook, void *arg, char err
 	if (id > 0)
 		close_maps(&maps);
 	return r < 0 ? loader_format_error(error, r,
-					   "cannot look at the maps of a former holdfastd")
+					   "cannot read the BPF maps of the previous holdfastd")
 		     : 0;
 }
 
@@ -247,7 +247,8 @@ static int clear_maps_at_hook(const struct iface_hook *hook, void *addresses_too
 	}
 	if (id > 0)
 		close_maps(&maps);
-	return r < 0 ? loader_format_error(error, r, "cannot change the maps of a former holdfastd")
+	return r < 0 ? loader_format_error(error, r,
+					   "cannot update the BPF maps of the previous holdfastd")
 		     : 0;
 }
 

@@ -97,7 +97,7 @@ static const char *find_missing_capability(void)
 		return "CAP_BPF is missing";
 	if (!has_capability(CAP_PERFMON))
 		return "CAP_PERFMON is missing";
-	return "CAP_SYS_ADMIN is missing, which the maps of a former holdfastd need";
+	return "reusing the existing BPF maps requires CAP_SYS_ADMIN";
 }
 
 static void explain_permission_error(char ret[CAUSE_SIZE])
@@ -127,7 +127,7 @@ static void explain_kernel_version(char ret[CAUSE_SIZE])
 	major = strtoul(name.release, &rest, 10);
 	minor = *rest == '.' ? strtoul(rest + 1, NULL, 10) : 0;
 	if (major > OLDEST_MAJOR || (major == OLDEST_MAJOR && minor >= OLDEST_MINOR))
-		(void)snprintf(ret, CAUSE_SIZE, "kernel %s does not take it", name.release);
+		(void)snprintf(ret, CAUSE_SIZE, "kernel %s does not support it", name.release);
 	else
 		(void)snprintf(ret, CAUSE_SIZE, "kernel %s is older than %d.%d", name.release,
 			       OLDEST_MAJOR, OLDEST_MINOR);

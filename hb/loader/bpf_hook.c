@@ -483,8 +483,7 @@ static int format_hook_error(const struct iface_hook *hook, int r, const char *s
 
 	if (others)
 		return set_errmsg(error, HB_ERROR_SIZE, r, "%s: %s", hook->name, others);
-	(void)snprintf(message, sizeof message, "%s: %s on the way %s", hook->name, step,
-		       direction);
+	(void)snprintf(message, sizeof message, "%s: %s (%sbound)", hook->name, step, direction);
 	return loader_format_error(error, r, message);
 }
 
@@ -571,14 +570,14 @@ int loader_attach_hook(const struct iface_hook *hook, const struct hook_programs
 
 	loader_reset_libbpf_log(); /* Discard libbpf's messages from the query. */
 	if (r < 0)
-		return format_hook_error(
-			hook, r,
-			r == -EEXIST ? "another program has the place of our packet filter"
-				     : "cannot read the packet filters",
-			error);
+		return format_hook_error(hook, r,
+					 r == -EEXIST
+						 ? "another program occupies the packet filter slot"
+						 : "cannot read the packet filters",
+					 error);
 	r = state.tcx ? attach_choosing_tc_or_tcx(hook, &state, programs)
 		      : ensure_attached_first(hook, &state, programs);
-	return r < 0 ? format_hook_error(hook, r, "cannot attach our program", error) : r;
+	return r < 0 ? format_hook_error(hook, r, "cannot attach the BPF program", error) : r;
 }
 
 int loader_detach_hook(const struct iface_hook *hook, void *, char error[HB_ERROR_SIZE])
@@ -597,5 +596,5 @@ int loader_detach_hook(const struct iface_hook *hook, void *, char error[HB_ERRO
 		r = detach_our_programs(hook, &state);
 	if (r >= 0 && state.tcx && has_tc_filter(hook, &state))
 		r = detach_our_programs(hook, &state);
-	return r < 0 ? format_hook_error(hook, r, "cannot detach our program", error) : 0;
+	return r < 0 ? format_hook_error(hook, r, "cannot detach the BPF program", error) : 0;
 }

@@ -124,7 +124,7 @@ static int load_unit_program(struct hb_bpf *kernel, char error[HB_ERROR_SIZE])
 	int r;
 
 	if (!object)
-		return loader_format_error(error, -errno, "cannot read our BPF object");
+		return loader_format_error(error, -errno, "cannot read the BPF object");
 	select_programs_to_load(object, true);
 	r = reuse_map_fd(object, KERNEL_STATE_NAME, kernel->state_fd);
 	if (r >= 0)
@@ -138,7 +138,7 @@ static int load_unit_program(struct hb_bpf *kernel, char error[HB_ERROR_SIZE])
 		r = kernel->unit_fd < 0 ? -errno : 0;
 	}
 	bpf_object__close(object);
-	return r < 0 ? loader_format_error(error, r, "the kernel refused our BPF program for units")
+	return r < 0 ? loader_format_error(error, r, "the kernel refused the BPF program for units")
 		     : 0;
 }
 
@@ -175,23 +175,24 @@ static int load_bpf_object(struct hb_bpf *kernel, int state_fd, int addresses_fd
 
 	kernel->object = bpf_object__open_mem(hb_bpf_object, hb_bpf_object_bytes, NULL);
 	if (!kernel->object)
-		return loader_format_error(error, -errno, "cannot read our BPF object");
+		return loader_format_error(error, -errno, "cannot read the BPF object");
 	r = reuse_map_fd(kernel->object, KERNEL_STATE_NAME, state_fd);
 	if (r >= 0)
 		r = reuse_map_fd(kernel->object, KERNEL_ADDRESS_NAME, addresses_fd);
 	if (r < 0)
 		return loader_format_error(error, r,
-					   "cannot take over the BPF maps of the former holdfastd");
+					   "cannot take over the BPF maps of the previous "
+					   "holdfastd");
 	select_programs_to_load(kernel->object, false);
 	r = timers ? enable_bpf_timers(kernel->object) : 0;
 	if (r >= 0)
 		r = bpf_object__load(kernel->object);
 	if (r < 0)
-		return loader_format_error(error, r, "the kernel refused our BPF programs");
+		return loader_format_error(error, r, "the kernel refused the BPF programs");
 	r = find_maps_and_programs(kernel, ha_time_since(clock_boottime(), start));
 	if (r >= 0 && timers)
 		r = open_wakeup_ring(kernel);
-	return r < 0 ? loader_format_error(error, r, "our BPF object is not complete") : 0;
+	return r < 0 ? loader_format_error(error, r, "the BPF object is incomplete") : 0;
 }
 
 /*
@@ -361,13 +362,13 @@ int hb_bpf_new(const struct hb_bpf_config *config, struct hb_bpf **ret, char err
 	if (config->n_nodes < 1 || config->n_nodes > NODES_MAX || config->self >= config->n_nodes ||
 	    (config->n_links < 1 && config->n_nodes > 1) || config->n_links > LINKS_MAX)
 		return set_errmsg(error, HB_ERROR_SIZE, -EINVAL,
-				  "a number of nodes or links is out of range");
+				  "the number of nodes or links is out of range");
 	kernel = calloc(1, sizeof *kernel);
 	if (!kernel)
-		return loader_format_error(error, -ENOMEM, "kernel path");
+		return loader_format_error(error, -ENOMEM, "eBPF programs");
 	kernel->unit_fd = -1;
 	r = kernel->notify_fd = loader_open_notifications();
-	r = r < 0 ? loader_format_error(error, r, "cannot listen to changes of interfaces")
+	r = r < 0 ? loader_format_error(error, r, "cannot subscribe to interface changes")
 		  : adopt_maps_and_load(kernel, config, error);
 	if (r >= 0) {
 		*ret = kernel;

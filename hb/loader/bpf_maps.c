@@ -434,7 +434,7 @@ int loader_mmap_state(struct hb_bpf *kernel, char error[HB_ERROR_SIZE])
 
 	if (s == MAP_FAILED)
 		return loader_format_error(error, -errno,
-					   "cannot map the memory of our BPF programs");
+					   "cannot map the memory of the BPF programs");
 	kernel->state = s;
 	s->bytes = sizeof *s;
 	s->abi = KERNEL_ABI;

@@ -88,15 +88,15 @@ static int check_link_address(const struct hb_udp_config *config, uint8_t node, 
 				  "link %u of node %u: neither IPv4 nor IPv6", link, node);
 	if (is_not_host_address(&a))
 		return set_errmsg(error, HB_ERROR_SIZE, -EINVAL,
-				  "link %u of node %u: %s is not the address of one host", link,
-				  node, address_format(&a, text));
+				  "link %u of node %u: %s is not a unicast address", link, node,
+				  address_format(&a, text));
 	if (set_udp_address(&own, &config->address[config->self][link], 0) == 0)
 		return 0;
 	if (a.any.sa_family != own.any.sa_family ||
 	    is_loopback_address(&a) != is_loopback_address(&own))
 		return set_errmsg(error, HB_ERROR_SIZE, -EINVAL,
-				  "link %u: our address %s and that of node %u, %s, cannot reach "
-				  "each other",
+				  "link %u: the local address %s and that of node %u, %s, cannot "
+				  "reach each other",
 				  link, address_format(&own, own_text), node,
 				  address_format(&a, text));
 	return 0;

@@ -49,13 +49,13 @@ static int validate_and_add_key(struct hb_keys *keys, const uint8_t key[HB_KEY_B
 	uint32_t id;
 
 	if (keys->n >= HB_KEYS_MAX)
-		return format_line_error(position, "a third key; at most two are accepted");
+		return format_line_error(position, "too many keys; at most two are accepted");
 	if (memcmp(key, zeros, sizeof zeros) == 0)
 		return format_line_error(position,
-					 "the key is all zeros; make one with 'holdfast keygen'");
+					 "the key is all zeros; create one with 'holdfast keygen'");
 	id = compute_key_id(key);
 	if (keys->n > 0 && keys->id[0] == id)
-		return format_line_error(position, "the same key twice");
+		return format_line_error(position, "duplicate key");
 	keys->id[keys->n] = id;
 	memcpy(keys->key[keys->n], key, HB_KEY_BYTES);
 	keys->n++;
@@ -106,7 +106,8 @@ static int parse_key_lines(const char *text, size_t n, struct hb_keys *keys,
 	}
 	if (keys->n == 0) {
 		(void)snprintf(error, HB_ERROR_SIZE,
-			       "no key; make one with 'holdfast keygen' and copy it to all nodes");
+			       "no key; create one with 'holdfast keygen' and copy it to all "
+			       "nodes");
 		return -EINVAL;
 	}
 	return 0;
@@ -133,18 +134,18 @@ static int check_key_file_perms(int fd, const char *path, char error[HB_ERROR_SI
 	struct stat st;
 
 	if (fstat(fd, &st) < 0)
-		return format_file_error(error, path, "cannot look at the key file", -errno);
+		return format_file_error(error, path, "cannot inspect the key file", -errno);
 	if (!S_ISREG(st.st_mode))
 		return set_errmsg(error, HB_ERROR_SIZE, -EINVAL, "%s: not a regular file", path);
 	if (st.st_uid != geteuid())
 		return set_errmsg(
 			error, HB_ERROR_SIZE, -EPERM,
-			"%s: the key file belongs to user %u, not to user %u who reads it", path,
-			st.st_uid, geteuid());
+			"%s: the key file belongs to user %u, not to user %u, who is reading it",
+			path, st.st_uid, geteuid());
 	if (st.st_mode & 077)
 		return set_errmsg(error, HB_ERROR_SIZE, -EPERM,
-				  "%s: mode %04o lets other users read the key. Run chmod 600, and "
-				  "make a new key if they may have read it",
+				  "%s: mode %04o lets other users read the key. Run chmod 600, "
+				  "and create a new key if they may have read it",
 				  path, st.st_mode & 07777);
 	return 0;
 }

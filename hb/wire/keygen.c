@@ -13,7 +13,7 @@
 
 static const char HEADER[] =
 	"# Holdfast cluster key: the same file on every node, mode 0600. It proves that a\n"
-	"# heartbeat comes from a member; whoever has it can forge them. With two keys both\n"
+	"# heartbeat comes from a member; anyone who has it can forge one. With two keys both\n"
 	"# are accepted, and the first one is used once every node has it.\n";
 
 /*

@@ -18,13 +18,13 @@ static const char *host_address_problem(int family, const union config_address *
 
 	if (family == AF_INET) {
 		if (v4 >> 24 == 0)
-			return "this address cannot belong to a machine";
+			return "this is not a valid host address";
 		if (v4 >> 28 >= 0xe)
 			return "multicast, broadcast and reserved addresses are not allowed";
 		return NULL;
 	}
 	if (IN6_IS_ADDR_UNSPECIFIED(&address->v6))
-		return "this address cannot belong to a machine";
+		return "this is not a valid host address";
 	if (IN6_IS_ADDR_MULTICAST(&address->v6))
 		return "multicast addresses are not allowed";
 	if (IN6_IS_ADDR_V4MAPPED(&address->v6))
@@ -199,7 +199,7 @@ static int parse_http_url(const struct config_slot *slot, const char *text,
 	for (const char *p = at; *p; p++)
 		if (*p <= ' ' || *p > '~' || *p == '#')
 			return config_set_errmsg(errmsg,
-						 "blanks, # and characters beyond ASCII must be "
+						 "spaces, # and non-ASCII characters must be "
 						 "written as %%XX in a path");
 	return config_set_text(slot, text);
 }

@@ -241,7 +241,7 @@ char *config_list_restart_reasons(const struct config *from, const struct config
 	else if (!hot_restart && !takeover &&
 		 config_fencing_breaks_tie(from) != config_fencing_breaks_tie(to))
 		(void)fputs(
-			"fencing of equal halves: a node now has fencing devices, or has none\n",
+			"fencing as the tie-breaker: a node gained or lost its fencing devices\n",
 			out);
 	/*
 	 * A change in whether failover waits for watchdogs, or in how long it waits, requires a
@@ -298,9 +298,9 @@ void config_check_storage_change(const struct config *from, const struct config 
 			continue;
 		config_report_error(
 			report, to->storage.line,
-			"storage: volume_group = \"%s\" would hide the data of volume "
-			"\"%s\", which are in volume group \"%s\". Keep that one; it can "
-			"change when no volume is left",
+			"storage: volume_group = \"%s\" would hide the data of volume \"%s\", "
+			"which is in volume group \"%s\". It can be changed only when no volumes "
+			"exist",
 			is, volume->name, was);
 		return;
 	}
@@ -318,14 +318,14 @@ void config_check_local_watchdog(const struct config *config, const struct confi
 		config_report_error(
 			report, config_cluster_key_line(config, "lease_margin"),
 			"cluster: lease_margin = \"%s\" must be at least \"%s\" for the watchdog "
-			"that this node has in its own file",
+			"in this node's configuration file",
 			format_duration(is, config->timing.lease_margin_us),
 			format_duration(must, min_margin));
 	else if (!local->watchdog.device && config_relies_on_watchdogs(config))
 		config_report_error(
 			report, 0,
-			"groups need a watchdog, but this node has none. Set watchdog in agent in "
-			"the file of this node, restart holdfastd, and try again");
+			"groups need a watchdog, but this node has none. Set agent.watchdog in "
+			"this node's configuration file, restart holdfastd, and try again");
 }
 
 static int copy_local_field(const struct config_key *key, struct config *config,

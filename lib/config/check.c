@@ -117,8 +117,8 @@ static void check_clone_dependencies(const struct config *config, uint16_t i,
 
 		if (!other->everywhere)
 			config_error(report, CONFIG_RESOURCE, r,
-				     "it runs on all nodes, but depends on resource \"%s\", which "
-				     "runs on one. Remove everywhere or the dependency",
+				     "a clone cannot depend on resource \"%s\", which runs on "
+				     "only one node. Remove everywhere or the dependency",
 				     other->name);
 	}
 }
@@ -147,8 +147,8 @@ static void check_monitor_nodes(const struct config *config, const struct monito
 		if (node_mask_has(group_node_mask(&config->groups[index]), node))
 			continue;
 		config_error(report, CONFIG_MONITOR, monitor,
-			     "node \"%s\" cannot run group \"%s\", which is monitored. Remove the "
-			     "node from nodes of the monitor, or add it to nodes of the group",
+			     "node \"%s\" cannot run group \"%s\", which is monitored. Remove "
+			     "the node from the monitor's node list, or add it to the group's",
 			     config->nodes[node].name, config->groups[index].name);
 	}
 }
@@ -182,7 +182,7 @@ static void check_placement_monitor(const struct monitor_config *monitor,
 			     "gate needs a check that also works where the group does not "
 			     "run. %s",
 			     monitor->timing ? "Remove timing = \"active\""
-					     : "A floating IP is only where it runs");
+					     : "A floating IP exists only on the active node");
 }
 
 /* ---- monitor targets ---- */
@@ -208,8 +208,7 @@ static void check_monitor_watchdog(const struct config *config, uint16_t index,
 			     monitor->watchdog);
 	if (monitor->watchdog && strings_set_and_equal(config->watchdog.device, monitor->watchdog))
 		config_error(report, CONFIG_MONITOR, monitor,
-			     "watchdog = \"%.100s\" is already used by holdfastd (watchdog in "
-			     "agent)",
+			     "watchdog = \"%.100s\" is already used by holdfastd (agent.watchdog)",
 			     monitor->watchdog);
 	for (uint16_t i = 0; i < index; i++) {
 		const struct monitor_config *other = &config->monitors[i];
@@ -282,8 +281,9 @@ static void check_qdisk_votes(const struct config *config, struct config_report 
 	else
 		config_report_warning(
 			report, line,
-			"quorum_disk: the votes of the nodes cannot be split into equal halves, so "
-			"the disk has nothing to decide. It only shows which nodes run");
+			"quorum_disk: the votes of the nodes cannot be split into equal halves, "
+			"so the disk is never needed as a tie-breaker. It only provides disk "
+			"heartbeats");
 }
 
 static void check_quorum_disk(const struct config *config, struct config_report *report)
@@ -297,7 +297,7 @@ static void check_quorum_disk(const struct config *config, struct config_report 
 	if (disk->timeout_us < config->timing.timeout_us)
 		config_report_error(report, disk->line,
 				    "quorum_disk: timeout = \"%s\" must be at least \"%s\", the "
-				    "timeout of heartbeats",
+				    "heartbeat timeout",
 				    format_duration(is, disk->timeout_us),
 				    format_duration(must, config->timing.timeout_us));
 }
@@ -317,8 +317,9 @@ static void check_arbiter_applicable(const struct config *config, struct config_
 		return;
 	if (config_has_quorum_disk(config))
 		config_report_error(report, line,
-				    "cluster: arbiter cannot be used together with a quorum disk, "
-				    "which decides alone. Remove arbiter or quorum_disk");
+				    "cluster: arbiter cannot be used together with a quorum "
+				    "disk, which is already the tie-breaker. Remove arbiter or "
+				    "quorum_disk");
 	else if (config_count_nodes(config) < 2)
 		config_report_warning(report, line,
 				      "cluster: arbiter has no effect with one node. Remove it");
@@ -464,15 +465,15 @@ static void check_node_settings(const struct config *config, const struct node_c
 	if (node->removed) {
 		if (node->n_links || node->n_fence_levels)
 			config_error(report, CONFIG_NODE, node,
-				     "it was removed, so only its name is used. Remove links and "
-				     "fence; or, if it is to come back, removed = true");
+				     "a removed node can only have a name. Delete links and "
+				     "fence, or delete removed = true to restore the node");
 		return;
 	}
 	check_node_links(config, node, report);
 	if (node->witness && node->votes == 0)
 		config_error(report, CONFIG_NODE, node,
-			     "a witness without a vote does nothing. Set votes = 1, or remove the "
-			     "node");
+			     "a witness without a vote has no effect. Set votes = 1, or remove "
+			     "the node");
 }
 
 struct votes {
@@ -532,18 +533,18 @@ static void check_quorum_votes(const struct config *config, struct config_report
 	    config_relies_on_leases(config) && !has_even_split_tiebreaker(config))
 		config_report_error(
 			report, line,
-			"nodes: two nodes have no majority when the connection between them fails, "
-			"and devices that cut off storage cannot decide which one continues. Add a "
-			"third node (witness = true if it runs no groups) or a quorum_disk, or "
-			"remove the levels with such devices alone");
+			"nodes: two nodes have no majority when the connection between them "
+			"fails, and storage fencing cannot break the tie. Add a third node "
+			"(witness = true if it runs no groups) or a quorum_disk, or remove the "
+			"storage-only fencing levels");
 	else if (votes.voters == 2 && !has_even_split_tiebreaker(config))
 		config_report_error(
 			report, line,
-			"nodes: two nodes have no majority when the connection between them fails. "
-			"For floating IPs, set arbiter in cluster to an address outside both that "
-			"always answers, such as the gateway. Else use a shared disk "
-			"(quorum_disk), add a third node (witness = true if it runs no groups), or "
-			"configure fencing for both and set takeover = \"fence\"");
+			"nodes: two nodes have no majority when the connection between them "
+			"fails. For floating IPs, set arbiter in cluster to an address outside "
+			"both that always answers, such as the gateway. Otherwise use a shared "
+			"disk (quorum_disk), add a third node (witness = true if it runs no "
+			"groups), or configure fencing for both and set takeover = \"fence\"");
 	else if (votes.voters > 2 && votes.max * 2 > votes.total)
 		config_report_warning(
 			report, votes.biggest->line,
@@ -574,9 +575,9 @@ static void check_lease_enforcement(const struct config *config, uint16_t i,
 {
 	const struct group_config *group = &config->groups[i];
 	struct config_unenforced found = config_find_unenforced(config, i);
-	const char *subject = found.addresses && found.programs ? "its addresses and programs"
+	const char *subject = found.addresses && found.programs ? "its addresses and services"
 			      : found.addresses			? "its addresses"
-								: "its programs";
+								: "its services";
 	const char *when = "holdfastd hangs or is killed";
 	const char *remedy =
 		config->takeover == TAKEOVER_FENCE

@@ -76,8 +76,8 @@ void config_check_quorum_device(const struct config *config, struct config_repor
 		config_report_warning(
 			report, config->quorum_disk.line,
 			"quorum_disk: device = \"%.150s\" cannot be used on this machine: %s. "
-			"Connect the disk. One that is connected, and was prepared on another "
-			"node, gets its name when holdfastd starts",
+			"Connect the disk. If it was initialised on another node, this name "
+			"appears when holdfastd starts",
 			config->quorum_disk.device, strerror(errno));
 }
 
@@ -119,8 +119,8 @@ void config_ping_arbiters(const struct config *config, bool must_answer,
 		if (is_local_address(&to))
 			config_report_warning(
 				report, 0,
-				"cluster: arbiter = \"%s\" is an address of this machine. "
-				"If this machine is a node, name an address outside both nodes",
+				"cluster: arbiter = \"%s\" is an address of this machine. If "
+				"this machine is a node, use an address outside both nodes",
 				*a);
 		else if (percent == 0)
 			config_report_warning(
@@ -300,8 +300,8 @@ void config_check_local_machine(const struct config *config, mode_t mode,
 	if (mode & (S_IWGRP | S_IWOTH))
 		config_report_warning(
 			report, 0,
-			"other users can change this file, which names programs that run as root. "
-			"Remove their right with chmod go-w");
+			"other users can change this file, which names programs that run as "
+			"root. Fix this with chmod go-w");
 	if (config->power_command)
 		config_report_warning(
 			report, 0,

@@ -46,8 +46,8 @@ static void check_late_heartbeat_threshold(const struct config *config,
 	if (t->late_percent >= minimum)
 		return;
 	config_report_error(report, config_cluster_key_line(config, "late_warning"),
-			    "cluster: late_warning = \"%" PRIu32 "%%\" must be at least \"%" PRIu64
-			    "%%\", or heartbeats that are in time count as late",
+			    "cluster: late_warning = \"%" PRIu32 "%%\" must be at least "
+			    "\"%" PRIu64 "%%\", or punctual heartbeats are reported as late",
 			    t->late_percent, minimum);
 }
 
@@ -62,7 +62,7 @@ void config_check_timing(const struct config *config, struct config_report *repo
 		{"timeout", "interval", t->timeout_us, 3 * t->interval_us, t->interval_us, false,
 		 "one or two lost heartbeats must not count as a failure"},
 		{"stall_timeout", "timeout", t->stall_timeout_us, t->timeout_us, t->timeout_us,
-		 false, "other nodes do not notice earlier that holdfastd is not responding"},
+		 false, "other nodes cannot detect an unresponsive holdfastd any sooner"},
 		{"lease", "timeout", t->lease_us, t->timeout_us, t->timeout_us, false,
 		 "a node must not stop its groups before it counts as failed"},
 		{"lease", "timeout", t->lease_us, 10 * t->timeout_us, t->timeout_us, true,
@@ -102,9 +102,10 @@ void config_check_watchdog(const struct config *config, struct config_report *re
 	if (config->timing.lease_margin_us < minimum)
 		config_report_error(
 			report, line ? line : config->watchdog.line,
-			"cluster: lease_margin = \"%s\" is too short: groups could start elsewhere "
-			"before the watchdog has reset a node that hangs. Set lease_margin = "
-			"\"%s\" on all nodes, or the timeout of the watchdog (\"%s\") lower",
+			"cluster: lease_margin = \"%s\" is too short: groups could start "
+			"elsewhere before the watchdog has reset a node that hangs. Set "
+			"lease_margin = \"%s\" on all nodes, or lower the watchdog timeout "
+			"(\"%s\")",
 			format_duration(is, config->timing.lease_margin_us),
 			format_duration(must, minimum),
 			format_duration(timeout, config->watchdog.timeout_us));
@@ -127,8 +128,8 @@ static void check_site_failover(const struct config *config, struct config_repor
 			"know that the other one is down. Set etcd, or remove failover");
 	else if (site->failover_after_us < wait)
 		config_report_error(report, site->line,
-				    "site: failover_after = \"%s\" must be at least \"%s\", since "
-				    "a lost site may go on for so long",
+				    "site: failover_after = \"%s\" must be at least \"%s\", "
+				    "because an unreachable site may stay active that long",
 				    format_duration(is, site->failover_after_us),
 				    format_duration(must, wait));
 }
@@ -141,8 +142,7 @@ void config_check_sites(const struct config *config, struct config_report *repor
 		check_site_failover(config, report);
 	if (site->address && !site->etcd_user != !site->etcd_password_file)
 		config_report_error(report, site->line,
-				    "site: etcd_user and etcd_password_file belong together. Set "
-				    "both, or none");
+				    "site: etcd_user and etcd_password_file must be set together");
 	for (uint16_t g = 0; !site->address && g < config->n_groups; g++)
 		if (config->groups[g].site)
 			config_error(report, CONFIG_GROUP, &config->groups[g],

@@ -20,8 +20,7 @@ static void check_volume_id(const struct config *config, const struct volume_con
 	for (const struct volume_config *other = config->volumes; other < volume; other++)
 		if (other->id % VOLUME_PORTS == volume->id % VOLUME_PORTS)
 			config_error(report, CONFIG_VOLUME, volume,
-				     "id has the same TCP port as that of volume \"%s\"",
-				     other->name);
+				     "id maps to the same TCP port as volume \"%s\"", other->name);
 }
 
 static void check_volume_storage(const struct config *config, const struct volume_config *volume,
@@ -31,7 +30,7 @@ static void check_volume_storage(const struct config *config, const struct volum
 
 	if (!storage->volume_group)
 		config_error(report, CONFIG_VOLUME, volume,
-			     "needs a volume group of LVM on its nodes. Set storage = { "
+			     "needs an LVM volume group on its nodes. Set storage = { "
 			     "volume_group = \"vg0\"; };");
 	else if (volume->thin && !storage->thin_pool)
 		config_error(report, CONFIG_VOLUME, volume,
@@ -47,11 +46,10 @@ static void check_site_replication(const struct config *config, const struct pai
 		config_error(report, CONFIG_PAIR, pair, "there is no such volume");
 	else if (config->volumes[volume].back &&
 		 strcmp(config->volumes[volume].back, VOLUME_ROLLBACK_NONE) != 0)
-		config_error(
-			report, CONFIG_PAIR, pair,
-			"volume \"%s\" gets the data of snapshot \"%s\" first. Start its group, "
-			"and wait for that",
-			pair->name, config->volumes[volume].back);
+		config_error(report, CONFIG_PAIR, pair,
+			     "volume \"%s\" has a pending rollback to snapshot \"%s\". Start its "
+			     "group and wait for the rollback to finish",
+			     pair->name, config->volumes[volume].back);
 	if (pair->site[0] && config_find_object(config, CONFIG_SITE, pair->site) < 0)
 		config_error(report, CONFIG_PAIR, pair, "there is no site \"%s\"", pair->site);
 }
@@ -65,9 +63,9 @@ static void check_no_arbiter_with_volumes(const struct config *config, struct co
 	if (config_has_arbiter(config) && config_count_core_volumes(config))
 		config_report_error(
 			report, config_cluster_key_line(config, "arbiter"),
-			"arbiter: with an arbiter alone, both nodes could change a %s while "
-			"they cannot reach each other. Use a quorum_disk, fencing, or a third node "
-			"(witness = true) instead",
+			"arbiter: with an arbiter alone, both nodes could write to a %s while "
+			"they cannot reach each other. Use a quorum_disk, fencing, or a third "
+			"node (witness = true) instead",
 			config->n_volumes ? "volume" : "database");
 }
 
@@ -87,7 +85,7 @@ static void check_group_has_replica_node(const struct config *config,
 		found |= memchr(volume->nodes, group->nodes[i], volume->n_nodes) != NULL;
 	if (!found)
 		config_error(report, CONFIG_RESOURCE, r,
-			     "no node of group \"%s\" has a copy of volume \"%s\"", group->name,
+			     "no node of group \"%s\" has a replica of volume \"%s\"", group->name,
 			     volume->name);
 }
 

@@ -111,10 +111,10 @@ char *config_format_differences(const struct config *from, const struct config *
 	if (report.n == 0 && from->hash != to->hash)
 		for (enum config_section s = CONFIG_CLUSTER; s < CONFIG_SECTION_COUNT_; s++)
 			if (!config_has_same_order(from, to, s))
-				(void)fprintf(report.out, "%ss are in another order\n",
+				(void)fprintf(report.out, "%ss are in a different order\n",
 					      config_section_to_string(s));
 	if (report.dropped)
-		(void)fprintf(report.out, "and %zu differences more\n", report.dropped);
+		(void)fprintf(report.out, "and %zu more differences\n", report.dropped);
 	if (fclose(report.out) == 0 && r >= 0)
 		return text;
 	free(text);

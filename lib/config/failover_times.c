@@ -258,10 +258,10 @@ static void print_node_failure_times(const struct config *config,
 
 	(void)fprintf(out, "%-48s %11s %11s %11s\n", "A node fails: ms after the failure", "best",
 		      "typical", "worst");
-	(void)snprintf(label, sizeof label, "other nodes notice it (timeout %s)",
+	(void)snprintf(label, sizeof label, "other nodes detect it (timeout %s)",
 		       format_duration(text, config->timing.timeout_us));
 	print_best_typical_worst_line(label, &times->detection, out);
-	print_best_typical_worst_line("they have formed a cluster without it", &times->view, out);
+	print_best_typical_worst_line("a new membership is formed without it", &times->view, out);
 	if (config->takeover == TAKEOVER_FENCE) {
 		print_best_typical_worst_line("its first fencing level has confirmed it off",
 					      &times->fenced, out);
@@ -295,7 +295,7 @@ static void print_group_downtime(const struct config *config, uint16_t i,
 	}
 	print_best_typical_worst(group->name, &times->takeover, out);
 	if (programs)
-		(void)fprintf(out, "  + start of its programs, at most %s",
+		(void)fprintf(out, "  + start of its services, at most %s",
 			      format_duration(text, limit));
 	(void)fputc('\n', out);
 }
@@ -386,7 +386,7 @@ static void print_site_times(const struct config *config, FILE *out)
 		return;
 	(void)fprintf(out,
 		      "  this site stays active for %s after etcd and the other site have last "
-		      "answered; another one can follow after %s\n",
+		      "answered; the other site can take over after %s\n",
 		      format_duration(a, site->lease_us),
 		      format_time_span(b, config_site_takeover_wait_us(config)));
 	if (!site->failover_manual)
@@ -432,8 +432,7 @@ static void print_other_timeouts(const struct config *config, FILE *out)
 	if (check_ms)
 		(void)fprintf(
 			out,
-			"  the search for duplicate addresses delays other starts of a floating IP "
-			"by "
+			"  duplicate address detection delays other starts of a floating IP by "
 			"%" PRIu32 " ms\n",
 			check_ms);
 	print_start_waits(config, out);

@@ -27,7 +27,7 @@ static const struct config_key script_keys[] = {
 	{KEY("command", command), AT(monitor_config, command), AUX_AT(monitor_config, user),
 	 .min = 1, .max = CONFIG_ARGV_MAX,
 	 .required = true,
-	 .help = "program that checks, with arguments; exit code 0 means healthy"},
+	 .help = "health check program, with arguments; exit code 0 means healthy"},
 	{KEY("user", account), AT(monitor_config, user)},
 	{.name = NULL},
 };

@@ -218,7 +218,7 @@ static void register_list_objects(struct parser *parser, const struct object *pa
 
 		if (config_get_object(container, key->section, (size_t)key->max - 1)) {
 			config_report_error(parser->report, setting_line(setting),
-					    "%s: too many %s. The cluster can have %d in all",
+					    "%s: too many %s. The cluster can have at most %d",
 					    parent->label, key->name, (int)key->max);
 			return;
 		}
@@ -332,8 +332,8 @@ static void reject_list_of_only_removed_nodes(struct parser *parser, const struc
 
 	if (!any && nodes && config_setting_length(nodes) > 0)
 		config_report_error(parser->report, setting_line(nodes),
-				    "%s: nodes has only nodes that were removed. Add another one, "
-				    "or remove nodes to use all",
+				    "%s: nodes lists only removed nodes. Add a node, or delete "
+				    "the key to allow all nodes",
 				    object->label);
 }
 

@@ -218,7 +218,7 @@ static void read_name_value_group(const struct config_slot *slot, const char *la
 
 		if (get_setting_kind(element) != KIND_STRING)
 			config_report_error(report, config_setting_source_line(element),
-					    "%s: %s: the value of %s must be a text in quotes",
+					    "%s: %s: the value of %s must be a string in quotes",
 					    label, slot->key->name, config_setting_name(element));
 		else if (asprintf(&text, "%s=%s", config_setting_name(element),
 				  config_setting_get_string(element)) < 0)

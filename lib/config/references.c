@@ -76,7 +76,7 @@ static int parse_reference(const struct config_slot *slot, const char *text,
 	if (found == slot->object)
 		return config_set_errmsg(errmsg, "a %s cannot wait for itself", section_name);
 	if (section == CONFIG_NODE && ((const struct node_config *)found)->witness)
-		return config_set_errmsg(errmsg, "this node is a witness, where nothing else runs");
+		return config_set_errmsg(errmsg, "this node is a witness and cannot run resources");
 	if (section == CONFIG_RESOURCE && ((const struct resource_config *)found)->group !=
 						  ((struct resource_config *)slot->object)->group)
 		return config_set_errmsg(errmsg,
@@ -156,8 +156,8 @@ static int parse_recovery_target(const struct config_slot *slot, const char *tex
 	else if (config_find_resource(slot->config, text) >= 0 ||
 		 config_find_group(slot->config, text) >= 0)
 		return config_set_errmsg(errmsg,
-					 "this word has a meaning of its own here. Rename the "
-					 "resource or group with this name");
+					 "this is a reserved word. Rename the resource or group "
+					 "with this name");
 	else if (server)
 		kind = RECOVER_NODE;
 	monitor->recovery = (uint8_t)kind;

@@ -80,7 +80,7 @@ void config_collect_databases(struct config *config, struct config_report *repor
 			config_error(report, CONFIG_RESOURCE, r, "a volume has the same name");
 		} else if (config_count_core_volumes(config) == VOLUMES_MAX) {
 			config_error(report, CONFIG_RESOURCE, r,
-				     "a cluster can have %d volumes and databases in all",
+				     "a cluster can have at most %d volumes and databases",
 				     VOLUMES_MAX);
 		} else {
 			config->databases[config->n_databases] = r->type->database(r);

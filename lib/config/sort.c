@@ -75,11 +75,11 @@ bool config_check_cycle(const struct config *config, enum config_section section
 			      (const char *)config_get_object(config, section, at));
 		at = first_remaining_dependency(&graph, at);
 	} while (at != start && n < (int)(sizeof path - NAME_SIZE - 8));
-	config_error(
-		report, section, config_get_object(config, section, start),
-		"%s makes %ss wait for each other in a circle (%s%s). Remove one of these waits",
-		key, config_section_to_string(section), path,
-		at == start ? (const char *)config_get_object(config, section, start) : "...");
+	config_error(report, section, config_get_object(config, section, start),
+		     "%s creates a dependency cycle between %ss (%s%s). Remove one of these "
+		     "dependencies",
+		     key, config_section_to_string(section), path,
+		     at == start ? (const char *)config_get_object(config, section, start) : "...");
 	return true;
 }
 
@@ -271,7 +271,8 @@ static void add_mount_dependency(struct config *config, const struct config_moun
 			     path, config->resources[enclosing].name, r->name);
 	else if (r->n_deps == DEPS_MAX)
 		config_error(report, CONFIG_RESOURCE, r,
-			     "depends has no room for \"%s\", on whose file system %.100s is",
+			     "depends has too many entries to add \"%s\", whose file system "
+			     "contains %.100s",
 			     config->resources[enclosing].name, path);
 	else
 		r->deps[r->n_deps++] = enclosing;

@@ -38,8 +38,7 @@ static int parse_interface(const struct config_slot *slot, const char *text,
 	if (!config_is_valid_interface(text))
 		return config_set_errmsg(
 			errmsg,
-			"not a valid name of an interface (1 to %d characters without / : or "
-			"blank)",
+			"not a valid interface name (1 to %d characters without /, : or spaces)",
 			NET_IFNAME_MAX - 1);
 	for (size_t i = 0; words && words[i]; i++)
 		if (strcmp(words[i], text) == 0)
@@ -79,13 +78,12 @@ static int check_unit_name(const char *text, size_t n_suffixes, struct config_er
 	size_t n = strlen(text), i = 0;
 
 	if (n > UNIT_LEN_MAX || text[0] == '.' || strspn(text, LETTERS DIGITS ":-_.\\@") != n)
-		return config_set_errmsg(errmsg, "not a valid name of a systemd unit");
+		return config_set_errmsg(errmsg, "not a valid systemd unit name");
 	while (i < SUFFIXES_ALL && !unit_has_suffix(text, unit_suffixes[i]))
 		i++;
 	if (i == SUFFIXES_ALL)
 		return config_set_errmsg(
-			errmsg, "the type of the unit is missing, such as in \"%.100s.service\"",
-			text);
+			errmsg, "the unit type suffix is missing, as in \"%.100s.service\"", text);
 	if (i >= n_suffixes)
 		return config_set_errmsg(errmsg,
 					 "units of this type cannot be started and stopped");
@@ -164,13 +162,13 @@ static void print_command(struct config_slot *slot)
 TYPE(interface, STRING("a name in quotes"), .parse = parse_interface, TEXT);
 TYPE(interface_name, STRING("a name in quotes"), .parse = parse_interface,
      .print = print_interface_name);
-TYPE(interfaces, STRINGS("a list of names of interfaces, such as [ \"eth1\", \"eth2\" ]"),
+TYPE(interfaces, STRINGS("a list of interface names, such as [ \"eth1\", \"eth2\" ]"),
      .parse = parse_interface, STRING_VECTOR);
 TYPE(unit, STRING("the name of a unit in quotes"), .parse = parse_unit_name, TEXT);
 TYPE(unit_watched, STRING("the name of a unit in quotes"), .parse = parse_unit_name, TEXT);
 TYPE(process, STRING("a name in quotes"), .parse = parse_process_name, TEXT);
 TYPE(fence_agent, STRING("the name of a fence agent in quotes"), .parse = parse_fence_agent, TEXT);
 TYPE(command,
-     .expect = "a list of words, the program first, such as [ \"/usr/bin/app\", \"--daemon\" ]",
+     .expect = "a list of strings, the program first, such as [ \"/usr/bin/app\", \"--daemon\" ]",
      .kinds = KIND_LIST, .any_text = true, .parse = parse_command_word, .print = print_command,
      .free = config_free_string_list);

@@ -215,7 +215,7 @@ static int parse_system_account(const struct config_slot *slot, const char *text
 				struct config_errmsg *errmsg)
 {
 	if (parse_object_name(text) < 0)
-		return config_set_errmsg(errmsg, "not a valid name of an account or group");
+		return config_set_errmsg(errmsg, "not a valid user or group name");
 	return config_set_text(slot, text);
 }
 
@@ -518,7 +518,7 @@ static void print_final_action(struct config_slot *slot)
 TYPE(name, STRING("a name in quotes"), .parse = parse_name_value, .print = print_char_array);
 TYPE(account_name, STRING("a name in quotes"), .parse = parse_storage_account_name,
      .print = print_char_array);
-TYPE(comment, STRING("a text in quotes"), .parse = parse_comment, .print = print_char_array);
+TYPE(comment, STRING("a string in quotes"), .parse = parse_comment, .print = print_char_array);
 TYPE(path, STRING("a path in quotes"), .parse = parse_path, TEXT);
 TYPE(socket, STRING("a path in quotes"), .parse = parse_path, TEXT);
 TYPE(account, STRING("a name in quotes"), .parse = parse_system_account, TEXT);

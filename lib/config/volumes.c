@@ -75,7 +75,8 @@ static int parse_lvm_name(const struct config_slot *slot, const char *text,
 
 	if (n == 0 || n >= VOLUME_LVM_SIZE || strspn(text, allowed) != n || text[0] == '-' ||
 	    text[0] == '.')
-		return config_set_errmsg(errmsg, "must be a name of LVM with at most %d characters",
+		return config_set_errmsg(errmsg,
+					 "must be a valid LVM name with at most %d characters",
 					 VOLUME_LVM_SIZE - 1);
 	return config_set_text(slot, text);
 }
@@ -151,9 +152,9 @@ TYPE(size, STRING("a size in quotes, such as \"100GiB\""), .parse = parse_size_v
      .print = print_size);
 TYPE(instant, STRING("a time in quotes"), .parse = parse_timestamp, .print = print_timestamp);
 TYPE(lvm_name, STRING("a name in quotes"), .parse = parse_lvm_name, TEXT);
-TYPE(text, STRING("a text in quotes"), .parse = parse_limited_text, TEXT);
-TYPE(notes, STRING("a text in quotes"), .any_text = true, .parse = parse_limited_text, TEXT);
-TYPE(sealed, STRING("a text in quotes"), .hidden = true, .parse = parse_limited_text,
+TYPE(text, STRING("a string in quotes"), .parse = parse_limited_text, TEXT);
+TYPE(notes, STRING("a string in quotes"), .any_text = true, .parse = parse_limited_text, TEXT);
+TYPE(sealed, STRING("a string in quotes"), .hidden = true, .parse = parse_limited_text,
      .print = print_encrypted_secret, .free = config_free_text);
 TYPE(volume, STRING("the name of a volume in quotes"), .parse = parse_volume_reference,
      .print = print_volume_reference);

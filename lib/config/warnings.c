@@ -18,12 +18,12 @@ bool config_get_key_table(size_t i, struct config_keys *ret)
 		[CONFIG_FILE] = "the top level of the file",
 		[CONFIG_CLUSTER] = "cluster",
 		[CONFIG_AGENT] = "agent",
-		[CONFIG_WATCHDOG] = "watchdog in agent",
+		[CONFIG_WATCHDOG] = "agent.watchdog",
 		[CONFIG_QUORUM_DISK] = "quorum_disk",
 		[CONFIG_FENCING] = "fencing",
-		[CONFIG_DEVICE] = "devices in fencing",
+		[CONFIG_DEVICE] = "fencing.devices",
 		[CONFIG_NODE] = "nodes",
-		[CONFIG_LEVEL] = "fence of nodes",
+		[CONFIG_LEVEL] = "the fence list of a node",
 		[CONFIG_GROUP] = "groups",
 		[CONFIG_RESOURCE] = "resources",
 		[CONFIG_EXCLUSION] = "exclusions",
@@ -166,16 +166,16 @@ static void warn_unusable_final_action(const struct config_slot *slot, struct co
 
 	if (action == FINAL_WATCHDOG_RESET && !slot->config->watchdog.device)
 		(void)snprintf(reason, sizeof reason,
-			       "this node has no watchdog. Set watchdog in agent");
+			       "this node has no watchdog. Set agent.watchdog");
 	else if (action == FINAL_IO_FENCE)
-		(void)snprintf(reason, sizeof reason, "this version has no device for this action");
+		(void)snprintf(reason, sizeof reason, "this version does not support this action");
 	else if (action >= FINAL_BMC_RESET && action <= FINAL_BMC_NMI && unfenced)
 		(void)snprintf(reason, sizeof reason,
 			       "node \"%s\" has no fencing device. Set fence for this node",
 			       unfenced->name);
 	if (*reason)
 		config_warning(report, slot->section, slot->object,
-			       "%s = \"%s\" cannot be carried out, and nothing is done instead: %s",
+			       "%s = \"%s\" cannot be executed and will have no effect: %s",
 			       slot->key->name, final_action_to_string(action), reason);
 }
 
@@ -209,8 +209,9 @@ static void warn_colocated_group_lacks_node(const struct config *config,
 		if (!exclusive || exclusive == group_node_mask(other))
 			continue;
 		config_warning(report, CONFIG_GROUP, group,
-			       "is down while group \"%s\" runs on node \"%s\", because they share "
-			       "their node. Add that node to nodes, or remove it from \"%s\"",
+			       "cannot run while group \"%s\" is on node \"%s\", because the "
+			       "groups are colocated. Add that node to nodes, or remove it from "
+			       "\"%s\"",
 			       other->name, config->nodes[node_mask_first(exclusive)].name,
 			       other->name);
 	}
@@ -228,7 +229,7 @@ static void warn_wait_for_manual_group(const struct config *config, uint16_t i,
 			config_warning(report, CONFIG_GROUP, group,
 				       "when the cluster starts, this group waits for group "
 				       "\"%s\", which has autostart = false and must be started "
-				       "by command",
+				       "manually",
 				       other->name);
 	}
 }
@@ -266,8 +267,8 @@ static void warn_groups_not_spread(const struct config *config, struct config_re
 			return;
 	if (config->n_groups >= many)
 		config_warning(report, CONFIG_GROUP, first,
-			       "this group and the %u others start on node \"%s\". To spread them, "
-			       "set nodes in each, in another order",
+			       "this group and the %u others start on node \"%s\". To spread "
+			       "them, give each group a different order in nodes",
 			       config->n_groups - 1U, config->nodes[first->nodes[0]].name);
 }
 
@@ -390,8 +391,8 @@ static void warn_about_fencing(const struct config *config, struct config_report
 		if (!is_fence_device_used(config, i))
 			config_warning(
 				report, CONFIG_DEVICE, &config->fencing.devices[i],
-				"no node is fenced with this device. Add the device to fence "
-				"of a node, or remove it");
+				"no node is fenced with this device. Add the device to the fence "
+				"list of a node, or remove it");
 	if (config_fencing_breaks_tie(config) && config_is_even_split_possible(config))
 		warn_mutual_fencing_race(config, report);
 }
@@ -427,18 +428,17 @@ static void warn_insecure_etcd(const struct local_site_config *site, struct conf
 			continue;
 		config_report_warning(
 			report, site->line,
-			"site: etcd = \"%s\" is not encrypted: whoever can read or "
-			"change packets on the way can stop the groups of both sites. "
-			"Use https:// and etcd_ca_file",
+			"site: etcd = \"%s\" is not encrypted: an attacker on the network path "
+			"can stop the groups of both sites. Use https:// and etcd_ca_file",
 			site->etcd[i]);
 		break;
 	}
 	if (site->etcd && !site->etcd_user && !site->etcd_certificate)
 		config_report_warning(
 			report, site->line,
-			"site: etcd asks for no login: whoever reaches it can stop the "
-			"groups of both sites. Create a user there, and set etcd_user "
-			"and etcd_password_file, or etcd_certificate_file");
+			"site: etcd has no authentication: anyone who can reach it can stop the "
+			"groups of both sites. Create a user there, and set etcd_user and "
+			"etcd_password_file, or etcd_certificate_file");
 }
 
 static void warn_about_sites(const struct config *config, struct config_report *report)
@@ -450,9 +450,9 @@ static void warn_about_sites(const struct config *config, struct config_report *
 		if (config->groups[g].site && !config_get_paired_site(config))
 			config_warning(
 				report, CONFIG_GROUP, &config->groups[g],
-				"site = \"active\": it does not start before this cluster is "
-				"paired with another one (holdfast site pair), and active "
-				"(holdfast site promote)");
+				"site = \"active\": the group will not start until this cluster "
+				"is paired (holdfast site pair) and promoted (holdfast site "
+				"promote)");
 }
 
 /* ---- entry point ---- */

@@ -10,7 +10,7 @@
 #include <string.h>
 
 #define NUMBER_DIGITS 20 /* digits of UINT64_MAX */
-#define TOKEN_SIZE    192
+#define TOKEN_SIZE    256
 
 /*
  * The output buffer of event_format_message(). Once a piece of text has not fitted, nothing more is
@@ -138,7 +138,7 @@ static void append_monitor_failure_reason(struct message_buffer *out, uint64_t m
 		return;
 	append_string(out, ": monitor ");
 	append_monitor_name(out, monitor);
-	append_string(out, " found a failure");
+	append_string(out, " reported a failure");
 }
 
 static void append_volume_name(struct message_buffer *out, uint64_t volume)
@@ -196,8 +196,7 @@ static void append_membership_change(struct message_buffer *out, uint64_t before
 		  joined = before ? now & ~(node_mask)before : 0;
 
 	if (gone)
-		append_nodes_with_verb(out, gone, " is no longer part of ",
-				       " are no longer part of ");
+		append_nodes_with_verb(out, gone, " has left ", " have left ");
 	else if (joined)
 		append_nodes_with_verb(out, joined, " has joined ", " have joined ");
 	append_string(out, "the cluster");
@@ -332,30 +331,28 @@ static void append_table_entry(struct message_buffer *out, uint64_t value, const
 	}
 DEFINE_TABLE_APPENDER(
 	append_down_confirmation, DOWN_COUNT_, [DOWN_UNCONFIRMED] = "it is not confirmed off",
-	[DOWN_LEASE_EXPIRED] = "it was unreachable for so long that it has stopped them",
-	[DOWN_FENCED] = "it is confirmed off",
-	[DOWN_STORAGE_FENCED] = "it was fenced, and has stopped them by now",
-	[DOWN_LEFT] = "it stopped cleanly", [DOWN_RELEASED] = "it runs none any more",
-	[DOWN_NEVER_HOSTS] = "it never ran any",
-	[DOWN_FIPS_BLOCKED] = "its kernel has taken its floating IPs off the network",
-	[DOWN_BY_ARBITER] =
-		"it was unreachable for so long that it has stopped them. An arbiter answers")
-DEFINE_TABLE_APPENDER(append_placement_cause,
-		      CAUSE_COUNT_, [CAUSE_NONE] = "none", [CAUSE_START] = "first start",
-		      [CAUSE_ADMIN] = "command", [CAUSE_FAILOVER] = "failover",
-		      [CAUSE_FAILURE] = "failure of the group", [CAUSE_LEAVE] = "stop of its node",
-		      [CAUSE_CONFLICT] = "it ran on more than one node",
-		      [CAUSE_MONITOR] = "monitor error", [CAUSE_FAILBACK] = "failback",
-		      [CAUSE_RESTART] = "restart", [CAUSE_GATE] = "error of a gate monitor",
-		      [CAUSE_COLOCATION] = "it shares its node with another group",
-		      [CAUSE_LINK] = "its node lost the link to its clients or its disk",
-		      [CAUSE_SITE] = "this site became the active one",
-		      [CAUSE_CONFIG_CHANGE] = "change of its configuration")
+	[DOWN_LEASE_EXPIRED] = "its lease has expired", [DOWN_FENCED] = "it is confirmed off",
+	[DOWN_STORAGE_FENCED] = "it was fenced from storage and its lease has expired",
+	[DOWN_LEFT] = "it stopped cleanly", [DOWN_RELEASED] = "it has released its groups",
+	[DOWN_NEVER_HOSTS] = "it never runs groups",
+	[DOWN_FIPS_BLOCKED] = "its eBPF lease filter has blocked its floating IPs",
+	[DOWN_BY_ARBITER] = "its lease has expired and the arbiter is reachable")
+DEFINE_TABLE_APPENDER(
+	append_placement_cause,
+	CAUSE_COUNT_, [CAUSE_NONE] = "none", [CAUSE_START] = "automatic start",
+	[CAUSE_ADMIN] = "command", [CAUSE_FAILOVER] = "failover", [CAUSE_FAILURE] = "group failure",
+	[CAUSE_LEAVE] = "node stop", [CAUSE_CONFLICT] = "it ran on more than one node",
+	[CAUSE_MONITOR] = "monitor error", [CAUSE_FAILBACK] = "failback",
+	[CAUSE_RESTART] = "restart", [CAUSE_GATE] = "placement monitor failed",
+	[CAUSE_COLOCATION] = "colocation with another group",
+	[CAUSE_LINK] = "its node lost the link to its clients or its disk",
+	[CAUSE_SITE] = "this site became the active one",
+	[CAUSE_CONFIG_CHANGE] = "configuration change")
 DEFINE_TABLE_APPENDER(
 	append_reply_text, REPLY_CODE_COUNT_, [REPLY_ACCEPTED] = "accepted",
 	[REPLY_NOTHING_TO_DO] = "nothing to do", [REPLY_NO_QUORUM] = "refused, no quorum",
-	[REPLY_BUSY] = "refused, another command about it came first",
-	[REPLY_BAD_TARGET] = "refused, not a node that may run it",
+	[REPLY_BUSY] = "refused, a conflicting command came first",
+	[REPLY_BAD_TARGET] = "refused, the group is not allowed on that node",
 	[REPLY_TARGET_DOWN] = "refused, the node is not in the cluster",
 	[REPLY_NO_TARGET] = "refused, no other node can run it",
 	[REPLY_OFFLINE] = "refused, the group is stopped",
@@ -369,31 +366,30 @@ DEFINE_TABLE_APPENDER(
 	[REPLY_TARGET_UP] = "refused, the node is reachable",
 	[REPLY_NOT_CONFIRMED_DOWN] = "refused, a node is unreachable and not confirmed off",
 	[REPLY_UNMET_PREREQ] = "refused, the group cannot run there",
-	[REPLY_COLOCATION] = "refused, a group that shares its node cannot run there",
+	[REPLY_COLOCATION] = "refused, a colocated group cannot run there",
 	[REPLY_RUNS_ELSEWHERE] = "refused, it runs on another node",
-	[REPLY_NEEDED_FOR_QUORUM] = "refused, without it the other nodes lose quorum",
-	[REPLY_STALE_REPLICA] = "refused, the data on that node are not complete")
-DEFINE_TABLE_APPENDER(
-	append_skip_reason,
-	MONITOR_SKIP_COUNT_, [SKIP_INACTIVE] = "what it watches is not running there",
-	[SKIP_SUSPENDED] = "the cluster is in maintenance mode",
-	[SKIP_BUSY] = "another recovery of the group is under way",
-	[SKIP_LEAVING] = "the node is not online",
-	[SKIP_DONE] = "its final action was already taken",
-	[SKIP_NEW] = "the monitor is new and has not been normal yet. Check its settings")
+	[REPLY_NEEDED_FOR_QUORUM] = "refused, the other nodes would lose quorum",
+	[REPLY_STALE_REPLICA] = "refused, the replica on that node is not in sync")
+DEFINE_TABLE_APPENDER(append_skip_reason,
+		      MONITOR_SKIP_COUNT_, [SKIP_INACTIVE] = "its target is not running there",
+		      [SKIP_SUSPENDED] = "the cluster is in maintenance mode",
+		      [SKIP_BUSY] = "another recovery of the group is in progress",
+		      [SKIP_LEAVING] = "the node is not online",
+		      [SKIP_DONE] = "its final action was already taken",
+		      [SKIP_NEW] = "the monitor is new and has never passed. Check its settings")
 
 DEFINE_TABLE_APPENDER(
 	append_job_description,
-	JOB_KIND_COUNT_, [JOB_NONE] = "an order", [JOB_VOLUME_CREATE] = "creating volume",
+	JOB_KIND_COUNT_, [JOB_NONE] = "unknown job", [JOB_VOLUME_CREATE] = "creating volume",
 	[JOB_VOLUME_MODIFY] = "changing the size or settings of volume",
 	[JOB_VOLUME_SNAPSHOT] = "changing the snapshots of volume",
 	[JOB_VOLUME_DELETE] = "deleting volume", [JOB_VOLUME_RESTORE] = "restoring volume",
-	[JOB_VOLUME_HEAL] = "ending the split of volume", [JOB_SITE_COMPLETE] = "pairing with site",
-	[JOB_SITE_REMOVE] = "removing site", [JOB_PAIR_COMPLETE] = "pairing volume",
-	[JOB_PAIR_MODIFY] = "changing the pair of volume",
-	[JOB_PAIR_SWITCH] = "switching the sites of volume",
-	[JOB_PAIR_REMOVE] = "ending the pair of volume",
-	[JOB_VOLUME_MOVE] = "moving a copy of volume")
+	[JOB_VOLUME_HEAL] = "resolving the split brain of volume",
+	[JOB_SITE_COMPLETE] = "pairing with site", [JOB_SITE_REMOVE] = "removing site",
+	[JOB_PAIR_COMPLETE] = "pairing volume",
+	[JOB_PAIR_MODIFY] = "changing the replication settings of volume",
+	[JOB_PAIR_SWITCH] = "switching over volume", [JOB_PAIR_REMOVE] = "unpairing volume",
+	[JOB_VOLUME_MOVE] = "moving a replica of volume")
 
 /*
  * Appends a whole sentence about an unmet prerequisite, because its wording depends on whether the
@@ -404,7 +400,7 @@ static void append_unmet_prereq(struct message_buffer *out, uint64_t value)
 	static const char *const words[PREREQ_COUNT_][2] = {
 		[PREREQ_LEASE_UNENFORCED] = {"group ", " is not protected if holdfastd hangs on "},
 		[PREREQ_NO_ROUTE] = {"group ", " lacks a route to some clients on "},
-		[PREREQ_DISK_FULL] = {"a disk is full that group ", " uses on "},
+		[PREREQ_DISK_FULL] = {"a disk of group ", " is full on "},
 		[PREREQ_ADDRESS_CONFLICT] = {"group ", " has an address conflict on "},
 		[PREREQ_NO_LINK] = {"clients could not reach group ", " if it ran on "},
 	};
@@ -413,7 +409,7 @@ static void append_unmet_prereq(struct message_buffer *out, uint64_t value)
 					  : (const char *const[]){"group ", " cannot run on "};
 	bool runs = value == PREREQ_NO_LINK && out->event->arg[1];
 
-	append_string(out, runs ? "clients do not reach group " : word[0]);
+	append_string(out, runs ? "clients cannot reach group " : word[0]);
 	append_group_name(out, out->event->group);
 	append_string(out, runs ? " on " : word[1]);
 	append_node_name(out, out->event->node);

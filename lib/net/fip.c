@@ -106,8 +106,8 @@ static int find_target_link(const struct net *net, const struct fip *f, struct n
 	if (*ret_link)
 		return 0;
 	if (port)
-		snprintf(ret_text, NET_TEXT_SIZE, "%s: %.*s is a port now", ip, FIP_NAME_SIZE - 1,
-			 configured);
+		snprintf(ret_text, NET_TEXT_SIZE, "%s: %.*s is now a bond or bridge port", ip,
+			 FIP_NAME_SIZE - 1, configured);
 	else if (configured[0])
 		snprintf(ret_text, NET_TEXT_SIZE, "%s: there is no interface %.*s", ip,
 			 FIP_NAME_SIZE - 1, configured);
@@ -752,7 +752,7 @@ static void report_fip_restored(struct net *net, struct fip *f, int was_away)
 	}
 	snprintf(net_queue_event(net, f, NET_EVENT_REPAIRED, 0), NET_TEXT_SIZE, "%s %s %s%s",
 		 net_ip_format(ip, &f->address.ip), removed ? "was removed from" : "is back on",
-		 f->name, removed && f->removals == REMOVALS_REPORTED ? " again and again" : "");
+		 f->name, removed && f->removals == REMOVALS_REPORTED ? " repeatedly" : "");
 }
 
 /*

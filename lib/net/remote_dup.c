@@ -217,7 +217,7 @@ void fip_query_start(struct net *net, struct fip *f, const struct net_query *que
 		fip_query_finish(net, f, NET_QUERY_UNCONFIRMED, text);
 	/* Update the filters before replies can arrive. */
 	else if (net_update_socket_filters(net) < 0)
-		finish_query_as_unconfirmed(net, f, "answers cannot be received");
+		finish_query_as_unconfirmed(net, f, "cannot receive replies");
 	else if (query->listen && query->unicast)
 		probe_all_peer_macs(net, f);
 	else
@@ -238,11 +238,11 @@ void fip_query_advance(struct net *net, struct fip *f, ha_time now)
 	if (!link || !net_link_is_running(link))
 		finish_query_as_unconfirmed(net, f, "there is no link");
 	else if (!net_link_uses_arp(link))
-		finish_query_as_unconfirmed(net, f, "nobody can be asked");
+		finish_query_as_unconfirmed(net, f, "probing is not possible");
 	else if (query->disturbed)
 		finish_query_as_unconfirmed(net, f, "the link has changed");
 	else if (query->probes_left > 0 && dad_send_probe(net, f, link, query->claims) < 0)
-		finish_query_as_unconfirmed(net, f, "the question could not be sent");
+		finish_query_as_unconfirmed(net, f, "the probe could not be sent");
 	else if (query->probes_left > 0) {
 		/*
 		 * Also send a unicast probe to the peer node. It only supplements the broadcast, so

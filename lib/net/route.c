@@ -221,7 +221,7 @@ static void format_route_error(const struct net_route *route, int error,
 	size_t n = strlen(format_route_message(route, ": ", ret_text));
 
 	(void)snprintf(ret_text + n, NET_TEXT_SIZE - n, "%s",
-		       error == -EEXIST ? "the node has one with this metric"
+		       error == -EEXIST ? "a route with this metric exists"
 					: strerrordesc_np(-error));
 }
 
@@ -364,7 +364,7 @@ void routes_repair_if_due(struct net *net, struct fip *f, ha_time now)
 		memcpy(net_queue_event(net, f, NET_EVENT_ROUTE_MISSING, error), f->routes_errmsg,
 		       sizeof f->routes_errmsg);
 	} else if (back && !missing && !known) {
-		format_route_message(back, " was gone, put back",
+		format_route_message(back, " was missing, restored",
 				     net_queue_event(net, f, NET_EVENT_ROUTE_RESTORED, 0));
 	}
 	if (missing || (back && !known))

@@ -59,7 +59,7 @@ static int parse_prefix(const char *text, struct net_prefix *ret,
 	p.length = (uint8_t)length;
 	net = mask_host_bits(&p);
 	if (memcmp(net.bytes, p.bytes, sizeof p.bytes) != 0)
-		return reject_route(errmsg, "%s is an address within a network. Write %s", text,
+		return reject_route(errmsg, "%s is not a network address. Use %s", text,
 				    format_prefix(corrected, &net));
 	*ret = p;
 	return 0;
@@ -115,7 +115,7 @@ static int parse_interface_option(const char *text, struct net_route *r,
 				  char errmsg[static NET_ROUTE_ERRMSG_SIZE])
 {
 	if (strlen(text) >= sizeof r->interface || strchr(text, '/'))
-		return reject_route(errmsg, "\"%s\" is not a valid name of an interface", text);
+		return reject_route(errmsg, "\"%s\" is not a valid interface name", text);
 	(void)snprintf(r->interface, sizeof r->interface, "%s", text);
 	return 0;
 }
@@ -128,8 +128,9 @@ static int parse_table_option(const char *text, struct net_route *r,
 	r->table = TABLE_MAIN;
 	if (strcmp(text, "main") != 0)
 		k = parse_ranged_number(text, 1, UINT32_MAX, &r->table, errmsg);
-	return r->table == TABLE_LOCAL ? reject_route(errmsg, "table 255 belongs to the kernel")
-				       : k;
+	return r->table == TABLE_LOCAL
+		       ? reject_route(errmsg, "table 255 is reserved for the kernel")
+		       : k;
 }
 
 static int parse_metric_option(const char *text, struct net_route *r,
@@ -210,8 +211,8 @@ static const char *next_token(const char **text, char ret[static WORD_SIZE])
 static int reject_unknown_route_keyword(const char *name, unsigned int of,
 					char errmsg[static NET_ROUTE_ERRMSG_SIZE])
 {
-	int n = snprintf(errmsg, NET_ROUTE_ERRMSG_SIZE, "\"%s\" is not known here. There are",
-			 name);
+	int n = snprintf(errmsg, NET_ROUTE_ERRMSG_SIZE,
+			 "unknown keyword \"%s\". Valid keywords:", name);
 
 	for (size_t i = 0; i < KEYWORD_COUNT && n < NET_ROUTE_ERRMSG_SIZE; i++)
 		if (keywords[i].applies_to & of && keywords[i].read != parse_table_option)
@@ -240,7 +241,7 @@ static int parse_keyword_and_value(const char *name, const char **text, struct n
 	if (i == KEYWORD_COUNT)
 		return reject_unknown_route_keyword(name, of, errmsg);
 	if (*seen & 1U << i)
-		return reject_route(errmsg, "\"%s\" is there twice", name);
+		return reject_route(errmsg, "\"%s\" is given twice", name);
 	*seen |= 1U << i;
 	if (!*next_token(text, value))
 		return reject_route(errmsg, "a value is missing after \"%s\"", name);
@@ -265,7 +266,7 @@ static int check_route_consistency(const struct net_route *r,
 {
 	if (net_route_family(r) < 0)
 		return reject_route(errmsg,
-				    "IPv4 and IPv6 addresses cannot be in one route or rule");
+				    "IPv4 and IPv6 addresses cannot be mixed in one route or rule");
 	if (r->rule && !r->table)
 		return reject_route(errmsg, "a rule needs a table, such as \"table 100\"");
 	if (r->onlink && !r->via.family)

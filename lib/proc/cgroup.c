@@ -228,7 +228,7 @@ void cgroup_kill(int home, const char *name)
 	_cleanup_close_ int fd = open_cgroup_file(home, name, "cgroup.kill", O_WRONLY);
 
 	if (fd >= 0 && write(fd, "1", 1) < 0)
-		log_warning("cannot end the processes of %s: %s", name, strerror(errno));
+		log_warning("cannot terminate the processes of %s: %s", name, strerror(errno));
 }
 
 static FILE *open_cgroup_procs(int home, const char *name)

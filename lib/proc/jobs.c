@@ -154,7 +154,7 @@ static void arm_job_timer(struct proc_jobs *jobs)
 	if (sd_event_source_set_time(jobs->timer, due.us) < 0 ||
 	    sd_event_source_set_enabled(
 		    jobs->timer, due.us == HA_TIME_NEVER.us ? SD_EVENT_OFF : SD_EVENT_ONESHOT) < 0)
-		log_err("cannot set the timer of programs");
+		log_err("cannot set the program timeout timer");
 }
 
 static void terminate_job(struct proc_jobs *jobs, struct job *job, ha_time now)
@@ -294,8 +294,8 @@ static void on_helper_died(struct proc_jobs *jobs)
 	struct proc_report lost = {0};
 	int r;
 
-	(void)snprintf(lost.result.text, sizeof lost.result.text, "%s has ended",
-		       fork_server ? fork_server : "the process that starts programs");
+	(void)snprintf(lost.result.text, sizeof lost.result.text, "%s has exited",
+		       fork_server ? fork_server : "the program launcher");
 	log_err("%s unexpectedly. Starting it again", lost.result.text);
 	stop_helper(jobs);
 	/*
@@ -304,7 +304,7 @@ static void on_helper_died(struct proc_jobs *jobs)
 	 */
 	r = fork_server ? 0 : start_helper(jobs);
 	if (r < 0)
-		log_err("cannot start the process that starts programs: %s", strerror(-r));
+		log_err("cannot start the program launcher: %s", strerror(-r));
 	/* Callbacks may add jobs, but only at the front of the list. */
 	for (struct job *job = jobs->list, *next; job; job = next) {
 		next = job->next;

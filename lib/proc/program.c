@@ -193,9 +193,9 @@ void program_exec(const struct proc_program *program, pid_t parent, const int fd
 	    close_range(FAILURE_FD + 1, ~0U, 0) < 0)
 		exit_with_error(failure_fd, "cannot close descriptors");
 	if (chdir("/") < 0)
-		exit_with_error(FAILURE_FD, "cannot go to /");
+		exit_with_error(FAILURE_FD, "cannot change directory to /");
 	if (!build_environment(program, &env))
-		exit_with_error(FAILURE_FD, "cannot read its secrets. The journal says which");
+		exit_with_error(FAILURE_FD, "cannot read its secrets; see the journal");
 	failed_step = program->user ? switch_to_user(program->user) : NULL;
 	if (failed_step)
 		exit_with_error(FAILURE_FD, failed_step);

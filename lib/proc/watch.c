@@ -193,7 +193,7 @@ static void describe_kill_reason(struct proc_watch *watch)
 {
 	if (watch->output_exceeded)
 		(void)snprintf(watch->result.text, sizeof watch->result.text,
-			       "killed, because it printed too much");
+			       "killed because of excessive output");
 	else
 		(void)snprintf(watch->result.text, sizeof watch->result.text,
 			       "took longer than %.1f s and was killed",

@@ -204,8 +204,8 @@ static int format_lock_busy_error(const struct holder *holder, const char *name,
 				   ") runs on this node and locks '%s'",
 				   holder->agent, name);
 	return store_error(error, -EBUSY,
-			   "the disk hangs: holdfastd (process %" PRId64 ") has ended, but its "
-			   "process %" PRId64 " still waits for the disk and locks '%s'",
+			   "the disk is hung: holdfastd (process %" PRId64 ") has exited, but "
+			   "its child %" PRId64 " is still blocked on I/O and locks '%s'",
 			   holder->agent, holder->store, name);
 }
 

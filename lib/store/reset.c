@@ -107,8 +107,8 @@ static int reset_state_file(const struct store_io *io, const struct state_reset_
 	r = state_file_load(io, &state, NULL, damage);
 	if (r > 0 && !state.lost_state)
 		return store_error(error, -EEXIST,
-				   "the state file '" STATE_FILE "' is sound (generation %" PRIu64
-				   "): there is nothing to reset",
+				   "the state file '" STATE_FILE "' is intact (generation "
+				   "%" PRIu64 "): there is nothing to reset",
 				   state.generation);
 	found = salvage_damaged_file(io, &salvaged);
 	if (found < 0)

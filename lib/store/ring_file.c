@@ -197,10 +197,9 @@ static int load_confirmed_records(const struct scan *scan, struct ring_image *im
 		if (decode_ring_slot(scan, slot, &record) != RING_SLOT_VALID)
 			return format_damage_error(error, slot, "wrong checksum");
 		if (record.sequence != sequence)
-			return format_damage_error(error, slot,
-						   "it is not the one that belongs there");
+			return format_damage_error(error, slot, "it is in the wrong position");
 		if (image->n && record.record.number <= image->items[image->n - 1].number)
-			return format_damage_error(error, slot, "its number does not follow");
+			return format_damage_error(error, slot, "its number is out of sequence");
 		image->items[image->n++] = record.record;
 	}
 	image->last = scan->confirmed;
@@ -251,9 +250,10 @@ static int check_unwritten_slots(const struct scan *scan, char error[STORE_ERROR
 		enum ring_slot_state condition = decode_ring_slot(scan, slot, &record);
 
 		if (condition == RING_SLOT_VALID && record.sequence > batch_end)
-			return format_damage_error(error, slot, "it is newer than the ring");
+			return format_damage_error(error, slot,
+						   "it is newer than the end of the log");
 		if (slot >= batch_end && condition != RING_SLOT_EMPTY)
-			return format_damage_error(error, slot, "the ring has not come that far");
+			return format_damage_error(error, slot, "it is beyond the end of the log");
 	}
 	return 0;
 }
@@ -307,7 +307,7 @@ static int read_ring_header(const struct store_io *io, int fd, uint32_t *ret_rec
 			   "the event file '" EVENTS_FILE "' (%" PRIu64 " bytes) %s. " HISTORY_ONLY,
 			   size,
 			   r == -EBADMSG	   ? "has a damaged header or the wrong size"
-			   : r == -EPROTONOSUPPORT ? "is of another format version"
+			   : r == -EPROTONOSUPPORT ? "has an unsupported format version"
 						   : "cannot be read");
 }
 

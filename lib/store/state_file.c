@@ -147,8 +147,8 @@ static int check_slot_usable(unsigned int slot, const struct slot_info *info,
 				   "Holdfast (format %" PRIu32 "), which " HOLDFAST_VERSION
 				   " cannot read. Install %s",
 				   old ? "an older" : "a newer", info->version,
-				   old ? "the version that wrote it, and from there one that "
-					 "came between"
+				   old ? "the version that wrote it, then upgrade through an "
+					 "intermediate version"
 				       : "the version that wrote it, or a newer one");
 	return 0;
 }
@@ -205,7 +205,8 @@ static int read_state_image(const struct store_io *io, uint8_t *ret, char error[
 	if (r == -ENOENT)
 		return 0;
 	if (r == -EINVAL || r == -ELOOP)
-		return store_error(error, r, "the state file '" STATE_FILE "' is not a plain file");
+		return store_error(error, r,
+				   "the state file '" STATE_FILE "' is not a regular file");
 	if (r >= 0)
 		r = io->size(io->userdata, file.fd, &size);
 	if (r < 0)
@@ -232,7 +233,8 @@ int state_file_load(const struct store_io *io, struct durable_state *ret,
 	int r;
 
 	if (!image)
-		return store_error(error, -ENOMEM, "the state file '" STATE_FILE "': no memory");
+		return store_error(error, -ENOMEM,
+				   "the state file '" STATE_FILE "': out of memory");
 	r = read_state_image(io, image, error);
 	if (r == 0) {
 		memset(ret, 0, sizeof *ret);

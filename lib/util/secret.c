@@ -116,7 +116,7 @@ static int check_root_only_path(const char *path, enum path_kind kind, char real
 	int r;
 
 	if (path[0] != '/')
-		return reject_path(errmsg, EINVAL, "%.250s is no absolute path", path);
+		return reject_path(errmsg, EINVAL, "%.250s is not an absolute path", path);
 	if (!realpath(path, real))
 		return reject_path(errmsg, errno, "%.250s: %s", path, strerror(errno));
 	r = check_ancestor_perms(real, kind, errmsg);

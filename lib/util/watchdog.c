@@ -116,18 +116,17 @@ static int configure_device(struct watchdog *w, const char *path, struct watchdo
 	if (w->timeout_s != times.timeout_s)
 		r = set_device_timeout(w, times.timeout_s);
 	if (r < 0) {
-		(void)snprintf(error, WATCHDOG_ERRMSG_SIZE,
-			       "%.40s does not take a time of %u s: %s", path, times.timeout_s,
-			       strerror(-r));
+		(void)snprintf(error, WATCHDOG_ERRMSG_SIZE, "%.40s rejects a timeout of %u s: %s",
+			       path, times.timeout_s, strerror(-r));
 		return r;
 	}
 	if (w->timeout_s < times.min_s)
 		(void)snprintf(error, WATCHDOG_ERRMSG_SIZE,
-			       "%.30s takes %u s at most, %u s are needed", path, w->timeout_s,
-			       times.min_s);
+			       "%.30s has a maximum timeout of %u s, but %u s is needed", path,
+			       w->timeout_s, times.min_s);
 	else if (times.max_s && w->timeout_s > times.max_s)
 		(void)snprintf(error, WATCHDOG_ERRMSG_SIZE,
-			       "%.30s takes %u s at least, no more than %u s are safe", path,
+			       "%.30s has a minimum timeout of %u s; the safe limit is %u s", path,
 			       w->timeout_s, times.max_s);
 	else
 		return 0;
@@ -163,8 +162,8 @@ int watchdog_open(const struct watchdog_io *io, const char *path, struct watchdo
 		return r;
 	}
 	if (!w.has_magic_close || w.nowayout)
-		log_warning("%s cannot be stopped: when nobody feeds it any more it resets the "
-			    "machine",
+		log_warning("%s cannot be disarmed: it resets the machine when it is no longer "
+			    "fed",
 			    path);
 	*ret = w;
 	return 0;
@@ -210,7 +209,7 @@ void watchdog_close(struct watchdog *watchdog)
 	int disable = WDIOS_DISABLECARD;
 
 	if (watchdog->io->write(watchdog->fd, "V", 1) != 1)
-		log_err("cannot tell the watchdog to stop: %s", strerror(errno));
+		log_err("cannot disarm the watchdog: %s", strerror(errno));
 	(void)watchdog->io->ioctl(watchdog->fd, WDIOC_SETOPTIONS, &disable);
 	(void)watchdog->io->close(watchdog->fd);
 	watchdog->fd = -1;

@@ -60,9 +60,9 @@ static void format_call_error(struct txn_participant *node, const char *method, 
 	error = varlink_client_error(node->client);
 	message = field_get_string(varlink_client_error_parameters(node->client), "message");
 	if (!*message && strstr(error, "PermissionDenied"))
-		message = "permission denied: the right to change the configuration is needed";
+		message = "permission denied: you are not allowed to change the configuration";
 	else if (!*message && strstr(error, "Method"))
-		message = "its version of holdfastd does not have this command";
+		message = "its version of holdfastd does not support this command";
 	else if (!*message)
 		message = error;
 	(void)snprintf(node->error, sizeof(node->error), "%s", message);
@@ -425,7 +425,7 @@ int config_txn_prepare(struct transaction *t)
 	int r;
 
 	if (getrandom(&random, sizeof random, 0) != sizeof random)
-		return set_txn_error(t, -EIO, "Error", "there are no random numbers");
+		return set_txn_error(t, -EIO, "Error", "cannot generate random numbers");
 	(void)snprintf(t->id, sizeof t->id, "%016llx", random);
 	t->problems = json_array();
 	t->affected = json_array();
@@ -482,7 +482,7 @@ int config_txn_check_restart(struct transaction *t)
 	return set_txn_error(
 		t, -EBUSY, "MustStop",
 		"this cannot change while the cluster runs (%s). Stop it with 'holdfast cluster "
-		"stop', then apply the configuration; the cluster service starts again by itself",
+		"stop', then apply the configuration; the cluster service restarts automatically",
 		reasons);
 }
 

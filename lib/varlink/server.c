@@ -406,8 +406,9 @@ static void evict_connection(struct varlink_server *server, const struct varlink
 		last = conn;
 	}
 	if (last)
-		conn_log_and_close(
-			last, "another user needs a connection, and this one has most of them");
+		conn_log_and_close(last,
+				   "the connection limit is reached, and this user has the most "
+				   "connections");
 }
 
 /* Sends the Busy error, which the client will read as the reply to its first call. */
@@ -458,7 +459,7 @@ static int on_accept(sd_event_source *source, int, uint32_t, void *userdata)
 	 * The process is out of descriptors or memory, so stop accepting for a while. The client is
 	 * still in the backlog and keeps the socket readable, which would make the event loop spin.
 	 */
-	log_warning("cannot accept connections of clients for now: %s", strerror(-r));
+	log_warning("cannot accept client connections for now: %s", strerror(-r));
 	r = sd_event_source_set_enabled(source, SD_EVENT_OFF);
 	if (r >= 0)
 		r = sd_event_source_set_time_relative(server->accept_pause, ACCEPT_PAUSE_US);

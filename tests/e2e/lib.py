@@ -502,7 +502,7 @@ groups = {self.groups or self.default_groups()};
         sh(os.path.join(BIN, 'holdfast'), 'keygen', f'{self.dir}/key')
         with open(f'{self.dir}/key', 'rb') as f:
             execs.secrets |= {
-                word: 'the key of the cluster' for word in f.read().split() if len(word) >= 32
+                word: 'the cluster key' for word in f.read().split() if len(word) >= 32
             }
         for n in self.names:
             self.write_config(n)

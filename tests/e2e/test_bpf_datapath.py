@@ -190,7 +190,7 @@ def test_killed_daemon_fails_over_after_timeout(use_cluster):
     )
     # The takeover does not wait for the lease. tests/stories/stall.story checks its duration.
     proof = c.wait('the proof', lambda: c.events(heir, 'proof'))[0]['message']
-    check('its kernel has taken its floating IPs off the network' in proof, proof)
+    check('its eBPF lease filter has blocked its floating IPs' in proof, proof)
     check(owner in c.address_owners(), 'the address is still there: only the kernel hides it')
     time.sleep(1)  # keep observing while the node has no daemon
     check(w.answering_nodes(w.now() - 800000, w.now()) == [heir], 'who answers')

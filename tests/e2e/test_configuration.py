@@ -183,7 +183,7 @@ interval = "1s"; } );'''
     gap = w.outage_ms(since, until)
     check(gap < 300, f'{gap} ms without an answer')
     with open(f'{c.dir}/n1/conf.previous', encoding='utf-8') as f:
-        check('detection_time = "1s"' in f.read(), 'the former file is kept')
+        check('detection_time = "1s"' in f.read(), 'the previous file is kept')
     report(f'three changes, longest gap {gap:.0f} ms')
 
 
@@ -422,7 +422,7 @@ def test_concurrent_apply_is_rejected():
             outcome = [f.result() for f in both]
             check(sorted(r.returncode for r in outcome) == [0, 1], f'one of two: {outcome}')
             check(
-                "another 'config apply' is under way, on node n"
+                "another 'config apply' is in progress on node n"
                 in max(outcome, key=lambda r: r.returncode).stderr,
                 f'{outcome}',
             )
@@ -443,7 +443,7 @@ def test_apply_fails_if_one_node_rejects(use_cluster):
     out = c.apply(text, code=1)
     check(
         'n3: ' in out
-        and 'there is no interface "extra0" on this server' in out
+        and 'there is no interface "extra0" on this node' in out
         and 'new.conf:' in out,
         out,
     )
@@ -530,17 +530,17 @@ def test_manual_edit_causes_warning(use_cluster):
         f.write(file.replace('name = "web";', 'name = "web"; comment = "mine";'))
     c.wait('a warning', lambda: warned('n2'))
     out = c.apply(base.replace('name = "web";', 'name = "web"; failback = "auto";'), 'n1')
-    check('n2: ' in out and 'was changed by hand on this node' in out, out)
+    check('n2: ' in out and 'has manual edits on this node' in out, out)
     c.wait_config_applied(1)
     c.wait('its end', lambda: not warned('n2'))
     # An administrator applies a copy that lacks the previous change.
     out = c.apply(with_group(base), 'n3')
     check(
-        'takes back what configuration 1 changed' in out and 'failback: "auto" -> "manual"' in out,
+        'reverts changes made by configuration 1' in out and 'failback: "auto" -> "manual"' in out,
         out,
     )
     out = c.apply(with_group(base).replace('name = "web";', 'name = "web"; comment = "x";'), 'n3')
-    check('takes back' not in out, out)
+    check('reverts changes' not in out, out)
 
 
 @pytest.mark.root

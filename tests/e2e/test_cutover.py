@@ -510,7 +510,8 @@ def follow(c, owner):
     check(observer.wait(60) == 1, 'the exit status is not 1')
     check(
         re.search(
-            r'group web: it would run on n\d after .* and the time that its programs take', result()
+            r'group web: it would run on n\d after .* plus the time that its services take',
+            result(),
         ),
         f'it tells {result()}',
     )

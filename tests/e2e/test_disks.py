@@ -435,5 +435,5 @@ def test_takeover_after_storage_fencing(use_cluster):
     c.power_off(owner)
     c.wait_group(left, 'db', current=[n for n in c.names if n != owner])
     messages = c.wait('the event', lambda: [e['text'] for e in c.events(left, 'fence-confirmed')])
-    check(any('the node itself runs on' in t for t in messages), f'fencing said: {messages}')
+    check(any('the node itself keeps running' in t for t in messages), f'fencing said: {messages}')
     check(c.mounted() == [c.group(left, 'db')['current']], f'mounted on {c.mounted()}')

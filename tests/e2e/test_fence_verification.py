@@ -79,7 +79,7 @@ def test_device_reads_off(use_cluster):
     start_served_watch(c)
     peers.write(f'{c.bmc[owner].dir}/power', '0\n')
     c.bmc[owner].set_behaviour('lie')
-    message = f'reads off although node {owner} is running'
+    message = f'reports power off although node {owner} is running'
     result = c.cli(standby, 'fence', 'test', check=False)
     check(result.returncode == 1 and message in result.stderr, f'{result}')
     for n in c.names:
@@ -178,7 +178,7 @@ def test_swapped_outlets_and_cold_start(use_cluster):
     wait_verification(c, 'n2', 'seen-on')
     result = c.cli('n1', 'fence', 'test', 'n2', '--power-cycle', '--yes', check=False)
     check(
-        result.returncode == 1 and 'node n3 went away instead of node n2' in result.stderr,
+        result.returncode == 1 and 'node n3 went down instead of node n2' in result.stderr,
         f'{result}',
     )
     c.wait_stable()

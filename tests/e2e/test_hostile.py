@@ -934,7 +934,7 @@ def test_reset_state(cluster):
         check=False,
     )
     check(
-        r.returncode == 1 and 'another version' in r.stderr,
+        r.returncode == 1 and 'does not match the version' in r.stderr,
         f'for another build: exit {r.returncode}: {r.stderr}',
     )
     check_start_fails(

@@ -220,7 +220,7 @@ def test_kill_during_update_forces_cold_start(use_cluster):
     with open(f'{c.dir}/{owner}/run/memory', 'r+b') as f:
         f.seek(lib.STATE_LOCK_OFFSET)
         f.write(b'\1')
-    check_cold_start(c, w, owner, 'in the middle of a decision')
+    check_cold_start(c, w, owner, 'while updating its state')
 
 
 @pytest.mark.slow
@@ -319,7 +319,8 @@ def test_hot_upgrade_without_outage(use_cluster):
         f.write(text.replace('10.90.0.200/24', '10.90.0.201/24'))
     edited = c.run_in(owner, f'{programs}/holdfastd', '--hand-over', '--config', conf, check=False)
     check(
-        edited.returncode == 75 and 'is not in force yet' in edited.stderr + edited.stdout,
+        edited.returncode == 75
+        and 'changes that were not applied' in edited.stderr + edited.stdout,
         f'{edited}',
     )
     with open(conf, 'w', encoding='utf-8') as f:
@@ -385,7 +386,9 @@ def test_unmappable_state_is_not_resumed(use_cluster):
     """
     c = use_cluster(make_bpf_cluster().up())
     owner, w = wait_datapath_ready(c)
-    since, reason = w.now(), 'cannot map the saved state: lease.quorum_limit.us no longer exists'
+    since, reason = (
+        w.now(), 'cannot convert the saved state: lease.quorum_limit.us no longer exists'
+    )
     rename_saved_field(c, owner, b'quorum_until', b'quorum_limit')
     upgrade = c.run_in(
         owner,

@@ -219,7 +219,7 @@ def test_setup_and_join(use_cluster):
     vip = re.search(r'type = "fip".*address = "([0-9.]+)/24"', text).group(1)
     c.run_in('c', 'ping', '-c', '1', '-W', '5', vip)
     again = c.join('n2', address, code)
-    check(again[0] == 1 and 'is in a cluster already' in again[1], again)
+    check(again[0] == 1 and 'is already in a cluster' in again[1], again)
     report(f'clients reach {vip}')
 
 
@@ -251,25 +251,25 @@ def test_failed_join_changes_nothing(use_cluster):
     c = use_cluster(SetupMachines())
     c.make_net()
     none = c.join('n2', '10.0.0.1', 'k7qm-x2vd-9ahr')
-    check(none[0] == 1 and 'nobody waits for other nodes' in none[1], none)
+    check(none[0] == 1 and 'no setup is waiting for nodes' in none[1], none)
     mistyped = c.join('n2', '10.0.0.1', 'k7qm-x2vd')
-    check('is not a code' in mistyped[1], mistyped)
+    check('is not a valid join code' in mistyped[1], mistyped)
     setup = c.begin('n1', 'setup', '--yes', '--cluster', 'front', '--ip', '10.0.0.100/24')
     first = c.command()
     wrong = c.join('n2', '10.0.0.1', 'k7qm-x2vd-9ahr')
-    check(wrong[0] == 1 and 'does not know this code' in wrong[1] and setup.poll() is None, wrong)
+    check(wrong[0] == 1 and 'rejected this code' in wrong[1] and setup.poll() is None, wrong)
     c.on('n2', 'hostname', 'n1')
     taken = c.join('n2', *first)
     check(
         taken[0] == 1
-        and 'there is a node n1 already' in taken[1]
+        and 'node n1 already exists' in taken[1]
         and 'hostnamectl' in c.said('n1', 'setup'),
         taken,
     )
     c.on('n2', 'hostname', 'n2')
     second = c.command(but=[first])
     used = c.join('n2', *first)
-    check(used[0] == 1 and 'does not know this code' in used[1], used)
+    check(used[0] == 1 and 'rejected this code' in used[1], used)
     sh(
         'ip',
         'netns',
@@ -280,9 +280,9 @@ def test_failed_join_changes_nothing(use_cluster):
         'add rule inet f in udp dport 7410 drop',
     )
     blocked = c.join('n2', *second)
-    check(blocked[0] == 1 and 'Let UDP port 7410 pass' in blocked[1], blocked)
+    check(blocked[0] == 1 and 'Open UDP port 7410' in blocked[1], blocked)
     check(
-        c.ended(setup, 'setup') == 1 and 'Let UDP port 7410 pass' in c.said('n1', 'setup'),
+        c.ended(setup, 'setup') == 1 and 'Open UDP port 7410' in c.said('n1', 'setup'),
         c.said('n1', 'setup'),
     )
     check(c.is_unconfigured() and not c.agents, 'something was written')
@@ -310,7 +310,7 @@ def test_node_replaced(use_cluster):
     )
     there = c.begin('n1', 'node', 'replace', 'n2')
     check(
-        there.wait() == 1 and 'n2 is still there' in c.said('n1', 'node'),
+        there.wait() == 1 and 'n2 is still running' in c.said('n1', 'node'),
         (there.returncode, c.said('n1', 'node')),
     )
     c.lose('n2')
@@ -326,7 +326,9 @@ def test_node_replaced(use_cluster):
     c.on('n2', 'hostname', 'n3')
     named = c.join('n2', *first)
     check(
-        named[0] == 1 and 'Name it as the old one: hostnamectl set-hostname n2' in named[1], named
+        named[0] == 1
+        and 'Give it the name of the old node: hostnamectl set-hostname n2' in named[1],
+        named,
     )
     c.on('n2', 'hostname', 'n2')
     joined = c.begin_join('n2', *c.command(but=[first], of='node'))
@@ -367,7 +369,7 @@ def test_node_is_added_removed_and_added_again(use_cluster):
     )
     c.on('n3', 'hostname', 'n2')
     named = c.join('n3', *first)
-    check(named[0] == 1 and 'there is a node n2 already' in named[1], named)
+    check(named[0] == 1 and 'node n2 already exists' in named[1], named)
     c.on('n3', 'hostname', 'n3')
     joined = c.begin_join('n3', *c.command(but=[first], of='node'))
     check(

@@ -127,7 +127,8 @@ def test_votes_and_links(use_cluster):
             check=False,
         )
         check(
-            refused.returncode and 'One vote or node at a time' in refused.stdout + refused.stderr,
+            refused.returncode
+            and 'Change one vote or node at a time' in refused.stdout + refused.stderr,
             refused,
         )
         c.heartbeat = [0, 1]

@@ -226,7 +226,7 @@ def test_ocf_redis(use_cluster):
     c.put('missed')
     c.lose(a)
     c.boot(b)
-    c.says('n3', f'its data are older than those of node {a}')
+    c.says('n3', f'its data is older than that of node {a}')
     c.until('the older copy to stand by', lambda: c.ask(b, 'role').startswith('slave'))
     c.boot(a)
     c.serving('n3', [a])
@@ -299,7 +299,7 @@ def test_ocf_two_nodes(use_cluster):
         ).returncode
         == 0,
     )
-    c.says(a, f'waits for node {b}, which may know of newer data')
+    c.says(a, f'waiting for node {b}, which may know of newer data')
     check(not c.ask(a, 'ping'), 'its agent has not been asked anything')
     c.tool(a, 'promote', 'db', '--accept-data-loss')
     c.serving(a, [a])
@@ -343,7 +343,7 @@ def test_ocf_quorum_disk(use_cluster):
     c.put('missed')
     c.lose(a)
     c.hang_disk(b, False)
-    c.says(b, f'waits for node {a}, which may know of newer data')
+    c.says(b, f'waiting for node {a}, which may know of newer data')
     check(c.ask(b, 'role').startswith('slave'), 'the older copy is not promoted')
 
 
@@ -521,7 +521,7 @@ def test_ocf_mariadb(use_cluster):
     c = use_cluster(Mariadb(witnesses=['n3'], detection='1s').prepare(['n1', 'n2']))
     c.up()
     # The agent cannot set a promotion score before the first transaction.
-    c.says('n3', 'waits for its agent to give a score')
+    c.says('n3', 'waiting for its agent to set a promotion score')
     check(not c.address_owners(), 'nobody is promoted without a score')
     for n in c.hosts:
         c.until(
@@ -722,7 +722,7 @@ def test_ocf_pgsql(use_cluster):
     c.lose('n3')
     c.boot('n3')
     c.boot(b)
-    c.says('n3', f'its data are older than those of node {a}')
+    c.says('n3', f'its data is older than that of node {a}')
     c.until('the older copy to stand by', lambda: c.sql(b, 'select pg_is_in_recovery()') == ['t'])
     c.tool(b, 'promote', 'db', '--accept-data-loss')
     c.serving('n3', [b])

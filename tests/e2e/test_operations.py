@@ -436,7 +436,7 @@ def test_timeout_ratio_applies_and_expires(use_cluster):
     c.do('n1', 'toratio', 'set', '2', '1h')
     c.do('n1', 'toratio', 'set', '1')
     c.wait('ratio 1 to restore', lambda: c.status('n2')['ratio'] == 1)
-    report(f'ended by itself after {took:.1f} s')
+    report(f'expired after {took:.1f} s')
 
 
 def monitor_program(c):
@@ -574,7 +574,7 @@ def test_invalid_commands_are_rejected(use_cluster):
     c.refused('n1', 'monitor', 'suspend', 'nope', says="there is no monitor 'nope'")
     c.refused('n1', 'node', 'reboot', 'nope', '--yes', says="there is no node 'nope'")
     c.refused('n1', 'status', '--xcl', 'nope', says="there is no exclusion 'nope'")
-    c.refused('n1', 'group', 'move', 'web', 'n3', says='node n3 is not in its list')
+    c.refused('n1', 'group', 'move', 'web', 'n3', says='node n3 is not in its node list')
     c.refused('n1', 'group', 'move', 'db', says='db is stopped')
     c.refused(
         'n1', 'group', 'start', 'db', owner, says=f'an exclusion rule forbids it on node {owner}'
@@ -637,7 +637,7 @@ def test_concurrent_commands():
                     f'one of two is carried out: {output}',
                 )
                 check(
-                    f'given on node {accepted[0]}'
+                    f'issued on node {accepted[0]}'
                     in max(output, key=lambda r: r.returncode).stderr,
                     f'by whom: {output}',
                 )
@@ -657,7 +657,8 @@ def test_concurrent_commands():
         c.cli('n2', 'group', 'move', 'web', others[1])
         output = first.result()
         check(
-            output.returncode == 1 and 'a later command, given on node n2' in output.stderr,
+            output.returncode == 1
+            and 'superseded by a later command issued on node n2' in output.stderr,
             f'{output}',
         )
         c.cli('n3', 'cluster', 'suspend')  # A move that is in progress still completes.
@@ -707,7 +708,7 @@ def test_commands_outside_cluster(use_cluster):
         n, 'group', 'start', 'web', other, says=f'group web runs on node {owner}, not on {other}'
     )
     c.cli(n, 'group', 'move', 'web', other, '--wait')
-    check(c.current(other, 'web') == other, 'the order was not carried out')
+    check(c.current(other, 'web') == other, 'the order was not executed')
     c.cli(n, 'node', 'start', n, '--wait')
     c.settle()
     c.deafen(n)  # The node receives no heartbeats, but can still forward commands.

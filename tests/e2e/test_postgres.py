@@ -93,7 +93,7 @@ def test_postgres_create_and_switchover(use_cluster):
         f.write(text.replace('[ "n1", "n2" ]', '[ "n1", "n3" ]'))
     refused = c.cli('n1', 'config', 'apply', f'{c.dir}/next.conf', '--yes', check=False)
     check(
-        refused.returncode and 'Move it first' in refused.stderr,
+        refused.returncode and 'Move the group first' in refused.stderr,
         f'the node of the primary stays in the group: {refused.stderr}',
     )
     # The standby hangs while its node stays healthy.
@@ -101,7 +101,7 @@ def test_postgres_create_and_switchover(use_cluster):
     c.wait_status_reason('n3', 'the copy on n1 cannot be used (old')
     c.wait_written(['n2'])
     refused = c.cli('n3', 'group', 'move', 'db', 'n1', check=False)
-    check(refused.returncode and 'is not complete' in refused.stderr, refused.stderr)
+    check(refused.returncode and 'is not in sync' in refused.stderr, refused.stderr)
     c.send('n1', 'postgres', signal.SIGCONT)
     c.settle()
     # A minor upgrade is a rolling restart.

@@ -112,7 +112,7 @@ def test_pair_port_forwards_nothing(use_cluster):
     check_single_owner(watch, since, watch.now())
     c.wait(
         'explain to give the reason',
-        lambda: 'the arbiter answers another node'
+        lambda: 'the arbiter is reachable from another node'
         in c.cli('n2', 'explain', 'web', check=False).stdout,
     )
 

@@ -104,10 +104,10 @@ def check_lock_release(c):
     c.power_off('n2')
     check_rejected(c, 'n1', 'may', 'reboot', code=1)
     output = c.cli('n1', 'may', 'reboot', check=False).stdout
-    check('node n2 was stopped first and is not back' in output, output)
+    check('node n2 holds the reboot lock and has not returned' in output, output)
     c.cli('n3', 'may', 'reboot', 'n2', '--release')
     c.wait('nobody to have it', lambda: not lock_holders(c, 'n1'))
     output = c.cli('n1', 'may', 'reboot', check=False).stdout
     # The reboot is still denied, because it would leave only one node.
-    check('n2 was stopped first' not in output and 'has to stay' in output, output)
+    check('n2 holds the reboot lock' not in output and 'must stay up' in output, output)
     return output.strip().replace('\n', ': ')

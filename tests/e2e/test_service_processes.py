@@ -107,7 +107,8 @@ def test_daemonized_processes_are_tracked(use_cluster):
     c.wait(
         'it to be said',
         lambda: any(
-            'left running were ended' in e['text'] for e in c.events('n2', 'resource-offline')
+            'terminated processes that its stop program left' in e['text']
+            for e in c.events('n2', 'resource-offline')
         ),
     )
     # The service's daemon process would appear, in a session of its own, after the start has timed

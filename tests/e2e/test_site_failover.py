@@ -348,7 +348,9 @@ def try_promote(site, node):
     site that has just become active.
     """
     result = site.cli(node, 'site', 'promote', '--wait', check=False)
-    check(result.returncode == 0 or 'It is unreachable from here' in result.stderr, result.stderr)
+    check(
+        result.returncode == 0 or 'active and unreachable from here' in result.stderr, result.stderr
+    )
     return result.returncode == 0
 
 
@@ -462,12 +464,18 @@ def test_site_without_etcd(use_cluster):
         )
 
     says(w.here, 'n2', 'status', words='online without etcd')
-    says(w.here, 'n2', 'site', 'status', words='the other one promises to stay passive')
-    says(w.there, 'm2', 'site', 'status', words='has promised the other one to stay passive')
+    says(w.here, 'n2', 'site', 'status', words='the other site confirms that it is passive')
+    says(
+        w.there,
+        'm2',
+        'site',
+        'status',
+        words='has confirmed to the other site that it stays passive',
+    )
     for c, node, subcommand in ((w.here, 'n1', 'switch'), (w.there, 'm1', 'promote')):
         r = c.cli(node, 'site', subcommand, check=False)
         check(
-            r.returncode == 1 and 'nothing was switched' in r.stderr,
+            r.returncode == 1 and 'nothing was changed' in r.stderr,
             f'{subcommand}: {r.returncode} {r.stderr}',
         )
     # The nodes of the passive site, which grants the lease, fail one after the other.

@@ -167,7 +167,7 @@ def test_pair_sites():
         check_rejected(s.there, 'm1', 'site', 'pair', s.there.key(key), words='it was used already')
         unused = s.here.cli('n1', 'site', 'pair').stdout.strip()
         check_rejected(
-            s.there, 'm1', 'site', 'pair', s.there.key(unused), words='is paired with e2e already'
+            s.there, 'm1', 'site', 'pair', s.there.key(unused), words='is already paired with e2e'
         )
 
         rotate_key(s.here)
@@ -184,7 +184,7 @@ def test_pair_sites():
         s.there.cli('m1', 'site', 'remove', 'e2e', '--yes')
         check(not list_sites(s.there, 'm1'), 'it is still there')
         site = wait_site_state(s.here, 'n3', 'misconfigured')
-        check('it was removed there' in site['message'], site)
+        check('the other site has removed the pairing' in site['message'], site)
         for site in list_sites(s.here, 'n1'):
             s.here.cli('n1', 'site', 'remove', site['name'], '--yes')
         s.here.wait('n2 to forget the site', lambda: not list_sites(s.here, 'n2'))

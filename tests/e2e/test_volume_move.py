@@ -173,7 +173,9 @@ def test_purged_node_removed(use_cluster):
     c.cli('n4', 'volume', 'delete', 'db', '--yes')
     c.cli('n4', 'fence', 'confirm', 'n2', '--i-checked-that-it-is-off')
     refused = c.cli('n4', 'node', 'remove', 'n2', '--yes', check=False)
-    check(refused.returncode == 1 and 'n2 has a copy of volume db' in refused.stderr, f'{refused}')
+    check(
+        refused.returncode == 1 and 'n2 has a replica of volume db' in refused.stderr, f'{refused}'
+    )
     with Varlink(c.socket('n4')) as agent:
         refused = agent.call('VolumeDelete', volume='db', purge=True, forget=True)
     check('error' in refused and c.has_replica('n1'), f'it was forgotten with its data: {refused}')

@@ -396,7 +396,8 @@ def test_volume_duplicate_snapshot_name(use_cluster):
     agent = Varlink(c.socket('n3'))  # Bypass the checks of the CLI, as other API clients do.
     job = agent.call('VolumeRestore', volume='db', snapshot='nightly')['parameters']['job']
     c.wait(
-        'the order to fail', lambda: 'of another time' in json.dumps(agent.call('JobGet', job=job))
+        'the order to fail',
+        lambda: 'different snapshots' in json.dumps(agent.call('JobGet', job=job)),
     )
     c.cli('n3', 'node', 'stop', 'n2', '--wait', '--yes')
     c.cli('n3', 'volume', 'restore', 'db', 'nightly', '--yes')
@@ -642,7 +643,7 @@ def test_first_volume_is_added_online(use_cluster):
     again = c.cli('n3', 'volume', 'create', 'more', '8M', '--volume-group', 'vg1', check=False)
     check(again.returncode == 1 and 'has volume group "vg0"' in again.stderr, f'{again}')
     gone = c.cli('n3', 'node', 'remove', 'n2', '--yes', check=False)
-    check(gone.returncode == 1 and 'n2 has a copy of volume db' in gone.stderr, f'{gone}')
+    check(gone.returncode == 1 and 'n2 has a replica of volume db' in gone.stderr, f'{gone}')
     report(f'the longest silence was {outage:.0f} ms')
 
 
@@ -676,7 +677,7 @@ def test_volume_split_brain_is_healed(use_cluster):
     c.boot(owner)
     c.wait('the split to be told', lambda: 'split' in c.copies('n3', 'db').values())
     heal = ('volume', 'heal', 'db', '--keep', peer, '--wait')
-    out = f'node {owner} has a copy of volume db, and is not in the cluster'
+    out = f'node {owner} has a replica of volume db but is not in the cluster'
     c.wait_replicas('n3', 'other', n1='complete', n2='complete')
     with invalidated_job(c, peer, 'VolumeHeal', out, keep=peer):
         c.cli('n3', 'node', 'stop', owner, '--yes', '--wait')

@@ -145,7 +145,7 @@ def test_ipmi_actions(bmc):
     assert bmc.power() == '1' and bmc.lines('orders') == ['power 0', 'power 1']
     assert bmc.lines('readings')[:2] == ['0', '0'], bmc.lines('readings')
     bmc.reset()
-    expect(agent('ipmi', action='reset', **lan(bmc)), 0, 'proves nothing')
+    expect(agent('ipmi', action='reset', **lan(bmc)), 0, 'is not confirmed')
     assert bmc.lines('orders') == ['reset 1']
     bmc.reset()
     expect(agent('ipmi', action='soft', **lan(bmc)), 0, 'Powered OFF')
@@ -538,7 +538,7 @@ def test_ipmi_in_band(tmp_path):
         assert r.code == code, f'{action}: {r}'
     expect(agent('ipmi', env, action='status', **params), 2, 'OFF')
     expect(agent('ipmi', env, action='on', **params), 0, 'ON')
-    expect(agent('ipmi', env, action='reboot', **params), 1, 'cannot switch itself on')
+    expect(agent('ipmi', env, action='reboot', **params), 1, 'cannot power itself on')
     expect(agent('ipmi', action='status', inband=1, device='/dev/no-ipmi'), 1, '/dev/no-ipmi')
 
 
@@ -611,7 +611,7 @@ def test_ipmi_password_sources(bmc, tmp_path):
     r = expect(
         run([f'{BUILD}/bin/fence_holdfast_ipmi', '-o', 'off', '-p', 'hunter2']),
         1,
-        'visible to everybody',
+        'visible to all users',
     )
     assert 'hunter2' not in r.err
 
@@ -851,7 +851,7 @@ def test_modbus_actions(pdu):
         0,
     )
     assert pdu.say('get') == '11011111'
-    expect(agent('modbus', action='cycle', **outlets(pdu)), 1, 'action=cycle is not known')
+    expect(agent('modbus', action='cycle', **outlets(pdu)), 1, 'action=cycle is not supported')
 
 
 def test_modbus_registers(pdu):
@@ -1046,9 +1046,13 @@ def test_script_agent_runs_force_stop_script(tmp_path):
     )
     put('exit 0\n')
     expect(agent('script', action='off', script=path), 1, 'plug is missing')
-    expect(agent('script', action='off', script='forcestop.sh', plug='n2'), 1, 'no absolute path')
     expect(
-        agent('script', action='status', script=path, plug='n2'), 1, 'action=status is not known'
+        agent('script', action='off', script='forcestop.sh', plug='n2'), 1, 'not an absolute path'
+    )
+    expect(
+        agent('script', action='status', script=path, plug='n2'),
+        1,
+        'action=status is not supported',
     )
     expect(agent('script', action='validate-all', script=path), 0)
     os.remove(path)

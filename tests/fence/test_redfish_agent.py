@@ -113,8 +113,8 @@ def test_actions(bmc):
     expect(redfish(bmc, 'off'), 0)  # succeeds although the BMC answers 409
     expect(redfish(bmc, 'on'), 0, 'Powered ON')
     expect(redfish(bmc, 'reboot'), 0, 'Rebooted')
-    expect(redfish(bmc, 'reset'), 0, 'proves nothing')
-    expect(redfish(bmc, 'diag'), 0, 'proves nothing')
+    expect(redfish(bmc, 'reset'), 0, 'is not confirmed')
+    expect(redfish(bmc, 'diag'), 0, 'is not confirmed')
     expect(redfish(bmc, 'soft'), 0, 'Powered OFF')
     assert bmc.system.commands == [
         'ForceOff',

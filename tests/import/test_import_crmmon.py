@@ -141,7 +141,7 @@ def test_prediction_texts():
     ]
     assert words == [
         'it would run on b after 400 ms',
-        'it would run on b after 400 ms and the time that its programs take',
+        'it would run on b after 400 ms plus the time that its services take',
         'it would stay on a',
         'it would stop until an administrator acts',
         None,

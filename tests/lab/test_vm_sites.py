@@ -197,6 +197,6 @@ def test_lost_link_in_async_mode_splits_the_sites():
     guest(3, 'holdfast volume heal data --keep osaka --wait')
     wait_pair('active')
     assert not used_on('tokyo'), 'both sites use it'
-    assert 'The copy lacks at least the last' in guest(
+    assert 'The replica lags by at least' in guest(
         1, 'holdfast events -n 400'
     ), 'nobody has said what the copy lacked'

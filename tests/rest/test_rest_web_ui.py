@@ -225,7 +225,7 @@ def check_rejected_command(r, b):
     b.open_group('failover1')
     b.click('Stop', 'dialog')
     b.click('Stop', 'dialog')
-    b.see('dialog .refusal', 'group failover1: another operation is under way')
+    b.see('dialog .refusal', 'group failover1: another operation is in progress')
     b.do('await page.keyboard.press("Escape")')
     r.flag('slow-stop-exec1', False)
     expect_group_on_node(b, 'failover1', 'server3')

@@ -164,7 +164,7 @@ class Site:
 
     def VolumeCreate(self, name, bytes, servers=None, thin=False, notes='', id=None):
         if any(v['name'] == name for v in self.volumes.values()):
-            raise refused('exists', f'there is a volume {name} already')
+            raise refused('exists', f'volume {name} already exists')
         if id is not None and not self.last < id <= 65279:
             raise refused(
                 'bad-value',
@@ -287,7 +287,7 @@ class Site:
         if not theirs or theirs['uuid'] != k['clusterPairUUID'] or theirs['state'] != 'waiting':
             raise VarlinkError('KeyRefused', reason='used')
         if any(s['cluster_uuid'] == other.uuid for s in self.sites.values()):
-            raise refused('exists', f'this cluster is paired with {other.name} already')
+            raise refused('exists', f'this cluster is already paired with {other.name}')
         n = self.number()
         self.sites[n] = {**theirs, 'id': n, 'notes': notes}
         for s, peer in ((self.sites[n], other), (theirs, self)):
@@ -414,7 +414,7 @@ class Site:
 
     def AccountAdd(self, name):
         if name in self.accounts.values():
-            raise refused('exists', f'there is an account {name} already')
+            raise refused('exists', f'account {name} already exists')
         n = self.number()
         self.accounts[n] = name
         return {'id': n}

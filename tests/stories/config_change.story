@@ -26,7 +26,7 @@ story differences
 	for old,new in "'x'","'z'" "'y'","'x'" "'z'","'y'": change $old to $new
 	db has "nodes = [ 'n0', 'n1', 'n2' ];"; remove "nodes = [ 'n0', 'n1' ];"
 	web has "nodes = [ 'n0', 'n1' ];"
-	the differences are "groups are in another order\nresources are in another order\n"
+	the differences are "groups are in a different order\nresources are in a different order\n"
 
 story derived settings are listed as differences too
 	web runs; change "'1s';" to "'2s'; interval = '200ms'; startup_wait = '10s';"

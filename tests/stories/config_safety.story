@@ -67,11 +67,11 @@ story fence device changes need no restart, and may differ between nodes (C3)
 
 story changing whether or how a node can be fenced needs a restart
 	three nodes of which two fence; it runs; n2 is fenced by b:9
-	only at rest changes "fencing of equal halves: a node now has fencing devices, or has \
-		none\n"
+	only at rest changes "fencing as the tie-breaker: a node gained or lost its fencing \
+		devices\n"
 	instead a device of n2 cuts power; it runs; change "'power'" to "'storage'"
-	only at rest changes "fencing of equal halves: a node now has fencing devices, or has \
-		none\nfence of node n2: which levels cut off storage alone\n"
+	only at rest changes "fencing as the tie-breaker: a node gained or lost its fencing \
+		devices\nfence of node n2: which levels cut off storage alone\n"
 
 story a node with storage fencing only relies on its lease to release addresses (X13)
 	three nodes of which two fence; a device of n2 cuts power
@@ -195,9 +195,9 @@ story a removed node keeps only its number
 	config_find_node("n1") = -ENOENT; config_find_node_slot("n1") = 1
 	g0.n_nodes = 1; g0.nodes[0] = n2; g1.n_nodes = 2
 	core(n2).nodes[n1].removed; core(n2).nodes[n1].votes = 0; core(n2).arbiter
-	change "'n1', 'n2'" to "'n1'"; it is refused with "nodes has only nodes that were removed"
+	change "'n1', 'n2'" to "'n1'"; it is refused with "nodes lists only removed nodes"
 	three nodes and an arbiter; n1 has "removed = true;"
-	it is refused with "only its name is used"
+	it is refused with "can only have a name"
 	three nodes and an arbiter; n1 is removed; change "'n2'" to "'n1'"
 	it is refused with "has the same name"
 
@@ -217,7 +217,7 @@ define a paired site with $keys
 story site settings with etcd
 	a paired site with "lease = '10s'; etcd = [ 'https://192.0.2.20:2379' ];"
 	partner().name = "d"; config_group_needs_site_lease(g0)
-	the output contains "etcd asks for no login"; not was_said("not encrypted")
+	the output contains "etcd has no authentication"; not was_said("not encrypted")
 	# The wait also includes a margin for clock drift.
 	config_site_takeover_wait_us() > (10s + timing.stall_timeout_us)
 	core(n0).site; core(n0).groups[g0].site; not core(n0).site_odd; core(n0).site_lease_us = 10s
@@ -225,7 +225,7 @@ story site settings with etcd
 story site settings without etcd
 	a paired site with ""; not config_group_needs_site_lease(g0)
 	a group for the active site; this site has ""
-	not config_get_paired_site(); the output contains "paired with another one"
+	not config_get_paired_site(); the output contains "until this cluster is paired"
 
 story invalid site settings are rejected
 	a group for the active site; it is paired with d; it is refused with "needs another site"

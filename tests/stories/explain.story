@@ -99,7 +99,7 @@ story the timeline mentions an unresponsive daemon and a later failback
 	web fails over; at 100299ms n1 logs NODE_STALL_EXPIRED of n0
 	at 950s n1 assigns g0 to n0 from n2 for FAILBACK; explain g0
 	title contains "from n0 to n2 in 38"; title contains ": holdfastd on n0 did not respond"
-	the last evidence has "group web is assigned to n0 (before: n2, reason: failback)"
+	the last evidence has "group web is assigned to n0 (previously: n2, reason: failback)"
 
 story a client link loss of 2 s is an outage even if the group stays
 	web fails over and stays
@@ -117,7 +117,7 @@ story the switch forwards 8 s after the carrier has returned
 	at 202s n2 has web GROUP_CLEAR with arg[0]=PREREQ_NO_LINK arg[1]=2s
 	at 210s n2 logs GATEWAY_RECOVERED of n2 with arg[0]=7950ms; explain g0
 	title = "clients could not reach group web on n2 for about 10 s"; up_us = 10s
-	the last evidence has "answered n2 only after"
+	the last evidence has "did not respond to n2 for"
 
 story a late gateway counts for a failover only if it was silent when the new owner announced
 	web fails over and stays; at 105s n1 logs GATEWAY_RECOVERED of n1 with arg[0]=5s
@@ -157,7 +157,7 @@ story fencing steps appear in the timeline, and a failed attempt is evidence
 	at 100330ms n1 logs FENCE_FAILED of n0 with arg[0]=1 arg[1]=1 text="bmc1: no answer"
 	at 100370ms n1 logs FENCE_CONFIRMED of n0 with arg[0]=2
 	at 100371ms n1 logs FENCE_CONFIRMED of n2; explain g0
-	step FENCE_ORDERED of n1 is "fencing ordered"
+	step FENCE_ORDERED of n1 is "fencing requested"
 	step FENCE_FAILED of n1 is "fencing attempt failed"
 	step FENCE_CONFIRMED of n1 is "confirmed off"; 1 steps have event.id EVENT_FENCE_CONFIRMED
 	some i in 0..6: $i < n_evidence and evidence[$i] contains "bmc1: no answer"
@@ -183,7 +183,7 @@ story the timeline of a blocked group ends with the reason, until it is placed a
 	at 50311ms n1 has web GROUP_BLOCKED with arg[0]=GROUP_BLOCK_MANUAL
 	for number in 0 newest().number
 		tell(g0,$number) = 0
-		title = "group web is not started: its failover is manual. Before, it ran on n0"
+		title = "group web is not started: its failover is manual. It last ran on n0"
 		the first step is "last heartbeat from n0"; the last step is "group not started"
 		the last evidence has "manual"
 	at 90s n1 assigns g0 to n2 for ADMIN; explain g0; title contains "by command"
@@ -227,8 +227,8 @@ story a node stop that all nodes report appears once
 	at 1s n0 has web GROUP_ONLINE
 	for time,n in 5000ms,n0 5001ms,n1 5002ms,n2: at $time $n logs NODE_LEAVING of n0
 	at 5100ms n1 assigns g0 to n1 from n0 for LEAVE; at 5200ms n1 has web GROUP_ONLINE
-	explain g0; n_evidence = 3; evidence[0] contains "node n0 is being stopped"
-	not evidence[1] contains "node n0 is being stopped"
+	explain g0; n_evidence = 3; evidence[0] contains "node n0 is stopping"
+	not evidence[1] contains "node n0 is stopping"
 
 story a graceful node stop is reported as the cause, not as an unreachable node
 	at 1010ms n0 has web GROUP_ONLINE

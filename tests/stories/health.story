@@ -376,7 +376,7 @@ story a group is blocked
 		start g0"
 	blocked by EXCLUDED the status contains "g0 is not started: an exclusion rule"
 	blocked by MONITOR_ERROR the status contains "g0 is not started: a monitor reports"
-	blocked by MISSING the status contains "g0 is not started: something that it needs"
+	blocked by MISSING the status contains "g0 is not started: a prerequisite"
 	blocked by HALTED the status contains "g0 is not started: its final action stopped it"
 	blocked by LIMIT the status contains "g0 is not started: it has failed over too often"
 	set g0.retry_us=40s; it is DOWN with "g0 will be tried again in 40"

@@ -67,8 +67,8 @@ story each removal is repaired immediately, and only the first few are reported
 		two hosts; start $ip; await ANNOUNCED of $ip
 		for nth in 1..5
 			wait 120ms; remove $ip; await REPAIRED of $ip number $nth; EVENT.text contains "$ip"
-			if $nth < 5: not EVENT.text contains "again and again"
-			if $nth = 5: EVENT.text contains "again and again"
+			if $nth < 5: not EVENT.text contains "repeatedly"
+			if $nth = 5: EVENT.text contains "repeatedly"
 			await ANNOUNCED of $ip number ($nth + 1); $ip on left
 		for more in 1..3: wait 120ms; remove $ip; wait 20ms; $ip on left
 		$ip answers; no REPAIRED of $ip number 6; stop $ip
@@ -124,7 +124,7 @@ story neighbours learn a new hardware address
 story an address follows its subnet from a port to the bridge and back, even if configured
 	two hosts; start 10.0.0.98; start 10.0.0.99 with interface="left"; wait 20ms
 	ip link add name hfbr type bridge; ip link set hfbr up; ip link set left master hfbr; wait 20ms
-	not 10.0.0.98 on left; not 10.0.0.99 on left; it has no place as ENODEV "10.0.0.99: left is a port now"
+	not 10.0.0.98 on left; not 10.0.0.99 on left; it has no place as ENODEV "10.0.0.99: left is now a bond or bridge port"
 	ip addr flush dev left; add 10.0.0.1 to hfbr
 	for ip in 10.0.0.98 10.0.0.99: await REPAIRED of $ip; $ip on hfbr
 	10.0.0.99 answers

@@ -189,7 +189,7 @@ story a probe is inconclusive if it or its reply may have been lost
 		call add_host_addresses; wait 50ms; claim $ip; wait 30ms; pull the cable
 		await QUERY_DONE of $ip; EVENT.query_result = NET_QUERY_UNCONFIRMED
 		# The next probe may fail before the kernel has reported the link change.
-		EVENT.text = "$ip: there is no link on left" or EVENT.text = "$ip: the question could not be sent on left"
+		EVENT.text = "$ip: there is no link on left" or EVENT.text = "$ip: the probe could not be sent on left"
 		soon not has_link("left"); clear events
 		ask for $ip; nothing is known of $ip as "there is no link on left"
 		# The link goes down briefly. A slow kernel may report that in two messages, so the
@@ -200,7 +200,7 @@ story a probe is inconclusive if it or its reply may have been lost
 			there shell "ip link set right down && ip link set right up"; await QUERY_DONE of $ip
 		nothing is known of $ip as "the link has changed on left"
 	add interface none; ip link set none arp off; add 10.9.0.1 to none; wait 50ms
-	ask for 10.9.0.99; nothing is known of 10.9.0.99 as "nobody can be asked on none"
+	ask for 10.9.0.99; nothing is known of 10.9.0.99 as "probing is not possible on none"
 
 # A duplicate that such a probe finds is not also reported as a conflict, because the probe's result
 # already informs the core.

@@ -292,7 +292,7 @@ static struct varlink_client *connect_when_ready(const struct test_node *from, c
 
 	UNTIL (connect_host(from, name, &client) == 0) {
 		if (!strstr(connect_error, "Connection refused"))
-			assert_has(connect_error, "does not accept our key");
+			assert_has(connect_error, "rejected the cluster key");
 		(void)usleep(20000);
 	}
 	return client;

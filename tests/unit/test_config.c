@@ -456,7 +456,7 @@ TEST(long_diff_is_truncated)
 	for (const char *s = differences; *s; s++)
 		lines += *s == '\n';
 	assert_int_equal(lines, CONFIG_DIFFERENCES_MAX + 1);
-	assert_non_null(strstr(differences, "and 40 differences more\n"));
+	assert_non_null(strstr(differences, "and 40 more differences\n"));
 	free(differences);
 	free(text);
 	config_free(from);

@@ -376,7 +376,7 @@ TEST(node_with_replica_cannot_be_removed)
 	const char *text =
 		json_string_value(json_object_get(json_object_get(reply, "error"), "message"));
 
-	assert_non_null(strstr(text, "n2 has a copy of volume db"));
+	assert_non_null(strstr(text, "n2 has a replica of volume db"));
 	json_decref(reply);
 	reply = remove_n2(DELETED PURGED);
 	text = json_string_value(json_object_get(reply, "text"));
@@ -411,7 +411,7 @@ TEST(volume_group_change_is_rejected)
 	assert_int_equal(report.errors, 0);
 	config_check_storage_change(from, to, 1, &report);
 	assert_true(
-		report_contains("would hide the data of volume \"db\", which are in volume group "
+		report_contains("would hide the data of volume \"db\", which is in volume group "
 				"\"nowhere0\""));
 	from->n_volumes = 0;
 	report = (struct config_report){0};

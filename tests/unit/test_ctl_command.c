@@ -12,7 +12,7 @@ static struct core_peer_info *const n2 = &fake_core.peer[1];
 
 static const struct request_id own_request = {.incarnation = 9, .number = 5};
 static const struct request_id later_request = {.incarnation = 9, .number = 6};
-#define LATER "a later command, given on node n1, took its place"
+#define LATER "superseded by a later command issued on node n1"
 
 static struct varlink_call call;
 
@@ -164,8 +164,8 @@ API_TEST(rejection_messages)
 		{REPLY_NO_QUORUM, "no-quorum",
 		 "monitor http: command refused, this node has no quorum"},
 		{REPLY_BUSY, "busy",
-		 "monitor http: another command, given at the same moment, came first"},
-		{REPLY_BAD_TARGET, "bad-target", "monitor http: node n2 is not in its list"},
+		 "monitor http: a conflicting command, issued at the same time, came first"},
+		{REPLY_BAD_TARGET, "bad-target", "monitor http: node n2 is not in its node list"},
 		{REPLY_TARGET_DOWN, "target-down", "monitor http: node n2 is not in the cluster"},
 		{REPLY_NO_TARGET, "no-target", "no other node can run it"},
 		{REPLY_OFFLINE, "offline", "monitor http is stopped"},
@@ -291,9 +291,9 @@ API_TEST(concurrent_command_is_rejected)
 	submit_command(&call, stop);
 	assert_int_equal(fake_core.n_posted, 1);
 	assert_json_has(call.last,
-			"{'answer': 'busy', 'message': 'group web: another command, given on "
-			"node n1 at the same moment, came first. To replace it, repeat this "
-			"one'}");
+			"{'answer': 'busy', 'message': 'group web: a conflicting command, issued "
+			"on node n1 at the same time, came first. Repeat this command to "
+			"override it'}");
 	other.group = DB;
 	(void)message_for_reply(other, REPLY_ACCEPTED);
 	(void)message_for_reply(make_command(REQUEST_CLUSTER_SUSPEND, ANY), REPLY_ACCEPTED);
@@ -427,7 +427,7 @@ API_TEST(idle_option_rejects_when_busy)
 	web->desired.stopped[0] = 1 << EXEC1; /* exec1 should be stopped, but still runs. */
 	assert_true(is_busy("ResourceStop", "{'resource':'exec1','idle':true}"));
 	assert_string_equal(last_reply_string(&call, "message"),
-			    "resource exec1: another operation is under way");
+			    "resource exec1: another operation is in progress");
 	assert_int_equal(
 		call_command_method("ResourceStop", "{'resource':'fip1','idle':true}")->kind,
 		REQUEST_RESOURCE_STOP);
@@ -535,7 +535,7 @@ API_TEST(progress_of_online_group)
 	fake_core.self.quorate = false;
 	EXPECT_PROGRESS(GROUP_START, ANY, RUNNING, "waiting: node n1 has no quorum");
 	fake_core.self.mode = NODE_MODE_STOPPED;
-	EXPECT_PROGRESS(GROUP_START, ANY, FAILED, "n1 is not in the cluster any more");
+	EXPECT_PROGRESS(GROUP_START, ANY, FAILED, "n1 has left the cluster");
 }
 
 API_TEST(progress_of_group_not_online)
@@ -628,8 +628,8 @@ API_TEST(progress_of_cluster_commands)
 {
 	EXPECT_PROGRESS(CLUSTER_SUSPEND, ANY, RUNNING, "mode is off");
 	EXPECT_PROGRESS(CLUSTER_RESUME, ANY, DONE, "mode is off");
-	EXPECT_PROGRESS(RATIO_SET, ANY, RUNNING, "as configured");
-	EXPECT_PROGRESS(RATIO_RESET, ANY, DONE, "as configured");
+	EXPECT_PROGRESS(RATIO_SET, ANY, RUNNING, "configured values");
+	EXPECT_PROGRESS(RATIO_RESET, ANY, DONE, "configured values");
 	fake_core.cluster.desired.ratio = 3;
 	fake_core.cluster.ratio_left_us = 125 * USEC_PER_SEC;
 	EXPECT_PROGRESS(RATIO_SET, ANY, DONE, "multiplied by 3 for 2.1 min");

@@ -349,7 +349,8 @@ TEST(lost_reservation_is_not_retaken, setup, teardown)
 	v->node.epoch = 9;
 	v->quorum = f->device;
 	assert_int_equal(start_mount(f), MOUNT_FAILED);
-	assert_non_null(strstr(f->errmsg, "the quorum disk is on the same disk (loop"));
+	assert_non_null(strstr(
+		f->errmsg, "the quorum disk, which all nodes write to, is on the same disk (loop"));
 	assert_int_equal(target.holder, 1);
 	v->quorum = "/dev/null";
 	assert_int_equal(start_mount(f), MOUNT_DONE);
@@ -448,7 +449,7 @@ TEST(multi_device_btrfs_is_rejected, setup, teardown)
 	f->spec.node = (struct scsi_pr_node){
 		.cluster = "c", .name = "n1", .nodes = "n1", .fenced = "", .epoch = 7};
 	assert_int_equal(start_mount(f), MOUNT_FAILED);
-	assert_non_null(strstr(f->errmsg, "btrfs has several devices"));
+	assert_non_null(strstr(f->errmsg, "multi-device btrfs"));
 }
 
 /* A state file from before a reboot does not make a mount count as Holdfast's. */
@@ -477,7 +478,7 @@ TEST(reservation_finds_backing_disks, setup, teardown)
 	assert_int_equal(disks.n, 1);
 	assert_string_equal(disks.name[0], f->device + strlen("/dev/"));
 	assert_true(disk_list_add_backing(&disks, f->directory, f->errmsg) < 0);
-	assert_non_null(strstr(f->errmsg, " is no disk"));
+	assert_non_null(strstr(f->errmsg, " is not a disk"));
 
 	must_run(f,
 		 "{ echo '#!/bin/sh'; echo \"echo \\$4 \\$5 >>$PWD/asked; echo '  '$L\"; } >vgs && "

@@ -281,8 +281,9 @@ TEST(nospace_alarm_is_explained)
 	assert_true(try_renew_lease() < 0);
 	run_shell(CALL "maintenance/alarm -d '{\"action\":\"DEACTIVATE\",\"alarm\":\"NOSPACE\"}' "
 		       ">/dev/null");
-	assert_string_equal(fixture.errmsg,
-			    "it is full. Run there: etcdctl defrag; etcdctl alarm disarm");
+	assert_string_equal(
+		fixture.errmsg,
+		"its database is full. Run there: etcdctl defrag; etcdctl alarm disarm");
 	assert_renewal_succeeds();
 }
 
@@ -339,7 +340,7 @@ TEST(cached_address_survives_dns_loss)
 	assert_renewal_succeeds();
 	start_helper("http://etcd.example:23979", "");
 	assert_true(try_renew_lease() < 0);
-	assert_string_equal(fixture.errmsg, "no address is known of etcd.example");
+	assert_string_equal(fixture.errmsg, "cannot resolve etcd.example");
 }
 
 /*

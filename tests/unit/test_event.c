@@ -138,17 +138,14 @@ struct format_case {
 
 static const struct format_case text_cases[] = {
 	{{.id = EVENT_LINK_DOWN, .node = 1, .arg = {1, 400000}},
-	 "network link 2 to node n2 is down: no heartbeat for 400 ms. The nodes stay in contact "
-	 "if another link works",
+	 "network link 2 to node n2 is down: no heartbeat for 400 ms",
 	 NULL},
 	{{.id = EVENT_FENCE_ON, .node = 1, .arg = {FENCE_ON_FAILED, 1}, .text = "timeout"},
-	 "node n2 could not be switched on again: timeout",
+	 "node n2 could not be powered on again: timeout",
 	 NULL},
 	{{.id = EVENT_NODE_SILENT, .node = 1, .arg = {300079, 300000, 3}},
-	 "node n2 is unreachable: no heartbeat for 300 ms on any link. If it has failed, its "
-	 "groups are taken over as soon as that is safe",
-	 "node #1 is unreachable: no heartbeat for 300 ms on any link. If it has failed, its "
-	 "groups are taken over as soon as that is safe"},
+	 "node n2 is unreachable: no heartbeat for 300 ms on any link",
+	 "node #1 is unreachable: no heartbeat for 300 ms on any link"},
 	{{.id = EVENT_AGENT_STALLED, .arg = {UINT64_MAX}},
 	 "n1 was overloaded or paused: holdfastd got no CPU time for an unknown time",
 	 NULL},
@@ -161,76 +158,70 @@ static const struct format_case text_cases[] = {
 	 "affected, but a failover may have to wait until this is repaired",
 	 NULL},
 	{{.id = EVENT_STARTUP_WAIT, .arg = {10000000, 6}},
-	 "groups start when all nodes are reachable, or after 10 s. Missing: n2, n3",
-	 "groups start when all nodes are reachable, or after 10 s. Missing: #1, #2"},
+	 "waiting up to 10 s for all nodes to join before starting groups. Missing: n2, n3",
+	 "waiting up to 10 s for all nodes to join before starting groups. Missing: #1, #2"},
 	{{.id = EVENT_PROOF,
 	  .node = 2,
 	  .epoch = 17,
 	  .arg = {DOWN_LEASE_EXPIRED, 12003, 3, UINT64_MAX}},
-	 "the groups of node n3 fail over now, unless they are set not to: it was unreachable for "
-	 "so long that it has stopped them",
-	 "the groups of node #2 fail over now, unless they are set not to: it was unreachable for "
-	 "so long that it has stopped them"},
+	 "the groups of node n3 can now fail over safely: its lease has expired",
+	 "the groups of node #2 can now fail over safely: its lease has expired"},
 	{{.id = EVENT_PROOF, .node = 40, .arg = {99, 0, 0x100000000}},
-	 "the groups of node no node fail over now, unless they are set not to: unknown",
+	 "the groups of node no node can now fail over safely: unknown",
 	 NULL},
 	{{.id = EVENT_GROUP_PLACED, .node = NODE_NONE, .arg = {CAUSE_ADMIN, 0, 9}},
-	 "group web is assigned to no node (before: n1, reason: command)",
-	 "group #0 is assigned to no node (before: #0, reason: command)"},
+	 "group web is assigned to no node (previously: n1, reason: command)",
+	 "group #0 is assigned to no node (previously: #0, reason: command)"},
 	{{.id = EVENT_CONFIG_MISMATCH, .origin = 1, .arg = {0xabc, UINT64_MAX}},
 	 "node n1 uses a different configuration than n2. Running services are not affected. To "
 	 "compare: holdfast config diff n1",
 	 NULL},
 	{{.id = EVENT_RESOURCE_START_FAILED, .node = 0, .arg = {1, 7}, .text = "exit 3"},
-	 "resource web-ip of group web did not start on n1: exit 3. It is tried again, or the "
-	 "group fails over",
-	 "resource #0 of group #0 did not start on #0: exit 3. It is tried again, or the group "
-	 "fails over"},
+	 "resource web-ip of group web failed to start on n1: exit 3",
+	 "resource #0 of group #0 failed to start on #0: exit 3"},
 	{{.id = EVENT_MONITOR_RESTART, .resource = UINT16_MAX, .arg = {0, 1, 3}},
-	 "monitor cpu restarts group web on n1, restart 1 of 3",
-	 "monitor #0 restarts group #0 on #0, restart 1 of 3"},
+	 "monitor cpu is restarting group web on n1, restart 1 of 3",
+	 "monitor #0 is restarting group #0 on #0, restart 1 of 3"},
 	{{.id = EVENT_MONITOR_FAILOVER, .arg = {7, 2, 2}},
-	 "monitor #7 moves resource web-ip of group web away from n1, failover 2 of 2",
-	 "monitor #7 moves resource #0 of group #0 away from #0, failover 2 of 2"},
+	 "monitor #7 is moving resource web-ip of group web away from n1, failover 2 of 2",
+	 "monitor #7 is moving resource #0 of group #0 away from #0, failover 2 of 2"},
 	{{.id = EVENT_MONITOR_RESTART, .group = UINT16_MAX, .resource = UINT16_MAX},
-	 "monitor cpu restarts every group on n1, restart 0 of 0",
+	 "monitor cpu is restarting every group on n1, restart 0 of 0",
 	 NULL},
 	{{.id = EVENT_MONITOR_SCRIPT, .node = 1, .arg = {0, 2, 1}},
-	 "monitor cpu reports a failure on n2. The final action begins now: the program "
-	 "configured as before_final has finished",
+	 "the before_final hook of monitor cpu on n2 has finished; the final action starts now",
 	 NULL},
 	{{.id = EVENT_MONITOR_SCRIPT, .node = 1, .arg = {0, 0, UINT64_MAX}, .text = "exit 1"},
-	 "monitor cpu reports a failure on n2. The restart begins anyway: the program configured "
-	 "as before_restart has failed: exit 1",
+	 "the before_restart hook of monitor cpu on n2 has failed; the restart starts anyway: "
+	 "exit 1",
 	 NULL},
 	{{.id = EVENT_MONITOR_NORMAL, .arg = {0, MONITOR_CAUTION}},
-	 "monitor cpu finds everything in order on n1 (before: caution)",
+	 "monitor cpu passed on n1 (previous status: caution)",
 	 NULL},
 	{{.id = EVENT_MONITOR_SKIPPED, .arg = {0, SKIP_BUSY}},
-	 "nothing is done about the failure that monitor cpu found on n1: another recovery of the "
-	 "group is under way",
+	 "recovery for monitor cpu on n1 is skipped: another recovery of the group is in progress",
 	 NULL},
 	{{.id = EVENT_MONITOR_SKIPPED, .arg = {0, SKIP_NEW}},
-	 "nothing is done about the failure that monitor cpu found on n1: the monitor is new and "
-	 "has not been normal yet. Check its settings",
+	 "recovery for monitor cpu on n1 is skipped: the monitor is new and has never passed. "
+	 "Check its settings",
 	 NULL},
 	{{.id = EVENT_GROUP_CONFLICT, .node = NODE_NONE, .arg = {3}},
-	 "group web runs more than once, on n1, n2, but should run on no node. Holdfast is "
-	 "stopping it elsewhere. Check the data of web for damage",
+	 "group web is active on multiple nodes (n1, n2) but should run only on no node. "
+	 "Holdfast is stopping it elsewhere. Check the data of web for corruption",
 	 NULL},
 	{{.id = EVENT_ARBITER_SILENT, .text = "10.0.0.254"},
-	 "n1 gets no answer to a ping from the arbiter 10.0.0.254. Groups keep running, but if "
-	 "one of the two nodes fails while no arbiter answers, all groups stop",
+	 "n1 cannot ping the arbiter 10.0.0.254. Groups keep running, but if one of the two "
+	 "nodes fails while no arbiter is reachable, all groups stop",
 	 NULL},
 	{{.id = EVENT_FINAL_ACTION, .arg = {FINAL_STOP_GROUP, UINT16_MAX}},
-	 "n1 carries out the final action 'stop-group', since restarts and failovers did not help "
-	 "(resource: web-ip, monitor: none). Repair what has failed there",
+	 "n1 is executing the final action 'stop-group' because recovery failed (resource: "
+	 "web-ip, monitor: none)",
 	 NULL},
 	{{.id = EVENT_NODE_POWER, .node = 2, .arg = {POWER_REBOOT}},
-	 "Holdfast has stopped cleanly on node n3, and the machine reboots now",
+	 "Holdfast has stopped cleanly on node n3, and the machine is rebooting",
 	 NULL},
 	{{.id = EVENT_GROUP_BLOCKED, .arg = {GROUP_BLOCK_WAIT_FAILED}},
-	 "group web is not started: a group that must be online first was not in time. To start "
+	 "group web is not started: a group that it depends on did not start in time. To start "
 	 "it: holdfast group start web",
 	 NULL},
 	{{.id = EVENT_GROUP_BLOCKED, .arg = {GROUP_BLOCK_MONITOR_ERROR}},
@@ -238,8 +229,7 @@ static const struct format_case text_cases[] = {
 	 "which: holdfast monitor list",
 	 NULL},
 	{{.id = EVENT_GROUP_WAITING, .group = 4, .arg = {0, 1, 1800000000}},
-	 "group #4 stops when group web has stopped. It waits for up to 30 min, then it stops in "
-	 "any case",
+	 "group #4 is waiting up to 30 min for group web to stop first",
 	 NULL},
 	{{.id = EVENT_GROUP_WAIT_TIMEOUT, .arg = {9, 0, 500000, 0}},
 	 "group web is not being started: group #9 was not online within 500 ms",
@@ -281,47 +271,44 @@ static const struct format_case text_cases[] = {
 	 "command received on n1: config apply",
 	 NULL},
 	{{.id = EVENT_FENCE_ORDERED, .node = 1, .arg = {0, 0, 1203118, 1}},
-	 "n1 will fence node n2, to be sure that it is off: a group can only be taken over "
-	 "then. Its last heartbeat was 1.2 s ago",
+	 "n1 will fence node n2 so that its groups can fail over. The last heartbeat was 1.2 s "
+	 "ago",
 	 NULL},
 	{{.id = EVENT_FENCE_CONFIRMED, .node = 1, .arg = {2, 1500, 7, 9}, .text = "pdu:3"},
-	 "node n2 was fenced: its devices of level 2 confirmed after 2 ms that it is off: "
-	 "pdu:3. Its groups can be taken over",
+	 "node n2 was fenced successfully (level 2, took 2 ms): pdu:3",
 	 NULL},
 	{{.id = EVENT_FENCE_FAILED, .node = 2, .arg = {1, 2, 500}, .text = "still on"},
-	 "fencing of node n3 failed at level 1, attempt 2: still on. It may still run its groups, "
-	 "so no other node starts them. The next attempt follows",
+	 "fencing of node n3 failed at level 1, attempt 2: still on. Its groups cannot fail over "
+	 "until fencing succeeds. Retrying",
 	 NULL},
 	{{.id = EVENT_FENCE_EXHAUSTED, .node = 1, .arg = {2, 3, 40000000}},
-	 "node n2 cannot be fenced: no device confirmed power off (attempts: 3). It may still "
-	 "run its groups, so no other node starts them. Next attempt in 40 s. Only if you know "
-	 "that it has no power: holdfast fence confirm n2",
+	 "node n2 cannot be fenced: no device confirmed power off (attempts: 3). Its groups "
+	 "cannot fail over. Next attempt in 40 s. If you have verified that it is powered off: "
+	 "holdfast fence confirm n2",
 	 NULL},
 	{{.id = EVENT_FENCE_CANCELLED, .node = 1, .arg = {3}},
-	 "fencing of node n2 was called off: the cluster is in maintenance mode",
+	 "fencing of node n2 was cancelled: the cluster is in maintenance mode",
 	 NULL},
 	{{.id = EVENT_FENCE_CHECK, .node = 1, .origin = 2, .arg = {FENCE_CHECK_DEGRADED}},
-	 "the devices that can power node n2 off (fencing) respond only in part, but can "
-	 "still do it. Checked from n3",
+	 "the fencing devices of node n2 are partly unavailable, but fencing is still possible "
+	 "(checked from n3)",
 	 NULL},
 	{{.id = EVENT_VOTES_WAIVED, .node = 1, .arg = {DOWN_FENCED, 7}},
-	 "the remaining half of the cluster is now allowed to run the groups without node n2: "
-	 "it is confirmed "
-	 "off",
+	 "the remaining half of the cluster has quorum without node n2: it is confirmed off",
 	 NULL},
 	{{.id = EVENT_QUORUM_LOSS, .arg = {FINAL_REBOOT}},
-	 "n1 lost quorum (contact with enough nodes) and stops its groups. What follows then "
-	 "(on_quorum_loss): reboot",
+	 "n1 lost quorum and is stopping its groups. The configured on_quorum_loss action is "
+	 "reboot",
 	 NULL},
 	{{.id = EVENT_VIEW_INSTALLED, .arg = {3}}, "the cluster now consists of n1, n2", NULL},
 	{{.id = EVENT_VIEW_INSTALLED, .arg = {3, 7}},
-	 "n3 is no longer part of the cluster, which now consists of n1, n2",
+	 "n3 has left the cluster, which now consists of n1, n2",
 	 NULL},
 	{{.id = EVENT_VIEW_INSTALLED, .arg = {7, 1}},
 	 "n2, n3 have joined the cluster, which now consists of n1, n2, n3",
 	 NULL},
 	{{.id = EVENT_VIEW_INSTALLED, .arg = {6, 3}},
-	 "n1 is no longer part of the cluster, n3 has joined it, and it now consists of n2, n3",
+	 "n1 has left the cluster, n3 has joined it, and it now consists of n2, n3",
 	 NULL},
 	{{.id = EVENT_GROUP_OBSTACLE,
 	  .node = 1,
@@ -333,7 +320,7 @@ static const struct format_case text_cases[] = {
 	  .node = 1,
 	  .arg = {PREREQ_NO_LINK, 99},
 	  .text = "eth0 is down"},
-	 "clients do not reach group web on n2: eth0 is down",
+	 "clients cannot reach group web on n2: eth0 is down",
 	 NULL},
 	{{.id = EVENT_SITE_CONNECTED, .text = "osaka"}, "n1 is connected to site osaka", NULL},
 	{{.id = 999, .text = "later"}, "event 999: later", "event 999: later"},

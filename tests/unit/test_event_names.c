@@ -70,7 +70,8 @@ TEST(names_are_stored_in_record)
 	assert_int_equal(event_monitor_arg_position(&restart), 0);
 	assert_int_equal(event_monitor_arg_position(&members), -1);
 	check_message(&record,
-		      "monitor m511 restarts resource r511 of group g127 on n31, restart 1 of 3");
+		      "monitor m511 is restarting resource r511 of group g127 on n31, restart 1 "
+		      "of 3");
 	assert_null(event_resolve_object_name(&names, NAMED_NODE, 1));
 	assert_null(event_resolve_object_name(&names, NAMED_NODE, NODE_NONE));
 	assert_null(event_resolve_object_name(&names, NAMED_GROUP, UINT16_MAX));

@@ -264,7 +264,7 @@ EXECUTOR_TEST(fence_process_times_out)
 
 	f->config.fencing.devices[0].timeout_us = 10 * USEC_PER_MSEC;
 	request_power_off(f, 5, 0, "exec sleep 1000\n");
-	assert_done(f, 5, RESOURCE_RESULT_TIMEOUT, "took too long");
+	assert_done(f, 5, RESOURCE_RESULT_TIMEOUT, "timed out");
 	assert_true(us_since(begin) >= 2 * USEC_PER_SEC);
 }
 

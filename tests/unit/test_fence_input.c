@@ -92,15 +92,15 @@ TEST(invalid_input_is_rejected)
 		const char *text, *complaint;
 	} rows[] = {
 		{"", "action is missing"},
-		{"action=frob\n", "action=frob is not known to fence_test"},
-		{"action=on\n", "action=on is not known"}, /* This driver lacks "on". */
+		{"action=frob\n", "action=frob is not supported by fence_test"},
+		{"action=on\n", "action=on is not supported"}, /* This driver lacks "on". */
 		{"action=\n", "action is missing"},
 		{"action=off\nport=0\n", "port=0 is not a number from 1 to 65535"},
 		{"action=off\nport=65536\n", "port=65536"},
 		{"action=off\nport=6x\n", "port=6x"},
-		{"action=off\nmode=quick\n", "mode=quick is none of fast|slow"},
-		{"action=off\nmode=fast|slow\n", "mode=fast|slow is none"},
-		{"action=off\nmode=slo\n", "mode=slo is none"},
+		{"action=off\nmode=quick\n", "mode=quick is not one of fast|slow"},
+		{"action=off\nmode=fast|slow\n", "mode=fast|slow is not one"},
+		{"action=off\nmode=slo\n", "mode=slo is not one"},
 		{"action=off\nplus=maybe\n", "plus=maybe is neither yes nor no"},
 		{"action=off\npower_timeout=-1\n", "power_timeout=-1 is not a number of seconds"},
 		{"action=off\npower_timeout=1h\n", "power_timeout=1h"},
@@ -188,10 +188,10 @@ TEST(command_line_options)
 	}
 	/* The password is wiped from argv, so that ps no longer shows it. */
 	assert_true(secret[0] == '\0' && joined[2] == '\0' && with[strlen("--password=")] == '\0');
-	assert_non_null(strstr(parse_command_line(&args, 2, bad4), "argument 1 is no option"));
+	assert_non_null(strstr(parse_command_line(&args, 2, bad4), "argument 1 is not an option"));
 	assert_non_null(strstr(parse_command_line(&args, 2, bad5), "option -o needs a value"));
 	assert_string_equal(parse_command_line(&args, 2, bad6),
-			    "argument 1 is no option, see --help");
+			    "argument 1 is not an option, see --help");
 }
 
 TEST(metadata_xml)

@@ -249,12 +249,12 @@ LEVEL_TEST(faulty_agent_is_never_confirmed)
 		const char *mode, *says;
 		uint64_t timeout_ms;
 	} table[] = {
-		{"lying", "told to switch off, but still on", 1000},
-		{"back", "told to switch off, but still on", 1000},
+		{"lying", "still on after the power-off command", 1000},
+		{"back", "still on after the power-off command", 1000},
 		{"fail", "off: ERROR: Failed: no plug", 5000},
 		{"signal", "killed by signal 11", 5000},
 		{"huge", "the end", 5000},
-		{"flood", "printed too much", 5000},
+		{"flood", "excessive output", 5000},
 		{"hang", "s and was killed", 500},
 		{"echo", "login failed for ***, 0 in env", 5000},
 		{"split", "exit status 1", 5000},
@@ -296,7 +296,7 @@ LEVEL_TEST(builtin_agent_confirms_itself)
 	assert_calls("lying x off\n");
 	add_device(w, "ok", "");
 	set_timeouts(w, 1000);
-	assert_action_fails(w, FENCE_OP_OFF, "d1: told to switch off, but still on");
+	assert_action_fails(w, FENCE_OP_OFF, "d1: still on after the power-off command");
 }
 
 /* The node counts as off only if both devices of the fence level are off. */
@@ -703,10 +703,10 @@ LEVEL_TEST(storage_fencing_and_unfencing)
 {
 	add_device(w, "ok", "1");
 	w->config.fencing.devices[0].cuts = FENCE_CUTS_STORAGE;
-	assert_action_fails(w, FENCE_OP_OFF, "does not say that it cuts off storage");
+	assert_action_fails(w, FENCE_OP_OFF, "does not declare unfencing");
 	write_metadata(UNFENCE_ON_TARGET);
 	assert_off_confirmed(w);
-	assert_has(w->output, "the node itself runs on");
+	assert_has(w->output, "the node itself keeps running");
 	assert_string_equal(last_config_problem(w), "");
 	assert_true(run_level(w, FENCE_OP_ON));
 	assert_calls("");

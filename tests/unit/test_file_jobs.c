@@ -188,7 +188,7 @@ TEST(failed_job_changes_nothing, setup, teardown)
 	assert_non_null(strstr(f->output, "cannot write config.pending in /no/such/directory: "));
 	assert_int_equal(
 		RUN(f, "", "install", f->dir, fixture_path(f, "conf", conf), "1", "1", "1"), 1);
-	assert_string_equal(f->output, "there is no text");
+	assert_string_equal(f->output, "the configuration is empty");
 	/* A failed install leaves the existing file unchanged. */
 	write_file(f, "conf", "old\n", 0600);
 	assert_int_equal(RUN(f, TEXT, "install", f->dir, "/no/such/directory/conf", "1", "1", "1"),

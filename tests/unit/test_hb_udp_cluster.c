@@ -254,7 +254,7 @@ TEST(unusable_addresses_are_rejected)
 		unsigned int node, link;
 		const char *address, *message;
 	} cases[] = {
-		{0, 0, "0.0.0.0", "link 0 of node 0: 0.0.0.0 is not the address of one host"},
+		{0, 0, "0.0.0.0", "link 0 of node 0: 0.0.0.0 is not a unicast address"},
 		{0, 1, "::", "link 1 of node 0: :: is not"},
 		{1, 0, "224.0.0.1", "224.0.0.1 is not"},
 		{1, 1, "ff02::1", "ff02::1 is not"},

@@ -214,7 +214,8 @@ TEST(manager_replies_to_queries, setup, teardown)
 			"'title':'group web failed over from n2 to n3", "'waits':['",
 			"'name':'group-placed'");
 	CALL_AND_EXPECT("Explain", "{}", "group web failed over");
-	CALL_AND_EXPECT("Explain", "{'group':'empty'}", "there was no failover yet", "'waits':['");
+	CALL_AND_EXPECT("Explain", "{'group':'empty'}", "no failover has been recorded",
+			"'waits':['");
 	CALL_AND_EXPECT("Explain", "{'group':'none'}", "io.holdfast.Agent.NoSuchGroup", "'none'");
 	CALL_AND_EXPECT("Explain", "{'group':''}", "io.holdfast.Agent.NoSuchGroup");
 	CALL_AND_EXPECT("Explain", "{'group':1}", "org.varlink.service.InvalidParameter", "group");

@@ -261,7 +261,7 @@ TEST(worker_of_other_build_exits, monitor_fixture_setup, monitor_fixture_teardow
 TEST(worker_exits_on_config_mismatch, monitor_fixture_setup, monitor_fixture_teardown)
 {
 	start_with_real_worker(*state, work_form, 1);
-	expect_worker_crash_loop(*state, "the monitor process has ended (exit status 1)");
+	expect_worker_crash_loop(*state, "the monitor process exited (exit status 1)");
 }
 
 TEST(reconfigure_keeps_monitor_state, monitor_fixture_setup, monitor_fixture_teardown)

@@ -62,7 +62,7 @@ TEST(unkillable_check_is_abandoned, monitor_fixture_setup, monitor_fixture_teard
 	assert_string_equal(s->text, "not finished within 100ms");
 	/* The next check is due while the monitor still waits for the child to exit. */
 	s = await_status(w, 0, MONITOR_ERROR);
-	assert_string_equal(s->text, "an earlier check did not end within 100ms");
+	assert_string_equal(s->text, "an earlier check did not finish within 100ms");
 	do
 		s = await_status(w, 0, MONITOR_ERROR);
 	while (sscanf(s->text, "process %d of an earlier check hangs and cannot be killed", &pid) !=

@@ -132,11 +132,11 @@ static const struct http_case http_cases[] = {
 	{"HTTP/1.1 404 Not Found\r\n\r\n", 404, false, false, NULL},
 	{"HTTP/1.1 200 OK\r\n\r\n", 204, false, false, "HTTP status 200, not 204"},
 	{"HTTP/1.1 503 Busy\r\n\r\n", 0, false, false, "HTTP status 503"},
-	{"SSH-2.0-OpenSSH\r\n", 0, false, true, "its answer is not HTTP"},
-	{"HTTP/1.1 200 OK\r\nA: b\r\n", 0, false, false, "closed before its answer was complete"},
+	{"SSH-2.0-OpenSSH\r\n", 0, false, true, "the response is not HTTP"},
+	{"HTTP/1.1 200 OK\r\nA: b\r\n", 0, false, false, "closed before the response was complete"},
 	{"HTTP/1.1 200 OK\r\nSlow: aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa",
-	 0, true, true, "no complete answer within 1s"},
-	{"", 0, false, true, "no complete answer within 1s"},
+	 0, true, true, "incomplete response within 1s"},
+	{"", 0, false, true, "incomplete response within 1s"},
 };
 #define N_HTTP_CASES (sizeof http_cases / sizeof *http_cases)
 
@@ -190,7 +190,7 @@ TEST(http_header_size_is_limited, monitor_fixture_setup, monitor_fixture_teardow
 	add_monitor(w, MONITOR_HTTP)->url = url;
 	add_monitor(w, MONITOR_HTTP)->url = (char *)(uintptr_t) "https://127.0.0.1/";
 	enable_all_monitors(w);
-	(void)snprintf(text, sizeof text, "127.0.0.1:%u: the header of its answer is too long",
+	(void)snprintf(text, sizeof text, "127.0.0.1:%u: the response header is too long",
 		       server.port);
 	expect_error(w, 0, text);
 	w->read = 0;

@@ -75,10 +75,10 @@ TEST(invalid_pid_files, monitor_fixture_setup, monitor_fixture_teardown)
 		const char *name, *content, *fault;
 	} files[] = {
 		{"none.pid", NULL, ": no such file or directory"},
-		{"empty.pid", "", " has no process number"},
-		{"words.pid", "running\n", " has no process number"},
-		{"huge.pid", "99999999999999999999\n", " has no process number"},
-		{"zero.pid", "0\n", " has no process number"},
+		{"empty.pid", "", " contains no PID"},
+		{"words.pid", "running\n", " contains no PID"},
+		{"huge.pid", "99999999999999999999\n", " contains no PID"},
+		{"zero.pid", "0\n", " contains no PID"},
 	};
 	char fifo[128], want[300];
 
@@ -99,7 +99,7 @@ TEST(invalid_pid_files, monitor_fixture_setup, monitor_fixture_teardown)
 		free(w->config->monitors[i].pid_file);
 	}
 	w->read = 0;
-	(void)snprintf(want, sizeof want, "%s has no process number", fifo);
+	(void)snprintf(want, sizeof want, "%s contains no PID", fifo);
 	expect_error(w, 5, want);
 }
 
@@ -148,9 +148,7 @@ TEST(reused_pid_is_detected, monitor_fixture_setup, monitor_fixture_teardown)
 		skip();
 	}
 	monitor_set_running(w->monitors, 0, true, false);
-	(void)snprintf(want, sizeof want,
-		       "process %d of %.40s has ended; another process has its number "
-		       "now",
+	(void)snprintf(want, sizeof want, "process %d of %.40s has exited; its PID was reused",
 		       (int)first, fixture_path(w, "a.pid"));
 	w->read = w->n;
 	expect_error(w, 0, want);
@@ -209,8 +207,8 @@ TEST(process_is_matched_by_name, monitor_fixture_setup, monitor_fixture_teardown
 	expect_error(w, 3, "no process /proc/no/such/program is running");
 	kill_and_reap(b);
 	w->read = w->n;
-	assert_true(strstr(await_status(w, 1, MONITOR_ERROR)->text, "are running, at least "
-								    "2 should") != NULL);
+	assert_true(strstr(await_status(w, 1, MONITOR_ERROR)->text, "are running, expected at "
+								    "least 2") != NULL);
 	/* A zombie does not count as running. */
 	w->read = w->n;
 	assert_int_equal(kill(a, SIGKILL), 0);

@@ -64,7 +64,7 @@ TEST(hung_script_is_killed_with_its_group, monitor_fixture_setup, monitor_fixtur
 	/* If the script was killed before the next check was due, that check times out too. */
 	for (int i = 0; i < 50 && strcmp(s->text, "not finished within 300ms") == 0; i++)
 		s = await_status(w, 0, MONITOR_ERROR);
-	assert_string_equal(s->text, "an earlier check did not end within 300ms");
+	assert_string_equal(s->text, "an earlier check did not finish within 300ms");
 	for (int i = 0; fetch_monitor_stats(w, 1).checks < 3; i++) {
 		assert_true(i < 600);
 		run_loop_for(w, 100000);

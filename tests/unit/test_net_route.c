@@ -60,27 +60,27 @@ TEST(invalid_text_is_rejected)
 		{false, "via 10.0.0.1",
 		 "must begin with its destination, such as default or 10.9.0.0/16"},
 		{false, "10.9.0.1/16 via 10.0.0.9",
-		 "10.9.0.1/16 is an address within a network. Write 10.9.0.0/16"},
+		 "10.9.0.1/16 is not a network address. Use 10.9.0.0/16"},
 		{false, "10.9.0.0/33",
 		 "\"10.9.0.0/33\" is not an IPv4 or IPv6 address with or without "
 		 "prefix"},
 		{false, "default via 10.0.0.0/8", "10.0.0.0/8 must be an address without a prefix"},
 		{false, "default via", "a value is missing after \"via\""},
-		{false, "default via 10.0.0.1 via 10.0.0.2", "\"via\" is there twice"},
+		{false, "default via 10.0.0.1 via 10.0.0.2", "\"via\" is given twice"},
 		{false, "default via 10.0.0.1 proto static",
-		 "\"proto\" is not known here. "
-		 "There are via, src, dev, metric, mtu, table, onlink"},
+		 "unknown keyword \"proto\". Valid keywords: via, src, dev, metric, mtu, table, "
+		 "onlink"},
 		{false, "10.9.0.0/16 via fd00::1",
-		 "IPv4 and IPv6 addresses cannot be in one route or rule"},
-		{false, "default via 10.0.0.1 table 255", "table 255 belongs to the kernel"},
+		 "IPv4 and IPv6 addresses cannot be mixed in one route or rule"},
+		{false, "default via 10.0.0.1 table 255", "table 255 is reserved for the kernel"},
 		{false, "default via 10.0.0.1 table isp1",
 		 "\"isp1\" must be a number from 1 to 4294967295"},
-		{false, "default dev a/b", "\"a/b\" is not a valid name of an interface"},
+		{false, "default dev a/b", "\"a/b\" is not a valid interface name"},
 		{false, "default onlink", "onlink needs a gateway, such as \"via 10.0.0.1\""},
 		{true, "from 10.0.0.1", "a rule needs a table, such as \"table 100\""},
 		{true, "fwmark -1 table 7", "\"-1\" is not a mark, such as 1 or 0x10/0xf0"},
 		{true, "via 10.0.0.1 table 7",
-		 "\"via\" is not known here. There are from, to, iif, fwmark, "
+		 "unknown keyword \"via\". Valid keywords: from, to, iif, fwmark, "
 		 "suppress_prefixlength, priority, table"},
 	};
 	char errmsg[NET_ROUTE_ERRMSG_SIZE];

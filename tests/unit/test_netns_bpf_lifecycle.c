@@ -407,7 +407,7 @@ BARE_TEST(missing_capabilities_are_named)
 	check_without_capability(k, CAP_PERFMON, "CAP_PERFMON is missing");
 	check_without_capability(k, CAP_SYS_ADMIN, NULL); /* there is nothing to take over */
 	bring_up_nodes(k, "left", "right");
-	check_without_capability(k, CAP_SYS_ADMIN, "CAP_SYS_ADMIN is missing");
+	check_without_capability(k, CAP_SYS_ADMIN, "requires CAP_SYS_ADMIN");
 }
 
 /* A failed load leaves no programs attached, because no daemon would maintain them. */

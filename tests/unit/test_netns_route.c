@@ -134,11 +134,11 @@ TEST(deleted_routes_are_restored, netns_setup, netns_teardown)
 
 	shell("ip route del 10.9.0.0/16");
 	e = await_net_event(w, 0, NET_EVENT_ROUTE_RESTORED, 0);
-	assert_string_equal(e->text, "route 10.9.0.0/16 via 10.0.0.2 was gone, put back");
+	assert_string_equal(e->text, "route 10.9.0.0/16 via 10.0.0.2 was missing, restored");
 	assert_true(ip_output_has("route", route));
 	shell("ip rule del from 10.0.0.99 table 100");
 	e = await_net_event(w, 0, NET_EVENT_ROUTE_RESTORED, 1);
-	assert_string_equal(e->text, "rule table 100 priority 30000 was gone, put back");
+	assert_string_equal(e->text, "rule table 100 priority 30000 was missing, restored");
 	assert_true(ip_output_has("rule", "from 10.0.0.99 lookup 100"));
 }
 
@@ -187,7 +187,7 @@ TEST(unusable_route_fails_start, netns_setup, netns_teardown)
 	start_routed_fip(w, 1, &taken);
 	assert_string_equal(
 		await_net_event(w, 1, NET_EVENT_FAILED, 0)->text,
-		"route 2001:db8::/32 via fd00::2 metric 5: the node has one with this metric");
+		"route 2001:db8::/32 via fd00::2 metric 5: a route with this metric exists");
 	assert_true(ip_output_has("-6 route", "2001:db8::/32 via fd00::3 dev left metric 5"));
 }
 

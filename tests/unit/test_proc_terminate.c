@@ -144,7 +144,7 @@ TEST(helper_death_fails_running_jobs, proc_fixture_setup, proc_fixture_teardown)
 	wait_dead(helper);
 	wait_for_completions(f, 2);
 	assert_false(proc_succeeded(&f->end) || f->end.aborted);
-	assert_string_equal(f->end.text, "the process that starts programs has ended");
+	assert_string_equal(f->end.text, "the program launcher has exited");
 	assert_true(is_process_alive(program));
 	assert_int_equal(kill(program, SIGKILL), 0);
 	assert_true(run_script(f, "exit 0") > 0);

@@ -41,7 +41,7 @@ TEST(exit_status_and_captured_output)
 		{"sleep 1000 & echo x", PROC_EXITED, 0, false, "", "x\n"},
 		{"trap '' TERM; sleep 1000", PROC_SIGNALLED, 9, true,
 		 "took longer than 1.0 s and was killed", ""},
-		{"yes", PROC_SIGNALLED, 9, true, "killed, because it printed too much", NULL},
+		{"yes", PROC_SIGNALLED, 9, true, "killed because of excessive output", NULL},
 	};
 
 	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {

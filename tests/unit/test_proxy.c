@@ -84,7 +84,7 @@ static int child_unauthorized(void)
 
 	if (connect_host(node1, "node2", &client) != -EREMOTEIO)
 		return 10;
-	return strstr(connect_error, "no right to view") ? 0 : 11;
+	return strstr(connect_error, "no read permission") ? 0 : 11;
 }
 
 static void run_as(gid_t gid, int (*child)(void))
@@ -141,7 +141,7 @@ PROXY_TEST(connect_errors_are_explained)
 {
 	expect_connect_error("nobody", "there is no node with the name or address 'nobody'");
 	expect_connect_error("127.5.0.99", "name or address '127.5.0.99'");
-	expect_connect_error("no body", "this is no name or address of a node");
+	expect_connect_error("no body", "invalid node name or address");
 	expect_connect_error("node3", "link 1 (127.5.0.3:");
 	expect_connect_error("node3", "Connection refused");
 	/* The proxy is running, but its daemon has exited. */
@@ -253,7 +253,7 @@ PROXY_TEST(connections_per_node_are_limited)
 	for (int i = 0; i < PROXY_INBOUND_NODE_MAX; i++)
 		client[i] = connect_when_ready(node1, "node2");
 	assert_int_equal(connect_host(node1, "node2", &late), -EREMOTEIO);
-	assert_string_equal(connect_error, "node2 has too many connections of node1");
+	assert_string_equal(connect_error, "node2 has too many connections from node1");
 	varlink_client_free(client[0]);
 	WAIT_FOR(connect_host(node1, "node2", &client[0]) == 0);
 	for (int i = 0; i < PROXY_INBOUND_NODE_MAX; i++) {
@@ -293,19 +293,19 @@ PROXY_TEST(wrong_key_is_rejected)
 	set_secret(&node2->settings, 0, 9);
 	send_settings(node2);
 	/* node2 applies its settings asynchronously and accepts the old key until then. */
-	UNTIL (count_in_log("which is not in our key file") > 0) {
+	UNTIL (count_in_log("which is not in the local key file") > 0) {
 		struct varlink_client *client = NULL;
 
 		(void)connect_host(node1, "node2", &client);
 		varlink_client_free(client);
 	}
-	expect_connect_error("node2", "does not accept our key");
+	expect_connect_error("node2", "rejected the cluster key");
 	wait_for_log("connection of node1 (127.5.0.1:");
-	wait_for_log("it uses the key 00000001, which is not in our key file");
+	wait_for_log("it uses the key 00000001, which is not in the local key file");
 	/* A different key with the same ID cannot occur by accident, but must be rejected too. */
 	node2->settings.secret[0].id = 1;
 	send_settings(node2);
-	UNTIL (count_in_log("its key of this id is another one") > 0)
+	UNTIL (count_in_log("the peer has a different key with this ID") > 0)
 		expect_connect_error("node2", "link 1");
 }
 

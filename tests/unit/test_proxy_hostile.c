@@ -35,7 +35,7 @@ PROXY_TEST(plain_text_is_rejected)
 	assert_int_equal(send(fd, "{\"method\":\"io.test.Change\"}", 28, MSG_NOSIGNAL), 28);
 	expect_closed(fd);
 	wait_for_log("connection of node3 (127.5.0.3:");
-	wait_for_log("refused: it does not speak TLS");
+	wait_for_log("refused: the peer does not use TLS");
 	expect_alive();
 }
 
@@ -50,7 +50,7 @@ PROXY_TEST(truncated_handshake_is_rejected)
 		assert_int_equal(shutdown(fd, SHUT_WR), 0);
 		expect_closed(fd);
 	}
-	wait_for_log("it closed the connection within the handshake");
+	wait_for_log("it closed the connection during the handshake");
 	expect_alive();
 }
 
@@ -62,7 +62,7 @@ PROXY_TEST(stalled_handshake_times_out)
 
 	assert_int_equal(send(fd, head, sizeof head, MSG_NOSIGNAL), sizeof head);
 	expect_closed(fd);
-	wait_for_log("refused: no TLS handshake in time");
+	wait_for_log("refused: the TLS handshake timed out");
 }
 
 /* ---- with TLS ---- */
@@ -134,11 +134,11 @@ PROXY_TEST(only_tls13_with_ephemeral_psk)
 	};
 
 	EACH (row, rows) {
-		unsigned int before = count_in_log("connection of node3");
+		unsigned int before = count_in_log("connection from node3");
 
 		assert_true(tls_open("node3", "node2", row->priority) < 0);
 		tls_done();
-		WAIT_FOR(count_in_log("connection of node3") > before);
+		WAIT_FOR(count_in_log("connection from node3") > before);
 		wait_for_log(row->log);
 	}
 	/* The one permitted combination succeeds. */
@@ -167,7 +167,7 @@ PROXY_TEST(key_of_other_node_pair_is_rejected)
 		assert_true(tls_open(pairs[i][0], pairs[i][1], TLS13) < 0);
 		tls_done();
 	}
-	wait_for_log("takes itself or us for another node");
+	wait_for_log("node names or cluster name do not match");
 	expect_alive();
 }
 
@@ -178,11 +178,11 @@ PROXY_TEST(malformed_open_line_is_rejected)
 	static const struct {
 		const char *line, *reply;
 	} rows[] = {
-		{"open 1 root 0\n", "error protocol its line is not understood\n"},
-		{"\n", "error protocol its line is not understood\n"},
-		{"open 7 operate 0\n", "error protocol it speaks another version\n"},
-		{long_line, "error protocol its line is too long\n"},
-		{"open 1 operate 0\n{}", "error protocol more was sent before the answer\n"},
+		{"open 1 root 0\n", "error protocol its request line is malformed\n"},
+		{"\n", "error protocol its request line is malformed\n"},
+		{"open 7 operate 0\n", "error protocol protocol version mismatch\n"},
+		{long_line, "error protocol its request line is too long\n"},
+		{"open 1 operate 0\n{}", "error protocol unexpected data before the reply\n"},
 		{"open 1 view 5\n", "ok\n"},
 	};
 
@@ -193,7 +193,7 @@ PROXY_TEST(malformed_open_line_is_rejected)
 		tls_done();
 	}
 	wait_for_log("connection of node3 (127.5.0.3:");
-	wait_for_log("refused: its line is too long");
+	wait_for_log("refused: its request line is too long");
 	expect_alive();
 }
 
@@ -250,7 +250,7 @@ PROXY_TEST(half_open_flood_blocks_no_member)
 	assert_int_equal(tls_open("node3", "node2", TLS13), 0);
 	assert_string_equal(tls_exchange("open 1 view 5\n", 14), "ok\n");
 	tls_done();
-	wait_for_log("opens too many connections without logging in");
+	wait_for_log("too many unauthenticated connections");
 	for (size_t i = 0; i < COUNT(fd); i++)
 		expect_closed(fd[i]);
 }
@@ -291,5 +291,5 @@ PROXY_TEST(invalid_settings_end_proxy)
 	send_settings(node1);
 	assert_int_equal(wait_exit_code(node1->channel), 1);
 	node1->channel = 0;
-	wait_for_log("holdfastd has another version");
+	wait_for_log("version mismatch");
 }

@@ -209,10 +209,10 @@ TEST(dead_helper_is_restarted, setup, teardown)
 	start_client(f, "/dies");
 	for (uint32_t round = 1; round < 7; round++) {
 		request_cycle(f, round);
-		expect_failure(f, round, "its process ended: exit status 3");
+		expect_failure(f, round, "its helper exited: exit status 3");
 		/* Until the restart, every cycle fails immediately. */
 		request_cycle(f, 100 + round);
-		expect_failure(f, 100 + round, "its process ended: exit status 3");
+		expect_failure(f, 100 + round, "its helper exited: exit status 3");
 		/*
 		 * The restart must be prompt: a node that runs alone keeps its groups only while
 		 * the disk's vote is valid.
@@ -234,7 +234,7 @@ TEST(unreadable_state_fails_cycle, setup, teardown)
 
 	start_client(f, "/garbage");
 	request_cycle(f, 1);
-	expect_failure(f, 1, "what node n2 has written there cannot be read");
+	expect_failure(f, 1, "the slot of node n2 is unreadable");
 }
 
 TEST(no_quorum_disk_configured, setup, teardown)

@@ -403,7 +403,7 @@ static void check_snapshot_rollback(struct fixture *r, uint64_t number, bool una
 		assert_int_equal(run_cycle(r, 0, &task, &reply), -EIO);
 	r->disk->gone = false;
 	assert_int_equal(run_cycle(r, 0, &task, &reply), -ESTALE);
-	assert_non_null(strstr(reply.text, "has lost what was written to it"));
+	assert_non_null(strstr(reply.text, "has lost acknowledged writes"));
 	for (unsigned int i = 0; i < 4; i++, task.heartbeat.number++)
 		assert_int_equal(run_cycle(r, 0, &task, &reply), 0);
 }
@@ -438,7 +438,7 @@ TEST(hanging_helper_blocks_successor, setup, teardown)
 	r->quorum[2] = r->quorum[0]; /* Start the next helper of the same node. */
 	start_helper(r, 2);
 	assert_int_equal(run_cycle(r, 2, &new, &reply), -EBUSY);
-	assert_non_null(strstr(reply.text, "an earlier access to /tmp/"));
+	assert_non_null(strstr(reply.text, "earlier I/O to /tmp/"));
 	/* The process cannot die while its I/O hangs. */
 	assert_int_equal(kill(r->pid[0], SIGKILL), 0);
 	assert_int_equal(run_cycle(r, 2, &new, &reply), -EBUSY);

@@ -133,7 +133,7 @@ TEST(init_and_wipe, setup, teardown)
 	 */
 	must_run(f, "printf x | dd of=$L bs=1 seek=40 conv=notrunc,fsync status=none");
 	assert_int_equal(init_qdisk(f, false), -EEXIST);
-	assert_non_null(strstr(f->medium.errmsg, "damaged or of another version"));
+	assert_non_null(strstr(f->medium.errmsg, "damaged or incompatible"));
 	assert_int_equal(init_qdisk(f, true), 0);
 
 	rest = image_checksum(f, QDISK_BLOCK);

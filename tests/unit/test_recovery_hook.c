@@ -170,7 +170,7 @@ TEST(slow_hook_is_terminated, setup, teardown)
 	monitor_config_entry(f)->script_timeout_us = 200 * USEC_PER_MSEC;
 	monitor_config_entry(f)->before_restart = make_shell_argv(f, "exec sleep 1000");
 	run_hook(f, OPERATION_MAX, RECOVERY_RESTART);
-	expect_done(f, OPERATION_MAX, false, "stopped, because it took longer than 200ms");
+	expect_done(f, OPERATION_MAX, false, "timed out after 200ms");
 }
 
 TEST(concurrent_hooks, setup, teardown)

@@ -169,7 +169,7 @@ static struct resource_type toy = {
 	.start_stop = toy_run,
 	.error_prefix = {"cannot wind it up", "cannot hold it"},
 	.kill = toy_kill,
-	.timeout_text = "it plays for ever",
+	.timeout_text = "it plays indefinitely",
 	.probe = toy_probe,
 	.evaluate_probe = toy_evaluate_probe,
 	.is_self_fencing = toy_may_abandon,
@@ -464,7 +464,7 @@ TEST(failed_and_timed_out_operations, setup, teardown)
 	send_action(f, CORE_ACTION_RESOURCE_KILL, 3);
 	assert_string_equal(toy_state.last_call, "kill");
 	assert_true(toy_state.order.pending);
-	assert_done_event(f, 3, RESOURCE_RESULT_TIMEOUT, "it plays for ever");
+	assert_done_event(f, 3, RESOURCE_RESULT_TIMEOUT, "it plays indefinitely");
 	resources_find_orphans(f->resources);
 	assert_true(resources_get_orphans(f->resources)[1]); /* it may still be running */
 	/* When the configuration changes, only a stop in progress is aborted. */
@@ -472,7 +472,7 @@ TEST(failed_and_timed_out_operations, setup, teardown)
 	resources_abort_stop(f->resources, 0);
 	assert_int_equal(f->n, 0);
 	resources_abort_stop(f->resources, 1);
-	assert_done_event(f, 4, RESOURCE_RESULT_TIMEOUT, "it plays for ever");
+	assert_done_event(f, 4, RESOURCE_RESULT_TIMEOUT, "it plays indefinitely");
 }
 
 /* A failed stop is tolerated if the next owner will cut this node off from the resource anyway. */
@@ -487,11 +487,11 @@ TEST(failed_stop_is_tolerated_if_safe, setup, teardown)
 	send_action(f, CORE_ACTION_RESOURCE_STOP, 2);
 	resources_report_result(f->resources, 2, RESOURCE_RESULT_FAILED, "ouch");
 	assert_done_event(f, 2, RESOURCE_RESULT_OK,
-			  "not completely, which harms no other node: ouch");
+			  "incomplete stop, but safe for other nodes: ouch");
 	send_action(f, CORE_ACTION_RESOURCE_STOP, 3);
 	send_action(f, CORE_ACTION_RESOURCE_KILL, 3);
 	assert_done_event(f, 3, RESOURCE_RESULT_OK,
-			  "not completely, which harms no other node: it plays for ever");
+			  "incomplete stop, but safe for other nodes: it plays indefinitely");
 }
 
 TEST(process_exit_maps_to_result)

@@ -192,7 +192,7 @@ TEST(missing_parent_directory)
 {
 	struct rest_config config = self_signed_config("none/deeper");
 
-	expect_error(&config, -ENOENT, "cannot make a certificate in ");
+	expect_error(&config, -ENOENT, "cannot create a certificate in ");
 }
 
 /* Writes the certificate of `c` again, with the same key but another validity period. */

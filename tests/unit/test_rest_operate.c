@@ -188,10 +188,10 @@ TEST(timeout_ratio_parameters)
 		{ENDPOINT_RATIO_SET, "", "{'ratio': 1}", "RatioReset {}"},
 		{ENDPOINT_RATIO_SET, "", "{'ratio': 1, 'time': null}", "RatioReset {}"},
 		{ENDPOINT_RATIO_SET, "", "{'ratio': 1, 'time': '2m'}",
-		 "400 \"time\" cannot be given with ratio 1, which restores"},
+		 "400 \"time\" cannot be given with ratio 1, which resets the timeouts"},
 		{ENDPOINT_RATIO_SET, "", "{'time': '2m'}", "400 \"ratio\" is missing"},
 		{ENDPOINT_RATIO_SET, "", "{'ratio': 2}",
-		 "400 \"time\" is missing: how long, as in 3h"},
+		 "400 \"time\" is missing: specify a duration such as 3h"},
 		{ENDPOINT_RATIO_SET, "", "{'ratio': '2', 'time': '2m'}",
 		 "400 \"ratio\" must be a whole number without quotes"},
 		{ENDPOINT_RATIO_SET, "", "{'ratio': 2.0, 'time': '2m'}",
@@ -512,7 +512,7 @@ static void check_body(const char *body, size_t n, const char *expected)
 	json_decref(json);
 }
 
-#define NO_JSON "400 the request body is no JSON: line "
+#define NO_JSON "400 the request body is not valid JSON: line "
 
 TEST(request_body_parsing)
 {
@@ -524,7 +524,7 @@ TEST(request_body_parsing)
 		{"{}", "{}"},
 		{"{ \"target\" : \"server1\" }", "{\"target\":\"server1\"}"},
 		{"{\"a\":\"\\u00e9\\n\"}", "{\"a\":\"\u00e9\\n\"}"},
-		{"[]", "400 the request body is no JSON object"},
+		{"[]", "400 the request body is not a JSON object"},
 		{"target=n1", NO_JSON "1, column "},
 		{"{\"a\":1,\n\"a\":2}", NO_JSON "2, column "},
 		{"{\"a\":1} x", NO_JSON "1, column "},
@@ -620,19 +620,16 @@ TEST(agent_errors_map_to_http_errors)
 		{"org.varlink.service.InvalidParameter", "{'parameter': 'log'}",
 		 "400 \"logdir\" is not valid"},
 		{"io.holdfast.Agent.PermissionDenied", "{'needs': 'operate', 'group': 'ops'}",
-		 "500 holdfastd does not accept commands of the gateway. Its user must be "
-		 "in the group "
-		 "\"ops\" (agent.operate_group)"},
+		 "500 holdfastd does not accept commands from the API server. Its user must be "
+		 "in the group \"ops\" (agent.operate_group)"},
 		{"io.holdfast.Agent.PermissionDenied", "{'needs': 'view', 'group': 'all'}",
-		 "500 holdfastd does not accept commands of the gateway. Its user must be "
-		 "in the group "
-		 "\"all\" (agent.view_group)"},
+		 "500 holdfastd does not accept commands from the API server. Its user must be "
+		 "in the group \"all\" (agent.view_group)"},
 		{"io.holdfast.Agent.PermissionDenied", "{'needs': 'operate', 'group': null}",
-		 "500 holdfastd does not accept commands of the gateway. Its user must be "
-		 "in the group "
-		 "\"holdfast\" (agent.operate_group)"},
+		 "500 holdfastd does not accept commands from the API server. Its user must be "
+		 "in the group \"holdfast\" (agent.operate_group)"},
 		{"io.holdfast.Agent.Busy", "{}",
-		 "500 the gateway has too many connections to holdfastd"},
+		 "500 the API server has too many connections to holdfastd"},
 		{"org.varlink.service.MethodNotFound", "{}",
 		 "500 no-method holdfastd answered with the error "
 		 "org.varlink.service.MethodNotFound"},
@@ -672,9 +669,9 @@ TEST(script_results)
 		{"{'exit_code': 3, 'timed_out': false}",
 		 "409 failed the script failed: exit code 3"},
 		{"{'exit_code': 137, 'timed_out': true}",
-		 "409 timeout the script took too long and was killed"},
+		 "409 timeout the script timed out and was killed"},
 		{"{'exit_code': 0, 'timed_out': true}",
-		 "409 timeout the script took too long and was killed"},
+		 "409 timeout the script timed out and was killed"},
 		{"{'exit_code': '0'}", "500 holdfastd reported no exit code of the script"},
 	};
 

@@ -330,7 +330,7 @@ TEST(reload_replaces_server_without_gap, setup_long_timeouts, kill_parent)
 	assert_int_equal(query_server_pid(&connections), first);
 
 	reload_parent("connections = 1001;"); /* the new server fails to start */
-	assert_has(read_log(), "has ended with status 3 before it was ready");
+	assert_has(read_log(), "exited with status 3 before it was ready");
 	assert_int_equal(query_server_pid(&connections), first);
 
 	write_config("connections = 11;");
@@ -372,7 +372,7 @@ TEST(crashed_server_is_restarted, setup_long_timeouts, kill_parent)
 		assert_int_not_equal(now, last);
 		last = now;
 	}
-	assert_has(read_log(), "was ended by signal 6 (Aborted)");
+	assert_has(read_log(), "was killed by signal 6 (Aborted)");
 	stop_parent();
 }
 
@@ -381,7 +381,7 @@ TEST(server_ignoring_sigterm_is_killed, setup_long_timeouts, kill_parent)
 	options.drain_us = 50 * USEC_PER_MSEC;
 	start_parent_and_wait("connections = 1002;");
 	stop_parent();
-	assert_has(read_log(), "did not end in time: it is killed");
+	assert_has(read_log(), "did not exit in time; killing it");
 
 	options.drain_us = WAIT_LIMIT_MS * USEC_PER_MSEC;
 	start_parent_and_wait("connections = 1002;");
@@ -389,7 +389,7 @@ TEST(server_ignoring_sigterm_is_killed, setup_long_timeouts, kill_parent)
 	await_notification("STOPPING=1");
 	kill(parent_pid, SIGTERM); /* a second signal kills the server at once */
 	assert_int_equal(wait_for_parent_exit(), 0);
-	assert_lacks(read_log(), "did not end in time");
+	assert_lacks(read_log(), "did not exit in time");
 }
 
 /*
@@ -414,12 +414,12 @@ TEST(exit_codes, setup_long_timeouts, kill_parent)
 		int code;
 	} cases[] = {
 		{"port = 0;", "conf:2: gateway: port = 0: must be", EX_CONFIG},
-		{"user = \"stranger\";", "there is no user \"stranger\"", EX_NOUSER},
+		{"user = \"stranger\";", "the API server's user \"stranger\"", EX_NOUSER},
 		{"user = \"root\";", "must not run as root", EX_CONFIG},
 		{"certificate = \"/none\"; key = \"/none\";", "/none: cannot be read", EX_NOINPUT},
-		{"port = 29011;", "another program listens on port 29011 of :: already",
-		 EX_TEMPFAIL},
-		{"connections = 1001;", "has ended with status 3 before it was ready", 3},
+		{"port = 29011;",
+		 "another program already listens on port 29011 of ::", EX_TEMPFAIL},
+		{"connections = 1001;", "exited with status 3 before it was ready", 3},
 	};
 	int taken = listener_at("0.0.0.0", 29011);
 

@@ -87,7 +87,7 @@ TEST(valid_requests_are_routed)
 					 f.detail);
 			if (r < 0) {
 				assert_int_equal(f.kind, FAILURE_URL);
-				assert_non_null(strstr(f.detail, "this came with version 1."));
+				assert_non_null(strstr(f.detail, "this requires version 1."));
 				continue;
 			}
 			if (route.endpoint != c->endpoint || strcmp(route.name, c->name) != 0)
@@ -119,11 +119,11 @@ static const struct invalid_request {
 	{"GET", API "healthz", NULL, FAILURE_URL, "there is no path"},
 	{"POST", API "groups//start", NULL, FAILURE_URL, "there is no path"},
 	{"GET", "/\x1b[2J\xff", NULL, FAILURE_URL, "there is no path \"/?[2J?\""},
-	{"GET", API "groups/a b", NULL, FAILURE_URL, "\"a b\" cannot be a name"},
-	{"GET", API "groups/-a", NULL, FAILURE_URL, "\"-a\" cannot be a name"},
+	{"GET", API "groups/a b", NULL, FAILURE_URL, "\"a b\" is not a valid name"},
+	{"GET", API "groups/-a", NULL, FAILURE_URL, "\"-a\" is not a valid name"},
 	{"GET", API "servers/a2345678901234567890123456789012", NULL, FAILURE_URL,
-	 "cannot be a name"},
-	{"POST", API "monitors/../resume", NULL, FAILURE_URL, "\"..\" cannot be a name"},
+	 "is not a valid name"},
+	{"POST", API "monitors/../resume", NULL, FAILURE_URL, "\"..\" is not a valid name"},
 	{"GET", API "groups", "", FAILURE_URL, "this path has no select="},
 	{"GET", API "groups", "names", FAILURE_URL, "this path has no select=names"},
 	{"GET", API "groups", "resources", FAILURE_URL, "select=resources needs the name"},
@@ -131,12 +131,12 @@ static const struct invalid_request {
 	{"GET", API "cluster", "name", FAILURE_URL, "this path has no select=name"},
 	{"GET", API "metrics/groups/uptime", "name", FAILURE_URL, "this path has no select=name"},
 	{"POST", API "groups/start", "name", FAILURE_URL, "this path has no select=name"},
-	{"POST", API "cluster", NULL, FAILURE_METHOD, "this path takes only GET"},
-	{"GET", API "cluster/start", NULL, FAILURE_METHOD, "this path takes only POST"},
-	{"POST", "/metrics", NULL, FAILURE_METHOD, "this path takes only GET"},
-	{"HEAD", API "cluster", NULL, FAILURE_METHOD, "there are only GET and POST"},
-	{"PUT", "/nowhere", NULL, FAILURE_METHOD, "there are only GET and POST"},
-	{"get", API "cluster", NULL, FAILURE_METHOD, "there are only GET and POST"},
+	{"POST", API "cluster", NULL, FAILURE_METHOD, "this path accepts only GET"},
+	{"GET", API "cluster/start", NULL, FAILURE_METHOD, "this path accepts only POST"},
+	{"POST", "/metrics", NULL, FAILURE_METHOD, "this path accepts only GET"},
+	{"HEAD", API "cluster", NULL, FAILURE_METHOD, "only GET and POST are supported"},
+	{"PUT", "/nowhere", NULL, FAILURE_METHOD, "only GET and POST are supported"},
+	{"get", API "cluster", NULL, FAILURE_METHOD, "only GET and POST are supported"},
 };
 
 TEST(invalid_requests_are_rejected)
@@ -164,8 +164,8 @@ TEST(version_is_checked_before_method)
 
 	assert_int_equal(route_resolve_request(&request, &route, &f), -EINVAL);
 	assert_int_equal(f.kind, FAILURE_URL);
-	assert_string_equal(f.detail, "this came with version 1.2 of the API; here version 1.1 is "
-				      "served");
+	assert_string_equal(f.detail, "this requires version 1.2 of the API, but version 1.1 is "
+				      "configured");
 }
 
 TEST(allowed_methods)

@@ -77,7 +77,7 @@ static int setup(void **state)
 TEST(reserve_and_release, setup)
 {
 	assert_int_equal(check_as(0), SCSI_PR_TAKEN);
-	assert_non_null(strstr(errmsg, "reservation is gone"));
+	assert_non_null(strstr(errmsg, "reservation was lost"));
 	assert_int_equal(reserve_as(0, 7), SCSI_PR_OK);
 	assert_true(is_sole_holder(0));
 	assert_int_equal(target.key[0], scsi_pr_make_key("c", "n1", 7));
@@ -201,7 +201,7 @@ TEST(missing_preempt_abort_is_detected, setup)
 	assert_int_equal(scsi_pr_test_support(&disk, errmsg), SCSI_PR_OK);
 	target.no_preempt_abort = true;
 	assert_int_equal(scsi_pr_test_support(&disk, errmsg), SCSI_PR_FAILED);
-	assert_non_null(strstr(errmsg, "has no PREEMPT AND ABORT"));
+	assert_non_null(strstr(errmsg, "lacks PREEMPT AND ABORT"));
 	assert_int_equal(reserve_as(0, 7), SCSI_PR_FAILED);
 	assert_int_equal(target.holder, -1);
 }
@@ -344,7 +344,7 @@ TEST(fencing_an_exclusive_holder, setup)
 {
 	assert_int_equal(reserve_as(0, 7), SCSI_PR_OK);
 	assert_int_equal(register_as(1), SCSI_PR_TAKEN);
-	assert_string_equal(errmsg, "n1 has the disk for itself");
+	assert_string_equal(errmsg, "n1 has reserved the disk");
 	assert_int_equal(register_as(0), SCSI_PR_OK);
 	assert_true(is_sole_holder(0));
 	assert_false(can_write(1, "n2"));

@@ -207,7 +207,7 @@ TEST(client_reads_greeting_of_connection)
 	int pair[2];
 
 	for (int good = 0; good < 2; good++) {
-		const char *greeting = good ? "ok\n" : "error denied it has another code\n";
+		const char *greeting = good ? "ok\n" : "error denied wrong join code\n";
 
 		assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM, 0, pair), 0);
 		assert_int_equal(write(pair[1], greeting, strlen(greeting)), strlen(greeting));
@@ -215,7 +215,7 @@ TEST(client_reads_greeting_of_connection)
 				 good ? 0 : -EREMOTEIO);
 		close(pair[1]);
 	}
-	assert_string_equal(error, "it has another code");
+	assert_string_equal(error, "wrong join code");
 	client = varlink_client_free(client);
 }
 

@@ -252,11 +252,11 @@ TEST(invalid_status_is_rejected, setup, teardown)
 		const char *text, *errmsg;
 	} table[] = {
 		{"[]", "not an object"},
-		{"{}", "no server"},
-		{"{\"servers\":[{\"name\":\"n9\",\"state\":\"member\"}]}", "no server"},
+		{"{}", "no node"},
+		{"{\"servers\":[{\"name\":\"n9\",\"state\":\"member\"}]}", "no node"},
 		{"{\"servers\":[{\"name\":\"n1\",\"state\":\"member\"}]}", "no quorum"},
 		{"{\"servers\":[{\"name\":\"n1\",\"state\":\"member\"}],\"view\":7}", "no quorum"},
-		{"{\"servers\":7}", "no server"},
+		{"{\"servers\":7}", "no node"},
 	};
 	struct fixture *w = *state;
 	struct core_sim_state *seed = calloc(1, sizeof *seed);

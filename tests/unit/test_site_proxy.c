@@ -312,13 +312,12 @@ TEST(wrong_key_is_rejected, setup, teardown)
 	w->site[0].settings.site[0].secret[20] ^= 1;
 	start_site(w, &w->site[0]);
 	start_site(w, &w->site[1]);
-	wait_for_log(w, "its key of this id is another one");
+	wait_for_log(w, "the peer has a different key with this ID");
 	/* Now the secret is entirely different. */
 	memset(w->site[0].settings.site[0].secret, 9, SITE_SECRET_BYTES);
 	send_settings(&w->site[0]);
-	wait_for_log(w, "it has no key of a site that is paired with this cluster");
-	wait_for_log(w,
-		     "it is not paired with this cluster any more\",\"site\":6,\"unknown\":true");
+	wait_for_log(w, "its key does not belong to a paired site");
+	wait_for_log(w, "it is no longer paired with this cluster\",\"site\":6,\"unknown\":true");
 }
 
 /* The first address is unreachable and the second one works. Then the pairing is removed. */
@@ -337,7 +336,7 @@ TEST(falls_back_to_second_address, setup, teardown)
 	wait_for_log(w, "\"me\":\"city1\",\"you\":\"site-5\"");
 	w->site[0].settings.n = 0;
 	send_settings(&w->site[0]);
-	wait_for_log(w, "it is not paired with this cluster any more");
+	wait_for_log(w, "it is no longer paired with this cluster");
 }
 
 /* Returns whether the real, effective, saved and file system UIDs of the process are all `uid`. */
@@ -408,7 +407,7 @@ TEST(non_tls_clients_are_rejected, setup, teardown)
 		assert_true(recv(fd, &c, 1, 0) <= 0);
 		(void)close(fd);
 	}
-	wait_for_log(w, "refused: it does not speak TLS");
+	wait_for_log(w, "refused: the peer does not use TLS");
 	start_site(w, &w->site[1]);
 	wait_for_log(w, "\"me\":\"city1\",\"you\":\"site-5\"");
 }

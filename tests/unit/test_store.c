@@ -269,7 +269,7 @@ STORE_TEST(invalid_directories_are_rejected)
 	assert_has(f->error, "state");
 	assert_int_equal(rmdir(in_scratch(STATE_FILE)), 0);
 	assert_int_equal(symlink("/dev/null", in_scratch(STATE_FILE)), 0);
-	check_open_fails(f, -ELOOP, "not a plain file");
+	check_open_fails(f, -ELOOP, "not a regular file");
 }
 
 STORE_TEST(damaged_state_stops_the_start)

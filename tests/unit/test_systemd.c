@@ -350,8 +350,8 @@ UNIT_TEST(every_outcome)
 		{JOB_FAILS, false, RESOURCE_RESULT_FAILED,
 		 "nginx.service has failed: journalctl -u nginx.service"},
 		{JOB_FAILS, true, RESOURCE_RESULT_FAILED, "nginx.service is deactivating"},
-		{JOB_WRONG_STATE, false, RESOURCE_RESULT_FAILED, "is inactive, its job: done"},
-		{JOB_WRONG_STATE, true, RESOURCE_RESULT_FAILED, "is active, its job: done"},
+		{JOB_WRONG_STATE, false, RESOURCE_RESULT_FAILED, "is inactive, job result: done"},
+		{JOB_WRONG_STATE, true, RESOURCE_RESULT_FAILED, "is active, job result: done"},
 		{JOB_NO_SUCH_UNIT, false, RESOURCE_RESULT_FAILED, "not loaded"},
 		{JOB_NO_SUCH_UNIT, true, RESOURCE_RESULT_OK, "not running"},
 		{JOB_DENIED, false, RESOURCE_RESULT_FAILED, "Access denied"},
@@ -482,7 +482,7 @@ UNIT_TEST(restart_loop_counts_as_lost)
 		clock_offset_s += 7;
 		enter_state(w, "active");
 	}
-	assert_string_equal(w->text, "nginx.service is restarted by systemd again and again");
+	assert_string_equal(w->text, "nginx.service is repeatedly restarted by systemd");
 	clock_offset_s += 3600;
 	enter_state(w, "activating"); /* systemd then stays in this state without a signal */
 	assert_int_equal(w->lost, 1);
@@ -529,10 +529,10 @@ UNIT_TEST(isolation_drop_in_is_loaded_once)
 UNIT_TEST(start_fails_without_isolation)
 {
 	w->trigger = "nginx.socket";
-	run_isolated(w, false, RESOURCE_RESULT_FAILED, "its sockets are those of nginx.socket");
+	run_isolated(w, false, RESOURCE_RESULT_FAILED, "it is socket-activated by nginx.socket");
 	w->trigger = "web.path";
 	w->overrides_filter = true;
-	run_isolated(w, false, RESOURCE_RESULT_FAILED, "a file of its unit has other IP filters");
+	run_isolated(w, false, RESOURCE_RESULT_FAILED, "its unit already sets other IP filters");
 	assert_int_equal(w->jobs, 0);
 	w->overrides_filter = false;
 	w->isolation_error = "it can write to /mnt (nfs4)";

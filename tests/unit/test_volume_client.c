@@ -226,7 +226,7 @@ TEST(request_results_and_helper_restart, setup, teardown)
 	(void)next_core_event(f);
 	expect_snapshot_result(f, "good", "good");
 	expect_snapshot_result(f, "bad", "no room");
-	expect_snapshot_result(f, "dies", "its process has ended");
+	expect_snapshot_result(f, "dies", "its helper has exited");
 	assert_non_null(strstr(volumes_helper_error(f->volumes), "has ended"));
 	assert_int_equal(f->w.events[f->w.n_events - 1].id, EVENT_VOLUMES_ENDED);
 	/* The restarted helper receives all settings again. */

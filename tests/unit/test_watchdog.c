@@ -393,13 +393,14 @@ TEST(actual_timeout_is_validated, setup)
 	(void)setup(NULL);
 	device.step_s = 4;
 	assert_int_equal(watchdog_open(&io, "/dev/watchdog9", times, &w, error), -ERANGE);
-	assert_string_equal(error, "/dev/watchdog9 takes 8 s at least, no more than 6 s are safe");
+	assert_string_equal(error,
+			    "/dev/watchdog9 has a minimum timeout of 8 s; the safe limit is 6 s");
 	assert_false(device.running);
 	assert_int_equal(device.closed, 1);
 	(void)setup(NULL);
 	device.set_error = EINVAL;
 	assert_int_equal(watchdog_open(&io, "/dev/watchdog9", times, &w, error), -EINVAL);
-	assert_string_equal(error, "/dev/watchdog9 does not take a time of 5 s: Invalid argument");
+	assert_string_equal(error, "/dev/watchdog9 rejects a timeout of 5 s: Invalid argument");
 	assert_false(device.running);
 	(void)setup(NULL);
 	device.open_error = EBUSY;

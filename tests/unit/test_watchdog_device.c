@@ -168,7 +168,8 @@ TEST(unsupported_timeout, setup)
 
 	device.max_timeout_s = 16;
 	assert_int_equal(open_fake_watchdog(300, 61, &w, error), -ERANGE);
-	assert_string_equal(error, "/dev/watchdog9 takes 16 s at most, 61 s are needed");
+	assert_string_equal(error,
+			    "/dev/watchdog9 has a maximum timeout of 16 s, but 61 s is needed");
 	assert_string_equal(device.written, "V");
 	assert_int_equal(device.closed, 1);
 	/* A timeout shorter than requested is accepted if it is long enough. */
@@ -179,8 +180,8 @@ TEST(unsupported_timeout, setup)
 	assert_int_equal(watchdog_set_timeout(&w, 300), 0);
 	device = (struct device){.set_error = EOPNOTSUPP};
 	assert_int_equal(open_fake_watchdog(300, 4, &w, error), -EOPNOTSUPP);
-	assert_string_equal(
-		error, "/dev/watchdog9 does not take a time of 300 s: Operation not supported");
+	assert_string_equal(error,
+			    "/dev/watchdog9 rejects a timeout of 300 s: Operation not supported");
 	assert_string_equal(device.written, "V");
 }
 

@@ -635,11 +635,15 @@ def test_snapshots(lab):
     assert not a.order(RESUME_WRITES)[0], 'the hold was over, and nobody says so'
     assert a.order(HOLD)[0], 'writes are not held again'
     os.rename(f'{a.node.folder}/mapper/holdfast-db', f'{a.node.folder}/moved')
-    assert 'moved meanwhile' in a.order(RESUME_WRITES)[1], 'it is not said that it was stopped'
+    assert 'moved in the meantime' in a.order(RESUME_WRITES)[1], (
+        'it is not said that it was stopped'
+    )
     top = a.node.tops.pop('holdfast-db')
     message = a.order(HOLD)[1]
     a.node.tops['holdfast-db'] = top
-    assert 'moved meanwhile' in message, f'it is not said why writes cannot be held: {message}'
+    assert 'moved in the meantime' in message, (
+        f'it is not said why writes cannot be held: {message}'
+    )
     os.rename(f'{a.node.folder}/moved', f'{a.node.folder}/mapper/holdfast-db')
     a.node.tops['holdfast-db']['suspended'] = True
     # Simulate that the process that suspended the writes was killed.

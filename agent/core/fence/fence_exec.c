@@ -242,8 +242,7 @@ void fence_exec_on_result(struct core *c, const struct core_event *event)
 			on_power_on_done(c, n, ok, text);
 		else if (job->operation == operation && ok &&
 			 !fence_level_is_verified(c, n, job->level))
-			on_fence_attempt_failed(c, n,
-						"its devices lost their verification meanwhile");
+			on_fence_attempt_failed(c, n, "its devices are no longer verified");
 		else if (job->operation == operation && ok)
 			/* A confirmation counts even if the attempt was cancelled (X3). */
 			on_fence_confirmed(c, n, text);

@@ -660,7 +660,7 @@ void group_time_out_operations(struct core *c)
 			continue;
 		if (r->killed) {
 			on_operation_finished(c, i, RESOURCE_RESULT_TIMEOUT,
-					      "did not end when killed");
+					      "did not exit when killed");
 			continue;
 		}
 		core_log_resource_event(c, EVENT_RESOURCE_TIMEOUT, i);

@@ -392,7 +392,7 @@ void recovery_process_errors(struct core *c)
 		struct monitor *m = &c->monitors.entries[i];
 
 		if (m->script && ha_time_reached(m->script_deadline, c->now))
-			continue_after_hook(c, i, false, "did not end in time");
+			continue_after_hook(c, i, false, "timed out");
 		if (m->recovery_due && !m->script)
 			start_monitor_recovery(c, i);
 		if (m->script)

@@ -149,7 +149,9 @@ static void set_group_cut_off(struct core *c, uint16_t group, bool cut_off)
 	core_set_event_text(core_log_group(c, cut_off ? EVENT_GROUP_OBSTACLE : EVENT_GROUP_CLEAR,
 					   group, c->self, PREREQ_NO_LINK,
 					   serves ? ha_time_since(c->now, since) : 0),
-			    cut_off ? "the arbiter answers another node, but not this one" : NULL);
+			    cut_off ? "the arbiter is reachable from another node, but not from "
+				      "this one"
+				    : NULL);
 }
 
 /*

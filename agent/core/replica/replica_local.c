@@ -286,7 +286,7 @@ static const char *describe_write_suspension(const struct core *c, unsigned int 
 	if (!local_hb(c)->installed.epoch)
 		return "this node has no quorum";
 	if (replicas_record_maybe_stale(c, v))
-		return "no node remembers which copy is the newest";
+		return "no node has a record of which replica is in sync";
 	return record_matches_local_report(c, v) ? "too few nodes can write their state file"
 						 : "the other nodes have not answered yet";
 }

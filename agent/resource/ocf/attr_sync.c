@@ -127,7 +127,7 @@ static int check_attrs_size(struct ocf *o)
 
 	return n && n <= OCF_VALUES_MAX
 		       ? 0
-		       : ocf_set_error(o, -E2BIG, "its agent keeps too many values");
+		       : ocf_set_error(o, -E2BIG, "its agent sets too many node attributes");
 }
 
 int attr_sync_update_local(struct ocf *o, change_fn *change, const void *arg)
@@ -207,7 +207,7 @@ static json_t *exchange_attrs_with_node(struct ocf *o, const char *node, const j
 	has = attrs_parse(field_get_string(reply, "values"),
 			  strlen(field_get_string(reply, "values")));
 	if (!has)
-		(void)ocf_set_error(o, 0, "values of its agent cannot be stored on node %s", node);
+		(void)ocf_set_error(o, 0, "its node attributes cannot be stored on node %s", node);
 	return has;
 }
 
@@ -223,7 +223,7 @@ static int fail_with_stale_attrs(struct ocf *o)
 		    (!absent || json_object_get(field_get_object(known, "lives"), name)))
 			absent = name;
 	}
-	return ocf_set_error(o, -ESTALE, "waits for node %s, which may know of newer data",
+	return ocf_set_error(o, -ESTALE, "waiting for node %s, which may know of newer data",
 			     absent ? absent : "?");
 }
 
@@ -325,7 +325,7 @@ static int push_attrs_to_members(struct ocf *o, json_t *copies)
 			return -EIO;
 	ocf_refresh_status(o);
 	if (ocf_view_epoch(OCF_CONTEXT(o)) != epoch)
-		return ocf_set_error(o, -EAGAIN, "the members of the cluster are changing");
+		return ocf_set_error(o, -EAGAIN, "the cluster membership is changing");
 	return push_attrs_to_node(o, o->self, json_object_get(copies, o->self));
 }
 
@@ -350,7 +350,7 @@ static int replicate_change(struct ocf *o, bool force, change_fn *change, const 
 	if (r >= 0 && field_get_int(field_get_object(o->values, "known"), "epoch") >
 			      ocf_view_epoch(OCF_CONTEXT(o)))
 		r = ocf_set_error(o, force ? -ESTALE : -EAGAIN,
-				  "the members of the cluster are changing");
+				  "the cluster membership is changing");
 	if (r < 0 && !(r == -ESTALE && force))
 		return r;
 	if (r < 0)

@@ -15,11 +15,11 @@
 
 /* ---- commands for administrators: holdfast-ocf(8) ---- */
 
-#define USAGE                                                                                  \
-	"Usage: holdfast-ocf [--socket PATH] COMMAND\n"                                        \
-	"  show RESOURCE                        show the values that its agent keeps\n"        \
-	"  promote RESOURCE --accept-data-loss  allow its promotion on this node, though its " \
-	"data may be old\n"                                                                    \
+#define USAGE                                                                                   \
+	"Usage: holdfast-ocf [--socket PATH] COMMAND\n"                                         \
+	"  show RESOURCE                        show the node attributes set by its agent\n"    \
+	"  promote RESOURCE --accept-data-loss  allow its promotion on this node, even if its " \
+	"data is stale\n"                                                                       \
 	"  unban RESOURCE                       let it run on this node again\n"
 
 static int show_attributes(struct ocf *o)
@@ -59,8 +59,8 @@ static int force_promotion(struct ocf *o)
 	int r = attr_sync_force_replicate(o, record_admin_override, NULL);
 
 	if (r >= 0)
-		(void)printf("resource %s may be promoted on %s now. If its group has failed "
-			     "meanwhile: holdfast group start %s\n",
+		(void)printf("resource %s may be promoted on %s now. If its group has failed in "
+			     "the meantime: holdfast group start %s\n",
 			     o->resource, o->self,
 			     field_get_string(ocf_group_status(OCF_CONTEXT(o)), "name"));
 	return r;
@@ -86,7 +86,7 @@ static int run_admin_command(struct ocf *o, int (*command)(struct ocf *o))
 		return ocf_set_error(o, -ENOENT, "there is no such resource of type ocf");
 	o->self = self = strdup(field_get_string(o->status, "self"));
 	if (!self)
-		return ocf_set_error(o, -ENOMEM, "no memory");
+		return ocf_set_error(o, -ENOMEM, "out of memory");
 	if (command != show_attributes &&
 	    !string_array_contains(field_get_array(ocf_group_status(OCF_CONTEXT(o)), "servers"),
 				   self))
@@ -150,8 +150,7 @@ static int merge_attrs_from_stdin(struct ocf *o)
 	if (file_read_all(STDIN_FILENO, OCF_VALUES_MAX + 1, &text, &n) >= 0)
 		received = attrs_parse(text, n);
 	if (!received || attr_sync_update_local(o, attr_change_merge, received) < 0) {
-		(void)fprintf(stderr, "%s\n",
-			      received ? o->errmsg : "these are no values of an agent");
+		(void)fprintf(stderr, "%s\n", received ? o->errmsg : "invalid node attribute data");
 		return EXIT_FAILURE;
 	}
 	all = attrs_to_string(o->values);
@@ -167,7 +166,9 @@ static int dispatch_invocation(struct ocf *o, int argc, char **argv)
 	if (strcmp(name, OCF_ROLES_PROGRAM) != 0) {
 		code = keeps && o->self ? ocf_run_pacemaker_tool(o, name, argc, argv) : -1;
 		if (code < 0)
-			(void)fprintf(stderr, "%s: only for agents that Holdfast runs\n", name);
+			(void)fprintf(stderr,
+				      "%s: available only to resource agents run by Holdfast\n",
+				      name);
 		return code < 0 ? EX_USAGE : code;
 	}
 	if (keeps && argc == 2 && strcmp(argv[1], "--keep") == 0)

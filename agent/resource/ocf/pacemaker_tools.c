@@ -8,7 +8,7 @@
 #include <sysexits.h>
 
 #define EXIT_NO_SUCH 105 /* Pacemaker's exit status for "no such object" */
-#define VERSION	     "Pacemaker 2.1.5 (as far as Holdfast stands in for it)"
+#define VERSION	     "Pacemaker 2.1.5 (emulated by Holdfast)"
 
 struct tool_call {
 	const char *name;
@@ -113,7 +113,7 @@ static int run_attribute_tool(struct ocf *o, const struct tool_call *invocation,
 	name = (struct attr_name){call.lifetime, resolve_node_name(o, call.node),
 				  call.name ? call.name : score};
 	if (!name.node) {
-		(void)fprintf(stderr, "%s: %s is no node of this group\n", invocation->name,
+		(void)fprintf(stderr, "%s: %s is not a node of this group\n", invocation->name,
 			      call.node);
 		return EXIT_NO_SUCH;
 	}

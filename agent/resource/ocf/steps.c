@@ -70,7 +70,7 @@ static int prepare_agent_environment(struct ocf *o)
 	if (setenv("PATH", path, 1) < 0 || setenv("HA_SBIN_DIR", tools, 1) < 0 ||
 	    setenv("SHELL", "/bin/bash", 1) < 0 || /* ocf-shellfuncs passes bash syntax to $SHELL */
 	    setenv("OCF_RESKEY_crm_feature_set", "3.16.2", 1) < 0)
-		return ocf_set_error(o, -ENOMEM, "no memory");
+		return ocf_set_error(o, -ENOMEM, "out of memory");
 	json_array_foreach (o->nodes, i, node)
 		if (strcmp(json_string_value(node), o->self) == 0)
 			set_meta_number("clone", i);
@@ -365,9 +365,8 @@ static int monitor_result_to_exit_status(struct ocf *o, int code, int expected)
 	if (code != AGENT_OK && code != AGENT_PROMOTED)
 		return code < RECONCILE_NO_PROMOTION ? code : AGENT_FAILED;
 	return print_reason_and_return_code(
-		o, ocf_set_error(o, AGENT_FAILED, "its agent says that it is %s",
-				 code == AGENT_OK ? "not promoted"
-						  : "promoted, which it must not be"));
+		o, ocf_set_error(o, AGENT_FAILED, "its agent reports that it is %s",
+				 code == AGENT_OK ? "not promoted" : "unexpectedly promoted"));
 }
 
 static int run_local_action(struct ocf *o, const char *action)
@@ -440,8 +439,8 @@ static int record_instance_started(struct ocf *o, const void *)
 		const char *follows = attrs_get(o->values, TRANSIENT_ATTR(node, ATTR_FOLLOWS));
 
 		if (follows && strcmp(follows, o->self) == 0)
-			return ocf_set_error(o, -EAGAIN, "%s still takes it for the promoted one",
-					     node);
+			return ocf_set_error(o, -EAGAIN,
+					     "%s still considers this instance promoted", node);
 	}
 	if (*promoted)
 		attrs_set(o->values, TRANSIENT_ATTR(o->self, ATTR_FOLLOWS), promoted,
@@ -513,7 +512,7 @@ static bool better_candidate_exists(struct ocf *o, bool include_blocked)
 	if (better && failed)
 		(void)ocf_set_error(o, 0, "it has failed, and %s can be promoted", better);
 	else if (better)
-		(void)ocf_set_error(o, 0, "its agent gives %s a greater score", better);
+		(void)ocf_set_error(o, 0, "its agent gives %s a higher promotion score", better);
 	return better;
 }
 
@@ -522,13 +521,13 @@ static enum promotability check_local_promotability(struct ocf *o)
 	static const char *const reasons[] = {
 		[UNPROMOTABLE_BANNED] = "its agent has banned it, see holdfast-ocf(8)",
 		[UNPROMOTABLE_STOPPED] = "its node was out of the cluster, so it is restarted",
-		[UNPROMOTABLE_NO_SCORE] = "waits for its agent to give a score",
+		[UNPROMOTABLE_NO_SCORE] = "waiting for its agent to set a promotion score",
 		[UNPROMOTABLE_LOW_SCORE] =
-			"its agent does not allow a promotion, its data may be old"};
+			"its agent does not allow promotion; its data may be stale"};
 	enum promotability state = ocf_check_promotability(OCF_CONTEXT(o), o->self);
 
 	if (state == UNPROMOTABLE_BEHIND)
-		(void)ocf_set_error(o, 0, "its data are older than those of node %s",
+		(void)ocf_set_error(o, 0, "its data is older than that of node %s",
 				    get_local_attr(o, ATTR_BEHIND));
 	else if (state != PROMOTABLE)
 		(void)ocf_set_error(o, 0, "%s", reasons[state]);

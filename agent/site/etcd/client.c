@@ -252,13 +252,14 @@ static const struct {
 	const char *error, *message;
 	bool login;
 } errors[] = {
-	{"space exceeded", "it is full. Run there: etcdctl defrag; etcdctl alarm disarm", false},
-	{"user name is empty", "it wants a login. Set etcd_user and etcd_password_file in site",
-	 true},
+	{"space exceeded", "its database is full. Run there: etcdctl defrag; etcdctl alarm disarm",
+	 false},
+	{"user name is empty",
+	 "authentication is required. Set etcd_user and etcd_password_file in site", true},
 	{NOT_ENABLED, NOT_ENABLED, true},
-	{"invalid auth token", "the login is over", true},
-	{"auth store is old", "the login is over", true},
-	{"invalid user ID or password", "it refuses the name or password of etcd_user", true},
+	{"invalid auth token", "the session has expired", true},
+	{"auth store is old", "the session has expired", true},
+	{"invalid user ID or password", "it rejected the name or password of etcd_user", true},
 };
 
 /*
@@ -324,7 +325,7 @@ static int post_request(struct etcd_client *c, const struct http_request *q, str
 	CURLcode code;
 
 	if (!addresses && *c->resolver.name[q->member].host) {
-		(void)snprintf(errmsg, ETCD_TEXT_SIZE, "no address is known of %.60s",
+		(void)snprintf(errmsg, ETCD_TEXT_SIZE, "cannot resolve %.60s",
 			       c->resolver.name[q->member].host);
 		return -EHOSTUNREACH;
 	}

@@ -120,7 +120,7 @@ static void handle_round_request(struct etcd_helper *etcd, const struct etcd_rou
 		r = execute_txn(etcd, &round, now_s, &state, reply->text);
 	else
 		(void)snprintf(reply->text, sizeof reply->text,
-			       "the secret of the pairing cannot be read: pair the sites again");
+			       "the pairing secret cannot be read: pair the sites again");
 	for (int i = 0; round.kind == ETCD_FAILOVER && r == 0 && i < TRIES; i++) {
 		/* The key has changed since we last read it, so retry. */
 		update_cached_state(etcd, &state);
@@ -129,7 +129,7 @@ static void handle_round_request(struct etcd_helper *etcd, const struct etcd_rou
 	if (r < 0) {
 		if (!reply->text[0] || r == -EBADMSG)
 			(void)snprintf(reply->text, sizeof reply->text,
-				       "its answer makes no sense. Is this etcd 3.4 or newer?");
+				       "invalid response. etcd 3.4 or newer is required");
 		reply->result = r;
 		return;
 	}
@@ -189,7 +189,7 @@ int etcd_helper_run(int fd)
 		}
 	}
 	if (r == -EBADMSG)
-		log_err("etcd: holdfastd has another version, or sent something invalid");
+		log_err("etcd: version mismatch or invalid message from holdfastd");
 	(void)etcd_client_free(etcd.client);
 	return r < 0 ? 1 : 0;
 }

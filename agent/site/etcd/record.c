@@ -253,7 +253,7 @@ static void parse_site_record(const struct etcd_settings *settings, const json_t
 
 	if (!value) {
 		(void)snprintf(ret->errmsg, sizeof ret->errmsg,
-			       "the record in etcd was changed, but not by these two sites");
+			       "the record in etcd was modified by a third party");
 		return;
 	}
 	if (!active || (!ours && strcmp(active, settings->site[1]) != 0)) {
@@ -264,7 +264,7 @@ static void parse_site_record(const struct etcd_settings *settings, const json_t
 	}
 	if (!term || term > UINT32_MAX / 2 || wait_ms > EPOCH_MAX / USEC_PER_SEC) {
 		(void)snprintf(ret->errmsg, sizeof ret->errmsg,
-			       "the record in etcd has wrong numbers");
+			       "the record in etcd has invalid values");
 		return;
 	}
 	ret->record.term = (uint32_t)term;
@@ -335,8 +335,8 @@ void etcd_format_quota_warning(const char *status, char ret[static ETCD_TEXT_SIZ
 	ret[0] = '\0';
 	if (size / 3 > quota / 4)
 		(void)snprintf(ret, ETCD_TEXT_SIZE,
-			       "it has %" PRIu64 " MB of data, and stops at %" PRIu64
-			       " MB. Run there: etcdctl defrag",
+			       "it uses %" PRIu64 " MB of its %" PRIu64 " MB quota. Run there: "
+			       "etcdctl defrag",
 			       size >> 20, quota >> 20);
 	json_decref(json);
 }

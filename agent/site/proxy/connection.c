@@ -41,7 +41,7 @@ static int find_site_psk(struct relay *relay, const char *identity, size_t n,
 
 	if (i < 0) {
 		(void)snprintf(relay->errmsg, sizeof relay->errmsg,
-			       "it has no key of a site that is paired with this cluster");
+			       "its key does not belong to a paired site");
 		return i;
 	}
 	relay->slot->node = (uint8_t)i;
@@ -95,7 +95,7 @@ static void forward_to_local_drbd(struct relay *relay, const struct site_volume 
 	if (r >= 0)
 		r = relay_wait_ready(relay, &relay->local, POLLOUT);
 	if (r < 0)
-		relay_send_error(relay, "agent", "its copy is not ready: %s", strerror(-r));
+		relay_send_error(relay, "agent", "its replica is not ready: %s", strerror(-r));
 	else if (relay_send_all(relay, &relay->remote, "ok\n", 3) >= 0)
 		site_forward_drbd(relay);
 }
@@ -135,10 +135,10 @@ void site_run_inbound_relay(struct relay *relay)
 		return; /* The peer has disconnected. */
 	if (tls_accept(relay, find_site_psk) < 0)
 		proxy_log_ratelimited(&relay->proxy->shared->unknown_peers, LOG_LEVEL_WARNING,
-				      "site: connection of %s refused: %s", relay->slot->address,
+				      "site: connection from %s refused: %s", relay->slot->address,
 				      relay->errmsg);
 	else if (!claim_inbound_slot(relay))
-		relay_send_error(relay, "busy", "%s has too many connections of this site",
+		relay_send_error(relay, "busy", "%s has too many connections from this site",
 				 relay->proxy->name);
 	else
 		serve_site_request(relay);
@@ -155,8 +155,7 @@ static int send_open_request(struct relay *relay, const char *line)
 
 	if (r < 0)
 		(void)snprintf(relay->errmsg, sizeof relay->errmsg, "%s",
-			       n >= 0 && r == -EREMOTEIO ? reply
-							 : "it does not answer as it should");
+			       n >= 0 && r == -EREMOTEIO ? reply : "it sent an invalid reply");
 	return r;
 }
 
@@ -228,7 +227,7 @@ static json_t *call_varlink_method(struct relay *relay, struct endpoint *end, co
 		       r == -ETIMEDOUT	  ? "it does not answer"
 		       : r == -ECONNRESET ? "it closed the connection"
 		       : r < 0		  ? strerror(-r)
-					  : "it does not speak Varlink");
+					  : "invalid Varlink reply");
 	return NULL;
 }
 

@@ -47,9 +47,9 @@ void site_make_client_psk(const struct site_link *site, struct tls_key *ret)
 	derive_link_psk(first ? site->bootstrap_secret : site->secret,
 			get_role_name(site->made_here), ret->bytes);
 	ret->unknown =
-		first ? "it does not know this key: it was used, is too old, or its site was "
-			"removed there"
-		      : "it is not paired with this cluster any more";
+		first ? "it rejected the pairing key, which was already used, has expired or was "
+			"removed"
+		      : "it is no longer paired with this cluster";
 }
 
 /*

@@ -160,14 +160,14 @@ static void configure_volume_port(struct site_proxy *sites, uint8_t i,
 				  const struct site_volume *volume)
 {
 	struct proxy_port port = {.accepted = volume->id ? accept_drbd_connection : NULL,
-				  .impact = "a volume is not copied to another site"};
+				  .impact = "a volume cannot be replicated to the other site"};
 
 	sites->slow[i].pause_us = 0;
 	sites->slow[i].until = sites->pair_at[i] = HA_TIME_ZERO;
 	if (volume->id && volume->proxy_port < IPPORT_RESERVED &&
 	    !port_needs_root(volume->proxy_port)) {
-		log_err("site: every user of this node could read and change what is copied to "
-			"another site, so nothing is copied there. Set "
+		log_err("site: replication to other sites is disabled because any local user "
+			"could read or modify its traffic. Set "
 			"net.ipv4.ip_unprivileged_port_start above %u, then restart holdfastd",
 			volume->proxy_port);
 		port.accepted = NULL;
