@@ -8,6 +8,7 @@
 #include "cli/text.h"
 #include "cli/tool.h"
 #include "include/ipc/disk.h"
+#include "lib/util/confwrite.h"
 #include "lib/util/parse.h"
 
 #include <glob.h>
@@ -71,12 +72,13 @@ enum cli_exit cli_disk_init(struct cli *cli, const struct cli_args *args)
 		text_printf(stderr, "warning: %s\n", json_string_value(warning));
 	text_printf(cli->out,
 		    "%s is the quorum disk of cluster %s now. Its line for holdfast.conf, on all "
-		    "nodes:\n\n"
-		    "quorum_disk = { device = \"" LINKS
-		    "/%s\"; id = \"%s\"; timeout = \"%us\"; };\n",
-		    device, field_get_string(made, "cluster"), field_get_string(made, "name"),
-		    field_get_string(made, "id"),
-		    (unsigned int)(field_get_int(made, "timeout_us") / 1000000));
+		    "nodes:\n\n",
+		    device, field_get_string(made, "cluster"));
+	confwrite_print(cli->out,
+			"quorum_disk = { device = \"" LINKS
+			"/%s\"; id = \"%s\"; timeout = \"%us\"; };\n",
+			field_get_string(made, "name"), field_get_string(made, "id"),
+			(unsigned int)(field_get_int(made, "timeout_us") / 1000000));
 	return CLI_OK;
 }
 

@@ -146,6 +146,9 @@ class HealthCheckAudit:
             account = pwd.getpwnam(user)
             credentials = {'user': account.pw_uid, 'group': account.pw_gid, 'extra_groups': []}
         except KeyError:
+            # keepalived falls back to root only if its default account is missing.
+            if user != CHECK_USER:
+                return f'it was not run, because its user {user} does not exist'
             credentials = {}
         try:
             status = subprocess.run(

@@ -224,9 +224,7 @@ class Clusterpro:
         elif code is not None:
             self.report_dropped(node, path, f'final action {code} does not exist here')
         elif stop:  # point out CLUSTERPRO's different default
-            out[
-                '#' + key
-            ] = 'on_stop_failure = "shutdown"; # default of CLUSTERPRO; default of Holdfast: "none"'
+            out[key] = Commented('shutdown', 'default of CLUSTERPRO; default of Holdfast: "none"')
 
     def convert_command(self, out, key, node, path, folder, subfolder, fallback, said=False):
         """Converts an absolute command with its arguments, or the name of a script that accompanies

@@ -181,11 +181,11 @@ class ConfigWriter:
     def __init__(self, head, config):
         self.lines, self.places, self.todo = [], [], []
         for line in head:
-            self.write_lines(f'# {line}', None, None)
+            self.write_lines(f'# {mask_control_chars(line)}', None, None)
         self.write_lines('', None, None)
         for key, value in config.items():
             if key.startswith('#'):
-                self.write_lines(value, config, key)
+                self.write_comment(config, key, '')
             elif value:
                 self.write_setting(config, key, value, '')
             else:
@@ -199,12 +199,16 @@ class ConfigWriter:
             self.lines.append(line)
             self.places.append((settings, key))
 
+    def write_comment(self, settings, key, tabs):
+        """Makes every line a comment, because the text may quote the imported file."""
+        for line in settings[key].split('\n'):
+            prefix = '' if line.lstrip(' \t').startswith('#') else '# '
+            self.write_lines(tabs + prefix + line, settings, key)
+
     def write_section(self, settings, tabs):
         for key, value in settings.items():
             if key.startswith('#'):
-                self.write_lines(
-                    '\n'.join(tabs + line for line in value.split('\n')), settings, key
-                )
+                self.write_comment(settings, key, tabs)
             else:
                 self.write_setting(settings, key, value, tabs)
 
@@ -212,7 +216,7 @@ class ConfigWriter:
         if isinstance(value, Commented):
             self.write_lines(
                 f'{tabs}{key} = {format_config_value(value.value)}; # '
-                f'{"to do: " if value.todo else ""}{value.comment}',
+                f'{"to do: " if value.todo else ""}{mask_control_chars(value.comment)}',
                 settings,
                 key,
             )

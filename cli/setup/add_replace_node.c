@@ -11,6 +11,7 @@
 
 #include "include/config.h"
 #include "lib/util/address.h"
+#include "lib/util/confwrite.h"
 #include "lib/util/file.h"
 #include "lib/util/log.h"
 #include "lib/util/errmsg.h"
@@ -151,14 +152,13 @@ static int check_replacement_addresses(struct new_node *s)
 	return 0;
 }
 
-/* Formats the new machine's address on each heartbeat network as a list of quoted strings. */
-static int format_new_node_link_addresses(struct new_node *s, char *ret, size_t size)
+/* Prints the entry of the new machine, with its address on each heartbeat network. */
+static int print_new_node_entry(struct new_node *s, FILE *out)
 {
 	int self = config_find_node(s->config, s->self.name);
 	const struct node_config *node = &s->config->nodes[self < 0 ? 0 : self];
-	size_t n = 0;
 
-	*ret = '\0';
+	confwrite_print(out, "{ name = \"%s\"; links = [", s->machine.name);
 	for (uint8_t k = 0; k < node->n_links; k++) {
 		const struct machine_address *local = NULL, *found = NULL;
 		char text[INET6_ADDRSTRLEN] = "";
@@ -176,8 +176,9 @@ static int format_new_node_link_addresses(struct new_node *s, char *ret, size_t 
 				"%s has no address in the network of %s, which heartbeats "
 				"use. Connect it, then run 'holdfast join' again",
 				s->machine.name, text);
-		n += (size_t)snprintf(ret + n, size - n, "%s \"%s\"", k ? "," : "", found->text);
+		confwrite_print(out, k ? ", \"%s\"" : " \"%s\"", found->text);
 	}
+	(void)fputs(" ]; }", out);
 	return 0;
 }
 
@@ -191,9 +192,13 @@ static int add_node_to_config(struct new_node *s)
 	_cleanup_free_ struct config_report *report = calloc(1, sizeof *report);
 	_cleanup_free_ char *next = NULL;
 	struct config *config = NULL;
-	char links[LINKS_MAX * (INET6_ADDRSTRLEN + 4)], entry[sizeof links + 2 * NAME_SIZE];
-	int r = format_new_node_link_addresses(s, links, sizeof links);
+	_cleanup_free_ char *entry = NULL;
+	size_t size;
+	FILE *out = open_memstream(&entry, &size);
+	int r = out ? print_new_node_entry(s, out) : 0;
 
+	if (!out || fclose(out) != 0)
+		return set_errmsg(s->errmsg, SETUP_ERRMSG_SIZE, -ENOMEM, "out of memory");
 	if (r < 0)
 		return r;
 	if (config_find_node(s->config, s->machine.name) >= 0)
@@ -201,8 +206,6 @@ static int add_node_to_config(struct new_node *s)
 				  "node %s already exists. Give the new machine another name: "
 				  "hostnamectl set-hostname NAME",
 				  s->machine.name);
-	(void)snprintf(entry, sizeof entry, "{ name = \"%s\"; links = [%s ]; }", s->machine.name,
-		       links);
 	next = config_text_add_node(text, s->machine.name, entry);
 	if (!next || !report)
 		return set_errmsg(

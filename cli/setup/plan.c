@@ -2,6 +2,8 @@
 /* Chooses the heartbeat links of a new cluster, and formats its configuration. */
 #include "cli/setup/internal.h"
 
+#include "lib/util/confwrite.h"
+
 #include <arpa/inet.h>
 #include <errno.h>
 #include <stdio.h>
@@ -137,20 +139,21 @@ static void print_fence_devices(const struct cluster_plan *plan, FILE *out)
 	for (uint8_t n = 0; n < plan->n_nodes; n++) {
 		const struct bmc *bmc = &plan->node[n].bmc;
 
-		(void)fprintf(out,
-			      "\t\t{ name = \"bmc%u\"; agent = \"%s\";\n"
-			      "\t\t  parameters = { ip = \"%s\"; username = \"%s\";",
-			      n + 1U, bmc_fence_agent_name(bmc), bmc->ip, bmc->username);
+		confwrite_print(out,
+				"\t\t{ name = \"bmc%u\"; agent = \"%s\";\n"
+				"\t\t  parameters = { ip = \"%s\"; username = \"%s\";",
+				n + 1U, bmc_fence_agent_name(bmc), bmc->ip, bmc->username);
 		if (*bmc->flags)
-			(void)fprintf(out, " workaround_flags = \"%s\";", bmc->flags);
+			confwrite_print(out, " workaround_flags = \"%s\";", bmc->flags);
 		if (*bmc->system)
-			(void)fprintf(out, "\n\t\t    systems_uri = \"%s\";", bmc->system);
+			confwrite_print(out, "\n\t\t    systems_uri = \"%s\";", bmc->system);
 		if (*bmc->pin)
-			(void)fprintf(out, "\n\t\t    ssl_pin = \"%s\";", bmc->pin);
-		(void)fprintf(out,
-			      " };\n\t\t  secrets = { password = \"" SETUP_DIRECTORY
-			      "/bmc%u.secret\"; }; }%s\n",
-			      n + 1U, n + 1 < plan->n_nodes ? "," : "");
+			confwrite_print(out, "\n\t\t    ssl_pin = \"%s\";", bmc->pin);
+		confwrite_print(out,
+				" };\n\t\t  secrets = { password = \"" SETUP_DIRECTORY
+				"/bmc%u.secret\"; }; }",
+				n + 1U);
+		(void)fputs(n + 1 < plan->n_nodes ? ",\n" : "\n", out);
 	}
 	(void)fputs("\t);\n};\n", out);
 }
@@ -159,14 +162,14 @@ static void print_node_entries(const struct cluster_plan *plan, FILE *out)
 {
 	(void)fputs("nodes = (\n", out);
 	for (uint8_t n = 0; n < plan->n_nodes; n++) {
-		(void)fprintf(out, "\t{ name = \"%s\"; links = [", plan->node[n].name);
+		confwrite_print(out, "\t{ name = \"%s\"; links = [", plan->node[n].name);
 		for (uint8_t k = 0; k < plan->n_links; k++)
-			(void)fprintf(out, "%s \"%s\"", k ? "," : "",
-				      plan_get_link_address(plan, n, k));
+			confwrite_print(out, k ? ", \"%s\"" : " \"%s\"",
+					plan_get_link_address(plan, n, k));
 		(void)fputs(" ];", out);
 		if (plan->fence)
-			(void)fprintf(out, " fence = ( { devices = \"bmc%u\"; } );", n + 1U);
-		(void)fprintf(out, " }%s\n", n + 1 < plan->n_nodes ? "," : "");
+			confwrite_print(out, " fence = ( { devices = \"bmc%u\"; } );", n + 1U);
+		(void)fputs(n + 1 < plan->n_nodes ? " },\n" : " }\n", out);
 	}
 	(void)fputs(");\n", out);
 }
@@ -179,26 +182,25 @@ char *plan_format_config(const struct cluster_plan *plan)
 
 	if (!out)
 		return NULL;
-	(void)fprintf(
+	confwrite_print(
 		out,
 		"# Written by holdfast setup. All keys: holdfast.conf(5). To change it, edit a "
 		"copy and run\n# holdfast config apply COPY\n"
 		"cluster = { name = \"%s\";",
 		plan->cluster);
 	if (*plan->arbiter)
-		(void)fprintf(out, " arbiter = \"%s\";%s", plan->arbiter,
-			      plan->arbiter_is_fast ? " detection_time = \"" PLAN_FAST_DETECTION
-						      "\";"
-						    : "");
+		confwrite_print(out, " arbiter = \"%s\";", plan->arbiter);
+	if (*plan->arbiter && plan->arbiter_is_fast)
+		confwrite_print(out, " detection_time = \"%s\";", PLAN_FAST_DETECTION);
 	(void)fputs(plan->fence ? " takeover = \"fence\"; };\n" : " };\n", out);
 	if (plan->fence)
 		print_fence_devices(plan, out);
 	print_node_entries(plan, out);
 	if (*plan->address)
-		(void)fprintf(out,
-			      "groups = (\n\t{ name = \"main\"; resources = (\n"
-			      "\t\t{ type = \"fip\"; name = \"main-ip\"; address = \"%s\"; }\n"
-			      "\t); }\n);\n",
-			      plan->address);
+		confwrite_print(out,
+				"groups = (\n\t{ name = \"main\"; resources = (\n"
+				"\t\t{ type = \"fip\"; name = \"main-ip\"; address = \"%s\"; }\n"
+				"\t); }\n);\n",
+				plan->address);
 	return fclose(out) == 0 ? text : NULL;
 }

@@ -2,6 +2,7 @@
 /* Edits the configuration text for `node remove`, `volume create` and `postgres create`. */
 #include "include/config_replicas.h"
 #include "cli/tool/tools.h"
+#include "lib/util/confwrite.h"
 
 #include <jansson.h>
 #include <string.h>
@@ -144,6 +145,17 @@ static char *remove_node_from_config(const char *text, const char *name, json_t 
 
 /* ---- Volume storage ---- */
 
+static char *format_storage_setting(const char *location, const char *pool)
+{
+	_cleanup_free_ char *group = check_alloc(strndup(location, strcspn(location, "/")));
+
+	return check_alloc(
+		*pool ? confwrite_format(
+				"storage = { volume_group = \"%s\"; thin_pool = \"%s\"; };", group,
+				pool)
+		      : confwrite_format("storage = { volume_group = \"%s\"; };", group));
+}
+
 /*
  * Returns the configuration text with a `storage` setting for `location` ("vg0" or "vg0/pool"),
  * inserted before the section that holdfastd maintains. Returns "" if no change is needed. Also
@@ -156,6 +168,7 @@ static char *set_volume_storage(const char *text, const char *location, json_t *
 	int n = managed ? (int)(strlen(text) - strlen(managed)) : 0;
 	int group = (int)strcspn(location, "/");
 	const char *pool = location[group] ? location + group + 1 : "";
+	_cleanup_free_ char *setting = format_storage_setting(location, pool);
 	struct config *from = NULL, *to = NULL;
 	bool same, needs;
 
@@ -175,9 +188,8 @@ static char *set_volume_storage(const char *text, const char *location, json_t *
 	(void)config_free(from);
 	if (!same || !needs)
 		return same ? strdup("") : NULL;
-	if (asprintf(&next, "%.*s%sstorage = { volume_group = \"%.*s\";%s%s%s };\n%s", n, text,
-		     n && text[n - 1] != '\n' ? "\n" : "", group, location,
-		     *pool ? " thin_pool = \"" : "", pool, *pool ? "\";" : "", managed) < 0)
+	if (asprintf(&next, "%.*s%s%s\n%s", n, text, n && text[n - 1] != '\n' ? "\n" : "", setting,
+		     managed) < 0)
 		next = NULL;
 	if (!next || parse_config_text(next, &to, errmsg) < 0)
 		return NULL;

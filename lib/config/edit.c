@@ -5,6 +5,7 @@
  */
 #include "lib/config/internal.h"
 #include "lib/util/conftext.h"
+#include "lib/util/confwrite.h"
 
 #include <ctype.h>
 #include <stdio.h>
@@ -130,11 +131,9 @@ char *config_text_add_node(const char *text, const char *name, const char *entry
 char *config_text_remove_node(const char *text, const char *name)
 {
 	struct entry old = find_node_entry(text, name);
-	_cleanup_free_ char *left = NULL;
+	_cleanup_free_ char *left = confwrite_format("{ name = \"%s\"; removed = true; }", name);
 
-	if (!old.end || asprintf(&left, "{ name = \"%s\"; removed = true; }", name) < 0)
-		return NULL;
-	return splice_text(text, old.begin, old.end, left);
+	return old.end && left ? splice_text(text, old.begin, old.end, left) : NULL;
 }
 
 char *config_text_add_group(const char *text, const char *entry)

@@ -2,6 +2,7 @@
 /* The basic value types: names, paths, numbers, durations and keywords. */
 #include "lib/config/internal.h"
 
+#include "lib/util/confwrite.h"
 #include "lib/util/parse.h"
 #include "lib/util/utf8.h"
 
@@ -27,21 +28,7 @@ bool config_is_valid_text(const char *text, bool any_text)
 
 void config_print_quoted(const char *text, FILE *out)
 {
-	(void)fputc('"', out);
-	while (*text) {
-		size_t plain = strcspn(text, "\n\t\"\\");
-
-		(void)fwrite(text, 1, plain, out);
-		text += plain;
-		if (*text == '\n')
-			(void)fputs("\\n", out);
-		else if (*text == '\t')
-			(void)fputs("\\t", out);
-		else if (*text)
-			(void)fprintf(out, "\\%c", *text);
-		text += *text != '\0';
-	}
-	(void)fputc('"', out);
+	confwrite_print(out, "\"%s\"", text);
 }
 
 /* ---- fields ---- */

@@ -1,0 +1,44 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Tests that no string becomes syntax in generated configuration text. */
+#include "cli/setup/internal.h"
+#include "lib/util/confwrite.h"
+#include "tests/unit/test.h"
+
+#include <libconfig.h>
+#include <string.h>
+
+static void assert_setting(const char *text, const char *path, const char *expected)
+{
+	const char *value = NULL;
+	config_t parsed;
+
+	config_init(&parsed);
+	assert_true(config_read_string(&parsed, text));
+	assert_true(config_lookup_string(&parsed, path, &value));
+	assert_string_equal(value, expected);
+	config_destroy(&parsed);
+}
+
+TEST(every_byte_is_read_back)
+{
+	for (int c = 1; c < 256; c++) {
+		const char value[] = {(char)c, 'a', (char)c, '\0'};
+		_cleanup_free_ char *text = confwrite_format("key = \"%s\"; n = %u;", value, 7U);
+
+		assert_setting(text, "key", value);
+		assert_null(strpbrk(text, "\n\033"));
+	}
+}
+
+TEST(setup_escapes_strings_of_other_machines)
+{
+	static const struct cluster_plan plan = {
+		.cluster = "c",
+		.n_nodes = 1,
+		.fence = true,
+		.node = {{.name = "n1", .bmc = {.username = "lab\\tom", .system = "/a\"b"}}}};
+	_cleanup_free_ char *text = plan_format_config(&plan);
+
+	assert_setting(text, "fencing.devices.[0].parameters.username", "lab\\tom");
+	assert_setting(text, "fencing.devices.[0].parameters.systems_uri", "/a\"b");
+}
