@@ -9,6 +9,7 @@
  * refer to docs/design/protocol.md and the other design documents.
  */
 
+#include "include/log_position.h"
 #include "lib/util/mac_list.h"
 #include "lib/util/mask.h"
 #include "lib/util/time.h"
@@ -93,8 +94,9 @@ enum placement_cause {
 	CAUSE_COLOCATION, /* Colocated groups move and stop together (G21). */
 	/* Clients cannot reach the owner (G16), or the owner has lost its disk (E23). */
 	CAUSE_LINK,
-	CAUSE_SITE,	     /* Another site is active (docs/design/sites.md). */
-	CAUSE_CONFIG_CHANGE, /* The group's configuration has changed (C7). */
+	CAUSE_SITE,	      /* Another site is active (docs/design/sites.md). */
+	CAUSE_CONFIG_CHANGE,  /* The group's configuration has changed (C7). */
+	CAUSE_FOLLOW_STANDBY, /* The group follows a usable standby of a database (U34). */
 	CAUSE_COUNT_
 };
 
@@ -217,6 +219,13 @@ struct volume_desired {
 	uint64_t report_seq;
 	uint64_t lost_s; /* Unix time at which a replica was last dropped, for display; 0: never */
 	bool force; /* An administrator has allowed the use of an inconsistent replica (U12). */
+	/* Databases only: changes when an administrator chooses a replica, which may go back in time. */
+	uint64_t history;
+	/*
+ * Databases only: a recent position that a write quorum has stored (U30). It advances without a new
+ * `version`; nodes keep the highest value that they have seen for this `history`.
+ */
+	struct log_position acknowledged;
 };
 
 /* The state of a replica according to its own metadata. */
@@ -240,6 +249,29 @@ enum record_staleness {
 	MAYBE_STALE_COUNT_
 };
 
+/* The state of a database's replica, beyond that of a volume's (docs/design/postgres.md). */
+struct database_observed {
+	/* The end of its WAL while it follows no primary (U28); otherwise zeros. */
+	struct log_position position;
+	bool verified; /* Its server has been running since it last caught up with a primary. */
+	bool primary;
+	bool diverged; /* It must be rewound or copied before it can follow the primary. */
+	bool readable; /* Its server answers queries, and its replay is not paused. */
+};
+
+static inline unsigned int database_observed_flags(const struct database_observed *d)
+{
+	return (d->verified ? 1U : 0) | (d->primary ? 2U : 0) | (d->diverged ? 4U : 0) |
+	       (d->readable ? 8U : 0);
+}
+
+static inline bool database_observed_equal(const struct database_observed *a,
+					   const struct database_observed *b)
+{
+	return log_position_equal(a->position, b->position) &&
+	       database_observed_flags(a) == database_observed_flags(b);
+}
+
 /* The observed state of one volume on one node. Only that node writes it. */
 struct volume_observed {
 	uint64_t report_seq; /* Increases with each change of `in_sync`, also across restarts. */
@@ -247,9 +279,10 @@ struct volume_observed {
 	uint64_t lost_s;
 	/* The replicas that have every write, as reported by the volume's owner; 0: no report. */
 	node_mask in_sync;
-	uint8_t replica_state; /* enum replica_state of this node's replica */
-	uint8_t percent;       /* resync progress of this node's replica */
-	uint8_t maybe_stale;   /* enum record_staleness */
+	uint8_t replica_state;		   /* enum replica_state of this node's replica */
+	uint8_t percent;		   /* resync progress of this node's replica */
+	uint8_t maybe_stale;		   /* enum record_staleness */
+	struct database_observed database; /* zeros for a volume */
 };
 
 /* What happens to the machine after its daemon has stopped gracefully. */

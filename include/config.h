@@ -74,6 +74,7 @@ struct group_config {
 	bool accept_split_brain_risk;
 	char **notify; /* Command to run when the group's role on this node changes, or NULL. */
 	uint64_t notify_timeout_us;
+	char standby_of_name[NAME_SIZE]; /* the database that `standby_of` refers to; "": none */
 };
 
 enum kernel_support { KERNEL_SUPPORT_AUTO, KERNEL_SUPPORT_OFF };
@@ -254,6 +255,7 @@ struct database_config {
 	uint16_t resource;
 	uint32_t id;	     /* The database's ID, which differs from every volume ID. */
 	uint64_t timeout_us; /* How long commits wait for a hung standby. */
+	bool strict;	     /* Commits always need a standby. */
 };
 
 #define ETCD_MEMBERS_MAX 8

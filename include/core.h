@@ -132,6 +132,12 @@ struct replica_report {
 	/* nodes on which the volume is promoted: this one, and peers as far as DRBD knows */
 	node_mask promoted;
 	uint64_t wall_s; /* Unix time, for display */
+	/*
+ * Databases only. A primary includes itself in `in_sync`, which is 0 until it has evidence of its
+ * standbys' positions (U22).
+ */
+	struct database_observed database;
+	struct log_position acknowledged; /* from a primary (U30) */
 };
 
 /*
@@ -144,8 +150,7 @@ struct replica_directive {
 	uint8_t volume;
 	/*
 	 * Writes need not wait for the other replicas. Ignored if there is a report newer than
-	 * `report_seq`.
-	 */
+	 * `report_seq`. For a database: the cluster has stored the report, so its commit rule may be relaxed. */
 	bool resume_io;
 	/* This node is leaving, so disconnect peers gracefully instead of by force. */
 	bool leaving;
@@ -918,6 +923,8 @@ struct core_volume_info {
 	/* `at_other_site` is set, and only the volumes of its group still run on this node. */
 	bool quiesced;
 	/* The volume's state on each member and on this node. Other entries are zero. */
+	bool strict;			    /* as in struct core_volume_config */
+	struct replica_directive directive; /* the newest one for the local replica */
 	struct volume_observed on[NODES_MAX];
 };
 void core_get_volume_info(const struct core *core, uint8_t volume, struct core_volume_info *ret);

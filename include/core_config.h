@@ -65,6 +65,8 @@ struct core_group_config {
 	bool start_wait_continue;
 	uint8_t stop_wait_when; /* bit mask of enum stop_wait */
 	uint64_t start_wait_us, stop_wait_us;
+	/* 1 + the volume index of the database whose standby the group follows (U34); 0: none */
+	uint8_t standby_of;
 };
 
 /* Groups that must not run on the same node (rule G11). */
@@ -201,6 +203,7 @@ struct core_volume_config {
 	 * The volume is a database, whose replicas connect only after one has been promoted (U23).
 	 */
 	bool database;
+	bool strict; /* The database never commits without a standby (U33). */
 	uint32_t id; /* never reused for another volume */
 };
 

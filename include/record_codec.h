@@ -148,4 +148,17 @@ static inline void codec_volume_record(struct codec *c, struct volume_desired *r
 	codec_bool(c, &record->force);
 }
 
+static inline void codec_log_position(struct codec *c, struct log_position *position)
+{
+	codec_u32(c, &position->timeline);
+	codec_u64(c, &position->lsn);
+}
+
+/* The fields of a volume record that only a database uses. */
+static inline void codec_database_record(struct codec *c, struct volume_desired *record)
+{
+	codec_u64(c, &record->history);
+	codec_log_position(c, &record->acknowledged);
+}
+
 #endif

@@ -48,6 +48,9 @@ static bool are_volume_configs_valid(const struct core_config *cfg)
 	 */
 	if (cfg->n_volumes > VOLUMES_MAX || (cfg->n_volumes && cfg->arbiter))
 		return false;
+	for (uint16_t g = 0; g < cfg->n_groups && g < GROUPS_MAX; g++)
+		if (cfg->groups[g].standby_of > cfg->n_volumes)
+			return false;
 	for (uint8_t v = 0; v < cfg->n_volumes; v++) {
 		const struct core_volume_config *volume = &cfg->volumes[v];
 

@@ -17,6 +17,8 @@ bool exclusion_forbids_node(const struct core *c, uint16_t group, unsigned int n
 bool exclusion_discourages_node(const struct core *c, uint16_t group, unsigned int node);
 bool placement_group_lists_node(const struct core *c, uint16_t group, unsigned int node);
 bool placement_is_eligible(const struct core *c, uint16_t group, unsigned int node);
+/* Whether the group follows a database's standby, and belongs on a node other than `node` (U34). */
+bool placement_lacks_standby(const struct core *c, uint16_t group, unsigned int node);
 /* Whether one of `nodes` is eligible for the group and meets its prerequisites. */
 bool placement_any_eligible(const struct core *c, uint16_t group, node_mask nodes);
 /* Whether the group could not run on `node`, or clients could not reach it there (G16). */

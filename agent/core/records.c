@@ -91,6 +91,14 @@ uint64_t records_desired_digest(const struct core *c)
 	return hash_cluster_record(h, &c->desired.cluster);
 }
 
+/* Zeros are left out, so that the digest of a volume is the same as in older versions. */
+static uint64_t hash_database_replica(uint64_t h, const struct database_observed *d)
+{
+	uint64_t state = (uint64_t)d->position.timeline << 8 | database_observed_flags(d);
+
+	return state ? hash64_u64(hash64_u64(h, state), d->position.lsn) : h;
+}
+
 uint64_t records_observed_digest(const struct core *c, const struct peer *p)
 {
 	uint64_t h = HASH64_INIT;
@@ -117,6 +125,7 @@ uint64_t records_observed_digest(const struct core *c, const struct peer *p)
 		h = hash64_u64(h, (uint64_t)p->volumes[i].in_sync << 16 |
 					  (uint64_t)p->volumes[i].replica_state << 8 |
 					  p->volumes[i].maybe_stale);
+		h = hash_database_replica(h, &p->volumes[i].database);
 	}
 	return h;
 }

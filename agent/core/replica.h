@@ -89,4 +89,21 @@ bool replica_prepare_promotion(struct core *c, uint16_t index);
 /* Sets `standalone` and `force` in the action that starts a volume's resource. */
 void replica_set_promotion_flags(const struct core *c, uint16_t index, struct core_action *start);
 
+/* ---- agent/core/replica/database.c: the WAL positions of a database's replicas ---- */
+/* Stores `record` if it is `newer`, and in any case keeps the higher acknowledged position. */
+void database_merge_record(struct core *c, unsigned int volume, const struct volume_desired *record,
+			   bool newer);
+/* Has the state file written if an acknowledged position has advanced, at most once a second. */
+void database_store_positions(struct core *c);
+/* Returns whether the positions known so far forbid a promotion of `node`. False for a volume. */
+bool database_rules_out_node(const struct core *c, unsigned int volume, unsigned int node);
+/* Returns whether the local replica is known to have every acknowledged commit (U29). */
+bool database_may_promote(struct core *c, unsigned int volume);
+/* Returns the bit of the node from which the local replica may stream, or 0 (U28). */
+node_mask database_primary_to_follow(const struct core *c, unsigned int volume);
+/* Publishes the state of the local replica. Returns true if it has changed. */
+bool database_update_local(struct core *c, unsigned int volume);
+/* Returns which of the `available` nodes may run a group that has `standby_of` set (U34). */
+node_mask database_nodes_for_readers(const struct core *c, uint16_t group, node_mask available);
+
 #endif

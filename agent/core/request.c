@@ -709,6 +709,8 @@ static uint8_t validate_target_node(const struct core *c, uint16_t group, uint8_
 	if (!node_mask_has(local_hb(c)->installed.members, target) || mode != NODE_MODE_ONLINE ||
 	    node_is_leaving(c, target))
 		return REPLY_TARGET_DOWN;
+	if (placement_lacks_standby(c, group, target))
+		return REPLY_BAD_TARGET;
 	if (exclusion_forbids_node(c, group, target))
 		return REPLY_EXCLUDED;
 	if (placement_has_unmet_prereq(c, group, target) || connectivity_lacks_lease(c, target) ||

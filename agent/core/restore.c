@@ -202,9 +202,10 @@ static void restore_volume_records(struct core *c, const struct durable_state *d
 			remap_volume_record(map, durable->volumes[i]);
 		uint16_t v = restore_find_volume(&c->cfg, record.name, record.id);
 
-		if (v != UINT16_MAX && accept_newer_version(c, &record.desired.version,
-							    &c->desired.volumes[v].version))
-			c->desired.volumes[v] = record.desired;
+		if (v != UINT16_MAX)
+			database_merge_record(c, v, &record.desired,
+					      accept_newer_version(c, &record.desired.version,
+								   &c->desired.volumes[v].version));
 	}
 }
 

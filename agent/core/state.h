@@ -477,6 +477,13 @@ struct local_replica {
 	uint64_t maybe_stale_before;
 	ha_time frozen_since;
 	ha_time standalone_requested_at;
+	/* Databases only (agent/core/replica/database.c). */
+	ha_time primary_until;	 /* when the replica was last the primary */
+	ha_time comparing_since; /* since when it waits for the other replicas' positions */
+	ha_time position_due; /* when a replica without a position counts as failed; ZERO: no limit */
+	bool behind_logged;
+	bool comparing;	  /* `comparing_since` is valid. */
+	bool position_ok; /* the last result of database_may_promote() */
 	struct replica_report report;
 	struct replica_directive directive;
 };
@@ -1070,6 +1077,8 @@ struct core_replicas_state {
 	/* The records of volumes that are no longer in the configuration (P5). */
 	struct stored_volume_record retired[VOLUMES_MAX];
 	uint16_t n_retired;
+	bool positions_unsaved; /* An acknowledged position is newer than the state file (U30). */
+	ha_time save_positions_at; /* the earliest time at which it is written */
 };
 
 /* The scheduler, which runs on the coordinator. */

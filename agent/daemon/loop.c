@@ -269,12 +269,11 @@ static void exit_if_shutdown_done(struct agent *agent)
 		(void)sd_event_exit(agent->ctx.event, AGENT_EXIT_OK);
 }
 
+/* The directive of a database is sent by databases_update_supervisors(). */
 static void apply_replica_directive(struct agent *agent, const struct core_action *action)
 {
 	if (action->volume.volume < agent->ctx.config->n_volumes)
 		volumes_apply_directive(agent->volumes, action);
-	else
-		databases_apply_directive(agent->databases, action);
 }
 
 static void execute_core_action(struct agent *agent, const struct core_action *action, ha_time now)

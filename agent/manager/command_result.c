@@ -60,7 +60,8 @@ static const struct {
 	const char *text, *after_node;
 } rejection_texts[REPLY_CODE_COUNT_] = {
 	[REPLY_NO_QUORUM] = {": command refused, this node has no quorum", NULL},
-	[REPLY_BAD_TARGET] = {": node ", " is not in its node list, or is a witness"},
+	[REPLY_BAD_TARGET] = {": node ", " is not in its node list, or is a witness, "
+					 "or lacks the standby that it follows"},
 	[REPLY_TARGET_DOWN] = {": node ", " is not in the cluster, or is stopping"},
 	[REPLY_NO_TARGET] = {": no other node can run it", NULL},
 	[REPLY_OFFLINE] = {" is stopped: start it instead", NULL},

@@ -303,7 +303,7 @@ static void collect_monitor_health(const struct request_context *q, uint16_t m)
 
 /* Collects the state of the replicas of core volume `i`, which may be a database. */
 static void collect_replica_health(const struct request_context *q, uint8_t i, uint32_t id,
-				   const uint8_t nodes[static VOLUME_REPLICAS])
+				   const uint8_t *nodes, uint8_t n_nodes)
 {
 	struct health_volume *fact = &q->health->volumes[i];
 	uint64_t now_s = clock_wall_us() / USEC_PER_SEC;
@@ -311,7 +311,7 @@ static void collect_replica_health(const struct request_context *q, uint8_t i, u
 	core_get_volume_info(q->core, i, (struct core_volume_info *)fact);
 	if (fact->desired.lost_s && fact->desired.lost_s < now_s)
 		fact->stale_us = (now_s - fact->desired.lost_s) * USEC_PER_SEC;
-	for (uint8_t k = 0; k < VOLUME_REPLICAS; k++)
+	for (uint8_t k = 0; k < n_nodes; k++)
 		fact->replicas |= node_bit(nodes[k]);
 	for (size_t k = 0; k < REPLICA_PROBLEMS_MAX; k++)
 		if (q->shm->replica_problems[k].id == id)
@@ -362,7 +362,7 @@ static void collect_volume_health(const struct request_context *q, uint8_t i)
 		.left_us = report->percent < 100 ? report->left_us : 0,
 	};
 	(void)snprintf(fact->name, sizeof fact->name, "%s", volume->name);
-	collect_replica_health(q, i, volume->id, volume->nodes);
+	collect_replica_health(q, i, volume->id, volume->nodes, VOLUME_REPLICAS);
 	collect_pair_health(q, i);
 }
 
@@ -375,7 +375,8 @@ static void collect_database_health(const struct request_context *q,
 
 	q->health->volumes[i] = (struct health_volume){.group = r->group, .database = true};
 	memcpy(q->health->volumes[i].name, r->name, NAME_SIZE);
-	collect_replica_health(q, i, database->id, config->groups[r->group].nodes);
+	collect_replica_health(q, i, database->id, config->groups[r->group].nodes,
+			       config->groups[r->group].n_nodes);
 }
 
 /* Returns how full the thin pool is, in percent. All thin volumes share one pool. */

@@ -8,13 +8,12 @@
 #include <string.h>
 
 /* Lists the replicas of a volume or database, in the order of its nodes. */
-static json_t *replicas_to_json(const struct request_context *q,
-				const uint8_t nodes[static VOLUME_REPLICAS],
+static json_t *replicas_to_json(const struct request_context *q, const uint8_t *nodes,
 				const struct health_volume *fact)
 {
 	json_t *replicas = json_array();
 
-	for (uint8_t i = 0; i < VOLUME_REPLICAS; i++) {
+	for (uint8_t i = 0; i < node_mask_count(fact->replicas); i++) {
 		uint8_t node = nodes[i];
 		const char *state = health_replica_state_name(q->health, fact, node);
 		bool copying = strcmp(state, "copying") == 0, lacks = copying || *state == 'o';

@@ -31,6 +31,10 @@ const char *health_replica_state_name(const struct health_input *f,
 	const struct volume_observed *on = &volume->on[node];
 	bool current = node_mask_has(volume->desired.up_to_date, node);
 
+	/* The record names it, but the comparison of WAL positions rules it out (U29). */
+	if (on->database.position.timeline && !volume->maybe_stale)
+		current &= node_mask_has(volume->up_to_date, node);
+
 	if (!f->nodes[node].member || f->nodes[node].state == PEER_UNREACHABLE)
 		return current || volume->never_used ? "unknown" : "old";
 	switch ((enum replica_state)on->replica_state) {
@@ -106,12 +110,12 @@ static void check_replica_in_sync(const struct health_input *f, const struct hea
 		return;
 	}
 	format_resync_progress(volume, node, state, how);
-	health_add_problem(
-		v, HEALTH_AT_RISK,
-		"%s %s has only one complete copy: the copy on %s cannot be used (%s)%s%s",
-		health_volume_type_name(volume), volume->name, name, how,
-		volume->problem[node] ? ": " : "",
-		volume->problem[node] ? volume->problem[node] : "");
+	health_add_problem(v, HEALTH_AT_RISK, "%s %s %s: the copy on %s cannot be used (%s)%s%s",
+			   health_volume_type_name(volume), volume->name,
+			   node_mask_count(volume->up_to_date) > 1 ? "lacks a standby"
+								   : "has only one complete copy",
+			   name, how, volume->problem[node] ? ": " : "",
+			   volume->problem[node] ? volume->problem[node] : "");
 }
 
 /*
@@ -174,6 +178,40 @@ static void report_stale_replica(const struct health_input *f, const struct heal
 			   volume->stale_us ? format_time_span(since, volume->stale_us) : "", names,
 			   volume->maybe_stale ? "may have" : "has", names,
 			   get_cli_command_name(volume), volume->name, f->nodes[node].name);
+}
+
+/*
+ * Reports that the comparison of WAL positions forbids a promotion (U29, U30), and names the most
+ * advanced replica. Returns false if no replica in the record has reported a position.
+ */
+static bool report_refused_promotion(const struct health_input *f,
+				     const struct health_volume *volume, struct health_report *v)
+{
+	struct log_position best = {0}, needed = volume->desired.acknowledged;
+	node_mask missing = volume->desired.up_to_date & volume->replicas;
+	char names[HEALTH_NAMES_SIZE] = "";
+	unsigned int n, node = 0;
+
+	node_mask_for_each (n, volume->replicas) {
+		if (volume->on[n].database.position.timeline)
+			missing &= ~node_bit(n);
+		if (log_position_before(best, volume->on[n].database.position)) {
+			best = volume->on[n].database.position;
+			node = n;
+		}
+	}
+	if (volume->maybe_stale || missing == (volume->desired.up_to_date & volume->replicas))
+		return false;
+	if (missing)
+		(void)health_format_node_names(f, missing, names);
+	health_add_problem(
+		v, HEALTH_DOWN,
+		"database %s is not promoted: its most advanced replica, on %s, %s acknowledged commits. %s%s, or accept the loss: holdfast postgres promote %s %s --accept-data-loss",
+		volume->name, f->nodes[node].name,
+		log_position_before(best, needed) ? "lacks" : "may lack",
+		missing ? "Start or repair " : "Restore the missing WAL", names, volume->name,
+		f->nodes[node].name);
+	return true;
 }
 
 static void report_no_usable_replica(const struct health_input *f,
@@ -332,7 +370,12 @@ void health_check_volume(const struct health_input *f, const struct health_volum
 			"volume %s is getting the data of snapshot %s back. What uses it "
 			"starts when that is done",
 			volume->name, volume->restore_snapshot);
-	if (volume->frozen)
+	if (volume->frozen && volume->strict)
+		health_add_problem(
+			v, HEALTH_DOWN,
+			"commits of database %s wait for a standby, because synchronous_strict is set. Start a standby, or turn that setting off",
+			volume->name);
+	else if (volume->frozen)
 		health_add_problem(
 			v, HEALTH_DOWN,
 			"writes to %s %s wait: its other copy was lost a moment ago, and "
@@ -355,7 +398,8 @@ void health_check_volume(const struct health_input *f, const struct health_volum
 	}
 	if (g && !volume->up_to_date &&
 	    (g->blocked == GROUP_BLOCK_DATA || is_replica_check_failing(f, volume, g->blocked))) {
-		report_no_usable_replica(f, volume, v);
+		if (!report_refused_promotion(f, volume, v))
+			report_no_usable_replica(f, volume, v);
 		return;
 	}
 	node_mask_for_each (n, volume->replicas)

@@ -283,11 +283,11 @@ const struct event_record *timeline_find_link_recovery(const struct timeline_sou
 static int rank_placement_cause(const struct event_record *r)
 {
 	static const uint8_t above_start[CAUSE_COUNT_] = {
-		[CAUSE_FAILOVER] = 3,	   [CAUSE_FAILURE] = 3, [CAUSE_MONITOR] = 3,
-		[CAUSE_GATE] = 3,	   [CAUSE_LEAVE] = 2,	[CAUSE_CONFLICT] = 2,
-		[CAUSE_FAILBACK] = 2,	   [CAUSE_RESTART] = 2, [CAUSE_COLOCATION] = 2,
-		[CAUSE_LINK] = 3,	   [CAUSE_ADMIN] = 1,	[CAUSE_SITE] = 3,
-		[CAUSE_CONFIG_CHANGE] = 1,
+		[CAUSE_FAILOVER] = 3,	   [CAUSE_FAILURE] = 3,	       [CAUSE_MONITOR] = 3,
+		[CAUSE_GATE] = 3,	   [CAUSE_LEAVE] = 2,	       [CAUSE_CONFLICT] = 2,
+		[CAUSE_FAILBACK] = 2,	   [CAUSE_RESTART] = 2,	       [CAUSE_COLOCATION] = 2,
+		[CAUSE_LINK] = 3,	   [CAUSE_ADMIN] = 1,	       [CAUSE_SITE] = 3,
+		[CAUSE_CONFIG_CHANGE] = 1, [CAUSE_FOLLOW_STANDBY] = 1,
 	};
 	uint64_t cause = r->event.arg[0];
 

@@ -296,6 +296,7 @@ static void describe_placement_cause(const struct event *e, const char *from, co
 		[CAUSE_LINK] = {"failed over", ": clients could not reach it there"},
 		[CAUSE_SITE] = {"moved", ": this site became the active one"},
 		[CAUSE_CONFIG_CHANGE] = {"moved", ": its configuration was changed"},
+		[CAUSE_FOLLOW_STANDBY] = {"moved", ": it follows a usable standby"},
 	};
 	uint64_t cause = e->arg[0] < CAUSE_COUNT_ ? e->arg[0] : CAUSE_NONE;
 	bool of_node = *texts[cause].why == ' ';

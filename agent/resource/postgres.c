@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Driver for PostgreSQL. It runs on both nodes of its group, and is the primary on the node that
+ * Driver for PostgreSQL. It runs on all nodes of its group, and is the primary on the node that
  * owns the group (docs/design/postgres.md). holdfast-postgres does the work.
  */
 #include "include/ipc/postgres.h"
@@ -21,12 +21,13 @@ struct postgres_priv {
 	uint16_t port;
 	uint32_t id;
 	uint64_t standby_timeout_us;
+	bool strict;
 };
 
 /* clang-format off */
 static const struct config_key keys[] = {
 	{KEY("data_directory", path), PRIV_AT(postgres_priv, data_directory), .required = true,
-	 .help = "data directory of PostgreSQL, the same on both nodes"},
+	 .help = "data directory of PostgreSQL, the same on all nodes"},
 	{KEY("config_file", path), PRIV_AT(postgres_priv, config_file)},
 	{KEY("port", number16), PRIV_AT(postgres_priv, port), .min = 1, .max = UINT16_MAX,
 	 .default_value = "5432"},
@@ -34,6 +35,8 @@ static const struct config_key keys[] = {
 	{KEY("id", number32), PRIV_AT(postgres_priv, id), .max = INT32_MAX, .default_value = "0"},
 	{KEY("standby_timeout", duration), PRIV_AT(postgres_priv, standby_timeout_us), .live = true,
 	 .min = MS(500), .max = HOURS(1), .default_value = "3s"},
+	{KEY("synchronous_strict", bool), PRIV_AT(postgres_priv, strict), .live = true,
+	 .default_value = "false"},
 	RESOURCE_TIMEOUT_KEYS(SECONDS(15), HOURS(24), "30m"),
 	{.name = NULL},
 };
@@ -51,12 +54,21 @@ static struct database_config get_database_config(const struct resource_config *
 	return (struct database_config){
 		.id = DATABASE_ID_FLAG |
 		      crc32c(id, priv->data_directory, strlen(priv->data_directory)),
-		.timeout_us = priv->standby_timeout_us};
+		.timeout_us = priv->standby_timeout_us,
+		.strict = priv->strict};
 }
 
 static bool is_safe_path(const char *path)
 {
 	return !path || (!strpbrk(path, "'\\") && path[strlen(path) - 1] != '/');
+}
+
+static bool groups_share_node(const struct group_config *a, const struct group_config *b)
+{
+	for (uint8_t i = 0; i < a->n_nodes; i++)
+		if (memchr(b->nodes, a->nodes[i], b->n_nodes))
+			return true;
+	return false;
 }
 
 static void check_postgres_config(const struct config *config, uint16_t index,
@@ -78,9 +90,7 @@ static void check_postgres_config(const struct config *config, uint16_t index,
 		const struct group_config *a = &config->groups[r->group];
 		const struct group_config *b = &config->groups[other->group];
 
-		if (other->type == r->type &&
-		    (memchr(b->nodes, a->nodes[0], b->n_nodes) ||
-		     memchr(b->nodes, a->nodes[1], b->n_nodes)) &&
+		if (other->type == r->type && groups_share_node(a, b) &&
 		    (other_priv->port == priv->port ||
 		     strcmp(other_priv->data_directory, priv->data_directory) == 0))
 			config_error(report, CONFIG_RESOURCE, r,
@@ -115,8 +125,6 @@ static int run_postgres_helper(const struct resource_command *cmd)
 	env_add(&b, "id=%" PRIu32, get_database_config(cmd->config).id);
 	if (priv->config_file)
 		env_add(&b, "config_file=%s", priv->config_file);
-	if (cmd->context.standalone)
-		env_add(&b, "alone=true");
 	if (cmd->context.force)
 		env_add(&b, "force=true");
 	if (cmd->context.urgent)

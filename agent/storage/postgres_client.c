@@ -18,9 +18,11 @@
 
 /* The fields of a supervisor's directive (struct postgres_directive) that change at run time. */
 struct directive_state {
-	uint32_t chosen, change;
-	uint8_t working_links; /* one bit per link */
-	bool peer_present, follow, stale, maybe_stale, standalone;
+	uint32_t chosen, change, number;
+	node_mask members, in_record, unusable;
+	uint8_t peer;
+	uint8_t working_links; /* to `peer`, one bit per link */
+	bool follow, stale, maybe_stale, recorded;
 	uint8_t padding[2];
 };
 
@@ -32,7 +34,6 @@ struct pg_replica {
 	ha_time connect_at;
 	/* its replica_state is REPLICA_UNKNOWN until the first report */
 	struct postgres_report report;
-	struct replica_directive directive; /* what the core currently allows this replica to do */
 	struct directive_state last_sent;
 	bool needs_resend;	  /* the whole directive must be sent again */
 	node_mask warned_members; /* the members that have been sent the current warnings */
@@ -46,28 +47,43 @@ struct databases {
 
 /* ---- lookups ---- */
 
-static const uint8_t *database_nodes(const struct config *config,
-				     const struct database_config *database)
+static node_mask get_replica_nodes(const struct config *config,
+				   const struct database_config *database)
 {
-	return config->groups[config->resources[database->resource].group].nodes;
+	const struct group_config *group =
+		&config->groups[config->resources[database->resource].group];
+	node_mask nodes = 0;
+
+	for (uint8_t i = 0; i < group->n_nodes; i++)
+		nodes |= node_bit(group->nodes[i]);
+	return nodes;
 }
 
 static bool has_local_replica(const struct daemon_context *ctx,
 			      const struct database_config *database)
 {
-	return memchr(database_nodes(ctx->config, database), ctx->self, VOLUME_REPLICAS);
+	return node_mask_has(get_replica_nodes(ctx->config, database), ctx->self);
 }
 
 /*
- * Returns the node that has the database's other replica. The database must have a replica on this
- * node.
+ * Returns the nodes that a report names as in sync. Returns 0 if one of them has no replica, which
+ * means that the report is for an earlier configuration.
  */
-static uint8_t other_replica_node(const struct daemon_context *ctx,
-				  const struct database_config *database)
+static node_mask parse_in_sync_nodes(const struct config *config,
+				     const struct database_config *database,
+				     const struct postgres_report *report)
 {
-	const uint8_t *nodes = database_nodes(ctx->config, database);
+	char names[sizeof report->in_sync], *rest = memcpy(names, report->in_sync, sizeof names);
+	node_mask nodes = 0;
 
-	return nodes[nodes[0] == ctx->self];
+	while (rest) {
+		int node = config_find_object(config, CONFIG_NODE, strsep(&rest, " "));
+
+		if (node < 0)
+			return 0;
+		nodes |= node_bit((unsigned int)node);
+	}
+	return nodes & ~get_replica_nodes(config, database) ? 0 : nodes;
 }
 
 /*
@@ -95,32 +111,28 @@ static struct pg_replica *find_replica_by_id(const struct databases *d, uint32_t
 
 /* ---- from the supervisor ---- */
 
-/*
- * Posts the replica's state to the core. The core's latest replica directive is always reported as
- * applied, because, unlike with DRBD, no replication link must be cut first (U21).
- */
 static void post_replica_state(const struct pg_replica *replica)
 {
 	const struct database_config *database = find_database_config(replica);
 	const struct postgres_report *r = &replica->report;
 	struct daemon_context *ctx = replica->client->ctx;
-	uint8_t other = other_replica_node(ctx, database);
-	bool in_sync = r->in_sync && strcmp(r->peer, ctx->config->nodes[other].name) == 0;
+	const struct replica_report report = {
+		.volume = config_database_volume_index(ctx->config, database),
+		.state = r->replica_state,
+		.percent = r->percent,
+		.frozen = r->frozen,
+		.ahead = r->ahead,
+		.site_may_use = true,
+		.seq = r->change,
+		.applied_directive = r->applied,
+		.in_sync = parse_in_sync_nodes(ctx->config, database, r),
+		.promoted = r->database.primary ? node_bit(ctx->self) : 0,
+		.wall_s = clock_wall_us() / USEC_PER_SEC,
+		.database = r->database,
+		.acknowledged = r->acknowledged,
+	};
 
-	ctx->post_event(ctx, &(struct core_event){
-				     .type = CORE_EVENT_VOLUME,
-				     .volume = {.volume = config_database_volume_index(ctx->config,
-										       database),
-						.state = r->replica_state,
-						.percent = r->percent,
-						.frozen = r->frozen,
-						.ahead = r->ahead,
-						.site_may_use = true,
-						.seq = r->change,
-						.applied_directive = replica->directive.number,
-						.in_sync = in_sync ? node_bit(other) : 0,
-						.promoted = r->promoted ? node_bit(ctx->self) : 0,
-						.wall_s = clock_wall_us() / USEC_PER_SEC}});
+	ctx->post_event(ctx, &(struct core_event){.type = CORE_EVENT_VOLUME, .volume = report});
 }
 
 static void log_warning_event(const struct pg_replica *replica, uint16_t id, size_t topic,
@@ -175,8 +187,10 @@ static void handle_supervisor_report(struct pg_replica *replica,
 
 	replica->report = *report;
 	if (last.replica_state != report->replica_state || last.change != report->change ||
-	    last.percent != report->percent || last.promoted != report->promoted ||
-	    last.in_sync != report->in_sync)
+	    last.percent != report->percent || last.applied != report->applied ||
+	    strcmp(last.in_sync, report->in_sync) != 0 ||
+	    !database_observed_equal(&last.database, &report->database) ||
+	    !log_position_equal(last.acknowledged, report->acknowledged))
 		post_replica_state(replica);
 	log_changed_warnings(replica, &last);
 	if (strcmp(last.problem, report->problem) == 0)
@@ -209,7 +223,9 @@ static int on_supervisor_message(sd_event_source *, int, uint32_t, void *userdat
 		return 0;
 	if (r < 0 || postgres_report_from_json(json, &report) < 0) {
 		disconnect_supervisor(replica);
-		report.promoted = report.in_sync = report.frozen = false;
+		report.database = (struct database_observed){0};
+		report.in_sync[0] = '\0';
+		report.frozen = false;
 		report.behind_bytes = -1;
 		memset(report.warnings, 0, sizeof report.warnings);
 	}
@@ -221,43 +237,59 @@ static int on_supervisor_message(sd_event_source *, int, uint32_t, void *userdat
 
 /* ---- to the supervisor ---- */
 
+static node_mask find_unusable_replicas(const struct core_volume_info *info, node_mask nodes)
+{
+	node_mask unusable = 0;
+	unsigned int n;
+
+	node_mask_for_each (n, nodes) {
+		uint8_t state = info->on[n].replica_state;
+
+		if (info->on[n].database.diverged ||
+		    (state != REPLICA_UNKNOWN && state != REPLICA_CONSISTENT))
+			unusable |= node_bit(n);
+	}
+	return unusable;
+}
+
 static struct directive_state compute_directive_state(const struct pg_replica *replica,
 						      const struct database_config *database,
 						      ha_time now)
 {
 	const struct daemon_context *ctx = replica->client->ctx;
-	uint8_t other = other_replica_node(ctx, database);
+	node_mask peers = get_replica_nodes(ctx->config, database) & ~node_bit(ctx->self);
+	struct directive_state state = {.working_links = replica->last_sent.working_links,
+					.chosen = replica->last_sent.chosen};
 	struct core_volume_info info;
 	struct core_self_info self;
 	const struct request_id *by = &info.desired.request;
-	bool known;
 
 	core_get_self_info(ctx->core, now, &self);
 	core_get_volume_info(ctx->core, config_database_volume_index(ctx->config, database), &info);
-	known = self.view.epoch && info.desired.version.epoch == self.view.epoch &&
-		!info.maybe_stale;
-	/* without current cluster state, keep the last directive and overwrite no data */
-	if (!known)
-		return (struct directive_state){
-			.working_links = replica->last_sent.working_links,
-			.chosen = replica->last_sent.chosen,
-			.peer_present = !self.view.epoch || node_mask_has(self.view.members, other),
-			.follow = replica->last_sent.follow && !info.maybe_stale &&
-				  replica->report.behind_bytes >= 0,
-			.maybe_stale = self.view.epoch && info.maybe_stale &&
-				       node_mask_has(self.view.members, other)};
-	return (struct directive_state){
-		.working_links = core_get_working_links(ctx->core, ctx->self, other) &
-				 core_get_working_links(ctx->core, other, ctx->self),
-		.peer_present = node_mask_has(self.view.members, other),
-		.follow =
-			node_mask_has(self.view.members, other) && info.desired.last_owner == other,
-		.stale = !node_mask_has(info.desired.up_to_date, ctx->self),
-		.chosen = by->number ? 1U | (uint32_t)hash64_u64(hash64_u64(by->node, by->number),
-								 by->incarnation)
-				     : 0,
-		.standalone = replica->directive.resume_io,
-		.change = replica->directive.resume_io ? replica->directive.report_seq : 0};
+	state.number = info.directive.number;
+	state.peer = node_mask_has(peers, info.desired.last_owner)
+			     ? info.desired.last_owner
+			     : (uint8_t)node_mask_first(peers);
+	state.follow = node_mask_has(info.directive.may_connect, state.peer);
+	state.members = self.view.epoch ? self.view.members & peers : peers;
+	state.in_record = info.desired.up_to_date;
+	state.unusable = find_unusable_replicas(&info, peers);
+	/* Without a current record, a stream may continue, but no data may be overwritten. */
+	if (!self.view.epoch || info.desired.version.epoch != self.view.epoch || info.maybe_stale) {
+		state.follow &= !info.maybe_stale && replica->report.behind_bytes >= 0;
+		state.maybe_stale = self.view.epoch && info.maybe_stale && state.members &&
+				    node_mask_count(peers) == 1;
+		return state;
+	}
+	state.working_links = core_get_working_links(ctx->core, ctx->self, state.peer) &
+			      core_get_working_links(ctx->core, state.peer, ctx->self);
+	state.stale = !node_mask_has(info.desired.up_to_date, ctx->self);
+	state.chosen = by->number ? 1U | (uint32_t)hash64_u64(hash64_u64(by->node, by->number),
+							      by->incarnation)
+				  : 0;
+	state.recorded = info.directive.resume_io;
+	state.change = state.recorded ? info.directive.report_seq : 0;
+	return state;
 }
 
 /*
@@ -281,28 +313,43 @@ static void fill_replication_addresses(const struct daemon_context *ctx, uint8_t
 		address_format(&config->nodes[ctx->self].link[i], ret->local_addresses[i]);
 }
 
+static void fill_peer_list(const struct daemon_context *ctx, const struct database_config *database,
+			   const struct directive_state *state, struct postgres_directive *ret)
+{
+	unsigned int n;
+
+	node_mask_for_each (n, get_replica_nodes(ctx->config, database) & ~node_bit(ctx->self)) {
+		struct postgres_peer *peer = &ret->peers[ret->n_peers++];
+
+		memcpy(peer->name, ctx->config->nodes[n].name, sizeof peer->name);
+		for (uint8_t i = 0; i < ctx->config->n_links; i++)
+			address_format(&ctx->config->nodes[n].link[i], peer->addresses[i]);
+		peer->member = node_mask_has(state->members, n);
+		peer->in_record = node_mask_has(state->in_record, n);
+		peer->unusable = node_mask_has(state->unusable, n);
+	}
+}
+
 static void send_directive(struct pg_replica *replica, const struct database_config *database,
 			   const struct directive_state *state)
 {
 	const struct databases *d = replica->client;
-	uint8_t other = other_replica_node(d->ctx, database), digest[DIGEST_BYTES];
+	uint8_t other = state->peer, digest[DIGEST_BYTES];
 	struct postgres_directive directive = {
 		.timeout_ms = (uint32_t)(database->timeout_us / USEC_PER_MSEC),
-		.peer_is_member = state->peer_present,
+		.strict = database->strict,
+		.number = state->number,
+		.peer_is_member = node_mask_has(state->members, other),
 		.follow = state->follow,
 		.stale = state->stale,
 		.chosen = state->chosen,
 		.newest_unknown = state->maybe_stale,
-		.allow_async = state->standalone,
+		.recorded = state->recorded,
 		.change = state->change};
 
 	memcpy(directive.peer, d->ctx->config->nodes[other].name, sizeof directive.peer);
 	fill_replication_addresses(d->ctx, other, state->working_links, &directive);
-	directive.n_peers = 1;
-	directive.peers[0].member = state->peer_present;
-	memcpy(directive.peers[0].name, directive.peer, NAME_SIZE);
-	memcpy(directive.peers[0].addresses, directive.peer_addresses,
-	       sizeof directive.peer_addresses);
+	fill_peer_list(d->ctx, database, state, &directive);
 	digest_hmac(d->secret.bytes, sizeof d->secret.bytes, &replica->id, sizeof replica->id,
 		    digest);
 	hex_encode(digest, POSTGRES_SECRET_SIZE / 2, directive.secret);
@@ -346,8 +393,8 @@ static void reset_stopped_replica_state(struct pg_replica *replica,
 			    &group);
 	core_get_volume_info(ctx->core, config_database_volume_index(ctx->config, database),
 			     &volume);
-	if (group.desired.target_state != TARGET_OFFLINE ||
-	    !node_mask_has(volume.up_to_date, ctx->self))
+	if (group.desired.target_state != TARGET_OFFLINE || volume.maybe_stale ||
+	    !node_mask_has(volume.desired.up_to_date, ctx->self))
 		return;
 	replica->report.replica_state = REPLICA_UNKNOWN;
 	post_replica_state(replica);
@@ -373,19 +420,6 @@ void databases_update_supervisors(struct databases *d, ha_time now)
 		if (replica->needs_resend || memcmp(&state, &replica->last_sent, sizeof state) != 0)
 			send_directive(replica, database, &state);
 	}
-}
-
-void databases_apply_directive(struct databases *d, const struct core_action *action)
-{
-	const struct config *config = d->ctx->config;
-	struct pg_replica *replica = find_replica_by_id(
-		d, config->databases[action->volume.volume - config->n_volumes].id);
-
-	if (!replica)
-		return;
-	replica->directive = action->volume;
-	if (replica->report.replica_state != REPLICA_UNKNOWN)
-		post_replica_state(replica);
 }
 
 /* ---- life cycle ---- */

@@ -21,8 +21,6 @@ void databases_set_keys(struct databases *databases, const struct hb_keys *keys)
 /* Call this after a configuration change. */
 void databases_reload(struct databases *databases);
 
-/* Executes CORE_ACTION_VOLUME for a database. */
-void databases_apply_directive(struct databases *databases, const struct core_action *action);
 /*
  * Connects to new supervisors and sends them any changes. Call this after the core has processed
  * events.

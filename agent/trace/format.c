@@ -124,6 +124,7 @@ static void serialize_group_config(struct codec *c, struct core_group_config *g)
 	codec_bool(c, &g->autostart);
 	codec_bool(c, &g->failover_manual);
 	codec_bool(c, &g->failback);
+	codec_u8(c, &g->standby_of);
 	codec_u8(c, &g->failover_limit);
 	codec_u64(c, &g->failover_window_us);
 	codec_u8(c, &g->n_nodes);
@@ -191,6 +192,7 @@ static void serialize_volume_config(struct codec *c, struct core_volume_config *
 	codec_u16(c, &v->resource);
 	codec_bool(c, &v->paired);
 	codec_bool(c, &v->database);
+	codec_bool(c, &v->strict);
 	codec_u32(c, &v->id);
 }
 
@@ -503,6 +505,14 @@ static const struct {
 	TRACED_FIELD(VOLUME, volume.connected),
 	TRACED_FIELD(VOLUME, volume.in_sync), TRACED_FIELD(VOLUME, volume.promoted),
 	TRACED_FIELD(VOLUME, volume.wall_s),
+	TRACED_FIELD(VOLUME, volume.database.position.lsn),
+	TRACED_FIELD(VOLUME, volume.database.position.timeline),
+	TRACED_FIELD(VOLUME, volume.database.verified),
+	TRACED_FIELD(VOLUME, volume.database.primary),
+	TRACED_FIELD(VOLUME, volume.database.diverged),
+	TRACED_FIELD(VOLUME, volume.database.readable),
+	TRACED_FIELD(VOLUME, volume.acknowledged.lsn),
+	TRACED_FIELD(VOLUME, volume.acknowledged.timeline),
 	TRACED_FIELD(SITE_REPORT, site_report.term), TRACED_FIELD(SITE_REPORT, site_report.role),
 	TRACED_FIELD(SITE_REPORT, site_report.has_all_data),
 	TRACED_FIELD(SITE_REPORT, site_report.needs_peer_lease),

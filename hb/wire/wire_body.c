@@ -500,12 +500,40 @@ static inline void codec_fence_entry(struct codec *c, const struct hb_limits *li
 	}
 }
 
+static bool has_database_fields(const struct volume_desired *desired,
+				const struct volume_observed *observed)
+{
+	return desired->history || desired->acknowledged.timeline ||
+	       observed->database.position.timeline || database_observed_flags(&observed->database);
+}
+
+static void codec_database_fields(struct codec *c, struct volume_desired *desired,
+				  struct volume_observed *observed)
+{
+	struct codec_bits flags;
+
+	codec_database_record(c, desired);
+	codec_log_position(c, &observed->database.position);
+	flags = codec_bits_begin(c);
+	codec_bit(c, &flags, &observed->database.verified);
+	codec_bit(c, &flags, &observed->database.primary);
+	codec_bit(c, &flags, &observed->database.diverged);
+	codec_bit(c, &flags, &observed->database.readable);
+	codec_bits_end(c, &flags);
+	codec_validate(c, has_database_fields(desired, observed));
+}
+
 static inline void codec_volume_entry(struct codec *c, const struct hb_limits *limits,
 				      struct volume_desired *desired,
 				      struct volume_observed *observed)
 {
+	bool database = !c->is_reader && has_database_fields(desired, observed);
 	struct codec_bits flags;
 
+	if (c->is_reader) {
+		memset(desired, 0, sizeof *desired);
+		memset(observed, 0, sizeof *observed);
+	}
 	if (!codec_reserve(c, RECORD_HEADER_BYTES + 44))
 		return;
 	codec_volume_record(c, desired);
@@ -518,7 +546,10 @@ static inline void codec_volume_entry(struct codec *c, const struct hb_limits *l
 		       "three and two bits do");
 	codec_bits_u8(c, &flags, 3, &observed->replica_state);
 	codec_bits_u8(c, &flags, 2, &observed->maybe_stale);
+	codec_bit(c, &flags, &database);
 	codec_bits_end(c, &flags);
+	if (database)
+		codec_database_fields(c, desired, observed);
 	codec_validate(
 		c,
 		wire_is_valid_record_header(&desired->version, &desired->request, limits) &&
@@ -694,7 +725,7 @@ static uint32_t hash_locally_written_state(enum wire_section type, const struct 
 	 * The encoded size of the observed state, for the record types in which it follows the
 	 * desired state.
 	 */
-	static const size_t own[SECTION_END_] = {[SECTION_GROUPS] = 11, [SECTION_VOLUMES] = 22};
+	static const size_t own[SECTION_END_] = {[SECTION_GROUPS] = 11};
 	const struct record_version *version = get_record_version(type, v, i);
 	const struct view *view = &v->header.installed;
 	uint8_t record[GROUP_RECORD_MAX];
@@ -707,6 +738,8 @@ static uint32_t hash_locally_written_state(enum wire_section type, const struct 
 			 version->epoch == view->epoch)) {
 		if (type == SECTION_MONITORS)
 			n -= version->epoch ? RECORD_HEADER_BYTES + 8 : 0;
+		else if (type == SECTION_VOLUMES)
+			from = RECORD_HEADER_BYTES + 22;
 		else
 			from = n - own[type];
 	}
@@ -980,11 +1013,11 @@ static void track_changed_records(struct hb_tx_state *t, const struct heartbeat 
 
 	for (unsigned int type = SECTION_GROUPS; type < SECTION_END_; type++)
 		/*
-		 * Skip the comparison if the digests show that no record has changed. The fencing
-		 * records are always compared, because no digest covers them and there are few of
-		 * them.
-		 */
-		if (type == SECTION_FENCES || digest != t->digest || !t->initialized)
+ * Skip the comparison if the digests show that no record has changed. No digest covers
+ * the fencing records or the acknowledged position in a volume record.
+ */
+		if (type == SECTION_FENCES || type == SECTION_VOLUMES || digest != t->digest ||
+		    !t->initialized)
 			mark_changed_records_in_section(t, type, v, limits);
 	t->digest = digest;
 	t->initialized = true;

@@ -4,11 +4,10 @@
 
 /*
  * The interface between holdfastd, the postgres resource driver and `holdfast-postgres`, which runs
- * PostgreSQL with a synchronous standby (docs/design/postgres.md). The core treats the database
- * like a volume: it decides which replica is used, and when writes may continue without the other
- * one.
+ * PostgreSQL with synchronous standbys (docs/design/postgres.md). The core treats the database
+ * like a volume: it decides which replica is used, and when writes may continue without the others.
  *
- * On each of the two nodes a supervisor process runs the server. It outlives holdfastd, which may
+ * On each node of the group a supervisor process runs the server. It outlives holdfastd, which may
  * come back as another version. Each message on its SOCK_SEQPACKET socket is therefore a JSON
  * object, with the contents of one of the structs below.
  */
@@ -27,7 +26,7 @@
 #define POSTGRES_MESSAGE_SIZE 8192
 #define POSTGRES_TEXT_SIZE    96 /* Size of a problem text; the same as that of an event's text. */
 #define POSTGRES_SECRET_SIZE  33
-#define POSTGRES_PEERS_MAX    4
+#define POSTGRES_PEERS_MAX    (DATABASE_REPLICAS_MAX - 1)
 
 /* Another node that has a replica of the database. */
 struct postgres_peer {
@@ -55,19 +54,17 @@ struct postgres_directive {
 	char secret[POSTGRES_SECRET_SIZE];
 	uint32_t timeout_ms; /* how long writes wait for a hung standby */
 	bool peer_is_member; /* the peer is a member of the cluster */
-	bool follow;	     /* the database was last assigned to the peer (U23) */
-	bool stale;	     /* the replica record does not list this replica as current (U3) */
+	bool follow; /* The peer is the primary, and the replica may stream from it (U28). */
+	bool stale;  /* the replica record does not list this replica as current (U3) */
 	/*
 	 * The number of the request by which an administrator chose which replica's data to use
 	 * (U12), or 0.
 	 */
 	uint32_t chosen;
 	bool newest_unknown; /* the cluster does not know which replica is the newest (U11) */
-	/*
-	 * Writes need not wait for the other replica. Valid only if `change` matches the newest
-	 * report (U4).
-	 */
-	bool allow_async;
+	uint32_t number;     /* of the core's directive; the report echoes it */
+	/* The cluster has stored the report with the number `change` (U4). */
+	bool recorded;
 	uint32_t change;
 };
 
@@ -95,13 +92,14 @@ enum postgres_warning {
  * after each change.
  */
 struct postgres_report {
-	char peer[NAME_SIZE];  /* the node that `in_sync` refers to */
 	uint8_t replica_state; /* enum replica_state */
 	uint8_t percent;       /* progress of a resync; otherwise 0 */
-	/* a counter that changes whenever `peer` or one of the next four fields does */
-	uint32_t change;
-	bool promoted;
-	bool in_sync;	      /* the other replica has, and will have, every acknowledged commit */
+	uint32_t applied;      /* `number` of the directive in force */
+	struct database_observed database;
+	struct log_position acknowledged; /* from a primary (U30) */
+	uint32_t change; /* Changes whenever the role or one of the next three fields does. */
+	/* The nodes for the volume record, separated by spaces (U22, U26); "": no report. */
+	char in_sync[DATABASE_REPLICAS_MAX * NAME_SIZE];
 	bool frozen;	      /* commits are blocked */
 	bool ahead;	      /* this replica may have acknowledged commits that the other lacks */
 	int64_t behind_bytes; /* WAL that the standby lacks; -1: unknown */

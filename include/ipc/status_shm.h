@@ -137,7 +137,7 @@ struct prereq_message {
 	char text[EVENT_TEXT_SIZE]; /* the message, or "" if this entry is unused */
 };
 
-#define REPLICA_PROBLEMS_MAX (VOLUMES_MAX * VOLUME_REPLICAS)
+#define REPLICA_PROBLEMS_MAX (VOLUMES_MAX * DATABASE_REPLICAS_MAX)
 
 /* Holds why a replica of a volume or database does not work, as reported by its node. */
 struct replica_problem {

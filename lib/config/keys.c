@@ -203,6 +203,7 @@ static const struct config_key group[] = {
 	 .max = CONFIG_DURATION_MAX, .default_value = "30m"},
 	{KEY("stop_wait_on", stop_wait), AT(group_config, stop_wait_when), .min = 1, .max = 3,
 	 .default_value = "cluster"},
+	{KEY("standby_of", name), AT(group_config, standby_of_name)},
 	{KEY("notify", command), AT(group_config, notify), .min = 1, .max = CONFIG_ARGV_MAX},
 	{KEY("notify_timeout", duration), AT(group_config, notify_timeout_us), .min = SECONDS(1),
 	 .max = HOURS(24), .default_value = "1m"},

@@ -64,6 +64,23 @@ const struct pair_config *config_get_volume_pair(const struct config *config, ui
 	return i >= 0 && config->pairs[i].site[0] ? &config->pairs[i] : NULL;
 }
 
+static void resolve_standby_of(const struct config *config, struct group_config *group,
+			       struct config_report *report)
+{
+	for (const struct database_config *d = config->databases;
+	     d < config->databases + config->n_databases; d++) {
+		const struct resource_config *r = &config->resources[d->resource];
+
+		if (strcmp(r->name, group->standby_of_name) == 0 &&
+		    &config->groups[r->group] != group)
+			group->standby_of = (uint8_t)(1 + config_database_volume_index(config, d));
+	}
+	if (!group->standby_of)
+		config_error(report, CONFIG_GROUP, group,
+			     "standby_of: no other group has a resource \"%s\" of type postgres",
+			     group->standby_of_name);
+}
+
 void config_collect_databases(struct config *config, struct config_report *report)
 {
 	for (uint16_t i = 0; i < config->n_resources; i++) {
@@ -71,11 +88,13 @@ void config_collect_databases(struct config *config, struct config_report *repor
 
 		if (!r->type->database)
 			continue;
-		if (config->groups[r->group].n_nodes != VOLUME_REPLICAS) {
-			config_error(report, CONFIG_RESOURCE, r,
-				     "a database has a primary and one standby. Name two nodes in "
-				     "group \"%s\": nodes = [ \"n1\", \"n2\" ];",
-				     config->groups[r->group].name);
+		if (config->groups[r->group].n_nodes < 2 ||
+		    config->groups[r->group].n_nodes > DATABASE_REPLICAS_MAX) {
+			config_error(
+				report, CONFIG_RESOURCE, r,
+				"a database has a primary and one to four standbys. Name two to five nodes in "
+				"group \"%s\": nodes = [ \"n1\", \"n2\" ];",
+				config->groups[r->group].name);
 		} else if (config_find_object(config, CONFIG_VOLUME, r->name) >= 0) {
 			config_error(report, CONFIG_RESOURCE, r, "a volume has the same name");
 		} else if (config_count_core_volumes(config) == VOLUMES_MAX) {
@@ -87,6 +106,9 @@ void config_collect_databases(struct config *config, struct config_report *repor
 			config->databases[config->n_databases++].resource = i;
 		}
 	}
+	for (uint16_t g = 0; g < config->n_groups; g++)
+		if (config->groups[g].standby_of_name[0])
+			resolve_standby_of(config, &config->groups[g], report);
 }
 
 /* ---- replication links ---- */

@@ -192,15 +192,16 @@ static void volumes_to_core(const struct config *config, struct core_config *ret
 	for (uint8_t i = 0; i < config->n_databases; i++) {
 		const struct database_config *database = &config->databases[i];
 		const struct resource_config *r = &config->resources[database->resource];
-		const uint8_t *nodes = config->groups[r->group].nodes;
+		const struct group_config *group = &config->groups[r->group];
 		struct core_volume_config *volume = &ret->volumes[ret->n_volumes++];
 
-		*volume = (struct core_volume_config){.replica_nodes = node_bit(nodes[0]) |
-								       node_bit(nodes[1]),
-						      .resource = database->resource,
+		*volume = (struct core_volume_config){.resource = database->resource,
 						      .database = true,
+						      .strict = database->strict,
 						      .id = database->id};
 		memcpy(volume->name, r->name, sizeof volume->name);
+		for (uint8_t k = 0; k < group->n_nodes; k++)
+			volume->replica_nodes |= node_bit(group->nodes[k]);
 	}
 }
 

@@ -687,7 +687,7 @@ static const struct event_info catalogue[] = {
 	{EVENT_DATABASE_ALONE, EVENT_WARNING, "database-alone",
 	 {"its number among the volumes", "nodes", "how long commits waited"},
 	 "database {resource} runs on {node} without its standby on {1nodes}. Commits waited for "
-	 "{2time}{text}. It cannot fail over until the standby is up to date again"},
+	 "{2time}{text}. It cannot fail over to that standby until it is in sync again"},
 	{EVENT_DATABASE_COMPLETE, EVENT_NOTICE, "database-complete",
 	 {"its number among the volumes"},
 	 "the standby of database {resource} is up to date, and each commit waits for it{text}"},
@@ -701,6 +701,10 @@ static const struct event_info catalogue[] = {
 	 "commits of database {resource} on {node} have been waiting for {1time}{text}. They "
 	 "continue by themselves when the standby is back, or the nodes have agreed to go on "
 	 "without it"},
+	{EVENT_DATABASE_BEHIND, EVENT_WARNING, "database-behind",
+	 {"timeline", "WAL position in bytes"},
+	 "the replica of database {resource} on {node} is not promoted: its WAL ends at byte {1} "
+	 "of timeline {0}, and it may lack acknowledged commits{text}"},
 	{EVENT_DATABASE_PROBLEM, EVENT_WARNING, "database-problem", {NULL},
 	 "database {resource} has a problem on {node}{text}. Holdfast tries again by itself"},
 	{EVENT_DATABASE_WORKS, EVENT_NOTICE, "database-works", {NULL},

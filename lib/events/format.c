@@ -347,7 +347,8 @@ DEFINE_TABLE_APPENDER(
 	[CAUSE_COLOCATION] = "colocation with another group",
 	[CAUSE_LINK] = "its node lost the link to its clients or its disk",
 	[CAUSE_SITE] = "this site became the active one",
-	[CAUSE_CONFIG_CHANGE] = "configuration change")
+	[CAUSE_CONFIG_CHANGE] = "configuration change",
+	[CAUSE_FOLLOW_STANDBY] = "it follows a usable standby")
 DEFINE_TABLE_APPENDER(
 	append_reply_text, REPLY_CODE_COUNT_, [REPLY_ACCEPTED] = "accepted",
 	[REPLY_NOTHING_TO_DO] = "nothing to do", [REPLY_NO_QUORUM] = "refused, no quorum",

@@ -32,7 +32,7 @@ DEFINE_ENUM_TO_STRING(down_confirmation_to_string, down_confirmation, proof, DOW
 DEFINE_ENUM_TO_STRING(placement_cause_to_string, placement_cause, cause, CAUSE_COUNT_, "unknown",
 		      "none", "start", "admin", "failover", "failure", "leave", "conflict",
 		      "monitor", "failback", "restart", "gate", "together", "link", "site",
-		      "change")
+		      "change", "follow-standby")
 
 DEFINE_ENUM_TO_STRING(peer_state_to_string, peer_state, state, PEER_STATE_COUNT_, "?", "unknown",
 		      "heard", "member", "stalled", "silent", "left", "isolated", "quarantined",

@@ -17,7 +17,7 @@
 #define NODE_BYTES     (NAME_SIZE + 12 + 13 + 10)
 #define RESOURCE_BYTES (NAME_SIZE + 2)
 #define MONITOR_BYTES  (NAME_SIZE + 12 + 13 + 8)
-#define VOLUME_BYTES   (NAME_SIZE + 4 + 12 + 13 + 22)
+#define VOLUME_BYTES   (NAME_SIZE + 4 + 12 + 13 + 22 + 20)
 
 _Static_assert(HEADER_BYTES + GROUPS_MAX * (GROUP_BYTES + RESOURCES_MAX / 8) +
 			       NODES_MAX * NODE_BYTES + RESOURCES_MAX * RESOURCE_BYTES +
@@ -66,6 +66,9 @@ static void codec_volume_records(struct codec *c, struct durable_state *state)
 		codec_u32(c, &state->volumes[i].id);
 		codec_volume_record(c, &state->volumes[i].desired);
 	}
+	/* These fields come last, because older state files have zeros here. */
+	for (unsigned int i = 0; i < volumes; i++)
+		codec_database_record(c, &state->volumes[i].desired);
 }
 
 void codec_durable_state(struct codec *c, struct durable_state *state)

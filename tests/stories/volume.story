@@ -116,15 +116,6 @@ story the volume follows its group if the coordinator dies after sending only th
 	power off n0; n1.v0.desired.last_owner = n0
 	wait 3s; g0 is online on n1; n1.v0.desired.last_owner = n1
 
-story the replicas of a database are never connected before one is promoted (U23)
-	two replicas and a witness; give v0 database=yes; boot all; wait 3s
-	request GROUP_STOP of g0 -> ACCEPTED; wait 1s; the replicas disconnect; wait 1s
-	request GROUP_START of g0 -> ACCEPTED; wait 3s; g0 is online on n0
-	not n0 was directed to promote standalone # the peer is present, listed in the record and consistent
-	the record lists {n0} # the peer has not caught up
-	the replicas can connect; wait 1s; the record lists {n0,n1}
-	power off n0; wait 1s; g0 is online on n1; n1 was directed to promote standalone; the record lists {n1}
-
 # ---- stale data ----
 
 story stale data is not used when the node that wrote standalone is gone (U5)

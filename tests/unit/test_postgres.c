@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Tests the PostgreSQL supervisor (docs/design/postgres.md) without a database server. */
 #include "agent/resource/postgres/jobs.h"
-#include "agent/resource/postgres/primary.h"
 #include "tests/unit/test.h"
 #include "lib/util/file.h"
 
@@ -11,185 +10,6 @@
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
-
-/* ---- a model of a primary, its standby and the cluster, acting in random order (U21, U22) ---- */
-
-struct model {
-	uint64_t rng_state;
-	ha_time now;
-	struct primary_state p;
-	/* The database server. */
-	uint64_t primary_lsn, acknowledged, standby_lsn;
-	/*
-	 * Whether the standby streams WAL, and whether commits must wait for it, as seen by the
-	 * sessions and by the checkpointer.
-	 */
-	bool streams, sessions_wait, checkpointer_waits;
-	struct primary_input query_result, seen;
-	bool proving;
-	/* The cluster. */
-	bool standby_present, recorded_in_sync, reported_in_sync;
-	uint32_t change, recorded_seq, directive_seq;
-	unsigned int joined, n_async_switches;
-};
-
-static unsigned int random_below(struct model *w, unsigned int n)
-{
-	w->rng_state = w->rng_state * 6364136223846793005ULL + 1442695040888963407ULL;
-	return (unsigned int)(w->rng_state >> 33) % n;
-}
-
-static void step_server(struct model *w, bool faults)
-{
-	switch (random_below(w, 8)) {
-	case 0:
-		w->primary_lsn++;
-		break;
-	case 1:
-		w->standby_lsn = w->streams ? w->primary_lsn - (random_below(w, 2) &&
-								w->primary_lsn > w->standby_lsn)
-					    : w->standby_lsn;
-		break;
-	case 2:
-		w->sessions_wait = w->p.sync_commit;
-		break;
-	case 3:
-		w->checkpointer_waits =
-			random_below(w, 8) ? w->checkpointer_waits : w->sessions_wait;
-		break;
-	case 4:
-		w->streams = !faults || (random_below(w, 30) ? w->streams : !w->streams);
-		w->standby_present =
-			!faults || (random_below(w, 60) ? w->standby_present : !w->standby_present);
-		break;
-	case 5:
-		w->query_result =
-			(struct primary_input){.probed_at = w->now,
-					       .local_lsn = w->primary_lsn,
-					       .standby_lsn = w->streams ? w->standby_lsn : 0,
-					       .sync_configured = w->sessions_wait,
-					       .timeout_us = USEC_PER_SEC};
-		break;
-	default:
-		w->seen = w->query_result;
-		break;
-	}
-	if (!w->checkpointer_waits)
-		w->acknowledged = w->primary_lsn;
-	else if (w->standby_lsn > w->acknowledged)
-		w->acknowledged = w->standby_lsn;
-}
-
-/* Drives the state machine as agent/resource/postgres/supervisor.c does. */
-static void step_supervisor(struct model *w)
-{
-	if (w->directive_seq == w->change && primary_may_go_async(&w->p)) {
-		w->n_async_switches += !w->p.async_allowed;
-		primary_switch_to_async(&w->p);
-	}
-	w->seen.peer_is_member = w->standby_present;
-	primary_update_sync_state(&w->p, &w->seen);
-	w->proving = w->p.sync_commit && w->seen.sync_configured &&
-		     (w->proving || primary_needs_sync_confirmation(&w->p));
-	if (w->proving && w->sessions_wait && !random_below(w, 10)) {
-		w->checkpointer_waits = true;
-		w->proving = false;
-		primary_set_sync_confirmed(&w->p, w->now);
-	}
-	w->change += w->p.in_sync != w->reported_in_sync;
-	w->joined += w->p.in_sync && !w->reported_in_sync;
-	w->reported_in_sync = w->p.in_sync;
-}
-
-/*
- * Advances the model of the cluster. Its record reflects some earlier report, and the resulting
- * replica directive may arrive late.
- */
-static void step_cluster(struct model *w)
-{
-	if (!random_below(w, 10)) {
-		w->recorded_seq = w->change;
-		w->recorded_in_sync = w->reported_in_sync && w->standby_present;
-	}
-	if (!random_below(w, 10) && !w->recorded_in_sync)
-		w->directive_seq = w->recorded_seq;
-}
-
-static void run_model(struct model *w, unsigned int steps, bool faults)
-{
-	while (steps--) {
-		w->now = ha_time_add(w->now, 1 + random_below(w, 10000));
-		step_server(w, faults);
-		if (random_below(w, 2))
-			step_supervisor(w);
-		step_cluster(w);
-		if (w->recorded_in_sync || w->p.in_sync)
-			assert_true(w->standby_lsn >= w->acknowledged && w->checkpointer_waits);
-	}
-}
-
-TEST(in_sync_standby_has_all_acked_commits)
-{
-	unsigned int joined = 0, n_async_switches = 0;
-
-	for (uint64_t seed = 1; seed <= 300; seed++) {
-		struct model w = {.rng_state = seed,
-				  .now = {1},
-				  .primary_lsn = 1,
-				  .standby_lsn = 1,
-				  .sessions_wait = true,
-				  .checkpointer_waits = true,
-				  .standby_present = true,
-				  .recorded_in_sync = seed % 2,
-				  .reported_in_sync = seed % 2,
-				  .change = 1};
-
-		w.seen = w.query_result = (struct primary_input){.probed_at = w.now,
-								 .local_lsn = 1,
-								 .sync_configured = true,
-								 .timeout_us = USEC_PER_SEC};
-		primary_init(&w.p, w.recorded_in_sync, w.now);
-		run_model(&w, 20000, true);
-		/* Liveness: without faults, the standby gets in sync again. */
-		run_model(&w, 4000, false);
-		assert_true(w.p.in_sync && w.p.standby_on_timeline && !primary_is_frozen(&w.p));
-		joined += w.joined;
-		n_async_switches += w.n_async_switches;
-	}
-	assert_true(joined > 1000 && n_async_switches > 1000);
-}
-
-static void observe_positions(struct primary_state *p, uint64_t ms, uint64_t primary_lsn,
-			      uint64_t standby_lsn)
-{
-	primary_update_sync_state(p, &(struct primary_input){.probed_at = {ms * USEC_PER_MSEC},
-							     .local_lsn = primary_lsn,
-							     .standby_lsn = standby_lsn,
-							     .sync_configured = true,
-							     .peer_is_member = true,
-							     .timeout_us = 3 * USEC_PER_SEC});
-}
-
-TEST(lagging_standby_gets_grace_period)
-{
-	struct primary_state p;
-
-	primary_init(&p, true, HA_TIME_ZERO);
-	observe_positions(&p, 900, 10, 0);
-	assert_true(p.in_sync && !p.standby_on_timeline); /* the old primary is still starting */
-	observe_positions(&p, 2000, 10, 10);
-	assert_true(p.in_sync && p.standby_on_timeline);
-	observe_positions(&p, 2200, 11, 0);
-	assert_true(p.in_sync); /* a dying server can report this as its last state */
-	observe_positions(&p, 2240, 11, 10);
-	observe_positions(&p, 5200, 12, 10);
-	assert_true(p.in_sync);
-	observe_positions(&p, 5600, 12, 10); /* the standby hangs */
-	assert_true(primary_is_frozen(&p) && p.sync_commit);
-	primary_switch_to_async(&p);
-	observe_positions(&p, 5700, 13, 10);
-	assert_false(primary_is_frozen(&p) || p.sync_commit);
-}
 
 /* ---- repairing a standby (U24) ---- */
 
@@ -234,6 +54,27 @@ TEST(standby_repair_action)
 	assert_int_equal(pgdata_find_timeline_end("1\t0/60\twhy\n", 2), 0);
 	assert_int_equal(pgdata_find_timeline_end("1\t0/60\twhy\n4\t0/90\twhy\n", DATA_PARENT),
 			 0x90);
+}
+
+TEST(replica_that_went_back_in_time)
+{
+	struct replica_comparison c = {.state = DATA_CONSISTENT,
+				       .timeline = 2,
+				       .primary_timeline = 3,
+				       .fork = 150,
+				       .was_only_standby = true,
+				       .probe = {.at_end = true, .local_lsn = 151}};
+
+	assert_int_equal(pg_job_choose_sync_action(&c), SYNC_REFUSE);
+	c.probe.local_lsn = 149;
+	assert_int_equal(pg_job_choose_sync_action(&c), SYNC_STREAM);
+	c.was_only_standby = false;
+	c.was_primary = true;
+	assert_int_equal(pg_job_choose_sync_action(&c), SYNC_RENAME_AND_BASEBACKUP);
+	c.probe.local_lsn = 150;
+	assert_int_equal(pg_job_choose_sync_action(&c), SYNC_STREAM);
+	c.damaged = true;
+	assert_int_equal(pg_job_choose_sync_action(&c), SYNC_RENAME_AND_BASEBACKUP);
 }
 
 /* ---- the state of the data directory (U20) ---- */
@@ -321,7 +162,7 @@ TEST(agent_supervisor_messages)
 		.local_addresses = {"10.0.0.1"},
 		.secret = "00ff",
 		.chosen = UINT32_MAX,
-		.allow_async = true};
+		.recorded = true};
 	struct postgres_report report = {
 		.replica_state = REPLICA_OUTDATED, .behind_bytes = -1, .problem = "two\nlines"};
 	char dir[] = "/tmp/holdfast-test-XXXXXX";
@@ -339,7 +180,7 @@ TEST(agent_supervisor_messages)
 	assert_int_equal(postgres_receive_message(supervisor, &json), 0);
 	assert_int_equal(postgres_report_from_json(json, &report), -EINVAL);
 	assert_int_equal(postgres_directive_from_json(json, &received), 0);
-	assert_true(received.allow_async && !received.stale && received.chosen == UINT32_MAX);
+	assert_true(received.recorded && !received.stale && received.chosen == UINT32_MAX);
 	assert_string_equal(received.peer_addresses[1], "fd00::2");
 	json_decref(json);
 	assert_int_equal(postgres_send_message(supervisor, postgres_report_to_json(&report)), 0);

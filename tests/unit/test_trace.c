@@ -121,7 +121,7 @@ static void make_start(struct trace_start *start)
 	c->n_monitors = 2;
 	c->n_exclusions = 1;
 	c->n_volumes = 1;
-	c->volumes[0] = (struct core_volume_config){"v", 3, UINT16_MAX, true, true, 7};
+	c->volumes[0] = (struct core_volume_config){"v", 3, UINT16_MAX, true, true, true, 7};
 	c->objects_hash = 0xaabb;
 	c->config_generation = 12;
 	c->failure_expiry_us = 77;

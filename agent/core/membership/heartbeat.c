@@ -336,13 +336,14 @@ static void merge_desired_records(struct core *c, const struct heartbeat *v)
 	for (uint16_t i = 0; i < v->n_volumes; i++) {
 		const struct volume_desired *record = &v->desired_volumes[i];
 		unsigned int at = v->first_volume + i;
+		bool newer;
 
-		if (at >= c->cfg.n_volumes ||
-		    !lease_check_newer_record(c, v->header.node, &record->version,
-					      &c->desired.volumes[at].version))
+		if (at >= c->cfg.n_volumes)
 			continue;
-		c->desired.volumes[at] = *record;
-		changed = true;
+		newer = lease_check_newer_record(c, v->header.node, &record->version,
+						 &c->desired.volumes[at].version);
+		database_merge_record(c, at, record, newer);
+		changed |= newer;
 	}
 	if (changed)
 		records_on_desired_change(c);

@@ -179,13 +179,32 @@ static bool has_pending_checks(const struct core *c, uint16_t group, unsigned in
 	       replicas_unreported_on(c, group, node);
 }
 
-bool placement_is_eligible(const struct core *c, uint16_t group, unsigned int node)
+static bool can_run_group(const struct core *c, uint16_t group, unsigned int node)
 {
 	return is_node_available(c, group, node) &&
 	       !placement_is_banned_by_monitor(c, group, node) &&
 	       !has_pending_checks(c, group, node) && !exclusion_forbids_node(c, group, node) &&
 	       !lacks_prerequisite(c, group, node) && !placement_disk_in_use_nodes(c, group) &&
 	       replicas_up_to_date_on(c, group, node);
+}
+
+bool placement_lacks_standby(const struct core *c, uint16_t group, unsigned int node)
+{
+	const struct core_group_config *g = &c->cfg.groups[group];
+	node_mask available = 0, wanted;
+
+	if (!g->standby_of)
+		return false;
+	for (uint8_t i = 0; i < g->n_nodes; i++)
+		if (can_run_group(c, group, g->nodes[i]))
+			available |= node_bit(g->nodes[i]);
+	wanted = database_nodes_for_readers(c, group, available);
+	return wanted && !node_mask_has(wanted, node);
+}
+
+bool placement_is_eligible(const struct core *c, uint16_t group, unsigned int node)
+{
+	return can_run_group(c, group, node) && !placement_lacks_standby(c, group, node);
 }
 
 bool placement_any_eligible(const struct core *c, uint16_t group, node_mask nodes)

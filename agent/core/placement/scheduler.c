@@ -416,6 +416,8 @@ static uint8_t reason_to_unassign(const struct core *c, uint16_t group)
 		return cause;
 	if (colocation_move_is_pending(record) || record->paused)
 		return record->cause;
+	if (placement_lacks_standby(c, group, record->owner))
+		return CAUSE_FOLLOW_STANDBY;
 	return ordering_colocation_violated(c, group) ? (uint8_t)CAUSE_COLOCATION
 						      : (uint8_t)CAUSE_NONE;
 }
@@ -458,7 +460,8 @@ static bool unassign_group_if_needed(struct core *c, uint16_t group)
 	 */
 	requested = !moving && (cause == CAUSE_ADMIN || cause == CAUSE_LEAVE ||
 				cause == CAUSE_SITE || cause == CAUSE_CONFIG_CHANGE);
-	healthy = requested || moving || cause == CAUSE_COLOCATION || cause == CAUSE_GATE;
+	healthy = requested || moving || cause == CAUSE_COLOCATION || cause == CAUSE_GATE ||
+		  cause == CAUSE_FOLLOW_STANDBY;
 	/*
 	 * Maintenance mode allows only requested stops (O1). A healthy group keeps its owner while
 	 * it waits for other groups to stop first (G13, G21).

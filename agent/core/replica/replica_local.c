@@ -69,6 +69,8 @@ static bool is_standalone_record_unused(const struct core *c, unsigned int v)
 	const struct volume_desired *record = &c->desired.volumes[v];
 	const struct replica_report *report = &c->replicas.entries[v].report;
 
+	if (get_volume_config(c, v)->database)
+		return false;
 	return is_assigned_locally(c, v) && record->up_to_date == node_bit(c->self) &&
 	       !record->request.number && replica_is_consistent(report->state) && !report->ahead &&
 	       !c->replicas.entries[v].used && !c->replicas.entries[v].ran;
@@ -146,6 +148,9 @@ static node_mask compute_in_sync_replicas(const struct core *c, unsigned int v)
 	/* Without a view no record can be written, so keep the last report. */
 	if (!local_hb(c)->installed.epoch)
 		return c->peers[c->self].volumes[v].in_sync;
+	/* With quorum commit, only the supervisor knows when a standby can be dropped (U22). */
+	if (get_volume_config(c, v)->database)
+		return replica->report.in_sync;
 	return (replica_is_consistent(replica->report.state) ? node_bit(c->self) : 0) |
 	       (replica->report.in_sync & local_hb(c)->installed.members &
 		get_volume_config(c, v)->replica_nodes);
@@ -220,6 +225,8 @@ static node_mask compute_allowed_connections(const struct core *c, unsigned int 
 	node_mask mask = 0;
 	unsigned int n;
 
+	if (get_volume_config(c, v)->database)
+		return database_primary_to_follow(c, v);
 	if (replica->standalone != STANDALONE_NO || local_hb(c)->mode == NODE_MODE_STOPPED)
 		return 0;
 	if (!local_hb(c)->installed.epoch)
@@ -259,7 +266,8 @@ static void send_replica_directive(struct core *c, unsigned int v, bool committe
 		.report_seq = replica->report.seq,
 		.resume_io = committed && is_promoted_locally(c, v) &&
 			     node_mask_has(in_sync, c->self) &&
-			     in_sync != get_volume_config(c, v)->replica_nodes,
+			     (in_sync != get_volume_config(c, v)->replica_nodes ||
+			      get_volume_config(c, v)->database),
 		.leaving = local_hb(c)->mode == NODE_MODE_STOPPED,
 		.never_used = is_volume_known_unused(c, v),
 		.may_connect = compute_allowed_connections(c, v),
@@ -391,6 +399,8 @@ static bool update_local_replica(struct core *c, unsigned int v, bool durable)
 		log_missing_replicas(c, v);
 	log_suspended_writes(c, v);
 	send_replica_directive(c, v, committed);
+	if (get_volume_config(c, v)->database && get_volume_config(c, v)->resource != UINT16_MAX)
+		report_changed |= database_update_local(c, v);
 	if (get_volume_config(c, v)->resource != UINT16_MAX)
 		schedule_promotion_deadline(c, v);
 	return report_changed || observed->replica_state != before.replica_state ||
@@ -406,6 +416,7 @@ void replica_update_all_local(struct core *c)
 	bool durable = local_hb(c)->installed.epoch && records_survive_view_change(c);
 	for (unsigned int v = 0; v < c->cfg.n_volumes; v++)
 		changed |= update_local_replica(c, v, durable);
+	database_store_positions(c);
 	if (!changed)
 		return;
 	local_hb(c)->observed_digest = records_observed_digest(c, &c->peers[c->self]);
@@ -450,22 +461,13 @@ static unsigned int find_volume_by_resource(const struct core *c, uint16_t resou
 
 /*
  * Returns the other replicas that every write will wait for. A peer that is still promoted is
- * excluded, because its stop may have failed (U10). A database standby connects only after the
- * promotion, and nothing is acknowledged before it does (U23).
+ * excluded, because its stop may have failed (U10).
  */
 static node_mask get_synchronous_peers(const struct core *c, unsigned int v)
 {
 	const struct replica_report *report = &c->replicas.entries[v].report;
-	node_mask members = local_hb(c)->installed.members, up_to_date = 0;
-	unsigned int n;
 
-	if (!get_volume_config(c, v)->database)
-		return report->connected & members & ~report->promoted;
-	node_mask_for_each (n, members & c->desired.volumes[v].up_to_date)
-		up_to_date |= replica_is_consistent(c->peers[n].volumes[v].replica_state)
-				      ? node_bit(n)
-				      : 0;
-	return up_to_date;
+	return report->connected & local_hb(c)->installed.members & ~report->promoted;
 }
 
 bool replica_prepare_promotion(struct core *c, uint16_t index)
@@ -486,6 +488,12 @@ bool replica_prepare_promotion(struct core *c, uint16_t index)
 		 * (U5).
 		 */
 		return false;
+	if (get_volume_config(c, v)->database) {
+		/* If the promotion must wait, database_update_local() tells when to try again. */
+		replica->position_ok =
+			(record->force || replica->position_ok) && database_may_promote(c, v);
+		return replica->position_ok || is_promoted_locally(c, v);
+	}
 	if (replica->standalone == STANDALONE_NO) {
 		missing = get_volume_config(c, v)->replica_nodes & ~node_bit(c->self) &
 			  ~get_synchronous_peers(c, v);
@@ -496,7 +504,6 @@ bool replica_prepare_promotion(struct core *c, uint16_t index)
 		if (!missing && replica_is_consistent(replica->report.state))
 			return true;
 		replica->waits =
-			!get_volume_config(c, v)->database &&
 			(missing & members & (record->up_to_date | replica->report.promoted)) &&
 			!ha_time_reached(peer_connect_deadline(c, v), c->now);
 		if (replica->waits)
@@ -520,6 +527,10 @@ void replica_set_promotion_flags(const struct core *c, uint16_t index, struct co
 
 	if (v == c->cfg.n_volumes)
 		return;
+	if (get_volume_config(c, v)->database) {
+		start->resource.force = c->desired.volumes[v].force;
+		return;
+	}
 	start->resource.standalone = c->replicas.entries[v].ready;
 	start->resource.force = start->resource.standalone && c->desired.volumes[v].force &&
 				!replica_is_consistent(c->replicas.entries[v].report.state);

@@ -208,7 +208,8 @@ static bool is_replica_up_to_date(const struct core *c, unsigned int v, unsigned
 	return node_mask_has(c->desired.volumes[v].up_to_date &
 				     get_volume_config(c, v)->replica_nodes,
 			     node) &&
-	       replicas_usable_on(c, v, node) && !replicas_record_maybe_stale(c, v);
+	       replicas_usable_on(c, v, node) && !replicas_record_maybe_stale(c, v) &&
+	       !database_rules_out_node(c, v, node);
 }
 
 bool replicas_up_to_date_on(const struct core *c, uint16_t group, unsigned int node)
@@ -339,13 +340,20 @@ static bool apply_owner_report(struct core *c, unsigned int v)
 	record->report_seq = observed->report_seq;
 	record->lost_s = observed->lost_s;
 	record->force = record->force && !replica_is_consistent(observed->replica_state);
-	if (node_mask_count(observed->in_sync) > 1)
-		/*
-		 * Another replica is in sync again, so forget the administrator's forced promotion.
-		 */
+	/* Once all replicas have the chosen data, the forced promotion can be forgotten. */
+	if (observed->in_sync == get_volume_config(c, v)->replica_nodes)
 		record->request = (struct request_id){.node = NODE_NONE};
 	record->version = records_next_version(c);
 	return true;
+}
+
+/* Keeps the positions that other nodes remember from being merged into a new record (U30). */
+static void begin_new_history(struct core *c, unsigned int v)
+{
+	struct volume_desired *record = &c->desired.volumes[v];
+
+	if (get_volume_config(c, v)->database)
+		record->history = record->version.epoch << 32 | record->version.counter;
 }
 
 static bool volume_group_has_owner(const struct core *c, unsigned int v)
@@ -379,6 +387,7 @@ static bool reset_record_if_all_in_sync(struct core *c, unsigned int v)
 								.up_to_date = replica_nodes,
 								.last_owner = NODE_NONE,
 								.report_seq = observed->report_seq};
+		begin_new_history(c, v);
 		return true;
 	}
 	return false;
@@ -501,6 +510,7 @@ uint8_t replicas_handle_promote_request(struct core *c, const struct request *r)
 		.lost_s = r->value,
 		.force = !replica_is_consistent(state),
 	};
+	begin_new_history(c, r->object);
 	replicas_adapt_database_event(
 		c, core_log(c, EVENT_VOLUME_OLD_COPY, r->target, r->object, r->id.number));
 	records_on_desired_change(c);
@@ -537,6 +547,8 @@ void core_get_volume_info(const struct core *c, uint8_t volume, struct core_volu
 
 	*ret = (struct core_volume_info){
 		.desired = *record,
+		.strict = get_volume_config(c, volume)->strict,
+		.directive = c->replicas.entries[volume].directive,
 		.never_used = is_volume_never_used(c, volume),
 		.maybe_stale = replicas_record_maybe_stale(c, volume),
 		.frozen = c->replicas.entries[volume].reported &&

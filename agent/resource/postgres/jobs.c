@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 #include "agent/resource/postgres/jobs.h"
 
+#include "agent/resource/postgres/position.h"
 #include "lib/util/clock.h"
 #include "lib/util/file.h"
 #include "lib/util/log.h"
@@ -24,7 +25,8 @@ static struct {
 	const struct postgres_directive *directive;
 	const struct pg_probe *probe;
 	struct pg_job_result *result;
-	bool starved;
+	bool starved, damaged;
+	struct log_position position;
 } task;
 
 /*
@@ -149,15 +151,38 @@ static int create_replication_role(PGconn *conn)
 static int confirm_sync_commit_active(PGconn *conn)
 {
 	const PGresult *result = exec_sql(conn, "SHOW synchronous_standby_names");
-	char names[NAME_SIZE + 32];
 
-	pg_server_format_standby_names(task.directive->peer, names);
-	if (!result || strcmp(PQgetvalue(result, 0, 0), names) != 0)
+	if (!result || strcmp(PQgetvalue(result, 0, 0), task.probe->standby_names) != 0)
 		return fail_job("", "synchronous_standby_names is not as Holdfast has set it");
-	for (int i = 0; i < 2; i++)
+	for (int i = 0; task.kind == JOB_CONFIRM_SYNC && i < 2; i++)
 		if (!exec_sql(conn, "CHECKPOINT"))
 			return fail_job(PQerrorMessage(conn), "no checkpoint");
 	return EXIT_SUCCESS;
+}
+
+/*
+ * PostgreSQL applies a relaxed rule to waiting commits only when a standby next replies. This
+ * writes some WAL, so that the standbys reply at once.
+ */
+static int wake_waiting_commits(PGconn *conn)
+{
+	return exec_sql(conn, "SET synchronous_commit = local; COMMENT ON ROLE " SERVER_ROLE
+			      " IS 'Holdfast replication'")
+		       ? EXIT_SUCCESS
+		       : fail_job(PQerrorMessage(conn), "cannot write to the database");
+}
+
+static int read_final_position(void)
+{
+	PGconn *conn = prober_connect_for_replication(task.instance);
+	int status = PQstatus(conn) == CONNECTION_OK &&
+				     pg_position_read_final(conn, &task.result->position,
+							    &task.result->complete)
+			     ? EXIT_SUCCESS
+			     : fail_job(PQerrorMessage(conn), "cannot read the WAL position");
+
+	PQfinish(conn);
+	return status;
 }
 
 static int run_on_local_server(int (*work)(PGconn *conn))
@@ -179,7 +204,7 @@ enum sync_action pg_job_choose_sync_action(const struct replica_comparison *c)
 
 	if (c->empty || c->state == DATA_COPYING)
 		return SYNC_BASEBACKUP;
-	if (c->state == DATA_FOREIGN || c->state == DATA_AHEAD || c->newly_chosen)
+	if (c->state == DATA_FOREIGN || c->state == DATA_AHEAD || c->newly_chosen || c->damaged)
 		return SYNC_RENAME_AND_BASEBACKUP;
 	if (c->state == DATA_FORKED) /* the primary may have used the same timeline number */
 		return SYNC_BASEBACKUP;
@@ -188,7 +213,10 @@ enum sync_action pg_job_choose_sync_action(const struct replica_comparison *c)
 	if (!same && !c->fork)
 		return SYNC_RENAME_AND_BASEBACKUP;
 	if (!same && c->probe.local_lsn > c->fork)
-		return SYNC_REWIND;
+		return c->was_only_standby ? SYNC_REFUSE : SYNC_REWIND;
+	/* A primary that lacks WAL of its own may have data pages that no WAL describes (U31). */
+	if (!same && c->was_primary && c->probe.local_lsn < c->fork)
+		return SYNC_RENAME_AND_BASEBACKUP;
 	return c->probe.local_lsn < c->primary_oldest_lsn ? SYNC_BASEBACKUP : SYNC_STREAM;
 }
 
@@ -214,7 +242,8 @@ static bool query_primary_timeline(PGconn *conn, struct replica_comparison *c)
 		"('x' || left(s, 8))::bit(32)::bigint * 4294967296 + "
 		"('x' || right(s, 8))::bit(32)::bigint * "
 		"pg_size_bytes(current_setting('wal_segment_size')), "
-		"encode(pg_read_binary_file('pg_wal/' || left(t, 8) || '.history'), 'escape') "
+		"encode(pg_read_binary_file('pg_wal/' || left(t, 8) || '.history'), 'escape'), "
+		"pg_current_wal_flush_lsn() - '0/0' "
 		"FROM pg_walfile_name(pg_current_wal_lsn()) t, "
 		"(SELECT min(right(f, 16) COLLATE \"C\") s FROM pg_ls_dir('pg_wal', false, "
 		"false) f WHERE f ~ '^[0-9A-F]{24}$') o");
@@ -223,6 +252,8 @@ static bool query_primary_timeline(PGconn *conn, struct replica_comparison *c)
 		return false;
 	c->primary_timeline = (uint32_t)get_u64_column(result, 0);
 	c->primary_oldest_lsn = get_u64_column(result, 1);
+	task.result->position = (struct log_position){.lsn = get_u64_column(result, 3),
+						      .timeline = c->primary_timeline};
 	c->fork = pgdata_find_timeline_end(PQgetvalue(result, 0, 2), c->timeline);
 	c->primary_timeline_start = pgdata_find_timeline_end(PQgetvalue(result, 0, 2), DATA_PARENT);
 	return true;
@@ -243,6 +274,23 @@ static int skip_partial_wal_record(PGconn *conn, const struct replica_comparison
 			task.directive->peer);
 }
 
+/* Refines the comparison with the replica's final position, if that is known (U31). */
+static void add_final_position(PGconn *conn, struct replica_comparison *c)
+{
+	const struct pgdata *data = &task.instance->data;
+
+	if (!task.position.timeline || c->state != DATA_CONSISTENT)
+		return;
+	c->probe.at_end = true;
+	c->probe.local_lsn = task.position.lsn;
+	c->was_primary = data->record.primary_timeline == c->timeline;
+	c->was_only_standby =
+		data->record.primary_timeline < c->timeline && task.directive->n_peers == 1;
+	c->damaged = pgdata_newest_timeline(data) > c->primary_timeline ||
+		     ((!c->fork || task.position.lsn <= c->fork) &&
+		      pg_position_is_on_other_branch(conn, data, task.position));
+}
+
 static int compare_over_connection(PGconn *conn)
 {
 	const struct pgdata *data = &task.instance->data;
@@ -258,7 +306,9 @@ static int compare_over_connection(PGconn *conn)
 		.empty = pgdata_is_empty(data),
 		.newly_chosen =
 			task.directive->chosen && task.directive->chosen != data->record.chosen,
-		.timeline = pgdata_newest_timeline(data),
+		.damaged = task.damaged,
+		.timeline = task.position.timeline ? task.position.timeline
+						   : pgdata_newest_timeline(data),
 		.probe = *task.probe};
 
 	if (result && *PQgetvalue(result, 0, 0) == 't') {
@@ -275,7 +325,12 @@ static int compare_over_connection(PGconn *conn)
 				"its data directory has other databases. Stop their server, and "
 				"move the directory away");
 	task.result->version = (unsigned int)get_u64_column(result, 2);
+	add_final_position(conn, &c);
 	task.result->action = pg_job_choose_sync_action(&c);
+	if (task.result->action == SYNC_REFUSE)
+		return fail_job(
+			"",
+			"this standby has commits that the primary has lost; see \"Lost commits\" in postgresql.md");
 	return task.result->action == SYNC_STREAM ? skip_partial_wal_record(conn, &c)
 						  : EXIT_SUCCESS;
 }
@@ -366,6 +421,14 @@ static int run_job_in_child(int, char **)
 		return run_on_local_server(promote_local_server);
 	case JOB_CREATE_ROLE:
 		return run_on_local_server(create_replication_role);
+	case JOB_WAKE_COMMITS:
+		return run_on_local_server(wake_waiting_commits);
+	case JOB_READ_POSITION:
+		return read_final_position();
+	case JOB_CHECK_WAL:
+		return pg_position_is_wal_damaged(&task.instance->data) ? EXIT_SUCCESS
+									: EXIT_FAILURE;
+	case JOB_CONFIRM_RULE:
 	case JOB_CONFIRM_SYNC:
 		return run_on_local_server(confirm_sync_commit_active);
 	case JOB_COMPARE:
@@ -400,6 +463,8 @@ void pg_job_start(struct pg_job *job, enum pg_job_kind kind, const struct pg_ins
 	task.probe = probe;
 	task.result = job->result;
 	task.starved = job->starved;
+	task.damaged = job->damaged;
+	task.position = job->position;
 	job->result->errmsg[0] = '\0';
 	proc_watch_start(&job->process,
 			 &(struct proc_program){.name = "pg-job",

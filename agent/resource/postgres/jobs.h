@@ -14,8 +14,12 @@ enum pg_job_kind {
 	JOB_STOP_UNMANAGED, /* stops a server that was started on these data outside Holdfast */
 	JOB_PROMOTE,	    /* promotes the local standby */
 	JOB_CREATE_ROLE,    /* creates the role with which the peer connects to this primary */
-	JOB_CONFIRM_SYNC,   /* ends once every commit waits for the standby (U22) */
-	JOB_COMPARE,	    /* compares this replica with the peer's (U24) */
+	JOB_CONFIRM_SYNC, /* ends once a server that was asynchronous applies the commit rule (U22) */
+	JOB_CONFIRM_RULE,  /* the same for a server whose commits were synchronous before */
+	JOB_WAKE_COMMITS,  /* releases the commits that a relaxed rule allows */
+	JOB_READ_POSITION, /* determines the final position of a standby (U28) */
+	JOB_CHECK_WAL,	   /* succeeds if damaged WAL keeps the server from starting (U32) */
+	JOB_COMPARE,	   /* compares this replica with the peer's (U24) */
 	JOB_REWIND,
 	JOB_BASEBACKUP,
 };
@@ -24,6 +28,7 @@ enum pg_job_kind {
 enum sync_action {
 	SYNC_UNDECIDED,
 	SYNC_EQUAL,		    /* both are standbys, and neither is ahead */
+	SYNC_REFUSE,		    /* it has commits that the primary has lost (U31) */
 	SYNC_STREAM,		    /* only stream the primary's WAL */
 	SYNC_REWIND,		    /* first discard the writes that it never acknowledged */
 	SYNC_BASEBACKUP,	    /* copy everything again */
@@ -32,6 +37,9 @@ enum sync_action {
 
 struct pg_job_result {
 	enum sync_action action;
+	/* JOB_COMPARE: of the primary. JOB_READ_POSITION: of this replica. */
+	struct log_position position;
+	bool complete;			 /* JOB_READ_POSITION: all received WAL was replayed */
 	char address[INET6_ADDRSTRLEN];	 /* at which the peer replied */
 	unsigned int version;		 /* the peer's major version */
 	uint32_t chosen;		 /* from the directive in force at the comparison */
@@ -42,6 +50,9 @@ struct pg_job_result {
 struct replica_comparison {
 	enum pgdata_state state;
 	bool empty, newly_chosen;
+	bool damaged; /* Its WAL is unreadable, or differs from the primary's on the same timeline. */
+	bool was_primary;      /* It was the primary on `timeline`. */
+	bool was_only_standby; /* The present primary was also the primary on `timeline`. */
 	uint32_t timeline, primary_timeline;
 	uint64_t primary_oldest_lsn;	 /* the oldest WAL that the primary still has */
 	uint64_t primary_timeline_start; /* where the primary's timeline began */
@@ -55,6 +66,9 @@ struct pg_job {
 	struct proc_watch process;
 	struct pg_job_result *result; /* shared with the child; persists for the next job */
 	bool starved; /* input for JOB_COMPARE: an attempt to stream received nothing */
+	bool damaged; /* input for JOB_COMPARE: JOB_CHECK_WAL has found damage */
+	struct log_position
+		position; /* input for JOB_COMPARE: the final position, if it is known */
 	/* private */
 	struct proc_output output;
 	char printed[512];

@@ -117,8 +117,8 @@ static int send_supervisor_command(char **argv, const char *run_directory, const
 	int r = fd;
 
 	if (r >= 0)
-		r = postgres_send_message(fd, json_pack("{s:s, s:b, s:b, s:b}", "order", argv[0],
-							"alone", !!get_argument(argv, "alone"),
+		r = postgres_send_message(fd, json_pack("{s:s, s:b, s:b}", "order", argv[0],
+
 							"force", !!get_argument(argv, "force"),
 							"urgent", !!get_argument(argv, "urgent")));
 	if (r >= 0)

@@ -15,7 +15,7 @@
 #include <time.h>
 
 #define STATE_FILE_FORMAT "%s.holdfast"
-#define STATE_FILE_SIZE	  128 /* fits into one sector, so writes are atomic */
+#define STATE_FILE_SIZE	  160 /* fits into one sector, so writes are atomic */
 #define CONTROL_FILE	  "global/pg_control"
 #define STANDBY_SIGNAL	  "standby.signal"
 #define BACKUP_LABEL	  "backup_label"
@@ -45,15 +45,15 @@ static void read_file_prefix(const char *path, char *ret, size_t size)
 
 int pgdata_parse_record(const char *text, struct pgdata_record *ret)
 {
-	struct pgdata_record record = {0};
+	struct pgdata_record record = {.primary_timeline = UINT32_MAX};
 	char state_name[16];
 
 	/* NOLINTNEXTLINE(cert-err34-c): a wrong number names other data */
 	if (sscanf(text,
 		   "%15s id=%" SCNu32 " other=%" SCNu32 " chosen=%" SCNu32 " inode=%" SCNu64
-		   " born=%" SCNu64,
+		   " born=%" SCNu64 " primary=%" SCNu32,
 		   state_name, &record.id, &record.peer, &record.chosen, &record.inode,
-		   &record.birth_time_s) != 6)
+		   &record.birth_time_s, &record.primary_timeline) < 6)
 		return -EINVAL;
 	while (record.state < DATA_STATE_COUNT_ &&
 	       strcmp(state_names[record.state], state_name) != 0)
@@ -79,7 +79,8 @@ static void fill_record_identity(const struct pgdata *data, struct pgdata_record
 
 static void mark_ahead_if_peer_changed(struct pgdata *data)
 {
-	if (data->peer && data->record.peer != data->peer && data->record.state >= DATA_CONSISTENT)
+	if (data->peer && data->record.peer && data->record.peer != data->peer &&
+	    data->record.state >= DATA_CONSISTENT)
 		data->record.state = DATA_AHEAD;
 }
 
@@ -136,23 +137,26 @@ bool pgdata_is_replaced(const struct pgdata *data)
 
 void pgdata_set_peer(struct pgdata *data, const char *peer)
 {
-	data->peer = crc32c(0, peer, strlen(peer));
+	data->peer = peer ? crc32c(0, peer, strlen(peer)) : 0;
 	mark_ahead_if_peer_changed(data);
 }
 
 int pgdata_save_state(struct pgdata *data, enum pgdata_state state)
 {
 	char path[PATH_MAX], text[STATE_FILE_SIZE];
-	struct pgdata_record record = {.state = state, .chosen = data->record.chosen};
+	struct pgdata_record record = {
+		.state = state,
+		.chosen = data->record.chosen,
+		.primary_timeline = state >= DATA_CONSISTENT ? data->record.primary_timeline : 0};
 	_cleanup_close_ int fd = -1;
 	int n, r;
 
 	fill_record_identity(data, &record);
 	n = snprintf(text, sizeof text,
 		     "%s id=%" PRIu32 " other=%" PRIu32 " chosen=%" PRIu32 " inode=%" PRIu64
-		     " born=%" PRIu64,
+		     " born=%" PRIu64 " primary=%" PRIu32,
 		     state_names[state], record.id, record.peer, record.chosen, record.inode,
-		     record.birth_time_s);
+		     record.birth_time_s, record.primary_timeline);
 	memset(text + n, ' ', sizeof text - (size_t)n);
 	text[sizeof text - 1] = '\n';
 	(void)snprintf(path, sizeof path, STATE_FILE_FORMAT, data->path);

@@ -32,6 +32,8 @@ struct pgdata_record {
 	uint32_t id;	 /* database ID */
 	uint32_t peer;	 /* checksum of the name of the node with the other replica */
 	uint32_t chosen; /* the postgres_directive.chosen in force when it was copied */
+	/* the last timeline on which these data were the primary; 0: none; UINT32_MAX: unknown */
+	uint32_t primary_timeline;
 	uint64_t inode, birth_time_s; /* of the control file; they change if a backup is restored */
 };
 
@@ -49,7 +51,7 @@ void pgdata_load_state(struct pgdata *data);
 bool pgdata_is_replaced(const struct pgdata *data);
 /*
  * Sets the node that has the other replica. If the state file names another node, this replica
- * counts as ahead.
+ * counts as ahead. `peer` is NULL if there are several other replicas.
  */
 void pgdata_set_peer(struct pgdata *data, const char *peer);
 /*

@@ -1,120 +1,221 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 #include "agent/resource/postgres/primary.h"
 
-/* How long a new primary waits for the previous one to start as a standby. */
+/* How long a new primary waits for the replicas in the record to begin streaming. */
 #define FOLLOW_US USEC_PER_SEC
 /*
- * A dying server loses its standby first. This grace period keeps the standby from being declared
- * stale.
+ * A crashing server loses its standbys just before it exits. This grace period keeps it from
+ * reporting them as stale, which would prevent a failover.
  */
-#define GAP_US (250 * USEC_PER_MSEC)
+#define GAP_US	     (250 * USEC_PER_MSEC)
+#define WAL_PAGE_MIN 1024 /* the smallest page size with which PostgreSQL can be built */
 
-void primary_init(struct primary_state *p, bool peer_in_sync, ha_time now)
+static const struct commit_rule block_commits = {.acks = 1};
+
+bool wal_is_record_end(uint64_t lsn)
 {
-	*p = (struct primary_state){.sync_commit = true,
-				    .in_sync = peer_in_sync,
-				    .sync_confirmed_at = now,
-				    .progress_at = now,
-				    .grace_until = peer_in_sync ? ha_time_add(now, FOLLOW_US)
-								: HA_TIME_ZERO};
+	return lsn % WAL_PAGE_MIN != 0;
 }
 
-static void disable_sync_commit(struct primary_state *p)
+/* ---- commit rules ---- */
+
+static unsigned int count_standbys(unsigned int set)
 {
-	p->sync_commit = false;
-	p->sync_confirmed_at = HA_TIME_NEVER;
+	return (unsigned int)__builtin_popcount(set);
+}
+
+struct commit_rule commit_rule_for_all(unsigned int n_peers)
+{
+	return (struct commit_rule){.standbys = (1U << n_peers) - 1, .acks = n_peers};
+}
+
+bool commit_rule_equal(struct commit_rule a, struct commit_rule b)
+{
+	return a.standbys == b.standbys && a.acks == b.acks;
+}
+
+/* The primary is one member of the majority. */
+static struct commit_rule get_majority_rule(unsigned int set)
+{
+	return (struct commit_rule){.standbys = set,
+				    .acks = database_write_quorum(count_standbys(set) + 1) - 1};
+}
+
+/* Returns whether every commit that satisfies `a` also satisfies `b`. */
+static bool rule_implies(struct commit_rule a, struct commit_rule b)
+{
+	return !b.acks || a.acks > count_standbys(a.standbys) ||
+	       a.acks >= b.acks + count_standbys(a.standbys & ~b.standbys);
+}
+
+/* Returns a rule that implies both `a` and `b`. */
+static struct commit_rule combine_rules(struct commit_rule a, struct commit_rule b)
+{
+	if (rule_implies(a, b))
+		return a;
+	if (rule_implies(b, a))
+		return b;
+	return (struct commit_rule){.standbys = a.standbys & b.standbys,
+				    .acks = a.acks > b.acks ? a.acks : b.acks};
+}
+
+/* ---- the state machine ---- */
+
+void primary_init(struct primary_state *p, unsigned int n_peers, unsigned int in_record,
+		  ha_time now)
+{
+	*p = (struct primary_state){.rule = commit_rule_for_all(n_peers),
+				    .record_rule = commit_rule_for_all(n_peers),
+				    .in_sync = in_record,
+				    .wanted = in_record,
+				    .alive = in_record,
+				    .confirmed_at = now};
+	for (unsigned int i = 0; i < n_peers; i++)
+		if (in_record & 1U << i)
+			p->standby[i].grace_until = ha_time_add(now, FOLLOW_US);
+}
+
+void primary_reset_standbys(struct primary_state *p, unsigned int n_peers, unsigned int in_record,
+			    ha_time now)
+{
+	bool was_asynchronous = p->was_asynchronous;
+
+	primary_init(p, n_peers, in_record, now);
+	p->was_asynchronous = was_asynchronous;
+	p->confirmed_at = HA_TIME_NEVER;
 }
 
 /*
- * Returns whether the standby has reached the position that the primary had at the previous probe.
+ * Updates which standbys are alive. A standby whose position has gone back counts as not streaming
+ * until it has regained that position. Returns the standbys that have nearly caught up, which means
+ * that they have reached the primary's position at the previous probe.
  */
-static bool record_standby_progress(struct primary_state *p, const struct primary_input *f)
+static unsigned int observe_standbys(struct primary_state *p, const struct primary_input *in)
 {
-	bool is_new = ha_time_before(p->probed_at, f->probed_at),
-	     near = is_new && f->standby_lsn >= p->local_lsn;
+	unsigned int near = 0;
 
-	if (!is_new)
-		return false;
-	if (f->standby_lsn != p->standby_lsn || f->standby_lsn >= f->local_lsn)
-		p->progress_at = f->probed_at;
-	p->probed_at = f->probed_at;
-	p->local_lsn = f->local_lsn;
-	p->standby_lsn = f->standby_lsn;
-	return near;
-}
+	p->alive = 0;
+	for (unsigned int i = 0; i < STANDBYS_MAX; i++) {
+		struct standby_progress *s = &p->standby[i];
+		uint64_t lsn = in->standby_lsn[i];
 
-/*
- * Every commit that was acknowledged without the standby was on disk when synchronous commit was
- * confirmed. The standby is in sync once it has reached that position.
- */
-static void check_standby_caught_up(struct primary_state *p, const struct primary_input *f)
-{
-	if (!p->catch_up_lsn && ha_time_reached(p->sync_confirmed_at, f->probed_at))
-		p->catch_up_lsn = f->local_lsn;
-	if (!p->catch_up_lsn || f->standby_lsn < p->catch_up_lsn)
-		return;
-	p->in_sync = p->standby_on_timeline = true;
-	p->async_allowed = false;
-}
-
-void primary_update_sync_state(struct primary_state *p, const struct primary_input *f)
-{
-	bool near = record_standby_progress(p, f);
-
-	p->standby_healthy = f->peer_is_member && f->standby_lsn &&
-			     ha_time_since(f->probed_at, p->progress_at) < f->timeout_us;
-	if (!f->sync_configured) {
-		p->sync_confirmed_at = HA_TIME_NEVER;
-		p->catch_up_lsn = 0;
+		if (lsn && lsn >= s->lsn) {
+			if (lsn > s->lsn || lsn >= in->local_lsn)
+				s->progress_at = in->probed_at;
+			if (ha_time_since(in->probed_at, s->progress_at) < in->timeout_us)
+				s->grace_until = ha_time_add(in->probed_at, GAP_US);
+			if (p->local_lsn && lsn >= p->local_lsn)
+				near |= 1U << i;
+			s->lsn = lsn;
+		}
+		if (ha_time_before(in->probed_at, s->grace_until))
+			p->alive |= 1U << i;
 	}
-	if (p->standby_healthy)
-		p->grace_until = ha_time_add(f->probed_at, GAP_US);
-	if (!f->peer_is_member || !f->sync_configured ||
-	    ha_time_reached(p->grace_until, f->probed_at))
-		p->in_sync = false;
-	if (!p->standby_healthy) {
-		p->catch_up_lsn = 0;
-		if (p->async_allowed)
-			disable_sync_commit(p);
-	} else if (!p->sync_commit) {
-		p->sync_commit = near;
-	} else {
-		check_standby_caught_up(p, f);
+	p->alive &= in->overridden ? 0 : in->members & ~in->unusable;
+	p->local_lsn = in->local_lsn;
+	if (!p->first_lsn)
+		p->first_lsn = in->local_lsn;
+	return near & p->alive;
+}
+
+/* Lost standbys are dropped together. Adding more than one at a time would block commits. */
+static void choose_next_set(struct primary_state *p, const struct primary_input *in,
+			    unsigned int near)
+{
+	unsigned int wanted = p->wanted & p->alive, candidates = near & ~wanted;
+
+	if (candidates && ((p->recorded && wanted == p->in_sync) || (in->strict && !wanted)))
+		wanted |= 1U << __builtin_ctz(candidates);
+	if (wanted != p->wanted)
+		p->barrier_lsn = 0;
+	p->wanted = wanted;
+}
+
+static void update_commit_rule(struct primary_state *p, const struct primary_input *in)
+{
+	struct commit_rule rule =
+		combine_rules(in->strict && !p->record_rule.acks ? block_commits : p->record_rule,
+			      get_majority_rule(p->wanted));
+
+	if (in->overridden || !rule_implies(p->rule, rule)) {
+		p->confirmed_at = HA_TIME_NEVER;
+		p->barrier_lsn = 0;
 	}
+	p->was_asynchronous |= in->overridden || !rule.acks;
+	p->rule = rule;
 }
 
-void primary_reset_standby(struct primary_state *p)
+static unsigned int get_standbys_at(const struct primary_input *in, uint64_t lsn)
 {
-	p->in_sync = p->standby_healthy = false;
-	p->catch_up_lsn = 0;
+	unsigned int set = 0;
+
+	for (unsigned int i = 0; i < STANDBYS_MAX; i++)
+		set |= in->standby_lsn[i] >= lsn ? 1U << i : 0;
+	return set;
 }
 
-bool primary_may_go_async(const struct primary_state *p)
+static bool is_change_pending(const struct primary_state *p)
 {
-	return !p->in_sync;
+	return !p->has_report || p->wanted != p->in_sync;
 }
 
-/* Commits do not wait for a standby that is far behind. */
-void primary_switch_to_async(struct primary_state *p)
+static bool may_report_next_set(struct primary_state *p, const struct primary_input *in)
 {
-	if (p->async_allowed)
-		return;
-	p->async_allowed = true;
-	p->catch_up_lsn = 0;
-	disable_sync_commit(p);
+	/*
+	 * In strict mode the last standbys miss no commit while they are away, so they stay in the
+	 * record, unless a repair has to overwrite one of them (U25, U33).
+	 */
+	if (!p->wanted)
+		return !in->strict || in->overridden || !p->in_sync || (p->in_sync & in->unusable);
+	/* Each commit that a weaker rule let through was on disk before the confirmation. */
+	if (!p->barrier_lsn && ha_time_reached(p->confirmed_at, in->probed_at))
+		p->barrier_lsn = in->local_lsn;
+	return p->barrier_lsn && !(p->wanted & ~get_standbys_at(in, p->barrier_lsn));
+}
+
+static void raise_acknowledged_lsn(struct primary_state *p, const struct primary_input *in,
+				   uint64_t lsn)
+{
+	if (p->has_report && lsn > p->acknowledged_lsn && lsn >= p->first_lsn &&
+	    wal_is_record_end(lsn) &&
+	    count_standbys(get_standbys_at(in, lsn) & p->rule.standbys) >= p->rule.acks)
+		p->acknowledged_lsn = lsn;
+}
+
+void primary_update_sync_state(struct primary_state *p, const struct primary_input *input)
+{
+	choose_next_set(p, input, observe_standbys(p, input));
+	update_commit_rule(p, input);
+	if (is_change_pending(p) && may_report_next_set(p, input)) {
+		p->in_sync = p->wanted;
+		p->has_report = true;
+		p->recorded = false;
+		p->record_rule = p->rule;
+	}
+	raise_acknowledged_lsn(p, input, input->local_lsn);
+	for (unsigned int i = 0; i < STANDBYS_MAX; i++)
+		if (input->standby_lsn[i] < input->local_lsn)
+			raise_acknowledged_lsn(p, input, input->standby_lsn[i]);
+}
+
+void primary_set_recorded(struct primary_state *p)
+{
+	p->recorded = true;
+	p->record_rule = get_majority_rule(p->in_sync);
 }
 
 bool primary_needs_sync_confirmation(const struct primary_state *p)
 {
-	return p->sync_commit && p->standby_healthy && p->sync_confirmed_at.us == HA_TIME_NEVER.us;
+	return p->wanted && is_change_pending(p) && p->confirmed_at.us == HA_TIME_NEVER.us;
 }
 
 void primary_set_sync_confirmed(struct primary_state *p, ha_time now)
 {
-	p->sync_confirmed_at = now;
+	p->confirmed_at = now;
+	p->was_asynchronous = false;
 }
 
 bool primary_is_frozen(const struct primary_state *p)
 {
-	return p->sync_commit && !p->in_sync && !p->standby_healthy;
+	return count_standbys(p->rule.standbys & p->alive) < p->rule.acks;
 }

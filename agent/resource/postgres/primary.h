@@ -3,65 +3,85 @@
 #define HF_AGENT_RESOURCE_POSTGRES_PRIMARY_H
 
 /*
- * Pure state machine that decides when the commits of a primary wait for its standby, and when the
- * standby may be reported as in sync (U21, U22).
+ * Pure state machine that decides which standbys a commit waits for, and which standbys the primary
+ * reports as in sync (U21, U22, U33). Every acknowledged commit must be on a majority of each set
+ * of replicas that the cluster may have on record. The set therefore changes in these steps:
  *
- *             standby lost            the cluster allows it
- *   in sync ----------------> frozen -----------------------> asynchronous
- *      ^                        |                               |     ^
- *      |           standby back |               standby is near |     | lost again
- *      |                        v                               v     |
- *      +--- has everything -- catching up <-- confirmed -- commits wait
+ *   1. The commit rule is tightened so that it covers both the old and the new set.
+ *   2. The caller confirms that the server applies the rule.
+ *   3. All standbys of the new set reach the position that the primary had after step 2.
+ *   4. The new set is reported.
+ *   5. The cluster stores the report, and the rule is relaxed to a majority of the new set.
+ *
+ * A set of standbys is a mask in which bit i stands for postgres_directive.peers[i].
  */
 
+#include "include/log_position.h"
 #include "lib/util/time.h"
+
+#define STANDBYS_MAX (DATABASE_REPLICAS_MAX - 1)
+
+/* A commit waits for any `acks` of `standbys`. If there are fewer standbys, commits are blocked. */
+struct commit_rule {
+	unsigned int standbys, acks;
+};
 
 /* The result of one probe of the server. Positions are WAL offsets in bytes. */
 struct primary_input {
 	ha_time probed_at;
-	uint64_t local_lsn;   /* flushed by the primary */
-	uint64_t standby_lsn; /* flushed by the standby; 0: no standby is streaming */
-	bool sync_configured; /* the server's settings make commits wait */
-	bool peer_is_member;  /* the standby's node is a cluster member */
-	uint64_t timeout_us;
+	uint64_t local_lsn;		    /* flushed by the primary */
+	uint64_t standby_lsn[STANDBYS_MAX]; /* flushed by each standby; 0: it is not streaming */
+	bool overridden;       /* An administrator's setting overrides the commit rule. */
+	bool strict;	       /* Commits always need a standby. */
+	unsigned int members;  /* standbys whose nodes are cluster members */
+	unsigned int unusable; /* standbys that must be repaired before they can stream */
+	uint64_t timeout_us;   /* how long a standby may make no progress */
+};
+
+struct standby_progress {
+	uint64_t lsn; /* the highest position that it has flushed */
+	ha_time progress_at, grace_until;
 };
 
 struct primary_state {
-	bool sync_commit;	  /* commits should wait for the standby */
-	bool in_sync;		  /* the standby has every acknowledged commit */
-	bool async_allowed;	  /* the cluster knows that the standby may lack commits */
-	bool standby_on_timeline; /* the standby has the beginning of this timeline */
-	bool standby_healthy;	  /* the standby is receiving new WAL */
+	struct commit_rule rule;   /* the rule that the server must apply */
+	bool has_report;	   /* `in_sync` is valid. */
+	unsigned int in_sync;	   /* the standbys to report */
+	uint64_t acknowledged_lsn; /* a position that a write quorum has stored; 0: none yet */
+	bool was_asynchronous; /* The confirmation of the rule must wait for the checkpointer. */
 	/* private */
-	/* since when every commit waits for the standby; NEVER: unknown */
-	ha_time sync_confirmed_at;
-	ha_time probed_at, progress_at, grace_until;
-	uint64_t local_lsn, standby_lsn, catch_up_lsn;
+	bool recorded;			/* The cluster has stored `in_sync`. */
+	struct commit_rule record_rule; /* covers every set that may be on record */
+	unsigned int wanted, alive;	/* the next set to report; the standbys that are not lost */
+	ha_time confirmed_at;		/* since when the server applies `rule`; NEVER: unknown */
+	uint64_t local_lsn, first_lsn, barrier_lsn;
+	struct standby_progress standby[STANDBYS_MAX];
 };
 
+/* Returns the rule with which every server starts: commits wait for all `n_peers` standbys. */
+struct commit_rule commit_rule_for_all(unsigned int n_peers);
+bool commit_rule_equal(struct commit_rule a, struct commit_rule b);
 /*
- * Initializes the state after the promotion of a standby, whose commits have always been
- * synchronous. `peer_in_sync`: the peer has every acknowledged commit, and is expected to follow
- * shortly.
+ * Returns whether a flushed position is certainly the end of a WAL record. PostgreSQL splits a
+ * record only at a page boundary, and replay cannot reach a position inside a record.
  */
-void primary_init(struct primary_state *p, bool peer_in_sync, ha_time now);
-/* Call this after each probe, and whenever another input has changed. */
-void primary_update_sync_state(struct primary_state *p, const struct primary_input *facts);
-/* Call this when another node has become the standby. */
-void primary_reset_standby(struct primary_state *p);
-/*
- * Whether the cluster's permission to commit without the standby applies. It is void while the
- * standby is in sync.
- */
-bool primary_may_go_async(const struct primary_state *p);
-void primary_switch_to_async(struct primary_state *p);
+bool wal_is_record_end(uint64_t lsn);
 
-/*
- * Whether synchronous commit is configured, but not yet confirmed to be in effect in all server
- * processes.
- */
+/* Initializes the state after a promotion. `in_record`: the standbys in the volume record. */
+void primary_init(struct primary_state *p, unsigned int n_peers, unsigned int in_record,
+		  ha_time now);
+/* Like primary_init(), but for a running primary whose list of peers has changed. */
+void primary_reset_standbys(struct primary_state *p, unsigned int n_peers, unsigned int in_record,
+			    ha_time now);
+/* Call this after each probe, and whenever another input has changed. */
+void primary_update_sync_state(struct primary_state *p, const struct primary_input *input);
+/* Call this when the cluster has stored the newest report (step 5). */
+void primary_set_recorded(struct primary_state *p);
+
+/* Returns whether the next report waits for step 2. */
 bool primary_needs_sync_confirmation(const struct primary_state *p);
 void primary_set_sync_confirmed(struct primary_state *p, ha_time now);
+/* Returns whether commits wait for standbys that are lost. */
 bool primary_is_frozen(const struct primary_state *p);
 
 #endif

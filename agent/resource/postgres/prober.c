@@ -25,13 +25,15 @@ static const char probe_query[] =
 	"CASE WHEN r THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_flush_lsn() END - '0/0', "
 	"CASE WHEN r THEN (SELECT greatest(latest_end_lsn, flushed_lsn) FROM pg_stat_wal_receiver "
 	"WHERE status = 'streaming' AND NOT " SQL_RECEIVER_STARVED ") "
-	"ELSE (SELECT max(flush_lsn) FROM pg_stat_replication "
-	"WHERE usename = '" SERVER_ROLE "' AND application_name = 'holdfast-' || $1 "
-	"AND state = 'streaming') END - '0/0', "
-	"current_setting('synchronous_standby_names') = $2, "
+	"END - '0/0', (SELECT string_agg(coalesce((SELECT max(flush_lsn) - '0/0' "
+	"FROM pg_stat_replication WHERE usename = '" SERVER_ROLE "' AND state = 'streaming' "
+	"AND application_name = 'holdfast-' || peer), 0)::text, ' ' ORDER BY i) "
+	"FROM string_to_table($1, ' ') WITH ORDINALITY p(peer, i)), "
+	"current_setting('synchronous_standby_names'), "
+	"current_setting('holdfast.standby_names'), "
 	"current_setting('synchronous_commit') IN ('on', 'remote_apply'), "
 	"CASE WHEN r THEN pg_is_wal_replay_paused() END FROM pg_is_in_recovery() r";
-enum { AT_END, STANDBY, OWN, THEIRS, WAITS, DURABLE, PAUSED, COLUMNS };
+enum { AT_END, STANDBY, OWN, THEIRS, STANDBY_LSNS, NAMES, OUR_NAMES, DURABLE, PAUSED, COLUMNS };
 
 /* These override any defaults that the administrator has set for all sessions. */
 static const char options[] =
@@ -39,18 +41,35 @@ static const char options[] =
 	"-c statement_timeout=0 -c default_transaction_read_only=off "
 	"-c default_transaction_isolation=read\\ committed";
 
-PGconn *prober_connect(const struct pg_instance *instance,
-		       PGconn *(*start)(const char *const *, const char *const *, int))
+static PGconn *connect_locally(const struct pg_instance *instance, bool replication,
+			       PGconn *(*start)(const char *const *, const char *const *, int))
 {
-	static const char *const keys[] = {"host",    "port", "dbname", "user", "application_name",
-					   "options", NULL};
+	static const char *const keys[] = {
+		"host",	   "port",	  "dbname", "user", "application_name",
+		"options", "replication", NULL};
 	char sockets[PATH_MAX], port[8];
-	const char *const values[] = {sockets,	      port,	  "postgres",
-				      instance->user, "holdfast", options};
+	const char *const values[] = {sockets,
+				      port,
+				      "postgres",
+				      instance->user,
+				      "holdfast",
+				      options,
+				      replication ? "database" : "off"};
 
 	(void)snprintf(port, sizeof port, "%u", instance->port);
 	return pg_server_find_postmaster(instance, sockets) && sockets[0] ? start(keys, values, 0)
 									  : NULL;
+}
+
+PGconn *prober_connect(const struct pg_instance *instance,
+		       PGconn *(*start)(const char *const *, const char *const *, int))
+{
+	return connect_locally(instance, false, start);
+}
+
+PGconn *prober_connect_for_replication(const struct pg_instance *instance)
+{
+	return connect_locally(instance, true, PQconnectdbParams);
 }
 
 static void close_connection(struct prober *prober)
@@ -100,21 +119,24 @@ static void set_poll_events(struct prober *prober, short events)
 	prober->wait = (struct pollfd){.fd = PQsocket(prober->conn), .events = events};
 }
 
-static bool send_probe_query(struct prober *prober, const char *peer)
+static bool send_probe_query(struct prober *prober, const struct postgres_directive *directive)
 {
-	char names[NAME_SIZE + 32];
-	const char *const values[] = {peer, names};
+	char names[POSTGRES_PEERS_MAX * NAME_SIZE] = "";
+	const char *const values[] = {names};
 
-	pg_server_format_standby_names(peer, names);
+	for (size_t i = 0, n = 0; i < directive->n_peers; i++)
+		n += (size_t)snprintf(names + n, sizeof names - n, "%s%s", i ? " " : "",
+				      directive->peers[i].name);
 	prober->pending_since = clock_boottime();
 	set_poll_events(prober, POLLIN);
-	return PQsendQueryParams(prober->conn, probe_query, 2, NULL, values, NULL, NULL, 0);
+	return PQsendQueryParams(prober->conn, probe_query, 1, NULL, values, NULL, NULL, 0);
 }
 
-static bool begin_probe(struct prober *prober, const struct pg_instance *instance, const char *peer)
+static bool begin_probe(struct prober *prober, const struct pg_instance *instance,
+			const struct postgres_directive *directive)
 {
 	if (prober->conn)
-		return send_probe_query(prober, peer);
+		return send_probe_query(prober, directive);
 	prober->conn = prober_connect(instance, PQconnectStartParams);
 	prober->connecting = true;
 	prober->pending_since = clock_boottime();
@@ -122,18 +144,33 @@ static bool begin_probe(struct prober *prober, const struct pg_instance *instanc
 	return prober->conn && PQstatus(prober->conn) != CONNECTION_BAD;
 }
 
-static bool continue_connecting(struct prober *prober, const char *peer)
+static bool continue_connecting(struct prober *prober, const struct postgres_directive *directive)
 {
 	PostgresPollingStatusType status = PQconnectPoll(prober->conn);
 
 	set_poll_events(prober, status == PGRES_POLLING_WRITING ? POLLOUT : POLLIN);
 	prober->connecting = status != PGRES_POLLING_OK;
-	return prober->connecting ? status != PGRES_POLLING_FAILED : send_probe_query(prober, peer);
+	return prober->connecting ? status != PGRES_POLLING_FAILED
+				  : send_probe_query(prober, directive);
 }
 
 static bool get_bool_column(const PGresult *result, int column)
 {
 	return *PQgetvalue(result, 0, column) == 't';
+}
+
+static void read_standby_columns(const PGresult *result, struct pg_probe *probe)
+{
+	char *at = PQgetvalue(result, 0, STANDBY_LSNS), *names = PQgetvalue(result, 0, NAMES);
+
+	probe->overridden = strcmp(names, PQgetvalue(result, 0, OUR_NAMES)) != 0;
+	(void)snprintf(probe->standby_names, sizeof probe->standby_names, "%s", names);
+	for (size_t i = 0; !probe->standby && i < POSTGRES_PEERS_MAX; i++) {
+		uint64_t lsn = probe->standby_lsn[i] = strtoull(at, &at, 10);
+
+		if (lsn && (!probe->peer_lsn || lsn < probe->peer_lsn))
+			probe->peer_lsn = lsn;
+	}
 }
 
 static bool read_probe_result(struct prober *prober)
@@ -148,31 +185,32 @@ static bool read_probe_result(struct prober *prober)
 			prober->wait.fd = -1;
 			break;
 		}
-		if (PQntuples(result) == 1 && PQnfields(result) == COLUMNS)
+		if (PQntuples(result) == 1 && PQnfields(result) == COLUMNS) {
 			prober->last = (struct pg_probe){
 				.sent_at = prober->pending_since,
 				.standby = get_bool_column(result, STANDBY),
 				.at_end = get_bool_column(result, AT_END),
 				.paused = get_bool_column(result, PAUSED),
-				.sync_commit = get_bool_column(result, WAITS),
 				.durable = get_bool_column(result, DURABLE),
 				.local_lsn = strtoull(PQgetvalue(result, 0, OWN), NULL, 10),
 				.peer_lsn = strtoull(PQgetvalue(result, 0, THEIRS), NULL, 10)};
+			read_standby_columns(result, &prober->last);
+		}
 		PQclear(result);
 	}
 	return true;
 }
 
-void prober_advance(struct prober *prober, const struct pg_instance *instance, const char *peer,
-		    uint64_t pause_us)
+void prober_advance(struct prober *prober, const struct pg_instance *instance,
+		    const struct postgres_directive *directive, uint64_t pause_us)
 {
 	bool idle = prober->pending_since.us == HA_TIME_NEVER.us, ok;
 
 	prober->due = ha_time_min(prober->due, ha_time_add(clock_boottime(), pause_us));
 	if (idle ? !ha_time_reached(prober->due, clock_boottime()) : poll(&prober->wait, 1, 0) <= 0)
 		return;
-	ok = idle		  ? begin_probe(prober, instance, peer)
-	     : prober->connecting ? continue_connecting(prober, peer)
+	ok = idle		  ? begin_probe(prober, instance, directive)
+	     : prober->connecting ? continue_connecting(prober, directive)
 				  : read_probe_result(prober);
 	if (!prober->connecting)
 		clear_refusal(prober);

@@ -15,10 +15,13 @@ struct pg_probe {
 	bool standby;
 	bool at_end;	    /* a standby has replayed all its WAL and receives no more */
 	bool paused;	    /* WAL replay is paused */
-	bool sync_commit;   /* synchronous_standby_names has our value */
+	bool overridden;    /* ALTER SYSTEM overrides our synchronous_standby_names */
 	bool durable;	    /* synchronous_commit waits for the standby's disk */
 	uint64_t local_lsn; /* flushed by a primary, or replayed by a standby */
-	uint64_t peer_lsn;  /* flushed by the peer while streaming; otherwise 0 */
+	/* flushed by the primary, or by the slowest streaming standby; 0: nothing is streaming */
+	uint64_t peer_lsn;
+	uint64_t standby_lsn[POSTGRES_PEERS_MAX]; /* flushed by each peer; 0: it is not streaming */
+	char standby_names[STANDBY_NAMES_SIZE];	  /* synchronous_standby_names */
 };
 
 struct prober {
@@ -37,13 +40,16 @@ struct prober {
 /* Call this when the server starts or has exited. */
 void prober_reset(struct prober *prober);
 /* Advances the probe. `pause_us` is the delay between a reply and the next query. */
-void prober_advance(struct prober *prober, const struct pg_instance *instance, const char *peer,
-		    uint64_t pause_us);
+void prober_advance(struct prober *prober, const struct pg_instance *instance,
+		    const struct postgres_directive *directive, uint64_t pause_us);
 /*
  * Connects to the local server as superuser, using the libpq function `start`. Returns NULL if the
  * server has no socket yet.
  */
 PGconn *prober_connect(const struct pg_instance *instance,
 		       PGconn *(*start)(const char *const *, const char *const *, int));
+
+/* Like prober_connect(), but waits, and the connection also accepts replication commands. */
+PGconn *prober_connect_for_replication(const struct pg_instance *instance);
 
 #endif

@@ -76,42 +76,46 @@ static bool peers_from_json(const json_t *list, struct postgres_directive *ret)
 
 json_t *postgres_directive_to_json(const struct postgres_directive *d)
 {
-	return json_pack("{s:s, s:o, s:o, s:s, s:I, s:b, s:b, s:b, s:I, s:b, s:b, s:I, s:o, s:b}",
-			 "other", d->peer, "theirs", addresses_to_json(d->peer_addresses), "ours",
-			 addresses_to_json(d->local_addresses), "secret", d->secret, "timeout_ms",
-			 (json_int_t)d->timeout_ms, "there", d->peer_is_member, "follow", d->follow,
-			 "old", d->stale, "chosen", (json_int_t)d->chosen, "doubt",
-			 d->newest_unknown, "go_on", d->allow_async, "change",
-			 (json_int_t)d->change, "peers", peers_to_json(d), "strict", d->strict);
+	return json_pack(
+		"{s:s, s:o, s:o, s:s, s:I, s:b, s:b, s:b, s:I, s:b, s:b, s:I, s:o, s:b, s:I}",
+		"other", d->peer, "peer_addresses", addresses_to_json(d->peer_addresses),
+		"local_addresses", addresses_to_json(d->local_addresses), "secret", d->secret,
+		"timeout_ms", (json_int_t)d->timeout_ms, "member", d->peer_is_member, "follow",
+		d->follow, "stale", d->stale, "chosen", (json_int_t)d->chosen, "newest_unknown",
+		d->newest_unknown, "recorded", d->recorded, "change", (json_int_t)d->change,
+		"peers", peers_to_json(d), "strict", d->strict, "number", (json_int_t)d->number);
 }
 
 int postgres_directive_from_json(const json_t *json, struct postgres_directive *ret)
 {
 	json_int_t timeout_ms, chosen, change;
-	int there, follow, old, doubt, go_on;
+	int member, follow, stale, newest_unknown, recorded;
 	const char *other, *secret;
 	struct postgres_directive l = {0};
-	json_t *theirs, *ours;
+	json_t *peer_addresses, *local_addresses;
 
 	if (json_unpack((json_t *)(uintptr_t)json,
 			"{s:s, s:o, s:o, s:s, s:I, s:b, s:b, s:b, s:I, s:b, s:b, s:I}", "other",
-			&other, "theirs", &theirs, "ours", &ours, "secret", &secret, "timeout_ms",
-			&timeout_ms, "there", &there, "follow", &follow, "old", &old, "chosen",
-			&chosen, "doubt", &doubt, "go_on", &go_on, "change", &change) < 0 ||
+			&other, "peer_addresses", &peer_addresses, "local_addresses",
+			&local_addresses, "secret", &secret, "timeout_ms", &timeout_ms, "member",
+			&member, "follow", &follow, "stale", &stale, "chosen", &chosen,
+			"newest_unknown", &newest_unknown, "recorded", &recorded, "change",
+			&change) < 0 ||
 	    !peers_from_json(json_object_get(json, "peers"), &l) || parse_object_name(other) < 0 ||
-	    !addresses_from_json(theirs, l.peer_addresses) ||
-	    !addresses_from_json(ours, l.local_addresses) ||
+	    !addresses_from_json(peer_addresses, l.peer_addresses) ||
+	    !addresses_from_json(local_addresses, l.local_addresses) ||
 	    !copy_validated_string(secret, "0123456789abcdef", l.secret, sizeof l.secret))
 		return -EINVAL;
 	(void)snprintf(l.peer, sizeof l.peer, "%s", other);
 	l.timeout_ms = (uint32_t)timeout_ms;
 	l.chosen = (uint32_t)chosen;
 	l.change = (uint32_t)change;
-	l.peer_is_member = there;
+	l.peer_is_member = member;
 	l.follow = follow;
-	l.stale = old;
-	l.newest_unknown = doubt;
-	l.allow_async = go_on;
+	l.stale = stale;
+	l.newest_unknown = newest_unknown;
+	l.recorded = recorded;
+	l.number = (uint32_t)json_integer_value(json_object_get(json, "number"));
 	l.strict = json_is_true(json_object_get(json, "strict"));
 	*ret = l;
 	return 0;
@@ -133,11 +137,42 @@ static void copy_printable_text(const char *text, char ret[static POSTGRES_TEXT_
 		ret[i] = (char)(text[i] < ' ' || text[i] > '~' ? '?' : text[i]);
 }
 
+static json_t *position_to_json(struct log_position position)
+{
+	return json_pack("[I, I]", (json_int_t)position.timeline, (json_int_t)position.lsn);
+}
+
+static struct log_position position_from_json(const json_t *json)
+{
+	return (struct log_position){.timeline =
+					     (uint32_t)json_integer_value(json_array_get(json, 0)),
+				     .lsn = (uint64_t)json_integer_value(json_array_get(json, 1))};
+}
+
+static json_t *replica_to_json(const struct database_observed *d)
+{
+	return json_pack("{s:o, s:b, s:b, s:b, s:b}", "position", position_to_json(d->position),
+			 "verified", d->verified, "primary", d->primary, "diverged", d->diverged,
+			 "readable", d->readable);
+}
+
+static struct database_observed replica_from_json(const json_t *json)
+{
+	return (struct database_observed){
+		.position = position_from_json(json_object_get(json, "position")),
+		.verified = json_is_true(json_object_get(json, "verified")),
+		.primary = json_is_true(json_object_get(json, "primary")),
+		.diverged = json_is_true(json_object_get(json, "diverged")),
+		.readable = json_is_true(json_object_get(json, "readable")),
+	};
+}
+
 json_t *postgres_report_to_json(const struct postgres_report *r)
 {
-	return json_pack("{s:s, s:i, s:i, s:I, s:b, s:b, s:b, s:b, s:I, s:s, s:o}", "other",
-			 r->peer, "copy", r->replica_state, "percent", r->percent, "change",
-			 (json_int_t)r->change, "promoted", r->promoted, "in_sync", r->in_sync,
+	return json_pack("{s:I, s:i, s:i, s:I, s:o, s:o, s:s, s:b, s:b, s:I, s:s, s:o}", "applied",
+			 (json_int_t)r->applied, "copy", r->replica_state, "percent", r->percent,
+			 "change", (json_int_t)r->change, "replica", replica_to_json(&r->database),
+			 "acknowledged", position_to_json(r->acknowledged), "in_sync", r->in_sync,
 			 "frozen", r->frozen, "ahead", r->ahead, "behind_bytes",
 			 (json_int_t)r->behind_bytes, "problem", r->problem, "warnings",
 			 warnings_to_json(r));
@@ -145,26 +180,26 @@ json_t *postgres_report_to_json(const struct postgres_report *r)
 
 int postgres_report_from_json(const json_t *json, struct postgres_report *ret)
 {
-	int copy, percent, promoted, in_sync, frozen, ahead;
-	const char *other, *problem;
-	json_int_t change, behind;
+	int copy, percent, frozen, ahead;
+	const char *in_sync, *problem;
+	json_int_t applied, change, behind;
 
-	if (json_unpack((json_t *)(uintptr_t)json,
-			"{s:s, s:i, s:i, s:I, s:b, s:b, s:b, s:b, s:I, s:s}", "other", &other,
-			"copy", &copy, "percent", &percent, "change", &change, "promoted",
-			&promoted, "in_sync", &in_sync, "frozen", &frozen, "ahead", &ahead,
-			"behind_bytes", &behind, "problem", &problem) < 0 ||
+	if (json_unpack((json_t *)(uintptr_t)json, "{s:I, s:i, s:i, s:I, s:s, s:b, s:b, s:I, s:s}",
+			"applied", &applied, "copy", &copy, "percent", &percent, "change", &change,
+			"in_sync", &in_sync, "frozen", &frozen, "ahead", &ahead, "behind_bytes",
+			&behind, "problem", &problem) < 0 ||
 	    copy <= REPLICA_UNKNOWN || copy >= REPLICA_STATE_COUNT_ || percent < 0 || percent > 100)
 		return -EINVAL;
 	*ret = (struct postgres_report){.replica_state = (uint8_t)copy,
 					.percent = (uint8_t)percent,
 					.change = (uint32_t)change,
-					.promoted = promoted,
-					.in_sync = in_sync,
+					.applied = (uint32_t)applied,
 					.frozen = frozen,
 					.ahead = ahead,
 					.behind_bytes = behind};
-	(void)snprintf(ret->peer, sizeof ret->peer, "%s", other);
+	ret->database = replica_from_json(json_object_get(json, "replica"));
+	ret->acknowledged = position_from_json(json_object_get(json, "acknowledged"));
+	(void)snprintf(ret->in_sync, sizeof ret->in_sync, "%s", in_sync);
 	copy_printable_text(problem, ret->problem);
 	for (size_t i = 0; i < PG_WARNING_COUNT_; i++)
 		copy_printable_text(

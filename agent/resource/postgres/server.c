@@ -84,9 +84,23 @@ bool pg_server_is_ready(const struct pg_instance *instance)
 /* ---- our settings ---- */
 
 /* With ANY, commits do not wait for a stale connection that has died unnoticed. */
-void pg_server_format_standby_names(const char *peer, char ret[static NAME_SIZE + 32])
+void pg_server_format_standby_names(const struct postgres_directive *directive,
+				    struct commit_rule rule, char ret[static STANDBY_NAMES_SIZE])
 {
-	(void)snprintf(ret, NAME_SIZE + 32, "ANY 1 (\"holdfast-%s\")", peer);
+	size_t n;
+
+	ret[0] = '\0';
+	if (!rule.acks)
+		return;
+	n = (size_t)snprintf(ret, STANDBY_NAMES_SIZE, "ANY %u (", rule.acks);
+	for (unsigned int i = 0; i < directive->n_peers; i++)
+		if (rule.standbys & 1U << i)
+			n += (size_t)snprintf(ret + n, STANDBY_NAMES_SIZE - n, "%s\"holdfast-%s\"",
+					      ret[n - 1] == '(' ? "" : ", ",
+					      directive->peers[i].name);
+	/* The list must not be empty, so a name that no standby has blocks the commits. */
+	(void)snprintf(ret + n, STANDBY_NAMES_SIZE - n, "%s)",
+		       rule.standbys ? "" : "holdfast_no_standby");
 }
 
 /*
@@ -114,7 +128,7 @@ static char *build_postgresql_conf(const struct pg_server *server,
 				   const struct postgres_directive *directive,
 				   const struct server_settings *settings)
 {
-	char admin_config[PATH_MAX], names[NAME_SIZE + 32] = "", source[PATH_MAX] = "", *text;
+	char admin_config[PATH_MAX], names[STANDBY_NAMES_SIZE], source[PATH_MAX] = "", *text;
 	enum pgdata_state state = instance->data.record.state;
 	char ssl[PATH_MAX + 128] = "";
 
@@ -124,16 +138,17 @@ static char *build_postgresql_conf(const struct pg_server *server,
 			       "ssl = on\nssl_cert_file = '%s/server.crt'\n"
 			       "ssl_key_file = '%s/server.key'\n",
 			       instance->runtime_dir, instance->runtime_dir);
-	if (settings->sync_commit)
-		pg_server_format_standby_names(directive->peer, names);
+	pg_server_format_standby_names(directive, settings->rule, names);
 	if (settings->source)
 		pg_server_format_conninfo(instance, settings->source, source, sizeof source);
 	if (asprintf(&text,
 		     "wal_keep_size = 1GB\nwal_sender_timeout = 10s\nwal_receiver_timeout = 10s\n"
 		     "wal_receiver_status_interval = 1s\ninclude '%s'\n"
 		     "synchronous_standby_names = '%s'\nprimary_conninfo = '%s'\n"
+		     "holdfast.standby_names = '%s'\n%s"
 		     "holdfast.copy = '%s'\n%s",
-		     admin_config, names, source,
+		     admin_config, names, source, names,
+		     settings->source ? "" : "recovery_min_apply_delay = 0\n",
 		     state == DATA_CONSISTENT || state == DATA_FORKED ? "whole" : "other", ssl) < 0)
 		return NULL;
 	return text;
@@ -363,31 +378,20 @@ static void print_hba_host_lines(FILE *out, const char addresses[LINKS_MAX][INET
 			      addresses[i], strchr(addresses[i], ':') ? 128 : 32);
 }
 
-static int compare_addresses(const void *a, const void *b)
-{
-	return strcmp(a, b);
-}
-
-/*
- * Adds entries for both nodes, because pg_hba.conf may be copied with the data. Their order is
- * fixed.
- */
+/* Adds entries for this node too, because pg_hba.conf may be copied with the data. */
 static char *add_hba_entries(const struct pg_instance *instance,
 			     const struct postgres_directive *directive, const char *text)
 {
-	struct postgres_directive sorted = *directive;
 	_cleanup_free_ char *lines = NULL;
-	size_t size, n = 0;
+	size_t size;
 	FILE *out = open_memstream(&lines, &size);
 
 	if (!out)
 		return NULL;
-	while (n < LINKS_MAX && sorted.peer_addresses[n][0])
-		n++;
-	qsort(sorted.peer_addresses, n, sizeof *sorted.peer_addresses, compare_addresses);
 	(void)fprintf(out, "local postgres \"%s\" peer\n", instance->user);
-	print_hba_host_lines(out, sorted.peer_addresses);
-	print_hba_host_lines(out, sorted.local_addresses);
+	for (size_t i = 0; i < directive->n_peers; i++)
+		print_hba_host_lines(out, directive->peers[i].addresses);
+	print_hba_host_lines(out, directive->local_addresses);
 	return fclose(out) == 0 ? pg_server_replace_hba_block(text, lines) : NULL;
 }
 

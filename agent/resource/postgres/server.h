@@ -7,8 +7,10 @@
 #include "include/ipc/postgres.h"
 #include "include/proc.h"
 #include "agent/resource/postgres/pgdata.h"
+#include "agent/resource/postgres/primary.h"
 
-#define SERVER_ROLE "holdfast" /* the role with which one replica connects to the other */
+#define SERVER_ROLE	   "holdfast" /* the role with which one replica connects to the other */
+#define STANDBY_NAMES_SIZE (16 + POSTGRES_PEERS_MAX * (NAME_SIZE + 16))
 
 /* The configuration of the local instance. The strings are valid for the life of the process. */
 struct pg_instance {
@@ -22,7 +24,7 @@ struct pg_instance {
 
 /* The settings that change while the server runs. */
 struct server_settings {
-	bool sync_commit;   /* commits wait for the standby */
+	struct commit_rule rule;
 	const char *source; /* address of the primary to stream from; NULL: none */
 };
 
@@ -40,8 +42,9 @@ struct pg_server {
 /* Finds a PostgreSQL program of the given major version. Returns 0 or -ENOENT. */
 _must_check_ int pg_server_find_program(unsigned int version, const char *name,
 					char ret[static PATH_MAX]);
-/* The value of synchronous_standby_names that makes commits wait. */
-void pg_server_format_standby_names(const char *peer, char ret[static NAME_SIZE + 32]);
+/* Formats a commit rule as a value of synchronous_standby_names. */
+void pg_server_format_standby_names(const struct postgres_directive *directive,
+				    struct commit_rule rule, char ret[static STANDBY_NAMES_SIZE]);
 /*
  * Formats the libpq connection string for the server at `address`. It does not contain the secret.
  */

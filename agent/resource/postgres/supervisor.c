@@ -33,6 +33,7 @@
 #define STEADY_US	(300 * USEC_PER_MSEC) /* even a rejected stream exists for a moment */
 #define REPORT_AFTER_US (5 * USEC_PER_SEC)    /* shorter failures are not reported as a problem */
 #define PAUSE_MAX_US	(60 * USEC_PER_SEC)
+#define CHECK_WAL_US	(2 * USEC_PER_SEC) /* a start that takes longer may be stuck on damaged WAL */
 
 enum supervisor_command { COMMAND_NONE, COMMAND_PROMOTE, COMMAND_DEMOTE, COMMAND_STOP };
 enum role { ROLE_STANDBY, ROLE_PROMOTING, ROLE_PRIMARY };
@@ -49,6 +50,7 @@ struct supervisor {
 	struct pg_server server;
 	struct prober prober;
 	struct pg_job job;
+	struct pg_job sync_job; /* for positions and commit rules, which must not wait for `job` */
 	enum role role;
 	bool exiting;
 	ha_time changed_at; /* when its role, or that of the peer, last changed */
@@ -59,18 +61,29 @@ struct supervisor {
 	struct postgres_report report;
 	bool has_directive, reported, prepared;
 	enum supervisor_command command;
-	bool standalone, force, urgent; /* flags of the command */
+	bool force, urgent; /* flags of the command */
 
-	struct retry starts, jobs, files;
+	struct retry starts, jobs, sync_jobs, files;
 	/* Standby only. */
 	char source[INET6_ADDRSTRLEN]; /* address that it streams from; "": none */
 	ha_time streamed_at;	       /* when it was last told to stream, or seen streaming */
 	ha_time no_stream_at;	       /* when it was last seen without a stream */
 	enum sync_action repair;       /* to be done once the server has exited */
 	bool replicas_equal;	       /* the last comparison yielded SYNC_EQUAL */
+	bool diverged;		       /* the last comparison called for a repair */
+	bool start_failed; /* the server has exited by itself, and has not answered since */
+	bool following;	   /* it has streamed from the present primary since the server started */
+	ha_time check_wal_at; /* when to look for damaged WAL if the server has not answered */
+	struct log_position position; /* the end of its WAL while it has no source (U28) */
+	struct log_position
+		caught_up_at; /* the primary's position when this server first streamed */
+	struct log_position promoted_at; /* its position before its last promotion */
+	bool verified; /* `position` includes all WAL that this replica has ever confirmed */
 	/* Primary only. */
 	struct primary_state primary;
+	uint32_t timeline;
 	bool has_role;
+	bool wake_commits; /* the commit rule has changed, and commits may wait under the old one */
 };
 
 /* ---- failures ---- */
@@ -145,15 +158,22 @@ static void start_job_if_idle(struct supervisor *k, enum pg_job_kind kind)
 		pg_job_start(&k->job, kind, k->instance, &k->directive, &k->prober.last);
 }
 
+static void start_sync_job_if_idle(struct supervisor *k, enum pg_job_kind kind)
+{
+	if (!k->sync_job.kind && retry_is_due(&k->sync_jobs))
+		pg_job_start(&k->sync_job, kind, k->instance, &k->directive, &k->prober.last);
+}
+
 /*
  * A standby is also configured for synchronous commit, so that it acknowledges nothing alone even
  * if it is promoted outside Holdfast.
  */
 static bool write_server_config(struct supervisor *k)
 {
-	const struct server_settings settings = {.sync_commit = k->role != ROLE_PRIMARY ||
-								k->primary.sync_commit,
-						 .source = k->source[0] ? k->source : NULL};
+	const struct server_settings settings = {
+		.rule = k->role == ROLE_PRIMARY ? k->primary.rule
+						: commit_rule_for_all(k->directive.n_peers),
+		.source = k->source[0] ? k->source : NULL};
 
 	if (!check_write_result(
 		    k, pg_server_write_config(&k->server, k->instance, &k->directive, &settings),
@@ -192,6 +212,8 @@ static void start_server_if_due(struct supervisor *k)
 		return;
 	prober_reset(&k->prober);
 	k->changed_at = clock_boottime();
+	if (!k->check_wal_at.us)
+		k->check_wal_at = ha_time_add(k->changed_at, CHECK_WAL_US);
 	pg_server_start(&k->server, k->instance);
 	if (!is_server_running(k))
 		schedule_retry(&k->starts, k->server.process.result.text);
@@ -201,6 +223,7 @@ static void start_server_if_due(struct supervisor *k)
 static void kill_remaining_children(struct supervisor *k)
 {
 	pg_job_cancel(&k->job);
+	pg_job_cancel(&k->sync_job);
 	proc_kill_tree(getpid());
 	while (waitpid(-1, NULL, 0) > 0)
 		;
@@ -215,6 +238,9 @@ static void on_server_exit(struct supervisor *k)
 	prober_reset(&k->prober);
 	k->source[0] = '\0';
 	k->replicas_equal = false;
+	k->position = k->caught_up_at = (struct log_position){0};
+	k->following = false;
+	k->start_failed = !requested && !answered;
 	if (k->role != ROLE_STANDBY)
 		(void)check_write_result(k, pgdata_create_standby_signal(k->data),
 					 "to its data directory");
@@ -222,7 +248,7 @@ static void on_server_exit(struct supervisor *k)
 	k->exiting |= k->role == ROLE_PRIMARY && k->command != COMMAND_DEMOTE;
 	(void)snprintf(errmsg, sizeof errmsg,
 		       "PostgreSQL has ended. Why: journalctl -t holdfast-%s", k->instance->name);
-	if (k->command == COMMAND_PROMOTE && (!requested || k->role == ROLE_PROMOTING))
+	if (k->command == COMMAND_PROMOTE && (!requested || !k->force || k->role == ROLE_PROMOTING))
 		reply_to_command(k, errmsg);
 	k->role = ROLE_STANDBY;
 	if (requested)
@@ -248,8 +274,12 @@ static void poll_server(struct supervisor *k)
 		pg_server_stop(&k->server, true);
 		return;
 	}
-	prober_advance(&k->prober, k->instance, k->directive.peer,
+	prober_advance(&k->prober, k->instance, &k->directive,
 		       poll_fast ? FAST_POLL_US : SLOW_POLL_US);
+	if (k->prober.last.sent_at.us) {
+		k->start_failed = k->job.damaged = false;
+		k->check_wal_at = HA_TIME_ZERO;
+	}
 	if (k->prober.last.sent_at.us && ha_time_since(now, k->changed_at) >= REPORT_AFTER_US)
 		k->starts = (struct retry){0};
 	if (k->prober.last.sent_at.us &&
@@ -265,6 +295,40 @@ static void set_stream_source(struct supervisor *k, const char *address)
 {
 	(void)snprintf(k->source, sizeof k->source, "%s", address);
 	k->streamed_at = clock_boottime();
+	k->following = true;
+	pg_job_cancel(&k->sync_job);
+	k->position = (struct log_position){0};
+	if (!k->caught_up_at.timeline)
+		k->caught_up_at = k->job.result->position;
+}
+
+static void on_position_read(struct supervisor *k)
+{
+	const struct pg_job_result *result = k->sync_job.result;
+
+	k->position = result->position;
+	k->verified = result->complete && k->caught_up_at.timeline &&
+		      !log_position_before(k->position, k->caught_up_at);
+}
+
+/*
+ * Reads the final position of a consistent standby that follows no primary (U28), or looks for
+ * damaged WAL if its server does not come up (U32). Returns true while a comparison with the primary
+ * has to wait for the result.
+ */
+static bool examine_local_wal(struct supervisor *k)
+{
+	if (!is_data_consistent(k) || k->following || k->position.timeline || k->job.damaged)
+		return false;
+	if (k->prober.last.sent_at.us) {
+		if (k->sync_job.kind == JOB_CHECK_WAL)
+			pg_job_cancel(&k->sync_job);
+		if (write_server_config(k))
+			start_sync_job_if_idle(k, JOB_READ_POSITION);
+	} else if (k->check_wal_at.us && ha_time_reached(k->check_wal_at, clock_boottime())) {
+		start_sync_job_if_idle(k, JOB_CHECK_WAL);
+	}
+	return is_server_running(k);
 }
 
 /* A replica may be overwritten only if the cluster does not rely on it (U25). */
@@ -278,7 +342,11 @@ static void on_compare_done(struct supervisor *k)
 {
 	enum sync_action action = k->job.result->action;
 
+	/* A server that fails to start must first be examined for damaged WAL (U32). */
+	if (action == SYNC_STREAM && is_data_consistent(k) && !k->prober.last.sent_at.us)
+		action = SYNC_UNDECIDED;
 	k->replicas_equal = action == SYNC_EQUAL;
+	k->diverged = action > SYNC_STREAM;
 	if (action == SYNC_STREAM && k->directive.follow &&
 	    k->directive.chosen == k->job.result->chosen)
 		set_stream_source(k, k->job.result->address);
@@ -322,6 +390,8 @@ static void start_resync(struct supervisor *k)
 
 static void on_resync_done(struct supervisor *k, enum pg_job_kind kind)
 {
+	k->diverged = k->start_failed = k->job.damaged = false;
+	k->caught_up_at = k->promoted_at = (struct log_position){0};
 	if (check_write_result(k, pgdata_create_standby_signal(k->data), "to its data directory") &&
 	    save_data_state(k, kind == JOB_REWIND ? DATA_REWOUND : DATA_COPIED) &&
 	    k->directive.follow)
@@ -345,8 +415,10 @@ static void check_wal_stream(struct supervisor *k)
 		k->jobs = (struct retry){0};
 		k->job.starved = false;
 	}
-	if (!k->directive.follow)
+	if (!k->directive.follow) {
 		k->source[0] = '\0';
+		k->following = k->diverged = false;
+	}
 	if (!k->source[0] || !probe->at_end || probe->peer_lsn ||
 	    ha_time_since(probe->sent_at, k->streamed_at) <
 		    (k->jobs.since.us ? STREAM_US : SLOW_POLL_US))
@@ -382,12 +454,12 @@ static void advance_standby(struct supervisor *k)
 		(void)save_data_state(k, DATA_CONSISTENT);
 	check_wal_stream(k);
 	k->replicas_equal &= k->directive.newest_unknown;
-	if (k->job.kind || k->source[0] || k->replicas_equal || !retry_is_due(&k->jobs) ||
-	    !(k->directive.follow || k->directive.newest_unknown) ||
-	    (is_data_consistent(k) && is_server_running(k) && !probe->sent_at.us))
+	if (examine_local_wal(k) || k->job.kind || k->source[0] || k->replicas_equal ||
+	    !retry_is_due(&k->jobs) || !(k->directive.follow || k->directive.newest_unknown))
 		return;
 	if (!is_server_running(k))
 		pgdata_load_state(k->data);
+	k->job.position = k->position;
 	start_job_if_idle(k, JOB_COMPARE);
 }
 
@@ -400,6 +472,27 @@ static void adopt_foreign_data(struct supervisor *k)
 		reply_to_command(k, "the copy on this node is not complete");
 	else if (ensure_no_unmanaged_server(k) && !save_data_state(k, DATA_AHEAD))
 		reply_to_command(k, k->files.errmsg);
+}
+
+/*
+ * Returns the final position to report. A timeline that never came into use does not count, or a
+ * failed promotion would rule out all other replicas (U28).
+ */
+static struct log_position get_reported_position(const struct supervisor *k)
+{
+	bool unused = k->data->record.state == DATA_FORKED && k->promoted_at.timeline &&
+		      log_position_before(k->promoted_at, k->position);
+
+	return unused ? k->promoted_at : k->position;
+}
+
+static unsigned int get_peers_in_record(const struct postgres_directive *directive)
+{
+	unsigned int set = 0;
+
+	for (unsigned int i = 0; i < directive->n_peers; i++)
+		set |= directive->peers[i].in_record ? 1U << i : 0;
+	return set;
 }
 
 static void advance_promotion(struct supervisor *k)
@@ -418,6 +511,7 @@ static void advance_promotion(struct supervisor *k)
 		return;
 	}
 	if (k->role == ROLE_STANDBY) {
+		k->promoted_at = get_reported_position(k);
 		if (!save_data_state(k, ahead ? DATA_AHEAD : DATA_FORKED)) {
 			reply_to_command(k, k->files.errmsg);
 			return;
@@ -430,39 +524,71 @@ static void advance_promotion(struct supervisor *k)
 	k->role = ROLE_PRIMARY;
 	k->changed_at = clock_boottime();
 	k->has_role = false;
-	primary_init(&k->primary, !k->standalone && !ahead, probe->sent_at);
+	k->position = (struct log_position){0};
+	pg_job_cancel(&k->sync_job);
+	/* Both are written when the state next changes, before any standby is reported. */
+	k->data->record.primary_timeline = k->timeline = pgdata_newest_timeline(k->data);
+	k->data->record.chosen = k->directive.chosen;
+	primary_init(&k->primary, k->directive.n_peers, get_peers_in_record(&k->directive),
+		     probe->sent_at);
 	reply_to_command(k, "");
+}
+
+static void update_commit_rule(struct supervisor *k)
+{
+	const struct pg_probe *probe = &k->prober.last;
+	const struct commit_rule before = k->primary.rule;
+	struct primary_input input = {.probed_at = probe->sent_at,
+				      .local_lsn = probe->local_lsn,
+				      .overridden = probe->overridden || !probe->durable,
+				      .strict = k->directive.strict,
+				      .timeout_us = k->directive.timeout_ms * USEC_PER_MSEC};
+
+	for (unsigned int i = 0; i < k->directive.n_peers; i++) {
+		input.standby_lsn[i] = probe->standby_lsn[i];
+		input.members |= k->directive.peers[i].member ? 1U << i : 0;
+		input.unusable |= k->directive.peers[i].unusable ? 1U << i : 0;
+	}
+	primary_update_sync_state(&k->primary, &input);
+	if (input.overridden || !commit_rule_equal(before, k->primary.rule))
+		pg_job_cancel(&k->sync_job);
+	if (commit_rule_equal(before, k->primary.rule))
+		return;
+	k->changed_at = clock_boottime();
+	k->wake_commits = before.acks && k->primary.rule.acks;
+}
+
+/* Returns whether the last probe saw the present commit rule in the server's settings. */
+static bool is_commit_rule_loaded(const struct supervisor *k)
+{
+	char names[STANDBY_NAMES_SIZE];
+
+	pg_server_format_standby_names(&k->directive, k->primary.rule, names);
+	return strcmp(names, k->prober.last.standby_names) == 0;
 }
 
 static void advance_primary(struct supervisor *k)
 {
-	const struct pg_probe *probe = &k->prober.last;
-	struct primary_state *p = &k->primary;
-	bool waited = p->sync_commit;
+	const struct primary_state *p = &k->primary;
 
-	primary_update_sync_state(
-		p, &(struct primary_input){.probed_at = probe->sent_at,
-					   .local_lsn = probe->local_lsn,
-					   .standby_lsn = probe->peer_lsn,
-					   .sync_configured = probe->sync_commit && probe->durable,
-					   .peer_is_member = k->directive.peer_is_member,
-					   .timeout_us = k->directive.timeout_ms * USEC_PER_MSEC});
-	if (k->job.kind == JOB_CONFIRM_SYNC && (!p->sync_commit || !probe->sync_commit))
-		pg_job_cancel(&k->job);
-	if (p->sync_commit != waited)
-		k->changed_at = clock_boottime();
-	if (probe->sync_commit != p->sync_commit &&
+	if (!k->prober.last.sent_at.us)
+		return;
+	update_commit_rule(k);
+	if (!is_commit_rule_loaded(k) &&
 	    ha_time_since(clock_boottime(), k->changed_at) >= REPORT_AFTER_US) {
 		k->prepared = false; /* ALTER SYSTEM may have overridden our setting */
 		k->changed_at = clock_boottime();
 	}
 	if (check_write_result(k, pgdata_create_standby_signal(k->data), "to its data directory") &&
-	    p->in_sync && p->standby_on_timeline)
+	    p->has_report && p->in_sync)
 		(void)save_data_state(k, DATA_CONSISTENT);
 	if (!k->has_role)
 		start_job_if_idle(k, JOB_CREATE_ROLE);
-	else if (primary_needs_sync_confirmation(p) && probe->sync_commit && probe->durable)
-		start_job_if_idle(k, JOB_CONFIRM_SYNC);
+	else if (is_commit_rule_loaded(k) && k->wake_commits)
+		start_sync_job_if_idle(k, JOB_WAKE_COMMITS);
+	else if (is_commit_rule_loaded(k) && primary_needs_sync_confirmation(p))
+		start_sync_job_if_idle(k,
+				       p->was_asynchronous ? JOB_CONFIRM_SYNC : JOB_CONFIRM_RULE);
 }
 
 /* ---- one iteration ---- */
@@ -481,9 +607,31 @@ static void on_job_ended(struct supervisor *k, enum pg_job_kind kind, bool ok)
 		on_resync_done(k, kind);
 	else
 		k->jobs = (struct retry){0};
-	if (kind == JOB_CONFIRM_SYNC)
-		primary_set_sync_confirmed(&k->primary, clock_boottime());
 	k->has_role |= kind == JOB_CREATE_ROLE;
+}
+
+static void poll_sync_job(struct supervisor *k)
+{
+	bool ok = false;
+	enum pg_job_kind kind = pg_job_poll(&k->sync_job, &ok);
+
+	if (!kind)
+		return;
+	if (kind == JOB_CHECK_WAL) {
+		k->job.damaged = ok && !k->prober.last.sent_at.us;
+		k->check_wal_at = ha_time_add(clock_boottime(), PAUSE_MAX_US);
+		return;
+	}
+	k->wake_commits &= kind != JOB_WAKE_COMMITS;
+	if (!ok && kind != JOB_WAKE_COMMITS) {
+		schedule_retry(&k->sync_jobs, k->sync_job.result->errmsg);
+		return;
+	}
+	k->sync_jobs = (struct retry){0};
+	if (kind == JOB_READ_POSITION)
+		on_position_read(k);
+	else if (kind != JOB_WAKE_COMMITS)
+		primary_set_sync_confirmed(&k->primary, clock_boottime());
 }
 
 /* During shutdown, a primary keeps reporting the last state of its standby, which remains true. */
@@ -507,6 +655,7 @@ static void advance_state_machine(struct supervisor *k)
 	if (k->files.since.us && ha_time_since(clock_boottime(), k->files.at) > REPORT_AFTER_US)
 		k->files = (struct retry){0};
 	poll_server(k);
+	poll_sync_job(k);
 	ended = pg_job_poll(&k->job, &ok);
 	if (ended)
 		on_job_ended(k, ended, ok);
@@ -534,15 +683,24 @@ static uint8_t get_replica_state(const struct supervisor *k)
 		return pgdata_major_version(k->data) ? REPLICA_OUTDATED : REPLICA_NONE;
 	if (!is_data_consistent(k))
 		return REPLICA_PARTIAL;
-	return is_failure_persistent(&k->starts) && !k->prober.last.sent_at.us ? REPLICA_FAILED
-									       : REPLICA_CONSISTENT;
+	if (k->role != ROLE_STANDBY || k->position.timeline)
+		return REPLICA_CONSISTENT;
+	/* The other replicas must not wait for a position that this one cannot report. */
+	if (k->prober.last.sent_at.us
+		    ? is_failure_persistent(&k->sync_jobs)
+		    : k->start_failed || k->job.damaged || k->prober.refusal[0] ||
+			      is_failure_persistent(&k->starts) || is_failure_persistent(&k->files))
+		return REPLICA_FAILED;
+	return REPLICA_CONSISTENT;
 }
 
 static const char *get_problem_text(const struct supervisor *k)
 {
-	const struct retry *const retries[] = {&k->files, &k->starts, &k->jobs};
+	const struct retry *const retries[] = {&k->files, &k->starts, &k->jobs, &k->sync_jobs};
 	const struct pg_probe *probe = &k->prober.last;
 
+	if (k->job.damaged && is_data_consistent(k))
+		return "PostgreSQL cannot start, because its WAL is damaged";
 	for (size_t i = 0; i < sizeof retries / sizeof(struct retry *); i++)
 		if (is_failure_persistent(retries[i]) &&
 		    !(retries[i] == &k->starts && probe->sent_at.us))
@@ -556,6 +714,40 @@ static const char *get_problem_text(const struct supervisor *k)
 			     : "";
 }
 
+/* Fills in the nodes for the volume record. The state file must already say the same (U20). */
+static void report_in_sync_replicas(const struct supervisor *k, struct postgres_report *r)
+{
+	const struct primary_state *p = &k->primary;
+	enum pgdata_state state = k->data->record.state;
+	size_t n;
+
+	if (k->role != ROLE_PRIMARY && k->replicas_equal && !k->command)
+		memcpy(r->in_sync, k->directive.peer, NAME_SIZE);
+	if (k->role != ROLE_PRIMARY || !p->has_report || !is_data_consistent(k) ||
+	    (p->in_sync && state != DATA_CONSISTENT))
+		return;
+	n = (size_t)snprintf(r->in_sync, sizeof r->in_sync, "%s", k->instance->node);
+	for (unsigned int i = 0; i < k->directive.n_peers; i++)
+		if (p->in_sync & 1U << i)
+			n += (size_t)snprintf(r->in_sync + n, sizeof r->in_sync - n, " %s",
+					      k->directive.peers[i].name);
+	if (p->acknowledged_lsn && state != DATA_FORKED)
+		r->acknowledged =
+			(struct log_position){.lsn = p->acknowledged_lsn, .timeline = k->timeline};
+}
+
+static struct database_observed describe_replica(const struct supervisor *k)
+{
+	const struct pg_probe *probe = &k->prober.last;
+
+	return (struct database_observed){.position = get_reported_position(k),
+					  .verified = k->position.timeline && k->verified,
+					  .primary = k->role == ROLE_PRIMARY,
+					  .diverged = k->diverged,
+					  .readable = probe->sent_at.us && !probe->paused &&
+						      !k->server.signal};
+}
+
 static void send_report_if_changed(struct supervisor *k)
 {
 	const struct pg_probe *probe = &k->prober.last;
@@ -565,26 +757,27 @@ static void send_report_if_changed(struct supervisor *k)
 		 second = probe->local_lsn + probe->peer_lsn - first;
 	struct postgres_report r = {.replica_state = get_replica_state(k),
 				    .percent = pg_job_percent_done(&k->job),
-				    .promoted = promoted,
-				    .in_sync = promoted ? k->primary.in_sync && !ahead
-							: k->replicas_equal && !k->command,
+				    .applied = k->directive.number,
+				    .database = describe_replica(k),
 				    .frozen = promoted && primary_is_frozen(&k->primary),
 				    .ahead = ahead,
 				    .behind_bytes = !probe->peer_lsn ? -1
 						    : first > second ? (int64_t)(first - second)
 								     : 0};
-	bool changed = r.promoted != last->promoted || r.in_sync != last->in_sync ||
-		       r.frozen != last->frozen || r.ahead != last->ahead ||
-		       strcmp(last->peer, k->directive.peer) != 0;
+	bool changed;
 
+	report_in_sync_replicas(k, &r);
+	changed = promoted != last->database.primary || strcmp(r.in_sync, last->in_sync) != 0 ||
+		  r.frozen != last->frozen || r.ahead != last->ahead;
 	r.change = last->change + changed;
-	memcpy(r.peer, k->directive.peer, sizeof r.peer);
 	for (const char *at = get_problem_text(k), *start = at; *at; at++)
 		r.problem[at - start] = (char)(*at & 0x80 ? '?' : *at);
 	pg_warnings_fill_report(&r);
-	if (k->reported && !changed && r.replica_state == last->replica_state &&
-	    r.percent == last->percent && r.behind_bytes == last->behind_bytes &&
-	    strcmp(r.problem, last->problem) == 0 &&
+	if (k->reported && !changed && r.applied == last->applied &&
+	    database_observed_equal(&r.database, &last->database) &&
+	    log_position_equal(r.acknowledged, last->acknowledged) &&
+	    r.replica_state == last->replica_state && r.percent == last->percent &&
+	    r.behind_bytes == last->behind_bytes && strcmp(r.problem, last->problem) == 0 &&
 	    memcmp(r.warnings, last->warnings, sizeof r.warnings) == 0)
 		return;
 	k->report = r;
@@ -594,6 +787,39 @@ static void send_report_if_changed(struct supervisor *k)
 }
 
 /* ---- directives and commands ---- */
+
+static void apply_peer_list(struct supervisor *k, const struct postgres_directive *last)
+{
+	const struct postgres_directive *d = &k->directive;
+	bool changed = false;
+
+	for (size_t i = 0; i < POSTGRES_PEERS_MAX; i++) {
+		changed |= strcmp(last->peers[i].name, d->peers[i].name) != 0;
+		if (memcmp(last->peers[i].addresses, d->peers[i].addresses,
+			   sizeof d->peers[i].addresses) != 0)
+			k->prepared = false;
+	}
+	if (!changed)
+		return;
+	pgdata_set_peer(k->data, d->n_peers == 1 ? d->peers[0].name : NULL);
+	if (k->role == ROLE_STANDBY)
+		return;
+	/* The probe's positions are in the order of the old list. */
+	prober_reset(&k->prober);
+	pg_job_cancel(&k->sync_job);
+	primary_reset_standbys(&k->primary, d->n_peers, get_peers_in_record(d), clock_boottime());
+}
+
+/* Ends the stream, and all work that is based on a comparison with the previous primary. */
+static void forget_primary(struct supervisor *k, bool other_node)
+{
+	k->source[0] = '\0';
+	k->following = false;
+	k->repair = SYNC_UNDECIDED;
+	if (k->job.kind == JOB_COMPARE ||
+	    (other_node && (k->job.kind == JOB_REWIND || k->job.kind == JOB_BASEBACKUP)))
+		pg_job_cancel(&k->job);
+}
 
 /*
  * Stores a new directive from holdfastd, and resets the state that depends on the fields that have
@@ -611,18 +837,13 @@ static void apply_directive(struct supervisor *k, const struct postgres_directiv
 	    check_write_result(k, pg_server_write_passfile(k->instance, directive),
 			       "to the run directory"))
 		k->has_role = false;
-	if (memcmp(last.peer_addresses, directive->peer_addresses, sizeof last.peer_addresses) !=
-		    0 ||
-	    memcmp(last.local_addresses, directive->local_addresses, sizeof last.local_addresses) !=
-		    0)
+	if (memcmp(last.local_addresses, directive->local_addresses, sizeof last.local_addresses) !=
+	    0)
 		k->prepared = false;
-	if (peer_changed || (directive->chosen && directive->chosen != last.chosen))
-		k->source[0] = '\0';
-	if (peer_changed) {
-		pgdata_set_peer(k->data, directive->peer);
-		primary_reset_standby(&k->primary);
-		k->prober.last.peer_lsn = 0;
-	}
+	if (peer_changed || (last.follow && !directive->follow) ||
+	    (directive->chosen && directive->chosen != last.chosen))
+		forget_primary(k, peer_changed);
+	apply_peer_list(k, &last);
 	if (last.follow != directive->follow || last.peer_is_member != directive->peer_is_member ||
 	    last.stale != directive->stale) {
 		k->changed_at = clock_boottime();
@@ -631,18 +852,17 @@ static void apply_directive(struct supervisor *k, const struct postgres_directiv
 }
 
 /*
- * Lets commits complete without the standby, if the cluster has allowed that for the state that we
- * last reported. DATA_AHEAD is written to disk first, so that even after a crash this replica is
- * known to have commits that the standby may lack (U4).
+ * Relaxes the commit rule once the cluster has stored the newest report (U4). If that report names
+ * no standby, DATA_AHEAD is written first, so that even after a crash this replica is known to have
+ * commits that the others may lack.
  */
-static void allow_async_commits(struct supervisor *k)
+static void apply_recorded_report(struct supervisor *k)
 {
-	if (k->role == ROLE_PRIMARY && !k->server.signal && k->directive.allow_async &&
-	    k->directive.change == k->report.change && primary_may_go_async(&k->primary) &&
-	    save_data_state(k, DATA_AHEAD)) {
-		primary_switch_to_async(&k->primary);
-		k->directive.allow_async = false;
-		k->changed_at = clock_boottime();
+	if (k->role == ROLE_PRIMARY && !k->server.signal && k->directive.recorded &&
+	    k->directive.change == k->report.change && k->report.in_sync[0] &&
+	    k->primary.has_report && (k->primary.in_sync || save_data_state(k, DATA_AHEAD))) {
+		primary_set_recorded(&k->primary);
+		k->directive.recorded = false;
 	}
 }
 
@@ -655,13 +875,17 @@ static void accept_command(struct supervisor *k, int client, const json_t *json)
 	k->command = strcmp(name, "promote") == 0  ? COMMAND_PROMOTE
 		     : strcmp(name, "demote") == 0 ? COMMAND_DEMOTE
 						   : COMMAND_STOP;
-	k->standalone = json_is_true(json_object_get(json, "alone"));
 	k->force = json_is_true(json_object_get(json, "force"));
 	k->urgent = json_is_true(json_object_get(json, "urgent"));
 	if (k->command != COMMAND_PROMOTE)
 		return;
 	if (k->role == ROLE_PRIMARY) {
 		reply_to_command(k, k->server.signal ? "PostgreSQL is shutting down" : "");
+		return;
+	}
+	if (!k->force && !k->position.timeline) {
+		reply_to_command(k,
+				 "PostgreSQL has restarted since the WAL positions were compared");
 		return;
 	}
 	if (is_data_consistent(k) || k->force)
@@ -682,7 +906,7 @@ static void drop_client(struct supervisor *k, int client)
 	(void)close(TAKE_FD(k->clients[client]));
 	if (client == k->daemon_client) {
 		k->daemon_client = -1;
-		k->directive.stale = k->directive.newest_unknown = k->directive.allow_async = false;
+		k->directive.stale = k->directive.newest_unknown = k->directive.recorded = false;
 		k->directive.follow &= k->source[0] != '\0';
 	}
 	if (client == k->command_client) {
@@ -715,12 +939,13 @@ static void wait_and_serve_clients(struct supervisor *k)
 {
 	bool busy = k->command || k->repair ||
 		    ha_time_since(clock_boottime(), k->changed_at) < FAST_POLL_WINDOW_US;
-	struct pollfd fds[CLIENTS_MAX + 5] = {
+	struct pollfd fds[CLIENTS_MAX + 6] = {
 		[CLIENTS_MAX] = {.fd = k->listener, .events = POLLIN},
 		{.fd = is_server_running(k) ? k->server.process.pidfd : -1, .events = POLLIN},
 		{.fd = k->job.process.pidfd, .events = POLLIN},
 		{.fd = k->job.process.output, .events = POLLIN},
-		k->prober.wait};
+		k->prober.wait,
+		{.fd = k->sync_job.process.pidfd, .events = POLLIN}};
 
 	if (k->server.signal)
 		fds[CLIENTS_MAX + 4].fd = -1;
@@ -747,14 +972,14 @@ int pg_supervisor_main(struct pg_instance *instance, int listener)
 			       /* so that no directive for a previous supervisor matches */
 			       .report.change = (uint32_t)(clock_boottime().us / USEC_PER_MSEC)};
 
-	if (pg_job_init(&k.job) < 0 || pg_warnings_init() < 0 ||
+	if (pg_job_init(&k.job) < 0 || pg_job_init(&k.sync_job) < 0 || pg_warnings_init() < 0 ||
 	    prctl(PR_SET_CHILD_SUBREAPER, 1) < 0)
 		return EXIT_FAILURE;
 	prober_reset(&k.prober);
 	pgdata_load_state(k.data);
 	while (!k.exiting) {
 		wait_and_serve_clients(&k);
-		allow_async_commits(&k);
+		apply_recorded_report(&k);
 		advance_state_machine(&k);
 		if (k.has_directive)
 			send_report_if_changed(&k);

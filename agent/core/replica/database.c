@@ -1,0 +1,305 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * Compares the WAL positions of a database's replicas before a promotion (docs/design/postgres.md,
+ * U28 to U30). The volume record alone is not enough, because a commit reaches only a majority of
+ * the replicas in the record, and because a damaged or restored disk takes a replica back in time.
+ *
+ * The comparison is made twice. The coordinator uses the positions that have arrived so far, to
+ * avoid a node that is known to be behind. The node that is assigned the database then waits for
+ * current positions, and only its check protects the data.
+ */
+#include "agent/core/state.h"
+#include "include/clone.h"
+
+/* Minimum time between two writes of the state file that only advance a position. */
+#define STORE_INTERVAL_US USEC_PER_SEC
+/* How long a promotion waits for a member whose server is in recovery, or fails to start. */
+#define RECOVERY_WAIT_US (60 * USEC_PER_SEC)
+#define FAILURE_WAIT_US	 (3 * USEC_PER_SEC)
+
+static const struct database_observed *get_replica(const struct core *c, unsigned int v,
+						   unsigned int node)
+{
+	return &c->peers[node].volumes[v].database;
+}
+
+/* Returns whether the time `at` has come. If it has not, makes the core run again then. */
+static bool check_deadline(struct core *c, ha_time at)
+{
+	if (ha_time_reached(at, c->now))
+		return true;
+	c->groups.deadline = ha_time_min(c->groups.deadline, at);
+	return false;
+}
+
+/* ---- the acknowledged position (U30) ---- */
+
+static bool raise_acknowledged(struct core *c, unsigned int v, struct log_position position)
+{
+	if (!log_position_before(c->desired.volumes[v].acknowledged, position))
+		return false;
+	c->desired.volumes[v].acknowledged = position;
+	c->replicas.positions_unsaved = true;
+	return true;
+}
+
+void database_merge_record(struct core *c, unsigned int v, const struct volume_desired *record,
+			   bool newer)
+{
+	const struct volume_desired older = newer ? c->desired.volumes[v] : *record;
+
+	if (newer)
+		c->desired.volumes[v] = *record;
+	if (older.history == c->desired.volumes[v].history &&
+	    raise_acknowledged(c, v, older.acknowledged))
+		core_set_pending(c, TODO_PLACE);
+}
+
+void database_store_positions(struct core *c)
+{
+	if (!c->replicas.positions_unsaved || !check_deadline(c, c->replicas.save_positions_at))
+		return;
+	c->replicas.positions_unsaved = false;
+	c->replicas.save_positions_at = ha_time_add(c->now, STORE_INTERVAL_US);
+	core_set_pending(c, TODO_PERSIST | TODO_AGAIN);
+}
+
+/* ---- comparing positions (U29) ---- */
+
+/* Returns the nodes of the record that are members or, without a view, are about to be. */
+static node_mask get_present_replicas(const struct core *c, unsigned int v)
+{
+	const struct heartbeat_header *h = local_hb(c);
+
+	return c->desired.volumes[v].up_to_date & c->cfg.volumes[v].replica_nodes &
+	       (h->installed.epoch ? h->installed.members : h->proposed | node_bit(c->self));
+}
+
+/* How the replicas of the record compare with one candidate for promotion. */
+struct comparison {
+	node_mask final;    /* replicas whose final position is known */
+	node_mask ahead;    /* those that have more WAL than the candidate */
+	node_mask verified; /* those that cannot have gone back in time */
+	node_mask pending;  /* replicas that are expected to report a position */
+	node_mask failed;   /* replicas whose server does not start */
+};
+
+/* Compares `candidate` with the present replicas. Only positions from nodes in `current` count. */
+static struct comparison compare_replicas(const struct core *c, unsigned int v,
+					  unsigned int candidate, node_mask current)
+{
+	struct log_position own = get_replica(c, v, candidate)->position;
+	struct comparison r = {0};
+	unsigned int n;
+
+	node_mask_for_each (n, get_present_replicas(c, v)) {
+		const struct database_observed *replica = get_replica(c, v, n);
+		uint8_t state = c->peers[n].volumes[v].replica_state;
+
+		if (node_mask_has(current, n) && replica->position.timeline) {
+			r.final |= node_bit(n);
+			r.ahead |= log_position_before(own, replica->position) ? node_bit(n) : 0;
+			r.verified |= replica->verified ? node_bit(n) : 0;
+		} else if (!node_mask_has(current, n) || state == REPLICA_UNKNOWN ||
+			   replica_is_consistent(state)) {
+			r.pending |= node_bit(n);
+		} else if (state == REPLICA_FAILED) {
+			r.failed |= node_bit(n);
+		}
+	}
+	return r;
+}
+
+static bool is_read_quorum(const struct core *c, unsigned int v, node_mask nodes)
+{
+	return node_mask_count(nodes) >=
+	       database_read_quorum(node_mask_count(c->desired.volumes[v].up_to_date));
+}
+
+/*
+ * Returns whether `nodes` are enough for a comparison of unverified positions. In strict mode one
+ * replica is not while another is absent: it could not commit alone, so waiting costs little.
+ */
+static bool are_enough_to_compare(const struct core *c, unsigned int v, node_mask nodes)
+{
+	return is_read_quorum(c, v, nodes) &&
+	       (!c->cfg.volumes[v].strict || node_mask_count(nodes) > 1 ||
+		get_present_replicas(c, v) == c->desired.volumes[v].up_to_date);
+}
+
+static bool lacks_acknowledged_position(const struct core *c, unsigned int v, unsigned int node)
+{
+	return log_position_before(get_replica(c, v, node)->position,
+				   c->desired.volumes[v].acknowledged);
+}
+
+bool database_rules_out_node(const struct core *c, unsigned int v, unsigned int node)
+{
+	struct comparison r;
+
+	if (!c->cfg.volumes[v].database || c->desired.volumes[v].force ||
+	    get_replica(c, v, node)->primary)
+		return false;
+	r = compare_replicas(c, v, node, votes_all_nodes(c));
+	if (!node_mask_has(r.final, node))
+		return !is_read_quorum(c, v, r.final | r.pending | node_bit(node));
+	/* A standby that has yet to notice the new primary is not behind, only late. */
+	if (node_mask_has(r.pending, c->desired.volumes[v].last_owner) &&
+	    get_replica(c, v, c->desired.volumes[v].last_owner)->primary)
+		return false;
+	if (lacks_acknowledged_position(c, v, node))
+		return true;
+	return !is_read_quorum(c, v, r.verified & ~r.ahead) &&
+	       (r.ahead || !are_enough_to_compare(c, v, r.final | r.pending));
+}
+
+/*
+ * Returns the members whose positions cannot be obsolete (U28). Such a member knows that the
+ * database is assigned to this node, so it follows no other primary, and it has sent its heartbeat
+ * after this node was last the primary.
+ */
+static node_mask get_current_reporters(struct core *c, unsigned int v)
+{
+	node_mask current = node_bit(c->self);
+	unsigned int n;
+
+	node_mask_for_each (n, local_hb(c)->installed.members & ~node_bit(c->self)) {
+		const struct heartbeat_header *h = &c->peers[n].header;
+
+		if (h->desired_digest == local_hb(c)->desired_digest &&
+		    records_peer_is_complete(c, n) &&
+		    ha_time_reached(c->replicas.entries[v].primary_until, h->peer[c->self].stamp))
+			current |= node_bit(n);
+	}
+	return current;
+}
+
+/*
+ * The local replica may be promoted if it has reached the acknowledged position, and either
+ *  1. a read quorum of verified replicas has no more WAL than it, or
+ *  2. all present replicas have reported, they are a read quorum, and none has more WAL.
+ */
+bool database_may_promote(struct core *c, unsigned int v)
+{
+	struct comparison r = compare_replicas(c, v, c->self, get_current_reporters(c, v));
+	ha_time since =
+		ha_time_max(c->replicas.entries[v].comparing_since, c->membership.installed_at);
+
+	if (c->desired.volumes[v].force)
+		return true;
+	if (!node_mask_has(r.final, c->self) || lacks_acknowledged_position(c, v, c->self))
+		return false;
+	if (is_read_quorum(c, v, r.verified & ~r.ahead))
+		return true;
+	if ((r.pending && !check_deadline(c, ha_time_add(since, RECOVERY_WAIT_US))) ||
+	    (r.failed && !check_deadline(c, ha_time_add(since, FAILURE_WAIT_US))))
+		return false;
+	return !r.ahead && are_enough_to_compare(c, v, r.final);
+}
+
+/* ---- the local replica (U28) ---- */
+
+node_mask database_primary_to_follow(const struct core *c, unsigned int v)
+{
+	const struct volume_desired *record = &c->desired.volumes[v];
+	const struct view *view = &local_hb(c)->installed;
+	uint8_t owner = record->last_owner;
+
+	if (owner == NODE_NONE || is_self(c, owner) || !get_replica(c, v, owner)->primary ||
+	    (view->epoch && !node_mask_has(view->members, owner)))
+		return 0;
+	/* A record from an earlier view may be obsolete, so it only lets a stream continue. */
+	if (!view->epoch || record->version.epoch != view->epoch)
+		return c->replicas.entries[v].directive.may_connect & node_bit(owner);
+	return node_bit(owner);
+}
+
+static bool is_position_final(const struct local_replica *replica)
+{
+	return replica->report.database.position.timeline && !replica->directive.may_connect &&
+	       replica->report.applied_directive == replica->directive.number &&
+	       replica_is_consistent(replica->report.state);
+}
+
+/* Returns whether the replica should have reported its position long ago. */
+static bool is_position_overdue(struct core *c, unsigned int v)
+{
+	struct local_replica *replica = &c->replicas.entries[v];
+	const struct database_observed *reported = &replica->report.database;
+	struct clone_input instance;
+
+	core_get_clone_input(c, c->cfg.volumes[v].resource, &instance);
+	if (!instance.should_run || !replica_is_consistent(replica->report.state) ||
+	    replica->directive.may_connect || reported->primary || is_position_final(replica) ||
+	    c->desired.volumes[v].force) {
+		replica->position_due = HA_TIME_ZERO;
+		return false;
+	}
+	if (!replica->position_due.us)
+		replica->position_due = ha_time_add(c->now, RECOVERY_WAIT_US);
+	return check_deadline(c, replica->position_due);
+}
+
+static void log_if_behind(struct core *c, unsigned int v)
+{
+	struct local_replica *replica = &c->replicas.entries[v];
+	struct log_position position = get_replica(c, v, c->self)->position;
+	struct event *e;
+
+	replica->behind_logged &= position.timeline != 0;
+	if (replica->behind_logged || !position.timeline || !local_hb(c)->installed.epoch ||
+	    !node_mask_has(c->desired.volumes[v].up_to_date, c->self) ||
+	    !database_rules_out_node(c, v, c->self) ||
+	    !(is_self(c, c->desired.volumes[v].last_owner) ||
+	      lacks_acknowledged_position(c, v, c->self)))
+		return;
+	replica->behind_logged = true;
+	e = core_log(c, EVENT_DATABASE_BEHIND, c->self, position.timeline, position.lsn);
+	e->resource = c->cfg.volumes[v].resource;
+	e->group = c->cfg.resources[e->resource].group;
+}
+
+bool database_update_local(struct core *c, unsigned int v)
+{
+	struct local_replica *replica = &c->replicas.entries[v];
+	struct database_observed *observed = &c->peers[c->self].volumes[v].database;
+	const struct database_observed before = *observed;
+	bool owner = is_self(c, c->desired.volumes[v].last_owner), ready;
+
+	*observed = replica->report.database;
+	if (!is_position_final(replica)) {
+		observed->position = (struct log_position){0};
+		observed->verified = false;
+	}
+	if (is_position_overdue(c, v))
+		c->peers[c->self].volumes[v].replica_state = REPLICA_FAILED;
+	if (before.primary)
+		replica->primary_until = c->now;
+	if (owner && observed->primary && raise_acknowledged(c, v, replica->report.acknowledged))
+		core_set_pending(c, TODO_SEND);
+	if (!replica->comparing)
+		replica->comparing_since = c->now;
+	replica->comparing = owner && observed->position.timeline && local_hb(c)->installed.epoch;
+	ready = replica->comparing && database_may_promote(c, v);
+	if (ready && !replica->position_ok)
+		core_set_pending(c, TODO_GROUPS | TODO_AGAIN);
+	replica->position_ok = ready;
+	log_if_behind(c, v);
+	return !database_observed_equal(&before, observed);
+}
+
+/* ---- groups that follow a standby (U34) ---- */
+
+node_mask database_nodes_for_readers(const struct core *c, uint16_t group, node_mask available)
+{
+	unsigned int n, v = c->cfg.groups[group].standby_of - 1U;
+	node_mask readable = 0, standbys = 0;
+
+	node_mask_for_each (n, get_present_replicas(c, v) & available) {
+		if (!get_replica(c, v, n)->readable)
+			continue;
+		readable |= node_bit(n);
+		standbys |= n != c->desired.volumes[v].last_owner ? node_bit(n) : 0;
+	}
+	return standbys ? standbys : readable;
+}

@@ -1,0 +1,41 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_LOG_POSITION_H
+#define HF_LOG_POSITION_H
+
+/* Positions in the write-ahead log (WAL) of a database, and the sizes of its quorums. */
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#define DATABASE_REPLICAS_MAX 5
+
+/* The end of a WAL record. All zeros means that the position is unknown. */
+struct log_position {
+	uint64_t lsn;	   /* offset in the WAL, in bytes */
+	uint32_t timeline; /* Each promotion begins a timeline with a higher number. */
+};
+
+/* Orders positions by timeline, and within a timeline by offset. */
+static inline bool log_position_before(struct log_position a, struct log_position b)
+{
+	return a.timeline != b.timeline ? a.timeline < b.timeline : a.lsn < b.lsn;
+}
+
+static inline bool log_position_equal(struct log_position a, struct log_position b)
+{
+	return a.timeline == b.timeline && a.lsn == b.lsn;
+}
+
+/* Returns how many of `replicas` store a commit before it is acknowledged: a majority (U21). */
+static inline unsigned int database_write_quorum(unsigned int replicas)
+{
+	return replicas / 2 + 1;
+}
+
+/* Returns how many of `replicas` are certain to overlap with every write quorum (U29). */
+static inline unsigned int database_read_quorum(unsigned int replicas)
+{
+	return replicas + 1 - database_write_quorum(replicas);
+}
+
+#endif

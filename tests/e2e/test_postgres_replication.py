@@ -1,0 +1,247 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Tests replicas that go back in time, strict mode, quorum commit and the read-only address with
+real PostgreSQL servers (docs/design/postgres.md, U28 to U34).
+"""
+import contextlib
+import glob
+import os
+import signal
+import time
+
+import pytest
+
+import ledger
+from lib import check, sh
+from postgres_cluster import Databases, pair
+
+pytestmark = pytest.mark.root
+
+READ_ADDRESS = '10.90.0.201'
+
+
+def write_rows(c):
+    """Commits some rows, and returns the WAL file and the offset at which they begin."""
+    name, offset = c.ask(
+        "SELECT file_name || ' ' || file_offset "
+        "FROM pg_walfile_name_offset(pg_current_wal_insert_lsn())"
+    )[0].split()
+    for _ in range(20):
+        n = next(c.ledger.numbers)
+        c.ask(f'INSERT INTO ledger VALUES ({n})')
+        c.ledger.acknowledged.append((n, time.monotonic(), None, 'test'))
+    return name, int(offset)
+
+
+def damage_wal(c, node, place):
+    with open(f'{c.data(node)}/pg_wal/{place[0]}', 'r+b') as f:
+        f.seek(place[1])
+        f.write(bytes(min(512, os.fstat(f.fileno()).st_size - place[1])))
+
+
+def crash_server(c, node, place):
+    c.send(node, 'postgres', signal.SIGSTOP)
+    damage_wal(c, node, place)
+    c.send(node, 'postgres', signal.SIGKILL)
+
+
+def checkpoint(c):
+    """Completes the checkpoint that follows a promotion, so that later damage is beyond it."""
+    c.ask('CHECKPOINT')
+
+
+def set_strict(c):
+    c.change('type = "postgres";', 'type = "postgres"; synchronous_strict = true;')
+
+
+def wait_position_stored(c, node):
+    """Waits for several writes of the node's state file, which happen as the position advances."""
+
+    def written_at():
+        return max(os.stat(p).st_mtime_ns for p in glob.glob(f'{c.dir}/{node}/state/state*'))
+
+    for _ in range(3):
+        last = written_at()
+        c.wait('a write of the state file', lambda t=last: written_at() != t)
+
+
+def wait_commit_rule(c, acks, standbys):
+    names = ', '.join(f'"holdfast-{node}"' for node in sorted(standbys))
+    rule = f'ANY {acks} ({names})'
+    c.wait(f'the rule {rule}', lambda: c.ask('SHOW synchronous_standby_names') == [rule])
+
+
+def test_primary_with_damaged_wal_is_not_promoted(use_cluster):
+    """The primary restarts, and its replay ends early. The standby, which has all rows, takes
+    over, and the damaged data are kept."""
+    c = use_cluster(pair())
+    checkpoint(c)
+    check(c.settle() == 'n1', 'n1 is the primary')
+    crash_server(c, 'n1', write_rows(c))
+    c.wait_written(['n2'])
+    c.settle()
+    c.check_rows('after the failover')
+    check(len(c.kept('n1')) == 1, 'the damaged data directory is kept')
+    check('on n1 is not promoted' in c.log('n1'), 'an event gives the reason')
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize('damaged', Databases.PAIR)
+def test_damaged_replica_waits_for_the_intact_one(use_cluster, damaged):
+    """All nodes lose power, and the replica that returns first has lost WAL."""
+    c = use_cluster(pair())
+    checkpoint(c)
+    c.settle()
+    place = write_rows(c)
+    wait_position_stored(c, 'n3')
+    for node in ('n3', 'n1', 'n2'):
+        c.power_off(node)
+    damage_wal(c, damaged, place)
+    c.boot(damaged)
+    c.boot('n3')
+    reason = c.wait_status_reason('n3', f'on {damaged}, lacks acknowledged commits')
+    check(f'Start or repair {c.other(damaged)}' in reason, reason)
+    c.boot(c.other(damaged))
+    check(c.settle() == c.other(damaged), 'the intact replica is promoted')
+    c.check_rows('in the end')
+
+
+@pytest.mark.slow
+def test_restored_snapshot_of_the_only_replica(use_cluster):
+    """The primary runs alone, and its disk is then rolled back. No intact copy exists, so only an
+    administrator can promote a replica."""
+    c = use_cluster(pair())
+    c.power_off('n2')
+    c.wait('asynchronous commits', lambda: c.ask('SHOW synchronous_standby_names') == [''])
+    c.send('n1', 'postgres', signal.SIGSTOP)
+    sh('cp', '-a', c.data('n1'), f'{c.dir}/snapshot')
+    c.send('n1', 'postgres', signal.SIGCONT)
+    write_rows(c)
+    wait_position_stored(c, 'n3')
+    c.power_off('n1')
+    for path in glob.glob(f'{c.data("n1")}/pg_wal/0*'):
+        os.unlink(path)
+    # The files are overwritten in place, so their inodes stay, as with a block-level snapshot.
+    sh('cp', '-aT', f'{c.dir}/snapshot', c.data('n1'))
+    for node in c.PAIR:
+        c.boot(node)
+    c.wait_status_reason('n3', 'lacks acknowledged commits. Restore the missing WAL')
+    c.cli('n3', 'postgres', 'promote', 'db', 'n1', '--accept-data-loss')
+    check(c.settle() == 'n1', 'the chosen replica is promoted')
+    c.cli('n3', 'group', 'move', 'db', 'n2', '--wait')
+    c.wait_written(['n2'])
+
+
+@pytest.mark.slow
+def test_standby_beyond_the_fork_is_not_overwritten(use_cluster):
+    """The lost commits are newer than the position that the cluster remembers, and the standby is
+    absent at the promotion. When it returns, it keeps its data and reports the loss."""
+    c = use_cluster(Databases())
+    c.set_up()
+    c.create()
+    checkpoint(c)
+    c.wait_pair()
+    c.send('n1', 'holdfast-keeper', signal.SIGSTOP)
+    place = write_rows(c)
+    for node in ('n3', 'n1', 'n2'):
+        c.power_off(node)
+    damage_wal(c, 'n1', place)
+    c.boot('n1')
+    c.boot('n3')
+    c.ask('INSERT INTO ledger VALUES (-1)')
+    c.boot('n2')
+    c.wait_status_reason('n3', 'has commits that the primary has lost')
+    check(not c.ledger.lost(lambda text: c.ask(text, 'n2')), 'the standby still has all rows')
+    os.rename(c.data('n2'), f'{c.data("n2")}.saved')
+    c.wait_pair()
+
+
+def test_strict_mode(use_cluster):
+    """No commit is acknowledged without a standby, so the standby can take over even if it was
+    down when the primary failed."""
+    c = use_cluster(pair())
+    set_strict(c)
+    c.settle()
+    c.power_off('n2')
+    c.wait_status_reason('n1', 'wait for a standby, because synchronous_strict')
+    with pytest.raises(TimeoutError):
+        ledger.run_query(c.ns('n1'), '127.0.0.1', 'INSERT INTO ledger VALUES (-1)', patience=1)
+    c.power_off('n1')
+    sh('rm', '-r', c.data('n1'))
+    for node in c.PAIR:
+        c.boot(node)
+    check(c.settle() == 'n2', 'the standby has taken over')
+    c.check_rows('after the loss of the primary')
+    c.send('n1', 'postgres', signal.SIGSTOP)
+    c.wait_status_reason('n2', 'wait for a standby, because synchronous_strict')
+    c.change('synchronous_strict = true;', '')
+    c.wait_written(['n2'])
+
+
+@contextlib.contextmanager
+def replicas(count):
+    """Creates a database on two nodes, and adds the others while clients write."""
+    with Databases(nodes=count, witnesses=()) as c:
+        c.PAIR = tuple(c.names)
+        c.set_up()
+        c.create('--standby', 'n2')
+        c.write()
+        c.change('[ "n1", "n2" ]', '[ ' + ', '.join(f'"{n}"' for n in c.names) + ' ]')
+        wait_commit_rule(c, count // 2, c.names[1:])
+        yield c
+
+
+def wait_reader(c, nodes):
+    def answered():
+        with contextlib.suppress(OSError):
+            node = ledger.run_query(c.ns('c'), READ_ADDRESS, 'SHOW ledger.node', patience=0.9)[0]
+            return node in nodes
+        return False
+
+    c.wait(f'{nodes} to answer at the read-only address', answered)
+
+
+def test_quorum_commit_and_read_only_address(use_cluster):
+    """Commits continue while the preferred standby receives nothing, and a failover then chooses
+    the other standby. The read-only address stays on a usable standby."""
+    c = use_cluster(replicas(3))
+    c.change('type = "postgres";', 'type = "postgres"; standby_timeout = "1h";')
+    c.change(
+        '{ name = "db"; nodes',
+        '{ name = "readers"; standby_of = "db"; resources = ( { type = "fip"; name = "read-ip"; '
+        f'address = "{READ_ADDRESS}/24"; }} ); }}, {{ name = "db"; nodes',
+    )
+    wait_reader(c, ['n2', 'n3'])
+    c.run_in(
+        'n2',
+        'nft',
+        'add table inet t; add chain inet t i { type filter hook input priority 0; }; add rule '
+        f'inet t i ip saddr {c.address("n1", 0)} tcp sport 5432 drop',
+    )
+    write_rows(c)
+    c.power_off('n1')
+    c.wait_written(['n3'])
+    c.check_rows('after the failover')
+    wait_reader(c, ['n2'])
+    c.send('n2', 'postgres', signal.SIGSTOP)
+    wait_reader(c, ['n3'])
+    c.send('n2', 'postgres', signal.SIGCONT)
+    c.boot('n1')
+    wait_commit_rule(c, 1, ['n1', 'n2'])
+    c.wait_pair()
+    c.cli('n3', 'group', 'move', 'db', 'n2', '--wait')
+    c.wait_written(['n2'])
+    wait_reader(c, ['n1', 'n3'])
+    c.check_rows('in the end')
+
+
+@pytest.mark.slow
+def test_four_standbys_survive_two_failures(use_cluster):
+    c = use_cluster(replicas(5))
+    for node in ('n1', 'n2'):
+        c.power_off(node)
+    primary = c.wait_written(c.names[2:])
+    c.check_rows('after the failover')
+    for node in ('n1', 'n2'):
+        c.boot(node)
+    wait_commit_rule(c, 2, set(c.names) - {primary})
+    c.check_rows('in the end')
