@@ -1199,7 +1199,7 @@ def test_key_rotation_under_load(use_cluster):
     c.signal('n2', signal.SIGHUP, tree=False)
     c.wait(
         'the complaint',
-        lambda: [x for x in log_lines(c, 'n2') if f'{c.dir}/n2/key' in x and 'again' not in x],
+        lambda: [x for x in log_lines(c, 'n2') if f'{c.dir}/n2/key' in x and 'reloaded' not in x],
     )
     # A node that has only the old key is excluded.
     write_file(f'{c.dir}/n3/key', (keys[1] + '\n').encode())

@@ -146,7 +146,8 @@ def test_setup_detects_redfish_and_ipmi(use_cluster):
     peers.write(f'{c.bmcs[1]}/power', '1\n')
     code, output = c.set_up(answer='y')
     check(
-        code == 0 and 'n1: answers (Redfish)' in output and 'n2: answers (IPMI)' in output, output
+        code == 0 and 'n1: reachable (Redfish)' in output and 'n2: reachable (IPMI)' in output,
+        output,
     )
     with open(f'{c.dir}/n2.root/etc/holdfast/holdfast.conf', encoding='utf-8') as f:
         first, _, second = f.read().partition('name = "bmc2"')

@@ -294,7 +294,7 @@ def test_watchdog_ignores_timeout(use_cluster):
     c = use_cluster(WatchdogCluster(options=['countdown=60'], seconds=2))
     c.up()
     reason = (
-        'group g is not protected if holdfastd hangs on n1: its watchdog fails: '
+        'group g is not protected if holdfastd hangs on n1: its watchdog has failed: '
         'the device does not count down'
     )
     for node in ('n1', 'n3'):

@@ -137,7 +137,7 @@ TEST(stop_kills_processes_using_mount, setup, teardown)
 		assert_int_equal(start_mount(f), MOUNT_DONE);
 		start_user_process(f, users[i], pid);
 		assert_int_equal(stop_mount(f), MOUNT_DONE);
-		assert_non_null(strstr(f->errmsg, "ended sleep ("));
+		assert_non_null(strstr(f->errmsg, "killed sleep ("));
 		assert_non_null(strstr(f->errmsg, pid));
 	}
 }
@@ -340,7 +340,7 @@ TEST(lost_reservation_is_not_retaken, setup, teardown)
 	v->node.cluster = "c";
 	v->node.name = "n1";
 	assert_int_equal(stop_mount(f), MOUNT_DONE);
-	assert_non_null(strstr(f->errmsg, "ended sleep ("));
+	assert_non_null(strstr(f->errmsg, "killed sleep ("));
 	assert_int_equal(start_mount(f), MOUNT_FAILED);
 	assert_string_equal(f->errmsg, "n2 has taken the disk");
 	assert_int_equal(target.key[1], other);
@@ -408,7 +408,7 @@ TEST(stop_kills_users_after_lazy_unmount, setup, teardown)
 	start_user_process(f, "exec sleep 1000 3>$M/file >&- 2>&-", pid);
 	must_run(f, "umount -l $M");
 	assert_int_equal(stop_mount(f), MOUNT_DONE);
-	assert_non_null(strstr(f->errmsg, "ended sleep ("));
+	assert_non_null(strstr(f->errmsg, "killed sleep ("));
 }
 
 /* Failed I/O shuts XFS down (rule E14), and stat(2) then fails for each of its files. */
@@ -427,7 +427,7 @@ TEST(xfs_shutdown, setup, teardown)
 	assert_int_equal(mount_check_health(&f->spec, false, f->errmsg), MOUNT_GONE);
 	assert_non_null(strstr(f->errmsg, "has shut down"));
 	assert_int_equal(stop_mount(f), MOUNT_DONE);
-	assert_non_null(strstr(f->errmsg, "ended sleep ("));
+	assert_non_null(strstr(f->errmsg, "killed sleep ("));
 
 	/* A start does not reuse a mount that has been shut down. */
 	assert_int_equal(start_mount(f), MOUNT_DONE);

@@ -253,7 +253,7 @@ EXECUTOR_TEST(cancel_kills_fence_process)
 	fencing_execute_action(f->fencing,
 			       &(struct core_action){.type = CORE_ACTION_FENCE_CANCEL,
 						     .fence = {.operation = 5, .target = 1}});
-	assert_done(f, 5, RESOURCE_RESULT_TIMEOUT, "was stopped");
+	assert_done(f, 5, RESOURCE_RESULT_TIMEOUT, "was cancelled");
 	assert_int_equal(proc_jobs_count_running(f->w.host.jobs), 0);
 }
 

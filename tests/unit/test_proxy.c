@@ -108,7 +108,7 @@ static int child_readers(void)
 		if (connect_host(node1, "node2", &client) < 0)
 			return 10 + i;
 	if (connect_host(node1, "node2", &client) != -EREMOTEIO ||
-	    !strstr(connect_error, "who may only read"))
+	    !strstr(connect_error, "read-only users"))
 		return 20;
 	return seteuid(0) < 0 || connect_host(node1, "node2", &client) < 0 ? 22 : 0;
 }
@@ -300,7 +300,7 @@ PROXY_TEST(wrong_key_is_rejected)
 		varlink_client_free(client);
 	}
 	expect_connect_error("node2", "rejected the cluster key");
-	wait_for_log("connection of node1 (127.5.0.1:");
+	wait_for_log("connection from node1 (127.5.0.1:");
 	wait_for_log("it uses the key 00000001, which is not in the local key file");
 	/* A different key with the same ID cannot occur by accident, but must be rejected too. */
 	node2->settings.secret[0].id = 1;

@@ -34,7 +34,7 @@ PROXY_TEST(plain_text_is_rejected)
 
 	assert_int_equal(send(fd, "{\"method\":\"io.test.Change\"}", 28, MSG_NOSIGNAL), 28);
 	expect_closed(fd);
-	wait_for_log("connection of node3 (127.5.0.3:");
+	wait_for_log("connection from node3 (127.5.0.3:");
 	wait_for_log("refused: the peer does not use TLS");
 	expect_alive();
 }
@@ -192,7 +192,7 @@ PROXY_TEST(malformed_open_line_is_rejected)
 		assert_string_equal(tls_exchange(row->line, strlen(row->line)), row->reply);
 		tls_done();
 	}
-	wait_for_log("connection of node3 (127.5.0.3:");
+	wait_for_log("connection from node3 (127.5.0.3:");
 	wait_for_log("refused: its request line is too long");
 	expect_alive();
 }
@@ -229,9 +229,9 @@ PROXY_TEST(flood_from_unknown_address)
 		for (size_t i = 0; i < COUNT(fd); i++)
 			expect_closed(fd[i]);
 	}
-	wait_for_log("connection of 127.5.0.77:");
+	wait_for_log("connection from 127.5.0.77:");
 	/* The rate limit is ten lines in ten seconds. */
-	assert_true(count_in_log("connection of 127.5.0.77:") <= 60);
+	assert_true(count_in_log("connection from 127.5.0.77:") <= 60);
 }
 
 /*

@@ -325,7 +325,7 @@ STORE_TEST(reset_of_damaged_state)
 	assert_int_equal(state_reset(scratch, NULL, &options, &out, f->error), -EBUSY);
 	close_store(f);
 	assert_int_equal(state_reset(scratch, NULL, &options, &out, f->error), -EEXIST);
-	assert_has(f->error, "sound");
+	assert_has(f->error, "intact");
 
 	flip_byte(f, STATE_FILE, 5 * 512);
 	flip_byte(f, STATE_FILE, STATE_SLOT_BYTES + 100); /* the second slot's first sector */
