@@ -1,0 +1,212 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Nodes that resemble freshly installed machines: each is a container that boots systemd, with
+Holdfast installed at its usual paths (see boot-node).
+
+Node nN has 10.0.0.N on eth0, 10.1.0.N on eth1, and a BMC at 10.80.0.10N. The client, 10.0.0.254, is
+also the gateway.
+"""
+import contextlib
+import os
+import sys
+import time
+from pathlib import Path
+
+import pexpect
+
+import loop_device
+from lib import BUILD, TOP, WAIT_TIMEOUT, build_helper, sh
+from power import PoweredCluster
+
+ENVIRONMENT = {
+    'PATH': '/usr/sbin:/usr/bin',
+    'HOME': '/root',
+    'LANG': 'C.UTF-8',
+    'TERM': 'dumb',
+    'NO_COLOR': '1',
+    'SYSTEMD_PAGER': '',
+    'PAGER': 'cat',
+    'DEBIAN_FRONTEND': 'noninteractive',
+}
+CONFIRMATION = r'\[(y/N|Y/n)\]'
+CONFIG = '/etc/holdfast/holdfast.conf'
+
+
+class Terminal:
+    """Runs shell commands on a terminal, and answers every confirmation prompt with yes."""
+
+    def __init__(self, prefix, script):
+        command = [*prefix, 'bash', '-e', '-o', 'pipefail', '-c', f'cd\n{script}']
+        self.child = pexpect.spawn(
+            command[0],
+            command[1:],
+            env=ENVIRONMENT,
+            encoding='utf-8',
+            codec_errors='replace',
+            timeout=300,
+            dimensions=(50, 100),
+        )
+        self.output = ''
+
+    def expect(self, pattern):
+        """Reads the output up to `pattern`, and returns the match."""
+        while True:
+            is_prompt = self.child.expect([pattern, CONFIRMATION])
+            self.output += self.child.before.replace('\r', '')
+            if not is_prompt:
+                return self.child.match
+            self.child.sendline('y')
+
+    def finish(self):
+        """Waits for the commands to end, and returns their exit status."""
+        self.expect(pexpect.EOF)
+        status = self.child.wait()
+        self.child.close()
+        return status
+
+
+class Machines(PoweredCluster):
+    NET = 0
+
+    def __init__(self, nodes=2):
+        super().__init__(nodes=nodes)
+        self.disks = {}  # path on the nodes -> loop device
+        self.cgroup = f'{self.cgroups()[0]}/{self.prefix}machines'
+
+    def add_disk(self, *paths):
+        """Gives all nodes an empty shared disk that has these names. Call it before up()."""
+        image = f'{self.dir}/disk{len(self.disks)}'
+        sh('truncate', '-s', '64M', image)
+        self.disks.update(dict.fromkeys(paths, loop_device.attach(image)))
+
+    def up(self, start=True):
+        image = Path(self.dir, 'image')
+        (image / 'usr/lib').mkdir(parents=True)
+        (image / 'lib').symlink_to('usr/lib')
+        sh('env', f'DESTDIR={image}', f'BUILD={BUILD}', f'{TOP}/packaging/install-files')
+        self.make_net()
+        for node in self.names:
+            self.start(node)
+        for node in self.names:
+            self.wait_booted(node)
+        return self
+
+    def make_host(self, name):
+        super().make_host(name)
+        if name in self.names:
+            self.ip(name, 'route add default via 10.0.0.254')
+
+    def start_responder(self, node):
+        """Only the services that a guide installs answer the client."""
+
+    def start(self, node, programs=None):
+        cgroup = f'{self.cgroup}/{node}-{len(self.processes)}'
+        os.makedirs(cgroup)
+        disks = ' '.join(f'{path}={device}' for path, device in self.disks.items())
+        script = (
+            f'echo $$ >{cgroup}/cgroup.procs && exec nsenter --net=/run/netns/{self.ns(node)} '
+            'unshare --mount --pid --uts --ipc --cgroup --kill-child '
+            f'{TOP}/tests/e2e/boot-node {self.dir}/{node} {self.dir}/image {node} {disks}'
+        )
+        self.agents[node] = self.spawn_on_host(['sh', '-c', script], f'{node}.log')
+
+    def init_pid(self, node):
+        """Returns the pid of the node's systemd, or None if it is not running."""
+        for pid in self.tree(node)[1:2]:
+            with contextlib.suppress(OSError):
+                if Path(f'/proc/{pid}/comm').read_text() == 'systemd\n':
+                    return pid
+        return None
+
+    def wait_booted(self, node):
+        self.wait(f'systemd on {node}', lambda: self.init_pid(node))
+        self.wait_for(node, 'systemctl is-active multi-user.target')
+
+    def wait_halted(self, node):
+        """Waits until the node has shut down, and then removes its network stack."""
+        self.wait(f'{node} to shut down', lambda: self.agents[node].poll() is not None, 180)
+        self.die(node)
+
+    def boot(self, node):
+        self.press_power_button(node)
+        self.wait_booted(node)
+
+    def path(self, node, path):
+        """Returns the path through which the test can access a file of the node."""
+        return Path(f'/proc/{self.init_pid(node)}/root{path}')
+
+    def socket(self, node):
+        return str(self.path(node, '/run/holdfast/agent.sock'))
+
+    def write(self, node, path, text):
+        self.run(node, f"mkdir -p {os.path.dirname(path)}; cat >{path} <<'END.'\n{text}END.")
+
+    def terminal(self, host, script):
+        if host == 'client':
+            return Terminal(['nsenter', f'--net=/run/netns/{self.ns("c")}'], script)
+        pid = self.init_pid(host)
+        assert pid, f'{host} is not running'
+        if 'apt install' in script:
+            script = f'apt-get -qq update\n{script}'
+        join_cgroup = 'mkdir -p $0 && echo $$ >$0/cgroup.procs && exec "$@"'
+        cgroup = f'/proc/{pid}/root/sys/fs/cgroup/terminal'
+        return Terminal(['sh', '-c', join_cgroup, cgroup, 'nsenter', '-a', f'-t{pid}'], script)
+
+    def run(self, host, script, status=0):
+        """Runs shell commands on a node or on 'client', and returns their output."""
+        terminal = self.terminal(host, script)
+        actual = terminal.finish()
+        assert actual == status, f'{host}: exit status {actual} from:\n{script}\n{terminal.output}'
+        return terminal.output
+
+    def wait_for(self, host, script, status=0):
+        """Like run(), but repeats the commands until they have the expected exit status."""
+        deadline = time.monotonic() + WAIT_TIMEOUT
+        while time.monotonic() < deadline:
+            terminal = self.terminal(host, script)
+            if terminal.finish() == status:
+                return terminal.output
+            time.sleep(0.3)
+        return self.run(host, script, status)
+
+    def wait_healthy(self):
+        for node in self.names:
+            self.wait_for(node, 'holdfast status')
+
+    def create_cluster(self, config, nodes=None):
+        self.run('n1', 'holdfast keygen /etc/holdfast/key')
+        key = self.path('n1', '/etc/holdfast/key').read_bytes()
+        for node in nodes or self.names:
+            self.path(node, '/etc/holdfast/key').touch(0o600)
+            self.path(node, '/etc/holdfast/key').write_bytes(key)
+            self.write(node, CONFIG, config)
+            self.run(node, 'systemctl enable --now holdfast')
+        for node in nodes or self.names:
+            self.wait_for(node, 'holdfast status')
+        return self
+
+    def add_watchdogs(self):
+        """Emulates /dev/watchdog until the next reboot. The device never resets its node."""
+        for node in self.names:
+            sh('cp', build_helper('watchdog_device'), str(self.path(node, '/usr/bin')))
+            self.run(
+                node,
+                'mkdir /dev/emulated; ln -s emulated/watchdog /dev/watchdog\n'
+                'systemd-run sh -c "sleep infinity | watchdog_device /dev/emulated"',
+            )
+            self.wait_for(node, 'test -e /dev/watchdog')
+
+    def tail(self):
+        for node in filter(self.init_pid, self.agents):
+            log = self.run(node, 'journalctl -n 30 -o cat || true; holdfast status || true')
+            print(f'--- {node}\n{log}', file=sys.stderr)
+        super().tail()
+
+    def kill_all_processes(self):
+        super().kill_all_processes()
+        if os.path.exists(self.cgroup):
+            events = Path(self.cgroup, 'cgroup.events')
+            self.wait('the nodes to exit', lambda: 'populated 0' in events.read_text())
+            for directory, _, _ in os.walk(self.cgroup, topdown=False):
+                os.rmdir(directory)
+        for device in set(self.disks.values()):
+            sh('losetup', '-d', device)
