@@ -85,6 +85,24 @@ def test_primary_with_damaged_wal_is_not_promoted(use_cluster):
 
 
 @pytest.mark.slow
+def test_standby_that_cannot_become_consistent_is_rebuilt(use_cluster):
+    """A clean shutdown raises the standby's minimum recovery point beyond its damaged WAL."""
+    c = use_cluster(pair())
+    checkpoint(c)
+    c.settle()
+    kept = len(c.kept('n2'))
+    place = write_rows(c)
+    written = c.ask('SELECT pg_current_wal_flush_lsn()')[0]
+    replayed = f"SELECT pg_last_wal_replay_lsn() >= '{written}'"
+    c.wait('the replay', lambda: c.ask(replayed, 'n2') == ['t'])
+    damage_wal(c, 'n2', place)
+    os.kill(c.postmaster('n2'), signal.SIGINT)
+    c.wait('a rebuild', lambda: len(c.kept('n2')) == kept + 1)
+    c.settle()
+    c.check_rows('in the end')
+
+
+@pytest.mark.slow
 @pytest.mark.parametrize('damaged', Databases.PAIR)
 def test_damaged_replica_waits_for_the_intact_one(use_cluster, damaged):
     """All nodes lose power, and the replica that returns first has lost WAL."""

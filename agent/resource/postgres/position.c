@@ -127,24 +127,25 @@ bool pg_position_is_on_other_branch(PGconn *primary, const struct pgdata *data,
 
 /* ---- damage that prevents a start (U32) ---- */
 
-/* Runs the PostgreSQL program argv[0]. Returns its exit status, or a negative number. */
+/* Runs the PostgreSQL program argv[0]. Returns its exit status, or -1. */
 static int run_tool(const struct pgdata *data, const char **argv, char *text, size_t size)
 {
-	char program[PATH_MAX];
+	char program[PATH_MAX], *env[] = {(char *)"LC_ALL=C", NULL};
 	struct proc_output output = {.data = text, .size = size - 1};
 	const char *name = argv[0];
-	int r = pg_server_find_program(pgdata_major_version(data), name, program);
+	struct proc_result result;
 
-	(void)setenv("LC_ALL", "C", 1); /* the labels in the output would be translated */
+	if (pg_server_find_program(pgdata_major_version(data), name, program) < 0)
+		return -1;
 	argv[0] = program;
-	if (r >= 0)
-		r = proc_run_command(&(struct proc_program){.argv = (char **)(uintptr_t)argv,
-
-							    .timeout_us = TOOL_TIMEOUT_US},
-				     &output);
+	result = proc_run_and_wait(&(struct proc_program){.argv = (char **)(uintptr_t)argv,
+							  .env = env,
+							  .timeout_us = TOOL_TIMEOUT_US,
+							  .dies_with_parent = true},
+				   &output);
 	argv[0] = name;
 	text[output.n] = '\0';
-	return r;
+	return result.outcome == PROC_EXITED ? result.code : -1;
 }
 
 /* Returns the number or WAL position after `label` in the output of pg_controldata, or 0. */
