@@ -22,8 +22,8 @@ struct directive_state {
 	node_mask members, in_record, unusable;
 	uint8_t peer;
 	uint8_t working_links; /* to `peer`, one bit per link */
-	bool follow, stale, maybe_stale, recorded;
-	uint8_t padding[2];
+	bool follow, stale, maybe_stale, recorded, stays_online;
+	uint8_t padding[1];
 };
 
 struct pg_replica {
@@ -193,6 +193,13 @@ static void handle_supervisor_report(struct pg_replica *replica,
 	    !log_position_equal(last.acknowledged, report->acknowledged))
 		post_replica_state(replica);
 	log_changed_warnings(replica, &last);
+	if (report->stalled && !last.stalled)
+		ctx->post_event(
+			ctx, &(struct core_event){
+				     .type = CORE_EVENT_RESOURCE_LOST,
+				     .resource_lost = {
+					     .resource = find_database_config(replica)->resource,
+					     .text = replica->report.warnings[PG_WARNING_STALL]}});
 	if (strcmp(last.problem, report->problem) == 0)
 		return;
 	event.resource = find_database_config(replica)->resource;
@@ -262,10 +269,14 @@ static struct directive_state compute_directive_state(const struct pg_replica *r
 					.chosen = replica->last_sent.chosen};
 	struct core_volume_info info;
 	struct core_self_info self;
+	struct core_group_info group;
 	const struct request_id *by = &info.desired.request;
 
 	core_get_self_info(ctx->core, now, &self);
 	core_get_volume_info(ctx->core, config_database_volume_index(ctx->config, database), &info);
+	core_get_group_info(ctx->core, ctx->config->resources[database->resource].group, now,
+			    &group);
+	state.stays_online = group.desired.target_state == TARGET_ONLINE;
 	state.number = info.directive.number;
 	state.peer = node_mask_has(peers, info.desired.last_owner)
 			     ? info.desired.last_owner
@@ -341,6 +352,7 @@ static void send_directive(struct pg_replica *replica, const struct database_con
 		.number = state->number,
 		.peer_is_member = node_mask_has(state->members, other),
 		.follow = state->follow,
+		.stays_online = state->stays_online,
 		.stale = state->stale,
 		.chosen = state->chosen,
 		.newest_unknown = state->maybe_stale,

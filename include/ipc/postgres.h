@@ -45,6 +45,7 @@ struct postgres_directive {
 	/* All other replicas, sorted by node ID. */
 	struct postgres_peer peers[POSTGRES_PEERS_MAX];
 	uint8_t n_peers;
+	bool stays_online;    /* The group should run, so another primary will follow a demotion. */
 	bool strict;	      /* Commits always need a standby. */
 	char peer[NAME_SIZE]; /* the peer to follow, if `follow` is set; otherwise any peer */
 	/* The addresses of the peer, best first, and of this node. Unused entries are "". */
@@ -84,6 +85,7 @@ enum postgres_warning {
 	PG_WARNING_HBA,	       /* pg_hba.conf differs between the nodes */
 	PG_WARNING_DURABILITY, /* a setting weakens durability */
 	PG_WARNING_RESTART,    /* a setting waits for a restart */
+	PG_WARNING_STALL,      /* the primary or its disk does not respond */
 	PG_WARNING_COUNT_
 };
 
@@ -100,9 +102,10 @@ struct postgres_report {
 	uint32_t change; /* Changes whenever the role or one of the next three fields does. */
 	/* The nodes for the volume record, separated by spaces (U22, U26); "": no report. */
 	char in_sync[DATABASE_REPLICAS_MAX * NAME_SIZE];
-	bool frozen;	      /* commits are blocked */
-	bool ahead;	      /* this replica may have acknowledged commits that the other lacks */
-	int64_t behind_bytes; /* WAL that the standby lacks; -1: unknown */
+	bool frozen;  /* commits are blocked */
+	bool ahead;   /* this replica may have acknowledged commits that the other lacks */
+	bool stalled; /* The primary was killed, although its processes may still exist (U45). */
+	int64_t behind_bytes;		  /* WAL that a standby has yet to replay; -1: unknown */
 	char problem[POSTGRES_TEXT_SIZE]; /* a problem to show to the administrator; "": none */
 	char warnings[PG_WARNING_COUNT_][POSTGRES_TEXT_SIZE]; /* by topic; "": none */
 };

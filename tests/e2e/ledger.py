@@ -94,7 +94,8 @@ def run_query(namespace, address, text, patience=60):
 class Ledger:
     TABLE = 'CREATE TABLE ledger (n bigint PRIMARY KEY)'
 
-    def __init__(self):
+    def __init__(self, session=Session):
+        self.session = session
         self.numbers = itertools.count(1)
         self.acknowledged = []  # (row number, time, server, writer name)
         self.ended = threading.Event()
@@ -116,7 +117,7 @@ class Ledger:
             with contextlib.suppress(OSError):
                 # Enter the namespace on every attempt, because a rebooted node has a new one.
                 enter_netns(namespace)
-                with contextlib.closing(Session(address, patience)) as session:
+                with contextlib.closing(self.session(address, patience)) as session:
                     while not self.ended.wait(pause):
                         n = next(self.numbers)
                         server = session.ask(

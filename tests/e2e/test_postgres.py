@@ -305,6 +305,8 @@ def test_postgres_recovers_from_interference(use_cluster):
     os.kill(checkpointer, signal.SIGCONT)
     c.settle()
     # The standby is down for so long that the primary no longer has the WAL that it needs.
+    c.ask("ALTER SYSTEM SET max_slot_wal_keep_size = '16MB'")
+    c.ask('SELECT pg_reload_conf()')
     c.cli('n3', 'server', 'stop', 'n2', '--wait', '--yes')
     for _ in range(3):
         c.ask("SELECT pg_logical_emit_message(true, 'fill', repeat('x', 15000000))")

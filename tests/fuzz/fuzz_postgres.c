@@ -4,7 +4,8 @@
  * supervisor reads. The parsers must not crash, only plain text may reach a log or a configuration
  * file, and the lines that Holdfast adds to a file must remain a single block.
  */
-#include "agent/resource/postgres/server.h"
+#include "agent/resource/postgres/archive.h"
+#include "agent/resource/postgres/files.h"
 
 #include <assert.h>
 #include <string.h>
@@ -26,6 +27,20 @@ static void fuzz_ipc_messages(const char *text)
 	json_decref(json);
 }
 
+static void fuzz_archive_names(const char *text)
+{
+	struct archive_backlog backlog;
+	struct wal_segment segment;
+	char name[WAL_NAME_SIZE];
+
+	if (pg_archive_parse_backlog(text, &backlog))
+		assert(!strchr(backlog.names, '/'));
+	if (!pg_files_parse_segment(text, 16 << 20, &segment))
+		return;
+	pg_files_format_segment(segment, 16 << 20, name);
+	assert(strcmp(name, text) == 0);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	_cleanup_free_ char *text = strndup((const char *)data, size), *once = NULL, *twice = NULL;
@@ -33,6 +48,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
 	assert(text);
 	fuzz_ipc_messages(text);
+	fuzz_archive_names(text);
 	if (pgdata_parse_record(text, &note) >= 0)
 		assert(note.state < DATA_STATE_COUNT_);
 	(void)pgdata_find_timeline_end(text, 2);

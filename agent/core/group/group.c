@@ -720,13 +720,54 @@ static void stop_resource_when_ready(struct core *c, const struct group *g, uint
 	}
 }
 
+/* Returns whether the group's floating IPs are the only dependents of `database` that still run. */
+static bool only_addresses_depend_on(const struct core *c, const struct group *g, uint16_t database)
+{
+	bool depends[RESOURCES_MAX] = {false};
+
+	depends[database] = true;
+	for (uint16_t i = (uint16_t)(database + 1); i < g->first + g->n; i++) {
+		for (uint8_t d = 0; d < c->cfg.resources[i].n_deps; d++)
+			depends[i] |= depends[c->cfg.resources[i].deps[d]];
+		if (depends[i] && !c->cfg.resources[i].address &&
+		    !counts_as_stopped(g, &c->groups.resources[i]))
+			return false;
+	}
+	return true;
+}
+
+/*
+ * In a planned stop, a database shuts down before its floating IPs are removed, so that it can close
+ * its clients' connections (U46). Returns true while the addresses have to wait.
+ */
+static bool stop_databases_before_addresses(struct core *c, uint16_t group)
+{
+	const struct group *g = &c->groups.entries[group];
+	bool stopping = false;
+
+	for (uint8_t v = 0; !g->urgent && v < c->cfg.n_volumes; v++) {
+		uint16_t i = c->cfg.volumes[v].resource;
+
+		if (!c->cfg.volumes[v].database || i == UINT16_MAX ||
+		    c->cfg.resources[i].group != group)
+			continue;
+		if (c->groups.resources[i].state == RESOURCE_ONLINE &&
+		    only_addresses_depend_on(c, g, i))
+			stop_resource(c, i);
+		stopping |= c->groups.resources[i].state == RESOURCE_STOPPING;
+	}
+	return stopping;
+}
+
 /* Dependents stop before their dependencies (G7). */
 static void stop_group_resources(struct core *c, uint16_t group)
 {
 	const struct group *g = &c->groups.entries[group];
+	bool keep_addresses = stop_databases_before_addresses(c, group);
 
 	for (uint16_t i = (uint16_t)(g->first + g->n); i-- > g->first;)
-		stop_resource_when_ready(c, g, i);
+		if (!keep_addresses || !c->cfg.resources[i].address)
+			stop_resource_when_ready(c, g, i);
 }
 
 /*

@@ -60,6 +60,23 @@ static bool runs_unmanaged_on(const struct core *c, uint16_t group, unsigned int
 }
 
 /*
+ * Returns whether a stopped group is being started and `node` was the last primary of its database.
+ * Only that node has the contents of unlogged tables (U47).
+ */
+static bool was_primary_before_stop(const struct core *c, uint16_t group, unsigned int node)
+{
+	const struct group_desired *record = &c->desired.groups[group];
+
+	for (uint8_t v = 0;
+	     record->cause == CAUSE_ADMIN && record->owner == NODE_NONE && v < c->cfg.n_volumes;
+	     v++)
+		if (c->cfg.volumes[v].database && c->cfg.volumes[v].resource != UINT16_MAX &&
+		    c->cfg.resources[c->cfg.volumes[v].resource].group == group)
+			return c->desired.volumes[v].last_owner == node;
+	return false;
+}
+
+/*
  * Returns the node on which to start the group, or NODE_NONE: the target that a request has named,
  * or otherwise the best eligible node in the group's list (G5). After a configuration change, the
  * group's previous node ranks first, unless the group is already running unmanaged on another one
@@ -84,7 +101,7 @@ uint8_t placement_select_node(const struct core *c, uint16_t group)
 				 (runs_unmanaged_on(c, group, n) ? 0 : RANK_RANGE) +
 				 (colocation_set_stays_elsewhere(c, group, n) ? 2 * RANK_RANGE : 0);
 
-		r = 2 * r + !ran;
+		r = 2 * r + !(ran || was_primary_before_stop(c, group, n));
 
 		if (!node_mask_has(nodes, n) || !placement_is_eligible(c, group, n))
 			continue;

@@ -2,6 +2,10 @@
 #include "agent/resource/postgres/jobs.h"
 
 #include "agent/resource/postgres/position.h"
+#include "agent/resource/postgres/rebuild.h"
+#include "agent/resource/postgres/slots.h"
+#include "agent/resource/postgres/switchover.h"
+#include "agent/resource/postgres/unlogged.h"
 #include "lib/util/clock.h"
 #include "lib/util/file.h"
 #include "lib/util/log.h"
@@ -14,9 +18,10 @@
 #include <sys/mman.h>
 #include <sys/pidfd.h>
 
-#define VERSION_MIN 15 /* needed for pg_rewind --config-file and the role pg_checkpoint */
-#define COMPARE_US  (30 * USEC_PER_SEC)
-#define UNIT_US	    (10 * USEC_PER_SEC) /* for systemd to finish with a server that has exited */
+#define VERSION_MIN   15 /* needed for pg_rewind --config-file and the role pg_checkpoint */
+#define ARGUMENTS_MAX 14
+#define COMPARE_US    (30 * USEC_PER_SEC)
+#define UNIT_US	      (10 * USEC_PER_SEC) /* for systemd to finish with a server that has exited */
 
 /* The arguments of the job. Each child process has its own copy. */
 static struct {
@@ -109,9 +114,13 @@ static int stop_unmanaged_server(void)
 
 static int promote_local_server(PGconn *conn)
 {
-	return exec_sql(conn, "SELECT pg_promote(false)")
-		       ? EXIT_SUCCESS
-		       : fail_job(PQerrorMessage(conn), "not promoted");
+	bool unlogged = pg_unlogged_prepare_restore(task.instance, conn);
+
+	if (!exec_sql(conn, "SELECT pg_promote(false)"))
+		return fail_job(PQerrorMessage(conn), "not promoted");
+	if (unlogged)
+		pg_unlogged_finish_restore(task.instance, conn);
+	return EXIT_SUCCESS;
 }
 
 /*
@@ -291,6 +300,24 @@ static void add_final_position(PGconn *conn, struct replica_comparison *c)
 		      pg_position_is_on_other_branch(conn, data, task.position));
 }
 
+/* Performs the steps of a rewind or base backup that can fail while the replica is still intact. */
+static int prepare_repair(PGconn *conn, const struct replica_comparison *c)
+{
+	const struct pgdata *data = &task.instance->data;
+	enum sync_action action = task.result->action;
+	int r = 0;
+
+	if (!pg_rebuild_check(data, conn, action != SYNC_REWIND, task.result->errmsg))
+		return EXIT_FAILURE;
+	if (action == SYNC_REWIND)
+		r = pg_rebuild_keep_diverged_wal(data, c->timeline, c->fork);
+	else if (action == SYNC_BASEBACKUP && c->state == DATA_FORKED)
+		r = pg_rebuild_keep_diverged_wal(data, c->timeline,
+						 c->timeline == c->primary_timeline ? 0 : c->fork);
+	return r < 0 ? fail_job(strerror(-r), "cannot keep the WAL that the primary lacks")
+		     : EXIT_SUCCESS;
+}
+
 static int compare_over_connection(PGconn *conn)
 {
 	const struct pgdata *data = &task.instance->data;
@@ -331,6 +358,9 @@ static int compare_over_connection(PGconn *conn)
 		return fail_job(
 			"",
 			"this standby has commits that the primary has lost; see \"Lost commits\" in postgresql.md");
+	if (task.result->action > SYNC_STREAM && prepare_repair(conn, &c) != EXIT_SUCCESS)
+		return EXIT_FAILURE;
+	task.result->has_slot = pg_slots_reserve(conn, task.instance->node);
 	return task.result->action == SYNC_STREAM ? skip_partial_wal_record(conn, &c)
 						  : EXIT_SUCCESS;
 }
@@ -361,7 +391,7 @@ static int compare_with_peer(void)
 static int exec_pg_program(const char *name, const char *const args[], size_t n)
 {
 	char path[PATH_MAX];
-	const char *argv[12] = {path};
+	const char *argv[ARGUMENTS_MAX + 2] = {path};
 
 	memcpy(argv + 1, args, n * sizeof *args);
 	if (task.result->version < VERSION_MIN ||
@@ -396,18 +426,32 @@ static int run_pg_rewind(void)
  */
 static int run_pg_basebackup(void)
 {
-	char source[PATH_MAX];
-	const char *const args[] = {"--pgdata",	     task.instance->data.path, "--dbname",
-				    source,	     "--checkpoint=fast",      "--progress",
-				    "--no-password", "--no-manifest",	       "--label",
-				    DATA_LABEL};
-	int r = pgdata_remove_contents(&task.instance->data);
+	char source[PATH_MAX], wal[PATH_MAX], slot[SLOT_NAME_SIZE];
+	const char *args[ARGUMENTS_MAX] = {"--pgdata",	    task.instance->data.path, "--dbname",
+					   source,	    "--checkpoint=fast",      "--progress",
+					   "--no-password", "--no-manifest",	      "--label",
+					   DATA_LABEL};
+	PGconn *conn = connect_to_peer(task.result->address);
+	int r = pg_rebuild_empty_directories(&task.instance->data, conn);
+	size_t n = 0;
 
+	PQfinish(conn);
 	if (r < 0)
-		return fail_job(strerror(-r), "cannot empty its data directory");
+		return fail_job(strerror(-r), "cannot empty the directories of the replica");
+	while (args[n])
+		n++;
+	if (pg_rebuild_find_wal_directory(&task.instance->data, wal)) {
+		args[n++] = "--waldir";
+		args[n++] = wal;
+	}
+	if (task.result->has_slot) {
+		pg_slots_format_name(task.instance->node, slot);
+		args[n++] = "--slot";
+		args[n++] = slot;
+	}
 	pg_server_format_conninfo(task.instance, task.result->address, source, sizeof source - 64);
 	(void)snprintf(source + strlen(source), 64, " application_name=pg_basebackup");
-	return exec_pg_program("pg_basebackup", args, sizeof args / sizeof *args);
+	return exec_pg_program("pg_basebackup", args, n);
 }
 
 /* ---- the child process ---- */
@@ -433,6 +477,8 @@ static int run_job_in_child(int, char **)
 		return run_on_local_server(confirm_sync_commit_active);
 	case JOB_COMPARE:
 		return compare_with_peer();
+	case JOB_PREPARE_SHUTDOWN:
+		return run_on_local_server(pg_switchover_prepare_primary);
 	case JOB_REWIND:
 		return run_pg_rewind();
 	case JOB_BASEBACKUP:

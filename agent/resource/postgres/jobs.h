@@ -15,11 +15,12 @@ enum pg_job_kind {
 	JOB_PROMOTE,	    /* promotes the local standby */
 	JOB_CREATE_ROLE,    /* creates the role with which the peer connects to this primary */
 	JOB_CONFIRM_SYNC, /* ends once a server that was asynchronous applies the commit rule (U22) */
-	JOB_CONFIRM_RULE,  /* the same for a server whose commits were synchronous before */
-	JOB_WAKE_COMMITS,  /* releases the commits that a relaxed rule allows */
-	JOB_READ_POSITION, /* determines the final position of a standby (U28) */
-	JOB_CHECK_WAL,	   /* succeeds if damaged WAL keeps the server from starting (U32) */
-	JOB_COMPARE,	   /* compares this replica with the peer's (U24) */
+	JOB_CONFIRM_RULE,     /* the same for a server whose commits were synchronous before */
+	JOB_WAKE_COMMITS,     /* releases the commits that a relaxed rule allows */
+	JOB_READ_POSITION,    /* determines the final position of a standby (U28) */
+	JOB_CHECK_WAL,	      /* succeeds if damaged WAL keeps the server from starting (U32) */
+	JOB_COMPARE,	      /* compares this replica with the peer's (U24) */
+	JOB_PREPARE_SHUTDOWN, /* shortens a planned shutdown of the primary (U46) */
 	JOB_REWIND,
 	JOB_BASEBACKUP,
 };
@@ -40,6 +41,7 @@ struct pg_job_result {
 	/* JOB_COMPARE: of the primary. JOB_READ_POSITION: of this replica. */
 	struct log_position position;
 	bool complete;			 /* JOB_READ_POSITION: all received WAL was replayed */
+	bool has_slot;			 /* The primary has a replication slot for this node. */
 	char address[INET6_ADDRSTRLEN];	 /* at which the peer replied */
 	unsigned int version;		 /* the peer's major version */
 	uint32_t chosen;		 /* from the directive in force at the comparison */

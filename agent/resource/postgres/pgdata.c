@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 #include "agent/resource/postgres/pgdata.h"
 
+#include "agent/resource/postgres/files.h"
 #include "lib/util/file.h"
 #include "lib/util/hash.h"
 
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <ftw.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -291,16 +291,7 @@ int pgdata_rename_aside(const struct pgdata *data, char ret[static PATH_MAX])
 	return file_sync_parent_dir(ret);
 }
 
-static int remove_tree_entry(const char *path, const struct stat *, int, struct FTW *where)
-{
-	return where->level == 0 || remove(path) == 0 ? 0 : errno;
-}
-
 int pgdata_remove_contents(const struct pgdata *data)
 {
-	char path[PATH_MAX];
-	int r = nftw(format_data_path(data, ".", path), remove_tree_entry, 16,
-		     FTW_DEPTH | FTW_PHYS);
-
-	return r >= 0 ? -r : errno == ENOENT ? 0 : -errno;
+	return pg_files_empty_directory(data->path);
 }

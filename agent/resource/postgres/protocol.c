@@ -77,13 +77,14 @@ static bool peers_from_json(const json_t *list, struct postgres_directive *ret)
 json_t *postgres_directive_to_json(const struct postgres_directive *d)
 {
 	return json_pack(
-		"{s:s, s:o, s:o, s:s, s:I, s:b, s:b, s:b, s:I, s:b, s:b, s:I, s:o, s:b, s:I}",
+		"{s:s, s:o, s:o, s:s, s:I, s:b, s:b, s:b, s:I, s:b, s:b, s:I, s:o, s:b, s:I, s:b}",
 		"other", d->peer, "peer_addresses", addresses_to_json(d->peer_addresses),
 		"local_addresses", addresses_to_json(d->local_addresses), "secret", d->secret,
 		"timeout_ms", (json_int_t)d->timeout_ms, "member", d->peer_is_member, "follow",
 		d->follow, "stale", d->stale, "chosen", (json_int_t)d->chosen, "newest_unknown",
 		d->newest_unknown, "recorded", d->recorded, "change", (json_int_t)d->change,
-		"peers", peers_to_json(d), "strict", d->strict, "number", (json_int_t)d->number);
+		"peers", peers_to_json(d), "strict", d->strict, "number", (json_int_t)d->number,
+		"stays_online", d->stays_online);
 }
 
 int postgres_directive_from_json(const json_t *json, struct postgres_directive *ret)
@@ -116,6 +117,7 @@ int postgres_directive_from_json(const json_t *json, struct postgres_directive *
 	l.newest_unknown = newest_unknown;
 	l.recorded = recorded;
 	l.number = (uint32_t)json_integer_value(json_object_get(json, "number"));
+	l.stays_online = json_is_true(json_object_get(json, "stays_online"));
 	l.strict = json_is_true(json_object_get(json, "strict"));
 	*ret = l;
 	return 0;
@@ -169,13 +171,13 @@ static struct database_observed replica_from_json(const json_t *json)
 
 json_t *postgres_report_to_json(const struct postgres_report *r)
 {
-	return json_pack("{s:I, s:i, s:i, s:I, s:o, s:o, s:s, s:b, s:b, s:I, s:s, s:o}", "applied",
-			 (json_int_t)r->applied, "copy", r->replica_state, "percent", r->percent,
-			 "change", (json_int_t)r->change, "replica", replica_to_json(&r->database),
-			 "acknowledged", position_to_json(r->acknowledged), "in_sync", r->in_sync,
-			 "frozen", r->frozen, "ahead", r->ahead, "behind_bytes",
-			 (json_int_t)r->behind_bytes, "problem", r->problem, "warnings",
-			 warnings_to_json(r));
+	return json_pack(
+		"{s:I, s:i, s:i, s:I, s:o, s:o, s:s, s:b, s:b, s:I, s:s, s:o, s:b}", "applied",
+		(json_int_t)r->applied, "copy", r->replica_state, "percent", r->percent, "change",
+		(json_int_t)r->change, "replica", replica_to_json(&r->database), "acknowledged",
+		position_to_json(r->acknowledged), "in_sync", r->in_sync, "frozen", r->frozen,
+		"ahead", r->ahead, "behind_bytes", (json_int_t)r->behind_bytes, "problem",
+		r->problem, "warnings", warnings_to_json(r), "stalled", r->stalled);
 }
 
 int postgres_report_from_json(const json_t *json, struct postgres_report *ret)
@@ -197,6 +199,7 @@ int postgres_report_from_json(const json_t *json, struct postgres_report *ret)
 					.frozen = frozen,
 					.ahead = ahead,
 					.behind_bytes = behind};
+	ret->stalled = json_is_true(json_object_get(json, "stalled"));
 	ret->database = replica_from_json(json_object_get(json, "replica"));
 	ret->acknowledged = position_from_json(json_object_get(json, "acknowledged"));
 	(void)snprintf(ret->in_sync, sizeof ret->in_sync, "%s", in_sync);

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 #include "agent/resource/postgres/server.h"
 
+#include "agent/resource/postgres/slots.h"
+#include "agent/resource/postgres/unlogged.h"
 #include "lib/util/clock.h"
 #include "lib/util/file.h"
 
@@ -43,6 +45,13 @@ static void find_admin_config_file(const struct pg_instance *instance, char ret[
 		(void)snprintf(ret, PATH_MAX, "%s", instance->config_file);
 	else if (access(ret, F_OK) < 0)
 		(void)snprintf(ret, PATH_MAX, "%s/postgresql.conf", instance->data.path);
+}
+
+static void find_included_config_file(const struct pg_instance *instance, char ret[static PATH_MAX])
+{
+	(void)snprintf(ret, PATH_MAX, "%s/" SERVER_FALLBACK_FILE, instance->runtime_dir);
+	if (access(ret, F_OK) < 0)
+		find_admin_config_file(instance, ret);
 }
 
 pid_t pg_server_find_postmaster(const struct pg_instance *instance,
@@ -119,6 +128,53 @@ void pg_server_format_conninfo(const struct pg_instance *instance, const char *a
 		address, instance->port, instance->runtime_dir, instance->node);
 }
 
+/* A consumer must not receive changes that a failover could undo, so it waits for the standbys. */
+static void print_synchronized_slots(FILE *out, const struct postgres_directive *directive,
+				     struct commit_rule rule)
+{
+	const char *separator = "";
+	char slot[SLOT_NAME_SIZE];
+
+	(void)fputs("synchronized_standby_slots = '", out);
+	for (unsigned int i = 0; rule.acks && i < directive->n_peers; i++) {
+		if (!(rule.standbys & 1U << i))
+			continue;
+		pg_slots_format_name(directive->peers[i].name, slot);
+		(void)fprintf(out, "%s%s", separator, slot);
+		separator = ",";
+	}
+	(void)fputs("'\n", out);
+}
+
+/* Appends the settings for slots, archiving and recovery to `base`. The caller frees the result. */
+static char *append_operational_settings(const char *base, const struct pg_instance *instance,
+					 const struct postgres_directive *directive,
+					 const struct server_settings *settings)
+{
+	_cleanup_free_ char *text = NULL;
+	char slot[SLOT_NAME_SIZE] = "";
+	size_t size;
+	FILE *out = open_memstream(&text, &size);
+
+	if (!out)
+		return NULL;
+	if (settings->source && settings->use_slot)
+		pg_slots_format_name(instance->node, slot);
+	(void)fprintf(out, "%sprimary_slot_name = '%s'\n", base, slot);
+	if (settings->failover_slots && *slot)
+		(void)fputs("sync_replication_slots = on\nhot_standby_feedback = on\n", out);
+	if (settings->failover_slots && settings->promoted)
+		print_synchronized_slots(out, directive, settings->rule);
+	if (settings->hold_wal)
+		(void)fputs("wal_keep_size = 100TB\n", out);
+	if (settings->pause_archiving)
+		(void)fputs("archive_command = ''\n", out);
+	if (settings->restore_unlogged)
+		(void)fprintf(out, "recovery_end_command = 'sh <\"%s/" UNLOGGED_SCRIPT "\"'\n",
+			      instance->runtime_dir);
+	return fclose(out) == 0 ? TAKE_PTR(text) : NULL;
+}
+
 /*
  * The administrator's file is included in the middle: it can override the settings before it, but
  * not those after it.
@@ -132,7 +188,7 @@ static char *build_postgresql_conf(const struct pg_server *server,
 	enum pgdata_state state = instance->data.record.state;
 	char ssl[PATH_MAX + 128] = "";
 
-	find_admin_config_file(instance, admin_config);
+	find_included_config_file(instance, admin_config);
 	if (server->own_certificate)
 		(void)snprintf(ssl, sizeof ssl,
 			       "ssl = on\nssl_cert_file = '%s/server.crt'\n"
@@ -178,7 +234,9 @@ int pg_server_write_config(struct pg_server *server, const struct pg_instance *i
 			   const struct postgres_directive *directive,
 			   const struct server_settings *settings)
 {
-	_cleanup_free_ char *text = build_postgresql_conf(server, instance, directive, settings);
+	_cleanup_free_ char *base = build_postgresql_conf(server, instance, directive, settings);
+	_cleanup_free_ char *text =
+		base ? append_operational_settings(base, instance, directive, settings) : NULL;
 	int r;
 
 	if (!text)
@@ -233,7 +291,6 @@ static void build_postgres_command(const struct pg_instance *instance, const cha
 				    "--recovery_target_name=",
 				    "--recovery_target_time=",
 				    "--recovery_target_xid=",
-				    "--primary_slot_name=",
 				    query_setting ? "-C" : NULL,
 				    query_setting,
 				    NULL};
@@ -248,20 +305,18 @@ static void build_postgres_command(const struct pg_instance *instance, const cha
 }
 
 /*
- * Reads a setting from the administrator's configuration. The result is "" if that file is invalid,
+ * Reads a setting from a configuration file. The result is "" if that file is invalid,
  * which the server reports when it starts.
  */
-static void query_admin_setting(const struct pg_instance *instance, const char *name,
-				char ret[static PATH_MAX])
+static void query_file_setting(const struct pg_instance *instance, const char *file,
+			       const char *name, char ret[static PATH_MAX])
 {
 	struct proc_output output = {.data = ret, .size = PATH_MAX - 1, .discard_stderr = true};
-	char admin_config[PATH_MAX];
 	struct command command;
 	struct proc_watch watch;
 
 	build_postgres_command(instance, name, &command);
-	find_admin_config_file(instance, admin_config);
-	(void)snprintf(command.file, sizeof command.file, "--config_file=%s", admin_config);
+	(void)snprintf(command.file, sizeof command.file, "--config_file=%s", file);
 	proc_watch_start(
 		&watch,
 		&(struct proc_program){.argv = command.argv, .timeout_us = HELPER_TIMEOUT_US},
@@ -269,6 +324,24 @@ static void query_admin_setting(const struct pg_instance *instance, const char *
 	proc_watch_wait(&watch);
 	ret[proc_succeeded(&watch.result) ? output.n : 0] = '\0';
 	ret[strcspn(ret, "\n")] = '\0';
+}
+
+static void query_admin_setting(const struct pg_instance *instance, const char *name,
+				char ret[static PATH_MAX])
+{
+	char file[PATH_MAX];
+
+	find_included_config_file(instance, file);
+	query_file_setting(instance, file, name, ret);
+}
+
+bool pg_server_is_admin_config_valid(const struct pg_instance *instance)
+{
+	char file[PATH_MAX], port[PATH_MAX];
+
+	find_admin_config_file(instance, file);
+	query_file_setting(instance, file, "port", port);
+	return *port;
 }
 
 /* The certificate is never verified: channel binding only requires that one exists. */
@@ -405,7 +478,8 @@ static char *drop_managed_settings(const struct pg_instance *, const struct post
 		n = strcspn(text, "\n");
 		n += text[n] == '\n';
 		if (strncmp(text, "synchronous_standby_names", 25) != 0 &&
-		    strncmp(text, "primary_conninfo", 16) != 0)
+		    strncmp(text, "primary_conninfo", 16) != 0 &&
+		    strncmp(text, "primary_slot_name", 17) != 0)
 			(void)strncat(ret, text, n);
 	}
 	return ret;

@@ -11,6 +11,8 @@
 
 #define SERVER_ROLE	   "holdfast" /* the role with which one replica connects to the other */
 #define STANDBY_NAMES_SIZE (16 + POSTGRES_PEERS_MAX * (NAME_SIZE + 16))
+/* If this file exists in the runtime directory, it replaces the administrator's (U44). */
+#define SERVER_FALLBACK_FILE "fallback.conf"
 
 /* The configuration of the local instance. The strings are valid for the life of the process. */
 struct pg_instance {
@@ -25,7 +27,13 @@ struct pg_instance {
 /* The settings that change while the server runs. */
 struct server_settings {
 	struct commit_rule rule;
-	const char *source; /* address of the primary to stream from; NULL: none */
+	const char *source;  /* address of the primary to stream from; NULL: none */
+	bool use_slot;	     /* The primary has a replication slot for this node (U42). */
+	bool failover_slots; /* There are logical slots to synchronize (U43). */
+	bool promoted;
+	bool hold_wal;	       /* No WAL may be removed (U40). */
+	bool pause_archiving;  /* The next primary will archive the remaining WAL (U46). */
+	bool restore_unlogged; /* The files of unlogged tables were saved (U47). */
 };
 
 struct pg_server {
@@ -59,6 +67,8 @@ _must_check_ int pg_server_write_config(struct pg_server *server,
 					const struct pg_instance *instance,
 					const struct postgres_directive *directive,
 					const struct server_settings *settings);
+/* Returns whether a server could start with the administrator's configuration files. Blocks. */
+bool pg_server_is_admin_config_valid(const struct pg_instance *instance);
 /* Writes the password file for libpq. Returns 0 or -errno. */
 _must_check_ int pg_server_write_passfile(const struct pg_instance *instance,
 					  const struct postgres_directive *directive);

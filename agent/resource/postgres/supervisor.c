@@ -10,17 +10,22 @@
  */
 #include "agent/resource/postgres/supervisor.h"
 
+#include "agent/resource/postgres/archive.h"
 #include "agent/resource/postgres/jobs.h"
 #include "agent/resource/postgres/primary.h"
+#include "agent/resource/postgres/rebuild.h"
+#include "agent/resource/postgres/stall.h"
+#include "agent/resource/postgres/switchover.h"
+#include "agent/resource/postgres/unlogged.h"
 #include "agent/resource/postgres/warnings.h"
 #include "lib/util/clock.h"
 #include "lib/util/log.h"
 
 #include <errno.h>
+#include <signal.h>
 #include <string.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
-#include <sys/wait.h>
 
 #define CLIENTS_MAX  4
 #define FAST_POLL_US (10 * USEC_PER_MSEC) /* poll interval while a change is expected */
@@ -51,6 +56,10 @@ struct supervisor {
 	struct prober prober;
 	struct pg_job job;
 	struct pg_job sync_job; /* for positions and commit rules, which must not wait for `job` */
+	struct pg_maintenance maintenance;
+	struct pg_stall stall;
+	const char *stalled; /* why the primary was killed, until its probe returns (U45) */
+	bool has_unlogged;   /* The files of unlogged tables were saved (U47). */
 	enum role role;
 	bool exiting;
 	ha_time changed_at; /* when its role, or that of the peer, last changed */
@@ -83,6 +92,7 @@ struct supervisor {
 	struct primary_state primary;
 	uint32_t timeline;
 	bool has_role;
+	ha_time shutdown_at; /* when the preparation of a shutdown is cut short; ZERO: none began */
 	bool wake_commits; /* the commit rule has changed, and commits may wait under the old one */
 };
 
@@ -173,7 +183,14 @@ static bool write_server_config(struct supervisor *k)
 	const struct server_settings settings = {
 		.rule = k->role == ROLE_PRIMARY ? k->primary.rule
 						: commit_rule_for_all(k->directive.n_peers),
-		.source = k->source[0] ? k->source : NULL};
+		.source = k->source[0] ? k->source : NULL,
+		.use_slot = k->job.result->has_slot,
+		.failover_slots = k->maintenance.flags->failover_slots,
+		.promoted = k->role == ROLE_PRIMARY,
+		.hold_wal = k->maintenance.flags->hold_wal,
+		.pause_archiving =
+			k->shutdown_at.us && k->directive.stays_online && k->primary.in_sync,
+		.restore_unlogged = k->has_unlogged};
 
 	if (!check_write_result(
 		    k, pg_server_write_config(&k->server, k->instance, &k->directive, &settings),
@@ -203,8 +220,15 @@ static void start_server_if_due(struct supervisor *k)
 	    !ensure_no_unmanaged_server(k))
 		return;
 	pgdata_load_state(k->data); /* an administrator may have replaced the data */
-	if (k->data->record.state < DATA_REWOUND ||
-	    !check_write_result(k, pgdata_create_standby_signal(k->data),
+	if (k->data->record.state < DATA_REWOUND)
+		return;
+	if (!k->start_failed) {
+		k->maintenance.flags->hold_wal = pg_archive_has_backlog(k->data);
+		k->maintenance.flags->failover_slots = false;
+	}
+	k->has_unlogged = pg_unlogged_save(k->instance);
+	pg_rebuild_remember_wal_directory(k->data);
+	if (!check_write_result(k, pgdata_create_standby_signal(k->data),
 				"to its data directory") ||
 	    !check_write_result(k, pg_server_ensure_certificate(&k->server, k->instance),
 				"a certificate with openssl") ||
@@ -224,9 +248,8 @@ static void kill_remaining_children(struct supervisor *k)
 {
 	pg_job_cancel(&k->job);
 	pg_job_cancel(&k->sync_job);
-	proc_kill_tree(getpid());
-	while (waitpid(-1, NULL, 0) > 0)
-		;
+	pg_stall_stop(&k->stall);
+	pg_maintenance_kill_other_children(&k->maintenance);
 }
 
 static void on_server_exit(struct supervisor *k)
@@ -240,6 +263,7 @@ static void on_server_exit(struct supervisor *k)
 	k->replicas_equal = false;
 	k->position = k->caught_up_at = (struct log_position){0};
 	k->following = false;
+	k->shutdown_at = HA_TIME_ZERO;
 	k->start_failed = !requested && !answered;
 	if (k->role != ROLE_STANDBY)
 		(void)check_write_result(k, pgdata_create_standby_signal(k->data),
@@ -296,6 +320,9 @@ static void set_stream_source(struct supervisor *k, const char *address)
 	(void)snprintf(k->source, sizeof k->source, "%s", address);
 	k->streamed_at = clock_boottime();
 	k->following = true;
+	if (k->has_unlogged)
+		pg_unlogged_discard(k->instance);
+	k->has_unlogged = false;
 	pg_job_cancel(&k->sync_job);
 	k->position = (struct log_position){0};
 	if (!k->caught_up_at.timeline)
@@ -363,8 +390,8 @@ static void start_resync(struct supervisor *k)
 	char kept[PATH_MAX];
 
 	pg_server_stop(&k->server, false);
-	if (may_overwrite_replica(k) &&
-	    (is_server_running(k) || !ensure_no_unmanaged_server(k) || !retry_is_due(&k->jobs)))
+	if (may_overwrite_replica(k) && (is_server_running(k) || k->maintenance.flags->hold_wal ||
+					 !ensure_no_unmanaged_server(k) || !retry_is_due(&k->jobs)))
 		return;
 	k->repair = SYNC_UNDECIDED;
 	pgdata_load_state(k->data);
@@ -390,6 +417,7 @@ static void start_resync(struct supervisor *k)
 
 static void on_resync_done(struct supervisor *k, enum pg_job_kind kind)
 {
+	pg_rebuild_finish(k->data);
 	k->diverged = k->start_failed = k->job.damaged = false;
 	k->caught_up_at = k->promoted_at = (struct log_position){0};
 	if (check_write_result(k, pgdata_create_standby_signal(k->data), "to its data directory") &&
@@ -519,8 +547,9 @@ static void advance_promotion(struct supervisor *k)
 		k->role = ROLE_PROMOTING;
 		start_job_if_idle(k, JOB_PROMOTE);
 	}
-	if (probe->standby)
+	if (probe->standby || (k->has_unlogged && k->job.kind == JOB_PROMOTE))
 		return;
+	k->has_unlogged = false;
 	k->role = ROLE_PRIMARY;
 	k->changed_at = clock_boottime();
 	k->has_role = false;
@@ -634,17 +663,65 @@ static void poll_sync_job(struct supervisor *k)
 		primary_set_sync_confirmed(&k->primary, clock_boottime());
 }
 
+/* Returns true while the primary keeps serving clients, to prepare a planned shutdown (U46). */
+static bool prepare_shutdown(struct supervisor *k)
+{
+	if (k->role != ROLE_PRIMARY || k->urgent || k->server.signal)
+		return false;
+	if (!k->shutdown_at.us) {
+		k->shutdown_at = ha_time_add(clock_boottime(), SWITCHOVER_PREPARE_US);
+		pg_job_cancel(&k->job);
+		(void)write_server_config(k);
+		pg_job_start(&k->job, JOB_PREPARE_SHUTDOWN, k->instance, &k->directive,
+			     &k->prober.last);
+	}
+	return k->job.kind == JOB_PREPARE_SHUTDOWN &&
+	       ha_time_before(clock_boottime(), k->shutdown_at);
+}
+
 /* During shutdown, a primary keeps reporting the last state of its standby, which remains true. */
 static void advance_demote_or_stop(struct supervisor *k)
 {
 	bool stays = k->command == COMMAND_DEMOTE && k->role == ROLE_STANDBY;
 
-	if (!stays)
+	if (!stays && !prepare_shutdown(k))
 		pg_server_stop(&k->server, k->urgent || k->role == ROLE_PROMOTING);
 	if (!stays && is_server_running(k))
 		return;
 	k->exiting |= k->command == COMMAND_STOP;
 	reply_to_command(k, "");
+}
+
+/*
+ * Kills a stalled primary if a standby can replace it (U45). Returns true as long as the disk must
+ * not be accessed. Processes that wait for the disk cannot exit, but after SIGKILL they execute no
+ * further instruction, so a demotion need not wait for them.
+ */
+static bool handle_stall(struct supervisor *k)
+{
+	const char *reason = pg_stall_check(&k->stall, k->prober.last.local_lsn,
+					    k->directive.timeout_ms * USEC_PER_MSEC);
+	bool replaceable = k->role == ROLE_PRIMARY && k->primary.has_report && k->primary.in_sync;
+
+	if (reason && replaceable && !k->stalled) {
+		pg_log_action("killed the primary, because %s", reason);
+		proc_kill_tree(k->server.process.pid);
+		k->server.signal = SIGKILL;
+		k->stalled = reason;
+	}
+	if (reason)
+		pg_warning_set(PG_WARNING_STALL, "%s", reason);
+	else
+		pg_warning_clear(PG_WARNING_STALL);
+	if (!k->stall.waited_us)
+		k->stalled = NULL;
+	if (!k->stalled)
+		return replaceable && k->server.signal && k->stall.waited_us >= USEC_PER_SEC;
+	if (k->command == COMMAND_DEMOTE || k->command == COMMAND_STOP)
+		k->role = ROLE_STANDBY;
+	k->exiting |= k->command == COMMAND_STOP;
+	reply_to_command(k, k->command == COMMAND_PROMOTE ? k->stalled : "");
+	return true;
 }
 
 static void advance_state_machine(struct supervisor *k)
@@ -654,6 +731,8 @@ static void advance_state_machine(struct supervisor *k)
 
 	if (k->files.since.us && ha_time_since(clock_boottime(), k->files.at) > REPORT_AFTER_US)
 		k->files = (struct retry){0};
+	if (handle_stall(k))
+		return;
 	poll_server(k);
 	poll_sync_job(k);
 	ended = pg_job_poll(&k->job, &ok);
@@ -673,6 +752,9 @@ static void advance_state_machine(struct supervisor *k)
 		advance_standby(k);
 	if (is_server_running(k))
 		(void)write_server_config(k);
+	pg_maintenance_update(&k->maintenance, k->instance, &k->directive, k->role == ROLE_PRIMARY);
+	if (k->role == ROLE_PRIMARY)
+		pg_stall_start(&k->stall, k->instance);
 }
 
 /* ---- reports to holdfastd ---- */
@@ -683,6 +765,8 @@ static uint8_t get_replica_state(const struct supervisor *k)
 		return pgdata_major_version(k->data) ? REPLICA_OUTDATED : REPLICA_NONE;
 	if (!is_data_consistent(k))
 		return REPLICA_PARTIAL;
+	if (k->stalled && k->role == ROLE_STANDBY)
+		return REPLICA_FAILED;
 	if (k->role != ROLE_STANDBY || k->position.timeline)
 		return REPLICA_CONSISTENT;
 	/* The other replicas must not wait for a position that this one cannot report. */
@@ -754,13 +838,16 @@ static void send_report_if_changed(struct supervisor *k)
 	const struct postgres_report *last = &k->report;
 	bool promoted = k->role == ROLE_PRIMARY, ahead = k->data->record.state == DATA_AHEAD;
 	uint64_t first = promoted ? probe->local_lsn : probe->peer_lsn,
-		 second = probe->local_lsn + probe->peer_lsn - first;
+		 second = !promoted		? probe->local_lsn
+			  : probe->replayed_lsn ? probe->replayed_lsn
+						: probe->peer_lsn;
 	struct postgres_report r = {.replica_state = get_replica_state(k),
 				    .percent = pg_job_percent_done(&k->job),
 				    .applied = k->directive.number,
 				    .database = describe_replica(k),
 				    .frozen = promoted && primary_is_frozen(&k->primary),
 				    .ahead = ahead,
+				    .stalled = promoted && k->stalled,
 				    .behind_bytes = !probe->peer_lsn ? -1
 						    : first > second ? (int64_t)(first - second)
 								     : 0};
@@ -773,7 +860,7 @@ static void send_report_if_changed(struct supervisor *k)
 	for (const char *at = get_problem_text(k), *start = at; *at; at++)
 		r.problem[at - start] = (char)(*at & 0x80 ? '?' : *at);
 	pg_warnings_fill_report(&r);
-	if (k->reported && !changed && r.applied == last->applied &&
+	if (k->reported && !changed && r.stalled == last->stalled && r.applied == last->applied &&
 	    database_observed_equal(&r.database, &last->database) &&
 	    log_position_equal(r.acknowledged, last->acknowledged) &&
 	    r.replica_state == last->replica_state && r.percent == last->percent &&
@@ -880,6 +967,7 @@ static void accept_command(struct supervisor *k, int client, const json_t *json)
 	if (k->command != COMMAND_PROMOTE)
 		return;
 	if (k->role == ROLE_PRIMARY) {
+		k->shutdown_at = HA_TIME_ZERO;
 		reply_to_command(k, k->server.signal ? "PostgreSQL is shutting down" : "");
 		return;
 	}
@@ -949,6 +1037,11 @@ static void wait_and_serve_clients(struct supervisor *k)
 
 	if (k->server.signal)
 		fds[CLIENTS_MAX + 4].fd = -1;
+	/* While handle_stall() suspends the state machine, no child process is reaped. */
+	for (size_t i = CLIENTS_MAX + 1;
+	     k->server.signal && k->stall.waited_us >= USEC_PER_SEC && i < sizeof fds / sizeof *fds;
+	     i++)
+		fds[i].fd = -1;
 	for (int i = 0; i < CLIENTS_MAX; i++)
 		fds[i] = (struct pollfd){.fd = k->clients[i], .events = POLLIN};
 	(void)poll(fds, sizeof fds / sizeof *fds,
@@ -973,6 +1066,7 @@ int pg_supervisor_main(struct pg_instance *instance, int listener)
 			       .report.change = (uint32_t)(clock_boottime().us / USEC_PER_MSEC)};
 
 	if (pg_job_init(&k.job) < 0 || pg_job_init(&k.sync_job) < 0 || pg_warnings_init() < 0 ||
+	    pg_maintenance_init(&k.maintenance) < 0 || pg_stall_init(&k.stall) < 0 ||
 	    prctl(PR_SET_CHILD_SUBREAPER, 1) < 0)
 		return EXIT_FAILURE;
 	prober_reset(&k.prober);
@@ -985,6 +1079,7 @@ int pg_supervisor_main(struct pg_instance *instance, int listener)
 			send_report_if_changed(&k);
 	}
 	kill_remaining_children(&k);
+	pg_maintenance_stop(&k.maintenance);
 	free(k.server.settings);
 	return EXIT_SUCCESS;
 }

@@ -1,0 +1,30 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_AGENT_RESOURCE_POSTGRES_ARCHIVE_H
+#define HF_AGENT_RESOURCE_POSTGRES_ARCHIVE_H
+
+/*
+ * Keeps the WAL archive complete when the primary changes (U40, U41). Only the archiver of the
+ * current primary archives. Each standby tracks which files that archiver still has to process, and
+ * gives them to its own archiver after a promotion.
+ */
+
+#include "agent/resource/postgres/maintenance.h"
+
+/* Returns whether pg_wal contains files that wait to be archived. */
+bool pg_archive_has_backlog(const struct pgdata *data);
+void pg_archive_maintain_primary(const struct maintenance_pass *pass);
+void pg_archive_maintain_standby(const struct maintenance_pass *pass);
+
+/* The contents of the file DATA.archive/backlog. */
+struct archive_backlog {
+	uint64_t system_identifier;
+	/* The primary's position. All earlier files are archived, except those in `names`. */
+	uint32_t timeline;
+	uint64_t lsn;
+	bool own; /* This node was that primary, so its status files are right for `timeline`. */
+	const char *names; /* each preceded by a space */
+};
+/* Returns false if `text` is malformed. `ret->names` points into `text`. */
+bool pg_archive_parse_backlog(const char *text, struct archive_backlog *ret);
+
+#endif

@@ -1,0 +1,16 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_AGENT_RESOURCE_POSTGRES_FALLBACK_H
+#define HF_AGENT_RESOURCE_POSTGRES_FALLBACK_H
+
+/*
+ * PostgreSQL ignores a whole reload if one line is invalid, including the settings with which
+ * Holdfast releases waiting commits. While the administrator's files are invalid, the server
+ * therefore uses a snapshot of their last valid settings (U44).
+ */
+
+#include "agent/resource/postgres/maintenance.h"
+
+/* Updates the snapshot, and creates or removes SERVER_FALLBACK_FILE. */
+void pg_fallback_check_config(const struct maintenance_pass *pass);
+
+#endif

@@ -1,0 +1,184 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#include "agent/resource/postgres/maintenance.h"
+
+#include "agent/resource/postgres/archive.h"
+#include "agent/resource/postgres/fallback.h"
+#include "agent/resource/postgres/query.h"
+#include "agent/resource/postgres/slots.h"
+#include "agent/resource/postgres/switchover.h"
+#include "agent/resource/postgres/warnings.h"
+#include "lib/util/file.h"
+#include "lib/util/hash.h"
+
+#include <errno.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/wait.h>
+
+/* After a change of roles, the first passes follow quickly, but not during the switchover. */
+#define EARLY_PASSES	  3
+#define EARLY_INTERVAL_MS 300
+#define INTERVAL_MS	  1000
+#define LAGGING_PASSES	  5
+
+/* The arguments of the process, which gets its own copy by fork(). */
+static struct maintenance_pass pass;
+static bool is_primary;
+
+PGconn *pg_maintenance_connect(const struct pg_instance *instance,
+			       const char addresses[LINKS_MAX][INET6_ADDRSTRLEN])
+{
+	static const char *const keys[] = {"dbname", "application_name", "options", NULL};
+	static const char options[] = "-c search_path=pg_catalog -c statement_timeout=60s "
+				      "-c default_transaction_isolation=read\\ committed";
+
+	for (size_t i = 0; i < LINKS_MAX && addresses[i][0]; i++) {
+		char conninfo[PATH_MAX];
+		const char *const values[] = {conninfo, "holdfast", options};
+		PGconn *conn;
+
+		pg_server_format_conninfo(instance, addresses[i], conninfo, sizeof conninfo);
+		conn = PQconnectdbParams(keys, values, 1);
+		if (PQstatus(conn) == CONNECTION_OK)
+			return conn;
+		PQfinish(conn);
+	}
+	return NULL;
+}
+
+/* Closes the connection and returns NULL, unless it works and the server has the given role. */
+static PGconn *require_role(PGconn *conn, bool primary)
+{
+	if (pg_query_number(conn, "SELECT 1 WHERE pg_is_in_recovery() <> $1", primary ? "t" : "f"))
+		return conn;
+	PQfinish(conn);
+	return NULL;
+}
+
+static void refresh_connections(void)
+{
+	/* A server that runs on foreign data is not ours. */
+	if (!pass.local && pass.instance->data.record.state != DATA_FOREIGN)
+		pass.local = prober_connect(pass.instance, PQconnectdbParams);
+	pass.local = require_role(pass.local, is_primary);
+	if (!pass.primary && !is_primary && pass.directive->follow)
+		pass.primary =
+			pg_maintenance_connect(pass.instance, pass.directive->peer_addresses);
+	pass.primary = require_role(pass.primary, true);
+}
+
+/* Warns if WAL that arrived several passes ago has not been replayed yet. */
+static void check_replay_lag(void)
+{
+	static uint64_t history[LAGGING_PASSES];
+	uint64_t *received = &history[pass.number % LAGGING_PASSES];
+	/* A startup process that waits for more WAL has only part of the next record. */
+	uint64_t replayed = pg_query_number(
+		pass.local,
+		"SELECT pg_last_wal_replay_lsn() - '0/0' FROM pg_stat_activity "
+		"WHERE backend_type = 'startup' AND wait_event IS DISTINCT FROM 'RecoveryWalStream'",
+		NULL);
+
+	if (replayed && replayed < *received)
+		pg_warning_set(
+			PG_WARNING_REPLAY_LAG,
+			"WAL replay lags by several seconds. Check this standby for long queries");
+	else
+		pg_warning_clear(PG_WARNING_REPLAY_LAG);
+	*received = pg_query_number(pass.local,
+				    "SELECT flushed_lsn - '0/0' FROM pg_stat_wal_receiver", NULL);
+}
+
+_Noreturn static int run_maintenance(int, char **)
+{
+	for (;; pass.number++) {
+		(void)poll(NULL, 0, pass.number < EARLY_PASSES ? EARLY_INTERVAL_MS : INTERVAL_MS);
+		refresh_connections();
+		pg_fallback_check_config(&pass);
+		if (is_primary) {
+			pg_archive_maintain_primary(&pass);
+			pg_slots_maintain_primary(&pass);
+		} else {
+			pg_switchover_prepare_standby(pass.local, pass.primary);
+			pg_archive_maintain_standby(&pass);
+			pg_slots_maintain_standby(&pass);
+		}
+		check_replay_lag();
+	}
+}
+
+int pg_maintenance_init(struct pg_maintenance *m)
+{
+	*m = (struct pg_maintenance){.flags = mmap(NULL, sizeof *m->flags, PROT_READ | PROT_WRITE,
+						   MAP_SHARED | MAP_ANONYMOUS, -1, 0)};
+	if (m->flags == MAP_FAILED)
+		return -errno;
+	m->flags->hold_wal = true;
+	return 0;
+}
+
+void pg_maintenance_stop(struct pg_maintenance *m)
+{
+	if (m->process.pid <= 0)
+		return;
+	proc_watch_kill(&m->process);
+	proc_watch_wait(&m->process);
+}
+
+void pg_maintenance_kill_other_children(const struct pg_maintenance *m)
+{
+	char path[64];
+
+	(void)snprintf(path, sizeof path, "/proc/self/task/%d/children", (int)getpid());
+	for (bool found = true; found;) {
+		char line[4096] = "";
+		pid_t children[256];
+		size_t n = 0;
+
+		(void)file_read_line(path, line, sizeof line);
+		for (char *at = line; n < sizeof children / sizeof *children &&
+				      (children[n] = (pid_t)strtol(at, &at, 10)) > 0;)
+			if (children[n] != m->process.pid)
+				proc_kill_tree(children[n++]);
+		found = n;
+		while (n)
+			(void)waitpid(children[--n], NULL, 0);
+	}
+}
+
+static uint32_t checksum_peers(uint32_t sum, const struct postgres_directive *d)
+{
+	if (d->follow)
+		sum = crc32c(sum, d->peer_addresses, sizeof d->peer_addresses);
+	for (const struct postgres_peer *peer = d->peers; peer < d->peers + d->n_peers; peer++) {
+		sum = crc32c(sum, peer->name, strlen(peer->name));
+		if (peer->member)
+			sum = crc32c(sum, peer->addresses, sizeof peer->addresses);
+	}
+	return sum;
+}
+
+void pg_maintenance_update(struct pg_maintenance *m, const struct pg_instance *instance,
+			   const struct postgres_directive *directive, bool promoted)
+{
+	char *argv[] = {(char *)POSTGRES_PROGRAM, NULL};
+	bool foreign = instance->data.record.state == DATA_FOREIGN;
+	uint32_t arguments = checksum_peers(2U * foreign + promoted, directive);
+
+	if (arguments != m->arguments)
+		proc_watch_kill(&m->process);
+	m->arguments = arguments;
+	if (m->process.pid > 0)
+		proc_watch_process_events(&m->process);
+	if (m->process.pid > 0)
+		return;
+	pass = (struct maintenance_pass){
+		.instance = instance, .directive = directive, .flags = m->flags};
+	is_primary = promoted;
+	proc_watch_start(&m->process,
+			 &(struct proc_program){.name = "pg-maintenance",
+						.argv = argv,
+						.entry = run_maintenance,
+						.dies_with_parent = true},
+			 NULL);
+}

@@ -1,0 +1,21 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_AGENT_RESOURCE_POSTGRES_SLOTS_H
+#define HF_AGENT_RESOURCE_POSTGRES_SLOTS_H
+
+/* Replication slots: one for each standby (U42), and those of applications (U43). */
+
+#include "agent/resource/postgres/maintenance.h"
+
+#define SLOT_NAME_SIZE 64
+
+/* Formats the name of the physical slot through which `node` streams. */
+void pg_slots_format_name(const char *node, char ret[static SLOT_NAME_SIZE]);
+/*
+ * Makes sure that the primary has a valid, unused slot for `node`, which must not be streaming.
+ * Returns false if that is impossible, for example because all slots are taken.
+ */
+bool pg_slots_reserve(PGconn *primary, const char *node);
+void pg_slots_maintain_primary(const struct maintenance_pass *pass);
+void pg_slots_maintain_standby(const struct maintenance_pass *pass);
+
+#endif
