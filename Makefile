@@ -155,6 +155,7 @@ $(B)/lib/libagent-daemon.a: $(B)/obj/agent/work_form.o
 # ---- programs ----
 PROGRAMS := $(addprefix $(B)/bin/,holdfastd holdfast \
               $(addprefix holdfast-,work once manager ocf channel site etcd tool import connections postgres \
+                replication-redis replication-mariadb \
                 setup compat rest clients disk volume drbd) \
               $(patsubst fence/agents/main_%.c,fence_holdfast_%,$(wildcard fence/agents/main_*.c)) \
               $(if $(wildcard tests/sim/main.c),holdfast-sim))
@@ -196,6 +197,8 @@ own_link = $(call say,LD,$@)mkdir -p $(@D); $(CC) $(CFLAGS) $(LDFLAGS) -o $@ $(f
             -Wl,--start-group $(filter %.a,$^) -Wl,--end-group $(1)
 $(B)/bin/holdfast-rest: $(B)/obj/rest/main.o $(call lib,rest lib/config lib/varlink lib/proc lib/events lib/util)
 	$(call own_link,$(call pkg,--libs libsystemd libconfig jansson) $(REST_LIBS))
+$(B)/bin/holdfast-replication-%: agent/resource/ocf/holdfast-replication-%
+	$(call say,LN,$@)mkdir -p $(@D); ln -sfn $(abspath $<) $@
 $(B)/bin/holdfast-connections: agent/resource/holdfast-connections
 	$(call say,LN,$@)mkdir -p $(@D); ln -sfn $(abspath $<) $@
 $(B)/bin/holdfast-clients: rest/compat/holdfast-clients # loads its modules from its own directory

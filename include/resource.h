@@ -394,6 +394,8 @@ struct resource_context {
 	 * core.
 	 */
 	void (*process_events)(void *userdata);
+	/* Called, unless NULL, when a clone instance becomes ready for promotion or ceases to be. */
+	void (*readiness_changed)(void *userdata);
 	/* Logs an event of this node about a resource. */
 	void (*log_event)(enum event_id id, uint16_t resource, const char *text, void *userdata);
 	/* Completes `context` with the daemon's knowledge of the group and this node. */
@@ -466,6 +468,13 @@ void resources_dispatch_events(struct resources *resources);
  * second (G40 to G47).
  */
 void resources_advance_clones(struct resources *resources);
+/* Returns the time limit for one step of a clone instance. */
+uint64_t resources_instance_timeout_us(const struct resource_command *cmd);
+/*
+ * Returns a warning that names a member which cannot store the clone's attributes (G87), or NULL.
+ * The string is valid until the next reconciliation.
+ */
+const char *resources_clone_storage_warning(const struct resources *resources, uint16_t index);
 /* Whether any clone instance may be running on this node. */
 bool resources_have_active_clones(const struct resources *resources);
 /*

@@ -43,7 +43,9 @@ check-unit: $(UNIT_TESTS) $(PROGRAMS) ## unit tests (cmocka) and golden files
 state-schema: $(B)/test/test_btf_migrate ## record additions to the core state in tests/golden/core-state.txt
 	$(Q)GOLDEN_UPDATE=1 $< '*schema_matches_golden_file'
 
-check-sim: $(B)/bin/holdfast-sim ## cluster simulation and its mutants
+$(B)/test/ocf-sim: $(patsubst %.c,$(B)/obj/%.o,$(wildcard tests/sim/ocf/*.c)) $(call lib,agent/resource/ocf lib/varlink lib/util)
+	$(call own_link,$(call pkg,--libs jansson))
+check-sim: $(B)/bin/holdfast-sim $(B)/test/ocf-sim ## cluster simulation and its mutants
 	$(needs) check
 	$(call pytest,-n auto tests/sim)
 sim: $(B)/bin/holdfast-sim ## longer simulation: make sim RUNS=1000000 [SEED=1]
@@ -122,6 +124,12 @@ stress-explain: $(PROGRAMS) ## compares explain with a client's measurement in r
 stress-simulate: $(PROGRAMS) ## compares simulate with the effect of random commands: make stress-simulate [ORDERS=300] [SEED=1]
 	$(needs) check
 	$(call pytest_with,ORDERS=$(or $(ORDERS),300),tests/e2e/test_simulate.py)
+soak-redis: ## planned switchovers of Redis amid faults: make soak-redis [ROUNDS=50] [SEED=1]
+soak-mariadb: ## the same with MariaDB
+soak-redis soak-mariadb: soak-%: $(PROGRAMS)
+	$(needs) check databases
+	$(call pytest_with,ROUNDS=$(or $(ROUNDS),50),tests/e2e/test_ocf_replication.py -k 'test_soak and $*')
+.PHONY: soak-redis soak-mariadb
 soak-postgres: $(PROGRAMS) $(B)/test/fence_pdu ## a PostgreSQL pair in random faults, with clients that count rows: make soak-postgres [FAULTS=200] [SEED=1]
 	$(needs) check databases
 	$(call pytest_with,FAULTS=$(or $(FAULTS),200),tests/e2e/test_postgres.py::test_postgres_faults)
@@ -245,7 +253,7 @@ check-all: ##! all tests that need no virtual machine, in about 20 minutes
 check-slow: ## the tests that check-all adds to check; run it after check
 	$(needs) lint || [ $$? = 77 ]
 	$(call check_suite,not slow)
-build-tests: $(PROGRAMS) $(UNIT_TESTS) $(FUZZ_REPLAY) $(FENCE_TESTS) $(B)/bin/holdfast-sim
+build-tests: $(PROGRAMS) $(UNIT_TESTS) $(FUZZ_REPLAY) $(FENCE_TESTS) $(B)/bin/holdfast-sim $(B)/test/ocf-sim
 
 .PHONY: state-schema bench-churn soak-san bench-san
 .PHONY: check-ansible soak-commands soak-postgres bench-postgres check-clean-install cmocka quick check-kernel check-vm check-vm-all check-setup check-sites soak-volume check build-tests coverage check-unit check-sim sim check-model check-fuzz fuzz check-net check-fence check-volume bench-fence bench-redfish bench-fence-race check-rest soak-rest bench-rest check-e2e check-all check-slow stress-manager stress-partitions stress-two-node stress-explain stress-simulate soak demo bench bench-outage bench-database bench-disk bench-volume bench-overload bench-false-failover bench-filter bench-scale bench-quorum bench-watch

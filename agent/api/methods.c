@@ -192,6 +192,8 @@ static void log_modifying_call(const struct varlink_call *call, const char *meth
 	const char *name = strrchr(method, '.'), *origin = varlink_call_origin(call);
 
 	name = name ? name + 1 : method;
+	if (strncmp(name, "Ocf", 3) == 0)
+		return; /* holdfast-ocf calls these methods every second. */
 	if (origin)
 		log_info("command %s by user %u on node %s", name,
 			 (unsigned int)varlink_call_uid(call), origin);

@@ -71,11 +71,12 @@ static json_t *ocf_resource_to_json(const struct daemon_context *ctx, uint16_t i
 	struct resource_summary all = status_summarize_resource(
 		config, ctx->core, i, status_reporting_nodes(config, ctx->core, ctx->self, now));
 
-	return json_pack("{s:s, s:s, s:s, s:s, s:s?, s:o}", "name", resource->name, "type",
+	return json_pack("{s:s, s:s, s:s, s:s, s:s?, s:o, s:b}", "name", resource->name, "type",
 			 resource->type->name, "group", config->groups[resource->group].name,
 			 "status", resource_state_display_name(all.state), "current",
 			 config_node_name(config, all.current), "standby",
-			 status_node_names_json(config, all.standby));
+			 status_node_names_json(config, all.standby), "replication_checked",
+			 resource->replication == REPLICATION_CHECKED);
 }
 
 void method_ocf_get_context(struct varlink_call *call, json_t *parameters, void *userdata)

@@ -30,6 +30,13 @@ static void on_resource_progress(void *userdata)
 	agent->ctx.run_iteration(&agent->ctx);
 }
 
+static void on_readiness_changed(void *userdata)
+{
+	struct agent *agent = userdata;
+
+	prereq_schedule_check(&agent->prereqs, clock_boottime());
+}
+
 static void log_resource_event(enum event_id id, uint16_t resource, const char *text,
 			       void *userdata)
 {
@@ -172,6 +179,7 @@ int resource_ops_init(struct agent *agent)
 		.userdata = agent,
 		.post = post_resource_event,
 		.process_events = on_resource_progress,
+		.readiness_changed = on_readiness_changed,
 		.log_event = log_resource_event,
 		.describe = fill_exec_context,
 		.instance = get_clone_instance_input,

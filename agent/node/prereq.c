@@ -284,6 +284,9 @@ static void check_group_prereqs(struct prereqs *o, uint16_t g, ha_time now)
 		else if (prereq_scan_get_message(&o->scan, i, here))
 			record_finding(&finding, here ? PREREQ_DISK_FULL : PREREQ_MISSING,
 				       prereq_scan_get_message(&o->scan, i, here));
+		if (resources_clone_storage_warning(o->conflicts.resources, i))
+			record_finding(&finding, PREREQ_DISK_FULL,
+				       resources_clone_storage_warning(o->conflicts.resources, i));
 		if (!here && resources_clone_wait_reason(o->conflicts.resources, i)) {
 			record_instance_waiting(o, i, &finding);
 			finding.wait_checksum = crc32c(0, finding.text, strlen(finding.text));

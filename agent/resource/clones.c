@@ -56,6 +56,14 @@ static bool is_promotable(const struct resource_config *config)
 	return config->type->is_promotable && config->type->is_promotable(config);
 }
 
+uint64_t resources_instance_timeout_us(const struct resource_command *cmd)
+{
+	if (!cmd->stop)
+		return cmd->config->start_timeout_us;
+	/* A demotion that hangs must leave time to stop the instance instead (G43). */
+	return cmd->config->stop_timeout_us / (cmd->role_change ? 2 : 1);
+}
+
 static void begin_instance_step(struct resources *r, uint16_t index, enum clone_step step)
 {
 	struct clone_state *s = get_clone_state(r, index);
@@ -100,6 +108,9 @@ static void report_instance_state(struct resources *r, uint16_t index)
 	struct clone_state *s = get_clone_state(r, index);
 	bool up = s->instance.up;
 
+	if (s->ready != s->reported_ready && r->ctx.readiness_changed)
+		r->ctx.readiness_changed(r->ctx.userdata);
+	s->reported_ready = s->ready;
 	if (s->reported && s->reported_up == up)
 		return;
 	resources_post_found(r, index, up ? UNMANAGED_STANDBY : UNMANAGED_NONE, NULL);
@@ -109,7 +120,7 @@ static void report_instance_state(struct resources *r, uint16_t index)
 
 static void reset_reconcile_result(struct clone_state *s)
 {
-	s->ready = s->may_start = false;
+	s->ready = s->may_start = s->storage_full = false;
 	s->wait_reason[0] = '\0';
 }
 
@@ -205,6 +216,11 @@ void clones_on_step_done(struct resources *r, uint16_t index, uint8_t result, co
 	s->timed_out = false;
 	if (step == CLONE_START || step == CLONE_STOP)
 		reset_reconcile_result(s);
+	if (step == CLONE_DEMOTE) {
+		s->ready = s->storage_full = false;
+		(void)snprintf(s->wait_reason, sizeof s->wait_reason,
+			       "demoted, and not checked yet");
+	}
 	clone_on_operation_done(&s->instance, result == RESOURCE_RESULT_OK, clock_boottime());
 	(void)save_instance_state(r, index);
 	log_instance_step(r, index, step, result == RESOURCE_RESULT_OK);
@@ -243,13 +259,14 @@ void clones_on_reconcile_done(struct resources *r, uint16_t index, const struct 
 	bool timed_out =
 		end->aborted && end->elapsed_us >= resources_config_at(r, index)->start_timeout_us;
 	bool known = code == RECONCILE_READY || code == RECONCILE_NO_PROMOTION ||
-		     code == RECONCILE_NO_START;
+		     code == RECONCILE_NO_START || code == RECONCILE_STORAGE_FULL;
 	bool failed = (timed_out && s->timed_out) || (!known && code != RECONCILE_UNKNOWN);
 
 	r->runs[index].operation = 0;
 	s->timed_out = timed_out;
 	if (known || failed || timed_out || end->outcome == PROC_NOT_RUN) {
-		s->ready = code == RECONCILE_READY;
+		s->storage_full = code == RECONCILE_STORAGE_FULL;
+		s->ready = code == RECONCILE_READY || s->storage_full;
 		s->may_start = s->ready || code == RECONCILE_NO_PROMOTION;
 		(void)snprintf(s->wait_reason, sizeof s->wait_reason, "%s",
 			       timed_out ? "its agent does not answer" : text);
@@ -326,6 +343,13 @@ const char *resources_clone_wait_reason(const struct resources *r, uint16_t inde
 	    (s->ready && s->instance.up))
 		return NULL;
 	return s->wait_reason[0] ? s->wait_reason : "it has not started yet";
+}
+
+const char *resources_clone_storage_warning(const struct resources *r, uint16_t index)
+{
+	const struct clone_state *s = &r->clones[r->runs[index].number];
+
+	return resources_config_at(r, index)->everywhere && s->storage_full ? s->wait_reason : NULL;
 }
 
 void clones_restore_state(struct resources *r)

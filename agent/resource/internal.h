@@ -49,7 +49,9 @@ struct clone_state {
 	char errmsg[EVENT_TEXT_SIZE];
 	/* Results of the driver's last periodic check of the instance (reconciliation, G48). */
 	bool may_start, ready;
-	bool timed_out; /* the last reconciliation timed out */
+	bool reported_ready; /* the value of `ready` of which the daemon has been told */
+	bool storage_full;   /* `wait_reason` is only a warning about a state directory */
+	bool timed_out;	     /* the last reconciliation timed out */
 	ha_time reconcile_at;
 	char wait_reason[EVENT_TEXT_SIZE];
 };

@@ -96,6 +96,8 @@ static const struct config_key keys[] = {
 	{KEY("promotable", bool), PRIV_AT(ocf_priv, promotable), .default_value = "true"},
 	{KEY("monitor_interval", duration), PRIV_AT(ocf_priv, monitor_interval_us), .live = true,
 	 .min = SECONDS(1), .max = HOURS(1), .default_value = "5s"},
+	{KEY("replication_check", command), PRIV_AT(ocf_priv, replication_check),
+	 .min = 1, .max = CONFIG_ARGV_MAX},
 	RESOURCE_VERIFY_STOP,
 	RESOURCE_TIMEOUT_KEYS(SECONDS(1), HOURS(24), "1m"),
 	{.name = NULL},
@@ -194,6 +196,58 @@ static bool is_promotable(const struct resource_config *resource)
 	return ((const struct ocf_priv *)resource->priv)->promotable;
 }
 
+/*
+ * Returns the name of the replication check that Holdfast ships for the agent, or NULL. The
+ * provider is ignored, because users keep modified copies of the standard agents.
+ */
+static const char *get_shipped_check(const struct ocf_priv *priv)
+{
+	const char *name = priv->agent ? strrchr(priv->agent, ':') : NULL;
+
+	if (name && strcmp(name, ":redis") == 0)
+		return "holdfast-replication-redis";
+	return name && strcmp(name, ":mariadb") == 0 ? "holdfast-replication-mariadb" : NULL;
+}
+
+static enum clone_replication get_replication(const struct resource_config *resource)
+{
+	const struct ocf_priv *priv = resource->priv;
+
+	if (!priv->promotable)
+		return REPLICATION_NONE;
+	return priv->replication_check || get_shipped_check(priv) ? REPLICATION_CHECKED
+								  : REPLICATION_UNVERIFIED;
+}
+
+/* Fills `argv`, which may point into `path` afterwards, with the resource's replication check. */
+static void get_check_command(const struct ocf_priv *priv, char *argv[static CONFIG_ARGV_MAX],
+			      char path[static PATH_MAX])
+{
+	const char *shipped = get_shipped_check(priv);
+
+	for (size_t i = 0; priv->replication_check && priv->replication_check[i]; i++)
+		argv[i] = priv->replication_check[i];
+	if (priv->replication_check || !shipped)
+		return;
+	/* A missing check must fail when it is run, and must not prevent a stop or a demotion. */
+	if (program_find_executable(shipped, path) < 0)
+		(void)snprintf(path, PATH_MAX, "/usr/libexec/holdfast/%s", shipped);
+	argv[0] = path;
+}
+
+static void check_ocf_config(const struct config *config, uint16_t index,
+			     struct config_report *report)
+{
+	const struct resource_config *r = &config->resources[index];
+	const struct ocf_priv *priv = r->priv;
+
+	if (priv->replication_check && !(r->everywhere && priv->promotable))
+		config_error(report, CONFIG_RESOURCE, r,
+			     "replication_check applies only to a promotable clone. Set everywhere "
+			     "and promotable to true, or remove replication_check");
+	ocf_check_faults(config, index, report);
+}
+
 static char **add_cluster_variables(const struct resource_command *cmd, char **base)
 {
 	const struct config *config = resources_get_context(cmd->resources)->config;
@@ -222,10 +276,10 @@ static char **add_cluster_variables(const struct resource_command *cmd, char **b
 static int run_clone_step(const struct resource_command *cmd, const char *step)
 {
 	const struct resource_config *r = cmd->config;
-	uint64_t limit_us = cmd->stop ? r->stop_timeout_us : r->start_timeout_us;
+	uint64_t limit_us = resources_instance_timeout_us(cmd);
 	_cleanup_(ocf_action_free) struct ocf_action action;
-	char path[PATH_MAX];
-	char *argv[] = {path, "--step", action.name, action.path, NULL};
+	char path[PATH_MAX], check[PATH_MAX];
+	char *argv[4 + CONFIG_ARGV_MAX + 1] = {path, "--step", action.name, action.path};
 	int k = ocf_action_init(
 		&action, r, step,
 		ocf_env_new(r, limit_us, NULL,
@@ -233,6 +287,8 @@ static int run_clone_step(const struct resource_command *cmd, const char *step)
 
 	if (k >= 0)
 		k = program_find_executable(OCF_ROLES_PROGRAM, path);
+	if (r->replication == REPLICATION_CHECKED)
+		get_check_command(r->priv, argv + 4, check);
 	action.program.argv = argv;
 	action.program.reason_prefix = OCF_REASON;
 	return k < 0 ? k : resources_run_program(cmd, &action.program);
@@ -361,9 +417,10 @@ const struct resource_type resource_ocf = {
 	.describe = describe_resource,
 	.keys = keys,
 	.priv_size = sizeof(struct ocf_priv),
-	.check = ocf_check_faults,
+	.check = check_ocf_config,
 	.get_prerequisite = get_required_agent,
 	.is_promotable = is_promotable,
+	.get_replication = get_replication,
 	.reconcile = reconcile_clone,
 	.start_stop = start_stop_agent,
 	.error_prefix = {"cannot start a process", "cannot start a process"},

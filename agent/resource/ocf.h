@@ -43,6 +43,7 @@ struct ocf_priv {
 	/* The remaining fields apply only to clones. */
 	bool promotable;
 	uint64_t monitor_interval_us;
+	char **replication_check; /* program and arguments; NULL: the shipped check, if any */
 };
 
 /*

@@ -706,8 +706,7 @@ int resources_run_program(const struct resource_command *cmd, struct proc_progra
 		program->cgroup = part;
 	}
 	if (cmd->operation & OPERATION_INSTANCE)
-		program->timeout_us =
-			cmd->stop ? cmd->config->stop_timeout_us : cmd->config->start_timeout_us;
+		program->timeout_us = resources_instance_timeout_us(cmd);
 	if (cmd->role_change) {
 		(void)snprintf(part, sizeof part, "%s" ROLE_CGROUP, cmd->config->name);
 		program->cgroup = part;

@@ -6,8 +6,11 @@
  * The interface between holdfastd and holdfast-ocf, which runs OCF agents as clones
  * (docs/design/clones.md).
  *
- *   holdfast-ocf --step start|stop|promote|demote|tend|tend-stopped AGENT
+ *   holdfast-ocf --step start|stop|promote|demote|tend|tend-stopped AGENT [CHECK [ARGUMENT...]]
  *   holdfast-ocf --keep
+ *
+ * The steps "tend" and "tend-stopped" reconcile a running and a stopped instance. CHECK is the
+ * replication check (G82).
  *
  * --keep merges the attributes on standard input into those of this node, and prints
  * them all. Both forms get the variables below. A step also gets those of its agent.
@@ -40,8 +43,9 @@
 enum reconcile_result {
 	RECONCILE_READY = 0,
 	RECONCILE_NO_PROMOTION = 100,
-	RECONCILE_NO_START, /* neither start nor promotion is allowed */
-	RECONCILE_UNKNOWN,  /* inconclusive; the previous result stands */
+	RECONCILE_NO_START,	/* neither start nor promotion is allowed */
+	RECONCILE_UNKNOWN,	/* inconclusive; the previous result stands */
+	RECONCILE_STORAGE_FULL, /* ready, but a member cannot write its state directory (G87) */
 };
 
 #endif

@@ -537,7 +537,6 @@ def test_ocf_mariadb(use_cluster):
     c.boot(a)
     c.put('second', a)
     c.wait_eligible_standby(a)
-    # Stop the node, because the agent would elect it again after a plain move.
     c.cli('n3', 'server', 'stop', b, '--wait', '--yes')
     c.serving('n3', [a])
     c.until(
@@ -703,7 +702,7 @@ def test_ocf_pgsql(use_cluster):
     c.in_sync(a)
     # After a planned move, the previous primary stays down, as with Pacemaker.
     c.put('third')
-    c.cli('n3', 'group', 'move', 'app', a, '--wait')
+    c.cli('n3', 'group', 'move', 'app', a, '--wait', '--force')
     check(c.words() == ['first', 'second', 'third'], c.words())
     c.says('n3', 'My data may be inconsistent')
     c.lose(b)

@@ -80,8 +80,8 @@ TEST(attributes_are_current)
 		_cleanup_json_ json_t *knowing = make_name_list(cases[i].knowing);
 
 		(void)json_object_set_new(status, "alone", json_boolean(cases[i].alone));
-		if (ocf_attrs_are_current(&(struct ocf_context){"db", status, values}, knowing) !=
-		    cases[i].current)
+		if (ocf_attrs_are_current(&(struct ocf_context){"db", status, values}, knowing,
+					  true) != cases[i].current)
 			fail_msg("%s", cases[i].name);
 	}
 }
@@ -93,13 +93,16 @@ TEST(attributes_are_current_by_quorum_disk)
 			      *restarted = make_attrs_known_by("ab", 2);
 
 	(void)json_object_set_new(status, "disk_epoch", json_null());
-	assert_false(ocf_attrs_are_current(&(struct ocf_context){"db", status, values}, knowing));
-	(void)json_object_set_new(status, "disk_epoch", json_integer(6));
-	assert_false(ocf_attrs_are_current(&(struct ocf_context){"db", status, values}, knowing));
-	(void)json_object_set_new(status, "disk_epoch", json_integer(5));
-	assert_true(ocf_attrs_are_current(&(struct ocf_context){"db", status, values}, knowing));
 	assert_false(
-		ocf_attrs_are_current(&(struct ocf_context){"db", status, restarted}, knowing));
+		ocf_attrs_are_current(&(struct ocf_context){"db", status, values}, knowing, true));
+	(void)json_object_set_new(status, "disk_epoch", json_integer(6));
+	assert_false(
+		ocf_attrs_are_current(&(struct ocf_context){"db", status, values}, knowing, true));
+	(void)json_object_set_new(status, "disk_epoch", json_integer(5));
+	assert_true(
+		ocf_attrs_are_current(&(struct ocf_context){"db", status, values}, knowing, true));
+	assert_false(ocf_attrs_are_current(&(struct ocf_context){"db", status, restarted}, knowing,
+					   true));
 }
 
 TEST(attributes_stay_current_in_same_view)
@@ -198,4 +201,48 @@ TEST(parse_attribute_tool_arguments)
 	assert_parsed_call(TOOL_CRM_ATTRIBUTE, "-N a -z -n cpu -v 2", "refused");
 	assert_parsed_call(TOOL_CRM_ATTRIBUTE, "-l never -n s", "refused");
 	assert_parsed_call(TOOL_ATTRD_UPDATER, "-Q", "refused");
+}
+
+TEST(positions_are_compared)
+{
+	static const struct {
+		const char *a, *b;
+		bool contains, went_back;
+	} cases[] = {
+		{"position=x:10", "position=x:9", true, false},
+		{"position=x:9", "position=x:10", false, true},
+		{"position=y:99", "position=x:10", false, false},
+		{"position=y:12 history=x:10", "position=x:10", true, false},
+		{"position=y:12 history=x:9", "position=x:10", false, true},
+		{"position=x:10", "position=y:10 alias=x:10", true, false},
+		{"position=x:10", "position=y:11 history=x:10", false, false},
+		{"position=x:10", "position=x:10 position=y:1", false, false},
+		{"position=x:10", "position=none", false, false},
+		{"position=unknown", "position=unknown", false, false},
+	};
+	struct position a, b;
+
+	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++)
+		if (!position_parse(cases[i].a, &a) || !position_parse(cases[i].b, &b) ||
+		    position_contains(&a, &b) != cases[i].contains ||
+		    position_went_back(&a, &b) != cases[i].went_back)
+			fail_msg("%s against %s", cases[i].a, cases[i].b);
+}
+
+TEST(malformed_positions_are_rejected)
+{
+	static const char *const texts[] = {"",
+					    "link=up",
+					    "position=x:",
+					    "position=:1",
+					    "position=x:-1",
+					    "position=x:18446744073709551616",
+					    "history=x:1",
+					    "position=x:1 position=unknown",
+					    "position=x:1 ERROR"};
+	struct position position;
+
+	for (size_t i = 0; i < sizeof texts / sizeof *texts; i++)
+		if (position_parse(texts[i], &position))
+			fail_msg("accepted: %s", texts[i]);
 }

@@ -3,20 +3,15 @@
  * Stores the attributes of a resource on this node, and replicates them to all members (G71 to
  * G74).
  */
-#include "include/varlink.h"
-#include "agent/resource/ocf/ocf.h"
+#include "agent/resource/ocf/io.h"
 #include "lib/util/clock.h"
-#include "lib/util/file.h"
 
 #include <errno.h>
-#include <fcntl.h>
-#include <limits.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/file.h>
 
-/* timeout of a status query; short, because a demotion may wait for it */
+/* The timeout of a status query is short, because a demotion may be waiting for it. */
 #define STATUS_US   (2 * USEC_PER_SEC)
 #define EXCHANGE_US (12 * USEC_PER_SEC)
 
@@ -36,30 +31,18 @@ static void replace_json(json_t **slot, json_t *value)
 	*slot = value;
 }
 
-/*
- * Calls a method of holdfastd on `node`, or on this node if that is NULL. Takes ownership of
- * `parameters`. Returns NULL if there is no reply.
- */
-static json_t *call_daemon(const struct ocf *o, const char *node, const char *method,
-			   json_t *parameters, uint64_t limit_us)
+void ocf_cleanup(struct ocf *o)
 {
-	char error[VARLINK_HOST_ERROR_SIZE];
-	struct varlink_client *client = NULL;
-	json_t *reply = NULL;
-	int r = node ? varlink_client_connect_host(o->socket, node, error, &client)
-		     : varlink_client_connect(o->socket, &client);
-
-	if (r < 0)
-		json_decref(parameters);
-	else if (varlink_client_call(client, method, parameters, limit_us, &reply) < 0)
-		reply = NULL;
-	(void)varlink_client_free(client);
-	return reply;
+	replace_json(&o->status, NULL);
+	replace_json(&o->values, NULL);
+	replace_json(&o->answers, NULL);
+	replace_json(&o->nodes, NULL);
+	replace_json(&o->step_state, NULL);
 }
 
 void ocf_refresh_status(struct ocf *o)
 {
-	_cleanup_json_ json_t *reply = call_daemon(
+	_cleanup_json_ json_t *reply = ocf_io_call(
 		o, NULL, "OcfLook", json_pack("{s:s}", "resource", o->resource), STATUS_US);
 
 	replace_json(&o->status, json_incref(json_object_get(reply, "scene")));
@@ -67,65 +50,77 @@ void ocf_refresh_status(struct ocf *o)
 
 /* ---- files ---- */
 
-static void format_state_file_path(const struct ocf *o, const char *suffix,
-				   char ret[static PATH_MAX])
+/* Merges a file into o->values. Returns false if the file is missing or damaged. */
+static bool merge_attr_file(struct ocf *o, enum ocf_file file)
 {
-	(void)snprintf(ret, PATH_MAX, "%s/ocf-%s.%s",
-		       strcmp(suffix, "forever") == 0 ? o->state_directory : o->run_directory,
-		       o->resource, suffix);
+	_cleanup_free_ char *text = ocf_io_read(o, file);
+	_cleanup_json_ json_t *part = text ? attrs_parse(text, strlen(text)) : NULL;
+
+	if (!part)
+		return false;
+	/* An outdated file does not make this node count towards current attributes (G87). */
+	if (file == OCF_FILE_OUTDATED)
+		(void)json_object_del(part, "known");
+	attrs_merge(o->values, part);
+	return true;
 }
 
-static const char *const lifetime_suffixes[] = {
-	[LIFETIME_REBOOT] = "reboot", [LIFETIME_FOREVER] = "forever"};
+/* Returns whether some permanent attributes are only in memory. */
+static bool load_attr_files(struct ocf *o)
+{
+	bool unsaved;
+
+	replace_json(&o->values, attrs_new());
+	unsaved = merge_attr_file(o, OCF_FILE_UNSAVED);
+	if (!merge_attr_file(o, OCF_FILE_PERMANENT))
+		(void)merge_attr_file(o, OCF_FILE_OUTDATED);
+	(void)merge_attr_file(o, OCF_FILE_TRANSIENT);
+	return unsaved;
+}
 
 void attr_sync_load_local(struct ocf *o)
 {
-	replace_json(&o->values, attrs_new());
-	for (size_t i = 0; i < sizeof lifetime_suffixes / sizeof *lifetime_suffixes; i++) {
-		_cleanup_free_ char *text = NULL;
-		_cleanup_json_ json_t *part = NULL;
-		char path[PATH_MAX];
-		size_t n;
-
-		format_state_file_path(o, lifetime_suffixes[i], path);
-		if (file_load(path, OCF_VALUES_MAX + 1, &text, &n, &(mode_t){0}) >= 0)
-			part = attrs_parse(text, n);
-		if (part)
-			attrs_merge(o->values, part);
-	}
+	(void)load_attr_files(o);
 }
 
-static int write_state_file(struct ocf *o, const char *suffix, const json_t *content)
+static int write_json_file(struct ocf *o, enum ocf_file file, const json_t *content)
 {
 	_cleanup_free_ char *text = attrs_to_string(content);
-	char path[PATH_MAX];
-	int r;
 
-	format_state_file_path(o, suffix, path);
-	r = text ? file_write_atomic(path, text, strlen(text), NULL) : -ENOMEM;
-	return r < 0 ? ocf_set_error(o, r, "cannot write %s: %s", path, strerror(-r)) : 0;
+	return text ? ocf_io_write(o, file, text) : ocf_set_error(o, -ENOMEM, "out of memory");
 }
 
-/*
- * Saves the attributes of one lifetime to their file, but only if they have changed. A full disk
- * must not keep an agent from withdrawing its promotion score.
- */
-static int save_attr_file_if_changed(struct ocf *o, const json_t *before,
-				     enum attr_lifetime lifetime)
+/* Saves the permanent attributes on disk or, failing that, in memory (G87). Sets o->storage. */
+static int save_permanent_attrs(struct ocf *o, const json_t *before, bool unsaved)
 {
-	_cleanup_json_ json_t *old_part = attrs_filter_by_lifetime(before, lifetime);
-	_cleanup_json_ json_t *new_part = attrs_filter_by_lifetime(o->values, lifetime);
+	_cleanup_json_ json_t *old_part = attrs_filter_by_lifetime(before, LIFETIME_FOREVER);
+	_cleanup_json_ json_t *part = attrs_filter_by_lifetime(o->values, LIFETIME_FOREVER);
 
-	return json_equal(old_part, new_part)
-		       ? 0
-		       : write_state_file(o, lifetime_suffixes[lifetime], new_part);
+	o->storage = ocf_io_has_space(o) ? STORAGE_DURABLE : STORAGE_DURABLE_FULL;
+	if (!unsaved && json_equal(old_part, part))
+		return 0;
+	if (write_json_file(o, OCF_FILE_PERMANENT, part) >= 0) {
+		ocf_io_remove(o, OCF_FILE_UNSAVED);
+		ocf_io_remove(o, OCF_FILE_OUTDATED);
+		return 0;
+	}
+	o->storage = ocf_io_mark_outdated(o) < 0 ? STORAGE_FAILED : STORAGE_VOLATILE;
+	return write_json_file(o, OCF_FILE_UNSAVED, part);
+}
+
+static int save_transient_attrs(struct ocf *o, const json_t *before)
+{
+	_cleanup_json_ json_t *old_part = attrs_filter_by_lifetime(before, LIFETIME_REBOOT);
+	_cleanup_json_ json_t *part = attrs_filter_by_lifetime(o->values, LIFETIME_REBOOT);
+
+	return json_equal(old_part, part) ? 0 : write_json_file(o, OCF_FILE_TRANSIENT, part);
 }
 
 static int check_attrs_size(struct ocf *o)
 {
 	size_t n = json_dumpb(o->values, NULL, 0, JSON_COMPACT);
 
-	return n && n <= OCF_VALUES_MAX
+	return n && n + sizeof ",\"storage\":0" <= OCF_VALUES_MAX
 		       ? 0
 		       : ocf_set_error(o, -E2BIG, "its agent sets too many node attributes");
 }
@@ -134,21 +129,19 @@ int attr_sync_update_local(struct ocf *o, change_fn *change, const void *arg)
 {
 	_cleanup_json_ json_t *before = NULL;
 	_cleanup_close_ int lock = -1;
-	char path[PATH_MAX];
-	int r;
+	int r = ocf_io_lock(o, &lock);
+	bool unsaved;
 
-	format_state_file_path(o, "lock", path);
-	lock = open(path, O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
-	if (lock < 0 || flock(lock, LOCK_EX) < 0)
-		return ocf_set_error(o, -EIO, "cannot lock %s: %s", path, strerror(errno));
-	attr_sync_load_local(o);
+	if (r < 0)
+		return r;
+	unsaved = load_attr_files(o);
 	before = json_deep_copy(o->values);
 	r = change(o, arg);
 	if (r >= 0)
 		r = check_attrs_size(o);
 	if (r >= 0)
-		r = save_attr_file_if_changed(o, before, LIFETIME_FOREVER);
-	return r < 0 ? r : save_attr_file_if_changed(o, before, LIFETIME_REBOOT);
+		r = save_permanent_attrs(o, before, unsaved);
+	return r < 0 ? r : save_transient_attrs(o, before);
 }
 
 int attr_change_set(struct ocf *o, const void *arg)
@@ -167,48 +160,75 @@ int attr_change_merge(struct ocf *o, const void *arg)
 
 void ocf_load_step_state(struct ocf *o)
 {
-	char path[PATH_MAX];
+	_cleanup_free_ char *text = ocf_io_read(o, OCF_FILE_STEP_STATE);
 
-	format_state_file_path(o, "memory", path);
-	replace_json(&o->step_state, json_load_file(path, 0, NULL));
+	replace_json(&o->step_state, text ? json_loads(text, 0, NULL) : NULL);
 	if (!json_is_object(o->step_state))
 		replace_json(&o->step_state, json_object());
 }
 
 int ocf_save_step_state(struct ocf *o)
 {
-	return write_state_file(o, "memory", o->step_state);
+	return write_json_file(o, OCF_FILE_STEP_STATE, o->step_state);
 }
 
 /* ---- replication ---- */
 
+char *attr_sync_receive(struct ocf *o, const char *text, size_t n)
+{
+	_cleanup_json_ json_t *received = attrs_parse(text, n);
+
+	if (!received) {
+		(void)ocf_set_error(o, 0, "the received attributes are malformed");
+		return NULL;
+	}
+	if (attr_sync_update_local(o, attr_change_merge, received) < 0)
+		return NULL;
+	if (o->storage != STORAGE_DURABLE &&
+	    json_object_set_new(o->values, "storage", json_integer(o->storage)) < 0)
+		return NULL;
+	return attrs_to_string(o->values);
+}
+
+/* Returns the allocated reply of attr_sync_receive() on `node`, or NULL. */
+static char *send_attrs(const struct ocf *o, const char *node, const char *text)
+{
+	_cleanup_(ocf_cleanup) struct ocf local = {.resource = o->resource,
+						   .self = o->self,
+						   .state_directory = o->state_directory,
+						   .run_directory = o->run_directory};
+	_cleanup_json_ json_t *reply = NULL;
+	bool here = strcmp(node, o->self) == 0;
+
+	if (here && o->state_directory)
+		return attr_sync_receive(&local, text, strlen(text));
+	reply = ocf_io_call(o, here ? NULL : node, "OcfExchange",
+			    json_pack("{s:s, s:s}", "resource", o->resource, "values", text),
+			    EXCHANGE_US);
+	return strdup(field_get_string(reply, "values"));
+}
+
 /*
- * Sends attributes to a node, which merges them with its own. Returns all attributes that the node
- * has afterwards. On failure, returns NULL and sets o->errmsg.
+ * Sends attributes to a node, which merges them with its own, and updates o->answers. Returns all
+ * attributes that the node has afterwards, or NULL.
  */
 static json_t *exchange_attrs_with_node(struct ocf *o, const char *node, const json_t *values)
 {
-	bool here = strcmp(node, o->self) == 0;
 	_cleanup_free_ char *text = attrs_to_string(values);
-	_cleanup_json_ json_t *reply = NULL;
-	struct ocf local = *o;
-	json_t *has;
+	_cleanup_free_ char *reply = text ? send_attrs(o, node, text) : NULL;
+	json_t *copy = reply ? attrs_parse(reply, strlen(reply)) : NULL;
 
-	if (here && o->state_directory) {
-		local.values = NULL;
-		if (attr_sync_update_local(&local, attr_change_merge, values) < 0)
-			replace_json(&local.values, NULL);
-		memcpy(o->errmsg, local.errmsg, sizeof o->errmsg);
-		return local.values;
-	}
-	reply = call_daemon(o, here ? NULL : node, "OcfExchange",
-			    json_pack("{s:s, s:s}", "resource", o->resource, "values", text),
-			    EXCHANGE_US);
-	has = attrs_parse(field_get_string(reply, "values"),
-			  strlen(field_get_string(reply, "values")));
-	if (!has)
-		(void)ocf_set_error(o, 0, "its node attributes cannot be stored on node %s", node);
-	return has;
+	(void)json_object_del(o->answers, node);
+	if (!copy)
+		return NULL;
+	(void)json_object_set_new(o->answers, node, json_integer(field_get_int(copy, "storage")));
+	(void)json_object_del(copy, "storage");
+	return copy;
+}
+
+static int fail_with_node(struct ocf *o, const char *node)
+{
+	return ocf_set_error(o, -EIO, "the replication state cannot be stored on node %s", node);
 }
 
 static int fail_with_stale_attrs(struct ocf *o)
@@ -234,7 +254,7 @@ static int fail_with_stale_attrs(struct ocf *o)
 static void fetch_qdisk_epoch(struct ocf *o, const json_t *empty)
 {
 	_cleanup_free_ char *text = attrs_to_string(empty);
-	_cleanup_json_ json_t *reply = call_daemon(
+	_cleanup_json_ json_t *reply = ocf_io_call(
 		o, NULL, "OcfExchange",
 		json_pack("{s:s, s:s}", "resource", o->resource, "values", text), EXCHANGE_US);
 
@@ -245,8 +265,10 @@ static void fetch_qdisk_epoch(struct ocf *o, const json_t *empty)
 static int gather_member_attrs(struct ocf *o, json_t *copies)
 {
 	_cleanup_json_ json_t *empty = attrs_new(), *informed = json_array();
+	const char *silent = NULL;
 	const json_t *member;
 
+	replace_json(&o->answers, json_object());
 	ocf_refresh_status(o);
 	if (!ocf_view_epoch(OCF_CONTEXT(o)))
 		return ocf_set_error(o, -ENOLINK, "the node has no quorum");
@@ -255,19 +277,23 @@ static int gather_member_attrs(struct ocf *o, json_t *copies)
 		const char *name = json_string_value(member);
 		json_t *copy = name ? exchange_attrs_with_node(o, name, empty) : NULL;
 
-		if (!copy)
-			return -EIO;
+		if (!copy) {
+			silent = name ? name : "?";
+			continue;
+		}
 		attrs_merge(o->values, copy);
 		if (json_object_get(copy, "known"))
 			(void)json_array_append_new(informed, json_string(name));
 		(void)json_object_set_new(copies, name, copy);
 	}
+	if (!json_object_get(copies, o->self))
+		return fail_with_node(o, o->self);
 	if (field_get_bool(o->status, "has_disk") &&
-	    !ocf_attrs_are_current(OCF_CONTEXT(o), informed))
+	    !ocf_attrs_are_current(OCF_CONTEXT(o), informed, !silent))
 		fetch_qdisk_epoch(o, empty);
-	return !o->promotable || ocf_attrs_are_current(OCF_CONTEXT(o), informed)
-		       ? 0
-		       : fail_with_stale_attrs(o);
+	if (!o->promotable || ocf_attrs_are_current(OCF_CONTEXT(o), informed, !silent))
+		return 0;
+	return silent ? fail_with_node(o, silent) : fail_with_stale_attrs(o);
 }
 
 int attr_sync_gather(struct ocf *o)
@@ -299,20 +325,45 @@ static void mark_attrs_current_in_view(struct ocf *o)
 				  json_pack("{s:I, s:o}", "epoch", epoch, "lives", lives));
 }
 
-static int push_attrs_to_node(struct ocf *o, const char *node, const json_t *copy)
+static void push_attrs_to_node(struct ocf *o, const char *node, const json_t *copy)
 {
-	_cleanup_json_ json_t *has = NULL;
-
-	if (json_equal(copy, o->values))
-		return 0;
-	has = exchange_attrs_with_node(o, node, o->values);
-	return has ? 0 : -EIO;
+	if (!json_equal(copy, o->values))
+		json_decref(exchange_attrs_with_node(o, node, o->values));
 }
 
 /*
- * Sends the attributes to all members. The local copy is written last, and only if the view is
- * unchanged, because a later view may have gathered the attributes before the members had received
- * the change.
+ * Checks that the nodes which have stored the attributes are all members or have a majority of the
+ * votes, and that one of them has the attributes on disk (G71). Returns 0 or -EIO.
+ */
+static int check_write_quorum(struct ocf *o)
+{
+	json_int_t votes = 0, total = 0;
+	const char *failed = NULL;
+	const json_t *server;
+	bool on_disk = false;
+
+	field_each (server, o->status, "servers") {
+		const char *name = field_get_string(server, "name");
+		json_int_t storage = json_object_get(o->answers, name)
+					     ? field_get_int(o->answers, name)
+					     : STORAGE_FAILED;
+
+		total += field_get_int(server, "votes");
+		on_disk |= storage <= STORAGE_DURABLE_FULL;
+		if (storage <= STORAGE_VOLATILE)
+			votes += field_get_int(server, "votes");
+		else if (ocf_is_member(OCF_CONTEXT(o), name))
+			failed = name;
+	}
+	if (!on_disk || !json_object_get(o->answers, o->self))
+		return fail_with_node(o, o->self);
+	return failed && 2 * votes <= total ? fail_with_node(o, failed) : 0;
+}
+
+/*
+ * Sends the attributes to every member that has answered. The local copy is written last, and only
+ * if the view is unchanged, because a later view may have gathered the attributes before the
+ * members had received the change.
  */
 static int push_attrs_to_members(struct ocf *o, json_t *copies)
 {
@@ -321,12 +372,15 @@ static int push_attrs_to_members(struct ocf *o, json_t *copies)
 	json_t *copy;
 
 	json_object_foreach (copies, node, copy)
-		if (strcmp(node, o->self) != 0 && push_attrs_to_node(o, node, copy) < 0)
-			return -EIO;
+		if (strcmp(node, o->self) != 0)
+			push_attrs_to_node(o, node, copy);
 	ocf_refresh_status(o);
 	if (ocf_view_epoch(OCF_CONTEXT(o)) != epoch)
 		return ocf_set_error(o, -EAGAIN, "the cluster membership is changing");
-	return push_attrs_to_node(o, o->self, json_object_get(copies, o->self));
+	if (check_write_quorum(o) < 0)
+		return -EIO;
+	push_attrs_to_node(o, o->self, json_object_get(copies, o->self));
+	return check_write_quorum(o);
 }
 
 /*

@@ -31,7 +31,7 @@ enum attr_lifetime { LIFETIME_REBOOT, LIFETIME_FOREVER };
  * cannot use in a name.
  */
 #define ATTR_UP "@up" /* the instance was started, and its node has been a member since (G74) */
-/* names the node that was promoted while this node's instance was down (G75) */
+/* Names a promoted node with which this node's instance has not caught up yet (G75, G84). */
 #define ATTR_BEHIND "@behind"
 #define ATTR_BANNED "@banned" /* the resource agent has banned the resource from this node */
 /*
@@ -43,6 +43,12 @@ enum attr_lifetime { LIFETIME_REBOOT, LIFETIME_FOREVER };
  * attributes above, it is transient.
  */
 #define ATTR_FOLLOWS "@follows"
+/* The position record, which belongs to the whole cluster: "NODE running|final POSITION" (G83). */
+#define ATTR_RECORD "@acknowledged"
+/* Transient: the position of the instance, while no node is promoted (G85). */
+#define ATTR_POSITION "@position"
+/* Transient: the last check has not shown this replica to be in sync (G84). */
+#define ATTR_LAGGING "@lagging"
 
 #define ATTR_NAME_MAX 200
 

@@ -144,38 +144,36 @@ static json_t *split_at_spaces(const char *text)
 static int merge_attrs_from_stdin(struct ocf *o)
 {
 	_cleanup_free_ char *text = NULL, *all = NULL;
-	_cleanup_json_ json_t *received = NULL;
 	size_t n;
 
-	if (file_read_all(STDIN_FILENO, OCF_VALUES_MAX + 1, &text, &n) >= 0)
-		received = attrs_parse(text, n);
-	if (!received || attr_sync_update_local(o, attr_change_merge, received) < 0) {
-		(void)fprintf(stderr, "%s\n", received ? o->errmsg : "invalid node attribute data");
+	if (file_read_all(STDIN_FILENO, OCF_VALUES_MAX + 1, &text, &n) < 0)
 		return EXIT_FAILURE;
-	}
-	all = attrs_to_string(o->values);
+	all = attr_sync_receive(o, text, n);
+	if (!all)
+		(void)fprintf(stderr, "%s\n", o->errmsg);
 	return !all || file_write_all(STDOUT_FILENO, all, strlen(all)) < 0;
 }
 
 static int dispatch_invocation(struct ocf *o, int argc, char **argv)
 {
 	const char *slash = strrchr(argv[0], '/'), *name = slash ? slash + 1 : argv[0];
-	bool keeps = o->resource && o->state_directory && o->run_directory;
+	bool has_files = o->resource && o->state_directory && o->run_directory;
 	int code;
 
 	if (strcmp(name, OCF_ROLES_PROGRAM) != 0) {
-		code = keeps && o->self ? ocf_run_pacemaker_tool(o, name, argc, argv) : -1;
+		code = has_files && o->self ? ocf_run_pacemaker_tool(o, name, argc, argv) : -1;
 		if (code < 0)
 			(void)fprintf(stderr,
 				      "%s: available only to resource agents run by Holdfast\n",
 				      name);
 		return code < 0 ? EX_USAGE : code;
 	}
-	if (keeps && argc == 2 && strcmp(argv[1], "--keep") == 0)
+	if (has_files && argc == 2 && strcmp(argv[1], "--keep") == 0)
 		return merge_attrs_from_stdin(o);
-	if (!keeps || !o->self || argc != 4 || strcmp(argv[1], "--step") != 0)
+	if (!has_files || !o->self || argc < 4 || strcmp(argv[1], "--step") != 0)
 		return parse_and_run_admin_command(o, argc, argv);
 	o->agent = argv[3];
+	o->check = argc > 4 ? argv + 4 : NULL;
 	return ocf_run_step(o, argv[2]);
 }
 
@@ -191,9 +189,6 @@ int main(int argc, char **argv)
 			.nodes = split_at_spaces(getenv(OCF_ENV_NODES))};
 	int code = argc > 0 ? dispatch_invocation(&o, argc, argv) : EX_USAGE;
 
-	json_decref(o.status);
-	json_decref(o.values);
-	json_decref(o.nodes);
-	json_decref(o.step_state);
+	ocf_cleanup(&o);
 	return code;
 }

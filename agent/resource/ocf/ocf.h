@@ -2,12 +2,20 @@
 #ifndef HF_AGENT_RESOURCE_OCF_OCF_H
 #define HF_AGENT_RESOURCE_OCF_OCF_H
 
-/* Shared by the parts of holdfast-ocf that do I/O. */
+/* The state of one run of holdfast-ocf, and the interfaces between its parts. */
 
 #include "include/ipc/ocf.h"
 #include "agent/resource/ocf/promotion.h"
 
 #define OCF_ERRMSG_SIZE 200
+
+/* How a node has stored the permanent attributes (G87). The values are sent between nodes. */
+enum attr_storage {
+	STORAGE_DURABLE,
+	STORAGE_DURABLE_FULL, /* They are on disk, but the next write is likely to fail. */
+	STORAGE_VOLATILE,     /* They are in memory, and the file on disk is marked as outdated. */
+	STORAGE_FAILED /* After a reboot, the node would take an outdated file for current. */
+};
 
 struct ocf {
 	const char *resource, *socket;
@@ -17,16 +25,24 @@ struct ocf {
 	 */
 	const char *state_directory, *run_directory;
 	const char *self;
-	/* the clone is promotable; if not, its attributes always count as current */
+	/* The attributes of a clone that is not promotable always count as current. */
 	bool promotable;
 	json_t *status, *values;
 	char errmsg[OCF_ERRMSG_SIZE]; /* describes the last failure */
+	enum attr_storage storage;    /* the result of the last attr_sync_update_local() */
+	/* The enum attr_storage of each member that answered in the last replication, by name. */
+	json_t *answers;
 
 	/* The remaining fields are used only with the option --step. */
 	char *agent;
 	json_t *nodes; /* the nodes of the resource's group */
 	/* state that is kept between runs of --step; see agent/resource/ocf/steps.c */
 	json_t *step_state;
+	unsigned int attempt; /* counts the attempts of a step that waits for other nodes, from 0 */
+	char **check;	      /* the replication check with its arguments; NULL: there is none */
+	struct position position;	   /* the result of the last check */
+	char check_error[OCF_ERRMSG_SIZE]; /* why the last check failed, or "" */
+	bool verified; /* The last check has shown that this replica is in sync. */
 };
 
 #define OCF_CONTEXT(o) (&(struct ocf_context){(o)->resource, (o)->status, (o)->values})
@@ -36,6 +52,8 @@ struct ocf {
 /* Formats o->errmsg, and returns `result`. */
 int ocf_set_error(struct ocf *o, int result, const char *format, ...)
 	__attribute__((format(printf, 3, 4)));
+/* Releases the JSON values of `o`. */
+void ocf_cleanup(struct ocf *o);
 /* Fetches the status from holdfastd. o->status is NULL if there is no reply. */
 void ocf_refresh_status(struct ocf *o);
 /* Loads this node's attributes into o->values. An unreadable file counts as empty. */
@@ -51,8 +69,8 @@ typedef int change_fn(struct ocf *o, const void *arg);
  */
 _must_check_ int attr_sync_update_local(struct ocf *o, change_fn *change, const void *arg);
 /*
- * Merges the attributes of all members, applies `change` unless it is NULL, and writes the result
- * to all members (G71 to G74). Returns 0, -ESTALE if an absent node may hold newer attributes, or
+ * Merges the attributes of the members, applies `change` unless it is NULL, and writes the result
+ * to a quorum of them (G71 to G74). Returns 0, -ESTALE if an absent node may hold newer attributes, or
  * another -errno.
  */
 _must_check_ int attr_sync_replicate(struct ocf *o, change_fn *change, const void *arg);
@@ -67,6 +85,12 @@ _must_check_ int attr_sync_force_replicate(struct ocf *o, change_fn *change, con
  */
 _must_check_ int attr_sync_gather(struct ocf *o);
 
+/*
+ * Merges the attributes of another node into the local ones. Returns the allocated reply, which has
+ * all local attributes and their enum attr_storage as "storage", or NULL with o->errmsg set.
+ */
+char *attr_sync_receive(struct ocf *o, const char *text, size_t n);
+
 struct attr_setting {
 	struct attr_name name;
 	const char *text;
@@ -79,6 +103,48 @@ change_fn attr_change_set, attr_change_merge;
 
 void ocf_load_step_state(struct ocf *o);
 _must_check_ int ocf_save_step_state(struct ocf *o);
+
+/* ---- The agent and its notifications: agent/resource/ocf/notify.c ---- */
+
+/* Sets the variables that Pacemaker gives to the agent of a clone. Returns 0 or -errno. */
+_must_check_ int ocf_prepare_agent(struct ocf *o);
+/* Runs an action that needs no notification variables. Returns the agent's exit status. */
+int ocf_run_agent(struct ocf *o, const char *action);
+/* Runs start, stop, promote or demote. Returns the agent's exit status. */
+int ocf_run_local_action(struct ocf *o, const char *action);
+/* Notifies the agent of its own action. `type` is "pre" or "post". */
+void ocf_notify_local_action(struct ocf *o, const char *type, const char *action);
+/*
+ * Notifies the agent of the changes on other nodes since the last notification, in the order that
+ * Pacemaker uses. Returns true if there were any changes.
+ */
+bool ocf_send_missed_notifications(struct ocf *o);
+/* Records the present roles of all instances as the state that the agent knows. */
+void ocf_record_notified_state(struct ocf *o);
+/* Records from which node the instance replicates, or "" for none (G79). Returns 0 or -errno. */
+int ocf_record_followed_node(struct ocf *o, const char *node);
+
+/* ---- The replication check: agent/resource/ocf/replication.c ---- */
+
+/* Runs the check, and sets o->position and o->check_error. Returns false if the check failed. */
+bool replication_read_position(struct ocf *o);
+/* Callbacks that write o->position into the position record (G83, G86). */
+change_fn replication_record_promotion, replication_record_position, replication_record_demotion;
+/* Whether the primary has lost writes that it has recorded, as after a restart by systemd. */
+bool replication_primary_went_back(const struct ocf *o);
+/* Whether the primary must record its position now instead of at the next monitor action. */
+bool replication_record_is_urgent(const struct ocf *o);
+/* Runs the check. Returns 0 if the replica is in sync (G84), or -errno with o->errmsg set. */
+_must_check_ int replication_verify_replica(struct ocf *o, const char *primary);
+/* Callbacks that publish the result of replication_verify_replica(), and o->position. */
+change_fn replication_publish_sync_state, replication_publish_position;
+/*
+ * Whether the last primary is absent, and this replica has not been in sync since its node booted.
+ * The primary may then have continued while no other node could store the record (G85).
+ */
+bool replication_may_have_missed_record(const struct ocf *o);
+/* Whether the instance is still receiving the last writes of a demoted primary (G86). */
+bool replication_is_catching_up(const struct ocf *o);
 
 /* ---- Entry points; each returns the exit status ---- */
 int ocf_run_step(struct ocf *o, const char *step);

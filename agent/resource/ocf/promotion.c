@@ -45,6 +45,13 @@ bool ocf_is_demoting(const struct ocf_context *s, const char *node)
 	       field_equals(get_resource_status(s), "current", node);
 }
 
+const char *ocf_promoting_node(const struct ocf_context *s)
+{
+	return field_equals(get_resource_status(s), "status", "Online Pending")
+		       ? field_get_string(get_resource_status(s), "current")
+		       : "";
+}
+
 bool ocf_is_instance_active(const struct ocf_context *s, const char *node)
 {
 	const json_t *entry = get_resource_status(s);
@@ -78,13 +85,13 @@ static bool has_no_intervening_view(const struct ocf_context *s, const json_t *s
 		       field_get_int(server, "incarnation");
 }
 
-bool ocf_attrs_are_current(const struct ocf_context *s, const json_t *informed)
+bool ocf_attrs_are_current(const struct ocf_context *s, const json_t *informed, bool all_answered)
 {
 	const json_t *incarnations =
 			     field_get_object(field_get_object(s->values, "known"), "lives"),
 		     *server;
 	json_int_t votes = 0, total = 0;
-	bool all = true, last = true, direct = false, any = false;
+	bool all = all_answered, members_know = true, last = true, direct = false, any = false;
 
 	field_each (server, s->status, "servers") {
 		const char *name = field_get_string(server, "name");
@@ -95,11 +102,13 @@ bool ocf_attrs_are_current(const struct ocf_context *s, const json_t *informed)
 		total += field_get_int(server, "votes");
 		votes += knows ? field_get_int(server, "votes") : 0;
 		all &= member;
+		members_know &= knows || !member;
 		any |= was_there;
 		last &= knows || !was_there;
 		direct |= knows && was_there && has_no_intervening_view(s, server);
 	}
-	return ocf_view_epoch(s) && (all || 2 * votes > total || (any && last) || direct);
+	return ocf_view_epoch(s) &&
+	       (all || 2 * votes > total || (any && last) || (direct && members_know));
 }
 
 bool ocf_attrs_still_current(const struct ocf_context *s)
@@ -115,6 +124,118 @@ bool ocf_attrs_still_current(const struct ocf_context *s)
 			(ocf_is_member(s, name) ? field_get_int(server, "incarnation") : 0);
 	}
 	return same;
+}
+
+/* ---- positions (G83, G85) ---- */
+
+#define RECORD_RUNNING " running "
+#define RECORD_FINAL   " final "
+
+bool ocf_get_position_record(const struct ocf_context *s, struct position_record *ret)
+{
+	const char *text = attrs_get(s->values, PERMANENT_ATTR("", ATTR_RECORD));
+	size_t n;
+
+	*ret = (struct position_record){0};
+	if (!text)
+		return false;
+	n = strcspn(text, " ");
+	(void)snprintf(ret->node, sizeof ret->node, "%.*s", (int)n, text);
+	ret->final = strncmp(text + n, RECORD_FINAL, strlen(RECORD_FINAL)) == 0;
+	(void)position_parse(text[n] ? strchr(text + n + 1, ' ') : NULL, &ret->position);
+	return true;
+}
+
+void ocf_set_position_record(json_t *values, const char *node, bool final, const char *position,
+			     json_int_t epoch)
+{
+	char text[ATTR_NAME_MAX + sizeof RECORD_RUNNING + POSITION_TEXT_SIZE];
+
+	(void)snprintf(text, sizeof text, "%s%s%s", node, final ? RECORD_FINAL : RECORD_RUNNING,
+		       position);
+	attrs_set(values, PERMANENT_ATTR("", ATTR_RECORD), text, epoch);
+}
+
+static bool get_position(const struct ocf_context *s, const char *node, struct position *ret)
+{
+	return position_parse(attrs_get(s->values, TRANSIENT_ATTR(node, ATTR_POSITION)), ret);
+}
+
+/* Whether no instance has any data left, as after the restart of a cache without persistence. */
+static bool are_all_instances_empty(const struct ocf_context *s)
+{
+	struct position position;
+	const json_t *name;
+
+	field_each (name, ocf_group_status(s), "servers")
+		if (!get_position(s, json_string_value(name), &position) || !position.empty)
+			return false;
+	return true;
+}
+
+enum data_evidence ocf_get_data_evidence(const struct ocf_context *s, const char *node)
+{
+	struct position_record record;
+	struct position position;
+
+	if (!field_get_bool(get_resource_status(s), "replication_checked"))
+		return DATA_UNRECORDED;
+	if (!get_position(s, node, &position))
+		return DATA_UNREPORTED;
+	if (!ocf_get_position_record(s, &record))
+		return DATA_UNRECORDED;
+	if (position_contains(&position, &record.position))
+		return record.final ? DATA_COMPLETE : DATA_VERIFIED;
+	if (strcmp(node, record.node) != 0)
+		return DATA_STALE;
+	if (are_all_instances_empty(s))
+		return DATA_PRESUMED;
+	if (position.empty && !record.position.empty)
+		return DATA_STALE;
+	return position.unknown || !record.position.n_points ? DATA_PRESUMED : DATA_STALE;
+}
+
+static bool is_marked_behind(const struct ocf_context *s, const char *node)
+{
+	return attrs_get(s->values, PERMANENT_ATTR(node, ATTR_BEHIND));
+}
+
+/* Whether the coordinator could assign the group to the node once its instance is ready. */
+static bool is_node_available(const struct ocf_context *s, const char *node)
+{
+	const json_t *server = field_find_by_name(s->status, "servers", node);
+
+	return ocf_is_member(s, node) && field_equals(server, "mode", "online") &&
+	       !field_get_bool(server, "unfit") &&
+	       !string_array_contains(field_get_array(ocf_group_status(s), "failed_on"), node);
+}
+
+const char *ocf_find_unreported_node(const struct ocf_context *s)
+{
+	const json_t *name;
+
+	field_each (name, ocf_group_status(s), "servers") {
+		const char *node = json_string_value(name);
+
+		if (node && is_node_available(s, node) && !is_marked_behind(s, node) &&
+		    ocf_get_data_evidence(s, node) == DATA_UNREPORTED)
+			return node;
+	}
+	return NULL;
+}
+
+static bool has_newer_data(const struct ocf_context *s, const char *node, const char *than)
+{
+	enum data_evidence evidence = ocf_get_data_evidence(s, node);
+	struct position a, b;
+
+	if (!get_position(s, node, &a) || !get_position(s, than, &b))
+		return false;
+	if (evidence != ocf_get_data_evidence(s, than))
+		return evidence > ocf_get_data_evidence(s, than);
+	if (evidence == DATA_UNRECORDED && a.empty != b.empty)
+		return b.empty;
+	return position_contains(&a, &b) && !position_contains(&b, &a);
 }
 
 /* ---- which node may be promoted? (G76, G77) ---- */
@@ -148,6 +269,7 @@ bool ocf_has_admin_override(const struct ocf_context *s, const char *node)
 
 enum promotability ocf_check_promotability(const struct ocf_context *s, const char *node)
 {
+	enum data_evidence evidence = ocf_get_data_evidence(s, node);
 	long score = 0;
 
 	if (attrs_get(s->values, PERMANENT_ATTR(node, ATTR_BANNED)))
@@ -156,10 +278,13 @@ enum promotability ocf_check_promotability(const struct ocf_context *s, const ch
 		return UNPROMOTABLE_STOPPED;
 	if (ocf_has_admin_override(s, node))
 		return PROMOTABLE;
-	if (attrs_get(s->values, PERMANENT_ATTR(node, ATTR_BEHIND)))
+	if (is_marked_behind(s, node) && evidence != DATA_COMPLETE)
 		return UNPROMOTABLE_BEHIND;
+	if (evidence <= DATA_STALE && !*ocf_promoted_node(s))
+		return UNPROMOTABLE_POSITION;
+	/* The mariadb agent gives a score only to the winner of its own election. */
 	if (!get_promotion_score(s, node, &score))
-		return UNPROMOTABLE_NO_SCORE;
+		return evidence >= DATA_PRESUMED ? PROMOTABLE : UNPROMOTABLE_NO_SCORE;
 	return score > 0 ? PROMOTABLE : UNPROMOTABLE_LOW_SCORE;
 }
 
@@ -182,13 +307,25 @@ static bool has_unmet_prerequisite(const struct ocf_context *s, const char *node
 static bool is_promotion_candidate(const struct ocf_context *s, const char *node,
 				   bool include_blocked)
 {
-	const json_t *server = field_find_by_name(s->status, "servers", node);
-
-	return ocf_is_instance_active(s, node) && field_equals(server, "mode", "online") &&
-	       !field_get_bool(server, "unfit") &&
-	       !string_array_contains(field_get_array(ocf_group_status(s), "failed_on"), node) &&
+	return ocf_is_instance_active(s, node) && is_node_available(s, node) &&
 	       (include_blocked || !has_unmet_prerequisite(s, node)) &&
 	       ocf_check_promotability(s, node) == PROMOTABLE;
+}
+
+const char *ocf_find_newer_candidate(const struct ocf_context *s, const char *node)
+{
+	const json_t *name;
+
+	if (ocf_has_admin_override(s, node))
+		return NULL;
+	field_each (name, ocf_group_status(s), "servers") {
+		const char *other = json_string_value(name);
+
+		if (other && is_promotion_candidate(s, other, true) &&
+		    !is_marked_behind(s, other) && has_newer_data(s, other, node))
+			return other;
+	}
+	return NULL;
 }
 
 const char *ocf_find_better_candidate(const struct ocf_context *s, const char *node, bool failed,
@@ -208,7 +345,8 @@ const char *ocf_find_better_candidate(const struct ocf_context *s, const char *n
 
 		if (other && strcmp(other, node) != 0 &&
 		    is_promotion_candidate(s, other, include_blocked) &&
-		    get_promotion_score(s, other, &score) && score > best_score) {
+		    !ocf_find_newer_candidate(s, other) && get_promotion_score(s, other, &score) &&
+		    score > best_score) {
 			best = other;
 			best_score = score;
 		}

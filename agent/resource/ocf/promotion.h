@@ -8,6 +8,7 @@
  */
 
 #include "agent/resource/ocf/attrs.h"
+#include "agent/resource/ocf/position.h"
 
 #define SCORE_PREFIX "master-" /* followed by the resource name */
 
@@ -25,24 +26,54 @@ const json_t *ocf_group_status(const struct ocf_context *s);
 /* Returns the name of the node on which the resource is fully promoted, or "" if there is none. */
 const char *ocf_promoted_node(const struct ocf_context *s);
 bool ocf_is_demoting(const struct ocf_context *s, const char *node);
+/* Returns the name of the node on which a promotion is in progress, or "". */
+const char *ocf_promoting_node(const struct ocf_context *s);
 /* Returns whether the node runs an instance of the clone, in any role. */
 bool ocf_is_instance_active(const struct ocf_context *s, const char *node);
 
 /*
  * Returns whether the merged attributes of all members are current: no other view can have changed
  * them without a present member knowing of it (G72). `informed` names the members whose own
- * attributes were current at some time. The status may contain "disk_epoch", the epoch on the
- * quorum disk, from the method OcfExchange.
+ * attributes were current at some time. `all_answered` says that the attributes of every member
+ * were merged. The status may contain "disk_epoch", the epoch on the quorum disk, from the method
+ * OcfExchange.
  */
-bool ocf_attrs_are_current(const struct ocf_context *s, const json_t *informed);
+bool ocf_attrs_are_current(const struct ocf_context *s, const json_t *informed, bool all_answered);
 /* Returns whether the attributes were already found to be current in the present view. */
 bool ocf_attrs_still_current(const struct ocf_context *s);
+
+/* A recent position of the last primary, which every later primary must contain (G83). */
+struct position_record {
+	char node[ATTR_NAME_MAX];
+	bool final; /* The position was read after the demotion, so no write has followed it. */
+	struct position position;
+};
+/* Returns false if there is no record. A malformed record has a position that no node contains. */
+bool ocf_get_position_record(const struct ocf_context *s, struct position_record *ret);
+void ocf_set_position_record(json_t *values, const char *node, bool final, const char *position,
+			     json_int_t epoch);
+
+/* What the published position of a node says about its data, from worst to best (G85). */
+enum data_evidence {
+	DATA_UNREPORTED,
+	DATA_STALE,
+	DATA_UNRECORDED, /* There is no record to compare with. */
+	DATA_PRESUMED,	 /* The positions cannot be compared, but the node was the last primary. */
+	DATA_VERIFIED,	 /* The node contains the recorded position. */
+	DATA_COMPLETE	 /* The node contains the recorded position, which is final. */
+};
+enum data_evidence ocf_get_data_evidence(const struct ocf_context *s, const char *node);
+/* Returns a member that may have the newest data but has not published its position, or NULL. */
+const char *ocf_find_unreported_node(const struct ocf_context *s);
+/* Returns a candidate whose data are newer or better verified than those of `node`, or NULL. */
+const char *ocf_find_newer_candidate(const struct ocf_context *s, const char *node);
 
 enum promotability {
 	PROMOTABLE,
 	UNPROMOTABLE_BANNED,
 	UNPROMOTABLE_STOPPED,
 	UNPROMOTABLE_BEHIND,
+	UNPROMOTABLE_POSITION, /* The node has not shown that it contains the recorded position. */
 	UNPROMOTABLE_NO_SCORE,
 	UNPROMOTABLE_LOW_SCORE
 };

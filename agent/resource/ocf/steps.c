@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Executes one step on the local instance of a clone, as requested by holdfastd (G73 to G77). The
+ * Executes one step on the local instance of a clone, as requested by holdfastd (G73 to G87). The
  * state that is saved between steps has these keys:
  *
  *   promoted       the agent was told to promote, and has not demoted since
@@ -11,300 +11,27 @@
  *   monitored_us   time of the last successful monitor action
  *   outranked_us   since when another node has had a greater score
  *   agreed         hash of the attributes as last replicated to all members
+ *   notifying      the notifications about a change of the promoted node are incomplete
+ *   verified_us    when the replication check last showed this replica to be in sync
+ *   storage_full   a member that could not write its state directory at the last replication
  */
-#include "agent/resource/ocf/ocf.h"
-
-#include "include/proc.h"
-#include "lib/util/clock.h"
+#include "agent/resource/ocf/io.h"
 #include "lib/util/hash.h"
-#include "lib/util/program.h"
+#include "lib/util/time.h"
 
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
-/* ---- running the agent in the environment that Pacemaker would provide ---- */
-
-/* The action that a notification is about, and its node. */
-struct notify_operation {
-	const char *action, *node;
-};
-
-#define META "OCF_RESKEY_CRM_meta_"
-/* directory of the replacements for Pacemaker's tools, next to this program */
-#define TOOLS_DIRECTORY "pacemaker"
-#define LIST_SIZE	2048
-
-static void set_meta_variable(const char *name, const char *value)
-{
-	char variable[128];
-
-	(void)snprintf(variable, sizeof variable, META "%s", name);
-	(void)setenv(variable, value, 1);
-}
-
-static void set_meta_number(const char *name, size_t n)
-{
-	char text[24];
-
-	(void)snprintf(text, sizeof text, "%zu", n);
-	set_meta_variable(name, text);
-}
-
-/*
- * Sets Pacemaker's clone variables, and puts our replacements for its tools into PATH. Returns 0 or
- * -errno.
- */
-static int prepare_agent_environment(struct ocf *o)
-{
-	char tools[PATH_MAX], path[2 * PATH_MAX];
-	const char *before = getenv("PATH");
-	const json_t *node;
-	size_t i;
-	int r = program_find_executable(TOOLS_DIRECTORY, tools);
-
-	if (r < 0)
-		return ocf_set_error(o, r, "the Holdfast directory %s is not installed",
-				     TOOLS_DIRECTORY);
-	(void)snprintf(path, sizeof path, "%s:%s", tools, before ? before : "/usr/bin");
-	if (setenv("PATH", path, 1) < 0 || setenv("HA_SBIN_DIR", tools, 1) < 0 ||
-	    setenv("SHELL", "/bin/bash", 1) < 0 || /* ocf-shellfuncs passes bash syntax to $SHELL */
-	    setenv("OCF_RESKEY_crm_feature_set", "3.16.2", 1) < 0)
-		return ocf_set_error(o, -ENOMEM, "out of memory");
-	json_array_foreach (o->nodes, i, node)
-		if (strcmp(json_string_value(node), o->self) == 0)
-			set_meta_number("clone", i);
-	set_meta_number("clone_max", json_array_size(o->nodes));
-	set_meta_number("clone_node_max", 1);
-	set_meta_variable("globally_unique", "false");
-	set_meta_variable("notify", "true");
-	if (!o->promotable)
-		return 0;
-	set_meta_number("master_max", 1);
-	set_meta_number("master_node_max", 1);
-	set_meta_number("promoted_max", 1);
-	set_meta_number("promoted_node_max", 1);
-	return 0;
-}
-
-/*
- * Copies the agent's output to standard error. The agent itself writes to a pipe, as it does under
- * Pacemaker.
- */
-static void forward_to_stderr(const char *data, size_t n, void *)
-{
-	(void)fwrite(data, 1, n, stderr);
-}
-
-/*
- * Runs one action of the agent. Returns the agent's exit status, or 1 if it did not exit normally.
- * The monitor action is given an interval, because the agent would otherwise take it for a probe
- * and reset its promotion score.
- */
-static int run_agent_action(struct ocf *o, const char *action)
-{
-	const char *interval = strcmp(action, "monitor") == 0 ? getenv(OCF_ENV_MONITOR) : NULL;
-	char *argv[] = {o->agent, (char *)(uintptr_t)action, NULL};
-	struct proc_program program = {
-		.argv = argv, .dies_with_parent = true, .shares_process_group = true};
-	struct proc_watch watch;
-
-	set_meta_variable("interval", interval ? interval : "0");
-	if (o->promotable)
-		set_meta_variable("role", field_get_bool(o->step_state, "promoted") ? "Promoted"
-										    : "Unpromoted");
-	program.env = environ;
-	proc_watch_start(&watch, &program, &(struct proc_output){.on_data = forward_to_stderr});
-	proc_watch_wait(&watch);
-	if (watch.result.outcome == PROC_EXITED)
-		return watch.result.code;
-	(void)fprintf(stderr, OCF_REASON "%s\n", watch.result.text);
-	return 1;
-}
-
-/* ---- notifications ---- */
-
-static bool is_node_promoted(const struct ocf *o, const char *node)
-{
-	return strcmp(node, o->self) == 0 ? field_get_bool(o->step_state, "promoted")
-					  : strcmp(node, ocf_promoted_node(OCF_CONTEXT(o))) == 0;
-}
-
-/*
- * Returns whether the node belongs in the list of unpromoted instances that is passed to the agent.
- * During a demotion, every node that could be promoted next is listed, even if its state is unknown
- * here. The reason is that the pgsql agent forgets that it was promoted if it sees no unpromoted
- * instance.
- */
-static bool is_node_unpromoted(const struct ocf *o, const char *node,
-			       const struct notify_operation *operation)
-{
-	if (is_node_promoted(o, node))
-		return false;
-	return ocf_is_instance_active(OCF_CONTEXT(o), node) ||
-	       (strcmp(operation->action, "demote") == 0 && strcmp(node, operation->node) != 0 &&
-		!attrs_get(o->values, PERMANENT_ATTR(node, ATTR_BEHIND)));
-}
-
-static bool is_in_notify_list(const struct ocf *o, const char *list, const char *node,
-			      const struct notify_operation *operation)
-{
-	if (strcmp(list, "master") == 0 || strcmp(list, "promoted") == 0)
-		return is_node_promoted(o, node);
-	if (strcmp(list, "slave") == 0 || strcmp(list, "unpromoted") == 0)
-		return o->promotable && is_node_unpromoted(o, node, operation);
-	if (strcmp(list, "active") == 0)
-		return ocf_is_instance_active(OCF_CONTEXT(o), node);
-	if (strcmp(list, "inactive") == 0)
-		return !ocf_is_instance_active(OCF_CONTEXT(o), node);
-	if (strcmp(list, "available") == 0)
-		return ocf_is_member(OCF_CONTEXT(o), node);
-	return strcmp(list, "all") == 0 ||
-	       (strcmp(list, operation->action) == 0 && strcmp(node, operation->node) == 0);
-}
-
-static void append_to_list(char list[static LIST_SIZE], const char *item)
-{
-	size_t n = strlen(list);
-
-	(void)snprintf(list + n, LIST_SIZE - n, "%s%s", n ? " " : "", item);
-}
-
-/*
- * Sets Pacemaker's variables notify_LIST_uname and notify_LIST_resource for one list of nodes. An
- * empty list is represented by one space.
- */
-static void set_notify_list_variables(const struct ocf *o, const char *list,
-				      const struct notify_operation *operation)
-{
-	char nodes[LIST_SIZE] = "", instances[LIST_SIZE] = "", name[96];
-	const json_t *node;
-	size_t i;
-
-	json_array_foreach (o->nodes, i, node) {
-		if (!is_in_notify_list(o, list, json_string_value(node), operation))
-			continue;
-		append_to_list(nodes, json_string_value(node));
-		(void)snprintf(name, sizeof name, "%s:%zu", o->resource, i);
-		append_to_list(instances, name);
-	}
-	(void)snprintf(name, sizeof name, "notify_%s_uname", list);
-	set_meta_variable(name, *nodes ? nodes : " ");
-	(void)snprintf(name, sizeof name, "notify_%s_resource", list);
-	set_meta_variable(name, *instances ? instances : " ");
-}
-
-/*
- * Sets the notification variables and runs the agent's notify action, whose result is ignored, as
- * in Pacemaker. `type` is "pre" or "post". If `type` is NULL, only the variables are set, for use
- * by the operation itself.
- */
-static void send_notification(struct ocf *o, const char *type,
-			      const struct notify_operation *operation)
-{
-	static const char *const lists[] = {"start",  "stop",	  "promote",   "demote",
-					    "master", "promoted", "slave",     "unpromoted",
-					    "active", "inactive", "available", "all"};
-
-	for (size_t i = 0; i < sizeof lists / sizeof *lists; i++)
-		set_notify_list_variables(o, lists[i], operation);
-	if (!type)
-		return;
-	set_meta_variable("notify_type", type);
-	set_meta_variable("notify_operation", operation->action);
-	(void)run_agent_action(o, "notify");
-	(void)unsetenv(META "notify_type");
-	(void)unsetenv(META "notify_operation");
-}
-
-static bool notify_agent_of_remote_action(struct ocf *o, const char *action, const char *node)
-{
-	if (!*node || strcmp(node, o->self) == 0)
-		return false;
-	send_notification(o, "pre", &(struct notify_operation){action, node});
-	send_notification(o, "post", &(struct notify_operation){action, node});
-	return true;
-}
-
-/*
- * Returns the node to report to the agent as promoted, or "". A node that is being demoted still
- * counts, because it may still be sending its data.
- */
-static const char *get_promoted_for_notify(const struct ocf *o)
-{
-	const char *was = field_get_string(o->step_state, "promoted_one");
-
-	if (!o->promotable)
-		return "";
-	return ocf_is_demoting(OCF_CONTEXT(o), was) ? was : ocf_promoted_node(OCF_CONTEXT(o));
-}
-
-/*
- * Records which instances are running and promoted, as the state of which the agent has been
- * notified.
- */
-static void record_notified_state(struct ocf *o)
-{
-	const char *promoted = o->promotable ? ocf_promoted_node(OCF_CONTEXT(o)) : "";
-	json_t *active = json_array(), *node;
-	size_t i;
-
-	json_array_foreach (o->nodes, i, node)
-		if (ocf_is_instance_active(OCF_CONTEXT(o), json_string_value(node)))
-			(void)json_array_append(active, node);
-	(void)json_object_set_new(o->step_state, "active", active);
-	(void)json_object_set_new(o->step_state, "promoted_one",
-				  json_string(get_promoted_for_notify(o)));
-	if (!*promoted)
-		return;
-	(void)json_object_set_new(o->step_state, "last_promoted", json_string(promoted));
-	(void)json_object_del(o->step_state, "fell");
-}
-
-/*
- * Records the promoted node from which the local instance replicates, or "" for none (G79). Returns
- * 0 or -errno.
- */
-static int record_followed_node(struct ocf *o, const char *node)
-{
-	return attr_sync_update_local(
-		o, attr_change_set,
-		&(struct attr_setting){{LIFETIME_REBOOT, o->self, ATTR_FOLLOWS},
-				       *node ? node : NULL});
-}
-
-/*
- * Notifies the agent of the changes on other nodes since the last notification, in the order that
- * Pacemaker uses. Returns true if there were any changes.
- */
-static bool send_missed_notifications(struct ocf *o)
-{
-	const char *old_promoted = field_get_string(o->step_state, "promoted_one");
-	const char *new_promoted = get_promoted_for_notify(o);
-	bool other = strcmp(old_promoted, new_promoted) != 0,
-	     any = other && notify_agent_of_remote_action(o, "demote", old_promoted);
-	const json_t *name;
-	size_t i;
-
-	json_array_foreach (o->nodes, i, name) {
-		const char *node = json_string_value(name);
-		bool active = ocf_is_instance_active(OCF_CONTEXT(o), node);
-
-		if (active != string_array_contains(field_get_array(o->step_state, "active"), node))
-			any |= notify_agent_of_remote_action(o, active ? "start" : "stop", node);
-	}
-	if (record_followed_node(o, new_promoted) < 0)
-		return any; /* the notifications are repeated next time */
-	any |= other && notify_agent_of_remote_action(o, "promote", new_promoted);
-	record_notified_state(o);
-	return any;
-}
-
-/* maximum number of attempts of a start or promotion that waits for other nodes */
-#define TRIES	 20
-#define PAUSE_US (500 * USEC_PER_MSEC)
+/* The maximum number of attempts of a start or promotion that waits for other nodes. */
+#define TRIES 20
+/* Number of these attempts in which a promotion waits for the positions of other nodes. */
+#define POSITION_TRIES 14
+#define PAUSE_US       (500 * USEC_PER_MSEC)
 /* How long to wait for a node with a higher promotion score to meet its prerequisites. */
 #define OUTRANKED_US (5 * USEC_PER_SEC)
+/* How long a replica stays ready while neither the primary nor its node answers. */
+#define PRIMARY_SILENT_US (30 * USEC_PER_SEC)
 
 enum {
 	AGENT_OK = 0,
@@ -315,14 +42,14 @@ enum {
 	AGENT_DEGRADED_PROMOTED = 191
 };
 
-static int print_reason_and_return_code(const struct ocf *o, int code)
+static int report_result(const struct ocf *o, int code)
 {
 	const char *known = getenv(OCF_ENV_WAIT_REASON);
 
 	/* Do not repeat an unchanged reason, which would reach the journal once a second. */
 	if (code >= RECONCILE_NO_PROMOTION && known && strcmp(known, o->errmsg) == 0)
 		return RECONCILE_UNKNOWN;
-	(void)fprintf(stderr, OCF_REASON "%s\n", o->errmsg);
+	ocf_io_report_reason(o->errmsg);
 	return code;
 }
 
@@ -333,7 +60,7 @@ static void set_step_state(struct ocf *o, const char *name, json_t *value)
 
 static uint64_t elapsed_since_saved_us(const struct ocf *o, const char *name)
 {
-	return clock_boottime().us - (uint64_t)field_get_int(o->step_state, name);
+	return ocf_io_now_us() - (uint64_t)field_get_int(o->step_state, name);
 }
 
 static const char *get_local_attr(const struct ocf *o, const char *name)
@@ -350,7 +77,7 @@ static void set_permanent_attr(struct ocf *o, const char *node, const char *name
 
 static int run_monitor_action(struct ocf *o)
 {
-	int code = run_agent_action(o, "monitor");
+	int code = ocf_run_agent(o, "monitor");
 
 	return code == AGENT_DEGRADED		 ? AGENT_OK
 	       : code == AGENT_DEGRADED_PROMOTED ? AGENT_PROMOTED
@@ -364,20 +91,9 @@ static int monitor_result_to_exit_status(struct ocf *o, int code, int expected)
 		return AGENT_OK;
 	if (code != AGENT_OK && code != AGENT_PROMOTED)
 		return code < RECONCILE_NO_PROMOTION ? code : AGENT_FAILED;
-	return print_reason_and_return_code(
+	return report_result(
 		o, ocf_set_error(o, AGENT_FAILED, "its agent reports that it is %s",
 				 code == AGENT_OK ? "not promoted" : "unexpectedly promoted"));
-}
-
-static int run_local_action(struct ocf *o, const char *action)
-{
-	send_notification(o, NULL, &(struct notify_operation){action, o->self});
-	return run_agent_action(o, action);
-}
-
-static void notify_local_action(struct ocf *o, const char *type, const char *action)
-{
-	send_notification(o, type, &(struct notify_operation){action, o->self});
 }
 
 /* ---- attributes ---- */
@@ -389,14 +105,26 @@ static json_int_t hash_attributes(const struct ocf *o)
 	return text ? (json_int_t)(hash64(0, text, strlen(text)) >> 1) : 0;
 }
 
+static bool all_members_answered(const struct ocf *o)
+{
+	return json_object_size(o->answers) ==
+	       json_array_size(field_get_array(field_get_object(o->status, "view"), "members"));
+}
+
 static int replicate_attrs(struct ocf *o, change_fn *change)
 {
 	int r = attr_sync_replicate(o, change, NULL);
+	const char *node;
+	json_t *storage;
 
-	if (r >= 0)
-		set_step_state(o, "agreed", json_integer(hash_attributes(o)));
-	else
-		attr_sync_load_local(o); /* discard the change that was not replicated */
+	(void)json_object_del(o->step_state, "storage_full");
+	json_object_foreach (o->answers, node, storage)
+		if (json_integer_value(storage) != STORAGE_DURABLE)
+			set_step_state(o, "storage_full", json_string(node));
+	set_step_state(o, "agreed",
+		       json_integer(r >= 0 && all_members_answered(o) ? hash_attributes(o) : 0));
+	if (r < 0)
+		attr_sync_load_local(o); /* Discard the change that was not replicated. */
 	return r;
 }
 
@@ -413,6 +141,18 @@ static int replicate_attrs_if_changed(struct ocf *o, change_fn *change)
 	    hash_attributes(o) == field_get_int(o->step_state, "agreed"))
 		return 0;
 	return replicate_attrs(o, change);
+}
+
+/*
+ * Like replicate_attrs_if_changed(), for a change by the primary that only restricts promotions.
+ * Such a change is safe without a quorum, so it is stored locally first. Every node that reaches
+ * this one then learns of it, even if the replication fails or is aborted.
+ */
+static int replicate_restriction(struct ocf *o, change_fn *change)
+{
+	if (attr_sync_update_local(o, change, NULL) < 0)
+		return replicate_attrs(o, change);
+	return replicate_attrs_if_changed(o, change);
 }
 
 static int record_instance_stopped(struct ocf *o, const void *)
@@ -440,7 +180,7 @@ static int record_instance_started(struct ocf *o, const void *)
 
 		if (follows && strcmp(follows, o->self) == 0)
 			return ocf_set_error(o, -EAGAIN,
-					     "%s still considers this instance promoted", node);
+					     "node %s still replicates from this instance", node);
 	}
 	if (*promoted)
 		attrs_set(o->values, TRANSIENT_ATTR(o->self, ATTR_FOLLOWS), promoted,
@@ -449,11 +189,8 @@ static int record_instance_started(struct ocf *o, const void *)
 	return 0;
 }
 
-/*
- * Records the promotion of this node in the attributes, and marks every node without a running
- * instance as having stale data (ATTR_BEHIND, G75).
- */
-static int record_promotion(struct ocf *o, const void *)
+/* On the promoted node: marks every node without a running instance as behind (G75). */
+static int mark_absent_instances(struct ocf *o, const void *)
 {
 	const json_t *name;
 	size_t i;
@@ -471,9 +208,15 @@ static int record_promotion(struct ocf *o, const void *)
 	return 0;
 }
 
+static int record_promotion(struct ocf *o, const void *)
+{
+	(void)mark_absent_instances(o, NULL);
+	return replication_record_promotion(o, NULL);
+}
+
 /*
- * Removes this node's mark for stale data (ATTR_BEHIND). The mark stays if the node from which this
- * instance replicates is no longer promoted, or has again run without this instance.
+ * Removes this node's mark ATTR_BEHIND, for a clone without a replication check. The mark stays if
+ * the node that this instance follows is no longer promoted, or has again run without it.
  */
 static int clear_stale_data_attribute(struct ocf *o, const void *)
 {
@@ -516,6 +259,31 @@ static bool better_candidate_exists(struct ocf *o, bool include_blocked)
 	return better;
 }
 
+static bool newer_candidate_exists(struct ocf *o)
+{
+	const char *newer = ocf_find_newer_candidate(OCF_CONTEXT(o), o->self);
+
+	if (newer)
+		(void)ocf_set_error(o, 0, "node %s has a more recent replication position", newer);
+	return newer;
+}
+
+static void describe_stale_position(struct ocf *o)
+{
+	struct position_record record;
+
+	(void)ocf_get_position_record(OCF_CONTEXT(o), &record);
+	if (*o->check_error)
+		(void)ocf_set_error(o, 0, "%s", o->check_error);
+	else if (replication_may_have_missed_record(o) || o->position.unknown)
+		(void)ocf_set_error(o, 0,
+				    "restarted, and may lack writes that node %s acknowledged",
+				    record.node);
+	else
+		(void)ocf_set_error(o, 0, "stale, lacks writes that node %s acknowledged",
+				    record.node);
+}
+
 static enum promotability check_local_promotability(struct ocf *o)
 {
 	static const char *const reasons[] = {
@@ -529,9 +297,53 @@ static enum promotability check_local_promotability(struct ocf *o)
 	if (state == UNPROMOTABLE_BEHIND)
 		(void)ocf_set_error(o, 0, "its data is older than that of node %s",
 				    get_local_attr(o, ATTR_BEHIND));
+	else if (state == UNPROMOTABLE_POSITION)
+		describe_stale_position(o);
 	else if (state != PROMOTABLE)
 		(void)ocf_set_error(o, 0, "%s", reasons[state]);
 	return state;
+}
+
+/*
+ * Publishes the local position while no node is promoted (G85). The notification of a demotion
+ * makes agents stop replicating, so it is held back until the last writes have arrived (G86).
+ */
+static int publish_position(struct ocf *o)
+{
+	(void)replication_read_position(o);
+	if (!replication_is_catching_up(o) && ocf_send_missed_notifications(o))
+		(void)replication_read_position(o);
+	return replicate_attrs_if_changed(o, replication_publish_position);
+}
+
+/* Returns 0 once all positions that a promotion must compare are known (G85), or -EAGAIN. */
+static int collect_positions(struct ocf *o)
+{
+	struct position_record record;
+	enum data_evidence evidence;
+	const char *awaited;
+
+	if (publish_position(o) < 0)
+		return -EAGAIN;
+	evidence = ocf_get_data_evidence(OCF_CONTEXT(o), o->self);
+	if (evidence == DATA_COMPLETE || ocf_has_admin_override(OCF_CONTEXT(o), o->self))
+		return 0;
+	if (replication_is_catching_up(o))
+		return ocf_set_error(o, -EAGAIN,
+				     "has not received the last writes of the former primary");
+	if (evidence == DATA_STALE)
+		return 0;
+	/* The final position of a demoted primary may be stored only on its own node. */
+	if (ocf_get_position_record(OCF_CONTEXT(o), &record) &&
+	    ocf_is_member(OCF_CONTEXT(o), record.node) && !json_object_get(o->answers, record.node))
+		return ocf_set_error(o, -EAGAIN, "cannot query the position of node %s",
+				     record.node);
+	awaited = ocf_find_unreported_node(OCF_CONTEXT(o));
+	if (awaited &&
+	    (o->attempt < POSITION_TRIES ||
+	     (evidence == DATA_PRESUMED && ocf_is_instance_active(OCF_CONTEXT(o), awaited))))
+		return ocf_set_error(o, -EAGAIN, "waiting for the position of node %s", awaited);
+	return 0;
 }
 
 /*
@@ -546,11 +358,13 @@ static int check_promotion_allowed(struct ocf *o)
 
 	if (r < 0)
 		return r == -ESTALE ? r : -EAGAIN;
+	if (o->check && collect_positions(o) < 0)
+		return -EAGAIN;
 	state = check_local_promotability(o);
-	if ((state != PROMOTABLE && state != UNPROMOTABLE_NO_SCORE) ||
+	if ((state != PROMOTABLE && state != UNPROMOTABLE_NO_SCORE) || newer_candidate_exists(o) ||
 	    better_candidate_exists(o, false))
 		return -EPERM;
-	(void)send_missed_notifications(o);
+	(void)ocf_send_missed_notifications(o);
 	if (state == PROMOTABLE)
 		return 0;
 	chosen = ocf_find_better_candidate(OCF_CONTEXT(o), o->self, true, true);
@@ -568,28 +382,32 @@ static int try_record_start_on_members(struct ocf *o)
 
 static int retry_while_eagain(struct ocf *o, int (*attempt)(struct ocf *o))
 {
-	int r = attempt(o);
+	for (o->attempt = 0;; o->attempt++) {
+		int r = attempt(o);
 
-	for (int i = 1; r == -EAGAIN && i < TRIES; i++) {
-		(void)usleep(PAUSE_US);
-		r = attempt(o);
+		if (r != -EAGAIN || o->attempt + 1 == TRIES)
+			return r;
+		ocf_io_sleep(PAUSE_US);
 	}
-	return r;
 }
 
 /* ---- the four steps ---- */
 
 /*
- * Demotes the local instance. Some agents stop the service to demote it; the next periodic check
- * detects that.
+ * Demotes the local instance. Some agents stop the service to demote it; the next reconciliation
+ * detects that. With `records`, the position is recorded before the demotion, which may fail, and
+ * again when no more writes can follow (G86).
  */
-static int demote_instance(struct ocf *o)
+static int demote_and_record(struct ocf *o, bool records)
 {
+	bool promoted = field_get_bool(o->step_state, "promoted");
 	int code = AGENT_OK;
 
-	if (field_get_bool(o->step_state, "promoted")) {
-		notify_local_action(o, "pre", "demote");
-		code = run_local_action(o, "demote");
+	if (records && replication_read_position(o))
+		(void)replicate_restriction(o, replication_record_demotion);
+	if (promoted) {
+		ocf_notify_local_action(o, "pre", "demote");
+		code = ocf_run_local_action(o, "demote");
 	}
 	if (code != AGENT_OK)
 		return code;
@@ -598,9 +416,21 @@ static int demote_instance(struct ocf *o)
 		return monitor_result_to_exit_status(o, code, AGENT_OK);
 	set_step_state(o, "promoted", json_false());
 	set_step_state(o, "monitored_us", json_integer(0));
-	if (code == AGENT_OK)
-		notify_local_action(o, "post", "demote");
+	if (code != AGENT_OK)
+		return AGENT_OK;
+	if (records) {
+		(void)replication_read_position(o);
+		(void)replicate_restriction(o, replication_record_demotion);
+	}
+	ocf_notify_local_action(o, "post", "demote");
 	return AGENT_OK;
+}
+
+/* A node without a lease records nothing, because it must demote before its watchdog expires. */
+static int demote_instance(struct ocf *o)
+{
+	return demote_and_record(o, o->check && field_get_bool(o->step_state, "promoted") &&
+					    ocf_view_epoch(OCF_CONTEXT(o)));
 }
 
 static int start_instance(struct ocf *o)
@@ -608,19 +438,19 @@ static int start_instance(struct ocf *o)
 	int code;
 
 	if (retry_while_eagain(o, try_record_start_on_members) < 0)
-		return print_reason_and_return_code(o, AGENT_FAILED);
+		return report_result(o, AGENT_FAILED);
 	(void)json_object_del(o->step_state, "last_promoted");
-	record_notified_state(o);
-	code = run_local_action(o, "start");
+	ocf_record_notified_state(o);
+	code = ocf_run_local_action(o, "start");
 	if (code != AGENT_OK)
 		return code;
-	notify_local_action(o, "post", "start");
+	ocf_notify_local_action(o, "post", "start");
 	code = run_monitor_action(o);
 	if (code != AGENT_PROMOTED || !o->promotable)
 		return monitor_result_to_exit_status(o, code, AGENT_OK);
-	/* the service was already running promoted, outside Holdfast */
+	/* The service was already running as a primary before Holdfast started it. */
 	set_step_state(o, "promoted", json_true());
-	return demote_instance(o);
+	return demote_and_record(o, false);
 }
 
 static int stop_instance(struct ocf *o)
@@ -628,16 +458,26 @@ static int stop_instance(struct ocf *o)
 	bool promoted = field_get_bool(o->step_state, "promoted");
 	int code;
 
-	if (!promoted) /* skip this if promoted, because another node may be waiting for the stop */
-		notify_local_action(o, "pre", "stop");
-	code = run_local_action(o, "stop");
+	/* A promoted instance is stopped at once, because another node may be waiting for that. */
+	if (!promoted)
+		ocf_notify_local_action(o, "pre", "stop");
+	code = ocf_run_local_action(o, "stop");
 	if (code != AGENT_OK)
 		return code;
-	(void)record_followed_node(o, ""); /* if this fails, the next periodic check repeats it */
+	/* If this fails, the next reconciliation deletes the attribute. */
+	(void)ocf_record_followed_node(o, "");
 	if (promoted)
 		set_step_state(o, "fell", json_true());
 	set_step_state(o, "promoted", json_false());
 	return AGENT_OK;
+}
+
+static int try_record_promotion(struct ocf *o)
+{
+	/* A server that has just died must not make its replicas stale. */
+	if (o->check && !replication_read_position(o) && run_monitor_action(o) != AGENT_PROMOTED)
+		return -EIO;
+	return replicate_attrs(o, record_promotion) < 0 ? -EAGAIN : 0;
 }
 
 static int promote_instance(struct ocf *o)
@@ -645,26 +485,23 @@ static int promote_instance(struct ocf *o)
 	int code;
 
 	if (retry_while_eagain(o, check_promotion_allowed) < 0)
-		return print_reason_and_return_code(o, AGENT_FAILED);
-	notify_local_action(o, "pre", "promote");
+		return report_result(o, AGENT_FAILED);
+	ocf_notify_local_action(o, "pre", "promote");
 	set_step_state(o, "promoted", json_true());
 	if (ocf_save_step_state(o) < 0)
-		return print_reason_and_return_code(o, AGENT_FAILED);
-	ocf_refresh_status(o); /* the node's lease may have expired meanwhile (G42) */
+		return report_result(o, AGENT_FAILED);
+	ocf_refresh_status(o); /* The node's lease may have expired meanwhile (G42). */
 	if (!ocf_view_epoch(OCF_CONTEXT(o)) ||
 	    !field_equals(ocf_group_status(OCF_CONTEXT(o)), "owner", o->self))
-		return print_reason_and_return_code(
-			o, ocf_set_error(o, AGENT_FAILED,
-					 "the node lost quorum before it was promoted"));
-	code = run_local_action(o, "promote");
+		return report_result(o,
+				     ocf_set_error(o, AGENT_FAILED,
+						   "the node lost quorum before it was promoted"));
+	code = ocf_run_local_action(o, "promote");
 	if (code != AGENT_OK)
 		return code;
-	notify_local_action(o, "post", "promote");
-	for (int i = 1; replicate_attrs(o, record_promotion) < 0; i++) {
-		if (i == TRIES)
-			return print_reason_and_return_code(o, AGENT_FAILED);
-		(void)usleep(PAUSE_US);
-	}
+	ocf_notify_local_action(o, "post", "promote");
+	if (retry_while_eagain(o, try_record_promotion) < 0)
+		return report_result(o, AGENT_FAILED);
 	set_step_state(o, "last_promoted", json_string(o->self));
 	set_step_state(o, "monitored_us", json_integer(0));
 	(void)json_object_del(o->step_state, "fell");
@@ -680,9 +517,8 @@ static int reconcile_stopped_instance(struct ocf *o)
 	if (!o->promotable)
 		return RECONCILE_READY;
 	if (r < 0 || check_local_promotability(o) == UNPROMOTABLE_BANNED)
-		return print_reason_and_return_code(o, RECONCILE_NO_START);
-	return print_reason_and_return_code(
-		o, ocf_set_error(o, RECONCILE_NO_PROMOTION, "it has not started yet"));
+		return report_result(o, RECONCILE_NO_START);
+	return report_result(o, ocf_set_error(o, RECONCILE_NO_PROMOTION, "it has not started yet"));
 }
 
 /*
@@ -702,22 +538,34 @@ static bool is_monitor_due(const struct ocf *o)
 		       strtoull(interval ? interval : "0", NULL, 10);
 }
 
+static int monitor_instance(struct ocf *o)
+{
+	int expected = field_get_bool(o->step_state, "promoted") ? AGENT_PROMOTED : AGENT_OK;
+	uint64_t began_us = ocf_io_now_us();
+	int code = monitor_result_to_exit_status(o, run_monitor_action(o), expected);
+
+	if (code == AGENT_OK)
+		set_step_state(o, "monitored_us", json_integer((json_int_t)began_us));
+	return code;
+}
+
 static int notify_and_monitor(struct ocf *o)
 {
-	bool promoted = field_get_bool(o->step_state, "promoted");
-	ha_time began = clock_boottime();
 	int code;
 
-	if (!send_missed_notifications(o) && !is_monitor_due(o))
+	if (!ocf_send_missed_notifications(o) && !is_monitor_due(o))
 		return AGENT_OK;
-	code = monitor_result_to_exit_status(o, run_monitor_action(o),
-					     promoted ? AGENT_PROMOTED : AGENT_OK);
-	if (code != AGENT_OK)
-		return code;
-	set_step_state(o, "monitored_us", json_integer((json_int_t)began.us));
-	/* If replication fails, the next periodic check repeats it. */
-	(void)replicate_attrs_if_changed(o, promoted ? NULL : clear_stale_data_attribute);
-	return AGENT_OK;
+	code = monitor_instance(o);
+	/* If the replication fails, the next reconciliation repeats it. */
+	if (code == AGENT_OK && !o->check)
+		(void)replicate_attrs_if_changed(o, clear_stale_data_attribute);
+	return code;
+}
+
+/* In maintenance mode, the agent is not run, because an administrator may be using the service. */
+static bool is_in_maintenance(const struct ocf *o)
+{
+	return field_get_bool(o->status, "suspended");
 }
 
 static int check_ready_for_promotion(struct ocf *o)
@@ -729,15 +577,106 @@ static int check_ready_for_promotion(struct ocf *o)
 	if (state == UNPROMOTABLE_NO_SCORE &&
 	    (*ocf_promoted_node(OCF_CONTEXT(o)) || group_was_moved_deliberately(o)))
 		return RECONCILE_READY;
-	if (state != PROMOTABLE)
-		return print_reason_and_return_code(o, RECONCILE_NO_PROMOTION);
+	if (state != PROMOTABLE || newer_candidate_exists(o))
+		return report_result(o, RECONCILE_NO_PROMOTION);
 	if (!better_candidate_exists(o, true))
 		set_step_state(o, "outranked_us", json_integer(0));
 	else if (!field_get_int(o->step_state, "outranked_us"))
-		set_step_state(o, "outranked_us", json_integer((json_int_t)clock_boottime().us));
+		set_step_state(o, "outranked_us", json_integer((json_int_t)ocf_io_now_us()));
 	return better_candidate_exists(o, include_blocked)
-		       ? print_reason_and_return_code(o, RECONCILE_NO_PROMOTION)
+		       ? report_result(o, RECONCILE_NO_PROMOTION)
 		       : RECONCILE_READY;
+}
+
+/*
+ * Monitors the promoted instance and records its position (G83). After a failed check, the monitor
+ * decides whether the server has died, which leaves the record as it is, or only the check fails.
+ */
+static int reconcile_primary(struct ocf *o)
+{
+	bool failed = o->check && !replication_read_position(o);
+	bool due = is_in_maintenance(o) || ocf_send_missed_notifications(o) || is_monitor_due(o);
+	bool went_back = o->check && replication_primary_went_back(o);
+	bool urgent = o->check && replication_record_is_urgent(o);
+	int code = AGENT_OK;
+
+	if (is_in_maintenance(o) && (failed || went_back))
+		return RECONCILE_UNKNOWN;
+	if (went_back)
+		return report_result(
+			o, ocf_set_error(o, AGENT_FAILED,
+					 "the primary has lost writes that it acknowledged"));
+	if (!is_in_maintenance(o) && (due || failed))
+		code = monitor_instance(o);
+	if (code != AGENT_OK)
+		return code;
+	/* Contact all members even without a change, so that a full disk is noticed early. */
+	if (due)
+		(void)json_object_del(o->step_state, "agreed");
+	if (o->check && (due || urgent))
+		(void)replicate_restriction(o, replication_record_position);
+	else if (due)
+		(void)replicate_attrs(o, NULL);
+	if (!json_object_get(o->step_state, "storage_full"))
+		return RECONCILE_READY;
+	return report_result(o, ocf_set_error(o, RECONCILE_STORAGE_FULL,
+					      "the state directory of node %s is full or read-only",
+					      field_get_string(o->step_state, "storage_full")));
+}
+
+/* Reconciles a replica with a replication check while another node is promoted (G84). */
+static int reconcile_replica(struct ocf *o)
+{
+	const char *waits = getenv(OCF_ENV_WAIT_REASON);
+	char primary[ATTR_NAME_MAX], reason[OCF_ERRMSG_SIZE];
+	bool was_ready = !waits || !*waits;
+	int r;
+
+	/* Withdraw the readiness first, because a notification can take as long as a full resync. */
+	if (was_ready && check_local_promotability(o) == UNPROMOTABLE_BEHIND)
+		return report_result(o, RECONCILE_NO_PROMOTION);
+	(void)snprintf(primary, sizeof primary, "%s", ocf_promoted_node(OCF_CONTEXT(o)));
+	r = is_in_maintenance(o) ? AGENT_OK : notify_and_monitor(o);
+	if (r != AGENT_OK)
+		return r;
+	r = replication_verify_replica(o, primary);
+	memcpy(reason, o->errmsg, sizeof reason);
+	(void)replicate_attrs_if_changed(o, replication_publish_sync_state);
+	/* A switchover may have begun meanwhile, and must not lose its target. */
+	if (strcmp(primary, ocf_promoted_node(OCF_CONTEXT(o))) != 0)
+		return RECONCILE_UNKNOWN;
+	if (r >= 0)
+		return check_ready_for_promotion(o);
+	/* The link also breaks when the primary's node dies, which must not delay the failover. */
+	if (r == -ENOLINK && o->answers && !json_object_get(o->answers, primary) &&
+	    elapsed_since_saved_us(o, "verified_us") < PRIMARY_SILENT_US)
+		return RECONCILE_UNKNOWN;
+	return report_result(o, ocf_set_error(o, RECONCILE_NO_PROMOTION, "%s", reason));
+}
+
+/* Reconciles an instance with a replication check while no node is promoted (G85). */
+static int reconcile_candidate(struct ocf *o)
+{
+	struct position_record record;
+	const char *next;
+	int code;
+
+	(void)ocf_get_position_record(OCF_CONTEXT(o), &record);
+	if (is_in_maintenance(o) || ocf_is_demoting(OCF_CONTEXT(o), record.node))
+		return RECONCILE_UNKNOWN;
+	if (publish_position(o) < 0)
+		return report_result(o, RECONCILE_NO_PROMOTION);
+	code = monitor_instance(o);
+	if (code != AGENT_OK)
+		return code;
+	(void)replicate_attrs_if_changed(o, NULL); /* The monitor may have set a score. */
+	ocf_refresh_status(o);
+	next = *ocf_promoted_node(OCF_CONTEXT(o)) ? ocf_promoted_node(OCF_CONTEXT(o))
+						  : ocf_promoting_node(OCF_CONTEXT(o));
+	if (*ocf_promoted_node(OCF_CONTEXT(o)) || (*next && strcmp(next, record.node) != 0))
+		return report_result(o, ocf_set_error(o, RECONCILE_NO_PROMOTION,
+						      "not in sync with node %s yet", next));
+	return replication_is_catching_up(o) ? RECONCILE_UNKNOWN : check_ready_for_promotion(o);
 }
 
 static int reconcile_running_instance(struct ocf *o)
@@ -745,21 +684,29 @@ static int reconcile_running_instance(struct ocf *o)
 	bool promoted = field_get_bool(o->step_state, "promoted");
 	bool serves =
 		promoted && field_equals(ocf_group_status(OCF_CONTEXT(o)), "wanted", "online");
-	int r = replicate_attrs_if_changed(o, serves ? record_promotion : NULL), code;
 	enum promotability state;
+	int r;
 
-	if (o->promotable && r < 0 && !ocf_attrs_still_current(OCF_CONTEXT(o)))
-		return r == -ENOLINK || r == -EAGAIN
-			       ? RECONCILE_UNKNOWN
-			       : print_reason_and_return_code(o, RECONCILE_NO_START);
-	/* in maintenance mode, an administrator may be working on the service */
-	if (field_get_bool(o->status, "suspended"))
-		return o->promotable ? check_ready_for_promotion(o) : RECONCILE_READY;
-	state = o->promotable ? check_local_promotability(o) : PROMOTABLE;
+	if (!o->promotable) {
+		(void)replicate_attrs_if_changed(o, NULL);
+		return is_in_maintenance(o) ? RECONCILE_READY : notify_and_monitor(o);
+	}
+	r = serves ? replicate_restriction(o, mark_absent_instances)
+		   : replicate_attrs_if_changed(o, NULL);
+	if (r < 0 && !ocf_attrs_still_current(OCF_CONTEXT(o)))
+		return r == -ENOLINK || r == -EAGAIN ? RECONCILE_UNKNOWN
+						     : report_result(o, RECONCILE_NO_START);
+	state = check_local_promotability(o);
 	if (state == UNPROMOTABLE_STOPPED || state == UNPROMOTABLE_BANNED)
-		return print_reason_and_return_code(o, AGENT_FAILED);
-	code = notify_and_monitor(o);
-	return code != AGENT_OK || !o->promotable || promoted ? code : check_ready_for_promotion(o);
+		return report_result(o,
+				     is_in_maintenance(o) ? RECONCILE_NO_PROMOTION : AGENT_FAILED);
+	if (promoted)
+		return reconcile_primary(o);
+	if (o->check)
+		return *ocf_promoted_node(OCF_CONTEXT(o)) ? reconcile_replica(o)
+							  : reconcile_candidate(o);
+	r = is_in_maintenance(o) ? AGENT_OK : notify_and_monitor(o);
+	return r != AGENT_OK ? r : check_ready_for_promotion(o);
 }
 
 int ocf_run_step(struct ocf *o, const char *step)
@@ -780,11 +727,9 @@ int ocf_run_step(struct ocf *o, const char *step)
 	while (i < sizeof steps / sizeof *steps && strcmp(steps[i].name, step) != 0)
 		i++;
 	if (i == sizeof steps / sizeof *steps)
-		return print_reason_and_return_code(
-			o, ocf_set_error(o, AGENT_FAILED, "there is no step %s", step));
-	if (prepare_agent_environment(o) < 0)
-		return print_reason_and_return_code(o,
-						    reconciles ? RECONCILE_NO_START : AGENT_FAILED);
+		return report_result(o, ocf_set_error(o, AGENT_FAILED, "unknown step %s", step));
+	if (ocf_prepare_agent(o) < 0)
+		return report_result(o, reconciles ? RECONCILE_NO_START : AGENT_FAILED);
 	ocf_load_step_state(o);
 	attr_sync_load_local(o);
 	ocf_refresh_status(o);

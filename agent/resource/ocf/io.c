@@ -1,0 +1,278 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#include "agent/resource/ocf/io.h"
+
+#include "include/proc.h"
+#include "include/varlink.h"
+#include "lib/util/clock.h"
+#include "lib/util/file.h"
+#include "lib/util/program.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <poll.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/statvfs.h>
+
+/* The directory next to this program that holds the replacements for Pacemaker's tools. */
+#define TOOLS_DIRECTORY "pacemaker"
+/* The redis agent pauses all clients for 2 s during a demotion. */
+#define CHECK_TIMEOUT_US (5 * USEC_PER_SEC)
+/* How often a wait for another node checks that it can still succeed. */
+#define RECHECK_MS 500
+
+/* ---- files ---- */
+
+static char *format_path(const struct ocf *o, enum ocf_file file, char ret[static PATH_MAX])
+{
+	static const char *const suffixes[OCF_FILE_COUNT_] = {
+		[OCF_FILE_STEP_STATE] = "memory", [OCF_FILE_TRANSIENT] = "reboot",
+		[OCF_FILE_UNSAVED] = "unsaved",	  [OCF_FILE_PERMANENT] = "forever",
+		[OCF_FILE_OUTDATED] = "outdated",
+	};
+
+	(void)snprintf(ret, PATH_MAX, "%s/ocf-%s.%s",
+		       file >= OCF_FILE_PERMANENT ? o->state_directory : o->run_directory,
+		       o->resource, suffixes[file]);
+	return ret;
+}
+
+char *ocf_io_read(const struct ocf *o, enum ocf_file file)
+{
+	char path[PATH_MAX], *text = NULL;
+	size_t n;
+
+	return file_load(format_path(o, file, path), OCF_VALUES_MAX + 1, &text, &n, NULL) < 0
+		       ? NULL
+		       : text;
+}
+
+int ocf_io_write(struct ocf *o, enum ocf_file file, const char *text)
+{
+	char path[PATH_MAX];
+	int r = file_write_atomic(format_path(o, file, path), text, strlen(text), NULL);
+
+	return r < 0 ? ocf_set_error(o, r, "cannot write %s: %s", path, strerror(-r)) : 0;
+}
+
+void ocf_io_remove(const struct ocf *o, enum ocf_file file)
+{
+	char path[PATH_MAX];
+
+	(void)unlink(format_path(o, file, path));
+}
+
+int ocf_io_mark_outdated(const struct ocf *o)
+{
+	char from[PATH_MAX], to[PATH_MAX];
+
+	if (rename(format_path(o, OCF_FILE_PERMANENT, from),
+		   format_path(o, OCF_FILE_OUTDATED, to)) < 0 &&
+	    errno != ENOENT)
+		return -errno;
+	return file_sync_parent_dir(to);
+}
+
+bool ocf_io_has_space(const struct ocf *o)
+{
+	struct statvfs fs;
+
+	/* Some file systems report no totals. Root may use the reserved blocks. */
+	return access(o->state_directory, W_OK) == 0 && statvfs(o->state_directory, &fs) == 0 &&
+	       (!fs.f_blocks || fs.f_bfree * fs.f_frsize > (uint64_t)OCF_VALUES_MAX) &&
+	       (!fs.f_files || fs.f_ffree);
+}
+
+int ocf_io_lock(struct ocf *o, int *ret_fd)
+{
+	_cleanup_close_ int fd = -1;
+	char path[PATH_MAX];
+
+	(void)snprintf(path, sizeof path, "%s/ocf-%s.lock", o->run_directory, o->resource);
+	fd = open(path, O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
+	if (fd < 0 || flock(fd, LOCK_EX) < 0)
+		return ocf_set_error(o, -EIO, "cannot lock %s: %s", path, strerror(errno));
+	*ret_fd = TAKE_FD(fd);
+	return 0;
+}
+
+/* ---- holdfastd ---- */
+
+static json_t *call_local_daemon(const struct ocf *o, const char *method, json_t *parameters,
+				 uint64_t timeout_us)
+{
+	struct varlink_client *client = NULL;
+	json_t *reply = NULL;
+
+	if (varlink_client_connect(o->socket, &client) < 0)
+		json_decref(parameters);
+	else if (varlink_client_call(client, method, parameters, timeout_us, &reply) < 0)
+		reply = NULL;
+	(void)varlink_client_free(client);
+	return reply;
+}
+
+/* Returns the present status without replacing o->status, or NULL. */
+static json_t *peek_status(const struct ocf *o)
+{
+	_cleanup_json_ json_t *reply = call_local_daemon(
+		o, "OcfLook", json_pack("{s:s}", "resource", o->resource), USEC_PER_SEC);
+
+	return json_incref(json_object_get(reply, "scene"));
+}
+
+static bool has_left_view(const struct ocf *o, const char *node)
+{
+	_cleanup_json_ json_t *status = peek_status(o);
+
+	return status && !ocf_is_member(&(struct ocf_context){.status = status}, node);
+}
+
+/* The wait ends when the node leaves the view, because a failover may depend on this process. */
+static json_t *await_reply(const struct ocf *o, struct varlink_client *client, const char *node,
+			   uint64_t timeout_us)
+{
+	ha_time deadline = ha_time_add(clock_boottime(), timeout_us);
+	json_t *reply = NULL;
+	int r;
+
+	do
+		r = varlink_client_next_reply(client, RECHECK_MS * USEC_PER_MSEC, &reply);
+	while (r == -ETIMEDOUT && !ha_time_reached(deadline, clock_boottime()) &&
+	       !has_left_view(o, node));
+	return r > 0 ? reply : NULL;
+}
+
+json_t *ocf_io_call(const struct ocf *o, const char *node, const char *method, json_t *parameters,
+		    uint64_t timeout_us)
+{
+	char error[VARLINK_HOST_ERROR_SIZE];
+	struct varlink_client *client = NULL;
+	json_t *reply = NULL;
+
+	if (!node)
+		return call_local_daemon(o, method, parameters, timeout_us);
+	if (varlink_client_connect_host(o->socket, node, error, &client) < 0)
+		json_decref(parameters);
+	else if (varlink_client_call_more(client, method, parameters) >= 0)
+		reply = await_reply(o, client, node, timeout_us);
+	(void)varlink_client_free(client);
+	return reply;
+}
+
+void ocf_io_report_reason(const char *reason)
+{
+	(void)fprintf(stderr, OCF_REASON "%s\n", reason);
+}
+
+/* ---- programs ---- */
+
+int ocf_io_provide_tools(struct ocf *o)
+{
+	char tools[PATH_MAX], path[2 * PATH_MAX];
+	const char *before = getenv("PATH");
+	int r = program_find_executable(TOOLS_DIRECTORY, tools);
+
+	if (r < 0)
+		return ocf_set_error(o, r, "the Holdfast directory %s is not installed",
+				     TOOLS_DIRECTORY);
+	(void)snprintf(path, sizeof path, "%s:%s", tools, before ? before : "/usr/bin");
+	if (setenv("PATH", path, 1) < 0 || setenv("HA_SBIN_DIR", tools, 1) < 0 ||
+	    setenv("SHELL", "/bin/bash", 1) < 0 || /* ocf-shellfuncs passes bash syntax to $SHELL */
+	    setenv("OCF_RESKEY_crm_feature_set", "3.16.2", 1) < 0)
+		return ocf_set_error(o, -ENOMEM, "out of memory");
+	return 0;
+}
+
+/* The agent writes to a pipe, as it does under Pacemaker, and its output is copied from there. */
+static void forward_to_stderr(const char *data, size_t n, void *)
+{
+	(void)fwrite(data, 1, n, stderr);
+}
+
+static bool has_primary_changed(const struct ocf *o)
+{
+	_cleanup_json_ json_t *status = peek_status(o);
+	const struct ocf_context now = {.resource = o->resource, .status = status};
+
+	return status && strcmp(ocf_promoted_node(&now), ocf_promoted_node(OCF_CONTEXT(o))) != 0;
+}
+
+/*
+ * Waits for a notification on a replica, and aborts it if the primary goes away. The redis agent
+ * would wait for its connection to that primary without end, and so prevent its restart (G79).
+ */
+static void await_notification(const struct ocf *o, struct proc_watch *watch)
+{
+	ha_time check_at = ha_time_add(clock_boottime(), RECHECK_MS * USEC_PER_MSEC);
+
+	while (watch->pid > 0) {
+		struct pollfd fds[] = {{.fd = watch->pidfd, .events = POLLIN},
+				       {.fd = watch->output, .events = POLLIN}};
+
+		if (ha_time_reached(check_at, clock_boottime())) {
+			if (has_primary_changed(o))
+				proc_kill_tree(watch->pid);
+			check_at = ha_time_add(clock_boottime(), RECHECK_MS * USEC_PER_MSEC);
+		}
+		(void)poll(fds, 2, RECHECK_MS);
+		proc_watch_process_events(watch);
+	}
+}
+
+int ocf_io_run_agent(struct ocf *o, const char *action)
+{
+	char *argv[] = {o->agent, (char *)(uintptr_t)action, NULL};
+	const struct proc_program program = {.argv = argv,
+					     .env = environ,
+					     .dies_with_parent = true,
+					     .shares_process_group = true};
+	struct proc_output output = {.on_data = forward_to_stderr};
+	struct proc_watch watch;
+
+	proc_watch_start(&watch, &program, &output);
+	if (o->check && strcmp(action, "notify") == 0 && *ocf_promoted_node(OCF_CONTEXT(o)) &&
+	    !field_get_bool(o->step_state, "promoted"))
+		await_notification(o, &watch);
+	proc_watch_wait(&watch);
+	if (watch.result.outcome == PROC_EXITED)
+		return watch.result.code;
+	ocf_io_report_reason(watch.result.text);
+	return 1;
+}
+
+int ocf_io_run_check(struct ocf *o, char ret[static POSITION_TEXT_SIZE])
+{
+	const struct proc_program program = {.argv = o->check,
+					     .env = environ,
+					     .timeout_us = CHECK_TIMEOUT_US,
+					     .dies_with_parent = true};
+	struct proc_output output = {
+		.inherit_stderr = true, .data = ret, .size = POSITION_TEXT_SIZE - 1};
+	struct proc_watch watch;
+
+	proc_watch_start(&watch, &program, &output);
+	proc_watch_wait(&watch);
+	ret[output.n] = '\0';
+	if (!proc_succeeded(&watch.result))
+		return ocf_set_error(o, -EIO, "the replication check failed: %s",
+				     watch.result.text);
+	if (output.total != strlen(ret))
+		return ocf_set_error(o, -E2BIG,
+				     "the output of the replication check is too long or binary");
+	return 0;
+}
+
+/* ---- time ---- */
+
+uint64_t ocf_io_now_us(void)
+{
+	return clock_boottime().us;
+}
+
+void ocf_io_sleep(uint64_t us)
+{
+	(void)usleep((useconds_t)us);
+}

@@ -1,0 +1,49 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_AGENT_RESOURCE_OCF_POSITION_H
+#define HF_AGENT_RESOURCE_OCF_POSITION_H
+
+/*
+ * The replication position of one instance, as printed by a replication check (G82). The format is
+ * described in docs/promotable-clones.md. This module does no I/O.
+ */
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#define POSITION_TEXT_SIZE   2048
+#define POSITION_STREAM_SIZE 64
+#define POSITION_POINTS_MAX  64
+#define POSITION_UNKNOWN     "position=unknown"
+#define POSITION_NONE	     "position=none"
+
+enum point_kind {
+	POINT_CURRENT, /* The data end here. */
+	POINT_HISTORY, /* The data include this point of an earlier stream. */
+	POINT_ALIAS    /* Like POINT_HISTORY, and nothing was written since. */
+};
+
+/* An offset in one stream of writes, such as a GTID or a Redis replication ID with its offset. */
+struct position_point {
+	enum point_kind kind;
+	char stream[POSITION_STREAM_SIZE];
+	uint64_t offset;
+};
+
+struct position {
+	bool unknown; /* The instance has kept its data across a restart, but not its position. */
+	bool empty;   /* The instance holds no data. */
+	bool link_up; /* The instance receives and applies the writes of another instance. */
+	size_t n_points;
+	struct position_point points[POSITION_POINTS_MAX];
+	char text[POSITION_TEXT_SIZE]; /* the parsed words, on one line */
+};
+
+/* Parses the output of a check. Returns false if `text` is NULL or malformed; *ret is then zero. */
+bool position_parse(const char *text, struct position *ret);
+/* Whether `a` demonstrably has every write of `b`. This is false if either has no points. */
+bool position_contains(const struct position *a, const struct position *b);
+/* Whether `now` ends before `earlier` in one of the streams of `earlier`. */
+bool position_went_back(const struct position *now, const struct position *earlier);
+
+#endif

@@ -1,0 +1,178 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * Runs the replication check of a promotable clone, and maintains the attributes that hold
+ * positions (G82 to G86). agent/resource/ocf/promotion.c compares the positions.
+ */
+#include "agent/resource/ocf/io.h"
+#include "lib/util/time.h"
+
+#include <errno.h>
+#include <string.h>
+
+/* A connected replica stays in sync for this long while it works towards the recorded position. */
+#define LAG_TOLERANCE_US (3 * USEC_PER_SEC)
+
+static void set_attr(struct ocf *o, const struct attr_name *name, const char *text)
+{
+	attrs_set(o->values, name, text, ocf_view_epoch(OCF_CONTEXT(o)));
+}
+
+bool replication_read_position(struct ocf *o)
+{
+	char text[POSITION_TEXT_SIZE];
+	int r = ocf_io_run_check(o, text);
+
+	if (!position_parse(r < 0 ? NULL : text, &o->position) && r >= 0)
+		r = ocf_set_error(o, -EINVAL, "the replication check printed no valid position");
+	o->check_error[0] = '\0';
+	if (r < 0)
+		memcpy(o->check_error, o->errmsg, sizeof o->check_error);
+	return r >= 0;
+}
+
+/* ---- on the primary ---- */
+
+static void write_record(struct ocf *o, bool final)
+{
+	/* No replica contains an unknown position, so a failing check makes them all stale. */
+	const char *position = *o->check_error ? POSITION_UNKNOWN : o->position.text;
+
+	ocf_set_position_record(o->values, o->self, final, position,
+				ocf_view_epoch(OCF_CONTEXT(o)));
+}
+
+int replication_record_position(struct ocf *o, const void *)
+{
+	write_record(o, false);
+	return 0;
+}
+
+int replication_record_promotion(struct ocf *o, const void *)
+{
+	const json_t *name;
+	size_t i;
+
+	if (!o->check) {
+		/* A record must not outlive its check, because the check may be configured again. */
+		set_attr(o, PERMANENT_ATTR("", ATTR_RECORD), NULL);
+		return 0;
+	}
+	json_array_foreach (o->nodes, i, name) {
+		const char *node = json_string_value(name);
+
+		set_attr(o, TRANSIENT_ATTR(node, ATTR_POSITION), NULL);
+		set_attr(o, TRANSIENT_ATTR(node, ATTR_LAGGING), NULL);
+		if (strcmp(node, o->self) != 0)
+			set_attr(o, PERMANENT_ATTR(node, ATTR_BEHIND), o->self);
+	}
+	write_record(o, false);
+	return 0;
+}
+
+int replication_record_demotion(struct ocf *o, const void *)
+{
+	struct position_record record;
+
+	/* A late demotion must not replace the record of the next primary. */
+	if (ocf_get_position_record(OCF_CONTEXT(o), &record) && strcmp(record.node, o->self) == 0 &&
+	    !position_went_back(&o->position, &record.position))
+		write_record(o, !field_get_bool(o->step_state, "promoted"));
+	return 0;
+}
+
+bool replication_primary_went_back(const struct ocf *o)
+{
+	struct position_record record;
+
+	return ocf_get_position_record(OCF_CONTEXT(o), &record) &&
+	       strcmp(record.node, o->self) == 0 &&
+	       position_went_back(&o->position, &record.position);
+}
+
+bool replication_record_is_urgent(const struct ocf *o)
+{
+	struct position_record record;
+	const json_t *name;
+	size_t i;
+
+	json_array_foreach (o->nodes, i, name)
+		if (attrs_get(o->values, TRANSIENT_ATTR(json_string_value(name), ATTR_LAGGING)) ||
+		    attrs_get(o->values, PERMANENT_ATTR(json_string_value(name), ATTR_BEHIND)))
+			return true;
+	return !ocf_get_position_record(OCF_CONTEXT(o), &record) ||
+	       record.position.empty != o->position.empty ||
+	       !position_contains(&o->position, &record.position);
+}
+
+/* ---- on a replica, while another node is promoted ---- */
+
+int replication_verify_replica(struct ocf *o, const char *primary)
+{
+	struct position_record record;
+	/* The record is read first, so that the replica has had time to receive its writes. */
+	bool recorded = ocf_get_position_record(OCF_CONTEXT(o), &record) &&
+			strcmp(record.node, primary) == 0 && record.position.n_points;
+	uint64_t verified_us = (uint64_t)field_get_int(o->step_state, "verified_us");
+
+	o->verified = false;
+	if (!replication_read_position(o))
+		return -EIO;
+	if (!o->position.link_up)
+		return ocf_set_error(o, -ENOLINK,
+				     "not in sync, the replication from node %s is down", primary);
+	if (!recorded)
+		return ocf_set_error(o, -ENODATA, "not in sync, the position of node %s is unknown",
+				     primary);
+	o->verified = position_contains(&o->position, &record.position);
+	if (o->verified) {
+		(void)json_object_set_new(o->step_state, "verified_us",
+					  json_integer((json_int_t)ocf_io_now_us()));
+		return 0;
+	}
+	if (verified_us && ocf_io_now_us() - verified_us < LAG_TOLERANCE_US &&
+	    !attrs_get(o->values, PERMANENT_ATTR(o->self, ATTR_BEHIND)))
+		return 0;
+	return ocf_set_error(o, -ESTALE, "not in sync, the replica lags behind node %s", primary);
+}
+
+int replication_publish_sync_state(struct ocf *o, const void *)
+{
+	const char *primary = ocf_promoted_node(OCF_CONTEXT(o));
+
+	set_attr(o, TRANSIENT_ATTR(o->self, ATTR_POSITION), NULL);
+	set_attr(o, TRANSIENT_ATTR(o->self, ATTR_LAGGING), o->verified ? NULL : "1");
+	/* The evidence is void if the primary has changed, or has again run without this node. */
+	if (o->verified && *primary && field_equals(o->step_state, "promoted_one", primary) &&
+	    attrs_get(o->values, PERMANENT_ATTR(o->self, ATTR_UP)))
+		set_attr(o, PERMANENT_ATTR(o->self, ATTR_BEHIND), NULL);
+	return 0;
+}
+
+/* ---- on every instance, while no node is promoted ---- */
+
+bool replication_may_have_missed_record(const struct ocf *o)
+{
+	struct position_record record;
+
+	return ocf_get_position_record(OCF_CONTEXT(o), &record) && !record.final &&
+	       !ocf_is_member(OCF_CONTEXT(o), record.node) &&
+	       !field_get_int(o->step_state, "verified_us");
+}
+
+int replication_publish_position(struct ocf *o, const void *)
+{
+	bool usable = !*o->check_error && !replication_may_have_missed_record(o);
+
+	set_attr(o, TRANSIENT_ATTR(o->self, ATTR_POSITION),
+		 usable ? o->position.text : POSITION_NONE);
+	return 0;
+}
+
+bool replication_is_catching_up(const struct ocf *o)
+{
+	struct position_record record;
+
+	return ocf_get_position_record(OCF_CONTEXT(o), &record) && record.final &&
+	       record.position.n_points && ocf_is_instance_active(OCF_CONTEXT(o), record.node) &&
+	       o->position.link_up && !position_contains(&o->position, &record.position);
+}

@@ -1,0 +1,429 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Tests the replication check of promotable clones with real Redis and MariaDB servers (G80 to
+G87). A client writes through the floating IP, and no acknowledged write may be lost.
+"""
+import collections
+import contextlib
+import itertools
+import os
+import random
+import select
+import shutil
+import signal
+import subprocess
+import threading
+import time
+
+import pytest
+
+from lib import VIP, Cluster, check, report, sh
+from test_ocf_promotable import DatabaseMixin, Mariadb, RedisCluster, write_text
+
+pytestmark = pytest.mark.root
+
+HOSTS, WITNESS = ['n1', 'n2'], 'n3'
+
+
+class Writer(threading.Thread):
+    """Writes increasing numbers with the database's own client, and reconnects after errors."""
+
+    def __init__(self, cluster):
+        super().__init__(daemon=True)
+        self.cluster = cluster
+        self.acknowledged = []
+        self.numbers = itertools.count()
+        self.paused = threading.Lock()
+        self.done = threading.Event()
+
+    def write_one(self, client):
+        with self.paused, contextlib.suppress(BrokenPipeError):
+            number = next(self.numbers)
+            client.stdin.write(self.cluster.WRITE.format(number).encode())
+            if select.select([client.stdout], [], [], 2)[0] and client.stdout.readline() == b'1\n':
+                self.acknowledged.append(number)
+                return True
+        return False
+
+    def run(self):
+        while not self.done.wait(0.2):
+            with subprocess.Popen(
+                ['ip', 'netns', 'exec', self.cluster.ns('c'), *self.cluster.CLIENT],
+                stdin=subprocess.PIPE,
+                stdout=subprocess.PIPE,
+                stderr=subprocess.DEVNULL,
+                bufsize=0,
+            ) as client:
+                while not self.done.wait(0.01) and self.write_one(client):
+                    pass
+                client.kill()
+
+
+class LoadMixin:
+    """Two database nodes with a writing client, and a witness whose state directory can be filled.
+    """
+
+    writer = None
+
+    def start_load(self):
+        self.up()
+        self.initialize()
+        self.writer = Writer(self)
+        self.writer.start()
+        return self.settle()
+
+    def close(self):
+        if self.writer:
+            self.writer.done.set()
+            self.writer.join()
+        return super().close()
+
+    def own_mounts(self, node):
+        state = f'mount -t tmpfs -o size=16m,mode=700 tmpfs {self.dir}/{node}/state;'
+        return (state if node == WITNESS else '') + super().own_mounts(node)
+
+    @contextlib.contextmanager
+    def full_witness(self):
+        filler = f'/proc/{self.daemon_pid(WITNESS)}/root{self.dir}/{WITNESS}/state/filler'
+        sh('dd', 'if=/dev/zero', f'of={filler}', 'bs=1M', 'count=17', check=False)
+        self.says(WITNESS, f'the state directory of node {WITNESS} is full')
+        yield
+        os.unlink(filler)
+
+    @contextlib.contextmanager
+    def idle(self, standby):
+        """Pauses the client, because a crash may lose the last writes of asynchronous replication.
+        """
+        with self.writer.paused:
+            self.until(f'{standby} to have every write', lambda: not self.missing_on(standby))
+            yield
+
+    def missing_on(self, node):
+        expected = set(self.writer.acknowledged)
+        return sorted(expected - {int(n) for n in self.read_numbers(node) if n.isdigit()})
+
+    def wait_written(self):
+        count = len(self.writer.acknowledged)
+        self.until('the client to write', lambda: len(self.writer.acknowledged) > count + 5)
+
+    def wait_recorded(self):
+        """Waits for a record of a position that the primary has read after this call."""
+        seen = set()
+        self.until(
+            'two new records',
+            lambda: seen.add(self.values(WITNESS).get('forever//@acknowledged'))
+            or len(seen - {None}) > 2,
+        )
+
+    def settle(self):
+        """Waits for an in-sync standby, checks the data, and returns the primary and the standby.
+        """
+
+        def roles():
+            self.wait_written()
+            group = self.group(WITNESS, 'app')
+            ready = group['status'] == 'Online' and not group['obstacles']
+            return ready and [(group['current'], n) for n in group['standbys_in_sync']]
+
+        primary, standby = self.until('a standby that is in sync', roles)[0]
+        lost = self.missing_on(primary)
+        check(not lost, f'{len(lost)} acknowledged writes are missing on {primary}: {lost[:20]}')
+        return primary, standby
+
+    def try_command(self, *command):
+        return self.cli(WITNESS, *command, check=False)
+
+    def kill_server(self, node):
+        with open(f'{self.home(node)}/{self.PID_FILE}', encoding='ascii') as f:
+            os.kill(int(f.read()), signal.SIGKILL)
+
+
+class LoadedRedis(LoadMixin, RedisCluster):
+    CLIENT = ['redis-cli', '-h', VIP]
+    WRITE = 'sadd numbers {}\n'
+    PID_FILE = 'run/redis-server.pid'
+
+    def initialize(self):
+        self.serving(WITNESS)
+
+    def read_numbers(self, node):
+        return self.ask(node, 'smembers', 'numbers').split()
+
+    def break_replication(self, node):
+        self.ask(node, 'config', 'set', 'masterauth', 'wrong')
+        self.ask(node, 'client', 'kill', 'type', 'master')
+
+    def repair_replication(self, node):
+        self.ask(node, 'config', 'set', 'masterauth', '')
+
+    def rotate_log(self, node):
+        self.ask(node, 'bgrewriteaof')
+
+
+class LoadedMariadb(LoadMixin, Mariadb):
+    CLIENT = ['mariadb', '--no-defaults', '--skip-ssl', '-nsN', '-u', 'app', '-papp', '-h', VIP]
+    WRITE = 'insert into d.numbers values ({}); select 1;\n'  # An error ends the client.
+    PID_FILE = 'pid'
+
+    def initialize(self):
+        # The agent cannot set a promotion score before the first transaction.
+        for n in HOSTS:
+            self.until(
+                f'{n} to have a position',
+                lambda n=n: self.sql(n, "set global gtid_slave_pos = '0-1-1'") is not None,
+            )
+        self.put('first', *HOSTS)
+        self.sql(
+            None,
+            'create table d.numbers (n int primary key); create user app identified by "app"',
+        )
+        self.sql(self.serving(WITNESS), 'grant insert on d.* to app')
+
+    def read_numbers(self, node):
+        return self.sql(node, 'select n from d.numbers') or []
+
+    def break_replication(self, node):
+        self.sql(node, 'stop slave')
+
+    def repair_replication(self, node):
+        self.sql(node, 'start slave')
+
+    def rotate_log(self, node):
+        self.sql(node, 'flush binary logs')
+
+
+def make_cluster(use_cluster, kind):
+    cluster = {'redis': LoadedRedis, 'mariadb': LoadedMariadb}[kind]
+    return use_cluster(cluster(witnesses=[WITNESS], detection='1s').prepare(HOSTS))
+
+
+# ---- rounds: each starts with a healthy cluster, and repairs its faults ----
+
+
+def switch(c, _, standby):
+    c.cli(WITNESS, 'group', 'move', 'app', standby, '--wait')
+    c.serving(WITNESS, [standby])
+
+
+def switch_and_return_at_once(c, primary, standby):
+    switch(c, primary, standby)
+    c.until('the move back', lambda: c.try_command('group', 'move', 'app', primary).returncode == 0)
+    c.serving(WITNESS, [primary])
+
+
+def switch_as_replication_breaks(c, primary, standby):
+    """The move is usually accepted before the fault is known, and the group must then return."""
+    c.break_replication(standby)
+    c.until('a write that the standby lacks', lambda: c.missing_on(standby))
+    c.try_command('group', 'move', 'app', standby, '--wait')
+    c.serving(WITNESS, [primary])
+    c.repair_replication(standby)
+
+
+def refuse_with_broken_replication(c, primary, standby):
+    c.break_replication(standby)
+    c.says(WITNESS, f'the replication from node {primary} is down')
+    for command in (
+        ('group', 'move', 'app', standby, '--force'),
+        ('may', 'reboot', primary, '--take'),
+        ('node', 'stop', primary, '--yes'),
+        ('drill', 'app', '--force', '--yes'),
+    ):
+        result = c.try_command(*command)
+        output = result.stdout + result.stderr
+        check(result.returncode and 'in sync' in output, f'{command}: {output}')
+    c.repair_replication(standby)
+
+
+def rolling_reboot(c, primary, standby):
+    for node in (standby, primary):
+        c.cli(WITNESS, 'may', 'reboot', node, '--take', '--wait')
+        c.until(f'the server on {node} to stop', lambda n=node: not c.read_numbers(n))
+        c.lose(node)
+        c.boot(node)
+
+
+def rotate_logs_and_switch(c, primary, standby):
+    for node in HOSTS:
+        c.rotate_log(node)
+    switch(c, primary, standby)
+
+
+def drill(c, *_):
+    c.cli(WITNESS, 'drill', 'app', '--back', '--force', '--yes')
+
+
+def restart_group(c, *_):
+    c.cli(WITNESS, 'group', 'stop', 'app', '--wait')
+    c.until('the instances to stop', lambda: not c.status(WITNESS)['resources'][0]['standby'])
+    c.cli(WITNESS, 'group', 'start', 'app')
+
+
+def switch_as_standby_crashes(c, _, standby):
+    c.kill_server(standby)
+    c.try_command('group', 'move', 'app', standby, '--wait')
+
+
+def crash_primary(c, primary, standby):
+    with c.idle(standby):
+        c.kill_server(primary)
+
+
+def lose_primary_with_full_witness(c, primary, standby):
+    with c.full_witness():
+        with c.idle(standby):
+            c.lose(primary)
+        c.serving(WITNESS, [standby])
+    c.boot(primary)
+
+
+def lose_both_with_full_witness(c, primary, standby):
+    with c.full_witness():
+        c.lose(standby)
+        c.until('the mark', lambda: c.values(primary).get(f'forever/{standby}/@behind'))
+        c.wait_written()
+        c.lose(primary)
+    c.boot(standby)
+    c.says(WITNESS, f'its data is older than that of node {primary}')
+    c.boot(primary)
+    c.serving(WITNESS, [primary])
+
+
+def lose_primary_with_broken_replication(c, primary, standby):
+    c.break_replication(standby)
+    c.says(WITNESS, f'the replication from node {primary} is down')
+    c.wait_recorded()
+    c.lose(primary)
+    c.says(WITNESS, f'lacks writes that node {primary} acknowledged')
+    c.repair_replication(standby)
+    c.boot(primary)
+    c.serving(WITNESS, [primary])
+
+
+ROUNDS = (
+    switch_and_return_at_once,
+    switch_as_replication_breaks,
+    refuse_with_broken_replication,
+    rolling_reboot,
+    rotate_logs_and_switch,
+    drill,
+    restart_group,
+    switch_as_standby_crashes,
+    crash_primary,
+    lose_primary_with_full_witness,
+    lose_both_with_full_witness,
+    lose_primary_with_broken_replication,
+)
+
+
+@pytest.mark.slow
+@pytest.mark.timeout(0 if 'ROUNDS' in os.environ else 1800)
+@pytest.mark.parametrize('kind', ['redis', 'mariadb'])
+def test_soak(use_cluster, kind):
+    """Runs the rounds in a random order, by default each of them once."""
+    rng = random.Random(int(os.environ.get('SEED', '1')))
+    count = int(os.environ.get('ROUNDS', len(ROUNDS)))
+    pending = collections.deque()
+    c = make_cluster(use_cluster, kind)
+    roles = c.start_load()
+    for number in range(count):
+        if not pending:
+            pending.extend(rng.sample(ROUNDS, len(ROUNDS)))
+        run, began = pending.popleft(), time.monotonic()
+        print(f'round {number + 1}: {run.__name__}', end='', flush=True)
+        run(c, *roles)
+        roles = c.settle()
+        print(f', {time.monotonic() - began:.0f} s', flush=True)
+    report(f'{kind}: {count} rounds, none of {len(c.writer.acknowledged)} acknowledged writes lost')
+
+
+@pytest.mark.slow
+def test_redis_snapshot_goes_back_in_time(use_cluster):
+    """With Debian's default persistence, a crashed primary restarts from an old snapshot."""
+    c = make_cluster(use_cluster, 'redis')
+    sh('sed', '-i', '/^append/d', f'{c.dir}/redis.conf')
+    restart_group(c, *c.start_load())
+    primary, standby = c.settle()
+    c.wait_recorded()
+    crash_primary(c, primary, standby)
+    check(c.settle() == (standby, primary), 'the intact replica must take over')
+    # The only intact replica is absent, so the one that went back in time must not be promoted.
+    c.ask(standby, 'save')
+    c.lose(primary)
+    c.wait_written()
+    c.wait_recorded()
+    c.kill_server(standby)
+    c.says(WITNESS, f'lacks writes that node {standby} acknowledged')
+    c.tool(standby, 'promote', 'db', '--accept-data-loss')
+    c.serving(WITNESS, [standby])
+
+
+# ---- an agent for which Holdfast ships no check ----
+
+AGENT = """#!/bin/sh
+cd "$OCF_RESKEY_home" || exit 7
+case $1 in
+start) echo 0 >role; crm_master -l reboot -v 1 ;;
+promote) echo 8 >role ;;
+demote) [ ! -e hang ] || sleep 1000; echo 0 >role ;;
+stop) rm -f role hang ;;
+monitor) exit "$(cat role || echo 7)" ;;
+esac
+"""
+
+
+class CustomAgent(DatabaseMixin, Cluster):
+    def prepare(self, keys):
+        os.mkdir(f'{self.dir}/provider')
+        write_text(f'{self.dir}/provider/custom', AGENT)
+        os.chmod(f'{self.dir}/provider/custom', 0o755)
+        self.serve(HOSTS, 'custom', home=self.here)
+        self.groups = self.groups.replace('monitor_interval', f'{keys} monitor_interval')
+        return self
+
+    def own_mounts(self, node):
+        provider = f'mount --bind {self.dir}/provider /usr/lib/ocf/resource.d/heartbeat;'
+        return provider + super().own_mounts(node)
+
+    def start_pair(self):
+        self.up()
+        primary = self.serving(WITNESS)
+        standby = HOSTS[primary == HOSTS[0]]
+        self.until('a standby', lambda: self.values(standby).get(f'reboot/{standby}/@follows'))
+        return primary, standby
+
+
+def test_unverified_clone_and_hanging_demotion(use_cluster):
+    c = use_cluster(CustomAgent(witnesses=[WITNESS], detection='1s'))
+    c.prepare('stop_timeout = "12s";')
+    primary, standby = c.start_pair()
+    c.says(WITNESS, 'replication is not verified')
+    for command in (('group', 'move', 'app'), ('node', 'stop', primary, '--yes')):
+        refused = c.cli(WITNESS, *command, check=False)
+        check(refused.returncode and 'not verified' in refused.stderr, refused.stderr)
+    write_text(f'{c.home(primary)}/hang', '')
+    move = ('group', 'move', 'app', standby, '--force')
+    c.until('the move', lambda: c.cli(WITNESS, *move, check=False).returncode == 0)
+    c.serving(WITNESS, [standby])
+    failures = [e for e in c.events(primary) if 'stop-failed' in e['name']]
+    check(not failures, f'the instance must be stopped within stop_timeout: {failures}')
+
+
+def test_custom_replication_check(use_cluster):
+    c = use_cluster(CustomAgent(witnesses=[WITNESS], detection='1s'))
+    c.prepare(f'replication_check = [ "{shutil.which("cat")}", "{c.here}/position" ];')
+
+    def set_output(node, text):
+        write_text(f'{c.home(node)}/new', text)
+        os.rename(f'{c.home(node)}/new', f'{c.home(node)}/position')
+
+    set_output('n1', 'position=log:5 link=up')
+    set_output('n2', 'position=log:7 link=up')
+    check(c.start_pair() == ('n2', 'n1'), 'the newer replica must be promoted')
+    c.says(WITNESS, 'the replica lags behind node n2')
+    set_output('n1', 'all is well')
+    c.says(WITNESS, 'printed no valid position')
+    set_output('n1', 'position=log:7 link=up')
+    c.until('n1 to be in sync', lambda: c.group(WITNESS, 'app')['standbys_in_sync'])
+    # The primary goes back in time while it runs.
+    set_output('n2', 'position=log:6 link=up')
+    c.serving(WITNESS, ['n1'])

@@ -1,0 +1,68 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_TESTS_SIM_OCF_WORLD_H
+#define HF_TESTS_SIM_OCF_WORLD_H
+
+/* Three simulated nodes with an asynchronously replicated service. See README.md. */
+
+#include "agent/resource/ocf/io.h"
+
+#define NODES	   3
+#define WRITES_MAX 1024
+
+/* The writes form a tree, which branches at promotions. Write 0 is the empty database. */
+struct write {
+	unsigned int parent, stream;
+};
+
+enum disk_state { DISK_OK, DISK_FULL, DISK_READ_ONLY };
+/* A stalled link delivers nothing but claims to be up. */
+enum link_state { LINK_OK, LINK_DOWN, LINK_STALLED };
+
+struct node {
+	char name[4];
+	bool hosts, on, member;
+	int incarnation;
+	/* faults */
+	enum disk_state disk;
+	enum link_state link;
+	bool channel_down, check_fails;
+	char *files[OCF_FILE_COUNT_];
+	/* the service */
+	bool running, writable, position_lost;
+	unsigned int head; /* its newest write */
+	struct node *source;
+	/* what holdfastd knows */
+	bool up, ready, failed, in_step;
+	char wait_reason[OCF_ERRMSG_SIZE];
+	/* for the invariants: a write that this node must have if it is the next to be promoted */
+	unsigned int required;
+};
+
+struct world {
+	struct node nodes[NODES];
+	struct write writes[WRITES_MAX];
+	unsigned int n_writes, stream;
+	int epoch;
+	uint64_t now_us;
+	struct node *owner;
+	const char *resource_state;
+	bool restart_loses_position; /* as Redis with an append-only file does */
+	bool verbose;
+};
+extern struct world world;
+
+#define for_each_node(n) for (struct node *n = world.nodes; n < world.nodes + NODES; n++)
+
+bool world_has_quorum(void);
+bool world_has_write(const struct node *n, unsigned int write);
+/* Lets every replica with a working link copy its source. */
+void world_replicate(void);
+/* Runs a step of holdfast-ocf, and returns its exit status. */
+int world_run_step(struct node *n, const char *step);
+/* Does what holdfastd does once a second: reconciles the instance, and starts or stops it. */
+void world_reconcile(struct node *n);
+void world_stop_instance(struct node *n);
+/* Checks the invariants at the moment when the agent promotes the instance. */
+void check_promotion(const struct node *n);
+
+#endif
