@@ -9,6 +9,7 @@ import select
 PQ = ctypes.CDLL('libpq.so.5')
 PQ.PQconnectStart.restype = PQ.PQgetResult.restype = ctypes.c_void_p
 PQ.PQgetvalue.restype = ctypes.c_char_p
+IGNORE_NOTICE = ctypes.CFUNCTYPE(None, ctypes.c_void_p, ctypes.c_char_p)(lambda *_: None)
 POLLING_FAILED, POLLING_READING, POLLING_WRITING, POLLING_OK = range(4)
 COMMAND_OK, TUPLES_OK = 1, 2
 TCP_CONNECT_SECONDS = 0.02  # The kernel would repeat a lost SYN only after a second.
@@ -19,6 +20,7 @@ class Session:
         self.patience = patience
         conninfo = f'hostaddr={address} user=postgres sslmode=disable gssencmode=disable'
         self.conn = ctypes.c_void_p(PQ.PQconnectStart(conninfo.encode()))
+        PQ.PQsetNoticeProcessor(self.conn, IGNORE_NOTICE, None)
         try:
             self.wait(select.POLLOUT, TCP_CONNECT_SECONDS)
             while (state := PQ.PQconnectPoll(self.conn)) != POLLING_OK:

@@ -119,7 +119,7 @@ def test_postgres_point_in_time_restore(use_cluster):
     with open(f'{repository}/conf', 'w', encoding='ascii') as f:
         f.write(
             f'[global]\nrepo1-path={repository}\nlock-path={repository}\nlog-level-file=off\n'
-            f'spool-path={repository}\nstart-fast=y\ncompress-type=lz4\nrepo1-bundle=y\n'
+            f'spool-path={repository}/spool\nstart-fast=y\ncompress-type=lz4\nrepo1-bundle=y\n'
             f'[db]\npg1-path=/var/lib/postgresql/{c.version}/main\n'
         )
     backrest = ['pgbackrest', f'--config={repository}/conf', '--stanza=db']
