@@ -58,6 +58,8 @@ struct varlink_client *call_connect_agent(struct cli *cli)
 void call_redirect_to_member(struct cli *cli, FILE *notice)
 {
 	struct varlink_member *member = &cli->member;
+	/* A command that polls prints the notice once. A display that is redrawn repeats it. */
+	bool announced = notice == cli->err && cli->host == member->name;
 	int r;
 
 	/*
@@ -71,8 +73,9 @@ void call_redirect_to_member(struct cli *cli, FILE *notice)
 	r = varlink_find_member(cli->socket, member);
 	if (r > 0) {
 		cli->host = member->name;
-		text_printf(notice, "asked node %s, since %s is not in the cluster\n", member->name,
-			    member->self);
+		if (!announced)
+			text_printf(notice, "asked node %s, since %s is not in the cluster\n",
+				    member->name, member->self);
 	} else if (r == -EHOSTUNREACH) {
 		text_printf(cli->err, /* Use stderr so that the normal output is unchanged. */
 			    "%s is not in the cluster, and no node that is can be reached: this is "

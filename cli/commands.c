@@ -104,6 +104,7 @@ static const struct cli_option events_options[] = {
 	{"after", 0, "N", "show events after number N in this node's event log"},
 	{"lines", 'n', "N", "show the last N events (default with --follow: 10)"},
 	{"severity", 0, "info|notice|warning|error", "show events of at least this severity"},
+	{"all", 'a', NULL, "also show intermediate steps and other nodes' duplicate reports"},
 	{0},
 };
 

@@ -36,6 +36,7 @@ struct filter {
 	size_t severity; /* Index of the lowest severity to show. */
 	uint64_t after, lines;
 	bool has_after, has_lines;
+	bool all;		 /* Also show intermediate steps and duplicates. */
 	json_int_t from_wall_us; /* Older events are not shown; 0 if there is no such limit. */
 };
 
@@ -76,7 +77,7 @@ static json_t *filter_events(const json_t *reply, const struct filter *filter)
 
 	field_each (event, reply, "events")
 		if (parse_severity(field_get_string(event, "severity")) >= filter->severity &&
-		    !is_too_old(event, filter))
+		    !is_too_old(event, filter) && (filter->all || !field_get_bool(event, "minor")))
 			(void)json_array_append(chosen, event);
 	return chosen;
 }
@@ -376,6 +377,7 @@ enum cli_exit cli_show_events(struct cli *cli, const struct cli_args *args)
 	if (filter.severity == SEVERITIES)
 		cli_usage_error(cli, "--severity: '%s' is none of info, notice, warning, error",
 				severity);
+	filter.all = cli->json || cli_has_option(args, "all") || (severity && !filter.severity);
 	cli->json_lines = stream;
 	if (stream && !filter.has_after && !filter.from_wall_us && !filter.has_lines) {
 		filter.has_lines = true;

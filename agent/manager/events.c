@@ -3,6 +3,7 @@
 #include "agent/manager/request.h"
 
 #include "agent/report/event_names.h"
+#include "agent/report/event_summary.h"
 
 #define LIMIT_DEFAULT 1000
 #define LIMIT_MAX     4000 /* maximum events per reply; a client gets more with `since` */
@@ -49,14 +50,27 @@ json_t *event_to_json(const struct event_record *record)
 		"message", status_string_to_json(message));
 }
 
+static bool read_ring_record(const void *ring, uint64_t position, struct event_record *ret)
+{
+	return position >= event_ring_first_position(ring) &&
+	       position < event_ring_end_position(ring) && event_ring_read(ring, position, ret);
+}
+
 static json_t *event_range_to_json(const struct event_ring *ring, uint64_t at, uint64_t end)
 {
 	json_t *events = json_array();
 	struct event_record record;
 
-	for (; at < end; at++)
-		if (event_ring_read(ring, at, &record))
-			(void)json_array_append_new(events, event_to_json(&record));
+	for (; at < end; at++) {
+		json_t *event;
+
+		if (!event_ring_read(ring, at, &record))
+			continue;
+		event = event_to_json(&record);
+		if (event_is_minor(&record, at, read_ring_record, ring))
+			(void)json_object_set_new(event, "minor", json_true());
+		(void)json_array_append_new(events, event);
+	}
 	return events;
 }
 

@@ -13,7 +13,7 @@
 
 #define TIMELINE_STEPS_MAX    96
 #define TIMELINE_EVIDENCE_MAX 6 /* Maximum number of lines in the summary. */
-#define TIMELINE_TEXT_SIZE    256
+#define TIMELINE_TEXT_SIZE    512
 
 /* The input of a timeline: all available event records, in ascending order of number. */
 struct timeline_source {

@@ -210,13 +210,17 @@ static void append_membership_change(struct message_buffer *out, uint64_t before
 
 static void append_event_detail(struct message_buffer *out)
 {
-	const char *text = out->event->text;
+	const char *text = out->event->text, *cut;
 	size_t n = strnlen(text, sizeof out->event->text);
 
 	if (n == 0)
 		return;
+	/* A text that fills its field was probably truncated, so drop its incomplete last word. */
+	cut = n >= sizeof out->event->text - 1 ? memrchr(text + n / 2, ' ', n - n / 2) : NULL;
 	append_bytes(out, ": ", 2);
-	append_sanitized_text(out, text, n);
+	append_sanitized_text(out, text, cut ? (size_t)(cut - text) : n);
+	if (cut)
+		append_string(out, " [...]");
 }
 
 /*

@@ -451,6 +451,15 @@ TEST(truncation_at_every_buffer_size)
 	assert_string_equal(buf, full);
 }
 
+TEST(truncated_detail_ends_at_a_word)
+{
+	struct event event = {.id = EVENT_STORAGE_PROBLEM};
+	char buf[256];
+
+	(void)snprintf(event.text, sizeof event.text, "%085d: no reply", 0);
+	assert_non_null(strstr(event_format_message(&event, NULL, buf, sizeof buf), "0: no [...]"));
+}
+
 TEST(printable_utf8_sequences)
 {
 	static const struct {

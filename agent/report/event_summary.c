@@ -1,0 +1,110 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Decides which events a listing can omit. */
+#include "agent/report/event_summary.h"
+
+#define SEARCH_RECORDS 256		  /* How far the log is searched in each direction. */
+#define SAME_FACT_US   (5 * USEC_PER_SEC) /* Maximum time between reports of one fact. */
+
+/* The facts that every node reports. */
+static const struct shared_fact {
+	uint16_t id;
+	uint16_t ended_by; /* After this event, the same report is a new fact; 0: none. */
+	bool keyed;	   /* The first argument, such as a link number, identifies the fact. */
+} shared_facts[] = {
+	{EVENT_NODE_SILENT, EVENT_NODE_HEARD, false},
+	{EVENT_NODE_HEARD, EVENT_NODE_SILENT, true},
+	{EVENT_NODE_LATE, 0, false},
+	{EVENT_NODE_RESTARTED, 0, true},
+	{EVENT_NODE_LEAVING, EVENT_NODE_STAYS, true},
+	{EVENT_NODE_STAYS, EVENT_NODE_LEAVING, false},
+	{EVENT_NODE_LEFT, 0, true},
+	{EVENT_NODE_STALLED, EVENT_NODE_RESUMED, false},
+	{EVENT_NODE_RESUMED, EVENT_NODE_STALLED, false},
+	{EVENT_NODE_STALL_EXPIRED, EVENT_NODE_RESUMED, false},
+	{EVENT_NODE_QUARANTINED, EVENT_NODE_RELEASED, false},
+	{EVENT_NODE_RELEASED, EVENT_NODE_QUARANTINED, false},
+	{EVENT_LINK_DOWN, EVENT_LINK_UP, true},
+	{EVENT_LINK_UP, EVENT_LINK_DOWN, true},
+	{EVENT_KERNEL_DOWN, EVENT_KERNEL_UP, true},
+	{EVENT_KERNEL_UP, EVENT_KERNEL_DOWN, true},
+	{EVENT_DISK_SEEN, EVENT_DISK_UNSEEN, false},
+	{EVENT_DISK_UNSEEN, EVENT_DISK_SEEN, false},
+	{EVENT_VIEW_INSTALLED, 0, true},
+	{EVENT_CLUSTER_SUSPENDED, EVENT_CLUSTER_RESUMED, false},
+	{EVENT_CLUSTER_RESUMED, EVENT_CLUSTER_SUSPENDED, false},
+};
+
+struct search {
+	const struct event_record *record;
+	uint64_t position;
+	event_reader_fn *reader;
+	const void *log;
+};
+
+/* Reads a record, and returns whether it is about the same node at about the same time. */
+static bool read_related(const struct search *s, uint64_t position, struct event_record *ret)
+{
+	return s->reader(s->log, position, ret) && ret->event.node == s->record->event.node &&
+	       ret->local_wall_us + SAME_FACT_US > s->record->local_wall_us &&
+	       s->record->local_wall_us + SAME_FACT_US > ret->local_wall_us;
+}
+
+static bool was_reported_by_other_node(const struct search *s, const struct shared_fact *fact)
+{
+	const struct event *e = &s->record->event;
+	struct event_record other;
+
+	for (uint64_t back = 1; back <= SEARCH_RECORDS && back <= s->position; back++) {
+		if (!read_related(s, s->position - back, &other))
+			continue;
+		if (other.event.id == fact->ended_by)
+			return false;
+		if (other.event.id == e->id && (!fact->keyed || other.event.arg[0] == e->arg[0]))
+			return other.event.origin != e->origin &&
+			       (e->id != EVENT_VIEW_INSTALLED || other.event.epoch == e->epoch);
+	}
+	return false;
+}
+
+/* Returns whether the same node also reported the event `id`, shortly before or after. */
+static bool is_accompanied_by(const struct search *s, uint16_t id)
+{
+	uint64_t at = s->position > SEARCH_RECORDS ? s->position - SEARCH_RECORDS : 0;
+	struct event_record other;
+
+	for (; at <= s->position + SEARCH_RECORDS; at++)
+		if (read_related(s, at, &other) && other.event.id == id &&
+		    other.event.origin == s->record->event.origin)
+			return true;
+	return false;
+}
+
+static bool is_implied(const struct search *s)
+{
+	switch (s->record->event.id) {
+	case EVENT_NODE_LATE:
+	case EVENT_LINK_DOWN:
+	case EVENT_KERNEL_DOWN:
+		return is_accompanied_by(s, EVENT_NODE_SILENT);
+	case EVENT_LINK_UP:
+	case EVENT_KERNEL_UP:
+		return is_accompanied_by(s, EVENT_NODE_HEARD);
+	case EVENT_WAITING_FOR_PROOF:
+		return is_accompanied_by(s, EVENT_PROOF);
+	default:
+		return false;
+	}
+}
+
+bool event_is_minor(const struct event_record *record, uint64_t position, event_reader_fn *reader,
+		    const void *log)
+{
+	const struct search s = {record, position, reader, log};
+
+	if (event_get_severity(&record->event) == EVENT_INFO || is_implied(&s))
+		return true;
+	for (size_t i = 0; i < sizeof shared_facts / sizeof *shared_facts; i++)
+		if (shared_facts[i].id == record->event.id)
+			return was_reported_by_other_node(&s, &shared_facts[i]);
+	return false;
+}

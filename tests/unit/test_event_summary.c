@@ -1,0 +1,51 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Tests which events a listing omits. */
+#include "agent/report/event_summary.h"
+#include "tests/unit/test.h"
+
+/* Events about node 2, in the order of the log. */
+static const struct {
+	uint64_t ms, arg;
+	uint16_t id;
+	uint8_t origin;
+	bool minor;
+} entries[] = {
+	/* Each of two links fails for a while, and both other nodes notice. */
+	{0, 0, EVENT_LINK_DOWN, 0, false},
+	{1, 0, EVENT_LINK_DOWN, 1, true},
+	{2, 1, EVENT_LINK_DOWN, 1, false},
+	/* The node fails. */
+	{10000, 0, EVENT_NODE_LATE, 0, true},
+	{10100, 0, EVENT_LINK_DOWN, 0, true},
+	{10100, 300, EVENT_NODE_SILENT, 0, false},
+	{10101, 301, EVENT_NODE_SILENT, 1, true},
+	{10102, 0, EVENT_VIEW_PROPOSED, 0, true},
+	/* It returns, and fails again at once. */
+	{11000, 0, EVENT_NODE_HEARD, 0, false},
+	{11000, 0, EVENT_NODE_HEARD, 1, true},
+	{12000, 300, EVENT_NODE_SILENT, 0, false},
+	/* The other node loses contact much later, and nothing ends the wait. */
+	{30000, 300, EVENT_NODE_SILENT, 1, false},
+	{30001, 0, EVENT_WAITING_FOR_PROOF, 0, false},
+};
+
+static bool read_entry(const void *, uint64_t i, struct event_record *ret)
+{
+	if (i >= sizeof entries / sizeof *entries)
+		return false;
+	*ret = (struct event_record){.event = {.id = entries[i].id,
+					       .origin = entries[i].origin,
+					       .node = 2,
+					       .arg = {entries[i].arg}},
+				     .local_wall_us = entries[i].ms * USEC_PER_MSEC};
+	return true;
+}
+
+TEST(each_fact_is_listed_once)
+{
+	struct event_record record;
+
+	for (size_t i = 0; read_entry(NULL, i, &record); i++)
+		if (event_is_minor(&record, i, read_entry, NULL) != entries[i].minor)
+			fail_msg("entry %zu is classified wrongly", i);
+}
