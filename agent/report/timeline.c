@@ -197,8 +197,32 @@ static bool is_monitor_problem(const struct event *e)
 }
 
 /*
- * Returns the time of the involved monitors' first problem between two times on the reference
- * clock, or `to_us` if there is none.
+ * Returns the event in which the monitor of `record` next passed on the same node, or NULL. That
+ * event ends an incident: a later failure is a new one.
+ */
+static const struct event_record *find_next_monitor_pass(const struct timeline_source *source,
+							 const struct event_record *record)
+{
+	for (const struct event_record *r = record + 1; r < source->records + source->n; r++)
+		if (r->event.id == EVENT_MONITOR_NORMAL &&
+		    r->event.origin == record->event.origin &&
+		    r->event.arg[0] == record->event.arg[0])
+			return r;
+	return NULL;
+}
+
+static bool was_resolved_before(const struct timeline_context *s,
+				const struct event_record *problem, int64_t before_us)
+{
+	const struct event_record *pass = find_next_monitor_pass(s->source, problem);
+	int64_t at;
+
+	return pass && timeline_clock_convert(&s->clock, pass, &at) && at < before_us;
+}
+
+/*
+ * Returns the time of the involved monitors' first unresolved problem between two times on the
+ * reference clock, or `to_us` if there is none.
  */
 static int64_t find_first_monitor_problem(const struct timeline_context *s, int64_t from_us,
 					  int64_t to_us)
@@ -210,7 +234,8 @@ static int64_t find_first_monitor_problem(const struct timeline_context *s, int6
 
 		if (is_monitor_problem(&r->event) && r->event.origin == s->lost &&
 		    is_involved_monitor_event(s, &r->event) &&
-		    timeline_clock_convert(&s->clock, r, &at) && at >= from_us && at < first)
+		    timeline_clock_convert(&s->clock, r, &at) && at >= from_us && at < first &&
+		    !was_resolved_before(s, r, s->ended ? s->ended_us : to_us))
 			first = at;
 	}
 	return first;
@@ -390,10 +415,17 @@ static const struct event_record *find_monitor_recovery(const struct timeline_so
 							const struct event_record *record)
 {
 	const struct event_record *done = find_next_monitor_action(source, record), *placed;
+	const struct event_record *pass = find_next_monitor_pass(source, record);
+	bool escalated = !pass;
 
-	if (done->event.id != EVENT_MONITOR_RESTART && done->event.id != EVENT_MONITOR_FAILOVER)
+	if ((done->event.id != EVENT_MONITOR_RESTART && done->event.id != EVENT_MONITOR_FAILOVER) ||
+	    (pass && pass < done))
 		return record;
-	placed = find_nearest_placement(source, done, false);
+	for (const struct event_record *r = done; pass && r < pass; r++)
+		escalated |= r->event.id == EVENT_MONITOR_FAILOVER &&
+			     r->event.origin == done->event.origin &&
+			     r->event.arg[0] == done->event.arg[0];
+	placed = escalated ? find_nearest_placement(source, done, false) : NULL;
 	if (placed && placed->event.arg[0] == CAUSE_MONITOR &&
 	    placed->event.arg[1] == record->event.origin)
 		return placed;
@@ -940,19 +972,22 @@ static bool became_reachable_again(const struct timeline_context *s,
 
 /*
  * Returns when the previous owner lost contact with its peers, according to its own events. If that
- * is unknown, returns the start of the outage.
+ * is unknown, returns the start of the outage. A peer that was already unreachable when the last one
+ * fell silent belongs to an earlier incident.
  */
 static int64_t find_isolation_start_us(const struct timeline_context *s)
 {
 	int64_t first = s->ended_us, at;
 
-	for (size_t i = 0; i < s->source->n; i++) {
+	for (size_t i = s->source->n; i-- > 0;) {
 		const struct event_record *r = &s->source->records[i];
 
 		if (r->event.id != EVENT_NODE_SILENT || !is_same_incarnation(r, s->served) ||
 		    !timeline_clock_convert(&s->clock, r, &at) || at > s->ended_us + SLACK_US ||
 		    at < s->ended_us - ISOLATION_US || became_reachable_again(s, r))
 			continue;
+		if (first < s->ended_us && at < first)
+			break;
 		at -= (int64_t)r->event.arg[0];
 		first = at < first ? at : first;
 	}
@@ -1011,6 +1046,9 @@ static int64_t find_timeline_start_us(const struct timeline_context *s, int64_t 
 		return get_loss_start_us(s, s->cut);
 	if (s->ended && (cause == CAUSE_START || cause == CAUSE_FAILOVER))
 		return find_isolation_start_us(s);
+	/* A problem that the group survived, well before this outage, is a separate incident. */
+	if (s->ended && previous < s->ended_us - AROUND_US)
+		previous = s->ended_us - AROUND_US;
 	/*
 	 * Start right after the group's previous activity, because the cause of a failover may be
 	 * in events that are not about the group.

@@ -271,6 +271,31 @@ story a successful local restart has its own timeline, unless there is a failove
 		the first step is "monitor reports an error: http"; the last step is "group online"
 	explain record 7; title contains "around event 80" # the event had no effect
 
+story a failure after the monitor has passed again is a separate incident
+	at 1s n0 assigns g0 to n0 for START; at 1010ms n0 has web GROUP_ONLINE
+	at 20s monitor m0 reports ERROR; at 20s monitor m0 reports RESTART with group=g0
+	at 20100ms n0 has web GROUP_ONLINE; at 21s monitor m0 reports NORMAL
+	at 50s monitor m0 reports ERROR; at 50s monitor m0 reports RESTART with group=g0
+	at 50200ms n0 has web GROUP_ONLINE; at 51s monitor m0 reports NORMAL
+	explain g0; title contains "was restarted on n0 in 200 ms"
+	at 70s monitor m0 reports ERROR; at 70s monitor m0 reports FAILOVER with group=g0
+	at 70010ms n0 assigns g0 to n2 from n0 for MONITOR
+	explain g0; record_of(0).number = records[10].number
+	explain record 2; title contains "was restarted on n0 in 100 ms"
+
+story the loss of quorum begins with the second node failure, not with the first
+	at 1s n0 assigns g0 to n0 for START; at 1010ms n0 has web GROUP_ONLINE with epoch=5
+	at 20s n0 misses n1; at 50s n0 misses n2; at 50050ms n0 logs LEASE_EXPIRED
+	at 21s n0 has the view INSTALLED
+	at 60s n0 assigns g0 to n0 for START; at 60010ms n0 has web GROUP_ONLINE
+	explain g0; title contains "quorum was lost"; up_us < 11s
+
+story a problem that the group survived is not part of a later failover
+	at 1s n0 assigns g0 to n0 for START; at 1010ms n0 has web GROUP_ONLINE
+	at 20s n0 has web FIP_REPAIRED; at 50s n0 has web RESOURCE_LOST
+	at 50010ms n0 assigns g0 to n2 from n0 for FAILURE
+	explain g0; record_of(0).event.id = EVENT_RESOURCE_LOST
+
 story an event without a failover is shown with the surrounding events of its node
 	at 1s n0 logs STORE_FAILED; at 2s n0 logs STORE_RECOVERED; at 9s n0 logs NO_REALTIME
 	explain record 0; n_steps = 2; title contains "around event 10"
