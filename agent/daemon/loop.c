@@ -260,11 +260,13 @@ static void deliver_command_result(struct api *api, const struct core_action *ac
 
 /*
  * Exits if this node has left the cluster and its clone instances have stopped. The peers know
- * nothing about those instances, so they are stopped last (G45).
+ * nothing about those instances, so they are stopped last (G45). The last role notifications are
+ * delivered first (G23).
  */
 static void exit_if_shutdown_done(struct agent *agent)
 {
-	if (agent->left && !resources_have_active_clones(agent->resources))
+	if (agent->left && roles_notify_exit(&agent->roles) &&
+	    !resources_have_active_clones(agent->resources))
 		/* sd_event_exit() fails only if the event loop has already ended. */
 		(void)sd_event_exit(agent->ctx.event, AGENT_EXIT_OK);
 }
@@ -698,6 +700,10 @@ static void enforce_shutdown_deadline(struct agent *agent, ha_time now)
 	core_get_self_info(agent->ctx.core, now, &self);
 	if (self.holds_nothing &&
 	    !agent->waits_for_peers) { /* everything has stopped here, but not on the peers */
+		set_shutdown_deadline(agent, now);
+		return;
+	}
+	if (agent->left && !roles_notify_exit(&agent->roles)) { /* bounded by notify_timeout */
 		set_shutdown_deadline(agent, now);
 		return;
 	}

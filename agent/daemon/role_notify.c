@@ -38,9 +38,10 @@ static bool is_group_idle_here(const struct daemon_context *ctx, uint16_t group,
 }
 
 /* Returns this node's current role for `group`, or ROLE_UNKNOWN during a transition. */
-static enum role determine_role(const struct daemon_context *ctx, uint16_t group,
+static enum role determine_role(const struct roles *roles, uint16_t group,
 				struct role_change *change)
 {
+	const struct daemon_context *ctx = roles->ctx;
 	struct core_group_info info;
 	struct core_self_info self;
 	ha_time now = clock_boottime();
@@ -55,6 +56,8 @@ static enum role determine_role(const struct daemon_context *ctx, uint16_t group
 									       : ROLE_UNKNOWN;
 	if (stuck)
 		change->reason = "stop-failed";
+	else if (roles->exiting)
+		change->reason = "stopped";
 	else if (!self.view.epoch)
 		change->reason = "no-quorum";
 	else if (node_mask_has(info.failed_on, ctx->self))
@@ -106,6 +109,7 @@ static void on_notify_program_exit(uint32_t job, const struct proc_result *end, 
 	if (!proc_succeeded(end))
 		log_notify_failure(roles, g, end->aborted ? timeout_text : end->text);
 	start_next_notification(roles, g);
+	roles->dirty = true; /* the daemon may be waiting to exit */
 	roles->ctx->run_iteration(roles->ctx);
 }
 
@@ -198,7 +202,7 @@ void roles_notify_changes(struct roles *roles)
 
 		if (!config->groups[g].notify || !can_host_group(roles->ctx, &config->groups[g]))
 			continue;
-		change.to = (uint8_t)determine_role(roles->ctx, g, &change);
+		change.to = (uint8_t)determine_role(roles, g, &change);
 		/* A node that has not joined the cluster yet has no role to report. */
 		if (change.to == ROLE_UNKNOWN || change.to == role->role ||
 		    (role->role == ROLE_UNKNOWN && strcmp(change.reason, "no-quorum") == 0))
@@ -206,6 +210,26 @@ void roles_notify_changes(struct roles *roles)
 		queue_role_change(role, &change);
 		start_next_notification(roles, g);
 	}
+}
+
+bool roles_notify_exit(struct roles *roles)
+{
+	bool finished = true, dirty = roles->dirty;
+
+	roles->exiting = true;
+	roles_notify_changes(roles);
+	roles->dirty = dirty; /* the flag also makes the event loop advance the clones */
+	for (uint16_t g = 0; g < roles->ctx->config->n_groups; g++) {
+		struct group_role *role = &roles->groups[g];
+
+		if (role->n > 2) { /* merge the changes that wait behind the running program */
+			role->changes[1] = role->changes[role->n - 1];
+			role->changes[1].from = role->changes[0].to;
+			role->n = 2;
+		}
+		finished = finished && role->n == 0;
+	}
+	return finished;
 }
 
 void roles_reload(struct roles *roles, const struct config *old)

@@ -35,12 +35,18 @@ struct group_role {
 
 struct roles {
 	struct daemon_context *ctx;
-	bool dirty; /* a role may have changed */
+	bool exiting; /* the node has left the cluster, and the daemon is about to exit */
+	bool dirty;   /* a role may have changed */
 	struct group_role groups[GROUPS_MAX];
 };
 
 /* Starts the notify programs of groups whose role has changed. Does not block. */
 void roles_notify_changes(struct roles *roles);
+/*
+ * Reports the role "unavailable" for all groups, because the daemon is about to exit. Returns true
+ * once all notify programs have finished, which takes at most two runs of each.
+ */
+bool roles_notify_exit(struct roles *roles);
 /*
  * Carries each group's role and queued changes over to the new configuration, which has just
  * replaced `old`.

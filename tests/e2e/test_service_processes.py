@@ -179,6 +179,30 @@ def test_notify_program_sees_each_change(use_cluster):
     check(told(c, 'n1')[-1][1] == 'no-quorum', told(c, 'n1'))
 
 
+def test_last_notification_is_delivered(use_cluster):
+    """The daemon is stopped while its notify program is still busy with an earlier change."""
+
+    def make(c):
+        script = (
+            f'until [ -e {c.dir}/go ]; do sleep 0.1; done; '
+            f'echo $HOLDFAST_TO >>{c.dir}/roles-$HOLDFAST_NODE'
+        )
+        extra = f'notify = [ "/bin/sh", "-c", "{script}" ];'
+        return [group_config('app', [c.service('sapp')], extra=extra)]
+
+    c = use_cluster(ServiceCluster(make).up().ready('app'))
+    owner = c.current('n1', 'app')
+    other = next(n for n in c.names if n != owner)
+    daemon = c.agents[owner]
+    daemon.terminate()
+    c.wait('the node to leave', lambda: c.events(other, 'node-left'))
+    open(f'{c.dir}/go', 'w', encoding='ascii').close()
+    check(daemon.wait(60) == 0, 'the daemon did not exit cleanly')
+    with open(f'{c.dir}/roles-{owner}', encoding='ascii') as f:
+        roles = f.read().split()
+    check(len(roles) == 2 and roles[-1] == 'unavailable', roles)
+
+
 class PrivateDirCluster(ServiceCluster):
     """Each node has a private directory at DIR/here."""
 
