@@ -1,0 +1,19 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Tests the Debian package's postrm script in a temporary root directory."""
+import os
+import pathlib
+import subprocess
+
+POSTRM = pathlib.Path(__file__).parents[2] / 'packaging/debian/holdfast.postrm'
+
+
+def test_only_purge_removes_secrets(tmp_path):
+    etc = tmp_path / 'etc/holdfast'
+    etc.mkdir(parents=True)
+    names = {'key', 'key.previous', 'bmc1.secret', 'bmc2.secret.previous', 'holdfast.conf'}
+    for name in names | {'notify'}:
+        (etc / name).touch()
+    env = os.environ | {'DPKG_ROOT': str(tmp_path)}
+    for action, kept in (('remove', names), ('purge', set())):
+        subprocess.run(['sh', POSTRM, action], env=env, check=True)
+        assert set(os.listdir(etc)) == kept | {'notify'}
