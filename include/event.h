@@ -203,6 +203,8 @@ enum event_id {
 	EVENT_SCRIPT_ENDED = 511,
 	/* The configuration is in force, but was not written to its file. */
 	EVENT_CONFIG_UNWRITTEN = 512,
+	EVENT_ALERT_SENT = 520, /* holdfast-notify has delivered an alert. */
+	EVENT_ALERT_FAILED = 521,
 	/* 6xx: monitors; arg[0] is the monitor's index */
 	EVENT_MONITOR_NORMAL = 600,
 	EVENT_MONITOR_CAUTION = 601,

@@ -76,6 +76,23 @@ static void forward_job_request(struct varlink_call *call, json_t *parameters, v
 	forward_call_to_manager(userdata, call, parameters, QUEUE_JOB);
 }
 
+/* ---- alerts ---- */
+
+static void method_alert_record(struct varlink_call *call, json_t *parameters, void *userdata)
+{
+	struct api *api = userdata;
+	struct event event = context_make_event(api->ctx, field_get_bool(parameters, "sent")
+								  ? EVENT_ALERT_SENT
+								  : EVENT_ALERT_FAILED);
+
+	event.arg[0] = field_get_bool(parameters, "resolved");
+	(void)snprintf(event.text, sizeof event.text, "%s",
+		       field_get_string(parameters, "subject"));
+	api->ctx->log_event(api->ctx, &event);
+	varlink_reply(call, NULL);
+	api->ctx->run_iteration(api->ctx);
+}
+
 /* ---- method table ---- */
 
 static const struct varlink_method methods[] = {
@@ -120,6 +137,7 @@ static const struct varlink_method methods[] = {
 	{METHOD("FenceCycle"), VARLINK_ACCESS_OPERATE, method_fence_action},
 	{METHOD("FenceConfirm"), VARLINK_ACCESS_OPERATE, method_core_command},
 	{METHOD("ScriptRun"), VARLINK_ACCESS_OPERATE, method_script_run},
+	{METHOD("AlertRecord"), VARLINK_ACCESS_ADMIN, method_alert_record},
 	{METHOD("VolumeList"), VARLINK_ACCESS_VIEW, forward_short_query},
 	{METHOD("VolumeCreate"), VARLINK_ACCESS_OPERATE, forward_job_request},
 	{METHOD("VolumeModify"), VARLINK_ACCESS_OPERATE, forward_job_request},

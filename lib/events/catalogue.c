@@ -533,6 +533,11 @@ static const struct event_info catalogue[] = {
 	{EVENT_CONFIG_UNWRITTEN, EVENT_WARNING, "config-unwritten",
 	 {"configuration generation", "hash"},
 	 "{origin} uses the new configuration, but could not write it to its file{text}. Retrying"},
+	{EVENT_ALERT_SENT, EVENT_INFO, "alert-sent", {"0 problem, 1 recovery"},
+	 "{origin} sent {0?an alert|a recovery notice}{text}"},
+	{EVENT_ALERT_FAILED, EVENT_WARNING, "alert-failed", {"0 problem, 1 recovery"},
+	 "{origin} could not send {0?an alert|a recovery notice}{text}. For the reason, run there: "
+	 "journalctl -u holdfast-notify"},
 	{EVENT_MONITOR_NORMAL, EVENT_NOTICE, "monitor-normal", {"monitor", "previous status"},
 	 "monitor {0monitor} passed on {node} (previous status: {1status}){text}"},
 	{EVENT_MONITOR_CAUTION, EVENT_WARNING, "monitor-caution", {"monitor", "previous status"},

@@ -21,13 +21,14 @@ pytestmark = pytest.mark.netns
 class NotifyingCluster(ServiceCluster):
     """Each node runs the packaged notifier, with a handler that logs the messages."""
 
-    def listen(self, node):
+    def listen(self, node, **settings):
         own = {
             'PATH': f'{BIN}:{os.environ["PATH"]}',
             'HOLDFAST_SOCKET': self.socket(node),
             'STATE_DIRECTORY': f'{self.dir}/{node}',
             'PROGRAM': f'{self.dir}/program',
             'AFTER': '2',
+            **settings,
         }
         return self.spawn_on_host(
             ['env', *(f'{k}={v}' for k, v in own.items()), f'{TOP}/packaging/holdfast-notify'],
@@ -138,6 +139,32 @@ def test_incident_is_notified_once(use_cluster):
     )
     check_isolated_node_is_quiet(c)
     report(f'3 nodes, 2 messages by {sender}')
+
+
+@pytest.mark.parametrize('fault', ['program fails', 'notifier is not running'])
+def test_another_node_sends_the_alert(use_cluster, fault):
+    """The coordinator cannot send alerts, and the disk of the only other node is full."""
+    c = use_cluster(
+        NotifyingCluster(lambda c: [group_config('app', [c.service('sapp')])]).up().ready('app')
+    )
+    with open(f'{c.dir}/program', 'w', encoding='ascii') as f:
+        f.write(f'#!/bin/sh\necho "$(cat)" >> {c.dir}/messages\n')
+    os.chmod(f.name, 0o755)
+    c.power_off('n3')
+    c.wait('a view without n3', lambda: len(c.status('n1')['view']['members']) == 2)
+    coordinator = c.status('n1')['view']['coordinator']
+    other = 'n2' if coordinator == 'n1' else 'n1'
+    os.symlink('/dev/full', f'{c.dir}/{other}/told.new')
+    if fault == 'program fails':
+        c.listen(coordinator, PROGRAM='/bin/false')
+    c.listen(other, TAKEOVER=3600 if fault == 'program fails' else 1)
+    c.wait('the delivery to be recorded', lambda: c.events(coordinator, 'alert-sent'))
+    check(c.messages('node n3') == [('problem', other)], c.messages('node n3'))
+
+    brief, full = (c.cli('n1', 'events', *option).stdout for option in ((), ('--all',)))
+    report(brief)
+    fact = 'node n3 is unreachable'
+    check(0 < brief.count(fact) < full.count(fact), brief)
 
 
 def test_notify_examples():
