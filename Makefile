@@ -36,7 +36,7 @@ PKG_CFLAGS = $(call pkg,--cflags $(PKGS)) $(patsubst -I%,-isystem %,$(call pkg,-
 PKG_LIBS   = $(call pkg,--libs $(PKGS))
 FENCE_IPMI_LIBS   = $(call pkg,--libs libfreeipmi) # fence agents only
 FENCE_MODBUS_LIBS = $(call pkg,--libs libmodbus)
-CURL_LIBS  = $(call pkg,--libs libcurl) # holdfast-etcd and fence_holdfast_redfish
+CURL_LIBS  = $(call pkg,--libs libcurl) # holdfast-etcd, holdfast-https and fence_holdfast_redfish
 DISK_LIBS  = $(call pkg,--libs mount blkid) -lsgutils2 # holdfast-disk
 TLS_LIBS   = $(call pkg,--libs gnutls) # the TLS proxies and the API server
 REST_LIBS  = $(call pkg,--libs libmicrohttpd) $(TLS_LIBS) -lpam # API server only
@@ -154,7 +154,7 @@ $(B)/lib/libagent-daemon.a: $(B)/obj/agent/work_form.o
 
 # ---- programs ----
 PROGRAMS := $(addprefix $(B)/bin/,holdfastd holdfast \
-              $(addprefix holdfast-,work once manager ocf channel site etcd tool import connections postgres \
+              $(addprefix holdfast-,work https once manager ocf channel site etcd tool import connections postgres \
                 replication-redis replication-mariadb \
                 setup compat rest clients disk volume drbd) \
               $(patsubst fence/agents/main_%.c,fence_holdfast_%,$(wildcard fence/agents/main_*.c)) \
@@ -187,6 +187,8 @@ $(B)/bin/holdfast-site: $(B)/obj/agent/site/proxy/main.o $(call lib,agent/site/p
 	$(call link,$(TLS_LIBS))
 $(B)/bin/holdfast-etcd: $(B)/obj/agent/site/etcd/main.o $(call lib,agent/site/etcd agent/proxy lib/varlink lib/util)
 	$(call own_link,$(call pkg,--libs libsystemd jansson nettle) $(CURL_LIBS))
+$(B)/bin/holdfast-https: $(B)/obj/agent/monitor/main_https.o
+	$(call own_link,$(CURL_LIBS))
 $(B)/bin/holdfast: $(B)/obj/cli/main.o $(call lib,cli lib/varlink $(HB) $(CORE) lib/util)
 	$(call link)
 $(B)/bin/holdfast-compat: $(B)/obj/cli/compat/main.o $(call lib,cli/compat cli lib/varlink $(HB) $(CORE) lib/util)

@@ -131,7 +131,8 @@ struct monitor_config {
 	char *unit;	  /* for a systemd monitor */
 	char *address;	  /* for a tcp monitor: a numeric address */
 	uint16_t port;	  /* for a tcp monitor */
-	char *url;	  /* for an http monitor: http://numeric-address[:port]/path */
+	char *url;	  /* for an http monitor: http[s]://numeric-address[:port]/path */
+	char *http_host;  /* for an http monitor: the virtual host, or NULL */
 	/* for an http monitor: the expected status; 0 accepts any below 400 */
 	uint16_t http_status;
 	char *path; /* for a disk monitor: mount point, file or block device */

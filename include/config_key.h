@@ -122,7 +122,7 @@ struct config_key {
  */
 extern const struct config_type config_type_path, config_type_account, config_type_interface,
 	config_type_unit, config_type_unit_watched, config_type_process, config_type_address,
-	config_type_url;
+	config_type_url, config_type_host_name;
 extern const struct config_type config_type_command, config_type_interfaces, config_type_addresses,
 	config_type_parameters, config_type_secrets;
 extern const struct config_type config_type_number8, config_type_number16, config_type_number32,

@@ -24,9 +24,15 @@ int http_url_parse(const char *text, struct http_url *ret)
 	for (const char *c = text; *c; c++) /* reject characters that could end the request line */
 		if (*c <= ' ' || *c == 0x7f || *c == '#')
 			return -EINVAL;
-	(void)sscanf(text, "http://[%63[^]]]%n", url.host, &n);
+	url.tls = strncmp(text, "https:", 6) == 0;
+	if (url.tls)
+		memcpy(url.port, "443", sizeof "443");
+	else if (strncmp(text, "http:", 5) != 0)
+		return -EINVAL;
+	text += strcspn(text, ":");
+	(void)sscanf(text, "://[%63[^]]]%n", url.host, &n);
 	if (n == 0)
-		(void)sscanf(text, "http://%63[^][:/?]%n", url.host, &n);
+		(void)sscanf(text, "://%63[^][:/?]%n", url.host, &n);
 	(void)sscanf(text + n, ":%7[0-9]%n", url.port, &digits);
 	text += n + digits;
 	if (n == 0 || (*text && *text != '/') || strlen(text) >= sizeof url.path ||

@@ -19,6 +19,7 @@
 #define HTTP_HEADER_MAX 16384 /* maximum number of header bytes to read */
 
 struct http_url {
+	bool tls;      /* the scheme is https */
 	char host[64]; /* a numeric IP address, without brackets */
 	char port[8];
 	char path[HTTP_PATH_MAX];

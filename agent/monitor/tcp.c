@@ -4,8 +4,11 @@
  * replies with the expected status.
  */
 #include "agent/monitor/parse.h"
+#include "agent/monitor/https.h"
 #include "agent/monitor/worker.h"
 #include "lib/util/address.h"
+#include "lib/util/parse.h"
+#include "lib/util/program.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -27,6 +30,11 @@ struct tcp_check {
 	size_t request_n, sent;
 	struct http_reply reply;
 };
+
+static void format_endpoint(const char *host, const char *port, char ret[ENDPOINT_SIZE])
+{
+	(void)snprintf(ret, ENDPOINT_SIZE, strchr(host, ':') ? "[%s]:%s" : "%s:%s", host, port);
+}
 
 static void fail_endpoint(struct monitor *m, const char *reason)
 {
@@ -82,6 +90,53 @@ static void send_http_request(struct monitor *m, int fd)
 	check_set_timeout_text(m, "%.60s: incomplete response", tcp->endpoint);
 	if (sd_event_source_set_io_events(tcp->source, EPOLLIN) < 0)
 		check_fail(m, "out of memory");
+}
+
+/* ---- https ---- */
+
+/* Runs holdfast-https, and stores the HTTP status in ret->value[0]. */
+static void run_https_request(const struct monitor *m, struct job_result *ret)
+{
+	char path[PATH_MAX], endpoint[ENDPOINT_SIZE], printed[EVENT_TEXT_SIZE] = "";
+	char url_variable[REQUEST_SIZE], connect_variable[2 * ENDPOINT_SIZE];
+	struct proc_output output = {.data = printed, .size = sizeof printed - 1};
+	struct proc_program program = {.argv = (char *[]){path, NULL},
+				       .env = (char *[]){url_variable, connect_variable, NULL},
+				       .dies_with_parent = true,
+				       .shares_process_group = true};
+	struct proc_result end;
+	struct http_url url;
+
+	if (http_url_parse(m->config->url, &url) < 0 ||
+	    program_find_executable(HTTPS_PROGRAM, path) < 0) {
+		job_failed(ret, "cannot run " HTTPS_PROGRAM);
+		ret->outcome = MONITOR_IMPOSSIBLE;
+		return;
+	}
+	format_endpoint(url.host, url.port, endpoint);
+	(void)snprintf(url_variable, sizeof url_variable, HTTPS_URL "=https://%s%s",
+		       m->config->http_host ?: endpoint, url.path);
+	(void)snprintf(connect_variable, sizeof connect_variable, HTTPS_CONNECT_TO "=::%s",
+		       endpoint);
+	end = proc_run_and_wait(&program, &output);
+	if (!proc_succeeded(&end) || parse_u64(printed, 100, 999, &ret->value[0]) < 0)
+		job_failed(ret, "%.47s: %s", endpoint, *printed ? printed : end.text);
+}
+
+static void on_https_response(struct monitor *m, const struct job_result *result)
+{
+	evaluate_http_status(m, (unsigned int)result->value[0]);
+}
+
+static void begin_https_check(struct monitor *m, const struct http_url *url)
+{
+	static const struct check_job job = {.run = run_https_request,
+					     .done = on_https_response,
+					     .timeout_text = "no HTTPS response"};
+	struct tcp_check *tcp = m->priv;
+
+	format_endpoint(url->host, url->port, tcp->endpoint);
+	child_pool_start_job(m, &job);
 }
 
 /* ---- connections ---- */
@@ -164,14 +219,13 @@ static void begin_connection_check(struct monitor *m, const char *host, const ch
 		check_fail(m, "%.60s: not a numeric address", host);
 		return;
 	}
-	(void)snprintf(tcp->endpoint, sizeof tcp->endpoint,
-		       to.ss_family == AF_INET6 ? "[%s]:%s" : "%s:%s", host, port);
+	format_endpoint(host, port, tcp->endpoint);
 	if (path)
 		tcp->request_n = (size_t)snprintf(
 			tcp->request, sizeof tcp->request,
 			"GET %s HTTP/1.1\r\nHost: %s\r\nUser-Agent: holdfast/%s\r\n"
 			"Accept: */*\r\nConnection: close\r\n\r\n",
-			path, tcp->endpoint, HOLDFAST_VERSION);
+			path, m->config->http_host ?: tcp->endpoint, HOLDFAST_VERSION);
 	check_set_timeout_text(m, "%.60s: no answer", tcp->endpoint);
 	r = start_connect(m, &to);
 	if (r < 0)
@@ -192,6 +246,8 @@ static void begin_http_check(struct monitor *m)
 
 	if (http_url_parse(m->config->url, &url) < 0)
 		check_fail(m, "its url must have the form http://ADDRESS:PORT/PATH");
+	else if (url.tls)
+		begin_https_check(m, &url);
 	else
 		begin_connection_check(m, url.host, url.port, url.path);
 }

@@ -2,6 +2,7 @@
 /* Value types for addresses and URLs: node links, monitor targets and etcd endpoints. */
 #include "lib/config/internal.h"
 #include "lib/util/address.h"
+#include "lib/util/hostname.h"
 #include "lib/util/parse.h"
 
 #include <arpa/inet.h>
@@ -52,7 +53,9 @@ static int parse_host_address(const char *text, union config_address *ret,
 	if (family < 0)
 		return config_set_errmsg(errmsg, "%.60s is not an IPv4 or IPv6 address%s", text,
 					 strpbrk(text, "/%") ? ". Remove the prefix or zone"
-							     : ". Host names are not supported");
+					 : hostname_is_valid(text)
+						 ? ". Host names are not supported"
+						 : "");
 	if (problem)
 		return config_set_errmsg(errmsg, "%s cannot be used: %s", text, problem);
 	if (family == AF_INET6 && IN6_IS_ADDR_LINKLOCAL(&ret->v6))
@@ -74,6 +77,10 @@ static int parse_link_address(const struct config_slot *slot, const char *text,
 	union config_address address;
 	int family = parse_host_address(text, &address, errmsg);
 
+	if (hostname_is_valid(text))
+		return config_set_errmsg(
+			errmsg, "holdfastd does not resolve host names. To replace them "
+				"with addresses, run: holdfast config apply --offline FILE");
 	if (family < 0)
 		return family;
 	memset(link, 0, sizeof *link);
@@ -180,20 +187,24 @@ static int parse_http_url(const struct config_slot *slot, const char *text,
 	int r;
 
 	if (strncmp(text, "https://", 8) == 0)
+		at++;
+	else if (strncmp(text, "http://", 7) != 0)
+		return config_set_errmsg(errmsg,
+					 "must begin with http:// or https://, " URL_EXAMPLE);
+	r = parse_url_host(&at, host, errmsg);
+	if (r >= 0 && hostname_is_valid(host))
 		return config_set_errmsg(
 			errmsg,
-			"https is not supported. Use a monitor of type \"script\" with a program "
-			"that requests the page");
-	if (strncmp(text, "http://", 7) != 0)
-		return config_set_errmsg(errmsg, "must begin with http://, " URL_EXAMPLE);
-	r = parse_url_host(&at, host, errmsg);
+			"a health check must not depend on DNS. Put the IP address "
+			"in url, and set host = \"%s\"",
+			host);
 	if (r >= 0)
 		r = parse_host_address(host, &address, errmsg);
 	if (r >= 0)
 		r = parse_url_port(&at, errmsg);
 	if (r < 0)
 		return r;
-	if (*at != '/')
+	if (*at && *at != '/')
 		return config_set_errmsg(errmsg,
 					 "the address must be followed by a path, " URL_EXAMPLE);
 	for (const char *p = at; *p; p++)
@@ -201,6 +212,14 @@ static int parse_http_url(const struct config_slot *slot, const char *text,
 			return config_set_errmsg(errmsg,
 						 "spaces, # and non-ASCII characters must be "
 						 "written as %%XX in a path");
+	return config_set_text(slot, text);
+}
+
+static int parse_host_name(const struct config_slot *slot, const char *text,
+			   struct config_errmsg *errmsg)
+{
+	if (!hostname_is_valid(text))
+		return config_set_errmsg(errmsg, "must be a host name such as \"www.example.org\"");
 	return config_set_text(slot, text);
 }
 
@@ -244,6 +263,7 @@ static int parse_etcd_endpoint(const struct config_slot *slot, const char *text,
 TYPE(links, LIST, .parse = parse_link_address, .print = print_links);
 TYPE(addresses, LIST, .parse = parse_canonical_address, STRING_VECTOR);
 TYPE(address, STRING("an address in quotes"), .parse = parse_canonical_address, TEXT);
+TYPE(host_name, STRING("a host name in quotes"), .parse = parse_host_name, TEXT);
 TYPE(url, STRING("a URL in quotes"), .parse = parse_http_url, .print = print_url,
      .free = config_free_text);
 TYPE(endpoints, STRINGS("a list of URLs in quotes"), .parse = parse_etcd_endpoint, STRING_VECTOR);

@@ -68,6 +68,7 @@ static const struct config_key tcp_keys[] = {
 static const struct config_key http_keys[] = {
 	{KEY("url", url), AT(monitor_config, url), .required = true,
 	 .help = "page to request, such as http://10.0.0.9:8080/health"},
+	{KEY("host", host_name), AT(monitor_config, http_host)},
 	{KEY("status", number16), AT(monitor_config, http_status), .max = 599,
 	 .default_value = "0"},
 	{.name = NULL},

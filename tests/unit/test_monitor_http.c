@@ -188,7 +188,7 @@ TEST(http_header_size_is_limited, monitor_fixture_setup, monitor_fixture_teardow
 	server = start_server(response, false, true);
 	(void)snprintf(url, sizeof url, "http://127.0.0.1:%u", server.port);
 	add_monitor(w, MONITOR_HTTP)->url = url;
-	add_monitor(w, MONITOR_HTTP)->url = (char *)(uintptr_t) "https://127.0.0.1/";
+	add_monitor(w, MONITOR_HTTP)->url = (char *)(uintptr_t) "ftp://127.0.0.1/";
 	enable_all_monitors(w);
 	(void)snprintf(text, sizeof text, "127.0.0.1:%u: the response header is too long",
 		       server.port);

@@ -1,0 +1,39 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_LIB_UTIL_HOSTNAME_H
+#define HF_LIB_UTIL_HOSTNAME_H
+
+/*
+ * Converts host names to node names and link addresses. A running cluster must not depend on a name
+ * server, so host names are resolved once, when an administrator submits a configuration.
+ */
+
+#include "lib/util/cleanup.h"
+
+#include <stdbool.h>
+#include <stddef.h>
+
+#define HOSTNAME_SIZE 256
+
+/* Returns whether `text` has the form of a host name, rather than of a mistyped address. */
+bool hostname_is_valid(const char *text);
+/*
+ * Shortens a host name in place if it is too long for a node name. The domain is dropped; if that
+ * is not enough, the end is replaced with a checksum. Configuration files store the result, so the
+ * rule must never change.
+ */
+void hostname_to_node_name(char *name);
+/* Gets the default node name of this machine. Returns 0 or -errno. */
+_must_check_ int hostname_get_node_name(char ret[HOSTNAME_SIZE]);
+
+/* Receives the description of a replacement, or of the reason why it failed. */
+typedef void hostname_report_fn(bool failed, unsigned int line, const char *message,
+				void *userdata);
+/*
+ * Replaces, in the allocated configuration text *text, the host names in `links` with their
+ * addresses, and node names that are too long with their short forms. Line numbers are preserved.
+ * Blocks on the resolver. Returns 0, -ENOMEM, or -EINVAL if a failure was reported.
+ */
+_must_check_ int hostname_replace_in_config(char **text, hostname_report_fn *report,
+					    void *userdata);
+
+#endif
