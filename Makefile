@@ -187,7 +187,7 @@ $(B)/bin/holdfast-site: $(B)/obj/agent/site/proxy/main.o $(call lib,agent/site/p
 	$(call link,$(TLS_LIBS))
 $(B)/bin/holdfast-etcd: $(B)/obj/agent/site/etcd/main.o $(call lib,agent/site/etcd agent/proxy lib/varlink lib/util)
 	$(call own_link,$(call pkg,--libs libsystemd jansson nettle) $(CURL_LIBS))
-$(B)/bin/holdfast-https: $(B)/obj/agent/monitor/main_https.o
+$(B)/bin/holdfast-https: $(B)/obj/agent/monitor/main_https.o $(call lib,lib/util)
 	$(call own_link,$(CURL_LIBS))
 $(B)/bin/holdfast: $(B)/obj/cli/main.o $(call lib,cli lib/varlink $(HB) $(CORE) lib/util)
 	$(call link)

@@ -11,6 +11,7 @@
 #include "include/status.h"
 #include "include/config_client.h"
 #include "lib/util/file.h"
+#include "lib/util/hostname.h"
 #include "lib/util/utf8.h"
 
 #include <errno.h>
@@ -34,6 +35,11 @@ static unsigned int find_invalid_utf8_line(const char *text, size_t n)
 	return 0;
 }
 
+static void print_host_name_note(bool failed, unsigned int line, const char *message, void *stream)
+{
+	text_printf(stream, "line %u: %s: %s\n", line, failed ? "error" : "note", message);
+}
+
 static char *read_config_file(struct cli *cli, const char *path)
 {
 	char *text = NULL;
@@ -50,6 +56,9 @@ static char *read_config_file(struct cli *cli, const char *path)
 	if (find_invalid_utf8_line(text, n))
 		cli_fail_exit(cli, CLI_FAILED, "NoText", "%s:%u: this line is not UTF-8", path,
 			      find_invalid_utf8_line(text, n));
+	if (hostname_replace_in_config(&text, print_host_name_note, cli->err) < 0)
+		cli_fail_exit(cli, CLI_FAILED, "NotResolved", "%s: cannot resolve all host names",
+			      path);
 	return text;
 }
 

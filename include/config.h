@@ -447,7 +447,7 @@ static inline uint8_t config_count_core_volumes(const struct config *config)
 struct config_problem {
 	bool warning;	   /* A warning does not make the configuration invalid. */
 	unsigned int line; /* line number, or 0 if the problem concerns the whole file */
-	char text[400];	   /* The problem, with its key and value, and how to fix it. */
+	char text[480];	   /* The problem, with its key and value, and how to fix it. */
 };
 
 #define CONFIG_PROBLEMS_MAX 64
@@ -716,6 +716,14 @@ _must_check_ int config_find_object(const struct config *config, enum config_sec
 #define config_find_monitor(config, name)  config_find_object(config, CONFIG_MONITOR, name)
 /* Returns the index of a node, even if it was removed, or -ENOENT. */
 _must_check_ int config_find_node_slot(const struct config *config, const char *name);
+/*
+ * Returns the index of this machine among the configured nodes, or a negative number. The node name
+ * is normally the host name. Because the daemon can be started with another name, the local
+ * addresses are otherwise compared with the nodes' link addresses.
+ */
+int config_find_local_node(const struct config *config);
+/* If this machine is a node, warns about each configured network interface that it lacks. */
+void config_check_interfaces(const struct config *config, struct config_report *report);
 /* Returns the i-th node that has not been removed, or NULL if `i` is out of range. */
 const struct node_config *config_get_present_node(const struct config *config, size_t i);
 /* Returns the number of nodes, excluding removed ones. */

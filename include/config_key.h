@@ -78,7 +78,8 @@ struct config_type {
 };
 
 struct config_key {
-	const char *name; /* the key's name; NULL terminates the table */
+	const char *name;  /* the key's name; NULL terminates the table */
+	const char *alias; /* a former name that is still accepted, or NULL */
 	/* NULL if the key introduces objects of `section`, which have their own keys. */
 	const struct config_type *type;
 	enum config_section section;

@@ -20,41 +20,43 @@ enum event_id {
 	EVENT_STORE_RECOVERED = 104,
 	EVENT_NO_REALTIME = 105,
 	EVENT_NO_MEMLOCK = 106,
-	EVENT_CLEANED_LEFTOVER = 107,
+	EVENT_ORPHAN_STOPPED = 107,
 	EVENT_UNSAFE_CONFIG = 108, /* The configuration explicitly accepts a risk. */
 	EVENT_MONITORS_DIED = 109, /* The monitor process has ended and is restarted. */
 	/* The proxy for connections between nodes has ended and is restarted. */
-	EVENT_CHANNEL_ENDED = 110,
-	EVENT_KERNEL_PATH = 111,	/* The BPF datapath is attached. */
-	EVENT_KERNEL_UNAVAILABLE = 112, /* The BPF datapath could not be set up. */
-	EVENT_KERNEL_INTERFACE = 113, /* The lease filter could not be attached to an interface. */
-	EVENT_KERNEL_INTERFACE_OK = 114,
+	EVENT_PROXY_EXITED = 110,
+	EVENT_BPF_ATTACHED = 111,      /* The BPF datapath is attached. */
+	EVENT_BPF_UNAVAILABLE = 112,   /* The BPF datapath could not be set up. */
+	EVENT_BPF_ATTACH_FAILED = 113, /* The lease filter could not be attached to an interface. */
+	EVENT_BPF_REATTACHED = 114,
 	/* Holdfast's BPF filter was moved ahead of other programs' filters again. */
-	EVENT_KERNEL_FIRST = 115,
+	EVENT_BPF_ORDER_RESTORED = 115,
 	EVENT_AGENT_RESUMED = 116,     /* A hot restart has succeeded. */
 	EVENT_AGENT_NOT_RESUMED = 117, /* A hot restart was not possible. */
 	/* This node has lost its saved state: peers know a later incarnation of it. */
 	EVENT_STATE_LOST = 118,
-	EVENT_NO_CGROUPS = 119,	   /* Without cgroups, processes can escape their resource. */
-	EVENT_CLOCK_SET = 120,	   /* An administrator or a program has set the wall clock. */
-	EVENT_MANAGER_ENDED = 121, /* holdfast-manager has ended and is restarted. */
-	EVENT_PORT_HELD = 130,	   /* Another process uses the heartbeat port. */
+	EVENT_NO_CGROUPS = 119,	    /* Without cgroups, processes can escape their resource. */
+	EVENT_CLOCK_SET = 120,	    /* An administrator or a program has set the wall clock. */
+	EVENT_MANAGER_EXITED = 121, /* holdfast-manager has ended and is restarted. */
+	EVENT_PORT_IN_USE = 130,    /* Another process uses the heartbeat port. */
 	EVENT_PORT_FREE = 131,
-	EVENT_ARBITER_SILENT = 132, /* The arbiter has not answered this node for a while. */
-	EVENT_ARBITER_ANSWERS = 133,
-	EVENT_DISK_LOST = 140, /* The quorum disk does not respond. */
-	EVENT_DISK_BACK = 141,
+	EVENT_ARBITER_UNREACHABLE = 132, /* The arbiter has not answered this node for a while. */
+	EVENT_ARBITER_REACHABLE = 133,
+	EVENT_QUORUM_DISK_LOST = 140, /* The quorum disk does not respond. */
+	EVENT_QUORUM_DISK_RECOVERED = 141,
 	/* This node has acquired the disk lock and counts the disk's vote. */
-	EVENT_DISK_HELD = 142,
-	EVENT_DISK_HOLD_LOST = 143, /* This node has lost the disk lock. */
-	EVENT_DISK_LET_GO = 144,    /* The disk lock was released because it is not needed. */
-	EVENT_DISK_SEEN = 145, /* A node is unreachable on the network, but writes to the disk. */
-	EVENT_DISK_UNSEEN = 146,
-	EVENT_DISK_NAME_TAKEN = 147, /* Another machine writes to this node's slot. */
-	EVENT_DISK_ORDERED = 148,    /* A poison pill was written for another node. */
-	EVENT_DISK_ORDER = 149,	     /* This node has read a poison pill. */
-	EVENT_DISK_OTHER = 150,	     /* A node uses a different quorum disk than this one. */
-	EVENT_DISK_OLDER = 151,	     /* The quorum disk has lost data that was written to it. */
+	EVENT_DISK_LOCK_ACQUIRED = 142,
+	EVENT_DISK_LOCK_LOST = 143,	/* This node has lost the disk lock. */
+	EVENT_DISK_LOCK_RELEASED = 144, /* The disk lock was released because it is not needed. */
+	/* A node is unreachable on the network, but writes to the disk. */
+	EVENT_DISK_HEARTBEAT_ONLY = 145,
+	EVENT_DISK_HEARTBEAT_LOST = 146,
+	EVENT_DUPLICATE_NODE = 147,	  /* Another machine writes to this node's slot. */
+	EVENT_POISON_PILL_SENT = 148,	  /* A poison pill was written for another node. */
+	EVENT_POISON_PILL_RECEIVED = 149, /* This node has read a poison pill. */
+	EVENT_QUORUM_DISK_MISMATCH = 150, /* A node uses a different quorum disk than this one. */
+	/* The quorum disk has lost data that was written to it. */
+	EVENT_QUORUM_DISK_REVERTED = 151,
 	/* 17x: the network of this node (docs/networks.md) */
 	EVENT_FIPS_REANNOUNCED = 170,
 	EVENT_GATEWAY_RECOVERED = 171,
@@ -62,9 +64,9 @@ enum event_id {
 	EVENT_NETWORK_PROBLEM = 172,
 	EVENT_NETWORK_RESTORED = 173,
 	/* 2xx: nodes and heartbeats */
-	EVENT_NODE_HEARD = 200,
+	EVENT_NODE_REACHABLE = 200,
 	/* A node is declared failed because its heartbeats have stopped. */
-	EVENT_NODE_SILENT = 201,
+	EVENT_NODE_UNREACHABLE = 201,
 	EVENT_NODE_LATE = 202,
 	EVENT_NODE_RESTARTED = 203, /* A node's daemon has started a new incarnation. */
 	EVENT_LINK_DOWN = 204,
@@ -82,9 +84,10 @@ enum event_id {
 	EVENT_NODE_RESUMED = 215,
 	/* A node was unresponsive for too long and counts as failed. */
 	EVENT_NODE_STALL_EXPIRED = 216,
-	EVENT_KERNEL_UP = 217, /* A node's BPF responder replies on a link. */
-	EVENT_KERNEL_DOWN = 218,
-	EVENT_NODE_STAYS = 219, /* A node was told to start before it had finished leaving. */
+	EVENT_RESPONDER_UP = 217, /* A node's BPF responder replies on a link. */
+	EVENT_RESPONDER_DOWN = 218,
+	/* A node was told to start before it had finished leaving. */
+	EVENT_NODE_STOP_CANCELLED = 219,
 	/* 3xx: views, leases and down confirmations */
 	EVENT_VIEW_PROPOSED = 300,
 	EVENT_VIEW_ACCEPTED = 301,
@@ -93,8 +96,8 @@ enum event_id {
 	EVENT_LEASE_VALID = 304,
 	EVENT_LEASE_EXPIRED = 305,
 	EVENT_LEASE_REFUSED = 306,
-	EVENT_PROOF = 307, /* An absent node is confirmed down. */
-	EVENT_WAITING_FOR_PROOF = 308,
+	EVENT_TAKEOVER_SAFE = 307, /* An absent node is confirmed down. */
+	EVENT_TAKEOVER_WAITING = 308,
 	EVENT_STARTUP_WAIT = 309,
 	EVENT_STARTUP_DONE = 310,
 	/* Grants to the BPF datapath kept the lease valid while the daemon did not run. */
@@ -109,7 +112,7 @@ enum event_id {
 	EVENT_LEASE_STARVED = 330, /* Grants arrive too late to sustain a lease (L21). */
 	EVENT_LEASE_STARVED_END = 331,
 	/* 35x: fencing (docs/design/fencing.md) */
-	EVENT_FENCE_ORDERED = 350, /* A node was chosen to carry out the fencing. */
+	EVENT_FENCE_REQUESTED = 350, /* A node was chosen to carry out the fencing. */
 	EVENT_FENCE_DELAYED = 351,
 	EVENT_FENCE_STARTED = 352, /* An attempt at one fencing level has begun. */
 	EVENT_FENCE_CONFIRMED = 353,
@@ -117,18 +120,19 @@ enum event_id {
 	EVENT_FENCE_EXHAUSTED = 355, /* Every fencing level has failed. */
 	/* The target is reachable again, or the request was withdrawn. */
 	EVENT_FENCE_CANCELLED = 356,
-	EVENT_FENCE_ON = 357,	     /* progress of powering the target on again */
-	EVENT_FENCE_BY_PERSON = 358, /* An administrator has confirmed that a node is off (X11). */
-	EVENT_FENCE_CHECK = 359,     /* The state of a target's fence devices has changed. */
+	EVENT_FENCE_ON = 357, /* progress of powering the target on again */
+	/* An administrator has confirmed that a node is off (X11). */
+	EVENT_FENCE_MANUAL_CONFIRM = 358,
+	EVENT_FENCE_CHECK = 359, /* The state of a target's fence devices has changed. */
 	EVENT_VOTES_WAIVED = 360,
 	/* The lease begins or ceases to rest on only half of the votes (L9). */
-	EVENT_LEASE_BY_HALF = 361,
+	EVENT_QUORUM_BY_TIE_BREAKER = 361,
 	/* The result of an administrator's command to power a node off or on, reset or cycle it. */
 	EVENT_FENCE_COMMAND = 362,
 	EVENT_QUORUM_LOSS = 363, /* The configured action was taken on the loss of the lease. */
 	EVENT_WATCHDOG_ARMED = 364,
-	EVENT_WATCHDOG_REFUSED = 365,
-	EVENT_WATCHDOG_SILENT = 366, /* The watchdog is no longer fed. */
+	EVENT_WATCHDOG_UNAVAILABLE = 365,
+	EVENT_WATCHDOG_EXPIRING = 366, /* The watchdog is no longer fed. */
 	EVENT_WATCHDOG_CLOSED = 367,
 	/* A group cannot run without this node, so the node is powered on if it is off (X15). */
 	EVENT_NODE_NEEDED = 368,
@@ -160,11 +164,11 @@ enum event_id {
 	EVENT_GROUP_RESTARTING = 423, /* The group is restarted on the same node. */
 	EVENT_GROUP_WAIT_TIMEOUT = 424,
 	EVENT_GROUP_FAILOVER_LIMIT = 425,
-	EVENT_GROUP_OBSTACLE = 426,   /* The group cannot run on a node, or not safely. */
-	EVENT_GROUP_CLEAR = 427,      /* The group's prerequisites are met again. */
-	EVENT_GROUP_RETRY_WAIT = 428, /* The group has failed and will be retried later. */
-	EVENT_GROUP_RETRY = 429,      /* A failed group is being retried. */
-	EVENT_FINAL_ACTION = 430,     /* A final action was taken. */
+	EVENT_PREREQUISITE_UNMET = 426, /* The group cannot run on a node, or not safely. */
+	EVENT_PREREQUISITE_MET = 427,	/* The group's prerequisites are met again. */
+	EVENT_GROUP_RETRY_WAIT = 428,	/* The group has failed and will be retried later. */
+	EVENT_GROUP_RETRY = 429,	/* A failed group is being retried. */
+	EVENT_FINAL_ACTION = 430,	/* A final action was taken. */
 	/* A final action was skipped because no other node is healthy. */
 	EVENT_FINAL_SUPPRESSED = 431,
 	EVENT_FINAL_IMPOSSIBLE = 432, /* The final action needs something that is not configured. */
@@ -187,7 +191,8 @@ enum event_id {
 	EVENT_QUEUEING_DISABLED = 445,
 	EVENT_QUEUEING_RESTORED = 446,
 	EVENT_QUEUEING_FAILED = 447, /* Queueing could not be turned off or restored. */
-	EVENT_MONITOR_BLIND = 449, /* A resource agent reports "running" after a successful stop. */
+	/* A resource agent reports "running" after a successful stop. */
+	EVENT_MONITOR_UNRELIABLE = 449,
 	/* 5xx: commands and configuration */
 	EVENT_REQUEST_RECEIVED = 500,
 	EVENT_REQUEST_ANSWERED = 501,
@@ -220,26 +225,26 @@ enum event_id {
 	EVENT_MONITOR_SCRIPT = 612,  /* A pre-recovery hook has started or ended. */
 	EVENT_MONITOR_SKIPPED = 613, /* An error caused no recovery (enum monitor_skip). */
 	/* The monitor was healthy for long enough, and its counters are reset. */
-	EVENT_MONITOR_FORGOT = 614,
+	EVENT_FAIL_COUNT_EXPIRED = 614,
 	/* 7xx: volumes. For IDs below 740, arg[0] is the volume's index. */
-	EVENT_VOLUME_COPY_LOST = 700, /* Writes continue without a replica. */
-	EVENT_VOLUME_COMPLETE = 701,
-	EVENT_VOLUME_OLD_COPY = 702, /* An administrator has chosen a stale replica. */
-	EVENT_VOLUME_WAITS = 703,    /* Writes have been suspended for a long time. */
-	EVENT_VOLUME_PROBLEM = 720,  /* A node's replica does not work. */
-	EVENT_VOLUME_WORKS = 721,
+	EVENT_VOLUME_DEGRADED = 700, /* Writes continue without a replica. */
+	EVENT_VOLUME_IN_SYNC = 701,
+	EVENT_VOLUME_STALE_PROMOTED = 702, /* An administrator has chosen a stale replica. */
+	EVENT_VOLUME_BLOCKED = 703,	   /* Writes have been suspended for a long time. */
+	EVENT_VOLUME_PROBLEM = 720,	   /* A node's replica does not work. */
+	EVENT_VOLUME_RECOVERED = 721,
 	EVENT_VOLUME_SPLIT = 722, /* Both replicas were written independently. */
 	EVENT_VOLUME_HEALED = 723,
 	EVENT_VOLUME_GROWN = 724,
-	EVENT_VOLUME_LINK = 725,   /* Replication has moved to another link. */
-	EVENT_VOLUME_BACK = 726,   /* The volume was restored from a snapshot. */
-	EVENT_VOLUMES_ENDED = 740, /* The volume helper has ended and is restarted. */
+	EVENT_VOLUME_LINK = 725,	  /* Replication has moved to another link. */
+	EVENT_VOLUME_ROLLED_BACK = 726,	  /* The volume was restored from a snapshot. */
+	EVENT_VOLUME_HELPER_EXITED = 740, /* The volume helper has ended and is restarted. */
 	/* Jobs, which continue after their requester has disconnected. */
-	EVENT_JOB_BEGUN = 750,
+	EVENT_JOB_STARTED = 750,
 	EVENT_JOB_DONE = 751,
 	EVENT_JOB_FAILED = 752,
 	/* connections to other sites */
-	EVENT_SITES_ENDED = 760, /* The proxy for connections to other sites has ended. */
+	EVENT_SITE_PROXY_EXITED = 760, /* The proxy for connections to other sites has ended. */
 	EVENT_SITE_CONNECTED = 761,
 	EVENT_SITE_LOST = 762,
 	/*
@@ -250,23 +255,24 @@ enum event_id {
 	EVENT_PAIR_COPYING = 771,
 	EVENT_PAIR_BEHIND = 772, /* Replication has stopped. */
 	EVENT_PAIR_SWITCHING = 773,
-	EVENT_PAIR_SPLIT = 774, /* The volume was written at both sites. */
-	EVENT_PAIR_HERE = 780,	/* This site now uses the volume. */
-	EVENT_PAIR_THERE = 781,
-	EVENT_PAIR_FORCED = 782, /* like EVENT_PAIR_HERE, but without the other site's consent */
+	EVENT_PAIR_SPLIT = 774,	   /* The volume was written at both sites. */
+	EVENT_PAIR_PROMOTED = 780, /* This site now uses the volume. */
+	EVENT_PAIR_DEMOTED = 781,
+	/* like EVENT_PAIR_PROMOTED, but without the other site's consent */
+	EVENT_PAIR_FORCED = 782,
 	/* The active and passive roles of two sites. */
 	EVENT_SITE_ACTIVE = 790,
 	EVENT_SITE_PASSIVE = 791,
 	EVENT_SITE_LEAVING = 792,
-	EVENT_SITE_TAKING = 793,
-	EVENT_SITE_UNDONE = 794, /* A site switchover was rolled back (enum site_undo). */
+	EVENT_SITE_TAKEOVER = 793,
+	EVENT_SITE_SWITCH_ABORTED = 794, /* A site switchover was rolled back (enum site_undo). */
 	/* This node stops the groups that only the active site may run. */
 	EVENT_SITE_LEASE_LOST = 795,
 	EVENT_ETCD_LOST = 796,
-	EVENT_ETCD_BACK = 797,
-	EVENT_ETCD_ENDED = 798, /* The etcd helper has ended and is restarted. */
+	EVENT_ETCD_RECOVERED = 797,
+	EVENT_ETCD_HELPER_EXITED = 798, /* The etcd helper has ended and is restarted. */
 	/* This site stays active without etcd, on a lease from the other site. */
-	EVENT_SITE_BY_WORD = 799,
+	EVENT_SITE_PEER_LEASE = 799,
 	/*
 	 * 85x: databases, identified by their resource. The first four events correspond to those
 	 * of volumes.
@@ -319,7 +325,7 @@ enum fence_on_outcome {
 	FENCE_ON_STORAGE_FAILED, /* Access to storage could not be restored (X14). */
 };
 
-/* Why a site switchover was rolled back (EVENT_SITE_UNDONE). */
+/* Why a site switchover was rolled back (EVENT_SITE_SWITCH_ABORTED). */
 enum site_undo {
 	SITE_UNDO_NOT,
 	SITE_UNDO_ORDER,
@@ -425,7 +431,7 @@ struct event {
 struct event_info {
 	uint16_t id;
 	uint8_t severity;    /* enum event_severity; see event_get_severity() */
-	const char *name;    /* a stable machine-readable name, such as "node-silent" */
+	const char *name;    /* a stable machine-readable name, such as "node-unreachable" */
 	const char *arg[4];  /* a description of each argument, or NULL if it is unused */
 	const char *message; /* template, see event_format_message() */
 };

@@ -362,10 +362,11 @@ void resource_check_quorum_disk(const struct config *config, bool must_be_there,
 	RESOURCE_TIMEOUT_KEY(start, least, most, standard), \
 		RESOURCE_TIMEOUT_KEY(stop, least, most, standard)
 
-/* Key table entry for `everywhere`, for types that can run as clones (G40). */
-#define RESOURCE_EVERYWHERE                                                                        \
-	{                                                                                          \
-		KEY("everywhere", bool), AT(resource_config, everywhere), .default_value = "false" \
+/* Key table entry for `clone`, for types that can run as clones (G40). */
+#define RESOURCE_EVERYWHERE                                                                 \
+	{                                                                                   \
+		KEY("clone", bool), .alias = "everywhere", AT(resource_config, everywhere), \
+				    .default_value = "false"                                \
 	}
 
 /* Key table entry for verify_stop, for types with a footprint() function. */

@@ -28,7 +28,7 @@ floating IPs and services when a node is lost.
 After the installation "holdfast setup" makes a cluster of two servers.
 
 %package rest
-Summary:        REST gateway of a Holdfast cluster
+Summary:        API server and web UI for a Holdfast cluster
 Requires:       holdfast >= %{version}-%{release}
 Recommends:     python3
 %description rest
@@ -36,7 +36,7 @@ Shows and controls a cluster through HTTPS, compatible with the REST API of
 CLUSTERPRO X, with metrics for Prometheus. It is not started by itself.
 
 %package compat
-Summary:        Commands of CLUSTERPRO X for a Holdfast cluster
+Summary:        CLUSTERPRO X compatible commands for a Holdfast cluster
 Requires:       holdfast >= %{version}-%{release}
 %description compat
 clpstat, clpgrp and others, for scripts that use them.

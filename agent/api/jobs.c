@@ -79,7 +79,7 @@ static void mark_resize_jobs_reached(struct api *api, const struct event *event)
 
 void jobs_apply_event(struct api *api, const struct event *event, const struct event_record *record)
 {
-	if (event->id == EVENT_JOB_BEGUN)
+	if (event->id == EVENT_JOB_STARTED)
 		record_job_started(api->shm, record);
 	else if (event->id == EVENT_JOB_DONE || event->id == EVENT_JOB_FAILED)
 		record_job_ended(api->shm, record);
@@ -98,7 +98,7 @@ static void log_and_publish_event(struct daemon_context *ctx, const struct event
 uint64_t jobs_log_start(struct api *api, const struct manager_request *request,
 			const struct manager_msg *msg)
 {
-	struct event event = context_make_event(api->ctx, EVENT_JOB_BEGUN);
+	struct event event = context_make_event(api->ctx, EVENT_JOB_STARTED);
 	uint64_t number;
 	struct job *job;
 

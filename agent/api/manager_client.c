@@ -603,7 +603,7 @@ static void on_manager_exited(void *userdata, uint64_t pause_us, const char *err
 	if (!m->exit_logged_at.us ||
 	    ha_time_since(now, m->exit_logged_at) >= EXIT_LOG_INTERVAL_US) {
 		m->exit_logged_at = now;
-		context_log_event(m->api->ctx, EVENT_MANAGER_ENDED, pause_us, 0,
+		context_log_event(m->api->ctx, EVENT_MANAGER_EXITED, pause_us, 0,
 				  m->hangs ? "it did not answer" : errmsg);
 	}
 	/* if the manager never became ready, count a failed attempt for each waiting request */

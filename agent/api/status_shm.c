@@ -101,7 +101,7 @@ static bool volume_or_database_exists(const struct config *config, uint32_t id)
  */
 static uint32_t replica_id_from_event(const struct config *config, const struct event *event)
 {
-	if (event->id == EVENT_VOLUME_PROBLEM || event->id == EVENT_VOLUME_WORKS)
+	if (event->id == EVENT_VOLUME_PROBLEM || event->id == EVENT_VOLUME_RECOVERED)
 		return event->arg[0] < config->n_volumes ? config->volumes[event->arg[0]].id : 0;
 	if (event->id != EVENT_DATABASE_PROBLEM && event->id != EVENT_DATABASE_WORKS)
 		return 0;
@@ -146,7 +146,7 @@ static void record_replica_problem(struct api *api, const struct event *event)
 	if (!slot)
 		return;
 	*slot = (struct replica_problem){.node = event->node};
-	if (event->id == EVENT_VOLUME_WORKS || event->id == EVENT_DATABASE_WORKS)
+	if (event->id == EVENT_VOLUME_RECOVERED || event->id == EVENT_DATABASE_WORKS)
 		return;
 	slot->id = id;
 	memcpy(slot->text, event->text, sizeof slot->text);

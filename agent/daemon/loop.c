@@ -175,7 +175,7 @@ static void handle_store_reply(struct agent *agent, const struct store_result *a
 static void handle_emitted_event(struct agent *agent, const struct event *event)
 {
 	/* These events report that a peer has appeared, disappeared or changed. */
-	if (event->id >= EVENT_NODE_HEARD && event->id < EVENT_VIEW_PROPOSED) {
+	if (event->id >= EVENT_NODE_REACHABLE && event->id < EVENT_VIEW_PROPOSED) {
 		agent->peers_changed = true;
 		fencing_peers_changed(agent->fencing);
 	}

@@ -21,6 +21,7 @@
 
 #include "lib/util/clock.h"
 #include "lib/util/hash.h"
+#include "lib/util/hostname.h"
 #include "lib/util/log.h"
 
 #include <errno.h>
@@ -29,21 +30,20 @@
 #include <stdio.h>
 #include <string.h>
 
-#define STORE_WAIT_US  (2 * USEC_PER_SEC)
-#define HOST_NAME_SIZE 256
+#define STORE_WAIT_US (2 * USEC_PER_SEC)
 
 /* ---- configuration ---- */
 
 static int find_local_node(struct agent *agent)
 {
-	char hostname[HOST_NAME_SIZE];
+	char hostname[HOSTNAME_SIZE];
 	const char *name = agent->options->node;
 	int n;
 
 	if (!name) {
-		if (gethostname(hostname, sizeof hostname) < 0)
-			return -errno;
-		hostname[sizeof hostname - 1] = '\0';
+		n = hostname_get_node_name(hostname);
+		if (n < 0)
+			return n;
 		name = hostname;
 	}
 	n = config_find_node(agent->ctx.config, name);

@@ -159,7 +159,7 @@ static void report_open_failure(struct daemon_watchdog *watchdog, int r,
 	if (r == -EBUSY && watchdog_find_holder(device, holder, sizeof holder))
 		(void)snprintf(error, EVENT_TEXT_SIZE, "%.30s is in use by %s", device, holder);
 	(void)snprintf(watchdog->error, sizeof watchdog->error, "%s", error);
-	context_log_event(watchdog->ctx, EVENT_WATCHDOG_REFUSED, 0, 0, error);
+	context_log_event(watchdog->ctx, EVENT_WATCHDOG_UNAVAILABLE, 0, 0, error);
 	watchdog->ctx->warn(watchdog->ctx, "no watchdog: %s", error);
 }
 
@@ -207,7 +207,7 @@ static void log_watchdog_change(struct daemon_watchdog *watchdog, enum watchdog_
 			       g->armed ? g->error : "");
 	switch (change) {
 	case WATCHDOG_EXPIRING:
-		context_log_event(watchdog->ctx, EVENT_WATCHDOG_SILENT,
+		context_log_event(watchdog->ctx, EVENT_WATCHDOG_EXPIRING,
 				  watchdog_policy_time_left_us(g, clock_boottime()), 0, "");
 		break;
 	case WATCHDOG_FED_AGAIN:

@@ -5,11 +5,13 @@
  * not load a TLS library. The monitor process enforces the timeout.
  */
 #include "agent/monitor/https.h"
+#include "lib/util/capability.h"
 
 #include <curl/curl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/prctl.h>
 #include <sysexits.h>
 
 /* Ends the transfer after the header of the final response, because the body may never end. */
@@ -52,6 +54,8 @@ int main(void)
 		(void)fputs(HTTPS_PROGRAM " is an internal helper of holdfastd(8)\n", stderr);
 		return EX_USAGE;
 	}
+	if (prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) < 0 || capability_drop_except(0) < 0)
+		return EX_OSERR;
 	curl = curl_easy_init();
 	connect_to = curl_slist_append(NULL, endpoint);
 	code = curl && connect_to ? request_header(curl, url, connect_to) : CURLE_OUT_OF_MEMORY;

@@ -137,15 +137,14 @@ int datapath_resume_lease(struct bpf_datapath *k, uint64_t incarnation, ha_time 
 void datapath_log_start_result(struct bpf_datapath *k)
 {
 	if (k->programs)
-		context_log_event(k->ctx, EVENT_KERNEL_PATH, attacher_interface_count(k->attacher),
+		context_log_event(k->ctx, EVENT_BPF_ATTACHED, attacher_interface_count(k->attacher),
 				  0, "");
 	if (!k->load_error)
 		return;
 	log_warning("cannot load the eBPF programs: %s. If holdfastd hangs, floating IPs are not "
 		    "protected",
 		    k->problem);
-	context_log_event(k->ctx, EVENT_KERNEL_UNAVAILABLE, (uint64_t)-k->load_error, 0,
-			  k->problem);
+	context_log_event(k->ctx, EVENT_BPF_UNAVAILABLE, (uint64_t)-k->load_error, 0, k->problem);
 }
 
 void datapath_stop(struct bpf_datapath *k)

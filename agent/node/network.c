@@ -56,12 +56,12 @@ static bool describe_restored_connectivity(const struct network *network, const 
 	const struct config *config = network->ctx->config;
 	const char *node = event->node < config->n_nodes ? config->nodes[event->node].name : "?";
 
-	if (event->id == EVENT_NODE_HEARD)
+	if (event->id == EVENT_NODE_REACHABLE)
 		(void)snprintf(ret, EVENT_TEXT_SIZE, "node %s is reachable", node);
-	else if (event->id == EVENT_LINK_UP || event->id == EVENT_KERNEL_UP)
+	else if (event->id == EVENT_LINK_UP || event->id == EVENT_RESPONDER_UP)
 		(void)snprintf(ret, EVENT_TEXT_SIZE, "link %u to node %s is up",
 			       (unsigned int)event->arg[0] + 1U, node);
-	else if (event->id == EVENT_ARBITER_ANSWERS)
+	else if (event->id == EVENT_ARBITER_REACHABLE)
 		(void)snprintf(ret, EVENT_TEXT_SIZE, "the arbiter answers");
 	else
 		return false;

@@ -66,8 +66,8 @@ void port_conflict_log(struct port_conflicts *ports)
 {
 	for (uint8_t k = 0; k < ports->ctx->config->n_links; k++)
 		if (ports->in_use & 1U << k)
-			context_log_event(ports->ctx, EVENT_PORT_HELD, ports->ctx->config->port, k,
-					  ports->holder);
+			context_log_event(ports->ctx, EVENT_PORT_IN_USE, ports->ctx->config->port,
+					  k, ports->holder);
 }
 
 void port_conflict_recheck(struct port_conflicts *ports)

@@ -36,13 +36,13 @@ void prereq_apply_event(struct prereqs *o, const struct event *event)
 	bool failure =
 		event->id == EVENT_RESOURCE_START_FAILED || event->id == EVENT_RESOURCE_STOP_FAILED;
 	bool begins =
-		failure || event->id == EVENT_GROUP_OBSTACLE || event->id == EVENT_DISK_IN_USE;
+		failure || event->id == EVENT_PREREQUISITE_UNMET || event->id == EVENT_DISK_IN_USE;
 	uint8_t node =
 		failure || event->id == EVENT_GROUP_ONLINE ? (uint8_t)NODE_NONE : event->node;
 	struct prereq_message *message;
 	size_t i;
 
-	if (!begins && event->id != EVENT_GROUP_CLEAR && event->id != EVENT_DISK_FREE &&
+	if (!begins && event->id != EVENT_PREREQUISITE_MET && event->id != EVENT_DISK_FREE &&
 	    event->id != EVENT_GROUP_ONLINE)
 		return;
 	i = find_prereq_message(o, event->group, node);

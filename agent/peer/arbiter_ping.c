@@ -98,8 +98,8 @@ static void set_arbiter_state(struct arbiters *a, struct arbiter *arbiter, enum 
 		(void)snprintf(text, sizeof text, "%s%s", arbiter->address,
 			       arbiter->is_local ? " is an address of the node itself" : "");
 		context_log_event(a->ctx,
-				  state == ARBITER_UNREACHABLE ? EVENT_ARBITER_SILENT
-							       : EVENT_ARBITER_ANSWERS,
+				  state == ARBITER_UNREACHABLE ? EVENT_ARBITER_UNREACHABLE
+							       : EVENT_ARBITER_REACHABLE,
 				  !config_has_arbiter(a->ctx->config), 0, text);
 	}
 	arbiter->state = state;

@@ -4,14 +4,14 @@
 
 static bool is_peer_state_event(const struct event *event)
 {
-	return event->id >= EVENT_NODE_HEARD && event->id < EVENT_VIEW_PROPOSED &&
+	return event->id >= EVENT_NODE_REACHABLE && event->id < EVENT_VIEW_PROPOSED &&
 	       event->node < NODES_MAX;
 }
 
 static bool is_peer_up_event(const struct event *event)
 {
-	return event->id == EVENT_NODE_HEARD || event->id == EVENT_LINK_UP ||
-	       event->id == EVENT_KERNEL_UP;
+	return event->id == EVENT_NODE_REACHABLE || event->id == EVENT_LINK_UP ||
+	       event->id == EVENT_RESPONDER_UP;
 }
 
 void event_filter_record(struct event_filter *filter, const struct event *event, uint64_t number)

@@ -86,7 +86,7 @@ static void on_proxy_exited(void *userdata, uint64_t pause_us, const char *errms
 {
 	const struct proxy_client *p = userdata;
 
-	context_log_event(p->ctx, EVENT_CHANNEL_ENDED, pause_us, 0, errmsg);
+	context_log_event(p->ctx, EVENT_PROXY_EXITED, pause_us, 0, errmsg);
 }
 
 int proxy_client_new(struct daemon_context *ctx, const struct hb_keys *keys,

@@ -11,12 +11,12 @@ static const struct shared_fact {
 	uint16_t ended_by; /* After this event, the same report is a new fact; 0: none. */
 	bool keyed;	   /* The first argument, such as a link number, identifies the fact. */
 } shared_facts[] = {
-	{EVENT_NODE_SILENT, EVENT_NODE_HEARD, false},
-	{EVENT_NODE_HEARD, EVENT_NODE_SILENT, true},
+	{EVENT_NODE_UNREACHABLE, EVENT_NODE_REACHABLE, false},
+	{EVENT_NODE_REACHABLE, EVENT_NODE_UNREACHABLE, true},
 	{EVENT_NODE_LATE, 0, false},
 	{EVENT_NODE_RESTARTED, 0, true},
-	{EVENT_NODE_LEAVING, EVENT_NODE_STAYS, true},
-	{EVENT_NODE_STAYS, EVENT_NODE_LEAVING, false},
+	{EVENT_NODE_LEAVING, EVENT_NODE_STOP_CANCELLED, true},
+	{EVENT_NODE_STOP_CANCELLED, EVENT_NODE_LEAVING, false},
 	{EVENT_NODE_LEFT, 0, true},
 	{EVENT_NODE_STALLED, EVENT_NODE_RESUMED, false},
 	{EVENT_NODE_RESUMED, EVENT_NODE_STALLED, false},
@@ -25,10 +25,10 @@ static const struct shared_fact {
 	{EVENT_NODE_RELEASED, EVENT_NODE_QUARANTINED, false},
 	{EVENT_LINK_DOWN, EVENT_LINK_UP, true},
 	{EVENT_LINK_UP, EVENT_LINK_DOWN, true},
-	{EVENT_KERNEL_DOWN, EVENT_KERNEL_UP, true},
-	{EVENT_KERNEL_UP, EVENT_KERNEL_DOWN, true},
-	{EVENT_DISK_SEEN, EVENT_DISK_UNSEEN, false},
-	{EVENT_DISK_UNSEEN, EVENT_DISK_SEEN, false},
+	{EVENT_RESPONDER_DOWN, EVENT_RESPONDER_UP, true},
+	{EVENT_RESPONDER_UP, EVENT_RESPONDER_DOWN, true},
+	{EVENT_DISK_HEARTBEAT_ONLY, EVENT_DISK_HEARTBEAT_LOST, false},
+	{EVENT_DISK_HEARTBEAT_LOST, EVENT_DISK_HEARTBEAT_ONLY, false},
 	{EVENT_VIEW_INSTALLED, 0, true},
 	{EVENT_CLUSTER_SUSPENDED, EVENT_CLUSTER_RESUMED, false},
 	{EVENT_CLUSTER_RESUMED, EVENT_CLUSTER_SUSPENDED, false},
@@ -84,13 +84,13 @@ static bool is_implied(const struct search *s)
 	switch (s->record->event.id) {
 	case EVENT_NODE_LATE:
 	case EVENT_LINK_DOWN:
-	case EVENT_KERNEL_DOWN:
-		return is_accompanied_by(s, EVENT_NODE_SILENT);
+	case EVENT_RESPONDER_DOWN:
+		return is_accompanied_by(s, EVENT_NODE_UNREACHABLE);
 	case EVENT_LINK_UP:
-	case EVENT_KERNEL_UP:
-		return is_accompanied_by(s, EVENT_NODE_HEARD);
-	case EVENT_WAITING_FOR_PROOF:
-		return is_accompanied_by(s, EVENT_PROOF);
+	case EVENT_RESPONDER_UP:
+		return is_accompanied_by(s, EVENT_NODE_REACHABLE);
+	case EVENT_TAKEOVER_WAITING:
+		return is_accompanied_by(s, EVENT_TAKEOVER_SAFE);
 	default:
 		return false;
 	}

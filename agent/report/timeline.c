@@ -185,8 +185,8 @@ static bool is_involved_monitor_event(const struct timeline_context *s, const st
 {
 	uint64_t m = e->arg[0];
 
-	return e->id >= EVENT_MONITOR_NORMAL && e->id <= EVENT_MONITOR_FORGOT && m < MONITORS_MAX &&
-	       (e->origin == s->lost || e->origin == s->owner) &&
+	return e->id >= EVENT_MONITOR_NORMAL && e->id <= EVENT_FAIL_COUNT_EXPIRED &&
+	       m < MONITORS_MAX && (e->origin == s->lost || e->origin == s->owner) &&
 	       (s->monitors[m / 8] & 1U << m % 8) != 0;
 }
 
@@ -279,11 +279,11 @@ static bool is_client_link_event(const struct event_record *r, uint16_t id)
 const struct event_record *timeline_find_link_recovery(const struct timeline_source *source,
 						       const struct event_record *record)
 {
-	bool end = is_client_link_event(record, EVENT_GROUP_CLEAR);
+	bool end = is_client_link_event(record, EVENT_PREREQUISITE_MET);
 
 	if (end)
 		return record->event.arg[1] ? record : NULL;
-	if (!is_client_link_event(record, EVENT_GROUP_OBSTACLE))
+	if (!is_client_link_event(record, EVENT_PREREQUISITE_UNMET))
 		return NULL;
 	for (size_t i = 0; i < source->n; i++) {
 		const struct event_record *r = &source->records[i];
@@ -292,9 +292,10 @@ const struct event_record *timeline_find_link_recovery(const struct timeline_sou
 		    r->event.origin == record->event.origin &&
 		    r->origin_incarnation == record->origin_incarnation &&
 		    r->origin_number > record->origin_number &&
-		    (r->event.id == EVENT_GROUP_CLEAR || r->event.id == EVENT_GROUP_STOPPING))
-			return is_client_link_event(r, EVENT_GROUP_CLEAR) && r->event.arg[1] ? r
-											     : NULL;
+		    (r->event.id == EVENT_PREREQUISITE_MET || r->event.id == EVENT_GROUP_STOPPING))
+			return is_client_link_event(r, EVENT_PREREQUISITE_MET) && r->event.arg[1]
+				       ? r
+				       : NULL;
 	}
 	return NULL;
 }
@@ -445,7 +446,7 @@ static const struct event_record *find_anchor_for_event(const struct timeline_so
 		return r;
 	if (timeline_find_link_recovery(source, r))
 		return timeline_find_link_recovery(source, r);
-	if (r->event.id >= EVENT_MONITOR_NORMAL && r->event.id <= EVENT_MONITOR_FORGOT)
+	if (r->event.id >= EVENT_MONITOR_NORMAL && r->event.id <= EVENT_FAIL_COUNT_EXPIRED)
 		return find_monitor_recovery(source, r);
 	placed = r->event.group == UINT16_MAX ? NULL : find_nearest_placement(source, r, true);
 	if (!placed)
@@ -525,13 +526,13 @@ static void add_group_service_change(const struct timeline_context *s, const str
 	case EVENT_RESOURCE_ONLINE:
 		insert_service_change(changes, (struct service_change){r, at, false, false});
 		break;
-	case EVENT_GROUP_OBSTACLE:
+	case EVENT_PREREQUISITE_UNMET:
 		if (link)
 			insert_service_change(
 				changes,
 				(struct service_change){r, at - (int64_t)e->arg[1], true, true});
 		break;
-	case EVENT_GROUP_CLEAR:
+	case EVENT_PREREQUISITE_MET:
 		if (link)
 			insert_service_change(changes,
 					      (struct service_change){r, at, false, false});
@@ -554,7 +555,7 @@ static const struct event_record *find_fips_blocked_event(const struct timeline_
 	for (size_t i = 0; i < s->source->n; i++) {
 		const struct event_record *r = &s->source->records[i];
 
-		if (r->event.id == EVENT_PROOF && r->event.arg[0] == DOWN_FIPS_BLOCKED &&
+		if (r->event.id == EVENT_TAKEOVER_SAFE && r->event.arg[0] == DOWN_FIPS_BLOCKED &&
 		    r->event.node == s->served->event.origin &&
 		    timeline_clock_convert(&s->clock, r, &at) && at > s->served_us &&
 		    at <= (int64_t)s->anchor->event.at.us)
@@ -804,7 +805,7 @@ static const struct event_record *find_recent_match(const struct timeline_contex
 /* Matches events in which the previous owner became unreachable or reachable. */
 static bool is_reachability_event(const struct timeline_context *s, const struct event_record *r)
 {
-	return (r->event.id == EVENT_NODE_SILENT || r->event.id == EVENT_NODE_HEARD) &&
+	return (r->event.id == EVENT_NODE_UNREACHABLE || r->event.id == EVENT_NODE_REACHABLE) &&
 	       (s->lost == NODE_NONE || r->event.node == s->lost);
 }
 
@@ -817,7 +818,7 @@ static const struct event_record *find_unreachable_event(const struct timeline_c
 {
 	const struct event_record *r = find_match_before_anchor(s, is_reachability_event);
 
-	return r && r->event.id == EVENT_NODE_SILENT ? r : NULL;
+	return r && r->event.id == EVENT_NODE_UNREACHABLE ? r : NULL;
 }
 
 static bool is_old_owner_leaving(const struct timeline_context *s, const struct event_record *r)
@@ -859,8 +860,8 @@ static int64_t find_previous_activity_us(const struct timeline_context *s, int64
 static bool is_routine_event(uint16_t id)
 {
 	return id == EVENT_REQUEST_RECEIVED || id == EVENT_REQUEST_ANSWERED ||
-	       id == EVENT_GROUP_OBSTACLE || id == EVENT_GROUP_CLEAR || id == EVENT_FIP_ANNOUNCED ||
-	       id == EVENT_RESOURCE_ONLINE;
+	       id == EVENT_PREREQUISITE_UNMET || id == EVENT_PREREQUISITE_MET ||
+	       id == EVENT_FIP_ANNOUNCED || id == EVENT_RESOURCE_ONLINE;
 }
 
 /* Returns the time of the group's first significant event after `previous`. */
@@ -961,7 +962,8 @@ static bool became_reachable_again(const struct timeline_context *s,
 	for (size_t i = 0; i < s->source->n; i++) {
 		const struct event_record *r = &s->source->records[i];
 
-		if (r->event.id == EVENT_NODE_HEARD && r->event.node == unreachable->event.node &&
+		if (r->event.id == EVENT_NODE_REACHABLE &&
+		    r->event.node == unreachable->event.node &&
 		    is_same_incarnation(r, unreachable) &&
 		    r->origin_number > unreachable->origin_number &&
 		    timeline_clock_convert(&s->clock, r, &at) && at <= s->ended_us)
@@ -972,7 +974,8 @@ static bool became_reachable_again(const struct timeline_context *s,
 
 /*
  * Returns when the previous owner lost contact with its peers, according to its own events. If that
- * is unknown, returns the start of the outage. A peer that was already unreachable when the last one
+ * is unknown,
+ returns the start of the outage. A peer that was already unreachable when the last one
  * fell silent belongs to an earlier incident.
  */
 static int64_t find_isolation_start_us(const struct timeline_context *s)
@@ -982,7 +985,7 @@ static int64_t find_isolation_start_us(const struct timeline_context *s)
 	for (size_t i = s->source->n; i-- > 0;) {
 		const struct event_record *r = &s->source->records[i];
 
-		if (r->event.id != EVENT_NODE_SILENT || !is_same_incarnation(r, s->served) ||
+		if (r->event.id != EVENT_NODE_UNREACHABLE || !is_same_incarnation(r, s->served) ||
 		    !timeline_clock_convert(&s->clock, r, &at) || at > s->ended_us + SLACK_US ||
 		    at < s->ended_us - ISOLATION_US || became_reachable_again(s, r))
 			continue;
@@ -1006,7 +1009,7 @@ static const struct event_record *find_link_or_disk_loss(const struct timeline_c
 	for (size_t i = 0; i < s->source->n; i++) {
 		const struct event_record *r = &s->source->records[i];
 
-		if ((is_client_link_event(r, EVENT_GROUP_OBSTACLE) ||
+		if ((is_client_link_event(r, EVENT_PREREQUISITE_UNMET) ||
 		     r->event.id == EVENT_STORAGE_HANDOVER) &&
 		    r->event.group == s->group && r->event.origin == s->lost &&
 		    timeline_clock_convert(&s->clock, r, &at) && at <= anchor + SLACK_US &&
@@ -1211,7 +1214,8 @@ static bool belongs_to_timeline(const struct timeline_context *s, const struct e
 
 	if (s->group == UINT16_MAX)
 		return seen;
-	if (e->group == s->group && (e->id == EVENT_GROUP_OBSTACLE || e->id == EVENT_GROUP_CLEAR))
+	if (e->group == s->group &&
+	    (e->id == EVENT_PREREQUISITE_UNMET || e->id == EVENT_PREREQUISITE_MET))
 		return e->node == s->lost || s->anchor->event.id == EVENT_GROUP_BLOCKED;
 	if (e->group != UINT16_MAX)
 		return e->group == s->group;
@@ -1298,7 +1302,7 @@ static void compute_outage_bounds(const struct timeline_context *s, int64_t firs
 		if (x->down_us < 0 && is_service_loss_event(s, &r->event))
 			x->down_us = x->steps[i].at_us;
 		if (s->end && r == s->end &&
-		    (r->event.id == EVENT_GROUP_ONLINE || r->event.id == EVENT_GROUP_CLEAR))
+		    (r->event.id == EVENT_GROUP_ONLINE || r->event.id == EVENT_PREREQUISITE_MET))
 			x->up_us = x->steps[i].at_us;
 		if (r == s->gateway)
 			x->up_us = x->steps[i].at_us;
@@ -1436,7 +1440,7 @@ void timeline_get_fence_state(const struct timeline_source *source, uint8_t node
 		if (r->event.node != node)
 			continue;
 		switch (r->event.id) {
-		case EVENT_FENCE_ORDERED:
+		case EVENT_FENCE_REQUESTED:
 		case EVENT_FENCE_DELAYED:
 		case EVENT_FENCE_STARTED:
 			if (!ret->since_wall_us)
@@ -1447,7 +1451,7 @@ void timeline_get_fence_state(const struct timeline_source *source, uint8_t node
 			break;
 		case EVENT_FENCE_CONFIRMED:
 		case EVENT_FENCE_CANCELLED:
-		case EVENT_FENCE_BY_PERSON:
+		case EVENT_FENCE_MANUAL_CONFIRM:
 			memset(ret, 0, sizeof *ret);
 			break;
 		default:

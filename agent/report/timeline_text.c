@@ -11,18 +11,19 @@
 /* ---- Events that can appear in a timeline, and their labels ---- */
 
 static const struct timeline_event_info events[] = {
-	{EVENT_NODE_SILENT, "node unreachable", SCOPE_ANCHOR_ABOUT_LOST, true},
+	{EVENT_NODE_UNREACHABLE, "node unreachable", SCOPE_ANCHOR_ABOUT_LOST, true},
 	{EVENT_NODE_LATE, "heartbeats late", SCOPE_ANCHOR_ABOUT_LOST, false},
 	{EVENT_NODE_STALLED, "holdfastd not responding, node still up", SCOPE_ANCHOR_ABOUT_LOST,
 	 true},
 	{EVENT_NODE_RESUMED, "holdfastd responding again", SCOPE_ANCHOR_ABOUT_LOST, false},
 	{EVENT_NODE_STALL_EXPIRED, "stall_timeout expired, node considered failed",
 	 SCOPE_ANCHOR_ABOUT_LOST, true},
-	{EVENT_KERNEL_DOWN, "eBPF heartbeat responder unreachable", SCOPE_ANCHOR_ABOUT_LOST, false},
+	{EVENT_RESPONDER_DOWN, "eBPF heartbeat responder unreachable", SCOPE_ANCHOR_ABOUT_LOST,
+	 false},
 	{EVENT_NODE_RESTARTED, "holdfastd restarted", SCOPE_ANCHOR_ABOUT_LOST, false},
 	{EVENT_LINK_DOWN, "link down", SCOPE_ANCHOR_ABOUT_LOST, false},
-	{EVENT_PROOF, "safe to fail over", SCOPE_ANCHOR_ABOUT_LOST, true},
-	{EVENT_WAITING_FOR_PROOF, "waiting until failover is safe", SCOPE_ANCHOR_ABOUT_LOST, false},
+	{EVENT_TAKEOVER_SAFE, "safe to fail over", SCOPE_ANCHOR_ABOUT_LOST, true},
+	{EVENT_TAKEOVER_WAITING, "waiting until failover is safe", SCOPE_ANCHOR_ABOUT_LOST, false},
 
 	{EVENT_NODE_LEAVING, "node is stopping", SCOPE_ABOUT_LOST, true},
 	{EVENT_NODE_LEFT, "node stopped cleanly", SCOPE_ABOUT_LOST, true},
@@ -32,14 +33,14 @@ static const struct timeline_event_info events[] = {
 	{EVENT_FINAL_SUPPRESSED, "final action not taken", SCOPE_ABOUT_LOST, false},
 	{EVENT_FINAL_IMPOSSIBLE, "final action not possible", SCOPE_ABOUT_LOST, false},
 	{EVENT_POWER_ACTION, "node powering off or rebooting", SCOPE_ABOUT_LOST, false},
-	{EVENT_FENCE_ORDERED, "fencing requested", SCOPE_ABOUT_LOST, true},
+	{EVENT_FENCE_REQUESTED, "fencing requested", SCOPE_ABOUT_LOST, true},
 	{EVENT_FENCE_DELAYED, "fencing delayed to prevent a fence race", SCOPE_ABOUT_LOST, false},
 	{EVENT_FENCE_STARTED, "fencing started", SCOPE_ABOUT_LOST, false},
 	{EVENT_FENCE_CONFIRMED, "confirmed off", SCOPE_ABOUT_LOST, true},
 	{EVENT_FENCE_FAILED, "fencing attempt failed", SCOPE_ABOUT_LOST, true},
 	{EVENT_FENCE_EXHAUSTED, "no fencing device confirmed power off", SCOPE_ABOUT_LOST, true},
 	{EVENT_FENCE_CANCELLED, "fencing cancelled", SCOPE_ABOUT_LOST, false},
-	{EVENT_FENCE_BY_PERSON, "confirmed off by an administrator", SCOPE_ABOUT_LOST, true},
+	{EVENT_FENCE_MANUAL_CONFIRM, "confirmed off by an administrator", SCOPE_ABOUT_LOST, true},
 	{EVENT_VOTES_WAIVED, "remaining half has quorum", SCOPE_ABOUT_LOST, false},
 
 	{EVENT_VIEW_PROPOSED, "new membership proposed", SCOPE_ANCHOR, false},
@@ -54,16 +55,18 @@ static const struct timeline_event_info events[] = {
 	{EVENT_LEASE_REFUSED, "stopping its groups", SCOPE_BOTH_OWNERS, false},
 	{EVENT_LEASE_KEPT, "holdfastd was paused, its groups kept running", SCOPE_BOTH_OWNERS,
 	 true},
-	{EVENT_DISK_HELD, "quorum disk lock acquired", SCOPE_NEW_OWNER, true},
-	{EVENT_DISK_HOLD_LOST, "quorum disk lock lost", SCOPE_BOTH_OWNERS, true},
-	{EVENT_DISK_LOST, "quorum disk not usable", SCOPE_BOTH_OWNERS, false},
-	{EVENT_DISK_SEEN, "node unreachable, disk heartbeat alive", SCOPE_ANCHOR_ABOUT_LOST, true},
-	{EVENT_DISK_UNSEEN, "node no longer writes to the quorum disk", SCOPE_ANCHOR_ABOUT_LOST,
-	 false},
-	{EVENT_DISK_ORDERED, "poison pill sent", SCOPE_ABOUT_LOST, true},
-	{EVENT_DISK_ORDER, "poison pill received", SCOPE_ABOUT_LOST, false},
+	{EVENT_DISK_LOCK_ACQUIRED, "quorum disk lock acquired", SCOPE_NEW_OWNER, true},
+	{EVENT_DISK_LOCK_LOST, "quorum disk lock lost", SCOPE_BOTH_OWNERS, true},
+	{EVENT_QUORUM_DISK_LOST, "quorum disk not usable", SCOPE_BOTH_OWNERS, false},
+	{EVENT_DISK_HEARTBEAT_ONLY, "node unreachable, disk heartbeat alive",
+	 SCOPE_ANCHOR_ABOUT_LOST, true},
+	{EVENT_DISK_HEARTBEAT_LOST, "node no longer writes to the quorum disk",
+	 SCOPE_ANCHOR_ABOUT_LOST, false},
+	{EVENT_POISON_PILL_SENT, "poison pill sent", SCOPE_ABOUT_LOST, true},
+	{EVENT_POISON_PILL_RECEIVED, "poison pill received", SCOPE_ABOUT_LOST, false},
 	{EVENT_ETCD_LOST, "etcd not responding", SCOPE_BOTH_OWNERS, true},
-	{EVENT_SITE_BY_WORD, "other site confirms that it stays passive", SCOPE_BOTH_OWNERS, true},
+	{EVENT_SITE_PEER_LEASE, "other site confirms that it stays passive", SCOPE_BOTH_OWNERS,
+	 true},
 	{EVENT_SITE_LEASE_LOST, "not confirmed as the active site", SCOPE_BOTH_OWNERS, true},
 	{EVENT_AGENT_STALLED, "holdfastd got no CPU time", SCOPE_ALWAYS, false},
 	{EVENT_AGENT_STOPPED, "cluster service stopped", SCOPE_ALWAYS, false},
@@ -77,8 +80,8 @@ static const struct timeline_event_info events[] = {
 	{EVENT_GROUP_NO_TARGET, "no node can run the group", SCOPE_GROUP, true},
 	{EVENT_GROUP_CONFLICT, "group runs on more than one node", SCOPE_GROUP, true},
 	{EVENT_GROUP_FAILOVER_LIMIT, "failover_limit reached", SCOPE_GROUP, true},
-	{EVENT_GROUP_OBSTACLE, "group cannot run there", SCOPE_GROUP, true},
-	{EVENT_GROUP_CLEAR, "group can run there again", SCOPE_GROUP, false},
+	{EVENT_PREREQUISITE_UNMET, "group cannot run there", SCOPE_GROUP, true},
+	{EVENT_PREREQUISITE_MET, "group can run there again", SCOPE_GROUP, false},
 	{EVENT_STORAGE_HANDOVER, "no path to the disk, another node has one", SCOPE_GROUP, true},
 	{EVENT_STORAGE_WAIT, "no path to the disk, waiting", SCOPE_GROUP, false},
 	{EVENT_DISK_IN_USE, "disk in use outside Holdfast", SCOPE_GROUP, false},
@@ -139,7 +142,7 @@ static const char *get_event_label(const struct event *e)
 void timeline_format_step_label(const struct timeline_context *ctx, const struct event *event,
 				char label[TIMELINE_TEXT_SIZE / 2])
 {
-	bool monitor = event->id >= EVENT_MONITOR_NORMAL && event->id <= EVENT_MONITOR_FORGOT;
+	bool monitor = event->id >= EVENT_MONITOR_NORMAL && event->id <= EVENT_FAIL_COUNT_EXPIRED;
 	const char *name = monitor ? event_resolve_object_name(ctx->source->names, NAMED_MONITOR,
 							       event->arg[0])
 				   : NULL;
@@ -165,8 +168,8 @@ static bool is_summary_event(const struct timeline_context *s, const struct even
  */
 static size_t shorten_summary(const struct timeline_step *lines[TIMELINE_STEPS_MAX], size_t n)
 {
-	static const uint16_t optional[] = {EVENT_GROUP_OFFLINE, EVENT_GROUP_PLACED, EVENT_PROOF,
-					    EVENT_FENCE_ORDERED};
+	static const uint16_t optional[] = {EVENT_GROUP_OFFLINE, EVENT_GROUP_PLACED,
+					    EVENT_TAKEOVER_SAFE, EVENT_FENCE_REQUESTED};
 	size_t half = TIMELINE_EVIDENCE_MAX / 2;
 
 	for (size_t k = 0; k < sizeof optional / sizeof *optional; k++) {

@@ -11,11 +11,9 @@
 #include "agent/resource/disk.h"
 #include "agent/resource/env.h"
 #include "agent/resource/types.h"
-#include "lib/util/address.h"
 #include "lib/util/clock.h"
 #include "lib/util/program.h"
 
-#include <ifaddrs.h>
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -230,32 +228,9 @@ static void audit_quorum_disk(const struct config *config, enum audit_mode mode,
 
 /* ---- config check ---- */
 
-/*
- * Returns the index of this machine among the configured nodes, or a negative number. The node name
- * is normally the host name. Because the daemon can be started with another name, the local
- * addresses are otherwise compared with the nodes' link addresses.
- */
-static int find_local_node(const struct config *config)
-{
-	char host[HOST_NAME_MAX + 1] = "";
-	int found = gethostname(host, sizeof host - 1) < 0 ? -1 : config_find_node(config, host);
-	struct ifaddrs *all;
-
-	if (found >= 0 || getifaddrs(&all) < 0)
-		return found;
-	for (uint8_t n = 0; n < config->n_nodes && found < 0; n++)
-		for (uint8_t k = 0; k < config->nodes[n].n_links; k++)
-			for (const struct ifaddrs *i = all; i; i = i->ifa_next)
-				if (i->ifa_addr &&
-				    address_equal(i->ifa_addr, &config->nodes[n].link[k]))
-					found = n;
-	freeifaddrs(all);
-	return found;
-}
-
 void disk_audit_all(const struct config *config, bool needs_disks, struct config_report *report)
 {
-	int node = find_local_node(config);
+	int node = config_find_local_node(config);
 	enum audit_mode mode = node < 0	     ? CHECK_ELSEWHERE
 			       : needs_disks ? CHECK_ON_NODE
 					     : CHECK_WITHOUT_DISKS;

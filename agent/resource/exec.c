@@ -55,7 +55,7 @@ static void check_exec_config(const struct config *config, uint16_t index,
 			     priv->promote ? "demote" : "promote");
 	else if (priv->promote && !r->everywhere)
 		config_error(report, CONFIG_RESOURCE, r,
-			     "promote requires a clone. Set everywhere = true, or remove promote "
+			     "promote requires a clone. Set clone = true, or remove promote "
 			     "and demote");
 }
 

@@ -111,7 +111,7 @@ static void check_roles_and_monitor(const struct agent_check *check)
 		return;
 	if (check->meta->by_role)
 		warn(check, "the resource agent is designed for a promotable clone, but would be "
-			    "started on one node and never promoted. Set everywhere = true");
+			    "started on one node and never promoted. Set clone = true");
 	else if (check->meta->n_checks == 0)
 		warn(check, "the resource agent has no regular monitor action, so a service "
 			    "failure would go undetected. Add a monitor");

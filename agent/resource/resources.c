@@ -109,7 +109,7 @@ static bool update_monitor_trust(struct resources *r, uint16_t index, uint8_t re
 	if (*trust == MONITOR_UNDER_TEST) {
 		*trust = result == RESOURCE_RESULT_OK ? MONITOR_ALWAYS_RUNNING : MONITOR_TRUSTED;
 		if (*trust == MONITOR_ALWAYS_RUNNING)
-			r->ctx.log_event(EVENT_MONITOR_BLIND, index, "", r->ctx.userdata);
+			r->ctx.log_event(EVENT_MONITOR_UNRELIABLE, index, "", r->ctx.userdata);
 		return true;
 	}
 	if (result == RESOURCE_RESULT_FAILED)
@@ -182,7 +182,7 @@ static void record_resource_stopped(struct resources *r, uint16_t index)
 		log_warning("cannot remove the run marker of %s: %s, ignoring", config->name,
 			    strerror(-k));
 	if (r->orphans[index])
-		r->ctx.log_event(EVENT_CLEANED_LEFTOVER, index, "", r->ctx.userdata);
+		r->ctx.log_event(EVENT_ORPHAN_STOPPED, index, "", r->ctx.userdata);
 	r->orphans[index] = false;
 }
 

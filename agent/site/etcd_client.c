@@ -149,7 +149,7 @@ static void on_helper_exited(void *userdata, uint64_t pause_us, const char *errm
 	struct etcd_client_process *l = userdata;
 
 	if (pause_us < PAUSE_MAX_US)
-		context_log_event(l->ctx, EVENT_ETCD_ENDED, pause_us, 0, errmsg);
+		context_log_event(l->ctx, EVENT_ETCD_HELPER_EXITED, pause_us, 0, errmsg);
 	fail_etcd_cycle(l, -EPIPE, errmsg);
 	finish_failover_setting(l, errmsg);
 }

@@ -227,9 +227,9 @@ static void log_source_change(struct api *api, uint8_t volume, const struct pair
 	live->last_source = serves;
 	if (before && before != serves)
 		log_pair_event(api, volume, pair,
-			       !pair->source ? EVENT_PAIR_THERE
+			       !pair->source ? EVENT_PAIR_DEMOTED
 			       : pair->taken ? EVENT_PAIR_FORCED
-					     : EVENT_PAIR_HERE,
+					     : EVENT_PAIR_PROMOTED,
 			       NULL);
 }
 

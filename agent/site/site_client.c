@@ -199,7 +199,7 @@ static void on_proxy_exited(void *userdata, uint64_t pause_us, const char *errms
 {
 	const struct site_client *p = userdata;
 
-	context_log_event(p->ctx, EVENT_SITES_ENDED, pause_us, 0, errmsg);
+	context_log_event(p->ctx, EVENT_SITE_PROXY_EXITED, pause_us, 0, errmsg);
 }
 
 static bool on_proxy_report(void *userdata)

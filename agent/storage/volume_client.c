@@ -398,7 +398,7 @@ static void log_replica_problem(struct volumes *v, struct volume_replica *replic
 	replica->logged_at = now;
 	index = find_local_volume_index(v, replica->report.id);
 	if (index >= 0)
-		context_log_event(v->ctx, *problem ? EVENT_VOLUME_PROBLEM : EVENT_VOLUME_WORKS,
+		context_log_event(v->ctx, *problem ? EVENT_VOLUME_PROBLEM : EVENT_VOLUME_RECOVERED,
 				  (uint64_t)index, 0, problem);
 }
 
@@ -481,7 +481,7 @@ static void handle_pair_report(struct volumes *v, struct volume_pair_report *rep
 	if (report->rolled_back && !endpoint->report.rolled_back &&
 	    strcmp(endpoint->pair.rollback, VOLUME_ROLLBACK_NONE) != 0 &&
 	    find_local_volume_index(v, report->id) >= 0)
-		context_log_event(v->ctx, EVENT_VOLUME_BACK,
+		context_log_event(v->ctx, EVENT_VOLUME_ROLLED_BACK,
 				  (uint64_t)find_local_volume_index(v, report->id), 0,
 				  endpoint->pair.rollback);
 	endpoint->report = *report;
@@ -589,7 +589,7 @@ static void on_helper_exited(void *userdata, uint64_t pause_us, const char *errm
 			command.done(command.userdata, false, "its helper has exited");
 	}
 	(void)snprintf(v->problem, sizeof v->problem, "holdfast-volume exited: %.80s", errmsg);
-	context_log_event(v->ctx, EVENT_VOLUMES_ENDED, pause_us, 0, errmsg);
+	context_log_event(v->ctx, EVENT_VOLUME_HELPER_EXITED, pause_us, 0, errmsg);
 }
 
 /*

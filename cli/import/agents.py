@@ -426,7 +426,7 @@ def convert_promotable_operations(made, operations):
     """Makes the resource a promotable clone. Promotion uses the start timeout, and demotion the
     stop timeout.
     """
-    made['everywhere'] = True
+    made['clone'] = True
     intervals = []
     for operation in operations.values():
         name, limit = operation.get('name'), parse_duration(operation.get('timeout'))

@@ -127,7 +127,7 @@ class Cib(Constraints):
                 self.report_not_imported(
                     node,
                     'no constraint makes use of it. To move a group when a connection fails: a '
-                    'monitor with gate = true',
+                    'monitor with controls_placement = true',
                 )
 
     # ---- import report ----

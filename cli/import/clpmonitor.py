@@ -138,8 +138,7 @@ def convert_http_monitor(source, out, node):
     https, uri, host = (
         node.peek(f'parameters/{name}') for name in ('https', 'requesturi', 'servername')
     )
-    if https and https != '0':
-        return 'https is not supported. Use type "script" with a program'
+    scheme, default_port = ('https', 443) if https and https != '0' else ('http', 80)
     host = '127.0.0.1' if not host or host.lower() == 'localhost' else host
     if not parse_unicast_address(host):
         return 'host names are not supported. Give the IP address'
@@ -147,10 +146,10 @@ def convert_http_monitor(source, out, node):
         return 'some characters of the path must be written as %XX'
     for name in ('requesturi', 'servername', 'https'):
         node.get(f'parameters/{name}')
-    port = source.read_number(node, 'parameters/port', 65535, 80) or 80
+    port = source.read_number(node, 'parameters/port', 65535, default_port) or default_port
     url_host = f'[{host}]' if ':' in host else host
     slash = '' if (uri or '').startswith('/') else '/'
-    out['url'] = f'http://{url_host}:{port}{slash}{uri or ""}'
+    out['url'] = f'{scheme}://{url_host}:{port}{slash}{uri or ""}'
     if source.read_number(node, 'parameters/requesttype', 1, 1) == 0:
         source.add_report_entry(node, 'parameters/requesttype', 'Holdfast sends GET, not HEAD')
     return None

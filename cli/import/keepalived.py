@@ -571,7 +571,7 @@ class Keepalived:
         monitor = Settings(name=name, type=made.pop('type'), at=line, **made)
         if len(set(nodes)) < len(group['nodes']):
             monitor['nodes'] = own
-        monitor.update(target=group['name'], gate='prefer' if weight else True)
+        monitor.update(target=group['name'], controls_placement='prefer' if weight else True)
         self.monitors.append(monitor)
 
     def resolve_tracked_check(self, i, line, kind):

@@ -486,7 +486,7 @@ class Pacemaker:
                 interval='5s',
                 timeout='20s' if gate['type'] == 'script' else '2s',
                 retries=1,
-                gate=gate['gate'],
+                controls_placement=gate['gate'],
             )
             self.monitors.append(monitor)
 

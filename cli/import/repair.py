@@ -148,7 +148,47 @@ class Repair:
             for key in ('monitors', 'exclusions'):
                 if any(one is settings for one in self.config.get(key, [])):
                     self.report_not_imported(settings, text)
-                    for group in self.config['groups'] if settings.get('gate') else []:
+                   
+                   
+                   
+                   
+                   
+                   
+                   
+                   
+                   
+                   
+                   
+                   
+                   
+                   
+                   
+                   
+                   
+                   
+                   
+                   
+                   
+                   
+                   
+                   
+                   
+                   
+                   
+                   
+                   
+                   
+                   
+                   
+                   
+                   
+                   
+                   
+                   
+                   
+                   
+                   
+                    for group in self.config['groups'] if settings.get('controls_placement') else []:
                         if group['name'] == settings.get('target'):
                             disable_group_autostart(
                                 group, f'its monitor {settings["name"]} is missing'
@@ -171,7 +211,7 @@ class Repair:
         ):
             for word in START_ORDER_KEYS:
                 settings.pop(word, None)
-        elif key and key not in REQUIRED_KEYS and not settings.get('gate'):
+        elif key and key not in REQUIRED_KEYS and not settings.get('controls_placement'):
             settings.pop(key, None)
         else:
             return self.drop_object(settings, text)

@@ -7,6 +7,7 @@
 
 #include "lib/util/address.h"
 #include "lib/util/hex.h"
+#include "lib/util/hostname.h"
 #include "lib/util/parse.h"
 #include "lib/util/errmsg.h"
 
@@ -119,15 +120,15 @@ void machine_find_gateway(char ret[INET6_ADDRSTRLEN], char ret_interface[IF_NAME
 
 static int read_host_name(struct machine *machine, char errmsg[SETUP_ERRMSG_SIZE])
 {
-	char host[256] = "";
+	char host[HOSTNAME_SIZE] = "";
 
-	if (gethostname(host, sizeof host - 1) < 0)
+	if (hostname_get_node_name(host) < 0)
 		return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, -errno,
 				  "this machine has no host name");
 	if (parse_object_name(host) < 0 || strcmp(host, "localhost") == 0)
 		return set_errmsg(
 			errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
-			"the host name \"%s\" is not a valid node name, which must have 1 to 31 "
+			"the host name \"%s\" is not a valid node name, which must consist "
 			"of the characters A-Z a-z 0-9 _ - . and must not be localhost. To "
 			"change it: hostnamectl set-hostname NAME",
 			host);
@@ -143,10 +144,10 @@ static bool was_removed_from_cluster(void)
 {
 	_cleanup_free_ struct config_report *report = calloc(1, sizeof *report);
 	struct config *config = NULL;
-	char name[NAME_SIZE] = "";
+	char name[HOSTNAME_SIZE] = "";
 	bool removed;
 
-	if (!report || gethostname(name, sizeof name - 1) < 0 ||
+	if (!report || hostname_get_node_name(name) < 0 ||
 	    config_load(SETUP_DIRECTORY "/" SETUP_CONFIG, &config, report) < 0)
 		return false;
 	removed = config_find_node(config, name) < 0 && config_find_node_slot(config, name) >= 0;

@@ -156,6 +156,7 @@ int config_check_main(int argc, char **argv)
 			   : config_load_with_text(path, &config, &report, &text);
 	if (config && !file_only) {
 		config_ping_arbiters(config, false, &report);
+		config_check_interfaces(config, &report);
 		config_check_fips_probeable(config, &report);
 		config_check_quorum_device(config, &report);
 		if (argc > 3)

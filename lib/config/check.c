@@ -118,7 +118,7 @@ static void check_clone_dependencies(const struct config *config, uint16_t i,
 		if (!other->everywhere)
 			config_error(report, CONFIG_RESOURCE, r,
 				     "a clone cannot depend on resource \"%s\", which runs on "
-				     "only one node. Remove everywhere or the dependency",
+				     "only one node. Remove clone or the dependency",
 				     other->name);
 	}
 }
@@ -179,8 +179,8 @@ static void check_placement_monitor(const struct monitor_config *monitor,
 {
 	if (monitor->gate && (monitor->timing || monitor->type == MONITOR_FIP))
 		config_error(report, CONFIG_MONITOR, monitor,
-			     "gate needs a check that also works where the group does not "
-			     "run. %s",
+			     "controls_placement needs a check that also works where the group "
+			     "does not run. %s",
 			     monitor->timing ? "Remove timing = \"active\""
 					     : "A floating IP exists only on the active node");
 }
@@ -570,6 +570,25 @@ static void check_all_nodes(const struct config *config, struct config_report *r
 
 /* ---- groups and resources ---- */
 
+/* Returns whether the group has only floating IPs and services that could run as clones. */
+static bool could_use_clones(const struct config *config, uint16_t group)
+{
+	bool has_fip = false;
+
+	for (uint16_t i = 0; i < config->n_resources; i++) {
+		const struct resource_config *resource = &config->resources[i];
+
+		if (resource->group != group)
+			continue;
+		if (!resource->fip &&
+		    (!config_key_find(CONFIG_RESOURCE, resource, "clone") ||
+		     (resource->everywhere && !resource_is_plain_clone(resource))))
+			return false;
+		has_fip |= resource->fip != NULL;
+	}
+	return has_fip;
+}
+
 static void check_lease_enforcement(const struct config *config, uint16_t i,
 				    struct config_report *report)
 {
@@ -604,6 +623,13 @@ static void check_lease_enforcement(const struct config *config, uint16_t i,
 			       "%s could be active on two nodes at once if %s. This risk is "
 			       "accepted (accept_split_brain_risk = true)",
 			       subject, when);
+	else if (!found.addresses && could_use_clones(config, i))
+		config_error(report, CONFIG_GROUP, group,
+			     "its services could be active on two nodes at once. For a stateless "
+			     "service such as HAProxy or nginx, set clone = true: it runs on all "
+			     "nodes, and only the IP moves. For others: %s. To accept the risk: "
+			     "accept_split_brain_risk = true",
+			     remedy);
 	else
 		config_error(report, CONFIG_GROUP, group,
 			     "%s could be active on two nodes at once if %s. %s. To accept the "

@@ -8,6 +8,7 @@
 #include "include/config_tiebreakers.h"
 #include "lib/util/address.h"
 #include "lib/util/echo.h"
+#include "lib/util/hostname.h"
 #include "lib/util/secret.h"
 
 #include <errno.h>
@@ -184,6 +185,52 @@ void config_check_fips_probeable(const struct config *config, struct config_repo
 	freeifaddrs(all);
 }
 
+/* ---- network interfaces ---- */
+
+int config_find_local_node(const struct config *config)
+{
+	char name[HOSTNAME_SIZE];
+	int found = hostname_get_node_name(name) < 0 ? -1 : config_find_node(config, name);
+
+	for (uint8_t n = 0; n < config->n_nodes && found < 0; n++)
+		for (uint8_t k = 0; k < config->nodes[n].n_links; k++)
+			if (is_local_address(&config->nodes[n].link[k]))
+				found = n;
+	return found;
+}
+
+static void check_interface(const char *name, enum config_section section, const void *object,
+			    struct config_report *report)
+{
+	/* if_nametoindex() cannot look up a long alternative name. */
+	if (name && *name && strlen(name) < IF_NAMESIZE && !if_nametoindex(name))
+		config_warning(report, section, object,
+			       "there is no interface \"%s\" on this node. To list them: ip link",
+			       name);
+}
+
+void config_check_interfaces(const struct config *config, struct config_report *report)
+{
+	int self = config_find_local_node(config);
+
+	for (uint16_t i = 0; self >= 0 && i < config->n_resources; i++) {
+		const struct resource_config *r = &config->resources[i];
+		const struct group_config *g = &config->groups[r->group];
+
+		if (!r->fip || !memchr(g->nodes, self, g->n_nodes))
+			continue;
+		check_interface(r->fip->interface, CONFIG_RESOURCE, r, report);
+		for (char *const *uplink = r->fip->uplinks; uplink && *uplink; uplink++)
+			check_interface(*uplink, CONFIG_RESOURCE, r, report);
+	}
+	for (uint16_t i = 0; self >= 0 && i < config->n_monitors; i++) {
+		const struct monitor_config *m = &config->monitors[i];
+
+		if (node_mask_has(m->nodes, (uint8_t)self))
+			check_interface(m->interface, CONFIG_MONITOR, m, report);
+	}
+}
+
 /* ---- files named in the configuration ---- */
 
 /*
@@ -321,6 +368,26 @@ void config_check_local_machine(const struct config *config, mode_t mode,
 	config_report_sort(report);
 }
 
+static void report_host_name(bool failed, unsigned int line, const char *message, void *report)
+{
+	config_report_add(report, !failed, line, "%s", message);
+}
+
+/* Like config_load_text(), but first replaces the host names in *text. */
+static int load_with_host_names(const char *path, char **text, struct config **ret,
+				struct config_report *report)
+{
+	_cleanup_free_ struct config_report *notes = calloc(1, sizeof *notes);
+	int r = notes ? hostname_replace_in_config(text, report_host_name, notes) : -ENOMEM;
+
+	if (r >= 0)
+		r = config_load_text(path, *text, ret, report);
+	for (size_t i = 0; notes && i < notes->n; i++)
+		report_host_name(!notes->problem[i].warning, notes->problem[i].line,
+				 notes->problem[i].text, report);
+	return r;
+}
+
 static int load_and_check_file(const char *path, bool wait, struct config **ret,
 			       struct config_report *report, char **ret_text)
 {
@@ -331,7 +398,8 @@ static int load_and_check_file(const char *path, bool wait, struct config **ret,
 	memset(report, 0, sizeof *report);
 	r = (wait ? config_text_load_input : config_text_load)(path, &text, &mode, report);
 	if (r >= 0)
-		r = config_load_text(path, text, ret, report);
+		r = wait ? load_with_host_names(path, &text, ret, report)
+			 : config_load_text(path, text, ret, report);
 	if (r < 0)
 		return r;
 	config_check_local_machine(*ret, mode, report);

@@ -128,7 +128,7 @@ void config_check_volumes(const struct config *config, struct config_report *rep
 		check_site_replication(config, &config->pairs[i], report);
 	if (config->storage.volume_group && config->storage.link > config->n_links)
 		config_report_error(report, config->storage.line,
-				    "storage: copy_link = %u, but nodes have %u links",
+				    "storage: replication_link = %u, but nodes have %u links",
 				    config->storage.link, config->n_links);
 	check_no_arbiter_with_volumes(config, report);
 	for (uint16_t i = 0; i < config->n_resources; i++) {

@@ -282,7 +282,8 @@ static const struct config_key monitor[] = {
 	{KEY("script_timeout", duration), AT(monitor_config, script_timeout_us), .min = SECONDS(1),
 	 .max = HOURS(24), .default_value = "3m"},
 	{KEY("critical", bool), AT(monitor_config, critical), .default_value = "false"},
-	{KEY("gate", gate), AT(monitor_config, gate), .default_value = "false"},
+	{KEY("controls_placement", gate), .alias = "gate", AT(monitor_config, gate),
+	 .default_value = "false"},
 	{.name = NULL},
 };
 
@@ -290,7 +291,8 @@ static const struct config_key storage[] = {
 	{KEY("volume_group", lvm_name), AT(config, storage.volume_group), .required = true,
 	 .help = "LVM volume group, with the same name on each node that stores replicas"},
 	{KEY("thin_pool", lvm_name), AT(config, storage.thin_pool)},
-	{KEY("copy_link", number8), AT(config, storage.link), .max = LINKS_MAX,
+	{KEY("replication_link", number8), .alias = "copy_link", AT(config, storage.link),
+	 .max = LINKS_MAX,
 	 .default_value = "0"},
 	{.name = NULL},
 };

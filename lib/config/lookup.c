@@ -41,7 +41,7 @@ const struct config_key *config_key_find(enum config_section section, const void
 	const struct config_key *key = NULL;
 
 	while ((key = config_key_next(section, object, key)))
-		if (strcmp(key->name, name) == 0)
+		if (strcmp(key->name, name) == 0 || (key->alias && strcmp(key->alias, name) == 0))
 			return key;
 	return NULL;
 }

@@ -69,7 +69,14 @@ static void handle_missing_keys(struct parser *parser, const struct object *obje
 	const struct config_key *key = NULL;
 
 	while ((key = config_key_next(object->section, object->dest, key))) {
-		if (get_member_setting(object, key->name))
+		const config_setting_t *alias =
+			key->alias ? get_member_setting(object, key->alias) : NULL;
+
+		if (alias && get_member_setting(object, key->name))
+			config_report_error(parser->report, setting_line(alias),
+					    "%s: %s is a former name of %s. Remove one of them",
+					    object->label, key->alias, key->name);
+		if (alias || get_member_setting(object, key->name))
 			continue;
 		if (key->default_value)
 			read_key_default(parser, object, key);

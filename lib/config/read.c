@@ -2,6 +2,7 @@
 /* Reads the text of a file and the values of its keys. */
 #include "lib/config/read.h"
 
+#include "lib/util/conftext.h"
 #include "lib/util/file.h"
 
 #include <assert.h>
@@ -53,6 +54,7 @@ static void report_syntax_error(const char *text, const config_t *tree,
 				struct config_report *report)
 {
 	int line = config_error_line(tree);
+	const char *cause = conftext_diagnose_line(text, (unsigned int)line);
 	size_t n;
 
 	for (int i = 1; i < line && text; i++) {
@@ -68,9 +70,13 @@ static void report_syntax_error(const char *text, const config_t *tree,
 	}
 	if (n > SHOWN_MAX)
 		n = SHOWN_MAX;
-	config_report_error(report, line > 0 ? (unsigned int)line : 0, "%s at or before: %.*s%s",
-			    config_error_text(tree), (int)n, text,
-			    n ? "" : "the end of the file (is a bracket or ';' missing?)");
+	if (cause)
+		config_report_error(report, (unsigned int)line, "%s: %.*s", cause, (int)n, text);
+	else
+		config_report_error(report, line > 0 ? (unsigned int)line : 0,
+				    "%s at or before: %.*s%s", config_error_text(tree), (int)n,
+				    text,
+				    n ? "" : "the end of the file (is a bracket or ';' missing?)");
 }
 
 int config_read_tree(const char *text, config_t *ret, struct config_report *report)
@@ -84,6 +90,7 @@ int config_read_tree(const char *text, config_t *ret, struct config_report *repo
 		config_report_error(report, 0, "out of memory");
 		return -EINVAL;
 	}
+	conftext_remove_trailing_commas(lines);
 	config_init(ret);
 	if (config_read_string(ret, lines) == CONFIG_TRUE)
 		return 0;

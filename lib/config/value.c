@@ -3,6 +3,7 @@
 #include "lib/config/internal.h"
 
 #include "lib/util/confwrite.h"
+#include "lib/util/hostname.h"
 #include "lib/util/parse.h"
 #include "lib/util/utf8.h"
 
@@ -161,6 +162,16 @@ static int parse_storage_account_name(const struct config_slot *slot, const char
 static int parse_name_value(const struct config_slot *slot, const char *text,
 			    struct config_errmsg *errmsg)
 {
+	char name[HOSTNAME_SIZE];
+
+	if (slot->section == CONFIG_NODE && strlen(text) >= NAME_SIZE && hostname_is_valid(text)) {
+		(void)snprintf(name, sizeof name, "%s", text);
+		hostname_to_node_name(name);
+		return config_set_errmsg(errmsg,
+					 "a node name has at most %d characters. Use \"%s\", "
+					 "which holdfastd derives from this host name",
+					 NAME_SIZE - 1, name);
+	}
 	if (parse_object_name(text) < 0)
 		return config_set_errmsg(
 			errmsg,

@@ -326,7 +326,8 @@ static void warn_about_monitor(const struct config *config, const struct monitor
 			       "a resource or \"server\"");
 	if (monitor->gate && (monitor->restarts || monitor->final != FINAL_NONE))
 		config_warning(report, CONFIG_MONITOR, monitor,
-			       "restarts and final_action have no effect with gate: the group "
+			       "restarts and final_action have no effect with "
+			       "controls_placement: the group "
 			       "leaves the node instead");
 }
 

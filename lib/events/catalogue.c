@@ -29,7 +29,7 @@ static const struct event_info catalogue[] = {
 	 "the memory of holdfastd on {origin} is not locked{text}. When the node swaps, its "
 	 "heartbeats may be late, causing unnecessary failovers. Set LimitMEMLOCK=infinity in "
 	 "its systemd unit"},
-	{EVENT_CLEANED_LEFTOVER, EVENT_NOTICE, "cleaned-leftover", {NULL},
+	{EVENT_ORPHAN_STOPPED, EVENT_NOTICE, "orphan-stopped", {NULL},
 	 "{origin} stopped resource {resource} of group {group}, which an earlier run of "
 	 "holdfastd had left running{text}. Holdfast starts the group on the node where it "
 	 "should run"},
@@ -38,23 +38,23 @@ static const struct event_info catalogue[] = {
 	{EVENT_MONITORS_DIED, EVENT_WARNING, "monitors-died", {"time until the restart"},
 	 "monitoring on {origin} is interrupted{text}. Services keep running while Holdfast "
 	 "restarts the monitors"},
-	{EVENT_CHANNEL_ENDED, EVENT_WARNING, "channel-ended", {"restart delay"},
+	{EVENT_PROXY_EXITED, EVENT_WARNING, "proxy-exited", {"restart delay"},
 	 "{origin} cannot exchange commands with other nodes{text}. Retrying in {0time}. "
 	 "Services and failovers are not affected"},
-	{EVENT_KERNEL_PATH, EVENT_NOTICE, "kernel-path", {"number of interfaces"},
+	{EVENT_BPF_ATTACHED, EVENT_NOTICE, "bpf-attached", {"number of interfaces"},
 	 "the eBPF heartbeat responder and lease filter are active on {0} network "
 	 "{0?interfaces|interface|interfaces} of {origin}{text}"},
-	{EVENT_KERNEL_UNAVAILABLE, EVENT_WARNING, "kernel-unavailable", {"errno"},
+	{EVENT_BPF_UNAVAILABLE, EVENT_WARNING, "bpf-unavailable", {"errno"},
 	 "{origin} cannot load the eBPF heartbeat responder and lease filter{text}. Services "
 	 "keep running, but if holdfastd hangs, a floating IP could be active on two nodes at "
 	 "once"},
-	{EVENT_KERNEL_INTERFACE, EVENT_WARNING, "kernel-interface", {"errno"},
+	{EVENT_BPF_ATTACH_FAILED, EVENT_WARNING, "bpf-attach-failed", {"errno"},
 	 "{origin} cannot attach the eBPF lease filter to a network interface{text}. If "
 	 "holdfastd hangs, the floating IPs on that interface could be active on two nodes at "
 	 "once"},
-	{EVENT_KERNEL_INTERFACE_OK, EVENT_NOTICE, "kernel-interface-ok", {NULL},
+	{EVENT_BPF_REATTACHED, EVENT_NOTICE, "bpf-reattached", {NULL},
 	 "the eBPF lease filter is attached to interface{named} of {origin} again"},
-	{EVENT_KERNEL_FIRST, EVENT_WARNING, "kernel-first", {NULL},
+	{EVENT_BPF_ORDER_RESTORED, EVENT_WARNING, "bpf-order-restored", {NULL},
 	 "another program inserted a packet filter ahead of the eBPF lease filter on "
 	 "interface{named} of {origin}. holdfastd restored the order; services are not affected"},
 	{EVENT_AGENT_RESUMED, EVENT_NOTICE, "agent-resumed", {"incarnation", "pid"},
@@ -72,54 +72,57 @@ static const struct event_info catalogue[] = {
 	 "their processes exit, and may leave processes behind when it stops them"},
 	{EVENT_CLOCK_SET, EVENT_NOTICE, "clock-set", {"0 forward, 1 back", "size of the step"},
 	 "the clock of {origin} was set {0?forward|back} by {1time}{text}"},
-	{EVENT_MANAGER_ENDED, EVENT_NOTICE, "manager-ended", {"restart delay"},
+	{EVENT_MANAGER_EXITED, EVENT_NOTICE, "manager-exited", {"restart delay"},
 	 "holdfast-manager on {origin} exited{text}. Restarting it in {0time}. Services and "
 	 "failovers are not affected"},
-	{EVENT_PORT_HELD, EVENT_ERROR, "port-held", {"port", "link"},
+	{EVENT_PORT_IN_USE, EVENT_ERROR, "port-in-use", {"port", "link"},
 	 "another program uses UDP port {0} on {origin}{text}. Heartbeat link {1link} is down "
 	 "until you stop that program"},
 	{EVENT_PORT_FREE, EVENT_NOTICE, "port-free", {"port", "link"},
 	 "UDP port {0} is available on {origin} again; heartbeats on link {1link} have "
 	 "resumed{text}"},
-	{EVENT_ARBITER_SILENT, EVENT_WARNING, "arbiter-silent", {"1 if the arbiter has no vote"},
+	{EVENT_ARBITER_UNREACHABLE, EVENT_WARNING, "arbiter-unreachable",
+	 {"1 if the arbiter has no vote"},
 	 "{origin} cannot ping the arbiter{named}. {0?Groups keep running, but if one of the two "
 	 "nodes fails while no arbiter is reachable, all groups stop|If only other nodes reach "
 	 "an arbiter, groups move there}"},
-	{EVENT_ARBITER_ANSWERS, EVENT_NOTICE, "arbiter-answers", {NULL},
+	{EVENT_ARBITER_REACHABLE, EVENT_NOTICE, "arbiter-reachable", {NULL},
 	 "{origin} can ping the arbiter{named} again"},
-	{EVENT_DISK_LOST, EVENT_WARNING, "disk-lost", {"time since the last successful I/O"},
+	{EVENT_QUORUM_DISK_LOST, EVENT_WARNING, "quorum-disk-lost",
+	 {"time since the last successful I/O"},
 	 "{origin} cannot read or write the quorum disk{text}. Its groups keep running, but stop "
 	 "if half of the nodes fail before this is repaired"},
-	{EVENT_DISK_BACK, EVENT_NOTICE, "disk-back", {NULL},
+	{EVENT_QUORUM_DISK_RECOVERED, EVENT_NOTICE, "quorum-disk-recovered", {NULL},
 	 "{origin} can use the quorum disk again{text}"},
-	{EVENT_DISK_HELD, EVENT_NOTICE, "disk-held", {"nodes"},
+	{EVENT_DISK_LOCK_ACQUIRED, EVENT_NOTICE, "disk-lock-acquired", {"nodes"},
 	 "{origin} acquired the quorum disk lock. The cluster continues without {0nodes}{text}"},
-	{EVENT_DISK_HOLD_LOST, EVENT_ERROR, "disk-hold-lost",
+	{EVENT_DISK_LOCK_LOST, EVENT_ERROR, "disk-lock-lost",
 	 {"0 the lock was not renewed in time, 1 another node holds it"},
 	 "{origin} lost quorum and is stopping its groups: the quorum disk {0?did not respond in "
 	 "time|is locked by another node}{text}"},
-	{EVENT_DISK_LET_GO, EVENT_INFO, "disk-let-go", {NULL},
+	{EVENT_DISK_LOCK_RELEASED, EVENT_INFO, "disk-lock-released", {NULL},
 	 "{origin} released the quorum disk lock, which it no longer needs for quorum{text}"},
-	{EVENT_DISK_SEEN, EVENT_WARNING, "disk-seen", {NULL},
+	{EVENT_DISK_HEARTBEAT_ONLY, EVENT_WARNING, "disk-heartbeat-only", {NULL},
 	 "node {node} is unreachable on all links but still writes to the quorum disk{text}. It "
 	 "will stop its groups if it has no quorum. Check the network between the nodes"},
-	{EVENT_DISK_UNSEEN, EVENT_NOTICE, "disk-unseen", {"time since the last disk heartbeat"},
+	{EVENT_DISK_HEARTBEAT_LOST, EVENT_NOTICE, "disk-heartbeat-lost",
+	 {"time since the last disk heartbeat"},
 	 "node {node} has not written to the quorum disk for {0time}{text}. The node is down or "
 	 "hung, or cannot access the disk"},
-	{EVENT_DISK_NAME_TAKEN, EVENT_ERROR, "disk-name-taken", {"incarnation found on the disk"},
+	{EVENT_DUPLICATE_NODE, EVENT_ERROR, "duplicate-node", {"incarnation found on the disk"},
 	 "two machines run as node {node}: both write to the quorum disk{text}. Stop the wrong "
 	 "one, then restart holdfastd on the other. Until then {origin} does not use the disk"},
-	{EVENT_DISK_ORDERED, EVENT_WARNING, "disk-ordered", {"incarnation"},
+	{EVENT_POISON_PILL_SENT, EVENT_WARNING, "poison-pill-sent", {"incarnation"},
 	 "node {node} is unreachable but may still run a group; sent it a poison pill through "
 	 "the quorum disk{text}"},
-	{EVENT_DISK_ORDER, EVENT_ERROR, "disk-order", {"action", "incarnation"},
+	{EVENT_POISON_PILL_RECEIVED, EVENT_ERROR, "poison-pill-received", {"action", "incarnation"},
 	 "{origin} is self-fencing ({0final}): {node} cannot reach it and sent a poison pill "
 	 "through the quorum disk{text}. Check the network between the two nodes"},
-	{EVENT_DISK_OTHER, EVENT_ERROR, "disk-other", {NULL},
+	{EVENT_QUORUM_DISK_MISMATCH, EVENT_ERROR, "quorum-disk-mismatch", {NULL},
 	 "{origin} and {node} do not use the same quorum disk: one of them has a copy, such as a "
 	 "snapshot{text}. Give that node the real disk, then restart holdfastd there. Until then "
 	 "the disk cannot act as a tie-breaker"},
-	{EVENT_DISK_OLDER, EVENT_WARNING, "disk-older", {NULL},
+	{EVENT_QUORUM_DISK_REVERTED, EVENT_WARNING, "quorum-disk-reverted", {NULL},
 	 "the quorum disk of {origin} has reverted to an older state, for example after a "
 	 "snapshot restore{text}. {origin} is rewriting the current state. Never restore a "
 	 "quorum disk"},
@@ -132,9 +135,9 @@ static const struct event_info catalogue[] = {
 	 "{origin} has a network problem{text}. For advice: holdfast status"},
 	{EVENT_NETWORK_RESTORED, EVENT_NOTICE, "network-restored", {"kind of problem"},
 	 "a network problem on {origin} is resolved{text}"},
-	{EVENT_NODE_HEARD, EVENT_NOTICE, "node-heard", {"incarnation"},
+	{EVENT_NODE_REACHABLE, EVENT_NOTICE, "node-reachable", {"incarnation"},
 	 "node {node} is reachable{text}"},
-	{EVENT_NODE_SILENT, EVENT_WARNING, "node-silent",
+	{EVENT_NODE_UNREACHABLE, EVENT_WARNING, "node-unreachable",
 	 {"time since the last heartbeat", "timeout", "links with the last heartbeat, mask",
 	  "heartbeat interval"},
 	 "node {node} is unreachable: no heartbeat for {0time} on any link{text}"},
@@ -147,7 +150,7 @@ static const struct event_info catalogue[] = {
 	{EVENT_LINK_DOWN, EVENT_WARNING, "link-down", {"link", "time since the last heartbeat"},
 	 "network link {0link} to node {node} is down: no heartbeat for {1time}{text}"},
 	{EVENT_LINK_UP, EVENT_NOTICE, "link-up", {"link", "duration of the outage"},
-	 "network link {0link} to node {node} is up again{text}"},
+	 "network link {0link} to node {node} is up{text}"},
 	{EVENT_NODE_ISOLATED, EVENT_WARNING, "node-isolated",
 	 {"nodes whose heartbeats it receives, mask"},
 	 "node {node} cannot join the cluster because it cannot reach all members{text}. It "
@@ -185,12 +188,13 @@ static const struct event_info catalogue[] = {
 	 {"time since the last heartbeat", "stall_timeout"},
 	 "holdfastd on {node} has not responded for {0time}, so the node is considered "
 	 "failed{text}"},
-	{EVENT_KERNEL_UP, EVENT_NOTICE, "kernel-up", {"link", "round-trip time"},
+	{EVENT_RESPONDER_UP, EVENT_NOTICE, "responder-up", {"link", "round-trip time"},
 	 "the eBPF heartbeat responder of node {node} is reachable on link {0link}{text}"},
-	{EVENT_KERNEL_DOWN, EVENT_WARNING, "kernel-down", {"link", "time since the last reply"},
+	{EVENT_RESPONDER_DOWN, EVENT_WARNING, "responder-down",
+	 {"link", "time since the last reply"},
 	 "the eBPF heartbeat responder of node {node} has not replied on link {0link} for "
 	 "{1time}{text}"},
-	{EVENT_NODE_STAYS, EVENT_NOTICE, "node-stays", {NULL},
+	{EVENT_NODE_STOP_CANCELLED, EVENT_NOTICE, "node-stop-cancelled", {NULL},
 	 "node {node} remains in the cluster: a start command cancelled its pending stop{text}"},
 	{EVENT_VIEW_PROPOSED, EVENT_INFO, "view-proposed",
 	 {"members, mask", "former members, mask"},
@@ -214,13 +218,13 @@ static const struct event_info catalogue[] = {
 	{EVENT_LEASE_REFUSED, EVENT_ERROR, "lease-refused", {"epoch of the other node"},
 	 "{origin} is stopping its groups: {node} reports that a new cluster membership was "
 	 "formed without it{text}"},
-	{EVENT_PROOF, EVENT_NOTICE, "proof",
+	{EVENT_TAKEOVER_SAFE, EVENT_NOTICE, "takeover-safe",
 	 {"reason: 1 lease expired, 2 confirmed off, 3 stopped cleanly, 4 released its groups, 5 "
 	  "never runs groups, 6 lease expired and arbiter reachable, 8 floating IPs blocked by "
 	  "the lease filter (groups with other resources still wait)",
 	  "time waited", "nodes that granted the lease, mask", "time since the last heartbeat"},
 	 "the groups of node {node} can now fail over safely: {0proof}{text}"},
-	{EVENT_WAITING_FOR_PROOF, EVENT_NOTICE, "waiting-for-proof", {"maximum wait; 0 if unknown"},
+	{EVENT_TAKEOVER_WAITING, EVENT_NOTICE, "takeover-waiting", {"maximum wait; 0 if unknown"},
 	 "the groups of node {node} cannot fail over yet because they may still be running "
 	 "there. Waiting until {0?the node is fenced or returns. If you have verified that it is "
 	 "powered off, run 'holdfast fence confirm NODE'|its lease expires}{text}"},
@@ -256,7 +260,7 @@ static const struct event_info catalogue[] = {
 	{EVENT_LEASE_STARVED_END, EVENT_NOTICE, "lease-starved-end", {NULL},
 	 "the heartbeats of {origin} are no longer delayed{text}. It can run groups again"},
 	/* ---- fencing and the watchdog (docs/design/fencing.md) ---- */
-	{EVENT_FENCE_ORDERED, EVENT_WARNING, "fence-ordered",
+	{EVENT_FENCE_REQUESTED, EVENT_WARNING, "fence-requested",
 	 {"node that fences", "reason: 0 group failover, 1 even split",
 	  "time since the last heartbeat",
 	  "members, mask"},
@@ -289,7 +293,8 @@ static const struct event_info catalogue[] = {
 	 "node {node} {0?is being powered on again|was powered on again|could not be powered on "
 	 "again|can write to its disks again|is cut off from its disks and cannot restore its "
 	 "own access}{text}"},
-	{EVENT_FENCE_BY_PERSON, EVENT_WARNING, "fence-by-person", {"incarnation", "request number"},
+	{EVENT_FENCE_MANUAL_CONFIRM, EVENT_WARNING, "fence-manual-confirm",
+	 {"incarnation", "request number"},
 	 "an administrator confirmed that node {node} is off{text}. Its groups can fail over"},
 	{EVENT_FENCE_CHECK, EVENT_WARNING, "fence-check",
 	 {"result: 0 none, 1 unknown, 2 normal, 3 degraded, 4 error", "previous result"},
@@ -297,9 +302,9 @@ static const struct event_info catalogue[] = {
 	 "working|are partly unavailable, but fencing is still possible|are not working, so its "
 	 "groups cannot fail over} (checked from {origin}){text}"},
 	{EVENT_VOTES_WAIVED, EVENT_NOTICE, "votes-waived",
-	 {"reason, as in event 307", "incarnation"},
+	 {"reason, as in takeover-safe", "incarnation"},
 	 "the remaining half of the cluster has quorum without node {node}: {0proof}{text}"},
-	{EVENT_LEASE_BY_HALF, EVENT_NOTICE, "lease-by-half",
+	{EVENT_QUORUM_BY_TIE_BREAKER, EVENT_NOTICE, "quorum-by-tie-breaker",
 	 {"1 with half of the votes, 2 alone with an arbiter, 0 majority restored"},
 	 "{origin} {0?has regained a majority of the votes|lost contact with half of the cluster "
 	 "but keeps its groups running|lost contact with the other node but keeps its groups "
@@ -314,10 +319,10 @@ static const struct event_info catalogue[] = {
 	{EVENT_WATCHDOG_ARMED, EVENT_NOTICE, "watchdog-armed", {"timeout"},
 	 "the watchdog of {origin} is armed and resets the node if holdfastd hangs for "
 	 "{0time}{text}"},
-	{EVENT_WATCHDOG_REFUSED, EVENT_WARNING, "watchdog-refused", {NULL},
+	{EVENT_WATCHDOG_UNAVAILABLE, EVENT_WARNING, "watchdog-unavailable", {NULL},
 	 "{origin} has no working watchdog{text}. Services are not affected, but if the node "
 	 "hangs, only fencing can reset it"},
-	{EVENT_WATCHDOG_SILENT, EVENT_ERROR, "watchdog-silent", {"time until the reset"},
+	{EVENT_WATCHDOG_EXPIRING, EVENT_ERROR, "watchdog-expiring", {"time until the reset"},
 	 "the watchdog will reset {origin} in {0time}: the node lost quorum and a group has not "
 	 "stopped{text}"},
 	{EVENT_WATCHDOG_CLOSED, EVENT_NOTICE, "watchdog-closed", {NULL},
@@ -413,13 +418,13 @@ static const struct event_info catalogue[] = {
 	 {"failovers", "failover_limit", "failover_window"},
 	 "group {group} is down: it reached its failover_limit of {1}{text}. Fix the cause, then "
 	 "run: holdfast group start {group}"},
-	{EVENT_GROUP_OBSTACLE, EVENT_WARNING, "group-obstacle",
+	{EVENT_PREREQUISITE_UNMET, EVENT_WARNING, "prerequisite-unmet",
 	 {"problem: 1 not protected, 2 a route is missing, 3 full disk, 4 address conflict, 5 not "
 	  "reachable, 6 something else is missing",
 	  "time unreachable for clients"},
 	 "{0obstacle}{text}"},
-	{EVENT_GROUP_CLEAR, EVENT_NOTICE, "group-clear",
-	 {"previous problem, as in group-obstacle; 0 the start failed",
+	{EVENT_PREREQUISITE_MET, EVENT_NOTICE, "prerequisite-met",
+	 {"previous problem, as in prerequisite-unmet; 0 the start failed",
 	  "time unreachable for clients"},
 	 "group {group} {0?can run|can run|has all its routes|has free disk space|has no address "
 	 "conflict|can be reached|can run} on {node} {0?again|again|again|again|any "
@@ -488,7 +493,7 @@ static const struct event_info catalogue[] = {
 	{EVENT_QUEUEING_FAILED, EVENT_ERROR, "queueing-failed", {NULL},
 	 "{origin} cannot change the multipath queueing of disk {resource}{text}. It keeps trying. "
 	 "Check that multipathd runs there"},
-	{EVENT_MONITOR_BLIND, EVENT_WARNING, "monitor-blind", {NULL},
+	{EVENT_MONITOR_UNRELIABLE, EVENT_WARNING, "monitor-unreliable", {NULL},
 	 "the resource agent of {resource} reports it as running on {node} right after a "
 	 "successful stop, so a crash of the service may go unnoticed{text}. Check the agent's "
 	 "monitor action and its parameters"},
@@ -576,24 +581,26 @@ static const struct event_info catalogue[] = {
 	  "reason: 0 not running, 1 maintenance mode, 2 another recovery, 3 node not online, 4 "
 	  "final action taken, 5 new monitor"},
 	 "recovery for monitor {0monitor} on {node} is skipped: {1skip}{text}"},
-	{EVENT_MONITOR_FORGOT, EVENT_INFO, "monitor-forgot", {"monitor", "restarts", "failovers"},
+	{EVENT_FAIL_COUNT_EXPIRED, EVENT_INFO, "fail-count-expired",
+	 {"monitor", "restarts", "failovers"},
 	 "the fail count of monitor {0monitor} on {node} has expired and was reset{text}"},
-	{EVENT_VOLUME_COPY_LOST, EVENT_WARNING, "volume-copy-lost",
+	{EVENT_VOLUME_DEGRADED, EVENT_WARNING, "volume-degraded",
 	 {"volume", "nodes", "time for which writes were blocked"},
 	 "volume {0volume} is degraded: it continues without its replica on {1nodes}. Writes "
 	 "were blocked for {2time}{text}. It cannot fail over until that replica is in sync again"},
-	{EVENT_VOLUME_COMPLETE, EVENT_NOTICE, "volume-complete", {"volume"},
+	{EVENT_VOLUME_IN_SYNC, EVENT_NOTICE, "volume-in-sync", {"volume"},
 	 "all replicas of volume {0volume} are in sync again{text}"},
-	{EVENT_VOLUME_OLD_COPY, EVENT_WARNING, "volume-old-copy", {"volume", "command number"},
+	{EVENT_VOLUME_STALE_PROMOTED, EVENT_WARNING, "volume-stale-promoted",
+	 {"volume", "command number"},
 	 "an administrator promoted the stale replica of volume {0volume} on {node}{text}. "
 	 "Writes that reached only other replicas are lost"},
-	{EVENT_VOLUME_WAITS, EVENT_ERROR, "volume-waits", {"volume", "time blocked"},
+	{EVENT_VOLUME_BLOCKED, EVENT_ERROR, "volume-blocked", {"volume", "time blocked"},
 	 "writes to volume {0volume} on {node} have been blocked for {1time}{text}. They resume "
 	 "when the peer replica reconnects or the cluster marks it as stale"},
 	{EVENT_VOLUME_PROBLEM, EVENT_WARNING, "volume-problem", {"volume"},
 	 "the replica of volume {0volume} on {node} is unusable{text}. Holdfast keeps retrying. "
 	 "The volume remains available while another replica is in sync"},
-	{EVENT_VOLUME_WORKS, EVENT_NOTICE, "volume-works", {"volume"},
+	{EVENT_VOLUME_RECOVERED, EVENT_NOTICE, "volume-recovered", {"volume"},
 	 "the replica of volume {0volume} on {node} has recovered{text}"},
 	{EVENT_VOLUME_SPLIT, EVENT_ERROR, "volume-split", {"volume"},
 	 "split brain on volume {0volume}: its replicas have diverged. The service keeps running "
@@ -605,12 +612,12 @@ static const struct event_info catalogue[] = {
 	 "volume {0volume} was resized to {1bytes}{text}. Enlarge the file system on it as well"},
 	{EVENT_VOLUME_LINK, EVENT_NOTICE, "volume-link", {"volume", "link"},
 	 "volume {0volume} now replicates over network link {1}{text}"},
-	{EVENT_VOLUME_BACK, EVENT_NOTICE, "volume-back", {"volume"},
+	{EVENT_VOLUME_ROLLED_BACK, EVENT_NOTICE, "volume-rolled-back", {"volume"},
 	 "volume {0volume} was rolled back to a snapshot{text}"},
-	{EVENT_VOLUMES_ENDED, EVENT_WARNING, "volumes-ended", {"restart delay"},
+	{EVENT_VOLUME_HELPER_EXITED, EVENT_WARNING, "volume-helper-exited", {"restart delay"},
 	 "holdfast-volume on {origin} exited{text}. Restarting it in {0time}. Volumes in use are "
 	 "not affected"},
-	{EVENT_JOB_BEGUN, EVENT_NOTICE, "job-begun",
+	{EVENT_JOB_STARTED, EVENT_NOTICE, "job-started",
 	 {"job type", "id of the volume or site", "target value, such as a size",
 	  "user id"},
 	 "job started: {0job}{named}"},
@@ -618,7 +625,7 @@ static const struct event_info catalogue[] = {
 	 "job completed: {0job}{named}"},
 	{EVENT_JOB_FAILED, EVENT_ERROR, "job-failed", {"job type", "job number"},
 	 "job failed: {0job}{named}"},
-	{EVENT_SITES_ENDED, EVENT_WARNING, "sites-ended", {"restart delay"},
+	{EVENT_SITE_PROXY_EXITED, EVENT_WARNING, "site-proxy-exited", {"restart delay"},
 	 "{origin} has no connection to other sites because holdfast-site exited{text}. "
 	 "Restarting it in {0time}. Services are not affected"},
 	{EVENT_SITE_CONNECTED, EVENT_NOTICE, "site-connected", {NULL},
@@ -652,9 +659,9 @@ static const struct event_info catalogue[] = {
 	 "and at site{named}. Choose the site whose data to keep, and stop the volume's group at "
 	 "the other site, whose changes will be lost. Then run: holdfast volume heal {0volume} "
 	 "--keep SITE_TO_KEEP"},
-	{EVENT_PAIR_HERE, EVENT_NOTICE, "pair-here", {"volume"},
+	{EVENT_PAIR_PROMOTED, EVENT_NOTICE, "pair-promoted", {"volume"},
 	 "volume {0volume} is now primary at the site of {origin} and secondary at site{named}"},
-	{EVENT_PAIR_THERE, EVENT_NOTICE, "pair-there", {"volume"},
+	{EVENT_PAIR_DEMOTED, EVENT_NOTICE, "pair-demoted", {"volume"},
 	 "volume {0volume} is now primary at site{named} and secondary at the site of {origin}"},
 	{EVENT_PAIR_FORCED, EVENT_WARNING, "pair-forced", {"volume"},
 	 "volume {0volume} was forcibly promoted at the site of {origin} and may lack the latest "
@@ -668,11 +675,11 @@ static const struct event_info catalogue[] = {
 	{EVENT_SITE_LEAVING, EVENT_NOTICE, "site-leaving", {"site term"},
 	 "the site of {origin} is stopping its active-site groups for a switchover to the other "
 	 "site{text}"},
-	{EVENT_SITE_TAKING, EVENT_WARNING, "site-taking",
+	{EVENT_SITE_TAKEOVER, EVENT_WARNING, "site-takeover",
 	 {"site term", "1 if automatic; 2 if no site was active"},
 	 "the site of {origin} is taking over as the active site{1?: an administrator forced the "
 	 "promotion|: the lease of the other site has expired|: no site was active}{text}"},
-	{EVENT_SITE_UNDONE, EVENT_WARNING, "site-undone", {"why"},
+	{EVENT_SITE_SWITCH_ABORTED, EVENT_WARNING, "site-switch-aborted", {"why"},
 	 "the site switchover was rolled back, and the active site is unchanged: {0?unknown "
 	 "reason|an administrator cancelled it|the other site is unreachable|a group did not "
 	 "stop|replication did not catch up|the other site is active|etcd does not answer}{text}"},
@@ -682,11 +689,11 @@ static const struct event_info catalogue[] = {
 	{EVENT_ETCD_LOST, EVENT_WARNING, "etcd-lost", {NULL},
 	 "{origin} cannot reach etcd{text}. Services keep running, but may stop if the other "
 	 "site cannot be reached either. Check etcd and the network to it"},
-	{EVENT_ETCD_BACK, EVENT_NOTICE, "etcd-back", {NULL},
+	{EVENT_ETCD_RECOVERED, EVENT_NOTICE, "etcd-recovered", {NULL},
 	 "{origin} can reach etcd again{text}"},
-	{EVENT_ETCD_ENDED, EVENT_WARNING, "etcd-ended", {"restart delay"},
+	{EVENT_ETCD_HELPER_EXITED, EVENT_WARNING, "etcd-helper-exited", {"restart delay"},
 	 "holdfast-etcd on {origin} exited{text}. Restarting it in {0time}. Services keep running"},
-	{EVENT_SITE_BY_WORD, EVENT_WARNING, "site-by-word", {NULL},
+	{EVENT_SITE_PEER_LEASE, EVENT_WARNING, "site-peer-lease", {NULL},
 	 "the site of {origin} remains active without etcd because the other site has confirmed "
 	 "that it stays passive{text}"},
 	{EVENT_DATABASE_ALONE, EVENT_WARNING, "database-alone",

@@ -567,7 +567,7 @@ uint16_t event_monitor_index(const struct event *event)
 
 bool event_is_about_volume(const struct event *event)
 {
-	return event->id >= 700 && event->id < EVENT_VOLUMES_ENDED;
+	return event->id >= 700 && event->id < EVENT_VOLUME_HELPER_EXITED;
 }
 
 /*
@@ -589,7 +589,7 @@ enum event_severity event_get_severity(const struct event *event)
 		if (value == GROUP_BLOCK_SUSPENDED || value == GROUP_BLOCK_UNRESPONSIVE)
 			return EVENT_NOTICE;
 		break;
-	case EVENT_WAITING_FOR_PROOF:
+	case EVENT_TAKEOVER_WAITING:
 		if (value == 0)
 			return EVENT_WARNING;
 		break;

@@ -4,6 +4,7 @@
 #include "lib/util/errmsg.h"
 
 #include <errno.h>
+#include <stdbool.h>
 #include <string.h>
 
 #define DEPTH_MAX 16
@@ -89,6 +90,8 @@ static int check_string_token(struct scan *scan, const char *at, const char *end
 
 static int check_number_token(struct scan *scan, const char *at, size_t n)
 {
+	if (n > DIGITS_MAX && memchr(at, '.', n))
+		return reject_text(scan, at, "an address must be in double quotes");
 	if (n > DIGITS_MAX)
 		return reject_text(
 			scan, at,
@@ -143,4 +146,77 @@ int conftext_precheck(const char *name, const char *text, size_t max,
 			return -EINVAL;
 	}
 	return 0;
+}
+
+/* ---- common syntax mistakes ---- */
+
+/* Returns the first token at or after `at` that is neither white space nor a comment. */
+static const char *skip_blank(const char *at)
+{
+	while (at && *at &&
+	       (strchr(" \t\r\n#", *at) || (*at == '/' && (at[1] == '/' || at[1] == '*'))))
+		at = conftext_token_end(at);
+	return at ? at : "";
+}
+
+static const char *next_token(const char *at)
+{
+	return skip_blank(conftext_token_end(at));
+}
+
+static bool starts_with_any(const char *token, const char *characters)
+{
+	return *token && strchr(characters, *token);
+}
+
+void conftext_remove_trailing_commas(char *text)
+{
+	for (const char *at = skip_blank(text), *before = ","; *at;
+	     before = at, at = next_token(at))
+		if (*at == ',' && !starts_with_any(before, ",([") &&
+		    starts_with_any(next_token(at), ")]"))
+			text[at - text] = ' ';
+}
+
+static const char *diagnose_token(const char *before, const char *at)
+{
+	bool is_value = starts_with_any(before, "=:[(");
+	bool is_word = starts_with_any(at, NAME_START "/") && strncasecmp(at, "true", 4) != 0 &&
+		       strncasecmp(at, "false", 5) != 0;
+
+	if (*at == '\'')
+		return "strings need double quotes, not single quotes";
+	if ((unsigned char)*at >= 0x80)
+		return "non-ASCII character outside a string, such as a typographic quote";
+	if (starts_with_any(at, DIGITS) &&
+	    starts_with_any(at + strspn(at, DIGITS), NAME_START ".%:"))
+		return "a duration, size, percentage or address needs double quotes, as in \"500ms\"";
+	if (is_word && is_value)
+		return starts_with_any(next_token(at), "=")
+			       ? "a value or '{' is missing"
+			       : "a string needs double quotes, and a boolean is true or false";
+	if (is_word && !starts_with_any(next_token(at), "=:"))
+		return "'=' is missing after the key";
+	if (*at == '{' && *before == '}')
+		return "a comma is missing between two list entries";
+	if (*at == '{' && *before == '[')
+		return "a list of { } entries needs round brackets, not square ones";
+	if (*before == '}' && *at == ';' && starts_with_any(next_token(at), "{)"))
+		return "list entries are separated by commas, not semicolons";
+	return NULL;
+}
+
+const char *conftext_diagnose_line(const char *text, unsigned int line)
+{
+	const char *cause = NULL, *counted = text;
+	unsigned int current = 1;
+
+	for (const char *at = skip_blank(text), *before = ""; *at && !cause;
+	     before = at, at = next_token(at)) {
+		for (; counted < at; counted++)
+			current += *counted == '\n';
+		if (current == line)
+			cause = diagnose_token(before, at);
+	}
+	return cause;
 }

@@ -37,5 +37,12 @@ _must_check_ int conftext_precheck(const char *name, const char *text, size_t ma
  * comment or string.
  */
 const char *conftext_token_end(const char *at);
+/* Blanks out the comma after the last element of each list, which libconfig 1.5 rejects. */
+void conftext_remove_trailing_commas(char *text);
+/*
+ * Returns the likely cause of a syntax error in this line, or NULL. The result is a static string,
+ * so it never reveals a secret in the text.
+ */
+const char *conftext_diagnose_line(const char *text, unsigned int line);
 
 #endif

@@ -10,7 +10,7 @@
       ansible.builtin.apt:
         update_cache: true
         upgrade: dist
-    - name: See whether they need a reboot
+    - name: Check whether a reboot is required
       ansible.builtin.stat:
         path: /run/reboot-required
       register: required

@@ -2,6 +2,6 @@
 <!-- SPDX-License-Identifier: GPL-3.0-or-later -->
 <service>
   <short>Holdfast REST API</short>
-  <description>The REST gateway of a Holdfast cluster.</description>
+  <description>The API server and web UI of a Holdfast cluster.</description>
   <port protocol="tcp" port="29009"/>
 </service>

@@ -2,6 +2,6 @@
 <!-- SPDX-License-Identifier: GPL-3.0-or-later -->
 <service>
   <short>Holdfast volumes</short>
-  <description>Copying of replicated volumes between the nodes of a Holdfast cluster.</description>
+  <description>Volume replication between the nodes of a Holdfast cluster.</description>
   <port protocol="tcp" port="7500-7755"/>
 </service>

@@ -94,7 +94,7 @@ class NamespaceCluster(DemoCluster):
     def default_groups(self):
         risk = '' if environment.has_full_root() else ACCEPT_RISK
         return f'''( {{ name = "web"; nodes = [ "n1", "n2", "n3" ];{risk}
-  resources = ( {{ {self.server_keys('0.0.0.0')} everywhere = true; }},
+  resources = ( {{ {self.server_keys('0.0.0.0')} clone = true; }},
   {{ type = "fip"; name = "web-ip"; address = "{lib.VIP}/24"; depends = "web-server"; }} ); }} )'''
 
     def run_client(self, *command):

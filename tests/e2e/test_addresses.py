@@ -67,7 +67,8 @@ def test_address_on_loopback_is_kept(use_cluster):
             ),
         )
     event_count = c.wait(
-        'the event', lambda: sum(e['origin'] == other for e in c.events(other, 'group-obstacle'))
+        'the event',
+        lambda: sum(e['origin'] == other for e in c.events(other, 'prerequisite-unmet')),
     )
     check(event_count == 1, f'told {event_count} times')
     c.run_in(other, 'sysctl', '-qw', 'net.ipv4.conf.all.arp_ignore=1')
@@ -197,7 +198,7 @@ def test_duplicate_on_other_host_is_reported(use_cluster):
         sh('ip', '-n', c.ns('s'), 'addr', 'del', address, 'dev', 'eth0')
         c.wait('a healthy status', lambda: c.status(owner)['verdict']['level'] == 'healthy')
     check(found < 1000, f'found after {found:.0f} ms')
-    c.wait('the event group-clear', lambda: c.events(owner, 'group-clear'))
+    c.wait('the event prerequisite-met', lambda: c.events(owner, 'prerequisite-met'))
     check(
         c.address_owners() == [owner] and not c.events(owner, 'group-offline'),
         'the group must not notice',

@@ -368,7 +368,9 @@ def test_pair_reports_unreachable_arbiter(use_cluster):
     c = use_cluster(Pair().up())
     c.wait('all to be well', c.whole)
     c.cut('g')
-    c.wait('an event', lambda: any(e['origin'] == 'n1' for e in c.events('n1', 'arbiter-silent')))
+    c.wait(
+        'an event', lambda: any(e['origin'] == 'n1' for e in c.events('n1', 'arbiter-unreachable'))
+    )
     result = c.cli('n1', 'status', check=False)
     check(
         result.returncode == 1 and f'Test it: ping {GATEWAY}' in result.stdout,
@@ -381,7 +383,7 @@ def test_pair_reports_unreachable_arbiter(use_cluster):
     c.mend('g')
     c.wait(
         'the end of it',
-        lambda: c.events('n1', 'arbiter-answers')
+        lambda: c.events('n1', 'arbiter-reachable')
         and c.cli('n1', 'status', check=False).returncode == 0,
     )
 

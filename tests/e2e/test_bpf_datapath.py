@@ -189,7 +189,7 @@ def test_killed_daemon_fails_over_after_timeout(use_cluster):
         f'it answered for {(last - since) / 1000} ms only: peers did not wait',
     )
     # The takeover does not wait for the lease. tests/stories/stall.story checks its duration.
-    proof = c.wait('the proof', lambda: c.events(heir, 'proof'))[0]['message']
+    proof = c.wait('the proof', lambda: c.events(heir, 'takeover-safe'))[0]['message']
     check('its eBPF lease filter has blocked its floating IPs' in proof, proof)
     check(owner in c.address_owners(), 'the address is still there: only the kernel hides it')
     time.sleep(1)  # keep observing while the node has no daemon
@@ -692,13 +692,13 @@ def test_tc_filters_are_restored(use_cluster):
     for direction in ('ingress', 'egress'):
         c.run_in(owner, 'tc', 'filter', 'add', 'dev', 'eth0', direction, *ACCEPT)
     first = (
-        c.wait('ours to be first again', lambda: c.events(owner, 'kernel-first'))[-1]['wall_us']
+        c.wait('the filter order', lambda: c.events(owner, 'bpf-order-restored'))[-1]['wall_us']
         - began
     ) / 1000
-    reported, began = len(c.events(owner, 'kernel-path')), time.time() * 1e6
+    reported, began = len(c.events(owner, 'bpf-attached')), time.time() * 1e6
     c.run_in(owner, 'tc', 'qdisc', 'del', 'dev', 'eth0', 'clsact')
     c.wait('our programs to be back', lambda: len(attached_programs(c, owner)) == 2)
-    event = c.wait('the event', lambda: c.events(owner, 'kernel-path')[reported:])[0]
+    event = c.wait('the event', lambda: c.events(owner, 'bpf-attached')[reported:])[0]
     back = (event['wall_us'] - began) / 1000
     since = w.now()
     c.freeze(owner)
@@ -746,7 +746,7 @@ def test_ingress_qdisc(use_cluster):
     )
     c.wait(
         'the event on another node',
-        lambda: [e for e in c.events('n3', 'kernel-interface') if 'eth0' in str(e)],
+        lambda: [e for e in c.events('n3', 'bpf-attach-failed') if 'eth0' in str(e)],
     )
     since = w.now()
     c.freeze('n1')
@@ -791,7 +791,7 @@ def test_missing_interface(use_cluster):
         )
     c.wait(
         'the event on another node',
-        lambda: 'there is no interface svc0' in str(c.events('n1', 'group-obstacle')[-1:]),
+        lambda: 'there is no interface svc0' in str(c.events('n1', 'prerequisite-unmet')[-1:]),
     )
     refused = c.cli('n1', 'group', 'move', 'web', 'n3', check=False)
     check(refused.returncode and 'cannot run on node n3' in refused.stderr, f'{refused}')

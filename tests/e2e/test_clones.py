@@ -64,7 +64,7 @@ def clone_resource(c, name='db', extra=''):
     verbs = ' '.join(
         f'{v} = [ "{path}", "{name}", "{v}" ];' for v in ('start', 'stop', 'promote', 'demote')
     )
-    return f'{{ type = "exec"; name = "{name}"; everywhere = true; {verbs} {extra} }}'
+    return f'{{ type = "exec"; name = "{name}"; clone = true; {verbs} {extra} }}'
 
 
 def running_instances(c, name='db'):

@@ -257,7 +257,7 @@ def test_apply_waits_for_restarting_proxy(use_cluster):
         with contextlib.suppress(OSError), open(f'/proc/{pid}/cmdline', 'rb') as f:
             if b'holdfast-channel' in f.read():
                 os.kill(pid, signal.SIGKILL)
-    c.wait('n3 to notice it', lambda: c.events('n3', 'channel-ended'))
+    c.wait('n3 to notice it', lambda: c.events('n3', 'proxy-exited'))
     c.apply(with_group(c.config_text('n1')))
     c.wait_config_applied(1)
 
@@ -807,7 +807,7 @@ def test_commands_are_forwarded_between_nodes(use_cluster):
     victims = [pid for pid, parent in parents.items() if parent not in parents]
     check(len(victims) == 1, f'channels of n2: {victims}')
     os.kill(victims[0], signal.SIGKILL)
-    c.wait('an event', lambda: c.events('n2', 'channel-ended'))
+    c.wait('an event', lambda: c.events('n2', 'proxy-exited'))
     c.wait(
         'a new channel',
         lambda: c.cli('n1', '-H', 'n2', 'group', 'list', check=False).returncode == 0,

@@ -66,7 +66,9 @@ class ClockSkewCluster(ConfigCluster):
         return json.loads(self.cli(node, 'explain', *args, '--json').stdout)
 
 
-REQUIRED_EVENTS = ['node-silent', 'proof', 'group-placed', 'group-starting', 'group-online']
+REQUIRED_EVENTS = (
+    ['node-unreachable', 'takeover-safe', 'group-placed', 'group-starting', 'group-online']
+)
 
 
 def complete_timeline(c, node, owner, heir):

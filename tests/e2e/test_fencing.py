@@ -382,7 +382,7 @@ def test_failed_fencing_needs_confirmation(use_cluster):
     c.cli(heir, 'fence', 'confirm', owner, '--i-checked-that-it-is-off')
     c.wait_owner([heir])
     took = (c.watch.now() - since) / 1000
-    c.wait('the event fence-by-person', lambda: c.events(heir, 'fence-by-person'))
+    c.wait('the event fence-manual-confirm', lambda: c.events(heir, 'fence-manual-confirm'))
     c.wait('the heir to answer', lambda: first_reply(c, heir, since))
     report(f'nothing for a while, then {took:.0f} ms after a person\'s word')
 

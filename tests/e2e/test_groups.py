@@ -612,7 +612,7 @@ esac
     c.wait('the honest monitor to be tested', lambda: os.path.exists(f'{c.dir}/asked'))
     c.wait('the reason', lambda: 'agent of blind reports' in str(c.status(standby)['verdict']))
     check(c.status(standby)['verdict']['level'] != 'healthy', 'the status is healthy')
-    events = c.wait('the event', lambda: c.events(standby, 'monitor-blind'))
+    events = c.wait('the event', lambda: c.events(standby, 'monitor-unreliable'))
     check([event['resource'] for event in events] == ['blind'], f'{events}')
 
 
@@ -892,7 +892,7 @@ def measure_heartbeats(c, seconds):
     last = c.status('n1')
     check(last['view']['epoch'] == first['view']['epoch'], 'a view changed')
     check(
-        not c.events('n1', 'node-silent') and not c.events('n2', 'node-silent'),
+        not c.events('n1', 'node-unreachable') and not c.events('n2', 'node-unreachable'),
         'a node was taken for dead',
     )
     late = sum(x['late'] for x in links(last)) - sum(x['late'] for x in links(first))

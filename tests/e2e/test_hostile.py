@@ -519,7 +519,7 @@ def test_ports_in_use(use_cluster):
         )
     check(f'process {holder.pid} (python3)' in read_log(c, 'n1.log'), 'who it is')
     c.wait('holdfastd to answer', lambda: c.status('n1'))
-    c.wait('an event', lambda: any('nobody' in e['message'] for e in c.events('n1', 'port-held')))
+    c.wait('an event', lambda: any('nobody' in e['message'] for e in c.events('n1', 'port-in-use')))
     check(c.agents['n1'].poll() is None, 'the daemon has exited')
     holder.kill()
     holder.wait()

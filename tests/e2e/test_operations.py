@@ -296,7 +296,7 @@ def test_node_stop_start_reboot_shutdown(use_cluster):
     c.wait_state(rest[0], 'groups', 'web', 'Online')
     check(c.current(rest[0], 'web') != owner, 'it must have moved')
     c.wait('it to have left', lambda: c.object(rest[0], 'servers', owner)['state'] == 'left')
-    check(not c.events(rest[0], 'node-silent'), 'that is no death')
+    check(not c.events(rest[0], 'node-unreachable'), 'that is no death')
     check(c.powered(owner) == [], 'stop is no shutdown')
     c.do(rest[0], 'node', 'start', owner)
     c.settle()
@@ -418,7 +418,10 @@ def test_timeout_ratio_applies_and_expires(use_cluster):
     c = use_cluster(FlagFileCluster(one_group).up())
     with realtime_priority():  # the pause must end before the timeout multiplier expires
         pause_under_ratio(c)
-    check(not c.events('n1', 'node-silent') and not c.events('n2', 'node-silent'), 'nobody died')
+    check(
+        not c.events('n1', 'node-unreachable') and not c.events('n2', 'node-unreachable'),
+        'nobody died',
+    )
     c.wait('the ratio to end', lambda: all(c.status(n)['ratio'] == 1 for n in c.names))
     for n in c.names:
         c.wait(f'{n} to say that it ended', lambda n=n: c.events(n, 'ratio-ended'))

@@ -21,7 +21,7 @@ def test_health_check_controls_placement(use_cluster):
             script_monitor(
                 'proxy',
                 [f'{c.dir}/svc', 'proxy', 'look'],
-                'target = "web"; gate = true; rise = 2;',
+                'target = "web"; controls_placement = true; rise = 2;',
                 timeout='30s',
             )
         ]
@@ -70,7 +70,7 @@ def test_health_check_controls_placement(use_cluster):
 @pytest.mark.root
 @pytest.mark.slow
 def test_preferred_health_check_never_stops_group(use_cluster):
-    """With gate = "prefer", the group runs where the fewest checks fail, and runs even if all
+    """With "prefer", the group runs where the fewest checks fail, and runs even if all
     fail."""
 
     def monitors(c):
@@ -78,13 +78,13 @@ def test_preferred_health_check_never_stops_group(use_cluster):
             script_monitor(
                 'proxy',
                 [f'{c.dir}/svc', 'proxy', 'look'],
-                'target = "web"; gate = "prefer";',
+                'target = "web"; controls_placement = "prefer";',
                 timeout='30s',
             ),
             script_monitor(
                 'gone',
                 ['/usr/bin/no-such-check'],
-                'target = "web"; gate = "prefer"; retries = 100;',
+                'target = "web"; controls_placement = "prefer"; retries = 100;',
             ),
         ]
 
@@ -140,7 +140,8 @@ def test_last_command_wins(use_cluster):
     c.cli('n2', 'node', 'start', 'n1', '--wait')
     server = next(s for s in c.status('n2')['servers'] if s['name'] == 'n1')
     check(
-        server['mode'] == 'online' and c.events('n1', 'node-stays'), f'it stays: {server["mode"]}'
+        server['mode'] == 'online' and c.events('n1', 'node-stop-cancelled'),
+        f'it stays: {server["mode"]}',
     )
     check(c.running('sip') == ['n1'], 'what had not been stopped goes on')
 

@@ -282,16 +282,16 @@ def test_qdisk_loss_moves_nothing(use_cluster):
     for n in c.names:
         c.wait(
             f'{n} to say it',
-            lambda n=n: c.disk(n).get('status') == 'Error' and c.events(n, 'disk-lost'),
+            lambda n=n: c.disk(n).get('status') == 'Error' and c.events(n, 'quorum-disk-lost'),
         )
     c.check_service_stays(owner, 3 * QDISK_TIMEOUT_S)
     result = c.cli(owner, 'status', check=False)
     check(result.returncode == 1 and 'cannot use the quorum disk' in result.stdout, result.stdout)
-    check(not c.events(owner, 'node-silent'), 'a heartbeat was missed')
+    check(not c.events(owner, 'node-unreachable'), 'a heartbeat was missed')
     later = max(c.status(n)['counters']['loop_late_us_max'] - late[n] for n in c.names)
     for n in c.names:
         c.hang_disk(n, False)
-    check(c.whole() == owner and c.events(owner, 'disk-back'), 'it moved')
+    check(c.whole() == owner and c.events(owner, 'quorum-disk-recovered'), 'it moved')
     c.finish()
     report(f'it stayed; the loop was at most {later / 1000:.1f} ms later than before')
 
@@ -440,7 +440,7 @@ def test_qdisk_graceful_shutdown(use_cluster):
         outages.append(w.outage_ms(since, w.now()))
         if node != owner:
             check_lost_requests(c, w, since, 300)
-        check(not c.events(at, 'node-silent'), f'{node} was treated as failed')
+        check(not c.events(at, 'node-unreachable'), f'{node} was treated as failed')
         c.cli(at, 'node', 'start', node, '--wait')
         check(c.wait_stable() == at, 'it moved')
         check_single_owner(w, since, w.now())

@@ -303,7 +303,7 @@ def test_graceful_shutdown(use_cluster):
     )
     c.wait('the agent to exit', lambda: c.agents[owner].poll() is not None)
     check(c.agents[owner].returncode == 0, f'exit {c.agents[owner].returncode}')
-    check(not c.events(new_owner, 'node-silent'), 'a leaver was taken for dead')
+    check(not c.events(new_owner, 'node-unreachable'), 'a leaver was taken for dead')
     check(outage < 2000, f'outage {outage} ms: the lease was waited for')
     check_single_owner(c.watch, since, c.watch.now())
     report(f'outage {outage:.0f} ms at 2 s detection')

@@ -191,7 +191,7 @@ def test_last_notification_is_delivered(use_cluster):
         return [group_config('app', [c.service('sapp')], extra=extra)]
 
     c = use_cluster(ServiceCluster(make).up().ready('app'))
-    owner = c.current('n1', 'app')
+    owner = c.group('n1', 'app')['current']
     other = next(n for n in c.names if n != owner)
     daemon = c.agents[owner]
     daemon.terminate()

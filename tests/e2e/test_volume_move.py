@@ -143,7 +143,7 @@ def test_volume_move_without_space(use_cluster):
         lambda: 'moving'
         not in c.cli('n4', 'volume', 'move', 'db', 'n2', 'n4', '--yes', check=False).stderr,
     )
-    c.wait('the event that the volume works again', lambda: c.events('n4', 'volume-works'))
+    c.wait('the event that the volume works again', lambda: c.events('n4', 'volume-recovered'))
     c.drbd.nodes['n3'].free = 1 << 30
     c.move('n2', 'n3')
     report(refused.stderr.strip())

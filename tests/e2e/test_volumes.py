@@ -402,7 +402,7 @@ def test_volume_duplicate_snapshot_name(use_cluster):
     c.cli('n3', 'node', 'stop', 'n2', '--wait', '--yes')
     c.cli('n3', 'volume', 'restore', 'db', 'nightly', '--yes')
     c.cli('n3', 'group', 'start', 'db')
-    c.wait('its data to come back', lambda: c.events('n1', 'volume-back'))
+    c.wait('its data to come back', lambda: c.events('n1', 'volume-rolled-back'))
     report(refused.stderr.strip())
 
 
@@ -549,7 +549,7 @@ def test_volume_restore(use_cluster):
         'it has not got its data back',
     )
     c.wait_replicas('n3', 'db', n1='complete', n2='complete')
-    c.wait('the event about the rollback', lambda: c.events(owner, 'volume-back'))
+    c.wait('the event about the rollback', lambda: c.events(owner, 'volume-rolled-back'))
     names = sorted(
         s['name']
         for s in json.loads(c.cli('n3', 'volume', 'snapshots', '--json').stdout)['snapshots']

@@ -213,7 +213,7 @@ def test_watchdog_lost_lease(use_cluster):
     c.start_and_wait_fed(feeds=1)
     c.order('svc', 'slow-stop')
     c.block('n1')
-    c.wait_event('watchdog-silent')
+    c.wait_event('watchdog-expiring')
     count = len(c.device.fed())
     c.repair('svc', 'slow-stop')
     c.wait('feeding again', lambda: len(c.device.fed()) > count + 1)
@@ -264,8 +264,8 @@ def test_watchdog_in_use(use_cluster):
             c.start(n)
         c.wait_members('n1', c.names)
         check(
-            in_use_message in str(c.wait_event('watchdog-refused')),
-            f'{c.events("n1", "watchdog-refused")}',
+            in_use_message in str(c.wait_event('watchdog-unavailable')),
+            f'{c.events("n1", "watchdog-unavailable")}',
         )
         c.wait('the warning', lambda: any(in_use_message in w for w in c.status('n1')['warnings']))
         check(not c.device.all('timeout', 'feed', 'write'), f'{c.device.lines()}')

@@ -191,13 +191,13 @@ void invariant_on_departure(struct world *w, const struct node *n)
 static void check_steady_state_event(struct world *w, const struct node *n, const struct event *e)
 {
 	if (e->id != EVENT_LEASE_EXPIRED && e->id != EVENT_LEASE_REFUSED &&
-	    e->id != EVENT_NODE_SILENT)
+	    e->id != EVENT_NODE_UNREACHABLE)
 		return;
 	/*
 	 * Only members can be unresponsive; a node outside the view sees a stalled peer as
 	 * unreachable (K11).
 	 */
-	if (e->id == EVENT_NODE_SILENT &&
+	if (e->id == EVENT_NODE_UNREACHABLE &&
 	    (w->now < w->changing_until || !w->node[e->node].core || !n->view.epoch))
 		return;
 	if (!is_node_leaving(w, n))
@@ -269,11 +269,11 @@ void invariant_check_actions(struct world *w, struct node *n)
 		invariant_record_placement(w, n, &a->event);
 		if (a->event.id == EVENT_LEASE_VALID)
 			sim_fence_on_lease_start(n, &a->event);
-		if (a->event.id == EVENT_DISK_NAME_TAKEN)
+		if (a->event.id == EVENT_DUPLICATE_NODE)
 			world_report_violation(w, "B3", "n%u does not know its own slot", n->id);
 		if (a->event.id == EVENT_GROUP_PLACED)
 			sim_fence_check_placement(w, n, &a->event);
-		if (a->event.id == EVENT_VOLUME_OLD_COPY)
+		if (a->event.id == EVENT_VOLUME_STALE_PROMOTED)
 			sim_volume_on_forced_promote(w, &a->event);
 		if (w->steady)
 			check_steady_state_event(w, n, &a->event);

@@ -713,7 +713,7 @@ void ops_check_logged_event(struct world *w, const struct node *n, const struct 
 {
 	struct core_cluster_info info;
 
-	if (e->id == EVENT_NODE_SILENT && e->node < w->n_nodes &&
+	if (e->id == EVENT_NODE_UNREACHABLE && e->node < w->n_nodes &&
 	    e->arg[0] < n->promised_us[e->node])
 		world_report_violation(w, "R4",
 				       "n%u gives up on n%u after %llu us, promised were %llu",

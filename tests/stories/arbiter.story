@@ -117,7 +117,7 @@ story for a group without an address, the wait starts when the timeout expires
 story a few lost heartbeats trigger address probes and nothing else
 	two nodes; both start and hear each other; clear n1.last n1.asked n1.claims
 	for time in 1..5: n0 is not heard; wait 100ms; n0 is heard by n1; wait 100ms
-	only n0 serves; n1.asked > 0; n1.claims = 0; n1 has no event ADDRESS_ANSWERED NODE_SILENT
+	only n0 serves; n1.asked > 0; n1.claims = 0; n1 has no event ADDRESS_ANSWERED NODE_UNREACHABLE
 
 # The record keeps naming the node that serves the group, which stays there after they reconnect.
 story the group stays with its owner during a partition if its address is answered (A7)
@@ -318,7 +318,7 @@ story a peer that returns after a confirmation takes over only after the long le
 
 story a confirmation is refused while heartbeats arrive in one direction (A13)
 	two nodes; start n0 n1; n0 is heard by n1; wait 2s; clear n1.last
-	n1 gets REQUEST kind=REQUEST_FENCE_CONFIRM target=n0; n1 has no event FENCE_BY_PERSON
+	n1 gets REQUEST kind=REQUEST_FENCE_CONFIRM target=n0; n1 has no event FENCE_MANUAL_CONFIRM
 
 story a later incarnation ends a confirmation even if it never reached this node (A3, X11)
 	two nodes; set n0.arbiter=no n1.arbiter=no; both start and hear each other

@@ -18,7 +18,7 @@ story a reply that was queued in the socket during a stall is still valid
 	let life = probe(n0,n1).incarnation; let stamp = probe(n0,n1).stamp.us
 	freeze n0; wait 1s; thaw n0; clear events
 	n0 gets PROBE_REPLY reply.incarnation=life reply.stamp.us=stamp reply.from=n1
-	n0.n1.kernel_paths = 1; no event KERNEL_DOWN; n0.n1.kernel_rtt_us between 1s 1010ms
+	n0.n1.kernel_paths = 1; no event RESPONDER_DOWN; n0.n1.kernel_rtt_us between 1s 1010ms
 
 # ---- invalid replies (D1) ----
 

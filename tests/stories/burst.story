@@ -25,7 +25,7 @@ define bursts at $lost do no harm while $still stand still
 		for n in all: if $n is among $still: freeze $n
 		for time in 1..3: a burst hits $lost; during 150ms n0 holds the group
 		for n in all: if $n is among $still: thaw $n
-		during 1s n0 holds the group; no event NODE_SILENT VIEW_ACCEPTED LEASE_EXPIRED
+		during 1s n0 holds the group; no event NODE_UNREACHABLE VIEW_ACCEPTED LEASE_EXPIRED
 		let phase = (phase + 1)
 
 story bursts of loss lead to no failover
@@ -47,7 +47,7 @@ story two stalls are not added up
 	freeze n1; during 500ms n0 holds the group
 	thaw n0; during 3s n0 holds the group
 	thaw n1; during 1s n0 holds the group
-	no event NODE_SILENT VIEW_ACCEPTED
+	no event NODE_UNREACHABLE VIEW_ACCEPTED
 
 # A member then wakes up only once to receive and to send, at an unchanged heartbeat rate.
 story members send their heartbeats right after the coordinator
@@ -66,7 +66,7 @@ story a queue on the link drains (D9)
 		three nodes with heartbeats every $interval
 		set datagram_us=1250us; during 1s n0 holds the group
 		set line_free.us=(now.us + $halt); wait 10s; line_free.us <= (now.us + 50ms)
-		clear events; wait 1s; no event LEASE_EXPIRED KERNEL_DOWN
+		clear events; wait 1s; no event LEASE_EXPIRED RESPONDER_DOWN
 		each n in all: $n is leased
 
 # Each heartbeat also probes the kernels, so that losing a few probes does no harm.
@@ -75,4 +75,4 @@ story a high-latency link is not mistaken for a queue
 	for phase in 1..17
 		set kernels().lose_probes[n0][n1]=yes; wait 75ms
 		set kernels().lose_probes[n0][n1]=no; wait 507ms
-	no event KERNEL_DOWN
+	no event RESPONDER_DOWN

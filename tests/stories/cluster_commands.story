@@ -131,7 +131,7 @@ story each node is stopped and started from each node
 	for at in n0..n2: for target,owner in n0,n1 n1,n0 n2,n0
 		started; $at requests NODE_STOP for $target -> ACCEPTED
 		$target.mode = NODE_MODE_STOPPED; g0 on $owner
-		power[$target] = FINAL_NONE; no event NODE_SILENT
+		power[$target] = FINAL_NONE; no event NODE_UNREACHABLE
 		$at requests NODE_START for $target -> ACCEPTED; all are ONLINE
 
 story a machine is shut down or rebooted when its groups have stopped
@@ -217,7 +217,7 @@ story the cluster is stopped and started from any node, with groups and without
 		boot all; wait 2s; let before = starts
 		$stopper requests CLUSTER_STOP -> ACCEPTED; all are STOPPED; g0 nowhere
 		starts = before # no group has moved
-		no event NODE_SILENT LEASE_EXPIRED; wait 5s; all are STOPPED
+		no event NODE_UNREACHABLE LEASE_EXPIRED; wait 5s; all are STOPPED
 		$starter requests CLUSTER_START -> ACCEPTED; all are ONLINE
 		if $groups: g0 on n0
 		if not $groups: starts = 0
@@ -242,7 +242,7 @@ story no group moves during a cluster reboot
 # Only the coordinator has the records that tell the other nodes to reboot.
 story a cluster reboot reaches all nodes even if the coordinator has nothing to stop
 	cluster of 3; give g0 nodes=[n1,n0,n2]; set power_is_quick=yes; boot all; wait 2s; g0 on n1
-	n2 submits CLUSTER_REBOOT; wait 2s; all reboot; no event NODE_SILENT
+	n2 submits CLUSTER_REBOOT; wait 2s; all reboot; no event NODE_UNREACHABLE
 
 # ---- agreement on a configuration (C1, C2) ----
 

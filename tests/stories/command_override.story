@@ -14,7 +14,7 @@ story a start command cancels a node shutdown that is in progress
 	n1 requests NODE_SHUTDOWN for n0 -> ACCEPTED; wait 1s; n0.mode = NODE_MODE_STOPPING
 	n0 runs r0; n1 runs r2 # the other group has failed over
 	n1 requests NODE_START for n0 -> ACCEPTED; n0.mode = NODE_MODE_ONLINE
-	n0.incarnation = life; event NODE_STAYS once; n1.g0.desired.owner = n0
+	n0.incarnation = life; event NODE_STOP_CANCELLED once; n1.g0.desired.owner = n0
 	n1 requests NODE_START for n0 -> NOTHING_TO_DO
 	r1 succeeds on n0; wait 1s # the hung stop finally succeeds
 	n0.mode = NODE_MODE_ONLINE; n0 runs r0 r1; power[n0] = FINAL_NONE

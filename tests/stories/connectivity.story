@@ -25,10 +25,10 @@ story the group moves to the node that reaches the arbiter, and stays there (A23
 	a pair; each n in all: all see $n as GOOD
 	n0 loses the arbiter; 320ms pass; all see n0 as LOST; nothing has moved
 	400ms pass; g0 on n1; g0.desired.cause = CAUSE_LINK; g0.unmet_prereq[n0] = PREREQ_NO_LINK
-	event GROUP_OBSTACLE once; last GROUP_OBSTACLE has origin n0
-	last[EVENT_GROUP_OBSTACLE].arg[1] between 480ms 720ms
+	event PREREQUISITE_UNMET once; last PREREQUISITE_UNMET has origin n0
+	last[EVENT_PREREQUISITE_UNMET].arg[1] between 480ms 720ms
 	n0 reaches the arbiter; 1s pass; all see n0 as UNSTABLE; g0.unmet_prereq[n0] = PREREQ_NO_LINK
-	1200ms pass; all see n0 as GOOD; g0.unmet_prereq[n0] = PREREQ_OK; event GROUP_CLEAR once
+	1200ms pass; all see n0 as GOOD; g0.unmet_prereq[n0] = PREREQ_OK; event PREREQUISITE_MET once
 	g0 on n1; n1 loses the arbiter; 720ms pass; g0 on n0
 
 story a standby that does not reach the arbiter is not a move target (A24)
@@ -41,7 +41,7 @@ story nothing moves when the arbiter fails for both nodes (A23)
 	for first,second in n0,n1 n1,n0: for skew in 0ms 80ms 160ms
 		a pair; $first loses the arbiter; $skew pass; $second loses the arbiter; 3s pass
 		$second reaches the arbiter; 1200ms pass; $first reaches the arbiter; 3s pass
-		nothing has moved; no event GROUP_OBSTACLE
+		nothing has moved; no event PREREQUISITE_UNMET
 
 story short interruptions of the owner move nothing, however often (A23)
 	a pair
@@ -79,7 +79,7 @@ story with three nodes, the node that reaches the arbiter gets the group (A23)
 
 story a witness that reaches the arbiter shows nothing about the other nodes (A23)
 	cluster of 3 with 1 witness; configure pings_arbiter=yes; boot all; 1s pass
-	n0 n1 lose the arbiter; 3s pass; g0 on n0; no event GROUP_OBSTACLE
+	n0 n1 lose the arbiter; 3s pass; g0 on n0; no event PREREQUISITE_UNMET
 
 # ---- full queues ----
 
@@ -90,7 +90,7 @@ story a member whose grants arrive too late loses its group to a node with a lea
 	for count,vote in 2,yes 3,no 5,no: for delay in 300ms 400ms 800ms
 		start $count nodes with arbiter=$vote
 		the queue of n0 fills to $delay; (500ms + 4 * $delay) pass; g0 on n1
-		no event NODE_SILENT; n1.n0.state = PEER_MEMBER
+		no event NODE_UNREACHABLE; n1.n0.state = PEER_MEMBER
 		each n in all: $n.n0.lacks_lease and $n.n0.connectivity.delay_ms = ($delay / 1ms)
 		n1.n0.delay_us >= $delay; event LEASE_STARVED once; last LEASE_STARVED has origin n0
 		clear n_stopped; 3s pass; the queue of n0 drains; 4s pass

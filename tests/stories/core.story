@@ -78,7 +78,7 @@ story a group is moved, stopped and started by commands at any node
 
 story a stopped node leaves gracefully and restarts with a new incarnation
 	started; n1 submits NODE_STOP for n0; within 500ms g0 on n1; wait 200ms
-	n1.n0.state = PEER_LEFT; n1.n0.down_confirmation = DOWN_LEFT; no event NODE_SILENT
+	n1.n0.state = PEER_LEFT; n1.n0.down_confirmation = DOWN_LEFT; no event NODE_UNREACHABLE
 	let life = n1.n0.incarnation
 	n1 requests NODE_START for n0; n1.n0.state = PEER_MEMBER; n1.n0.incarnation = (life + 1)
 

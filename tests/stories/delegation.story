@@ -74,10 +74,10 @@ story no down confirmation before the kernel has revoked, locally (Q1) or to pee
 	for n in n1 n2
 		3 nodes that may stall for 10s; the kernel of $n is slow to revoke
 		isolate n0; wait 500ms; n1.view.members = {n1,n2}
-		no event PROOF; g0 nowhere; $n.n0.down_confirmation = DOWN_UNCONFIRMED
+		no event TAKEOVER_SAFE; g0 nowhere; $n.n0.down_confirmation = DOWN_UNCONFIRMED
 		# The kernel reports that it made its latest grant just now.
 		set taken_back[$n].revoked.granted_at[n0]=now; the kernel of $n has revoked
-		wait 42ms; no event PROOF; within 20ms g0 on n1
+		wait 42ms; no event TAKEOVER_SAFE; within 20ms g0 on n1
 
 story only a reply to the delegation that dropped a node, or to a later one, counts
 	3 nodes that may stall for 10s; let old = delegation(n1).number

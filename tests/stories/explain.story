@@ -13,7 +13,7 @@ define at $time $n has web $id [with $settings...]
 define at $time $n assigns $g to $to [from $from=nobody] for $cause
 	at $time $n has web GROUP_PLACED with group=$g node=$to arg[0]=CAUSE_$cause arg[1]=$from
 define at $time $n misses $node [with $settings...]
-	at $time $n logs NODE_SILENT of $node with arg[0]=300ms $settings
+	at $time $n logs NODE_UNREACHABLE of $node with arg[0]=300ms $settings
 define at $time $n has the view $step
 	at $time $n logs VIEW_$step of n1 with epoch=7 arg[0]={n1,n2} arg[1]={n0,n1,n2}
 define at $time monitor $m reports $id [with $settings...]
@@ -46,7 +46,7 @@ define web fails over and stays
 	at 100301ms n1 has the view PROPOSED; at 100301ms n1 has the view ACCEPTED
 	at 100302ms n2 has the view ACCEPTED # record 6
 	at 100303ms n1 has the view INSTALLED; at 100304ms n2 has the view INSTALLED
-	at 100380ms n1 logs PROOF of n0 with epoch=7 arg[0]=DOWN_LEASE_EXPIRED
+	at 100380ms n1 logs TAKEOVER_SAFE of n0 with epoch=7 arg[0]=DOWN_LEASE_EXPIRED
 	at 100380ms n1 assigns g0 to n2 from n0 for FAILOVER # record 10
 	at 100380500us n1 assigns g1 to n1 from n0 for FAILOVER
 	at 100381ms n2 has web GROUP_STARTING
@@ -57,9 +57,9 @@ define web fails over: web fails over and stays; at 900s n2 has web GROUP_OFFLIN
 
 define that failover is explained
 	title contains "group web failed over from n0 to n2 in 38"
-	the first step is "last heartbeat from n0"; step NODE_SILENT of n1 is at 300ms
+	the first step is "last heartbeat from n0"; step NODE_UNREACHABLE of n1 is at 300ms
 	step VIEW_PROPOSED of n1 is at 301ms; step VIEW_INSTALLED of n1 is at 303ms
-	step PROOF of n1 is at 380ms; step GROUP_PLACED of n1 is at 380ms
+	step TAKEOVER_SAFE of n1 is at 380ms; step GROUP_PLACED of n1 is at 380ms
 	# The clock of n2 is only known to within the duration of the view change.
 	step VIEW_ACCEPTED of n2 is between 301ms 303ms
 	step VIEW_INSTALLED of n2 is between 303ms 306ms
@@ -103,8 +103,8 @@ story the timeline mentions an unresponsive daemon and a later failback
 
 story a client link loss of 2 s is an outage even if the group stays
 	web fails over and stays
-	at 200300ms n2 has web GROUP_OBSTACLE with arg[0]=PREREQ_NO_LINK arg[1]=300ms
-	at 202s n2 has web GROUP_CLEAR with arg[0]=PREREQ_NO_LINK arg[1]=2s; explain g0
+	at 200300ms n2 has web PREREQUISITE_UNMET with arg[0]=PREREQ_NO_LINK arg[1]=300ms
+	at 202s n2 has web PREREQUISITE_MET with arg[0]=PREREQ_NO_LINK arg[1]=2s; explain g0
 	title = "clients could not reach group web on n2 for at least 2 s"; down_us = 0; up_us = 2s
 	tell(g0,records[n - 2].number) = 0; up_us = 2s # the loss belongs to the same timeline
 	list() > 1; rows[0].outage_us = 2s; not rows[0].planned
@@ -113,8 +113,8 @@ story a client link loss of 2 s is an outage even if the group stays
 
 story the switch forwards 8 s after the carrier has returned
 	web fails over and stays
-	at 200300ms n2 has web GROUP_OBSTACLE with arg[0]=PREREQ_NO_LINK arg[1]=300ms
-	at 202s n2 has web GROUP_CLEAR with arg[0]=PREREQ_NO_LINK arg[1]=2s
+	at 200300ms n2 has web PREREQUISITE_UNMET with arg[0]=PREREQ_NO_LINK arg[1]=300ms
+	at 202s n2 has web PREREQUISITE_MET with arg[0]=PREREQ_NO_LINK arg[1]=2s
 	at 210s n2 logs GATEWAY_RECOVERED of n2 with arg[0]=7950ms; explain g0
 	title = "clients could not reach group web on n2 for about 10 s"; up_us = 10s
 	the last evidence has "did not respond to n2 for"
@@ -144,7 +144,7 @@ story wall clocks and later reboots do not affect the timeline
 
 story a one-way link loss is dated by the affected node, ignoring earlier losses
 	at 1s n0 has web GROUP_ONLINE; at 5300ms n0 misses n1
-	at 5400ms n1 logs NODE_STALL_EXPIRED of n0; at 7s n0 logs NODE_HEARD of n1
+	at 5400ms n1 logs NODE_STALL_EXPIRED of n0; at 7s n0 logs NODE_REACHABLE of n1
 	at 10300ms n0 misses n1; at 10330ms n0 logs LEASE_REFUSED
 	at 10340ms n1 assigns g0 to n2 from n0 for FAILOVER; at 10350ms n2 has web GROUP_ONLINE
 	explain g0; title contains "group web failed over from n0 to n2 in 2"
@@ -152,12 +152,12 @@ story a one-way link loss is dated by the affected node, ignoring earlier losses
 
 story fencing steps appear in the timeline, and a failed attempt is evidence
 	web fails over
-	at 100310ms n1 logs FENCE_ORDERED of n0 with arg[0]=1
+	at 100310ms n1 logs FENCE_REQUESTED of n0 with arg[0]=1
 	at 100311ms n1 logs FENCE_STARTED of n0 with arg[0]=1
 	at 100330ms n1 logs FENCE_FAILED of n0 with arg[0]=1 arg[1]=1 text="bmc1: no answer"
 	at 100370ms n1 logs FENCE_CONFIRMED of n0 with arg[0]=2
 	at 100371ms n1 logs FENCE_CONFIRMED of n2; explain g0
-	step FENCE_ORDERED of n1 is "fencing requested"
+	step FENCE_REQUESTED of n1 is "fencing requested"
 	step FENCE_FAILED of n1 is "fencing attempt failed"
 	step FENCE_CONFIRMED of n1 is "confirmed off"; 1 steps have event.id EVENT_FENCE_CONFIRMED
 	some i in 0..6: $i < n_evidence and evidence[$i] contains "bmc1: no answer"
@@ -166,7 +166,7 @@ story the state of an unfinished fence request is derived from its events
 	for time,id in 1s,STARTED 1100ms,FAILED 1200ms,CONFIRMED: at $time n1 logs FENCE_$id of n0
 	# A completed fence request is not reported.
 	call tell_fence n0; fence.since_wall_us = 0; fence.failed = ""
-	at 5s n1 logs FENCE_ORDERED of n0; at 5001ms n1 logs FENCE_STARTED of n0
+	at 5s n1 logs FENCE_REQUESTED of n0; at 5001ms n1 logs FENCE_STARTED of n0
 	at 5002ms n2 logs FENCE_FAILED of n1
 	for time,try in 6001ms,1 6002ms,2
 		at $time n1 logs FENCE_FAILED of n0 with arg[0]=1 arg[1]=$try arg[2]=20s \
@@ -175,7 +175,7 @@ story the state of an unfinished fence request is derived from its events
 	fence.since_wall_us = (CLOCKS[n0].wall_us + 5s)
 	fence.failed_wall_us = (CLOCKS[n0].wall_us + 6002ms)
 	call tell_fence n2; fence.since_wall_us = 0
-	at 7s n1 logs FENCE_BY_PERSON of n0; call tell_fence n0; fence.failed = ""
+	at 7s n1 logs FENCE_MANUAL_CONFIRM of n0; call tell_fence n0; fence.failed = ""
 
 story the timeline of a blocked group ends with the reason, until it is placed again
 	at 1s n1 assigns g0 to n0 for START; at 1010ms n0 has web GROUP_ONLINE

@@ -9,8 +9,8 @@ story a lost owner is taken over only after its fencing is confirmed (X1, X5, Q2
 	power off n0; within 500ms a device is busy
 	n1 is fencing n0; n1.fence[n0].state = FENCE_RUNNING # the coordinator executes the fencing
 	during 49ms g0 nowhere; no event FENCE_CONFIRMED
-	within 100ms g0 on n1; 1 power-off in total; event FENCE_ORDERED once; event FENCE_CONFIRMED once
-	last FENCE_CONFIRMED has arg[2] life; last PROOF has arg[0] DOWN_FENCED
+	within 100ms g0 on n1; 1 power-off in total; event FENCE_REQUESTED once; event FENCE_CONFIRMED once
+	last FENCE_CONFIRMED has arg[2] life; last TAKEOVER_SAFE has arg[0] DOWN_FENCED
 	wait 5s; 1 power-off in total # the node is not fenced a second time
 	n2.fence[n0].off_incarnation = life # n2 has learned of the confirmation too (X6)
 
@@ -23,17 +23,17 @@ story storage fencing also waits for the lease, as the node keeps its addresses 
 	set strict=no device_us=1ms; for n in all: give $n storage_levels={0}
 	bring it up; freeze n0; within 200ms a device is busy
 	wait 10ms; event FENCE_CONFIRMED once; n0 is leased; not g0 on n1
-	within 500ms g0 on n1; last PROOF has arg[0] DOWN_STORAGE_FENCED; not n0 is leased; n0 is up
+	within 500ms g0 on n1; last TAKEOVER_SAFE has arg[0] DOWN_STORAGE_FENCED; not n0 is leased; n0 is up
 	# Only the fenced node itself may restore its storage access (X14).
 	wait 1s; ons[n0] = 0; 1 power-off in total
 	thaw n0; wait 5s; g0 on n1; n0.lease_valid
 
 story a node that has left gracefully is not fenced (Q3)
 	3 nodes that fence; n0 leaves; within 500ms g0 on n1
-	wait 3s; n0 is down; no power-off; no event FENCE_ORDERED
+	wait 3s; n0 is down; no power-off; no event FENCE_REQUESTED
 
 story a node is not fenced if none of its groups must fail over (X1)
-	3 nodes that fence; power off n2; during 3s g0 on n0; no power-off; no event FENCE_ORDERED
+	3 nodes that fence; power off n2; during 3s g0 on n0; no power-off; no event FENCE_REQUESTED
 
 story no node is fenced while no group should run (X1)
 	3 nodes that fence; n1 requests GROUP_STOP of g0 -> ACCEPTED
@@ -51,7 +51,7 @@ story without a device an admin must confirm, which a reachable node rules out (
 	n1 submits FENCE_CONFIRM for n1; reply BAD_TARGET
 	power off n0; during 5s g0 nowhere; no power-off
 	n2 submits FENCE_CONFIRM for n0; reply ACCEPTED # any member accepts the confirmation
-	within 200ms g0 on n1; event FENCE_BY_PERSON once; n2.fence[n0].confirmed_by_admin
+	within 200ms g0 on n1; event FENCE_MANUAL_CONFIRM once; n2.fence[n0].confirmed_by_admin
 
 # ---- commands that would need a down confirmation ----
 
@@ -130,7 +130,7 @@ story a node that is reachable again before the device acts stays on (X3)
 
 story a node that can only send reports its groups stopped and is not fenced (X3, Q5)
 	3 nodes that fence; n0 is isolated and a slow device is busy
-	restore n0 to n1; restore n0 to n2; within 1s g0 on n1; last PROOF has arg[0] DOWN_RELEASED
+	restore n0 to n1; restore n0 to n2; within 1s g0 on n1; last TAKEOVER_SAFE has arg[0] DOWN_RELEASED
 	wait 5s; n0 is up; cancels[n1] = 1; 1 power-off in total
 
 story a reachable node whose stop hangs is fenced after a grace period (X3a)

@@ -109,11 +109,11 @@ condition $n is in an epoch of its own: ($n.view.epoch >> 20) % NODES_MAX = $n
 
 story an admin's confirmation replaces fencing, and starts a disjoint epoch range (X11)
 	2 nodes that fence
-	n0 submits FENCE_CONFIRM for n1; reply TARGET_UP; no event FENCE_BY_PERSON
+	n0 submits FENCE_CONFIRM for n1; reply TARGET_UP; no event FENCE_MANUAL_CONFIRM
 	let before = n0.view.epoch; power off all; boot n1; during 3s g0 nowhere
 	n1 submits FENCE_CONFIRM for n1; reply BAD_TARGET
 	n1 submits FENCE_CONFIRM for n0; reply ACCEPTED; within 5s g0 on n1
-	event FENCE_BY_PERSON once; n1.fence[n0].confirmed_by_admin; no power-off
+	event FENCE_MANUAL_CONFIRM once; n1.fence[n0].confirmed_by_admin; no power-off
 	n1 is in an epoch of its own; (n1.view.epoch - before) >= (1 << 19)
 	# The other node returns after all, and learns the group's current state.
 	boot n0; during 3s g0 on n1; n0.view.members = {n0,n1}

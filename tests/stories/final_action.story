@@ -70,7 +70,7 @@ story a failed start stops the node's cluster service until the next command
 
 story a reboot follows a clean stop of the groups
 	r1 fails for good on n0, and calls for REBOOT
-	power[n0] = FINAL_REBOOT; n0 runs none of r0 r2; g0 is online on n1; no event NODE_SILENT
+	power[n0] = FINAL_REBOOT; n0 runs none of r0 r2; g0 is online on n1; no event NODE_UNREACHABLE
 
 story a forceful action is taken immediately, and once per attempt
 	two groups on 3 nodes; r1 will not stop on n0, and calls for PANIC

@@ -15,11 +15,11 @@ story a daemon can be absent for two seconds on any node without any effect
 		kill -9 $n; during 2s n0 holds the group; $other takes $n for UNRESPONSIVE
 		resume $n; during 2s n0 holds the group; $other takes $n for MEMBER
 		$n.incarnation = life; $n.view.epoch = epoch; starts = 0; n_stopped = 0
-		no event NODE_SILENT VIEW_INSTALLED NODE_RESTARTED
+		no event NODE_UNREACHABLE VIEW_INSTALLED NODE_RESTARTED
 
 story a node whose daemon does not return fails exactly when the stall timeout expires
 	3 nodes that may stall for 1s; kill -9 n0
-	not within 900ms g0 on n1; no event NODE_SILENT
+	not within 900ms g0 on n1; no event NODE_UNREACHABLE
 	within 300ms g0 on n1; event NODE_STALL_EXPIRED 2 times
 	resume n0 # a real daemon would find no lease in the kernel, and would not resume
 	wait 500ms; not n0 runs r0; g0 on n1
@@ -49,7 +49,7 @@ story the lost actions of an interrupted step are made up for
 		n2 submits GROUP_MOVE of g0 to n1; let latest = (now.us + 100ms)
 		while not frozen[$n] and now.us < latest: wait 1ms
 		kill -9 $n; wait 500ms
-		resume $n; within 1s g0 on n1; no event NODE_SILENT
+		resume $n; within 1s g0 on n1; no event NODE_UNREACHABLE
 
 define n0 refuses with $error if $field is $value
 	let was = $field; set $field=$value; resume(n0) = -$error; set $field=was
@@ -76,7 +76,7 @@ story a reboot command is completed even if the daemon is killed meanwhile
 
 story the core state is position-independent
 	3 nodes that may stall for 5s; call place_elsewhere n0; wait 1s
-	g0 on n0; no event NODE_SILENT; n_stopped = 0
+	g0 on n0; no event NODE_UNREACHABLE; n_stopped = 0
 
 # ---- O4 ----
 

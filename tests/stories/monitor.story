@@ -160,9 +160,9 @@ story recovery counters are reset after the monitor has been healthy for long en
 	m0 reports CAUTION on n0 # not healthy for long enough: the period restarts
 	m0 reports NORMAL on n0; wait 40s; its restarts are 1
 	m0 finds an error on n0; its restarts are 2
-	m0 reports NORMAL on n0; wait 59s; no event MONITOR_FORGOT
-	wait 2s; event MONITOR_FORGOT once; last MONITOR_FORGOT has arg[1] 2; its restarts are 0
-	wait 100s; event MONITOR_FORGOT once
+	m0 reports NORMAL on n0; wait 59s; no event FAIL_COUNT_EXPIRED
+	wait 2s; event FAIL_COUNT_EXPIRED once; last FAIL_COUNT_EXPIRED has arg[1] 2; its restarts are 0
+	wait 100s; event FAIL_COUNT_EXPIRED once
 
 story resuming a monitor clears its counters
 	m0 watches r1; m0 finds an error on n0; its restarts are 1

@@ -37,19 +37,19 @@ story a failover is as fast with heartbeat offload as without
 story a prober that stalls keeps its lease and its group
 	for phase in 0..10ms/190us
 		3 nodes that are idle; wait $phase; freeze n0; during 100ms n0 holds the group
-		n1 takes n0 for UNRESPONSIVE; no event NODE_SILENT LEASE_EXPIRED
+		n1 takes n0 for UNRESPONSIVE; no event NODE_UNREACHABLE LEASE_EXPIRED
 
 # All nodes can pause together on a busy virtualization host.
 story idle nodes keep their leases when all nodes pause briefly (K22)
 	for phase in 0..9ms/1ms
 		3 nodes that are idle; wait $phase; the clock jumps by 18ms
-		during 100ms n0 holds the group; no event NODE_SILENT LEASE_EXPIRED
+		during 100ms n0 holds the group; no event NODE_UNREACHABLE LEASE_EXPIRED
 
 story no node is declared unreachable when all nodes pause until their leases expire
 	for time in 20ms..60ms/1500us
 		3 nodes that are idle; the clock jumps by $time
 		n1 gets TICK # the idle node n1 wakes up before the node that probes it
-		wait 100ms; no event NODE_SILENT
+		wait 100ms; no event NODE_UNREACHABLE
 
 story a lost idle node is detected in time, and no node sleeps while it is missing
 	3 nodes that are idle; isolate n2
@@ -63,7 +63,7 @@ story an idle node that stalls gets the full stall timeout
 
 story a cut link between idle nodes is detected
 	3 nodes that are idle; cut n1 n2
-	during (config.offload_interval_us + 100ms) n0 holds the group; seen[EVENT_NODE_SILENT] >= 2
+	during (config.offload_interval_us + 100ms) n0 holds the group; seen[EVENT_NODE_UNREACHABLE] >= 2
 
 story no node sleeps if one kernel lacks BPF timers
 	3 nodes that are idle; set kernels().no_timers[n2]=yes; wait 100ms

@@ -17,9 +17,9 @@ define n1 takes over: within 100ms g0 on n1
 story connected nodes do not need the disk
 	started; n0.disk.state = QDISK_STATE_OK; n0.disk.writers = {n1}; no node has the disk lock
 	cut all from the disk; during 1s g0 on n0
-	n0.disk.state = QDISK_STATE_LOST; event DISK_LOST 2 times
+	n0.disk.state = QDISK_STATE_LOST; event QUORUM_DISK_LOST 2 times
 	reconnect all to the disk; during 200ms g0 on n0
-	event DISK_BACK 2 times; no event DISK_HELD
+	event QUORUM_DISK_RECOVERED 2 times; no event DISK_LOCK_ACQUIRED
 
 story a lost owner is taken over
 	started; power off n0; n1 takes over; during 1s g0 on n1
@@ -28,7 +28,7 @@ story the owner keeps running when the other node is lost
 	started; power off n1; during 1s g0 on n0; n0 has the disk lock
 
 story the owner keeps running when the link is lost
-	started; cut n0 n1; during 1s g0 on n0; event DISK_SEEN 2 times
+	started; cut n0 n1; during 1s g0 on n0; event DISK_HEARTBEAT_ONLY 2 times
 	restore n0 n1; during 1s g0 on n0; no node has the disk lock
 
 story an owner that has neither the link nor the disk is taken over
@@ -91,7 +91,7 @@ story a node is stopped only if the remaining half can continue with the disk (O
 story a node is told to reboot if only its failed stop blocks the takeover (B13)
 	started; set fail_stop[n0]=yes; n0 submits GROUP_MOVE of g0 to n1; wait 200ms
 	cut n0 n1; wait 1s
-	event DISK_ORDERED once; event DISK_ORDER once; power[n0] = FINAL_REBOOT
+	event POISON_PILL_SENT once; event POISON_PILL_RECEIVED once; power[n0] = FINAL_REBOOT
 
 # ---- B3: cloned, shared or rolled-back disks ----
 
@@ -101,11 +101,11 @@ define set the disk back to the copy: for n in all: set slot[$n]=copy[$n]
 story a foreign write to a node's slot is only reported while the nodes are connected (B3)
 	started; set doubled[n0]=yes; during 500ms g0 on n0
 	n0.disk.state = QDISK_STATE_SLOT_CONFLICT; n1.disk.state = QDISK_STATE_OK
-	event DISK_NAME_TAKEN once; last DISK_NAME_TAKEN has arg[0] 99
+	event DUPLICATE_NODE once; last DUPLICATE_NODE has arg[0] 99
 
 story a node that uses a clone of the disk can be stopped for repair (B3a)
 	started; copy the disk; set uses_copy[n1]=yes; during 500ms g0 on n0
-	event DISK_OTHER 2 times; not n0 has the disk lock
+	event QUORUM_DISK_MISMATCH 2 times; not n0 has the disk lock
 	n0 submits NODE_STOP for n1; during 500ms g0 on n0; n0 has the disk lock
 
 story two nodes never hold the lock after the disk is rolled back to a snapshot (B3b)
@@ -118,7 +118,7 @@ story two nodes never hold the lock after the disk is rolled back to a snapshot 
 story the lock holder rewrites its shared records after the disk is rolled back
 	started; power off n1; wait 300ms
 	wait until n0 is at the disk; set round[n0].at=HA_TIME_NEVER is_shared[n0]=no
-	n0 gets DISK round=round[n0].action.disk.round result=-ESTALE; event DISK_OLDER once
+	n0 gets DISK round=round[n0].action.disk.round result=-ESTALE; event QUORUM_DISK_REVERTED once
 	during 500ms g0 on n0; is_shared[n0]; n0 has the disk lock
 
 # ---- both machines are reinstalled, and the disk is kept ----

@@ -69,7 +69,7 @@ story there is no final action if the peer could not continue alone (F2)
 
 story a stalled node does not conclude that its peer wrote nothing to the disk (B3a)
 	2 nodes with a disk; freeze n0; power off n1; wait 1s
-	thaw n0; within 1s g0 on n0; no event DISK_OTHER
+	thaw n0; within 1s g0 on n0; no event QUORUM_DISK_MISMATCH
 
 story a used disk works with new state directories on all nodes
 	disk cluster of 2
@@ -89,7 +89,7 @@ story no node is fenced or rebooted if each runs a group and lease expiry is suf
 	add group g1 like g0 with nodes=[n1,n0]; add resource r2 like r0 with group=g1
 	start all; n1 runs r2
 	cut n0 n1; wait 1s; n0 runs r2 or n1 runs r0
-	no event DISK_ORDERED; no power-off
+	no event POISON_PILL_SENT; no power-off
 
 story a node that is only fenced from storage keeps the disk lock until it expires
 	two nodes with a disk and devices; for n in all: give $n storage_levels={0}
@@ -112,7 +112,7 @@ define n1 is asked to exit after stopping its groups
 	two nodes with a disk and devices; set unable[n0]=yes unable[n1]=yes
 	configure takeover=TAKEOVER_FENCE fence_retry_wait_us=500ms; start all; move g0 to n1
 	cut n1 from the disk; wait 300ms
-	cut n0 n1; wait 500ms; event DISK_ORDERED once
+	cut n0 n1; wait 500ms; event POISON_PILL_SENT once
 	reconnect n1 to the disk; wait 300ms
 
 story a node that runs nothing ignores a reboot request on the disk (B13)

@@ -27,4 +27,4 @@ story each member of a half needs the disk lock, or hands its groups to another 
 story a node that runs nothing is not forced to reboot (B13)
 	2 nodes with a disk; start all; cut n0 n1; wait 300ms; not n1.lease_valid
 	clear order[n1]; set order[n1].incarnation=n1.incarnation order[n1].by=n0
-	wait 300ms; no event DISK_ORDER; power[n1] = FINAL_NONE
+	wait 300ms; no event POISON_PILL_RECEIVED; power[n1] = FINAL_NONE

@@ -166,9 +166,9 @@ story a longer lease waits for the disk write (P4), and a shorter one takes effe
 	slow disk on n1; all take it; wait 500ms
 	n0.cluster.lease_us = 80ms; n0.cluster.timeout_us = 60ms
 	n1.cluster.lease_us = 40ms; n1.cluster.timeout_us = 30ms
-	quick disk on n1; wait 500ms; n1.cluster.lease_us = 80ms; no event NODE_SILENT LEASE_EXPIRED
+	quick disk on n1; wait 500ms; n1.cluster.lease_us = 80ms; no event NODE_UNREACHABLE LEASE_EXPIRED
 	configure config_hash=HASH_OLD timeout_us=30ms lease_us=40ms; all take it; wait 1s
-	n1.cluster.lease_us = 40ms; disk[n1].lease_max_us = 40ms; no event NODE_SILENT LEASE_EXPIRED
+	n1.cluster.lease_us = 40ms; disk[n1].lease_max_us = 40ms; no event NODE_UNREACHABLE LEASE_EXPIRED
 
 # ---- new monitors may be misconfigured ----
 

@@ -171,7 +171,7 @@ define the final action is due: wait a moment; m0 finds an error on n0; wait 1s
 
 story the final action reboots a node gracefully
 	all that m0 can do is to reboot; the final action is due
-	power[n0] = FINAL_REBOOT; n0 runs none of r0 r2; g0 on n1; no event NODE_SILENT
+	power[n0] = FINAL_REBOOT; n0 runs none of r0 r2; g0 on n1; no event NODE_UNREACHABLE
 
 story a node does not reboot if no other node is healthy
 	all that m0 can do is to reboot; the others are unhealthy; the final action is due

@@ -79,7 +79,7 @@ define n0 is overtaken, and gives the group to $heir rather than $other
 	call delay_vectors n1 n0 200ms; cut n1 to n0
 	within 150ms n1.lease_valid and n1.view.members = {n1,n2}
 	restore n0 to $heir
-	within 200ms last PROOF has origin n0 and last PROOF has arg[0] DOWN_RELEASED
+	within 200ms last TAKEOVER_SAFE has origin n0 and last TAKEOVER_SAFE has arg[0] DOWN_RELEASED
 	last GROUP_PLACED has node $heir
 
 story a node that has accepted a newer view starts nothing from an older record (G1)
@@ -109,4 +109,4 @@ story each late heartbeat causes a warning, not just the first one
 	boot all; within 500ms g0 on n0
 	for count in 1..3
 		wait 100ms; cut n0 to n1; wait 20ms; restore n0 to n1; wait 50ms
-		no event NODE_SILENT; event NODE_LATE $count times
+		no event NODE_UNREACHABLE; event NODE_LATE $count times

@@ -88,7 +88,7 @@ story a switch is undone when the other site is lost before it has all data
 	A is active; set incomplete=yes; wait 1s
 	A requests DEMOTE -> ACCEPTED; nobody serves within 1s
 	B is lost; A serves within 12s; A serves for 1s
-	cluster(A).last[EVENT_SITE_UNDONE].arg[0] = SITE_UNDO_AWAY
+	cluster(A).last[EVENT_SITE_SWITCH_ABORTED].arg[0] = SITE_UNDO_AWAY
 
 # The member's site lease is still valid during the handover, so the member tries to renew it.
 story a member that misses the handover of the active role does not disturb it
@@ -152,7 +152,7 @@ story site B learns that A is active even if A is configured with a different et
 story the active site continues on the peer-site lease, and no switch is possible
 	A is active; set down=yes fails_over=yes; A serves for 5s
 	look(A,n0).by_peer_lease; B knows who is active
-	cluster(A).last[EVENT_SITE_BY_WORD].id = EVENT_SITE_BY_WORD
+	cluster(A).last[EVENT_SITE_PEER_LEASE].id = EVENT_SITE_PEER_LEASE
 	A requests PROMOTE -> NOTHING_TO_DO; A requests DEMOTE -> NOT_READY
 	B forces PROMOTE -> NOT_READY
 	set down=no; A serves for 2s; not look(A,n0).by_peer_lease; A hands over to B

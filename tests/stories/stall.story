@@ -6,14 +6,14 @@ story a kernel path that appears or disappears is logged once, and changes nothi
 	cluster of 3; boot with kernels and a stall timeout of 5s
 	the kernel of n2 answers nothing; wait 3s
 	# The kernels of n0 and n1 are each logged by two peers.
-	event KERNEL_UP 4 times; no event KERNEL_DOWN
+	event RESPONDER_UP 4 times; no event RESPONDER_DOWN
 	n0.n1.kernel_paths = 1; n0.n1.kernel_known; n0.n1.kernel_rtt_us = (2 * DELAY_US)
 	n0.n2.kernel_paths = 0; not n0.n2.kernel_known
 	drop probes and replies from n0 to n1; wait 1s
-	event KERNEL_DOWN 2 times # both ends log it: n0's probes and n0's replies are lost
-	last KERNEL_DOWN has arg[0] 0; last KERNEL_DOWN has arg[1] between 30ms 40ms
-	n0 takes n1 for MEMBER; no event NODE_SILENT LINK_DOWN
-	clear kernels().lose; wait 1s; event KERNEL_UP 6 times; event KERNEL_DOWN 2 times
+	event RESPONDER_DOWN 2 times # both ends log it: n0's probes and n0's replies are lost
+	last RESPONDER_DOWN has arg[0] 0; last RESPONDER_DOWN has arg[1] between 30ms 40ms
+	n0 takes n1 for MEMBER; no event NODE_UNREACHABLE LINK_DOWN
+	clear kernels().lose; wait 1s; event RESPONDER_UP 6 times; event RESPONDER_DOWN 2 times
 
 story a stalled owner keeps its lease and its group
 	3 nodes that may stall for 10s; let epoch = n1.view.epoch
@@ -21,7 +21,7 @@ story a stalled owner keeps its lease and its group
 	last NODE_STALLED has node n0; last NODE_STALLED has arg[0] between 15ms 45ms
 	last NODE_STALLED has arg[1] 10s; last NODE_STALLED has arg[2] 1
 	during 5s n0 holds the group
-	event NODE_STALLED 2 times; no event NODE_SILENT VIEW_ACCEPTED
+	event NODE_STALLED 2 times; no event NODE_UNREACHABLE VIEW_ACCEPTED
 	n1 takes n0 for UNRESPONSIVE; n1.n0.unresponsive_us between 5s 5100ms; n1.n2.unresponsive_us = 0
 	thaw n0; wait 100ms; during 1s n0 holds the group
 	event LEASE_KEPT once; last LEASE_KEPT has arg[0] between 5s 5100ms
@@ -42,7 +42,7 @@ story the group fails over when a stall has expired
 	freeze n0; within 1s event NODE_STALL_EXPIRED; (now.us - since) between 285ms 305ms
 	last NODE_STALL_EXPIRED has arg[0] between 300ms 301ms
 	last NODE_STALL_EXPIRED has arg[1] 300ms
-	event NODE_SILENT once # the event that external tools watch for
+	event NODE_UNREACHABLE once # the event that external tools watch for
 	n0 holds the group; within 100ms g0 on n1; not n0 holds the group
 	n0 runs r0 # the frozen daemon has not stopped the resource
 	# The daemon wakes up and finds that its kernel was refused the lease (K5).
@@ -57,7 +57,7 @@ story the lease of a stalled and isolated node expires without a refusal
 
 story without a stall timeout, a stalled node fails as fast as without a BPF datapath
 	3 nodes that may stall for 0
-	freeze n0; within 45ms event NODE_SILENT; no event NODE_STALLED
+	freeze n0; within 45ms event NODE_UNREACHABLE; no event NODE_STALLED
 
 # ---- Q6: addresses that the kernel blocks ----
 
@@ -72,13 +72,13 @@ story a takeover skips the lease wait if the kernel confirms that it blocks the 
 	a group of nothing but addresses
 	freeze n0; the kernel of n0 finds no daemon; wait until n0 has lost it
 	within 40ms g0 on n1; (now.us - last_held) between 0 5ms
-	event PROOF once; last PROOF has arg[0] DOWN_FIPS_BLOCKED
+	event TAKEOVER_SAFE once; last TAKEOVER_SAFE has arg[0] DOWN_FIPS_BLOCKED
 	thaw n0; wait 1s; n1 holds the group; not n0 runs r0
 
 story a lease update that the daemon writes late after a stall has no effect (K5)
 	a group of nothing but addresses
 	let generation = generation_of(n0); let epoch = kernels().node[n0].installed
-	freeze n0; within 1s event PROOF
+	freeze n0; within 1s event TAKEOVER_SAFE
 	call write_lease n0 (generation + 2) (now.us + 1s) epoch; not n0 holds the group
 
 story blocked addresses also confirm a node down after a stall
@@ -100,7 +100,7 @@ story there is no such confirmation if the kernel's reply does not reach the coo
 define after $phase n0 is cut off and found silent
 	settle; wait $phase; clear events
 	isolate n0; let since = now.us
-	within 200ms event NODE_SILENT; no event NODE_STALLED
+	within 200ms event NODE_UNREACHABLE; no event NODE_STALLED
 
 story a node that dies completely is detected as fast as without a BPF datapath
 	for phase in 0..10ms/700us
@@ -110,7 +110,7 @@ story a node that dies completely is detected as fast as without a BPF datapath
 		after $phase n0 is cut off and found silent; (now.us - since) = without
 
 define n0 is found silent and stays so
-	within 45ms event NODE_SILENT; last NODE_SILENT has node n0; no event NODE_STALLED
+	within 45ms event NODE_UNREACHABLE; last NODE_UNREACHABLE has node n0; no event NODE_STALLED
 	wait 200ms; n1 takes n0 for UNREACHABLE # a running kernel does not replace heartbeats
 
 story a node that only loses its heartbeats is not stalled
@@ -134,7 +134,7 @@ story a node whose kernel does not answer is not stalled
 define n0 has been stalled for a while
 	3 nodes that may stall for 10s; freeze n0; wait 500ms; n1 takes n0 for UNRESPONSIVE
 define its stall is not waited out
-	within 45ms event NODE_SILENT; no event NODE_STALL_EXPIRED; within 200ms g0 on n1
+	within 45ms event NODE_UNREACHABLE; no event NODE_STALL_EXPIRED; within 200ms g0 on n1
 
 story a stall ends when the kernel stops answering too
 	n0 has been stalled for a while; the kernel of n0 answers nothing
@@ -148,7 +148,7 @@ story a daemon that has announced its stop is not reported as stalled
 	2 nodes that may stall for 10s; set force=yes; n0 submits NODE_STOP for n1
 	while n1.mode != NODE_MODE_STOPPED: wait 100us
 	while n0.n1.mode != NODE_MODE_STOPPED: wait 10us
-	freeze n1; wait 300ms; no event NODE_STALLED NODE_SILENT; n0 takes n1 for LEFT
+	freeze n1; wait 300ms; no event NODE_STALLED NODE_UNREACHABLE; n0 takes n1 for LEFT
 
 story a new incarnation is a restart, not the end of a stall
 	3 nodes that may stall for 10s; freeze n1; wait 300ms; n0 takes n1 for UNRESPONSIVE
@@ -156,7 +156,7 @@ story a new incarnation is a restart, not the end of a stall
 	during 1s n0 holds the group; n0 takes n1 for MEMBER
 
 story an unreachable node that also stalls stays unreachable until a heartbeat arrives
-	2 nodes that may stall for 10s; drop heartbeats from n0 to n1; within 45ms event NODE_SILENT
+	2 nodes that may stall for 10s; drop heartbeats from n0 to n1; within 45ms event NODE_UNREACHABLE
 	freeze n0; wait 200ms; no event NODE_STALLED; n1 takes n0 for UNREACHABLE
 	n1.view.members = {n0,n1} # the kernel of n0 keeps granting n1's lease
 
@@ -177,7 +177,7 @@ story the wait for an intermittently running node whose heartbeats are lost is b
 story a node that has resumed but whose heartbeats are lost is unreachable
 	3 nodes that may stall for 10s; freeze n1; wait 500ms
 	drop heartbeats from n1 to n0 n2; thaw n1; wait 20ms; n0 takes n1 for UNRESPONSIVE
-	within 15ms event NODE_SILENT; no event NODE_RESUMED
+	within 15ms event NODE_UNREACHABLE; no event NODE_RESUMED
 
 story a stalled node outside the view is not waited for
 	cluster of 3; boot with kernels and a stall timeout of 60s
@@ -188,7 +188,7 @@ story a daemon's own stall does not count against its peers' timeouts (D3)
 	3 nodes that may stall for 2s; freeze n0; wait 500ms; freeze n1; wait 1s
 	# n1 has not received any packet since it resumed.
 	thaw n1; wait 0; n1 takes n0 for UNRESPONSIVE
-	wait 100ms; no event NODE_STALL_EXPIRED NODE_SILENT
+	wait 100ms; no event NODE_STALL_EXPIRED NODE_UNREACHABLE
 	n1 takes n0 for UNRESPONSIVE; n0 holds the group
 
 # ---- operations that wait for a stalled node ----

@@ -22,11 +22,11 @@ story a ratio multiplies the timeout and the lease, and ends by itself
 	event RATIO_SET 3 times; last RATIO_SET has arg[0] 10
 	# A stall of 200 ms is now tolerated.
 	for n in all all all n0: $n stalls for 200ms; wait 100ms
-	no event NODE_SILENT LEASE_EXPIRED; n2.view.epoch = epoch; g0 on n0
+	no event NODE_UNREACHABLE LEASE_EXPIRED; n2.view.epoch = epoch; g0 on n0
 	# When the ratio expires, its record is reset too (R3).
 	wait 1min; ratio 1 is in force; n2.cluster.desired.ratio = 1
 	event RATIO_ENDED 3 times; last RATIO_ENDED has arg[0] 10; last RATIO_ENDED has arg[1] 0
-	n1 stalls for 50ms; wait 1s; event NODE_SILENT
+	n1 stalls for 50ms; wait 1s; event NODE_UNREACHABLE
 
 story a ratio and its time have limits
 	started
@@ -62,26 +62,26 @@ story the latest command sets the duration when the ratio stays the same
 story a heartbeat gap that began under the old ratio keeps the old timeout
 	started; n0 sets ratio 10 for 1min; freeze n2; wait 100ms
 	n0 submits RATIO_RESET; wait 100ms; n1.cluster.timeout_us = 30ms; n0 hears n2; n1 hears n2
-	thaw n2; wait 1s; no event NODE_SILENT; ratio 1 is in force
-	n2 stalls for 60ms; wait 1s; event NODE_SILENT # the new multiplier applies from here on
+	thaw n2; wait 1s; no event NODE_UNREACHABLE; ratio 1 is in force
+	n2 stalls for 60ms; wait 1s; event NODE_UNREACHABLE # the new multiplier applies from here on
 
 story a heartbeat gap keeps the longer local timeout even if the peer never announced it
 	cluster of 3; configure lease_us=400ms; boot all; wait 2s
 	slow disk on n2; n0 sets ratio 10 for 600ms -> NONE
 	n2.cluster.timeout_us = 30ms; n0.cluster.timeout_us = 300ms
 	freeze n2; wait 200ms; n0.cluster.timeout_us = 30ms # the ratio has expired on n0
-	thaw n2; quick disk on n2; wait 1s; no event NODE_SILENT
+	thaw n2; quick disk on n2; wait 1s; no event NODE_UNREACHABLE
 
 story a node that died under a large ratio is detected after it, and its lease is awaited
 	started; n1 sets ratio 5000 for 10s # the timeout is now 150 s and the lease 200 s
-	kill n0; wait 11s; let then = now.us; n1.cluster.timeout_us = 30ms; no event NODE_SILENT
-	wait 61s; event NODE_SILENT 2 times
+	kill n0; wait 11s; let then = now.us; n1.cluster.timeout_us = 30ms; no event NODE_UNREACHABLE
+	wait 61s; event NODE_UNREACHABLE 2 times
 	within 200s g0 on n1; now.us > (then + 180s)
 
 story a longer timeout does not make an unreachable node reachable again
-	started; freeze n2; wait 1s; not n0 hears n2; let before = seen[EVENT_NODE_HEARD]
+	started; freeze n2; wait 1s; not n0 hears n2; let before = seen[EVENT_NODE_REACHABLE]
 	n0 sets ratio 10000 for 1min -> ACCEPTED
-	event NODE_HEARD before times; event LINK_UP 6 times; not n0 hears n2
+	event NODE_REACHABLE before times; event LINK_UP 6 times; not n0 hears n2
 
 story the long lease of an isolated node is still awaited after the ratio decreases
 	started; n1 sets ratio 10 for 1min; isolate n0; let then = now.us
@@ -103,7 +103,7 @@ story an increasing ratio keeps its old value while a disk is slow, and does not
 	started; n0 sets ratio 10 for 1min
 	slow disk on all; n0 sets ratio 20 for 1min -> NONE
 	each n in all: $n.cluster.timeout_us = 300ms
-	n1 stalls for 200ms; wait 100ms; no event NODE_SILENT
+	n1 stalls for 200ms; wait 100ms; no event NODE_UNREACHABLE
 	quick disk on all; wait 1s; ratio 20 is in force
 
 story the longest lease time stays on disk until its grants have expired

@@ -31,12 +31,12 @@ story with two in-sync replicas, the volume moves with its group
 # ---- loss of a replica ----
 
 story writes continue standalone once recorded, and the replica is re-added later (U4)
-	started; no event VOLUME_COPY_LOST
+	started; no event VOLUME_DEGRADED
 	the replicas disconnect; wait 100ms; the record lists {n0}; n0 writes standalone
-	event VOLUME_COPY_LOST once; last VOLUME_COPY_LOST has arg[1] {n1}
+	event VOLUME_DEGRADED once; last VOLUME_DEGRADED has arg[1] {n1}
 	n2.v0.desired.lost_s >= 1000
 	request GROUP_MOVE of g0 to n1 -> STALE_REPLICA
-	the replicas can connect; wait 100ms; the record lists {n0,n1}; event VOLUME_COMPLETE once
+	the replicas can connect; wait 100ms; the record lists {n0,n1}; event VOLUME_IN_SYNC once
 
 story a replica that resynchronized while the volume was stopped is eligible again
 	n0 has continued standalone
@@ -51,8 +51,8 @@ story the owner is not rebooted before the other replica is in sync again
 story writes do not resume before the record is on the disks of a majority (U4a)
 	started; set disk_slow[n1]=yes disk_slow[n2]=yes
 	the replicas disconnect; wait 100ms
-	the record lists {n0}; not n0 writes standalone; no event VOLUME_WAITS
-	wait 10s; event VOLUME_WAITS once
+	the record lists {n0}; not n0 writes standalone; no event VOLUME_BLOCKED
+	wait 10s; event VOLUME_BLOCKED once
 	set disk_slow[n1]=no; call finish_write n1; wait 100ms; n0 writes standalone
 
 story writes resume although a member cannot write its state file (U4)
@@ -130,7 +130,7 @@ story stale data is used on an explicit command (U12)
 	power off n0; set DRBD.whole[n1]=no DRBD.old[n1]=yes; wait 1s; promote n0 -> TARGET_DOWN
 	promote n1 -> ACCEPTED; wait 1s; g0 is online on n1
 	n1 was directed to promote standalone; by_force[n1]
-	n2.v0.desired.lost_s >= 77; event VOLUME_OLD_COPY once
+	n2.v0.desired.lost_s >= 77; event VOLUME_STALE_PROMOTED once
 
 story the volume records survive a restart of all nodes (P5)
 	n0 has continued standalone; power off all; wait 100ms

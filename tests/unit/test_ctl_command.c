@@ -233,10 +233,10 @@ API_TEST(rejection_names_prerequisite)
 	assert_string_equal(message_for_reply(c, REPLY_UNMET_PREREQ),
 			    "group db: cannot run on node n2");
 	assert_string_equal(last_reply_string(&call, "answer"), "obstacle");
-	record_obstacle_event(EVENT_GROUP_OBSTACLE, 1, "no eth7");
+	record_obstacle_event(EVENT_PREREQUISITE_UNMET, 1, "no eth7");
 	assert_string_equal(message_for_reply(c, REPLY_UNMET_PREREQ),
 			    "group db: cannot run on node n2: no eth7");
-	record_obstacle_event(EVENT_GROUP_CLEAR, 1, "no eth7");
+	record_obstacle_event(EVENT_PREREQUISITE_MET, 1, "no eth7");
 	assert_string_equal(message_for_reply(c, REPLY_UNMET_PREREQ),
 			    "group db: cannot run on node n2");
 }

@@ -35,7 +35,7 @@ static struct event make_blank_event(uint16_t id)
 }
 
 /*
- * Reads the event IDs from the text of include/event.h. Each line of the form "EVENT_NODE_HEARD =
+ * Reads the event IDs from include/event.h. Each line of the form "EVENT_NODE_REACHABLE =
  * 200," gives a name and a number.
  */
 static size_t read_header_ids(struct event_info ids[], size_t max)
@@ -143,7 +143,7 @@ static const struct format_case text_cases[] = {
 	{{.id = EVENT_FENCE_ON, .node = 1, .arg = {FENCE_ON_FAILED, 1}, .text = "timeout"},
 	 "node n2 could not be powered on again: timeout",
 	 NULL},
-	{{.id = EVENT_NODE_SILENT, .node = 1, .arg = {300079, 300000, 3}},
+	{{.id = EVENT_NODE_UNREACHABLE, .node = 1, .arg = {300079, 300000, 3}},
 	 "node n2 is unreachable: no heartbeat for 300 ms on any link",
 	 "node #1 is unreachable: no heartbeat for 300 ms on any link"},
 	{{.id = EVENT_AGENT_STALLED, .arg = {UINT64_MAX}},
@@ -160,13 +160,13 @@ static const struct format_case text_cases[] = {
 	{{.id = EVENT_STARTUP_WAIT, .arg = {10000000, 6}},
 	 "waiting up to 10 s for all nodes to join before starting groups. Missing: n2, n3",
 	 "waiting up to 10 s for all nodes to join before starting groups. Missing: #1, #2"},
-	{{.id = EVENT_PROOF,
+	{{.id = EVENT_TAKEOVER_SAFE,
 	  .node = 2,
 	  .epoch = 17,
 	  .arg = {DOWN_LEASE_EXPIRED, 12003, 3, UINT64_MAX}},
 	 "the groups of node n3 can now fail over safely: its lease has expired",
 	 "the groups of node #2 can now fail over safely: its lease has expired"},
-	{{.id = EVENT_PROOF, .node = 40, .arg = {99, 0, 0x100000000}},
+	{{.id = EVENT_TAKEOVER_SAFE, .node = 40, .arg = {99, 0, 0x100000000}},
 	 "the groups of node no node can now fail over safely: unknown",
 	 NULL},
 	{{.id = EVENT_GROUP_PLACED, .node = NODE_NONE, .arg = {CAUSE_ADMIN, 0, 9}},
@@ -209,7 +209,7 @@ static const struct format_case text_cases[] = {
 	 "group web is active on multiple nodes (n1, n2) but should run only on no node. "
 	 "Holdfast is stopping it elsewhere. Check the data of web for corruption",
 	 NULL},
-	{{.id = EVENT_ARBITER_SILENT, .text = "10.0.0.254"},
+	{{.id = EVENT_ARBITER_UNREACHABLE, .text = "10.0.0.254"},
 	 "n1 cannot ping the arbiter 10.0.0.254. Groups keep running, but if one of the two "
 	 "nodes fails while no arbiter is reachable, all groups stop",
 	 NULL},
@@ -270,7 +270,7 @@ static const struct format_case text_cases[] = {
 	  .arg = {REQUEST_CONFIG, 6, 0xabc}},
 	 "command received on n1: config apply",
 	 NULL},
-	{{.id = EVENT_FENCE_ORDERED, .node = 1, .arg = {0, 0, 1203118, 1}},
+	{{.id = EVENT_FENCE_REQUESTED, .node = 1, .arg = {0, 0, 1203118, 1}},
 	 "n1 will fence node n2 so that its groups can fail over. The last heartbeat was 1.2 s "
 	 "ago",
 	 NULL},
@@ -310,13 +310,13 @@ static const struct format_case text_cases[] = {
 	{{.id = EVENT_VIEW_INSTALLED, .arg = {6, 3}},
 	 "n1 has left the cluster, n3 has joined it, and it now consists of n2, n3",
 	 NULL},
-	{{.id = EVENT_GROUP_OBSTACLE,
+	{{.id = EVENT_PREREQUISITE_UNMET,
 	  .node = 1,
 	  .arg = {PREREQ_NO_LINK, 0},
 	  .text = "eth0 is down"},
 	 "clients could not reach group web if it ran on n2: eth0 is down",
 	 NULL},
-	{{.id = EVENT_GROUP_OBSTACLE,
+	{{.id = EVENT_PREREQUISITE_UNMET,
 	  .node = 1,
 	  .arg = {PREREQ_NO_LINK, 99},
 	  .text = "eth0 is down"},
@@ -351,7 +351,7 @@ TEST(every_enum_value_has_a_text)
 	static const struct {
 		uint16_t id;
 		uint8_t arg, first, count;
-	} lists[] = {{EVENT_PROOF, 0, 0, DOWN_COUNT_},
+	} lists[] = {{EVENT_TAKEOVER_SAFE, 0, 0, DOWN_COUNT_},
 		     {EVENT_GROUP_PLACED, 0, 0, CAUSE_COUNT_},
 		     {EVENT_REQUEST_ANSWERED, 2, REPLY_ACCEPTED, REPLY_CODE_COUNT_},
 		     {EVENT_MONITOR_SKIPPED, 1, 0, MONITOR_SKIP_COUNT_}};
@@ -377,8 +377,8 @@ TEST(severity_of_an_event)
 	} cases[] = {
 		{{.id = EVENT_GROUP_BLOCKED, .arg = {GROUP_BLOCK_LIMIT}}, EVENT_ERROR},
 		{{.id = EVENT_GROUP_BLOCKED, .arg = {GROUP_BLOCK_SUSPENDED}}, EVENT_NOTICE},
-		{{.id = EVENT_WAITING_FOR_PROOF, .arg = {80000}}, EVENT_NOTICE},
-		{{.id = EVENT_WAITING_FOR_PROOF}, EVENT_WARNING},
+		{{.id = EVENT_TAKEOVER_WAITING, .arg = {80000}}, EVENT_NOTICE},
+		{{.id = EVENT_TAKEOVER_WAITING}, EVENT_WARNING},
 		{{.id = EVENT_FENCE_CHECK, .arg = {FENCE_CHECK_ERROR}}, EVENT_ERROR},
 		{{.id = EVENT_FENCE_CHECK, .arg = {FENCE_CHECK_NORMAL}}, EVENT_NOTICE},
 		{{.id = EVENT_FENCE_CHECK, .arg = {UINT64_MAX}}, EVENT_WARNING},
@@ -398,12 +398,12 @@ TEST(monitor_of_an_event)
 		struct event event;
 		uint16_t monitor;
 	} cases[] = {
-		{{.id = EVENT_MONITOR_FORGOT, .arg = {3, 1, 1}}, 3},
+		{{.id = EVENT_FAIL_COUNT_EXPIRED, .arg = {3, 1, 1}}, 3},
 		{{.id = EVENT_MONITOR_NORMAL, .arg = {MONITORS_MAX}}, UINT16_MAX},
 		{{.id = EVENT_FINAL_ACTION, .arg = {FINAL_REBOOT, 9}}, 9},
 		{{.id = EVENT_FINAL_ACTION, .arg = {FINAL_REBOOT, UINT16_MAX}}, UINT16_MAX},
 		{{.id = EVENT_GROUP_RESTARTING, .arg = {5}}, 5},
-		{{.id = EVENT_NODE_HEARD, .arg = {5}}, UINT16_MAX},
+		{{.id = EVENT_NODE_REACHABLE, .arg = {5}}, UINT16_MAX},
 		{{.id = 999, .arg = {5}}, UINT16_MAX},
 	};
 

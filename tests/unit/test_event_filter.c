@@ -27,9 +27,9 @@ static int setup(void **state)
 
 TEST(first_contact_events_stay_local, setup)
 {
-	struct event_record heard = record_event(EVENT_NODE_HEARD, 4),
+	struct event_record heard = record_event(EVENT_NODE_REACHABLE, 4),
 			    up = record_event(EVENT_LINK_UP, 4),
-			    kernel = record_event(EVENT_KERNEL_UP, 4),
+			    kernel = record_event(EVENT_RESPONDER_UP, 4),
 			    view = record_event(EVENT_VIEW_INSTALLED, NODE_NONE),
 			    started = record_event(EVENT_AGENT_STARTED, 4);
 
@@ -42,10 +42,10 @@ TEST(first_contact_events_stay_local, setup)
 
 TEST(reconnect_events_are_replicated, setup)
 {
-	struct event_record first = record_event(EVENT_NODE_HEARD, 4),
-			    silent = record_event(EVENT_NODE_SILENT, 4),
-			    again = record_event(EVENT_NODE_HEARD, 4),
-			    other = record_event(EVENT_NODE_HEARD, 5);
+	struct event_record first = record_event(EVENT_NODE_REACHABLE, 4),
+			    silent = record_event(EVENT_NODE_UNREACHABLE, 4),
+			    again = record_event(EVENT_NODE_REACHABLE, 4),
+			    other = record_event(EVENT_NODE_REACHABLE, 5);
 
 	assert_true(event_filter_is_local_only(&met, &first, INCARNATION));
 	assert_false(event_filter_is_local_only(&met, &silent, INCARNATION));
@@ -55,7 +55,7 @@ TEST(reconnect_events_are_replicated, setup)
 
 TEST(old_incarnation_is_replicated, setup)
 {
-	struct event_record old = record_event(EVENT_NODE_HEARD, 4);
+	struct event_record old = record_event(EVENT_NODE_REACHABLE, 4);
 
 	assert_false(event_filter_is_local_only(&met, &old, INCARNATION + 1));
 }

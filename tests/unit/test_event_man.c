@@ -27,7 +27,7 @@ static const char *const head =
 	".Os\n"
 	".Sh NAME\n"
 	".Nm holdfast-events\n"
-	".Nd catalogue of the events of Holdfast\n"
+	".Nd catalogue of Holdfast events\n"
 	".Sh DESCRIPTION\n"
 	"Every automatic action and every change of state of a Holdfast cluster leaves\n"
 	"an event.\n"
@@ -35,11 +35,11 @@ static const char *const head =
 	".Ql holdfast events\n"
 	"and\n"
 	".Ql holdfast explain ,\n"
-	"are kept in a ring on the disk of every node, and go to the journal.\n"
-	"Number and name of an event never change; a retired number is not used again.\n"
+	"are stored in a ring buffer on every node, and are sent to the journal.\n"
+	"The number and name of an event never change, and numbers are not reused.\n"
 	".Pp\n"
 	"An event carries the node that reports it (its origin), the time on the clock\n"
-	"of that node, and what applies of: the node, group and resource it is about,\n"
+	"of that node, and, where applicable, the affected node, group and resource,\n"
 	"up to four arguments, and a text with details.\n"
 	"Arguments are numbers; times are in microseconds, and a mask has bit\n"
 	".Em i\n"
@@ -54,7 +54,7 @@ static const char *const head =
 	".Em notice :\n"
 	"a normal change.\n"
 	".Em info :\n"
-	"a step of one.\n"
+	"an intermediate step.\n"
 	".Pp\n"
 	"In the messages below a word in braces stands for such a value;\n"
 	".Ql {text}\n"
@@ -62,7 +62,7 @@ static const char *const head =
 	".Ql {named}\n"
 	"the text alone, and\n"
 	".Ql {1?a|b}\n"
-	"one of the words, by the number in argument 1.\n"
+	"the alternative that argument 1 selects.\n"
 	".Sh EVENTS\n";
 
 static const char *const tail = ".Sh SEE ALSO\n"
@@ -117,11 +117,14 @@ static void print_text(FILE *f, const char *s)
 static int find_meaning(const struct event_info *row, const char **ret)
 {
 	char mark[32];
-	const char *entry, *end;
+	const char *entry, *end, *next;
 
 	(void)snprintf(mark, sizeof mark, "\n.It %u Sy ", row->id);
 	entry = strstr(page, mark);
 	end = entry ? strstr(entry, "\n.br\nMessage:\n") : NULL;
+	next = entry ? strstr(entry + 1, "\n.It ") : NULL;
+	if (next && (!end || next < end)) /* A new entry has no message yet. */
+		end = next;
 	*ret = end ? strchr(entry + 1, '\n') + 1 : "";
 	return end ? (int)(end + 1 - *ret) : 0;
 }
@@ -149,7 +152,9 @@ static void print_page(FILE *f)
 					       "Membership, quorum and fencing",
 					       "Groups and resources",
 					       "Commands and configuration",
-					       "Monitors"};
+					       "Monitors",
+					       "Volumes and sites",
+					       "Databases and shared disks"};
 	const struct event_info *row;
 	unsigned int chapter = 0;
 
@@ -160,7 +165,7 @@ static void print_page(FILE *f)
 				(void)fputs(".El\n", f);
 			chapter = row->id / 100U;
 			(void)fprintf(f, ".Ss %s\n.Bl -tag -width Ds\n",
-				      chapter < 7 ? chapters[chapter] : "Others");
+				      chapter < 9 ? chapters[chapter] : "Others");
 		}
 		print_event_entry(f, row);
 	}

@@ -17,16 +17,16 @@ static const struct {
 	/* The node fails. */
 	{10000, 0, EVENT_NODE_LATE, 0, true},
 	{10100, 0, EVENT_LINK_DOWN, 0, true},
-	{10100, 300, EVENT_NODE_SILENT, 0, false},
-	{10101, 301, EVENT_NODE_SILENT, 1, true},
+	{10100, 300, EVENT_NODE_UNREACHABLE, 0, false},
+	{10101, 301, EVENT_NODE_UNREACHABLE, 1, true},
 	{10102, 0, EVENT_VIEW_PROPOSED, 0, true},
 	/* It returns, and fails again at once. */
-	{11000, 0, EVENT_NODE_HEARD, 0, false},
-	{11000, 0, EVENT_NODE_HEARD, 1, true},
-	{12000, 300, EVENT_NODE_SILENT, 0, false},
+	{11000, 0, EVENT_NODE_REACHABLE, 0, false},
+	{11000, 0, EVENT_NODE_REACHABLE, 1, true},
+	{12000, 300, EVENT_NODE_UNREACHABLE, 0, false},
 	/* The other node loses contact much later, and nothing ends the wait. */
-	{30000, 300, EVENT_NODE_SILENT, 1, false},
-	{30001, 0, EVENT_WAITING_FOR_PROOF, 0, false},
+	{30000, 300, EVENT_NODE_UNREACHABLE, 1, false},
+	{30001, 0, EVENT_TAKEOVER_WAITING, 0, false},
 };
 
 static bool read_entry(const void *, uint64_t i, struct event_record *ret)

@@ -171,7 +171,7 @@ static void emit_event(struct cluster_sim *w, uint8_t id, unsigned int arg)
 	struct node *node = &w->nodes[id];
 	struct event_record r = {
 		.event = {.at = w->now,
-			  .id = EVENT_NODE_HEARD,
+			  .id = EVENT_NODE_REACHABLE,
 			  .group = UINT16_MAX,
 			  .resource = UINT16_MAX,
 			  .origin = id,

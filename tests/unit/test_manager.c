@@ -73,8 +73,8 @@ static const char *lookup_event_name(void *, enum event_name_kind kind, uint16_t
 static void append_failover_events(void)
 {
 	static const struct event events[] = {
-		{.id = EVENT_VOLUME_COMPLETE, .at = {1000000}},
-		{.id = EVENT_NODE_SILENT, .node = 1, .at = {2000000}},
+		{.id = EVENT_VOLUME_IN_SYNC, .at = {1000000}},
+		{.id = EVENT_NODE_UNREACHABLE, .node = 1, .at = {2000000}},
 		{.id = EVENT_FENCE_STARTED, .node = 1, .at = {2100000}},
 		{.id = EVENT_GROUP_PLACED, .node = 2, .at = {2300000}, .arg = {CAUSE_FAILOVER, 1}},
 	};
@@ -292,7 +292,7 @@ TEST(event_followers_survive_manager_exit, setup, teardown)
 	proc_job_abort(host->jobs, 1); /* the manager is the only job */
 	while (agent_fixture.n_events == 0)
 		run_once(&f);
-	assert_int_equal(agent_fixture.events[0].id, EVENT_MANAGER_ENDED);
+	assert_int_equal(agent_fixture.events[0].id, EVENT_MANAGER_EXITED);
 	append_failover_events();
 	store_wake_event_readers(api.store);
 	for (unsigned int i = 0; i < N_CLIENTS; i++) {

@@ -497,7 +497,7 @@ TEST(unresponsive_manager_is_restarted, setup, teardown)
 	assert_true(program.stop_requested);
 	submit_request(&second, QUEUE_ADMIN, 2);
 	simulate_manager_exit();
-	assert_int_equal(newest.event.id, EVENT_MANAGER_ENDED);
+	assert_int_equal(newest.event.id, EVENT_MANAGER_EXITED);
 	assert_string_equal(newest.event.text, "it did not answer");
 	simulate_manager_start();
 	reply_and_exit(accept_request(1));

@@ -116,14 +116,14 @@ ARBITER_TEST(state_follows_ping_replies)
 	/* One reachable arbiter is enough. */
 	shell_there(f->net, "ip addr del 10.0.0.2/24 dev right");
 	await_state(f, 0, ARBITER_UNREACHABLE);
-	assert_int_equal(f->w.events[0].id, EVENT_ARBITER_SILENT);
+	assert_int_equal(f->w.events[0].id, EVENT_ARBITER_UNREACHABLE);
 	assert_string_equal(f->w.events[0].text, "10.0.0.2");
 	(void)drain_arbiter_events(f);
 	UNTIL (drain_arbiter_events(f) > 0)
 		run_for_ms(f, 10);
 	shell_there(f->net, "ip addr add 10.0.0.2/24 dev right");
 	await_state(f, 0, ARBITER_REACHABLE);
-	assert_int_equal(f->w.events[1].id, EVENT_ARBITER_ANSWERS);
+	assert_int_equal(f->w.events[1].id, EVENT_ARBITER_REACHABLE);
 	/* An arbiter that remains in a new configuration keeps its state. */
 	f->config.arbiters = one;
 	arbiters_reload(f->arbiters);

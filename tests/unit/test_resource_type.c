@@ -443,7 +443,7 @@ TEST(start_and_stop, setup, teardown)
 	assert_string_equal(toy_state.last_call, "stop");
 	assert_true(toy_state.order.orphan);
 	assert_done_event(f, 12, RESOURCE_RESULT_OK, "");
-	assert_int_equal(f->last_logged, EVENT_CLEANED_LEFTOVER);
+	assert_int_equal(f->last_logged, EVENT_ORPHAN_STOPPED);
 	resources_find_orphans(f->resources);
 	assert_false(resources_get_orphans(f->resources)[1]);
 }
@@ -571,7 +571,7 @@ TEST(always_running_probe_is_detected, setup, teardown)
 
 	resources_report_result(f->resources, find_and_stop(f), RESOURCE_RESULT_OK, NULL);
 	assert_true(resources_monitor_always_running(f->resources, 1));
-	assert_int_equal(f->last_logged, EVENT_MONITOR_BLIND);
+	assert_int_equal(f->last_logged, EVENT_MONITOR_UNRELIABLE);
 	assert_int_equal(f->found, UNMANAGED_NONE);
 
 	resources_probe(f->resources, 1);

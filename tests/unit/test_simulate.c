@@ -136,7 +136,7 @@ TEST(node_failure_causes_failover, setup, teardown)
 	assert_int_equal(w->result.after[1], NODE_NONE); /* db has manual failover */
 	assert_int_equal(w->result.outage_us[1], UINT64_MAX);
 	assert_int_equal(w->result.up, 6);
-	assert_int_equal(count_events(w, EVENT_PROOF), 1);
+	assert_int_equal(count_events(w, EVENT_TAKEOVER_SAFE), 1);
 	assert_true(w->result.settled);
 	for (size_t i = 1; i < w->result.n; i++) /* events are in chronological order */
 		assert_true(w->result.lines[i].at_us >= w->result.lines[i - 1].at_us);
@@ -189,7 +189,7 @@ TEST(graceful_leave_moves_group, setup, teardown)
 	w->scenario.leave = node_bit(0);
 	run_simulation(w);
 	assert_int_equal(w->result.after[0], 1);
-	assert_int_equal(count_events(w, EVENT_NODE_SILENT), 0);
+	assert_int_equal(count_events(w, EVENT_NODE_UNREACHABLE), 0);
 	assert_true(w->result.outage_us[0] < w->config->timing.timeout_us);
 }
 

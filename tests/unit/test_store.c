@@ -419,7 +419,7 @@ STORE_TEST(events_by_origin)
 	open_with_state(f);
 	for (uint64_t i = 1; i <= 2 * RING; i++) {
 		const struct event_record record = {
-			.event = {.id = EVENT_NODE_HEARD, .origin = (uint8_t)(i % 3)},
+			.event = {.id = EVENT_NODE_REACHABLE, .origin = (uint8_t)(i % 3)},
 			.origin_number = 10 * i,
 			.origin_incarnation = 1,
 			.wall_us = 2,
@@ -482,7 +482,7 @@ static void *read_events(void *userdata)
 
 STORE_TEST(concurrent_reader_sees_intact_events)
 {
-	struct event_record record = {.event = {.id = EVENT_NODE_SILENT}};
+	struct event_record record = {.event = {.id = EVENT_NODE_UNREACHABLE}};
 	struct reader reader = {0};
 	uint64_t first, end, next;
 	pthread_t thread;

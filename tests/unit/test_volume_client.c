@@ -228,7 +228,7 @@ TEST(request_results_and_helper_restart, setup, teardown)
 	expect_snapshot_result(f, "bad", "no room");
 	expect_snapshot_result(f, "dies", "its helper has exited");
 	assert_non_null(strstr(volumes_helper_error(f->volumes), "exited"));
-	assert_int_equal(f->w.events[f->w.n_events - 1].id, EVENT_VOLUMES_ENDED);
+	assert_int_equal(f->w.events[f->w.n_events - 1].id, EVENT_VOLUME_HELPER_EXITED);
 	/* The restarted helper receives all settings again. */
 	assert_int_equal(next_core_event(f).type, CORE_EVENT_VOLUME);
 	assert_string_equal(volumes_helper_error(f->volumes), "");

@@ -391,6 +391,6 @@ ha_time fence_exec_next_deadline(const struct core *c)
 void fence_exec_log_request(struct core *c, uint8_t target, uint8_t executor,
 			    enum fence_reason reason)
 {
-	core_log(c, EVENT_FENCE_ORDERED, target, executor, reason, c->peers[target].silence_us,
+	core_log(c, EVENT_FENCE_REQUESTED, target, executor, reason, c->peers[target].silence_us,
 		 local_hb(c)->installed.members);
 }

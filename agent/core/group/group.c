@@ -393,9 +393,10 @@ void group_on_prereq_change(struct core *c, const struct core_event *event)
 	uint8_t logged_prereq = !clear		 ? prereq
 				: unreachable_us ? PREREQ_NO_LINK
 						 : c->groups.entries[group].unmet_prereq;
-	core_set_event_text(core_log_group(c, clear ? EVENT_GROUP_CLEAR : EVENT_GROUP_OBSTACLE,
-					   group, c->self, logged_prereq, unreachable_us),
-			    event->prereq.text);
+	core_set_event_text(
+		core_log_group(c, clear ? EVENT_PREREQUISITE_MET : EVENT_PREREQUISITE_UNMET, group,
+			       c->self, logged_prereq, unreachable_us),
+		event->prereq.text);
 	if (clear && logged_prereq == PREREQ_OK)
 		clear_group_failure(c, group);
 	c->groups.entries[group].unmet_prereq = prereq;
@@ -737,7 +738,8 @@ static bool only_addresses_depend_on(const struct core *c, const struct group *g
 }
 
 /*
- * In a planned stop, a database shuts down before its floating IPs are removed, so that it can close
+ * In a planned stop, a database shuts down before its floating IPs are removed,
+ so that it can close
  * its clients' connections (U46). Returns true while the addresses have to wait.
  */
 static bool stop_databases_before_addresses(struct core *c, uint16_t group)

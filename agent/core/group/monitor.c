@@ -184,7 +184,7 @@ static void expire_recovery_counters(struct core *c, uint16_t monitor)
 		c->monitors.deadline = ha_time_min(c->monitors.deadline, at);
 		return;
 	}
-	core_log_monitor(c, EVENT_MONITOR_FORGOT, monitor, m->restarts, m->failovers);
+	core_log_monitor(c, EVENT_FAIL_COUNT_EXPIRED, monitor, m->restarts, m->failovers);
 	reset_recovery_counters(m);
 }
 

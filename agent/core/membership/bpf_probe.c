@@ -67,7 +67,7 @@ static void mark_probe_link_up(struct core *c, uint8_t node, uint8_t link, uint6
 	if (k->paths & 1U << link)
 		return;
 	k->paths = (uint8_t)(k->paths | 1U << link);
-	core_log(c, EVENT_KERNEL_UP, node, link, k->rtt_us);
+	core_log(c, EVENT_RESPONDER_UP, node, link, k->rtt_us);
 }
 
 /*
@@ -197,7 +197,7 @@ void responder_expire_links(struct core *c, uint8_t node)
 		    timeout_responder_remaining_us(c, node, k->link_silence_us[i]))
 			continue;
 		k->paths = (uint8_t)(k->paths & ~(1U << i));
-		core_log(c, EVENT_KERNEL_DOWN, node, i, k->link_silence_us[i]);
+		core_log(c, EVENT_RESPONDER_DOWN, node, i, k->link_silence_us[i]);
 	}
 }
 

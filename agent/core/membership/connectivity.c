@@ -146,12 +146,13 @@ static void set_group_cut_off(struct core *c, uint16_t group, bool cut_off)
 	core_set_pending(c, TODO_PLACE | TODO_GROUPS | TODO_AGAIN);
 	if (g->unmet_prereq >= PREREQ_NO_LINK) /* the daemon has logged a more precise reason */
 		return;
-	core_set_event_text(core_log_group(c, cut_off ? EVENT_GROUP_OBSTACLE : EVENT_GROUP_CLEAR,
-					   group, c->self, PREREQ_NO_LINK,
-					   serves ? ha_time_since(c->now, since) : 0),
-			    cut_off ? "the arbiter is reachable from another node, but not from "
-				      "this one"
-				    : NULL);
+	core_set_event_text(
+		core_log_group(c, cut_off ? EVENT_PREREQUISITE_UNMET : EVENT_PREREQUISITE_MET,
+			       group, c->self, PREREQ_NO_LINK,
+			       serves ? ha_time_since(c->now, since) : 0),
+		cut_off ? "the arbiter is reachable from another node, but not from "
+			  "this one"
+			: NULL);
 }
 
 /*

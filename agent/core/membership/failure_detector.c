@@ -234,12 +234,12 @@ static void update_reachability(struct core *c, uint8_t node)
 	core_set_pending(c, TODO_PLACE | TODO_AGAIN);
 	if (reachable) {
 		p->reachable_since = c->now;
-		core_log(c, EVENT_NODE_HEARD, node, p->header.incarnation);
+		core_log(c, EVENT_NODE_REACHABLE, node, p->header.incarnation);
 		return;
 	}
 	if (p->left_incarnation == p->header.incarnation)
 		return; /* The peer announced that it was stopping. */
-	core_log(c, EVENT_NODE_SILENT, node, p->silence_us, timeout_us, p->paths,
+	core_log(c, EVENT_NODE_UNREACHABLE, node, p->silence_us, timeout_us, p->paths,
 		 c->cfg.interval_us);
 }
 

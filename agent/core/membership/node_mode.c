@@ -230,7 +230,7 @@ void node_mode_cancel_leave(struct core *c)
 	c->node.stop_latched = false;
 	c->node.power_action = FINAL_NONE;
 	set_node_mode(c, NODE_MODE_ONLINE);
-	core_log(c, EVENT_NODE_STAYS, c->self);
+	core_log(c, EVENT_NODE_STOP_CANCELLED, c->self);
 }
 
 /* Begins a new incarnation within the same process, as for `node start` after `node stop`. */

@@ -34,7 +34,7 @@ static void log_down_confirmation(struct core *c, unsigned int a,
 	if (node_mask_has(c->placement.down_logged, a))
 		return;
 	c->placement.down_logged |= node_bit(a);
-	core_log(c, EVENT_PROOF, (uint8_t)a, confirmation,
+	core_log(c, EVENT_TAKEOVER_SAFE, (uint8_t)a, confirmation,
 		 ha_time_since(c->now, c->membership.installed_at), local_hb(c)->installed.members,
 		 c->peers[a].silence_us);
 }
@@ -48,7 +48,7 @@ static void log_fips_blocked(struct core *c, unsigned int a)
 	if (node_mask_has(c->placement.fips_blocked_logged, a) || !down_fips_are_blocked(c, a))
 		return;
 	c->placement.fips_blocked_logged |= node_bit(a);
-	core_log(c, EVENT_PROOF, (uint8_t)a, DOWN_FIPS_BLOCKED,
+	core_log(c, EVENT_TAKEOVER_SAFE, (uint8_t)a, DOWN_FIPS_BLOCKED,
 		 ha_time_since(c->now, c->membership.installed_at), node_bit(c->self),
 		 c->peers[a].silence_us);
 }
@@ -58,7 +58,7 @@ static void log_awaiting_confirmation(struct core *c, unsigned int a, ha_time at
 	if (node_mask_has(c->placement.wait_logged, a))
 		return;
 	c->placement.wait_logged |= node_bit(a);
-	core_log(c, EVENT_WAITING_FOR_PROOF, (uint8_t)a,
+	core_log(c, EVENT_TAKEOVER_WAITING, (uint8_t)a,
 		 at.us == UINT64_MAX ? 0 : ha_time_since(at, c->now));
 }
 

@@ -147,6 +147,6 @@ uint8_t split_handle_admin_confirm(struct core *c, const struct request *r)
 	c->quorum.admin_confirmed |= node_bit(r->target);
 	arbiter_on_admin_confirm(c);
 	core_set_pending(c, TODO_PLACE | TODO_PERSIST | TODO_AGAIN);
-	core_log(c, EVENT_FENCE_BY_PERSON, r->target, incarnation, r->id.number);
+	core_log(c, EVENT_FENCE_MANUAL_CONFIRM, r->target, incarnation, r->id.number);
 	return REPLY_ACCEPTED;
 }

@@ -194,7 +194,7 @@ void lease_end_on_exclusion(struct core *c, uint8_t node, uint64_t epoch)
 {
 	core_log(c, EVENT_LEASE_REFUSED, node, epoch);
 	if (c->qdisk.lock_until.us)
-		core_log(c, EVENT_DISK_HOLD_LOST, c->self, 1);
+		core_log(c, EVENT_DISK_LOCK_LOST, c->self, 1);
 	/* Treat the disk lock as lost until an I/O cycle shows that it is still ours. */
 	c->qdisk.lock_until = HA_TIME_ZERO;
 	lease_terminate(c);
@@ -329,7 +329,7 @@ static void update_even_split_flag(struct core *c)
 
 	if (by_even_split == c->lease.by_even_split || ha_time_reached(c->lease.until, c->now))
 		return;
-	core_log(c, EVENT_LEASE_BY_HALF, NODE_NONE,
+	core_log(c, EVENT_QUORUM_BY_TIE_BREAKER, NODE_NONE,
 		 by_even_split && c->cfg.arbiter ? 2 : by_even_split);
 	c->lease.by_even_split = by_even_split;
 	core_set_pending(c, TODO_GROUPS);

@@ -165,19 +165,19 @@ static void end_disk_lock(struct core *c)
 
 /*
  * Logs the loss of the quorum disk lock and gives it up. `reason` is the argument of
- * EVENT_DISK_HOLD_LOST.
+ * EVENT_DISK_LOCK_LOST.
  */
 static void lose_disk_lock(struct core *c, unsigned int reason)
 {
 	if (c->qdisk.lock_until.us)
-		core_log(c, EVENT_DISK_HOLD_LOST, c->self, reason);
+		core_log(c, EVENT_DISK_LOCK_LOST, c->self, reason);
 	end_disk_lock(c);
 }
 
 static void release_disk_lock(struct core *c)
 {
 	if (c->qdisk.lock_until.us)
-		core_log(c, EVENT_DISK_LET_GO, c->self);
+		core_log(c, EVENT_DISK_LOCK_RELEASED, c->self);
 	end_disk_lock(c);
 }
 
@@ -249,7 +249,7 @@ static void on_lock_renewed(struct core *c)
 		return;
 	}
 	if (!d->lock_until.us)
-		core_log(c, EVENT_DISK_HELD, c->self, d->against);
+		core_log(c, EVENT_DISK_LOCK_ACQUIRED, c->self, d->against);
 	if (!d->lock_until.us || d->digest != d->digest_in_flight)
 		core_set_pending(c, TODO_PLACE);
 	d->lock_until = ha_time_max(d->lock_until, until);
@@ -350,7 +350,7 @@ static void add_poison_pill_to_cycle(struct core *c, struct core_action *round)
 	round->disk.command = (struct qdisk_poison_pill){
 		.incarnation = c->qdisk.seen[n].slot.incarnation, .by = c->self};
 	c->qdisk.poisoned[n] = round->disk.command.incarnation;
-	core_log(c, EVENT_DISK_ORDERED, n, round->disk.command.incarnation);
+	core_log(c, EVENT_POISON_PILL_SENT, n, round->disk.command.incarnation);
 }
 
 /*
@@ -403,7 +403,7 @@ static void handle_poison_pill(struct core *c, const struct qdisk_poison_pill *p
 		return;
 	if (action < FINAL_SHUTDOWN || action == FINAL_STOP_RESOURCE || action == FINAL_IO_FENCE)
 		action = FINAL_REBOOT;
-	core_log(c, EVENT_DISK_ORDER, pill->by, action, pill->incarnation);
+	core_log(c, EVENT_POISON_PILL_RECEIVED, pill->by, action, pill->incarnation);
 	(void)final_action_execute(c, action, true, &no_origin);
 }
 
@@ -411,7 +411,7 @@ static void handle_poison_pill(struct core *c, const struct qdisk_poison_pill *p
 
 static void on_slot_conflict(struct core *c, const struct qdisk_heartbeat *slot)
 {
-	core_log(c, EVENT_DISK_NAME_TAKEN, c->self, slot->incarnation);
+	core_log(c, EVENT_DUPLICATE_NODE, c->self, slot->incarnation);
 	lose_disk_lock(c, 1);
 	c->qdisk.state = QDISK_STATE_SLOT_CONFLICT;
 }
@@ -499,7 +499,7 @@ static void mark_disk_lost(struct core *c, const char *text)
 	struct quorum_disk *d = &c->qdisk;
 
 	if (d->state != QDISK_STATE_LOST)
-		core_set_event_text(core_log(c, EVENT_DISK_LOST, c->self,
+		core_set_event_text(core_log(c, EVENT_QUORUM_DISK_LOST, c->self,
 					     d->succeeded_at.us
 						     ? ha_time_since(c->now, d->succeeded_at)
 						     : UINT64_MAX),
@@ -547,7 +547,7 @@ static void on_disk_cycle_failed(struct core *c, const struct core_event *event)
 	}
 	start_observation_period(c);
 	c->qdisk.replaced = false;
-	core_log(c, EVENT_DISK_OLDER, c->self);
+	core_log(c, EVENT_QUORUM_DISK_REVERTED, c->self);
 }
 
 /* Whether our slot still holds our last write. If not, another machine is using it (B3). */
@@ -602,7 +602,7 @@ void qdisk_on_cycle_done(struct core *c, const struct core_event *event)
 	if (d->took_us >= qdisk_lock_duration_us(c))
 		return; /* The I/O cycle took too long to count as evidence that the disk works. */
 	if (d->state == QDISK_STATE_LOST)
-		core_log(c, EVENT_DISK_BACK, c->self);
+		core_log(c, EVENT_QUORUM_DISK_RECOVERED, c->self);
 	d->state = d->inherited ? QDISK_STATE_OK : QDISK_STATE_STARTING;
 }
 

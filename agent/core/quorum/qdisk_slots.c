@@ -107,7 +107,7 @@ static void detect_different_disk(struct core *c, unsigned int n)
 		 ha_time_since(p->header_received, ha_time_max(s->expected, s->written)) >=
 			 2 * qdisk_lock_duration_us(c)) {
 		c->qdisk.on_other_disk |= node_bit(n);
-		core_log(c, EVENT_DISK_OTHER, (uint8_t)n);
+		core_log(c, EVENT_QUORUM_DISK_MISMATCH, (uint8_t)n);
 	}
 }
 
@@ -149,9 +149,9 @@ void qdisk_evaluate_peer_slots(struct core *c)
 			continue;
 		c->qdisk.disk_only ^= bit;
 		if (disk_only)
-			core_log(c, EVENT_DISK_SEEN, (uint8_t)n);
+			core_log(c, EVENT_DISK_HEARTBEAT_ONLY, (uint8_t)n);
 		else if (!c->peers[n].reachable)
-			core_log(c, EVENT_DISK_UNSEEN, (uint8_t)n,
+			core_log(c, EVENT_DISK_HEARTBEAT_LOST, (uint8_t)n,
 				 ha_time_since(c->now, s->written));
 	}
 }

@@ -312,7 +312,7 @@ static void log_suspended_writes(struct core *c, unsigned int v)
 	}
 	replica->wait_logged = true;
 	core_set_event_text(replicas_adapt_database_event(
-				    c, core_log(c, EVENT_VOLUME_WAITS, c->self, v,
+				    c, core_log(c, EVENT_VOLUME_BLOCKED, c->self, v,
 						ha_time_since(c->now, replica->frozen_since))),
 			    describe_write_suspension(c, v));
 }
@@ -330,10 +330,10 @@ static void log_missing_replicas(struct core *c, unsigned int v)
 		replica->report.frozen ? ha_time_since(c->now, replica->frozen_since) : 0;
 
 	if (missing & ~replica->missing)
-		replicas_adapt_database_event(c, core_log(c, EVENT_VOLUME_COPY_LOST, c->self, v,
+		replicas_adapt_database_event(c, core_log(c, EVENT_VOLUME_DEGRADED, c->self, v,
 							  missing & ~replica->missing, waited_us));
 	else if (replica->missing && !missing)
-		replicas_adapt_database_event(c, core_log(c, EVENT_VOLUME_COMPLETE, c->self, v));
+		replicas_adapt_database_event(c, core_log(c, EVENT_VOLUME_IN_SYNC, c->self, v));
 	replica->missing = missing;
 }
 

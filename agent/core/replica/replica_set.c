@@ -53,7 +53,7 @@ struct event *replicas_adapt_database_event(const struct core *c, struct event *
 	if (!cfg->database)
 		return e;
 	/* The database events are numbered in the same order as the volume events. */
-	e->id += EVENT_DATABASE_ALONE - EVENT_VOLUME_COPY_LOST;
+	e->id += EVENT_DATABASE_ALONE - EVENT_VOLUME_DEGRADED;
 	e->resource = cfg->resource;
 	e->group = c->cfg.resources[cfg->resource].group;
 	return e;
@@ -512,7 +512,7 @@ uint8_t replicas_handle_promote_request(struct core *c, const struct request *r)
 	};
 	begin_new_history(c, r->object);
 	replicas_adapt_database_event(
-		c, core_log(c, EVENT_VOLUME_OLD_COPY, r->target, r->object, r->id.number));
+		c, core_log(c, EVENT_VOLUME_STALE_PROMOTED, r->target, r->object, r->id.number));
 	records_on_desired_change(c);
 	return REPLY_NONE;
 }

@@ -208,7 +208,7 @@ void site_peer_lease_accept(struct core *c, const struct peer_site_report *repor
 	if (!site_record_is_recent(c, ha_time_add(c->now, lease / 2)) &&
 	    !c->site.peer_lease_logged) {
 		c->site.peer_lease_logged = true;
-		core_log(c, EVENT_SITE_BY_WORD, c->self);
+		core_log(c, EVENT_SITE_PEER_LEASE, c->self);
 	}
 	c->site.acquired_lease = (struct site_lease){until, c->desired.cluster.site_term};
 	site_lease_extend(c, until, c->desired.cluster.site_term);

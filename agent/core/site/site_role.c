@@ -33,7 +33,7 @@ static bool is_peer_site_reachable(const struct core *c)
 
 static const enum event_id role_events[SITE_ROLE_COUNT_] = {
 	[SITE_PASSIVE] = EVENT_SITE_PASSIVE,
-	[SITE_TAKING] = EVENT_SITE_TAKING,
+	[SITE_TAKING] = EVENT_SITE_TAKEOVER,
 	[SITE_ACTIVE] = EVENT_SITE_ACTIVE,
 	[SITE_LEAVING] = EVENT_SITE_LEAVING,
 };
@@ -249,7 +249,7 @@ static void log_etcd_availability(struct core *c, const struct core_event *event
 	    (lost && site_record_is_recent(c, ha_time_add(c->now, c->cfg.site_lease_us / 2))))
 		return;
 	c->site.etcd_lost_logged = lost;
-	core_set_event_text(core_log(c, lost ? EVENT_ETCD_LOST : EVENT_ETCD_BACK, c->self),
+	core_set_event_text(core_log(c, lost ? EVENT_ETCD_LOST : EVENT_ETCD_RECOVERED, c->self),
 			    event->site_record.text);
 }
 
@@ -385,7 +385,7 @@ static void adopt_newer_role(struct core *c)
 
 static void roll_back_site_switchover(struct core *c, enum site_undo reason)
 {
-	core_log(c, EVENT_SITE_UNDONE, NODE_NONE, reason);
+	core_log(c, EVENT_SITE_SWITCH_ABORTED, NODE_NONE, reason);
 	c->site.undo = reason;
 	c->site.next = c->now;
 	if (c->desired.cluster.site == SITE_TAKING)

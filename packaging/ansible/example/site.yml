@@ -5,6 +5,6 @@
   gather_facts: false # the role does not use Ansible facts
   roles: [holdfast]
   tasks:
-    - name: Say how the cluster is
+    - name: Show the cluster status
       ansible.builtin.debug: {msg: "{{ holdfast_status.verdict.text }}"}
       run_once: true

@@ -47,7 +47,7 @@ def run(cost=None, **trials):
     }
 
 
-STEPS = {'node-silent': 31, 'proof': 40, 'group-online': 42}
+STEPS = {'node-unreachable': 31, 'takeover-safe': 40, 'group-online': 42}
 SERVER = {'rate': 10000, 'p99_ms': 4, 'user_us': 20, 'kernel_us': 10, 'rss': 50, 'pss': 40}
 RESULTS = {
     'results/holdfast-kernel': run(

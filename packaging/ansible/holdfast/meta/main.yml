@@ -2,7 +2,7 @@
 galaxy_info:
   role_name: holdfast
   author: The Holdfast team
-  description: Makes a cluster of Holdfast, and changes its configuration while it runs
+  description: Creates a Holdfast cluster and applies configuration changes online
   license: GPL-3.0-or-later
   min_ansible_version: '2.14'
   platforms: [{name: Debian, versions: [bookworm, trixie]}, {name: EL, versions: ['9']}]

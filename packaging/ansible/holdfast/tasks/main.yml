@@ -7,12 +7,12 @@
   ansible.builtin.apt: {deb: "/var/cache/{{ holdfast_package | basename }}"}
   when: "'/' in holdfast_package and not ansible_check_mode"
 
-- name: Install the package from an archive
+- name: Install the package from a repository
   ansible.builtin.package: {name: "{{ holdfast_package }}"}
   when: "holdfast_package != '' and '/' not in holdfast_package"
 
 # Gathering Ansible's own facts would take five times as long.
-- name: Look what this node has
+- name: Inspect this node
   ansible.builtin.shell: |
     is() { "$@" >/dev/null 2>&1 && echo true || echo false; }
     cat <<END
@@ -24,11 +24,11 @@
   changed_when: false
   check_mode: false
 
-- name: Note it for the other nodes
+- name: Record the state of this node
   ansible.builtin.set_fact:
     holdfast_here: "{{ holdfast_found.stdout | from_json | combine({'name': holdfast_node, 'links': holdfast_links}) }}"
 
-- name: Note what the cluster has
+- name: Record the state of the cluster
   ansible.builtin.set_fact:
     holdfast_running: "{{ _nodes | selectattr('holdfast_here.runs') | map(attribute='inventory_hostname') | list }}"
     holdfast_key_from: "{{ (_nodes | selectattr('holdfast_here.key') | map(attribute='inventory_hostname') | list + ansible_play_hosts) | first }}"
@@ -36,20 +36,20 @@
   vars:
     _nodes: "{{ ansible_play_hosts | map('extract', hostvars) | list }}"
 
-- name: Make a key, or read the one of the cluster
+- name: Generate or read the cluster key
   ansible.builtin.shell: "[ -e /etc/holdfast/key ] || holdfast keygen /etc/holdfast/key >&2 && cat /etc/holdfast/key"
   register: holdfast_key_read
   changed_when: not holdfast_here.key
   when: holdfast_key_missing and inventory_hostname == holdfast_key_from
   no_log: true
 
-- name: Give the key to nodes that have none
+- name: Copy the key to nodes that have none
   ansible.builtin.shell: {cmd: umask 077 && cat >/etc/holdfast/key, stdin: "{{ hostvars[holdfast_key_from].holdfast_key_read.stdout | default('') }}"}
   when: not holdfast_here.key and inventory_hostname != holdfast_key_from
   no_log: true
 
 # The change is atomic across all nodes. Unchanged groups keep running.
-- name: Change the configuration of the cluster that runs
+- name: Apply the configuration to the running cluster
   ansible.builtin.shell:
     cmd: |
       umask 077
@@ -63,7 +63,7 @@
 
 # The change is tried on a copy of the file first. The sections that Holdfast maintains, such as
 # volumes, are preserved. This must also work while the node's storage is disconnected.
-- name: Write the configuration of a cluster that does not run
+- name: Write the configuration of a stopped cluster
   ansible.builtin.shell:
     cmd: |
       umask 077
@@ -80,7 +80,7 @@
   check_mode: false
   when: holdfast_here.package and (holdfast_running | length == 0 or not holdfast_here.config)
 
-- name: Start Holdfast, now and at each boot
+- name: Enable and start Holdfast
   ansible.builtin.systemd: {name: holdfast, state: started, enabled: true}
   when: holdfast_here.package and not (holdfast_here.runs and holdfast_here.enabled)
 
@@ -98,12 +98,12 @@
   run_once: true
   when: holdfast_here.runs or (holdfast_here.package and not ansible_check_mode)
 
-- name: Read the state of the cluster back
+- name: Read the cluster status
   ansible.builtin.set_fact: {holdfast_status: "{{ holdfast_asked.stdout | from_json if holdfast_asked.stdout is defined else _none }}"}
   vars:
     _none: {verdict: {level: unknown, text: Holdfast does not run yet, reasons: []}}
 
-- name: See that it is well
+- name: Verify the cluster status
   ansible.builtin.assert:
     that: holdfast_status.verdict.level != 'down'
     fail_msg: "{{ holdfast_status.verdict.text }}: {{ holdfast_status.verdict.reasons | join('; ') }}"
