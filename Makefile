@@ -44,10 +44,11 @@ REST_LIBS  = $(call pkg,--libs libmicrohttpd) $(TLS_LIBS) -lpam # API server onl
 REST_LIBS  += $(if $(SAN),-Wl$(comma)--no-as-needed -lcrypt)
 PQ_LIBS    = $(call pkg,--libs libpq) # holdfast-postgres only
 EXPAT_LIBS = $(call pkg,--libs expat) # holdfast-tool
+ZLIB_LIBS  = $(call pkg,--libs zlib) # holdfast-tool only
 # Goals that only build report missing packages. All other goals install them.
 TELL      := $(if $(filter-out all shipped install build/%,$(MAKECMDGOALS)),,--tell)
 libraries:
-	$(Q)pkg-config --exists $(PKGS) mount blkid gnutls libfreeipmi libmodbus libmicrohttpd expat libcurl libpq 2>/dev/null && \
+	$(Q)pkg-config --exists $(PKGS) mount blkid gnutls libfreeipmi libmodbus libmicrohttpd expat libcurl libpq zlib 2>/dev/null && \
 	  type clang llvm-strip >/dev/null 2>&1 && [ -e /usr/include/scsi/sg_cmds_extra.h ] || packaging/install-deps $(TELL) build
 # Installs the packages of a component that is listed in packaging/install-deps. Use it as the first
 # line of a recipe.
@@ -74,8 +75,8 @@ CORE     := agent/core $(addprefix agent/core/,fence group membership placement 
 DAEMON   := $(addprefix agent/,admin api daemon fence node peer site storage trace worker)
 HB       := hb/loader hb/udp hb/wire
 DISK     := disk/fs disk/quorum disk/scsi
-TOOL     := cli/tool cli/simulate
-MODULES  := $(addprefix lib/,config net proc store util varlink) $(CORE) $(DAEMON) $(HB) $(DISK) $(TOOL) \
+TOOL     := cli/tool cli/simulate cli/archive
+MODULES  := $(addprefix lib/,collect config net proc store util varlink) $(CORE) $(DAEMON) $(HB) $(DISK) $(TOOL) \
             $(addprefix agent/,manager monitor proxy report resource resource/ocf resource/postgres site/etcd site/proxy) \
             disk/volume fence/agents fence/run cli cli/compat cli/setup rest
 module_src = $(filter-out $(1)/main.c $(1)/main_%.c,$(wildcard $(1)/*.c))
@@ -169,14 +170,14 @@ $(B)/bin/holdfast-once: $(B)/obj/agent/admin/main.o $(call lib,$(DAEMON) lib/sto
 	$(call link,$(EXPAT_LIBS))
 $(B)/bin/holdfast-work: $(B)/obj/agent/worker/main.o $(call lib,$(DAEMON) agent/monitor lib/config agent/resource lib/proc lib/net lib/varlink $(CORE) lib/util)
 	$(call own_link,$(call pkg,--libs libsystemd libnl-3.0 libconfig jansson) $(EXPAT_LIBS))
-$(B)/bin/holdfast-manager: $(B)/obj/agent/manager/main.o $(call lib,agent/manager agent/report lib/store lib/config agent/resource lib/proc lib/net agent/site/proxy agent/proxy lib/varlink $(CORE) lib/util)
+$(B)/bin/holdfast-manager: $(B)/obj/agent/manager/main.o $(call lib,agent/manager agent/report lib/collect lib/store lib/config agent/resource lib/proc lib/net agent/site/proxy agent/proxy lib/varlink $(CORE) lib/util)
 	$(call own_link,$(call pkg,--libs libsystemd libnl-3.0 libconfig jansson nettle) $(EXPAT_LIBS))
 PACEMAKER_TOOLS := attrd_updater cibadmin crm_attribute crm_master crm_mon crm_node crm_resource pacemakerd
 $(B)/bin/holdfast-ocf: $(B)/obj/agent/resource/ocf/main.o $(call lib,agent/resource/ocf lib/varlink lib/proc lib/util)
 	$(Q)mkdir -p $(@D)/pacemaker; for tool in $(PACEMAKER_TOOLS); do ln -sfn ../$(@F) $(@D)/pacemaker/$$tool; done
 	$(call own_link,$(call pkg,--libs libsystemd jansson))
-$(B)/bin/holdfast-tool: $(B)/obj/cli/tool/main.o $(call lib,$(TOOL) lib/config agent/resource fence/run lib/proc lib/net lib/varlink $(CORE) lib/util)
-	$(call own_link,$(call pkg,--libs libsystemd libnl-3.0 libconfig jansson) $(EXPAT_LIBS))
+$(B)/bin/holdfast-tool: $(B)/obj/cli/tool/main.o $(call lib,$(TOOL) lib/collect lib/store lib/config agent/resource fence/run lib/proc lib/net lib/varlink $(CORE) lib/util)
+	$(call own_link,$(call pkg,--libs libsystemd libnl-3.0 libconfig jansson) $(EXPAT_LIBS) $(ZLIB_LIBS))
 $(B)/bin/holdfast-import: cli/import/holdfast-import # loads its modules from its own directory
 	$(call say,LN,$@)mkdir -p $(@D); ln -sfn $(abspath $<) $@
 $(B)/bin/holdfast-setup: $(B)/obj/cli/setup/main.o $(call lib,cli/setup agent/proxy lib/varlink lib/config agent/resource fence/run lib/proc lib/net $(HB) $(CORE) lib/util)

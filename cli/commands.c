@@ -326,6 +326,28 @@ static const struct cli_option join_options[] = {
 	{0},
 };
 
+static const struct cli_option report_options[] = {
+	{"force", 0, NULL, "replace FILE if it exists"},
+	{"config", 0, "FILE", "configuration file to use if holdfastd is not running"},
+	{0},
+};
+
+static const struct cli_option backup_options[] = {
+	{"force", 0, NULL, "replace FILE if it exists"},
+	{0},
+};
+
+static const struct cli_option restore_options[] = {
+	{"dry-run", 0, NULL, "only verify the backup and list its files"},
+	{"node", 0, "NAME", "node to restore (default: the host name)"},
+	{"allow", 0, "DIR,...", "also write to these directories outside /etc/holdfast"},
+	{"force", 0, NULL, "replace existing files, and keep a copy of each"},
+	{"partial", 0, NULL, "let the cluster start with a quorum instead of all nodes"},
+	{"epoch", 0, "N", "continue above this epoch, if a disk has a newer key"},
+	{"config", 0, "FILE", "write the configuration to this file"},
+	{0},
+};
+
 static const struct cli_option keygen_options[] = {
 	{"rotate", 0, NULL, "add a new key and keep accepting the current one"},
 	{0},
@@ -560,6 +582,16 @@ const struct cli_command cli_commands[] = {
 	{"keygen", "FILE", 1, 1, "create a cluster key",
 	 "Copy the file to every node. With --rotate, the old key stays valid, so that the nodes can be updated one at a time.",
 	 keygen_options, cli_generate_cluster_key, NULL},
+	{"backup", "[FILE]", 0, 1, "save the configuration, keys and scripts of all nodes",
+	 "The archive contains secrets, but no application data. FILE may be a directory (default: the current one), or - for standard output.\n"
+	 "Exit status: 0 all nodes were saved, 1 a node is missing or the backup failed.",
+	 backup_options, cli_run_archive_tool, NULL},
+	{"restore", "FILE", 1, 1, "rebuild this node from a backup after all nodes were lost",
+	 "Run it on every node before you start holdfastd on any of them. All replicas are treated as unverified. To rebuild one node of a running cluster, use 'holdfast node replace'.",
+	 restore_options, cli_run_archive_tool, NULL},
+	{"report", "[FILE]", 0, 1, "collect logs and diagnostics from all nodes for support",
+	 "The archive contains the configuration, status, events, journal, versions and network state of each reachable node, with secrets removed. FILE may be a directory (default: the current one), or - for standard output.",
+	 report_options, cli_run_archive_tool, NULL},
 	{"simulate", "", 0, 0, "predict the effect of a failure or a command",
 	 "Prints each step with its time, and where each group would run. The cluster is not changed.",
 	 simulate_options, cli_simulate, NULL},

@@ -81,6 +81,33 @@ char *tool_escape_file_arg(struct cli *cli, const char *name)
 	return path;
 }
 
+static char *format_tool_option(struct cli *cli, const char *name, const char *value)
+{
+	char *option;
+
+	if (asprintf(&option, "%s=%s", name, value) < 0)
+		cli_fail_exit(cli, CLI_FAILED, "NoMemory", "out of memory");
+	return option;
+}
+
+enum cli_exit cli_run_archive_tool(struct cli *cli, const struct cli_args *args)
+{
+	char *argv[CLI_OPTIONS_MAX + 6] = {(char *)TOOL, (char *)cli->command};
+	size_t n = 2;
+
+	if (cli->host)
+		cli_usage_error(cli, "this command does not support --host");
+	argv[n++] = format_tool_option(cli, "socket", cli->socket);
+	if (args->arg[0])
+		argv[n++] = format_tool_option(cli, "file", args->arg[0]);
+	if (cli->json)
+		argv[n++] = format_tool_option(cli, "json", "");
+	for (size_t i = 0; args->options[i].name; i++)
+		if (args->value[i])
+			argv[n++] = format_tool_option(cli, args->options[i].name, args->value[i]);
+	tool_exec(cli, argv, NULL);
+}
+
 /* ---- simulate: holdfast-tool predicts the outcome with the agent's decision code ---- */
 
 /* Returns the agent's configuration and status. */
@@ -146,9 +173,8 @@ static _Noreturn void exec_simulator(struct cli *cli, const struct cli_args *arg
 	for (size_t i = 0; args->options[i].name; i++) {
 		const char *name = args->options[i].name;
 
-		if (args->value[i] && strcmp(name, "state") != 0 &&
-		    asprintf(&argv[n++], "%s=%s", name, args->value[i]) < 0)
-			cli_fail_exit(cli, CLI_FAILED, "NoMemory", "out of memory");
+		if (args->value[i] && strcmp(name, "state") != 0)
+			argv[n++] = format_tool_option(cli, name, args->value[i]);
 	}
 	if (cli->json)
 		argv[n++] = (char *)"json";

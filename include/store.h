@@ -68,6 +68,12 @@ struct state_reset_options {
 _must_check_ int state_reset(const char *directory, const char *lock_name,
 			     const struct state_reset_options *options, struct durable_state *ret,
 			     char error[STORE_ERROR_SIZE]);
+/*
+ * Like state_reset(), but also replaces an intact file, and keeps the records that the caller has
+ * put in *state (BK7). Returns -errno, or a descriptor that locks the directory until it is closed.
+ */
+_must_check_ int state_replace(const char *directory, const struct state_reset_options *options,
+			       struct durable_state *state, char error[STORE_ERROR_SIZE]);
 
 /* ---- event records ---- */
 

@@ -16,7 +16,7 @@ License:        GPL-3.0-or-later
 URL:            https://holdfast.invalid/
 # Dependencies are named by capability, because package names differ between distributions.
 BuildRequires:  gcc make clang llvm pkgconfig pam-devel (sg3_utils-devel or libsgutils-devel)
-BuildRequires:  pkgconfig(libsystemd) pkgconfig(libnl-3.0) pkgconfig(libconfig) pkgconfig(jansson) pkgconfig(expat) pkgconfig(gnutls)
+BuildRequires:  pkgconfig(libsystemd) pkgconfig(libnl-3.0) pkgconfig(libconfig) pkgconfig(jansson) pkgconfig(expat) pkgconfig(zlib) pkgconfig(gnutls)
 BuildRequires:  pkgconfig(nettle) pkgconfig(libbpf) pkgconfig(libfreeipmi) pkgconfig(libmodbus) pkgconfig(libmicrohttpd) pkgconfig(mount)
 BuildRequires:  pkgconfig(blkid) pkgconfig(libcurl) pkgconfig(libpq)
 Recommends:     python3

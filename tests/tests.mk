@@ -59,7 +59,7 @@ check-model: ## verify the Promela models and their mutants with spin
 FUZZ_TARGETS := $(patsubst tests/fuzz/fuzz_%.c,%,$(wildcard tests/fuzz/fuzz_*.c))
 FUZZ_REPLAY  := $(FUZZ_TARGETS:%=$(B)/test/replay_%)
 $(B)/test/replay_%: $(B)/obj/tests/fuzz/fuzz_%.o $(B)/obj/tests/fuzz/replay.o $(TEST_LIBS)
-	$(call link,$(wrap_fakes) $(EXPAT_LIBS) $(REST_LIBS) $(PQ_LIBS))
+	$(call link,$(wrap_fakes) $(EXPAT_LIBS) $(ZLIB_LIBS) $(REST_LIBS) $(PQ_LIBS))
 check-fuzz: $(FUZZ_REPLAY) ## replay the fuzz corpora, and fuzz each target for a few seconds
 	$(needs) check
 	$(call pytest,-n auto tests/fuzz)

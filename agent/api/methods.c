@@ -104,6 +104,8 @@ static const struct varlink_method methods[] = {
 	{METHOD("Explain"), VARLINK_ACCESS_VIEW, forward_long_query},
 	{METHOD("GetFailovers"), VARLINK_ACCESS_VIEW, forward_long_query},
 	{METHOD("GetSettings"), VARLINK_ACCESS_VIEW, forward_long_query},
+	{METHOD("GetReport"), VARLINK_ACCESS_OPERATE, forward_long_query},
+	{METHOD("GetBackup"), VARLINK_ACCESS_ADMIN, forward_long_query},
 	{METHOD("RatioGet"), VARLINK_ACCESS_VIEW, forward_short_query},
 	{METHOD("GroupStart"), VARLINK_ACCESS_OPERATE, method_core_command},
 	{METHOD("GroupStop"), VARLINK_ACCESS_OPERATE, method_core_command},

@@ -94,7 +94,8 @@ static void export_volume_records(const struct core *c, struct durable_state *re
 	for (uint16_t v = 0; v < c->cfg.n_volumes; v++) {
 		struct stored_volume_record *record = &ret->volumes[ret->n_volumes];
 
-		if (c->replicas.entries[v].maybe_stale_before)
+		if (c->replicas.entries[v].maybe_stale_before &&
+		    !replicas_record_is_from_backup(&c->desired.volumes[v]))
 			continue;
 		memcpy(record->name, c->cfg.volumes[v].name, NAME_SIZE);
 		record->id = c->cfg.volumes[v].id;

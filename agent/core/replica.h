@@ -106,4 +106,13 @@ bool database_update_local(struct core *c, unsigned int volume);
 /* Returns which of the `available` nodes may run a group that has `standby_of` set (U34). */
 node_mask database_nodes_for_readers(const struct core *c, uint16_t group, node_mask available);
 
+/*
+ * Returns whether `holdfast restore` wrote this record. It only says that the volume has been used,
+ * and remains possibly stale even when it is stored (BK8). No coordinator writes in epoch 0.
+ */
+static inline bool replicas_record_is_from_backup(const struct volume_desired *record)
+{
+	return !record->version.epoch && record->report_seq;
+}
+
 #endif

@@ -223,7 +223,7 @@ static void mark_stored_volumes_current(struct core *c, const struct durable_sta
 
 		if (v == UINT16_MAX)
 			restore_archive_volume_record(c, &record);
-		else
+		else if (!replicas_record_is_from_backup(&record.desired))
 			c->replicas.entries[v].maybe_stale_before = 0;
 	}
 }

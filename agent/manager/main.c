@@ -40,6 +40,8 @@ static const struct {
 	{"GetSettings", .handle = handle_get_settings},
 	{"Explain", .handle = handle_explain},
 	{"GetFailovers", .handle = handle_get_failovers},
+	{"GetReport", .handle = handle_get_report},
+	{"GetBackup", .handle = handle_get_backup},
 	{"JobGet", .handle = handle_job_get},
 	{"JobList", .handle = handle_job_list},
 	{"VolumeList", .handle = handle_volume_list},

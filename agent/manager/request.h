@@ -189,6 +189,9 @@ bool fence_check_is_pending(const struct request_context *q, uint8_t target,
 manager_handler_fn handle_volume_list, handle_volume_snapshots;
 status_entry_fn status_volume_to_json, status_database_to_json;
 
+/* agent/manager/node_archive.c */
+manager_handler_fn handle_get_report, handle_get_backup;
+
 /* agent/manager/peer_check.c */
 manager_handler_fn handle_peer_check;
 

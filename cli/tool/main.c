@@ -19,6 +19,8 @@ static const struct {
 	{"diff", config_diff_main},	    {"install", config_install_main},
 	{"simulate", simulate_main},	    {"remove", edit_remove_node_main},
 	{"storage", edit_set_storage_main}, {"group", edit_add_group_main},
+	{"report", archive_report_main},    {"backup", archive_backup_main},
+	{"restore", archive_restore_main},
 };
 
 int main(int argc, char **argv)

@@ -66,4 +66,12 @@ int config_install_main(int argc, char **argv);
  */
 int simulate_main(int argc, char **argv);
 
+/*
+ * The subcommands `report`, `backup` and `restore` take the options of those commands, and "file",
+ * as OPTION=VALUE. They return the exit codes of holdfast(8).
+ */
+int archive_report_main(int argc, char **argv);
+int archive_backup_main(int argc, char **argv);
+int archive_restore_main(int argc, char **argv);
+
 #endif

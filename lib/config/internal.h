@@ -12,6 +12,7 @@
 
 #include "include/config.h"
 #include "include/config_key.h"
+#include "include/config_refs.h"
 
 #define CONFIG_TEXT_MAX	    4095 /* Maximum length of a string in bytes. */
 #define CONFIG_DRIFT_PPM    1000
@@ -29,8 +30,6 @@ uint64_t config_load_number(const void *field, uint8_t width);
 void config_store_number(void *field, uint8_t width, uint64_t v);
 /* Prints "key = value;", or nothing if the field is empty. */
 void config_print_field(struct config_slot *slot);
-/* Returns true if the parameter name (`n` bytes) suggests that its value is a secret. */
-bool config_is_secret_name(const char *name, size_t n);
 /* Returns true if a value embeds a secret, as in "user=a,password=b" or "http://a:b@host/". */
 bool config_contains_secret(const char *text);
 

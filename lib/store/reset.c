@@ -69,10 +69,9 @@ static int salvage_damaged_file(const struct store_io *io, struct salvaged_value
 	return 1;
 }
 
-static void build_reset_state(const struct state_reset_options *options,
-			      const struct salvaged_values *salvaged, struct durable_state *state)
+static void advance_counters(const struct state_reset_options *options,
+			     const struct salvaged_values *salvaged, struct durable_state *state)
 {
-	memset(state, 0, sizeof *state);
 	state->generation = salvaged->generation + 1;
 	state->incarnation =
 		max_u64(options->incarnation, salvaged->incarnation) + STATE_RESET_INCARNATIONS;
@@ -96,13 +95,35 @@ static int back_up_damaged_state_file(const struct store_io *io)
 	return -EEXIST;
 }
 
+/* Sets the counters of `state`, and writes it in place of the current file. */
+static int replace_state_file(const struct store_io *io, const struct state_reset_options *options,
+			      struct durable_state *state, char error[STORE_ERROR_SIZE])
+{
+	struct salvaged_values salvaged;
+	int r, found;
+
+	found = salvage_damaged_file(io, &salvaged);
+	if (found < 0)
+		return store_fail(error, found, "cannot open the state file '" STATE_FILE "'");
+	advance_counters(options, &salvaged, state);
+	if (!state_is_valid(state))
+		return store_fail(error, -ERANGE, "the epoch in the damaged file is too large");
+	r = found ? back_up_damaged_state_file(io) : 0;
+	if (r < 0)
+		return store_fail(error, r,
+				  "cannot keep the damaged file as '" STATE_FILE ".damaged-N'");
+	r = state_file_create(io, state, 0);
+	if (r < 0)
+		return store_fail(error, r, "cannot write the state file '" STATE_FILE "'");
+	return 0;
+}
+
 static int reset_state_file(const struct store_io *io, const struct state_reset_options *options,
 			    struct durable_state *ret, char error[STORE_ERROR_SIZE])
 {
 	char damage[STORE_ERROR_SIZE];
 	struct durable_state state;
-	struct salvaged_values salvaged;
-	int r, found;
+	int r;
 
 	r = state_file_load(io, &state, NULL, damage);
 	if (r > 0 && !state.lost_state)
@@ -110,21 +131,11 @@ static int reset_state_file(const struct store_io *io, const struct state_reset_
 				   "the state file '" STATE_FILE "' is intact (generation "
 				   "%" PRIu64 "): there is nothing to reset",
 				   state.generation);
-	found = salvage_damaged_file(io, &salvaged);
-	if (found < 0)
-		return store_fail(error, found, "cannot open the state file '" STATE_FILE "'");
-	build_reset_state(options, &salvaged, &state);
-	if (!state_is_valid(&state))
-		return store_fail(error, -ERANGE, "the epoch in the damaged file is too large");
-	r = found ? back_up_damaged_state_file(io) : 0;
-	if (r < 0)
-		return store_fail(error, r,
-				  "cannot keep the damaged file as '" STATE_FILE ".damaged-N'");
-	r = state_file_create(io, &state, 0);
-	if (r < 0)
-		return store_fail(error, r, "cannot write the state file '" STATE_FILE "'");
-	*ret = state;
-	return 0;
+	memset(&state, 0, sizeof state);
+	r = replace_state_file(io, options, &state, error);
+	if (r >= 0)
+		*ret = state;
+	return r;
 }
 
 int state_reset(const char *directory, const char *lock_name,
@@ -148,4 +159,21 @@ int state_reset(const char *directory, const char *lock_name,
 		r = reset_state_file(&io, options, ret, error);
 	}
 	return r < 0 ? store_prefix_error_with_dir(directory, r, error) : 0;
+}
+
+int state_replace(const char *directory, const struct state_reset_options *options,
+		  struct durable_state *state, char error[STORE_ERROR_SIZE])
+{
+	_cleanup_close_ int fd = -1, lock_fd = -1;
+	struct store_io io;
+	int r = store_open_directory(directory, &fd, error);
+
+	if (r >= 0)
+		r = store_lock_directory(fd, STORE_LOCK_FILE, &lock_fd, error);
+	if (r >= 0) {
+		store_write_lock_holder(lock_fd, getpid(), 0);
+		store_io_init(&io, &fd);
+		r = replace_state_file(&io, options, state, error);
+	}
+	return r < 0 ? store_prefix_error_with_dir(directory, r, error) : TAKE_FD(lock_fd);
 }

@@ -66,6 +66,9 @@ class VolumeCluster(Cluster):
 
     def power_off(self, node):
         """Stops the fake DRBD first, so that it cannot react to the end of the other processes."""
+        if node not in self.drbd.nodes:
+            super().power_off(node)
+            return
         self.drbd.nodes[node].power_off()
         super().power_off(node)
         for other in self.drbd.nodes:
@@ -76,7 +79,7 @@ class VolumeCluster(Cluster):
 
     def boot(self, node):
         for other in self.drbd.nodes:
-            if other != node:
+            if other != node and node in self.drbd.nodes:
                 self.drbd.mend(node, other)
         super().boot(node)
 

@@ -1,0 +1,136 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * Decides where a restore may write, and writes there (BK5). Only root can modify these
+ * directories, so no other user can replace a path between its check and its use.
+ */
+#include "cli/archive/archive.h"
+
+#include "lib/util/file.h"
+#include "lib/util/secret.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <grp.h>
+#include <libgen.h>
+#include <pwd.h>
+#include <string.h>
+
+#define DEFAULT_DESTINATIONS CONFIG_DIRECTORY ",/var/lib/holdfast"
+
+static _Noreturn void fail_on_path(const char *path, int error)
+{
+	archive_fail(EXIT_FAILURE, "CannotWrite", "cannot restore %s: %s", path, strerror(error));
+}
+
+static char *get_parent(const char *path)
+{
+	return dirname(archive_format("%s", path));
+}
+
+static bool exists(const char *path)
+{
+	return lstat(path, &(struct stat){0}) == 0;
+}
+
+char *destination_resolve(const char *path)
+{
+	char resolved[PATH_MAX], *parent;
+	const char *name;
+
+	if (realpath(path, resolved))
+		return archive_format("%s", resolved);
+	if (errno != ENOENT)
+		fail_on_path(path, errno);
+	name = basename(archive_format("%s", path));
+	if (exists(path) || strcmp(name, "..") == 0) /* The final location would be unknown. */
+		fail_on_path(path, ENOENT);
+	parent = destination_resolve(get_parent(path));
+	if (strcmp(name, ".") == 0)
+		return parent;
+	return archive_format("%s/%s", parent[1] ? parent : "", name);
+}
+
+bool destination_is_allowed(const char *path)
+{
+	char *rest = archive_format(DEFAULT_DESTINATIONS ",%s", archive_get_option("allow", ""));
+
+	for (const char *directory; (directory = strsep(&rest, ","));)
+		if (*directory && collect_path_is_within(path, destination_resolve(directory)))
+			return true;
+	return false;
+}
+
+void destination_check_directory(const char *directory)
+{
+	char errmsg[SECRET_ERRMSG_SIZE];
+
+	while (!exists(directory))
+		directory = get_parent(directory);
+	if (secret_check_dir_perms(directory, errmsg) < 0)
+		archive_fail(EXIT_FAILURE, "UnsafeDirectory", "cannot restore to %s: %s", directory,
+			     errmsg);
+}
+
+void destination_create_directory(const char *path, mode_t mode)
+{
+	int r;
+
+	if (exists(path)) {
+		destination_check_directory(path);
+		return;
+	}
+	destination_create_directory(get_parent(path), 0755);
+	r = mkdir(path, mode) < 0 || chmod(path, mode) < 0 ? -errno : file_sync_parent_dir(path);
+	if (r < 0)
+		fail_on_path(path, -r);
+}
+
+void destination_move_aside(const char *path)
+{
+	const char *aside = path;
+
+	for (unsigned int i = 1; exists(aside); i++)
+		aside = archive_format("%s.before-restore-%u", path, i);
+	if (aside != path && rename(path, aside) < 0)
+		fail_on_path(path, errno);
+}
+
+static int set_owner_and_mode(int fd, const char *path, const json_t *entry)
+{
+	const struct passwd *user = getpwnam(field_get_string(entry, "user"));
+	const struct group *group = getgrnam(field_get_string(entry, "group"));
+
+	if (!user || !group)
+		archive_warn("%s belonged to %s:%s, which does not exist here; using root instead",
+			     path, field_get_string(entry, "user"),
+			     field_get_string(entry, "group"));
+	if (fchown(fd, user ? user->pw_uid : 0, group ? group->gr_gid : 0) < 0 ||
+	    fchmod(fd, (mode_t)field_get_int(entry, "mode")) < 0)
+		return -errno;
+	return 0;
+}
+
+void destination_write_file(const char *path, const json_t *content, const json_t *entry)
+{
+	char *temporary = archive_format("%s/.restore-XXXXXX", get_parent(path));
+	_cleanup_close_ int fd = -1;
+	int r;
+
+	destination_create_directory(get_parent(path), 0755);
+	fd = mkostemp(temporary, O_CLOEXEC);
+	if (fd < 0)
+		fail_on_path(path, errno);
+	r = file_write_all(fd, json_string_value(content), json_string_length(content));
+	if (r >= 0)
+		r = set_owner_and_mode(fd, path, entry);
+	if (r >= 0 && fsync(fd) < 0)
+		r = -errno;
+	if (r >= 0) {
+		destination_move_aside(path);
+		r = rename(temporary, path) < 0 ? -errno : file_sync_parent_dir(path);
+	}
+	if (r < 0) {
+		(void)unlink(temporary);
+		fail_on_path(path, -r);
+	}
+}

@@ -1,0 +1,382 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/* `holdfast restore`: rebuilds one node from a backup. All checks precede the first write. */
+#include "cli/archive/archive.h"
+
+#include "include/store.h"
+#include "lib/util/clock.h"
+#include "lib/util/file.h"
+#include "lib/util/parse.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <libgen.h>
+#include <poll.h>
+#include <string.h>
+
+#define PROBE_US (3 * USEC_PER_SEC)
+/* Margins for what the cluster did after the backup (BK7). */
+#define EPOCH_MARGIN	   (16 * STATE_RESET_EPOCHS)
+#define EPOCHS_PER_SECOND  16
+#define INCARNATION_MARGIN 100000
+/* Reservation keys are compared as 32-bit serial numbers, so the step must stay below 2^31. */
+#define AGE_MAX_S ((1LL << 30) / EPOCHS_PER_SECOND)
+
+struct restore {
+	const json_t *files, *manifest;
+	const json_t *source; /* the manifest's entry from which this node is restored */
+	const char *node, *state_directory;
+	struct config *config;
+	json_t *plan;	   /* maps each resolved path that must be written to its manifest entry */
+	json_t *forbidden; /* its keys are the directories that need --allow */
+	const char *replaced; /* an existing file that needs --force, or NULL */
+};
+
+/* ---- reading the backup ---- */
+
+static void load_archive(struct restore *r, const char *path)
+{
+	int fd = strcmp(path, "-") == 0 ? dup(STDIN_FILENO) : open(path, O_RDONLY | O_CLOEXEC);
+	const char *problem = strerror(errno);
+	json_t *files = fd < 0 ? NULL : tar_read(fd, &problem);
+	json_t *manifest = files ? manifest_parse(archive_keep(files), &problem) : NULL;
+
+	if (!manifest)
+		archive_fail(EXIT_FAILURE, "BadArchive", "cannot restore from %s: %s", path,
+			     problem);
+	r->files = files;
+	r->manifest = archive_keep(manifest);
+}
+
+static void select_node(struct restore *r)
+{
+	static struct config_report report;
+	static char host_name[HOST_NAME_MAX + 1];
+	const char *names = "";
+	const struct node_config *node;
+
+	(void)gethostname(host_name, sizeof host_name - 1);
+	r->node = archive_get_option("node", host_name);
+	r->source = field_find_by_name(r->manifest, "nodes", r->node);
+	if (!r->source)
+		r->source = json_array_get(field_get_array(r->manifest, "nodes"), 0);
+	if (config_load_text("backup",
+			     field_get_string(r->files, field_get_string(r->source, "config")),
+			     &r->config, &report) < 0 ||
+	    !manifest_is_valid_path(r->config->state_directory)) {
+		for (size_t i = 0; i < report.n; i++)
+			archive_warn("line %u: %s", report.problem[i].line, report.problem[i].text);
+		archive_fail(EXIT_FAILURE, "BadArchive",
+			     "the configuration in the backup is invalid");
+	}
+	for (size_t i = 0; (node = config_get_present_node(r->config, i)); i++)
+		names = archive_format("%s%s%s", names, i ? ", " : "", node->name);
+	if (config_find_node(r->config, r->node) < 0)
+		archive_fail(
+			EXIT_FAILURE, "NoSuchServer",
+			"the backup has no node named %s. Set the host name to one of %s, or use --node",
+			r->node, names);
+	if (!field_equals(r->source, "name", r->node))
+		archive_warn("node %s was not included in the backup, so it gets the files of %s. "
+			     "Check its device paths and fencing passwords",
+			     r->node, field_get_string(r->source, "name"));
+}
+
+/* ---- refusing a running cluster (BK6) ---- */
+
+static void refuse_local_daemon(const char *socket)
+{
+	struct varlink_client *client = NULL;
+	int r = varlink_client_connect(socket, &client);
+
+	(void)varlink_client_free(client);
+	if (r >= 0)
+		archive_fail(
+			EXIT_FAILURE, "ClusterRunning",
+			"holdfastd is running on this node. A backup can only be restored while "
+			"it is stopped on all nodes. To change a running cluster, use: holdfast "
+			"config apply");
+}
+
+static int start_probe(struct sockaddr_storage address, uint16_t port)
+{
+	int fd = socket(address.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+
+	if (address.ss_family == AF_INET)
+		((struct sockaddr_in *)&address)->sin_port = htons(port);
+	else
+		((struct sockaddr_in6 *)&address)->sin6_port = htons(port);
+	if (fd >= 0) /* finish_probe() sees any error. */
+		(void)!connect(fd, (struct sockaddr *)&address, sizeof address);
+	return fd;
+}
+
+/* Closes the socket, and returns whether it was connected. */
+static bool finish_probe(int fd, ha_time deadline)
+{
+	struct pollfd probe = {.fd = fd, .events = POLLOUT};
+	ha_time now = clock_boottime();
+
+	if (fd < 0)
+		return false;
+	(void)poll(&probe, 1,
+		   ha_time_reached(deadline, now)
+			   ? 0
+			   : (int)(ha_time_since(deadline, now) / USEC_PER_MSEC));
+	(void)close(fd);
+	return probe.revents == POLLOUT;
+}
+
+/* This node's addresses are probed too, because the original machine may still have them. */
+static void refuse_remote_daemons(const struct config *config)
+{
+	ha_time deadline = ha_time_add(clock_boottime(), PROBE_US);
+	const struct node_config *node;
+	struct {
+		const char *node;
+		int fd;
+	} probes[NODES_MAX * LINKS_MAX];
+	size_t n = 0;
+
+	for (size_t i = 0; (node = config_get_present_node(config, i)); i++)
+		for (uint8_t link = 0; link < node->n_links; link++) {
+			probes[n].node = node->name;
+			probes[n++].fd = start_probe(node->link[link], config->channel_port);
+		}
+	for (size_t i = 0; i < n; i++)
+		if (finish_probe(probes[i].fd, deadline))
+			archive_fail(
+				EXIT_FAILURE, "ClusterRunning",
+				"holdfastd is running on node %s. To rebuild one node of a running "
+				"cluster, use holdfast node replace. To restore the whole cluster, "
+				"first stop holdfastd on all nodes",
+				probes[i].node);
+}
+
+/* ---- planning ---- */
+
+static const json_t *get_content(const struct restore *r, const json_t *entry)
+{
+	return json_object_get(r->files, field_get_string(entry, "member"));
+}
+
+static bool has_content(const char *path, const json_t *content)
+{
+	_cleanup_free_ char *data = NULL;
+	size_t n;
+
+	return file_load(path, json_string_length(content) + 1, &data, &n, NULL) >= 0 &&
+	       n == json_string_length(content) && memcmp(data, json_string_value(content), n) == 0;
+}
+
+static bool do_paths_overlap(const char *a, const char *b)
+{
+	return collect_path_is_within(a, b) || collect_path_is_within(b, a);
+}
+
+static void refuse_conflicts(const struct restore *r, const char *path, const json_t *content)
+{
+	bool conflict = do_paths_overlap(path, r->state_directory);
+	const char *other;
+	json_t *entry;
+
+	json_object_foreach (r->plan, other, entry)
+		conflict |= strcmp(path, other) == 0 ? !json_equal(content, get_content(r, entry))
+						     : do_paths_overlap(path, other);
+	if (conflict)
+		archive_fail(EXIT_FAILURE, "BadArchive",
+			     "%s conflicts with the state directory or another file in the backup",
+			     path);
+}
+
+static void plan_file(struct restore *r, const char *name, const json_t *entry, bool allowed)
+{
+	const char *path = destination_resolve(name), *parent = dirname(archive_format("%s", path));
+	struct stat st;
+	bool exists = lstat(path, &st) == 0;
+
+	refuse_conflicts(r, path, get_content(r, entry));
+	if (exists && !S_ISREG(st.st_mode))
+		archive_fail(EXIT_FAILURE, "FileExists", "%s exists and is not a regular file",
+			     path);
+	if (exists && (size_t)st.st_size == json_string_length(get_content(r, entry)) &&
+	    has_content(path, get_content(r, entry))) {
+		archive_print("  unchanged  %s", path);
+		return;
+	}
+	destination_check_directory(parent);
+	if (!allowed && !destination_is_allowed(path))
+		(void)json_object_set_new_nocheck(r->forbidden, parent, json_true());
+	if (exists)
+		r->replaced = path;
+	archive_print("  %-9s  %s", exists ? "replace" : "create", path);
+	(void)json_object_del(r->plan, path); /* A repeated path moves to the end. */
+	(void)json_object_set_new_nocheck(r->plan, path, check_alloc(json_deep_copy(entry)));
+}
+
+static void plan_restore(struct restore *r)
+{
+	const char *state_file;
+	const json_t *entry;
+
+	r->plan = archive_keep(json_object());
+	r->forbidden = archive_keep(json_object());
+	r->state_directory = destination_resolve(r->config->state_directory);
+	destination_check_directory(r->state_directory);
+	if (!destination_is_allowed(r->state_directory))
+		(void)json_object_set_new_nocheck(r->forbidden, r->state_directory, json_true());
+	state_file = archive_format("%s/" STATE_FILE, r->state_directory);
+	if (access(state_file, F_OK) == 0)
+		r->replaced = state_file;
+	archive_print("  %-9s  %s", r->replaced ? "replace" : "create", state_file);
+	field_each (entry, r->source, "files")
+		plan_file(r, field_get_string(entry, "path"), entry, false);
+	/* The configuration comes last, so that holdfastd cannot start after a partial restore. */
+	entry = archive_keep(json_pack("{s:s, s:i, s:s, s:s}", "member",
+				       field_get_string(r->source, "config"), "mode", 0600, "user",
+				       "root", "group", "root"));
+	plan_file(r, archive_get_option("config", CONFIG_PATH), entry, true);
+}
+
+static void require_consent(const struct restore *r)
+{
+	const char *directories = archive_get_option("allow", ""), *directory;
+	json_t *unused;
+
+	json_object_foreach (r->forbidden, directory, unused)
+		directories =
+			archive_format("%s%s%s", directories, *directories ? "," : "", directory);
+	if (json_object_size(r->forbidden))
+		archive_fail(
+			EXIT_FAILURE, "PathNotAllowed",
+			"nothing was restored, because the backup has files outside " CONFIG_DIRECTORY
+			". If you expect them, list their directories with --allow: %s",
+			directories);
+	if (r->replaced && !archive_get_option("force", NULL))
+		archive_fail(
+			EXIT_FAILURE, "FileExists",
+			"nothing was restored, because %s exists and may be newer than the backup. "
+			"To replace existing files and keep a copy of each, use --force",
+			r->replaced);
+}
+
+/* ---- writing ---- */
+
+static struct state_reset_options choose_counters(const struct restore *r)
+{
+	json_int_t age_s = time(NULL) - field_get_int(r->manifest, "created_s");
+	uint64_t epoch = (uint64_t)field_get_int(r->manifest, "epoch"), minimum;
+
+	if (parse_u64(archive_get_option("epoch", "0"), 0, EPOCH_MAX / 2, &minimum) < 0)
+		archive_fail(EX_USAGE, "Usage", "--epoch needs a decimal number");
+	age_s = age_s < 0 ? 0 : age_s > AGE_MAX_S ? AGE_MAX_S : age_s;
+	epoch += EPOCH_MARGIN + EPOCHS_PER_SECOND * (uint64_t)age_s;
+	return (struct state_reset_options){
+		.epoch = epoch > minimum ? epoch : minimum,
+		.incarnation = (uint64_t)(field_get_int(r->manifest, "incarnation") +
+					  INCARNATION_MARGIN + age_s),
+		.lease_max_us = r->config->timing.lease_us,
+	};
+}
+
+/* Records that every volume and database has been used, but not which replica is in sync (BK8). */
+static void mark_replicas_unverified(const struct config *config, struct durable_state *state)
+{
+	_cleanup_free_ struct core_config *core = check_alloc(calloc(1, sizeof *core));
+
+	config_to_core(config, 0, core);
+	state->n_volumes = core->n_volumes;
+	for (uint16_t v = 0; v < core->n_volumes; v++) {
+		memcpy(state->volumes[v].name, core->volumes[v].name,
+		       strlen(core->volumes[v].name));
+		state->volumes[v].id = core->volumes[v].id;
+		state->volumes[v].desired = (struct volume_desired){
+			.version.counter = 1,
+			.report_seq = 1,
+			.last_owner = NODE_NONE,
+			.request.node = NODE_NONE,
+		};
+	}
+}
+
+static void write_node(const struct restore *r)
+{
+	/* These files would override the restored configuration, or describe other hardware. */
+	static const char *const outdated[] = {"config.applied", "config.managed", "config.pending",
+					       "fence-verification"};
+	_cleanup_free_ struct durable_state *state = check_alloc(calloc(1, sizeof *state));
+	const struct state_reset_options counters = choose_counters(r);
+	char error[STORE_ERROR_SIZE] = "";
+	_cleanup_close_ int lock = -1;
+	const char *path;
+	json_t *entry;
+
+	state->lost_state = !archive_get_option("partial", NULL);
+	mark_replicas_unverified(r->config, state);
+	destination_create_directory(r->state_directory, 0750);
+	lock = state_replace(r->state_directory, &counters, state, error);
+	if (lock < 0)
+		archive_fail(EXIT_FAILURE, lock == -EBUSY ? "ClusterRunning" : "CannotWrite", "%s",
+			     error);
+	for (size_t i = 0; i < sizeof outdated / sizeof *outdated; i++)
+		destination_move_aside(archive_format("%s/%s", r->state_directory, outdated[i]));
+	json_object_foreach (r->plan, path, entry)
+		destination_write_file(path, get_content(r, entry), entry);
+}
+
+static void print_origin(const struct restore *r)
+{
+	time_t created = (time_t)field_get_int(r->manifest, "created_s");
+	const json_t *warning;
+	char date[32];
+
+	(void)strftime(date, sizeof date, "%F %T UTC", gmtime_r(&created, &(struct tm){0}));
+	field_each (warning, r->manifest, "warnings")
+		if (json_is_string(warning))
+			archive_warn("%s", json_string_value(warning));
+	archive_print("Backup of cluster %s from %s, files for node %s:", r->config->cluster_name,
+		      date, r->node);
+}
+
+static void print_next_steps(const struct restore *r)
+{
+	archive_print("Restored node %s. Restore the other nodes, and then run on each of them:",
+		      r->node);
+	archive_print("  systemctl enable --now holdfast");
+	if (r->config->n_volumes)
+		archive_print(
+			"Volumes stay offline until their replicas are verified. See: holdfast volume list");
+	if (r->config->n_databases)
+		archive_print(
+			"Databases stay offline until you choose a primary. See: holdfast postgres promote --help");
+}
+
+int archive_restore_main(int, char **argv)
+{
+	struct restore r = {0};
+	bool dry_run;
+
+	archive_init(argv);
+	dry_run = archive_get_option("dry-run", NULL);
+	if (geteuid() != 0)
+		archive_fail(EX_NOPERM, "PermissionDenied", "only root can restore a backup");
+	load_archive(&r, archive_get_option("file", ""));
+	select_node(&r);
+	if (!dry_run) {
+		refuse_local_daemon(archive_get_option("socket", VARLINK_SOCKET_PATH));
+		refuse_local_daemon(r.config->socket_path);
+		refuse_remote_daemons(r.config);
+	}
+	print_origin(&r);
+	plan_restore(&r);
+	if (dry_run) {
+		archive_print("The backup is valid. Nothing was changed.");
+	} else {
+		require_consent(&r);
+		write_node(&r);
+		print_next_steps(&r);
+	}
+	archive_print_json(json_pack("{s:s, s:s, s:b, s:O}", "cluster", r.config->cluster_name,
+				     "node", r.node, "restored", !dry_run, "files", r.plan));
+	(void)config_free(r.config);
+	return EXIT_SUCCESS;
+}

@@ -1,0 +1,61 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_INCLUDE_COLLECT_H
+#define HF_INCLUDE_COLLECT_H
+
+/*
+ * Collects one node's part of a report or a backup (docs/design/backup.md). These functions block.
+ * They end the process if memory runs out, so that a secret is never overlooked for that reason.
+ */
+
+#include "include/config.h"
+
+#define CONFIG_DIRECTORY "/etc/holdfast"
+/* The largest file in a backup, in bytes. Encoded, it still fits into one Varlink reply. */
+#define BACKUP_FILE_MAX (1024 * 1024)
+
+/* ---- removing secrets (BK2) ---- */
+
+/* The known secrets of this node. A zeroed redactor applies only the generic patterns. */
+struct redactor {
+	char **secrets;
+	size_t n;
+};
+
+void redactor_add_secret(struct redactor *redactor, const char *secret, size_t n);
+/* Adds the secrets in CONFIG_DIRECTORY, and those of `config` unless it is NULL. Needs root. */
+void redactor_load_secrets(struct redactor *redactor, const struct config *config);
+void redactor_cleanup(struct redactor *redactor);
+/* Returns a copy of `text` with each secret replaced by CONFIG_HIDDEN. The caller frees it. */
+char *redactor_filter_text(const struct redactor *redactor, const char *text);
+/* Filters all strings in `json` in place. */
+void redactor_filter_json(const struct redactor *redactor, json_t *json);
+
+/* ---- collecting ---- */
+
+struct collector {
+	/* Takes ownership of one reply of GetReport or GetBackup (io.holdfast.Agent.varlink). */
+	void (*emit)(json_t *item, void *userdata);
+	void *userdata;
+	struct redactor redactor; /* for reports only */
+};
+
+enum diagnostics {
+	DIAGNOSTICS_BASIC = 1,	  /* versions, Holdfast's journal, network and storage */
+	DIAGNOSTICS_KERNEL = 2,	  /* the kernel log, which only administrators may see */
+	DIAGNOSTICS_FIREWALL = 4, /* needs CAP_NET_ADMIN, which the manager does not have */
+};
+
+/* Emits `text`, without its secrets, as a part of the report's file `name`. */
+void collect_text(const struct collector *c, const char *name, const char *text);
+/* Emits the configuration without comments, command arguments and agent parameters. */
+void collect_public_config(const struct collector *c, const struct config *config);
+/* Runs the system commands in `which`, a mask of enum diagnostics, each for at most 10 s. */
+void collect_diagnostics(const struct collector *c, unsigned int which);
+/* Emits the files that a backup needs besides the configuration itself, including secrets. */
+void collect_backup_files(const struct collector *c, const struct config *config);
+/* Returns the bytes as a new JSON string of hexadecimal digits. */
+json_t *collect_encode_bytes(const char *data, size_t n);
+/* Returns whether the normalized absolute `path` is `directory` or lies below it. */
+bool collect_path_is_within(const char *path, const char *directory);
+
+#endif

@@ -1,0 +1,24 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_INCLUDE_CONFIG_REFS_H
+#define HF_INCLUDE_CONFIG_REFS_H
+
+/* Lists the files that a configuration refers to, and the values that may contain secrets. */
+
+#include "include/config.h"
+
+enum config_ref {
+	CONFIG_REF_SECRET_FILE, /* the path of a key or a password */
+	CONFIG_REF_PUBLIC_FILE, /* the path of a certificate */
+	CONFIG_REF_PROGRAM,	/* the path or name of a program */
+	CONFIG_REF_ARGUMENT,	/* an argument of the preceding program */
+	CONFIG_REF_PARAMETER,	/* the value of an agent's parameter, or the query of a URL */
+};
+
+/* `value` is never NULL, and belongs to the configuration. It may be reported more than once. */
+typedef void config_ref_fn(enum config_ref kind, const char *value, void *userdata);
+void config_visit_refs(const struct config *config, config_ref_fn *visit, void *userdata);
+
+/* Returns true if the parameter name (`n` bytes) suggests that its value is a secret. */
+bool config_is_secret_name(const char *name, size_t n);
+
+#endif

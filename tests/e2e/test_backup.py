@@ -1,0 +1,355 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Tests `holdfast report`, `backup` and `restore` (docs/design/backup.md)."""
+import gzip
+import io
+import json
+import shutil
+import tarfile
+import time
+from pathlib import Path
+
+import pytest
+
+import postgres_cluster
+from lib import BIN, VIP, Cluster, Varlink, sh
+from test_disks import ReservedDiskCluster
+from test_qdisk import QdiskWatchdogPair
+from test_volumes import VolumeCluster, start_cluster
+
+pytestmark = pytest.mark.root
+
+
+def write_file(path, text, mode=0o600):
+    Path(path).parent.mkdir(parents=True, exist_ok=True)
+    Path(path).write_text(text)
+    Path(path).chmod(mode)
+
+
+def read_archive(path):
+    assert Path(path).stat().st_mode & 0o777 == 0o600
+    with tarfile.open(path) as tar:
+        return {m.name.partition('/')[2]: tar.extractfile(m).read().decode() for m in tar}
+
+
+class PrivateEtcCluster(Cluster):
+    """Each node has its own /etc/holdfast, and a journalctl that prints DIR/NODE/journal."""
+
+    def own_mounts(self, node):
+        home = f'{self.dir}/{node}'
+        for name in ('etc', 'lower/holdfast'):
+            Path(home, name).mkdir(parents=True, exist_ok=True)
+        write_file(f'{home}/bin/journalctl', f'#!/bin/sh\ncat {home}/journal\n', 0o755)
+        return (
+            f'mount -t overlay etc -o lowerdir={home}/lower:/etc /etc && '
+            f'mount --bind {home}/etc /etc/holdfast && '
+            f'mount -t overlay bin -o lowerdir={home}/bin:/usr/bin /usr/bin || exit;'
+        )
+
+
+def run_on(c, node, *args, check=True):
+    mounts = c.own_mounts(node) if isinstance(c, PrivateEtcCluster) else ''
+    command = [f'{BIN}/holdfast', '--socket', c.socket(node), *args]
+    return c.run_in(node, 'sh', '-c', f'{mounts} exec "$@"', 'sh', *command, check=check)
+
+
+def back_up(c):
+    c.wait_forwarding()
+    c.cli('n1', 'backup', f'{c.dir}/backup')
+
+
+def restore(c, node, *more, check=True):
+    options = ['--node', node, '--config', f'{c.dir}/{node}/conf', '--allow', c.dir, *more]
+    return run_on(c, node, 'restore', f'{c.dir}/backup', *options, check=check)
+
+
+def lose_all_nodes(c):
+    """Powers off all nodes and erases Holdfast's files. Application data survives."""
+    for node in c.names:
+        if c.agents[node].poll() is None:
+            c.freeze(node)
+    for node in c.names:
+        if c.agents[node].poll() is None:
+            c.power_off(node)
+        shutil.rmtree(f'{c.dir}/{node}/state')
+        Path(c.dir, node, 'conf').unlink()
+        c.ip(node, 'link set eth0 down')  # lets the search for running nodes fail at once
+    for path in [Path(c.dir, 'key'), *Path(c.dir).glob('*.on.*')]:
+        path.unlink()
+
+
+def rebuild(c, *more, nodes=None):
+    for node in nodes or c.names:
+        restore(c, node, *more)
+    for node in nodes or c.names:
+        c.boot(node)
+    for node in nodes or c.names:
+        c.wait_members(node, nodes or c.names)
+
+
+def expect_refusal(result, text):
+    assert result.returncode == 1 and text in result.stderr, result
+
+
+def test_report(use_cluster):
+    """The report covers all reachable nodes (BK1), and contains none of their secrets (BK2)."""
+    c = use_cluster(PrivateEtcCluster())
+    write_file(f'{c.dir}/check', '#!/bin/sh\necho "rejected $1 $3"; exit 1\n', 0o755)
+    c.more = f'''# The old password was CANARY0.
+monitors = ( {{ name = "login"; type = "script"; comment = "token=CANARY1"; retries = 0;
+  command = [ "{c.dir}/check", "CANARY2-positional", "--password", "CANARY3" ]; }} );
+fencing = {{ devices = ( {{ name = "bmc"; agent = "/bin/false";
+  secrets = {{ password = "{c.dir}/bmc"; }}; }} ); }};'''
+    write_file(f'{c.dir}/bmc', 'CANARY4 "quoted"\n')
+    start_cluster(c)
+    key = Path(c.dir, 'key').read_text().split()[-1]
+    for node in c.names:
+        write_file(f'{c.dir}/{node}/etc/old.secret', f'CANARY5{node}\n')
+        write_file(
+            f'{c.dir}/{node}/journal',
+            f'x{key} CANARY2-positional CANARY3 CANARY4 "quoted" CANARY5{node}\n'
+            + 'a line that makes the journal larger than one reply\n' * 6000
+            + f'mysql://app:CANARY6@db/ last line of {node}\n',
+        )
+    owner = c.wait_stable()
+    c.wait_forwarding()
+    c.wait('a leak', lambda: any('CANARY' in e['text'] for e in c.events('n1')))
+
+    def create_report(node):
+        options = ['--force', '--json', '--config', f'{c.dir}/{node}/conf']
+        result = json.loads(run_on(c, node, 'report', f'{c.dir}/report', *options).stdout)
+        files = read_archive(result['file'])
+        lines = '\n'.join(files.values()).splitlines()
+        assert not [line for line in lines if 'CANARY' in line or key in line]
+        return result['nodes'], files
+
+    nodes, files = create_report('n1')
+    assert nodes == c.names
+    for node in c.names:
+        assert f'last line of {node}' in files[f'{node}/journal.txt']
+        assert f'inet {c.address(node, 0)}/' in files[f'{node}/network.txt']
+        assert json.loads(files[f'{node}/status.json'])['status']['self'] == node
+        assert VIP in files[f'{node}/holdfast.conf'] and 'web' in files[f'{node}/events.txt']
+        assert 'Linux' in files[f'{node}/versions.txt']
+    assert f'inet {VIP}' in files[f'{owner}/network.txt']
+    for access, method in (('view', 'GetReport'), ('operate', 'GetBackup')):
+        with Varlink(c.socket('n1')) as client:
+            client.call('Lower', access=access, origin='n2', uid=1000)
+            assert client.call(method)['error'].endswith('PermissionDenied')
+
+    c.kill_agent('n3')
+    nodes, files = create_report('n1')
+    assert nodes == ['n1', 'n2'] and 'node n3 is not included' in files['README.txt']
+    _, files = create_report('n3')
+    assert 'last line of n3' in files['local/journal.txt'] and VIP in files['local/holdfast.conf']
+
+
+def test_backup_and_restore(use_cluster):
+    """Each node gets its own files back (BK3), only while no daemon runs (BK6), and continues above
+    the counters that the cluster used after the backup (BK7).
+    """
+    c = use_cluster(PrivateEtcCluster())
+    script = Path(c.dir, 'scripts/check')
+    write_file(script, '#!/bin/sh\n', 0o700)
+    c.more = f'monitors = ( {{ name = "check"; type = "script"; command = [ "{script}" ]; }} );'
+    start_cluster(c)
+    for node in c.names:
+        write_file(f'{c.dir}/{node}/etc/private/bmc', f'password of {node}', 0o644)
+        Path(c.dir, node, 'etc/private').chmod(0o700)
+    back_up(c)
+    assert read_archive(f'{c.dir}/backup')['n2/holdfast.conf'] == c.config_text('n2')
+    expect_refusal(c.cli('n1', 'backup', f'{c.dir}/backup', check=False), 'already exists')
+    assert 'Nothing was changed' in restore(c, 'n1', '--dry-run').stdout
+    expect_refusal(restore(c, 'n1', '--force', check=False), 'is running on this node')
+    c.kill_agent('n3')
+    expect_refusal(restore(c, 'n3', '--force', check=False), 'is running on node n1')
+    expect_refusal(c.cli('n1', 'backup', f'{c.dir}/partial', check=False), 'n3 is not included')
+    assert 'n2/holdfast.conf' in read_archive(f'{c.dir}/partial')
+    c.start('n3')
+    c.wait_stable()
+    before = c.status('n3')
+
+    lose_all_nodes(c)
+    for directory in [script.parent, *Path(c.dir).glob('*/etc/private')]:
+        shutil.rmtree(directory)
+    for node in c.names:
+        restore(c, node)
+        secret = Path(c.dir, node, 'etc/private/bmc')
+        assert secret.read_text() == f'password of {node}' and not secret.stat().st_mode & 0o77
+    expect_refusal(restore(c, 'n1', check=False), '--force')
+    restore(c, 'n1', '--force')
+    c.boot('n1')
+    c.boot('n2')
+    c.wait('n1 to hear n2', lambda: (s := c.status('n1')) and s['servers'][1]['incarnation'])
+    time.sleep(2)
+    assert not c.status('n1')['quorate'], 'the old n3 could still be running'
+    c.boot('n3')
+    c.wait_stable()
+    c.wait_monitor('n1', 'check', 'Normal')
+    after = c.status('n3')
+    assert after['view']['epoch'] > before['view']['epoch']
+    for old, new in zip(before['servers'], after['servers']):
+        assert new['incarnation'] > old['incarnation']
+
+
+def test_restore_rejects_hostile_archives(tmp_path):
+    """A rejected archive changes nothing (BK5)."""
+    root = tmp_path / 'root'
+    allowed, outside = root / 'allowed', root / 'allowed-not'
+    (allowed / 'shared').mkdir(parents=True)
+    (allowed / 'shared').chmod(0o777)
+    outside.mkdir()
+    (allowed / 'link').symlink_to(outside)
+    (allowed / 'dangling').symlink_to(outside / 'file')
+
+    def pack(path=allowed / 'key', mode=0o600, state=allowed / 'state', kind=b'0', **changes):
+        entry = dict(path=str(path), mode=mode, member='key', user='root', group='root')
+        nodes = [dict(name='n1', config='conf', files=[entry])]
+        manifest = dict(format=1, epoch=1, incarnation=1, created_s=1, nodes=nodes) | changes
+        config = f'''cluster = {{ name = "c"; }};
+            agent = {{ state_directory = "{state}"; run_directory = "/nonexistent"; }};
+            nodes = ( {{ name = "n1"; links = [ "10.0.0.1" ]; }} ); groups = ( );'''
+        files = {'manifest.json': json.dumps(manifest), 'conf': config, 'key': 'k'}
+        data = io.BytesIO()
+        with tarfile.open(fileobj=data, mode='w:gz', format=tarfile.USTAR_FORMAT) as tar:
+            for name, text in files.items():
+                member = tarfile.TarInfo(name)
+                member.size, member.type = len(text), kind
+                tar.addfile(member, io.BytesIO(text.encode()))
+        return data.getvalue()
+
+    def run(data):
+        (tmp_path / 'backup').write_bytes(data)
+        command = [f'{BIN}/holdfast', '--socket=/nonexistent', 'restore', f'{tmp_path}/backup']
+        options = ['--node=n1', '--force', f'--allow={allowed}', f'--config={allowed}/conf']
+        return sh('unshare', '--net', *command, *options, check=False)
+
+    before = sorted(root.rglob('*'))
+    for data, message in (
+        (pack(outside / 'file'), '--allow'),
+        (pack(allowed / 'link/new/file'), '--allow'),
+        (pack(state=outside), '--allow'),
+        (pack(allowed / 'dangling'), 'cannot restore'),
+        (pack(allowed / 'new/../../file'), '".."'),
+        (pack('file'), 'relative'),
+        (pack(allowed / 'two\nlines'), 'unprintable'),
+        (pack(allowed / 'shared/file'), 'root'),
+        (pack(allowed / 'state/state'), 'conflicts'),
+        (pack(allowed / 'conf'), 'conflicts'),
+        (pack('/dev/null'), 'not a regular file'),
+        (pack(mode=0o4755), 'unsafe permissions'),
+        (pack(kind=tarfile.SYMTYPE), 'a link'),
+        (pack(epoch=2**62), 'manifest is invalid'),
+        (pack(format=2), 'format'),
+        (pack()[:-4], 'truncated'),
+        (pack()[:-8] + bytes(4) + pack()[-4:], 'damaged'),
+        (gzip.compress(bytes(1 << 20)) * 65, 'larger than'),
+        (b'', 'not a gzip file'),
+    ):
+        expect_refusal(run(data), message)
+        assert sorted(root.rglob('*')) == before, message
+    assert run(pack()).returncode == 0 and (allowed / 'key').read_text() == 'k'
+
+
+def test_restore_does_not_trust_stale_volume(use_cluster):
+    """n1 was in sync at the time of the backup, but is stale when it is restored (BK8). The volume
+    was deleted at that time, and must not be purged (BK4).
+    """
+    c = use_cluster(VolumeCluster())
+    start_cluster(c)
+    c.cli('n1', 'volume', 'create', 'db', '64M', '--wait')
+    c.cli('n1', 'volume', 'delete', 'db', '--yes', '--wait')
+    back_up(c)
+    c.cli('n1', 'volume', 'restore', 'db', '--wait')
+    c.write(c.wait_group('n1', 'db')['current'], 'db', b'old')
+    c.wait_replicas('n3', 'db', n1='complete', n2='complete')
+    c.power_off('n1')
+    c.wait_group('n2', 'db', current=['n2'])
+    c.write('n2', 'db', b'new')
+    lose_all_nodes(c)
+    restore(c, 'n2', '--partial')
+    rebuild(c, '--partial', nodes=['n1', 'n3'])
+    c.wait_group('n1', 'web')
+    c.wait('the volume to be blocked', lambda: c.group('n1', 'db')['blocked'])
+    time.sleep(2)
+    assert not c.group('n1', 'db')['current']
+    c.boot('n2')
+    assert c.read(c.wait_group('n1', 'db')['current'], 'db') == b'new'
+
+
+@pytest.mark.slow
+def test_restore_does_not_serve_empty_volume(use_cluster):
+    """Blank disks are not mistaken for a new volume, even after another reboot (BK8)."""
+    c = use_cluster(VolumeCluster())
+    start_cluster(c)
+    c.cli('n1', 'volume', 'create', 'db', '64M', '--wait')
+    back_up(c)
+    lose_all_nodes(c)
+    for node in c.drbd.nodes.values():
+        node.volumes.clear()
+        for device in Path(node.folder, 'vg0').iterdir():
+            device.unlink()
+    rebuild(c)
+    for action in (c.power_off, c.boot):
+        for node in c.names:
+            action(node)
+    c.wait_group('n1', 'web')
+    c.wait('new replicas', lambda: set(c.copies('n1', 'db').values()) <= {'old', 'copying'})
+    time.sleep(5)
+    assert not c.group('n1', 'db')['current']
+    c.cli('n1', 'volume', 'promote', 'db', 'n1', '--accept-data-loss', '--wait')
+    c.wait_replicas('n1', 'db', n1='complete', n2='complete')
+
+
+@pytest.mark.slow
+def test_restore_waits_for_choice_of_primary():
+    with postgres_cluster.pair() as c:
+        back_up(c)
+        stale = c.settle()
+        c.power_off(stale)
+        c.wait_written([c.other(stale)])
+        lose_all_nodes(c)
+        rebuild(c)
+        c.wait('the database to be blocked', lambda: c.group('n1', 'db')['blocked'])
+        time.sleep(3)
+        assert not c.database('n1')['current']
+        command = ['postgres', 'promote', 'db', c.other(stale), '--accept-data-loss']
+        c.wait('the promotion', lambda: c.cli('n1', *command, check=False).returncode == 0)
+        c.settle()
+        c.check_rows('after the restore')
+
+
+@pytest.mark.slow
+def test_restore_preempts_newer_reservation(use_cluster):
+    """The disk still has a key from after the backup (BK7)."""
+    c = use_cluster(ReservedDiskCluster())
+    start_cluster(c)
+    back_up(c)
+    c.cli('n1', 'group', 'stop', 'db', '--wait')
+    c.power_off('n2')
+    shutil.rmtree(f'{c.dir}/n2/state')  # raises the epoch by a million
+    c.boot('n2')
+    c.wait_members('n2', c.names)
+    c.cli('n2', 'group', 'start', 'db', 'n2', '--wait')
+    assert c.writers() == ['n2']
+    lose_all_nodes(c)
+    rebuild(c)
+    assert c.wait_group('n1', 'db')['current'] == 'n1' and c.writers() == ['n1']
+
+
+@pytest.mark.slow
+def test_restore_with_newer_quorum_disk(use_cluster):
+    """The quorum disk still has the records of a configuration that was applied later."""
+    c = use_cluster(QdiskWatchdogPair().up())
+    c.whole()
+    back_up(c)
+    text = Path(c.dir, 'n1/conf').read_text()
+    write_file(f'{c.dir}/next', text.replace('resources =', 'comment = "later"; resources =', 1))
+    c.cli('n1', 'config', 'apply', f'{c.dir}/next', '--yes')
+    c.lose('n2')
+    c.wait_members('n1', ['n1'])
+    c.wait_taken_over('n1')
+    lose_all_nodes(c)
+    rebuild(c)
+    c.whole()
+    c.lose('n1')
+    c.wait_taken_over('n2')

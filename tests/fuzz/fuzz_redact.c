@@ -1,0 +1,21 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/* No surrounding text may keep a known secret from being removed (BK2). */
+#include "include/collect.h"
+
+#include <assert.h>
+#include <string.h>
+
+#define SECRET "s3cr3t value"
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n);
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
+{
+	_cleanup_(redactor_cleanup) struct redactor redactor = {0};
+	_cleanup_free_ char *text = n ? strndup((const char *)data, n) : NULL, *result = NULL;
+
+	redactor_add_secret(&redactor, SECRET, strlen(SECRET));
+	result = redactor_filter_text(&redactor, text ? text : "");
+	assert(!strstr(result, SECRET));
+	return 0;
+}
