@@ -14,6 +14,7 @@
  *   rest/event_stream.c    streams events
  *   rest/live.c      streams status changes
  *   rest/simulate.c   runs simulations
+ *   rest/support.c    serves the configuration and the report
  *   rest/web_ui.c      serves the web UI
  *   rest/compat_bridge.c, rest/federation.c  serve the APIs of other products
  *   rest/request.c     handles a request from its headers to its reply
@@ -335,6 +336,12 @@ const json_t *status_cache_get(struct gateway *g, bool local, struct failure *f)
  * not replied within SOON_US.
  */
 const json_t *status_cache_get_with_short_timeout(struct gateway *g, struct failure *f);
+/*
+ * Returns a member's status if one is available without a long search, and otherwise this node's
+ * own view. Stores that node in `ret_node`, where "" means the local one.
+ */
+const json_t *status_cache_get_for_display(struct gateway *g, char ret_node[OPERATE_SERVER_SIZE],
+					   struct failure *f);
 void status_cache_cleanup(struct status_cache *s);
 /* Waits for a background refresh to finish. */
 void status_cache_wait_for_refresh(struct status_cache *status);
@@ -441,6 +448,10 @@ void web_ui_add_cors_headers(const struct request *r, struct MHD_Response *respo
 struct MHD_Response *web_ui_accept_preflight(struct request *r);
 /* Stores the result of a simulation in r->result. Blocks. */
 void rest_handle_simulate(struct request *r);
+/* Stores the local node's configuration, without secrets, in r->result. Blocks. */
+void rest_handle_config(struct request *r);
+/* Returns the archive of `holdfast report`, or NULL with r->failure set. Blocks. */
+struct MHD_Response *rest_handle_report(struct request *r);
 
 /* ---- gateway.c ---- */
 
@@ -467,6 +478,7 @@ struct gateway {
 	struct authenticator *auth;
 	struct status_cache status;
 	struct site_role_cache roles;
+	bool creating_report;
 	struct live live;
 	struct metrics_gateway counters;
 	bool draining;

@@ -68,6 +68,7 @@ bool live_status_equal(const json_t *a, const json_t *b)
 #define GATHER_ROUNDS 8
 #define FRESH_US      (3 * USEC_PER_SEC)
 #define SITES_ROUNDS  10
+#define LAG_ROUNDS    3
 /* A stream is closed after this time, so that the client must authenticate again. */
 #define STREAM_LIFETIME_US (600 * USEC_PER_SEC)
 #define EVENTS_SHOWN	   100
@@ -169,20 +170,19 @@ static uint64_t get_poll_interval_us(const struct gateway *g)
 	return us < POLL_US ? POLL_US : us > POLL_MAX_US ? POLL_MAX_US : us;
 }
 
-static json_t *query_cluster_member(struct gateway *g, const char *method)
+static json_t *query_node(struct gateway *g, const char *node, const char *method)
 {
 	struct operate_call call = {.method = method, .timeout_us = CALL_US};
 	struct failure ignored = {0};
 
-	status_cache_get_node_to_query(g, call.server);
+	(void)snprintf(call.server, sizeof call.server, "%s", node);
 	return rest_query_agent_throttled(g, &call, &ignored);
 }
 
 /* Fetches the list of other sites and their roles. */
-static json_t *fetch_site_info(struct gateway *g)
+static json_t *fetch_site_info(struct gateway *g, const char *node)
 {
-	json_t *list = query_cluster_member(g, "SiteList"),
-	       *roles = query_cluster_member(g, "SiteStatus");
+	json_t *list = query_node(g, node, "SiteList"), *roles = query_node(g, node, "SiteStatus");
 	json_t *sites =
 		json_pack("{s:O*, s:o*}", "sites", json_object_get(list, "sites"), "roles", roles);
 
@@ -193,20 +193,22 @@ static json_t *fetch_site_info(struct gateway *g)
 /*
  * Builds the update for the viewers: the cluster status, the site information, and the name of the
  * local node in the field "node". The status comes from another node if the local one is not a
- * cluster member.
+ * cluster member but can reach one.
  */
 static json_t *build_ui_status_snapshot(struct gateway *g, bool any_event)
 {
 	struct live *l = &g->live;
 	struct failure failure;
-	json_t *snapshot, *status = json_incref((json_t *)status_cache_get(g, false, &failure));
+	char source[OPERATE_SERVER_SIZE];
+	json_t *snapshot,
+		*status = json_incref((json_t *)status_cache_get_for_display(g, source, &failure));
 	const char *node = field_get_string(g->status.local.json, "self");
 
 	if (!status)
 		return json_pack("{s:o, s:s}", "failure", failure_to_result_json(&failure, true),
 				 "node", node);
 	if (!l->sites || any_event || l->round % SITES_ROUNDS == 0) {
-		json_t *sites = fetch_site_info(g);
+		json_t *sites = fetch_site_info(g, source);
 
 		json_decref(l->sites);
 		l->sites = sites;
@@ -222,6 +224,12 @@ static bool is_snapshot_fresh(const struct live *l)
 	return l->round && ha_time_since(clock_boottime(), l->at) < FRESH_US;
 }
 
+static bool has_replicas(const json_t *status)
+{
+	return json_array_size(field_get_array(status, "databases")) ||
+	       json_array_size(field_get_array(status, "volumes"));
+}
+
 static void poll_for_all_viewers(struct gateway *g)
 {
 	struct live *l = &g->live;
@@ -235,7 +243,9 @@ static void poll_for_all_viewers(struct gateway *g)
 	snapshot = build_ui_status_snapshot(g, any);
 	l->round++;
 	l->at = clock_boottime();
-	if (!live_status_equal(snapshot, l->snapshot))
+	/* Replication lag is displayed, so it is sent regularly even if nothing else changes. */
+	if (!live_status_equal(snapshot, l->snapshot) ||
+	    (l->round % LAG_ROUNDS == 0 && has_replicas(field_get_object(snapshot, "status"))))
 		l->changed = l->round;
 	json_decref(l->snapshot);
 	l->snapshot = snapshot;
@@ -379,6 +389,8 @@ struct MHD_Response *live_handle_status(struct request *r)
 	if (accept && strstr(accept, "text/event-stream"))
 		return start_status_stream(r);
 	status = (json_t *)status_cache_get(r->gateway, false, &r->failure);
+	if (!status && r->gateway->status.local.json) /* No member is reachable. */
+		status = (json_t *)status_cache_get(r->gateway, true, &r->failure);
 	if (status)
 		r->result = json_pack("{s:O}", "status", status);
 	return NULL;

@@ -255,6 +255,11 @@ static struct MHD_Response *handle_uncached_get(struct request *r)
 	case ENDPOINT_FAILOVERS:
 		live_handle_failovers(r);
 		return NULL;
+	case ENDPOINT_CONFIG:
+		rest_handle_config(r);
+		return NULL;
+	case ENDPOINT_REPORT:
+		return rest_handle_report(r);
 	case ENDPOINT_SIMULATE:
 		rest_handle_simulate(r);
 		return NULL;

@@ -26,6 +26,8 @@
  * time out after a few seconds.
  */
 #define SOON_US (700 * USEC_PER_MSEC)
+/* The web UI shows this node's own view rather than an older status from a member. */
+#define DISPLAY_AGE_MAX_US (3 * USEC_PER_SEC)
 
 json_t *status_fetch_from_agent(const struct gateway *g, const struct operate_call *call,
 				struct failure *f)
@@ -216,10 +218,46 @@ const json_t *status_cache_get_with_short_timeout(struct gateway *g, struct fail
 	return s->json;
 }
 
+static void *run_member_refresh_thread(void *userdata)
+{
+	struct gateway *g = userdata;
+
+	gateway_lock();
+	refresh_snapshot(g, &g->status.remote, fetch_member_status);
+	gateway_unlock();
+	return NULL;
+}
+
+const json_t *status_cache_get_for_display(struct gateway *g, char ret_node[OPERATE_SERVER_SIZE],
+					   struct failure *f)
+{
+	struct snapshot *remote = &g->status.remote;
+	const json_t *local = status_cache_get(g, true, f);
+	ha_time now = clock_boottime(), until = ha_time_add(now, SOON_US);
+	pthread_t thread;
+
+	*ret_node = '\0';
+	if (!local || field_get_bool(local, "quorate"))
+		return local;
+	/* Searching for a member takes seconds if there is none, and must not stall the web UI. */
+	if (!remote->in_progress &&
+	    pthread_create(&thread, NULL, run_member_refresh_thread, g) == 0) {
+		(void)pthread_detach(thread);
+		remote->in_progress = true;
+		for (; remote->in_progress && !ha_time_reached(until, now); now = clock_boottime())
+			gateway_cond_timedwait(ha_time_since(until, now));
+	}
+	if (!remote->json || ha_time_since(now, remote->requested_at) > DISPLAY_AGE_MAX_US)
+		return status_cache_get(g, true, f);
+	if (!remote->in_progress)
+		(void)snprintf(ret_node, OPERATE_SERVER_SIZE, "%s", g->status.member);
+	return remote->json;
+}
+
 void status_cache_wait_for_refresh(struct status_cache *s)
 {
 	gateway_lock();
-	while (s->local.in_progress)
+	while (s->local.in_progress || s->remote.in_progress)
 		gateway_cond_wait();
 	gateway_unlock();
 }

@@ -4,7 +4,7 @@
 import {h, sentence, span} from './dom.js';
 import {focusMoved, redraw} from './main.js';
 import * as net from './net.js';
-import {kinds} from './orders.js';
+import {kinds} from './commands.js';
 import {dot, predictFailure, stateOf} from './view.js';
 
 const SHOWN_MS = 6000;      // how long a completed command is shown
@@ -42,28 +42,28 @@ function close() {
 
 // ---- commands ----
 
-async function requestConfirmation(order) {
-	pendingCommand = {...order, error: '', busy: false};
+async function requestConfirmation(command) {
+	pendingCommand = {...command, error: '', busy: false};
 	redraw();
-	if (!order.causes)
+	if (!command.scenario)
 		return;
-	const mine = pendingCommand, question = new URLSearchParams(order.causes);
-	mine.foreseen = await net.get(`simulate?${question}`).then(a => a.groups.map(g => g.text).filter(Boolean), error => [error.message]);
+	const mine = pendingCommand, query = new URLSearchParams(command.scenario);
+	mine.effects = await net.get(`simulate?${query}`).then(a => a.groups.map(g => g.text).filter(Boolean), error => [error.message]);
 	redraw();
 }
 
-async function sendCommand(order) {
+async function sendCommand(command) {
 	const began = Date.now();
-	Object.assign(order, {busy: true, error: ''});
+	Object.assign(command, {busy: true, error: ''});
 	redraw();
 	try {
-		await net.post(order.path, order.body);
-		sentCommands.push({...order, began, ended: order.ends ? 0 : Date.now()});
+		await net.post(command.path, command.body);
+		sentCommands.push({...command, began, ended: command.isDone ? 0 : Date.now()});
 		close();
 	} catch (error) {
-		order.error = error instanceof net.Refused ? error.message : 'No answer. The command may have taken effect.';
+		command.error = error instanceof net.Refused ? error.message : 'The API server did not respond. The command may still have taken effect.';
 	}
-	order.busy = false;
+	command.busy = false;
 	redraw();
 }
 
@@ -72,43 +72,43 @@ const isShown = o => Date.now() < (o.ended ? o.ended + SHOWN_MS : o.began + FOLL
 // Shows the progress of commands. The status may show completion before the command's reply
 // arrives.
 export function commandProgress({status}) {
-	for (const order of sentCommands)
-		if (!order.ended && status && order.ends(status))
-			order.ended = Date.now();
-	return h('div', {class: 'given', role: 'status', 'aria-atomic': 'false', key: 'given'}, sentCommands.filter(isShown).map(o => h('p', {key: o.began, 'aria-atomic': 'true'},
-		h('b', null, o.title), ' ', o.ended ? `done in ${span(o.ended - o.began)}` : 'under way \u2026')));
+	for (const command of sentCommands)
+		if (!command.ended && status && command.isDone(status))
+			command.ended = Date.now();
+	return h('div', {class: 'progress', role: 'status', 'aria-atomic': 'false', key: 'progress'}, sentCommands.filter(isShown).map(o => h('p', {key: o.began, 'aria-atomic': 'true'},
+		h('b', null, o.title), ': ', o.ended ? `completed in ${span(o.ended - o.began)}` : 'in progress \u2026')));
 }
 
 // ---- rendering ----
 
-function predictedEffects({causes: question, foreseen}) {
-	if (!question)
+function predictedEffects({scenario: query, effects}) {
+	if (!query)
 		return null;
-	const lines = !foreseen ? ['\u2026'] : foreseen.length ? foreseen : ['No group is affected.'];
-	return h('div', {class: 'causes', role: 'status', 'aria-busy': String(!foreseen)}, lines.map(line => h('p', {key: line}, line)));
+	const lines = !effects ? ['\u2026'] : effects.length ? effects : ['No group is affected.'];
+	return h('div', {class: 'scenario', role: 'status', 'aria-busy': String(!effects)}, lines.map(line => h('p', {key: line}, line)));
 }
 
-function confirmationForm(order) {
+function confirmationForm(command) {
 	const submit = event => {
 		event.preventDefault();
-		sendCommand(order);
+		sendCommand(command);
 	};
-	return h('form', {key: order.title, method: 'dialog', onsubmit: submit},
-		h('h2', null, order.title),
-		order.says && h('p', null, order.says),
-		predictedEffects(order),
-		order.sure && h('label', {class: 'sure'}, h('input', {type: 'checkbox', required: true}), ' ', order.sure),
-		order.error && h('p', {class: 'refusal', role: 'alert'}, sentence(order.error)),
+	return h('form', {key: command.title, method: 'dialog', onsubmit: submit},
+		h('h2', null, command.title),
+		command.note && h('p', null, command.note),
+		predictedEffects(command),
+		command.consent && h('label', {class: 'consent'}, h('input', {type: 'checkbox', required: true}), ' ', command.consent),
+		command.error && h('p', {class: 'refusal', role: 'alert'}, sentence(command.error)),
 		h('div', {class: 'buttons'}, h('button', {type: 'button', onclick: () => show(open)}, 'Back'),
-			h('button', {class: 'main', disabled: order.busy}, order.busy ? 'Waiting \u2026' : order.label)));
+			h('button', {class: 'main', disabled: command.busy}, command.busy ? 'Waiting \u2026' : command.label)));
 }
 
 export function dialog({status, lost}) {
 	const kind = open && kinds[open.kind], what = kind?.find(status, open.name);
 	if (!what)
 		return null;
-	const can = net.login.may_operate && !lost ? kind.orders(what, status) : [];
-	const mark = open.kind === 'node' ? dot(stateOf(what).look) : what.status && dot(what.status);
+	const can = net.login.may_operate && !lost ? kind.commands(what, status) : [];
+	const mark = open.kind === 'node' ? dot(stateOf(what, status).look) : what.status && dot(what.status);
 	return h('dialog', {key: 'dialog', 'aria-label': `${open.kind} ${what.name}`, onclose: onClosed, onclick: event => event.target.tagName === 'DIALOG' && close()},
 		h('div', null, pendingCommand ? confirmationForm(pendingCommand) : [h('h2', null, mark, what.name), h('dl', null, kind.facts(what, status)),
 			h('div', {class: 'buttons'}, can.map(o => h('button', {key: o.title, onclick: () => requestConfirmation(o)}, o.label)),

@@ -27,7 +27,7 @@ function setProp(node, name, value) {
 	else if (value == null || value === false)
 		node.removeAttribute(name);
 	else if (name === 'href' && !/^(#|https?:)/.test(value))
-		throw new Error(`no link: ${value}`);
+		throw new Error(`invalid link: ${value}`);
 	else
 		node.setAttribute(name, value === true ? '' : value);
 }
@@ -64,6 +64,12 @@ export function draw(parent, ...kids) {
 			continue;
 		const text = typeof kid !== 'object';
 		const node = !text ? match(kid, next, keyed) : next?.nodeType === Node.TEXT_NODE ? next : document.createTextNode('');
+		// Remove obsolete elements first. Moving an input in front of them would blur it.
+		while (next && next !== node && node.parentNode === parent && node.contains(document.activeElement)) {
+			const skipped = next;
+			next = next.nextSibling;
+			skipped.remove();
+		}
 		if (node === next)
 			next = next.nextSibling;
 		else

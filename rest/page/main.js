@@ -2,14 +2,17 @@
 // The entry point of the web UI: login and rendering. The UI is redrawn whenever `state` changes.
 import {dialog, commandProgress} from './dialog.js';
 import {draw, h} from './dom.js';
+import {events} from './events.js';
 import * as net from './net.js';
-import {databases, events, groups, monitors, siteTable, volumes} from './parts.js';
-import {failovers, invalidateFailovers, timeline} from './story.js';
+import {databases, groups, monitors, siteTable, volumes} from './parts.js';
+import {failovers, invalidateFailovers, timeline} from './failovers.js';
+import {configuration, report} from './support.js';
 import {drawLinks, map, pageHeader, healthSummary} from './view.js';
 
-const EVENTS_MAX = 300;
+export const EVENTS_MAX = 2000;
 
 export const state = {status: null, sites: [], roles: null, events: [], node: '',
+	history: null, // set once the older events of this node have been requested
 	heard: 0, // when the API server last confirmed the displayed status
 	lost: '', why: '', // while no node responds: the node that was displayed, and the error
 	before: ''}; // the node that was lost most recently
@@ -51,17 +54,22 @@ function applyPendingFocus() {
 }
 
 function overview() {
-	return [map(state), h('div', {class: 'two'}, failovers(state), events(state)), groups(state), monitors(state),
-		volumes(state), databases(state), siteTable(state)];
+	return [groups, map, databases, volumes, monitors, siteTable, events, failovers].map(section => section(state));
+}
+
+function currentView() {
+	if (/^#(failover|event)\//.test(location.hash))
+		return timeline;
+	return {'#configuration': configuration, '#report': report}[location.hash] ?? overview;
 }
 
 function paint() {
 	const {status} = state, before = positions(), focused = document.activeElement.dataset.moves;
-	const told = location.hash.startsWith('#story/') || location.hash.startsWith('#event/');
-	document.title = status ? `${state.lost ? '?' : status.verdict.level} \u00b7 ${status.cluster}` : 'Holdfast';
+	const view = currentView();
+	document.title = status ? `${state.lost ? 'disconnected' : status.verdict.level} \u00b7 ${status.cluster}` : 'Holdfast';
 	page.className = state.lost || Date.now() - state.heard > net.SILENT_MS ? 'old' : '';
-	draw(page, pageHeader(state), h('main', {tabindex: -1}, status ? [healthSummary(status, told), told ? timeline(state, location.hash) : overview()]
-		: !state.lost && h('p', {class: 'faint'}, 'Asking the cluster \u2026')), commandProgress(state), dialog(state));
+	draw(page, pageHeader(state), h('main', {tabindex: -1}, status ? [healthSummary(status, view !== overview), view(state, location.hash)]
+		: !state.lost && h('p', {class: 'faint'}, 'Loading the cluster status \u2026')), commandProgress(state), dialog(state));
 	applyPendingFocus();
 	page.querySelector('dialog:not([open])')?.showModal();
 	if (focused && document.activeElement === document.body)
@@ -84,7 +92,7 @@ export function redraw() {
 		try {
 			paint();
 		} catch (error) {
-			draw(page, h('p', {role: 'alert'}, `This page cannot show what the cluster answers: ${error.message}`));
+			draw(page, h('p', {role: 'alert'}, `The cluster status cannot be displayed: ${error.message}`));
 			throw error;
 		}
 	});
@@ -92,10 +100,16 @@ export function redraw() {
 
 // ---- status updates ----
 
+// Skips known events, because the server sends them again after a reconnect.
+export function addEvents(list) {
+	const known = new Set(state.events.map(e => e.number));
+	state.events = [...state.events, ...list.filter(e => !known.has(e.number))].sort((a, b) => a.number - b.number).slice(-EVENTS_MAX);
+}
+
 function onUpdate(news) {
 	state.heard = Date.now();
 	if (state.lost || state.node !== net.currentNode())
-		state.events = []; // each node numbers its events independently
+		Object.assign(state, {events: [], history: null}); // each node numbers its events independently
 	state.lost = '';
 	state.node = net.currentNode();
 	if (news.status) {
@@ -103,9 +117,7 @@ function onUpdate(news) {
 		Object.assign(state, {status: news.status, sites: news.sites ?? [], roles: news.roles, source: news.node});
 	}
 	if (news.events) {
-		// Skip known events, because the server sends them again after a reconnect.
-		const known = new Set(state.events.map(e => e.number));
-		state.events = [...state.events, ...news.events.filter(e => !known.has(e.number))].slice(-EVENTS_MAX);
+		addEvents(news.events);
 		invalidateFailovers();
 	}
 	redraw();
@@ -129,13 +141,13 @@ function showLogin(why) {
 
 async function followStatus() {
 	entry.hidden = true;
-	Object.assign(state, {status: null, events: [], lost: '', before: ''});
+	Object.assign(state, {status: null, events: [], history: null, lost: '', before: ''});
 	redraw();
 	try {
 		await net.follow(onUpdate, onNodeLost);
 		showLogin('');
 	} catch (error) {
-		showLogin(error.status === 401 ? 'The login has expired.' : error.message);
+		showLogin(error.status === 401 ? 'Your session has expired. Log in again.' : error.message);
 	}
 }
 
@@ -150,7 +162,7 @@ form.onsubmit = async event => {
 		pendingFocus = 'h1';
 		followStatus();
 	} catch (error) {
-		showLogin(error instanceof net.Refused ? error.message : 'This node does not answer.');
+		showLogin(error instanceof net.Refused ? error.message : 'The API server does not respond.');
 	}
 	button.disabled = false;
 	button.textContent = 'Log in';

@@ -64,6 +64,11 @@ export const get = async path => readReply(await request(currentUrl, path, beare
 export const post = async (path, body) => readReply(await request(currentUrl, path, bearer(),
 	{signal: requests.signal, method: 'POST', body: JSON.stringify(body ?? {}), headers: {'content-type': 'application/json'}}));
 
+export async function getFile(path) {
+	const reply = await request(currentUrl, path, bearer(), {signal: requests.signal});
+	return reply.ok ? reply.blob() : readReply(reply);
+}
+
 // Renew the token, so that an open tab stays logged in.
 setInterval(async () => {
 	const from = currentUrl, reply = login && await get('login').catch(() => null);
@@ -143,7 +148,7 @@ export async function follow(tell, lost) {
 				throw error;
 			if (url === currentUrl)
 				switchServer(url);
-			lost(nodeOf(url), error instanceof Refused && error.status === 0 ? error.message : 'it does not answer');
+			lost(nodeOf(url), error instanceof Refused && error.status === 0 ? error.message : 'its API server does not respond');
 			if (!urls.length)
 				await new Promise(done => setTimeout(done, PAUSE_MS));
 		}

@@ -8,7 +8,7 @@ import * as net from './net.js';
 // ---- health status ----
 
 // Shows the health level and its summary like `holdfast status`, without repeating the level if the
-// summary begins with it. `briefly` omits the details while a timeline is displayed.
+// summary begins with it. `briefly` omits the details outside the overview.
 export function healthSummary(status, briefly) {
 	const {level, text, reasons} = status.verdict;
 	const rest = text.toLowerCase().startsWith(level) ? text.slice(level.length).replace(/^[:, ]+/, '') : text;
@@ -17,7 +17,7 @@ export function healthSummary(status, briefly) {
 		!briefly && reasons.filter(r => r !== text).length > 0 &&
 			h('ul', null, reasons.filter(r => r !== text).map(r => h('li', {key: r}, sentence(r)))),
 		!briefly && status.warnings?.length > 0 && h('details', {class: 'warnings'},
-			h('summary', null, `Standing warnings: ${status.warnings.length}`),
+			h('summary', null, `Warnings (${status.warnings.length})`),
 			h('ul', null, status.warnings.map(w => h('li', {key: w}, sentence(w))))));
 }
 
@@ -25,23 +25,27 @@ export function healthSummary(status, briefly) {
 function source(state) {
 	const time = state.heard ? clock(state.heard) : '';
 	if (state.lost)
-		return h('p', {key: 'lost', class: 'source lost', role: 'alert'}, h('b', null, `Nothing new from node ${state.lost}: ${state.why}.`),
-			state.status && ` What you see is how it was at ${time}.`, ' Trying all nodes: ', net.login.pages?.filter(p => p.node !== state.lost).map(p =>
+		return h('p', {key: 'lost', class: 'source lost', role: 'alert'}, h('b', null, `Lost the connection to ${state.lost}: ${state.why}.`),
+			state.status && ` The status below is from ${time}.`, ' Reconnecting. You can also open another node: ', net.login.pages?.filter(p => p.node !== state.lost).map(p =>
 				h('a', {key: p.node, href: p.url + '/' + location.hash}, p.node)));
 	const other = state.status && state.source && state.source !== state.status.self;
-	return h('p', {class: 'source'}, h('span', {class: 'live', 'aria-hidden': 'true'}), `live from ${state.node}`,
-		other && `: ${state.source} is not in the cluster, so ${state.status.self} is asked`,
-		net.isElsewhere() && [`, since ${state.before} did not answer. `, h('a', {href: `${net.pageOf(state.node)}/${location.hash}`}, `Open the page of ${state.node}`)]);
+	return h('p', {class: 'source'}, h('span', {class: 'live', 'aria-hidden': 'true'}), `Live from ${state.node}`,
+		other && ` (not a cluster member; showing the status from ${state.status.self})`,
+		state.status?.quorate === false && ' (local view)',
+		net.isElsewhere() && [`, because ${state.before} did not respond. `, h('a', {href: `${net.pageOf(state.node)}/${location.hash}`}, `Open ${state.node}`)]);
 }
+
+const VIEWS = [['#', 'Overview'], ['#configuration', 'Configuration'], ['#report', 'Report']];
 
 export function pageHeader(state) {
 	const {status} = state;
 	return h('header', null,
-		h('a', {class: 'name', href: '#'}, h('img', {src: '/page/icon.svg', alt: '', width: 28, height: 28}), status?.cluster ?? 'Holdfast'),
-		state.roles?.sites.length > 1 && h('b', {class: `role ${state.roles.status}`}, state.roles.status === 'unknown' ? 'no site known to be active' : `${state.roles.status} site`),
+		h('a', {class: 'name', href: '#'}, h('img', {src: '/page/icon.svg', alt: '', width: 28, height: 28}), h('span', null, status?.cluster ?? 'Holdfast')),
+		state.roles?.sites.length > 1 && h('b', {class: `role ${state.roles.status}`}, state.roles.status === 'unknown' ? 'active site unknown' : `${state.roles.status} site`),
 		source(state),
-		status && h('button', {onclick: () => openDialog('cluster', '')}, 'Cluster'),
-		h('button', {onclick: logOut, title: net.login.user}, 'Log out'));
+		h('nav', {key: 'nav'}, VIEWS.map(([href, text]) => h('a', {key: href, href, 'aria-current': href === (location.hash || '#') && 'page'}, text)),
+			status && h('button', {class: 'plain', onclick: () => openDialog('cluster', '')}, 'Cluster')),
+		h('button', {key: 'logout', onclick: logOut, title: net.login.user}, 'Log out'));
 }
 
 // ---- nodes ----
@@ -50,21 +54,30 @@ const WELL = ['Online', 'Normal'];
 export const statusClass = word => WELL.includes(word) ? 'good' : /Pending|Caution|Suspend/.test(word) ? 'warn'
 	: /Offline|Unknown|Unused/.test(word) && word !== 'Offline Failure' ? 'off' : 'bad';
 
+// The API uses the status words of CLUSTERPRO. These are the ones that need a translation.
+const LABELS = {'Online Pending': 'Starting', 'Offline Pending': 'Stopping', 'Online Failure': 'Failed to start', 'Offline Failure': 'Failed to stop',
+	Normal: 'OK', Caution: 'Warning', Suspend: 'Paused', Unused: 'Not configured'};
+export const statusLabel = word => LABELS[word] ?? word;
+
 export const dot = word => h('span', {class: `dot ${['good', 'warn', 'bad', 'off'].includes(word) ? word : statusClass(word)}`, 'aria-hidden': 'true'});
 
 // Labels and styles of node states. They distinguish a failed node from one that was stopped.
-const STATES = {silent: ['Unreachable', 'bad'], unknown: ['Not seen yet', 'bad'], 'cut-off': ['Cut off', 'bad'], isolated: ['Cannot join', 'bad'],
-	mismatch: ['Another configuration', 'bad'], quarantined: ['Kept out for a while', 'warn'], stalled: ['Not responding', 'warn'], heard: ['Joining', 'warn'],
+const STATES = {silent: ['Unreachable', 'bad'], unknown: ['Not seen yet', 'bad'], 'cut-off': ['Disconnected', 'bad'], isolated: ['Cannot join', 'bad'],
+	mismatch: ['Configuration differs', 'bad'], quarantined: ['Quarantined', 'warn'], stalled: ['Not responding', 'warn'], heard: ['Joining', 'warn'],
 	left: ['Stopped', 'off']};
 
-export function stateOf({state, status}) {
-	const [word, how] = STATES[state] ?? [status, statusClass(status)];
+export function stateOf({state, status, self}, {verdict}) {
+	if (self && verdict.level === 'no quorum')
+		return {word: 'No quorum', look: 'warn'};
+	const [word, how] = STATES[state] ?? [statusLabel(status), statusClass(status)];
 	return {word, look: how};
 }
 
 let prediction = {node: '', groups: []}; // the predicted effects of a failure of this node
 
 export const currentPrediction = () => prediction;
+
+export const canPredict = (node, {quorate}) => quorate && node.status !== 'Offline';
 
 let pointing;
 
@@ -93,24 +106,27 @@ export function predictFailure(node) {
 function pill(group) {
 	const {name, status} = group;
 	return h('button', {key: name, class: `pill ${statusClass(status)}`, 'data-moves': `group ${name}`, onclick: () => openDialog('group', name),
-		title: `group ${name}: ${status}`}, dot(status), name, !WELL.includes(status) && h('small', null, ` ${status}`));
+		title: `Group ${name}: ${statusLabel(status)}`}, dot(status), name, !WELL.includes(status) && h('small', null, ` ${statusLabel(status)}`));
 }
 
 const ghosts = node => (prediction.groups ?? []).filter(g => g.after === node && g.before !== node)
 	.map(g => h('span', {key: `ghost ${g.name}`, class: 'pill ghost', 'aria-hidden': 'true'}, g.name));
 
-function card(node, groups) {
-	const {name, status} = node, bad = node.monitors_in_error ?? [], state = stateOf(node);
+function card(node, cluster) {
+	const {groups} = cluster, predictable = canPredict(node, cluster);
+	const {name} = node, bad = node.monitors_in_error ?? [], state = stateOf(node, cluster);
 	const lost = prediction.node === name, open = () => {
-		if (status !== 'Offline')
+		if (predictable)
 			predictFailure(name);
 		openDialog('node', name);
 	};
 	return h('li', {key: name, class: `node ${state.look}${lost ? ' lost' : ''}`,
-		onmouseenter: () => status !== 'Offline' && predictOnHover(name), onmouseleave: () => predictOnHover('')},
-	h('h3', null, h('button', {onclick: open, onfocus: () => status !== 'Offline' && predictOnHover(name), onblur: () => predictOnHover('')}, dot(state.look), name), ' ', h('small', null, state.word, !node.hosts && ', witness')),
+		onmouseenter: () => predictable && predictOnHover(name), onmouseleave: () => predictOnHover('')},
+	h('h3', null, h('button', {onclick: open, onfocus: () => predictable && predictOnHover(name), onblur: () => predictOnHover('')}, dot(state.look), name), ' ', h('small', null, state.word, !node.hosts && ', witness',
+		node.standby && ', standby', node.maintenance && ', in maintenance')),
+	h('small', null, node.addresses?.join(', ')),
 	h('div', {class: 'pills'}, groups.filter(g => g.current === name).map(pill), !lost && ghosts(name)),
-	bad.length > 0 && h('p', {class: 'bad'}, `monitors in error: ${bad.join(', ')}`),
+	bad.length > 0 && h('p', {class: 'bad'}, `Failed monitors: ${bad.join(', ')}`),
 	h('p', {class: 'plugs'}));
 }
 
@@ -118,16 +134,16 @@ function predictionText() {
 	const {node, groups} = prediction, texts = (groups ?? []).map(g => g.text).filter(Boolean);
 	if (!groups)
 		return `If ${node} fails: \u2026`;
-	return texts.length ? [h('b', null, `If ${node} fails: `), texts.join('. '), '.'] : `If ${node} fails, all groups keep running.`;
+	return texts.length ? [h('b', null, `If ${node} fails: `), texts.join('; '), '.'] : `If ${node} fails, all groups keep running.`;
 }
 
 export function map({status}) {
 	const nowhere = status.groups.filter(g => !status.servers.some(n => n.name === g.current));
-	return h('section', {class: 'map', 'aria-label': 'Nodes'}, h('h2', {class: 'unseen'}, 'Nodes'),
-		h('ul', {class: 'nodes'}, status.servers.map(n => card(n, status.groups))),
+	return h('section', {class: 'map', 'aria-label': 'Nodes'}, h('h2', null, 'Nodes'),
+		h('ul', {class: 'nodes'}, status.servers.map(n => card(n, status))),
 		h('div', {id: 'cables', key: 'cables'}),
-		nowhere.length > 0 && h('div', {class: 'nowhere'}, h('span', null, 'On no node: '), h('div', {class: 'pills'}, nowhere.map(pill))),
-		h('p', {class: 'faint future'}, !prediction.node && 'Point at a node, or go to it with the Tab key, to see what happens if it fails.',
+		nowhere.length > 0 && h('div', {class: 'nowhere'}, h('span', null, status.quorate ? 'Not running: ' : 'Location unknown: '), h('div', {class: 'pills'}, nowhere.map(pill))),
+		h('p', {class: 'faint future'}, !prediction.node && status.quorate && 'Select a node to see what would happen if it failed.',
 			// screen readers announce the prediction when it arrives
 			h('span', {key: 'told', 'aria-live': 'polite', 'aria-busy': String(!prediction.groups)}, prediction.node && predictionText())));
 }
@@ -154,7 +170,7 @@ export function cables(status) {
 	});
 }
 
-const WORDS = {good: 'connected', cut: 'cut', part: 'not connected to every node', off: 'node unreachable'};
+const WORDS = {good: 'connected', cut: 'down', part: 'not connected to every node', off: 'node unreachable'};
 
 function drop(x, y, how, text) {
 	const middle = y / 2;

@@ -6,6 +6,7 @@ faults() checks the document, and check_reply() checks a reply.
 """
 import copy
 import functools
+import gzip
 import json
 import os
 import re
@@ -101,6 +102,8 @@ def check_reply(method, path, http_status, content_type, body):
         raise SpecViolation(
             f'{what} is {content_type or "of no type"}, described as {", ".join(content)}'
         )
+    if kind == 'application/gzip':
+        body = gzip.decompress(body)
     text = body.decode() if isinstance(body, bytes) else body
     try:
         value = json.loads(text) if kind == 'application/json' else text

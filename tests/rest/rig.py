@@ -335,7 +335,7 @@ def validate_reply(method, path, reply):
     """
     kind = reply.headers.get('Content-Type', '')
     openapi.check_reply(method, path, reply.status, kind, reply.body)
-    if reply.status == 200 and path in ('/metrics', '/openapi.json'):
+    if reply.status == 200 and path in ('/metrics', '/openapi.json', f'{V1}report'):
         return reply
     what = f'{method} {path}: {reply}'
     check(kind.partition(';')[0] == 'application/json', f'{what}: {kind}')

@@ -9,6 +9,7 @@ import json
 import os
 import shutil
 import subprocess
+import tarfile
 import time
 
 import pytest
@@ -90,6 +91,22 @@ class Browser:
             f'{wide[1]} high',
         )
 
+    def texts(self, selector):
+        return self.do(f'return await page.locator({json.dumps(selector)}).allInnerTexts()')
+
+    def open_view(self, name):
+        self.do(f'await page.locator("nav a", {{hasText: "{name}"}}).click()')
+
+    def download_report(self):
+        """Returns the names of the files in the report, without its top directory."""
+        self.open_view('Report')
+        path = self.do(
+            'const download = page.waitForEvent("download"); '
+            'await page.click(".support button"); return await (await download).path()'
+        )
+        with tarfile.open(path) as archive:
+            return [name.partition('/')[2] for name in archive.getnames()]
+
     def open_group(self, name):
         self.do(f'await page.locator(".map .pill:not(.ghost)", {{hasText: "{name}"}}).click()')
 
@@ -103,6 +120,8 @@ class Browser:
 
     def screenshot(self, name, full=True):
         if PICTURES:
+            self.do('await page.locator(".progress p").last().waitFor({state: "detached"})')
+            self.do('await page.mouse.move(2, 2); await page.evaluate("scrollTo(0, 0)")')
             self.do(
                 f'await page.waitForTimeout(900); await page.screenshot({{path: '
                 f'"{PICTURES}/{name}.png", fullPage: {str(full).lower()}}})'
@@ -133,21 +152,21 @@ def check_login_and_move(r, b):
         b.do('return await page.evaluate("document.activeElement.tagName")') == 'H1',
         'after the login the keyboard is nowhere',
     )
+    b.screenshot('page-light', full=False)
     b.go_to('server2')
     b.see('.future [aria-busy=false]', 'If server2 fails: group failover2 will probably move to')
     b.check_accessibility('the overview')
     b.do('await page.hover(".node")')
     b.see('.future', 'If server1 fails: group failover1 will probably move to')
     b.do('await page.mouse.move(2, 2)')
-    b.screenshot('page-light', full=False)
     b.press('failover1')
-    b.see('dialog', 'Startup order')
+    b.see('dialog', 'Preferred nodes')
     b.press('Move to server2')
-    b.see('dialog .causes', 'group failover1 will probably move to server2')
-    b.check_accessibility('an order')
+    b.see('dialog .scenario', 'group failover1 will probably move to server2')
+    b.check_accessibility('a command')
     b.press('Move to server2')
     expect_group_on_node(b, 'failover1', 'server2')
-    b.see('.given', 'done in')
+    b.see('.progress', 'completed in')
     b.see('.events', 'from user: group move failover1')
 
 
@@ -200,7 +219,7 @@ def measure_first_view(r, b):
     # 300 bytes is the size of a "not modified" reply. The duration is not checked, because it
     # depends on the machine.
     check(
-        len(files) <= 14 and all(n <= 300 for _, n in files),
+        len(files) <= 16 and all(n <= 300 for _, n in files),
         f'a page that the browser knows loads {files}',
     )
     return f'first view after {min(took):.0f} ms'
@@ -210,12 +229,12 @@ def pause_monitor(b):
     b.do('await page.locator("table button", {hasText: "spare3"}).click()')
     b.click('Pause on server3', 'dialog')
     b.click('Pause on server3', 'dialog')
-    b.see('.given', 'Pause spare3 on server3 done in')
-    b.see('tr:has-text("spare3") td:nth-child(4)', 'Suspend')
+    b.see('.progress', 'Pause spare3 on server3: completed in')
+    b.see('tr:has-text("spare3") td:nth-child(4)', 'Paused')
     b.do('await page.locator("table button", {hasText: "spare3"}).click()')
     b.click('Resume on server3', 'dialog')
     b.click('Resume on server3', 'dialog')
-    b.see('.given', 'Resume spare3 on server3 done in')
+    b.see('.progress', 'Resume spare3 on server3: completed in')
 
 
 def check_rejected_command(r, b):
@@ -244,7 +263,7 @@ def check_node_loss(r, b):
     expect_group_on_node(b, 'failover1', 'server1')
     r.settle_group('failover1')
     r.cut('server1')
-    b.see('.source', 'live from server2, since server1 did not answer')
+    b.see('.source', 'Live from server2, because server1 did not respond')
     b.do(
         'await page.locator(".node:has(h3:has-text(\\"server1\\")) .pill").waitFor({state: '
         '"detached"})'
@@ -255,13 +274,91 @@ def check_node_loss(r, b):
         'await page.locator(".failovers a", {hasText: "group failover1 failed '
         'over"}).first().click()'
     )
-    b.see('.story', 'last heartbeat from server1')
-    b.see('.story .outage', 'Out of service for')
+    b.see('.timeline', 'last heartbeat from server1')
+    b.see('.timeline .outage', 'Out of service for')
     b.do('await page.click("summary")')
-    b.check_accessibility('a story')
-    b.screenshot('page-story')
+    b.check_accessibility('a timeline')
+    b.screenshot('page-timeline')
     r.mend('server1')
     r.wait('server1 to be back', lambda: r.status('server2')['verdict']['level'] == 'healthy')
+
+
+def check_overview(r, b):
+    """The first section shows which node has which address, on a phone too."""
+    assert b.texts('main h2')[:2] == ['Groups', 'Nodes']
+    resource = next(x for x in r.status('server2')['resources'] if x['name'] == 'fip2')
+    assert resource['provides'].startswith('10.')
+    b.see('.groups > li:has-text("Online on server2")', resource['provides'])
+    b.see('tr:has-text("fipw2") td[data-label=server3]', 'Idle')
+    b.do('await page.setViewportSize({width: 390, height: 844})')
+    name, button, group = (
+        b.do(f'return await page.locator("{selector}").first().boundingBox()')
+        for selector in ('header .name', 'header > button', '.groups > li')
+    )
+    assert abs(name['y'] - button['y']) < 15, 'the header has wrapped'
+    assert group['y'] + group['height'] < 844
+    b.screenshot('page-phone', full=False)
+    b.do('await page.setViewportSize({width: 1280, height: 900})')
+
+
+def check_configuration_and_report(r, b):
+    expect(r.main['server2'].ask('GET', 'config', user='reader'), 200)
+    expect(r.main['server2'].ask('GET', 'report'), 200)
+    b.open_view('Configuration')
+    b.see('pre', 'name = "failover2"')
+    b.see('pre', '(hidden)')
+    b.check_accessibility('the configuration')
+    b.screenshot('tmp-config', full=False)
+    names = b.download_report()
+    assert {f'{node}/events.txt' for node in r.names} <= set(names)
+    assert 'server1/kernel.txt' not in names, 'only administrators may read the kernel log'
+    b.check_accessibility('the report')
+    b.open_view('Overview')
+
+
+def check_event_filters(r, b):
+    def wait_rows(selector, condition):
+        r.wait('the filter', lambda: (rows := b.texts(selector)) and all(map(condition, rows)))
+
+    b.open_view('Overview')
+    b.do('await page.selectOption("[name=severity]", "info")')
+    b.do('await page.locator("[name=text]").pressSequentially("server1 UNREACHABLE")')
+    wait_rows('.events .message', lambda text: 'unreachable' in text)
+    b.do('await page.fill("[name=text]", "no-such-text")')
+    b.see('.events', 'No events match')
+    b.do('await page.fill("[name=text]", ""); await page.selectOption("[name=node]", "server3")')
+    wait_rows('.events .origin', lambda text: text == 'server3')
+    b.do('await page.selectOption("[name=node]", "")')
+    b.do('await page.selectOption("[name=severity]", "warning")')
+    wait_rows('.events .message', lambda text: text.startswith(('warning:', 'error:')))
+
+
+def check_no_quorum(r, b):
+    """The last of three nodes shows its own view, and keeps updating it."""
+    lost = ('server1', 'server3')
+    b.do('await look()')
+    b.log_in(r.main['server2'], 'user')
+    b.see('.verdict', 'healthy')
+    for node in lost:
+        r.cut(node)
+    b.see('.verdict.no-quorum', 'no quorum')
+    b.see('.source', 'Live from server2 (local view)')
+    b.do('await page.reload()')
+    b.see('.node:has-text("server2")', 'No quorum')
+    for node in lost:
+        b.see('.node.bad', node)
+    b.see('.events', 'server3')
+    verdict = b.texts('.verdict')[0]
+    assert '3 of 3' not in verdict and 'systemctl' not in verdict
+    assert r.main['server2'].get('status').data['status']['verdict']['level'] == 'no quorum'
+    b.check_accessibility('the view without quorum')
+    b.screenshot('page-no-quorum', full=False)
+    b.open_view('Configuration')
+    b.see('pre', 'name = "failover2"')
+    assert 'server2/status.json' in b.download_report()
+    for node in lost:
+        r.mend(node)
+    b.see('.verdict', 'healthy')
 
 
 def check_read_only_user(r, b):
@@ -272,15 +369,19 @@ def check_read_only_user(r, b):
     b.log_in(r.main['server2'], 'reader')
     b.see('.verdict', 'healthy')
     b.check_accessibility('the overview in the dark')
+    b.screenshot('page-dark')
     b.open_group('failover2')
-    b.see('dialog', 'Startup order')
+    b.see('dialog', 'Preferred nodes')
     check(
         b.do('return await page.locator("dialog .buttons button").allInnerTexts()') == ['Close'],
         'a reader has buttons',
     )
     b.do('await page.keyboard.press("Escape")')
-    b.screenshot('page-dark')
     expect(r.main['server2'].ask('POST', 'groups/failover2/stop', user='reader'), 403)
+    expect(r.main['server2'].ask('GET', 'report', user='reader'), 403)
+    b.open_view('Report')
+    b.see('.support', 'Only operators can download')
+    b.open_view('Overview')
 
 
 def check_database_card(r, b):
@@ -313,12 +414,12 @@ def check_database_card(r, b):
     )
     b.do('await page.reload()')
     for text in (
-        'Caution, primary on server2, lag 4096 bytes',
+        'Warning, primary on server2, lag 4 KiB',
         'only one complete copy',
-        'complete',
+        'in sync',
+        'stale',
     ):
         b.see('[aria-label=Databases]', text)
-    b.screenshot('page-database')
     b.do('await page.unroute("**/api/v1/status")')
 
 
@@ -443,8 +544,12 @@ def test_web_ui(r):
         view = measure_first_view(r, b)
         pause_monitor(b)
         for part in (
+            check_overview,
+            check_configuration_and_report,
             check_rejected_command,
             check_node_loss,
+            check_event_filters,
+            check_no_quorum,
             check_read_only_user,
             check_database_card,
             check_hostile_input,

@@ -42,6 +42,8 @@ static const struct valid_request {
 	 SELECT_ALL, ""},
 	{"GET", "/metrics", NULL, 0, ENDPOINT_METRICS, PERMISSION_READ, SELECT_ALL, ""},
 	{"GET", "/healthz", NULL, 0, ENDPOINT_HEALTH, PERMISSION_NONE, SELECT_ALL, ""},
+	{"GET", "/api/v1/config", NULL, 0, ENDPOINT_CONFIG, PERMISSION_READ, SELECT_ALL, ""},
+	{"GET", "/api/v1/report", NULL, 0, ENDPOINT_REPORT, PERMISSION_OPERATE, SELECT_ALL, ""},
 	{"GET", "/openapi.json", NULL, 0, ENDPOINT_OPENAPI, PERMISSION_NONE, SELECT_ALL, ""},
 	{"GET", "/", NULL, 0, ENDPOINT_PAGE, PERMISSION_NONE, SELECT_ALL, ""},
 	{"GET", "/page/main.js", NULL, 0, ENDPOINT_PAGE, PERMISSION_NONE, SELECT_ALL, "main.js"},

@@ -8,7 +8,7 @@ const NEWEST = 4;
 
 // ---- list of failovers ----
 
-let rows = null, asking = false, stale = true, all = false;
+let rows = null, loading = false, stale = true, all = false;
 
 // Invalidates the cached list, because a new event may belong to a new failover.
 export const invalidateFailovers = () => {
@@ -16,7 +16,7 @@ export const invalidateFailovers = () => {
 };
 
 async function load(node) {
-	asking = true;
+	loading = true;
 	stale = false;
 	try {
 		rows = {node, list: (await net.get('failovers')).failovers};
@@ -24,7 +24,7 @@ async function load(node) {
 		stale = true;
 	}
 	setTimeout(() => {
-		asking = false;
+		loading = false;
 		if (stale)
 			redraw();
 	}, 1500);
@@ -33,13 +33,13 @@ async function load(node) {
 
 const MIN = 1e4, MAX = 6e8; // range of the chart's time axis in microseconds: 10 ms to 10 minutes
 const height = us => 8 + 84 * (1 - Math.log(Math.min(MAX, Math.max(MIN, us)) / MIN) / Math.log(MAX / MIN));
-const link = f => `#story/${encodeURIComponent(f.origin)}/${f.wall_us}`;
+const link = f => `#failover/${encodeURIComponent(f.origin)}/${f.wall_us}`;
 const kind = f => f.took_us == null ? 'bad' : f.planned ? 'planned' : 'failover';
 
 function chart(list) {
 	const first = Math.min(...list.map(f => f.began_wall_us)), last = Math.max(first + 1, ...list.map(f => f.began_wall_us));
-	const x = f => `${10 + 88 * (f.began_wall_us - first) / (last - first)}%`;
-	const dates = list.length > 1 ? [[first, '10%', ''], [last, '98%', 'last']] : [[first, '10%', '']];
+	const x = f => `${16 + 82 * (f.began_wall_us - first) / (last - first)}%`;
+	const dates = list.length > 1 ? [[first, '16%', ''], [last, '98%', 'last']] : [[first, '16%', '']];
 	return h('svg', {class: 'chart', height: 120, width: '100%', 'aria-hidden': 'true'},
 		[[1e5, '100 ms'], [1e6, '1 s'], [1e7, '10 s'], [1e8, '100 s']].map(([us, text]) => h('g', {key: text, class: 'line'},
 			h('line', {x1: 0, x2: '100%', y1: height(us), y2: height(us)}), h('text', {x: 0, y: height(us) - 2}, text))),
@@ -50,22 +50,23 @@ function chart(list) {
 }
 
 export function failovers(state) {
-	if ((stale || rows?.node !== state.node) && !asking && !state.lost)
+	if ((stale || rows?.node !== state.node) && !loading && !state.lost)
 		load(state.node);
 	const list = rows?.list ?? [];
-	return h('section', {class: 'failovers', 'aria-label': 'Failovers'}, h('h2', null, 'Failovers', list.length > 0 && h('small', null, ' and how long they took; hollow: by command')),
-		list.length === 0 ? h('p', {class: 'faint'}, rows ? 'None yet.' : '\u2026') : [chart(list),
+	return h('section', {key: 'failovers', class: 'failovers', 'aria-label': 'Failovers'}, h('h2', null, 'Failovers and moves'),
+		list.length === 0 ? h('p', {class: 'faint'}, rows ? 'No group has failed over or moved yet.' : '\u2026') : [
+			h('small', null, 'Each dot shows the duration of a failover. Hollow dots are planned moves.'), chart(list),
 			h('ol', null, list.slice(0, all ? list.length : NEWEST).map(f => h('li', {key: f.number, class: kind(f)},
 				h('time', null, when(f.began_wall_us / 1000)), ' ', h('a', {href: link(f)}, f.title)))),
 			list.length > NEWEST && h('button', {class: 'quiet', 'aria-expanded': String(all), onclick: () => {
 				all = !all;
 				redraw();
-			}}, all ? 'Only the newest' : `All ${list.length} failovers`)]);
+			}}, all ? 'Show fewer' : `Show all ${list.length}`)]);
 }
 
 // ---- timeline of one failover ----
 
-let open = {hash: '', story: null, error: ''};
+let open = {hash: '', incident: null, error: ''};
 
 // Resolves a link to an event number. Links identify a failover by origin and time, because each
 // node numbers its events independently.
@@ -75,13 +76,13 @@ async function findEventNumber(hash) {
 		return Number(a);
 	const found = (await net.get('failovers')).failovers.find(f => f.origin === decodeURIComponent(a) && String(f.wall_us) === b);
 	if (!found)
-		throw new Error('It is no longer among the newest 100 failovers of this node.');
+		throw new Error('This failover is no longer available. Only the latest 100 are listed.');
 	return found.number;
 }
 
 function loadTimeline(hash) {
-	open = {hash, story: null, error: ''};
-	findEventNumber(hash).then(number => net.get(`explain?number=${number}`)).then(story => Object.assign(open, {story}), error => Object.assign(open, {error: error.message}))
+	open = {hash, incident: null, error: ''};
+	findEventNumber(hash).then(number => net.get(`explain?number=${number}`)).then(incident => Object.assign(open, {incident}), error => Object.assign(open, {error: error.message}))
 		.finally(redraw);
 }
 
@@ -106,15 +107,15 @@ function outageSummary({down_ms, up_ms}) {
 	return h('p', {class: 'outage'}, up_ms == null ? 'Out of service' : `Out of service for at least ${span(up_ms - down_ms)}`);
 }
 
-function steps(story) {
-	return h('details', null, h('summary', null, `Every step: ${story.steps.length}`), h('div', {class: 'wide', tabindex: 0, role: 'region', 'aria-label': 'Every step'}, h('table', {class: 'steps'},
-		h('tr', null, ['after', 'node', 'what'].map(t => h('th', {key: t, scope: 'col'}, t))),
-		story.steps.map((s, i) => h('tr', {key: i, class: s.event.severity}, h('td', null, span(s.at_ms)), h('td', null, s.origin),
+function steps(incident) {
+	return h('details', null, h('summary', null, `All steps (${incident.steps.length})`), h('div', {class: 'wide', tabindex: 0, role: 'region', 'aria-label': 'All steps'}, h('table', {class: 'steps'},
+		h('tr', null, ['Elapsed', 'Node', 'Event'].map(t => h('th', {key: t, scope: 'col'}, t))),
+		incident.steps.map((s, i) => h('tr', {key: i, class: s.event.severity}, h('td', null, span(s.at_ms)), h('td', null, s.origin),
 			h('td', null, i === 0 && s.what.startsWith('last heartbeat') ? s.what : s.event.message))))));
 }
 
-function startTime(story) {
-	const last = story.steps.at(-1);
+function startTime(incident) {
+	const last = incident.steps.at(-1);
 	const ms = last && last.event.here_wall_us / 1000 - last.at_ms;
 	return ms ? `${day(ms)} ${clock(ms)}` : '';
 }
@@ -122,10 +123,10 @@ function startTime(story) {
 export function timeline(state, hash) {
 	if (open.hash !== hash)
 		loadTimeline(hash);
-	const {story, error} = open;
-	return [h('p', {key: 'back'}, h('a', {href: '#'}, '\u2190 Cluster')), story ? h('section', {key: hash, class: 'story', 'aria-label': 'Failover'},
-		h('p', {class: 'faint'}, startTime(story)), h('h2', null, story.title), outageSummary(story), story.steps.length > 1 && lanes(story),
-		h('ul', null, story.evidence.map(e => h('li', {key: e}, sentence(e)))),
-		story.waits.length > 0 && [h('h3', null, 'Now'), h('ul', null, story.waits.map(w => h('li', {key: w}, sentence(w))))],
-		story.steps.length > 0 && steps(story)) : h('p', {key: 'none'}, error || '\u2026')];
+	const {incident, error} = open;
+	return [h('p', {key: 'back'}, h('a', {href: '#'}, '\u2190 Overview')), incident ? h('section', {key: hash, class: 'timeline', 'aria-label': 'Failover'},
+		h('p', {class: 'faint'}, startTime(incident)), h('h2', null, incident.title), outageSummary(incident), incident.steps.length > 1 && lanes(incident),
+		h('ul', null, incident.evidence.map(e => h('li', {key: e}, sentence(e)))),
+		incident.waits.length > 0 && [h('h3', null, 'Current state'), h('ul', null, incident.waits.map(w => h('li', {key: w}, sentence(w))))],
+		incident.steps.length > 0 && steps(incident)) : h('p', {key: 'none'}, error || '\u2026')];
 }
