@@ -317,6 +317,42 @@ enum cli_exit cli_run_change_command(struct cli *cli, const struct cli_args *arg
 	return change_execute(cli, args, NULL);
 }
 
+/* ---- `holdfast node standby` and `holdfast maintenance` ---- */
+
+enum cli_exit cli_node_standby(struct cli *cli, const struct cli_args *args)
+{
+	struct cli_args named = *args;
+
+	if (!named.arg[0])
+		named.arg[0] = field_get_string(call_get_status(cli), "self");
+	return cli_run_change_command(cli, &named);
+}
+
+enum cli_exit cli_set_maintenance_mode(struct cli *cli, const struct cli_args *args)
+{
+	const char *node = cli_option_value(args, "node"), *group = cli_option_value(args, "group");
+	char method[32];
+	struct change change = {.method = method,
+				.kind = node	? "node"
+					: group ? "group"
+						: "cluster",
+				.parameter = node    ? "server"
+					     : group ? "group"
+						     : NULL};
+	struct cli_args scoped = *args;
+
+	if (node && group)
+		cli_usage_error(cli, "choose one of --node and --group");
+	snprintf(method, sizeof method, "%s%s",
+		 node	 ? "Server"
+		 : group ? "Group"
+			 : "Cluster",
+		 (const char *)args->userdata);
+	scoped.arg[0] = node ?: group;
+	scoped.userdata = &change;
+	return cli_run_change_command(cli, &scoped);
+}
+
 /* ---- `holdfast timeouts`: a temporary multiplier for all timeouts ---- */
 
 enum cli_exit cli_set_timeout_ratio(struct cli *cli, const struct cli_args *args)

@@ -98,6 +98,31 @@ static const struct cli_option node_options[] = {
 	{0},
 };
 
+static const struct cli_option standby_options[] = {
+	WAIT_OPTIONS,
+	{"force", 0, NULL, "proceed even if a group cannot continue safely on another node"},
+	{0},
+};
+
+static const struct cli_option maintenance_options[] = {
+	{"node", 0, "NODE", "only for this node and the groups that run on it"},
+	{"group", 0, "GROUP", "only for this group and the groups colocated with it"},
+	WAIT_OPTIONS,
+	{0},
+};
+
+static const struct cli_option restart_options[] = {
+	{"wait", 0, NULL, "wait for the result; a restart always does"},
+	{"timeout", 0, "TIME", "time limit for the stop and for the start (default 5m each)"},
+	{0},
+};
+
+static const struct cli_option edit_options[] = {
+	YES_OPTION,
+	{"stop-groups", 0, NULL, "restart groups whose resources change, without asking"},
+	{0},
+};
+
 static const struct cli_option events_options[] = {
 	{"follow", 'f', NULL, "keep printing new events"},
 	{"since", 0, "TIME", "show events since TIME, such as 1h, 2d, 14:30 or 2026-01-31"},
@@ -377,6 +402,9 @@ const struct cli_command cli_commands[] = {
 	 cli_run_change_command, CHANGE("GroupStart", "group", "group")},
 	{"group stop", "GROUP", 1, 1, "stop a group", ACCEPTED, wait_options,
 	 cli_run_change_command, CHANGE("GroupStop", "group", "group")},
+	{"group restart", "GROUP", 1, 1, "stop a group and start it again",
+	 "The group starts on the same node if possible. If you interrupt the command, the group may stay stopped.",
+	 restart_options, cli_restart, CHANGE("GroupStop", "group", "group")},
 	{"group move", "GROUP [NODE]", 1, 2, "move a group to NODE or to the next best node",
 	 ACCEPTED, move_options, cli_run_change_command, CHANGE("GroupMove", "group", "group")},
 	{"resource list", "[RESOURCE]", 0, 1,
@@ -386,6 +414,9 @@ const struct cli_command cli_commands[] = {
 	 node_options, cli_run_change_command, CHANGE("ResourceStart", "resource", "resource")},
 	{"resource stop", "RESOURCE", 1, 1, "stop a resource and those that depend on it", ACCEPTED,
 	 wait_options, cli_run_change_command, CHANGE("ResourceStop", "resource", "resource")},
+	{"resource restart", "RESOURCE", 1, 1, "restart a resource and those that depend on it",
+	 "If you interrupt the command, the resources may stay stopped.", restart_options,
+	 cli_restart, CHANGE("ResourceStop", "resource", "resource")},
 	{"monitor list", "[MONITOR]", 0, 1, "list the monitors (health checks)", NULL, NULL,
 	 cli_list_objects, NULL},
 	{"monitor suspend", "MONITOR", 1, 1, "pause a monitor", ACCEPTED, node_options,
@@ -398,6 +429,12 @@ const struct cli_command cli_commands[] = {
 	{"monitor unfail", "MONITOR", 1, 1, "end the test failure of a monitor", ACCEPTED,
 	 node_options, cli_run_change_command, CHANGE("MonitorUnfail", "monitor", "monitor")},
 	{"node list", "[NODE]", 0, 1, "list the nodes", NULL, NULL, cli_list_objects, &cli_nodes},
+	{"node standby", "[NODE]", 0, 1, "move all groups off a node and keep them away",
+	 "NODE is this node by default. It keeps its vote, and its replicas and clone instances keep running. Standby persists across reboots, until 'node unstandby'.",
+	 standby_options, cli_node_standby, CHANGE("ServerStandby", "node", "server")},
+	{"node unstandby", "[NODE]", 0, 1, "let a node in standby run groups again",
+	 "NODE is this node by default. Only groups with automatic failback move back.",
+	 wait_options, cli_node_standby, CHANGE("ServerUnstandby", "node", "server")},
 	{"node start", "NODE", 1, 1, "start the cluster service on a node", ACCEPTED, wait_options,
 	 cli_run_change_command, CHANGE("ServerStart", "node", "server")},
 	{"node stop", "NODE", 1, 1, "stop the cluster service on a node",
@@ -419,6 +456,12 @@ const struct cli_command cli_commands[] = {
 	{"node replace", "NODE", 1, 1, "replace a lost node with a new machine",
 	 "Prints the command to run on the new machine, which must have the name and addresses of the old one. The old machine must stay off.",
 	 NULL, cli_run_setup_tool, "replace"},
+	{"maintenance on", "", 0, 0, "leave services running, but suspend their recovery",
+	 "Applies to the whole cluster, unless --node or --group is given. You can then stop and start the services by hand. Monitors keep reporting, and a node that loses quorum still stops its groups. Maintenance mode persists across reboots.",
+	 maintenance_options, cli_set_maintenance_mode, "Suspend"},
+	{"maintenance off", "", 0, 0, "end maintenance mode",
+	 "Give the same --node or --group as for 'maintenance on'.", maintenance_options,
+	 cli_set_maintenance_mode, "Resume"},
 	{"cluster start", "", 0, 0, "start the cluster service on all stopped nodes", ACCEPTED,
 	 wait_options, cli_run_change_command, CHANGE("ClusterStart", "cluster", NULL)},
 	{"cluster stop", "", 0, 0, "stop all groups and the cluster service on all nodes", ACCEPTED,
@@ -558,6 +601,9 @@ const struct cli_command cli_commands[] = {
 	 join_options, cli_run_setup_tool, "join"},
 	{"config show", "", 0, 0, "print the active configuration, including defaults", NULL, NULL,
 	 cli_config_show, NULL},
+	{"config edit", "", 0, 0, "edit the configuration and apply it on all nodes",
+	 "Opens a copy of the active configuration in $VISUAL or $EDITOR, and then proceeds like 'config apply'. If that fails, the copy is kept.",
+	 edit_options, cli_config_edit, NULL},
 	{"config check", "FILE", 1, 1, "check a configuration file and show its failover times",
 	 "Exit status: 0 the file is valid, 2 it has errors, 66 it cannot be read.", check_options,
 	 cli_config_check, NULL},

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * The commands `config check`, `show`, `export` and `diff`, and `import`, `beside` and
- * `changeover`.
+ * The commands `config check`, `show`, `export` and `diff`, and `import`, `observe` and `cutover`.
  */
 #include "cli/call.h"
 
@@ -79,11 +78,7 @@ static void show_detection_time_hint(const struct cli *cli)
 
 /* ---- check, import, show ---- */
 
-/*
- * Fetches the configuration with this hash, or the active one if `hash` is NULL, in chunks. The
- * caller frees it.
- */
-static char *fetch_config_text(struct cli *cli, const char *hash)
+char *config_fetch_text(struct cli *cli, const char *hash)
 {
 	static const size_t capacity = CONFIG_TEXT_MAX + 1;
 	char *all = calloc(1, capacity);
@@ -118,7 +113,7 @@ static char *fetch_config_text(struct cli *cli, const char *hash)
 static int open_active_config(const struct cli *cli)
 {
 	struct cli quiet = cli_copy_quiet(cli);
-	_cleanup_free_ char *text = fetch_config_text(&quiet, NULL);
+	_cleanup_free_ char *text = config_fetch_text(&quiet, NULL);
 	int fd = text ? file_create_memfd("present", text, strlen(text)) : -1;
 
 	return fd >= 0 && fcntl(fd, F_SETFD, 0) == 0 ? fd : -1;
@@ -213,7 +208,7 @@ json_t *config_edit_with_tool(struct cli *cli, const char *subcommand, const cha
 			      const char *value)
 {
 	char *argv[] = {(char *)TOOL, (char *)(uintptr_t)subcommand, NULL};
-	_cleanup_free_ char *text = fetch_config_text(cli, NULL);
+	_cleanup_free_ char *text = config_fetch_text(cli, NULL);
 
 	return tool_run_and_parse_json(cli, argv,
 				       json_pack("{s:s, s:s}", "text", text, key, value));
@@ -253,7 +248,7 @@ static int write_export_file(const char *path, bool replace, const char *text, s
 
 enum cli_exit cli_config_export(struct cli *cli, const struct cli_args *args)
 {
-	_cleanup_free_ char *text = fetch_config_text(cli, NULL);
+	_cleanup_free_ char *text = config_fetch_text(cli, NULL);
 	const char *path = args->arg[0];
 	size_t n = text ? strlen(text) : 0;
 	int r = write_export_file(path, cli_has_option(args, "yes"), text, n);
@@ -280,8 +275,8 @@ static json_t *diff_config_texts(struct cli *cli, const char *from, const char *
 
 json_t *config_diff_prepared_vs_active(struct cli *cli, const char *hash)
 {
-	_cleanup_free_ char *to = fetch_config_text(cli, hash),
-			    *from = to ? fetch_config_text(cli, NULL) : NULL;
+	_cleanup_free_ char *to = config_fetch_text(cli, hash),
+			    *from = to ? config_fetch_text(cli, NULL) : NULL;
 	const json_t *resolved;
 
 	if (!to || from)

@@ -9,6 +9,11 @@
 #define CONFIG_TEXT_MAX (1024 * 1024)
 
 /*
+ * Returns the text of the configuration with this hash, or of the active one if `hash` is NULL. The
+ * caller frees it. Errors are handled as in cli/call.h.
+ */
+char *config_fetch_text(struct cli *cli, const char *hash);
+/*
  * Returns an array of sentences that describe how a new configuration differs from the node's
  * active one. `hash` identifies the new configuration, which `config apply` has already sent to the
  * node.

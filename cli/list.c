@@ -79,6 +79,9 @@ static void print_cell(const struct render *render, const struct status_field *c
 		print_monitor_status_per_node(render, row);
 	else if (strcmp(column->name, "copies") == 0)
 		print_replica_states(render, row);
+	else if (strcmp(column->name, "mode") == 0 &&
+		 (field_get_bool(row, "standby") || field_get_bool(row, "maintenance")))
+		fputs(field_get_bool(row, "standby") ? "standby" : "maintenance", render->out);
 	else if (strcmp(column->name, "condition") == 0)
 		print_condition(render, field_get_string(row, "condition"));
 	else if (strcmp(column->name, "pair") == 0)

@@ -82,6 +82,10 @@ static void check_no_group_pending(struct reboot_check *m, const json_t *status)
 		if (strstr(field_get_string(group, "status"), "Pending"))
 			add_blocking_reason(m, "group %s is starting or stopping",
 					    field_get_string(group, "name"));
+		else if (field_equals(group, "current", m->node) &&
+			 json_is_false(json_object_get(group, "managed")))
+			add_blocking_reason(m, "group %s is in maintenance mode and does not move",
+					    field_get_string(group, "name"));
 }
 
 /*

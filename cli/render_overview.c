@@ -119,6 +119,10 @@ static const char *describe_node_state(const json_t *status, const json_t *node)
 	if (field_get_bool(node, "self") && !field_get_bool(status, "quorate") &&
 	    !field_equals(node, "state", "left"))
 		return "no quorum";
+	if (field_equals(node, "state", "member") && field_get_bool(node, "standby"))
+		return "standby";
+	if (field_equals(node, "state", "member") && field_get_bool(node, "maintenance"))
+		return "maintenance";
 	return translate_word(
 		texts,
 		field_get_string(node, field_equals(node, "state", "member") ? "mode" : "state"));
@@ -175,6 +179,9 @@ static const char *describe_group_state(const json_t *group)
 		return "failed";
 	if (field_equals(group, "status", "Offline Pending"))
 		return "stopping";
+	if (field_equals(group, "service", "online") &&
+	    json_is_false(json_object_get(group, "managed")))
+		return "maintenance";
 	return translate_word(texts, field_get_string(group, "service"));
 }
 

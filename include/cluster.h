@@ -110,9 +110,10 @@ struct group_desired {
 	uint8_t target_state;	   /* enum target_state */
 	/* The group should run, but is stopped until a configuration change is complete (C7). */
 	bool paused;
-	uint8_t owner;	/* the only node that may run the group, or NODE_NONE */
-	uint8_t target; /* the preferred next owner; NODE_NONE: chosen by policy */
-	uint8_t cause;	/* enum placement_cause */
+	bool maintenance; /* The group is in maintenance mode (O8). */
+	uint8_t owner;	  /* the only node that may run the group, or NODE_NONE */
+	uint8_t target;	  /* the preferred next owner; NODE_NONE: chosen by policy */
+	uint8_t cause;	  /* enum placement_cause */
 	/*
 	 * The number of the current start attempt. Each start or move request increments it, which
 	 * clears the record of the nodes on which the group has failed.
@@ -289,8 +290,8 @@ struct volume_observed {
 enum power_action { POWER_NONE, POWER_SHUTDOWN, POWER_REBOOT, POWER_ACTION_COUNT_ };
 
 /*
- * The desired state of one node. It applies only to `incarnation`, so a restarted daemon is not
- * bound by it.
+ * The desired state of one node. `target_state` and `power` apply only to `incarnation`, so a
+ * restarted daemon is not bound by them.
  */
 struct node_desired {
 	struct record_version version;
@@ -298,6 +299,8 @@ struct node_desired {
 	uint64_t incarnation;
 	uint8_t target_state; /* enum target_state; TARGET_OFFLINE: leave gracefully */
 	uint8_t power;	      /* enum power_action, taken after the node has left */
+	/* The node is in standby (O7) or in maintenance mode (O8), in all of its incarnations. */
+	bool standby, maintenance;
 };
 
 enum resource_state {
@@ -482,6 +485,12 @@ enum request_kind {
 	 * never forwards it (X11).
 	 */
 	REQUEST_FENCE_CONFIRM,
+	REQUEST_NODE_STANDBY, /* moves the groups off a node and keeps them away (O7) */
+	REQUEST_NODE_UNSTANDBY,
+	REQUEST_NODE_SUSPEND, /* begins maintenance mode for one node (O8) */
+	REQUEST_NODE_RESUME,
+	REQUEST_GROUP_SUSPEND, /* begins maintenance mode for one group (O8) */
+	REQUEST_GROUP_RESUME,
 	REQUEST_KIND_COUNT_
 };
 
@@ -539,6 +548,7 @@ enum reply_code {
 	/* Without the target node, the others would lose quorum and stop their groups. */
 	REPLY_NEEDED_FOR_QUORUM,
 	REPLY_STALE_REPLICA, /* A replica on the target node is not up to date (U5). */
+	REPLY_OLD_VERSION,   /* A node's Holdfast version does not know the request (O9). */
 	REPLY_CODE_COUNT_
 };
 
@@ -648,18 +658,20 @@ struct connectivity {
 	bool starved; /* lease grants arrive too late to sustain a lease, or did recently (L21) */
 	/* While `starved` is set: the excessive round-trip time, capped at UINT16_MAX. */
 	uint16_t delay_ms;
-	bool checks_paths; /* the node's Holdfast version reports lost paths to disks (E22) */
+	bool checks_paths;  /* the node's Holdfast version reports lost paths to disks (E22) */
+	bool knows_standby; /* the node's Holdfast version implements O7 and O8 */
 };
 
 /*
  * Packs a connectivity report into 32 bits. It travels in `age_us` of the sender's own heartbeat
- * entry, where older versions send 0 and which they never read (docs/design/wire.md). Bits 4 to 7
+ * entry, where older versions send 0 and which they never read (docs/design/wire.md). Bits 5 to 7
  * and 15 are reserved, and ignored on receipt.
  */
 static inline uint32_t connectivity_pack(struct connectivity report)
 {
 	return (uint32_t)report.delay_ms << 16 | (uint32_t)report.loss_percent << 8 |
-	       (uint32_t)report.checks_paths << 3 | (uint32_t)report.starved << 2 | report.arbiter;
+	       (uint32_t)report.knows_standby << 4 | (uint32_t)report.checks_paths << 3 |
+	       (uint32_t)report.starved << 2 | report.arbiter;
 }
 
 static inline struct connectivity heartbeat_connectivity(const struct heartbeat_header *header)
@@ -669,6 +681,7 @@ static inline struct connectivity heartbeat_connectivity(const struct heartbeat_
 	return (struct connectivity){.arbiter = bits & 3,
 				     .starved = bits >> 2 & 1,
 				     .checks_paths = bits >> 3 & 1,
+				     .knows_standby = bits >> 4 & 1,
 				     .loss_percent = bits >> 8 & 0x7f,
 				     .delay_ms = (uint16_t)(bits >> 16)};
 }

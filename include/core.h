@@ -612,9 +612,10 @@ void core_get_delegation(const struct core *core, struct delegation *ret);
 
 /* A snapshot of the whole cluster, as the status reports it, from which a simulation starts. */
 struct core_sim_state {
-	struct view view;  /* the view that is installed on the nodes in `up` */
-	node_mask up;	   /* nodes whose daemons are running */
-	node_mask offline; /* the nodes in `up` whose cluster service is stopped */
+	struct view view;		/* the view that is installed on the nodes in `up` */
+	node_mask up;			/* nodes whose daemons are running */
+	node_mask offline;		/* the nodes in `up` whose cluster service is stopped */
+	node_mask standby, maintenance; /* as in struct node_desired */
 	/* The nodes in `up` that get no reply from the arbiter. The core ignores this field. */
 	node_mask arbiter_lost;
 	struct cluster_desired cluster;
@@ -753,6 +754,7 @@ struct core_peer_info {
 	 * the peer holds the reboot lock (O6).
 	 */
 	bool grants_us, we_grant, has_reboot_lock;
+	bool standby, maintenance; /* as in struct node_desired */
 	uint8_t down_confirmation; /* enum down_confirmation, for a node outside the view */
 	struct view installed;
 	struct request_id last_request; /* the newest request about this node, if any */
@@ -801,6 +803,7 @@ enum group_block {
 	/* The group's disk is in use outside the cluster on another node (G30). */
 	GROUP_BLOCK_IN_USE,
 	GROUP_BLOCK_CONFIG_CHANGE, /* The group is paused for a configuration change (C7). */
+	GROUP_BLOCK_STANDBY,	   /* Its nodes are in standby or in maintenance mode (O7, O8). */
 	GROUP_BLOCK_COUNT_
 };
 const char *group_block_to_string(enum group_block block);
@@ -827,6 +830,8 @@ const char *switchover_state_to_string(enum switchover_state state);
 
 struct core_group_info {
 	struct group_desired desired;
+	/* Maintenance mode of the cluster, of a group or of the owner covers this group (O1, O8). */
+	bool in_maintenance;
 	uint8_t state;	 /* enum group_state, combined from the reports of all members */
 	uint8_t current; /* the node where the group runs or is starting, or NODE_NONE */
 	/* an absent node on which the group may still be running, or NODE_NONE */

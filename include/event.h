@@ -208,6 +208,7 @@ enum event_id {
 	EVENT_SCRIPT_ENDED = 511,
 	/* The configuration is in force, but was not written to its file. */
 	EVENT_CONFIG_UNWRITTEN = 512,
+	EVENT_GROUP_MAINTENANCE = 513,
 	EVENT_ALERT_SENT = 520, /* holdfast-notify has delivered an alert. */
 	EVENT_ALERT_FAILED = 521,
 	/* 6xx: monitors; arg[0] is the monitor's index */
@@ -277,13 +278,13 @@ enum event_id {
 	 * 85x: databases, identified by their resource. The first four events correspond to those
 	 * of volumes.
 	 */
-	EVENT_DATABASE_ALONE = 850,
-	EVENT_DATABASE_COMPLETE = 851,
+	EVENT_DATABASE_DEGRADED = 850,
+	EVENT_DATABASE_IN_SYNC = 851,
 	EVENT_DATABASE_CHOSEN = 852,
-	EVENT_DATABASE_WAITS = 853,
+	EVENT_DATABASE_BLOCKED = 853,
 	EVENT_DATABASE_BEHIND = 854,
 	EVENT_DATABASE_PROBLEM = 860,
-	EVENT_DATABASE_WORKS = 861,
+	EVENT_DATABASE_RECOVERED = 861,
 	EVENT_DATABASE_WARNING = 862,
 	EVENT_DATABASE_WARNING_CLEARED = 863,
 	EVENT_DATABASE_ACTION = 864,

@@ -11,6 +11,9 @@
 #include "include/cluster.h"
 #include "lib/util/codec.h"
 
+/* Flags that share a byte with the target state of a group or node. */
+enum { RECORD_MAINTENANCE = 0x10, RECORD_STANDBY = 0x20 };
+
 static inline void codec_record_version(struct codec *c, struct record_version *v)
 {
 	codec_u64(c, &v->epoch);
@@ -103,12 +106,15 @@ static inline unsigned int codec_stopped_bitmap(struct codec *c, struct group_de
  */
 static inline unsigned int codec_group_record(struct codec *c, struct group_desired *record)
 {
-	uint8_t target_state = (uint8_t)(record->target_state | record->paused << 1);
+	uint8_t target_state = (uint8_t)(record->target_state | record->paused << 1 |
+					 (record->maintenance ? RECORD_MAINTENANCE : 0));
 
 	codec_record_version(c, &record->version);
 	codec_request_id(c, &record->request);
 	codec_u8(c, &target_state);
 	if (c->is_reader) {
+		record->maintenance = target_state & RECORD_MAINTENANCE;
+		target_state &= (uint8_t)~RECORD_MAINTENANCE;
 		record->paused = target_state == (TARGET_ONLINE | 1 << 1);
 		record->target_state = record->paused ? (uint8_t)TARGET_ONLINE : target_state;
 	}
@@ -122,10 +128,18 @@ static inline unsigned int codec_group_record(struct codec *c, struct group_desi
 
 static inline void codec_node_record(struct codec *c, struct node_desired *record)
 {
+	uint8_t state = (uint8_t)(record->target_state | (record->standby ? RECORD_STANDBY : 0) |
+				  (record->maintenance ? RECORD_MAINTENANCE : 0));
+
 	codec_record_version(c, &record->version);
 	codec_request_id(c, &record->request);
 	codec_u64(c, &record->incarnation);
-	codec_u8(c, &record->target_state);
+	codec_u8(c, &state);
+	if (c->is_reader) {
+		record->standby = state & RECORD_STANDBY;
+		record->maintenance = state & RECORD_MAINTENANCE;
+		record->target_state = state & (uint8_t) ~(RECORD_STANDBY | RECORD_MAINTENANCE);
+	}
 	codec_u8(c, &record->power);
 }
 

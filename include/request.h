@@ -55,9 +55,21 @@ static inline enum request_object_type request_kind_object_type(uint8_t kind)
 		[REQUEST_SITE_PROMOTE] = REQUEST_ON_SITE,
 		[REQUEST_SITE_DEMOTE] = REQUEST_ON_SITE,
 		[REQUEST_GROUP_PAUSE] = REQUEST_ON_GROUP,
+		[REQUEST_NODE_STANDBY] = REQUEST_ON_NODE,
+		[REQUEST_NODE_UNSTANDBY] = REQUEST_ON_NODE,
+		[REQUEST_NODE_SUSPEND] = REQUEST_ON_NODE,
+		[REQUEST_NODE_RESUME] = REQUEST_ON_NODE,
+		[REQUEST_GROUP_SUSPEND] = REQUEST_ON_GROUP,
+		[REQUEST_GROUP_RESUME] = REQUEST_ON_GROUP,
 	};
 
 	return kind < REQUEST_KIND_COUNT_ ? types[kind] : REQUEST_ON_NOTHING;
+}
+
+/* Returns whether `kind` begins or ends standby or maintenance mode of a node or group. */
+static inline bool request_kind_sets_service_mode(uint8_t kind)
+{
+	return kind >= REQUEST_NODE_STANDBY && kind <= REQUEST_GROUP_RESUME;
 }
 
 #endif

@@ -130,6 +130,9 @@ FIELD(server, TEXT, disk_status, .words = "Normal",
       METRIC("server_disk_up", "Whether a node writes to the quorum disk."))
 FIELD(server, FLAG, grants_us)
 FIELD(server, FLAG, permit)
+FIELD(server, FLAG, standby, METRIC("server_standby", "Whether a node is in standby."))
+FIELD(server, FLAG, maintenance,
+      METRIC("server_maintenance", "Whether a node is in maintenance mode."))
 FIELD(server, TEXT, arbiter)
 FIELD(server, US, lease_delay_us)
 FIELD(server, TEXT, proof)
@@ -191,6 +194,9 @@ FIELD(group, TEXT, current, .column = "CURRENT", .none = "None", .rest = 1)
 FIELD(group, TEXT, wanted, .column = "WANTED", .words = "online",
       METRIC("group_wanted", "Whether a group should run."))
 FIELD(group, TEXT, owner)
+FIELD(group, FLAG, maintenance)
+FIELD(group, FLAG, managed,
+      METRIC("group_managed", "0 while maintenance mode suspends the recovery of a group."))
 FIELD(group, TEXT, comment, .label = "Comment")
 FIELD(group, TEXT, start, .label = "Startup Attribute")
 FIELD(group, TEXT, failover, .label = "Failover Attribute")

@@ -97,6 +97,8 @@ static inline bool is_request_valid(const struct hb_limits *limits, const struct
 	case REQUEST_GROUP_STOP:
 	case REQUEST_GROUP_MOVE:
 	case REQUEST_GROUP_PAUSE:
+	case REQUEST_GROUP_SUSPEND:
+	case REQUEST_GROUP_RESUME:
 		return event->request.group < limits->n_groups;
 	case REQUEST_RESOURCE_START:
 	case REQUEST_RESOURCE_STOP:
@@ -114,6 +116,10 @@ static inline bool is_request_valid(const struct hb_limits *limits, const struct
 	case REQUEST_NODE_SHUTDOWN:
 	case REQUEST_NODE_REBOOT:
 	case REQUEST_FENCE_CONFIRM:
+	case REQUEST_NODE_STANDBY:
+	case REQUEST_NODE_UNSTANDBY:
+	case REQUEST_NODE_SUSPEND:
+	case REQUEST_NODE_RESUME:
 		return event->request.target < limits->n_nodes;
 	case REQUEST_NONE:
 	case REQUEST_CLUSTER_START:

@@ -50,6 +50,12 @@ static uint8_t request_kind_from_method(const char *method)
 		[REQUEST_CLUSTER_RESUME] = "ClusterResume",
 		[REQUEST_VOLUME_PROMOTE] = "VolumePromote",
 		[REQUEST_GROUP_PAUSE] = "GroupPause",
+		[REQUEST_NODE_STANDBY] = "ServerStandby",
+		[REQUEST_NODE_UNSTANDBY] = "ServerUnstandby",
+		[REQUEST_NODE_SUSPEND] = "ServerSuspend",
+		[REQUEST_NODE_RESUME] = "ServerResume",
+		[REQUEST_GROUP_SUSPEND] = "GroupSuspend",
+		[REQUEST_GROUP_RESUME] = "GroupResume",
 		[REQUEST_RATIO_RESET] = "RatioReset",
 	};
 	const char *name = strrchr(method, '.');
@@ -267,7 +273,8 @@ static void parse_and_submit_command(struct api *api, struct varlink_call *call,
 	    !api_get_flag_param(call, parameters, "permit", &permit))
 		return;
 	if (command.kind == REQUEST_GROUP_MOVE ||
-	    (command.kind >= REQUEST_NODE_STOP && command.kind <= REQUEST_NODE_REBOOT))
+	    (command.kind >= REQUEST_NODE_STOP && command.kind <= REQUEST_NODE_REBOOT) ||
+	    command.kind == REQUEST_NODE_STANDBY)
 		command.force = force;
 	if (idle && !checked) {
 		manager_validate_call(api->manager, call,

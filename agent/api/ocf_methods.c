@@ -85,7 +85,8 @@ void method_ocf_get_context(struct varlink_call *call, json_t *parameters, void 
 	const struct config *config = ctx->config;
 	int i = config_find_resource(config, field_get_string(parameters, "resource"));
 	ha_time now = clock_boottime();
-	struct core_cluster_info cluster;
+	struct core_group_info group;
+	struct core_peer_info node;
 	struct core_disk_info disk;
 	struct core_self_info self;
 
@@ -94,12 +95,13 @@ void method_ocf_get_context(struct varlink_call *call, json_t *parameters, void 
 		return;
 	}
 	core_get_self_info(ctx->core, now, &self);
-	core_get_cluster_info(ctx->core, now, &cluster);
+	core_get_group_info(ctx->core, config->resources[i].group, now, &group);
+	core_get_peer_info(ctx->core, ctx->self, now, &node);
 	core_get_disk_info(ctx->core, now, &disk);
 	api_reply_or_oom(call,
 			 json_pack("{s:{s:s, s:b, s:b, s:b, s:b, s:{s:I, s:o}, s:o, s:[o], s:[o]}}",
 				   "scene", "self", config->nodes[ctx->self].name, "suspended",
-				   cluster.desired.mode == CLUSTER_SUSPENDED, "lease_valid",
+				   group.in_maintenance || node.maintenance, "lease_valid",
 				   self.lease_valid, "alone", self.arbiter_quorum, "has_disk",
 				   disk.state != QDISK_STATE_NONE, "view", "epoch",
 				   (json_int_t)self.view.epoch, "members",

@@ -103,7 +103,7 @@ static uint32_t replica_id_from_event(const struct config *config, const struct 
 {
 	if (event->id == EVENT_VOLUME_PROBLEM || event->id == EVENT_VOLUME_RECOVERED)
 		return event->arg[0] < config->n_volumes ? config->volumes[event->arg[0]].id : 0;
-	if (event->id != EVENT_DATABASE_PROBLEM && event->id != EVENT_DATABASE_WORKS)
+	if (event->id != EVENT_DATABASE_PROBLEM && event->id != EVENT_DATABASE_RECOVERED)
 		return 0;
 	for (uint8_t i = 0; i < config->n_databases; i++)
 		if (config->databases[i].resource == event->resource)
@@ -146,7 +146,7 @@ static void record_replica_problem(struct api *api, const struct event *event)
 	if (!slot)
 		return;
 	*slot = (struct replica_problem){.node = event->node};
-	if (event->id == EVENT_VOLUME_RECOVERED || event->id == EVENT_DATABASE_WORKS)
+	if (event->id == EVENT_VOLUME_RECOVERED || event->id == EVENT_DATABASE_RECOVERED)
 		return;
 	slot->id = id;
 	memcpy(slot->text, event->text, sizeof slot->text);

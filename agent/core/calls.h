@@ -73,6 +73,16 @@ bool node_has_accepted_view(const struct core *c, unsigned int node);
  */
 bool node_has_same_objects(const struct core *c, unsigned int node);
 bool core_in_maintenance_mode(const struct core *c);
+/* Whether maintenance mode was requested for the group or for one that is colocated with it. */
+bool group_has_maintenance_flag(const struct core *c, uint16_t group);
+/* Whether automatic actions on the group are suspended, for any of the reasons in O1 and O8. */
+bool group_in_maintenance_mode(const struct core *c, uint16_t group);
+/* Whether `node` owns a group that is in maintenance mode. */
+bool node_owns_group_in_maintenance(const struct core *c, unsigned int node);
+/* Whether the node gets no new groups because it is in standby or in maintenance mode. */
+bool node_is_out_of_service(const struct core *c, unsigned int node);
+/* Whether the node must give up its groups because it is leaving or in standby. */
+bool node_is_draining(const struct core *c, unsigned int node);
 /*
  * Returns whether any member's daemon is unresponsive. A group that loses its owner now could not
  * start elsewhere until that member reports the group as stopped (K11).
@@ -167,6 +177,10 @@ void cluster_merge_peer_record(struct core *c, uint8_t node, const struct heartb
 void cluster_recommit_record(struct core *c);
 uint8_t cluster_handle_node_start(struct core *c, const struct request *r);
 uint8_t cluster_handle_node_stop(struct core *c, const struct request *r);
+/* These handlers begin or end standby (O7), and maintenance mode of a node or group (O8). */
+uint8_t cluster_handle_standby(struct core *c, const struct request *r);
+uint8_t cluster_handle_node_maintenance(struct core *c, const struct request *r);
+uint8_t cluster_handle_group_maintenance(struct core *c, const struct request *r);
 uint8_t cluster_handle_start_all(struct core *c, const struct request *r);
 uint8_t cluster_handle_stop_all(struct core *c, const struct request *r);
 uint8_t cluster_set_maintenance_mode(struct core *c, const struct request *r);

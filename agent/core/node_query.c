@@ -145,6 +145,42 @@ bool core_in_maintenance_mode(const struct core *c)
 	return c->desired.cluster.mode == CLUSTER_SUSPENDED;
 }
 
+bool group_has_maintenance_flag(const struct core *c, uint16_t group)
+{
+	for (uint16_t g = 0; g < c->cfg.n_groups; g++)
+		if (c->desired.groups[g].maintenance &&
+		    c->groups.entries[g].colocation_set == c->groups.entries[group].colocation_set)
+			return true;
+	return false;
+}
+
+bool group_in_maintenance_mode(const struct core *c, uint16_t group)
+{
+	uint8_t owner = c->desired.groups[group].owner;
+
+	return core_in_maintenance_mode(c) || group_has_maintenance_flag(c, group) ||
+	       (node_mask_has(local_hb(c)->installed.members, owner) &&
+		c->desired.nodes[owner].maintenance);
+}
+
+bool node_owns_group_in_maintenance(const struct core *c, unsigned int node)
+{
+	for (uint16_t g = 0; g < c->cfg.n_groups; g++)
+		if (c->desired.groups[g].owner == node && group_in_maintenance_mode(c, g))
+			return true;
+	return false;
+}
+
+bool node_is_out_of_service(const struct core *c, unsigned int node)
+{
+	return c->desired.nodes[node].standby || c->desired.nodes[node].maintenance;
+}
+
+bool node_is_draining(const struct core *c, unsigned int node)
+{
+	return node_is_leaving(c, node) || c->desired.nodes[node].standby;
+}
+
 bool core_has_unresponsive_member(const struct core *c)
 {
 	unsigned int n;

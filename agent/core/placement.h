@@ -41,7 +41,7 @@ node_mask placement_disk_in_use_nodes(const struct core *c, uint16_t group);
 /*
  * Returns the nodes that are ineligible for the reason `block`, which is one of
  * GROUP_BLOCK_EXCLUDED, GROUP_BLOCK_MONITOR_ERROR, GROUP_BLOCK_UNCHECKED, GROUP_BLOCK_MISSING,
- * GROUP_BLOCK_DATA and GROUP_BLOCK_IN_USE.
+ * GROUP_BLOCK_DATA, GROUP_BLOCK_IN_USE and GROUP_BLOCK_STANDBY.
  */
 node_mask placement_nodes_blocked_by(const struct core *c, uint16_t group, enum group_block block);
 /*

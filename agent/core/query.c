@@ -190,6 +190,8 @@ void core_get_peer_info(const struct core *c, uint8_t node, ha_time now, struct 
 			     (core_is_offload_idle(c) && offload_peer_may_be_idle(c, node)),
 		.we_grant = lease_is_granted_to(c, node),
 		.has_reboot_lock = node_has_reboot_lock(c, node),
+		.standby = c->desired.nodes[node].standby,
+		.maintenance = c->desired.nodes[node].maintenance,
 		.installed = h->installed,
 		.last_request = c->desired.nodes[node].request,
 		.reachable_peers = reaches,
@@ -290,7 +292,7 @@ static void fill_block_reason(const struct core *c, uint16_t group, struct core_
 
 	if (record->target_state == TARGET_OFFLINE || colocation_move_is_pending(record) ||
 	    (record->paused && record->owner != NODE_NONE) ||
-	    (record->owner != NODE_NONE && node_is_leaving(c, record->owner)))
+	    (record->owner != NODE_NONE && node_is_draining(c, record->owner)))
 		ret->waits_for = ordering_group_to_stop_first(c, group);
 	else if (local_hb(c)->installed.epoch && (record->owner == NODE_NONE || halted))
 		ret->blocked = (uint8_t)placement_blocking_reason(c, group, &ret->waits_for);
@@ -332,6 +334,7 @@ void core_get_group_info(const struct core *c, uint16_t group, ha_time now,
 		.desired = *record,
 		.state = GROUP_OFFLINE,
 		.current = holder,
+		.in_maintenance = group_in_maintenance_mode(c, group),
 		.may_run_on = NODE_NONE,
 		.waits_for = UINT16_MAX,
 		.waits_node = NODE_NONE,

@@ -58,7 +58,8 @@ uint64_t records_desired_digest(const struct core *c)
 		h = hash64_u64(h, (uint64_t)g->target_state << 32 | (uint64_t)g->owner << 24 |
 					  (uint64_t)g->target << 16 | (uint64_t)g->cause << 8 |
 					  g->attempt);
-		h = hash64_u64(h, (uint64_t)g->paused << 8 | g->failovers);
+		h = hash64_u64(h, (uint64_t)g->maintenance << 9 | (uint64_t)g->paused << 8 |
+					  g->failovers);
 		h = hash64(h, g->stopped, (c->groups.entries[i].n + 7U) / 8);
 	}
 	for (uint8_t i = 0; i < c->cfg.n_nodes; i++) {
@@ -68,7 +69,8 @@ uint64_t records_desired_digest(const struct core *c)
 			continue;
 		h = hash_version(hash64_u64(h, 1000U + i), &n->version);
 		h = hash64_u64(hash64_u64(h, n->incarnation),
-			       (uint64_t)n->power << 8 | n->target_state);
+			       (uint64_t)n->maintenance << 17 | (uint64_t)n->standby << 16 |
+				       (uint64_t)n->power << 8 | n->target_state);
 	}
 	for (uint16_t i = 0; i < c->cfg.n_monitors; i++) {
 		const struct monitor_desired *m = &c->desired.monitors[i];

@@ -63,6 +63,12 @@ static const struct {
 	[REQUEST_SITE_PROMOTE] = {true, site_handle_promote_request},
 	[REQUEST_SITE_DEMOTE] = {true, site_handle_demote_request},
 	[REQUEST_GROUP_PAUSE] = {true, handle_group_pause},
+	[REQUEST_NODE_STANDBY] = {true, cluster_handle_standby},
+	[REQUEST_NODE_UNSTANDBY] = {false, cluster_handle_standby},
+	[REQUEST_NODE_SUSPEND] = {false, cluster_handle_node_maintenance},
+	[REQUEST_NODE_RESUME] = {false, cluster_handle_node_maintenance},
+	[REQUEST_GROUP_SUSPEND] = {false, cluster_handle_group_maintenance},
+	[REQUEST_GROUP_RESUME] = {false, cluster_handle_group_maintenance},
 };
 
 static enum request_object_type get_object_type(const struct request *r)
@@ -222,6 +228,17 @@ static bool is_unverified_move(const struct core *c, const struct request *r)
 	       switchover_check_colocated(c, r->group, targets) == SWITCHOVER_UNVERIFIED;
 }
 
+/* An older version would drop every heartbeat with a request or flag that it lacks (O9). */
+static bool all_nodes_know_standby(const struct core *c)
+{
+	unsigned int n;
+
+	node_mask_for_each (n, votes_all_nodes(c) & ~node_bit(c->self))
+		if (c->peers[n].header.n_peers && !connectivity_get_report(c, n).knows_standby)
+			return false;
+	return true;
+}
+
 void request_submit(struct core *c, const struct core_event *event)
 {
 	bool stopped = local_hb(c)->mode == NODE_MODE_STOPPED && !c->node.leave_requested;
@@ -251,6 +268,8 @@ void request_submit(struct core *c, const struct core_event *event)
 		reply_to_client(c, event->request.token, &r, split_handle_admin_confirm(c, &r));
 	} else if (!force && is_unverified_move(c, &r)) {
 		reply_to_client(c, event->request.token, &r, REPLY_STALE_REPLICA);
+	} else if (request_kind_sets_service_mode(r.kind) && !all_nodes_know_standby(c)) {
+		reply_to_client(c, event->request.token, &r, REPLY_OLD_VERSION);
 	} else if (c->requests.n_queued == REQUESTS_MAX) {
 		reply_to_client(c, event->request.token, &r, REPLY_BUSY);
 	} else if (r.kind == REQUEST_NODE_START && is_self(c, r.target) && stopped) {
@@ -362,6 +381,16 @@ static bool must_defer_request(struct core *c, const struct request *r)
 	       (get_object_type(r) == REQUEST_ON_SITE && !site_ready_for_request(c));
 }
 
+static bool is_object_in_maintenance(const struct core *c, const struct request *r)
+{
+	uint16_t group = get_request_group(c, r);
+
+	if (group != UINT16_MAX)
+		return group_in_maintenance_mode(c, group);
+	return core_in_maintenance_mode(c) || (get_object_type(r) == REQUEST_ON_NODE &&
+					       node_owns_group_in_maintenance(c, r->target));
+}
+
 static void execute_request(struct core *c, const struct request *r)
 {
 	struct request_reply *a = &local_hb(c)->replies[r->id.node];
@@ -379,7 +408,7 @@ static void execute_request(struct core *c, const struct request *r)
 		a->code = REPLY_STORE_FAILED;
 	else if (is_request_outdated(c, r) || conflicts_with_pending_request(c, r))
 		a->code = REPLY_BUSY;
-	else if (request_handlers[r->kind].moves_groups && core_in_maintenance_mode(c))
+	else if (request_handlers[r->kind].moves_groups && is_object_in_maintenance(c, r))
 		a->code = REPLY_SUSPENDED;
 	else
 		a->code = request_handlers[r->kind].handler
@@ -707,7 +736,7 @@ static uint8_t validate_target_node(const struct core *c, uint16_t group, uint8_
 		return REPLY_BAD_TARGET;
 	uint8_t mode = c->peers[target].header.mode;
 	if (!node_mask_has(local_hb(c)->installed.members, target) || mode != NODE_MODE_ONLINE ||
-	    node_is_leaving(c, target))
+	    node_is_leaving(c, target) || node_is_out_of_service(c, target))
 		return REPLY_TARGET_DOWN;
 	if (placement_lacks_standby(c, group, target))
 		return REPLY_BAD_TARGET;

@@ -283,6 +283,15 @@ void cluster_on_config_staged(struct core *c, const struct core_event *event)
 
 /* ---- nodes ---- */
 
+static node_mask nodes_in_service(const struct core *c)
+{
+	node_mask nodes = 0;
+
+	for (uint8_t n = 0; n < c->cfg.n_nodes; n++)
+		nodes |= node_is_out_of_service(c, n) ? 0 : node_bit(n);
+	return nodes;
+}
+
 static bool is_node_reachable(const struct core *c, uint8_t node)
 {
 	return is_self(c, node) || (c->peers[node].reachable && !c->peers[node].mismatch);
@@ -299,6 +308,8 @@ static void write_node_record(struct core *c, const struct request *r, uint8_t n
 		.incarnation = p->header.incarnation,
 		.target_state = target_state,
 		.power = power,
+		.standby = c->desired.nodes[node].standby,
+		.maintenance = c->desired.nodes[node].maintenance,
 	};
 	if (target_state == TARGET_ONLINE)
 		quarantine_release_node(c, node);
@@ -375,7 +386,7 @@ static uint8_t check_leave_is_safe(const struct core *c, uint8_t node)
 	}
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++)
 		if (node_mask_has(members_running_group(c, g), node) &&
-		    switchover_check(c, g, staying) != SWITCHOVER_SAFE)
+		    switchover_check(c, g, staying & nodes_in_service(c)) != SWITCHOVER_SAFE)
 			return REPLY_STALE_REPLICA;
 	return REPLY_NONE;
 }
@@ -476,4 +487,88 @@ bool cluster_request_is_applied(const struct core *c, const struct request *r)
 		if (request_id_equal(&c->desired.nodes[n].request, &r->id))
 			return true;
 	return false;
+}
+
+/* ---- standby and maintenance mode of one node or group (O7, O8) ---- */
+
+/*
+ * Sets a flag in a new version of its record. The record keeps its request ID, because a new ID
+ * would count as a start command and restart a node that a final action has stopped. A repeated
+ * request is recognized by the flag instead, and also waits until the flag is durable (I5).
+ */
+static uint8_t set_record_flag(struct core *c, struct record_version *version, bool *flag, bool on)
+{
+	if (*flag == on)
+		return records_durability(c) == DURABLE_EVERYWHERE ? REPLY_NOTHING_TO_DO
+								   : REPLY_NONE;
+	*flag = on;
+	*version = records_next_version(c);
+	records_on_desired_change(c);
+	return REPLY_NONE;
+}
+
+/* Returns whether the group is between two nodes and could be assigned to `node` next. */
+static bool may_arrive_on(const struct core *c, uint16_t group, uint8_t node)
+{
+	uint8_t owner = c->desired.groups[group].owner;
+
+	return (owner == NODE_NONE ? c->groups.entries[group].in_transit
+				   : node_is_draining(c, owner)) &&
+	       placement_group_lists_node(c, group, node);
+}
+
+/*
+ * Returns the enum reply_code that explains why a group would stop or lose data if `node` were in
+ * standby, or REPLY_NONE.
+ */
+static uint8_t check_standby_is_safe(const struct core *c, uint8_t node)
+{
+	node_mask others = nodes_in_service(c) & ~node_bit(node);
+
+	for (uint16_t g = 0; g < c->cfg.n_groups; g++) {
+		bool owns = c->desired.groups[g].owner == node;
+
+		if (c->desired.groups[g].target_state != TARGET_ONLINE ||
+		    (!owns && !may_arrive_on(c, g, node)))
+			continue;
+		if (owns && switchover_check(c, g, others) != SWITCHOVER_SAFE)
+			return REPLY_STALE_REPLICA;
+		if (placement_select_among(c, g, others) == NODE_NONE)
+			return REPLY_NO_TARGET;
+		if (fence_has_unfenceable_node(c))
+			return REPLY_NOT_CONFIRMED_DOWN;
+	}
+	return REPLY_NONE;
+}
+
+uint8_t cluster_handle_standby(struct core *c, const struct request *r)
+{
+	struct node_desired *record = &c->desired.nodes[r->target];
+	bool on = r->kind == REQUEST_NODE_STANDBY;
+	uint8_t code = on && !record->standby && !r->force ? check_standby_is_safe(c, r->target)
+							   : (uint8_t)REPLY_NONE;
+
+	return code != REPLY_NONE ? code
+				  : set_record_flag(c, &record->version, &record->standby, on);
+}
+
+uint8_t cluster_handle_node_maintenance(struct core *c, const struct request *r)
+{
+	struct node_desired *record = &c->desired.nodes[r->target];
+	node_mask others = ~node_bit(r->target);
+	bool on = r->kind == REQUEST_NODE_SUSPEND;
+
+	for (uint16_t g = 0; on && !record->maintenance && g < c->cfg.n_groups; g++)
+		if (c->desired.groups[g].target_state == TARGET_ONLINE &&
+		    may_arrive_on(c, g, r->target) && !placement_any_eligible(c, g, others))
+			return REPLY_NO_TARGET;
+	return set_record_flag(c, &record->version, &record->maintenance, on);
+}
+
+uint8_t cluster_handle_group_maintenance(struct core *c, const struct request *r)
+{
+	struct group_desired *record = &c->desired.groups[r->group];
+
+	return set_record_flag(c, &record->version, &record->maintenance,
+			       r->kind == REQUEST_GROUP_SUSPEND);
 }

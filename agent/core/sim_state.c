@@ -22,6 +22,10 @@ static void load_desired_records(struct core *c, const struct core_sim_state *sn
 		    snapshot->desired_monitors[m].failing)
 			c->desired.monitors[m].version = version;
 	}
+	for (uint8_t n = 0; n < c->cfg.n_nodes; n++) {
+		c->desired.nodes[n].standby = node_mask_has(snapshot->standby, n);
+		c->desired.nodes[n].maintenance = node_mask_has(snapshot->maintenance, n);
+	}
 	c->desired.cluster = snapshot->cluster;
 	c->desired.cluster.version = version;
 	c->desired.version_counter = 1;
@@ -51,6 +55,11 @@ static void load_view_and_lease(struct core *c, const struct core_sim_state *sna
 	local_hb(c)->proposed = snapshot->view.members;
 	c->quorum.synced_peers = snapshot->view.members & ~node_bit(c->self);
 	c->membership.installed_at = c->membership.proposed_since = c->now;
+	/*
+	 * No heartbeat has been read yet, as after a stall. Without this, a node of a pair would
+	 * start to fence its healthy peer before their first contact (X3).
+	 */
+	c->node.gap_end = c->now;
 	c->lease.valid = true;
 	c->lease.number++;
 	local_hb(c)->lease_epoch = snapshot->view.epoch;

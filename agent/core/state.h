@@ -393,6 +393,7 @@ struct group {
 	bool stopping_misplaced;
 	/* The group began to move to another node before maintenance mode began (O1). */
 	bool in_transit;
+	bool maintenance_logged; /* The start of maintenance mode (O8) was logged on this node. */
 	/*
 	 * The last logged reason why the group cannot be placed, and the start attempt in which it
 	 * was logged.

@@ -189,7 +189,8 @@ static void handle_emitted_event(struct agent *agent, const struct event *event)
 		fencing_on_peer_late(agent->fencing, event->node);
 	if (event->id == EVENT_FENCE_DELAYED)
 		fencing_on_fence_delayed(agent->fencing, event->node);
-	if (event->id == EVENT_CLUSTER_RESUMED)
+	if (event->id == EVENT_CLUSTER_RESUMED ||
+	    (event->id == EVENT_GROUP_MAINTENANCE && !event->arg[0]))
 		resource_probe_deferred(agent);
 	/* `node start` after `node stop` begins a new incarnation in the same process. */
 	if (event->id == EVENT_AGENT_STARTED)

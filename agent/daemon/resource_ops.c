@@ -251,15 +251,15 @@ bool resource_defer_loss(struct agent *agent, const struct core_event *event)
 {
 	const struct config *config = agent->ctx.config;
 	uint16_t i = event->resource_lost.resource;
-	struct core_cluster_info info;
+	struct core_group_info info;
 	const char *reason = event->resource_lost.text;
 	char text[EVENT_TEXT_SIZE];
 
 	if (event->type != CORE_EVENT_RESOURCE_LOST || i >= config->n_resources ||
 	    config->resources[i].type->is_address || !config->resources[i].type->probe)
 		return false;
-	core_get_cluster_info(agent->ctx.core, clock_boottime(), &info);
-	if (info.desired.mode != CLUSTER_SUSPENDED)
+	core_get_group_info(agent->ctx.core, config->resources[i].group, clock_boottime(), &info);
+	if (!info.in_maintenance)
 		return false;
 	(void)snprintf(text, sizeof text, "%.45s. No recovery until maintenance mode ends",
 		       reason && *reason ? reason : "unknown reason");

@@ -85,6 +85,9 @@ static const struct {
 		 NULL},
 	[REPLY_STALE_REPLICA] = {": the replica of its data on node ",
 				 " is not in sync. Check: holdfast status"},
+	[REPLY_OLD_VERSION] = {": refused, because a node runs an older version of Holdfast. "
+			       "Upgrade all nodes first",
+			       NULL},
 	[REPLY_TARGET_UP] = {" is reachable, so it is not off", NULL},
 };
 
@@ -328,7 +331,7 @@ static void explain_node_rejection(const struct command *c, const char *name)
 	if (c->code == REPLY_NOT_CONFIRMED_DOWN)
 		fail_exit(
 			reply_code_to_string(REPLY_NOT_CONFIRMED_DOWN),
-			"%s was not stopped: its groups could not start on another node, since an "
+			"%s was left as it is: its groups could not start on another node, since an "
 			"unreachable node cannot be fenced. Find it with 'holdfast fence status'. "
 			"To accept the outage, repeat the command with --force",
 			name);
@@ -365,6 +368,42 @@ static void explain_switchover_rejection(const struct request_context *q, const 
 	}
 }
 
+/* Fails the request if standby or maintenance mode of a node or group explains the rejection. */
+static void explain_service_mode_rejection(const struct request_context *q, const struct command *c,
+					   const char *name)
+{
+	const char *code = reply_code_to_string((enum reply_code)c->code);
+	const struct health_node *node =
+		c->target < q->health->n_nodes ? &q->health->nodes[c->target] : NULL;
+
+	if (c->code == REPLY_TARGET_DOWN && command_concerns_group(c) && node &&
+	    (node->standby || node->maintenance))
+		fail_exit(code, "%s: node %s is in %s %s", name, node->name,
+			  node->standby
+				  ? "standby. To end it: holdfast node unstandby"
+				  : "maintenance mode. To end it: holdfast maintenance off --node",
+			  node->name);
+	if (c->code == REPLY_NO_TARGET && c->kind == REQUEST_NODE_SUSPEND)
+		fail_exit(code, "%s: a group is moving to this node. Try again when it is online",
+			  name);
+	if (c->code == REPLY_NO_TARGET && c->kind == REQUEST_NODE_STANDBY)
+		fail_exit(
+			code,
+			"%s: no other node can run one of its groups. Check 'holdfast status', or accept the outage with --force",
+			name);
+	for (uint16_t g = 0;
+	     c->code == REPLY_SUSPENDED && !q->health->suspended && g < q->health->n_groups; g++) {
+		const struct health_group *group = &q->health->groups[g];
+
+		if (group->in_maintenance &&
+		    (command_concerns_group(c) ? g == c->group : group->owner == c->target))
+			fail_exit(
+				code,
+				"%s: refused, because maintenance mode covers group %s. To see how to end it: holdfast status",
+				name, group->name);
+	}
+}
+
 static _Noreturn void fail_with_rejection_reason(const struct request_context *q,
 						 const struct command *c, const char *name)
 {
@@ -373,6 +412,7 @@ static _Noreturn void fail_with_rejection_reason(const struct request_context *q
 	const char *after_node = text ? rejection_texts[code].after_node : NULL;
 	const char *node = config_node_name(q->config, c->target) ?: "(none named)", *reason = NULL;
 
+	explain_service_mode_rejection(q, c, name);
 	if (command_object_type(c) == REQUEST_ON_SITE)
 		explain_site_rejection(q, c);
 	if (command_object_type(c) == REQUEST_ON_VOLUME)
@@ -536,9 +576,10 @@ static void describe_group_state(const struct request_context *q, const struct t
  */
 static bool is_block_permanent(uint8_t block)
 {
-	return block == GROUP_BLOCK_SUSPENDED || block == GROUP_BLOCK_EXCLUDED ||
-	       block == GROUP_BLOCK_MONITOR_ERROR || block == GROUP_BLOCK_MISSING ||
-	       block == GROUP_BLOCK_ADDRESS_IN_USE || block == GROUP_BLOCK_IN_USE;
+	return block == GROUP_BLOCK_SUSPENDED || block == GROUP_BLOCK_STANDBY ||
+	       block == GROUP_BLOCK_EXCLUDED || block == GROUP_BLOCK_MONITOR_ERROR ||
+	       block == GROUP_BLOCK_MISSING || block == GROUP_BLOCK_ADDRESS_IN_USE ||
+	       block == GROUP_BLOCK_IN_USE;
 }
 
 /*
@@ -858,6 +899,67 @@ static enum command_outcome evaluate_node_command(const struct request_context *
 	return evaluate_node_transition(q, c, c->target, text);
 }
 
+/* ---- 2. progress: standby and maintenance mode of a node or group ---- */
+
+/*
+ * Standby is complete when the node runs no group, and the groups that commands have set in motion
+ * are online again. With --force, a group that has nowhere to go is not waited for.
+ */
+static enum command_outcome evaluate_standby(const struct request_context *q,
+					     struct tracked_command *c, char *text)
+{
+	for (uint16_t g = 0; g < q->config->n_groups; g++) {
+		struct core_group_info info;
+		bool here, stuck;
+
+		core_get_group_info(q->core, g, q->now, &info);
+		here = info.current == c->target || info.desired.owner == c->target;
+		stuck = info.failed || is_block_permanent(info.blocked) ||
+			group_block_needs_start((enum group_block)info.blocked);
+		c->awaited[g] |=
+			here || (info.desired.cause == CAUSE_ADMIN && info.state != GROUP_ONLINE &&
+				 !stuck && info.blocked == GROUP_BLOCK_NONE);
+		if (!here && (!c->awaited[g] || info.state == GROUP_ONLINE ||
+			      info.desired.target_state != TARGET_ONLINE ||
+			      (c->force && (stuck || info.blocked != GROUP_BLOCK_NONE))))
+			continue;
+		c->group = g;
+		if (!here)
+			return evaluate_group_start(q, c, &info, text);
+		describe_group_state(q, c, &info, text);
+		return info.state == GROUP_STOP_FAILED ? OUTCOME_FAILED : OUTCOME_RUNNING;
+	}
+	if (node_is_unconfirmed_down(q->core, c->target, q->now))
+		return outcome_with_text(
+			text,
+			condition_held_for(q, c, true, DISCONNECTED_US) ? OUTCOME_FAILED
+									: OUTCOME_RUNNING,
+			"node %s is in standby, but is unreachable and may still run groups",
+			node_name(q, c->target));
+	return outcome_with_text(text, OUTCOME_DONE, "node %s is in standby and runs no groups",
+				 node_name(q, c->target));
+}
+
+static enum command_outcome evaluate_service_mode_command(const struct request_context *q,
+							  struct tracked_command *c, char *text)
+{
+	struct core_peer_info info;
+
+	if (c->kind == REQUEST_NODE_UNSTANDBY)
+		return outcome_with_text(text, OUTCOME_DONE, "standby is off");
+	if (c->kind != REQUEST_NODE_STANDBY)
+		return outcome_with_text(text, OUTCOME_DONE, "maintenance mode is %s",
+					 c->kind == REQUEST_NODE_SUSPEND ||
+							 c->kind == REQUEST_GROUP_SUSPEND
+						 ? "on"
+						 : "off");
+	core_get_peer_info(q->core, c->target, q->now, &info);
+	if (!info.standby)
+		return outcome_with_text(text, OUTCOME_REPLACED,
+					 "a later command has ended standby");
+	return evaluate_standby(q, c, text);
+}
+
 /* ---- 2. progress: the cluster ---- */
 
 static void append_node_name(const struct request_context *q, uint8_t node, char *text)
@@ -1068,6 +1170,8 @@ enum command_outcome command_evaluate_progress(const struct request_context *q,
 {
 	enum request_object_type type = request_kind_object_type(c->kind);
 
+	if (request_kind_sets_service_mode(c->kind))
+		return evaluate_service_mode_command(q, c, text);
 	if (type == REQUEST_ON_GROUP || type == REQUEST_ON_RESOURCE)
 		return evaluate_group_command(q, c, text);
 	if (type == REQUEST_ON_MONITOR)

@@ -10,6 +10,7 @@ struct tracked_command {
 	struct command;
 	/* when the command stopped making progress; zero while it progresses */
 	ha_time stuck_since;
+	bool awaited[GROUPS_MAX]; /* For `node standby`: the groups that were seen moving. */
 };
 
 enum command_outcome {

@@ -112,6 +112,8 @@ static void collect_node_health(const struct request_context *q, uint8_t n,
 		.receives_from = info.reachable_peers,
 		.connectivity = info.connectivity,
 		.lacks_lease = info.lacks_lease,
+		.standby = info.standby,
+		.maintenance = info.maintenance,
 		.delay_us = info.delay_us,
 	};
 	(void)snprintf(fact->name, sizeof fact->name, "%s", config->name);
@@ -184,6 +186,18 @@ const char *health_input_prereq_message(const struct request_context *q, uint16_
 			return message->text;
 	}
 	return NULL;
+}
+
+/* Returns whether the last failure in the resource's group was a failure of this resource. */
+static bool is_last_failed_resource(const struct request_context *q, uint16_t resource)
+{
+	for (size_t i = 0; i < PREREQ_MESSAGES_MAX; i++) {
+		const struct prereq_message *m = &q->shm->prereq_messages[i];
+
+		if (m->text[0] && m->node == NODE_NONE && m->resource == resource)
+			return m->group == q->config->resources[resource].group;
+	}
+	return false;
 }
 
 static void collect_group_health(const struct request_context *q, uint16_t g)
@@ -266,6 +280,11 @@ static void collect_resource_health(const struct request_context *q)
 		if (group->current < config->n_nodes &&
 		    core_get_resource_state(q->core, i, group->current) == RESOURCE_STOPPING)
 			group->stopping = resource->name;
+		if (group->failure && is_last_failed_resource(q, i)) {
+			group->failed_resource = resource->name;
+			if (resource->type && resource->type->describe)
+				resource->type->describe(config, resource, group->failed_service);
+		}
 		if (q->shm->blind_monitors[i])
 			group->blind_monitor = resource->name;
 		if (!(group->desired.stopped[bit / 8] & 1U << bit % 8))

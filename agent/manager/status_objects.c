@@ -222,7 +222,8 @@ json_t *status_node_to_json(const struct request_context *q, size_t index)
 			info.kernel_known && info.kernel_rtt_us ? info.kernel_rtt_us : STATUS_NONE,
 		.quarantine_us = info.quarantine_us, .config_differs = info.config_differs,
 		.disk_status = qdisk_status_name(q, n), .grants_us = info.grants_us,
-		.permit = info.has_reboot_lock,
+		.permit = info.has_reboot_lock, .standby = info.standby,
+		.maintenance = info.maintenance,
 		.proof =
 			down_confirmation_to_string((enum down_confirmation)info.down_confirmation),
 		.arbiter = arbiter_reachability_name(&q->health->nodes[n]),
@@ -369,6 +370,7 @@ json_t *status_group_to_json(const struct request_context *q, size_t index)
 		.stop_after = group_names_to_json(q, config->stop_after, config->n_stop_after),
 		.exclusions = exclusion_names_to_json(q, g),
 		.enforcement = lease_enforcement_name(q, g), .uptime_us = info.online_us,
+		.maintenance = info.desired.maintenance, .managed = !info.in_maintenance,
 		.failovers = info.desired.failovers, .failovers_total = q->shm->failovers[g],
 		.failover_limit = config->failover_limit, .blocked = group_block_to_json(q, &info),
 		.waits_for = awaited_group_name(q, &info),

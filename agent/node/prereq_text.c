@@ -51,7 +51,8 @@ void prereq_apply_event(struct prereqs *o, const struct event *event)
 	if (i == PREREQ_MESSAGES_MAX)
 		return;
 	message = &o->messages[i];
-	*message = (struct prereq_message){.group = event->group, .node = node};
+	*message = (struct prereq_message){
+		.group = event->group, .resource = event->resource, .node = node};
 	if (begins)
 		memcpy(message->text, event->text, sizeof message->text);
 }

@@ -52,6 +52,7 @@ static const struct {
 			       "cannot be reached by clients", false},
 	[SERVICE_UNKNOWN] = {"unknown", "does not answer", "do not answer", false},
 	[SERVICE_DOWN] = {"down", "is down", "are down", false},
+	[SERVICE_FAILED] = {"down", "has failed", "have failed", false},
 };
 
 const char *health_service_name(enum group_service service)
@@ -105,6 +106,8 @@ enum group_service health_classify_group(const struct health_input *f, const str
 		return SERVICE_UNKNOWN; /* The group may run where this node cannot see it. */
 	if (g->blocked == GROUP_BLOCK_ADDRESS_IN_USE)
 		return SERVICE_ANSWERED;
+	if (g->failed)
+		return SERVICE_FAILED;
 	/* The group is in the stop phase of a restart. */
 	if (g->state == GROUP_STARTING && g->stopping)
 		return SERVICE_DOWN;
@@ -154,6 +157,12 @@ static void check_cluster_mode(const struct health_input *f, struct health_repor
 			v, HEALTH_MAINTENANCE,
 			"the cluster is in maintenance mode: no automatic start, stop or "
 			"failover. To end it: holdfast cluster resume");
+	for (const struct health_group *g = f->groups; g < f->groups + f->n_groups; g++)
+		if (g->desired.maintenance)
+			health_add_problem(
+				v, HEALTH_MAINTENANCE,
+				"group %s is in maintenance mode: no automatic start, stop or failover. To end it: holdfast maintenance off --group %s",
+				g->name, g->name);
 	if (f->ratio > 1)
 		health_add_reason(v, "timeouts are multiplied by %u for %s more", f->ratio,
 				  format_time_span(time, f->ratio_left_us));
@@ -279,6 +288,14 @@ static void report_pending_retry(const struct health_group *g, struct health_rep
 	if (g->retry_us)
 		health_add_reason(v, "group %s will be tried again in %s", g->name,
 				  format_time_span(when, g->retry_us));
+}
+
+static void report_failed_resource(const struct health_group *g, struct health_report *v)
+{
+	if (g->failed && g->failed_resource)
+		health_add_reason(v, "group %s: resource %s%s%.70s%s failed: %s", g->name,
+				  g->failed_resource, *g->failed_service ? " (" : "",
+				  g->failed_service, *g->failed_service ? ")" : "", g->failure);
 }
 
 static bool runs_at_other_site(const struct health_input *f, const struct health_group *g)
@@ -463,6 +480,7 @@ static void check_group_running(const struct health_input *f, const struct healt
 				  f->nodes[g->current].name);
 	else if (!f->starting || !f->startup_left_us)
 		health_add_reason(v, "group %s is not online", g->name);
+	report_failed_resource(g, v);
 	report_pending_retry(g, v);
 }
 
@@ -610,6 +628,7 @@ static void check_failover_target(const struct health_input *f, const struct hea
 		planned |= node_mask_has(spare, n) && health_is_planned_absence(&f->nodes[n]);
 	for (uint8_t n = 0; n < f->n_nodes; n++)
 		if (!f->nodes[n].usable || !f->nodes[n].hosts || f->nodes[n].ineligible ||
+		    f->nodes[n].standby || f->nodes[n].maintenance ||
 		    g->unmet_prereq[n] == PREREQ_NO_LINK || g->unmet_prereq[n] == PREREQ_MISSING)
 			spare &= ~node_bit(n);
 	if (g->failover_manual)

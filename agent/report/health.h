@@ -14,6 +14,8 @@
 
 #include <netinet/in.h>
 
+#define HEALTH_TEXT_SIZE 256
+
 /* The levels in order of severity. health_level_to_string() returns the verdict that users see. */
 enum health_level {
 	HEALTH_HEALTHY,
@@ -37,8 +39,9 @@ struct health_node {
 	/* The node was removed and only its ID remains (docs/design/protocol.md, J8). */
 	bool removed;
 	bool leaving;
-	bool changing; /* The node is starting or stopping. */
-	uint8_t state; /* An enum peer_state; PEER_MEMBER for the local node. */
+	bool standby, maintenance; /* Either keeps new groups away from the node (O7, O8). */
+	bool changing;		   /* The node is starting or stopping. */
+	uint8_t state;		   /* An enum peer_state; PEER_MEMBER for the local node. */
 	/*
 	 * For each other member, a mask of the configured links between the two nodes that are down
 	 * in either direction.
@@ -110,7 +113,10 @@ struct health_group {
 	node_mask allowed; /* Nodes that may run the group and have replicas of its volumes. */
 	/* Each node's message about its unmet prerequisite; NULL if unknown. */
 	const char *prereq_text[NODES_MAX];
-	const char *failure;	   /* Reason for the group's last failure; NULL if unknown. */
+	const char *failure; /* Reason for the group's last failure; NULL if unknown. */
+	/* The resource that `failure` is about, or NULL, and its program, unit or address. */
+	const char *failed_resource;
+	char failed_service[HEALTH_TEXT_SIZE];
 	const char *blind_monitor; /* A resource whose monitor always reports "running", or NULL. */
 	/* Name of a resource of the running group that a command has stopped, or "". */
 	char stopped[NAME_SIZE];
@@ -136,6 +142,7 @@ enum group_service {
 	SERVICE_UNREACHED,
 	SERVICE_UNKNOWN,
 	SERVICE_DOWN,
+	SERVICE_FAILED, /* The group is down because it has failed on every available node. */
 	SERVICE_COUNT_
 };
 
@@ -222,7 +229,6 @@ struct health_input {
 	struct health_volume volumes[VOLUMES_MAX];
 };
 
-#define HEALTH_TEXT_SIZE 256
 /* If there are more reasons, the last entry says how many were omitted. */
 #define HEALTH_REASONS_MAX 16
 

@@ -286,7 +286,7 @@ bool health_all_nodes_stopped(const struct health_input *f)
 
 bool health_is_planned_absence(const struct health_node *n)
 {
-	return n->member ? n->leaving : n->state == PEER_LEFT;
+	return n->member ? n->leaving || n->standby || n->maintenance : n->state == PEER_LEFT;
 }
 
 bool health_node_has_power(const struct health_node *n)
@@ -773,6 +773,16 @@ static void check_node_state(const struct health_input *f, uint8_t node, struct 
 	check_node_membership(f, node, v);
 	if (n->member && n->leaving)
 		health_add_problem(v, HEALTH_MAINTENANCE, "node %s is stopping", n->name);
+	if (n->standby)
+		health_add_problem(
+			v, HEALTH_MAINTENANCE,
+			"node %s is in standby. To let it run groups again: holdfast node unstandby %s",
+			n->name, n->name);
+	if (n->maintenance)
+		health_add_problem(
+			v, HEALTH_MAINTENANCE,
+			"node %s is in maintenance mode: its services are not recovered, and it gets no new groups. To end it: holdfast maintenance off --node %s",
+			n->name, n->name);
 	health_check_unresponsive(n, v);
 	check_config_differs(f, node, v);
 	check_command_port(f, node, v);

@@ -894,6 +894,13 @@ bool timeline_command_was_rejected(const struct timeline_context *s,
 	return false;
 }
 
+/* Returns true if `e` is a command for the group, or puts the group's previous owner in standby. */
+static bool is_command_for_group(const struct timeline_context *s, const struct event *e)
+{
+	return e->id == EVENT_REQUEST_RECEIVED &&
+	       (e->group == s->group || (e->arg[0] == REQUEST_NODE_STANDBY && e->node == s->lost));
+}
+
 /* Returns the time of the command that caused the placement, or `anchor` if it is unknown. */
 static int64_t find_command_time_us(const struct timeline_context *s, int64_t anchor)
 {
@@ -902,7 +909,7 @@ static int64_t find_command_time_us(const struct timeline_context *s, int64_t an
 	for (size_t i = s->source->n; i-- > 0;) {
 		const struct event_record *r = &s->source->records[i];
 
-		if (r->event.group == s->group && r->event.id == EVENT_REQUEST_RECEIVED &&
+		if (is_command_for_group(s, &r->event) &&
 		    timeline_clock_convert(&s->clock, r, &at) && at <= anchor + SLACK_US &&
 		    at > newest && !timeline_command_was_rejected(s, r))
 			newest = at;

@@ -391,6 +391,29 @@ static void add_gateway_to_title(const struct timeline_context *s, struct timeli
 			       format_time_span(time, (uint64_t)(s->gateway_us - s->end_us)));
 }
 
+/*
+ * Formats the title for a group whose start has failed on its last node, where no further failover
+ * ends the timeline. Returns false if that is not what happened.
+ */
+static bool format_failed_start_title(const struct timeline_context *s, const char *group,
+				      const char *node, struct timeline *x)
+{
+	for (size_t i = x->n_steps; !s->end && node && i-- > 0;) {
+		const struct event *e = &x->steps[i].record->event;
+
+		if (e->id != EVENT_RESOURCE_START_FAILED || e->origin != s->owner)
+			continue;
+		(void)snprintf(
+			x->title, sizeof x->title,
+			"group %s failed to start on %s: resource %s%s%s", group, node,
+			event_resolve_object_name(s->source->names, NAMED_RESOURCE, e->resource)
+				?: "?",
+			*e->text ? ": " : "", e->text);
+		return true;
+	}
+	return false;
+}
+
 void timeline_format_title(const struct timeline_context *s, struct timeline *x)
 {
 	const struct event_names *names = s->source->names;
@@ -408,6 +431,8 @@ void timeline_format_title(const struct timeline_context *s, struct timeline *x)
 	from = event_resolve_object_name(names, NAMED_NODE, s->lost);
 	to = event_resolve_object_name(names, NAMED_NODE, s->owner);
 	(void)format_failover_duration(s, x, took);
+	if (format_failed_start_title(s, group, to, x))
+		return;
 	if (timeline_is_restart_event(e)) {
 		format_restart_title(s, group, took, x);
 		return;

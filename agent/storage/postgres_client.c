@@ -183,7 +183,7 @@ static void handle_supervisor_report(struct pg_replica *replica,
 	struct postgres_report last = replica->report;
 	struct daemon_context *ctx = replica->client->ctx;
 	struct event event = context_make_event(ctx, *report->problem ? EVENT_DATABASE_PROBLEM
-								      : EVENT_DATABASE_WORKS);
+								      : EVENT_DATABASE_RECOVERED);
 
 	replica->report = *report;
 	if (last.replica_state != report->replica_state || last.change != report->change ||

@@ -80,6 +80,8 @@ static void load_node_states(struct reader *r, const json_t *status)
 			r->seed->up |= node_bit(n);
 		if (map_state_name(offline, field_get_string(server, "mode")))
 			r->seed->offline |= node_bit(n);
+		r->seed->standby |= field_get_bool(server, "standby") ? node_bit(n) : 0;
+		r->seed->maintenance |= field_get_bool(server, "maintenance") ? node_bit(n) : 0;
 		if (field_equals(server, "arbiter", "lost"))
 			r->seed->arbiter_lost |= node_bit(n);
 	}
@@ -170,6 +172,7 @@ static void load_group_state(struct reader *r, const json_t *group, uint16_t g)
 				    : TARGET_ONLINE;
 	row->owner = find_node_index(r, field_get_string(group, "owner"));
 	row->failovers = get_clamped_u8(group, "failovers", UINT8_MAX - 1);
+	row->maintenance = field_get_bool(group, "maintenance");
 	row->cause = CAUSE_NONE;
 	for (unsigned int c = 0; c < CAUSE_COUNT_; c++)
 		if (strcmp(field_get_string(group, "cause"),

@@ -145,7 +145,8 @@ static inline void codec_peer_entries(struct codec *c, const struct hb_limits *l
 static bool request_has_force_flag(uint8_t kind)
 {
 	return kind == REQUEST_NODE_STOP || kind == REQUEST_NODE_SHUTDOWN ||
-	       kind == REQUEST_NODE_REBOOT || kind == REQUEST_SITE_PROMOTE;
+	       kind == REQUEST_NODE_REBOOT || kind == REQUEST_SITE_PROMOTE ||
+	       kind == REQUEST_NODE_STANDBY;
 }
 
 /*

@@ -133,6 +133,7 @@ struct fence_device {
  */
 struct prereq_message {
 	uint16_t group;
+	uint16_t resource; /* the resource that failed, if `node` is NODE_NONE */
 	uint8_t node;
 	char text[EVENT_TEXT_SIZE]; /* the message, or "" if this entry is unused */
 };

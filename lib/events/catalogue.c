@@ -538,6 +538,10 @@ static const struct event_info catalogue[] = {
 	{EVENT_CONFIG_UNWRITTEN, EVENT_WARNING, "config-unwritten",
 	 {"configuration generation", "hash"},
 	 "{origin} uses the new configuration, but could not write it to its file{text}. Retrying"},
+	{EVENT_GROUP_MAINTENANCE, EVENT_NOTICE, "group-maintenance",
+	 {"1 at the start, 0 at the end"},
+	 "automatic recovery of group {group} on {node} is {0?active again|suspended for "
+	 "maintenance}{text}"},
 	{EVENT_ALERT_SENT, EVENT_INFO, "alert-sent", {"0 problem, 1 recovery"},
 	 "{origin} sent {0?an alert|a recovery notice}{text}"},
 	{EVENT_ALERT_FAILED, EVENT_WARNING, "alert-failed", {"0 problem, 1 recovery"},
@@ -696,11 +700,11 @@ static const struct event_info catalogue[] = {
 	{EVENT_SITE_PEER_LEASE, EVENT_WARNING, "site-peer-lease", {NULL},
 	 "the site of {origin} remains active without etcd because the other site has confirmed "
 	 "that it stays passive{text}"},
-	{EVENT_DATABASE_ALONE, EVENT_WARNING, "database-alone",
+	{EVENT_DATABASE_DEGRADED, EVENT_WARNING, "database-degraded",
 	 {"its number among the volumes", "nodes", "how long commits waited"},
 	 "database {resource} runs on {node} without its standby on {1nodes}. Commits waited for "
 	 "{2time}{text}. It cannot fail over to that standby until it is in sync again"},
-	{EVENT_DATABASE_COMPLETE, EVENT_NOTICE, "database-complete",
+	{EVENT_DATABASE_IN_SYNC, EVENT_NOTICE, "database-in-sync",
 	 {"its number among the volumes"},
 	 "the standby of database {resource} is up to date, and each commit waits for it{text}"},
 	{EVENT_DATABASE_CHOSEN, EVENT_WARNING, "database-chosen",
@@ -708,7 +712,7 @@ static const struct event_info catalogue[] = {
 	 "by command, database {resource} uses the data on {node} from now on{text}. The other "
 	 "node's data are kept under another name, and that node gets a copy of the data on "
 	 "{node}"},
-	{EVENT_DATABASE_WAITS, EVENT_ERROR, "database-waits",
+	{EVENT_DATABASE_BLOCKED, EVENT_ERROR, "database-blocked",
 	 {"its number among the volumes", "time blocked"},
 	 "commits of database {resource} on {node} have been waiting for {1time}{text}. They "
 	 "continue by themselves when the standby is back, or the nodes have agreed to go on "
@@ -719,7 +723,7 @@ static const struct event_info catalogue[] = {
 	 "of timeline {0}, and it may lack acknowledged commits{text}"},
 	{EVENT_DATABASE_PROBLEM, EVENT_WARNING, "database-problem", {NULL},
 	 "database {resource} has a problem on {node}{text}. Holdfast tries again by itself"},
-	{EVENT_DATABASE_WORKS, EVENT_NOTICE, "database-works", {NULL},
+	{EVENT_DATABASE_RECOVERED, EVENT_NOTICE, "database-recovered", {NULL},
 	 "the problem of database {resource} on {node} is over{text}"},
 	{EVENT_DATABASE_WARNING, EVENT_WARNING, "database-warning", {"topic"},
 	 "database {resource} needs attention on {node}{text}"},

@@ -291,7 +291,9 @@ static void append_command_line(struct message_buffer *out, uint64_t operand)
 		append_string(out, on);
 		append_node_name(out, event->node);
 	}
-	if (kind >= REQUEST_NODE_STOP && kind <= REQUEST_NODE_REBOOT && operand)
+	if (((kind >= REQUEST_NODE_STOP && kind <= REQUEST_NODE_REBOOT) ||
+	     kind == REQUEST_NODE_STANDBY) &&
+	    operand)
 		append_string(out, " --force");
 }
 
@@ -355,6 +357,7 @@ DEFINE_TABLE_APPENDER(
 	[CAUSE_FOLLOW_STANDBY] = "it follows a usable standby")
 DEFINE_TABLE_APPENDER(
 	append_reply_text, REPLY_CODE_COUNT_, [REPLY_ACCEPTED] = "accepted",
+	[REPLY_OLD_VERSION] = "refused, a node runs an older version of Holdfast",
 	[REPLY_NOTHING_TO_DO] = "nothing to do", [REPLY_NO_QUORUM] = "refused, no quorum",
 	[REPLY_BUSY] = "refused, a conflicting command came first",
 	[REPLY_BAD_TARGET] = "refused, the group is not allowed on that node",

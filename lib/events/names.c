@@ -47,13 +47,14 @@ DEFINE_ENUM_TO_STRING(group_state_to_string, group_state, state, GROUP_STATE_COU
 DEFINE_ENUM_TO_STRING(group_block_to_string, group_block, block, GROUP_BLOCK_COUNT_, "?", "none",
 		      "suspended", "manual", "limit", "excluded", "unfit", "wait", "wait-failed",
 		      "stalled", "missing", "answered", "unchecked", "halted", "data", "site",
-		      "in-use", "change")
+		      "in-use", "change", "standby")
 
 const char *group_block_description(enum group_block block)
 {
 	static const char *const reasons[GROUP_BLOCK_COUNT_] = {
 		[GROUP_BLOCK_NONE] = "",
-		[GROUP_BLOCK_SUSPENDED] = "the cluster is in maintenance mode",
+		[GROUP_BLOCK_SUSPENDED] = "maintenance mode is on",
+		[GROUP_BLOCK_STANDBY] = "its available nodes are in standby or maintenance mode",
 		[GROUP_BLOCK_MANUAL] = "its failover is manual",
 		[GROUP_BLOCK_LIMIT] = "it has failed over too often (failover_limit)",
 		[GROUP_BLOCK_EXCLUDED] = "an exclusion rule forbids it on every available node",
@@ -162,6 +163,12 @@ const char *event_request_command_name(uint64_t kind)
 		[REQUEST_SITE_DEMOTE] = "site demote",
 		[REQUEST_GROUP_PAUSE] = "config apply: stop of group",
 		[REQUEST_FENCE_CONFIRM] = "fence confirm",
+		[REQUEST_NODE_STANDBY] = "node standby",
+		[REQUEST_NODE_UNSTANDBY] = "node unstandby",
+		[REQUEST_NODE_SUSPEND] = "maintenance on --node",
+		[REQUEST_NODE_RESUME] = "maintenance off --node",
+		[REQUEST_GROUP_SUSPEND] = "maintenance on --group",
+		[REQUEST_GROUP_RESUME] = "maintenance off --group",
 	};
 
 	return kind < REQUEST_KIND_COUNT_ && words[kind] ? words[kind] : "unknown";
@@ -171,7 +178,7 @@ DEFINE_ENUM_TO_STRING(reply_code_to_string, reply_code, code, REPLY_CODE_COUNT_,
 		      "accepted", "nothing-to-do", "no-quorum", "busy", "bad-target", "target-down",
 		      "no-target", "offline", "store-failed", "timeout", "suspended", "excluded",
 		      "unfit", "bad-value", "not-ready", "target-up", "unproven", "obstacle",
-		      "together", "elsewhere", "needed", "old-copy")
+		      "together", "elsewhere", "needed", "old-copy", "old-version")
 
 DEFINE_ENUM_TO_STRING(switchover_state_to_string, switchover_state, state, SWITCHOVER_STATE_COUNT_,
 		      "?", "safe", "not-in-sync", "unverified")

@@ -10,6 +10,7 @@ groups:
           max by (job, group) (holdfast_group_wanted) == 1
           unless max by (job, group) (holdfast_group_online) == 1
           unless max by (job, group) (holdfast_group_service{service=~"stopped|elsewhere"}) == 1
+          unless max by (job, group) (holdfast_group_managed) == 0
           unless on (job) max by (job) (holdfast_suspended) == 1
         for: 1m
         labels: {severity: critical}

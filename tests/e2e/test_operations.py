@@ -258,7 +258,7 @@ def test_maintenance_mode_prevents_failover(use_cluster):
         lambda: (c.object(rest[0], 'groups', 'web')['blocked'] or {}).get('word') == 'suspended',
     )
     output = c.cli(rest[0], 'status', check=False).stdout
-    check('not started: the cluster is in maintenance mode' in output, 'the verdict must say why')
+    check('not started: maintenance mode is on' in output, 'the verdict must say why')
     check(f'node {owner} is unreachable\n' in output, output)
     check(
         c.cli(rest[0], 'status', check=False).returncode == 2,

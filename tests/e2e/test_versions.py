@@ -79,6 +79,8 @@ def test_two_versions(use_cluster):
         c.start(n)
     _, w = wait_datapath_ready(c)
     start = w.now()
+    refused = c.cli('n2', 'node', 'standby', 'n4', check=False)
+    check(refused.returncode == 1 and 'older version' in refused.stderr, refused)  # O9
     # A command succeeds only when every node has saved it.
     for command_node, to in (('n1', 'n2'), ('n2', 'n3'), ('n3', 'n1')):
         c.cli(command_node, 'group', 'move', 'web', to, '--wait')

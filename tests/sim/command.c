@@ -51,7 +51,8 @@ void command_issue(struct world *w, const struct sim_command *cmd)
 	event.request.ratio = cmd->ratio;
 	event.request.value = cmd->value;
 	event.request.token = index;
-	if (cmd->kind >= REQUEST_NODE_STOP && cmd->kind <= REQUEST_NODE_REBOOT)
+	if ((cmd->kind >= REQUEST_NODE_STOP && cmd->kind <= REQUEST_NODE_REBOOT) ||
+	    (cmd->kind == REQUEST_NODE_STANDBY && index % 2))
 		event.request.ratio = 1; /* force the command, which skips the safety check (O5) */
 	w->command[index].precondition = 0;
 	if (!cmd->value && index % 4 == 3) /* some commands are conditional (N4) */

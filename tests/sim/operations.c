@@ -4,6 +4,7 @@
  * (rules M, O, R and C). They appear in two fifths of the schedules and use a separate random
  * stream.
  */
+#include "include/request.h"
 #include "tests/sim/world.h"
 
 #include <errno.h>
@@ -12,6 +13,7 @@
 #define OPERATE_STREAM	     5
 #define CONSTRAINT_STREAM    8
 #define PREFER_STREAM	     18
+#define STANDBY_STREAM	     53
 #define CONFIG_HASH	     1000 /* hash of the first configuration; later ones add an offset */
 #define SCRIPT_HANG_PERMILLE 100
 
@@ -139,6 +141,27 @@ static void insert_fault_sorted(struct schedule *s, const struct fault *f)
 	s->n_faults++;
 }
 
+/* Adds commands for standby and for maintenance mode of single nodes and groups (O7, O8). */
+static void gen_service_mode_commands(struct schedule *s)
+{
+	struct rng rng = rng_make(s->seed, STANDBY_STREAM);
+	uint64_t n = rng_chance(&rng, 250) ? rng_range(&rng, 2, 6) : 0;
+
+	while (n-- > 0) {
+		struct fault f;
+
+		gen_operations_fault(s, &f, &rng); /* only for the time and the requesting node */
+		f.type = FAULT_REQUEST;
+		f.kind = (uint8_t)(REQUEST_NODE_STANDBY + 2 * rng_below(&rng, 3) +
+				   rng_chance(&rng, 250));
+		f.target = (uint8_t)rng_below(&rng, s->config.n_nodes);
+		f.group = (uint16_t)rng_below(&rng, s->config.n_groups);
+		f.object = 0;
+		f.value = 0;
+		insert_fault_sorted(s, &f);
+	}
+}
+
 void schedule_add_operations(struct schedule *s)
 {
 	struct rng rng = rng_make(s->seed, OPERATE_STREAM);
@@ -160,6 +183,7 @@ void schedule_add_operations(struct schedule *s)
 		gen_operations_fault(s, &f, &rng);
 		insert_fault_sorted(s, &f);
 	}
+	gen_service_mode_commands(s);
 }
 
 /* ---- monitors ---- */
@@ -619,6 +643,28 @@ void ops_fetch_missing_configs(struct world *w)
 
 /* ---- the administrator ---- */
 
+/* Stores in *ret a command that ends standby or maintenance mode of a node or group, if any. */
+static void find_service_mode_to_end(const struct node *n, struct sim_command *ret)
+{
+	struct core_group_info group;
+	struct core_peer_info peer;
+
+	for (uint8_t i = 0; !ret->kind && i < n->config.n_nodes; i++) {
+		core_get_peer_info(n->core, i, HA_TIME_ZERO, &peer);
+		if (!peer.standby && !peer.maintenance)
+			continue;
+		ret->kind = peer.standby ? REQUEST_NODE_UNSTANDBY : REQUEST_NODE_RESUME;
+		ret->target = i;
+	}
+	for (uint16_t g = 0; !ret->kind && g < n->config.n_groups; g++) {
+		core_get_group_info(n->core, g, HA_TIME_ZERO, &group);
+		if (!group.desired.maintenance)
+			continue;
+		ret->kind = REQUEST_GROUP_RESUME;
+		ret->group = g;
+	}
+}
+
 /*
  * Finds a command that is still in force at the coordinator, and stores the command that undoes it
  * in *ret.
@@ -646,6 +692,7 @@ bool ops_find_undo_command(const struct world *w, struct sim_command *ret)
 		ret->kind = REQUEST_MONITOR_UNFAIL;
 		ret->object = m;
 	}
+	find_service_mode_to_end(&w->node[id], ret);
 	return ret->kind != REQUEST_NONE;
 }
 
@@ -705,6 +752,30 @@ static bool is_planned_move(uint8_t cause)
 }
 
 /*
+ * Checks that no group is placed on a node that is out of service (O7, O8), and that a group in
+ * maintenance mode is placed only to complete a planned move. The mode may have begun after the
+ * placement if a command is being executed, so such steps are skipped.
+ */
+static void check_service_modes(struct world *w, const struct node *n, const struct event *e)
+{
+	struct core_group_info group;
+	struct core_peer_info peer;
+
+	for (size_t i = 0; i < w->n_commands; i++)
+		if (w->command[i].awaiting_reply &&
+		    request_kind_sets_service_mode(w->command[i].kind))
+			return;
+	core_get_group_info(n->core, e->group, HA_TIME_ZERO, &group);
+	core_get_peer_info(n->core, e->node, HA_TIME_ZERO, &peer);
+	if (peer.standby || peer.maintenance)
+		world_report_violation(w, "O7", "n%u places g%u on n%u, which is out of service",
+				       n->id, e->group, e->node);
+	if (group.desired.maintenance && !is_planned_move((uint8_t)e->arg[0]))
+		world_report_violation(w, "O8", "n%u places g%u in maintenance mode", n->id,
+				       e->group);
+}
+
+/*
  * Checks a logged event against two rules. A peer is not declared unreachable before the timeout
  * that it promised (R4). In maintenance mode no group is placed, except a healthy one that was
  * already moving (O1).
@@ -719,6 +790,8 @@ void ops_check_logged_event(struct world *w, const struct node *n, const struct 
 				       "n%u gives up on n%u after %llu us, promised were %llu",
 				       n->id, e->node, (unsigned long long)e->arg[0],
 				       (unsigned long long)n->promised_us[e->node]);
+	if (e->id == EVENT_GROUP_PLACED && e->node != NODE_NONE)
+		check_service_modes(w, n, e);
 	/* The same step may have begun or ended maintenance mode. */
 	if (e->id != EVENT_GROUP_PLACED || !n->suspended || is_planned_move((uint8_t)e->arg[0]))
 		return;

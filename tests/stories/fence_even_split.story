@@ -217,3 +217,8 @@ story a node that returns after a mistaken confirmation is no failover target ei
 	isolate n1; wait 2s; n0 submits FENCE_CONFIRM for n1; reply ACCEPTED; wait 1s
 	reconnect n1; within 3s n0.view.members = {n0,n1,n2}; wait 1s
 	power off n0; within 5s g0 on n2; not g0 on n1
+
+story a node in standby fences its lost peer, and takes over when standby ends (O7)
+	2 nodes that fence; n0 requests NODE_STANDBY for n1 -> ACCEPTED
+	power off n0; during 5s g0 nowhere
+	n1 requests NODE_UNSTANDBY for n1 -> ACCEPTED; within 1s g0 on n1

@@ -48,6 +48,17 @@ story a node that may still write to a reserved disk is named
 
 # ---- nodes ----
 
+story standby and maintenance mode are planned, and a failure outranks them
+	five nodes; set n1.standby=yes n2.maintenance=yes g1.current=n0
+	it is MAINTENANCE with "holdfast node unstandby n1" "maintenance off --node n2" \
+		"if node n0 fails, group g0 stops"
+	n4 is out as UNREACHABLE; it is DEGRADED with "node n4 is unreachable"
+	five nodes; set g0.desired.maintenance=yes; it is MAINTENANCE with "off --group g0"
+
+story a group that has given up starting is reported as failed, with its resource
+	five nodes; give g0 state=GROUP_STARTING failed=yes failure="status 3" failed_resource="app"
+	it is DOWN with "resource app failed: status 3"; verdict().text contains "groups has failed"
+
 story a healthy cluster
 	five nodes; it is HEALTHY
 	the first line is "all groups are online (groups 2 of 2, nodes 5 of 5)"
@@ -356,7 +367,7 @@ story a group is not online
 	five nodes; set g0.state=GROUP_UNKNOWN; it is DOWN with "group g0 may still run on n0"
 	five nodes; g1 has failed everywhere
 	it is DOWN with "g1 is down: it failed on every available node"
-	the first line is "1 of 2 groups is down (nodes 5 of 5)"
+	the first line is "1 of 2 groups has failed (nodes 5 of 5)"
 	set g1.failure="10.0.0.9 is in use on eth0 by 02:00:00:00:00:01"
 	it is DOWN with "node (10.0.0.9 is in use on eth0 by 02:00:00:00:00:01). Fix the cause, \
 		then: holdfast"
@@ -365,7 +376,7 @@ story a group is not online
 	five nodes; n0 is out as UNREACHABLE; g0 is offline; set g0.may_run_on=n0
 	it is DOWN with "node n0 may still run it"
 	set suspended=yes g0.blocked=GROUP_BLOCK_SUSPENDED
-	it is DOWN with "group g0 is not started: the cluster is in maintenance mode"
+	it is DOWN with "group g0 is not started: maintenance mode is on"
 	five nodes; set suspended=yes; it is MAINTENANCE with "the cluster is in maintenance mode"
 
 define blocked by $block the status contains $part: g0 is blocked by $block; it is DOWN with $part

@@ -61,6 +61,9 @@ story writes resume although a member cannot write its state file (U4)
 	started on 2 nodes that fence each other; set disk_fails[n1]=yes
 	the replicas disconnect; wait 100ms; n0 writes standalone
 
+story the only node with current data cannot go into standby (O7)
+	n0 has continued standalone; request NODE_STANDBY for n0 -> STALE_REPLICA; g0 is online on n0
+
 story writes also resume in maintenance mode
 	started; request CLUSTER_SUSPEND -> ACCEPTED
 	the replicas disconnect; wait 100ms; n0 writes standalone

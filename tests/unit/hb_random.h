@@ -8,6 +8,7 @@
  */
 
 #include "include/hb.h"
+#include "include/request.h"
 #include "tests/unit/test.h"
 
 #include <string.h>
@@ -191,7 +192,7 @@ static inline void rng_header(struct rng *rng, const struct hb_limits *limits,
  */
 static inline void rng_operands(struct rng *rng, const struct hb_limits *limits, struct request *r)
 {
-	bool group = r->kind >= REQUEST_GROUP_START && r->kind <= REQUEST_GROUP_MOVE;
+	bool group = request_kind_object_type(r->kind) == REQUEST_ON_GROUP;
 	bool resource = r->kind == REQUEST_RESOURCE_START || r->kind == REQUEST_RESOURCE_STOP;
 	bool monitor = r->kind >= REQUEST_MONITOR_SUSPEND && r->kind <= REQUEST_MONITOR_UNFAIL;
 	bool volume = r->kind == REQUEST_VOLUME_PROMOTE;
@@ -216,8 +217,9 @@ static inline void rng_requests(struct rng *rng, const struct hb_limits *limits,
 {
 	if (most || rng_below(rng, 2)) {
 		rng_request_id(rng, limits, &h->request.id);
-		_Static_assert(REQUEST_FENCE_CONFIRM == REQUEST_KIND_COUNT_ - 1, "never travels");
-		h->request.kind = (uint8_t)(1 + rng_below(rng, REQUEST_FENCE_CONFIRM - 1));
+		h->request.kind = (uint8_t)(1 + rng_below(rng, REQUEST_KIND_COUNT_ - 1));
+		if (h->request.kind == REQUEST_FENCE_CONFIRM) /* This kind is never sent. */
+			h->request.kind = REQUEST_NODE_STOP;
 		h->request.target = rng_node(rng, limits, true);
 		rng_operands(rng, limits, &h->request);
 	}

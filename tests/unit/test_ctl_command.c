@@ -693,8 +693,7 @@ API_TEST(stuck_start_is_reported_as_failed)
 	 */
 	web->blocked = GROUP_BLOCK_SUSPENDED;
 	EXPECT_PROGRESS(GROUP_START, ANY, RUNNING, "");
-	expect_progress_after(4, OUTCOME_FAILED,
-			      "group web is offline: the cluster is in maintenance mode");
+	expect_progress_after(4, OUTCOME_FAILED, "group web is offline: maintenance mode is on");
 }
 
 /* ---- waiting clients ---- */
@@ -775,9 +774,8 @@ API_TEST(superseded_command_is_reported)
 	stop_web();
 	web->blocked = GROUP_BLOCK_SUSPENDED; /* The reply says that the start is blocked. */
 	(void)message_for_reply(make_command(REQUEST_GROUP_START, ANY), REPLY_ACCEPTED);
-	assert_json_has(call.last,
-			"{'answer': 'accepted', "
-			"'progress': 'group web is offline: the cluster is in maintenance mode'}");
+	assert_json_has(call.last, "{'answer': 'accepted', "
+				   "'progress': 'group web is offline: maintenance mode is on'}");
 
 	fake_manager.call = NULL;
 	(void)message_for_reply(make_command(REQUEST_NODE_STOP, 0), REPLY_ACCEPTED);

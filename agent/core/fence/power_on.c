@@ -28,7 +28,8 @@ static bool any_node_can_run_group(const struct core *c, uint16_t group, node_ma
 	unsigned int n;
 
 	node_mask_for_each (n, nodes) {
-		if (placement_group_lists_node(c, group, n) && replicas_up_to_date_on(c, group, n))
+		if (placement_group_lists_node(c, group, n) && !node_is_out_of_service(c, n) &&
+		    replicas_up_to_date_on(c, group, n))
 			return true;
 	}
 	return false;
@@ -42,8 +43,9 @@ static uint16_t find_group_needing_node(const struct core *c, unsigned int node,
 {
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++) {
 		if (c->desired.groups[g].target_state == TARGET_ONLINE &&
-		    placement_group_lists_node(c, g, node) && site_group_may_start(c, g) &&
-		    may_have_newest_data(c, g, node) && !any_node_can_run_group(c, g, present))
+		    !group_has_maintenance_flag(c, g) && placement_group_lists_node(c, g, node) &&
+		    site_group_may_start(c, g) && may_have_newest_data(c, g, node) &&
+		    !any_node_can_run_group(c, g, present))
 			return g;
 	}
 	return UINT16_MAX;
@@ -72,7 +74,7 @@ static bool may_power_on_node(const struct core *c, unsigned int node, node_mask
 
 	return !c->peers[node].reachable && !c->peers[node].left_incarnation &&
 	       c->cfg.fence_reboot && cfg->n_fence_levels && !(cfg->storage_levels & 1) &&
-	       !was_powered_off_by_admin(c, node, present);
+	       !was_powered_off_by_admin(c, node, present) && !node_is_out_of_service(c, node);
 }
 
 /* Whether the target is being powered off or on. */

@@ -33,6 +33,7 @@ static bool may_manage_clones(const struct core *c, uint16_t group)
 
 	return local_hb(c)->installed.epoch && c->lease.valid &&
 	       local_hb(c)->mode == NODE_MODE_ONLINE && !core_in_maintenance_mode(c) &&
+	       !group_has_maintenance_flag(c, group) && !c->desired.nodes[c->self].maintenance &&
 	       (epoch ? epoch == local_hb(c)->installed.epoch : state_loss_has_caught_up(c));
 }
 

@@ -39,7 +39,7 @@ static bool has_other_healthy_node(const struct core *c)
 
 		if (c->cfg.nodes[n].hosts && p->reachable && !p->unresponsive &&
 		    p->header.mode == NODE_MODE_ONLINE && p->header.lease_epoch &&
-		    !node_has_critical_error(c, n))
+		    !node_has_critical_error(c, n) && !node_is_out_of_service(c, n))
 			return true;
 	}
 	return false;

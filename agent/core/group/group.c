@@ -251,6 +251,18 @@ static void mark_resources_to_stop(struct core *c, uint16_t group)
 		stop_all_but_volumes(c, g);
 }
 
+/* The event also makes the daemon probe the services that exited during maintenance (O8). */
+static void log_maintenance_change(struct core *c, uint16_t group)
+{
+	struct group *g = &c->groups.entries[group];
+	bool suspended = g->run && (c->desired.nodes[c->self].maintenance ||
+				    group_has_maintenance_flag(c, group));
+
+	if (g->run && suspended != g->maintenance_logged)
+		core_log_group(c, EVENT_GROUP_MAINTENANCE, group, c->self, suspended);
+	g->maintenance_logged = suspended;
+}
+
 static void update_group_goal(struct core *c, uint16_t group)
 {
 	struct group *g = &c->groups.entries[group];
@@ -268,6 +280,7 @@ static void update_group_goal(struct core *c, uint16_t group)
 		   !unmanaged_blocks_start(c, group)) {
 		set_group_goal(c, group, true);
 	}
+	log_maintenance_change(c, group);
 }
 
 /* ---- 1a. failures and unmet prerequisites, which change the goal (G6, G14, G16, M2) ---- */
@@ -889,7 +902,7 @@ static bool handle_resource_failures(struct core *c, uint16_t group)
 	const struct group *g = &c->groups.entries[group];
 	bool proceed = true;
 
-	if (core_in_maintenance_mode(c))
+	if (group_in_maintenance_mode(c, group))
 		return !any_resource_failed(c, g);
 	for (uint16_t i = g->first; g->run && i < g->first + g->n; i++) {
 		const struct resource *r = &c->groups.resources[i];

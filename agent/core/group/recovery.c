@@ -309,12 +309,22 @@ static void log_recovery_skipped(struct core *c, uint16_t monitor, enum monitor_
 	e->arg[1] = reason;
 }
 
+/* A recovery of the whole node would also hit a group that is in maintenance mode there (O8). */
+static bool is_recovery_suspended(const struct core *c, const struct core_monitor_config *cfg)
+{
+	uint16_t group = recovery_target_group(c, cfg);
+
+	return core_in_maintenance_mode(c) || c->desired.nodes[c->self].maintenance ||
+	       (group == UINT16_MAX ? node_owns_group_in_maintenance(c, c->self)
+				    : group_in_maintenance_mode(c, group));
+}
+
 /* Whether the error may trigger a recovery now. If not, logs the reason. */
 static bool check_recovery_allowed(struct core *c, uint16_t monitor)
 {
 	if (local_hb(c)->mode != NODE_MODE_ONLINE)
 		log_recovery_skipped(c, monitor, SKIP_LEAVING);
-	else if (core_in_maintenance_mode(c))
+	else if (is_recovery_suspended(c, &c->cfg.monitors[monitor]))
 		log_recovery_skipped(c, monitor, SKIP_SUSPENDED);
 	else if (c->monitors.entries[monitor].untried)
 		log_recovery_skipped(c, monitor, SKIP_NEW);

@@ -86,7 +86,7 @@ static uint8_t find_node_with_storage(struct core *c, uint16_t group)
 	node_mask nodes = 0;
 	unsigned int n;
 
-	if (core_in_maintenance_mode(c) || c->cfg.groups[group].failover_manual)
+	if (group_in_maintenance_mode(c, group) || c->cfg.groups[group].failover_manual)
 		return NODE_NONE;
 	node_mask_for_each (n, local_hb(c)->installed.members & ~node_bit(c->self)) {
 		if (peer_has_storage_path(c, &c->groups.entries[group].storage, n))

@@ -39,7 +39,7 @@ static bool is_group_movable(const struct core *c, uint16_t group)
 	const struct group_desired *record = &c->desired.groups[group];
 	unsigned int n;
 
-	if (core_has_unresponsive_member(c) || core_in_maintenance_mode(c) ||
+	if (core_has_unresponsive_member(c) || group_in_maintenance_mode(c, group) ||
 	    record->target_state != TARGET_ONLINE || record->owner == NODE_NONE ||
 	    colocation_move_is_pending(record) ||
 	    c->peers[record->owner].groups[group].state != GROUP_ONLINE)

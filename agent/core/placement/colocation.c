@@ -58,7 +58,7 @@ static bool has_no_reason_to_move(const struct core *c, uint16_t group)
 	const struct group_desired *record = &c->desired.groups[group];
 
 	return record->owner != NODE_NONE && !record_stops_group(record) &&
-	       !colocation_move_is_pending(record) && !node_is_leaving(c, record->owner) &&
+	       !colocation_move_is_pending(record) && !node_is_draining(c, record->owner) &&
 	       !node_has_failed_group(c, group, record->owner) &&
 	       !node_mask_has(c->groups.entries[group].banned_on, record->owner);
 }

@@ -107,7 +107,7 @@ static bool is_available_if_responsive(const struct core *c, uint16_t group, uns
 	return node_mask_has(local_hb(c)->installed.members, node) && c->cfg.nodes[node].hosts &&
 	       c->peers[node].header.mode == NODE_MODE_ONLINE && !node_is_leaving(c, node) &&
 	       !node_has_failed_group(c, group, node) && !node_cannot_get_lease(c, node) &&
-	       !placement_is_recorded_off(c, node);
+	       !placement_is_recorded_off(c, node) && !node_is_out_of_service(c, node);
 }
 
 static bool is_node_available(const struct core *c, uint16_t group, unsigned int node)
@@ -235,7 +235,10 @@ node_mask placement_nodes_blocked_by(const struct core *c, uint16_t group, enum 
 				   ? !replicas_up_to_date_on(c, group, n)
 				   : placement_is_banned_by_monitor(c, group, n);
 
-		if (is_node_available(c, group, n) && out)
+		if (block == GROUP_BLOCK_STANDBY
+			    ? node_mask_has(local_hb(c)->installed.members, n) &&
+				      node_is_out_of_service(c, n)
+			    : is_node_available(c, group, n) && out)
 			mask |= node_bit(n);
 	}
 	return mask;

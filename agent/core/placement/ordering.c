@@ -165,7 +165,7 @@ static bool is_group_stopping(const struct core *c, uint16_t group)
 
 	node_mask_for_each (n, local_hb(c)->installed.members) {
 		if (c->peers[n].groups[group].state != GROUP_OFFLINE &&
-		    (record_stops_group(&c->desired.groups[group]) || node_is_leaving(c, n)))
+		    (record_stops_group(&c->desired.groups[group]) || node_is_draining(c, n)))
 			return true;
 	}
 	return false;
@@ -176,7 +176,7 @@ bool ordering_all_hosts_leaving(const struct core *c)
 	unsigned int n;
 
 	node_mask_for_each (n, local_hb(c)->installed.members) {
-		if (c->cfg.nodes[n].hosts && !node_is_leaving(c, n))
+		if (c->cfg.nodes[n].hosts && !node_is_draining(c, n))
 			return false;
 	}
 	return true;

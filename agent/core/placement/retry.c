@@ -76,7 +76,7 @@ static bool expire_group_failures(struct core *c, uint16_t group, node_mask acti
 	bool count = record->failovers && record->failovers != FAILOVERS_HALTED &&
 		     has_been_online_for(c, group, active, c->cfg.groups[group].failover_window_us);
 
-	if (core_in_maintenance_mode(c) || (!marks && !count))
+	if (group_in_maintenance_mode(c, group) || (!marks && !count))
 		return false;
 	record->version = records_next_version(c);
 	record->attempt = marks ? next_attempt_number(record->attempt) : record->attempt;
@@ -107,7 +107,7 @@ static bool group_needs_retry(const struct core *c, uint16_t group)
 	uint16_t other;
 
 	if (record->target_state != TARGET_ONLINE || record->failovers == FAILOVERS_HALTED ||
-	    core_in_maintenance_mode(c) || has_node_level_final_action(c, group))
+	    group_in_maintenance_mode(c, group) || has_node_level_final_action(c, group))
 		return false;
 	if (record->owner != NODE_NONE)
 		return node_gave_up_group_start(c, group, record->owner);

@@ -266,6 +266,8 @@ static uint8_t reason_owner_cannot_keep_group(const struct core *c, uint16_t gro
 		return c->peers[owner].left_incarnation ? CAUSE_LEAVE : CAUSE_FAILOVER;
 	if (node_is_leaving(c, owner))
 		return CAUSE_LEAVE;
+	if (c->desired.nodes[owner].standby)
+		return CAUSE_ADMIN;
 	if (!site_group_may_start(c, group))
 		return CAUSE_SITE;
 	if (placement_lacks_disk_lock(c, owner) &&
@@ -442,8 +444,9 @@ static bool unassign_group_if_needed(struct core *c, uint16_t group)
 		return true;
 	}
 	/* The target is gone or leaving, so cancel the move. */
-	if (moving && (!node_mask_has(local_hb(c)->installed.members, record->target) ||
-		       node_is_leaving(c, record->target))) {
+	if (moving &&
+	    (!node_mask_has(local_hb(c)->installed.members, record->target) ||
+	     node_is_leaving(c, record->target) || node_is_out_of_service(c, record->target))) {
 		record->version = records_next_version(c);
 		record->target = NODE_NONE;
 		return true;
@@ -466,7 +469,7 @@ static bool unassign_group_if_needed(struct core *c, uint16_t group)
 	 * Maintenance mode allows only requested stops (O1). A healthy group keeps its owner while
 	 * it waits for other groups to stop first (G13, G21).
 	 */
-	if ((!requested && core_in_maintenance_mode(c)) ||
+	if ((!requested && group_in_maintenance_mode(c, group)) ||
 	    (healthy && ordering_must_delay_stop(c, group)))
 		return false;
 	set_group_owner(c, group, NODE_NONE, cause);
@@ -474,7 +477,8 @@ static bool unassign_group_if_needed(struct core *c, uint16_t group)
 	 * Remember that the group is moving, so that the move completes even if maintenance mode
 	 * begins meanwhile (O1).
 	 */
-	c->groups.entries[group].in_transit = healthy && !core_in_maintenance_mode(c);
+	c->groups.entries[group].in_transit = healthy && (!group_in_maintenance_mode(c, group) ||
+							  c->desired.nodes[owner].standby);
 	/*
 	 * With manual failover, the group waits until its location constraint passes again on the
 	 * same node (M8).
@@ -492,7 +496,7 @@ static bool is_per_node_block(enum group_block block)
 {
 	return block == GROUP_BLOCK_EXCLUDED || block == GROUP_BLOCK_MONITOR_ERROR ||
 	       block == GROUP_BLOCK_MISSING || block == GROUP_BLOCK_DATA ||
-	       block == GROUP_BLOCK_IN_USE;
+	       block == GROUP_BLOCK_IN_USE || block == GROUP_BLOCK_STANDBY;
 }
 
 /* Logs why the group is not placed, once for each reason and attempt. */

@@ -204,7 +204,7 @@ enum group_block placement_blocking_reason(const struct core *c, uint16_t group,
 	if (config_pause_is_active(c, group))
 		return GROUP_BLOCK_CONFIG_CHANGE;
 	/* Nothing starts automatically in maintenance mode (O1). */
-	if (core_in_maintenance_mode(c) && !c->groups.entries[group].in_transit)
+	if (group_in_maintenance_mode(c, group) && !c->groups.entries[group].in_transit)
 		return GROUP_BLOCK_SUSPENDED;
 	if (c->desired.groups[group].failovers == FAILOVERS_HALTED)
 		return GROUP_BLOCK_HALTED;
@@ -225,5 +225,9 @@ enum group_block placement_blocking_reason(const struct core *c, uint16_t group,
 	for (size_t i = 0; i < sizeof left_out / sizeof *left_out; i++)
 		if (placement_nodes_blocked_by(c, group, left_out[i]))
 			return left_out[i];
+	/* A group that has failed on the remaining nodes is reported as failed, and retried. */
+	if (!node_set_where_group_failed(c, group) &&
+	    placement_nodes_blocked_by(c, group, GROUP_BLOCK_STANDBY))
+		return GROUP_BLOCK_STANDBY;
 	return GROUP_BLOCK_NONE;
 }

@@ -53,7 +53,7 @@ struct event *replicas_adapt_database_event(const struct core *c, struct event *
 	if (!cfg->database)
 		return e;
 	/* The database events are numbered in the same order as the volume events. */
-	e->id += EVENT_DATABASE_ALONE - EVENT_VOLUME_DEGRADED;
+	e->id += EVENT_DATABASE_DEGRADED - EVENT_VOLUME_DEGRADED;
 	e->resource = cfg->resource;
 	e->group = c->cfg.resources[cfg->resource].group;
 	return e;

@@ -1,0 +1,103 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * `holdfast group restart` and `holdfast resource restart`: a stop followed by a start. Unlike the
+ * restart by a monitor, this also restarts the instances of a clone on all nodes.
+ */
+#include "cli/call.h"
+#include "cli/change.h"
+#include "cli/text.h"
+#include "include/status.h"
+#include "lib/util/time.h"
+
+#include <signal.h>
+#include <string.h>
+
+#define STEP_TIMEOUT_US (300 * USEC_PER_SEC)
+
+struct restart {
+	struct cli *cli;
+	const char *kind; /* "group" or "resource" */
+	const char *name;
+	uint64_t timeout_us;
+};
+
+/* Runs one command to completion and prints its result. Sets cli->failure if it fails. */
+static void run_step(const struct restart *r, struct cli *cli, const char *method, const char *name,
+		     const char *node)
+{
+	_cleanup_json_ json_t *reply = call_agent(
+		cli, method,
+		json_pack("{s:s, s:s*, s:b}", r->kind, name, "server", node, "wait", true),
+		r->timeout_us);
+	FILE *out = cli_progress_stream(r->cli);
+
+	if (reply && !field_get_bool(reply, "done"))
+		(void)cli_report_error(r->cli, CLI_FAILED, "Failed", "%s failed: %s", cli->command,
+				       field_get_string(reply, "progress"));
+	else if (reply)
+		text_printf(out, "%s\n", field_get_string(reply, "progress"));
+	(void)fflush(out);
+	/* Standard output must hold a single JSON object, so only the first error goes there. */
+	r->cli->json &= r->cli->failure == CLI_OK;
+}
+
+static void start_group_again(const struct restart *r, const char *node)
+{
+	struct cli quiet = cli_copy_quiet(r->cli);
+
+	/* The cluster may refuse the old node, for example until a clone has started there. */
+	if (*node)
+		run_step(r, &quiet, "GroupStart", r->name, node);
+	if (!*node || quiet.failure)
+		run_step(r, r->cli, "GroupStart", r->name, NULL);
+}
+
+/* Starts the resource, and the dependents that its stop has taken down. */
+static void start_resources_again(const struct restart *r, const json_t *before, const json_t *now)
+{
+	const char *group =
+		field_get_string(field_find_by_name(before, "resources", r->name), "group");
+	const json_t *resource;
+
+	field_each (resource, now, "resources") {
+		const char *name = field_get_string(resource, "name");
+
+		if (field_equals(resource, "group", group) && field_get_bool(resource, "stopped") &&
+		    !field_get_bool(field_find_by_name(before, "resources", name), "stopped"))
+			run_step(r, r->cli, "ResourceStart", name, NULL);
+	}
+}
+
+enum cli_exit cli_restart(struct cli *cli, const struct cli_args *args)
+{
+	const struct change *stop = args->userdata;
+	const struct restart r = {cli, stop->kind, args->arg[0],
+				  cli_option_duration_us(cli, args, "timeout", STEP_TIMEOUT_US)};
+	bool whole = strcmp(r.kind, "group") == 0;
+	const json_t *before, *now, *resource, *group;
+
+	call_redirect_to_member(cli, cli->err);
+	before = call_get_status(cli);
+	resource = whole ? NULL : field_find_by_name(before, "resources", r.name);
+	group = field_find_by_name(before, "groups",
+				   whole ? r.name : field_get_string(resource, "group"));
+	if (field_equals(group, "wanted", "offline") || field_get_bool(resource, "stopped"))
+		cli_fail_exit(cli, CLI_FAILED, "offline",
+			      "%s %s is stopped. To start it: holdfast %s start %s", r.kind, r.name,
+			      r.kind, r.name);
+	/* Stopping a floating IP may end the administrator's session; the start must still follow. */
+	(void)signal(SIGHUP, SIG_IGN);
+	(void)signal(SIGPIPE, SIG_IGN);
+	cli->keep_going = true;
+	run_step(&r, cli, stop->method, r.name, NULL);
+	/* Even if the stop has failed, the object must not stay marked as stopped. */
+	now = call_get_status(cli);
+	if (!whole)
+		start_resources_again(&r, before, now);
+	else if (field_equals(field_find_by_name(now, "groups", r.name), "wanted", "offline"))
+		start_group_again(&r, field_get_string(group, "current"));
+	if (cli->json && !cli->failure)
+		return cli_print_json(cli, json_pack("{s:s, s:s, s:b}", "command", cli->command,
+						     r.kind, r.name, "done", true));
+	return cli->failure;
+}

@@ -1,0 +1,142 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Tests the everyday commands against real daemons: status, standby, maintenance mode, restart and
+`config edit`.
+"""
+import glob
+import os
+import pty
+import re
+import subprocess
+
+import pytest
+
+from lib import BIN
+from test_fencing import PoweredCluster, wait_fencing_ready
+from test_operations import FlagFileCluster
+
+pytestmark = pytest.mark.netns
+
+
+@pytest.fixture(name='c')
+def cluster_with_service(use_cluster):
+    def groups(c):
+        return (
+            '( { name = "web"; comment = "first"; accept_split_brain_risk = true; resources = ( '
+            '{ type = "fip"; name = "vip"; address = "10.90.0.200/24"; }, '
+            f'{c.program("a")}, {c.program("b", depends="""[ "a" ]""")} ); }} )'
+        )
+
+    c = use_cluster(FlagFileCluster(groups).up())
+    c.wait_agreed()
+    return c
+
+
+def wait_for_status(c, node, pattern, code):
+    def matches():
+        result = c.cli(node, 'status', '--local', check=False)
+        return result.returncode == code and re.search(pattern, result.stdout, re.S)
+
+    c.wait(f'the status of {node} to match {pattern}', matches)
+
+
+def run(c, node, *args, stdout=subprocess.PIPE, **env):
+    return subprocess.run(
+        [f'{BIN}/holdfast', '--socket', c.socket(node), *args],
+        stdin=subprocess.DEVNULL,
+        stdout=stdout,
+        stderr=subprocess.PIPE,
+        env=os.environ | env,
+        text=True,
+        check=False,
+    )
+
+
+def test_standby_survives_reboot_and_keeps_vote(c):
+    wait_for_status(c, 'n2', r'^healthy.*\nweb +online +n1 +10.90.0.200', 0)
+    c.cli('n1', 'node', 'standby', '--wait')
+    assert c.address_owners() == ['n2']
+    c.refused('n2', 'group', 'move', 'web', 'n1', says='holdfast node unstandby n1')
+    assert 'move to n3' in c.cli('n3', 'simulate', '--leave', 'n2', '--json').stdout
+    c.wait('the explanation', lambda: 'node standby n1' in c.cli('n2', 'explain').stdout)
+    c.power_off('n1')
+    c.boot('n1')
+    wait_for_status(c, 'n1', r'^maintenance.*\nn1 +standby +10.90.0.1 ', 1)
+    c.power_off('n2')
+    wait_for_status(c, 'n1', r'^degraded.*\nweb +online +n3 ', 1)
+    c.refused('n1', 'node', 'standby', 'n3', says='--force')
+    c.cli('n1', 'node', 'standby', 'n3', '--force', '--wait')
+    wait_for_status(c, 'n1', '^down.*nodes are in standby', 2)
+    c.cli('n3', 'node', 'unstandby', 'n1')
+    wait_for_status(c, 'n1', r'\nweb +online +n1 ', 1)
+    c.power_off('n3')
+    wait_for_status(c, 'n1', '^no quorum', 2)
+
+
+def test_maintenance_mode_and_restart(c):
+    for scope in ([], ['--node', 'n1'], ['--group', 'web']):
+        c.cli('n2', 'maintenance', 'on', *scope)
+        wait_for_status(c, 'n3', r'^maintenance.*\nweb +maintenance +n1 ', 1)
+        c.refused('n2', 'group', 'restart', 'web', says='maintenance mode')
+        assert 'maintenance mode' in c.cli('n1', 'may', 'reboot', check=False).stdout
+        c.cli('n2', 'maintenance', 'off', *scope)
+        wait_for_status(c, 'n3', '^healthy', 0)
+
+    master, terminal = pty.openpty()
+    assert run(c, 'n3', 'group', 'move', 'web', 'n2', stdout=terminal).returncode == 0
+    os.close(terminal)
+    with open(master, 'rb', buffering=0) as screen:
+        assert any(b'web is online on n2' in line for line in screen)
+
+    for command, restarted in (('resource b', 'b'), ('resource a', 'ab'), ('group web', 'ab')):
+        for marker in c.runs():
+            os.unlink(f'{c.dir}/{marker}')
+        c.cli('n3', *command.replace(' ', ' restart ').split())
+        assert ''.join(marker.split('-')[1] for marker in c.runs()) == restarted
+        assert c.address_owners() == ['n2']
+
+
+def test_failed_start_names_program_and_output(c):
+    c.flag('fail-start-b')
+    c.refused('n2', 'group', 'restart', 'web', says='failed')
+    for n in c.names:
+        wait_for_status(
+            c, n, r'^down: 1 of 1 group has failed.*resource b \(\S+/driver\).*exit status 1', 2
+        )
+    c.wait(
+        'explain to report the failure',
+        lambda: re.match(
+            r'.*web failed to start on n\d: resource b: .*exit status 1',
+            c.cli('n1', 'explain').stdout,
+        ),
+    )
+
+
+def test_config_edit(c):
+    def edit(editor):
+        return run(c, 'n1', 'config', 'edit', '--yes', VISUAL=editor, TMPDIR=c.dir)
+
+    c.wait_forwarding()
+    assert 'not modified' in edit('true').stdout
+    result = edit('sed -i s/first/second/')
+    assert result.returncode == 0, result
+    assert c.object('n3', 'groups', 'web')['comment'] == 'second'
+    assert not glob.glob(f'{c.dir}/holdfast-*.conf')
+
+    result = edit('sed -i s/comment/coment/')
+    (draft,) = glob.glob(f'{c.dir}/holdfast-*.conf')
+    assert result.returncode == 1 and f'Your version is in {draft}' in result.stderr
+    assert os.stat(draft).st_mode & 0o777 == 0o600
+
+    other = f'VISUAL="sed -i s/second/theirs/" {BIN}/holdfast --socket {c.socket("n1")}'
+    result = edit(f'{other} config edit --yes; sed -i s/second/mine/')
+    assert result.returncode == 1 and 'changed while you were editing' in result.stderr
+    assert c.object('n3', 'groups', 'web')['comment'] == 'theirs'
+
+
+def test_may_reboot_gives_same_answer_on_both_nodes_of_fenced_pair(use_cluster):
+    c = use_cluster(PoweredCluster().up())
+    wait_fencing_ready(c)
+    for asked in c.names:
+        for target in c.names:
+            result = c.cli(asked, 'may', 'reboot', target, check=False)
+            assert result.returncode == 0, (asked, target, result.stdout)
