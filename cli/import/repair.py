@@ -148,47 +148,8 @@ class Repair:
             for key in ('monitors', 'exclusions'):
                 if any(one is settings for one in self.config.get(key, [])):
                     self.report_not_imported(settings, text)
-                   
-                   
-                   
-                   
-                   
-                   
-                   
-                   
-                   
-                   
-                   
-                   
-                   
-                   
-                   
-                   
-                   
-                   
-                   
-                   
-                   
-                   
-                   
-                   
-                   
-                   
-                   
-                   
-                   
-                   
-                   
-                   
-                   
-                   
-                   
-                   
-                   
-                   
-                   
-                   
-                    for group in self.config['groups'] if settings.get('controls_placement') else []:
+                    controls_placement = settings.get('controls_placement')
+                    for group in self.config['groups'] if controls_placement else []:
                         if group['name'] == settings.get('target'):
                             disable_group_autostart(
                                 group, f'its monitor {settings["name"]} is missing'
