@@ -82,7 +82,7 @@ static void begin_instance_step(struct resources *r, uint16_t index, enum clone_
 	 */
 	if (save_instance_state(r, index) < 0 && step == CLONE_PROMOTE)
 		clones_on_step_done(r, index, RESOURCE_RESULT_FAILED,
-				    "cannot write a note about it to the run directory");
+				    "cannot save its state in the run directory");
 	else if (cmd.role_change && !is_promotable(cmd.config))
 		clones_on_step_done(r, index, RESOURCE_RESULT_OK, NULL);
 	else

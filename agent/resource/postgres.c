@@ -83,7 +83,7 @@ static void check_postgres_config(const struct config *config, uint16_t index,
 			"data_directory and config_file must not end with /, or contain ' or \\");
 	if (!is_safe_path(config->run_directory) || strchr(config->run_directory, ' '))
 		config_error(report, CONFIG_RESOURCE, r,
-			     "needs a run_directory without blanks, ' and \\, or / at its end");
+			     "run_directory must not contain spaces, ' or \\, or end with /");
 	for (uint16_t i = 0; i < index; i++) {
 		const struct resource_config *other = &config->resources[i];
 		const struct postgres_priv *other_priv = other->priv;

@@ -701,30 +701,28 @@ static const struct event_info catalogue[] = {
 	 "the site of {origin} remains active without etcd because the other site has confirmed "
 	 "that it stays passive{text}"},
 	{EVENT_DATABASE_DEGRADED, EVENT_WARNING, "database-degraded",
-	 {"its number among the volumes", "nodes", "how long commits waited"},
+	 {"index of the database", "nodes", "time for which commits were blocked"},
 	 "database {resource} runs on {node} without its standby on {1nodes}. Commits waited for "
 	 "{2time}{text}. It cannot fail over to that standby until it is in sync again"},
 	{EVENT_DATABASE_IN_SYNC, EVENT_NOTICE, "database-in-sync",
-	 {"its number among the volumes"},
-	 "the standby of database {resource} is up to date, and each commit waits for it{text}"},
+	 {"index of the database"},
+	 "the standby of database {resource} is in sync, and commits are synchronous{text}"},
 	{EVENT_DATABASE_CHOSEN, EVENT_WARNING, "database-chosen",
-	 {"its number among the volumes", "command number"},
-	 "by command, database {resource} uses the data on {node} from now on{text}. The other "
-	 "node's data are kept under another name, and that node gets a copy of the data on "
-	 "{node}"},
+	 {"index of the database", "command number"},
+	 "an administrator selected the data on {node} for database {resource}{text}. The other "
+	 "replicas are rebuilt from it, and their data directories are kept under another name"},
 	{EVENT_DATABASE_BLOCKED, EVENT_ERROR, "database-blocked",
-	 {"its number among the volumes", "time blocked"},
-	 "commits of database {resource} on {node} have been waiting for {1time}{text}. They "
-	 "continue by themselves when the standby is back, or the nodes have agreed to go on "
-	 "without it"},
+	 {"index of the database", "time blocked"},
+	 "commits of database {resource} on {node} have been blocked for {1time}{text}. They "
+	 "resume when a standby reconnects or the cluster continues without it"},
 	{EVENT_DATABASE_BEHIND, EVENT_WARNING, "database-behind",
 	 {"timeline", "WAL position in bytes"},
 	 "the replica of database {resource} on {node} is not promoted: its WAL ends at byte {1} "
 	 "of timeline {0}, and it may lack acknowledged commits{text}"},
 	{EVENT_DATABASE_PROBLEM, EVENT_WARNING, "database-problem", {NULL},
-	 "database {resource} has a problem on {node}{text}. Holdfast tries again by itself"},
+	 "database {resource} has a problem on {node}{text}. Holdfast keeps retrying"},
 	{EVENT_DATABASE_RECOVERED, EVENT_NOTICE, "database-recovered", {NULL},
-	 "the problem of database {resource} on {node} is over{text}"},
+	 "database {resource} on {node} has recovered{text}"},
 	{EVENT_DATABASE_WARNING, EVENT_WARNING, "database-warning", {"topic"},
 	 "database {resource} needs attention on {node}{text}"},
 	{EVENT_DATABASE_WARNING_CLEARED, EVENT_NOTICE, "database-warning-cleared", {"topic"},

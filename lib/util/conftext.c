@@ -190,7 +190,8 @@ static const char *diagnose_token(const char *before, const char *at)
 		return "non-ASCII character outside a string, such as a typographic quote";
 	if (starts_with_any(at, DIGITS) &&
 	    starts_with_any(at + strspn(at, DIGITS), NAME_START ".%:"))
-		return "a duration, size, percentage or address needs double quotes, as in \"500ms\"";
+		return "a duration, size, percentage or address needs double quotes, such as "
+		       "\"500ms\"";
 	if (is_word && is_value)
 		return starts_with_any(next_token(at), "=")
 			       ? "a value or '{' is missing"

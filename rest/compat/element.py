@@ -146,7 +146,7 @@ class Parameters:
         for word in words:
             if str(self.given[name]).lower() == word.lower():
                 return word
-        raise Failure('url', f'"{name}" has none of its possible values', 'no-word')
+        raise Failure('url', f'"{name}" has an unsupported value', 'no-word')
 
     def require_param(self, name):
         if name not in self.given:
@@ -159,7 +159,7 @@ class Parameters:
     def require_string(self, name):
         self.require_param(name)
         if not isinstance(self.given[name], str) or not self.given[name]:
-            raise Failure('url', f'"{name}" must be a text', 'bad-value')
+            raise Failure('url', f'"{name}" must be a string', 'bad-value')
         return self.given[name]
 
 
@@ -287,7 +287,7 @@ def modify_account(r, p):
     """
     found = get_account_by_id(r, p)
     if p.given.get('username', found['account']['username']) != found['account']['username']:
-        raise Failure('refused', 'an account cannot get another name')
+        raise Failure('refused', 'an account cannot be renamed')
     return found
 
 
@@ -676,7 +676,7 @@ def create_snapshot(r, p):
                 'snapshot': format_snapshot(found, snapshot),
                 'checksum': '',
             }
-    raise Failure('processing', f'the snapshot "{name}" is not there yet')
+    raise Failure('processing', f'the snapshot "{name}" does not exist yet')
 
 
 def delete_snapshot(r, p):
@@ -878,7 +878,7 @@ def dispatch_rpc_method(r, name, given):
     if not isinstance(given, (dict, type(None))):
         raise Failure('url', '"params" must be an object')
     if name in COMMAND_METHODS and not r.operate:
-        raise Failure('right', 'this user is in none of the groups that may operate')
+        raise Failure('right', 'this user is not in any of the operate_groups')
     try:
         return function(r, Parameters(given or {}))
     except Failure as f:

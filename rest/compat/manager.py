@@ -357,7 +357,7 @@ def register_remote_storage(c):
         )
     sites, where = c.r.query_daemon('SiteList'), make_endpoint(storage, address, port or PORT)
     if any(site_storage_id(s) == storage for s in sites['sites']):
-        raise refusal_error('exists', f'storage {storage} is registered already')
+        raise refusal_error('exists', f'storage {storage} is already registered')
     pairing = c.r.send_command('SiteStart', notes=encode_notes(where))
     try:
         remote.call_remote_site(
@@ -390,7 +390,7 @@ def serve_remote_site_call(c):
         if method == 'SiteRemove':
             return {'reply': remove_site(c.r, get_str(given, 'uuid'))}
         if method not in ('SiteComplete', 'PairComplete'):
-            raise bad_request_error('there is no such order between gateways')
+            raise bad_request_error('there is no such command between API servers')
         return {'reply': c.r.run_job(method, 30, **given)}
     except Failure as f:
         return {'reason': f.reason, 'message': f.message}

@@ -105,6 +105,6 @@ def delete_session(c):
     """Ends a session. Users may end their own sessions, and operators may end any session."""
     s = find_session(c)
     if s.user != c.r.user and not c.r.operate:
-        raise Failure('right', 'this session is of another user')
+        raise Failure('right', 'this session belongs to another user')
     sessions_by_id.pop(s.id, None)
     return {}

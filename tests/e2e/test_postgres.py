@@ -197,7 +197,7 @@ def test_postgres_no_connections(use_cluster):
     os.kill(c.postmaster(node), signal.SIGKILL)
     c.wait_written([c.other(node)])
     took = c.ledger.longest_wait_ms(since, 'client')
-    c.wait_status_reason('n3', 'takes no connections')
+    c.wait_status_reason('n3', 'refuses connections')
     c.add_line(node, 'postgresql.conf', "session_preload_libraries = ''")
     os.kill(c.postmaster(node), signal.SIGHUP)
     c.settle()
@@ -326,7 +326,7 @@ def test_postgres_recovers_from_interference(use_cluster):
         '-delete',
         check=False,
     )
-    c.wait('that to be seen', lambda: 'removed or replaced while PostgreSQL ran' in c.log('n2'))
+    c.wait('that to be seen', lambda: 'its data was removed or replaced' in c.log('n2'))
     c.wait('a new copy', lambda: c.log('n2').count('a new copy') == 3)
     c.settle()
     kept = len(c.kept('n2'))

@@ -7,6 +7,7 @@
 #include "include/config_tiebreakers.h"
 #include "include/resource.h"
 #include "agent/resource/types.h"
+#include "lib/util/hostname.h"
 #include "tests/unit/as_root.h"
 #include "tests/unit/config_text.h"
 #include "cli/tool/tools.h"
@@ -487,4 +488,26 @@ TEST(check_json_output)
 int main(void)
 {
 	return tests_run(make_directory, remove_directory);
+}
+
+TEST(missing_interface_is_reported_on_a_node)
+{
+	static const char text[] =
+		"cluster = { name = \"c\"; };\n"
+		"nodes = ( { name = \"n1\"; links = [ \"192.0.2.1\" ]; } );\n"
+		"monitors = ( { name = \"good\"; type = \"link\"; interface = \"lo\"; },\n"
+		"{ name = \"typo\"; type = \"link\"; interface = \"eht0\"; } );\n";
+	static struct config_report problems;
+	struct config *loaded = NULL;
+	char name[HOSTNAME_SIZE];
+
+	assert_int_equal(config_load_text("t", text, &loaded, &problems), 0);
+	assert_int_equal(hostname_get_node_name(name), 0);
+	memcpy(loaded->nodes[0].name, name, strlen(name) + 1);
+	assert_int_equal(config_find_local_node(loaded), 0);
+	problems.n = 0;
+	config_check_interfaces(loaded, &problems);
+	assert_int_equal(problems.n, 1);
+	assert_non_null(strstr(problems.problem[0].text, "no interface \"eht0\""));
+	(void)config_free(loaded);
 }

@@ -107,7 +107,7 @@ static int stop_unmanaged_server(void)
 	if (file_load(path, PATH_MAX, &cgroup, &n, NULL) < 0)
 		cgroup = NULL;
 	if (pidfd_send_signal(end.fd, SIGINT, NULL, 0) < 0 || poll(&end, 1, -1) < 0)
-		return fail_job(strerror(errno), "cannot stop the PostgreSQL that runs already");
+		return fail_job(strerror(errno), "cannot stop the already running PostgreSQL");
 	wait_for_old_unit(cgroup ? cgroup : "");
 	return EXIT_SUCCESS;
 }
@@ -162,7 +162,7 @@ static int confirm_sync_commit_active(PGconn *conn)
 	const PGresult *result = exec_sql(conn, "SHOW synchronous_standby_names");
 
 	if (!result || strcmp(PQgetvalue(result, 0, 0), task.probe->standby_names) != 0)
-		return fail_job("", "synchronous_standby_names is not as Holdfast has set it");
+		return fail_job("", "synchronous_standby_names was changed outside Holdfast");
 	for (int i = 0; task.kind == JOB_CONFIRM_SYNC && i < 2; i++)
 		if (!exec_sql(conn, "CHECKPOINT"))
 			return fail_job(PQerrorMessage(conn), "no checkpoint");
@@ -279,7 +279,7 @@ static int skip_partial_wal_record(PGconn *conn, const struct replica_comparison
 	    (exec_sql(conn, "SELECT pg_switch_wal()") &&
 	     exec_sql(conn, "SELECT pg_current_xact_id()")))
 		return EXIT_SUCCESS;
-	return fail_job(PQerrorMessage(conn), "no new segment of the log on %s",
+	return fail_job(PQerrorMessage(conn), "cannot switch to a new WAL segment on %s",
 			task.directive->peer);
 }
 
@@ -345,7 +345,7 @@ static int compare_over_connection(PGconn *conn)
 		return EXIT_SUCCESS;
 	}
 	if (!result || !query_primary_timeline(conn, &c))
-		return fail_job(PQerrorMessage(conn), "cannot ask the server on %s",
+		return fail_job(PQerrorMessage(conn), "cannot query the server on %s",
 				task.directive->peer);
 	if (!related && c.state == DATA_FOREIGN && pgdata_has_user_databases(data))
 		return fail_job("",
@@ -413,7 +413,8 @@ static int run_pg_rewind(void)
 	PGconn *conn = connect_to_peer(task.result->address);
 
 	if (!exec_sql(conn, "CHECKPOINT"))
-		return fail_job(PQerrorMessage(conn), "no checkpoint on %s", task.directive->peer);
+		return fail_job(PQerrorMessage(conn), "cannot run a checkpoint on %s",
+				task.directive->peer);
 	PQfinish(conn);
 	pg_server_format_conninfo(task.instance, task.result->address, source, sizeof source);
 	(void)snprintf(file, sizeof file, "%s/postgresql.conf", task.instance->runtime_dir);

@@ -82,7 +82,7 @@ static int spawn_supervisor(char **argv, const char *run_directory, const char *
 	if (!instance.node || !instance.data.path || !port || !id)
 		return EX_USAGE;
 	if (!user)
-		return report_failure("its user is not known here. To install PostgreSQL",
+		return report_failure("its user does not exist here. To install PostgreSQL",
 				      "apt install postgresql");
 	instance.port = (uint16_t)strtoul(port, NULL, 10);
 	instance.data.id = (uint32_t)strtoul(id, NULL, 10);
@@ -93,7 +93,7 @@ static int spawn_supervisor(char **argv, const char *run_directory, const char *
 	lower_oom_score();
 	if (initgroups(user->pw_name, user->pw_gid) < 0 || setgid(user->pw_gid) < 0 ||
 	    setuid(user->pw_uid) < 0 || access(instance.runtime_dir, W_OK) < 0)
-		return report_failure("its user cannot get to the run directory", strerror(errno));
+		return report_failure("its user cannot access the run directory", strerror(errno));
 	pid = fork();
 	if (pid != 0)
 		return pid < 0 ? report_failure("cannot create a process", strerror(errno))
@@ -126,7 +126,7 @@ static int send_supervisor_command(char **argv, const char *run_directory, const
 			    ? -errno
 			    : postgres_receive_message(fd, &reply);
 	if (r < 0) /* after a stop, remaining processes are killed with the cgroup */
-		return stop ? EXIT_SUCCESS : report_failure("PostgreSQL does not run", NULL);
+		return stop ? EXIT_SUCCESS : report_failure("PostgreSQL is not running", NULL);
 	failed = json_string_value(json_object_get(reply, "failed"));
 	r = failed && !*failed ? EXIT_SUCCESS : report_failure(failed ? failed : "no answer", NULL);
 	json_decref(reply);

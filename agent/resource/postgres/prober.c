@@ -113,7 +113,7 @@ static void record_refusal(struct prober *prober)
 		prober->refused_since = clock_boottime();
 	if (ha_time_since(clock_boottime(), prober->refused_since) >= REFUSED_US)
 		(void)snprintf(prober->refusal, sizeof prober->refusal,
-			       "PostgreSQL takes no connections: %.*s", (int)strcspn(text, "\n"),
+			       "PostgreSQL refuses connections: %.*s", (int)strcspn(text, "\n"),
 			       text);
 	/* the encoding is unknown, and it may be truncated */
 	for (char *at = prober->refusal; *at; at++)

@@ -138,7 +138,7 @@ static bool save_data_state(struct supervisor *k, enum pgdata_state state)
 {
 	return (k->data->record.state == state && k->data->record.peer == k->data->peer) ||
 	       check_write_result(k, pgdata_save_state(k->data, state),
-				  "a note beside its data directory");
+				  "the state file next to its data directory");
 }
 
 static void reply_to_command(struct supervisor *k, const char *failed)
@@ -270,8 +270,8 @@ static void on_server_exit(struct supervisor *k)
 					 "to its data directory");
 	/* this is how holdfastd notices */
 	k->exiting |= k->role == ROLE_PRIMARY && k->command != COMMAND_DEMOTE;
-	(void)snprintf(errmsg, sizeof errmsg,
-		       "PostgreSQL has ended. Why: journalctl -t holdfast-%s", k->instance->name);
+	(void)snprintf(errmsg, sizeof errmsg, "PostgreSQL exited. See: journalctl -t holdfast-%s",
+		       k->instance->name);
 	if (k->command == COMMAND_PROMOTE && (!requested || !k->force || k->role == ROLE_PROMOTING))
 		reply_to_command(k, errmsg);
 	k->role = ROLE_STANDBY;
@@ -293,7 +293,7 @@ static void poll_server(struct supervisor *k)
 		return;
 	/* The server would acknowledge writes to files that have been deleted. */
 	if (pgdata_is_replaced(k->data)) {
-		log_err("its data were removed or replaced while PostgreSQL ran, which is stopped");
+		log_err("stopping PostgreSQL, because its data was removed or replaced");
 		pgdata_load_state(k->data);
 		pg_server_stop(&k->server, true);
 		return;
@@ -308,7 +308,7 @@ static void poll_server(struct supervisor *k)
 		k->starts = (struct retry){0};
 	if (k->prober.last.sent_at.us &&
 	    ha_time_since(now, k->prober.pending_since) >= HUNG_SERVER_US) {
-		log_err("PostgreSQL has not answered for 30 s, and is stopped");
+		log_err("stopping PostgreSQL, which has not answered for 30 s");
 		pg_server_stop(&k->server, true);
 	}
 }
@@ -403,11 +403,11 @@ static void start_resync(struct supervisor *k)
 			schedule_retry(&k->jobs, k->files.errmsg);
 			return;
 		}
-		log_warning("the former data are kept in %s", kept);
+		log_warning("the previous data is kept in %s", kept);
 	}
 	k->data->record.chosen = k->directive.chosen;
 	if (!check_write_result(k, pgdata_save_state(k->data, DATA_COPYING),
-				"a note beside its data directory"))
+				"the state file next to its data directory"))
 		return;
 	log_notice("%s from %s", action == SYNC_REWIND ? "pg_rewind" : "a new copy",
 		   k->directive.peer);
@@ -453,7 +453,7 @@ static void check_wal_stream(struct supervisor *k)
 		return;
 	k->source[0] = '\0';
 	k->job.starved = ha_time_since(probe->sent_at, k->streamed_at) >= STREAM_US;
-	schedule_retry(&k->jobs, "it gets no log from the primary. Why: its journal");
+	schedule_retry(&k->jobs, "it receives no WAL from the primary. See its journal");
 }
 
 static void advance_standby(struct supervisor *k)
@@ -497,7 +497,7 @@ static void advance_standby(struct supervisor *k)
 static void adopt_foreign_data(struct supervisor *k)
 {
 	if (k->data->record.state != DATA_FOREIGN || !k->force || !pgdata_major_version(k->data))
-		reply_to_command(k, "the copy on this node is not complete");
+		reply_to_command(k, "the replica on this node is not in sync");
 	else if (ensure_no_unmanaged_server(k) && !save_data_state(k, DATA_AHEAD))
 		reply_to_command(k, k->files.errmsg);
 }
@@ -957,7 +957,7 @@ static void accept_command(struct supervisor *k, int client, const json_t *json)
 {
 	const char *name = json_string_value(json_object_get(json, "order"));
 
-	reply_to_command(k, "another order has taken its place");
+	reply_to_command(k, "superseded by another command");
 	k->command_client = client;
 	k->command = strcmp(name, "promote") == 0  ? COMMAND_PROMOTE
 		     : strcmp(name, "demote") == 0 ? COMMAND_DEMOTE
