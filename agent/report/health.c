@@ -569,7 +569,7 @@ static bool check_unreachable_members(const struct health_input *f, struct healt
 	health_add_problem(
 		v, HEALTH_AT_RISK,
 		"no failover or command is possible: holdfastd does not respond on %s (%u "
-		"of %u votes present). To start it there: systemctl start holdfast",
+		"of %u votes present). Check the network, and whether holdfastd is running there",
 		health_format_node_names(f, unreachable, names), present, f->votes_total);
 	return true;
 }
@@ -763,7 +763,7 @@ static void format_headline(const struct health_input *f, struct health_report *
 	for (uint16_t g = 0; g < f->n_groups; g++)
 		online += health_classify_group(f, &f->groups[g]) == SERVICE_ONLINE;
 	for (uint8_t n = 0; n < f->n_nodes; n++)
-		members += f->nodes[n].member;
+		members += f->nodes[n].member && f->nodes[n].state != PEER_UNREACHABLE;
 	if (kinds)
 		(void)snprintf(
 			v->text, sizeof v->text, "%.150s%s%s (nodes %u of %u)", sum,

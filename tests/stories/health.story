@@ -118,14 +118,14 @@ story problems of a member
 	it is AT_RISK with "n0 fails, group g0 stops"
 	five nodes; give n1 state=PEER_UNREACHABLE reachable=no usable=no
 	it is DOWN with "group g1 does not answer: node n1, which ran it, does not respond"
-	the first line is "1 of 2 groups does not answer (nodes 5 of 5)"
+	the first line is "1 of 2 groups does not answer (nodes 4 of 5)"
 
 story with most daemons down but their kernels up, groups run but nothing can be decided
 	# Two members have just become unreachable, and the view has not changed yet.
 	five nodes; set n2.state=PEER_UNREACHABLE n3.state=PEER_UNREACHABLE
 	not verdict().reasons[0] contains "no failover or command is possible"
 	set n4.state=PEER_UNREACHABLE; verdict().level = HEALTH_AT_RISK
-	verdict().reasons[0] contains "does not respond on n2, n3, n4 (2 of 5 votes present)"
+	verdict().reasons[0] contains "does not respond on n2, n3, n4 (2 of 5 votes present). Check the network"
 
 define link $bits between $a and $b is down: set $a.links_down[$b]=$bits $b.links_down[$a]=$bits
 
