@@ -629,14 +629,21 @@ const struct cli_command cli_commands[] = {
 	 "Copy the file to every node. With --rotate, the old key stays valid, so that the nodes can be updated one at a time.",
 	 keygen_options, cli_generate_cluster_key, NULL},
 	{"backup", "[FILE]", 0, 1, "save the configuration, keys and scripts of all nodes",
-	 "The archive contains secrets, but no application data. FILE may be a directory (default: the current one), or - for standard output.\n"
+	 "The archive contains secrets, but no application data. FILE may be"
+	 " a directory (default: the current one), or - for standard "
+	 "output.\n"
 	 "Exit status: 0 all nodes were saved, 1 a node is missing or the backup failed.",
 	 backup_options, cli_run_archive_tool, NULL},
 	{"restore", "FILE", 1, 1, "rebuild this node from a backup after all nodes were lost",
-	 "Run it on every node before you start holdfastd on any of them. All replicas are treated as unverified. To rebuild one node of a running cluster, use 'holdfast node replace'.",
+	 "Run it on every node before you start holdfastd on any of them. "
+	 "All replicas are treated as unverified. To rebuild one node of a "
+	 "running cluster, use 'holdfast node replace'.",
 	 restore_options, cli_run_archive_tool, NULL},
 	{"report", "[FILE]", 0, 1, "collect logs and diagnostics from all nodes for support",
-	 "The archive contains the configuration, status, events, journal, versions and network state of each reachable node, with secrets removed. FILE may be a directory (default: the current one), or - for standard output.",
+	 "The archive contains the configuration, status, events, journal, "
+	 "versions and network state of each reachable node, with secrets "
+	 "removed. FILE may be a directory (default: the current one), or - "
+	 "for standard output.",
 	 report_options, cli_run_archive_tool, NULL},
 	{"simulate", "", 0, 0, "predict the effect of a failure or a command",
 	 "Prints each step with its time, and where each group would run. The cluster is not changed.",

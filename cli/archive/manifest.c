@@ -43,7 +43,8 @@ static const char *check_node(const json_t *node, const json_t *files)
 
 		total += json_string_length(content);
 		if (!manifest_is_valid_path(field_get_string(entry, "path")))
-			return "it contains a path that is relative, unprintable or includes \"..\"";
+			return "it contains a path that is relative, unprintable or includes "
+			       "\"..\"";
 		if (field_get_int(entry, "mode") & ~0755)
 			return "it contains a file with unsafe permissions";
 		if (!content || json_string_length(content) > BACKUP_FILE_MAX ||

@@ -59,8 +59,9 @@ static void collect_from_nodes(const json_t *status, json_t *files, json_t *comp
 		const json_t *replies = field_get_array(result, "replies");
 		struct node_files target = {files, node};
 
-		json_array_foreach (replies, i, item)
+		json_array_foreach (replies, i, item) {
 			add_item(json_incref(item), &target);
+		}
 		if (json_object_get(result, "error"))
 			archive_warn("node %s is %s: %s. Run holdfast report on that node too",
 				     node, json_array_size(replies) ? "incomplete" : "not included",
@@ -82,9 +83,10 @@ static void add_readme(json_t *files)
 		"This report was created by Holdfast " HOLDFAST_VERSION ".\n"
 		"It has one directory for each node. Start with status.json and events.txt.\n"
 		"Secrets have been replaced by " CONFIG_HIDDEN ".\n");
-	json_array_foreach (archive_get_warnings(), i, warning)
+	json_array_foreach (archive_get_warnings(), i, warning) {
 		append_to_file(files, "README.txt",
 			       archive_format("\nWarning: %s.\n", json_string_value(warning)));
+	}
 }
 
 int archive_report_main(int, char **argv)

@@ -71,10 +71,10 @@ static void select_node(struct restore *r)
 	for (size_t i = 0; (node = config_get_present_node(r->config, i)); i++)
 		names = archive_format("%s%s%s", names, i ? ", " : "", node->name);
 	if (config_find_node(r->config, r->node) < 0)
-		archive_fail(
-			EXIT_FAILURE, "NoSuchServer",
-			"the backup has no node named %s. Set the host name to one of %s, or use --node",
-			r->node, names);
+		archive_fail(EXIT_FAILURE, "NoSuchServer",
+			     "the backup has no node named %s. Set the host name to one of %s, "
+			     "or use --node",
+			     r->node, names);
 	if (!field_equals(r->source, "name", r->node))
 		archive_warn("node %s was not included in the backup, so it gets the files of %s. "
 			     "Check its device paths and fencing passwords",
@@ -246,11 +246,10 @@ static void require_consent(const struct restore *r)
 		directories =
 			archive_format("%s%s%s", directories, *directories ? "," : "", directory);
 	if (json_object_size(r->forbidden))
-		archive_fail(
-			EXIT_FAILURE, "PathNotAllowed",
-			"nothing was restored, because the backup has files outside " CONFIG_DIRECTORY
-			". If you expect them, list their directories with --allow: %s",
-			directories);
+		archive_fail(EXIT_FAILURE, "PathNotAllowed",
+			     "nothing was restored: the backup has files outside " CONFIG_DIRECTORY
+			     ". If you expect them, list their directories with --allow: %s",
+			     directories);
 	if (r->replaced && !archive_get_option("force", NULL))
 		archive_fail(
 			EXIT_FAILURE, "FileExists",
@@ -319,8 +318,9 @@ static void write_node(const struct restore *r)
 			     error);
 	for (size_t i = 0; i < sizeof outdated / sizeof *outdated; i++)
 		destination_move_aside(archive_format("%s/%s", r->state_directory, outdated[i]));
-	json_object_foreach (r->plan, path, entry)
+	json_object_foreach (r->plan, path, entry) {
 		destination_write_file(path, get_content(r, entry), entry);
+	}
 }
 
 static void print_origin(const struct restore *r)
@@ -343,11 +343,11 @@ static void print_next_steps(const struct restore *r)
 		      r->node);
 	archive_print("  systemctl enable --now holdfast");
 	if (r->config->n_volumes)
-		archive_print(
-			"Volumes stay offline until their replicas are verified. See: holdfast volume list");
+		archive_print("Volumes stay offline until their replicas are verified. See: "
+			      "holdfast volume list");
 	if (r->config->n_databases)
-		archive_print(
-			"Databases stay offline until you choose a primary. See: holdfast postgres promote --help");
+		archive_print("Databases stay offline until you choose a primary. See: holdfast "
+			      "postgres promote --help");
 }
 
 int archive_restore_main(int, char **argv)

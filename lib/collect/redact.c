@@ -171,10 +171,12 @@ void redactor_filter_json(const struct redactor *redactor, json_t *json)
 		if (json_string_set(json, text) < 0 && json_string_set(json, CONFIG_HIDDEN) < 0)
 			(void)require_memory(NULL);
 	}
-	json_array_foreach (json, i, child)
+	json_array_foreach (json, i, child) {
 		redactor_filter_json(redactor, child);
-	json_object_foreach (json, key, child)
+	}
+	json_object_foreach (json, key, child) {
 		redactor_filter_json(redactor, child);
+	}
 }
 
 void redactor_add_secret(struct redactor *redactor, const char *secret, size_t n)

@@ -308,7 +308,6 @@ def check_configuration_and_report(r, b):
     b.see('pre', 'name = "failover2"')
     b.see('pre', '(hidden)')
     b.check_accessibility('the configuration')
-    b.screenshot('tmp-config', full=False)
     names = b.download_report()
     assert {f'{node}/events.txt' for node in r.names} <= set(names)
     assert 'server1/kernel.txt' not in names, 'only administrators may read the kernel log'

@@ -353,6 +353,21 @@ STORE_TEST(reset_of_damaged_state)
 	assert_int_not_equal(f->state.generation, 0);
 }
 
+STORE_TEST(restore_stays_above_an_intact_state_and_keeps_the_lock)
+{
+	struct state_reset_options options = {.epoch = 5000, .incarnation = 3, .lease_max_us = 1};
+	struct durable_state first = {0}, second = {0};
+	int lock = state_replace(scratch, &options, &first, f->error);
+
+	assert_true(lock >= 0);
+	options.epoch = 1;
+	assert_int_equal(state_replace(scratch, &options, &second, f->error), -EBUSY);
+	close(lock);
+	assert_int_equal(close(state_replace(scratch, &options, &second, f->error)), 0);
+	assert_true(second.epoch_reserve > first.epoch_reserve);
+	assert_true(second.incarnation > first.incarnation);
+}
+
 STORE_TEST(reset_needs_all_options)
 {
 	static const struct state_reset_options bad[] = {

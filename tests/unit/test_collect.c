@@ -1,0 +1,136 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Tests the removal of secrets from reports (BK2), and the files of a backup (BK3). */
+#include "tests/unit/support.h"
+#include "include/collect.h"
+#include "include/config_refs.h"
+#include "include/status.h"
+
+#include <string.h>
+
+static void expect_filtered(const struct redactor *redactor, const char *text, const char *expected)
+{
+	_cleanup_free_ char *result = redactor_filter_text(redactor, text);
+
+	assert_string_equal(result, expected ? expected : text);
+}
+
+TEST(unknown_secrets_are_recognized_by_their_context)
+{
+	static const char *const cases[][2] = {
+		{"host=db password=abc user=x", "host=db password=(hidden) user=x"},
+		{"env DB_PASS='a b' run", "env DB_PASS='(hidden)' run"},
+		{"{\"api_key\": \"a\\\"b\", \"n\": 1}", "{\"api_key\": \"(hidden)\", \"n\": 1}"},
+		{"tool --token abc --verbose", "tool --token (hidden) --verbose"},
+		{"Password: two words\nnext", "Password: (hidden)\nnext"},
+		{"Authorization: Basic YTpi", "Authorization: (hidden)"},
+		{"sent Bearer a.b.c to n1", "sent Bearer (hidden) to n1"},
+		{"ALTER ROLE a PASSWORD 'x y';", "ALTER ROLE a PASSWORD '(hidden)';"},
+		{"postgres://u:p@ss@db/app?a=b ok", "postgres://(hidden)@db/app?(hidden) ok"},
+		{"https://h/hooks/XXXXXXXXXXXXXXXXXXXXXXXX", "https://h/hooks/(hidden)"},
+		{"with 0123456789abcdef0123456789abcdef.", "with (hidden)."},
+		{"PRIVATE KEY-----\nab\n-----END PRIVATE KEY-----\nx",
+		 "PRIVATE KEY-----(hidden)\nx"},
+		{"password=\"unterminated\nx", "password=\"(hidden)\nx"},
+		{"the password was rejected by http://10.0.0.1/login", NULL},
+		{"key_file = \"/etc/holdfast/key\";", NULL},
+		{"cannot read /etc/holdfast/bmc.secret: Permission denied", NULL},
+	};
+
+	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++)
+		expect_filtered(&(struct redactor){0}, cases[i][0], cases[i][1]);
+}
+
+TEST(known_secrets_are_removed_anywhere)
+{
+	static const char *const secrets[] = {"correct horse", "horse battery", "ab", "q\"uote"};
+	_cleanup_(redactor_cleanup) struct redactor redactor = {0};
+	json_t *json = json_pack("{s:[s]}", "a", "q\"uote");
+
+	for (size_t i = 0; i < sizeof secrets / sizeof *secrets; i++)
+		redactor_add_secret(&redactor, secrets[i], strlen(secrets[i]));
+	expect_filtered(&redactor, "-Pcorrect horse battery!", "-P(hidden)!");
+	expect_filtered(&redactor, "truncated correct hor\n", "truncated (hidden)\n");
+	expect_filtered(&redactor, "table ab about", "table (hidden) about");
+	redactor_filter_json(&redactor, json);
+	assert_string_equal(json_string_value(json_array_get(json_object_get(json, "a"), 0)),
+			    "(hidden)");
+	json_decref(json);
+}
+
+static struct config *load_example(void)
+{
+	static struct config_report report;
+	struct config *config = NULL;
+	const char *text =
+		"cluster = { name = \"c\"; }; agent = { key_file = \"/nonexistent/key\"; };"
+		"nodes = ( { name = \"first-node\"; links = [ \"10.0.0.1\" ]; } ); groups = ( );"
+		"monitors = ( { name = \"m\"; type = \"script\"; command = [ \"/bin/true\","
+		"\"first-node\", \"-phunter22\", \"--token\", \"xyz\", \"start\" ]; } );";
+
+	assert_true(config_load_text("example", text, &config, &report) >= 0);
+	return config;
+}
+
+static void append_item(json_t *item, void *items)
+{
+	assert_int_equal(json_array_append_new(items, item), 0);
+}
+
+static const char *take_items(const struct collector *c)
+{
+	const char *text = keep_until_exit(json_dumps(c->userdata, 0));
+
+	json_array_clear(c->userdata);
+	return text;
+}
+
+TEST(report_hides_only_the_private_arguments)
+{
+	struct collector c = {.emit = append_item, .userdata = json_array()};
+	struct config *config = load_example();
+
+	redactor_load_secrets(&c.redactor, config);
+	collect_text(&c, "log", "start first-node hunter22 xyz \xff");
+	assert_has(take_items(&c), "start first-node (hidden) (hidden) ?");
+	collect_public_config(&c, config);
+	assert_lacks(take_items(&c), "hunter22");
+	collect_diagnostics(&c, DIAGNOSTICS_FIREWALL);
+	assert_int_equal(json_array_size(c.userdata), 1);
+	assert_has(take_items(&c), "$ nft list ruleset");
+	redactor_cleanup(&c.redactor);
+	json_decref(c.userdata);
+	config_free(config);
+}
+
+static void count_reference(enum config_ref kind, const char *, void *counts)
+{
+	((int *)counts)[kind]++;
+}
+
+TEST(backup_names_missing_files_and_skips_packaged_programs)
+{
+	const struct collector c = {.emit = append_item, .userdata = json_array()};
+	struct config *config = load_example();
+	int counts[CONFIG_REF_PARAMETER + 1] = {0};
+	const char *items;
+
+	config_visit_refs(config, count_reference, counts);
+	assert_int_equal(counts[CONFIG_REF_SECRET_FILE], 1);
+	assert_int_equal(counts[CONFIG_REF_ARGUMENT], 5);
+	collect_backup_files(&c, config);
+	items = take_items(&c);
+	assert_has(items, "\"/nonexistent/key\", \"omitted\"");
+	assert_lacks(items, "/bin/true");
+	c.emit(collect_encode_bytes("\0\xff", 2), c.userdata);
+	assert_string_equal(take_items(&c), "[\"00ff\"]");
+	json_decref(c.userdata);
+	config_free(config);
+}
+
+TEST(paths_are_compared_by_component)
+{
+	assert_true(collect_path_is_within("/etc/holdfast/key", "/etc/holdfast/"));
+	assert_true(collect_path_is_within("/etc", "/"));
+	assert_false(collect_path_is_within("/etc/holdfast-other", "/etc/holdfast"));
+	assert_false(collect_path_is_within("/etc", ""));
+}
