@@ -120,7 +120,7 @@ static void run_https_request(const struct monitor *m, struct job_result *ret)
 		       endpoint);
 	end = proc_run_and_wait(&program, &output);
 	if (!proc_succeeded(&end) || parse_u64(printed, 100, 999, &ret->value[0]) < 0)
-		job_failed(ret, "%.47s: %s", endpoint, *printed ? printed : end.text);
+		job_failed(ret, "%.47s: %.46s", endpoint, *printed ? printed : end.text);
 }
 
 static void on_https_response(struct monitor *m, const struct job_result *result)

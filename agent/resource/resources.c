@@ -222,7 +222,7 @@ static void complete_operation(struct resources *r, uint32_t operation, uint8_t 
 			handle_probe_result(r, index, result, text);
 		if (is_failed_stop_harmless(r, index, result)) {
 			(void)snprintf(left, sizeof left,
-				       "incomplete stop, but safe for other nodes: %.60s",
+				       "incomplete stop, but safe for other nodes: %.52s",
 				       text ? text : "");
 			text = left;
 			result = RESOURCE_RESULT_OK;

@@ -106,7 +106,7 @@ static int find_target_link(const struct net *net, const struct fip *f, struct n
 	if (*ret_link)
 		return 0;
 	if (port)
-		snprintf(ret_text, NET_TEXT_SIZE, "%s: %.*s is now a bond or bridge port", ip,
+		snprintf(ret_text, NET_TEXT_SIZE, "%s: %.*s is a bond/bridge port", ip,
 			 FIP_NAME_SIZE - 1, configured);
 	else if (configured[0])
 		snprintf(ret_text, NET_TEXT_SIZE, "%s: there is no interface %.*s", ip,

@@ -124,7 +124,7 @@ story neighbours learn a new hardware address
 story an address follows its subnet from a port to the bridge and back, even if configured
 	two hosts; start 10.0.0.98; start 10.0.0.99 with interface="left"; wait 20ms
 	ip link add name hfbr type bridge; ip link set hfbr up; ip link set left master hfbr; wait 20ms
-	not 10.0.0.98 on left; not 10.0.0.99 on left; it has no place as ENODEV "10.0.0.99: left is now a bond or bridge port"
+	not 10.0.0.98 on left; not 10.0.0.99 on left; it has no place as ENODEV "10.0.0.99: left is a bond/bridge port"
 	ip addr flush dev left; add 10.0.0.1 to hfbr
 	for ip in 10.0.0.98 10.0.0.99: await REPAIRED of $ip; $ip on hfbr
 	10.0.0.99 answers
