@@ -114,6 +114,11 @@ static void check_replicas_in_sync(struct reboot_check *m, const json_t *status)
 	field_each (group, status, "groups") {
 		const char *name = field_get_string(group, "name");
 
+		if (string_array_contains(field_get_array(group, "needed_for_commits"), m->node))
+			add_blocking_reason(m,
+					    "group %s would have no standby in sync, and "
+					    "synchronous_strict would suspend its commits",
+					    name);
 		if (!field_equals(group, "current", m->node))
 			continue;
 		if (field_equals(group, "switchover", "not-in-sync"))

@@ -852,7 +852,8 @@ struct core_group_info {
 	uint64_t online_us; /* how long the group has been online */
 	uint64_t retry_us;  /* time until the next retry after a failure; 0: none, or unknown */
 	uint8_t switchover; /* enum switchover_state, for a move to any other node */
-	node_mask standbys_in_sync; /* 0 for a group without replicated data */
+	node_mask standbys_in_sync;   /* 0 for a group without replicated data */
+	node_mask needed_for_commits; /* the last two in-sync replicas of a strict database */
 	node_mask failed_on;
 	node_mask banned_on; /* nodes that the group's location constraints exclude (M8) */
 	uint8_t unmet_prereq[NODES_MAX]; /* enum unmet_prereq, for the members and this node */

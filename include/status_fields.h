@@ -228,6 +228,7 @@ FIELD(group, TEXT, cause)
 FIELD(group, JSON, obstacles)
 FIELD(group, TEXT, switchover)
 FIELD(group, JSON, standbys_in_sync)
+FIELD(group, JSON, needed_for_commits)
 END
 
 OBJECT(resource)

@@ -158,6 +158,8 @@ void scheduler_place_groups(struct core *c);
 bool switchover_group_has_replicas(const struct core *c, uint16_t group);
 /* Returns the members, other than the owner, on which all replicas of the group are in sync. */
 node_mask switchover_in_sync_standbys(const struct core *c, uint16_t group);
+/* Returns the nodes without any one of which a database in strict mode would stop committing. */
+node_mask switchover_needed_for_commits(const struct core *c, uint16_t group);
 /* Returns whether a planned action may move the group to at least one of `targets`. */
 enum switchover_state switchover_check(const struct core *c, uint16_t group, node_mask targets);
 /* Returns the worst result for the assigned groups that would move together with `group` (G21). */

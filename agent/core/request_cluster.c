@@ -388,6 +388,9 @@ static uint8_t check_leave_is_safe(const struct core *c, uint8_t node)
 		if (node_mask_has(members_running_group(c, g), node) &&
 		    switchover_check(c, g, staying & nodes_in_service(c)) != SWITCHOVER_SAFE)
 			return REPLY_STALE_REPLICA;
+	for (uint16_t g = 0; g < c->cfg.n_groups; g++)
+		if (node_mask_has(switchover_needed_for_commits(c, g), node))
+			return REPLY_STALE_REPLICA;
 	return REPLY_NONE;
 }
 

@@ -352,6 +352,14 @@ static void explain_switchover_rejection(const struct request_context *q, const 
 	for (uint16_t g = 0; g < q->config->n_groups; g++) {
 		const struct health_group *group = &q->health->groups[g];
 
+		if (c->kind >= REQUEST_NODE_STOP && c->kind <= REQUEST_NODE_REBOOT &&
+		    node_mask_has(group->needed_for_commits, node))
+			fail_exit(
+				code,
+				"%s: refused, because group %s would have no standby in sync, and "
+				"synchronous_strict would suspend its commits. To accept that, "
+				"repeat the command with --force",
+				name, group->name);
 		if (group->current == node && group->switchover == SWITCHOVER_UNVERIFIED)
 			fail_exit(
 				code,

@@ -376,6 +376,7 @@ json_t *status_group_to_json(const struct request_context *q, size_t index)
 		.waits_for = awaited_group_name(q, &info),
 		.failed_on = status_node_names_json(q->config, info.failed_on),
 		.switchover = switchover_state_to_string((enum switchover_state)info.switchover),
+		.needed_for_commits = status_node_names_json(q->config, info.needed_for_commits),
 		.standbys_in_sync = status_node_names_json(q->config, info.standbys_in_sync),
 		.may_run_on = config_node_name(q->config, info.may_run_on),
 		.cause = placement_cause_to_string((enum placement_cause)info.desired.cause),

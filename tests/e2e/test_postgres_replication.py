@@ -173,12 +173,34 @@ def test_standby_beyond_the_fork_is_not_overwritten(use_cluster):
     c.wait_pair()
 
 
+@pytest.mark.slow
+def test_reboot_waits_for_standby(use_cluster):
+    """A rolling upgrade reaches the primary while the standby is still starting or stale (G80)."""
+    c = use_cluster(pair())
+    c.settle()
+    c.send('n2', 'postgres', signal.SIGSTOP)
+    c.wait('the standby to be stale', lambda: c.group('n3', 'db')['switchover'] == 'not-in-sync')
+    refused = c.cli('n3', 'may', 'reboot', 'n1', '--take', check=False)
+    check(refused.returncode and 'is in sync' in refused.stdout, refused)
+    c.send('n2', 'postgres', signal.SIGCONT)
+    c.settle()
+    for node in ('n2', 'n1'):
+        c.cli('n3', 'may', 'reboot', node, '--take', '--wait')
+        c.wait_written([c.other(node)])
+        c.cli('n3', 'may', 'reboot', node, '--release')
+    c.settle()
+    c.check_rows('after the rolling restart')
+
+
 def test_strict_mode(use_cluster):
     """No commit is acknowledged without a standby, so the standby can take over even if it was
     down when the primary failed."""
     c = use_cluster(pair())
     set_strict(c)
     c.settle()
+    for command in (('node', 'stop', 'n2', '--yes'), ('may', 'reboot', 'n1')):
+        refused = c.cli('n3', *command, check=False)
+        check(refused.returncode and 'suspend' in refused.stdout + refused.stderr, refused)
     c.power_off('n2')
     c.wait_status_reason('n1', 'wait for a standby, because synchronous_strict')
     with pytest.raises(TimeoutError):

@@ -80,3 +80,23 @@ enum switchover_state switchover_check_colocated(const struct core *c, uint16_t 
 	}
 	return worst;
 }
+
+node_mask switchover_needed_for_commits(const struct core *c, uint16_t group)
+{
+	uint8_t owner = c->desired.groups[group].owner;
+
+	for (unsigned int v = 0; v < c->cfg.n_volumes; v++) {
+		const struct core_volume_config *cfg = &c->cfg.volumes[v];
+		node_mask in_sync;
+
+		if (!cfg->strict || cfg->resource == UINT16_MAX ||
+		    c->cfg.resources[cfg->resource].group != group ||
+		    c->desired.groups[group].target_state != TARGET_ONLINE)
+			continue;
+		in_sync = switchover_in_sync_standbys(c, group);
+		if (owner != NODE_NONE && !node_is_leaving(c, owner))
+			in_sync |= node_bit(owner);
+		return node_mask_count(in_sync) == 2 ? in_sync : 0;
+	}
+	return 0;
+}
