@@ -155,12 +155,10 @@ const char *attrs_get(const json_t *values, const struct attr_name *name)
 /* Stores a value with an epoch and a counter that make it newer than every entry in `values`. */
 static void write_entry(json_t *values, const char *key, const char *text, json_int_t epoch)
 {
-	const char *was = get_entry_text(values, key), *other;
+	const char *other;
 	json_int_t counter = 0;
 	json_t *entry;
 
-	if (was && text ? strcmp(was, text) == 0 : was == text)
-		return;
 	json_object_foreach (get_entry_table(values), other, entry) {
 		if (get_entry_number(entry, AT_EPOCH) > epoch)
 			epoch = get_entry_number(entry, AT_EPOCH);
@@ -172,12 +170,28 @@ static void write_entry(json_t *values, const char *key, const char *text, json_
 		json_pack("[I, I, o]", epoch, counter + 1, status_string_to_json(text)));
 }
 
+static void change_entry(json_t *values, const char *key, const char *text, json_int_t epoch)
+{
+	const char *was = get_entry_text(values, key);
+
+	if (was && text ? strcmp(was, text) != 0 : was != text)
+		write_entry(values, key, text, epoch);
+}
+
+void attrs_renew(json_t *values, const struct attr_name *name, json_int_t epoch)
+{
+	char key[KEY_SIZE];
+
+	format_attr_key(name, key);
+	write_entry(values, key, get_entry_text(values, key), epoch);
+}
+
 void attrs_set(json_t *values, const struct attr_name *name, const char *text, json_int_t epoch)
 {
 	char key[KEY_SIZE];
 
 	format_attr_key(name, key);
-	write_entry(values, key, text, epoch);
+	change_entry(values, key, text, epoch);
 }
 
 void attrs_clear_transient(json_t *values, const char *node, json_int_t epoch)
@@ -190,6 +204,6 @@ void attrs_clear_transient(json_t *values, const char *node, json_int_t epoch)
 	format_attr_key(TRANSIENT_ATTR(node, ""), start);
 	json_object_foreach (before, key, entry)
 		if (has_prefix(key, start))
-			write_entry(values, key, NULL, epoch);
+			change_entry(values, key, NULL, epoch);
 	attrs_set(values, PERMANENT_ATTR(node, ATTR_UP), NULL, epoch);
 }

@@ -11,6 +11,7 @@
  *   monitored_us   time of the last successful monitor action
  *   outranked_us   since when another node has had a greater score
  *   agreed         hash of the attributes as last replicated to all members
+ *   replicated_us  when the attributes were last replicated
  *   notifying      the notifications about a change of the promoted node are incomplete
  *   verified_us    when the replication check last showed this replica to be in sync
  *   storage_full   a member that could not write its state directory at the last replication
@@ -32,6 +33,8 @@
 #define OUTRANKED_US (5 * USEC_PER_SEC)
 /* How long a replica stays ready while neither the primary nor its node answers. */
 #define PRIMARY_SILENT_US (30 * USEC_PER_SEC)
+/* How long a replica trusts its copy of the position record without contact to a quorum. */
+#define RECORD_MAX_AGE_US (30 * USEC_PER_SEC)
 
 enum {
 	AGENT_OK = 0,
@@ -125,6 +128,8 @@ static int replicate_attrs(struct ocf *o, change_fn *change)
 		       json_integer(r >= 0 && all_members_answered(o) ? hash_attributes(o) : 0));
 	if (r < 0)
 		attr_sync_load_local(o); /* Discard the change that was not replicated. */
+	else
+		set_step_state(o, "replicated_us", json_integer((json_int_t)ocf_io_now_us()));
 	return r;
 }
 
@@ -210,8 +215,17 @@ static int mark_absent_instances(struct ocf *o, const void *)
 
 static int record_promotion(struct ocf *o, const void *)
 {
+	json_int_t epoch = ocf_view_epoch(OCF_CONTEXT(o));
+	const json_t *name;
+	size_t i;
+
 	(void)mark_absent_instances(o, NULL);
-	return replication_record_promotion(o, NULL);
+	(void)replication_record_promotion(o, NULL);
+	/* An absent node may return with earlier writes that never reached a quorum. */
+	json_array_foreach (o->nodes, i, name)
+		attrs_renew(o->values, PERMANENT_ATTR(json_string_value(name), ATTR_BEHIND), epoch);
+	attrs_renew(o->values, PERMANENT_ATTR("", ATTR_RECORD), epoch);
+	return 0;
 }
 
 /*
@@ -416,7 +430,8 @@ static int demote_and_record(struct ocf *o, bool records)
 		return monitor_result_to_exit_status(o, code, AGENT_OK);
 	set_step_state(o, "promoted", json_false());
 	set_step_state(o, "monitored_us", json_integer(0));
-	if (code != AGENT_OK)
+	/* After a refused promotion, a notification would only make the agent stop replicating. */
+	if (code != AGENT_OK || !promoted)
 		return AGENT_OK;
 	if (records) {
 		(void)replication_read_position(o);
@@ -641,7 +656,11 @@ static int reconcile_replica(struct ocf *o)
 		return r;
 	r = replication_verify_replica(o, primary);
 	memcpy(reason, o->errmsg, sizeof reason);
-	(void)replicate_attrs_if_changed(o, replication_publish_sync_state);
+	if (elapsed_since_saved_us(o, "replicated_us") > RECORD_MAX_AGE_US / 3)
+		(void)json_object_del(o->step_state, "agreed");
+	if (replicate_attrs_if_changed(o, replication_publish_sync_state) == -EIO &&
+	    elapsed_since_saved_us(o, "replicated_us") > RECORD_MAX_AGE_US)
+		return report_result(o, RECONCILE_NO_PROMOTION);
 	/* A switchover may have begun meanwhile, and must not lose its target. */
 	if (strcmp(primary, ocf_promoted_node(OCF_CONTEXT(o))) != 0)
 		return RECONCILE_UNKNOWN;

@@ -283,7 +283,9 @@ static void verify_broken_link_is_reported(struct node *standby)
 	break_link(standby);
 	if (standby->link == LINK_STALLED)
 		write_to_primary();
-	for (int i = 0; i < 3; i++)
+	/* Without its channel, the replica compares itself with an old record. */
+	standby->channel_down = run.seed % 4 == 0;
+	for (int i = 0; i < (standby->channel_down ? 17 : 3); i++)
 		run_round();
 	require(!standby->ready, standby, "in sync although it does not replicate");
 }
@@ -319,11 +321,28 @@ static void verify_failover_with_full_disk(struct node *standby)
 	require(world.owner, standby, "no failover");
 }
 
-/* Checks one kind of progress in a healthy cluster. */
-static void verify_progress(struct node *n)
+/* The primary continues without its standby, while the third node cannot write its disk. */
+static void verify_missed_record(struct node *standby)
+{
+	struct node *third = world.nodes;
+
+	while (third == standby || third == world.owner)
+		third++;
+	break_disk(third);
+	(pick(2) ? power_off : isolate)(standby);
+	write_to_primary();
+	run_round();
+	exchange_survivors(third);
+	for (int i = 0; i < 4; i++)
+		run_round();
+}
+
+/* Runs one of these scenarios, which random events rarely produce, in a healthy cluster. */
+static void run_scenario(struct node *n)
 {
 	static void (*const checks[])(struct node *) = {
-		verify_broken_link_is_reported, verify_switchover, verify_failover_with_full_disk};
+		verify_broken_link_is_reported, verify_switchover, verify_failover_with_full_disk,
+		verify_missed_record};
 
 	settle(n);
 	if (is_healthy())
@@ -354,7 +373,7 @@ static void run_random_event(void)
 		      EVENT(exchange_survivors),
 		      EVENT(settle),
 		      EVENT(settle),
-		      EVENT(verify_progress)};
+		      EVENT(run_scenario)};
 	unsigned int i = pick(sizeof events / sizeof *events);
 	struct node *n = &world.nodes[pick(NODES)];
 

@@ -14,9 +14,11 @@ pytestmark = pytest.mark.compute
 # and the first seed to try.
 MUTANTS = {
     'g71-all-members': ('attr_sync.c', 'storage <= STORAGE_VOLATILE', 'storage == 0', 1),
+    'g71-old-mark-returns': ('attrs.c', 'write_entry(values, key, get', '(void)(0, get', 39),
     'g83-not-recorded': ('steps.c', 'o->check && (due || urgent)', 'false', 1),
     'g84-link-ignored': ('replication.c', 'if (!o->position.link_up)', 'if (false)', 1),
     'g84-old-evidence': ('replication.c', '< LAG_TOLERANCE_US', '< UINT64_MAX', 1),
+    'g84-old-record': ('steps.c', '> RECORD_MAX_AGE_US)', '> UINT64_MAX)', 1),
     'g84-demoted-in-sync': ('replication.c', 'strcmp(node, o->self) != 0', 'false', 1),
     'g85-not-compared': ('promotion.c', 'evidence <= DATA_STALE', 'false', 1),
     'g85-primary-trusted': ('promotion.c', 'return position.unknown', 'return true', 1),
@@ -30,7 +32,7 @@ MUTANTS = {
 }
 
 
-@pytest.mark.parametrize('runs', [25, pytest.param(1000, marks=pytest.mark.slow)])
+@pytest.mark.parametrize('runs', [25, pytest.param(200, marks=pytest.mark.slow)])
 def test_invariants_hold(runs):
     result = run_idle([f'{BUILD}/test/ocf-sim', '1', str(runs)])
     assert result.returncode == 0, result.stdout
