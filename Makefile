@@ -77,7 +77,7 @@ HB       := hb/loader hb/udp hb/wire
 DISK     := disk/fs disk/quorum disk/scsi
 TOOL     := cli/tool cli/simulate cli/archive
 MODULES  := $(addprefix lib/,collect config net proc store util varlink) $(CORE) $(DAEMON) $(HB) $(DISK) $(TOOL) \
-            $(addprefix agent/,manager monitor proxy report resource resource/ocf resource/postgres site/etcd site/proxy) \
+            $(addprefix agent/,manager monitor proxy report resource resource/ocf resource/postgres resource/postgres/admin site/etcd site/proxy) \
             disk/volume fence/agents fence/run cli cli/compat cli/setup rest
 module_src = $(filter-out $(1)/main.c $(1)/main_%.c,$(wildcard $(1)/*.c))
 module_obj = $(patsubst %.c,$(B)/obj/%.o,$(call module_src,$(1)))
@@ -210,7 +210,7 @@ $(B)/bin/holdfast-disk: $(B)/obj/disk/main.o $(call lib,$(DISK) lib/store lib/pr
 	$(call own_link,$(DISK_LIBS) $(call pkg,--libs jansson libconfig))
 $(B)/bin/holdfast-volume: $(B)/obj/disk/volume/main.o $(call lib,disk/volume lib/proc lib/util)
 	$(call own_link,$(call pkg,--libs libnl-3.0))
-$(B)/bin/holdfast-postgres: $(B)/obj/agent/resource/postgres/main.o $(call lib,agent/resource/postgres lib/varlink lib/proc lib/util)
+$(B)/bin/holdfast-postgres: $(B)/obj/agent/resource/postgres/main.o $(call lib,agent/resource/postgres/admin agent/resource/postgres lib/varlink lib/proc lib/util)
 	$(call own_link,$(PQ_LIBS) $(call pkg,--libs jansson))
 $(B)/bin/holdfast-drbd: $(B)/obj/disk/volume/main_drbd.o $(call lib,disk/volume lib/proc lib/util)
 	$(call own_link)

@@ -197,8 +197,21 @@ static const struct cli_option cutover_options[] = {
 
 static const struct cli_option postgres_options[] = {
 	{"address", 0, "IP", "floating IP for clients, such as 10.0.0.100/24 (default: ask)"},
-	{"standby", 0, "NODE", "node for the standby, if there are several candidates"},
+	{"standby", 0, "NODES", "nodes for up to 4 standbys, such as n2,n3"},
+	{"strict", 0, NULL, "never commit without a standby"},
+	{"read-only-address", 0, "IP", "second floating IP, on a standby"},
 	{"data-directory", 0, "DIR", "data directory, if it cannot be detected"},
+	{"user", 0, "USER", "system user that owns the data (default: postgres)"},
+	{"dry-run", 0, NULL, "only check all nodes and show the plan"},
+	{"timeout", 0, "TIME", "undo after errors for TIME (default: 30s)"},
+	YES_OPTION,
+	{0},
+};
+
+static const struct cli_option postgres_set_options[] = {
+	{"database", 0, "DATABASE", "the database, if there are several"},
+	{"no-restart", 0, NULL, "store and reload the change, but restart no server"},
+	{"timeout", 0, "TIME", "how long a standby may take to catch up (default: 10m)"},
 	YES_OPTION,
 	{0},
 };
@@ -568,9 +581,22 @@ const struct cli_command cli_commands[] = {
 	 "list the databases with their primaries and standbys", NULL, NULL, cli_list_objects,
 	 &cli_databases},
 	{"postgres create", "[NAME]", 0, 1,
-	 "add a synchronous standby and a floating IP to the local PostgreSQL",
-	 "NAME names the group and the database resource (default: db). PostgreSQL restarts once. The command shows progress until the standby is in sync. If it is interrupted, run it again.",
+	 "add synchronous standbys and a floating IP to the local PostgreSQL",
+	 "NAME names the group and the database resource (default: db). All nodes are checked "
+	 "first. PostgreSQL then restarts once, and existing standbys are adopted. The command "
+	 "waits until the standbys are in sync, and undoes its work if it fails. If it is "
+	 "interrupted, run it again.",
 	 postgres_options, cli_postgres_create, NULL},
+	{"postgres set", "NAME=VALUE...", 1, CLI_ARGS_MAX,
+	 "change PostgreSQL settings on all nodes",
+	 "Every node validates the change first. If a setting needs a restart, the servers "
+	 "restart one at a time, in the order that PostgreSQL requires.",
+	 postgres_set_options, cli_postgres_set, NULL},
+	{"postgres reset", "NAME...", 1, CLI_ARGS_MAX,
+	 "return PostgreSQL settings to their values in postgresql.conf",
+	 "Removes the settings from postgresql.auto.conf on all nodes, and otherwise works like "
+	 "'holdfast postgres set'.",
+	 postgres_set_options, cli_postgres_reset, NULL},
 	{"postgres promote", "DATABASE NODE", 2, 2,
 	 "use a stale replica because the newest one is permanently lost",
 	 "Without --accept-data-loss, the command only shows what would be lost. For a planned switchover, use 'holdfast group move'.",

@@ -214,21 +214,32 @@ json_t *config_edit_with_tool(struct cli *cli, const char *subcommand, const cha
 				       json_pack("{s:s, s:s}", "text", text, key, value));
 }
 
-void config_apply_text(struct cli *cli, const char *text)
+enum cli_exit config_try_apply_text(struct cli *cli, const char *text, bool stop_groups)
 {
-	const char *argv[] = {"holdfast", "config",   "apply",	   "/dev/stdin",
-			      "--yes",	  "--socket", cli->socket, cli->host ? "--host" : NULL,
-			      cli->host,  NULL};
+	const char *argv[11] = {"holdfast", "config",	"apply",    "/dev/stdin",
+				"--yes",    "--socket", cli->socket};
+	size_t n = 7;
 	_cleanup_close_ int in = file_create_memfd("holdfast-changed", text, strlen(text));
 	_cleanup_close_ int devnull = cli->json ? open("/dev/null", O_WRONLY | O_CLOEXEC) : -1;
 	int r;
 
+	if (stop_groups)
+		argv[n++] = "--stop-groups";
+	argv[n++] = cli->host ? "--host" : NULL;
+	argv[n] = cli->host;
 	fflush(cli->out);
 	r = in < 0 ? in
 		   : program_run_and_wait((char **)argv, in, devnull < 0 ? STDOUT_FILENO : devnull,
 					  -1);
-	if (r != 0)
-		cli_flush_and_exit(cli, r < 0 ? CLI_FAILED : (enum cli_exit)r);
+	return r < 0 ? CLI_FAILED : (enum cli_exit)r;
+}
+
+void config_apply_text(struct cli *cli, const char *text)
+{
+	enum cli_exit code = config_try_apply_text(cli, text, false);
+
+	if (code != CLI_OK)
+		cli_flush_and_exit(cli, code);
 }
 
 static int write_export_file(const char *path, bool replace, const char *text, size_t n)

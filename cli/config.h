@@ -31,5 +31,7 @@ json_t *config_edit_with_tool(struct cli *cli, const char *subcommand, const cha
  * it, and running groups are not stopped.
  */
 void config_apply_text(struct cli *cli, const char *text);
+/* Like config_apply_text(), but returns the exit code, and may stop the groups that change. */
+enum cli_exit config_try_apply_text(struct cli *cli, const char *text, bool stop_groups);
 
 #endif

@@ -253,6 +253,8 @@ struct volume_config {
  * additional volume.
  */
 struct database_config {
+	/* These strings belong to the resource. `config_file` is NULL for the default location. */
+	const char *data_directory, *config_file, *user;
 	uint16_t resource;
 	uint32_t id;	     /* The database's ID, which differs from every volume ID. */
 	uint64_t timeout_us; /* How long commits wait for a hung standby. */

@@ -360,6 +360,7 @@ FIELD(copy, NUMBER, percent,
       METRIC("volume_copied_percent", "Resync progress of a replica."))
 FIELD(copy, US, left_us,
       METRIC("volume_copy_left_seconds", "Estimated time until a replica is in sync."))
+FIELD(copy, TEXT, problem)
 FIELD(copy, WALL, old_since_wall_us)
 END
 

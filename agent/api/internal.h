@@ -246,6 +246,12 @@ bool pair_get_local_side(struct api *api, const struct pair_config *pair,
  */
 void pair_update_all(struct api *api, ha_time now);
 
+/* ---- agent/api/database_step.c ---- */
+
+void method_database_step(struct varlink_call *call, json_t *parameters, void *userdata);
+/* Detaches a disconnected client; the step continues. Returns true if the call was a step. */
+bool database_step_drop_call(struct api *api, const struct varlink_call *call);
+
 /* ---- agent/api/fence_methods.c, agent/api/ocf_methods.c, agent/api/config_txn.c ---- */
 
 bool fence_methods_drop_call(struct api *api, const struct varlink_call *call);

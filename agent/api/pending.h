@@ -123,6 +123,16 @@ struct remote_demotion {
 	ha_time until;
 };
 
+/* ---- agent/api/database_step.c ---- */
+
+#define DATABASE_STEPS_MAX 8
+
+struct database_step {
+	uint32_t job;		   /* 0: the slot is free */
+	int output;		   /* the memory file that receives the output */
+	struct varlink_call *call; /* NULL: the client has disconnected */
+};
+
 /* ---- agent/api/script.c ---- */
 
 #define SCRIPTS_MAX	4 /* maximum number of scripts that run at the same time */

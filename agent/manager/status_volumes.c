@@ -25,6 +25,7 @@ static json_t *replicas_to_json(const struct request_context *q, const uint8_t *
 				    .percent = copying ? fact->on[node].percent : STATUS_NONE,
 				    .left_us =
 					    copying && fact->left_us ? fact->left_us : STATUS_NONE,
+				    .problem = fact->problem[node],
 				    .old_since_wall_us =
 					    lacks && lost_s ? lost_s * USEC_PER_SEC : STATUS_NONE));
 	}

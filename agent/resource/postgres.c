@@ -52,6 +52,9 @@ static struct database_config get_database_config(const struct resource_config *
 	uint32_t id = crc32c(priv->id, r->name, strlen(r->name));
 
 	return (struct database_config){
+		.data_directory = priv->data_directory,
+		.config_file = priv->config_file,
+		.user = priv->user,
 		.id = DATABASE_ID_FLAG |
 		      crc32c(id, priv->data_directory, strlen(priv->data_directory)),
 		.timeout_us = priv->standby_timeout_us,
@@ -81,6 +84,9 @@ static void check_postgres_config(const struct config *config, uint16_t index,
 		config_error(
 			report, CONFIG_RESOURCE, r,
 			"data_directory and config_file must not end with /, or contain ' or \\");
+	if (strcmp(priv->user, "root") == 0)
+		config_error(report, CONFIG_RESOURCE, r,
+			     "user must be an unprivileged account, such as \"postgres\"");
 	if (!is_safe_path(config->run_directory) || strchr(config->run_directory, ' '))
 		config_error(report, CONFIG_RESOURCE, r,
 			     "run_directory must not contain spaces, ' or \\, or end with /");
@@ -123,6 +129,8 @@ static int run_postgres_helper(const struct resource_command *cmd)
 	env_add(&b, "port=%u", priv->port);
 	env_add(&b, "user=%s", priv->user);
 	env_add(&b, "id=%" PRIu32, get_database_config(cmd->config).id);
+	if (config->access_group[VARLINK_ACCESS_ADMIN])
+		env_add(&b, "admin_group=%s", config->access_group[VARLINK_ACCESS_ADMIN]);
 	if (priv->config_file)
 		env_add(&b, "config_file=%s", priv->config_file);
 	if (cmd->context.force)

@@ -17,7 +17,10 @@
 #include <jansson.h>
 #include <netinet/in.h>
 
-#define POSTGRES_PROGRAM "holdfast-postgres"
+#define POSTGRES_PROGRAM      "holdfast-postgres"
+#define POSTGRES_DEFAULT_PORT 5432
+/* The time limit of the method DatabaseStep, which may include a checkpoint and a recovery. */
+#define POSTGRES_STEP_TIMEOUT_US (1800 * USEC_PER_SEC)
 /*
  * The supervisors' directory, below the run directory. For each database it contains the socket
  * NAME.sock, for root only, and a directory NAME owned by the server's user.

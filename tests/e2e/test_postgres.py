@@ -16,7 +16,7 @@ import time
 import pytest
 
 import ledger
-from lib import BIN, VIP, Failure, check, report, sh
+from lib import VIP, Failure, check, report, sh
 from postgres_cluster import Databases, pair
 from power import PoweredCluster
 
@@ -255,33 +255,7 @@ def test_postgres_recovers_from_interference(use_cluster):
     for node in c.PAIR:  # Simulate clients that use up all connection slots.
         c.add_line(node, 'postgresql.conf', 'superuser_reserved_connections = 99')
     c.start_unmanaged('n2')
-    c.ask('CREATE DATABASE theirs', 'n2')
-    creation = c.spawn(
-        'n1',
-        [
-            'sh',
-            '-c',
-            f'{c.own_mounts("n1")} exec "$@"',
-            'sh',
-            f'{BIN}/holdfast',
-            '--socket',
-            c.socket('n1'),
-            'postgres',
-            'create',
-            '--address',
-            f'{VIP}/24',
-            '--yes',
-        ],
-        'creation.log',
-    )
-    c.wait_status_reason('n3', 'has other databases')
-    check(
-        c.ask("SELECT count(*) FROM pg_database WHERE datname = 'theirs'", 'n2') == ['1'],
-        'its server runs on',
-    )
-    c.ask('DROP DATABASE theirs', 'n2')
-    check(creation.wait() == 0, c.log('creation'))
-    c.ask(ledger.Ledger.TABLE)
+    c.create()
     c.write()
     # The standby returns while the checkpointer is busy (U22).
     c.cli('n3', 'server', 'stop', 'n2', '--wait', '--yes')

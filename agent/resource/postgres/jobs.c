@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 #include "agent/resource/postgres/jobs.h"
 
+#include "agent/resource/postgres/adopt.h"
 #include "agent/resource/postgres/position.h"
 #include "agent/resource/postgres/rebuild.h"
 #include "agent/resource/postgres/slots.h"
@@ -139,7 +140,9 @@ static int create_replication_role(PGconn *conn)
 		     "DO $$ BEGIN CREATE ROLE " SERVER_ROLE "; "
 		     "EXCEPTION WHEN duplicate_object THEN NULL; END $$; "
 		     "ALTER ROLE " SERVER_ROLE " LOGIN REPLICATION PASSWORD '%s'; "
-		     "GRANT pg_checkpoint TO " SERVER_ROLE "; "
+		     "GRANT pg_checkpoint, pg_read_all_settings TO " SERVER_ROLE "; "
+		     "GRANT EXECUTE ON FUNCTION pg_show_all_file_settings(), pg_hba_file_rules(), "
+		     "pg_ident_file_mappings() TO " SERVER_ROLE "; "
 		     "GRANT CONNECT ON DATABASE postgres TO " SERVER_ROLE "; "
 		     "GRANT EXECUTE ON FUNCTION pg_ls_dir(text, boolean, boolean), "
 		     "pg_stat_file(text, boolean), pg_read_binary_file(text), "
@@ -213,6 +216,8 @@ enum sync_action pg_job_choose_sync_action(const struct replica_comparison *c)
 
 	if (c->empty || c->state == DATA_COPYING)
 		return SYNC_BASEBACKUP;
+	if (c->state == DATA_FOREIGN && c->adoptable && !c->damaged && (same || c->fork))
+		return SYNC_ADOPT;
 	if (c->state == DATA_FOREIGN || c->state == DATA_AHEAD || c->newly_chosen || c->damaged)
 		return SYNC_RENAME_AND_BASEBACKUP;
 	if (c->state == DATA_FORKED) /* the primary may have used the same timeline number */
@@ -330,6 +335,7 @@ static int compare_over_connection(PGconn *conn)
 	struct replica_comparison c = {
 		.state = related || data->record.state == DATA_COPYING ? data->record.state
 								       : DATA_FOREIGN,
+		.adoptable = related && pg_adopt_is_permitted(task.instance),
 		.empty = pgdata_is_empty(data),
 		.newly_chosen =
 			task.directive->chosen && task.directive->chosen != data->record.chosen,

@@ -31,6 +31,7 @@ enum sync_action {
 	SYNC_EQUAL,		    /* both are standbys, and neither is ahead */
 	SYNC_REFUSE,		    /* it has commits that the primary has lost (U31) */
 	SYNC_STREAM,		    /* only stream the primary's WAL */
+	SYNC_ADOPT,		    /* take over an existing standby with its data (U53) */
 	SYNC_REWIND,		    /* first discard the writes that it never acknowledged */
 	SYNC_BASEBACKUP,	    /* copy everything again */
 	SYNC_RENAME_AND_BASEBACKUP, /* likewise, but keep the old data under another name */
@@ -52,6 +53,7 @@ struct pg_job_result {
 struct replica_comparison {
 	enum pgdata_state state;
 	bool empty, newly_chosen;
+	bool adoptable; /* `postgres create` has seen this server stream from the primary. */
 	bool damaged; /* Its WAL is unreadable, or differs from the primary's on the same timeline. */
 	bool was_primary;      /* It was the primary on `timeline`. */
 	bool was_only_standby; /* The present primary was also the primary on `timeline`. */

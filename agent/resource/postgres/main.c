@@ -4,21 +4,24 @@
  *
  * Executes the operations of a resource of type postgres (agent/resource/postgres.c). `start`
  * spawns the supervisor; the other actions send it a command.
+ *
+ * holdfast-postgres step
+ *
+ * Runs one step of an administrative command (agent/resource/postgres/admin/step.h).
  */
 #include "include/ipc/disk.h"
+#include "agent/resource/postgres/account.h"
+#include "agent/resource/postgres/admin/step.h"
 #include "agent/resource/postgres/supervisor.h"
 #include "lib/util/file.h"
 #include "lib/util/log.h"
 
 #include <errno.h>
 #include <fcntl.h>
-#include <grp.h>
 #include <poll.h>
-#include <pwd.h>
 #include <signal.h>
 #include <string.h>
 #include <sys/prctl.h>
-#include <sys/stat.h>
 #include <sysexits.h>
 
 /* Returns the value of KEY=VALUE, or NULL if the key is absent. */
@@ -37,22 +40,6 @@ static int report_failure(const char *message, const char *reason)
 	(void)fprintf(stderr, DISK_REASON "%s%s%s\n", message, reason ? ": " : "",
 		      reason ? reason : "");
 	return DISK_FAILED;
-}
-
-/* The outer directory belongs to root, so that the server's user can replace neither directory. */
-static int create_runtime_directory(struct pg_instance *instance, const char *run_directory,
-				    const struct passwd *user)
-{
-	char outer[PATH_MAX];
-
-	(void)snprintf(outer, sizeof outer, "%s/" POSTGRES_DIRECTORY, run_directory);
-	(void)snprintf(instance->runtime_dir, sizeof instance->runtime_dir,
-		       "%s/" POSTGRES_DIRECTORY "/%s", run_directory, instance->name);
-	if ((mkdir(outer, 0711) < 0 && errno != EEXIST) || chmod(outer, 0711) < 0 ||
-	    (mkdir(instance->runtime_dir, 0700) < 0 && errno != EEXIST) ||
-	    chown(instance->runtime_dir, user->pw_uid, user->pw_gid) < 0)
-		return -errno;
-	return 0;
 }
 
 /*
@@ -75,25 +62,22 @@ static int spawn_supervisor(char **argv, const char *run_directory, const char *
 				       .config_file = get_argument(argv, "config_file"),
 				       .data.path = get_argument(argv, "data_directory")};
 	const char *port = get_argument(argv, "port"), *id = get_argument(argv, "id");
-	const struct passwd *user = instance.user ? getpwnam(instance.user) : NULL;
+	char errmsg[POSTGRES_TEXT_SIZE];
 	int r, listener;
 	pid_t pid;
 
-	if (!instance.node || !instance.data.path || !port || !id)
+	if (!instance.node || !instance.user || !instance.data.path || !port || !id)
 		return EX_USAGE;
-	if (!user)
-		return report_failure("its user does not exist here. To install PostgreSQL",
-				      "apt install postgresql");
 	instance.port = (uint16_t)strtoul(port, NULL, 10);
 	instance.data.id = (uint32_t)strtoul(id, NULL, 10);
-	r = create_runtime_directory(&instance, run_directory, user);
+	r = pg_account_create_socket_directory(run_directory);
 	listener = r < 0 ? r : postgres_listen_for_agent(run_directory, name);
 	if (listener < 0)
 		return report_failure("cannot write to the run directory", strerror(-listener));
 	lower_oom_score();
-	if (initgroups(user->pw_name, user->pw_gid) < 0 || setgid(user->pw_gid) < 0 ||
-	    setuid(user->pw_uid) < 0 || access(instance.runtime_dir, W_OK) < 0)
-		return report_failure("its user cannot access the run directory", strerror(errno));
+	if (pg_account_enter(&instance, run_directory, get_argument(argv, "admin_group"), errmsg) <
+	    0)
+		return report_failure(errmsg, NULL);
 	pid = fork();
 	if (pid != 0)
 		return pid < 0 ? report_failure("cannot create a process", strerror(errno))
@@ -142,12 +126,15 @@ int main(int argc, char **argv)
 	log_set_name(POSTGRES_PROGRAM);
 	if (file_ensure_stdio_open() < 0)
 		return EX_OSERR;
+	/* A step frees no memory, so it skips the leak check of test builds. */
+	if (argc == 2 && strcmp(argv[1], "step") == 0)
+		_exit(step_main());
 	if (argc > 1 && run_directory && name && strcmp(argv[1], "start") == 0)
 		return spawn_supervisor(argv + 1, run_directory, name);
 	for (size_t i = 0;
 	     argc > 1 && run_directory && name && i < sizeof commands / sizeof *commands; i++)
 		if (strcmp(argv[1], commands[i]) == 0)
 			return send_supervisor_command(argv + 1, run_directory, name);
-	(void)fputs(POSTGRES_PROGRAM " is a part of holdfastd(8), which starts it\n", stderr);
+	(void)fputs(POSTGRES_PROGRAM " is an internal helper of holdfastd(8)\n", stderr);
 	return EX_USAGE;
 }

@@ -2,6 +2,7 @@
 #include "agent/resource/postgres/maintenance.h"
 
 #include "agent/resource/postgres/archive.h"
+#include "agent/resource/postgres/audit.h"
 #include "agent/resource/postgres/fallback.h"
 #include "agent/resource/postgres/query.h"
 #include "agent/resource/postgres/slots.h"
@@ -104,6 +105,7 @@ _Noreturn static int run_maintenance(int, char **)
 			pg_slots_maintain_standby(&pass);
 		}
 		check_replay_lag();
+		pg_audit_check_settings(&pass, is_primary);
 	}
 }
 

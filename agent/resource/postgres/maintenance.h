@@ -17,6 +17,7 @@ struct maintenance_flags {
 	/* pg_wal may have unarchived files that no primary is responsible for yet (U40). */
 	atomic_bool hold_wal;
 	atomic_bool failover_slots; /* The primary has logical failover slots (U43). */
+	atomic_bool limit_too_low;  /* The standby must restart with a higher limit (U55). */
 };
 
 struct pg_maintenance {

@@ -266,6 +266,13 @@ uint64_t pgdata_find_timeline_end(const char *history, uint32_t timeline)
 
 /* ---- changes ---- */
 
+int pgdata_remove_standby_signal(const struct pgdata *data)
+{
+	char path[PATH_MAX];
+
+	return unlink(format_data_path(data, STANDBY_SIGNAL, path)) < 0 ? -errno : 0;
+}
+
 int pgdata_create_standby_signal(const struct pgdata *data)
 {
 	char path[PATH_MAX];

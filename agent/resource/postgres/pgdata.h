@@ -81,6 +81,8 @@ uint64_t pgdata_find_timeline_end(const char *history, uint32_t timeline);
 
 /* Creates standby.signal, so that any server started on these data is read-only. */
 _must_check_ int pgdata_create_standby_signal(const struct pgdata *data);
+/* Removes standby.signal, for the restart of a primary (U56). */
+_must_check_ int pgdata_remove_standby_signal(const struct pgdata *data);
 /* Renames the data directory, and returns the new name in `ret`. */
 _must_check_ int pgdata_rename_aside(const struct pgdata *data, char ret[static PATH_MAX]);
 /* Removes the contents of the data directory. */

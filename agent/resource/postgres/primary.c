@@ -70,8 +70,13 @@ void primary_init(struct primary_state *p, unsigned int n_peers, unsigned int in
 				    .wanted = in_record,
 				    .alive = in_record,
 				    .confirmed_at = now};
-	for (unsigned int i = 0; i < n_peers; i++)
-		if (in_record & 1U << i)
+	primary_await_standbys(p, now);
+}
+
+void primary_await_standbys(struct primary_state *p, ha_time now)
+{
+	for (unsigned int i = 0; i < STANDBYS_MAX; i++)
+		if (p->alive & 1U << i)
 			p->standby[i].grace_until = ha_time_add(now, FOLLOW_US);
 }
 

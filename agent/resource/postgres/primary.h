@@ -70,6 +70,8 @@ bool wal_is_record_end(uint64_t lsn);
 /* Initializes the state after a promotion. `in_record`: the standbys in the volume record. */
 void primary_init(struct primary_state *p, unsigned int n_peers, unsigned int in_record,
 		  ha_time now);
+/* Gives the standbys that are not lost time to connect to a server that has just started. */
+void primary_await_standbys(struct primary_state *p, ha_time now);
 /* Like primary_init(), but for a running primary whose list of peers has changed. */
 void primary_reset_standbys(struct primary_state *p, unsigned int n_peers, unsigned int in_record,
 			    ha_time now);

@@ -37,7 +37,7 @@ int pg_server_find_program(unsigned int version, const char *name, char ret[stat
 }
 
 /* Debian keeps postgresql.conf outside the data directory, by version and cluster name. */
-static void find_admin_config_file(const struct pg_instance *instance, char ret[static PATH_MAX])
+void pg_server_find_config_file(const struct pg_instance *instance, char ret[static PATH_MAX])
 {
 	(void)snprintf(ret, PATH_MAX, "/etc/postgresql/%u%s/postgresql.conf",
 		       pgdata_major_version(&instance->data), strrchr(instance->data.path, '/'));
@@ -51,7 +51,7 @@ static void find_included_config_file(const struct pg_instance *instance, char r
 {
 	(void)snprintf(ret, PATH_MAX, "%s/" SERVER_FALLBACK_FILE, instance->runtime_dir);
 	if (access(ret, F_OK) < 0)
-		find_admin_config_file(instance, ret);
+		pg_server_find_config_file(instance, ret);
 }
 
 pid_t pg_server_find_postmaster(const struct pg_instance *instance,
@@ -265,7 +265,8 @@ int pg_server_write_passfile(const struct pg_instance *instance,
 
 struct command {
 	char program[PATH_MAX], file[PATH_MAX + 16], port[16];
-	char *argv[24];
+	char limits[PG_LIMITS][48];
+	char *argv[24 + PG_LIMITS];
 };
 
 /*
@@ -326,8 +327,8 @@ static void query_file_setting(const struct pg_instance *instance, const char *f
 	ret[strcspn(ret, "\n")] = '\0';
 }
 
-static void query_admin_setting(const struct pg_instance *instance, const char *name,
-				char ret[static PATH_MAX])
+void pg_server_query_setting(const struct pg_instance *instance, const char *name,
+			     char ret[static PATH_MAX])
 {
 	char file[PATH_MAX];
 
@@ -339,7 +340,7 @@ bool pg_server_is_admin_config_valid(const struct pg_instance *instance)
 {
 	char file[PATH_MAX], port[PATH_MAX];
 
-	find_admin_config_file(instance, file);
+	pg_server_find_config_file(instance, file);
 	query_file_setting(instance, file, "port", port);
 	return *port;
 }
@@ -367,7 +368,7 @@ int pg_server_ensure_certificate(struct pg_server *server, const struct pg_insta
 				    NULL};
 	struct proc_output output = {.data = ssl, .size = sizeof ssl};
 
-	query_admin_setting(instance, "ssl", ssl);
+	pg_server_query_setting(instance, "ssl", ssl);
 	server->own_certificate = strcmp(ssl, "off") == 0;
 	(void)snprintf(key, sizeof key, "%s/server.key", instance->runtime_dir);
 	(void)snprintf(certificate, sizeof certificate, "%s/server.crt", instance->runtime_dir);
@@ -391,11 +392,31 @@ static int exec_postmaster(int, char **argv)
 	return EXIT_FAILURE;
 }
 
+/* Overrides from an earlier start are checked again, because the primary may have lowered them. */
+static void append_limit_overrides(struct pg_limits *overrides, const struct pg_instance *instance,
+				   struct command *command)
+{
+	char **end = command->argv;
+
+	if (memcmp(overrides, &(struct pg_limits){0}, sizeof *overrides) != 0)
+		(void)pg_limits_update_overrides(overrides, instance);
+	while (*end)
+		end++;
+	for (size_t i = 0; i < PG_LIMITS; i++) {
+		(void)snprintf(command->limits[i], sizeof command->limits[i], "--%s=%u",
+			       pg_limit_names[i], overrides->value[i]);
+		if (overrides->value[i])
+			*end++ = command->limits[i];
+	}
+	*end = NULL;
+}
+
 void pg_server_start(struct pg_server *server, const struct pg_instance *instance)
 {
 	struct command command;
 
 	build_postgres_command(instance, NULL, &command);
+	append_limit_overrides(&server->overrides, instance, &command);
 	server->escalate_at = HA_TIME_NEVER;
 	server->signal = 0;
 	proc_watch_start(&server->process,
@@ -441,6 +462,15 @@ char *pg_server_replace_hba_block(const char *text, const char *lines)
 		     end ? (int)(begin - text) : 0, text, end ? end + strlen(BLOCK_END) : text) < 0)
 		return NULL;
 	return ret;
+}
+
+bool pg_server_remove_hba_block(char *text)
+{
+	char *begin = strstr(text, BLOCK_BEGIN), *end = begin ? strstr(begin, BLOCK_END) : NULL;
+
+	if (end)
+		memmove(begin, end + strlen(BLOCK_END), strlen(end) - strlen(BLOCK_END) + 1);
+	return end;
 }
 
 static void print_hba_host_lines(FILE *out, const char addresses[LINKS_MAX][INET6_ADDRSTRLEN])
@@ -535,13 +565,13 @@ int pg_server_adjust_admin_files(struct pg_server *server, const struct pg_insta
 	char path[PATH_MAX], start[PATH_MAX + 16];
 	int hba, auto_conf, autostart;
 
-	query_admin_setting(instance, "hba_file", server->hba);
+	pg_server_query_setting(instance, "hba_file", server->hba);
 	hba = rewrite_config_file(server->hba, instance, directive, add_hba_entries);
 	server->hba_at = get_file_ctime(server->hba);
 	server->hba_at -= server->hba_at >= time(NULL); /* it may change again within this second */
 	(void)snprintf(path, sizeof path, "%s/postgresql.auto.conf", instance->data.path);
 	auto_conf = rewrite_config_file(path, instance, directive, drop_managed_settings);
-	find_admin_config_file(instance, path);
+	pg_server_find_config_file(instance, path);
 	(void)snprintf(start, sizeof start, "%.*s/start.conf", (int)(strrchr(path, '/') - path),
 		       path);
 	autostart = rewrite_config_file(start, instance, directive, disable_autostart);

@@ -6,6 +6,7 @@
 
 #include "include/ipc/postgres.h"
 #include "include/proc.h"
+#include "agent/resource/postgres/limits.h"
 #include "agent/resource/postgres/pgdata.h"
 #include "agent/resource/postgres/primary.h"
 
@@ -42,11 +43,20 @@ struct pg_server {
 	ha_time escalate_at;
 	int signal; /* the last signal sent */
 	bool own_certificate;
-	char *settings;	    /* the configuration text last written */
-	char hba[PATH_MAX]; /* path of pg_hba.conf */
-	time_t hba_at;	    /* its last change time */
+	struct pg_limits overrides; /* values that exceed the configured ones (U55) */
+	char *settings;		    /* the configuration text last written */
+	char hba[PATH_MAX];	    /* path of pg_hba.conf */
+	time_t hba_at;		    /* its last change time */
 };
 
+/* Returns the path of the administrator's postgresql.conf. */
+void pg_server_find_config_file(const struct pg_instance *instance, char ret[static PATH_MAX]);
+/*
+ * Reads a setting from the administrator's configuration. The result is "" if that file is invalid,
+ * which the server reports when it starts.
+ */
+void pg_server_query_setting(const struct pg_instance *instance, const char *name,
+			     char ret[static PATH_MAX]);
 /* Finds a PostgreSQL program of the given major version. Returns 0 or -ENOENT. */
 _must_check_ int pg_server_find_program(unsigned int version, const char *name,
 					char ret[static PATH_MAX]);
@@ -89,6 +99,8 @@ bool pg_server_hba_was_edited(const struct pg_server *server);
  * block. Returns NULL if memory is short.
  */
 char *pg_server_replace_hba_block(const char *text, const char *lines);
+/* Removes our block from the text of pg_hba.conf. Returns false if there is none. */
+bool pg_server_remove_hba_block(char *text);
 
 /*
  * Called before a start: creates a certificate unless the administrator has set up TLS. Returns 0

@@ -53,6 +53,7 @@ struct supervisor {
 	struct pg_instance *instance;
 	struct pgdata *data;
 	struct pg_server server;
+	bool restarting; /* the server is shutting down in order to apply settings */
 	struct prober prober;
 	struct pg_job job;
 	struct pg_job sync_job; /* for positions and commit rules, which must not wait for `job` */
@@ -73,6 +74,7 @@ struct supervisor {
 	bool force, urgent; /* flags of the command */
 
 	struct retry starts, jobs, sync_jobs, files;
+	enum pg_job_kind failed_job; /* the job whose error is in `jobs` */
 	/* Standby only. */
 	char source[INET6_ADDRSTRLEN]; /* address that it streams from; "": none */
 	ha_time streamed_at;	       /* when it was last told to stream, or seen streaming */
@@ -252,12 +254,50 @@ static void kill_remaining_children(struct supervisor *k)
 	pg_maintenance_kill_other_children(&k->maintenance);
 }
 
+/* The request names the role, so that it is void if a failover has overtaken it. */
+static void begin_restart(struct supervisor *k, bool primary, const char *reason)
+{
+	if (k->role != (primary ? ROLE_PRIMARY : ROLE_STANDBY) || k->command ||
+	    !is_server_running(k) || k->server.signal)
+		return;
+	pg_log_action("restarting PostgreSQL (PID %d) %s", (int)k->server.process.pid, reason);
+	k->restarting = true;
+	pg_server_stop(&k->server, false);
+}
+
+/*
+ * After a clean shutdown that begin_restart() has requested, a primary starts again without
+ * becoming a standby, which is the only way to lower a limit (U56). Returns false in all other
+ * cases.
+ */
+static bool restart_primary_in_place(struct supervisor *k)
+{
+	bool requested = k->restarting;
+
+	k->restarting = false;
+	if (!requested || k->role != ROLE_PRIMARY || k->command || k->server.signal != SIGINT ||
+	    !proc_succeeded(&k->server.process.result) || pgdata_is_replaced(k->data))
+		return false;
+	kill_remaining_children(k);
+	if ((k->data->record.state == DATA_CONSISTENT && !save_data_state(k, DATA_FORKED)) ||
+	    pgdata_remove_standby_signal(k->data) < 0)
+		return false;
+	prober_reset(&k->prober);
+	k->changed_at = clock_boottime();
+	k->server.overrides = (struct pg_limits){0};
+	pg_server_start(&k->server, k->instance);
+	return is_server_running(k);
+}
+
 static void on_server_exit(struct supervisor *k)
 {
 	bool requested = k->server.signal, answered = k->prober.last.sent_at.us;
 	char errmsg[POSTGRES_TEXT_SIZE];
 
 	kill_remaining_children(k);
+	/* An exit because of a low limit is no failure: the next start corrects it (U55). */
+	if (!requested && k->role == ROLE_STANDBY)
+		requested = pg_limits_update_overrides(&k->server.overrides, k->instance);
 	prober_reset(&k->prober);
 	k->source[0] = '\0';
 	k->replicas_equal = false;
@@ -287,10 +327,18 @@ static void poll_server(struct supervisor *k)
 	ha_time now = clock_boottime();
 	bool poll_fast = k->command || ha_time_since(now, k->changed_at) < FAST_POLL_WINDOW_US;
 
-	if (pg_server_poll_exit(&k->server))
+	if (pg_server_poll_exit(&k->server) && !restart_primary_in_place(k))
 		on_server_exit(k);
 	if (!is_server_running(k) || k->server.signal)
 		return;
+	if (k->role == ROLE_PRIMARY && !k->prober.last.sent_at.us &&
+	    (k->prober.refusal[0] || ha_time_since(now, k->changed_at) >= HUNG_SERVER_US)) {
+		pg_log_action(
+			"stopping the primary, which accepts no connections after its restart");
+		pg_server_stop(&k->server, true);
+	}
+	if (atomic_exchange(&k->maintenance.flags->limit_too_low, false) && k->prober.last.paused)
+		begin_restart(k, false, "because the primary has raised a limit");
 	/* The server would acknowledge writes to files that have been deleted. */
 	if (pgdata_is_replaced(k->data)) {
 		log_err("stopping PostgreSQL, because its data was removed or replaced");
@@ -383,6 +431,18 @@ static void on_compare_done(struct supervisor *k)
 		schedule_retry(&k->jobs, action == SYNC_STREAM ? k->jobs.errmsg : "");
 }
 
+static void on_resync_done(struct supervisor *k, enum pg_job_kind kind)
+{
+	pg_rebuild_finish(k->data);
+	k->diverged = k->start_failed = k->job.damaged = false;
+	k->caught_up_at = k->promoted_at = (struct log_position){0};
+	if (check_write_result(k, pgdata_create_standby_signal(k->data), "to its data directory") &&
+	    save_data_state(k, kind == JOB_REWIND ? DATA_REWOUND : DATA_COPIED) &&
+	    k->directive.follow)
+		set_stream_source(k, k->job.result->address);
+	k->starts = (struct retry){0};
+}
+
 static void start_resync(struct supervisor *k)
 {
 	enum sync_action action = k->repair;
@@ -406,6 +466,11 @@ static void start_resync(struct supervisor *k)
 		log_warning("the previous data is kept in %s", kept);
 	}
 	k->data->record.chosen = k->directive.chosen;
+	if (action == SYNC_ADOPT) {
+		pg_log_action("adopting the existing standby of %s", k->directive.peer);
+		on_resync_done(k, JOB_NONE);
+		return;
+	}
 	if (!check_write_result(k, pgdata_save_state(k->data, DATA_COPYING),
 				"the state file next to its data directory"))
 		return;
@@ -413,18 +478,6 @@ static void start_resync(struct supervisor *k)
 		   k->directive.peer);
 	k->prepared = false;
 	start_job_if_idle(k, action == SYNC_REWIND ? JOB_REWIND : JOB_BASEBACKUP);
-}
-
-static void on_resync_done(struct supervisor *k, enum pg_job_kind kind)
-{
-	pg_rebuild_finish(k->data);
-	k->diverged = k->start_failed = k->job.damaged = false;
-	k->caught_up_at = k->promoted_at = (struct log_position){0};
-	if (check_write_result(k, pgdata_create_standby_signal(k->data), "to its data directory") &&
-	    save_data_state(k, kind == JOB_REWIND ? DATA_REWOUND : DATA_COPIED) &&
-	    k->directive.follow)
-		set_stream_source(k, k->job.result->address);
-	k->starts = (struct retry){0};
 }
 
 /*
@@ -600,8 +653,10 @@ static void advance_primary(struct supervisor *k)
 {
 	const struct primary_state *p = &k->primary;
 
-	if (!k->prober.last.sent_at.us)
+	if (!k->prober.last.sent_at.us) {
+		primary_await_standbys(&k->primary, clock_boottime());
 		return;
+	}
 	update_commit_rule(k);
 	if (!is_commit_rule_loaded(k) &&
 	    ha_time_since(clock_boottime(), k->changed_at) >= REPORT_AFTER_US) {
@@ -624,8 +679,14 @@ static void advance_primary(struct supervisor *k)
 
 static void on_job_ended(struct supervisor *k, enum pg_job_kind kind, bool ok)
 {
+	/* Otherwise a past error would be reported throughout a long base backup or recovery. */
+	if (ok && kind == k->failed_job) {
+		k->jobs.errmsg[0] = '\0';
+		k->failed_job = JOB_NONE;
+	}
 	if (!ok) {
 		schedule_retry(&k->jobs, k->job.result->errmsg);
+		k->failed_job = kind;
 		if (kind == JOB_PROMOTE && k->role == ROLE_PROMOTING)
 			reply_to_command(k, k->job.result->errmsg);
 		return;
@@ -793,9 +854,7 @@ static const char *get_problem_text(const struct supervisor *k)
 		return k->prober.refusal;
 	if (probe->sent_at.us && !probe->durable)
 		return "commits would not wait for a standby. Set synchronous_commit = on";
-	return probe->paused ? "it does not replay the log. Is max_connections or the like lower "
-			       "than on the primary?"
-			     : "";
+	return probe->paused ? "WAL replay is paused" : "";
 }
 
 /* Fills in the nodes for the volume record. The state file must already say the same (U20). */
@@ -1010,7 +1069,11 @@ static void read_client_messages(struct supervisor *k, int client)
 	int r;
 
 	while ((r = postgres_receive_message(k->clients[client], &json)) >= 0) {
-		if (json_is_string(json_object_get(json, "order"))) {
+		const char *restart = json_string_value(json_object_get(json, "restart"));
+
+		if (restart) {
+			begin_restart(k, strcmp(restart, "primary") == 0, "to apply new settings");
+		} else if (json_is_string(json_object_get(json, "order"))) {
 			accept_command(k, client, json);
 		} else if (postgres_directive_from_json(json, &directive) >= 0) {
 			k->reported &= k->daemon_client == client;

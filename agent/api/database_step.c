@@ -1,0 +1,145 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * The method DatabaseStep runs one step of `holdfast postgres create` or `set` in holdfast-postgres
+ * (docs/design/postgres-admin.md). The input and the output are passed in memory files.
+ */
+#include "agent/api/internal.h"
+
+#include "include/ipc/postgres.h"
+#include "lib/util/address.h"
+#include "lib/util/file.h"
+#include "lib/util/program.h"
+
+#include <errno.h>
+#include <string.h>
+
+#define OUTPUT_MAX (48 * 1024)
+
+/* The server's user controls the output, so its size is limited and it is only passed on. */
+static void on_step_exit(uint32_t job, const struct proc_result *end, void *userdata)
+{
+	struct api *api = userdata;
+	struct database_step *step = api->database_steps;
+	_cleanup_free_ char *text = malloc(OUTPUT_MAX);
+	json_t *output;
+	ssize_t n;
+
+	while (step->job != job)
+		step++;
+	n = text && proc_succeeded(end) ? pread(step->output, text, OUTPUT_MAX, 0) : 0;
+	output = n > 0 ? json_loadb(text, (size_t)n, 0, NULL) : NULL;
+	if (step->call && json_is_object(output))
+		api_reply_or_oom(step->call, json_pack("{s:O}", "output", output));
+	else if (step->call)
+		api_reject_call(step->call, "failed", POSTGRES_PROGRAM ": %s",
+				*end->text ? end->text : "invalid output");
+	json_decref(output);
+	(void)close(step->output);
+	*step = (struct database_step){0};
+}
+
+bool database_step_drop_call(struct api *api, const struct varlink_call *call)
+{
+	for (size_t i = 0; i < DATABASE_STEPS_MAX; i++)
+		if (api->database_steps[i].job && api->database_steps[i].call == call) {
+			api->database_steps[i].call = NULL;
+			return true;
+		}
+	return false;
+}
+
+static json_t *peers_to_json(const struct daemon_context *ctx, const json_t *names)
+{
+	json_t *peers = json_array();
+
+	for (uint8_t n = 0; n < ctx->config->n_nodes; n++) {
+		const struct node_config *node = &ctx->config->nodes[n];
+		char text[INET6_ADDRSTRLEN];
+		json_t *addresses;
+
+		if (n == ctx->self || !string_array_contains(names, node->name))
+			continue;
+		addresses = json_array();
+		for (uint8_t i = 0; i < node->n_links; i++) {
+			(void)address_format(&node->link[i], text);
+			(void)json_array_append_new(addresses, json_string(text));
+		}
+		(void)json_array_append_new(
+			peers, json_pack("{s:s, s:o}", "name", node->name, "addresses", addresses));
+	}
+	return peers;
+}
+
+/* Adds what the configuration says about this node and, if it exists already, the database. */
+static int complete_input(const struct daemon_context *ctx, const json_t *parameters, json_t *input)
+{
+	const struct config *config = ctx->config;
+	const char *name = field_get_string(parameters, "database");
+	int r = json_object_update_new(
+		input, json_pack("{s:s, s:s, s:s, s:s?, s:o}", "step",
+				 field_get_string(parameters, "step"), "database", name,
+				 "run_directory", config->run_directory, "admin_group",
+				 config->access_group[VARLINK_ACCESS_ADMIN], "peers",
+				 peers_to_json(ctx, field_get_array(input, "nodes"))));
+
+	for (uint8_t i = 0; r >= 0 && i < config->n_databases; i++) {
+		const struct database_config *database = &config->databases[i];
+
+		if (strcmp(config->resources[database->resource].name, name) == 0)
+			r = json_object_update_new(
+				input, json_pack("{s:s, s:s, s:s?}", "user", database->user,
+						 "data_directory", database->data_directory,
+						 "config_file", database->config_file));
+	}
+	return r;
+}
+
+static int spawn_step(struct api *api, const char *text, struct database_step *step)
+{
+	_cleanup_close_ int input = file_create_memfd("step-input", text, strlen(text));
+	_cleanup_close_ int output = file_create_memfd("step-output", "", 0);
+	char path[PATH_MAX], *argv[] = {path, (char[]){"step"}, NULL};
+	const struct proc_program program = {.name = "postgres",
+					     .argv = argv,
+					     .input = input,
+					     .output = output,
+					     .timeout_us = POSTGRES_STEP_TIMEOUT_US};
+	int r = input < 0    ? input
+		: output < 0 ? output
+			     : program_find_executable(POSTGRES_PROGRAM, path);
+
+	if (r >= 0)
+		r = proc_job_start(api->ctx->jobs, &program, on_step_exit, api);
+	if (r >= 0)
+		*step = (struct database_step){.job = (uint32_t)r, .output = TAKE_FD(output)};
+	return r;
+}
+
+void method_database_step(struct varlink_call *call, json_t *parameters, void *userdata)
+{
+	struct api *api = userdata;
+	json_t *input = json_object_get(parameters, "input");
+	_cleanup_free_ char *text = NULL;
+	size_t i = 0;
+	int r;
+
+	if (!json_is_object(input)) {
+		varlink_reply_invalid_param(call, "input");
+		return;
+	}
+	while (i < DATABASE_STEPS_MAX && api->database_steps[i].job)
+		i++;
+	if (i == DATABASE_STEPS_MAX) {
+		api_reject_call(call, "busy",
+				"too many database commands are running on this node");
+		return;
+	}
+	if (complete_input(api->ctx, parameters, input) >= 0)
+		text = json_dumps(input, JSON_COMPACT);
+	r = text ? spawn_step(api, text, &api->database_steps[i]) : -ENOMEM;
+	if (r < 0)
+		api_reject_call(call, "not-run", "cannot run " POSTGRES_PROGRAM ": %s",
+				strerror(-r));
+	else
+		api->database_steps[i].call = call;
+}

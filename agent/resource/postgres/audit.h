@@ -1,0 +1,15 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_AGENT_RESOURCE_POSTGRES_AUDIT_H
+#define HF_AGENT_RESOURCE_POSTGRES_AUDIT_H
+
+/* The checks of the server's settings, which run in the maintenance process. */
+
+#include "agent/resource/postgres/maintenance.h"
+
+/*
+ * Warns of settings that differ from the primary's, wait for a restart, or weaken durability (U57).
+ * Sets the flag `limit_too_low` if a standby has paused because of a limit (U55).
+ */
+void pg_audit_check_settings(const struct maintenance_pass *pass, bool is_primary);
+
+#endif

@@ -1,0 +1,126 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Tests `holdfast postgres set` and the warnings about settings (docs/design/postgres-admin.md)."""
+import json
+import time
+from pathlib import Path
+
+import pytest
+
+from lib import report
+from postgres_cluster import pair
+
+pytestmark = pytest.mark.root
+
+
+def change(c, *words):
+    """Returns the nodes that were restarted, in order."""
+    return json.loads(c.holdfast('n3', 'postgres', *words, '--yes', '--json').stdout)['restarted']
+
+
+def show(c, name):
+    return {c.ask(f'SHOW {name}', node)[0] for node in c.PAIR}
+
+
+def read_auto_conf(c):
+    return [Path(c.data(node), 'postgresql.auto.conf').read_bytes() for node in c.PAIR]
+
+
+def wait_no_warnings(c):
+    c.wait(
+        'the warnings to end',
+        lambda: not any('database db' in r for r in c.status('n3')['verdict']['reasons']),
+    )
+
+
+def test_postgres_set_restarts_in_order(use_cluster):
+    c = use_cluster(pair())
+    c.ask('CREATE UNLOGGED TABLE sessions AS SELECT 1')
+    prefix = "it's a \\ # %m "
+    assert change(c, 'set', 'Work_Mem=7MB', f'log_line_prefix={prefix}') == []
+    assert show(c, 'work_mem') == {'7MB'} and show(c, 'log_line_prefix') == {prefix}
+    since = time.monotonic()
+    libraries = 'shared_preload_libraries=pg_stat_statements,auto_explain'
+    assert change(c, 'set', 'max_connections=120', libraries) == ['n2', 'n1']
+    assert show(c, 'max_connections') == {'120'}
+    assert show(c, 'auto_explain.log_analyze') == {'off'}
+    assert change(c, 'set', 'max_connections=120') == []
+    order = change(c, 'set', 'max_connections=50', 'max_prepared_transactions=5')
+    assert order[:3] == ['n2', 'n1', 'n2']
+    assert show(c, 'max_connections') == {'50'} and show(c, 'max_prepared_transactions') == {'5'}
+    assert change(c, 'reset', 'max_prepared_transactions', 'work_mem', '--no-restart') == []
+    assert show(c, 'work_mem') == {'4MB'} and show(c, 'max_prepared_transactions') == {'5'}
+    change(c, 'reset', 'max_prepared_transactions')
+    assert show(c, 'max_prepared_transactions') == {'0'}
+    assert c.settle() == 'n1' and c.ask('TABLE sessions') == ['1']
+    report(f'the longest wait of a client was {c.ledger.longest_wait_ms(since, "client"):.0f} ms')
+    c.power_off('n1')
+    c.wait_written(['n2'])
+    c.check_rows('after a failover')
+
+
+@pytest.mark.slow
+def test_postgres_set_rejects_or_reverts(use_cluster):
+    c = use_cluster(pair())
+    change(c, 'set', 'work_mem=5MB')
+    before = read_auto_conf(c), c.postmaster('n1')
+    for setting, words in (
+        ('no_such_setting=1', 'unrecognized configuration parameter'),
+        ('shared_buffers=lots', 'invalid value'),
+        ('max_connections=2', 'must be less than'),
+        ('shared_preload_libraries=not_installed', 'would not start'),
+        ('synchronous_standby_names=', 'managed by Holdfast'),
+        ('synchronous_commit=local', 'Holdfast needs on'),
+        ('ssl=off', 'needs TLS'),
+        ('a b=1', 'not the name of a setting'),
+        ('session_preload_libraries=not_installed', 'reverted on all nodes'),
+        ('unix_socket_directories=/nonexistent', 'reverted on all nodes'),
+    ):
+        failed = c.holdfast('n1', 'postgres', 'set', 'work_mem=6MB', setting, '-y', check=False)
+        assert failed.returncode == 1 and words in failed.stderr, failed.stderr
+        assert (read_auto_conf(c), c.postmaster('n1')) == before
+    assert c.settle() == 'n1' and show(c, 'work_mem') == {'5MB'}
+    c.check_rows('in the end')
+
+
+@pytest.mark.slow
+def test_postgres_limits_changed_by_hand(use_cluster):
+    def restart_group():
+        c.cli('n3', 'group', 'stop', 'db', '--wait')
+        c.wait('the stop', lambda: not any(c.find_processes(n, 'postgres') for n in c.PAIR))
+        c.cli('n3', 'group', 'start', 'db', '--wait')
+        if c.settle() != 'n1':
+            c.cli('n3', 'group', 'move', 'db', 'n1', '--wait')
+        assert c.settle() == 'n1'
+
+    c = use_cluster(pair())
+    for node in c.PAIR:
+        c.add_line(node, 'postgresql.conf', 'max_connections = 40')
+    restart_group()
+    c.wait_status_reason('n3', 'max_connections stays at 100 although 40 is configured')
+    change(c, 'set', 'max_connections=40')
+    assert show(c, 'max_connections') == {'40'}
+
+    c.add_line('n1', 'postgresql.conf', 'max_locks_per_transaction = 200')
+    restart_group()
+    c.wait_status_reason('n3', 'on n2: max_locks_per_transaction stays at 200')
+    c.settle()
+    c.power_off('n1')
+    c.wait_written(['n2'])
+    c.check_rows('after a failover')
+
+
+def test_postgres_reports_differences(use_cluster):
+    c = use_cluster(pair())
+    rule = 'host postgres app 10.1.0.0/16 scram-sha-256'
+    c.add_line('n1', 'pg_hba.conf', rule)
+    c.ask("ALTER SYSTEM SET work_mem = '9MB'")
+    c.ask("ALTER SYSTEM SET statement_timeout = '1h'")
+    c.ask('SELECT pg_reload_conf()')
+    c.ask('ALTER DATABASE template1 SET synchronous_commit = local')
+    c.wait_status_reason('n3', 'on n2: 2 settings differ: statement_timeout is 0, but 1h')
+    c.wait_status_reason('n3', 'on n2: pg_hba.conf lacks the rule in line')
+    c.wait_status_reason('n3', 'synchronous_commit=local for database template1')
+    change(c, 'set', 'work_mem=9MB', 'statement_timeout=1h')
+    c.add_line('n2', 'pg_hba.conf', f'# a comment\n  {rule}')
+    c.ask('ALTER DATABASE template1 RESET ALL')
+    wait_no_warnings(c)
