@@ -224,7 +224,7 @@ $(B)/bin/fence_holdfast_scsi: $(B)/obj/fence/agents/main_scsi.o $(call lib,fence
 	$(call own_link,-lsgutils2)
 $(B)/bin/fence_holdfast_script: $(B)/obj/fence/agents/main_script.o $(call lib,fence/agents lib/proc lib/util)
 	$(call own_link)
-$(B)/bin/holdfast-sim: $(patsubst %.c,$(B)/obj/%.o,$(wildcard tests/sim/*.c)) $(call lib,$(HB) $(CORE) lib/util)
+$(B)/bin/holdfast-sim: $(patsubst %.c,$(B)/obj/%.o,$(wildcard tests/sim/*.c) agent/resource/postgres/primary.c) $(call lib,$(HB) $(CORE) lib/util)
 	$(call link)
 
 # ---- tests ----

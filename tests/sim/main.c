@@ -38,6 +38,7 @@ static const char usage[] =
 	"  --two            two nodes with an arbiter; 1 to 448: all sets of cuts\n"
 	"  --disk           two or four nodes with a quorum disk; 1 to 320: all sets of cuts\n"
 	"  --volumes        replicated volumes, on two nodes each\n"
+	"  --databases      a database with two to five replicas\n"
 	"  --sites          two clusters of three nodes, one active, and etcd between them\n"
 	"  --until US       faults end at this time, if not earlier\n"
 	"  --keep LIST      only these faults, as 0,3,4 or none\n"
@@ -118,6 +119,7 @@ enum {
 	OPTION_TWO,
 	OPTION_DISK,
 	OPTION_VOLUMES,
+	OPTION_DATABASES,
 	OPTION_SITES,
 	OPTION_UNTIL,
 	OPTION_KEEP,
@@ -150,6 +152,7 @@ static const struct option long_options[] = {
 	{"two", no_argument, NULL, OPTION_TWO},
 	{"disk", no_argument, NULL, OPTION_DISK},
 	{"volumes", no_argument, NULL, OPTION_VOLUMES},
+	{"databases", no_argument, NULL, OPTION_DATABASES},
 	{"sites", no_argument, NULL, OPTION_SITES},
 	{"until", required_argument, NULL, OPTION_UNTIL},
 	{"keep", required_argument, NULL, OPTION_KEEP},
@@ -217,6 +220,9 @@ static int apply_option(struct options *o, int option)
 		return 0;
 	case OPTION_DISK:
 		o->schedule.disk = true;
+		return 0;
+	case OPTION_DATABASES:
+		o->schedule.volumes = o->schedule.databases = true;
 		return 0;
 	case OPTION_VOLUMES:
 		o->schedule.volumes = true;

@@ -172,6 +172,8 @@ void sim_resource_start_op(struct world *w, struct node *n, const struct core_ac
 	r->result = random_operation_result(n, start);
 	r->standalone = action->resource.standalone;
 	r->force = action->resource.force;
+	if (r->starting)
+		sim_database_on_resource_start(w, n, (unsigned int)(r - n->resource));
 	if (start) {
 		check_start_order(w, n, index);
 		if (action->resource.cause != CAUSE_RESTART)

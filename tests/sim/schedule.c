@@ -112,6 +112,8 @@ static uint8_t gen_node_count(struct rng *rng, const struct schedule_options *op
 		return (uint8_t)rng_range(rng, 2, SIM_QDISK_NODES);
 	if (options->disk)
 		return rng_chance(rng, 700) ? 2 : SIM_QDISK_NODES;
+	if (options->databases)
+		return (uint8_t)rng_range(rng, 2, DATABASE_REPLICAS_MAX);
 	if (options->fence || options->volumes)
 		return fenced[rng_below(rng, sizeof(fenced))];
 	if (rng_below(rng, 4000) == 0)
@@ -469,7 +471,7 @@ static void gen_base_schedule(const struct schedule_options *options, struct sch
 	    (options->volumes && ret->config.n_nodes % 2 == 0 && options->seed % 4 == 0))
 		schedule_add_qdisk(ret);
 	if (options->volumes)
-		schedule_add_volumes(ret);
+		schedule_add_volumes(ret, options->databases);
 	ret->watchdog &= !options->isolated;
 	if (options->clones)
 		schedule_add_clones(ret);

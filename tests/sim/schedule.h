@@ -265,6 +265,7 @@ struct schedule_options {
 	bool fence;	     /* only clusters with fence devices, and faults that need them */
 	bool miswired;	     /* with `fence`: some devices are miswired */
 	bool volumes;	     /* replicated volumes: tests/sim/volume_gen.c */
+	bool databases;	     /* with `volumes`: a database instead of DRBD, tests/sim/database.c */
 	bool sites;	     /* two clusters of three nodes, one active: tests/sim/sites.c */
 };
 

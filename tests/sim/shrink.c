@@ -157,14 +157,23 @@ char *shrink_format_options(const struct schedule_options *options, char *buf, s
 		const char *name;
 		bool set;
 	} flags[] = {
-		{"kernel", options->kernel},	  {"no-kernel", options->no_kernel},
-		{"fence", options->fence},	  {"lying", options->miswired},
-		{"enabled", options->enabled},	  {"isolated", options->isolated},
-		{"reach", options->client_links}, {"lull", options->offload},
-		{"everywhere", options->clones},  {"cuts", options->cuts},
-		{"two", options->arbiter},	  {"disk", options->disk},
-		{"volumes", options->volumes},	  {"regroup", options->member_changes},
-		{"sites", options->sites},	  {"calm", options->calm},
+		{"kernel", options->kernel},
+		{"no-kernel", options->no_kernel},
+		{"fence", options->fence},
+		{"lying", options->miswired},
+		{"enabled", options->enabled},
+		{"isolated", options->isolated},
+		{"reach", options->client_links},
+		{"lull", options->offload},
+		{"everywhere", options->clones},
+		{"cuts", options->cuts},
+		{"two", options->arbiter},
+		{"disk", options->disk},
+		{"databases", options->databases},
+		{"volumes", options->volumes},
+		{"regroup", options->member_changes},
+		{"sites", options->sites},
+		{"calm", options->calm},
 	};
 	size_t n = (size_t)snprintf(buf, size, "--seed %llu", (unsigned long long)options->seed);
 	bool any = false;

@@ -27,6 +27,7 @@ CAMPAIGNS = {
     'two': Campaign('--two', 'TWO_RUNS', 4000, 448, 2000),
     'disk': Campaign('--disk', 'DISK_RUNS', 2000, 320, 1000),
     'volumes': Campaign('--volumes', 'VOLUME_RUNS', 3000, 100, 1000),
+    'databases': Campaign('--databases', 'DATABASE_RUNS', 1000, 50, 500),
     'sites': Campaign('--sites', 'SITES_RUNS', 500, 20, 250),
     'enabled': Campaign('--enabled', 'ENABLED_RUNS', 1000, 40, 1000),
     'isolated': Campaign('--isolated', 'ISOLATED_RUNS', 1000, 40, 1000),
@@ -53,6 +54,7 @@ QUICK_MUTANTS = (
     '161-u4-not-durable',
     '180-z4-free-at-once',
     '220-g42-without-a-lease',
+    '301-u29-restart-trusted',
 )
 
 

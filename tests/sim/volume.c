@@ -24,6 +24,11 @@ enum replica_event {
 	REPLICA_RESYNC_DONE
 };
 
+static unsigned int count_drbd_volumes(const struct world *w)
+{
+	return sim_has_database(w) ? 0 : w->s->config.n_volumes;
+}
+
 static struct sim_replica *peer_replica(struct sim_volume *v, const struct sim_replica *x)
 {
 	return &v->replica[x == &v->replica[0]];
@@ -145,7 +150,7 @@ static void schedule_connect_attempt(struct world *w, struct sim_volume *v, uint
 
 void sim_volume_on_topology_change(struct world *w)
 {
-	for (unsigned int i = 0; i < w->s->config.n_volumes; i++) {
+	for (unsigned int i = 0; i < count_drbd_volumes(w); i++) {
 		struct sim_volume *v = &w->volumes.volume[i];
 
 		if (v->link != SIM_DISCONNECTED && !can_replicas_communicate(w, v))
@@ -307,6 +312,8 @@ void sim_volume_queue_directive(struct world *w, const struct node *n,
 	struct sim_volume *v = &w->volumes.volume[directive->volume];
 	struct sim_replica *x = replica_on_node(v, n->id);
 
+	if (sim_has_database(w))
+		return; /* Its supervisor fetches the directive in its next step. */
 	if (!x) {
 		world_report_violation(w, "bound", "n%u has no copy of v%u", n->id,
 				       directive->volume);
@@ -355,7 +362,9 @@ static void apply_replica_directive(struct world *w, struct sim_volume *v, struc
 
 void sim_volume_on_daemon_start(struct world *w, const struct node *n)
 {
-	for (unsigned int i = 0; i < w->s->config.n_volumes; i++) {
+	if (sim_has_database(w))
+		sim_database_on_daemon_start(w, n);
+	for (unsigned int i = 0; i < count_drbd_volumes(w); i++) {
 		struct sim_volume *v = &w->volumes.volume[i];
 		struct sim_replica *x = replica_on_node(v, n->id);
 
@@ -373,6 +382,10 @@ void sim_volume_handle_event(struct world *w, const struct sim_event *e)
 	struct sim_volume *v = &w->volumes.volume[e->a];
 	struct sim_replica *x = replica_on_node(v, e->node);
 
+	if (sim_has_database(w)) {
+		sim_database_step(w, &w->node[e->node]);
+		return;
+	}
 	switch ((enum replica_event)e->link) {
 	case REPLICA_SEND_REPORT:
 		report_replica_state(w, v, x);
@@ -400,6 +413,8 @@ bool sim_volume_promote(struct world *w, const struct node *n, unsigned int reso
 
 	if (!v)
 		return true;
+	if (sim_has_database(w))
+		return sim_database_promote(w, n);
 	if (!x)
 		return false;
 	o = peer_replica(v, x);
@@ -435,6 +450,8 @@ void sim_volume_demote(struct world *w, const struct node *n, unsigned int resou
 	struct sim_volume *v = volume_for_resource(w, resource);
 	struct sim_replica *x = v ? replica_on_node(v, n->id) : NULL;
 
+	if (sim_has_database(w) && sim_volume_is_promoted(w, n, resource))
+		sim_database_stop_server(w, n);
 	if (!x || !x->primary)
 		return;
 	x->reattached = x->reattached || (v->link == SIM_DISCONNECTED && !x->standalone);
@@ -447,12 +464,16 @@ bool sim_volume_is_promoted(struct world *w, const struct node *n, unsigned int 
 	struct sim_volume *v = volume_for_resource(w, resource);
 	const struct sim_replica *x = v ? replica_on_node(v, n->id) : NULL;
 
+	if (v && sim_has_database(w))
+		return w->volumes.database.server[n->id].primary;
 	return x && x->primary;
 }
 
 void sim_volume_on_power_off(struct world *w, const struct node *n)
 {
-	for (unsigned int i = 0; i < w->s->config.n_volumes; i++) {
+	if (sim_has_database(w))
+		sim_database_stop_server(w, n);
+	for (unsigned int i = 0; i < count_drbd_volumes(w); i++) {
 		struct sim_replica *x = replica_on_node(&w->volumes.volume[i], n->id);
 
 		if (!x)
@@ -505,7 +526,7 @@ void sim_volume_check_fencing(struct world *w, const struct node *n)
 	struct core_group_info info;
 	ha_time now = {node_local_time(n, w->now)};
 
-	if (!w->s->config.n_volumes)
+	if (!count_drbd_volumes(w))
 		return;
 	core_get_self_info(n->core, now, &self);
 	for (uint16_t g = 0; g < w->s->config.n_groups; g++) {
@@ -545,12 +566,15 @@ bool sim_volume_blocks_group(const struct world *w, unsigned int group,
 	int v = find_group_volume(w, group);
 
 	return v >= 0 && info->blocked == GROUP_BLOCK_DATA &&
-	       (w->s->config.volumes[v].replica_nodes & ~present);
+	       ((w->s->config.volumes[v].replica_nodes & ~present) ||
+		(sim_has_database(w) && sim_database_may_be_blocked(w, present)));
 }
 
 bool sim_volume_is_data_absent(const struct world *w, unsigned int group,
 			       const struct core_group_info *info, node_mask present)
 {
+	if (sim_has_database(w))
+		return info->blocked == GROUP_BLOCK_DATA && sim_database_may_be_blocked(w, present);
 	return info->blocked == GROUP_BLOCK_DATA && !nodes_have_group_data(w, group, present);
 }
 
@@ -584,6 +608,8 @@ bool sim_volume_admin_repair(struct world *w, unsigned int group,
 
 	if (i < 0 || id >= w->n_nodes || !w->node[id].core)
 		return false;
+	if (sim_has_database(w))
+		return info->blocked == GROUP_BLOCK_DATA && sim_database_admin_repair(w);
 	core_get_volume_info(w->node[id].core, (uint8_t)i, &volume);
 	if (v->replica[0].split_brain && node_mask_count(volume.desired.up_to_date) == 1) {
 		resolve_split_brain(w, v, volume.desired.up_to_date);

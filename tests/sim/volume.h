@@ -9,6 +9,7 @@
  */
 
 #include "include/core.h"
+#include "tests/sim/database.h"
 
 #define SIM_VOLUMES_MAX 2
 
@@ -55,6 +56,7 @@ struct sim_volumes {
 	uint8_t slow; /* number of faults that delay the volume helper */
 	uint32_t slow_us;
 	struct sim_volume volume[SIM_VOLUMES_MAX];
+	struct sim_database database;
 };
 
 /* Call whenever a node or a network link may have failed or recovered. */
@@ -104,7 +106,7 @@ void sim_volume_on_forced_promote(struct world *w, const struct event *e);
 uint64_t sim_volume_recovery_bound(const struct schedule *s);
 
 /* ---- tests/sim/volume_gen.c ---- */
-void schedule_add_volumes(struct schedule *s);
+void schedule_add_volumes(struct schedule *s, bool database);
 void sim_volume_init(struct world *w);
 
 #endif

@@ -20,15 +20,16 @@ static void append_fault(struct schedule *s, struct fault f)
 	}
 }
 
-/* Picks two nodes that can host groups, in random order of preference. */
-static void pick_replica_nodes(struct schedule *s, unsigned int group, struct rng *rng)
+/* Picks up to `count` nodes that can host groups, in random order of preference. */
+static void pick_replica_nodes(struct schedule *s, unsigned int group, unsigned int count,
+			       struct rng *rng)
 {
 	struct core_config *c = &s->config;
 	struct core_group_config *g = &c->groups[group];
 	unsigned int first = (unsigned int)rng_below(rng, c->n_nodes);
 
 	g->n_nodes = 0;
-	for (unsigned int i = 0; i < c->n_nodes && g->n_nodes < 2; i++)
+	for (unsigned int i = 0; i < c->n_nodes && g->n_nodes < count; i++)
 		if (c->nodes[(first + i) % c->n_nodes].hosts)
 			g->nodes[g->n_nodes++] = (uint8_t)((first + i) % c->n_nodes);
 }
@@ -44,7 +45,8 @@ static void add_group_volume(struct schedule *s, unsigned int group)
 		first++;
 	(void)snprintf(v->name, NAME_SIZE, "v%u", group);
 	v->resource = first;
-	v->replica_nodes = node_bit(g->nodes[0]) | node_bit(g->nodes[1]);
+	for (uint8_t i = 0; i < g->n_nodes; i++)
+		v->replica_nodes |= node_bit(g->nodes[i]);
 	c->resources[first].address = false;
 	for (uint16_t r = (uint16_t)(first + 1);
 	     r < c->n_resources && c->resources[r].group == group; r++) {
@@ -79,7 +81,7 @@ static void gen_alternating_outages(struct schedule *s, struct rng *rng)
 	s->faults_end_us = at + rng_range_log(rng, t / 10, 4 * t);
 }
 
-void schedule_add_volumes(struct schedule *s)
+void schedule_add_volumes(struct schedule *s, bool database)
 {
 	struct rng rng = rng_make(s->seed, VOLUME_STREAM);
 	struct core_config *c = &s->config;
@@ -90,17 +92,24 @@ void schedule_add_volumes(struct schedule *s)
 		hosts += c->nodes[i].hosts;
 	for (unsigned int i = 0; hosts < 2 && i < c->n_nodes; i++)
 		c->nodes[i].hosts = true;
-	for (unsigned int g = 0; g < c->n_groups && g < SIM_VOLUMES_MAX; g++) {
-		pick_replica_nodes(s, g, &rng);
+	for (unsigned int g = 0; g < c->n_groups && g < (database ? 1 : SIM_VOLUMES_MAX); g++) {
+		pick_replica_nodes(
+			s, g,
+			database ? (unsigned int)rng_range(&rng, 2, DATABASE_REPLICAS_MAX) : 2,
+			&rng);
 		add_group_volume(s, g);
 	}
 	/* Enlarge small fragments, because a volume record is larger than the other records. */
 	if (s->fragment_bytes && s->fragment_bytes < 80)
 		s->fragment_bytes = 80;
+	if (database && s->fragment_bytes)
+		s->fragment_bytes += 33;
+	c->volumes[0].database = database;
+	c->volumes[0].strict = database && rng_chance(&rng, 300);
 	if (!c->lease_margin_us) /* a volume, unlike an address, needs a lease margin to stop */
 		c->lease_margin_us = t / 10;
 	s->replicas_share_link = rng_chance(&rng, 500);
-	s->state_lost = rng_chance(&rng, 300);
+	s->state_lost = !database && rng_chance(&rng, 300);
 	if (rng_chance(&rng, 600))
 		gen_alternating_outages(s, &rng);
 	for (uint64_t n = rng_below(&rng, 5); n > 0; n--)
@@ -153,6 +162,10 @@ void sim_volume_init(struct world *w)
 		unsigned int n, k = 0;
 
 		w->volumes.volume[i].forced_node = NODE_NONE;
+		if (sim_has_database(w)) {
+			sim_database_init(w);
+			continue;
+		}
 		node_mask_for_each (n, copies)
 			w->volumes.volume[i].replica[k++] = (struct sim_replica){
 				.node = (uint8_t)n, .consistent = true, .has_all_writes = true};

@@ -1,0 +1,150 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * Spin model of which replica of a database may be promoted (docs/design/postgres.md, rules U21 to
+ * U23, U25 and U28 to U30). It follows one commit through any number of failovers and changes of
+ * the record, so a WAL position is a single bit: whether the replica has that commit.
+ *
+ * A standby stops silently by never taking a step. One replica may lose the commit in a restart.
+ * A node may be unable to store the record, so an election can find any record since the last one
+ * that was safely stored. A deposed primary keeps running, and serves the standbys that follow it.
+ */
+
+#ifndef N
+#define N 3
+#endif
+#define ALL	 ((1 << N) - 1)
+#define BIT(x)	 (1 << (x))
+#define COUNT(s) (((s) & 1) + ((s) >> 1 & 1) + ((s) >> 2 & 1))
+#define MAJORITY(s, of) (2 * COUNT((s) & (of)) > COUNT(of))
+
+/* All of these are sets of replicas. */
+byte has;	   /* has the commit */
+byte follows = ALL; /* the primary, and the standbys that stream from it */
+byte verified = ALL;
+byte primary = 1;  /* empty while no primary runs */
+byte stored = ALL; /* the record that is safely stored */
+byte reported = ALL, wanted = ALL;
+byte damaged;
+
+bool written, acknowledged;
+bool remembered; /* the cluster's acknowledged position includes the commit */
+bool superseded; /* a replica without the commit was promoted, and has begun another timeline */
+
+/* The rules that mutants break. */
+#define COMMIT_RULE(s) (MAJORITY(s, stored) && MAJORITY(s, reported) && MAJORITY(s, wanted))
+#define CAUGHT_UP(s)   (!(has & primary) || !((s) & ~has))
+#define READ_QUORUM(s) (2 * COUNT((s) & record) >= COUNT(record))
+#define FINAL	       (present & record & ~follows)
+#define AHEAD	       (has & me -> 0 : has & FINAL)
+#define ALL_REPORTED   (FINAL == (present & record))
+#define REACHED	       (!remembered || has & me)
+#define TRUSTED	       verified
+#define OVERWRITABLE   (!((stored | reported) & me) && primary)
+#ifdef MUTANT_UNSTORED
+#undef COMMIT_RULE
+#define COMMIT_RULE(s) (MAJORITY(s, reported) && MAJORITY(s, wanted))
+#endif
+#ifdef MUTANT_SILENT
+#undef CAUGHT_UP
+#define CAUGHT_UP(s) true
+#endif
+#ifdef MUTANT_QUORUM
+#undef READ_QUORUM
+#define READ_QUORUM(s) ((s) & record)
+#endif
+#ifdef MUTANT_STREAMING
+#undef FINAL
+#define FINAL (present & record & ~primary)
+#endif
+#ifdef MUTANT_COMPARE
+#undef AHEAD
+#define AHEAD 0
+#endif
+#ifdef MUTANT_IMPATIENT
+#undef ALL_REPORTED
+#define ALL_REPORTED true
+#endif
+#ifdef MUTANT_FORGET
+#undef REACHED
+#define REACHED true
+#endif
+#ifdef MUTANT_RESTARTED
+#undef TRUSTED
+#define TRUSTED ALL
+#endif
+#ifdef MUTANT_OVERWRITE
+#undef OVERWRITABLE
+#define OVERWRITABLE true
+#endif
+
+/* Tries to promote `me`, with the members `present` and the given record. */
+inline elect()
+{
+	if
+	:: FINAL & me && REACHED && (READ_QUORUM(FINAL & TRUSTED & ~AHEAD) ||
+				     (ALL_REPORTED && READ_QUORUM(FINAL) && !AHEAD)) ->
+		/* The documented limit: the loss is recent, and every intact copy is absent. */
+		assert(!acknowledged || has & me ||
+		       (damaged && !remembered && !(has & present & record)));
+		if
+		:: has & me ->
+			primary = me; follows = me;
+			stored = record; reported = record; wanted = record
+		:: else -> superseded = true /* the old primary must not acknowledge it now */
+		fi
+	:: else
+	fi
+}
+
+active [N] proctype replica()
+{
+	byte me = BIT(_pid), present, record;
+
+end:	do
+	/* ---- the primary ---- */
+	:: d_step { primary == me && !written -> written = true; has = me }
+	:: d_step {
+		primary == me && has & me && !acknowledged && COMMIT_RULE(has & follows) ->
+		assert(!superseded); acknowledged = true
+	   }
+	:: d_step { primary == me && acknowledged -> remembered = true }
+
+	/* ---- the primary adds or drops this replica: U22 ---- */
+	:: d_step { primary && primary != me -> wanted = wanted ^ me }
+	:: d_step {
+		primary == me && reported == stored && !(wanted & ~follows) && CAUGHT_UP(wanted) ->
+		reported = wanted
+	   }
+	:: d_step { primary == me && !superseded -> stored = reported }
+
+	/* ---- a standby: U25, U28 ---- */
+	:: d_step { primary && !superseded -> follows = follows | me }
+	:: d_step { primary != me -> follows = follows & ~me }
+	:: d_step {
+		primary && primary != me && follows & me ->
+		has = (has & primary -> has | me : has); verified = verified | me
+	   }
+	:: d_step { primary != me && OVERWRITABLE -> has = has & ~me; follows = follows & ~me }
+
+	/* ---- a restart, possibly with a loss of WAL ---- */
+	:: atomic {
+		primary = primary & ~me; follows = follows & ~me; verified = verified & ~me;
+		if
+		:: !damaged && has & me -> damaged = me; has = has & ~me
+		:: true
+		fi
+	   }
+
+	/* ---- a promotion: U29, U30 ---- */
+	:: atomic {
+		!superseded ->
+		select(present : 1 .. ALL);
+		if
+		:: record = stored
+		:: record = reported
+		fi;
+		elect();
+		present = 0; record = 0
+	   }
+	od
+}
