@@ -256,14 +256,15 @@ struct database_observed {
 	struct log_position position;
 	bool verified; /* Its server has been running since it last caught up with a primary. */
 	bool primary;
-	bool diverged; /* It must be rewound or copied before it can follow the primary. */
-	bool readable; /* Its server answers queries, and its replay is not paused. */
+	bool diverged;	    /* It must be rewound or copied before it can follow the primary. */
+	bool readable;	    /* Its server answers queries, and its replay is not paused. */
+	bool lacks_standby; /* It is the primary, and strict mode blocks its commits (U33). */
 };
 
 static inline unsigned int database_observed_flags(const struct database_observed *d)
 {
 	return (d->verified ? 1U : 0) | (d->primary ? 2U : 0) | (d->diverged ? 4U : 0) |
-	       (d->readable ? 8U : 0);
+	       (d->readable ? 8U : 0) | (d->lacks_standby ? 16U : 0);
 }
 
 static inline bool database_observed_equal(const struct database_observed *a,

@@ -929,7 +929,7 @@ struct core_volume_info {
 	/* `at_other_site` is set, and only the volumes of its group still run on this node. */
 	bool quiesced;
 	/* The volume's state on each member and on this node. Other entries are zero. */
-	bool strict;			    /* as in struct core_volume_config */
+	bool lacks_standby; /* Strict mode blocks the commits of this database (U33). */
 	struct replica_directive directive; /* the newest one for the local replica */
 	struct volume_observed on[NODES_MAX];
 };

@@ -370,7 +370,7 @@ void health_check_volume(const struct health_input *f, const struct health_volum
 			"volume %s is getting the data of snapshot %s back. What uses it "
 			"starts when that is done",
 			volume->name, volume->restore_snapshot);
-	if (volume->frozen && volume->strict)
+	if (volume->lacks_standby)
 		health_add_problem(
 			v, HEALTH_DOWN,
 			"commits of database %s wait for a standby, because synchronous_strict is set. Start a standby, or turn that setting off",

@@ -212,7 +212,7 @@ def test_strict_mode(use_cluster):
     check(c.settle() == 'n2', 'the standby has taken over')
     c.check_rows('after the loss of the primary')
     c.send('n1', 'postgres', signal.SIGSTOP)
-    c.wait_status_reason('n2', 'wait for a standby, because synchronous_strict')
+    c.wait_status_reason('n3', 'wait for a standby, because synchronous_strict')
     c.change('synchronous_strict = true;', '')
     c.wait_written(['n2'])
 

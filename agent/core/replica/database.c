@@ -267,6 +267,7 @@ bool database_update_local(struct core *c, unsigned int v)
 	bool owner = is_self(c, c->desired.volumes[v].last_owner), ready;
 
 	*observed = replica->report.database;
+	observed->lacks_standby = c->cfg.volumes[v].strict && replica->report.frozen;
 	if (!is_position_final(replica)) {
 		observed->position = (struct log_position){0};
 		observed->verified = false;

@@ -295,6 +295,8 @@ static const char *describe_write_suspension(const struct core *c, unsigned int 
 		return "this node has no quorum";
 	if (replicas_record_maybe_stale(c, v))
 		return "no node has a record of which replica is in sync";
+	if (get_volume_config(c, v)->strict)
+		return "synchronous_strict requires a standby";
 	return record_matches_local_report(c, v) ? "too few nodes can write their state file"
 						 : "the other nodes have not answered yet";
 }

@@ -547,7 +547,6 @@ void core_get_volume_info(const struct core *c, uint8_t volume, struct core_volu
 
 	*ret = (struct core_volume_info){
 		.desired = *record,
-		.strict = get_volume_config(c, volume)->strict,
 		.directive = c->replicas.entries[volume].directive,
 		.never_used = is_volume_never_used(c, volume),
 		.maybe_stale = replicas_record_maybe_stale(c, volume),
@@ -561,6 +560,7 @@ void core_get_volume_info(const struct core *c, uint8_t volume, struct core_volu
 	}
 	node_mask_for_each (n, local_hb(c)->installed.members | node_bit(c->self)) {
 		ret->on[n] = c->peers[n].volumes[volume];
+		ret->lacks_standby |= ret->on[n].database.lacks_standby;
 		ret->up_to_date |= is_replica_up_to_date(c, volume, n) ? node_bit(n) : 0;
 	}
 }
