@@ -406,7 +406,7 @@ def test_unknown_is_not_online(use_cluster):
             == (n != 'n2'),
         )
     c.thaw('n2')
-    c.wait('all to be well', lambda: first_line(c, 'n3')[0] == 3)
+    c.wait('all to be well', lambda: first_line(c, 'n3')[0] == 1)
     report(words)
 
 

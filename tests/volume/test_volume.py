@@ -926,7 +926,7 @@ def test_command_hangs_on_other_site(sites, how):
     c.end(kill=True)
     c.node.power_off()
     a.wait_pair(connected=0, frozen=1)
-    assert 'wait' in a.order(HOLD)[1], 'writes that wait are to be held'
+    assert 'blocked' in a.order(HOLD)[1], 'writes that wait are to be held'
     between = a.node.resources['hf-7-site']
     # Wait until holdfast-volume is idle. The next test covers the case in which it still has steps
     # pending.
