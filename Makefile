@@ -235,6 +235,10 @@ SOURCES  := $(wildcard $(foreach d,$(MODULES) disk hb include include/ipc,$(d)/*
 lint: ## run static analysis on changed files: make lint [FULL=1] [BASE=commit] [DEEP=1]
 	$(needs) lint
 	$(Q)tests/lint/run $(if $(filter 1,$(FULL)),--full) $(if $(filter 1,$(DEEP)),--deep) $(if $(BASE),--base '$(BASE)')
+docs: ##! build the searchable manual into build/docs
+	$(needs) docs
+	$(Q)/usr/bin/python3 -B -m mkdocs build --strict --site-dir $(abspath $(B))/docs
+	@echo "Open $(B)/docs/index.html in a browser."
 rule-index: ## regenerate docs/design/rules.md after adding or renaming a rule
 	$(Q)tests/lint/run --write-index
 format: ## format all C sources with clang-format
@@ -249,5 +253,5 @@ help: ## list the targets
 	@list() { grep -hE "^[a-z0-9%-]+:.*$$1 " Makefile tests/tests.mk packaging/install.mk | sed "s/:.*$$1 /\t/" | expand -t 20; }; \
 	  list '##!'; printf '\nOther targets:\n'; list '##'
 
-.PHONY: all libraries lint rule-index format clean help
+.PHONY: all libraries docs lint rule-index format clean help
 -include $(shell find $(B)/obj -name '*.d' 2>/dev/null)

@@ -110,6 +110,9 @@ check-volume: $(PROGRAMS) ## replicated volumes on two nodes, with fake DRBD and
 check-e2e: $(PROGRAMS) $(B)/test/fence_pdu ## end-to-end tests with real daemons in network namespaces (root)
 	$(needs) check
 	$(call pytest,-n $(JOBS) tests/e2e)
+check-guides: $(PROGRAMS) $(B)/test/fence_pdu ## run the commands of the manual on containers with systemd (root)
+	$(needs) check
+	$(call pytest,-n $(JOBS) tests/e2e/test_guides.py tests/manual)
 stress-manager: ## check-e2e while managers are killed, frozen and starved at random: make stress-manager [SEED=1]
 	$(Q)TROUBLE=$(or $(SEED),1) $(MAKE) --no-print-directory check-e2e
 stress-partitions: $(PROGRAMS) $(B)/test/fence_pdu ## every one-way partition of three nodes, 6 min: make stress-partitions [CASES="lease:n2:12"] [FIREWALL=1]
@@ -256,5 +259,5 @@ check-slow: ## the tests that check-all adds to check; run it after check
 build-tests: $(PROGRAMS) $(UNIT_TESTS) $(FUZZ_REPLAY) $(FENCE_TESTS) $(B)/bin/holdfast-sim $(B)/test/ocf-sim
 
 .PHONY: state-schema bench-churn soak-san bench-san
-.PHONY: check-ansible soak-commands soak-postgres bench-postgres check-clean-install cmocka quick check-kernel check-vm check-vm-all check-setup check-sites soak-volume check build-tests coverage check-unit check-sim sim check-model check-fuzz fuzz check-net check-fence check-volume bench-fence bench-redfish bench-fence-race check-rest soak-rest bench-rest check-e2e check-all check-slow stress-manager stress-partitions stress-two-node stress-explain stress-simulate soak demo bench bench-outage bench-database bench-disk bench-volume bench-overload bench-false-failover bench-filter bench-scale bench-quorum bench-watch
+.PHONY: check-guides check-ansible soak-commands soak-postgres bench-postgres check-clean-install cmocka quick check-kernel check-vm check-vm-all check-setup check-sites soak-volume check build-tests coverage check-unit check-sim sim check-model check-fuzz fuzz check-net check-fence check-volume bench-fence bench-redfish bench-fence-race check-rest soak-rest bench-rest check-e2e check-all check-slow stress-manager stress-partitions stress-two-node stress-explain stress-simulate soak demo bench bench-outage bench-database bench-disk bench-volume bench-overload bench-false-failover bench-filter bench-scale bench-quorum bench-watch
 .SECONDARY:

@@ -14,7 +14,7 @@ from pathlib import Path
 import pexpect
 
 import loop_device
-from lib import BUILD, TOP, WAIT_TIMEOUT, build_helper, sh
+from lib import BUILD, TOP, WAIT_TIMEOUT, build_helper, report, sh
 from power import PoweredCluster
 
 ENVIRONMENT = {
@@ -42,7 +42,7 @@ class Terminal:
             env=ENVIRONMENT,
             encoding='utf-8',
             codec_errors='replace',
-            timeout=300,
+            timeout=150,
             dimensions=(50, 100),
         )
         self.output = ''
@@ -69,14 +69,16 @@ class Machines(PoweredCluster):
 
     def __init__(self, nodes=2):
         super().__init__(nodes=nodes)
-        self.disks = {}  # path on the nodes -> loop device
+        self.disks = {node: {} for node in self.names}  # path on the node -> loop device
         self.cgroup = f'{self.cgroups()[0]}/{self.prefix}machines'
 
     def add_disk(self, *paths):
         """Gives all nodes an empty shared disk that has these names. Call it before up()."""
-        image = f'{self.dir}/disk{len(self.disks)}'
+        image = f'{self.dir}/{os.path.basename(paths[0])}.disk'
         sh('truncate', '-s', '64M', image)
-        self.disks.update(dict.fromkeys(paths, loop_device.attach(image)))
+        # Each node needs its own device, because exclusive opens are kernel-wide.
+        for disks in self.disks.values():
+            disks.update(dict.fromkeys(paths, loop_device.attach(image)))
 
     def up(self, start=True):
         image = Path(self.dir, 'image')
@@ -101,7 +103,7 @@ class Machines(PoweredCluster):
     def start(self, node, programs=None):
         cgroup = f'{self.cgroup}/{node}-{len(self.processes)}'
         os.makedirs(cgroup)
-        disks = ' '.join(f'{path}={device}' for path, device in self.disks.items())
+        disks = ' '.join(f'{path}={device}' for path, device in self.disks[node].items())
         script = (
             f'echo $$ >{cgroup}/cgroup.procs && exec nsenter --net=/run/netns/{self.ns(node)} '
             'unshare --mount --pid --uts --ipc --cgroup --kill-child '
@@ -191,7 +193,7 @@ class Machines(PoweredCluster):
             self.run(
                 node,
                 'mkdir /dev/emulated; ln -s emulated/watchdog /dev/watchdog\n'
-                'systemd-run sh -c "sleep infinity | watchdog_device /dev/emulated"',
+                'systemd-run sh -c "sleep infinity | watchdog_device /dev/emulated >/dev/null"',
             )
             self.wait_for(node, 'test -e /dev/watchdog')
 
@@ -206,7 +208,9 @@ class Machines(PoweredCluster):
         if os.path.exists(self.cgroup):
             events = Path(self.cgroup, 'cgroup.events')
             self.wait('the nodes to exit', lambda: 'populated 0' in events.read_text())
+            usage = Path(self.cgroup, 'cpu.stat').read_text().split()[1]
+            report(f'the nodes used {int(usage) / 1e6:.1f} s of CPU time')
             for directory, _, _ in os.walk(self.cgroup, topdown=False):
                 os.rmdir(directory)
-        for device in set(self.disks.values()):
+        for device in {device for disks in self.disks.values() for device in disks.values()}:
             sh('losetup', '-d', device)

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Tests that connections survive the failover of a NAT firewall pair with Debian's conntrackd
-(holdfast-connections(7)).
+(docs/firewall.md).
 
 The client is on link 0 and the server on link 1. The firewalls never forward a packet back to its
 source network; otherwise the standby would forward packets for the floating IP and appear to answer
@@ -116,10 +116,10 @@ command = [ "{BIN}/holdfast-connections", "check" ]; }} )'''
         self.copy(node)
 
     def copy(self, node):
-        """Starts conntrackd with the configuration from the manual page, adapted to this
+        """Starts conntrackd with the configuration from the guide, adapted to this
         cluster."""
-        with open(f'{TOP}/docs/man/holdfast-connections.7', encoding='utf-8') as f:
-            text = 'Sync {' + f.read().partition('\nSync {')[2].partition('\n.EE')[0]
+        with open(f'{TOP}/docs/firewall.md', encoding='utf-8') as f:
+            text = 'Sync {' + f.read().partition('\nSync {')[2].partition('\n```')[0]
         here, there = self.address(node, 0), self.address(other_node(self, node), 0)
         outside = ''.join(f'\nIPv4_address {self.address(n, 1)}' for n in self.names)
         for old, new in (
@@ -134,7 +134,7 @@ command = [ "{BIN}/holdfast-connections", "check" ]; }} )'''
         with open(f'{self.dir}/{node}/conntrackd', 'w', encoding='ascii') as f:
             f.write(text)
         with contextlib.suppress(FileNotFoundError):
-            # Remove the stale lock file, as systemd does in the setup from the manual page.
+            # Remove the stale lock file, as systemd does in the setup from the guide.
             os.unlink(f'{self.dir}/{node}/conntrackd.lock')
         self.conntrackd_processes[node] = self.spawn(
             node, ['conntrackd', '-C', f'{self.dir}/{node}/conntrackd'], f'{node}.conntrackd'

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
  * Checks that holdfast.conf(5) documents exactly the keys of the key table, with their ranges and
- * defaults. Also checks that the examples in that page and in two section 7 pages load.
+ * defaults. Also checks that the examples in that page and in holdfast-two-nodes(7) load.
  */
 
 #include "lib/config/internal.h"
@@ -13,7 +13,6 @@
 
 #define PAGE	  "docs/man/holdfast.conf.5"
 #define TWO_NODES "docs/man/holdfast-two-nodes.7"
-#define FIREWALLS "docs/man/holdfast-connections.7"
 #define PAGE_SIZE (128 * 1024)
 
 static char *page;
@@ -228,13 +227,11 @@ static size_t load_examples(const char *path, const char *p, const char *first)
 
 TEST(manual_examples_load)
 {
-	char *two_nodes = read_page(TWO_NODES), *firewalls = read_page(FIREWALLS);
+	char *two_nodes = read_page(TWO_NODES);
 
 	assert_int_equal(load_examples(PAGE, strstr(page, "\n.SH QUORUM DISK\n"), ""), 7);
-	assert_int_equal(load_examples(TWO_NODES, two_nodes, "cluster = "), 2);
-	assert_int_equal(load_examples(FIREWALLS, firewalls, "cluster = "), 1);
+	assert_int_equal(load_examples(TWO_NODES, two_nodes, "cluster = "), 1);
 	free(two_nodes);
-	free(firewalls);
 }
 
 int main(void)

@@ -1,0 +1,416 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Follows the guides in docs/ as a reader would, and checks the results that they promise."""
+import re
+import shutil
+import sys
+
+import pytest
+
+from guide import Guide, read_blocks
+from lib import require_dependency
+from machines import CONFIG, Machines
+
+pytestmark = [pytest.mark.root, pytest.mark.slow]
+PAIR = next(read_blocks('configuration.md')).text
+TRIO = PAIR.replace(' arbiter = "10.0.0.254";', '').replace(
+    '"10.0.0.2" ]; }', '"10.0.0.2" ]; },\n    { name = "n3"; links = [ "10.0.0.3" ]; }'
+)
+CURL = 'curl --fail --silent --max-time 2'
+PING = 'ping -c 1 -W 1'
+
+
+@pytest.fixture
+def packages():
+    require_dependency('guides')
+
+
+@pytest.fixture
+def pair(use_cluster):
+    """The example cluster of configuration.md, with its group on n1."""
+    c = use_cluster(Machines()).up().create_cluster(PAIR)
+    place(c, 'web', 'n1')
+    return c
+
+
+def place(c, group, node):
+    if c.wait_group(node, group)['current'] != node:
+        c.run(node, f'holdfast group move {group} {node}')
+
+
+def starts(c, node):
+    """Returns how many group starts the node's event log has."""
+    count = len(c.events(node, 'group-online'))
+    assert count
+    return count
+
+
+def join(c, invitation, node, command):
+    """Runs `invitation` on n1, and enters its join code into `command` on the new node."""
+    inviter = c.terminal('n1', invitation)
+    code = inviter.expect(re.escape(command.strip()) + r'\s.*?code: (\S+)\s')[1]
+    joiner = c.terminal(node, command)
+    joiner.expect('(?i)code.*: ')
+    joiner.child.sendline(code)
+    for terminal in inviter, joiner:
+        assert terminal.finish() == 0, terminal.output
+
+
+def test_quick_start(use_cluster):
+    c = use_cluster(Machines()).up()
+    with Guide(c, 'quick-start.md') as guide:
+        join(c, guide.custom(), 'n2', guide.custom())
+        place(c, 'main', 'n1')
+        guide.through('Check the status')
+        c.die('n1')
+        assert 'n2' in guide.through('Test a failover')
+        c.boot('n1')
+        c.wait_healthy()
+        assert c.group('n1', 'main')['current'] == 'n2'
+    c.wait_group('n1', 'main', current=['n1'])
+
+
+def test_configuration_and_floating_ips(pair):
+    with Guide(pair, 'configuration.md') as guide:
+        guide.custom()
+        guide.through('Tune the failover time')
+        assert '"2s"' in pair.path('n2', CONFIG).read_text()
+    assert '"2s"' not in pair.path('n2', CONFIG).read_text()
+    with Guide(pair, 'floating-ips.md') as guide:
+        guide.step()
+        pair.wait_for('client', f'{PING} 10.0.0.101; {PING} fd00::100')
+        assert 'n1' in guide.through('Find the node that has a VIP')
+        pair.wait_for('client', f'{PING} 10.0.0.102')
+    pair.wait_for('client', f'{PING} 10.0.0.100')
+    pair.run('client', f'{PING} 10.0.0.102', status=1)
+
+
+def test_placement(pair):
+    with Guide(pair, 'placement.md'):
+        pass
+    pair.wait_healthy()
+    pair.die('n1')
+    for group in 'web', 'admin', 'mail':
+        pair.wait_group('n2', group, current=['n2'])
+    pair.boot('n1')
+    for group, node in ('web', 'n1'), ('admin', 'n1'), ('mail', 'n2'):
+        pair.wait_group('n2', group, current=[node])
+
+
+def test_health_checks(pair):
+    with Guide(pair, 'health-checks.md'):
+        pass
+    pair.wait_monitor('n1', 'web-check', 'Normal')
+    pair.run('n1', 'touch /run/web-disabled')
+    pair.wait_for('n2', 'journalctl -t web-changed | grep "web is now online on n2"')
+
+
+def test_load_balancer(packages, pair):
+    pair.ip('c', 'addr add 10.0.0.21/24 dev eth0', 'addr add 10.0.0.22/24 dev eth0')
+    backend = [sys.executable, '-m', 'http.server', '-d', f'{pair.dir}/image', '8080']
+    pair.spawn('c', backend, 'backend.log')
+    with Guide(pair, 'load-balancer.md') as guide:
+        guide.through('Configure the cluster')
+        pair.wait_healthy()
+        guide.through('Reload the proxy')
+        place(pair, 'web', 'n1')
+        pair.run('n1', 'systemctl freeze haproxy')
+        pair.wait_group('n2', 'web', current=['n2'])
+        pair.wait_for('client', f'{CURL} http://10.0.0.100/')
+        pair.run('n1', 'systemctl thaw haproxy')
+    pair.wait_healthy()
+    pair.die(pair.group('n1', 'web')['current'])
+    pair.wait_for('client', f'{CURL} --head http://10.0.0.100/ | grep nginx')
+
+
+IMPORT_IMAGE = '''
+dpkg-deb -x /var/cache/holdfast-test/guides/busybox-static_*.deb package
+install -D "$(find package -path '*bin/busybox')" image/busybox
+echo shop >image/index.html
+echo 'trap exit TERM; /busybox httpd -f -p 8080 & wait' >image/serve
+tar -C image -c . | podman import -c 'CMD ["/busybox","sh","/serve"]' - registry.example.com/shop:1
+# The nodes have no cgroup controllers, and may be unable to raise their resource limits.
+printf '[containers]\\npids_limit=0\\ndefault_ulimits=["nofile=1024:1024","nproc=1024:1024"]\\n' \\
+    >/etc/containers/containers.conf
+'''
+
+
+def enable_watchdogs(c, service_guide):
+    c.add_watchdogs()
+    commands = service_guide.custom()
+    for node in c.names:
+        c.run(node, commands)
+        c.wait_members(node, c.names)
+    c.wait_healthy()
+
+
+def test_service_and_container(packages, use_cluster):
+    c = use_cluster(Machines(3)).up().create_cluster(TRIO)
+    with Guide(c, 'service.md') as guide:
+        enable_watchdogs(c, guide)
+    request, identify = f'{CURL} http://10.0.0.101/', 'podman ps --quiet'
+    with Guide(c, 'container.md') as guide:
+        guide.through('Install Podman')
+        for node in 'n1', 'n2':
+            c.run(node, IMPORT_IMAGE)
+        guide.through('Configure the cluster')
+        owner = c.wait_group('n1', 'shop')['current']
+
+        # The monitor detects the dead port after a firewall reload (field case ui-18).
+        container = c.run(owner, identify)
+        c.run(owner, 'nft -f /etc/nftables.conf')
+        c.wait_for('client', request)
+        assert c.run(owner, identify) != container
+
+        # Without the monitor the port stays dead, although it accepts connections.
+        owner = c.wait_group('n1', 'shop')['current']
+        c.run(owner, 'holdfast monitor suspend shop-check; nft -f /etc/nftables.conf')
+        c.run('client', f': </dev/tcp/10.0.0.101/80; {request}', status=28)
+        guide.step()
+        c.wait_for('client', request)
+    c.wait_for('client', request)
+    c.run(owner, 'holdfast group move shop')
+    c.wait_for('client', request)
+    assert not c.run(owner, identify)
+
+    place(c, 'web', 'n1')
+    c.die('n1')
+    c.wait_for('client', f'{request}; {CURL} http://10.0.0.100:8080/')
+    c.wait_for('n2', 'test -e /run/web-active; test -e /run/example.state')
+
+
+def test_promotable_clones(packages, use_cluster):
+    c = use_cluster(Machines(3)).up().create_cluster(TRIO)
+    with Guide(c, 'service.md') as guide:
+        enable_watchdogs(c, guide)
+    for node in 'n1', 'n2':  # redis-tools may come from this machine, but /var does not.
+        c.run(node, '! id redis || install -d -o redis -g redis /var/{lib,log}/redis')
+    redis = 'timeout 5 redis-cli -h 10.0.0.101 -a CHANGE-ME'
+    with Guide(c, 'promotable-clones.md') as guide:
+        guide.through('Configuration')
+        c.wait_for('n1', f'{redis} set greeting hello | grep OK')
+        c.wait_healthy()
+    c.wait_for('n2', f'{redis} get greeting | grep hello')
+
+
+def test_shared_disk(use_cluster):
+    c = use_cluster(Machines())
+    c.add_disk('/dev/mapper/quorum', '/dev/holdfast/quorum')
+    c.add_disk('/dev/mapper/data')
+    c.up().create_cluster(PAIR)
+    enable_watchdogs(c, Guide(c, 'service.md'))
+    with Guide(c, 'shared-disk.md') as guide:
+        identifier = re.search(r'id = "(\w+)"', guide.through('Prepare the disks'))[1]
+        guide.substitute('0123456789abcdef', identifier)
+        guide.through('Configure the cluster')
+        c.wait_healthy()
+        place(c, 'web', 'n1')
+    c.run('n1', 'test ! -e /srv/data/test.txt')
+    c.die('n2')
+    c.wait_for('client', f'{CURL} http://10.0.0.100:8080/test.txt | grep hello')
+
+
+def test_firewall(use_cluster):
+    """The third machine is a server on the external network."""
+    c = use_cluster(Machines(3)).up().create_cluster(PAIR, ['n1', 'n2'])
+    c.ip('n3', 'addr add 192.0.2.1/24 dev eth1')
+    c.ip('c', 'route add 192.0.2.0/24 via 10.0.0.100')
+    c.spawn('n3', ['socat', 'TCP-LISTEN:7,fork', 'PIPE'], 'echo.log')
+    with Guide(c, 'firewall.md') as guide:
+        config = guide.custom()
+        swapped = re.sub(r'(?<=10\.0\.0\.)[12]', lambda m: str(3 - int(m[0])), config)
+        for node, text in ('n1', config), ('n2', swapped):
+            c.write(node, '/etc/conntrackd/conntrackd.conf', text)
+            # Otherwise the kernel would adopt the connection even without conntrackd.
+            c.run(node, 'sysctl net.netfilter.nf_conntrack_tcp_loose=0')
+        guide.through('Configure the cluster')
+        place(c, 'gateway', 'n1')
+        session = c.terminal('client', 'socat - TCP:192.0.2.1:7,retry=30 | sed -u s/^/echo:/')
+        session.child.sendline('before')
+        session.expect('echo:before')
+        c.wait_for('n2', 'conntrackd -e | grep "ESTABLISHED.*dport=7 "')
+    c.wait_group('n1', 'gateway', current=['n2'])
+    session.child.sendline('after')
+    session.expect('echo:after')
+
+
+def test_fencing(pair):
+    pair.bmc['n1'].start_redfish()
+    before = starts(pair, 'n1')
+    with Guide(pair, 'fencing.md') as guide:
+        guide.through('Store the BMC password')
+        for node in pair.names:
+            pair.run(node, 'cd /etc/holdfast; umask 77; echo secret | tee {bmc,hypervisor}.secret')
+        # ipmi_sim deviates from the specification when it opens a session.
+        for address in '"10.80.0.101";', '"10.80.0.102";':
+            line = f'{address} username = "admin"; '
+            guide.substitute(line + '}', line + 'workaround_flags = "opensesspriv"; }')
+        guide.through('IPMI')
+        pair.wait_healthy()
+        guide.step()
+        guide.substitute('sha256//PIN', re.search(r'ssl_pin=(\S+)', guide.output)[1])
+    assert pair.offs('n2') and not pair.offs('n1') and starts(pair, 'n1') == before
+    pair.wait_healthy()
+    pair.crash('n1')
+    pair.wait_group('n2', 'web', current=['n2'])
+    assert pair.offs('n1')
+
+
+FIREWALL = '''table inet filter {{ chain input {{
+type filter hook input priority 0; policy drop
+meta l4proto != udp ct state established accept
+{}}}; }}
+'''
+
+
+def test_second_link_and_network_changes(pair):
+    before = starts(pair, 'n1')
+    with Guide(pair, 'second-link.md') as guide:
+        guide.through('Add the link')
+        pair.cut('n1', 1)
+    assert starts(pair, 'n1') == before
+    pair.mend('n1', 1)
+    pair.wait_healthy()
+    pair.cut('n1', 0)
+    pair.wait_group('n1', 'web', current=['n2'])
+    pair.mend('n1', 0)
+    pair.ip('c', 'addr add 10.0.0.253/24 dev eth0')
+    with Guide(pair, 'network-changes.md') as guide:
+        rules = FIREWALL.format(guide.custom())
+        for node in pair.names:
+            pair.write(node, '/etc/nftables.conf', rules)
+            pair.run(node, 'nft -f /etc/nftables.conf')
+        pair.wait_healthy()
+        guide.through('Restart the network')
+        before = starts(pair, 'n2')
+        while guide.blocks:
+            pair.wait_healthy()
+            guide.step()
+    pair.wait_healthy()
+    assert starts(pair, 'n2') == before
+
+
+def test_ups(packages, pair):
+    # NUT shuts n2 down first, so a missing cluster stop would move the group to n1.
+    place(pair, 'web', 'n2')
+    pair.write('n1', '/etc/nut/ups.seq', 'ups.status: OL\nTIMER 1\n')
+    with Guide(pair, 'ups.md') as guide:
+        guide.substitute('usbhid-ups\nport = auto', 'dummy-ups\nport = ups.seq')
+    before = starts(pair, 'n1')
+    pair.run('n1', 'systemctl disable nut-monitor nut.target; systemctl mask nut-server')
+    pair.write('n1', '/etc/nut/ups.seq', 'ups.status: OB LB\nTIMER 1\n')
+    for node in 'n2', 'n1':
+        pair.wait_halted(node)
+    for node in pair.names:
+        pair.boot(node)
+    pair.wait_healthy()
+    pair.wait('exactly one more start', lambda: starts(pair, 'n1') == before + 1)
+
+
+def test_everyday_and_maintenance(pair):
+    with Guide(pair, 'everyday.md') as guide:
+        guide.through('Move a group (manual failover or switchover)')
+        assert pair.group('n1', 'web')['current'] == 'n2'
+
+    def reboot(command):
+        pair.terminal('n1', command).finish()
+        pair.wait_halted('n1')
+        pair.wait_group('n2', 'web', current=['n2'])
+        pair.boot('n1')
+        pair.wait_members('n1', pair.names)
+
+    place(pair, 'web', 'n1')
+    with Guide(pair, 'maintenance.md') as guide:
+        guide.step()
+        reboot('systemctl reboot')
+        pair.wait_for('n1', 'holdfast node list n1 | grep -i standby')
+        command = guide.custom()
+        pair.wait_healthy()
+        place(pair, 'web', 'n1')
+        reboot(command)
+        pair.wait_healthy()
+    pair.wait_healthy()
+
+
+def test_nodes(use_cluster):
+    c = use_cluster(Machines(3)).up().create_cluster(PAIR, ['n1', 'n2'])
+    before = starts(c, 'n1')
+    with Guide(c, 'nodes.md') as guide:
+        add, command = guide.custom(), guide.custom()
+        join(c, add, 'n3', command)
+        c.wait_healthy()
+        c.die('n3')
+        c.wait_members('n1', ['n1', 'n2'])
+        shutil.rmtree(f'{c.dir}/n3')
+        c.boot('n3')
+        join(c, guide.custom(), 'n3', command)
+        c.wait_healthy()
+    c.wait_members('n1', ['n1', 'n2'])
+    assert starts(c, 'n1') == before
+
+
+def test_monitoring(pair):
+    for node in pair.names:
+        pair.write(node, '/usr/bin/mail', '#!/bin/sh\n{ echo "$@"; cat; } | logger -t mail\n')
+        pair.run(node, 'chmod 755 /usr/bin/mail; id nagios || useradd nagios')
+    with Guide(pair, 'monitoring.md'):
+        pass
+    pair.die('n2')
+    pair.wait_for('n1', 'journalctl -t mail | grep -B9 "n2 is unreachable" | grep ops@')
+
+
+def test_access_upgrade_and_uninstall(pair):
+    before, key = starts(pair, 'n1'), pair.path('n1', '/etc/holdfast/key')
+    old_key = key.read_text().split()[-1]
+    for node in pair.names:
+        pair.run(node, 'for user in alice bob; do id $user || useradd $user; done')
+    pair.run(
+        'n1',
+        'cd /etc/holdfast; openssl req -x509 -newkey ed25519 -nodes -subj /CN=n1 '
+        '-keyout rest.key -out rest.crt',
+    )
+    with Guide(pair, 'access.md') as guide:
+        guide.through('Give a user read-only or operator access')
+        pair.run('n1', 'runuser -u alice holdfast status; runuser -u bob holdfast timeouts reset')
+        pair.run('n1', 'runuser -u alice holdfast group stop web', status=77)
+        guide.step()
+        shutil.copy(key, pair.path('n2', '/etc/holdfast/key'))
+    assert old_key not in key.read_text()
+    pair.wait_for('n1', f'{CURL} --cacert /etc/holdfast/rest.crt https://n1:29009/healthz')
+    pair.wait_healthy()
+    with Guide(pair, 'upgrade.md') as guide:
+        guide.through('Upgrade Holdfast')
+        assert starts(pair, 'n1') == before
+    pair.wait_group('n1', 'web', current=['n2'])
+    pair.wait_healthy()
+    with Guide(pair, 'uninstall.md'):
+        pass
+    pair.run('client', f'{PING} 10.0.0.100', status=1)
+    pair.run('n2', 'ip address add 10.0.0.100/24 dev eth0')
+    pair.wait_for('client', f'{PING} 10.0.0.100')
+
+
+def test_troubleshooting(pair):
+    with Guide(pair, 'troubleshooting.md') as guide:
+        guide.through('A node is unreachable or does not join')
+        pair.cut('c')
+        pair.die('n2')
+        pair.wait_for('n1', 'holdfast status', status=2)
+    pair.wait_group('n1', 'web', current=['n1'])
+
+
+def test_backup_report_and_web_ui(pair):
+    with Guide(pair, 'web-ui.md'), Guide(pair, 'report.md'):
+        pass
+    pair.wait_for('client', f'{CURL} --insecure https://10.0.0.1:29009/ | grep -i holdfast')
+    assert 'n2/' in pair.run('n1', 'tar -tf holdfast-report.tar.gz')
+    with Guide(pair, 'backup.md') as guide:
+        guide.through('Create a backup')
+        archive = '/root/holdfast-backup.tar.gz'
+        saved = shutil.copy(pair.path('n1', archive), pair.dir)
+        for node in pair.names:
+            pair.die(node)
+            shutil.rmtree(f'{pair.dir}/{node}')
+            pair.boot(node)
+            shutil.copy(saved, pair.path(node, archive))
+    pair.wait_healthy()
+    pair.wait_for('client', f'{PING} 10.0.0.100')

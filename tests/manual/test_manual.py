@@ -1,0 +1,107 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Checks that the manual is complete, names real commands, and finds the usual terms."""
+import functools
+import json
+import re
+from pathlib import Path
+
+import pytest
+
+from guide import read_blocks
+from lib import BIN, TOP, require_dependency, sh
+
+DOCS = Path(TOP, 'docs')
+PAGES = sorted(DOCS.glob('*.md'))
+# Each term must lead to the page within the first three results.
+SEARCHES = {
+    'floating-ips': ['VIP', 'virtual IP', 'IPv6', 'AWS'],
+    'load-balancer': ['haproxy', 'nginx', 'reverse proxy'],
+    'container': ['podman', 'docker'],
+    'service': ['watchdog', 'cron', 'init script'],
+    'shared-disk': ['SBD', 'shared disk'],
+    'firewall': ['conntrackd', 'NAT'],
+    'fencing': ['STONITH', 'iDRAC', 'iLO', 'IPMI', 'PDU', 'Proxmox', 'VMware'],
+    'placement': ['failback', 'nopreempt', 'colocation', 'anti-affinity', 'preferred node'],
+    'health-checks': ['health check', 'track_script', 'notify_master'],
+    'second-link': ['redundant ring', 'second link'],
+    'ups': ['UPS', 'NUT'],
+    'everyday': ['manual failover', 'cleanup', 'logs', 'restart service'],
+    'maintenance': ['drain', 'maintenance mode', 'reboot', 'kernel update'],
+    'nodes': ['add node', 'replace node', 'hostname'],
+    'network-changes': ['ports', 'change IP address'],
+    'monitoring': ['Nagios', 'Prometheus', 'email', 'syslog'],
+    'access': ['rotate key', 'read-only user', 'TLS certificate'],
+    'upgrade': ['upgrade', 'rollback', 'downgrade'],
+    'uninstall': ['uninstall'],
+    'troubleshooting': ['force quorum', 'flapping', 'duplicate IP'],
+}
+
+
+def test_index_lists_every_page():
+    index = (DOCS / 'README.md').read_text()
+    pages = {str(page.relative_to(DOCS)) for page in [*PAGES, *DOCS.glob('man/*.[1-8]')]}
+    assert {page for page in pages if f']({page})' not in index} == {'README.md'}
+
+
+def test_marked_guides_are_run():
+    tests = ''.join(path.read_text() for path in Path(TOP, 'tests/e2e').glob('test_*.py'))
+    for page in PAGES:
+        blocks = list(read_blocks(page.name))
+        if any(block.action not in ('none', 'skip') for block in blocks):
+            assert f"'{page.name}'" in tests, f'no test runs {page.name}'
+            unmarked = [b.line for b in blocks if b.action == 'none' and b.language == 'sh']
+            assert not unmarked, f'{page.name} has commands without a test directive'
+
+
+@functools.cache
+def help_text(*words):
+    result = sh(f'{BIN}/holdfast', *words, '--help', check=False)
+    return '' if result.returncode else result.stdout
+
+
+def test_commands_and_options_exist():
+    """Covers the commands that no guide test runs, including those in running text."""
+    assert not help_text('group', 'teleport')
+    unknown = []
+    for page in PAGES:
+        pattern = r'(?m)(?:^ *|`)holdfast ([a-z]+(?: [a-z]+\b)?)([^`#|&;\n]*)'
+        for command, rest in re.findall(pattern, page.read_text()):
+            options = re.findall(r'--[a-z-]+', help_text(*command.split()))
+            if not options or set(re.findall(r'--[a-z-]+', rest)) - set(options):
+                unknown.append(f'{page.name}: holdfast {command}{rest}')
+    assert not unknown, '\n'.join(unknown)
+
+
+@pytest.fixture(scope='module')
+def site(tmp_path_factory):
+    require_dependency('docs')
+    directory = tmp_path_factory.mktemp('site')
+    sh('/usr/bin/python3', '-B', '-m', 'mkdocs', 'build', '-s', '-d', str(directory), cwd=TOP)
+    return directory
+
+
+@pytest.mark.slow
+@pytest.mark.group('site')
+def test_site_is_self_contained(site):
+    pages = {p: p.read_text() for p in site.rglob('*.html') if p.name != '404.html'}
+    assert 'detection_time' in pages[site / 'man/holdfast.conf.5.html']
+    for path, html in pages.items():
+        assert not re.search(r'<(script|link|img)[^>]*(src|href)="(https?:)?//', html), path
+        for name, anchor in set(re.findall(r'<a [^>]*href="([^":#]*)#([^"]+)"', html)):
+            target = (path.parent / name).resolve() if name else path
+            found = f'id="{anchor}"' in pages[target]
+            assert found, f'{path}: broken link to {name}#{anchor}'
+
+
+@pytest.mark.slow
+@pytest.mark.group('site')
+def test_search_finds_usual_terms(site):
+    require_dependency('page')
+    expected = {term: page for page, terms in SEARCHES.items() for term in terms}
+    results = json.loads(sh('node', f'{TOP}/tests/manual/search.mjs', str(site), *expected).stdout)
+    misses = {
+        term: results[term][:3]
+        for term, page in expected.items()
+        if not any(link.startswith(f'{page}.html') for link in results[term][:3])
+    }
+    assert not misses, json.dumps(misses, indent=1)
