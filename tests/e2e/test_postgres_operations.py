@@ -190,6 +190,14 @@ def test_postgres_archive_backlog(use_cluster):
     c.boot('n2')
     wait_archived(c, c.settle())
     wait_no_reason(c, 'archiv')
+    # The primary restarts in place, and a status file has not survived.
+    sh('touch', outage)
+    unmarked = complete_segments(c, 2)[1]
+    os.unlink(f'{c.data("n1")}/pg_wal/archive_status/{unmarked}.ready')
+    os.kill(c.postmaster('n1'), signal.SIGQUIT)
+    c.wait('a new timeline', lambda: complete_segments(c, 1)[0][:8] > unmarked[:8])
+    os.unlink(outage)
+    wait_archived(c, c.settle())
     numbers = {int(name[16:], 16) for name in os.listdir(archive) if len(name) == 24}
     check(len(numbers) == max(numbers) - min(numbers) + 1, f'a gap in {sorted(numbers)}')
 

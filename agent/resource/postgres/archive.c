@@ -391,6 +391,24 @@ static int adopt_file(const struct pgdata *data, const char *name)
 	return rename(copy, wal) == 0 ? file_sync_parent_dir(wal) : pg_files_copy(copy, wal);
 }
 
+/* PostgreSQL does not sync its .ready files, so a power cut can remove the newest ones. */
+static int restore_lost_status_files(const struct pgdata *data, struct wal_segment end,
+				     uint64_t size)
+{
+	char name[WAL_NAME_SIZE];
+	int r = 0;
+
+	while (r >= 0 && end.lsn >= size) {
+		end.lsn -= size;
+		pg_files_format_segment(end, size, name);
+		if (!pg_files_exist(WAL_FILE(data, name)))
+			break;
+		if (!is_unarchived(data, name) && !pg_files_exist(STATUS_FILE(data, name, "done")))
+			r = pg_files_store(STATUS_FILE(data, name, "held"), "", 0);
+	}
+	return r;
+}
+
 /* Adopts the files that were waiting at the recorded position, and those completed since. */
 static int adopt_files(const struct pgdata *data, const struct archive_backlog *b,
 		       const struct wal_history *h)
@@ -412,6 +430,8 @@ static int adopt_files(const struct pgdata *data, const struct archive_backlog *
 			r = adopt_file(data, PG_PATH("%08" PRIX32 ".history", t));
 	s = (struct wal_segment){b->timeline,
 				 (b->own || end < b->lsn ? end : b->lsn) / size * size};
+	if (r >= 0 && b->own)
+		r = restore_lost_status_files(data, s, size);
 	if (s.lsn + ADOPT_SEGMENTS_MAX * size < h->start_lsn)
 		s.lsn = (h->start_lsn / size - ADOPT_SEGMENTS_MAX) * size;
 	for (; r >= 0 && s.lsn + size <= h->start_lsn; s.lsn += size) {

@@ -52,6 +52,7 @@ enum {
 /* These override any defaults that the administrator has set for all sessions. */
 static const char options[] =
 	"-c search_path=pg_catalog -c log_statement=none -c log_min_duration_statement=-1 "
+	"-c plan_cache_mode=force_generic_plan -c jit=off "
 	"-c statement_timeout=0 -c default_transaction_read_only=off "
 	"-c default_transaction_isolation=read\\ committed";
 
@@ -90,6 +91,7 @@ static void close_connection(struct prober *prober)
 {
 	PQfinish(prober->conn);
 	prober->conn = NULL;
+	prober->answered = prober->prepared = false;
 	prober->pending_since = HA_TIME_NEVER;
 	prober->wait = (struct pollfd){.fd = -1};
 }
@@ -115,7 +117,7 @@ static void record_refusal(struct prober *prober)
 		(void)snprintf(prober->refusal, sizeof prober->refusal,
 			       "PostgreSQL refuses connections: %.*s", (int)strcspn(text, "\n"),
 			       text);
-	/* the encoding is unknown, and it may be truncated */
+	/* Keep only ASCII, because the encoding is unknown and a character may have been cut. */
 	for (char *at = prober->refusal; *at; at++)
 		*at = (char)(*at & 0x80 ? '?' : *at);
 }
@@ -143,6 +145,11 @@ static bool send_probe_query(struct prober *prober, const struct postgres_direct
 				      directive->peers[i].name);
 	prober->pending_since = clock_boottime();
 	set_poll_events(prober, POLLIN);
+	if (prober->prepared)
+		return PQsendQueryPrepared(prober->conn, "probe", 1, values, NULL, NULL, 0);
+	/* Planning costs more than running the query, but must not delay the first answer. */
+	if (prober->answered)
+		return PQsendPrepare(prober->conn, "probe", probe_query, 1, NULL);
 	return PQsendQueryParams(prober->conn, probe_query, 1, NULL, values, NULL, NULL, 0);
 }
 
@@ -200,7 +207,9 @@ static bool read_probe_result(struct prober *prober)
 			prober->wait.fd = -1;
 			break;
 		}
+		prober->prepared |= PQresultStatus(result) == PGRES_COMMAND_OK;
 		if (PQntuples(result) == 1 && PQnfields(result) == COLUMNS) {
+			prober->answered = true;
 			prober->last = (struct pg_probe){
 				.sent_at = prober->pending_since,
 				.standby = get_bool_column(result, STANDBY),

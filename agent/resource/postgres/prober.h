@@ -36,6 +36,7 @@ struct prober {
 	ha_time refused_since; /* the first rejection; ZERO: none */
 	PGconn *conn;
 	bool connecting;
+	bool answered, prepared; /* The query has run, and has been prepared, on this connection. */
 };
 
 /* Call this when the server starts or has exited. */

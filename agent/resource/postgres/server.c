@@ -165,6 +165,9 @@ static char *append_operational_settings(const char *base, const struct pg_insta
 		(void)fputs("sync_replication_slots = on\nhot_standby_feedback = on\n", out);
 	if (settings->failover_slots && settings->promoted)
 		print_synchronized_slots(out, directive, settings->rule);
+	/* Zeroing the first segment of the new timeline would delay the first acknowledgement. */
+	if (settings->just_demoted)
+		(void)fputs("wal_init_zero = off\n", out);
 	if (settings->hold_wal)
 		(void)fputs("wal_keep_size = 100TB\n", out);
 	if (settings->pause_archiving)
@@ -385,7 +388,7 @@ int pg_server_ensure_certificate(struct pg_server *server, const struct pg_insta
 static int exec_postmaster(int, char **argv)
 {
 	(void)prctl(PR_SET_PDEATHSIG, SIGQUIT);
-	/* its children reset their OOM score */
+	/* The backends must not inherit the supervisor's protection from the OOM killer. */
 	(void)setenv("PG_OOM_ADJUST_FILE", "/proc/self/oom_score_adj", 1);
 	(void)execv(argv[0], argv);
 	perror(argv[0]);
@@ -568,7 +571,8 @@ int pg_server_adjust_admin_files(struct pg_server *server, const struct pg_insta
 	pg_server_query_setting(instance, "hba_file", server->hba);
 	hba = rewrite_config_file(server->hba, instance, directive, add_hba_entries);
 	server->hba_at = get_file_ctime(server->hba);
-	server->hba_at -= server->hba_at >= time(NULL); /* it may change again within this second */
+	/* Another edit within the same second would have the same time, so check again later. */
+	server->hba_at -= server->hba_at >= time(NULL);
 	(void)snprintf(path, sizeof path, "%s/postgresql.auto.conf", instance->data.path);
 	auto_conf = rewrite_config_file(path, instance, directive, drop_managed_settings);
 	pg_server_find_config_file(instance, path);

@@ -32,6 +32,7 @@ struct server_settings {
 	bool use_slot;	     /* The primary has a replication slot for this node (U42). */
 	bool failover_slots; /* There are logical slots to synchronize (U43). */
 	bool promoted;
+	bool just_demoted;     /* The new primary's commits are waiting for this standby (U46). */
 	bool hold_wal;	       /* No WAL may be removed (U40). */
 	bool pause_archiving;  /* The next primary will archive the remaining WAL (U46). */
 	bool restore_unlogged; /* The files of unlogged tables were saved (U47). */

@@ -30,7 +30,7 @@
 #define CLIENTS_MAX  4
 #define FAST_POLL_US (10 * USEC_PER_MSEC) /* poll interval while a change is expected */
 #define SLOW_POLL_US (100 * USEC_PER_MSEC)
-/* how long after one change the next is expected */
+/* how long the fast poll interval is used after a change */
 #define FAST_POLL_WINDOW_US (3 * USEC_PER_SEC)
 /* a server that does not reply for this long is hung */
 #define HUNG_SERVER_US	(30 * USEC_PER_SEC)
@@ -75,7 +75,9 @@ struct supervisor {
 
 	struct retry starts, jobs, sync_jobs, files;
 	enum pg_job_kind failed_job; /* the job whose error is in `jobs` */
+	bool certificate_checked; /* The next start need not check the TLS settings again. */
 	/* Standby only. */
+	ha_time demoted_at;
 	char source[INET6_ADDRSTRLEN]; /* address that it streams from; "": none */
 	ha_time streamed_at;	       /* when it was last told to stream, or seen streaming */
 	ha_time no_stream_at;	       /* when it was last seen without a stream */
@@ -189,6 +191,9 @@ static bool write_server_config(struct supervisor *k)
 		.use_slot = k->job.result->has_slot,
 		.failover_slots = k->maintenance.flags->failover_slots,
 		.promoted = k->role == ROLE_PRIMARY,
+		.just_demoted =
+			k->role == ROLE_STANDBY &&
+			ha_time_since(clock_boottime(), k->demoted_at) < FAST_POLL_WINDOW_US,
 		.hold_wal = k->maintenance.flags->hold_wal,
 		.pause_archiving =
 			k->shutdown_at.us && k->directive.stays_online && k->primary.in_sync,
@@ -232,7 +237,10 @@ static void start_server_if_due(struct supervisor *k)
 	pg_rebuild_remember_wal_directory(k->data);
 	if (!check_write_result(k, pgdata_create_standby_signal(k->data),
 				"to its data directory") ||
-	    !check_write_result(k, pg_server_ensure_certificate(&k->server, k->instance),
+	    !check_write_result(k,
+				k->certificate_checked
+					? 0
+					: pg_server_ensure_certificate(&k->server, k->instance),
 				"a certificate with openssl") ||
 	    !write_server_config(k))
 		return;
@@ -241,11 +249,12 @@ static void start_server_if_due(struct supervisor *k)
 	if (!k->check_wal_at.us)
 		k->check_wal_at = ha_time_add(k->changed_at, CHECK_WAL_US);
 	pg_server_start(&k->server, k->instance);
+	k->certificate_checked = false;
 	if (!is_server_running(k))
 		schedule_retry(&k->starts, k->server.process.result.text);
 }
 
-/* Processes that the server has left would keep the next one from starting. */
+/* Orphaned backends would keep the next server from starting. */
 static void kill_remaining_children(struct supervisor *k)
 {
 	pg_job_cancel(&k->job);
@@ -303,12 +312,15 @@ static void on_server_exit(struct supervisor *k)
 	k->replicas_equal = false;
 	k->position = k->caught_up_at = (struct log_position){0};
 	k->following = false;
+	k->certificate_checked &= k->shutdown_at.us != 0;
+	if (k->shutdown_at.us)
+		k->demoted_at = clock_boottime();
 	k->shutdown_at = HA_TIME_ZERO;
 	k->start_failed = !requested && !answered;
 	if (k->role != ROLE_STANDBY)
 		(void)check_write_result(k, pgdata_create_standby_signal(k->data),
 					 "to its data directory");
-	/* this is how holdfastd notices */
+	/* holdfastd learns of a primary's failure from the exit of the supervisor. */
 	k->exiting |= k->role == ROLE_PRIMARY && k->command != COMMAND_DEMOTE;
 	(void)snprintf(errmsg, sizeof errmsg, "PostgreSQL exited. See: journalctl -t holdfast-%s",
 		       k->instance->name);
@@ -519,7 +531,7 @@ static void advance_standby(struct supervisor *k)
 	}
 	if (k->job.kind == JOB_REWIND || k->job.kind == JOB_BASEBACKUP) {
 		if (!k->directive.peer_is_member)
-			pg_job_cancel(&k->job); /* it would wait for a dead node */
+			pg_job_cancel(&k->job); /* The job would wait for a dead node. */
 		return;
 	}
 	if (probe->sent_at.us && !probe->standby) {
@@ -530,7 +542,7 @@ static void advance_standby(struct supervisor *k)
 	}
 	if (k->data->record.state >= DATA_REWOUND)
 		start_server_if_due(k);
-	/* it accepts connections, so it is consistent */
+	/* PostgreSQL accepts connections only after it has reached a consistent state. */
 	if (probe->sent_at.us && !is_data_consistent(k))
 		(void)save_data_state(k, DATA_CONSISTENT);
 	check_wal_stream(k);
@@ -732,6 +744,7 @@ static bool prepare_shutdown(struct supervisor *k)
 	if (!k->shutdown_at.us) {
 		k->shutdown_at = ha_time_add(clock_boottime(), SWITCHOVER_PREPARE_US);
 		pg_job_cancel(&k->job);
+		k->certificate_checked = pg_server_ensure_certificate(&k->server, k->instance) >= 0;
 		(void)write_server_config(k);
 		pg_job_start(&k->job, JOB_PREPARE_SHUTDOWN, k->instance, &k->directive,
 			     &k->prober.last);

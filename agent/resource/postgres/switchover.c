@@ -38,9 +38,9 @@ int pg_switchover_prepare_primary(PGconn *conn)
 {
 	(void)pg_query_run(conn, "SET application_name = '" APPLICATION "'", NULL);
 	(void)pg_query_run(conn, "CHECKPOINT", NULL);
+	wait_for_replay_and_archiver(conn);
 	/* After the promotion, each standby streams the current segment from its beginning. */
 	(void)pg_query_run(conn, "SELECT pg_switch_wal()", NULL);
-	wait_for_replay_and_archiver(conn);
 	/* The second checkpoint writes the pages that were changed in the meantime. */
 	(void)pg_query_run(conn, "CHECKPOINT", NULL);
 	/* A shutdown waits until each WAL receiver has confirmed the last record. */
