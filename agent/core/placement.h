@@ -118,6 +118,8 @@ bool config_pause_is_active(const struct core *c, uint16_t group);
 
 /* ---- agent/core/placement/select_node.c: selecting the best node for a group ---- */
 uint8_t placement_select_node(const struct core *c, uint16_t group);
+/* Whether a start should wait, for a limited time, for the last primary's first report (U47). */
+bool placement_awaits_last_primary(struct core *c, uint16_t group);
 /* Returns a fully eligible node that precedes the owner in the group's list, or NODE_NONE (G9). */
 uint8_t placement_find_failback_node(const struct core *c, uint16_t group);
 /*

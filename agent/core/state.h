@@ -388,6 +388,7 @@ struct group {
 	uint8_t last_owner; /* the owner before the group was unassigned, or NODE_NONE */
 	uint8_t may_run_on;
 	uint8_t no_target_attempt;
+	ha_time last_primary_due; /* end of the wait for its last primary (U47); ZERO: none began */
 	bool conflict;
 	/* The group is stopped except for an unmanaged resource that was found here (G22). */
 	bool stopping_misplaced;

@@ -273,6 +273,9 @@ class Databases(Cluster):
         self.kill_all_processes()
         for path in self.disks:
             sh('umount', '--lazy', path)
+            # This also removes the copies of the mount in the namespaces of concurrent tests.
+            with contextlib.suppress(OSError):
+                os.rmdir(path)
         super().close()
 
 

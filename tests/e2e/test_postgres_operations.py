@@ -287,8 +287,15 @@ def test_postgres_unlogged_tables(use_cluster):
     c.wait('an event', lambda: 'unlogged tables were emptied' in c.cli('n3', 'events').stdout)
     c.ask(fill)
     c.cli('n3', 'group', 'stop', 'db', '--wait')
-    c.wait('both to stop', lambda: not any(c.find_processes(n, 'postgres') for n in c.PAIR))
-    c.cli('n3', 'group', 'start', 'db', '--wait')
+    c.wait(
+        'both supervisors to exit',
+        lambda: not any(c.find_processes(n, 'holdfast-keeper') for n in c.PAIR),
+    )
+    # The last primary is slower to start than the standby.
+    c.send('n2', 'holdfast-exec', signal.SIGSTOP)
+    c.cli('n3', 'group', 'start', 'db')
+    c.wait('n1 to start', lambda: c.find_processes('n1', 'postgres'))
+    c.send('n2', 'holdfast-exec', signal.SIGCONT)
     c.ask(fill)
     check(c.ask(count) == ['4000'], 'the restart has emptied or damaged the table')
     switch(c)

@@ -593,6 +593,8 @@ static bool assign_group_to_best_node(struct core *c, uint16_t group, const stru
 		log_no_eligible_node(c, group);
 		return false;
 	}
+	if (placement_awaits_last_primary(c, group))
+		return false;
 	if (may_run_unmanaged_elsewhere(s, owner))
 		return !s->probing && announce_next_owner(c, group, owner);
 	/*
@@ -602,6 +604,7 @@ static bool assign_group_to_best_node(struct core *c, uint16_t group, const stru
 	if (!address_probe_allows_start(c, group))
 		return false;
 	c->groups.entries[group].no_target_attempt = 0;
+	c->groups.entries[group].last_primary_due = HA_TIME_ZERO;
 	/*
 	 * Only failures of the group count towards its failover limit. The loss of a node does not
 	 * (G10).

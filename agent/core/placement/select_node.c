@@ -59,20 +59,41 @@ static bool runs_unmanaged_on(const struct core *c, uint16_t group, unsigned int
 	       !placement_has_unmet_prereq(c, group, node);
 }
 
+#define LAST_PRIMARY_WAIT_US (10 * USEC_PER_SEC)
+
 /*
- * Returns whether a stopped group is being started and `node` was the last primary of its database.
- * Only that node has the contents of unlogged tables (U47).
+ * If the group is being started after a planned stop, returns the last primary of its database, and
+ * otherwise NODE_NONE. Only that node has the contents of unlogged tables (U47).
  */
-static bool was_primary_before_stop(const struct core *c, uint16_t group, unsigned int node)
+static uint8_t find_primary_before_stop(const struct core *c, uint16_t group)
 {
 	const struct group_desired *record = &c->desired.groups[group];
 
-	for (uint8_t v = 0;
-	     record->cause == CAUSE_ADMIN && record->owner == NODE_NONE && v < c->cfg.n_volumes;
-	     v++)
+	if (record->owner != NODE_NONE || record->target != NODE_NONE ||
+	    (record->cause != CAUSE_ADMIN && record->cause != CAUSE_LEAVE &&
+	     record->cause != CAUSE_NONE))
+		return NODE_NONE;
+	for (uint8_t v = 0; v < c->cfg.n_volumes; v++)
 		if (c->cfg.volumes[v].database && c->cfg.volumes[v].resource != UINT16_MAX &&
 		    c->cfg.resources[c->cfg.volumes[v].resource].group == group)
-			return c->desired.volumes[v].last_owner == node;
+			return c->desired.volumes[v].last_owner;
+	return NODE_NONE;
+}
+
+bool placement_awaits_last_primary(struct core *c, uint16_t group)
+{
+	ha_time *until = &c->groups.entries[group].last_primary_due;
+	uint8_t node = find_primary_before_stop(c, group);
+
+	if (node != NODE_NONE && node_mask_has(local_hb(c)->installed.members, node) &&
+	    !node_is_leaving(c, node) && replicas_unreported_on(c, group, node)) {
+		if (!until->us)
+			*until = ha_time_add(c->now, LAST_PRIMARY_WAIT_US);
+		if (ha_time_reached(*until, c->now))
+			return false;
+		c->placement.deadline = ha_time_min(c->placement.deadline, *until);
+		return true;
+	}
 	return false;
 }
 
@@ -101,7 +122,7 @@ uint8_t placement_select_node(const struct core *c, uint16_t group)
 				 (runs_unmanaged_on(c, group, n) ? 0 : RANK_RANGE) +
 				 (colocation_set_stays_elsewhere(c, group, n) ? 2 * RANK_RANGE : 0);
 
-		r = 2 * r + !(ran || was_primary_before_stop(c, group, n));
+		r = 2 * r + !(ran || n == find_primary_before_stop(c, group));
 
 		if (!node_mask_has(nodes, n) || !placement_is_eligible(c, group, n))
 			continue;

@@ -74,11 +74,12 @@ static void check_replay_lag(void)
 	static uint64_t history[LAGGING_PASSES];
 	uint64_t *received = &history[pass.number % LAGGING_PASSES];
 	/* A startup process that waits for more WAL has only part of the next record. */
-	uint64_t replayed = pg_query_number(
-		pass.local,
-		"SELECT pg_last_wal_replay_lsn() - '0/0' FROM pg_stat_activity "
-		"WHERE backend_type = 'startup' AND wait_event IS DISTINCT FROM 'RecoveryWalStream'",
-		NULL);
+	uint64_t replayed =
+		pg_query_number(pass.local,
+				"SELECT pg_last_wal_replay_lsn() - '0/0' FROM pg_stat_activity "
+				"WHERE backend_type = 'startup' "
+				"AND wait_event IS DISTINCT FROM 'RecoveryWalStream'",
+				NULL);
 
 	if (replayed && replayed < *received)
 		pg_warning_set(

@@ -178,7 +178,6 @@ void pg_unlogged_finish_restore(const struct pg_instance *instance, PGconn *conn
 	}
 	for (int i = 0; i < PQntuples(databases); i++)
 		if (!rebuild_gist_indexes(conn, PQgetvalue(databases, i, 0)))
-			pg_log_action(
-				"unlogged tables were kept, but any GiST index on them in %s needs REINDEX",
-				PQgetvalue(databases, i, 0));
+			pg_log_action("run REINDEX on any unlogged GiST index in database %s",
+				      PQgetvalue(databases, i, 0));
 }
