@@ -14,6 +14,7 @@ import pytest
 
 import ledger
 from lib import VIP, Failure, require_dependency
+from machines import Machines
 from postgres_cluster import Databases
 
 pytestmark = pytest.mark.root
@@ -147,6 +148,23 @@ def test_postgres_create_undoes_failure(use_cluster, fault):
     c.ask('ALTER SYSTEM RESET ALL', 'n1')
     c.create()
     assert c.ask('TABLE origin') == ['n1']
+
+
+@pytest.mark.slow
+def test_postgres_undo_returns_server_to_systemd(use_cluster):
+    require_dependency('databases')
+    nodes = ', '.join(f'{{ name = "n{i}"; links = [ "10.0.0.{i}" ]; }}' for i in (1, 2, 3))
+    c = use_cluster(Machines(3)).up()
+    c.create_cluster(f'cluster = {{ name = "test"; }};\nnodes = ( {nodes} );\n')
+    version = max(os.listdir('/usr/lib/postgresql'))
+    for node in Databases.PAIR:
+        c.run(node, 'install -d -o postgres -g postgres /{etc,var/lib,var/log}/postgresql')
+        c.run(node, f'pg_createcluster --start {version} main -- --no-sync')
+    c.run_in('n1', 'nft', BLOCK_PORT.replace('10.90.', '10.0.') + 'reject with tcp reset')
+    create = 'holdfast postgres create --address 10.0.0.100/24 --standby n2 --timeout 8s'
+    assert 'previous state is restored' in c.run('n1', create, status=1)
+    c.run('n1', f'systemctl is-active postgresql@{version}-main')
+    c.run('n1', 'cd /; runuser -u postgres -- psql -c "CREATE TABLE writable ()"')
 
 
 @pytest.mark.slow
