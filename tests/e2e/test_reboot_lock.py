@@ -109,5 +109,5 @@ def check_lock_release(c):
     c.wait('nobody to have it', lambda: not lock_holders(c, 'n1'))
     output = c.cli('n1', 'may', 'reboot', check=False).stdout
     # The reboot is still denied, because it would leave only one node.
-    check('n2 holds the reboot lock' not in output and 'must stay up' in output, output)
+    check('n2 holds the reboot lock' not in output and 'will stop' in output, output)
     return output.strip().replace('\n', ': ')
