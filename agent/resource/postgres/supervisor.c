@@ -670,6 +670,8 @@ static void advance_primary(struct supervisor *k)
 		return;
 	}
 	update_commit_rule(k);
+	if (p->has_report)
+		k->promoted_at = (struct log_position){0}; /* Its timeline is in use now (U28). */
 	if (!is_commit_rule_loaded(k) &&
 	    ha_time_since(clock_boottime(), k->changed_at) >= REPORT_AFTER_US) {
 		k->prepared = false; /* ALTER SYSTEM may have overridden our setting */
