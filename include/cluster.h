@@ -220,7 +220,7 @@ struct volume_desired {
 	uint64_t report_seq;
 	uint64_t lost_s; /* Unix time at which a replica was last dropped, for display; 0: never */
 	bool force; /* An administrator has allowed the use of an inconsistent replica (U12). */
-	/* Databases only: changes when an administrator chooses a replica, which may go back in time. */
+	/* Databases only: changes when an administrator chooses a replica (U30). */
 	uint64_t history;
 	/*
  * Databases only: a recent position that a write quorum has stored (U30). It advances without a new

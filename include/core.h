@@ -150,7 +150,9 @@ struct replica_directive {
 	uint8_t volume;
 	/*
 	 * Writes need not wait for the other replicas. Ignored if there is a report newer than
-	 * `report_seq`. For a database: the cluster has stored the report, so its commit rule may be relaxed. */
+	 * `report_seq`. For a database: the cluster has stored the report, so its commit rule may
+	 * be relaxed.
+	 */
 	bool resume_io;
 	/* This node is leaving, so disconnect peers gracefully instead of by force. */
 	bool leaving;

@@ -482,7 +482,7 @@ struct local_replica {
 	/* Databases only (agent/core/replica/database.c). */
 	ha_time primary_until;	 /* when the replica was last the primary */
 	ha_time comparing_since; /* since when it waits for the other replicas' positions */
-	ha_time position_due; /* when a replica without a position counts as failed; ZERO: no limit */
+	ha_time position_due;	 /* when a missing position counts as a failure; ZERO: never */
 	bool behind_logged;
 	bool comparing;	  /* `comparing_since` is valid. */
 	bool position_ok; /* the last result of database_may_promote() */

@@ -204,13 +204,14 @@ static bool report_refused_promotion(const struct health_input *f,
 		return false;
 	if (missing)
 		(void)health_format_node_names(f, missing, names);
-	health_add_problem(
-		v, HEALTH_DOWN,
-		"database %s is not promoted: its most advanced replica, on %s, %s acknowledged commits. %s%s, or accept the loss: holdfast postgres promote %s %s --accept-data-loss",
-		volume->name, f->nodes[node].name,
-		log_position_before(best, needed) ? "lacks" : "may lack",
-		missing ? "Start or repair " : "Restore the missing WAL", names, volume->name,
-		f->nodes[node].name);
+	health_add_problem(v, HEALTH_DOWN,
+			   "database %s is not promoted: its most advanced replica, on %s, %s "
+			   "acknowledged commits. %s%s, or accept the loss: "
+			   "holdfast postgres promote %s %s --accept-data-loss",
+			   volume->name, f->nodes[node].name,
+			   log_position_before(best, needed) ? "lacks" : "may lack",
+			   missing ? "Start or repair " : "Restore the missing WAL", names,
+			   volume->name, f->nodes[node].name);
 	return true;
 }
 
@@ -371,10 +372,11 @@ void health_check_volume(const struct health_input *f, const struct health_volum
 			"starts when that is done",
 			volume->name, volume->restore_snapshot);
 	if (volume->lacks_standby)
-		health_add_problem(
-			v, HEALTH_DOWN,
-			"commits of database %s wait for a standby, because synchronous_strict is set. Start a standby, or turn that setting off",
-			volume->name);
+		health_add_problem(v, HEALTH_DOWN,
+				   "commits of database %s wait for a standby, because "
+				   "synchronous_strict is set. Start a standby, or "
+				   "turn that setting off",
+				   volume->name);
 	else if (volume->frozen)
 		health_add_problem(
 			v, HEALTH_DOWN,

@@ -9,7 +9,6 @@
  * current positions, and only its check protects the data.
  */
 #include "agent/core/state.h"
-#include "include/clone.h"
 
 /* Minimum time between two writes of the state file that only advance a position. */
 #define STORE_INTERVAL_US USEC_PER_SEC
@@ -101,7 +100,7 @@ static struct comparison compare_replicas(const struct core *c, unsigned int v,
 			r.ahead |= log_position_before(own, replica->position) ? node_bit(n) : 0;
 			r.verified |= replica->verified ? node_bit(n) : 0;
 		} else if (!node_mask_has(current, n) || state == REPLICA_UNKNOWN ||
-			   replica_is_consistent(state)) {
+			   state == REPLICA_CONSISTENT) {
 			r.pending |= node_bit(n);
 		} else if (state == REPLICA_FAILED) {
 			r.failed |= node_bit(n);
@@ -218,7 +217,17 @@ static bool is_position_final(const struct local_replica *replica)
 {
 	return replica->report.database.position.timeline && !replica->directive.may_connect &&
 	       replica->report.applied_directive == replica->directive.number &&
-	       replica_is_consistent(replica->report.state);
+	       replica->report.state == REPLICA_CONSISTENT;
+}
+
+static bool should_server_run(const struct core *c, unsigned int v)
+{
+	unsigned int resource = c->cfg.volumes[v].resource,
+		     group = c->cfg.resources[resource].group;
+	const struct group_desired *record = &c->desired.groups[group];
+
+	return local_hb(c)->mode == NODE_MODE_ONLINE && record->target_state == TARGET_ONLINE &&
+	       !record_stops_resource(record, resource - c->groups.entries[group].first);
 }
 
 /* Returns whether the replica should have reported its position long ago. */
@@ -226,10 +235,8 @@ static bool is_position_overdue(struct core *c, unsigned int v)
 {
 	struct local_replica *replica = &c->replicas.entries[v];
 	const struct database_observed *reported = &replica->report.database;
-	struct clone_input instance;
 
-	core_get_clone_input(c, c->cfg.volumes[v].resource, &instance);
-	if (!instance.should_run || !replica_is_consistent(replica->report.state) ||
+	if (!should_server_run(c, v) || replica->report.state != REPLICA_CONSISTENT ||
 	    replica->directive.may_connect || reported->primary || is_position_final(replica) ||
 	    c->desired.volumes[v].force) {
 		replica->position_due = HA_TIME_ZERO;

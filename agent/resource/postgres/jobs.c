@@ -361,9 +361,8 @@ static int compare_over_connection(PGconn *conn)
 	add_final_position(conn, &c);
 	task.result->action = pg_job_choose_sync_action(&c);
 	if (task.result->action == SYNC_REFUSE)
-		return fail_job(
-			"",
-			"this standby has commits that the primary has lost; see \"Lost commits\" in postgresql.md");
+		return fail_job("", "this standby has commits that the primary has lost; "
+				    "see \"Lost commits\" in postgresql.md");
 	if (task.result->action > SYNC_STREAM && prepare_repair(conn, &c) != EXIT_SUCCESS)
 		return EXIT_FAILURE;
 	task.result->has_slot = pg_slots_reserve(conn, task.instance->node);

@@ -11,10 +11,10 @@
 
 enum pg_job_kind {
 	JOB_NONE,
-	JOB_STOP_UNMANAGED, /* stops a server that was started on these data outside Holdfast */
-	JOB_PROMOTE,	    /* promotes the local standby */
-	JOB_CREATE_ROLE,    /* creates the role with which the peer connects to this primary */
-	JOB_CONFIRM_SYNC, /* ends once a server that was asynchronous applies the commit rule (U22) */
+	JOB_STOP_UNMANAGED,   /* stops a server that was started on these data outside Holdfast */
+	JOB_PROMOTE,	      /* promotes the local standby */
+	JOB_CREATE_ROLE,      /* creates the role with which the peer connects to this primary */
+	JOB_CONFIRM_SYNC,     /* ends once an asynchronous server applies the commit rule (U22) */
 	JOB_CONFIRM_RULE,     /* the same for a server whose commits were synchronous before */
 	JOB_WAKE_COMMITS,     /* releases the commits that a relaxed rule allows */
 	JOB_READ_POSITION,    /* determines the final position of a standby (U28) */
@@ -53,8 +53,8 @@ struct pg_job_result {
 struct replica_comparison {
 	enum pgdata_state state;
 	bool empty, newly_chosen;
-	bool adoptable; /* `postgres create` has seen this server stream from the primary. */
-	bool damaged; /* Its WAL is unreadable, or differs from the primary's on the same timeline. */
+	bool adoptable;	       /* `postgres create` has seen this server stream from the primary. */
+	bool damaged;	       /* Its WAL is unreadable, or belongs to a rival timeline. */
 	bool was_primary;      /* It was the primary on `timeline`. */
 	bool was_only_standby; /* The present primary was also the primary on `timeline`. */
 	uint32_t timeline, primary_timeline;

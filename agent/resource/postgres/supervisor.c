@@ -38,7 +38,7 @@
 #define STEADY_US	(300 * USEC_PER_MSEC) /* even a rejected stream exists for a moment */
 #define REPORT_AFTER_US (5 * USEC_PER_SEC)    /* shorter failures are not reported as a problem */
 #define PAUSE_MAX_US	(60 * USEC_PER_SEC)
-#define CHECK_WAL_US	(2 * USEC_PER_SEC) /* a start that takes longer may be stuck on damaged WAL */
+#define CHECK_WAL_US	(2 * USEC_PER_SEC) /* a longer start may be stuck on damaged WAL */
 
 enum supervisor_command { COMMAND_NONE, COMMAND_PROMOTE, COMMAND_DEMOTE, COMMAND_STOP };
 enum role { ROLE_STANDBY, ROLE_PROMOTING, ROLE_PRIMARY };
@@ -400,8 +400,8 @@ static void on_position_read(struct supervisor *k)
 
 /*
  * Reads the final position of a consistent standby that follows no primary (U28), or looks for
- * damaged WAL if its server does not come up (U32). Returns true while a comparison with the primary
- * has to wait for the result.
+ * damaged WAL if its server does not come up (U32). Returns true while a comparison with the
+ * primary has to wait for the result.
  */
 static bool examine_local_wal(struct supervisor *k)
 {
