@@ -414,3 +414,24 @@ def test_backup_report_and_web_ui(pair):
             shutil.copy(saved, pair.path(node, archive))
     pair.wait_healthy()
     pair.wait_for('client', f'{PING} 10.0.0.100')
+
+
+def test_postgresql(packages, use_cluster):
+    require_dependency('databases')
+    config = TRIO.partition('groups')[0].replace('"n3";', '"n3"; witness = true;')
+    c = use_cluster(Machines(3)).up().create_cluster(config)
+    query = 'cd /; runuser -u postgres -- psql -At -c'
+    with Guide(c, 'postgresql.md') as guide:
+        guide.substitute('apt upgrade', 'apt upgrade --simulate')
+        # The package comes from this machine, so it does not create its default cluster again.
+        guide.substitute(
+            'apt install postgresql',
+            'install -d -o postgres -g postgres /{etc,var/lib,var/log}/postgresql\n'
+            'pg_createcluster --start "$(ls /usr/lib/postgresql | head -n 1)" main',
+        )
+        guide.step()
+        c.run('n1', f'{query} "CREATE TABLE answer AS SELECT 42"')
+        while guide.blocks:
+            guide.step()
+            c.wait_healthy()
+    assert c.run('n2', f'{query} "TABLE answer"').strip() == '42'
