@@ -52,7 +52,7 @@ static char *read_config_file(struct cli *cli, const char *path)
 		cli_fail_exit(cli, CLI_FAILED, "NoFile", "%s: %s", path, strerror(-r));
 	if (memchr(text, '\0', n))
 		cli_fail_exit(cli, CLI_FAILED, "NoText",
-			      "%s: there is a NUL byte in it: this is no text file", path);
+			      "%s is not a text file: it contains a NUL byte", path);
 	if (find_invalid_utf8_line(text, n))
 		cli_fail_exit(cli, CLI_FAILED, "NoText", "%s:%u: this line is not UTF-8", path,
 			      find_invalid_utf8_line(text, n));
@@ -112,11 +112,12 @@ static enum cli_exit confirm_apply_plan(struct cli *cli, const struct transactio
 	bool stops = json_array_size(t->running) > 0;
 
 	if (stops && !cli_has_option(args, "stop-groups"))
-		return confirm_prompt(cli, "--stop-groups",
-				      "Stop these groups, apply it and start them again");
+		return confirm_prompt(
+			cli, "--stop-groups",
+			"Stop these groups, apply the configuration and start them again");
 	if (cli_has_option(args, "yes") || (stops && !cli->interactive))
 		return CLI_OK;
-	return confirm_prompt(cli, "--yes", "Apply it");
+	return confirm_prompt(cli, "--yes", "Apply the configuration");
 }
 
 /* ---- Interruption ---- */
@@ -216,8 +217,7 @@ static json_t *diff_against_active_config(const struct cli *cli, const struct tr
 	json_t *lines = same ? NULL : config_diff_prepared_vs_active(&quiet, t->hash);
 
 	if (!same && !lines)
-		text_printf(cli->err,
-			    "cannot show the differences to the configuration in force\n");
+		text_printf(cli->err, "cannot compare the file with the active configuration\n");
 	return lines ? lines : json_array();
 }
 
@@ -268,7 +268,7 @@ enum cli_exit cli_config_apply(struct cli *cli, const struct cli_args *args)
 	if (cli_has_option(args, "offline"))
 		exec_offline_config_install(cli, args);
 	if (cli_has_option(args, "config"))
-		cli_usage_error(cli, "--config goes with --offline");
+		cli_usage_error(cli, "--config requires --offline");
 	t = (struct transaction){.socket = cli->socket,
 				 .text = read_config_file(cli, args->arg[0]),
 				 .leave_running = cli_has_option(args, "leave-running")};

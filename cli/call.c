@@ -25,8 +25,8 @@ static enum cli_exit report_connect_error(struct cli *cli, int r)
 {
 	const char *hint =
 		r == -ENOENT || r == -ECONNREFUSED
-			? ". To start it: systemctl start holdfast. If this machine is in no "
-			  "cluster yet: holdfast setup"
+			? ". To start it: systemctl start holdfast. To create a new cluster: "
+			  "holdfast setup"
 			: "";
 
 	if (r == -EACCES || r == -EPERM)
@@ -74,13 +74,14 @@ void call_redirect_to_member(struct cli *cli, FILE *notice)
 	if (r > 0) {
 		cli->host = member->name;
 		if (!announced)
-			text_printf(notice, "asked node %s, since %s is not in the cluster\n",
+			text_printf(notice, "using node %s, because %s is not a cluster member\n",
 				    member->name, member->self);
 	} else if (r == -EHOSTUNREACH) {
-		text_printf(cli->err, /* Use stderr so that the normal output is unchanged. */
-			    "%s is not in the cluster, and no node that is can be reached: this is "
-			    "what %s knows\n",
-			    member->self, member->self);
+		text_printf(
+			cli->err, /* Use stderr so that the normal output is unchanged. */
+			"%s has no quorum and cannot reach a cluster member; using the local view "
+			"of %s\n",
+			member->self, member->self);
 	}
 }
 
@@ -89,9 +90,9 @@ void call_redirect_to_member(struct cli *cli, FILE *notice)
 static enum cli_exit report_permission_denied(struct cli *cli, const json_t *p)
 {
 	static const char *const rights[VARLINK_ACCESS_COUNT_] = {
-		[VARLINK_ACCESS_NONE] = "act for others",
+		[VARLINK_ACCESS_NONE] = "act on behalf of other users",
 		[VARLINK_ACCESS_VIEW] = "read the status",
-		[VARLINK_ACCESS_OPERATE] = "give commands",
+		[VARLINK_ACCESS_OPERATE] = "run commands",
 		[VARLINK_ACCESS_ADMIN] = "change the configuration"};
 	const char *right = rights[varlink_access_from_string(field_get_string(p, "needs"))];
 	const char *group = field_get_string(p, "group");
@@ -136,12 +137,13 @@ static enum cli_exit report_rejected_pairing_key(struct cli *cli, const json_t *
 		const char *reason, *text;
 	} entries[] = {
 		{"damaged", "it is damaged. Copy it again, as one line"},
-		{"used", "it was used already, or removed. To make a new one, at the other "
-			 "cluster: holdfast site pair"},
-		{"old", "it is older than 24 hours. To make a new one, at the other cluster: "
+		{"used",
+		 "it has already been used or revoked. To create a new one, run on the other "
+		 "cluster: holdfast site pair"},
+		{"old", "it is older than 24 hours. To create a new one, run on the other cluster: "
 			"holdfast site pair"},
-		{"own", "it was made in this cluster. Use it at the other one"},
-		{"other", "it is for something else: sites and volumes have keys of their own"},
+		{"own", "it was created by this cluster. Enter it on the other cluster"},
+		{"other", "it is of the wrong type; sites and volumes use different pairing keys"},
 	};
 
 	for (size_t i = 0; i < sizeof entries / sizeof *entries; i++)
@@ -185,33 +187,33 @@ static enum cli_exit report_error_reply(struct cli *cli, const char *error, cons
 	if (strcmp(agent_error, "NoSuchEvent") == 0)
 		return cli_report_error(
 			cli, CLI_FAILED, agent_error,
-			"there is no event %lld in this node's journal. To list them: holdfast "
-			"events",
+			"there is no event %lld in this node's event log. To list the events: "
+			"holdfast events",
 			field_get_int(p, "number"));
 	if (strcmp(agent_error, "TooMany") == 0)
 		return cli_report_error(cli, CLI_FAILED, agent_error,
-					"there are %lld already, which is the limit",
+					"the limit of %lld objects of this type has been reached",
 					field_get_int(p, "limit"));
 	if (strcmp(agent_error, "Busy") == 0)
 		return cli_report_error(
 			cli, CLI_NO_AGENT, agent_error,
-			"too many connections of this user to holdfastd. End a command that waits"
-			" or follows events");
+			"this user has too many connections to holdfastd. Stop a command that is "
+			"waiting or following events");
 	if (strcmp(other, "InvalidParameter") == 0)
 		return cli_report_error(cli, CLI_FAILED, other,
-					"holdfastd does not accept this '%s'",
+					"holdfastd rejected the value of '%s'",
 					field_get_string(p, "parameter"));
 	if (strcmp(other, "MethodNotFound") == 0 || strcmp(other, "MethodNotImplemented") == 0 ||
 	    strcmp(other, "InterfaceNotFound") == 0)
 		return cli_report_error(
 			cli, CLI_FAILED, "NotImplemented",
-			"holdfastd does not know '%s': it has another version than this command "
-			"(%s)",
+			"holdfastd does not support '%s': its version differs from that of this "
+			"command (%s)",
 			cli->command, HOLDFAST_VERSION);
 	if (report_unknown_object(cli, agent_error, p) != CLI_OK)
 		return CLI_FAILED;
-	return cli_report_error(cli, CLI_FAILED, "AgentError",
-				"holdfastd answered with the error %s", error);
+	return cli_report_error(cli, CLI_FAILED, "AgentError", "holdfastd returned the error %s",
+				error);
 }
 
 enum cli_exit call_report_error(struct cli *cli, const struct varlink_client *client, int r)
@@ -222,7 +224,7 @@ enum cli_exit call_report_error(struct cli *cli, const struct varlink_client *cl
 					  varlink_client_error_parameters(client));
 	case ETIMEDOUT:
 		return cli_report_error(cli, CLI_TIMEOUT, "Timeout",
-					"no answer from holdfastd in time");
+					"timed out waiting for holdfastd");
 	case ECONNRESET:
 		return cli_report_error(
 			cli, CLI_NO_AGENT, "NoAgent",
@@ -235,8 +237,8 @@ enum cli_exit call_report_error(struct cli *cli, const struct varlink_client *cl
 	case EMSGSIZE:
 		return cli_report_error(cli, CLI_USAGE, "TooLong", "the request is too long");
 	default:
-		return cli_report_error(cli, CLI_FAILED, "Error", "cannot ask holdfastd: %s",
-					strerror(-r));
+		return cli_report_error(cli, CLI_FAILED, "Error",
+					"the request to holdfastd failed: %s", strerror(-r));
 	}
 }
 
@@ -271,7 +273,7 @@ json_t *call_get_status(struct cli *cli)
 
 	if (reply && !json_is_object(status))
 		(void)cli_report_error(cli, CLI_FAILED, "BadMessage",
-				       "the answer of holdfastd has no status");
+				       "the reply from holdfastd contains no status");
 	return json_is_object(status) ? json_incref(status) : NULL;
 }
 
@@ -312,7 +314,7 @@ void cli_read_pairing_key(struct cli *cli, const struct cli_args *args, char ret
 		cli_fail_exit(cli, CLI_FAILED, "NoKey", "cannot read %s: %s", path,
 			      strerror(errno));
 	if (!*path && cli->interactive) {
-		text_printf(cli->err, "Key of the other site: ");
+		text_printf(cli->err, "Pairing key from the other site: ");
 		fflush(cli->err);
 	}
 	if (!fgets(ret, KEY_SIZE, f))
@@ -326,8 +328,9 @@ void cli_read_pairing_key(struct cli *cli, const struct cli_args *args, char ret
 
 void cli_reject_key_argument(struct cli *cli, const char *option)
 {
-	cli_usage_error(cli,
-			"a secret is no part of a command, where every user of this machine can "
-			"read it. Have a new one made, and use %s",
-			option);
+	cli_usage_error(
+		cli,
+		"do not pass a secret on the command line, where every local user can read it. "
+		"Create a new one, and use %s",
+		option);
 }

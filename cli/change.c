@@ -203,7 +203,7 @@ static enum cli_exit print_final_result(const struct change_request *req, const 
 		print_progress_line(req, "done");
 	if (bad)
 		text_printf(req->cli->err, "holdfast: %s failed%s%s\n", command, *now ? ": " : "",
-			    *now ? now : ". For the reason: holdfast events");
+			    *now ? now : ". For details: holdfast events");
 	else if (!done)
 		fprintf(req->cli->err,
 			"holdfast: %s: holdfastd stopped reporting before the command was done\n",
@@ -363,16 +363,14 @@ enum cli_exit cli_set_timeout_ratio(struct cli *cli, const struct cli_args *args
 	if (parse_u64(text, 1, RATIO_MAX, &ratio) < 0)
 		cli_usage_error(cli, "'%s' is not a ratio from 1 to %d", text, RATIO_MAX);
 	if (ratio == 1 && time)
-		cli_usage_error(cli, "ratio 1 restores the timeouts at once and takes no time");
+		cli_usage_error(cli,
+				"ratio 1 restores the timeouts immediately and takes no duration");
 	if (ratio > 1 && !time)
-		cli_usage_error(
-			cli,
-			"a ratio above 1 must end again: say after how long, as in 'timeouts set "
-			"%s 2m'",
-			text);
+		cli_usage_error(cli, "a ratio above 1 needs a duration, as in 'timeouts set %s 2m'",
+				text);
 	if (time && (parse_duration_us(time, &us) < 0 || us == 0 || us > RATIO_TIME_MAX_US))
-		cli_usage_error(cli, "'%s' is not a time of up to 30 days: give 2m, 3h or 4d",
-				time);
+		cli_usage_error(
+			cli, "'%s' is not a duration of up to 30 days, such as 2m, 3h or 4d", time);
 	return change_execute(cli, args,
 			      json_pack("{s:I, s:o*}", "ratio", (json_int_t)ratio, "time_us",
 					time ? json_integer((json_int_t)us) : NULL));
@@ -386,7 +384,7 @@ enum cli_exit cli_show_timeout_ratio(struct cli *cli, const struct cli_args *)
 	reply = call_agent(cli, "RatioGet", NULL, CALL_TIMEOUT_US);
 	if (cli->json)
 		return cli_print_json(cli, reply);
-	fprintf(cli->out, "present toratio : %lld\n", field_get_int(reply, "ratio"));
+	fprintf(cli->out, "current ratio   : %lld\n", field_get_int(reply, "ratio"));
 	if (field_get_int(reply, "left_us") > 0)
 		fprintf(cli->out, "time left       : %s\n",
 			text_duration(field_get_int(reply, "left_us")));
@@ -410,7 +408,7 @@ enum cli_exit cli_script_run(struct cli *cli, const struct cli_args *args)
 	bool timed_out;
 
 	if (timeout_us < USEC_PER_SEC || timeout_us % USEC_PER_SEC)
-		cli_usage_error(cli, "--timeout needs whole seconds, at least one");
+		cli_usage_error(cli, "--timeout must be a whole number of seconds, at least 1");
 	reply = call_agent(cli, "ScriptRun",
 			   json_pack("{s:s, s:I, s:s*}", "script", script, "timeout_s",
 				     (json_int_t)(timeout_us / USEC_PER_SEC), "log",

@@ -252,9 +252,9 @@ uint64_t cli_option_duration_us(struct cli *cli, const struct cli_args *args, co
 		return default_us;
 	snprintf(with_unit, sizeof(with_unit), "%ss", text);
 	if (parse_duration_us(text, &us) < 0 && parse_duration_us(with_unit, &us) < 0)
-		cli_usage_error(cli, "--%s: '%s' is not a time; give seconds, or 500ms, 2m, ...",
-				name, text);
+		cli_usage_error(cli, "--%s: '%s' is not a duration, such as 30s, 500ms or 2m", name,
+				text);
 	if (us == 0)
-		cli_usage_error(cli, "--%s: the time must be longer than 0", name);
+		cli_usage_error(cli, "--%s: the duration must be longer than 0", name);
 	return us;
 }

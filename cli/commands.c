@@ -225,7 +225,8 @@ static const struct cli_option observe_options[] = {
 static const struct cli_option script_options[] = {
 	{"timeout", 0, "TIME", "kill the script after TIME (default 3m)"},
 	{"log", 0, "FILE",
-	 "append the output to FILE on that node; without admin rights, the file must belong to the user 'nobody'"},
+	 "append the output to FILE on that node; without admin rights, the file must belong to "
+	 "the user 'nobody'"},
 	{0},
 };
 
@@ -403,7 +404,8 @@ static const struct cli_option keygen_options[] = {
 const struct cli_command cli_commands[] = {
 	{"status", "[OBJECT]", 0, 1, "show the cluster's health and what runs where",
 	 "OBJECT limits the output to a group, node, resource, monitor or floating IP.\n"
-	 "Exit status: 0 healthy, 1 maintenance or degraded, 2 down or no quorum, 3 holdfastd is unreachable.",
+	 "Exit status: 0 healthy, 1 maintenance or degraded, 2 down or no quorum, 3 holdfastd is "
+	 "unreachable.",
 	 status_options, cli_show_status, NULL},
 	{"events", "", 0, 0, "show the event log of all nodes", NULL, events_options,
 	 cli_show_events, NULL},
@@ -416,7 +418,8 @@ const struct cli_command cli_commands[] = {
 	{"group stop", "GROUP", 1, 1, "stop a group", ACCEPTED, wait_options,
 	 cli_run_change_command, CHANGE("GroupStop", "group", "group")},
 	{"group restart", "GROUP", 1, 1, "stop a group and start it again",
-	 "The group starts on the same node if possible. If you interrupt the command, the group may stay stopped.",
+	 "The group starts on the same node if possible. If you interrupt the command, the group "
+	 "may stay stopped.",
 	 restart_options, cli_restart, CHANGE("GroupStop", "group", "group")},
 	{"group move", "GROUP [NODE]", 1, 2, "move a group to NODE or to the next best node",
 	 ACCEPTED, move_options, cli_run_change_command, CHANGE("GroupMove", "group", "group")},
@@ -443,7 +446,8 @@ const struct cli_command cli_commands[] = {
 	 node_options, cli_run_change_command, CHANGE("MonitorUnfail", "monitor", "monitor")},
 	{"node list", "[NODE]", 0, 1, "list the nodes", NULL, NULL, cli_list_objects, &cli_nodes},
 	{"node standby", "[NODE]", 0, 1, "move all groups off a node and keep them away",
-	 "NODE is this node by default. It keeps its vote, and its replicas and clone instances keep running. Standby persists across reboots, until 'node unstandby'.",
+	 "NODE is this node by default. It keeps its vote, and its replicas and clone instances "
+	 "keep running. Standby persists across reboots, until 'node unstandby'.",
 	 standby_options, cli_node_standby, CHANGE("ServerStandby", "node", "server")},
 	{"node unstandby", "[NODE]", 0, 1, "let a node in standby run groups again",
 	 "NODE is this node by default. Only groups with automatic failback move back.",
@@ -467,10 +471,13 @@ const struct cli_command cli_commands[] = {
 	 "Its groups move to other nodes first. An unreachable node must first be confirmed off.",
 	 yes_options, cli_node_remove, NULL},
 	{"node replace", "NODE", 1, 1, "replace a lost node with a new machine",
-	 "Prints the command to run on the new machine, which must have the name and addresses of the old one. The old machine must stay off.",
+	 "Prints the command to run on the new machine, which must have the name and addresses of "
+	 "the old one. The old machine must stay off.",
 	 NULL, cli_run_setup_tool, "replace"},
 	{"maintenance on", "", 0, 0, "leave services running, but suspend their recovery",
-	 "Applies to the whole cluster, unless --node or --group is given. You can then stop and start the services by hand. Monitors keep reporting, and a node that loses quorum still stops its groups. Maintenance mode persists across reboots.",
+	 "Applies to the whole cluster, unless --node or --group is given. You can then stop and "
+	 "start the services by hand. Monitors keep reporting, and a node that loses quorum still "
+	 "stops its groups. Maintenance mode persists across reboots.",
 	 maintenance_options, cli_set_maintenance_mode, "Suspend"},
 	{"maintenance off", "", 0, 0, "end maintenance mode",
 	 "Give the same --node or --group as for 'maintenance on'.", maintenance_options,
@@ -481,7 +488,9 @@ const struct cli_command cli_commands[] = {
 	 stop_options, cli_run_change_command,
 	 CONFIRMED_CHANGE("ClusterStop", "cluster", NULL, "Stop", NULL)},
 	{"cluster suspend", "", 0, 0, "put the whole cluster into maintenance mode",
-	 "Nothing is started, stopped or failed over automatically, but monitors keep running. If a node fails, its groups stay down until 'cluster resume'. Maintenance mode persists across restarts.",
+	 "Nothing is started, stopped or failed over automatically, but monitors keep running. If "
+	 "a node fails, its groups stay down until 'cluster resume'. Maintenance mode persists "
+	 "across restarts.",
 	 wait_options, cli_run_change_command, CHANGE("ClusterSuspend", "cluster", NULL)},
 	{"cluster resume", "", 0, 0, "end maintenance mode for the whole cluster", ACCEPTED,
 	 wait_options, cli_run_change_command, CHANGE("ClusterResume", "cluster", NULL)},
@@ -492,14 +501,18 @@ const struct cli_command cli_commands[] = {
 	 cli_run_change_command,
 	 CONFIRMED_CHANGE("ClusterReboot", "cluster", NULL, "Reboot", "rebooted")},
 	{"fence status", "[NODE]", 0, 1, "show the fence devices and running fence operations",
-	 "Exit status: 0 all devices work and are verified, and no node is being fenced, 1 otherwise, 3 holdfastd is unreachable.",
+	 "Exit status: 0 all devices work and are verified, and no node is being fenced, 1 "
+	 "otherwise, 3 holdfastd is unreachable.",
 	 fence_status_options, cli_fence_status, NULL},
 	{"fence test", "[NODE]", 0, 1, "test the fence devices of NODE or of all nodes",
-	 "Checks the connection, password, power state, identity and response time. Only --power-cycle changes the power state: it verifies that NODE, and no other node, goes down.",
+	 "Checks the connection, password, power state, identity and response time. Only "
+	 "--power-cycle changes the power state: it verifies that NODE, and no other node, goes "
+	 "down.",
 	 fence_test_options, cli_fence_test,
 	 FENCE("FenceTest", "Normal, all devices answer", NULL, NULL)},
 	{"fence off", "NODE", 1, 1, "fence a node (STONITH) by powering it off",
-	 "Succeeds only if the devices confirm that the node is off. Its groups can then fail over. To stop a node cleanly, use 'holdfast node shutdown'.",
+	 "Succeeds only if the devices confirm that the node is off. Its groups can then fail "
+	 "over. To stop a node cleanly, use 'holdfast node shutdown'.",
 	 fence_power_options, cli_fence_power_command,
 	 FENCE("FenceOff", "is off, confirmed", "Switch off", "switched off")},
 	{"fence on", "NODE", 1, 1, "power a node on", NULL, fence_options, cli_fence_power_command,
@@ -516,38 +529,46 @@ const struct cli_command cli_commands[] = {
 	{"fence history", "[NODE]", 0, 1, "list the fence operations that this node has run", NULL,
 	 fence_history_options, cli_fence_history, NULL},
 	{"fence confirm", "NODE", 1, 1, "confirm manually that a node is powered off",
-	 "Use this if no fence device can. Without the option, the command explains what to check first. It is refused while the node is reachable.",
+	 "Use this if no fence device can. Without the option, the command explains what to check "
+	 "first. It is refused while the node is reachable.",
 	 fence_confirm_options, cli_fence_confirm_node_off, NULL},
 	{"may reboot", "[NODE]", 0, 1, "check whether a node can safely reboot now",
 	 "The cluster has one reboot lock, so only one node at a time succeeds with --take.\n"
 	 "Exit status: 0 the reboot is safe, 1 it is not.",
 	 may_options, cli_may_reboot, NULL},
 	{"timeouts set", "RATIO [TIME]", 1, 2, "multiply all timeouts temporarily",
-	 "Applies to the heartbeat and monitor timeouts of all nodes. RATIO is 1 to 10000, and TIME is at most 30 days, as in 'timeouts set 3 2h'. Ratio 1, without TIME, restores the configured timeouts.",
+	 "Applies to the heartbeat and monitor timeouts of all nodes. RATIO is 1 to 10000, and "
+	 "TIME is at most 30 days, as in 'timeouts set 3 2h'. Ratio 1, without TIME, restores the "
+	 "configured timeouts.",
 	 wait_options, cli_set_timeout_ratio, CHANGE("RatioSet", "timeout ratio", NULL)},
 	{"timeouts reset", "", 0, 0, "restore the configured timeouts", ACCEPTED, wait_options,
 	 cli_run_change_command, CHANGE("RatioReset", "timeout ratio", NULL)},
 	{"timeouts show", "", 0, 0, "show the current ratio and its remaining time", NULL, NULL,
 	 cli_show_timeout_ratio, NULL},
 	{"script run", "SCRIPT", 1, 1, "run a script from the script directory",
-	 "SCRIPT names a file in agent.script_directory, which must be owned and writable only by root.\n"
+	 "SCRIPT names a file in agent.script_directory, which must be owned and writable only by "
+	 "root.\n"
 	 "Exit status: that of the script, 124 if it timed out, 1 if it could not be run.",
 	 script_options, cli_script_run, NULL},
 	{"volume list", "[VOLUME]", 0, 1, "list the volumes and the state of their replicas", NULL,
 	 NULL, cli_list_objects, NULL},
 	{"volume create", "NAME SIZE", 2, 2, "create a volume with replicas on two nodes",
-	 "SIZE is a value such as 100G or 1.5T. The volume appears as /dev/holdfast/volume/NAME on the node that uses it. Unless a group in holdfast.conf uses the volume, a group with the same name activates it.",
+	 "SIZE is a value such as 100G or 1.5T. The volume appears as /dev/holdfast/volume/NAME on "
+	 "the node that uses it. Unless a group in holdfast.conf uses the volume, a group with the "
+	 "same name activates it.",
 	 create_options, cli_volume_create, NULL},
 	{"volume resize", "VOLUME SIZE", 2, 2, "grow a volume while it is in use",
 	 "Afterwards, grow its file system with resize2fs or xfs_growfs.", wait_options,
 	 cli_volume_resize, NULL},
 	{"volume move", "VOLUME FROM TO", 3, 3,
 	 "move a replica to another node while the volume is in use",
-	 "The volume has no redundancy until the new replica is in sync. To undo the move, run the command with FROM and TO swapped.",
+	 "The volume has no redundancy until the new replica is in sync. To undo the move, run the "
+	 "command with FROM and TO swapped.",
 	 stop_options, cli_volume_move, NULL},
 	{"volume snapshot", "VOLUME [SNAPSHOT]", 1, 2,
 	 "take a snapshot of all replicas at the same moment",
-	 "The default name of the snapshot is the current time. The volume must have been created with --thin.",
+	 "The default name of the snapshot is the current time. The volume must have been created "
+	 "with --thin.",
 	 snapshot_options, cli_volume_snapshot, NULL},
 	{"volume snapshots", "[VOLUME]", 0, 1, "list snapshots with their time, size and nodes",
 	 NULL, NULL, cli_volume_list_snapshots, NULL},
@@ -555,7 +576,8 @@ const struct cli_command cli_commands[] = {
 	 "The volume can be restored for 8 hours.", delete_options, cli_volume_delete, NULL},
 	{"volume restore", "VOLUME [SNAPSHOT]", 1, 2,
 	 "undelete a volume, or roll it back to a snapshot",
-	 "Stop the group before a rollback. The snapshot is written to all replicas when the group next starts. The current data is kept in a snapshot named 'lost-...'.",
+	 "Stop the group before a rollback. The snapshot is written to all replicas when the group "
+	 "next starts. The current data is kept in a snapshot named 'lost-...'.",
 	 stop_options, cli_volume_restore, NULL},
 	{"volume promote", "VOLUME NODE", 2, 2,
 	 "use a stale replica because the newest one is permanently lost",
@@ -565,17 +587,21 @@ const struct cli_command cli_commands[] = {
 	 "If possible, the discarded data is kept in a snapshot named 'lost-...'.", heal_options,
 	 cli_volume_heal_split_brain, NULL},
 	{"volume pair", "VOLUME", 1, 2, "replicate a volume to another site",
-	 "First pair the clusters with 'holdfast site pair'. Run this command at the source to get a pairing key, and then with --key at the other site, where all data on VOLUME is overwritten.",
+	 "First pair the clusters with 'holdfast site pair'. Run this command at the source to get "
+	 "a pairing key, and then with --key at the other site, where all data on VOLUME is "
+	 "overwritten.",
 	 pair_options, cli_volume_pair, NULL},
 	{"volume pause", "VOLUME", 1, 1, "pause replication to the other site", NULL, wait_options,
 	 cli_volume_pause_replication, NULL},
 	{"volume resume", "VOLUME", 1, 1, "resume replication to the other site", NULL,
 	 wait_options, cli_volume_resume_replication, NULL},
 	{"volume switch", "VOLUME", 1, 1, "reverse the direction of replication between sites",
-	 "Run this at either site. The group that uses the volume stops at one site and starts at the other.",
+	 "Run this at either site. The group that uses the volume stops at one site and starts at "
+	 "the other.",
 	 switch_options, cli_volume_switch_site, NULL},
 	{"volume unpair", "VOLUME", 1, 1, "end replication to the other site",
-	 "Both volumes are kept. The replica becomes usable after you run this command at its site too.",
+	 "Both volumes are kept. The replica becomes usable after you run this command at its site "
+	 "too.",
 	 stop_options, cli_volume_unpair, NULL},
 	{"postgres list", "[DATABASE]", 0, 1,
 	 "list the databases with their primaries and standbys", NULL, NULL, cli_list_objects,
@@ -599,14 +625,16 @@ const struct cli_command cli_commands[] = {
 	 postgres_set_options, cli_postgres_reset, NULL},
 	{"postgres promote", "DATABASE NODE", 2, 2,
 	 "use a stale replica because the newest one is permanently lost",
-	 "Without --accept-data-loss, the command only shows what would be lost. For a planned switchover, use 'holdfast group move'.",
+	 "Without --accept-data-loss, the command only shows what would be lost. For a planned "
+	 "switchover, use 'holdfast group move'.",
 	 promote_options, cli_postgres_promote, CHANGE("VolumePromote", "database", "volume")},
 	{"site list", "", 0, 0, "list the paired clusters at other sites", NULL, NULL,
 	 cli_site_list, NULL},
 	{"site status", "", 0, 0, "show which of the two sites is active", NULL, NULL,
 	 cli_site_status, NULL},
 	{"site pair", "", 0, 1, "pair this cluster with one at another site",
-	 "Run this command on one cluster to get a pairing key, and then with --key on the other. A key can be used once, within 24 hours.",
+	 "Run this command on one cluster to get a pairing key, and then with --key on the other. "
+	 "A key can be used once, within 24 hours.",
 	 site_pair_options, cli_site_pair, NULL},
 	{"site switch", "", 0, 0, "swap the roles of the active and the passive site", ACCEPTED,
 	 wait_options, cli_run_change_command, CHANGE("SiteSwitch", "site", NULL)},
@@ -620,21 +648,25 @@ const struct cli_command cli_commands[] = {
 	 "Unpair all volumes first, and run the command on both clusters.", yes_options,
 	 cli_site_remove, NULL},
 	{"setup", "", 0, 0, "create a new cluster",
-	 "Asks a few questions, prints the command to run on the other nodes, and tests the connections. Only then does it write the configuration and start the cluster.",
+	 "Asks a few questions, prints the command to run on the other nodes, and tests the "
+	 "connections. Only then does it write the configuration and start the cluster.",
 	 setup_options, cli_run_setup_tool, "setup"},
 	{"join", "ADDRESS", 1, 2, "join this machine to a cluster",
-	 "'holdfast setup' and 'holdfast node add' print this command and a join code. Enter the code at the prompt or on standard input. It can be used once, within 10 minutes.",
+	 "'holdfast setup' and 'holdfast node add' print this command and a join code. Enter the "
+	 "code at the prompt or on standard input. It can be used once, within 10 minutes.",
 	 join_options, cli_run_setup_tool, "join"},
 	{"config show", "", 0, 0, "print the active configuration, including defaults", NULL, NULL,
 	 cli_config_show, NULL},
 	{"config edit", "", 0, 0, "edit the configuration and apply it on all nodes",
-	 "Opens a copy of the active configuration in $VISUAL or $EDITOR, and then proceeds like 'config apply'. If that fails, the copy is kept.",
+	 "Opens a copy of the active configuration in $VISUAL or $EDITOR, and then proceeds like "
+	 "'config apply'. If that fails, the copy is kept.",
 	 edit_options, cli_config_edit, NULL},
 	{"config check", "FILE", 1, 1, "check a configuration file and show its failover times",
 	 "Exit status: 0 the file is valid, 2 it has errors, 66 it cannot be read.", check_options,
 	 cli_config_check, NULL},
 	{"config apply", "FILE", 1, 1, "apply a configuration file to the whole cluster",
-	 "Every node checks the file first. Then either all nodes apply it or none does. Unchanged resources keep running.",
+	 "Every node checks the file first. Then either all nodes apply it or none does. Unchanged "
+	 "resources keep running.",
 	 apply_options, cli_config_apply, NULL},
 	{"config export", "FILE", 1, 1, "write the active configuration to a new file", NULL,
 	 export_options, cli_config_export, NULL},
@@ -643,7 +675,8 @@ const struct cli_command cli_commands[] = {
 	 "Exit status: 0 the configurations are equal, 1 they differ.", NULL, cli_config_diff,
 	 NULL},
 	{"disk init", "DEVICE", 1, 1, "initialize a shared disk as a quorum disk",
-	 "The disk or partition must have 16 MiB, and must be empty and unused. The command prints the line to add to holdfast.conf.",
+	 "The disk or partition must have 16 MiB, and must be empty and unused. The command prints "
+	 "the line to add to holdfast.conf.",
 	 disk_options, cli_disk_init, NULL},
 	{"disk status", "[DEVICE]", 0, 1, "show each node's latest record on the quorum disk",
 	 "This command works without holdfastd.", NULL, cli_disk_show, "status"},
@@ -652,7 +685,8 @@ const struct cli_command cli_commands[] = {
 	{"disk wipe", "DEVICE", 1, 1, "remove the label from a quorum disk",
 	 "The command is refused while a node uses the disk.", NULL, cli_disk_wipe, NULL},
 	{"keygen", "FILE", 1, 1, "create a cluster key",
-	 "Copy the file to every node. With --rotate, the old key stays valid, so that the nodes can be updated one at a time.",
+	 "Copy the file to every node. With --rotate, the old key stays valid, so that the nodes "
+	 "can be updated one at a time.",
 	 keygen_options, cli_generate_cluster_key, NULL},
 	{"backup", "[FILE]", 0, 1, "save the configuration, keys and scripts of all nodes",
 	 "The archive contains secrets, but no application data. FILE may be"
@@ -672,25 +706,32 @@ const struct cli_command cli_commands[] = {
 	 "for standard output.",
 	 report_options, cli_run_archive_tool, NULL},
 	{"simulate", "", 0, 0, "predict the effect of a failure or a command",
-	 "Prints each step with its time, and where each group would run. The cluster is not changed.",
+	 "Prints each step with its time, and where each group would run. The cluster is not "
+	 "changed.",
 	 simulate_options, cli_simulate, NULL},
 	{"drill", "GROUP [NODE]", 1, 2, "test a real failover of a group",
-	 "Checks the cluster, shows the plan, causes the failover, verifies the result and restores the cluster.\n"
+	 "Checks the cluster, shows the plan, causes the failover, verifies the result and "
+	 "restores the cluster.\n"
 	 "Exit status: 0 all steps succeeded, 1 a step failed.",
 	 drill_options, cli_failover_drill, NULL},
 	{"import", "[FILE...]", 0, CLI_ARGS_MAX,
 	 "convert the configuration of another cluster manager",
-	 "Reads a Pacemaker, keepalived or CLUSTERPRO X configuration, by default the one on this node. Settings that were not converted or behave differently are listed on standard error.\n"
+	 "Reads a Pacemaker, keepalived or CLUSTERPRO X configuration, by default the one on this "
+	 "node. Settings that were not converted or behave differently are listed on standard "
+	 "error.\n"
 	 "Exit status: 0 the result is ready to use, 1 it must be completed by hand.",
 	 import_options, cli_import_config, NULL},
 	{"observe", "[FILE...]", 0, CLI_ARGS_MAX,
 	 "watch another cluster manager without changing it",
-	 "Reports when a floating IP was on no node or on two, how long each failover took, which health checks do not work, and the configuration that Holdfast would use.\n"
-	 "Exit status: 0 no problem was seen, 1 a problem was seen, 2 the configuration is invalid, 66 it cannot be read.",
+	 "Reports when a floating IP was on no node or on two, how long each failover took, which "
+	 "health checks do not work, and the configuration that Holdfast would use.\n"
+	 "Exit status: 0 no problem was seen, 1 a problem was seen, 2 the configuration is "
+	 "invalid, 66 it cannot be read.",
 	 observe_options, cli_observe_other_cluster, NULL},
 	{"cutover", "[GROUP...]", 0, CLI_ARGS_MAX,
 	 "take services over from keepalived or Pacemaker",
-	 "Run 'holdfast import --stopped' first. The command shows its plan, and afterwards how long each floating IP was unavailable. If it is interrupted, run it again.\n"
+	 "Run 'holdfast import --stopped' first. The command shows its plan, and afterwards how "
+	 "long each floating IP was unavailable. If it is interrupted, run it again.\n"
 	 "Exit status: 0 done, 1 not done, and the services keep running.",
 	 cutover_options, cli_cutover_cluster_manager, NULL},
 	{"version", "", 0, 0, "print the version", NULL, NULL, cli_print_version, NULL},

@@ -60,7 +60,7 @@ void config_suggest_detection_time(FILE *out, const json_t *status)
 	    could_us * 10 > field_get_int(status, "timeout_us") * 7)
 		return;
 	fprintf(out,
-		"In the last %s no heartbeat came more than %s after the one before it.\n"
+		"In the last %s, the longest gap between heartbeats was %s.\n"
 		"Failures could be detected faster: detection_time = \"%lldms\"\n\n",
 		text_duration(for_us), text_duration(worst_us), (long long)could_us / 1000);
 }
@@ -97,7 +97,7 @@ char *config_fetch_text(struct cli *cli, const char *hash)
 		if (!*text || total >= capacity || at + strlen(text) >= capacity) {
 			if (reply)
 				(void)cli_report_error(cli, CLI_FAILED, "BadMessage",
-						       "the answer of holdfastd is incomplete");
+						       "the reply from holdfastd is incomplete");
 			free(all);
 			return NULL;
 		}
@@ -352,8 +352,8 @@ enum cli_exit cli_config_diff(struct cli *cli, const struct cli_args *args)
 		cli_fail_exit(cli, CLI_FAILED, "NoSuchServer", "there is no node '%s'", only);
 	local = call_agent(cli, "GetConfig", NULL, CALL_TIMEOUT_US);
 	if (field_get_bool(local, "hidden"))
-		fputs("holdfast: values that may be secrets are not compared: this user may not "
-		      "change the configuration\n",
+		fputs("holdfast: settings that may contain secrets are not compared, because "
+		      "this user lacks admin rights\n",
 		      cli->err);
 	code = diff_against_all_nodes(cli, only, field_get_string(local, "text"), status, result);
 	if (cli->json)

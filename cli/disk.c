@@ -30,7 +30,9 @@ static json_t *run_disk_helper(struct cli *cli, const char *action, const char *
 	char *argv[8] = {(char *)DISK_PROGRAM, (char *)action, which};
 
 	if (cli->host)
-		cli_usage_error(cli, "--host: disks are prepared on the node itself");
+		cli_usage_error(
+			cli,
+			"--host cannot be used with disk commands; run them on the node itself");
 	if (geteuid() != 0)
 		cli_fail_exit(cli, CLI_DENIED, "Denied", "only root may read and write disks");
 	(void)snprintf(which, sizeof which, "device=%s", device);
@@ -48,8 +50,11 @@ static void format_name_argument(struct cli *cli, const struct cli_args *args, c
 	const char *name = cli_option_value(args, option);
 
 	if (name && parse_object_name(name) < 0)
-		cli_usage_error(cli, "--%s: '%s' is not a name: up to 31 letters, digits, _ - .",
-				option, name);
+		cli_usage_error(
+			cli,
+			"--%s: '%s' is not a valid name; use up to 31 letters, digits, '_', '-' "
+			"and '.'",
+			option, name);
 	(void)snprintf(ret, 64, "%s=%s", option, name ? name : default_name);
 }
 
@@ -87,7 +92,7 @@ enum cli_exit cli_disk_wipe(struct cli *cli, const struct cli_args *args)
 	(void)run_disk_helper(cli, "wipe", args->arg[0], NULL);
 	if (cli->json)
 		return cli_print_json(cli, json_pack("{s:s}", "device", args->arg[0]));
-	text_printf(cli->out, "%s is no quorum disk any more\n", args->arg[0]);
+	text_printf(cli->out, "%s is no longer a quorum disk\n", args->arg[0]);
 	return CLI_OK;
 }
 

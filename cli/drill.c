@@ -111,9 +111,10 @@ static bool check_cluster_healthy(struct drill *d)
 			"there is no failover in maintenance mode. To end it: holdfast cluster "
 			"resume");
 	if (field_get_int(d->before, "ratio") > 1)
-		report_drill_step(d, false, "timeouts are as configured",
-				  "the times would not be the real ones. To restore them: holdfast "
-				  "timeouts reset");
+		report_drill_step(
+			d, false, "timeouts are as configured",
+			"a timeout ratio would distort the measured times. To remove it: holdfast "
+			"timeouts reset");
 	return !d->failed;
 }
 
@@ -132,16 +133,17 @@ static bool check_group_can_move(struct drill *d)
 		return false;
 	if (d->args->arg[1] && strcmp(d->args->arg[1], d->from) == 0) {
 		report_drill_step(d, false, "the group can move to the given node",
-				  "it is online there already");
+				  "the group already runs there");
 		return false;
 	}
-	report_drill_step(
-		d, count_failover_targets(d, group) > 0, "another node can run the group",
-		count_failover_targets(d, group) ? "" : "no other node of its list is available");
+	report_drill_step(d, count_failover_targets(d, group) > 0, "another node can run the group",
+			  count_failover_targets(d, group)
+				  ? ""
+				  : "no other node in the group's node list is available");
 	/* An injected fault bypasses the coordinator's check of planned actions (G80). */
 	if (field_equals(group, "switchover", "not-in-sync"))
 		report_drill_step(d, false, "another replica is in sync",
-				  "for the reason: holdfast status");
+				  "for details: holdfast status");
 	d->unverified = field_equals(group, "switchover", "unverified");
 	return !d->failed;
 }
@@ -165,7 +167,7 @@ static bool find_monitor_that_recovers_group(struct drill *d)
 	}
 	report_drill_step(d, d->monitor[0], "a monitor recovers the group",
 			  d->monitor[0] ? d->monitor
-					: "no monitor watches this group or a resource of it");
+					: "no monitor watches this group or one of its resources");
 	return !d->failed;
 }
 
@@ -186,7 +188,7 @@ static bool predict_target_node(struct drill *d)
 	snprintf(target, sizeof target, "%s%s%s", d->monitor, *d->monitor ? "@" : "", d->from);
 	reply = tool_simulate_fault(d->cli, drill_methods[d->method].fault, target);
 	if (!reply) {
-		report_drill_step(d, false, "what will happen can be simulated", "");
+		report_drill_step(d, false, "the failover can be simulated", "");
 		return false;
 	}
 	group = field_find_by_name(reply, "groups", d->group);
@@ -237,7 +239,7 @@ static bool connect_to_source_node(struct drill *d)
 	else
 		r = varlink_client_connect_host(d->cli->socket, d->from, error, &d->client);
 	if (!d->client)
-		report_drill_step(d, false, "the node can be given commands",
+		report_drill_step(d, false, "the node accepts commands",
 				  *error ? error : strerror(-r));
 	return !d->failed;
 }
@@ -282,7 +284,8 @@ static bool trigger_failover(struct drill *d)
 					    build_move_parameters(d, d->args->arg[1]),
 					    drill_methods[d->method].begun);
 	fprintf(d->cli->err,
-		"Now cut the power of %s, or its network, or whatever is to be tested.\n", d->from);
+		"Now cause the failure on %s, for example by cutting its power or its network.\n",
+		d->from);
 	return true;
 }
 
@@ -325,7 +328,7 @@ static bool wait_for_failover(struct drill *d, ha_time requested_at)
 			last_good = clock_boottime();
 		(void)poll(NULL, 0, POLL_MS);
 	}
-	report_drill_step(d, false, "the group started on another node", "not in time");
+	report_drill_step(d, false, "the group started on another node", "timed out");
 	return false;
 }
 
@@ -380,7 +383,7 @@ static void check_other_groups_unmoved(struct drill *d, const json_t *status)
 		    !field_equals(was, "current", d->from) &&
 		    (!field_equals(now, "status", "Online") ||
 		     !field_equals(now, "current", field_get_string(was, "current"))))
-			snprintf(detail, sizeof detail, "%s was disturbed", name);
+			snprintf(detail, sizeof detail, "%s was interrupted", name);
 	}
 	report_drill_step(d, !detail[0], "groups on other nodes kept running", detail);
 }
@@ -395,7 +398,7 @@ static void check_clients_can_reach_group(struct drill *d, const json_t *status)
 	if (field_equals(group, "service", "unreached") ||
 	    (field_equals(from, "arbiter", "good") && field_equals(to, "arbiter", "lost")))
 		report_drill_step(d, false, "clients can reach the group",
-				  "for the reason: holdfast status");
+				  "for details: holdfast status");
 }
 
 static void verify_failover_result(struct drill *d)
@@ -432,7 +435,7 @@ static bool wait_for_node_online(struct drill *d)
 		}
 		(void)poll(NULL, 0, POLL_MS);
 	}
-	report_drill_step(d, false, "the node is online", "not in time");
+	report_drill_step(d, false, "the node is online", "timed out");
 	return false;
 }
 
@@ -506,7 +509,7 @@ static enum drill_method parse_drill_method(struct cli *cli, const char *by)
 	for (enum drill_method method = DRILL_MOVE; method < DRILL_METHOD_COUNT_; method++)
 		if (strcmp(by ? by : "move", drill_methods[method].name) == 0)
 			return method;
-	cli_usage_error(cli, "--by is move, monitor, node or hand, not '%s'", by);
+	cli_usage_error(cli, "--by must be move, monitor, node or hand, not '%s'", by);
 }
 
 static void run_drill_steps(struct drill *d)

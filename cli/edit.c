@@ -100,7 +100,8 @@ enum cli_exit cli_config_edit(struct cli *cli, const struct cli_args *args)
 		if (!run_editor(path))
 			cli_fail_exit(
 				cli, CLI_FAILED, "EditorFailed",
-				"the editor ($VISUAL or $EDITOR) failed, so nothing was applied. Your version is in %s",
+				"the editor ($VISUAL or $EDITOR) failed, so nothing was applied. "
+				"Your version is in %s",
 				path);
 		if (file_has_text(path, original)) {
 			(void)unlink(path);

@@ -139,12 +139,12 @@ static void warn_about_clock_skew(struct cli *cli, const struct origin origins[O
 
 		if (us > -CLOCK_SKEW_US && us < CLOCK_SKEW_US)
 			continue;
-		text_printf(cli->err,
-			    "holdfast: the clock of node %s is %s %s. The times shown are by the "
-			    "clock of this node\n",
-			    origins[i].name,
-			    text_duration(us < 0 ? time_diff_saturated_us(us, 0) : us),
-			    us < 0 ? "behind" : "ahead");
+		text_printf(
+			cli->err,
+			"holdfast: the clock of node %s is %s %s. All times are shown according to "
+			"this node's clock\n",
+			origins[i].name, text_duration(us < 0 ? time_diff_saturated_us(us, 0) : us),
+			us < 0 ? "behind" : "ahead");
 	}
 }
 
@@ -242,7 +242,7 @@ static void fetch_newest_events(struct cli *cli, const struct filter *filter,
 				struct event_backlog *past)
 {
 	/*
-	 * With a filter, all matching events are shown by default. The search cannot end at the first
+	 * With a filter, all matching events are shown. The search cannot end at the first
 	 * old event, because a node that returns delivers old events late.
 	 */
 	bool filtered = filter->severity || filter->from_wall_us;
@@ -279,8 +279,8 @@ static uint64_t print_past_events(struct cli *cli, const struct filter *filter, 
 		print_events(cli, past.events, true);
 	if (past.has_more && !filter->has_lines && !cli->json)
 		fprintf(cli->err,
-			"holdfast: these are the newest %zu events. For more: holdfast "
-			"events --lines N\n",
+			"holdfast: showing only the last %zu events. To see more: holdfast events "
+			"--lines N\n",
 			json_array_size(past.events));
 	json_decref(past.events);
 	return past.newest;
@@ -358,7 +358,8 @@ static json_int_t parse_since_option(struct cli *cli, const struct cli_args *arg
 	}
 	cli_usage_error(
 		cli,
-		"--since: '%s' is not a duration (30m, 1h, 2d) or a time (14:30, 2026-01-31 14:30). For an event number, use --after",
+		"--since: '%s' is not a duration (30m, 1h, 2d) or a time (14:30, 2026-01-31 "
+		"14:30). For an event number, use --after",
 		text);
 }
 
@@ -375,7 +376,7 @@ enum cli_exit cli_show_events(struct cli *cli, const struct cli_args *args)
 	filter.lines = cli_option_number(cli, args, "lines");
 	filter.severity = severity ? parse_severity(severity) : 0;
 	if (filter.severity == SEVERITIES)
-		cli_usage_error(cli, "--severity: '%s' is none of info, notice, warning, error",
+		cli_usage_error(cli, "--severity: '%s' is not one of info, notice, warning, error",
 				severity);
 	filter.all = cli->json || cli_has_option(args, "all") || (severity && !filter.severity);
 	cli->json_lines = stream;

@@ -243,7 +243,7 @@ static void confirm_fence_command(struct cli *cli, const struct cli_args *args)
 		field_find_by_name(fetch_fence_status(cli, server), "servers", server);
 	const json_t *status = call_get_status(cli);
 
-	text_printf(cli->err, "  node %s will be %s at once; its programs are not stopped before\n",
+	text_printf(cli->err, "  node %s will be %s immediately, without stopping its services\n",
 		    server, command->power);
 	print_fence_devices(cli, target);
 	if (field_get_bool(target, "member"))
@@ -273,8 +273,8 @@ static enum cli_exit test_fencing_by_power_cycle(struct cli *cli, const struct c
 			"--power-cycle");
 	test.userdata = &power_test;
 	if (!cli_has_option(args, "yes"))
-		fputs("  If the devices are wired wrongly, another machine loses its power\n"
-		      "  instead, possibly one that runs a service.\n",
+		fputs("  If the fence devices are miswired, a different machine will lose power,\n"
+		      "  possibly one that runs a service.\n",
 		      cli->err);
 	return cli_fence_power_command(cli, &test);
 }
@@ -295,15 +295,15 @@ static _Noreturn void print_power_off_checklist_and_exit(struct cli *cli, const 
 {
 	text_printf(
 		cli->err,
-		"You are about to confirm that %s is off. Nothing will check that. If the node "
-		"runs, its groups\n"
-		"will run twice and destroy their data. Check at the machine itself that:\n"
-		"  - it has no power (look at the machine, its power strip or its hypervisor; "
-		"that it\n"
-		"    does not answer is not enough, since a node that hangs may continue)\n"
+		"You are about to confirm that %s is off. Holdfast cannot verify this. If the node "
+		"is running,\n"
+		"its groups will run on two nodes and may destroy their data. Check that:\n"
+		"  - it has no power, according to the machine, its PDU or its hypervisor (a node "
+		"that\n"
+		"    merely does not respond may be hung and can resume),\n"
 		"  - or it was reset after the cluster lost it, and holdfastd has not started "
-		"since\n"
-		"  - nobody will switch it on without knowing\n"
+		"since;\n"
+		"  - nobody will power it on unexpectedly.\n"
 		"Commands that it accepted since it lost contact with this node will be lost.\n",
 		server);
 	cli_fail_exit(cli, CLI_USAGE, "NotConfirmed",
@@ -320,10 +320,11 @@ enum cli_exit cli_fence_confirm_node_off(struct cli *cli, const struct cli_args 
 	const json_t *reply;
 
 	if (alive) /* Show the administrator any evidence that the node is still on. */
-		text_printf(cli->err,
-			    "Node %s answers on the network, so it probably has power. For the "
-			    "reason why it is missing: holdfast status\n",
-			    server);
+		text_printf(
+			cli->err,
+			"Node %s answers on the network, so it is probably powered on. To see why "
+			"it is not a member: holdfast status\n",
+			server);
 	if (!cli_has_option(args, CONFIRM_OPTION))
 		print_power_off_checklist_and_exit(cli, server);
 	/*
@@ -331,7 +332,7 @@ enum cli_exit cli_fence_confirm_node_off(struct cli *cli, const struct cli_args 
 	 * It only causes an additional prompt.
 	 */
 	if (alive && cli->interactive)
-		confirm_prompt(cli, "--" CONFIRM_OPTION, "Confirm all the same that it is off");
+		confirm_prompt(cli, "--" CONFIRM_OPTION, "Confirm anyway that it is off");
 	reply = call_agent(cli, "FenceConfirm", json_pack("{s:s}", "server", server),
 			   60 * USEC_PER_SEC);
 	text_printf(cli->err,
@@ -341,6 +342,6 @@ enum cli_exit cli_fence_confirm_node_off(struct cli *cli, const struct cli_args 
 	if (cli->json)
 		return cli_print_json(cli, json_pack("{s:s, s:s}", "server", server, "answer",
 						     field_get_string(reply, "answer")));
-	text_printf(cli->out, "%s: confirmed off by you\n", server);
+	text_printf(cli->out, "%s: manually confirmed off\n", server);
 	return CLI_OK;
 }

@@ -195,7 +195,8 @@ static const struct {
 	const char *words, *advice;
 } foreign_terms[] = {
 	{"stonith|fencing|ipmi|sbd",
-	 "to show the fence devices: holdfast fence status. For the other commands: holdfast fence --help"},
+	 "to show the fence devices: holdfast fence status. For the other commands: holdfast fence "
+	 "--help"},
 	{"node fence|node kill|node poweroff",
 	 "to power a node off through its fence device: holdfast fence off NODE"},
 	{"unstandby|online|uncordon|undrain",
@@ -205,11 +206,13 @@ static const struct {
 	{"unmaintenance|manage|ready|unfreeze|resume",
 	 "to end maintenance mode: holdfast maintenance off [--node NODE | --group GROUP]"},
 	{"maintenance|maintenance-mode|unmanage|freeze|pause|suspend",
-	 "to leave services running without recovery: holdfast maintenance on [--node NODE | --group GROUP]"},
+	 "to leave services running without recovery: holdfast maintenance on [--node NODE | "
+	 "--group GROUP]"},
 	{"move|migrate|relocate|failover|failback|switchover|takeover|ban|promote|demote",
 	 "resources move with their group: holdfast group move GROUP [NODE]"},
 	{"clear|unmove|unmigrate|unban",
-	 "a move leaves no constraint to clear. To move a group back: holdfast group move GROUP NODE"},
+	 "a move leaves no constraint to clear. To move a group back: holdfast group move GROUP "
+	 "NODE"},
 	{"cleanup|refresh|reprobe|failcount",
 	 "to clear the failures of a group and try again: holdfast group start GROUP"},
 	{"cluster enable|cluster disable", "to start Holdfast at boot: systemctl enable holdfast"},
@@ -220,7 +223,8 @@ static const struct {
 	{"disable|stop",
 	 "to stop a service: holdfast group stop GROUP, or holdfast resource stop RESOURCE"},
 	{"restart",
-	 "to restart a service: holdfast group restart GROUP, or holdfast resource restart RESOURCE"},
+	 "to restart a service: holdfast group restart GROUP, or holdfast resource restart "
+	 "RESOURCE"},
 	{"cluster setup|cluster create|cluster init|init|auth",
 	 "to create a cluster: holdfast setup"},
 	{"verify|validate|configtest|config test|check",
@@ -228,9 +232,11 @@ static const struct {
 	{"reload|sync|cib-push|commit",
 	 "to apply a configuration on all nodes: holdfast config apply FILE"},
 	{"cib|dump|resource config", "to print the configuration: holdfast config show"},
-	{"configure|edit|constraint|colocation|location|order|property|priority|preempt|nopreempt|track_script|"
+	{"configure|edit|constraint|colocation|location|order|property|priority|preempt|"
+	 "nopreempt|track_script|"
 	 "resource create|resource update|resource delete|group create|group add|group delete",
-	 "resources, constraints and priorities are part of the configuration: holdfast config edit"},
+	 "resources, constraints and priorities are part of the configuration: holdfast config "
+	 "edit"},
 	{"log|logs|history|journal", "to see what happened: holdfast events, or holdfast explain"},
 	{"vip|vips|ip|address|vrrp|master|primary",
 	 "to see which node has a floating IP (VIP): holdfast status [ADDRESS]"},

@@ -166,7 +166,8 @@ static void evaluate_reboot_safety(struct reboot_check *m)
 		return;
 	if (field_get_bool(server, "permit")) {
 		add_blocking_reason(
-			m, "node %s is still stopping, or not well again since it was stopped",
+			m,
+			"node %s is still stopping, or has not fully rejoined since it was stopped",
 			m->node);
 		return;
 	}
@@ -177,8 +178,9 @@ static void evaluate_reboot_safety(struct reboot_check *m)
 		add_blocking_reason(m, "node %s has no quorum", field_get_string(status, "self"));
 	else if (field_equals(status, "mode", "suspended"))
 		add_blocking_reason(
-			m, "groups do not move in maintenance mode. To end it: holdfast cluster "
-			   "resume");
+			m,
+			"groups do not move in maintenance mode. To end it: holdfast maintenance "
+			"off");
 	else
 		check_no_group_pending(m, status);
 	if (!json_array_size(m->reasons))
@@ -258,8 +260,8 @@ static void take_reboot_lock_and_move_groups(struct reboot_check *m)
 		(void)send_reboot_lock_request(m, "ServerStart", 0);
 		cli_fail_exit(
 			cli, CLI_FAILED, "NotMoved",
-			"a group of node %s did not stop, or did not start on another node, so "
-			"the node was started again. For the reason: holdfast status",
+			"a group of node %s did not stop, or did not start on another node, so the "
+			"node was started again. For details: holdfast status",
 			m->node);
 	}
 	if (cli->failure)
@@ -281,9 +283,9 @@ static enum cli_exit print_reboot_decision(struct reboot_check *m)
 		return may ? CLI_OK : CLI_FAILED;
 	}
 	text_printf(m->cli->out,
-		    m->holds_lock ? "node %s has the permit and may reboot\n"
+		    m->holds_lock ? "node %s holds the reboot lock and may reboot\n"
 		    : may	  ? "node %s may reboot\n"
-				  : "node %s has to stay:\n",
+				  : "node %s must not reboot now:\n",
 		    m->node);
 	for (size_t i = 0; i < json_array_size(m->reasons); i++)
 		text_printf(m->cli->out, "  %s\n",
@@ -329,6 +331,6 @@ enum cli_exit cli_may_reboot(struct cli *cli, const struct cli_args *args)
 			      json_string_value(json_array_get(m.reasons, 0)));
 	if (cli->json)
 		return cli_print_json(cli, json_pack("{s:s, s:b}", "server", m.node, "permit", 0));
-	text_printf(cli->out, "node %s has no permit any more\n", m.node);
+	text_printf(cli->out, "node %s no longer holds the reboot lock\n", m.node);
 	return CLI_OK;
 }

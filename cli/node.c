@@ -87,19 +87,20 @@ static void check_node_removable(struct cli *cli, const json_t *status, const ch
 		cli_fail_exit(cli, CLI_FAILED, "NoSuchNode",
 			      "there is no node %s. To list them: holdfast node list", name);
 	if (json_array_size(json_object_get(status, "servers")) < 3)
-		cli_fail_exit(cli, CLI_FAILED, "TooFewNodes",
-			      "without %s only one node would be left, which is no cluster. To put "
-			      "another machine in its place: holdfast node replace %s",
-			      name, name);
+		cli_fail_exit(
+			cli, CLI_FAILED, "TooFewNodes",
+			"cannot remove %s: only one node would be left. To replace it with another "
+			"machine: holdfast node replace %s",
+			name, name);
 	if (field_get_bool(server, "self"))
 		cli_fail_exit(cli, CLI_FAILED, "IsThisNode",
-			      "%s is the node that is asked. Run this on a node that stays", name);
+			      "%s cannot remove itself. Run this command on another node", name);
 	if (!is_node_reachable_in_status(server) && !is_node_confirmed_down(server) &&
 	    !field_equals(server, "state", "left"))
 		cli_fail_exit(
 			cli, CLI_FAILED, "NotConfirmedOff",
-			"%s is unreachable, and may still run groups. Start it; or, if it has no "
-			"power: holdfast fence confirm %s",
+			"%s is unreachable and may still be running groups. Start it, or if it is "
+			"powered off, run: holdfast fence confirm %s",
 			name, name);
 	if (has_too_many_votes_to_remove(status, server))
 		cli_fail_exit(cli, CLI_FAILED, "TooManyVotes",
@@ -128,8 +129,8 @@ static void wait_until_confirmed_down(struct cli *cli, const char *name)
 	} while (ha_time_before(clock_boottime(), end));
 	cli_fail_exit(
 		cli, CLI_TIMEOUT, "NotConfirmedOff",
-		"%s has stopped, but it is not confirmed that it runs nothing. Check: holdfast "
-		"status",
+		"%s has stopped, but the cluster could not confirm that its groups have. Check: "
+		"holdfast status",
 		name);
 }
 

@@ -227,7 +227,9 @@ static void add_replica_rows(json_t *rows, const json_t *status, const char *lis
 
 			if (!field_equals(object, "current", node) ||
 			    !field_equals(replica, "state", "complete"))
-				add_replica_row(rows, object, node, replica, object);
+				add_replica_row(rows, object, node, replica,
+						field_equals(replica, "state", "complete") ? object
+											   : NULL);
 		}
 		if (*field_get_string(pair, "site"))
 			add_replica_row(rows, object, field_get_string(pair, "site"), pair, pair);

@@ -229,12 +229,12 @@ static void print_arbiter_lines(const struct render *render, const json_t *statu
 		text_printf(out, "  arbiter %s: %s", field_get_string(arbiter, "address"),
 			    field_equals(arbiter, "status", "Normal") ? "answers"
 			    : known				      ? "no answer"
-								      : "not asked yet");
+								      : "not probed yet");
 		if (known)
 			fprintf(out, " since %s",
 				text_timestamp(field_get_int(arbiter, "since_wall_us")));
 		if (render->detail)
-			fprintf(out, " (%lld of %lld questions answered, round trip %.1f ms)",
+			fprintf(out, " (%lld of %lld pings answered, round trip %.1f ms)",
 				field_get_int(arbiter, "answered"), field_get_int(arbiter, "asked"),
 				field_get_double(arbiter, "rtt_us") / 1000);
 		fputc('\n', out);
@@ -256,11 +256,11 @@ static void print_quorum_disk_line(const struct render *render, const json_t *st
 							    : "not read yet",
 		    *problem ? ": " : "", problem);
 	if (json_array_size(voted_for) > 0) {
-		fputs(", its vote is with ", out);
+		fputs(", its vote is held by ", out);
 		text_put_joined(out, voted_for, ", ");
 	}
 	if (render->detail)
-		fprintf(out, " (newest write and read %.1f ms, timeout %g ms)",
+		fprintf(out, " (last write and read %.1f ms, timeout %g ms)",
 			field_get_double(disk, "round_us") / 1000,
 			field_get_double(disk, "timeout_us") / 1000);
 	fputc('\n', out);
@@ -280,11 +280,11 @@ static void print_bpf_support_line(const struct render *render, const json_t *st
 	FILE *out = render->out;
 
 	if (refused || *reason || render->detail) {
-		fputs("  kernel support: ", out);
+		fputs("  eBPF datapath: ", out);
 		if (on)
 			fprintf(out, "on %lld interface%s", n, n == 1 ? "" : "s");
 		else
-			fputs(refused ? "not available" : "off, by the configuration", out);
+			fputs(refused ? "not available" : "disabled in the configuration", out);
 		text_printf(out, "%s%s\n", *reason ? ": " : "", reason);
 	}
 	field_each (problem, kernel, "unenforced")

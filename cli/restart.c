@@ -85,7 +85,7 @@ enum cli_exit cli_restart(struct cli *cli, const struct cli_args *args)
 		cli_fail_exit(cli, CLI_FAILED, "offline",
 			      "%s %s is stopped. To start it: holdfast %s start %s", r.kind, r.name,
 			      r.kind, r.name);
-	/* Stopping a floating IP may end the administrator's session; the start must still follow. */
+	/* Stopping a floating IP may end the user's session; the start must still follow. */
 	(void)signal(SIGHUP, SIG_IGN);
 	(void)signal(SIGPIPE, SIG_IGN);
 	cli->keep_going = true;

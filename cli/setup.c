@@ -54,7 +54,7 @@ static enum cli_exit apply_config_with_new_node(struct cli *cli)
 	fflush(cli->out);
 	(void)execv("/proc/self/exe", argv);
 	cli_fail_exit(cli, CLI_FAILED, "Error",
-		      "to bring the new node in: holdfast config apply "
+		      "to finish adding the node: holdfast config apply "
 		      "/etc/holdfast/holdfast.conf.next");
 }
 
@@ -76,7 +76,9 @@ enum cli_exit cli_run_setup_tool(struct cli *cli, const struct cli_args *args)
 
 	if (cli->host || cli->json)
 		cli_usage_error(
-			cli, "'%s' is interactive and works on this machine only: it has no --%s",
+			cli,
+			"'%s' is interactive and runs only on the local machine, so it does not "
+			"accept --%s",
 			cli->command, cli->host ? "host" : "json");
 	if (args->arg[1])
 		cli_reject_key_argument(cli, "'holdfast join ADDRESS', which asks for it");
@@ -84,10 +86,11 @@ enum cli_exit cli_run_setup_tool(struct cli *cli, const struct cli_args *args)
 	for (const struct cli_option *o = args->options; o && o->name; o++)
 		append_argument(argv, o->name, cli_option_value(args, o->name));
 	if (asks && !cli->interactive && !cli_has_option(args, "yes"))
-		cli_usage_error(cli,
-				"'%s' asks questions. Without a terminal, to take what it "
-				"proposes: --yes",
-				cli->command);
+		cli_usage_error(
+			cli,
+			"'%s' needs a terminal for its questions. To accept the proposed settings "
+			"instead: --yes",
+			cli->command);
 	code = tool_run_and_wait(cli, argv);
 	if (code == CLI_OK && adds)
 		return apply_config_with_new_node(cli);

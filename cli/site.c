@@ -50,7 +50,7 @@ static enum cli_exit create_site_pairing_key(struct cli *cli)
 {
 	return call_and_print_pairing_key(
 		cli, "SiteStart", NULL, ACCEPT_TIMEOUT_US,
-		"At the other cluster, within 24 hours: holdfast site pair --key");
+		"Run on the other cluster within 24 hours: holdfast site pair --key");
 }
 
 /* Returns the site's status once it is connected or the timeout has passed. */
@@ -134,7 +134,7 @@ enum cli_exit cli_site_status(struct cli *cli, const struct cli_args *)
 	if (*field_get_string(reply, "message"))
 		text_printf(cli->out, "%s\n", field_get_string(reply, "message"));
 	text_printf(cli->out, "If a site is lost, the other one becomes active %s\n",
-		    field_get_bool(reply, "failover") ? "by itself" : "only by command");
+		    field_get_bool(reply, "failover") ? "automatically" : "only by command");
 	return field_equals(reply, "status", "unknown") ? CLI_FAILED : CLI_OK;
 }
 
@@ -151,13 +151,12 @@ enum cli_exit cli_site_set_auto_failover(struct cli *cli, const struct cli_args 
 	json_t *reply;
 
 	if (!on && strcmp(args->arg[0], "off") != 0)
-		cli_fail_exit(cli, CLI_USAGE, "Usage", "site failover: say on or off");
+		cli_fail_exit(cli, CLI_USAGE, "Usage", "the argument must be 'on' or 'off'");
 	reply = call_agent(cli, "SiteFailover", json_pack("{s:b}", "enabled", on),
 			   ACCEPT_TIMEOUT_US);
 	if (cli->json)
 		return cli_print_json(cli, reply);
-	text_printf(cli->out, "a lost site is %s\n",
-		    on ? "replaced by itself again, where site.failover says so"
-		       : "not replaced by itself any more");
+	text_printf(cli->out, "automatic site failover is %s\n",
+		    on ? "enabled, as far as the setting site.failover allows it" : "disabled");
 	return CLI_OK;
 }

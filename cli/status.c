@@ -72,7 +72,7 @@ enum cli_exit cli_show_once_or_periodically(struct cli *cli, const struct cli_ar
 	if (!text)
 		return draw(cli, args);
 	if (us < WATCH_MIN_US)
-		cli_usage_error(cli, "--watch: at least 0.1 seconds");
+		cli_usage_error(cli, "--watch: the interval must be at least 0.1 seconds");
 	for (;;) { /* Runs until a signal arrives or the output is closed. */
 		draw_watch_frame(cli, args, draw);
 		if (fflush(cli->out) != 0)
@@ -191,9 +191,10 @@ static void print_protection_advice(FILE *out, const json_t *status)
 		programs = "fencing or a watchdog";
 	if (!link && !programs)
 		return;
-	fprintf(out, "  for full protection: %s%s%s%s\n",
+	fprintf(out, "  for full protection, add %s%s%s%s\n",
 		link ? "a second network for heartbeats (links)" : "", link && programs ? "; " : "",
-		programs ? programs : "", programs ? ", before it runs programs" : "");
+		programs ? programs : "",
+		programs ? " (needed for services other than floating IPs)" : "");
 }
 
 /* Queries the status once and prints it to cli->out. */

@@ -66,8 +66,7 @@ json_t *tool_run_and_parse_json(struct cli *cli, char *const argv[], const json_
 				       field_get_string(error, "message"));
 	else if (r > 0 || !reply)
 		(void)cli_report_error(cli, CLI_FAILED, "ToolFailed", "%s %s", argv[0],
-				       r > 0 ? "did not succeed"
-					     : "printed something that is not JSON");
+				       r > 0 ? "failed" : "returned invalid JSON");
 	return r == 0 && !error ? reply : NULL;
 }
 

@@ -70,7 +70,7 @@ static enum cli_exit report_job_result(const struct volume_job *ctx, const json_
 						   "reason", failed ? message : NULL));
 	else if (failed)
 		cli_fail_exit(ctx->cli, CLI_FAILED, "Failed", "%s failed: %s", ctx->cli->command,
-			      *message ? message : "for the reason: holdfast events");
+			      *message ? message : "for details: holdfast events");
 	if (failed)
 		cli_flush_and_exit(ctx->cli, CLI_FAILED);
 	print_job_progress(ctx, waited ? "done" : "accepted by the cluster");
@@ -121,10 +121,11 @@ static enum cli_exit wait_for_job(const struct volume_job *ctx)
 		if (++looks % IDLE_POLLS == 0)
 			print_volume_problem(ctx, problem);
 		if (!ha_time_before(clock_boottime(), ctx->deadline))
-			cli_fail_exit(ctx->cli, CLI_TIMEOUT, "Timeout",
-				      "volume %s: not finished in time. It continues. Check: "
-				      "holdfast volume list",
-				      ctx->name);
+			cli_fail_exit(
+				ctx->cli, CLI_TIMEOUT, "Timeout",
+				"volume %s: not finished in time; the operation continues. Check: "
+				"holdfast volume list",
+				ctx->name);
 	}
 }
 
@@ -207,8 +208,8 @@ enum cli_exit cli_volume_move(struct cli *cli, const struct cli_args *args)
 
 	confirm_unless_yes(
 		cli, args,
-		"Move the copy of volume %.40s from %.40s to %.40s (until the new one is "
-		"complete, the volume has only one complete copy)",
+		"Move the replica of volume %.40s from %.40s to %.40s (the volume has no "
+		"redundancy until the new replica is in sync)",
 		volume, from, to);
 	return submit_job_wait_if_requested(
 		cli, args, "VolumeMove",
@@ -247,7 +248,7 @@ enum cli_exit cli_volume_list_snapshots(struct cli *cli, const struct cli_args *
 		fputc('\n', cli->out);
 	}
 	if (json_array_size(field_get_array(reply, "missing"))) {
-		fputs("not asked, and may have others: ", cli->err);
+		fputs("nodes that could not be queried and may have other snapshots: ", cli->err);
 		text_put_joined(cli->err, field_get_array(reply, "missing"), ", ");
 		fputc('\n', cli->err);
 	}
@@ -263,9 +264,9 @@ static const json_t *find_snapshot(struct cli *cli, const char *volume, const ch
 		if (other != snapshot && field_equals(other, "name", name))
 			cli_fail_exit(
 				cli, CLI_FAILED, "AmbiguousSnapshot",
-				"volume %s has two snapshots %s, of different times (or the "
-				"clocks of its nodes differed): holdfast volume snapshots %s. To "
-				"use one, first stop the node that has the other: holdfast server "
+				"volume %s has two snapshots named %s with different times (or the "
+				"nodes' clocks differed); see: holdfast volume snapshots %s. To "
+				"use one, first stop the node that has the other: holdfast node "
 				"stop NODE",
 				volume, name, volume);
 	if (!snapshot)
@@ -284,7 +285,7 @@ static enum cli_exit mount_snapshot(struct cli *cli, const struct cli_args *args
 	const char *on;
 
 	if (path[0] != '/')
-		cli_usage_error(cli, "--mount: '%s' is no full path", path);
+		cli_usage_error(cli, "--mount: '%s' is not an absolute path", path);
 	snapshot = find_snapshot(cli, args->arg[0], args->arg[1]);
 	/* Copy `cli` only now, because find_snapshot() may have redirected it to another node. */
 	target = *cli;
@@ -300,9 +301,11 @@ static enum cli_exit mount_snapshot(struct cli *cli, const struct cli_args *args
 		return cli_print_json(cli, json_pack("{s:s, s:s, s:s, s:s}", "volume", args->arg[0],
 						     "snapshot", args->arg[1], "server", on, "path",
 						     path));
-	text_printf(cli->out,
-		    "snapshot %s can be read on %s in %s. To end that, there: umount %s\n",
-		    args->arg[1], on, path, path);
+	text_printf(
+		cli->out,
+		"snapshot %s is mounted read-only on %s at %s. To unmount it, run there: umount "
+		"%s\n",
+		args->arg[1], on, path, path);
 	return CLI_OK;
 }
 
@@ -390,13 +393,14 @@ enum cli_exit cli_volume_snapshot(struct cli *cli, const struct cli_args *args)
 	uint64_t keep_us = cli_option_duration_us(cli, args, "keep-for", 0);
 
 	if (keep_us && (remove || path || args->arg[1]))
-		cli_usage_error(cli, "--keep-for is for snapshots without a name");
+		cli_usage_error(cli, "--keep-for cannot be used with a snapshot name");
 	if (keep_us)
 		return rotate_snapshots(cli, args, keep_us);
 	if ((remove || path) && !args->arg[1])
-		cli_usage_error(cli, "%s: which snapshot?", remove ? "--delete" : "--mount");
+		cli_usage_error(cli, "%s needs the name of a snapshot",
+				remove ? "--delete" : "--mount");
 	if (remove && path)
-		cli_usage_error(cli, "--delete does not go with --mount");
+		cli_usage_error(cli, "--delete cannot be combined with --mount");
 	return path ? mount_snapshot(cli, args, path)
 		    : submit_job_wait_if_requested(cli, args, "VolumeSnapshot",
 						   json_pack("{s:s, s:s*, s:b}", "volume",
@@ -409,7 +413,7 @@ enum cli_exit cli_volume_delete(struct cli *cli, const struct cli_args *args)
 	bool purge = cli_has_option(args, "purge");
 
 	confirm_unless_yes(cli, args, "Stop volume %.40s and %s", args->arg[0],
-			   purge ? "remove its data for good"
+			   purge ? "erase its data permanently"
 				 : "delete it (it can be restored for 8 hours)");
 	return submit_job_wait_if_requested(
 		cli, args, "VolumeDelete",
@@ -424,14 +428,12 @@ enum cli_exit cli_volume_restore(struct cli *cli, const struct cli_args *args)
 	if (snapshot) /* Warn about the data that will be replaced. */
 		confirm_unless_yes(
 			cli, args,
-			"Give volume %.40s the data of %s back, and keep what was written since "
-			"then only as another snapshot",
+			"Roll volume %.40s back to %s (newer data is kept only in a new snapshot)",
 			volume, text_timestamp(field_get_int(snapshot, "created_wall_us")));
 	submit_job(cli, args, "VolumeRestore",
 		   json_pack("{s:s, s:s*}", "volume", volume, "snapshot", name), name != NULL);
 	if (snapshot && !cli->json)
-		fputs("The data are written when its group starts, before anything uses them.\n",
-		      cli->out);
+		fputs("The rollback takes place when the group next starts.\n", cli->out);
 	return CLI_OK;
 }
 
@@ -440,7 +442,7 @@ enum cli_exit cli_volume_heal_split_brain(struct cli *cli, const struct cli_args
 	const char *keep = cli_option_value(args, "keep");
 
 	if (!keep)
-		cli_usage_error(cli, "--keep: the node or site whose data are kept is missing");
+		cli_usage_error(cli, "use --keep to name the node or site whose data is kept");
 	return submit_job_wait_if_requested(cli, args, "VolumeHeal",
 					    json_pack("{s:s, s:s, s:b}", "volume", args->arg[0],
 						      "keep", keep, "accept_data_loss",
@@ -473,8 +475,8 @@ static enum cli_exit create_volume_pairing_key(struct cli *cli, const struct cli
 		json_pack("{s:s, s:s*}", "volume", args->arg[0], "mode",
 			  cli_option_value(args, "mode")),
 		ACCEPT_TIMEOUT_US,
-		"At the other site, for the volume that is to be the copy: "
-		"holdfast volume pair NAME --key --overwrite");
+		"Run at the other site, for the volume that will become the replica: holdfast "
+		"volume pair NAME --key --overwrite");
 }
 
 static enum cli_exit pair_volume_with_key(struct cli *cli, const struct cli_args *args,
@@ -499,19 +501,19 @@ enum cli_exit cli_volume_pair(struct cli *cli, const struct cli_args *args)
 	if (args->arg[1])
 		cli_reject_key_argument(cli, "--key");
 	if (cli_has_option(args, "key") && (mode || when_cut))
-		cli_usage_error(cli, "--mode and --when-cut do not go with --key");
+		cli_usage_error(cli, "--mode and --when-cut cannot be combined with --key");
 	if (cli_has_option(args, "key"))
 		return pair_volume_with_key(cli, args, overwrite);
 	call_redirect_to_member(cli, cli->err);
 	if (overwrite)
-		cli_usage_error(cli, "--overwrite goes with --key");
+		cli_usage_error(cli, "--overwrite requires --key");
 	if ((mode || when_cut) && is_volume_paired(cli, args->arg[0]))
 		return submit_job_wait_if_requested(cli, args, "PairModify",
 						    json_pack("{s:s, s:s*, s:s*}", "volume",
 							      args->arg[0], "mode", mode,
 							      "when_cut", when_cut));
 	if (when_cut)
-		cli_usage_error(cli, "--when-cut is for a volume that is paired");
+		cli_usage_error(cli, "--when-cut applies only to a volume that is already paired");
 	return create_volume_pairing_key(cli, args);
 }
 
@@ -543,7 +545,7 @@ enum cli_exit cli_volume_switch_site(struct cli *cli, const struct cli_args *arg
 
 enum cli_exit cli_volume_unpair(struct cli *cli, const struct cli_args *args)
 {
-	confirm_unless_yes(cli, args, "End the copying of volume %.40s to another site",
+	confirm_unless_yes(cli, args, "End the replication of volume %.40s to the other site",
 			   args->arg[0]);
 	return submit_job_wait_if_requested(cli, args, "PairRemove",
 					    json_pack("{s:s}", "volume", args->arg[0]));

@@ -832,7 +832,7 @@ const char *switchover_state_to_string(enum switchover_state state);
 
 struct core_group_info {
 	struct group_desired desired;
-	/* Maintenance mode of the cluster, of a group or of the owner covers this group (O1, O8). */
+	/* Maintenance mode of the cluster, a group or the owner covers this group (O1, O8). */
 	bool in_maintenance;
 	uint8_t state;	 /* enum group_state, combined from the reports of all members */
 	uint8_t current; /* the node where the group runs or is starting, or NODE_NONE */

@@ -331,7 +331,8 @@ static void explain_node_rejection(const struct command *c, const char *name)
 	if (c->code == REPLY_NOT_CONFIRMED_DOWN)
 		fail_exit(
 			reply_code_to_string(REPLY_NOT_CONFIRMED_DOWN),
-			"%s was left as it is: its groups could not start on another node, since an "
+			"%s was left as it is: its groups could not start on another node, since "
+			"an "
 			"unreachable node cannot be fenced. Find it with 'holdfast fence status'. "
 			"To accept the outage, repeat the command with --force",
 			name);
@@ -397,7 +398,8 @@ static void explain_service_mode_rejection(const struct request_context *q, cons
 	if (c->code == REPLY_NO_TARGET && c->kind == REQUEST_NODE_STANDBY)
 		fail_exit(
 			code,
-			"%s: no other node can run one of its groups. Check 'holdfast status', or accept the outage with --force",
+			"%s: no other node can run one of its groups. Check 'holdfast status', or "
+			"accept the outage with --force",
 			name);
 	for (uint16_t g = 0;
 	     c->code == REPLY_SUSPENDED && !q->health->suspended && g < q->health->n_groups; g++) {
@@ -407,7 +409,8 @@ static void explain_service_mode_rejection(const struct request_context *q, cons
 		    (command_concerns_group(c) ? g == c->group : group->owner == c->target))
 			fail_exit(
 				code,
-				"%s: refused, because maintenance mode covers group %s. To see how to end it: holdfast status",
+				"%s: refused, because maintenance mode covers group %s. To see how "
+				"to end it: holdfast status",
 				name, group->name);
 	}
 }

@@ -37,7 +37,7 @@ static const struct {
 	const char *word, *one, *many;
 	bool served;
 } services[SERVICE_COUNT_] = {
-	[SERVICE_OFF] = {"off", "is not wanted", "are not wanted", false},
+	[SERVICE_OFF] = {"off", "is not set to run", "are not set to run", false},
 	[SERVICE_ELSEWHERE] = {"elsewhere", "runs at the other site", "run at the other site",
 			       false},
 	[SERVICE_ONLINE] = {"online", "is online", "are online", true},
@@ -155,16 +155,17 @@ static void check_cluster_mode(const struct health_input *f, struct health_repor
 	if (f->suspended)
 		health_add_problem(
 			v, HEALTH_MAINTENANCE,
-			"the cluster is in maintenance mode: no automatic start, stop or "
-			"failover. To end it: holdfast cluster resume");
+			"the cluster is in maintenance mode: no automatic start, stop or failover. "
+			"To end it: holdfast maintenance off");
 	for (const struct health_group *g = f->groups; g < f->groups + f->n_groups; g++)
 		if (g->desired.maintenance)
 			health_add_problem(
 				v, HEALTH_MAINTENANCE,
-				"group %s is in maintenance mode: no automatic start, stop or failover. To end it: holdfast maintenance off --group %s",
+				"group %s is in maintenance mode: no automatic start, stop or "
+				"failover. To end it: holdfast maintenance off --group %s",
 				g->name, g->name);
 	if (f->ratio > 1)
-		health_add_reason(v, "timeouts are multiplied by %u for %s more", f->ratio,
+		health_add_reason(v, "timeouts are multiplied by %u for another %s", f->ratio,
 				  format_time_span(time, f->ratio_left_us));
 }
 
@@ -292,10 +293,18 @@ static void report_pending_retry(const struct health_group *g, struct health_rep
 
 static void report_failed_resource(const struct health_group *g, struct health_report *v)
 {
-	if (g->failed && g->failed_resource)
-		health_add_reason(v, "group %s: resource %s%s%.70s%s failed: %s", g->name,
-				  g->failed_resource, *g->failed_service ? " (" : "",
-				  g->failed_service, *g->failed_service ? ")" : "", g->failure);
+	if (!g->failed || !g->failed_resource)
+		return;
+	health_add_reason(v, "group %s: resource %s%s%.70s%s failed: %s", g->name,
+			  g->failed_resource, *g->failed_service ? " (" : "", g->failed_service,
+			  *g->failed_service ? ")" : "", g->failure);
+	/* The program gave no reason, and its output went straight to the journal. */
+	if (strstr(g->failure, "exit status") || strstr(g->failure, "killed by signal"))
+		health_add_reason(
+			v,
+			"group %s: for the program's output, run on the node where it failed: "
+			"journalctl -t holdfast-%s",
+			g->name, g->failed_resource);
 }
 
 static bool runs_at_other_site(const struct health_input *f, const struct health_group *g)
@@ -351,9 +360,9 @@ static void check_startup_wait(const struct health_input *f, struct health_repor
 	char time[DURATION_STRLEN];
 
 	if (f->quorate && f->starting && f->startup_left_us)
-		health_add_reason(v,
-				  "groups start when all nodes are there, or in %s (startup_wait)",
-				  format_time_span(time, f->startup_left_us));
+		health_add_reason(
+			v, "groups start when all nodes have joined, or in %s (startup_wait)",
+			format_time_span(time, f->startup_left_us));
 }
 
 static void check_site_role(const struct health_input *f, struct health_report *v)
@@ -365,13 +374,13 @@ static void check_site_role(const struct health_input *f, struct health_report *
 	if (f->by_peer_lease)
 		health_add_problem(
 			v, HEALTH_AT_RISK,
-			"etcd does not answer: this site stays active, since the other one "
-			"promises to stay passive. If they lose each other too, its groups "
-			"stop");
+			"etcd does not answer. This site stays active because the other site has "
+			"promised to stay passive. If the link between the sites fails too, the "
+			"groups stop");
 	if (f->unconfirmed)
 		health_add_reason(
-			v, "this site was the active one, but neither etcd nor the other site "
-			   "confirms it now. What to do: holdfast site status");
+			v, "this site was active, but neither etcd nor the other site can confirm "
+			   "that now. For the next steps: holdfast site status");
 	for (uint16_t g = 0; g < f->n_groups; g++)
 		n += f->groups[g].wanted && runs_at_other_site(f, &f->groups[g]);
 	if (n)
@@ -394,7 +403,7 @@ static void check_disk_in_foreign_use(const struct health_input *f, const struct
 			"a disk of group %s is in use on %s, but not by Holdfast%s. To free "
 			"it there: %s",
 			g->name, f->nodes[n].name,
-			is_group_online(f, g) ? ", and two nodes that write to it destroy it" : "",
+			is_group_online(f, g) ? "; writes from two nodes would corrupt it" : "",
 			g->prereq_text[n] ?: "umount");
 	}
 }
@@ -469,15 +478,15 @@ static void check_group_running(const struct health_input *f, const struct healt
 		health_add_reason(
 			v,
 			"group %s did not stop%s%s%s%s%s and cannot start on another node until it "
-			"has",
+			"has stopped",
 			g->name, g->current < f->n_nodes ? " on " : "",
 			g->current < f->n_nodes ? f->nodes[g->current].name : "",
 			g->failure ? " (" : "", g->failure ?: "", g->failure ? ")" : "");
 	else if (g->may_run_on < f->n_nodes)
 		health_report_may_still_run(f, g->name, g->may_run_on, v);
 	else if (g->state == GROUP_UNKNOWN && g->current < f->n_nodes)
-		health_add_reason(v, "group %s may still run on %s, which is looking", g->name,
-				  f->nodes[g->current].name);
+		health_add_reason(v, "group %s may still run on %s, which is checking its state",
+				  g->name, f->nodes[g->current].name);
 	else if (!f->starting || !f->startup_left_us)
 		health_add_reason(v, "group %s is not online", g->name);
 	report_failed_resource(g, v);
@@ -524,9 +533,9 @@ static void check_arbiter_replies(const struct health_input *f, struct health_re
 	if (f->arbiter_answers && *f->arbiter_partly)
 		health_add_problem(
 			v, HEALTH_DEGRADED,
-			"arbiter %s answers only %u %% of pings. Groups keep running, but if "
-			"it answers less and a node fails, they stop. Add a second address "
-			"to arbiter, such as a switch or a name server",
+			"arbiter %s answers only %u %% of pings. If this gets worse and a node "
+			"fails, the groups will stop. Add a second arbiter address, such as a "
+			"switch or a name server",
 			f->arbiter_partly, f->arbiter_percent);
 	if (!*unreachable)
 		return;
@@ -534,8 +543,8 @@ static void check_arbiter_replies(const struct health_input *f, struct health_re
 	if (f->arbiter_is_local)
 		health_add_reason(
 			v,
-			"arbiter %s is an address of this node, so it decides nothing. Set "
-			"arbiter to an address outside both nodes",
+			"arbiter %s is an address of this node, so it cannot act as a tie-breaker. "
+			"Set arbiter to an address outside both nodes",
 			unreachable);
 	else if (f->arbiter_answers)
 		health_add_reason(v, "arbiter %s does not answer. Test it: ping %s", unreachable,
@@ -596,8 +605,8 @@ static void check_quorum_redundancy(const struct health_input *f, struct health_
 		if (is_node_always_required(f, n)) {
 			health_add_reason(
 				v,
-				"if node %s fails, all groups stop: the other nodes never "
-				"have a majority",
+				"if node %s fails, all groups stop: the other nodes cannot form a "
+				"majority",
 				f->nodes[n].name);
 			continue;
 		}
@@ -632,9 +641,9 @@ static void check_failover_target(const struct health_input *f, const struct hea
 		    g->unmet_prereq[n] == PREREQ_NO_LINK || g->unmet_prereq[n] == PREREQ_MISSING)
 			spare &= ~node_bit(n);
 	if (g->failover_manual)
-		health_add_reason(v,
-				  "group %s does not fail over by itself: its failover is manual",
-				  g->name);
+		health_add_reason(
+			v, "group %s does not fail over automatically: its failover is manual",
+			g->name);
 	if (spare || g->failover_manual)
 		return; /* Missing replicas are reported by health_check_all_volumes(). */
 	if (node_mask_count(g->allowed) < 2) {
@@ -765,18 +774,21 @@ static void format_headline(const struct health_input *f, struct health_report *
 	for (uint8_t n = 0; n < f->n_nodes; n++)
 		members += f->nodes[n].member && f->nodes[n].state != PEER_UNREACHABLE;
 	if (kinds)
-		(void)snprintf(
-			v->text, sizeof v->text, "%.150s%s%s (nodes %u of %u)", sum,
-			f->unconfirmed ? ", since neither etcd nor the other site answers" : "",
-			v->level == HEALTH_AT_RISK ? ", and one more failure can stop more" : "",
-			members, count_configured_nodes(f));
+		(void)snprintf(v->text, sizeof v->text, "%.150s%s%s (nodes %u of %u)", sum,
+			       f->unconfirmed ? ", since neither etcd nor the other site answers"
+					      : "",
+			       v->level == HEALTH_AT_RISK
+				       ? ", and the cluster may not survive another failure"
+				       : "",
+			       members, count_configured_nodes(f));
 	else
-		(void)snprintf(v->text, sizeof v->text, "%s (groups %u of %u, nodes %u of %u)",
-			       f->by_peer_lease && v->level == HEALTH_AT_RISK
-				       ? "all groups are online without etcd, and stop if the "
-					 "sites lose each other"
-				       : get_all_online_text(v->level),
-			       online, online, members, count_configured_nodes(f));
+		(void)snprintf(
+			v->text, sizeof v->text, "%s (groups %u of %u, nodes %u of %u)",
+			f->by_peer_lease && v->level == HEALTH_AT_RISK
+				? "all groups are online without etcd, but will stop if the link "
+				  "between the sites fails"
+				: get_all_online_text(v->level),
+			online, online, members, count_configured_nodes(f));
 }
 
 /* Replaces the last reason with the number of omitted ones. */
@@ -826,9 +838,9 @@ void health_evaluate(const struct health_input *input, struct health_report *ret
 			check_failover_target(input, &input->groups[g], ret);
 	}
 	if (!input->store_ok)
-		health_add_problem(ret, HEALTH_DEGRADED,
-				   "this node cannot write its state directory. For the reason: "
-				   "holdfast events");
+		health_add_problem(
+			ret, HEALTH_DEGRADED,
+			"this node cannot write its state directory. For details: holdfast events");
 	health_check_nodes(input, ret);
 	for (uint16_t g = 0; g < input->n_groups; g++) {
 		check_stopped_resources(input, &input->groups[g], ret);

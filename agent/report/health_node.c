@@ -19,8 +19,8 @@ const char *health_qdisk_problem(const struct health_input *f)
 	if (!is_qdisk_unusable(f))
 		return NULL;
 	if (f->disk.state == QDISK_STATE_SLOT_CONFLICT)
-		return "another machine writes to it as this node. Stop that one, then restart "
-		       "holdfastd here";
+		return "another machine writes to it under this node's name. Stop that machine, "
+		       "then restart holdfastd";
 	return *f->disk.problem ? f->disk.problem : "it does not answer";
 }
 
@@ -58,7 +58,7 @@ bool health_check_qdisk(const struct health_input *f, struct health_report *v)
 	if (!is_qdisk_unusable(f))
 		return false;
 	if (2 * f->votes_view == f->votes_total) {
-		then = ", and stops its groups unless the disk answers again at once";
+		then = ", and will stop its groups unless the disk recovers immediately";
 		needed = true;
 	} else if (needed) {
 		then = ". Groups keep running, but if another node fails now, they stop";
@@ -128,8 +128,8 @@ void health_report_may_still_run(const struct health_input *f, const char *group
 	else
 		health_add_reason(
 			v,
-			"group %s is down: node %s may still run it. Waiting until that is "
-			"ruled out",
+			"group %s is down: node %s may still run it. Waiting for confirmation that "
+			"it has stopped",
 			group, n->name);
 }
 
@@ -191,8 +191,8 @@ static void check_fence_devices(const struct health_input *f, uint8_t node, stru
 			n->name);
 	if (n->fence_on_failure && !n->member)
 		health_add_problem(v, HEALTH_DEGRADED,
-				   "node %s was fenced and is not on again: %.200s", n->name,
-				   n->fence_on_failure);
+				   "node %s was fenced and could not be powered on again: %.200s",
+				   n->name, n->fence_on_failure);
 	if (n->fence_fault && fenceable)
 		health_add_problem(v, HEALTH_DEGRADED, "fencing of node %s is degraded: %.200s",
 				   n->name, n->fence_fault);
@@ -219,8 +219,8 @@ static void check_fence_devices(const struct health_input *f, uint8_t node, stru
 	else if (n->fence_check == FENCE_CHECK_DEGRADED)
 		health_add_problem(
 			v, HEALTH_DEGRADED,
-			"fencing of node %s is degraded: its first device does not respond, or "
-			"not to every node. Check: holdfast fence status %s",
+			"fencing of node %s is degraded: its first device is unreachable from at "
+			"least one node. Check: holdfast fence status %s",
 			n->name, n->name);
 }
 
@@ -327,22 +327,23 @@ static void report_no_quorum(const struct health_input *f, struct health_report 
 	bool receives = receives_any_heartbeat(f);
 
 	if (f->elsewhere)
-		health_add_reason(v, "this node is not a member of the cluster, which %s %s",
+		health_add_reason(v, "this node is not a member of the cluster; %s %s",
 				  health_format_node_names(f, f->elsewhere, names),
-				  node_mask_count(f->elsewhere) > 1 ? "form without it"
-								    : "runs alone");
+				  node_mask_count(f->elsewhere) > 1 ? "have quorum without it"
+								    : "has quorum alone");
 	else if (f->awaited)
 		health_add_reason(
 			v,
-			"this node was stopped cleanly and has not heard %s since, which may run "
-			"the groups. If %s has no power: holdfast fence confirm %s",
+			"this node was stopped cleanly and has had no contact since with %s, which "
+			"may be running the groups. If %s is powered off: holdfast fence confirm "
+			"%s",
 			f->awaited, f->awaited, f->awaited);
 	else if (f->arbiter && !f->arbiter_answers)
 		health_add_reason(
 			v,
 			"this node %s arbiter %s, so it runs no groups. Check its network: "
 			"ping %s",
-			receives ? "forms no cluster with the other node and does not reach"
+			receives ? "cannot form a cluster with the other node and cannot reach"
 				 : "reaches neither the other node nor",
 			f->arbiter_silent, f->arbiter_silent);
 	else if (report_missing_qdisk_vote(f, v))
@@ -350,8 +351,8 @@ static void report_no_quorum(const struct health_input *f, struct health_report 
 	else if (!receives)
 		health_add_reason(
 			v,
-			"no quorum: no heartbeats of other nodes arrive. Check the network and "
-			"firewall of this node (UDP port %u), and start nodes that are down",
+			"no heartbeats arrive from other nodes. Check the network and firewall of "
+			"this node (UDP port %u), and start nodes that are down",
 			f->port);
 	else
 		health_add_reason(
@@ -389,8 +390,7 @@ void health_check_quorum(const struct health_input *f, struct health_report *v)
 		report_no_quorum(f, v);
 	else
 		health_add_reason(
-			v, "this node may not run groups: too few other nodes confirm that it is "
-			   "a member");
+			v, "this node may not run groups: too few other nodes renew its lease");
 	if (!f->quorate)
 		check_state_loss(f, v);
 }
@@ -418,7 +418,7 @@ static void report_config_mismatch(const struct health_input *f, const struct he
 {
 	health_add_reason(
 		v,
-		"nodes %s and %s form no cluster: their configurations have different nodes, "
+		"nodes %s and %s cannot form a cluster: their configurations have different nodes, "
 		"votes, groups or quorum disks. To compare: holdfast config diff %s",
 		f->nodes[f->self].name, n->name, n->name);
 }
@@ -430,7 +430,7 @@ static void report_version_mismatch(const struct health_input *f, const struct h
 
 	health_add_reason(
 		v,
-		"node %s runs %s version of Holdfast, which does not work with version %s of "
+		"node %s runs %s version of Holdfast, which is incompatible with version %s on "
 		"this node. Upgrade Holdfast on %s",
 		n->name, old ? "an older" : "a newer", HOLDFAST_VERSION,
 		old ? n->name : f->nodes[f->self].name);
@@ -445,24 +445,24 @@ static bool report_dropped_heartbeats(const struct health_input *f, const struct
 	else if (n->refused == HB_DROP_CLUSTER)
 		health_add_reason(
 			v,
-			"node %s belongs to a cluster of another name. If it should be in "
-			"this one, correct the name on the node where it is wrong (section "
-			"cluster), and restart holdfastd there",
+			"node %s uses a different cluster name. If it belongs to this cluster, "
+			"correct cluster.name on the node where it is wrong, and restart holdfastd "
+			"there",
 			n->name);
 	else if (n->refused == HB_DROP_VERSION || n->refused == HB_DROP_OLD_VERSION)
 		report_version_mismatch(f, n, v);
 	else if (n->refused == HB_DROP_REPLAY)
 		health_add_reason(
 			v,
-			"node %s has an old copy of its state directory, and joins when it "
-			"receives heartbeats of this node. Check the network, and its firewall "
+			"node %s has an old copy of its state directory, and will join once it "
+			"receives heartbeats from this node. Check the network, and its firewall "
 			"(UDP port %u)",
 			n->name, f->port);
 	else if (n->refused == HB_DROP_ADDRESS)
 		health_add_reason(
 			v,
-			"node %s sends its heartbeats from %s, which is not its address in the "
-			"configuration of this node. Give both the same configuration",
+			"node %s sends its heartbeats from %s, which is not its address in this "
+			"node's configuration. Use the same configuration on both nodes",
 			n->name, n->unexpected_address);
 	else if (n->refused == HB_DROP_SENDER || n->refused == HB_DROP_FORMAT)
 		/* The heartbeats are signed with our key but do not match our configuration. */
@@ -545,18 +545,18 @@ static void report_unreachable_node(const struct health_input *f, const struct h
 	else if (n->closed && !n->agent_gone)
 		health_add_reason(
 			v,
-			"node %s runs, but holdfastd does not, or it uses another port than %u. "
-			"To start it there: systemctl start holdfast",
+			"node %s is up, but holdfastd is not listening on port %u. To start it "
+			"there: systemctl start holdfast",
 			n->name, f->port);
 	else if (n->agent_gone)
 		health_add_reason(v,
-				  "node %s runs, but holdfastd does not. To start it there: "
+				  "node %s is up, but holdfastd is not running. To start it there: "
 				  "systemctl start holdfast",
 				  n->name);
 	else if (n->cut_off)
 		health_add_reason(
 			v,
-			"node %s runs, but is cut off: it writes to the quorum disk, and no "
+			"node %s is up, but is cut off: it writes to the quorum disk, but no "
 			"heartbeats arrive. Check the network, and its firewall (UDP port %u)",
 			n->name, f->port);
 	else
@@ -576,7 +576,7 @@ static void report_non_member(const struct health_input *f, uint8_t node, struct
 	if (n->one_way || (n->reachable && !node_mask_has(n->receives_from, f->self))) {
 		health_add_reason(
 			v,
-			"node %s runs, but receives no heartbeats of this node. Check the "
+			"node %s is up, but receives no heartbeats from this node. Check the "
 			"network, and the firewall of %s (UDP port %u)",
 			n->name, n->name, f->port);
 		return;
@@ -593,7 +593,7 @@ static void report_non_member(const struct health_input *f, uint8_t node, struct
 		if (n->reachable)
 			health_add_reason(
 				v,
-				"node %s is kept out of the cluster: it was lost repeatedly. To "
+				"node %s is quarantined because it dropped out repeatedly. To "
 				"admit it now: holdfast node start %s",
 				n->name, n->name);
 		else
@@ -603,7 +603,7 @@ static void report_non_member(const struct health_input *f, uint8_t node, struct
 		report_config_mismatch(f, n, v);
 		break;
 	case PEER_UNRESPONSIVE:
-		health_add_reason(v, "node %s runs, but holdfastd is not responding there",
+		health_add_reason(v, "node %s is up, but holdfastd is not responding there",
 				  n->name);
 		break;
 	case PEER_UNKNOWN:
@@ -629,7 +629,7 @@ static void check_node_membership(const struct health_input *f, uint8_t node,
 	} else if (n->keeps_us_out) {
 		health_add_reason(
 			v,
-			"node %s keeps this node out of the cluster: it was lost repeatedly. To "
+			"node %s has quarantined this node because it dropped out repeatedly. To "
 			"admit it now, run on %s: holdfast node start %s",
 			n->name, n->name, f->nodes[f->self].name);
 	} else if (f->self_mode != NODE_MODE_STOPPED) {
@@ -661,8 +661,8 @@ static void check_removed_node_runs(const struct health_node *n, struct health_r
 	if (n->refused == HB_DROP_ADDRESS)
 		health_add_problem(
 			v, HEALTH_DEGRADED,
-			"node %s was removed, but holdfastd still runs there (%s). To end it, "
-			"run on %s: systemctl disable --now holdfast",
+			"node %s was removed, but holdfastd still runs there (%s). To stop it, run "
+			"on %s: systemctl disable --now holdfast",
 			n->name, n->unexpected_address, n->name);
 }
 
@@ -709,10 +709,9 @@ static void check_config_differs(const struct health_input *f, uint8_t node,
 	else
 		health_add_problem(
 			v, HEALTH_AT_RISK,
-			"node %s and this node form no cluster: their configurations differ. "
-			"To compare: holdfast config diff %s. Stop holdfastd on one, install "
-			"the file of the other there (holdfast config apply --offline FILE) "
-			"and start it",
+			"node %s and this node cannot form a cluster: their configurations differ. "
+			"To compare: holdfast config diff %s. Stop holdfastd on one, install the "
+			"other's file (holdfast config apply --offline FILE) and start it",
 			n->name, n->name);
 }
 
@@ -776,12 +775,14 @@ static void check_node_state(const struct health_input *f, uint8_t node, struct 
 	if (n->standby)
 		health_add_problem(
 			v, HEALTH_MAINTENANCE,
-			"node %s is in standby. To let it run groups again: holdfast node unstandby %s",
+			"node %s is in standby. To let it run groups again: holdfast node "
+			"unstandby %s",
 			n->name, n->name);
 	if (n->maintenance)
 		health_add_problem(
 			v, HEALTH_MAINTENANCE,
-			"node %s is in maintenance mode: its services are not recovered, and it gets no new groups. To end it: holdfast maintenance off --node %s",
+			"node %s is in maintenance mode: its services are not recovered, and it "
+			"gets no new groups. To end it: holdfast maintenance off --node %s",
 			n->name, n->name);
 	health_check_unresponsive(n, v);
 	check_config_differs(f, node, v);

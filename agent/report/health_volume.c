@@ -75,7 +75,7 @@ static node_mask get_split_brain_replicas(const struct health_volume *volume)
 	return split;
 }
 
-/* Formats a text such as "copying, 43 %, 2 min left", to go in parentheses. */
+/* Formats a text such as "syncing, 43 %, 2 min left", to go in parentheses. */
 static void format_resync_progress(const struct health_volume *volume, uint8_t node,
 				   const char *state, char text[HEALTH_NAMES_SIZE])
 {
@@ -109,11 +109,15 @@ static void check_replica_in_sync(const struct health_input *f, const struct hea
 					   volume->name, name, volume->problem[node]);
 		return;
 	}
+	if (strcmp(state, "old") == 0)
+		state = "stale";
+	else if (strcmp(state, "copying") == 0)
+		state = "syncing";
 	format_resync_progress(volume, node, state, how);
-	health_add_problem(v, HEALTH_AT_RISK, "%s %s %s: the copy on %s cannot be used (%s)%s%s",
+	health_add_problem(v, HEALTH_AT_RISK, "%s %s %s: the replica on %s cannot be used (%s)%s%s",
 			   health_volume_type_name(volume), volume->name,
 			   node_mask_count(volume->up_to_date) > 1 ? "lacks a standby"
-								   : "has only one complete copy",
+								   : "has only one replica in sync",
 			   name, how, volume->problem[node] ? ": " : "",
 			   volume->problem[node] ? volume->problem[node] : "");
 }
@@ -132,18 +136,18 @@ static void report_unusable_newest_data(const struct health_input *f,
 	if (volume->database && volume->on[node].replica_state == REPLICA_OUTDATED) {
 		health_add_problem(
 			v, HEALTH_DOWN,
-			"database %s: the data on %s were replaced, as by a restore. To use "
-			"them: holdfast postgres promote %s %s --accept-data-loss",
+			"database %s: the data on %s was replaced, for example by a restore. To "
+			"use it: holdfast postgres promote %s %s --accept-data-loss",
 			volume->name, f->nodes[node].name, volume->name, f->nodes[node].name);
 		return;
 	}
 	if (other != NODE_NONE)
-		(void)snprintf(remedy, sizeof remedy,
-			       ". If they are lost for good: holdfast %s promote %s %s "
-			       "--accept-data-loss",
-			       get_cli_command_name(volume), volume->name, f->nodes[other].name);
+		(void)snprintf(
+			remedy, sizeof remedy,
+			". If it is permanently lost: holdfast %s promote %s %s --accept-data-loss",
+			get_cli_command_name(volume), volume->name, f->nodes[other].name);
 	health_add_problem(v, HEALTH_DOWN,
-			   "%s %s: the newest data are on %s and cannot be used%s%s%s",
+			   "%s %s: the newest data is on %s and cannot be used%s%s%s",
 			   health_volume_type_name(volume), volume->name, f->nodes[node].name,
 			   problem ? ": " : "", problem ? problem : "", remedy);
 }
@@ -162,22 +166,23 @@ static void report_stale_replica(const struct health_input *f, const struct heal
 	if (half && volume->database) { /* PostgreSQL cannot start on a partial replica. */
 		health_add_problem(
 			v, HEALTH_DOWN,
-			"database %s: the copy on %s is half written. Start %s, or, if it is "
-			"lost for good, restore a backup: man holdfast-postgres",
+			"database %s: the replica on %s is incomplete. Start %s, or, if it is "
+			"permanently lost, restore a backup: man holdfast-postgres",
 			volume->name, f->nodes[node].name, names);
 		return;
 	}
-	health_add_problem(v, HEALTH_DOWN,
-			   "%s %s: the copy on %s %s%s%s, %s %s newer data. Start %s, or, if it is "
-			   "lost for good: holdfast %s promote %s %s --accept-data-loss",
-			   health_volume_type_name(volume), volume->name, f->nodes[node].name,
-			   half			 ? "is half written"
-			   : volume->maybe_stale ? "may be old"
-						 : "is old",
-			   volume->stale_us ? " for " : "",
-			   volume->stale_us ? format_time_span(since, volume->stale_us) : "", names,
-			   volume->maybe_stale ? "may have" : "has", names,
-			   get_cli_command_name(volume), volume->name, f->nodes[node].name);
+	health_add_problem(
+		v, HEALTH_DOWN,
+		"%s %s: the replica on %s %s%s%s, %s %s newer data. Start %s, or, if it is "
+		"permanently lost: holdfast %s promote %s %s --accept-data-loss",
+		health_volume_type_name(volume), volume->name, f->nodes[node].name,
+		half		      ? "is incomplete"
+		: volume->maybe_stale ? "may be stale"
+				      : "is stale",
+		volume->stale_us ? " for " : "",
+		volume->stale_us ? format_time_span(since, volume->stale_us) : "", names,
+		volume->maybe_stale ? "may have" : "has", names, get_cli_command_name(volume),
+		volume->name, f->nodes[node].name);
 }
 
 /*
@@ -229,12 +234,12 @@ static void report_no_usable_replica(const struct health_input *f,
 	if (!newest && volume->maybe_stale) {
 		health_add_problem(
 			v, HEALTH_DOWN,
-			"%s %s: no node remembers which copy is the newest. It is used "
-			"again when its copies %s. To use one as it is: holdfast %s promote %s "
-			"NODE --accept-data-loss",
+			"%s %s: it is unknown which replica is the newest. It starts when its "
+			"replicas %s. To choose one now: holdfast %s promote %s NODE "
+			"--accept-data-loss",
 			health_volume_type_name(volume), volume->name,
-			volume->database ? "turn out to be the same"
-					 : "have been compared, which they do by themselves",
+			volume->database ? "are found to be identical"
+					 : "have been compared, which happens automatically",
 			get_cli_command_name(volume), volume->name);
 		return;
 	}
@@ -250,11 +255,12 @@ static void report_no_usable_replica(const struct health_input *f,
 static void check_site_replication(const struct health_volume *volume, struct health_report *v)
 {
 	static const char *const reasons[PAIR_STATE_COUNT_] = {
-		[PAIR_STATE_PAUSED] = "copying is paused. To continue: holdfast volume resume NAME",
-		[PAIR_STATE_CUT] = "the sites have no connection for it",
-		[PAIR_STATE_SLOW] = "the link cannot take what is written",
+		[PAIR_STATE_PAUSED] =
+			"replication is paused. To continue: holdfast volume resume NAME",
+		[PAIR_STATE_CUT] = "the replication link is down",
+		[PAIR_STATE_SLOW] = "the link cannot keep up with the writes",
 		[PAIR_STATE_TAKEN_OVER] = "it was taken over, and that site has not returned yet",
-		[PAIR_STATE_BROKEN] = "the volume there is not as large",
+		[PAIR_STATE_BROKEN] = "the volume there has a different size",
 	};
 	char old[DURATION_STRLEN];
 
@@ -262,13 +268,13 @@ static void check_site_replication(const struct health_volume *volume, struct he
 		health_add_problem(
 			v, HEALTH_AT_RISK,
 			"volume %s has different data here and at site %s: both were written "
-			"without the other (split brain). Decide which site has the right data, "
-			"and replace the other copy: holdfast volume heal %s --keep SITE",
+			"independently (split brain). Decide which site has the right data, and "
+			"replace the other replica: holdfast volume heal %s --keep SITE",
 			volume->name, volume->site, volume->name);
 	else if (reasons[volume->pair])
 		health_add_problem(
 			v, HEALTH_AT_RISK,
-			"volume %s and its copy at another site (%s) are not the same%s%s: %s",
+			"volume %s and its replica at another site (%s) are out of sync%s%s: %s",
 			volume->name, volume->site, volume->pair_old_us ? " for " : "",
 			volume->pair_old_us ? format_time_span(old, volume->pair_old_us) : "",
 			reasons[volume->pair]);
@@ -347,7 +353,7 @@ static bool check_database_initialized(const struct health_volume *volume,
 		return true;
 	health_add_problem(
 		v, HEALTH_DOWN,
-		"database %s has no data yet. On the node whose data it is to have: holdfast "
+		"database %s has no data yet. Run on the node that has the initial data: holdfast "
 		"postgres create %s",
 		volume->name, volume->name);
 	return false;
@@ -368,8 +374,8 @@ void health_check_volume(const struct health_input *f, const struct health_volum
 	if (volume->restore_snapshot && g && g->wanted)
 		health_add_problem(
 			v, HEALTH_DOWN,
-			"volume %s is getting the data of snapshot %s back. What uses it "
-			"starts when that is done",
+			"volume %s is being rolled back to snapshot %s. Its group starts "
+			"afterwards",
 			volume->name, volume->restore_snapshot);
 	if (volume->lacks_standby)
 		health_add_problem(v, HEALTH_DOWN,
@@ -380,15 +386,15 @@ void health_check_volume(const struct health_input *f, const struct health_volum
 	else if (volume->frozen)
 		health_add_problem(
 			v, HEALTH_DOWN,
-			"writes to %s %s wait: its other copy was lost a moment ago, and "
-			"the cluster has not agreed yet to continue without it",
+			"writes to %s %s are blocked: a replica has just been lost, and the "
+			"cluster has not agreed yet to continue without it",
 			health_volume_type_name(volume), volume->name);
 	if (split) {
 		health_add_problem(
 			v, HEALTH_AT_RISK,
-			"the copies of volume %s differ, as %s says: each was written "
-			"without the other (split brain). Decide which node has the right "
-			"data, and replace the other copy: holdfast volume heal %s --keep NODE",
+			"the replicas of volume %s differ, according to %s: each was written "
+			"independently (split brain). Decide which node has the right data, and "
+			"replace the other replica: holdfast volume heal %s --keep NODE",
 			volume->name, health_format_node_names(f, split, names), volume->name);
 		return;
 	}
@@ -425,9 +431,9 @@ void health_check_all_volumes(const struct health_input *f, struct health_report
 	if (f->pool_used >= FULL_PERCENT)
 		health_add_problem(
 			v, HEALTH_AT_RISK,
-			"the thin pool of volumes on this node is %u %% full. When it is "
-			"full, the copies here fail. Enlarge it with lvextend, or remove "
-			"snapshots: holdfast volume snapshot NAME SNAPSHOT --delete",
+			"the thin pool of volumes on this node is %u %% full. When it is full, the "
+			"replicas here fail. Enlarge it with lvextend, or remove snapshots: "
+			"holdfast volume snapshot NAME SNAPSHOT --delete",
 			f->pool_used);
 	for (uint8_t i = 0; i < f->n_volumes; i++)
 		health_check_volume(f, &f->volumes[i], v);

@@ -267,7 +267,7 @@ class Cib(Constraints):
             if own.take('standby', 'false').lower() in TRUE_VALUES:
                 self.report_not_imported(
                     own['standby'],
-                    f'the node is on standby, which is a command here: holdfast node stop {name}',
+                    f'the node is in standby. Run after the import: holdfast node standby {name}',
                 )
             if own.take('maintenance', 'false').lower() in TRUE_VALUES:
                 self.report_not_imported(

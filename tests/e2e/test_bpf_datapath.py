@@ -500,7 +500,7 @@ def test_node_without_bpf_permission(use_cluster):
     check('CAP_BPF' in kernel['reason'], f'it does not say what is missing: {kernel["reason"]}')
     check(kernel['reason'] in read_log(c, 'n1.log'), 'the log does not say why')
     check(
-        'kernel support: not available' in c.cli('n1', 'status', check=False).stdout,
+        'eBPF datapath: not available' in c.cli('n1', 'status', check=False).stdout,
         'status does not show it',
     )
     wait_datapath_active(c, ['n2', 'n3'])

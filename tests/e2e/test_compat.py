@@ -97,3 +97,4 @@ def test_clusterpro_commands(use_cluster):
     run(standby, 'clpcl --suspend; clpcl --resume; clplogcmd -m "a word" -l warn')
     run(standby, 'clpgrp -n nope', 1)
     run(standby, 'clpgrp -z', 1)
+    run(standby, 'HOLDFAST_SOCKET=/nonexistent clpstat', 4)

@@ -570,7 +570,7 @@ def test_config_warnings_appear_in_status(use_cluster):
     outcome = sh(
         f'{c.dir}/holdfast', '--socket', c.socket('n1'), 'config', 'apply', f.name, '--yes'
     )
-    check('cannot show the differences' in outcome.stderr, outcome)
+    check('cannot compare the file' in outcome.stderr, outcome)
     c.wait('their end', lambda: not warned())
 
 

@@ -95,12 +95,12 @@ def test_maintenance_mode_and_restart(c):
         assert c.address_owners() == ['n2']
 
 
-def test_failed_start_names_program_and_output(c):
+def test_failed_start_names_program_and_its_log(c):
     c.flag('fail-start-b')
     c.refused('n2', 'group', 'restart', 'web', says='failed')
     for n in c.names:
         wait_for_status(
-            c, n, r'^down: 1 of 1 group has failed.*resource b \(\S+/driver\).*exit status 1', 2
+            c, n, r'^down: 1 of 1 group has failed.*resource b \(\S+/driver\).*-t holdfast-b', 2
         )
     c.wait(
         'explain to report the failure',

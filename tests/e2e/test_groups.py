@@ -964,7 +964,7 @@ def test_simulate_and_drill_match_reality(use_cluster):
     )
     check(c.running('sp') == ['n3'] and len(c.told('sp')) == 1, 'and nothing was tried')
     r = c.cli('n1', 'drill', 'a', c.group('n1', 'a')['current'], '--yes', check=False)
-    check(r.returncode == 1 and 'online there already' in r.stdout, f'to where it is: {r}')
+    check(r.returncode == 1 and 'already runs there' in r.stdout, f'to where it is: {r}')
     c.check_no_double_start()
     report(f'all came true; drills by move, monitor, server: {", ".join(took)}')
 

@@ -208,7 +208,7 @@ def test_setup_and_join(use_cluster):
         )
         output = c.on(n, f'{BIN}/holdfast', 'status').stdout
         check(output.startswith('healthy: all groups are online'), output)
-        check('for full protection: ' in output and 'network' not in output, output)
+        check('for full protection, add ' in output and 'network' not in output, output)
     with open(f'{c.dir}/n2.root/etc/holdfast/holdfast.conf', encoding='utf-8') as f:
         text = f.read()
     check(

@@ -214,7 +214,7 @@ def test_owner_removed(use_cluster):
     command_node = other_node(c, owner)
     since = w.now()
     for name, message in (
-        (command_node, 'is the node that is asked'),
+        (command_node, 'cannot remove itself'),
         ('n9', 'there is no node n9'),
     ):
         refused = c.cli(command_node, 'node', 'remove', name, '--yes', check=False)

@@ -434,7 +434,7 @@ def test_timeout_ratio_applies_and_expires(use_cluster):
     c.do('n3', 'toratio', 'reset')
     c.wait(
         'the reset',
-        lambda: c.cli('n1', 'toratio', 'show').stdout.startswith('present toratio : 1\n'),
+        lambda: c.cli('n1', 'toratio', 'show').stdout.startswith('current ratio   : 1\n'),
     )
     c.do('n1', 'toratio', 'set', '2', '1h')
     c.do('n1', 'toratio', 'set', '1')
@@ -690,7 +690,7 @@ def test_commands_outside_cluster(use_cluster):
     c = use_cluster(FlagFileCluster(one_group).up())
     owner = c.current('n1', 'web')
     n, other = [x for x in c.names if x != owner]
-    asked = f'asked node {{}}, since {n} is not in the cluster\n'
+    asked = f'using node {{}}, because {n} is not a cluster member\n'
     c.do(owner, 'node', 'stop', n, '--yes')
     r = c.cli(n, 'status', check=False)
     check(
@@ -716,7 +716,7 @@ def test_commands_outside_cluster(use_cluster):
     c.settle()
     c.deafen(n)  # The node receives no heartbeats, but can still forward commands.
     c.wait('it to be outside', lambda: not c.status(n)['quorate'])
-    check('asked node' in c.cli(n, 'status', check=False).stdout, 'isolated')
+    check('using node' in c.cli(n, 'status', check=False).stdout, 'isolated')
     c.hear(n)
     c.settle()
     c.cut(n)
@@ -728,7 +728,7 @@ def test_commands_outside_cluster(use_cluster):
         r = c.cli(n, 'status', check=False)
         took = time.monotonic() - began
     check(
-        f'{n} is not in the cluster, and no node that is can be reached' in r.stderr
+        f'{n} has no quorum and cannot reach a cluster member' in r.stderr
         and r.returncode == 2,
         f'{r}',
     )

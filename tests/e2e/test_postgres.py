@@ -96,9 +96,11 @@ def test_postgres_create_and_switchover(use_cluster):
         refused.returncode and 'Move the group first' in refused.stderr,
         f'the node of the primary stays in the group: {refused.stderr}',
     )
+    screen = c.cli('n2', 'status', check=False).stdout
+    check('replica of db on n1: in sync, lag ' in screen, screen)
     # The standby hangs while its node stays healthy.
     c.send('n1', 'postgres', signal.SIGSTOP)
-    c.wait_status_reason('n3', 'the copy on n1 cannot be used (old')
+    c.wait_status_reason('n3', 'the replica on n1 cannot be used (stale')
     c.wait_written(['n2'])
     refused = c.cli('n3', 'group', 'move', 'db', 'n1', check=False)
     check(refused.returncode and 'is not in sync' in refused.stderr, refused.stderr)
@@ -344,7 +346,7 @@ def test_postgres_recovers_from_interference(use_cluster):
         shutil.rmtree(c.data(node))
     os.rename(f'{c.data("n1")}.backup', c.data('n1'))
     c.cli('n3', 'group', 'start', 'db')
-    c.wait_status_reason('n1', 'the data on n1 were replaced')
+    c.wait_status_reason('n1', 'the data on n1 was replaced')
     c.cli('n1', 'postgres', 'promote', 'db', 'n1', '--accept-data-loss')
     c.settle()
     # The database gets a new identity, as in a major upgrade. The administrator must then confirm

@@ -261,7 +261,7 @@ def test_qdisk_partition(use_cluster):
         result.stdout,
     )
     check(
-        f'node {standby} runs, but is cut off' in c.cli(owner, 'status', check=False).stdout,
+        f'node {standby} is up, but is cut off' in c.cli(owner, 'status', check=False).stdout,
         'not told by the owner',
     )
     c.block(owner, False)

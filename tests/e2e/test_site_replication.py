@@ -164,7 +164,7 @@ table bridge deaf {{ chain dropped {{ type filter hook forward priority 0; \
         )
         self.there.cli('m1', 'volume', 'pair', 'db', self.there.key(key), '--overwrite', '--wait')
         check_rejected(
-            self.there, 'm3', 'volume', 'pair', 'none', self.there.key(key), words='used already'
+            self.there, 'm3', 'volume', 'pair', 'none', self.there.key(key), words='been used'
         )
         self.wait_active()
 

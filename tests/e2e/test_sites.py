@@ -147,7 +147,7 @@ def test_pair_sites():
         key = s.here.cli('n2', 'site', 'pair').stdout.strip()
         wait_site_state(s.here, 'n3', 'waiting')
         check_rejected(
-            s.here, 'n1', 'site', 'pair', s.here.key(key), words='it was made in this cluster'
+            s.here, 'n1', 'site', 'pair', s.here.key(key), words='it was created by this cluster'
         )
         check_rejected(
             s.there,
@@ -164,7 +164,7 @@ def test_pair_sites():
         for n in s.here.names:
             site = wait_site_state(s.here, n, 'connected')
             check(site['name'] == 'e2e' and site['address'] == '10.94.0.1', site)
-        check_rejected(s.there, 'm1', 'site', 'pair', s.there.key(key), words='it was used already')
+        check_rejected(s.there, 'm1', 'site', 'pair', s.there.key(key), words='been used')
         unused = s.here.cli('n1', 'site', 'pair').stdout.strip()
         check_rejected(
             s.there, 'm1', 'site', 'pair', s.there.key(unused), words='is already paired with e2e'

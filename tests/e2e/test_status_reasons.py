@@ -47,15 +47,15 @@ def test_wrong_key_name_or_firewall_is_reported(use_cluster):
     wait_status_reason(
         c, 'n1', 'node n5 signs its heartbeats with another key', f'Copy {c.dir}/key from n1 to n5'
     )
-    wait_status_reason(c, 'n1', 'node n6 belongs to a cluster of another name')
+    wait_status_reason(c, 'n1', 'node n6 uses a different cluster name')
     wait_status_reason(
-        c, 'n1', 'node n7 runs, but receives no heartbeats of this node', 'UDP port 7410', code=1
+        c, 'n1', 'node n7 is up, but receives no heartbeats from this node', 'UDP port 7410', code=1
     )
     wait_status_reason(
         c, 'n5', 'node n1 signs its heartbeats with another key', 'from n1 to n5', code=2
     )
-    wait_status_reason(c, 'n6', 'node n1 belongs to a cluster of another name')
-    wait_status_reason(c, 'n7', 'no heartbeats of other nodes arrive', 'firewall')
+    wait_status_reason(c, 'n6', 'node n1 uses a different cluster name')
+    wait_status_reason(c, 'n7', 'no heartbeats arrive from other nodes', 'firewall')
     output = c.cli('n1', 'fence', 'confirm', 'n5', check=False).stderr
     check(
         'Node n5 answers on the network' in output,
@@ -84,10 +84,10 @@ def test_wrong_port_or_address_is_reported(use_cluster):
         c.start(n)
     c.wait_owner(c.names[:5])
     wait_status_reason(
-        c, 'n1', 'node n6 runs, but holdfastd does not, or it uses another port than 7410'
+        c, 'n1', 'node n6 is up, but holdfastd is not listening on port 7410'
     )
     wait_status_reason(
-        c, 'n6', 'node n1 runs, but holdfastd does not, or it uses another port than 7510'
+        c, 'n6', 'node n1 is up, but holdfastd is not listening on port 7510'
     )
     wait_status_reason(
         c, 'n1', 'node n7 sends its heartbeats from 10.90.0.7, which is not its address'

@@ -59,7 +59,7 @@ def test_timing_advice(use_cluster):
             f'{BIN}/holdfast', '--socket', path, 'config', 'check', f'{c.dir}/n1/conf', check=False
         ).stdout
         found = re.search(
-            r'In the last 90 days no heartbeat came more than .*\n.* detection_time = "(\d+)ms"',
+            r'In the last 90 days, the longest gap .*\n.* detection_time = "(\d+)ms"',
             output,
         )
         return int(found[1]) if found else 0

@@ -402,8 +402,8 @@ def check_database_card(r, b):
             'copies': copies,
             'behind_bytes': 4096,
             'created': True,
-            'message': 'database db has only one complete copy: the copy on server1 cannot '
-            'be used (old)',
+            'message': 'database db has only one replica in sync: the replica on server1 '
+            'cannot be used (stale)',
         }
     ]
     body = f'data: {json.dumps({"status": status, "sites": [], "node": "server2"})}\n\n'
@@ -414,7 +414,7 @@ def check_database_card(r, b):
     b.do('await page.reload()')
     for text in (
         'Warning, primary on server2, lag 4 KiB',
-        'only one complete copy',
+        'only one replica in sync',
         'in sync',
         'stale',
     ):

@@ -128,7 +128,7 @@ class Round:
                 # The status reasons for a quarantine and for failover_limit end with a suggested
                 # command, as in "... To admit it now: holdfast node start n1".
                 advice = reason.partition(' holdfast ')[2].split()
-                is_limit = 'lost repeatedly' in reason or 'failover_limit' in reason
+                is_limit = 'dropped out repeatedly' in reason or 'failover_limit' in reason
                 if is_limit and advice[1:2] == ['start'] and reason not in self.advice_taken:
                     self.advice_taken.add(reason)
                     self.oracles.note(

@@ -64,13 +64,13 @@ story a healthy cluster
 	the first line is "all groups are online (groups 2 of 2, nodes 5 of 5)"
 	set ratio=1; it is HEALTHY
 	set ratio=3 ratio_left_us=3725s
-	it is HEALTHY with "timeouts are multiplied by 3 for 1 h more"
+	it is HEALTHY with "timeouts are multiplied by 3 for another 1 h"
 
 story reasons why a node is not a member
 	five nodes; n4 is out as UNREACHABLE; it is DEGRADED with "node n4 is unreachable"
-	set n4.agent_gone=yes; it is DEGRADED with "node n4 runs, but holdfastd does not"
+	set n4.agent_gone=yes; it is DEGRADED with "node n4 is up, but holdfastd is not"
 	give n4 agent_gone=no closed=yes
-	it is DEGRADED with "n4 runs, but holdfastd does not, or it uses another"
+	it is DEGRADED with "n4 is up, but holdfastd is not listening on port"
 	set n4.firewall=yes; it is DEGRADED with "the firewall of node n4 rejects heartbeats"
 	give n4 firewall=no state=PEER_LEFT
 	it is MAINTENANCE with "n4 has stopped cleanly. To start it there: systemctl start holdfast"
@@ -84,7 +84,7 @@ story reasons why a node is not a member
 
 story a node does not receive heartbeats from all others
 	five nodes; n4 is out as UNKNOWN; set n4.one_way=yes
-	it is DEGRADED with "node n4 runs, but receives no heartbeats of this node"
+	it is DEGRADED with "node n4 is up, but receives no heartbeats from this node"
 	five nodes; n4 is out as ISOLATED; set n4.receives_from={n4}
 	it is DEGRADED with "firewall of n4 (UDP port 7410)"
 	set n4.receives_from={n0,n2,n3,n4} n2.receives_from={n0,n1,n2,n3}
@@ -96,10 +96,10 @@ define refused for $refusal the status contains $part
 story reasons why a node's heartbeats are rejected
 	five nodes; n4 is out as UNKNOWN
 	refused for KEY the status contains "key. Copy /etc/holdfast/key from n0 to n4"
-	refused for CLUSTER the status contains "n4 belongs to a cluster of another name"
+	refused for CLUSTER the status contains "n4 uses a different cluster name"
 	refused for VERSION the status contains "this node. Upgrade Holdfast on n0"
 	refused for OLD_VERSION the status contains "this node. Upgrade Holdfast on n4"
-	refused for FORMAT the status contains "nodes n0 and n4 form no cluster"
+	refused for FORMAT the status contains "nodes n0 and n4 cannot form a cluster"
 	refused for MAGIC the status contains "node n4 has been unreachable since"
 	refused for REPLAY the status contains "n4 has an old copy of its state directory"
 	set n4.unexpected_address="10.0.0.55"
@@ -158,7 +158,7 @@ story another node has a different configuration
 story two nodes are off, and two others have a different configuration
 	five nodes; the quorum is lost; n1 n2 are out as UNREACHABLE; n3 n4 are out as REACHABLE
 	for n in n3 n4: give $n receives_from={n0,n3,n4} config_differs=yes
-	it is NO_QUORUM with "node n4 and this node form no cluster: their configurations differ"
+	it is NO_QUORUM with "node n4 and this node cannot form a cluster: their configurations differ"
 	set elsewhere={n3,n4} # n3 and n4 form a cluster, so this node has the wrong configuration
 	it is NO_QUORUM with "this node cannot join the cluster: its configuration differs from \
 		that of node n3"
@@ -184,7 +184,7 @@ story one more failure would cost the quorum
 
 story no quorum
 	five nodes that hear nothing
-	it is NO_QUORUM with "node n4 is unreachable" "no heartbeats of other nodes arrive. \
+	it is NO_QUORUM with "node n4 is unreachable" "no heartbeats arrive from other nodes. \
 		Check the network and firewall of this node (UDP port 7410), and start nodes that \
 		are down"
 	the first line is "this node has no quorum and runs no groups (it reaches 0 of 4 other \
@@ -203,9 +203,9 @@ story no quorum
 story this node is quarantined
 	five nodes that hear nothing; for n in n1..n4: give $n reachable=yes state=PEER_REACHABLE
 	set elsewhere={n1,n2,n3,n4} n1.keeps_us_out=yes
-	it is NO_QUORUM with "node n1 keeps this node out of the cluster: it was lost \
+	it is NO_QUORUM with "node n1 has quarantined this node because it dropped out \
 		repeatedly. To admit it now, run on n1: holdfast node start n0" \
-		"this node is not a member of the cluster, which n1, n2, n3, n4 form without it"
+		"this node is not a member of the cluster; n1, n2, n3, n4 have quorum without it"
 
 story this node is stopped
 	five nodes that hear nothing; set self_mode=NODE_MODE_STOPPED
@@ -231,7 +231,7 @@ story an arbiter
 	set arbiter_is_local=no; n1 is out as UNREACHABLE; the quorum is lost
 	it is NO_QUORUM with "reaches neither the other node nor arbiter 10.0.0.254"
 	give n1 state=PEER_MISMATCH reachable=yes # n1 is configured with different votes
-	it is NO_QUORUM with "forms no cluster with the other node and does not reach arbiter \
+	it is NO_QUORUM with "cannot form a cluster with the other node and cannot reach arbiter \
 		10.0.0.254"
 	two nodes with an arbiter; n1 is out as UNREACHABLE
 	g0 is blocked by ADDRESS_IN_USE; set g0.address_holder="02:00:00:00:00:02" g0.waits_node=NODE_NONE
@@ -241,7 +241,7 @@ story an arbiter
 	it is AT_RISK with "the MAC of node n1 (02:00:00:00:00:02) answers for its IP. If that \
 		node has no power: holdfast fence confirm n1"
 	two nodes with an arbiter; n1 is out as UNREACHABLE; the quorum is lost; set awaited="n1"
-	it is NO_QUORUM with "stopped cleanly and has not heard n1 since"
+	it is NO_QUORUM with "stopped cleanly and has had no contact since with n1"
 
 define the arbiter is $reach for $nodes...
 	for n in $nodes: set $n.connectivity.arbiter=ARBITER_REACH_$reach
@@ -275,7 +275,7 @@ story a quorum disk
 	the disk is LOST
 	it is AT_RISK with "cannot use the quorum disk (it does not answer). Groups keep \
 		running, but if another node fails now, they stop"
-	the disk is SLOT_CONFLICT; it is AT_RISK with "another machine writes to it as this node"
+	the disk is SLOT_CONFLICT; it is AT_RISK with "another machine writes to it under this node's name"
 	two nodes with a disk; set n1.off_disk=yes
 	it is AT_RISK with "node n1 does not write to the quorum disk"
 	five nodes; the disk is LOST; set disk.problem="/dev/sdb: No such file or directory"
@@ -284,8 +284,8 @@ story a quorum disk
 
 story a node without its peer, with a quorum disk
 	two nodes with a disk; n1 is out as UNREACHABLE; set n1.on_disk=yes n1.cut_off=yes g1.current=n0
-	it is AT_RISK with "node n1 runs, but is cut off"
-	the disk is LOST; it is AT_RISK with "stops its groups unless the disk answers"
+	it is AT_RISK with "node n1 is up, but is cut off"
+	the disk is LOST; it is AT_RISK with "will stop its groups unless the disk recovers"
 	the disk is OK; the quorum is lost; set disk.holders={n1}
 	it is NO_QUORUM with "n1 has the vote of the quorum disk and runs without this node"
 	give n1 on_disk=no cut_off=no
@@ -296,8 +296,8 @@ story a node without its peer, with a quorum disk
 
 story two sites without etcd (docs/design/sites.md, Z12)
 	five nodes; set by_peer_lease=yes
-	the first line is "all groups are online without etcd, and stop if the sites lose each \
-		other (groups 2 of 2, nodes 5 of 5)"
+	the first line is "all groups are online without etcd, but will stop if the link \
+		between the sites fails (groups 2 of 2, nodes 5 of 5)"
 	five nodes; set unconfirmed=yes; g0 is blocked by SITE
 	the first line is "1 of 2 groups is down, since neither etcd nor the other site answers \
 		(nodes 5 of 5)"
@@ -336,7 +336,7 @@ story a node has survived its fencing
 story a fenced node could not be switched on again
 	two nodes that fence; set g1.current=n0; n1 is out as UNREACHABLE
 	set n1.fence_on_failure="bmc: power is off"
-	it is AT_RISK with "node n1 was fenced and is not on again: bmc: power is off"
+	it is AT_RISK with "node n1 was fenced and could not be powered on again: bmc: power is off"
 
 story a group waits for a node to be fenced
 	two nodes that fence; n1 is out as UNREACHABLE; g1 is offline; set g1.may_run_on=n1
@@ -372,7 +372,7 @@ story a group is not online
 	it is DOWN with "node (10.0.0.9 is in use on eth0 by 02:00:00:00:00:01). Fix the cause, \
 		then: holdfast"
 	five nodes; n4 is out as UNKNOWN; g0 is offline; set starting=yes startup_left_us=6s
-	it is DOWN with "groups start when all nodes are there, or in 6 s (startup_wait)"
+	it is DOWN with "groups start when all nodes have joined, or in 6 s (startup_wait)"
 	five nodes; n0 is out as UNREACHABLE; g0 is offline; set g0.may_run_on=n0
 	it is DOWN with "node n0 may still run it"
 	set suspended=yes g0.blocked=GROUP_BLOCK_SUSPENDED
@@ -424,7 +424,7 @@ story no other node can run a group
 		2, nodes 3 of 5)"
 	five nodes; set g0.failed_on={n1,n2}; it is AT_RISK with "if node n0 fails, group"
 	set g0.failover_manual=yes # with manual failover, the lack of a spare is no problem
-	it is HEALTHY with "group g0 does not fail over by itself"
+	it is HEALTHY with "group g0 does not fail over automatically"
 	five nodes; set n1.hosts=no n2.hosts=no g1.current=n0
 	it is AT_RISK with "no other node can run it"
 	five nodes; set g0.allowed={n0}; it is HEALTHY with "g0 can run on one node only"
@@ -436,7 +436,7 @@ story an unmet prerequisite on other nodes
 	five nodes; g0 meets MISSING on n1..n4; it is AT_RISK with "n0 fails, group g0 stops"
 	give g0 wanted=no state=GROUP_OFFLINE; it is HEALTHY
 	five nodes; g0 meets DISK_IN_USE on n1; set g0.prereq_text[n1]="umount /mnt"
-	it is AT_RISK with "two nodes that write to it destroy it. To free it there: \
+	it is AT_RISK with "writes from two nodes would corrupt it. To free it there: \
 		umount /mnt"
 	g0 is blocked by IN_USE
 	it is DOWN with "g0 is not started: its disk is mounted on another node"
@@ -497,42 +497,42 @@ story problems of a volume that is in use
 	it is AT_RISK with "the thin pool of volumes on this node is 93 % full"
 	a volume; give v0 desired.up_to_date={n0} up_to_date={n0} left_us=2min on[n1].percent=43
 	the replicas are CONSISTENT and PARTIAL
-	it is AT_RISK with "volume db has only one complete copy: the copy on n1 cannot be \
-		used (copying, 43 %, 2 min left)"
+	it is AT_RISK with "volume db has only one replica in sync: the replica on n1 cannot be \
+		used (syncing, 43 %, 2 min left)"
 	the replicas are CONSISTENT and FAILED
 	give v0 on[n1].percent=0 problem[n1]="the disk does not answer"
-	it is AT_RISK with "the copy on n1 cannot be used (failed): the disk does not answer"
+	it is AT_RISK with "the replica on n1 cannot be used (failed): the disk does not answer"
 	a volume; give v0 database=yes problem[n1]="it does not replay the log"
 	it is AT_RISK with "database db has a problem on n1: it does not replay the log"
 	a volume; the replicas are SPLIT_BRAIN and SPLIT_BRAIN
 	it is AT_RISK with "holdfast volume heal db --keep NODE"
 	set v0.deleted=yes; it is HEALTHY
-	a volume; set v0.frozen=yes; it is DOWN with "writes to volume db wait"
+	a volume; set v0.frozen=yes; it is DOWN with "writes to volume db are blocked"
 
 story a volume with a replica at another site
 	a volume; give v0 pair=PAIR_STATE_CUT site="osaka" pair_old_us=5min
-	it is AT_RISK with "volume db and its copy at another site (osaka) are not the same \
+	it is AT_RISK with "volume db and its replica at another site (osaka) are out of sync \
 		for 5 min"
 	set v0.pair=PAIR_STATE_SPLIT; it is AT_RISK with "holdfast volume heal db --keep SITE"
 
 story the peer wrote to a volume standalone and is now absent
 	a volume; only n1 has the data; n1 is out as UNREACHABLE; the replicas are CONSISTENT and UNKNOWN
-	set v0.maybe_stale=yes; it is DOWN with "the copy on n0 may be old, n1 may have newer data"
+	set v0.maybe_stale=yes; it is DOWN with "the replica on n0 may be stale, n1 may have newer data"
 	give v0 maybe_stale=no stale_us=180min
-	it is DOWN with "volume db: the copy on n0 is old for 3 h, n1 has newer data. Start n1, \
-		or, if it is lost for good: holdfast volume promote db n0 --accept-data-loss"
+	it is DOWN with "volume db: the replica on n0 is stale for 3 h, n1 has newer data. Start n1, \
+		or, if it is permanently lost: holdfast volume promote db n0 --accept-data-loss"
 	the replicas are PARTIAL and UNKNOWN
-	it is DOWN with "the copy on n0 is half written for 3 h, n1 has newer data"
+	it is DOWN with "the replica on n0 is incomplete for 3 h, n1 has newer data"
 	the replicas are PARTIAL and PARTIAL; give v0 database=yes desired.report_seq=1
 	it is DOWN with "restore a backup"
 
 story the newest data of a volume cannot be used
 	a volume; only n0 has the data; the replicas are FAILED and OUTDATED
 	set v0.problem[n0]="/dev/vg0/hfv-db is missing"
-	it is DOWN with "the newest data are on n0 and cannot be used: /dev/vg0/hfv-db is missing. \
-		If they are lost for good: holdfast volume promote db n1 --accept-data-loss"
+	it is DOWN with "the newest data is on n0 and cannot be used: /dev/vg0/hfv-db is missing. \
+		If it is permanently lost: holdfast volume promote db n1 --accept-data-loss"
 	the replicas are UNKNOWN and UNKNOWN # the volume helper runs on no node
 	set v0.problem[n0]="DRBD is not installed" g0.blocked=GROUP_BLOCK_UNCHECKED
-	it is DOWN with "the newest data are on n0 and cannot be used: DRBD is not installed"
+	it is DOWN with "the newest data is on n0 and cannot be used: DRBD is not installed"
 	the replicas are NONE and NONE; give v0 never_used=yes problem[n0]=NULL
 	it is DEGRADED with "volume db is being created"

@@ -42,20 +42,21 @@ TEST(usage_errors_and_help)
 	expect_cli("toratio", CLI_USAGE, NULL, "'toratio' needs a subcommand");
 	expect_cli("timeouts set", CLI_USAGE, NULL, "needs an argument: RATIO [TIME]");
 	expect_cli("timeouts set 3", CLI_USAGE, NULL,
-		   "say after how long, as in 'timeouts set 3 2m'");
-	expect_cli("timeouts set 1 2m", CLI_USAGE, NULL, "takes no time");
+		   "needs a duration, as in 'timeouts set 3 2m'");
+	expect_cli("timeouts set 1 2m", CLI_USAGE, NULL, "takes no duration");
 	expect_cli("timeouts set 0 2m", CLI_USAGE, NULL, "'0' is not a ratio from 1 to 10000");
 	expect_cli("timeouts set 10001 2m", CLI_USAGE, NULL, "'10001' is not a ratio");
 	expect_cli("timeouts set 2.5 2m", CLI_USAGE, NULL, "'2.5' is not a ratio");
-	expect_cli("timeouts set 2 31d", CLI_USAGE, NULL, "'31d' is not a time of up to 30 days");
-	expect_cli("timeouts set 2 0", CLI_USAGE, NULL, "'0' is not a time");
-	expect_cli("timeouts set 2 soon", CLI_USAGE, NULL, "'soon' is not a time");
-	expect_cli("timeouts set 2 90", CLI_USAGE, NULL, "'90' is not a time");
+	expect_cli("timeouts set 2 31d", CLI_USAGE, NULL,
+		   "'31d' is not a duration of up to 30 days");
+	expect_cli("timeouts set 2 0", CLI_USAGE, NULL, "'0' is not a duration");
+	expect_cli("timeouts set 2 soon", CLI_USAGE, NULL, "'soon' is not a duration");
+	expect_cli("timeouts set 2 90", CLI_USAGE, NULL, "'90' is not a duration");
 	expect_cli("cluster stop web", CLI_USAGE, NULL, "unexpected argument 'web'");
 	expect_cli("monitor fail", CLI_USAGE, NULL, "needs an argument: MONITOR");
 	expect_cli("resource start fip1 beta", CLI_USAGE, NULL, "unexpected argument 'beta'");
 	expect_cli("status --json=yes", CLI_USAGE, NULL, "takes no argument");
-	expect_cli("status --watch=never", CLI_USAGE, NULL, "--watch: 'never' is not a time");
+	expect_cli("status --watch=never", CLI_USAGE, NULL, "--watch: 'never' is not a duration");
 	expect_cli("status --watch=0", CLI_USAGE, NULL, "longer than 0");
 	expect_cli("status --watch=10ms", CLI_USAGE, NULL, "at least 0.1");
 	expect_cli("status --socket", CLI_USAGE, NULL, "'--socket' needs an argument: PATH");
@@ -63,16 +64,15 @@ TEST(usage_errors_and_help)
 	expect_cli("events --since x", CLI_USAGE, NULL, "--since: 'x' is not a duration");
 	expect_cli("events --since 20", CLI_USAGE, NULL, "use --after");
 	expect_cli("events -n -5", CLI_USAGE, NULL, "--lines: '-5' is not a number");
-	expect_cli("events --severity bad", CLI_USAGE, NULL, "'bad' is none of info");
+	expect_cli("events --severity bad", CLI_USAGE, NULL, "'bad' is not one of info");
 	expect_cli("explain web --event 5", CLI_USAGE, NULL, "not both");
-	expect_cli("group stop web --timeout soon", CLI_USAGE, NULL, "'soon' is not a time");
+	expect_cli("group stop web --timeout soon", CLI_USAGE, NULL, "'soon' is not a duration");
 	expect_cli("status -s \x1b[2J", CLI_USAGE, NULL, "unexpected argument '\\x1b[2J'");
 	expect_cli("status a b", CLI_USAGE, NULL, "unexpected argument 'b'");
 	expect_cli("disk init", CLI_USAGE, NULL, "needs an argument: DEVICE");
 	expect_cli("disk init /dev/x --cluster c --name a/b", CLI_USAGE, NULL,
-		   "--name: 'a/b' is not a name");
-	expect_cli("disk wipe /dev/x --host other", CLI_USAGE, NULL,
-		   "disks are prepared on the node");
+		   "--name: 'a/b' is not a valid name");
+	expect_cli("disk wipe /dev/x --host other", CLI_USAGE, NULL, "run them on the node itself");
 }
 
 TEST(usual_spellings_work)

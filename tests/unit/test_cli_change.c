@@ -24,7 +24,7 @@ TEST(group_and_node_commands)
 	expect_cli("node stop nope", CLI_FAILED, NULL, "there is no node 'nope'");
 	expect_cli("group move refused", CLI_FAILED, NULL,
 		   "refused: no server can take group refused\n");
-	expect_cli("node start alpha", CLI_FAILED, NULL, "holdfastd does not know 'node start'");
+	expect_cli("node start alpha", CLI_FAILED, NULL, "holdfastd does not support 'node start'");
 	expect_cli("group stop slow --timeout 0.05", CLI_TIMEOUT, NULL,
 		   "group 'slow': not answered in time");
 	json = run_cli_json("group start web --json", CLI_OK);
@@ -72,11 +72,11 @@ TEST(timeout_ratio_commands)
 
 	agent_start("healthy");
 	expect_cli("timeouts show", CLI_OK,
-		   "present toratio : 1\ntimeout         : 1000 ms\nlease           : 1200 ms\n",
+		   "current ratio   : 1\ntimeout         : 1000 ms\nlease           : 1200 ms\n",
 		   NULL);
 	agent_start("monitors");
 	expect_cli("timeouts show", CLI_OK,
-		   "present toratio : 3\ntime left       : 2 h\ntimeout         : 3000 ms\n"
+		   "current ratio   : 3\ntime left       : 2 h\ntimeout         : 3000 ms\n"
 		   "lease           : 3600 ms\n",
 		   NULL);
 	json = run_cli_json("timeouts show --json", CLI_OK);
@@ -215,7 +215,7 @@ TEST(viewer_cannot_give_commands)
 		r = run_cli("group stop web");
 		if (r.code != CLI_DENIED ||
 		    !strstr(r.err,
-			    "permission denied: 'group stop' needs the right to give commands, "
+			    "permission denied: 'group stop' needs the right to run commands, "
 			    "which root and the members of group 'daemon' have\n"))
 			_exit(97);
 		_exit(0);

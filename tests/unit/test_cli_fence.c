@@ -47,7 +47,7 @@ TEST(fence_power_commands)
 	agent_start("node-down");
 	/* The command describes its consequences and does nothing without confirmation. */
 	expect_cli("fence off beta", CLI_USAGE, NULL,
-		   "  node beta will be switched off at once; its programs are not stopped before\n"
+		   "  node beta will be switched off immediately, without stopping its services\n"
 		   "  by bmc-beta, else pdu:3 + pdu:4\n"
 		   "  group failover1 will move, or stop if no other node can run it\n"
 		   "  group failover2 will move, or stop if no other node can run it\n"
@@ -55,7 +55,7 @@ TEST(fence_power_commands)
 	expect_cli("fence reset zeta", CLI_USAGE, NULL,
 		   "  To stop it cleanly instead: holdfast node shutdown zeta");
 	expect_cli("fence cycle beta", CLI_USAGE, NULL,
-		   "will be switched off and on again at once");
+		   "will be switched off and on again immediately");
 	expect_cli("fence off nope", CLI_FAILED, NULL, "there is no node 'nope'");
 	expect_cli("fence off nope -y", CLI_FAILED, NULL, "there is no node 'nope'");
 	expect_cli("fence off beta --yes", CLI_OK, "beta: is off, confirmed (3.20 s)\n", NULL);
@@ -68,7 +68,8 @@ TEST(fence_power_commands)
 	expect_cli("fence off epsilon -y", CLI_FAILED, "ordered", "holdfastd stopped reporting");
 	expect_cli("fence off zeta -y --timeout 50ms", CLI_TIMEOUT, "ordered",
 		   "not finished in time");
-	expect_cli("fence off beta --yes --timeout soon", CLI_USAGE, NULL, "'soon' is not a time");
+	expect_cli("fence off beta --yes --timeout soon", CLI_USAGE, NULL,
+		   "'soon' is not a duration");
 	json = run_cli_json("fence off beta -y --json", CLI_OK);
 	assert_string_equal(json_string_value(json_object_get(json, "result")), "confirmed");
 	json_decref(json);
@@ -101,7 +102,7 @@ TEST(fence_confirm_needs_long_option)
 	json_t *json;
 
 	agent_start("healthy");
-	expect_cli("fence confirm beta", CLI_USAGE, NULL, "look at the machine, its power strip");
+	expect_cli("fence confirm beta", CLI_USAGE, NULL, "according to the machine, its PDU");
 	expect_cli("fence confirm beta", CLI_USAGE, NULL,
 		   "'fence confirm' needs --i-checked-that-it-is-off: holdfast fence confirm beta "
 		   "--i-checked-that-it-is-off\n");
@@ -111,7 +112,7 @@ TEST(fence_confirm_needs_long_option)
 	expect_cli("fence confirm beta --i-checked-that-it-is-of", CLI_USAGE, NULL,
 		   "unknown option");
 	expect_cli("fence confirm beta --i-checked-that-it-is-off", CLI_OK,
-		   "beta: confirmed off by you\n", "are lost\n");
+		   "beta: manually confirmed off\n", "are lost\n");
 	expect_cli("fence confirm gamma --i-checked-that-it-is-off", CLI_FAILED, NULL,
 		   "refused: server gamma: it is heard");
 	json = run_cli_json("fence confirm beta --json", CLI_USAGE);

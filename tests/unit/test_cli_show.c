@@ -27,7 +27,7 @@ TEST(status_exit_code_shows_health)
 		assert_ptr_equal(r.out, strstr(r.out, cases[i].first));
 		assert_null(strchr(r.out, '\x1b'));
 		if (*r.err) /* Without quorum the CLI tries to query another node. */
-			assert_non_null(strstr(r.err, "no node that is can be reached"));
+			assert_non_null(strstr(r.err, "cannot reach a cluster member"));
 		result_free(&r);
 	}
 }
@@ -159,8 +159,8 @@ TEST(events_paging_and_filters)
 		"events", 25,
 		"     1  2024-11-23 22:13:21.123  notice   alpha       something\\x0ahappened\n");
 	r = run_cli("events -n 16");
-	assert_string_equal(r.err, "holdfast: the clock of node beta is 1 h ahead. The times shown "
-				   "are by the clock of this node\n");
+	assert_string_equal(r.err, "holdfast: the clock of node beta is 1 h ahead. All times are "
+				   "shown according to this node's clock\n");
 	assert_non_null(strstr(r.out, " beta "));
 	assert_true(strncmp(r.out, "    10  2024-11-23 22:13:22.623", 31) == 0);
 	result_free(&r);
@@ -338,7 +338,7 @@ TEST(hanging_daemon_times_out)
 {
 	agent_start("healthy");
 	assert_int_equal(kill(agent, SIGSTOP), 0);
-	expect_cli("status", CLI_NO_AGENT, NULL, "no answer from holdfastd in time");
+	expect_cli("status", CLI_NO_AGENT, NULL, "timed out waiting for holdfastd");
 	assert_int_equal(kill(agent, SIGCONT), 0);
 }
 
@@ -353,7 +353,7 @@ TEST(detection_time_advice)
 		const char *text;
 	} cases[] = {
 		{90, 31000,
-		 "In the last 90 days no heartbeat came more than 31 ms after the one before it.\n"
+		 "In the last 90 days, the longest gap between heartbeats was 31 ms.\n"
 		 "Failures could be detected faster: detection_time = \"130ms\"\n\n"},
 		{90, 90000, ""},
 		{6, 31000, ""},
