@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Keeps retired words out of comments, identifiers and Markdown. See docs/glossary.md.
+"""Keeps retired words out of comments, identifiers, messages and Markdown. See docs/glossary.md.
 
-String literals are not checked. Neither are quotations, code spans, options and file names in a
-comment or document, because they may cite an interface that still uses a retired word.
+A message is a string literal with a space in the product's C code. Other literals are not checked.
+Neither are quotations, code spans, options and file names in a comment or document, because they
+may cite an interface that still uses a retired word.
 """
 import re
 
@@ -47,6 +48,17 @@ RETIRED_IN_PROSE = {
     'regroup(s|ed|ing)?': 'membership change',
     'sleepers?': 'idle node',
 }
+# These are refused only in messages.
+RETIRED_IN_MESSAGES = {
+    'again and again': 'repeatedly',
+    'all the same': 'anyway',
+    'an order': 'a command',
+    'for ever': 'indefinitely',
+    'no memory': 'out of memory',
+    'under way': 'in progress',
+}
+# Literals that are part of a protocol, and can never change.
+FROZEN_LITERALS = {'"holdfast kernel path 1"'}
 CITATION = re.compile(r'`[^`]*`|"[^"\n]*"|--[\w-]+|\]\([^)]*\)|\b[\w/-]+\.(?:c|h|py|md|story)\b')
 LITERAL = r'''"(?:\\.|[^"\\\n])*"|'(?:\\.|[^'\\\n])*\''''
 C_TOKEN = re.compile(rf'(?P<text>/\*.*?\*/|//[^\n]*)|{LITERAL}', re.S)
@@ -89,6 +101,17 @@ def prose_and_code(path):
     return '\n'.join(map(strip_citations, comments)), ''
 
 
+def extract_messages(text):
+    """Returns the messages of a C file, each on its original line."""
+    messages, end = '', 0
+    for match in C_TOKEN.finditer(text):
+        if match[0][0] == '"' and ' ' in match[0] and match[0] not in FROZEN_LITERALS:
+            words = re.sub(r'\\.|\w+=|--[\w-]+', ' ', match[0])
+            messages += '\n' * text.count('\n', end, match.start()) + words
+            end = match.start()
+    return messages
+
+
 def find_words(path, text, words):
     text = text.lower()
     for match in re.finditer(rf'\b({"|".join(words)})\b', text):
@@ -102,3 +125,6 @@ def retired_words(paths):
         prose, code = prose_and_code(path)
         yield from find_words(path, prose, {**RETIRED, **RETIRED_IN_PROSE})
         yield from find_words(path, code, RETIRED)
+        if path.endswith(('.c', '.h')) and not path.startswith('tests/'):
+            words = {**RETIRED, **RETIRED_IN_PROSE, **RETIRED_IN_MESSAGES}
+            yield from find_words(path, extract_messages(snapshot(path).text), words)

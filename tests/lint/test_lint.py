@@ -289,7 +289,7 @@ def test_claim_is_too_strong(repository, name, text, finding):
         (
             'new/a.c',
             '/*\n * A lull.\n */\nint run_errand;\nchar *s = "errand /* lull */";\n',
-            '2 4',
+            '2 4 5 5',
         ),
         ('new/a.c', '/* It\'s `errand`. */\nint amend, shell; // he\n', '2'),
         ('new/a.py', '"""A lull."""\nx = \'errand # lull\'\nclass RunErrand: pass\n', '1 3'),
