@@ -825,7 +825,7 @@ bool group_block_is_error(enum group_block block);
 enum switchover_state {
 	SWITCHOVER_SAFE, /* A standby is in sync, or the group has no replicated data. */
 	SWITCHOVER_NOT_IN_SYNC,
-	SWITCHOVER_UNVERIFIED, /* A clone has no replication check; an administrator must decide. */
+	SWITCHOVER_UNVERIFIED, /* A clone has no replication check. */
 	SWITCHOVER_STATE_COUNT_
 };
 const char *switchover_state_to_string(enum switchover_state state);

@@ -395,7 +395,7 @@ struct resource_context {
 	 * core.
 	 */
 	void (*process_events)(void *userdata);
-	/* Called, unless NULL, when a clone instance becomes ready for promotion or ceases to be. */
+	/* Called, unless NULL, when a clone instance's readiness for promotion changes. */
 	void (*readiness_changed)(void *userdata);
 	/* Logs an event of this node about a resource. */
 	void (*log_event)(enum event_id id, uint16_t resource, const char *text, void *userdata);

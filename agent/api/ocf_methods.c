@@ -41,10 +41,11 @@ static json_t *ocf_nodes_to_json(const struct daemon_context *ctx, ha_time now)
 
 		core_get_peer_info(ctx->core, n, now, &info);
 		(void)json_array_append_new(
-			servers, json_pack("{s:s, s:i, s:I, s:s, s:b}", "name", node->name, "votes",
-					   node->votes, "incarnation", (json_int_t)info.incarnation,
-					   "mode", node_mode_to_string((enum node_mode)info.phase),
-					   "unfit", node_mask_has(unfit, n)));
+			servers,
+			json_pack("{s:s, s:i, s:I, s:s, s:b}", "name", node->name, "votes",
+				  node->votes, "incarnation", (json_int_t)info.incarnation, "mode",
+				  node_mode_to_string((enum node_mode)info.phase), "unfit",
+				  node_mask_has(unfit, n) || info.standby || info.maintenance));
 	}
 	return servers;
 }

@@ -226,6 +226,7 @@ def refuse_with_broken_replication(c, primary, standby):
         ('group', 'move', 'app', standby, '--force'),
         ('may', 'reboot', primary, '--take'),
         ('node', 'stop', primary, '--yes'),
+        ('node', 'standby', primary),
         ('drill', 'app', '--force', '--yes'),
     ):
         result = c.try_command(*command)

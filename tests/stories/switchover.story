@@ -16,6 +16,10 @@ story the owner is not stopped while the other replica has not reported
 story the owner is not stopped while the other replica is absent
 	a running volume; power off n1; wait 1s; request NODE_STOP for n0 -> STALE_REPLICA
 
+story a replica on a node in standby cannot take over
+	a running volume; request NODE_STANDBY for n1 -> ACCEPTED
+	g0.switchover = SWITCHOVER_NOT_IN_SYNC
+
 story an in-sync standby takes over at once despite an earlier failure
 	a running volume
 	r1 is lost on n0

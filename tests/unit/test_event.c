@@ -558,6 +558,7 @@ TEST(names_are_complete)
 	assert_false(group_block_needs_start(GROUP_BLOCK_WAIT));
 	assert_true(group_block_is_error(GROUP_BLOCK_HALTED));
 	assert_false(group_block_is_error(GROUP_BLOCK_MANUAL));
+	assert_string_equal(switchover_state_to_string(SWITCHOVER_NOT_IN_SYNC), "not-in-sync");
 	assert_string_equal(unmet_prereq_description(PREREQ_OK), "can run");
 	CHECK_NAMES(resource_state_to_string, resource_state, RESOURCE_STATE_COUNT_);
 	CHECK_NAMES(monitor_status_to_string, monitor_status, MONITOR_STATUS_COUNT_);

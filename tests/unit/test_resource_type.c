@@ -772,6 +772,11 @@ TEST(clone_reconcile_results, setup, teardown)
 	assert_non_null(resources_clone_wait_reason(f->resources, 1));
 	while (resources_clone_wait_reason(f->resources, 1))
 		await_reconcile(f);
+	reconcile_script = "echo reason: no space >&2; exit 103";
+	while (!resources_clone_storage_warning(f->resources, 1))
+		await_reconcile(f);
+	assert_string_equal(resources_clone_storage_warning(f->resources, 1), "no space");
+	assert_null(resources_clone_wait_reason(f->resources, 1));
 	reconcile_script = "echo reason: broken >&2; exit 7";
 	while (f->last_logged != EVENT_INSTANCE_FAILED)
 		await_reconcile(f);
@@ -785,4 +790,14 @@ TEST(clone_reconcile_results, setup, teardown)
 		assert_true(sd_event_run(f->loop, UINT64_MAX) >= 0);
 	assert_done_event(f, 5, RESOURCE_RESULT_OK, "");
 	f->config->resources[1].type = &toy;
+}
+
+TEST(demotion_leaves_time_for_a_stop)
+{
+	const struct resource_config config = {.stop_timeout_us = SECONDS(60)};
+	struct resource_command cmd = {.config = &config, .stop = true};
+
+	assert_int_equal(resources_instance_timeout_us(&cmd), SECONDS(60));
+	cmd.role_change = true;
+	assert_int_equal(resources_instance_timeout_us(&cmd), SECONDS(30));
 }

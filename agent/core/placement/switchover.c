@@ -55,10 +55,15 @@ node_mask switchover_in_sync_standbys(const struct core *c, uint16_t group)
 
 enum switchover_state switchover_check(const struct core *c, uint16_t group, node_mask targets)
 {
+	unsigned int n;
+
 	if (!switchover_group_has_replicas(c, group))
 		return SWITCHOVER_SAFE;
 	if (has_clone_with(c, group, REPLICATION_UNVERIFIED))
 		return SWITCHOVER_UNVERIFIED;
+	node_mask_for_each (n, local_hb(c)->installed.members)
+		if (node_is_out_of_service(c, n))
+			targets &= ~node_bit(n);
 	return switchover_in_sync_standbys(c, group) & targets ? SWITCHOVER_SAFE
 							       : SWITCHOVER_NOT_IN_SYNC;
 }

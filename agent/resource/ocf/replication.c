@@ -53,7 +53,7 @@ int replication_record_promotion(struct ocf *o, const void *)
 	size_t i;
 
 	if (!o->check) {
-		/* A record must not outlive its check, because the check may be configured again. */
+		/* A record must not outlive its check, which may be configured again. */
 		set_attr(o, PERMANENT_ATTR("", ATTR_RECORD), NULL);
 		return 0;
 	}

@@ -222,8 +222,11 @@ static int record_promotion(struct ocf *o, const void *)
 	(void)mark_absent_instances(o, NULL);
 	(void)replication_record_promotion(o, NULL);
 	/* An absent node may return with earlier writes that never reached a quorum. */
-	json_array_foreach (o->nodes, i, name)
-		attrs_renew(o->values, PERMANENT_ATTR(json_string_value(name), ATTR_BEHIND), epoch);
+	json_array_foreach (o->nodes, i, name) {
+		const char *node = json_string_value(name);
+
+		attrs_renew(o->values, PERMANENT_ATTR(node, ATTR_BEHIND), epoch);
+	}
 	attrs_renew(o->values, PERMANENT_ATTR("", ATTR_RECORD), epoch);
 	return 0;
 }
@@ -647,7 +650,7 @@ static int reconcile_replica(struct ocf *o)
 	bool was_ready = !waits || !*waits;
 	int r;
 
-	/* Withdraw the readiness first, because a notification can take as long as a full resync. */
+	/* Withdraw the readiness first, because a notification can take as long as a resync. */
 	if (was_ready && check_local_promotability(o) == UNPROMOTABLE_BEHIND)
 		return report_result(o, RECONCILE_NO_PROMOTION);
 	(void)snprintf(primary, sizeof primary, "%s", ocf_promoted_node(OCF_CONTEXT(o)));

@@ -22,7 +22,7 @@ MUTANTS = {
     'g84-demoted-in-sync': ('replication.c', 'strcmp(node, o->self) != 0', 'false', 1),
     'g85-not-compared': ('promotion.c', 'evidence <= DATA_STALE', 'false', 1),
     'g85-primary-trusted': ('promotion.c', 'return position.unknown', 'return true', 1),
-    'g85-empty-primary': ('promotion.c', 'position.empty && !record.position.empty', 'false', 1),
+    'g85-empty-primary': ('promotion.c', 'position.empty && !record.position.empty', 'false', 116),
     'g85-newest-ignored': ('promotion.c', 'position_contains(&a, &b)', 'false', 1),
     'g85-no-wait': ('steps.c', 'o->attempt < POSITION_TRIES', 'false', 1),
     'g85-rebooted-replica': ('replication.c', '!replication_may_have_missed_record(o)', 'true', 1),
