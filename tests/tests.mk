@@ -133,9 +133,9 @@ soak-redis soak-mariadb: soak-%: $(PROGRAMS)
 	$(needs) check databases
 	$(call pytest_with,ROUNDS=$(or $(ROUNDS),50),tests/e2e/test_ocf_replication.py -k 'test_soak and $*')
 .PHONY: soak-redis soak-mariadb
-soak-postgres: $(PROGRAMS) $(B)/test/fence_pdu ## a PostgreSQL pair in random faults, with clients that count rows: make soak-postgres [FAULTS=200] [SEED=1]
+soak-postgres: $(PROGRAMS) $(B)/test/fence_pdu ## PostgreSQL with one standby, with two, and in strict mode, in random faults and routine work: make soak-postgres [ROUNDS=300] [SEED=1]
 	$(needs) check databases
-	$(call pytest_with,FAULTS=$(or $(FAULTS),200),tests/e2e/test_postgres.py::test_postgres_faults)
+	$(call pytest_with,ROUNDS=$(ROUNDS),-m stress tests/e2e/test_postgres_soak.py)
 bench-postgres: $(PROGRAMS) $(B)/test/fence_pdu ## a PostgreSQL pair beside Patroni: a lost primary, a planned switch: make bench-postgres [REPS=5]
 	$(needs) check databases patroni tools
 	$(Q)BUILD=$(B) REPS=$(or $(REPS),5) tests/bench/postgres

@@ -4,19 +4,16 @@ Debian's layout and clients that track acknowledged rows.
 """
 import contextlib
 import glob
-import json
 import os
-import random
 import re
 import shutil
 import signal
-import sys
 import time
 
 import pytest
 
 import ledger
-from lib import VIP, Failure, check, report, sh
+from lib import VIP, check, report, sh
 from postgres_cluster import Databases, pair
 from power import PoweredCluster
 
@@ -412,169 +409,3 @@ def test_postgres_fenced(use_cluster):
     c.settle()
     c.check_rows('in the end')
     report(f'{len(c.ledger.acknowledged)} rows, none lost')
-
-
-# ---- Random faults ----
-
-
-def fault_power(c, node):
-    c.power_off(node)
-    yield
-    c.boot(node)
-
-
-def fault_power_in_switch(c, node):
-    """Cuts the power of the old or the new primary during a switchover."""
-    c.cli('n3', 'group', 'move', 'db', c.other(c.database('n3')['current']))
-    time.sleep(random.random() * 0.4)
-    yield from fault_power(c, node)
-
-
-def fault_freeze(c, node):
-    c.frozen = True
-    c.block(node)
-    c.send(node, '', signal.SIGSTOP)
-    yield
-    c.block(node, False)
-    c.send(node, '', signal.SIGCONT)
-
-
-def fault_cut(c, node):
-    c.block(node)
-    yield
-    c.block(node, False)
-
-
-def fault_one_way(c, node):
-    c.run_in(
-        node,
-        'nft',
-        'add table inet t; add chain inet t i { type filter hook input priority 0; }; add rule '
-        'inet t i iifname != lo drop',
-    )
-    yield
-    c.run_in(node, 'nft', 'delete table inet t')
-
-
-def fault_replication_cut(c, node):
-    c.run_in(
-        node,
-        'nft',
-        f'add table inet t; add chain inet t i {{ type filter hook input priority 0; }}; add rule '
-        f'inet t i ip saddr {c.address(c.other(node), 0)} meta l4proto tcp drop',
-    )
-    yield
-    c.run_in(node, 'nft', 'delete table inet t')
-
-
-def fault_full_disk(c, node):
-    """Fills the disk, and writes until the server exits."""
-    pid = c.postmaster(node)
-    sh('dd', 'if=/dev/zero', f'of={c.dir}/{node}/lib/full', 'bs=1M', check=False)
-
-    def ended():
-        with contextlib.suppress(OSError):
-            ledger.run_query(
-                c.ns('c'),
-                VIP,
-                "SELECT pg_logical_emit_message(true, 'fill', repeat('x', 3000000))",
-                patience=1,
-            )
-        return pid not in c.find_processes(node, 'postgres')
-
-    c.wait('the server to end', ended)
-    yield
-    os.unlink(f'{c.dir}/{node}/lib/full')
-
-
-def fault_agent_killed(c, node):
-    c.kill_agent(node)
-    yield
-    c.start(node)
-
-
-def fault_agent_hangs(c, node):
-    """Isolates the node and stops its daemon. PostgreSQL keeps running and accepts local clients.
-    """
-    c.block(node)
-    c.signal(node, signal.SIGSTOP, tree=False)
-    yield
-    c.block(node, False)
-    c.signal(node, signal.SIGCONT, tree=False)
-
-
-def fault_server_killed(c, node):
-    os.kill(c.postmaster(node), signal.SIGKILL)
-    yield
-
-
-def fault_keeper_killed(c, node):
-    c.send(node, 'holdfast-keeper', signal.SIGKILL)
-    yield
-
-
-FAULTS = [
-    f for name, f in globals().items() if name.startswith('fault_' + os.environ.get('ONLY', ''))
-]
-
-
-@pytest.mark.slow
-def test_postgres_faults(use_cluster):
-    """Injects each fault on the primary or the standby. Writes must resume during the fault, and no
-    acknowledged row may be lost.
-
-    FAULTS=200 runs that many random faults. ONLY=cut selects one kind.
-    """
-    seed = int(
-        os.environ.get('SEED') or (random.randrange(1 << 30) if os.environ.get('FAULTS') else 1)
-    )
-    rng, count = random.Random(seed), int(os.environ.get('FAULTS') or 0)
-    faults = [rng.choice(FAULTS) for _ in range(count)] or FAULTS
-    waits = {}
-    c = use_cluster(
-        pair(extra='takeover = "lease"; stall_timeout = "1s"; flap_limit = 8; flap_window = "5s";')
-    )
-    for i, fault in enumerate(faults):
-        primary = c.settle()
-        node = primary if rng.random() < 0.7 else c.other(primary)
-        what = f'{fault.__name__[6:]} of the {"primary" if node == primary else "standby"}'
-        try:
-            # Reset the failure counts, which earlier faults have raised.
-            if fault in (fault_server_killed, fault_keeper_killed, fault_full_disk):
-                c.cli('n3', 'group', 'start', 'db')
-            steps, since = fault(c, node), time.monotonic()
-            next(steps)
-            # Usually wait until writes resume. In the remaining cases the fault is repaired early,
-            # possibly before the cluster reacts.
-            if rng.random() < 0.8 or not count:
-                c.wait_written(since=time.monotonic() + 0.05)
-                waits.setdefault(what, []).append(c.ledger.longest_wait_ms(since, 'client'))
-                c.check_rows('while it lasts')
-            else:
-                time.sleep(rng.random())
-            next(steps, None)
-            c.settle()
-            c.check_rows('afterwards')
-        except (Failure, OSError) as error:
-            raise Failure(
-                f'SEED={seed}, fault {i + 1}, {what}: {error}; {json.dumps(c.database("n3"))}'
-            ) from error
-        if count:
-            print(f'{i + 1} of {count}: {what}', file=sys.stderr)
-    for node in c.PAIR:
-        c.wait(
-            f'{node} to have all rows',
-            lambda n=node: not c.ledger.lost(lambda text: c.ask(text, n)),
-        )
-    check(
-        len(c.kept('n1')) == 0 and len(c.kept('n2')) == 1, 'no copy was ever ahead of the primary'
-    )
-    figures = ''.join(
-        f'\n    {what:34} {len(ms):3} times, median {sorted(ms)[len(ms) // 2]:5.0f} ms, longest '
-        f'{max(ms):5.0f} ms'
-        for what, ms in sorted(waits.items())
-    )
-    report(
-        f'{len(faults)} faults, {len(c.ledger.acknowledged)} acknowledged rows, none lost'
-        + (figures if count else '')
-    )

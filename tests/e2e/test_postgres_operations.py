@@ -404,7 +404,9 @@ def test_postgres_stalled_primary(use_cluster):
 
 
 def test_postgres_heavy_checkpoints(use_cluster):
-    """Continuous checkpoints cause no failover. CHECKPOINT_SECONDS sets the duration."""
+    """Continuous checkpoints cause no failover. CHECKPOINT_SECONDS sets the duration, and
+    CHECKPOINT_PAUSE the seconds between two checkpoints.
+    """
     c = use_cluster(BlockDeviceDatabases()).set_up()
     create_with(c, 'shared_buffers = 256MB', 'max_wal_size = 256MB')
     c.ask('CREATE TABLE heavy (i int, filler char(700)) WITH (fillfactor = 10)')
@@ -415,6 +417,7 @@ def test_postgres_heavy_checkpoints(use_cluster):
         for text in ('UPDATE heavy SET i = i + 1', 'CHECKPOINT'):
             ledger.run_query(c.ns('c'), VIP, text)
         rounds += 1
+        time.sleep(int(os.environ.get('CHECKPOINT_PAUSE', '0')))
     check(c.settle() == 'n1' and c.postmaster('n1') == postmaster, 'the primary was replaced')
     report(f'{rounds} checkpoints of 94 MB each')
 

@@ -3,6 +3,7 @@
 and a power cut that loses unflushed data.
 """
 import contextlib
+import os
 import time
 
 import pytest
@@ -113,7 +114,8 @@ def test_switchover():
     check_rows()
 
 
-def test_power_cut():
+@pytest.mark.parametrize('repetition', range(int(os.environ.get('POWER_CUTS') or 1)))
+def test_power_cut(repetition):
     """When the primary loses power, no row is lost, and it returns as the standby."""
     lost = wait_for_primary()
     lab.power(lost, 'off')
@@ -123,5 +125,6 @@ def test_power_cut():
     assert (
         wait_for_primary() != lost
         and 'active' not in guest(lost, "systemctl is-active 'postgresql@*'", check=False).split()
-    ), 'it is not the standby, or Debian has started a server, too'
-    test_switchover()
+    ), 'the node is not the standby, or Debian has started a second server'
+    if repetition == 0:
+        test_switchover()

@@ -1,0 +1,364 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Mixes faults with routine work on real PostgreSQL servers (`make soak-postgres`).
+
+No acknowledged row may be missing from the primary after any round. At the end, all rows must also
+be on each standby, and in a restore from the first base backup and the WAL archive.
+
+ROUNDS is the total number of random rounds, SEED repeats a run, and ONLY is a regular expression
+that selects steps by name.
+"""
+import contextlib
+import glob
+import json
+import os
+import random
+import re
+import shutil
+import signal
+import statistics
+import time
+
+import pytest
+
+import ledger
+from lib import BIN, VIP, Failure, check, report, sh
+from postgres_cluster import Databases
+from test_postgres_operations import make_directory, program, run_as_postgres, wait_archived
+from test_postgres_replication import crash_server, write_rows
+
+pytestmark = pytest.mark.root
+
+# The options of `holdfast postgres create` for each mode.
+MODES = {'pair': [], 'quorum': ['--standby', 'n2,n3'], 'strict': ['--strict']}
+
+# Like pgBackRest, this command accepts a duplicate only if its contents are identical.
+ARCHIVE_COMMAND = (
+    'if [ -e {0}/%f ]; then cmp %p {0}/%f; else cp %p {0}/.$$ && mv {0}/.$$ {0}/%f; fi'
+)
+
+
+class SoakCluster(Databases):
+    def __init__(self, mode, seed):
+        super().__init__(
+            witnesses=() if mode == 'quorum' else ['n3'],
+            extra='takeover = "lease"; stall_timeout = "1s"; flap_limit = 8; flap_window = "5s";',
+        )
+        self.PAIR = tuple(node for node in self.names if node not in self.witnesses)
+        self.mode, self.seed, self.random = mode, seed, random.Random(f'{mode} {seed}')
+        self.archive = make_directory(f'{self.dir}/archive')
+        self.backups = make_directory(f'{self.dir}/backups')
+
+    def set_up(self):
+        super().set_up()
+        command = ARCHIVE_COMMAND.format(self.archive)
+        for node in self.PAIR:
+            self.add_line(node, 'postgresql.conf', 'archive_mode = on')
+            self.add_line(node, 'postgresql.conf', f"archive_command = '{command}'")
+        self.create(*MODES[self.mode])
+        self.write()
+        self.take_backup(self.settle(), 'first')
+        return self
+
+    def wait_written(self, by=None, since=None):
+        return super().wait_written(by or self.PAIR, since)
+
+    def other(self, node):
+        return self.random.choice([peer for peer in self.PAIR if peer != node])
+
+    def take_backup(self, node, name):
+        path = f'{self.backups}/{name}'
+        run_as_postgres(self, node, program(self, 'pg_basebackup'), '-N', '-cfast', '-D', path)
+        return path
+
+    def remove_saved_directories(self):
+        """Frees the space of replaced data directories, as an administrator would."""
+        for node in self.PAIR:
+            for path in self.kept(node) + glob.glob(f'{self.data(node)}.diverged-*'):
+                shutil.rmtree(path)
+
+
+# ---- Faults. Each generator injects its fault, yields, and then repairs it. ----
+
+
+def fault_power(c, node):
+    c.power_off(node)
+    yield
+    c.boot(node)
+
+
+def fault_power_in_switch(c, node):
+    """Cuts the power of the old or the new primary during a switchover."""
+    c.cli('n3', 'group', 'move', 'db', c.other(c.database('n3')['current']), check=False)
+    time.sleep(c.random.random() * 0.4)
+    yield from fault_power(c, node)
+
+
+def fault_freeze(c, node):
+    c.frozen = True
+    c.block(node)
+    c.send(node, '', signal.SIGSTOP)
+    yield
+    c.block(node, False)
+    c.send(node, '', signal.SIGCONT)
+
+
+def fault_cut(c, node):
+    c.block(node)
+    yield
+    c.block(node, False)
+
+
+def fault_one_way(c, node):
+    c.run_in(
+        node,
+        'nft',
+        'add table inet t; add chain inet t i { type filter hook input priority 0; }; add rule '
+        'inet t i iifname != lo drop',
+    )
+    yield
+    c.run_in(node, 'nft', 'delete table inet t')
+
+
+def fault_replication_cut(c, node):
+    peers = ', '.join(c.address(peer, 0) for peer in c.PAIR if peer != node)
+    c.run_in(
+        node,
+        'nft',
+        f'add table inet t; add chain inet t i {{ type filter hook input priority 0; }}; add rule '
+        f'inet t i ip saddr {{ {peers} }} meta l4proto tcp drop',
+    )
+    yield
+    c.run_in(node, 'nft', 'delete table inet t')
+
+
+def fault_full_disk(c, node):
+    """Fills the disk, and writes until the server exits."""
+    pid = c.postmaster(node)
+    sh('dd', 'if=/dev/zero', f'of={c.dir}/{node}/lib/full', 'bs=1M', check=False)
+
+    def ended():
+        with contextlib.suppress(OSError):
+            ledger.run_query(
+                c.ns('c'),
+                VIP,
+                "SELECT pg_logical_emit_message(true, 'fill', repeat('x', 3000000))",
+                patience=1,
+            )
+        return pid not in c.find_processes(node, 'postgres')
+
+    c.wait('the server to end', ended)
+    yield
+    os.unlink(f'{c.dir}/{node}/lib/full')
+
+
+def fault_daemon_killed(c, node):
+    c.kill_agent(node)
+    yield
+    c.start(node)
+
+
+def fault_daemon_hangs(c, node):
+    """Isolates the node and stops its daemon. PostgreSQL keeps running and accepts local clients.
+    """
+    c.block(node)
+    c.signal(node, signal.SIGSTOP, tree=False)
+    yield
+    c.block(node, False)
+    c.signal(node, signal.SIGCONT, tree=False)
+
+
+def fault_server_killed(c, node):
+    os.kill(c.postmaster(node), signal.SIGKILL)
+    yield
+
+
+def fault_supervisor_killed(c, node):
+    c.send(node, 'holdfast-keeper', signal.SIGKILL)
+    yield
+
+
+def fault_damaged_wal(c, node):
+    """Zeroes a part of the newest WAL, and crashes the server."""
+    c.ask('CHECKPOINT')
+    place = write_rows(c)
+    written = c.ask('SELECT pg_current_wal_flush_lsn()')[0]
+    flushed = f"SELECT bool_and(flush_lsn >= '{written}') FROM pg_stat_replication"
+    c.wait('all standbys to have the rows', lambda: c.ask(flushed) == ['t'])
+    crash_server(c, node, place)
+    yield
+
+
+def fault_restored_disk(c, node):
+    """Rolls the data directory back in place, as the restore of a block-level snapshot does."""
+    snapshot = f'{c.dir}/snapshot'
+    c.send(node, 'postgres', signal.SIGSTOP)
+    sh('cp', '-a', c.data(node), snapshot, check=False)  # Temporary files may vanish.
+    c.send(node, 'postgres', signal.SIGCONT)
+    c.settle()
+    c.power_off(node)
+    yield
+    for path in glob.glob(f'{c.data(node)}/pg_wal/**/0*', recursive=True):
+        os.unlink(path)
+    sh('cp', '-aT', snapshot, c.data(node))
+    shutil.rmtree(snapshot)
+    c.boot(node)
+
+
+def fault_replaced_disk(c, node):
+    c.power_off(node)
+    yield
+    sh('find', os.path.dirname(c.data(node)), '-mindepth', '1', '-delete')
+    c.boot(node)
+
+
+# ---- Routine work ----
+
+
+def routine_switchover(c, node):
+    c.cli(node, 'group', 'move', 'db', c.other(c.database(node)['current']), '--wait')
+    yield
+
+
+def routine_reboot(c, node):
+    """Follows the manual's procedure for a minor upgrade, with a reboot."""
+    peer = c.other(node)
+    if c.mode == 'strict':  # The reboot lock is refused, because commits would be suspended.
+        c.cli(peer, 'node', 'stop', node, '--force', '--yes', '--wait')
+    else:
+        c.cli(peer, 'may', 'reboot', node, '--take', '--wait')
+    c.power_off(node)
+    yield
+    c.boot(node)
+    c.wait(f'{node} to answer', lambda: c.status(node))
+    if c.mode != 'strict':
+        release = ('may', 'reboot', node, '--release')
+        c.wait('the lock to be released', lambda: not c.cli(peer, *release, check=False).returncode)
+
+
+def routine_daemon_upgrade(c, node):
+    command = [f'{BIN}/holdfastd', '--hand-over', '--config', f'{c.dir}/{node}/conf']
+    upgrade = c.spawn(node, command, 'hand-over.log')
+
+    def restart_like_systemd():
+        if c.agents[node].poll() is not None:
+            c.start(node)
+        return upgrade.poll() is not None
+
+    c.wait('the hot restart', restart_like_systemd)
+    check(upgrade.returncode == 0, c.log('hand-over'))
+    yield
+
+
+def change_setting(c, node, name, value):
+    c.holdfast(node, 'postgres', 'set', f'{name}={value}', '--yes')
+    for server in c.PAIR:
+        c.wait(f'{name} on {server}', lambda n=server: c.ask(f'SHOW {name}', n) == [str(value)])
+
+
+def routine_setting_reload(c, node):
+    change_setting(c, node, 'work_mem', f'{c.random.randint(2, 16)}MB')
+    yield
+
+
+def routine_setting_restart(c, node):
+    change_setting(c, node, 'max_connections', c.random.randint(90, 150))
+    yield
+
+
+def routine_backup(c, node):
+    shutil.rmtree(c.take_backup(node, 'latest'))
+    yield
+
+
+STEPS = [
+    step
+    for name, step in globals().items()
+    if name.startswith(('fault_', 'routine_')) and re.search(os.environ.get('ONLY', ''), name)
+]
+
+
+def run_round(c, step, node, repair_early):
+    """Returns the client's longest wait in ms, or None if the round does not measure it."""
+    if c.random.random() < 0.5:  # Give the archiver work just before the fault.
+        c.ask('SELECT pg_switch_wal()')
+    phases, since = step(c, node), time.monotonic()
+    next(phases)
+    # In strict mode, commits may be suspended until the repair.
+    measured = not repair_early and c.mode != 'strict'
+    if measured:
+        c.wait_written(since=time.monotonic() + 0.05)
+        c.check_rows('before the repair')
+    time.sleep(c.random.random() * 1.5)  # Vary how far the cluster's reaction has progressed.
+    next(phases, None)
+    c.settle()
+    c.check_rows('after the repair')
+    return c.ledger.longest_wait_ms(since, 'client') if measured else None
+
+
+def check_restore(c):
+    """Replays the whole archive on the first base backup. A gap would end the replay early."""
+    expected = {row[0] for row in list(c.ledger.acknowledged)}
+    wait_archived(c, c.settle())
+    data = f'{c.backups}/first'
+    script = f"""cd {data}; rm -f standby.signal postgresql.auto.conf; touch recovery.signal
+echo local all all trust >pg_hba.conf
+printf '%s\\n' port=5433 fsync=off max_connections=200 "restore_command='cp {c.archive}/%f %p'" \\
+    >postgresql.conf
+{program(c, "pg_ctl")} -D . -l log start || {{ cat log >&2; exit 1; }}"""
+    run_as_postgres(c, 'n1', 'sh', '-c', script)
+
+    def query(text):
+        return run_as_postgres(c, 'n1', program(c, 'psql'), '-p5433', '-Atc', text).stdout.split()
+
+    c.wait('the restore to end', lambda: query('SELECT pg_is_in_recovery()') == ['f'])
+    missing = expected - set(map(int, query('SELECT n FROM ledger')))
+    check(not missing, f'the restore lacks {len(missing)} rows: {sh("tail", f"{data}/log").stdout}')
+
+
+def soak(c, steps, early_repair_share):
+    waits = {}
+    for number, step in enumerate(steps, 1):
+        primary = c.settle()
+        node = primary if c.random.random() < 0.7 else c.other(primary)
+        name = f'{step.__name__}, {"primary" if node == primary else "standby"}'
+        title = f'{c.mode}, SEED={c.seed}, round {number} of {len(steps)}: {name} ({node})'
+        try:
+            c.remove_saved_directories()
+            c.wait_forwarding()
+            # Faults this frequent would exceed failover_limit, so reset the failure counts.
+            c.cli(primary, 'group', 'start', 'db')
+            wait_ms = run_round(c, step, node, c.random.random() < early_repair_share)
+        except (Failure, OSError) as error:
+            raise Failure(f'{title}: {error}; {json.dumps(c.database("n3"))}') from error
+        if wait_ms:
+            waits.setdefault(name, []).append(wait_ms)
+        print(time.strftime('%T'), title, f'{wait_ms:.0f} ms' if wait_ms else '', flush=True)
+    for node in c.PAIR:
+        c.wait(
+            f'{node} to have all rows',
+            lambda n=node: not c.ledger.lost(lambda text: c.ask(text, n)),
+        )
+    check_restore(c)
+    report(
+        f'{c.mode}: {len(steps)} rounds, {len(c.ledger.acknowledged)} acknowledged rows, none lost'
+        + ''.join(
+            f'\n    {name:34} {len(ms):3} times, median {statistics.median(ms):5.0f} ms, '
+            f'longest {max(ms):5.0f} ms'
+            for name, ms in sorted(waits.items())
+        )
+    )
+
+
+@pytest.mark.slow
+def test_postgres_faults(use_cluster):
+    """Runs each step once on a pair."""
+    soak(use_cluster(SoakCluster('pair', seed=1)).set_up(), STEPS, early_repair_share=0)
+
+
+@pytest.mark.stress
+@pytest.mark.timeout(0)
+@pytest.mark.parametrize('mode', MODES)
+def test_postgres_soak(use_cluster, mode):
+    c = use_cluster(SoakCluster(mode, os.environ.get('SEED') or random.randrange(1 << 30))).set_up()
+    rounds = int(os.environ.get('ROUNDS') or 300) // len(MODES)
+    soak(c, c.random.choices(STEPS, k=rounds), early_repair_share=0.2)
