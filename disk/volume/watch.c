@@ -1220,7 +1220,7 @@ static void poll_restore_process(struct volume_state *v)
 		memcpy(p->rolled_back_to, v->restored, sizeof p->rolled_back_to);
 		return;
 	}
-	(void)snprintf(v->pair_problem, sizeof v->pair_problem, "%s: %.50s",
+	(void)snprintf(v->pair_problem, sizeof v->pair_problem, "%s: %.48s",
 		       *v->restored ? "cannot restore its snapshot"
 				    : "cannot roll back to its last consistent state",
 		       v->restorer.result.text);

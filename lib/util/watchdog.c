@@ -122,11 +122,11 @@ static int configure_device(struct watchdog *w, const char *path, struct watchdo
 	}
 	if (w->timeout_s < times.min_s)
 		(void)snprintf(error, WATCHDOG_ERRMSG_SIZE,
-			       "%.30s has a maximum timeout of %u s, but %u s is needed", path,
+			       "%.30s has a maximum timeout of %u s; %u s is needed", path,
 			       w->timeout_s, times.min_s);
 	else if (times.max_s && w->timeout_s > times.max_s)
 		(void)snprintf(error, WATCHDOG_ERRMSG_SIZE,
-			       "%.30s has a minimum timeout of %u s; the safe limit is %u s", path,
+			       "%.30s: minimum timeout %u s exceeds the safe %u s", path,
 			       w->timeout_s, times.max_s);
 	else
 		return 0;

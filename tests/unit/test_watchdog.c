@@ -393,8 +393,7 @@ TEST(actual_timeout_is_validated, setup)
 	(void)setup(NULL);
 	device.step_s = 4;
 	assert_int_equal(watchdog_open(&io, "/dev/watchdog9", times, &w, error), -ERANGE);
-	assert_string_equal(error,
-			    "/dev/watchdog9 has a minimum timeout of 8 s; the safe limit is 6 s");
+	assert_string_equal(error, "/dev/watchdog9: minimum timeout 8 s exceeds the safe 6 s");
 	assert_false(device.running);
 	assert_int_equal(device.closed, 1);
 	(void)setup(NULL);

@@ -168,8 +168,7 @@ TEST(unsupported_timeout, setup)
 
 	device.max_timeout_s = 16;
 	assert_int_equal(open_fake_watchdog(300, 61, &w, error), -ERANGE);
-	assert_string_equal(error,
-			    "/dev/watchdog9 has a maximum timeout of 16 s, but 61 s is needed");
+	assert_string_equal(error, "/dev/watchdog9 has a maximum timeout of 16 s; 61 s is needed");
 	assert_string_equal(device.written, "V");
 	assert_int_equal(device.closed, 1);
 	/* A timeout shorter than requested is accepted if it is long enough. */
