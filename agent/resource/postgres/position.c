@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 #include "agent/resource/postgres/position.h"
 
+#include "agent/resource/postgres/query.h"
 #include "lib/util/file.h"
 
 #include <fcntl.h>
@@ -38,7 +39,8 @@ static const char replay_query[] =
 enum { AT_END, BLOCKED, PAUSED, REPLAYED, RECEIVED };
 
 static const char end_sessions[] = "SELECT pg_terminate_backend(pid) FROM pg_stat_activity "
-				   "WHERE backend_type = 'client backend' AND state <> 'idle'";
+				   "WHERE backend_type = 'client backend' AND state <> 'idle' "
+				   "AND (application_name, usename) <> ('holdfast', user)";
 
 /* On a standby, only IDENTIFY_SYSTEM gives the timeline of the last replayed record. */
 static uint32_t query_replay_timeline(PGconn *conn)
@@ -55,8 +57,11 @@ bool pg_position_read_final(PGconn *conn, struct log_position *ret, bool *ret_co
 
 		if (PQntuples(result) != 1)
 			return false;
-		if (get_number(result, BLOCKED))
+		if (get_number(result, BLOCKED)) {
 			PQclear(PQexec(conn, end_sessions));
+			/* The startup process would recheck the conflict only after up to 1 s. */
+			pg_query_wake_process(conn, "startup");
+		}
 		if (get_number(result, PAUSED))
 			PQclear(PQexec(conn, "SELECT pg_wal_replay_resume()"));
 		if (!get_number(result, AT_END))

@@ -39,8 +39,11 @@ int pg_query_find_row(const PGresult *rows, const char *value)
 
 void pg_query_wake_process(PGconn *local, const char *backend_type)
 {
-	pid_t pid = (pid_t)pg_query_number(
-		local, "SELECT pid FROM pg_stat_activity WHERE backend_type = $1", backend_type);
+	/* A replication connection does not accept query parameters. */
+	_cleanup_rows_ PGresult *rows =
+		pg_query_rows(local, "SELECT backend_type, pid FROM pg_stat_activity", NULL);
+	int row = pg_query_find_row(rows, backend_type);
+	pid_t pid = row < 0 ? 0 : (pid_t)strtol(PQgetvalue(rows, row, 1), NULL, 10);
 
 	if (pid > 0)
 		(void)kill(pid, SIGHUP);

@@ -75,7 +75,7 @@ struct supervisor {
 
 	struct retry starts, jobs, sync_jobs, files;
 	enum pg_job_kind failed_job; /* the job whose error is in `jobs` */
-	bool certificate_checked; /* The next start need not check the TLS settings again. */
+	bool certificate_checked;    /* The next start need not check the TLS settings again. */
 	/* Standby only. */
 	ha_time demoted_at;
 	char source[INET6_ADDRSTRLEN]; /* address that it streams from; "": none */
@@ -680,7 +680,9 @@ static void advance_primary(struct supervisor *k)
 	if (check_write_result(k, pgdata_create_standby_signal(k->data), "to its data directory") &&
 	    p->has_report && p->in_sync)
 		(void)save_data_state(k, DATA_CONSISTENT);
-	if (!k->has_role)
+	/* A server that has streamed already has the role, so the standbys get the CPU first. */
+	if (!k->has_role &&
+	    (!k->verified || ha_time_since(clock_boottime(), k->changed_at) >= STEADY_US))
 		start_job_if_idle(k, JOB_CREATE_ROLE);
 	else if (is_commit_rule_loaded(k) && k->wake_commits)
 		start_sync_job_if_idle(k, JOB_WAKE_COMMITS);
