@@ -223,6 +223,9 @@ void clones_on_step_done(struct resources *r, uint16_t index, uint8_t result, co
 	}
 	clone_on_operation_done(&s->instance, result == RESOURCE_RESULT_OK, clock_boottime());
 	(void)save_instance_state(r, index);
+	/* An instance that a crashed daemon left promoted is demoted without a probe. */
+	if (step == CLONE_DEMOTE && s->instance.up)
+		resources_resume_process_watch(r, index);
 	log_instance_step(r, index, step, result == RESOURCE_RESULT_OK);
 	run_next_instance_steps(r, index);
 }

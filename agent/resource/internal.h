@@ -124,6 +124,8 @@ struct resource_command resources_make_command(struct resources *r, uint16_t ind
 /* Begins a start, stop, promotion or demotion. */
 void resources_begin_operation(struct resources *r, struct resource_command *cmd, uint16_t index);
 void resources_abort_operation(struct resources *r, uint16_t index, uint32_t operation);
+/* Watches the processes of a resource that a previous daemon started, unless already watched. */
+void resources_resume_process_watch(struct resources *r, uint16_t index);
 void resources_post_result(struct resources *r, uint32_t operation, uint8_t result,
 			   const char *text);
 void resources_post_found(struct resources *r, uint16_t index, enum unmanaged_state state,

@@ -560,6 +560,13 @@ static const char *watch_started_processes(struct resources *r, uint16_t index,
 	return "";
 }
 
+void resources_resume_process_watch(struct resources *r, uint16_t index)
+{
+	if (!r->runs[index].watch_job &&
+	    run_marker_has_processes(r->marker_dir_fd, resources_config_at(r, index)->name))
+		start_process_watch(r, index);
+}
+
 /* ---- probes ---- */
 
 static void start_probe(struct resources *r, uint16_t index, bool background)
@@ -576,9 +583,7 @@ static void start_probe(struct resources *r, uint16_t index, bool background)
 		 * report the state.
 		 */
 		return;
-	if (!r->runs[index].watch_job &&
-	    run_marker_has_processes(r->marker_dir_fd, cmd.config->name))
-		start_process_watch(r, index);
+	resources_resume_process_watch(r, index);
 	if (!cmd.config->type->probe)
 		return;
 	r->runs[index] = (struct driver_run){.operation = operation,

@@ -376,6 +376,23 @@ def test_postgres_recovers_from_interference(use_cluster):
     c.check_rows('in the end')
 
 
+@pytest.mark.slow
+def test_postgres_is_watched_after_daemon_crash(use_cluster):
+    """A new daemon demotes the primary that the crashed daemon left running. It must still notice
+    when the supervisor of that server dies.
+    """
+    c = use_cluster(pair())
+    c.settle()
+    c.kill_agent('n1')
+    c.wait_written(['n2'])
+    c.start('n1')
+    c.settle()
+    c.send('n1', 'holdfast-keeper', signal.SIGKILL)
+    c.wait('the daemon to notice', lambda: 'its last process has exited' in c.log('n1'))
+    c.settle()
+    c.check_rows('in the end')
+
+
 class FencedDatabases(Databases, PoweredCluster):
     """Two nodes with power fencing and no witness."""
 

@@ -132,8 +132,8 @@ def fault_replication_cut(c, node):
 
 
 def fault_full_disk(c, node):
-    """Fills the disk, and writes until the server exits."""
-    pid = c.postmaster(node)
+    """Fills the disk, and writes until the server exits or cannot receive more WAL."""
+    pid, log_offset = c.postmaster(node), len(c.log(node))
     sh('dd', 'if=/dev/zero', f'of={c.dir}/{node}/lib/full', 'bs=1M', check=False)
 
     def ended():
@@ -144,7 +144,8 @@ def fault_full_disk(c, node):
                 "SELECT pg_logical_emit_message(true, 'fill', repeat('x', 3000000))",
                 patience=1,
             )
-        return pid not in c.find_processes(node, 'postgres')
+        receiver_failed = re.search('FATAL: .*xlogtemp.*No space', c.log(node)[log_offset:])
+        return receiver_failed or pid not in c.find_processes(node, 'postgres')
 
     c.wait('the server to end', ended)
     yield

@@ -102,7 +102,8 @@ def pytest_runtest_makereport(item, call):
 
 
 def pytest_runtest_protocol(item, nextitem):
-    if not item.nodeid.startswith(DIRECTORIES):
+    # Almost every long run includes a pause, so repeating such runs would hide their failures.
+    if not item.nodeid.startswith(DIRECTORIES) or item.get_closest_marker('stress'):
         return None
     item.ihook.pytest_runtest_logstart(nodeid=item.nodeid, location=item.location)
     for tries_left in reversed(range(stalls.TRIES)):
