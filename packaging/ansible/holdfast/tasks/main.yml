@@ -105,6 +105,6 @@
 
 - name: Verify the cluster status
   ansible.builtin.assert:
-    that: holdfast_status.verdict.level != 'down'
+    that: holdfast_status.verdict.level not in ['down', 'no quorum']
     fail_msg: "{{ holdfast_status.verdict.text }}: {{ holdfast_status.verdict.reasons | join('; ') }}"
     quiet: true
