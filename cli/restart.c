@@ -68,6 +68,42 @@ static void start_resources_again(const struct restart *r, const json_t *before,
 	}
 }
 
+/* No group is assigned until all absent nodes are confirmed down (X1). */
+static void refuse_unconfirmed_node(const struct restart *r, const json_t *status)
+{
+	const json_t *members = field_get_array(field_get_object(status, "view"), "members"), *node;
+
+	field_each (node, status, "servers") {
+		const char *name = field_get_string(node, "name");
+
+		if (!string_array_contains(members, name) &&
+		    field_equals(node, "proof", "not-confirmed"))
+			cli_fail_exit(
+				r->cli, CLI_FAILED, "unproven",
+				"group %s was not stopped: it could not start again until node "
+				"%s is confirmed down. Check: holdfast status",
+				r->name, name);
+	}
+}
+
+/* The stop would wait for such an instance until the timeout, while the service is down (O8). */
+static void refuse_clone_in_maintenance(const struct restart *r, const json_t *status,
+					const json_t *resource)
+{
+	const json_t *node;
+
+	field_each (node, status, "servers") {
+		const char *name = field_get_string(node, "name");
+
+		if (field_get_bool(node, "maintenance") &&
+		    string_array_contains(field_get_array(resource, "standby"), name))
+			cli_fail_exit(r->cli, CLI_FAILED, "suspended",
+				      "%s %s has an instance on node %s, which is in maintenance "
+				      "mode. To end it: holdfast maintenance off --node %s",
+				      r->kind, r->name, name, name);
+	}
+}
+
 enum cli_exit cli_restart(struct cli *cli, const struct cli_args *args)
 {
 	const struct change *stop = args->userdata;
@@ -85,6 +121,11 @@ enum cli_exit cli_restart(struct cli *cli, const struct cli_args *args)
 		cli_fail_exit(cli, CLI_FAILED, "offline",
 			      "%s %s is stopped. To start it: holdfast %s start %s", r.kind, r.name,
 			      r.kind, r.name);
+	if (whole && *field_get_string(group, "current") && field_get_bool(before, "quorate"))
+		refuse_unconfirmed_node(&r, before);
+	field_each (resource, before, "resources")
+		if (field_equals(resource, whole ? "group" : "name", r.name))
+			refuse_clone_in_maintenance(&r, before, resource);
 	/* Stopping a floating IP may end the user's session; the start must still follow. */
 	(void)signal(SIGHUP, SIG_IGN);
 	(void)signal(SIGPIPE, SIG_IGN);

@@ -391,6 +391,11 @@ static uint8_t check_leave_is_safe(const struct core *c, uint8_t node)
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++)
 		if (node_mask_has(switchover_needed_for_commits(c, g), node))
 			return REPLY_STALE_REPLICA;
+	for (uint16_t g = 0; g < c->cfg.n_groups; g++)
+		if (node_mask_has(members_running_group(c, g), node) &&
+		    !placement_any_eligible(c, g, staying) &&
+		    (placement_nodes_blocked_by(c, g, GROUP_BLOCK_STANDBY) & staying))
+			return REPLY_NO_TARGET;
 	return REPLY_NONE;
 }
 

@@ -395,7 +395,7 @@ static void explain_service_mode_rejection(const struct request_context *q, cons
 	if (c->code == REPLY_NO_TARGET && c->kind == REQUEST_NODE_SUSPEND)
 		fail_exit(code, "%s: a group is moving to this node. Try again when it is online",
 			  name);
-	if (c->code == REPLY_NO_TARGET && c->kind == REQUEST_NODE_STANDBY)
+	if (c->code == REPLY_NO_TARGET && request_kind_object_type(c->kind) == REQUEST_ON_NODE)
 		fail_exit(
 			code,
 			"%s: no other node can run one of its groups. Check 'holdfast status', or "

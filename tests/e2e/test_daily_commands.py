@@ -63,7 +63,10 @@ def test_standby_survives_reboot_and_keeps_vote(c):
     wait_for_status(c, 'n1', r'^maintenance.*\nn1 +standby +10.90.0.1 ', 1)
     c.power_off('n2')
     wait_for_status(c, 'n1', r'^degraded.*\nweb +online +n3 ', 1)
+    for n in ('n1', 'n3'):
+        c.wait('a restart', lambda n=n: run(c, n, 'group', 'restart', 'web').returncode == 0)
     c.refused('n1', 'node', 'standby', 'n3', says='--force')
+    c.refused('n1', 'node', 'stop', 'n3', '--yes', says='--force')
     c.cli('n1', 'node', 'standby', 'n3', '--force', '--wait')
     wait_for_status(c, 'n1', '^down.*nodes are in standby', 2)
     c.cli('n3', 'node', 'unstandby', 'n1')
@@ -140,3 +143,17 @@ def test_may_reboot_gives_same_answer_on_both_nodes_of_fenced_pair(use_cluster):
         for target in c.names:
             result = c.cli(asked, 'may', 'reboot', target, check=False)
             assert result.returncode == 0, (asked, target, result.stdout)
+
+
+def test_restart_is_refused_until_a_lost_node_is_confirmed_down(use_cluster):
+    c = use_cluster(PoweredCluster(nodes=3).up())
+    owner = wait_fencing_ready(c)
+    other, lost = (n for n in c.names if n != owner)
+    c.bmc[lost].die()
+    c.crash(lost)
+    c.wait('a new view', lambda: lost not in c.status(owner)['view']['members'])
+    result = c.cli(owner, 'group', 'restart', 'web', '--timeout', '5', check=False)
+    assert c.has_address(owner) and f'{lost} is confirmed down' in result.stderr, result
+    c.cli(owner, 'fence', 'confirm', lost, '--i-checked-that-it-is-off')
+    for n in (owner, other):
+        c.wait('a restart', lambda n=n: run(c, n, 'group', 'restart', 'web').returncode == 0)

@@ -409,6 +409,16 @@ def test_unverified_clone_and_hanging_demotion(use_cluster):
     check(not failures, f'the instance must be stopped within stop_timeout: {failures}')
 
 
+def test_restart_is_refused_while_a_replica_is_in_maintenance(use_cluster):
+    c = use_cluster(CustomAgent(witnesses=[WITNESS], detection='1s')).prepare('')
+    _, standby = c.start_pair()
+    c.until('the instance', lambda: standby in c.status(WITNESS)['resources'][0]['standby'])
+    c.cli(WITNESS, 'maintenance', 'on', '--node', standby)
+    for kind, name in (('group', 'app'), ('resource', 'db')):
+        refused = c.cli(WITNESS, kind, 'restart', name, '--timeout', '5', check=False)
+        check(f'maintenance off --node {standby}' in refused.stderr, refused.stderr)
+
+
 def test_custom_replication_check(use_cluster):
     c = use_cluster(CustomAgent(witnesses=[WITNESS], detection='1s'))
     c.prepare(f'replication_check = [ "{shutil.which("cat")}", "{c.here}/position" ];')

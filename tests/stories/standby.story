@@ -29,6 +29,12 @@ story the last node of a group goes into standby only by force
 	n0 requests NODE_STANDBY for n2 with ratio=1 -> ACCEPTED; g0 nowhere; g0 is blocked by STANDBY
 	n0 requests NODE_UNSTANDBY for n1 -> ACCEPTED; g0 on n1
 
+story a node is not stopped while the only other node of its group is out of service
+	for mode in NODE_STANDBY NODE_SUSPEND
+		cluster of 3 with 1 witness; wait 2s; n0 requests $mode for n1 -> ACCEPTED
+		for kind in NODE_STOP NODE_REBOOT: n1 requests $kind for n0 -> NO_TARGET
+		g0 on n0; n1 requests NODE_STOP for n0 with ratio=1 -> ACCEPTED; g0 nowhere
+
 story the only node to which a moving group can go stays in service
 	cluster of 3 with 1 witness; wait 2s; set slow[n0]={r1}
 	n0 requests NODE_STANDBY for n0 -> ACCEPTED
