@@ -990,6 +990,9 @@ static uint8_t handle_group_pause(struct core *c, const struct request *r)
 		return REPLY_NOTHING_TO_DO;
 	if (!config_pause_may_begin(c))
 		return REPLY_NOT_READY;
+	/* As with a move, the group would stop and could not start again (G3). */
+	if (record->owner != NODE_NONE && down_nodes_needing_fencing(c))
+		return REPLY_NOT_CONFIRMED_DOWN;
 	write_group_record(c, r, r->group, TARGET_ONLINE);
 	record->paused = true;
 	record->cause = named ? CAUSE_ADMIN : CAUSE_CONFIG_CHANGE;

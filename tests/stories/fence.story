@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 # A lost node is powered off before its groups are taken over (docs/design/fencing.md, rules X1 to X7).
 use fencing
+use requests
 
 # ---- X1: which nodes are fenced ----
 
@@ -54,6 +55,11 @@ story without a device an admin must confirm, which a reachable node rules out (
 	within 200ms g0 on n1; event FENCE_MANUAL_CONFIRM once; n2.fence[n0].confirmed_by_admin
 
 # ---- commands that would need a down confirmation ----
+
+story a group is not paused for a configuration change while a node must still be fenced (C7)
+	3 nodes that fence; power off n2; during 1s g0 on n0
+	n0 n1 have 0xbeef ready; wait 100ms
+	n0 submits GROUP_PAUSE of g0; during 1s g0 on n0; reply NOT_CONFIRMED_DOWN
 
 story a move that would have to wait for fencing is refused without stopping the group (G3)
 	3 nodes that fence; power off n2; during 1s g0 on n0
