@@ -97,6 +97,11 @@ static void print_apply_plan(const struct cli *cli, const struct transaction *t,
 		text_put_joined(out, t->affected, ", ");
 		fputc('\n', out);
 	}
+	if (json_array_size(t->restart)) {
+		fputs("changes that need a stopped cluster: ", out);
+		text_put_joined(out, t->restart, "; ");
+		fputc('\n', out);
+	}
 	for (size_t i = 0; i < t->n; i++)
 		if (!t->nodes[i].client)
 			text_printf(out,

@@ -109,8 +109,30 @@ static void validate_with_fence_and_ocf_agents(const struct config *config, bool
 }
 
 /*
- * Reports storage settings in `config` that must not be changed from this machine's active
- * configuration, which is read from `path`.
+ * Warns about changes that need a restart of holdfastd or of the cluster. They are not errors,
+ * because the file may be meant for a local edit or for a stopped cluster.
+ */
+static void warn_about_restarts(const struct config *active, const struct config *config,
+				struct config_report *report)
+{
+	_cleanup_free_ struct config_report *watchdog = calloc(1, sizeof *watchdog);
+	_cleanup_free_ char *reasons = config_list_restart_reasons(active, config, true);
+	char *save = NULL;
+
+	if (!watchdog || !reasons)
+		return;
+	config_check_local_watchdog(config, active, watchdog);
+	for (size_t i = 0; i < watchdog->n; i++)
+		config_report_warning(report, watchdog->problem[i].line, "%s",
+				      watchdog->problem[i].text);
+	for (char *s = strtok_r(reasons, "\n", &save); s; s = strtok_r(NULL, "\n", &save))
+		config_report_warning(report, 0, "this change needs 'holdfast cluster stop': %s",
+				      s);
+}
+
+/*
+ * Reports the changes from this machine's active configuration, which is read from `path`, that are
+ * forbidden or need a restart.
  */
 static void check_against_active_config(const char *path, const struct config *config,
 					struct config_report *report)
@@ -119,8 +141,10 @@ static void check_against_active_config(const char *path, const struct config *c
 	struct config *present = NULL;
 
 	if (ignored && config_load(path, &present, ignored) >= 0 &&
-	    strcmp(present->cluster_name, config->cluster_name) == 0)
+	    strcmp(present->cluster_name, config->cluster_name) == 0) {
 		config_check_storage_change(present, config, NODE_NONE, report);
+		warn_about_restarts(present, config, report);
+	}
 	(void)config_free(present);
 }
 

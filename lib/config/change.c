@@ -326,6 +326,14 @@ void config_check_local_watchdog(const struct config *config, const struct confi
 			report, 0,
 			"groups need a watchdog, but this node has none. Set agent.watchdog in "
 			"this node's configuration file, restart holdfastd, and try again");
+	else if (config->watchdog.device &&
+		 (!local->watchdog.device ||
+		  config->watchdog.timeout_us != local->watchdog.timeout_us))
+		config_report_warning(
+			report, config->watchdog.line,
+			"watchdog: 'holdfast config apply' does not add or change a watchdog. Set "
+			"agent.watchdog in each node's configuration file, and restart holdfastd "
+			"on one node at a time");
 }
 
 static int copy_local_field(const struct config_key *key, struct config *config,

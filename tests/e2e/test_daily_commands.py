@@ -157,3 +157,18 @@ def test_restart_is_refused_until_a_lost_node_is_confirmed_down(use_cluster):
     c.cli(owner, 'fence', 'confirm', lost, '--i-checked-that-it-is-off')
     for n in (owner, other):
         c.wait('a restart', lambda n=n: run(c, n, 'group', 'restart', 'web').returncode == 0)
+
+
+def test_restarts_are_announced_early(c, tmp_path):
+    def preview(old, new):
+        path = tmp_path / 'new.conf'
+        path.write_text(c.config_text('n1').replace(old, new, 1))
+        commands = ['check'], ['apply', '--dry-run']
+        results = [c.cli('n1', 'config', *command, str(path)) for command in commands]
+        return [result.stdout + result.stderr for result in results]
+
+    assert not re.search('restart holdfastd|cluster stop|stopped cluster', ''.join(preview('', '')))
+    for output in preview('agent = {', 'agent = { watchdog = { device = "/dev/null"; };'):
+        assert re.search('warning: .*does not add or change a watchdog.*restart holdfastd', output)
+    for output in preview('port = 7410;', 'port = 7500;'):
+        assert re.search("(cluster stop'|stopped cluster): port", output)
