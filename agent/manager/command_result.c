@@ -951,6 +951,26 @@ static enum command_outcome evaluate_standby(const struct request_context *q,
 				 node_name(q, c->target));
 }
 
+/*
+ * Reports the end of maintenance mode in one scope. Names a group that another scope still covers,
+ * because the administrator would otherwise assume that the group fails over again.
+ */
+static enum command_outcome report_maintenance_ended(const struct request_context *q, char *text)
+{
+	for (uint16_t g = 0; g < q->config->n_groups; g++) {
+		struct core_group_info info;
+
+		core_get_group_info(q->core, g, q->now, &info);
+		if (info.in_maintenance)
+			return outcome_with_text(
+				text, OUTCOME_DONE,
+				"maintenance mode is off, but another maintenance setting "
+				"still covers group %s. See: holdfast status",
+				q->config->groups[g].name);
+	}
+	return outcome_with_text(text, OUTCOME_DONE, "maintenance mode is off");
+}
+
 static enum command_outcome evaluate_service_mode_command(const struct request_context *q,
 							  struct tracked_command *c, char *text)
 {
@@ -958,12 +978,10 @@ static enum command_outcome evaluate_service_mode_command(const struct request_c
 
 	if (c->kind == REQUEST_NODE_UNSTANDBY)
 		return outcome_with_text(text, OUTCOME_DONE, "standby is off");
+	if (c->kind == REQUEST_NODE_SUSPEND || c->kind == REQUEST_GROUP_SUSPEND)
+		return outcome_with_text(text, OUTCOME_DONE, "maintenance mode is on");
 	if (c->kind != REQUEST_NODE_STANDBY)
-		return outcome_with_text(text, OUTCOME_DONE, "maintenance mode is %s",
-					 c->kind == REQUEST_NODE_SUSPEND ||
-							 c->kind == REQUEST_GROUP_SUSPEND
-						 ? "on"
-						 : "off");
+		return report_maintenance_ended(q, text);
 	core_get_peer_info(q->core, c->target, q->now, &info);
 	if (!info.standby)
 		return outcome_with_text(text, OUTCOME_REPLACED,
@@ -1017,13 +1035,16 @@ static enum command_outcome evaluate_cluster_start_stop(const struct request_con
 	return outcome;
 }
 
-static enum command_outcome evaluate_maintenance_command(const struct tracked_command *c,
+static enum command_outcome evaluate_maintenance_command(const struct request_context *q,
+							 const struct tracked_command *c,
 							 const struct core_cluster_info *info,
 							 char *text)
 {
 	bool wanted = c->kind == REQUEST_CLUSTER_SUSPEND;
 	bool suspended = info->desired.mode == CLUSTER_SUSPENDED;
 
+	if (!wanted && !suspended)
+		return report_maintenance_ended(q, text);
 	(void)snprintf(text, COMMAND_TEXT_SIZE, "maintenance mode is %s", suspended ? "on" : "off");
 	return suspended == wanted ? OUTCOME_DONE : OUTCOME_RUNNING;
 }
@@ -1053,7 +1074,7 @@ static enum command_outcome evaluate_cluster_command(const struct request_contex
 	if (request_kind_object_type(c->kind) == REQUEST_ON_RATIO)
 		outcome = evaluate_ratio_command(c, &info, text);
 	else if (request_kind_object_type(c->kind) == REQUEST_ON_MODE)
-		outcome = evaluate_maintenance_command(c, &info, text);
+		outcome = evaluate_maintenance_command(q, c, &info, text);
 	else
 		return evaluate_cluster_start_stop(q, c, text);
 	if (outcome != OUTCOME_RUNNING || !is_command_superseded(c, &info.desired.request))

@@ -94,7 +94,8 @@ const char *unmet_prereq_description(enum unmet_prereq obstacle)
 		[PREREQ_OK] = "can run",
 		[PREREQ_LEASE_UNENFORCED] = "is not protected if holdfastd hangs",
 		[PREREQ_NO_ROUTE] = "lacks a route to some clients",
-		[PREREQ_DISK_FULL] = "has a full disk",
+		/* The disk can belong to another node, such as the witness of a clone (G87). */
+		[PREREQ_DISK_FULL] = "is affected by a full disk while it runs",
 		[PREREQ_ADDRESS_CONFLICT] = "has an address conflict",
 		[PREREQ_NO_LINK] = "cannot be reached",
 		[PREREQ_MISSING] = "cannot run",

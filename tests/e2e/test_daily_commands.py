@@ -172,3 +172,11 @@ def test_restarts_are_announced_early(c, tmp_path):
         assert re.search('warning: .*does not add or change a watchdog.*restart holdfastd', output)
     for output in preview('port = 7410;', 'port = 7500;'):
         assert re.search("(cluster stop'|stopped cluster): port", output)
+
+
+def test_maintenance_off_names_group_that_remains_covered(c):
+    c.do('n1', 'maintenance', 'on', '--group', 'web')
+    c.do('n1', 'maintenance', 'on', '--node', 'n1')
+    assert 'still covers group web' in c.do('n1', 'maintenance', 'off')
+    assert 'still covers group web' in c.do('n1', 'maintenance', 'off', '--group', 'web')
+    assert 'still covers' not in c.do('n1', 'maintenance', 'off', '--node', 'n1')

@@ -109,14 +109,15 @@ def test_full_disk_is_reported(use_cluster):
 
     def told(node):
         return (
-            '1 of 1 group has a full disk'
+            '1 of 1 group is affected by a full disk'
             in c.cli(node, 'status', check=False).stdout.partition('\n')[0]
         )
 
     c.within(owner, f'cat /dev/zero >{c.dir}/data/fill 2>/dev/null; sync').wait()
     c.wait('all nodes to say it', lambda: all(map(told, c.names)))
     check(
-        f'group db has a full disk on {owner}: no space left on {c.dir}/data'
+        f'group db is affected by a full disk while it runs on {owner}: '
+        f'no space left on {c.dir}/data'
         in c.status('n1')['verdict']['reasons'],
         'where, and on which disk',
     )

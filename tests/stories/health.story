@@ -448,8 +448,8 @@ story an unmet prerequisite on the group's own node
 	five nodes; g0 meets LEASE_UNENFORCED on n0..n4
 	it is DEGRADED with "group g0 is not protected if holdfastd hangs on n0"
 	five nodes; g0 meets DISK_FULL on n0; set g0.prereq_text[n0]="no space left on /srv/db"
-	it is DEGRADED with "group g0 has a full disk on n0: no space left on /srv/db"
-	the first line is "1 of 2 groups has a full disk (nodes 5 of 5)"
+	it is DEGRADED with "g0 is affected by a full disk while it runs on n0: no space left"
+	the first line is "1 of 2 groups is affected by a full disk (nodes 5 of 5)"
 	g0 meets NO_ROUTE on n0
 	set g0.prereq_text[n0]="route 10.9.0.0/16 via 10.0.0.9: Network is unreachable"
 	it is DEGRADED with "group g0 lacks a route to some clients on n0: route 10.9.0.0/16 via \
