@@ -15,6 +15,7 @@ const named = (list, name) => list?.find(one => one.name === name);
 const path = (kind, name, verb) => `${kind}/${encodeURIComponent(name)}/${verb}`;
 const fact = (name, value) => value != null && value !== '' && value !== 'none' && [h('dt', {key: name}, name), h('dd', {key: `${name}:`}, value)];
 const upFor = (status, nodes) => nodes.filter(n => named(status.servers, n)?.status === 'Online');
+const takesGroups = node => !node.standby && !node.maintenance;
 
 // ---- groups ----
 
@@ -22,7 +23,7 @@ function groupCommands({name, current, servers}, status) {
 	const command = (verb, node, title, label, isDone) => ({title, label, path: path('groups', name, verb), body: node ? {target: node} : {},
 		scenario: {[verb]: node ? `${name}@${node}` : name}, isDone: s => isDone(named(s.groups, name))});
 	const isOn = node => group => group?.status === 'Online' && group.current === node;
-	const nodes = upFor(status, servers).filter(n => n !== current);
+	const nodes = upFor(status, servers).filter(n => n !== current && takesGroups(named(status.servers, n)));
 	if (!current)
 		return nodes.map(n => command('start', n, `Start ${name} on ${n}`, `Start on ${n}`, isOn(n)));
 	return [...nodes.map(n => command('move', n, `Move ${name} to ${n}`, `Move to ${n}`, isOn(n))),

@@ -250,6 +250,29 @@ def check_rejected_command(r, b):
     expect_group_on_node(b, 'failover1', 'server3')
 
 
+def check_standby_and_maintenance(r, b):
+    """Only the affected nodes and groups are labelled, and no move to such a node is offered."""
+    node, group = '.node h3:has-text("server3")', '[aria-label=Groups] li:has(h3)'
+    r.do('server1', 'maintenance', 'on', '--group', 'failover2')
+    b.see(f'{group}:has-text("failover2")', '(in maintenance)')
+    assert sum('in maintenance' in text for text in b.texts(f'{group}, .node')) == 1
+    r.do('server1', 'maintenance', 'off', '--group', 'failover2')
+    for start, end, label in (
+        ('maintenance on --node', 'maintenance off --node', ', in maintenance'),
+        ('node standby', 'node unstandby', ', standby'),
+    ):
+        r.do('server1', *start.split(), 'server3')
+        b.see(node, label)
+        assert sum(label in text for text in b.texts('.node h3')) == 1
+        b.open_group('failover2')
+        b.see('dialog button', 'Move to server1')
+        assert 'Move to server3' not in b.texts('dialog button')
+        b.do('await page.keyboard.press("Escape")')
+        r.do('server1', *end.split(), 'server3')
+        b.see(f'{node}:not(:has-text("{label}"))')
+    r.do('server1', 'group', 'move', 'failover3', 'server3')
+
+
 def check_node_loss(r, b):
     """When the node that serves the UI fails, the UI reports this, connects to another node and
     shows the failover.
@@ -545,6 +568,7 @@ def test_web_ui(r):
         for part in (
             check_overview,
             check_configuration_and_report,
+            check_standby_and_maintenance,
             check_rejected_command,
             check_node_loss,
             check_event_filters,
