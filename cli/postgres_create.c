@@ -298,14 +298,13 @@ static _Noreturn void undo_creation(struct creation *c)
 	if (!c->old_config || c->primary_moved || !is_config_active(command->cli, c->new_config))
 		postgres_fail_exit(
 			command, "Incomplete",
-			"the database is not complete. Holdfast keeps trying; repeat this "
-			"command to follow it");
+			"the database is not ready yet. Holdfast keeps trying; repeat this "
+			"command to watch the progress");
 	postgres_print_progress(command, "the creation has failed; restoring the previous state\n");
 	if (config_try_apply_text(command->cli, c->old_config, true) != CLI_OK)
-		postgres_fail_exit(
-			command, "Incomplete",
-			"the database is not complete, and could not be removed from the "
-			"configuration. Holdfast keeps trying");
+		postgres_fail_exit(command, "Incomplete",
+				   "the database is not ready, and could not be removed from the "
+				   "configuration. Holdfast keeps trying to start it");
 	check_primary_is_newest(command);
 	if (postgres_count_problems(command) > problems)
 		postgres_fail_exit(command, "UndoFailed",

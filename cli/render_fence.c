@@ -170,12 +170,12 @@ static void print_verification_state(const struct render *render, const json_t *
 {
 	static const char *const meanings[][2] = {
 		{"unverified", "no, so its devices confirm nothing"},
-		{"reads-off", "no, a device reads off while the node runs"},
+		{"reads-off", "no, a device reports power off for the running node"},
 		{"wrong-machine", "no, a device controls another machine"},
 		{"test-failed", "no, fencing or the power-cycle test failed"},
 		{"script", "only by the check of its script"},
-		{"seen-on", "read on while the node ran"},
-		{"identified", "read on, and the identity matches"},
+		{"seen-on", "reported power on while the node was running"},
+		{"identified", "reported power on, and the identity matches"},
 		{"power-cycled", "by a power-cycle test"},
 	};
 

@@ -318,8 +318,8 @@ static const struct section status_sections[] = {
 	{collect_locally_served_groups,
 	 VALUE("group_here", "Whether this node itself serves a group."), NULL, NULL},
 	{collect_unmet_prerequisites, VALUE("group_obstacle",
-			  "1 for each problem of a group on a node, such as conflict: another "
-			  "machine uses its floating IP; absent if there is none."),
+			  "1 for each unmet prerequisite of a group on a node, such as an "
+			  "address conflict. Absent if there is none."),
 	 NULL, NULL},
 	{collect_resource_rows, fields_of_resource, NULL, NULL},
 	{collect_resource_info,

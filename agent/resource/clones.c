@@ -272,7 +272,7 @@ void clones_on_reconcile_done(struct resources *r, uint16_t index, const struct 
 		s->ready = code == RECONCILE_READY || s->storage_full;
 		s->may_start = s->ready || code == RECONCILE_NO_PROMOTION;
 		(void)snprintf(s->wait_reason, sizeof s->wait_reason, "%s",
-			       timed_out ? "its agent does not answer" : text);
+			       timed_out ? "the resource agent does not respond" : text);
 	}
 	/*
 	 * Log the reason, because for a promoted instance it is not reported as an unmet

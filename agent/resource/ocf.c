@@ -243,7 +243,7 @@ static void check_ocf_config(const struct config *config, uint16_t index,
 
 	if (priv->replication_check && !(r->everywhere && priv->promotable))
 		config_error(report, CONFIG_RESOURCE, r,
-			     "replication_check applies only to a promotable clone. Set everywhere "
+			     "replication_check applies only to a promotable clone. Set clone "
 			     "and promotable to true, or remove replication_check");
 	ocf_check_faults(config, index, report);
 }

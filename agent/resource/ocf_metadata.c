@@ -38,7 +38,7 @@ static void parse_parameter_element(struct xml *xml, const char **attributes)
 	struct ocf_parameter *parameter = &meta->parameters[meta->n_parameters];
 
 	if (!name || !*name || strlen(name) >= sizeof parameter->name) {
-		xml_abort_parse(xml, "a parameter has no name, or one that is too long");
+		xml_abort_parse(xml, "a parameter name is empty or too long");
 	} else if (meta->n_parameters == OCF_PARAMETERS_MAX) {
 		xml_abort_parse(xml, "there are more than %d parameters", OCF_PARAMETERS_MAX);
 	} else {

@@ -251,10 +251,10 @@ char *config_list_restart_reasons(const struct config *from, const struct config
 	if (!takeover && (config_relies_on_watchdogs(from) != config_relies_on_watchdogs(to) ||
 			  (config_relies_on_watchdogs(to) &&
 			   from->timing.lease_margin_us != to->timing.lease_margin_us)))
-		(void)fputs("lease_margin, which depends on the watchdogs\n", out);
+		(void)fputs("use of watchdogs, or their lease_margin\n", out);
 	for (uint8_t n = 0; r >= 0 && same && n < from->n_nodes; n++) {
 		if (config_storage_fence_levels(from, n) != config_storage_fence_levels(to, n))
-			(void)fprintf(out, "fence of node %s: which levels cut off storage alone\n",
+			(void)fprintf(out, "fence of node %s: the set of storage-only levels\n",
 				      to->nodes[n].name);
 		if (!hot_restart)
 			r = print_restart_key_changes(from, to, CONFIG_NODE, n, out);

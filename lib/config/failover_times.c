@@ -353,8 +353,8 @@ static void print_arbiter_times(const struct config *config, FILE *out)
 	(void)fprintf(
 		out,
 		"  a node that starts alone runs the groups within %s, if an arbiter answers\n"
-		"  if the network lets both nodes reach an arbiter, but not each other at all, "
-		"both run them\n",
+		"  if both nodes reach an arbiter but cannot reach each other, "
+		"both run the groups\n",
 		format_time_span(text, times.solo_start_us));
 }
 

@@ -162,7 +162,7 @@ const char *event_request_command_name(uint64_t kind)
 		[REQUEST_VOLUME_PROMOTE] = "volume promote",
 		[REQUEST_SITE_PROMOTE] = "site promote",
 		[REQUEST_SITE_DEMOTE] = "site demote",
-		[REQUEST_GROUP_PAUSE] = "config apply: stop of group",
+		[REQUEST_GROUP_PAUSE] = "group stop (for config apply)",
 		[REQUEST_FENCE_CONFIRM] = "fence confirm",
 		[REQUEST_NODE_STANDBY] = "node standby",
 		[REQUEST_NODE_UNSTANDBY] = "node unstandby",

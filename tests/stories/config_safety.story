@@ -71,7 +71,7 @@ story changing whether or how a node can be fenced needs a restart
 		devices\n"
 	instead a device of n2 cuts power; it runs; change "'power'" to "'storage'"
 	only at rest changes "fencing as the tie-breaker: a node gained or lost its fencing \
-		devices\nfence of node n2: which levels cut off storage alone\n"
+		devices\nfence of node n2: the set of storage-only levels\n"
 
 story a node with storage fencing only relies on its lease to release addresses (X13)
 	three nodes of which two fence; a device of n2 cuts power
@@ -83,7 +83,7 @@ story a node with storage fencing only relies on its lease to release addresses 
 story a hot restart can change the takeover mode
 	a program with a watchdog of 4s; it runs
 	three nodes of which two fence; a device of n2 cuts storage
-	restart_for(yes) = "fence of node n2: which levels cut off storage alone\n"
+	restart_for(yes) = "fence of node n2: the set of storage-only levels\n"
 	three nodes of which two fence; add a watchdog of 4s
 	only at rest changes "takeover of cluster\n"; restart_for(yes) = ""
 	it runs; a program with a watchdog of 4s; restart_for(yes) = ""
@@ -103,11 +103,11 @@ story the watchdog is node-local, but the wait for other nodes' watchdogs is not
 	a program with a watchdog of 2s; it runs; the cluster has "lease_margin = '4004ms';"
 	change "watchdog'" to "watchdog1'"; change "'2s'" to "'1s'"; the hashes are the same
 	instead change "'2s'" to "'3s'"; nodes must agree on that
-	only at rest changes "lease_margin, which depends on the watchdogs\n"
+	only at rest changes "use of watchdogs, or their lease_margin\n"
 	instead g accepts the risk; it runs; change "'2s'" to "'3s'"
 	safety_hash = running().safety_hash; it needs no restart
 	a program with a watchdog of 2s
-	only at rest changes "lease_margin, which depends on the watchdogs\n"
+	only at rest changes "use of watchdogs, or their lease_margin\n"
 
 story a node keeps its watchdog under a new configuration, and reports a mismatch
 	a program with a watchdog of 2s; it runs; change "'2s'" to "'4s'"; watchdog_errors() = 0

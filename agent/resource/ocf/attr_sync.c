@@ -122,7 +122,8 @@ static int check_attrs_size(struct ocf *o)
 
 	return n && n + sizeof ",\"storage\":0" <= OCF_VALUES_MAX
 		       ? 0
-		       : ocf_set_error(o, -E2BIG, "its agent sets too many node attributes");
+		       : ocf_set_error(o, -E2BIG,
+				       "the resource agent sets too many node attributes");
 }
 
 int attr_sync_update_local(struct ocf *o, change_fn *change, const void *arg)

@@ -47,7 +47,8 @@ static int record_admin_override(struct ocf *o, const void *)
 	char text[24];
 
 	if (*ocf_promoted_node(OCF_CONTEXT(o)))
-		return ocf_set_error(o, -EBUSY, "it is promoted on %s. Stop its group first",
+		return ocf_set_error(o, -EBUSY,
+				     "the resource is promoted on %s. Stop its group first",
 				     ocf_promoted_node(OCF_CONTEXT(o)));
 	(void)snprintf(text, sizeof text, "%" JSON_INTEGER_FORMAT, epoch);
 	attrs_set(o->values, PERMANENT_ATTR(o->self, ATTR_OVERRIDE), text, epoch);
@@ -78,7 +79,7 @@ static int run_admin_command(struct ocf *o, int (*command)(struct ocf *o))
 	_cleanup_free_ char *self = NULL;
 
 	if (geteuid() != 0)
-		return ocf_set_error(o, -EPERM, "only root can do this");
+		return ocf_set_error(o, -EPERM, "run this command as root");
 	ocf_refresh_status(o);
 	if (!o->status)
 		return ocf_set_error(o, -EIO, "holdfastd does not answer at %s", o->socket);

@@ -386,7 +386,7 @@ static int check_promotion_allowed(struct ocf *o)
 		return 0;
 	chosen = ocf_find_better_candidate(OCF_CONTEXT(o), o->self, true, true);
 	if (chosen)
-		return ocf_set_error(o, -EPERM, "its agent has chosen %s", chosen);
+		return ocf_set_error(o, -EPERM, "the resource agent has chosen %s", chosen);
 	return run_monitor_action(o) == AGENT_OK ? -EAGAIN : -EPERM;
 }
 

@@ -471,7 +471,7 @@ static void start_resync(struct supervisor *k)
 		return;
 	if (action == SYNC_RENAME_AND_BASEBACKUP) {
 		if (!check_write_result(k, pgdata_rename_aside(k->data, kept),
-					"beside its data directory")) {
+					"next to its data directory")) {
 			schedule_retry(&k->jobs, k->files.errmsg);
 			return;
 		}

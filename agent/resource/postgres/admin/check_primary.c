@@ -266,7 +266,8 @@ void step_check_primary(struct pg_step *step)
 		return;
 	if (chdir(data->path) < 0 || pgdata_major_version(data) < VERSION_MIN) {
 		step_add_problem(step,
-				 "%s has no data of PostgreSQL %d or later that user %s can read",
+				 "%s is not a data directory of PostgreSQL %d or later that user "
+				 "%s can read",
 				 data->path, VERSION_MIN, step->instance.user);
 		step_check_directories(step);
 		return;

@@ -239,7 +239,7 @@ void step_check_settings(struct pg_step *step)
 		if (json_object_set_new(previous, name,
 					PQntuples(old) ? json_string(PQgetvalue(old, 0, 0))
 						       : json_null()) < 0)
-			step_add_problem(step, "the present value of %s is not valid UTF-8", name);
+			step_add_problem(step, "the current value of %s is not valid UTF-8", name);
 		if (PQntuples(known) && strcmp(PQgetvalue(known, 0, 0), "postmaster") == 0)
 			step_append(step, "need_restart", name);
 		if (!PQntuples(known) && json_is_null(value) && !strchr(name, '.'))

@@ -171,7 +171,7 @@ static bool restore_data_directory(struct pg_step *step, json_int_t inode)
 		step_add_note(step, "the base backup is now in %s, and can be removed", kept);
 		return true;
 	}
-	step_add_problem(step, "cannot put the original %s back: %s", data->path,
+	step_add_problem(step, "cannot restore the original %s: %s", data->path,
 			 strerror(kept ? errno : ENOENT));
 	return false;
 }
@@ -192,7 +192,9 @@ void step_restore_files(struct pg_step *step)
 	json_int_t inode = field_get_int(step->input, "inode");
 
 	if (access(get_backup_path(step, "state"), F_OK) < 0) {
-		step_add_problem(step, "the saved files are gone. Has the node been rebooted?");
+		step_add_problem(
+			step,
+			"the saved files are missing, possibly because the node was rebooted");
 		return;
 	}
 	if (inode && !restore_data_directory(step, inode))
