@@ -70,6 +70,9 @@ static void print_validation_problems(const struct cli *cli, const struct transa
 {
 	const json_t *problem;
 
+	/* `node remove` passes its text as a descriptor, whose path means nothing to the user. */
+	if (strstr(file, "/proc/self/fd/") == file)
+		file = "new configuration";
 	for (size_t i = 0; (problem = json_array_get(t->problems, i)); i++) {
 		char line[24] = "";
 

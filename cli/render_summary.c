@@ -227,7 +227,7 @@ static void print_arbiter_lines(const struct render *render, const json_t *statu
 		bool known = !field_equals(arbiter, "status", "Unknown");
 
 		text_printf(out, "  arbiter %s: %s", field_get_string(arbiter, "address"),
-			    field_equals(arbiter, "status", "Normal") ? "answers"
+			    field_equals(arbiter, "status", "Normal") ? "reachable"
 			    : known				      ? "no answer"
 								      : "not probed yet");
 		if (known)

@@ -160,7 +160,7 @@ static bool create_mapper_link(struct volume_op *w)
 	/* udev may have created the link first */
 	if (*node && symlink(node, path) < 0 && errno != EEXIST)
 		return volume_op_fail(w, "cannot create %.48s: %.32s", path, strerror(errno));
-	return dm_device_exists(w->v) || volume_op_fail(w, "its device has no name");
+	return dm_device_exists(w->v) || volume_op_fail(w, "its device file is missing");
 }
 
 /*

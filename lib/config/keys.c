@@ -356,7 +356,7 @@ static const struct config_key volume[] = {
 	{KEY("to", text), AT(volume_config, to), .max = NAME_SIZE - 1,
 	 .help = "destination node of a replica move"},
 	{KEY("moved", instant), AT(volume_config, moved_s),
-	 .help = "when a replica began to move to another node"},
+	 .help = "start time of the current replica move"},
 	{KEY("created", instant), AT(volume_config, created_s), .help = "when it was created"},
 	{KEY("deleted", instant), AT(volume_config, deleted_s),
 	 .help = "when it was deleted; its data is kept for 8 hours"},
