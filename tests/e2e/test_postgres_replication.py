@@ -285,3 +285,30 @@ def test_four_standbys_survive_two_failures(use_cluster):
         c.boot(node)
     wait_commit_rule(c, 2, set(c.names) - {primary})
     c.check_rows('in the end')
+
+
+@pytest.mark.slow
+def test_adding_a_standby_keeps_the_primary_running(use_cluster):
+    c = use_cluster(Databases(witnesses=[]))
+    c.PAIR = ('n1', 'n2', 'n3')
+    c.set_up().create('--standby', 'n2')
+    postmaster = c.postmaster('n1')
+    # The primary must be older than the time that a restarted one has to accept connections.
+    time.sleep(31)
+    c.change('nodes = [ "n1", "n2" ]', 'nodes = [ "n1", "n2", "n3" ]')
+    c.wait('three replicas', lambda: len(c.database('n1')['copies']) == 3)
+    assert c.wait_pair() == 'n1' and c.postmaster('n1') == postmaster
+
+
+@pytest.mark.slow
+def test_strict_primary_without_standby_survives_a_stall(use_cluster):
+    """The lost standby stays in the record (U33), but cannot replace the primary (U45)."""
+    c = use_cluster(Databases()).set_up()
+    c.create('--strict')
+    c.power_off('n2')
+    postmaster = c.postmaster('n1')
+    os.kill(postmaster, signal.SIGSTOP)
+    time.sleep(25)  # The stall is reported after 30 s.
+    c.wait('a warning', lambda: 'does not respond to new' in c.cli('n1', 'events').stdout)
+    os.kill(postmaster, signal.SIGCONT)
+    assert c.ask('SELECT 1') == ['1'] and c.postmaster('n1') == postmaster

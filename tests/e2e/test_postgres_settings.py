@@ -124,3 +124,41 @@ def test_postgres_reports_differences(use_cluster):
     c.add_line('n2', 'pg_hba.conf', f'# a comment\n  {rule}')
     c.ask('ALTER DATABASE template1 RESET ALL')
     wait_no_warnings(c)
+
+
+def test_postgres_failover_despite_alter_system_on_standby(use_cluster):
+    c = use_cluster(pair())
+    time.sleep(4)  # The supervisor also cleans the file in its first seconds.
+    c.ask("ALTER SYSTEM SET primary_conninfo = 'host=127.0.0.1 port=1'", 'n2')
+    c.power_off('n1')
+    c.wait_written(['n2'])
+    c.check_rows('after a failover')
+
+
+def test_postgres_standby_ignores_search_path(use_cluster):
+    """A user's function must not run with the rights of the replication role."""
+    c = use_cluster(pair())
+    c.ask(
+        'CREATE FUNCTION public.pg_terminate_backend(int, int) RETURNS bool LANGUAGE plpgsql '
+        "AS $$ BEGIN RAISE 'wrong function'; END $$"
+    )
+    change(c, 'set', 'max_connections=110')
+    c.settle()
+    assert c.ask('SHOW primary_slot_name', 'n2') == ['holdfast_n2']
+
+
+@pytest.mark.slow
+def test_postgres_notices_what_prevents_a_restart(use_cluster):
+    c = use_cluster(pair())
+    change(c, 'set', 'wal_level=logical')
+    c.ask("SELECT pg_create_logical_replication_slot('a', 'pgoutput')")
+    c.ask("SELECT pg_create_physical_replication_slot('b')")
+    for words, problem in (
+        (('reset', 'wal_level'), 'logical replication slots exist'),
+        (('set', 'max_replication_slots=2'), '3 replication slots exist'),
+    ):
+        failed = c.holdfast('n1', 'postgres', *words, '--no-restart', check=False)
+        assert failed.returncode == 1 and problem in failed.stderr, failed.stderr
+    for node in c.PAIR:
+        c.add_line(node, 'pg_hba.conf', 'hots all all 10.1.0.0/16 reject')
+    c.wait_status_reason('n3', 'on n1: pg_hba.conf has an error in line')

@@ -234,13 +234,17 @@ enum sync_action pg_job_choose_sync_action(const struct replica_comparison *c)
 	return c->probe.local_lsn < c->primary_oldest_lsn ? SYNC_BASEBACKUP : SYNC_STREAM;
 }
 
-/* Uses a replication connection, because clients may have taken all regular ones. */
+/*
+ * Uses a replication connection, because clients may have taken all regular ones. The role can read
+ * all data files, so its search path must not contain the functions of other users.
+ */
 static PGconn *connect_to_peer(const char *address)
 {
 	char conninfo[PATH_MAX];
 
 	pg_server_format_conninfo(task.instance, address, conninfo, sizeof conninfo - 64);
-	(void)snprintf(conninfo + strlen(conninfo), 64, " replication=database");
+	(void)snprintf(conninfo + strlen(conninfo), 64,
+		       " replication=database options=-csearch_path=pg_catalog");
 	return PQconnectdb(conninfo);
 }
 

@@ -562,6 +562,18 @@ bool pg_server_hba_was_edited(const struct pg_server *server)
 	return at != server->hba_at && llabs(time(NULL) - at) >= EDIT_S;
 }
 
+int pg_server_clean_auto_conf(const struct pg_server *server, const struct pg_instance *instance)
+{
+	char path[PATH_MAX];
+	int r;
+
+	(void)snprintf(path, sizeof path, "%s/postgresql.auto.conf", instance->data.path);
+	r = rewrite_config_file(path, instance, NULL, drop_managed_settings);
+	if (r > 0)
+		signal_config_reload(server);
+	return r < 0 ? r : 0;
+}
+
 int pg_server_adjust_admin_files(struct pg_server *server, const struct pg_instance *instance,
 				 const struct postgres_directive *directive)
 {
@@ -573,13 +585,12 @@ int pg_server_adjust_admin_files(struct pg_server *server, const struct pg_insta
 	server->hba_at = get_file_ctime(server->hba);
 	/* Another edit within the same second would have the same time, so check again later. */
 	server->hba_at -= server->hba_at >= time(NULL);
-	(void)snprintf(path, sizeof path, "%s/postgresql.auto.conf", instance->data.path);
-	auto_conf = rewrite_config_file(path, instance, directive, drop_managed_settings);
+	auto_conf = pg_server_clean_auto_conf(server, instance);
 	pg_server_find_config_file(instance, path);
 	(void)snprintf(start, sizeof start, "%.*s/start.conf", (int)(strrchr(path, '/') - path),
 		       path);
 	autostart = rewrite_config_file(start, instance, directive, disable_autostart);
-	if (hba > 0 || auto_conf > 0)
+	if (hba > 0)
 		signal_config_reload(server);
 	return hba < 0 ? hba : auto_conf < 0 ? auto_conf : autostart < 0 ? autostart : 0;
 }

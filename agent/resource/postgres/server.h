@@ -96,6 +96,11 @@ _must_check_ int pg_server_adjust_admin_files(struct pg_server *server,
  */
 bool pg_server_hba_was_edited(const struct pg_server *server);
 /*
+ * Removes the replication settings that ALTER SYSTEM has stored, because they would override ours,
+ * and reloads the server if there were any. Returns 0 or -errno.
+ */
+int pg_server_clean_auto_conf(const struct pg_server *server, const struct pg_instance *instance);
+/*
  * Returns an allocated copy of pg_hba.conf that begins with `lines`, in place of our previous
  * block. Returns NULL if memory is short.
  */

@@ -410,6 +410,8 @@ static bool examine_local_wal(struct supervisor *k)
 	if (k->prober.last.sent_at.us) {
 		if (k->sync_job.kind == JOB_CHECK_WAL)
 			pg_job_cancel(&k->sync_job);
+		(void)check_write_result(k, pg_server_clean_auto_conf(&k->server, k->instance),
+					 "postgresql.auto.conf");
 		if (write_server_config(k))
 			start_sync_job_if_idle(k, JOB_READ_POSITION);
 	} else if (k->check_wal_at.us && ha_time_reached(k->check_wal_at, clock_boottime())) {
@@ -588,6 +590,15 @@ static unsigned int get_peers_in_record(const struct postgres_directive *directi
 	return set;
 }
 
+static unsigned int get_member_peers(const struct postgres_directive *directive)
+{
+	unsigned int set = 0;
+
+	for (unsigned int i = 0; i < directive->n_peers; i++)
+		set |= directive->peers[i].member ? 1U << i : 0;
+	return set;
+}
+
 static void advance_promotion(struct supervisor *k)
 {
 	const struct pg_probe *probe = &k->prober.last;
@@ -636,11 +647,11 @@ static void update_commit_rule(struct supervisor *k)
 				      .local_lsn = probe->local_lsn,
 				      .overridden = probe->overridden || !probe->durable,
 				      .strict = k->directive.strict,
+				      .members = get_member_peers(&k->directive),
 				      .timeout_us = k->directive.timeout_ms * USEC_PER_MSEC};
 
 	for (unsigned int i = 0; i < k->directive.n_peers; i++) {
 		input.standby_lsn[i] = probe->standby_lsn[i];
-		input.members |= k->directive.peers[i].member ? 1U << i : 0;
 		input.unusable |= k->directive.peers[i].unusable ? 1U << i : 0;
 	}
 	primary_update_sync_state(&k->primary, &input);
@@ -779,7 +790,8 @@ static bool handle_stall(struct supervisor *k)
 {
 	const char *reason = pg_stall_check(&k->stall, k->prober.last.local_lsn,
 					    k->directive.timeout_ms * USEC_PER_MSEC);
-	bool replaceable = k->role == ROLE_PRIMARY && k->primary.has_report && k->primary.in_sync;
+	bool replaceable = k->role == ROLE_PRIMARY && k->primary.has_report &&
+			   (k->primary.in_sync & get_member_peers(&k->directive));
 
 	if (reason && replaceable && !k->stalled) {
 		pg_log_action("killed the primary, because %s", reason);
@@ -969,6 +981,7 @@ static void apply_peer_list(struct supervisor *k, const struct postgres_directiv
 		return;
 	/* The probe's positions are in the order of the old list. */
 	prober_reset(&k->prober);
+	k->changed_at = clock_boottime(); /* The time for the next answer counts from here. */
 	pg_job_cancel(&k->sync_job);
 	primary_reset_standbys(&k->primary, d->n_peers, get_peers_in_record(d), clock_boottime());
 }

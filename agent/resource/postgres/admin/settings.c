@@ -5,6 +5,7 @@
  * starting.
  */
 #include "agent/resource/postgres/admin/step.h"
+#include "agent/resource/postgres/query.h"
 #include "lib/util/clock.h"
 
 #include <dirent.h>
@@ -164,6 +165,27 @@ static void check_replication_settings(struct pg_step *step, const struct step_c
 					 counts[i], value, needed);
 }
 
+/* A server does not start if it cannot load its slots, which the trial start does not attempt. */
+static void check_existing_slots(struct pg_step *step, const struct step_config *config)
+{
+	PGconn *conn = step_try_connect(step, "postgres");
+	uintmax_t slots = pg_query_number(conn, "SELECT count(*) FROM pg_replication_slots", NULL);
+	bool logical =
+		pg_query_number(conn, "SELECT count(plugin) FROM pg_replication_slots", NULL);
+	char *value;
+
+	PQfinish(conn);
+	if (slots && step_read_setting(config, "max_replication_slots", &value) &&
+	    strtoul(value, NULL, 10) < slots)
+		step_add_problem(step,
+				 "max_replication_slots is %s, but %ju replication slots exist",
+				 value, slots);
+	if (logical && step_read_setting(config, "wal_level", &value) &&
+	    strcmp(value, "logical") != 0)
+		step_add_problem(step, "wal_level is '%s', but logical replication slots exist",
+				 value);
+}
+
 /* The supervisor can override `ssl = off` in postgresql.conf, but not in postgresql.auto.conf. */
 static void check_ssl_setting(struct pg_step *step, struct step_config config)
 {
@@ -195,6 +217,7 @@ void step_try_settings(struct pg_step *step, json_t *changes)
 		if (!step_read_setting(&config, "shared_memory_size", &error))
 			step_add_problem(step, "PostgreSQL would not start: %s", error);
 		check_replication_settings(step, &config);
+		check_existing_slots(step, &config);
 		check_ssl_setting(step, config);
 	}
 	if (directory)
