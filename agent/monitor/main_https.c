@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * holdfast-https makes one request for an http monitor with an https URL, and prints the HTTP status
+ * holdfast-https makes one request for an http monitor with an https URL, and prints the status
  * or the reason for the failure. It is a separate program so that the resident monitor process does
  * not load a TLS library. The monitor process enforces the timeout.
  */

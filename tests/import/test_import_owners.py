@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests how `holdfast observe` derives the owner of an address from the hosts that answer for it."""
+"""Tests how `holdfast observe` derives an address's owner from the hosts that answer for it."""
 import pytest
 
 from owners import OwnershipTracker
