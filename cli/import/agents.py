@@ -12,9 +12,7 @@ from target import (
     format_config_duration,
 )
 
-CLUSTER_FS_REASON = (
-    'file systems that several nodes mount at once are not supported, nor what they need'
-)
+CLUSTER_FS_REASON = 'cluster file systems and their lock managers are not supported'
 NEEDS_PACEMAKER_REASON = 'this agent needs a running Pacemaker'
 
 # Agents that do not work without Pacemaker, each with the reason that is reported.
@@ -74,8 +72,10 @@ UNSUPPORTED_AGENTS = {
         ),
         'this agent only sets attributes that Pacemaker uses. Use a monitor',
     ),
-    'ClusterMon': "Holdfast reports by itself. Use 'holdfast events', or notify of a group",
-    'remote': 'remote nodes are not supported. Install Holdfast there too, and add it to nodes',
+    'ClusterMon': "use 'holdfast events' or a group's notify program instead",
+    'remote': (
+        'remote nodes are not supported. Install Holdfast on this node and add it to "nodes"'
+    ),
 }
 HARMLESS_AGENTS = ('ClusterMon',)  # no other resource depends on their function
 NETWORK_FS = {
@@ -174,7 +174,7 @@ def convert_parameters(made, owner, options, note):
         ):
             note(
                 node,
-                'neither its name nor its value may have control characters, or be that long',
+                "the parameter's name or value is too long or contains invalid characters",
                 True,
             )
         elif is_secret_name(name) or contains_secret(value):
@@ -307,7 +307,7 @@ def convert_ocf_resource(made, provider, agent, options, note):
     if not re.fullmatch(r'[A-Za-z0-9_.-]+', provider or '') or not re.fullmatch(
         r'[A-Za-z0-9_.-]+', agent or ''
     ):
-        raise NotImportable('there can be no such agent')
+        raise NotImportable('the provider or agent name is invalid')
     made['type'], made['agent'] = 'ocf', f'{provider}:{agent}'
     convert_parameters(made, made['name'], options, note)
 
@@ -326,7 +326,7 @@ def convert_lsb_resource(made, name, options, note):
 REFUSED_CLASSES = {
     'upstart': 'upstart is not supported. Where it was replaced by systemd, use type "systemd"',
     'nagios': 'nagios plugins are not supported as resources. Use a monitor of type "script"',
-    'heartbeat': 'scripts of Heartbeat 1 are not supported. Use type "exec"',
+    'heartbeat': 'Heartbeat 1 scripts are not supported. Use type "exec"',
 }
 
 
@@ -339,13 +339,13 @@ def convert_primitive(name, kind, provider, agent, options, note):
         convert_systemd_resource(made, agent)
     elif kind == 'service':
         convert_systemd_resource(made, agent)
-        note(None, 'taken for a unit of systemd', False)
+        note(None, 'imported as a systemd unit', False)
     elif kind == 'lsb':
         convert_lsb_resource(made, agent, options, note)
         note(
             None,
-            'if systemd has a unit of this name, use type "systemd" instead: it notices when the '
-            'service fails',
+            'if a systemd unit of this name exists, use type "systemd" instead, which detects '
+            'service failures',
             False,
         )
     else:
@@ -382,14 +382,14 @@ TIMEOUT_LIMITS = {
 }
 MONITOR_OP_REASONS = {
     'ocf': (
-        'the resource agent is asked as often as it advises. For another interval use a monitor '
-        'of type "script"'
+        'the monitor action runs at the interval that the agent recommends. For another '
+        'interval, add a monitor of type "script"'
     ),
-    'fip': 'Holdfast watches the address by itself',
-    'disk': 'Holdfast watches the file system by itself',
-    'systemd': 'Holdfast follows the unit by itself',
+    'fip': 'Holdfast monitors the address automatically',
+    'disk': 'Holdfast monitors the file system automatically',
+    'systemd': 'Holdfast monitors the unit automatically',
     'exec': (
-        'Holdfast watches the processes of the script by itself. To check more use a monitor of '
+        "Holdfast monitors only the script's processes. For further checks, add a monitor of "
         'type "script"'
     ),
 }
@@ -415,7 +415,8 @@ def convert_operation_timeouts(made, operations, default, fenced, note):
         ):
             note(
                 operation,
-                f'on-fail = "{fail}" does not exist here. See on_start_failure and on_stop_failure',
+                f'on-fail = "{fail}" is not supported; a failed resource is restarted or fails '
+                'over. See on_start_failure and on_stop_failure',
                 True,
             )
     if fenced:

@@ -130,8 +130,8 @@ class HealthCheckAudit:
             and os.path.realpath(os.path.dirname(words[0])) != os.path.dirname(words[0])
         ):
             problem = problem or (
-                f'this version of keepalived ignores it, because a directory of {words[0]} is a '
-                'symbolic link'
+                f'this version of keepalived ignores the check, because the path {words[0]} '
+                'contains a symbolic link'
             )
         self.add_finding(
             name, program, problem or (self.run_check_once(words, user) if self.run else None)
@@ -148,7 +148,7 @@ class HealthCheckAudit:
         except KeyError:
             # keepalived falls back to root only if its default account is missing.
             if user != CHECK_USER:
-                return f'it was not run, because its user {user} does not exist'
+                return f'not run, because user {user} does not exist'
             credentials = {}
         try:
             status = subprocess.run(
@@ -163,10 +163,10 @@ class HealthCheckAudit:
                 **credentials,
             ).returncode
         except subprocess.TimeoutExpired:
-            return f'it did not end within {CHECK_TIMEOUT_S} s'
+            return f'timed out after {CHECK_TIMEOUT_S} s'
         except OSError as error:
-            return f'it cannot be run: {error.strerror}'
-        return f'it failed now, with exit status {status}' if status else None
+            return f'cannot execute the check: {error.strerror}'
+        return f'failed with exit status {status}' if status else None
 
 
 class Observer:
@@ -195,7 +195,7 @@ class Observer:
             raise command.Failed(
                 command.EXIT_ERRORS,
                 loaded[0][0],
-                'this cluster has no floating IP, so there is nothing to follow',
+                'this cluster has no floating IP to observe',
             )
         self.names = {
             address: unwrap_value(node['name'])
@@ -240,7 +240,7 @@ class Observer:
             self.listener = listen.Listener(self.owners, interfaces)
         except PermissionError:
             raise command.Failed(
-                EXIT_DENIED, 'this node', 'only root can see who has an address'
+                EXIT_DENIED, 'this node', 'observing addresses requires root'
             ) from None
 
     # ---- live output ----
@@ -284,12 +284,13 @@ class Observer:
         if not self.in_json:
             duration = f' for {format_duration(seconds)}' if seconds else ''
             print(
-                f'following {self.kind} on {here.local_host_name()}{duration}. To end: Ctrl-C',
+                f'observing {self.kind} on {here.local_host_name()}{duration}. Press Ctrl-C to '
+                'stop',
                 flush=True,
             )
             for address in self.listener.unseen:
                 print(
-                    f'{address}: not followed, because this node has no other address on that '
+                    f'{address}: not observed, because this node has no other address on that '
                     'interface'
                 )
         self.listener.probe_node_addresses(self.names)
@@ -380,7 +381,10 @@ class Observer:
             'To list them: holdfast import):\n'
         )
         print(self.config)
-        print(f'Seen from {here.local_host_name()} in {format_duration(self.ended - self.began)}:')
+        print(
+            f'Observed from {here.local_host_name()} for '
+            f'{format_duration(self.ended - self.began)}:'
+        )
         for one in self.owners + [group.owners for group in self.followed]:
             moved = [
                 seconds
@@ -401,7 +405,7 @@ class Observer:
                 ),
             ]
             uneventful = (
-                'not followed'
+                'not observed'
                 if one.address in self.listener.unseen
                 else 'always one owner'
                 if one.owner
@@ -415,7 +419,7 @@ class Observer:
             print('With Holdfast, if a node fails:')
         for group in self.expected:
             print(
-                f'  {group["group"]}: without service for {format_duration(group["typical"])}, at '
+                f'  {group["group"]}: typical outage {format_duration(group["typical"])}, at '
                 f'most {format_duration(group["worst"])}'
             )
         predictions = [

@@ -63,7 +63,7 @@ class HoldfastCli:
             return {group['name']: group for group in json.loads(result.stdout)['groups']}
         except (ValueError, KeyError):
             raise CutoverAborted(
-                result.stderr.strip().removeprefix('holdfast: ') or 'holdfastd does not answer'
+                result.stderr.strip().removeprefix('holdfast: ') or 'holdfastd is not responding'
             ) from None
 
     def run_group_command(self, *words):
@@ -82,9 +82,9 @@ class HoldfastCli:
             return json.loads(result.stdout)['exit_code']
         except (ValueError, KeyError):
             raise CutoverAborted(
-                f'node {node} does not run the script {name}: {result.stderr.strip()}. To put it '
-                'there, on that node: '
-                'install -D -t /etc/holdfast/scripts /usr/share/holdfast/import/scripts/*'
+                f'cannot run script {name} on node {node}: {result.stderr.strip()}. Install it '
+                'on that node with: install -D -t /etc/holdfast/scripts '
+                '/usr/share/holdfast/import/scripts/*'
             ) from None
 
 
@@ -159,7 +159,7 @@ class Changeover:
         unknown = [name for name in names if name not in groups]
         if unknown:
             raise CutoverAborted(
-                f'the old cluster has no group {unknown[0]}. It has: {", ".join(groups)}'
+                f'the old cluster has no group {unknown[0]}. Its groups are: {", ".join(groups)}'
             )
         known = self.holdfast.groups()
         missing = [name for name in names or groups if name not in known]
@@ -176,7 +176,7 @@ class Changeover:
         }
         if not self.groups:
             raise CutoverAborted(
-                'something is missing in every group, so name those that are meant'
+                'all groups are disabled or imported incompletely. Name the groups to cut over'
             )
         self.old = kinds[type(source).__name__](
             self.holdfast, source, self.groups, len(self.groups) < len(groups), lock
@@ -209,10 +209,10 @@ class Changeover:
 
     def print_group_locations(self, state):
         words = {
-            'both': f'Holdfast and {self.old.title} have it',
-            'holdfast': 'Holdfast has it',
-            'old': f'{self.old.title} has it',
-            'nobody': 'it does not run',
+            'both': f'managed by both Holdfast and {self.old.title}',
+            'holdfast': 'managed by Holdfast',
+            'old': f'managed by {self.old.title}',
+            'nobody': 'not running',
         }
         for name, (manager, node) in state.items():
             print(f'group {name}: {words[manager]}{f" on {node}" if node else ""}', flush=True)
@@ -227,7 +227,7 @@ class Changeover:
             return self.print_result(state, found, wanted, in_json, back)
         steps = self.old.describe_steps(back, state)
         if not in_json:
-            print('\n'.join(['What will be done:', *(f'  {step}' for step in steps)]), flush=True)
+            print('\n'.join(['Planned steps:', *(f'  {step}' for step in steps)]), flush=True)
         if dry_run:
             return self.print_result(state, found, wanted, in_json, back, steps)
         self.ask_confirmation(yes)
@@ -246,7 +246,7 @@ class Changeover:
             raise command.Failed(
                 command.EXIT_USAGE,
                 'holdfast',
-                "this was not confirmed. To do it without a terminal: --yes",
+                'confirmation is required. Use --yes to run without a terminal',
             )
         if not yes:
             print('Continue? [y/N] ', end='', file=sys.stderr, flush=True)
@@ -280,13 +280,13 @@ class Changeover:
             print(
                 f'{one["address"]}: '
                 + (
-                    'not measured, because this node has no other address there'
+                    'not measured, because this node has no other address on that interface'
                     if not one['measured']
                     else f'without an owner for {format_duration(one["nobody"])}'
                     if one['nobody']
                     else 'always had an owner'
                 )
-                + (f', with two for {format_duration(one["two"])}' if one['two'] else '')
+                + (f', with two owners for {format_duration(one["two"])}' if one['two'] else '')
             )
         if found:
             self.print_group_locations(state)
@@ -310,7 +310,7 @@ def main(argv):
             options.add(option)
     if os.geteuid():
         return command.report_fatal_error(
-            command.Failed(EXIT_DENIED, here.local_host_name(), 'only root can change over'),
+            command.Failed(EXIT_DENIED, here.local_host_name(), 'a cutover requires root'),
             '--json' in options,
         )
     try:

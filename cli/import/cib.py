@@ -29,13 +29,16 @@ from target import (
 ROLES = {'Stopped', 'Started', 'Master', 'Slave', 'Promoted', 'Unpromoted'}
 ORDER_KINDS = {'Optional', 'Mandatory', 'Serialize'}
 GONE_IN_4 = {'master', 'rkt', 'lifetime'}  # elements that version 4.0 of the CIB schema has removed
-MULTI_PROMOTED_REASON = 'only a single OCF agent can be promoted, and on one node at a time'
-UNIQUE_CLONE_REASON = 'clones that differ from each other (globally-unique) are not supported'
+MULTI_PROMOTED_REASON = (
+    'a promotable clone must consist of one OCF resource with one promoted instance; two or '
+    'more primaries are not supported'
+)
+UNIQUE_CLONE_REASON = 'globally unique clones are not supported'
 TRUE_VALUES = ('on', 'true', 'yes', 'y', '1')
-NOT_MANAGED = 'Pacemaker did not manage it, and leaves it running'
+NOT_MANAGED = 'unmanaged in Pacemaker, and possibly still running'
 UNMANAGED_HINT = (
-    'what Pacemaker does not manage keeps running when Pacemaker stops. End this before the move, '
-    'and import again'
+    'unmanaged resources keep running when Pacemaker stops. Make them managed before the '
+    'migration, and import again'
 )
 CONTAINERS = {
     'cib',
@@ -111,10 +114,9 @@ class Cib(Constraints):
         if self.schema >= 4:
             self.report_to_check(
                 self.conf,
-                'an upgrade to Pacemaker 3 drops resources of upstart, nagios and rkt without a '
-                'word, and starts what needs them '
-                'alone. To see whether it did, import a CIB from before, too: '
-                '/var/lib/pacemaker/cib/cib-*.raw',
+                'an upgrade to Pacemaker 3 silently drops upstart, nagios and rkt resources, '
+                'and starts their dependents without them. To check for this, also import a CIB '
+                'from before the upgrade: /var/lib/pacemaker/cib/cib-*.raw',
             )
         self.read_nodes()
         for node in self.children('resources'):
@@ -126,8 +128,8 @@ class Cib(Constraints):
             if attribute not in self.followed:
                 self.report_not_imported(
                     node,
-                    'no constraint makes use of it. To move a group when a connection fails: a '
-                    'monitor with controls_placement = true',
+                    "no constraint uses this resource's attribute. To move a group when "
+                    'connectivity fails, add a monitor with controls_placement = true',
                 )
 
     # ---- import report ----
@@ -211,8 +213,8 @@ class Cib(Constraints):
             if problem and self.strict:
                 raise ImportRejected(
                     node.line,
-                    f'{self.element_path(node)}: {problem}. Pacemaker refuses this file, too: '
-                    'crm_verify -x FILE',
+                    f'{self.element_path(node)}: {problem}. Pacemaker also rejects this file; '
+                    'see crm_verify -x FILE',
                 )
 
     def children(self, tag):
@@ -237,7 +239,7 @@ class Cib(Constraints):
             one.used = True
             if one.all('rule'):
                 self.report_not_imported(
-                    one, 'settings that a rule switches on and off are not supported'
+                    one, 'rule-based settings are not supported, so these values never apply'
                 )
                 for child in one.within():
                     child.used = True
@@ -254,8 +256,8 @@ class Cib(Constraints):
             if node.get('type') in ('remote', 'ping') or not name:
                 self.report_not_imported(
                     node,
-                    'remote nodes are not supported. Install Holdfast there too, and add it to '
-                    'nodes',
+                    'remote nodes are not supported. Install Holdfast on this node and add it '
+                    'to "nodes"',
                 )
                 continue
             own = self.read_nvpair_sets(node, 'instance_attributes')
@@ -267,12 +269,13 @@ class Cib(Constraints):
             if own.take('standby', 'false').lower() in TRUE_VALUES:
                 self.report_not_imported(
                     own['standby'],
-                    f'the node is in standby. Run after the import: holdfast node standby {name}',
+                    'the node will be able to run groups. To keep it on standby, run: holdfast '
+                    f'node standby {name}',
                 )
             if own.take('maintenance', 'false').lower() in TRUE_VALUES:
                 self.report_not_imported(
                     own['maintenance'],
-                    f'{UNMANAGED_HINT}. What runs on this node starts by command only',
+                    f'{UNMANAGED_HINT}. Groups that run on this node must be started manually',
                 )
         if not self.nodes:
             raise ImportRejected(self.conf.line, 'there are no nodes in this CIB')
@@ -310,8 +313,7 @@ class Cib(Constraints):
         unit = Unit(name, node)
         if node.tag == 'bundle':
             unit.missing = (
-                'bundles of containers are not supported. Use type "ocf" with agent '
-                'heartbeat:podman'
+                'container bundles are not supported. Use type "ocf" with agent heartbeat:podman'
             )
             self.report_not_imported(node, unit.missing)
             for child in node.within('primitive'):
@@ -324,7 +326,7 @@ class Cib(Constraints):
                 return
             self.fill(unit, node, [node])
         else:
-            self.report_not_imported(node, 'there is no such kind of resource')
+            self.report_not_imported(node, 'unknown kind of resource; Holdfast will not run it')
             return
         self.add_unit(unit)
 
@@ -363,7 +365,8 @@ class Cib(Constraints):
                 if not all(map(parse_unicast_address, hosts)) and any(hosts):
                     self.report_to_check(
                         options['host_list'],
-                        'host names are not supported, so only its IP addresses are asked',
+                        'host names are not supported, so only the IP addresses in this list '
+                        'are pinged',
                     )
             self.watched[attribute] = keys, node
             self.of[name] = None
@@ -420,10 +423,9 @@ class Cib(Constraints):
                 made = convert_promotable_drbd(self.names.get(name), options)
                 self.report_to_check(
                     member,
-                    'DRBD has to run on both nodes before: systemctl enable drbd. A handler '
-                    '"fence-peer" that calls '
-                    'crm-fence-peer needs Pacemaker. Replace it: DRBD OF YOUR OWN in '
-                    'holdfast-from-pacemaker(7)',
+                    'DRBD must already be running on both nodes (systemctl enable drbd). The '
+                    'fence-peer handler crm-fence-peer requires Pacemaker; to replace it, see '
+                    'EXISTING DRBD RESOURCES in holdfast-from-pacemaker(7)',
                 )
             else:
                 made = convert_primitive(self.names.get(name), kind, provider, agent, options, note)
@@ -445,7 +447,9 @@ class Cib(Constraints):
         for option in options.values():
             if not option.used:
                 self.report_not_imported(
-                    option, f'resources of type {made["type"]} have no such setting'
+                    option,
+                    f'resources of type {made["type"]} have no equivalent, so the resource '
+                    'runs without this parameter',
                 )
         operations = self.read_operations(member)
         convert_operation_timeouts(
@@ -457,7 +461,7 @@ class Cib(Constraints):
             if operation.get('name') == 'monitor' and not operation.used:
                 self.report_not_imported(operation, MONITOR_OP_REASONS[made['type']])
             elif operation.get('name') not in ('start', 'stop', 'monitor') and not operation.used:
-                self.report_not_imported(operation, 'there is no such operation')
+                self.report_not_imported(operation, 'Holdfast never runs this operation')
             operation.used = True
             self.mark_subtree_used(operation)
         return made
@@ -478,7 +482,8 @@ class Cib(Constraints):
         if priority:
             self.report_not_imported(
                 next(o['priority'] for o in (meta, own, self.defaults) if 'priority' in o),
-                'groups have no priorities',
+                'groups have no priorities, so a different group may stay down when not all can '
+                'run',
             )
         unit.priority = max(unit.priority, priority)
         limit = get('migration-threshold', 'INFINITY')
@@ -489,7 +494,8 @@ class Cib(Constraints):
         if limit.startswith('-'):
             self.report_not_imported(
                 (meta if 'migration-threshold' in meta else self.defaults)['migration-threshold'],
-                'a limit below 0 has no effect, as in Pacemaker 3',
+                'a negative threshold is ignored, as in Pacemaker 3. Pacemaker 2.1 moves the '
+                'resource after a failure',
             )
         if 10 < unit.limit < INFINITY:
             self.report_not_imported(
@@ -498,18 +504,18 @@ class Cib(Constraints):
                     for o in (meta, own, self.defaults)
                     if 'migration-threshold' in o
                 ),
-                'a resource that fails is restarted once, then its group moves. For more '
-                'restarts: start_retries',
+                'a failed resource is restarted once, and then its group fails over. For more '
+                'restarts, set start_retries',
             )
         elif made and 1 < unit.limit < INFINITY:
             made['start_retries'] = max(unit.limit - 1, made.get('start_retries') or 0)
         if get('target-role', 'Started').lower() in ('stopped', 'slave', 'unpromoted'):
-            unit.stopped = 'it was stopped (target-role)'
+            unit.stopped = 'disabled in Pacemaker (target-role)'
         if get('maintenance', 'false').lower() in TRUE_VALUES or get(
             'is-managed', 'true'
         ).lower() in ('false', 'no', 'off', '0'):
             unit.stopped = unit.stopped or NOT_MANAGED
-            self.report_to_check(unit.node, f'{UNMANAGED_HINT}. Its group starts by command only')
+            self.report_to_check(unit.node, f'{UNMANAGED_HINT}. The group must be started manually')
         self.accept_default_meta(meta)
 
     def accept_default_meta(self, meta):
@@ -546,7 +552,7 @@ class Cib(Constraints):
         meta = self.read_resource_nvpairs(node, 'meta_attributes')
         self.accept_default_meta(meta)
         if inner is None:
-            self.report_not_imported(node, 'there is nothing in it')
+            self.report_not_imported(node, 'the clone contains no resource')
             return
         inner.used = True
         if inner.tag == 'primitive' and self.read_fence_or_ping_resource(inner, inner.get('id')):
@@ -590,15 +596,16 @@ class Cib(Constraints):
             return
         self.report_to_check(
             node,
-            'what its agent has noted in Pacemaker, such as whose data are old, is not imported. '
-            'Change over while all copies '
-            'are up to date: see RESOURCES WITH ROLES in holdfast-from-pacemaker(7)',
+            "the agent's state in Pacemaker, such as which replicas are stale, is not imported. "
+            'Cut over while all replicas are in sync; see PROMOTABLE CLONES in '
+            'holdfast-from-pacemaker(7)',
         )
         limit = meta.peek('clone-max', '')
         if re.fullmatch(r'\d{1,3}', limit, re.A) and int(limit) < len(self.nodes):
             self.report_to_check(
                 meta['clone-max'],
-                'it runs on all nodes of its group. Leave only those in nodes that have its data',
+                'the clone runs on all nodes of its group. Remove the nodes that have no '
+                'replica from "nodes"',
             )
 
     def read_anonymous_clone(self, node, name, inner, members, meta):
@@ -611,7 +618,8 @@ class Cib(Constraints):
         if len(clone.nodes) < len(self.nodes):
             self.report_to_check(
                 meta['clone-max'],
-                f'imported for these nodes alone: {", ".join(clone.nodes) or "none"}',
+                'the instances do not move, and are imported only for: '
+                f'{", ".join(clone.nodes) or "none"}',
             )
         for one in [node, inner, *members]:
             self.of[one.get('id')] = clone
@@ -625,7 +633,9 @@ class Cib(Constraints):
                 'x', 'systemd', None, self.get_class_and_type(member)[1], Options(), None
             )['unit']
             self.report_not_imported(
-                member, f'systemd starts it on every node as well: systemctl enable --now {unit}'
+                member,
+                'let systemd start this unit on each node of the clone: systemctl enable '
+                f'--now {unit}',
             )
             clone.gates.append({'type': 'systemd', 'unit': unit})
             self.mark_subtree_used(member)
@@ -637,7 +647,7 @@ class Cib(Constraints):
             for one in [inner, *others]:
                 self.of[one.get('id')] = clone
             if any(made['type'] in ('disk', 'fip') for made in unit.resources):
-                clone.down = 'one disk or address on several nodes at once is not supported'
+                clone.down = 'a disk or address cannot be active on several nodes at once'
                 self.report_not_imported(node, clone.down)
                 return
             if unit.missing:
@@ -650,10 +660,12 @@ class Cib(Constraints):
             if gate:
                 clone.gates.append(gate)
             else:
-                clone.down = clone.down or f'no monitor can tell whether {clone.id} runs'
+                clone.down = (
+                    clone.down or f'no health check can detect whether {clone.id} is running'
+                )
         if others and not clone.down:
             self.report_to_check(
-                node, 'imported as a group for each node. A new node needs one, too'
+                node, 'imported as one group per node. When you add a node, add a group for it'
             )
 
     def make_instance_monitor(self, made):
@@ -730,12 +742,12 @@ class Cib(Constraints):
             (
                 'stop-all-resources',
                 'all resources were stopped (stop-all-resources)',
-                'all groups start by command only',
+                'all groups must be started manually',
             ),
             (
                 'maintenance-mode',
                 NOT_MANAGED,
-                f'{UNMANAGED_HINT}. All groups start by command only',
+                f'{UNMANAGED_HINT}. All groups must be started manually',
             ),
         ):
             if self.properties.peek(name, 'false').lower() in TRUE_VALUES:

@@ -6,7 +6,7 @@ from clptree import EMPTY_ITEM, NOT, NUMBER, SECONDS
 from target import Settings, parse_unicast_address, is_valid_config_text
 
 ADDRESSES_MAX = 16
-MIRROR_DISK_REASON = 'mirrored disks are not supported in this version'
+MIRROR_DISK_REASON = "mirror disks are not imported. Use 'holdfast volume create'"
 USE_TCP_REASON = (
     'this type is not supported. To check that the port accepts connections, use type "tcp"'
 )
@@ -15,7 +15,7 @@ UNSUPPORTED_MONITORS = {
     'of the program, or type "process" with its name',
     'volmgrw': 'this type is not supported. Use type "script" with a program',
     **dict.fromkeys(('mdw', 'mdnw', 'hdw', 'hdnw'), MIRROR_DISK_REASON),
-    'arpw': 'the floating IP itself announces its address. See refresh',
+    'arpw': 'floating IPs are announced automatically. See the key "refresh"',
     **dict.fromkeys(('ftpw', 'smtpw', 'pop3w', 'imap4w'), USE_TCP_REASON),
 }
 UNSUPPORTED_MONITOR_REASON = (
@@ -87,9 +87,8 @@ def convert_script_monitor(source, out, node):
         source.add_report_entry(
             node,
             'parameters/sync',
-            'the program must end after each check. For a program that keeps running, use a '
-            'monitor of type '
-            '"process"',
+            'the program must exit after each check. For a long-running program, use a monitor '
+            'of type "process"',
         )
     if normal and normal != '0':
         source.report_dropped(node, 'parameters/normalval', 'only exit code 0 means healthy')
@@ -117,7 +116,8 @@ def convert_userspace_monitor(source, out, node):
         source.add_report_entry(
             node,
             'parameters/method',
-            'this monitor uses no watchdog unless you enable the line watchdog in the result',
+            'this monitor uses no watchdog unless you uncomment its "watchdog" line in the '
+            'output',
         )
     return None
 
@@ -183,7 +183,7 @@ def convert_monitor_target(source, out, node, active):
     out['timing'] = 'always'
     if active and target:
         source.report_dropped(
-            node, 'target', 'the resource itself is not imported, so the monitor always checks'
+            node, 'target', 'the target resource is not imported, so the monitor is always active'
         )
 
 
@@ -195,7 +195,7 @@ def convert_monitor_nodes(source, out, node):
         if name and source.root.named('server', name):
             found.append(source.map_name('server', name))
         else:
-            source.report_dropped(servers, '', 'this server is not in the file')
+            source.report_dropped(servers, '', 'this server is not defined in the file')
     if found:
         out['nodes'] = found
 
@@ -233,7 +233,7 @@ def convert_recovery_steps(source, out, node, recovers):
         source.report_dropped(
             node,
             'emergency/threshold/script',
-            'a script is not a recovery step of its own. Use before_restart',
+            'a script cannot be a separate recovery step. Use before_restart',
         )
     if action and not recovers:
         source.report_dropped(

@@ -16,18 +16,16 @@ SECONDS, NUMBER, BOOL, NOT, AUTO = (
     (lambda v: 'auto' if v else 'manual'),
 )
 
-CLUSTERPRO_ONLY_REASON = 'only CLUSTERPRO needs this setting'
+CLUSTERPRO_ONLY_REASON = 'this setting is specific to CLUSTERPRO and is not applied'
 EVENTS_REASON = 'events are in the journal of each node. See holdfast-events(7)'
 SHUTDOWN_REASON = "shutdowns are not monitored. If one hangs, use 'holdfast fence off'"
-LOG_REASON = 'the output of programs is in the log of holdfastd'
-LOCAL_SCRIPT_REASON = 'scripts run only on the node of the group'
+LOG_REASON = 'program output goes to the holdfastd log'
+LOCAL_SCRIPT_REASON = 'scripts run only on the node that owns the group'
 LAN_ONLY_REASON = 'only heartbeats over LAN are supported'
 FORCED_STOP_REASON = (
-    'configure fencing by hand (FENCING in holdfast.conf(5)). For a BMC use agent '
-    'fence_holdfast_ipmi, for a script '
-    'fence_holdfast_script, for other devices the package fence-agents. Write passwords into '
-    'files that secrets names, never '
-    'into the configuration'
+    'configure fencing manually (FENCING in holdfast.conf(5)). Use fence_holdfast_ipmi for a '
+    'BMC, fence_holdfast_script for a script, or the fence-agents package for other devices. '
+    'Store passwords in the files listed under "secrets", never in the configuration'
 )
 # The reasons for not importing an element, by path. The first match wins. A path also matches
 # everything below it, and "*" matches any single tag.
@@ -36,17 +34,17 @@ REASONS = [
     for path, why in (
         ('all', CLUSTERPRO_ONLY_REASON),
         ('trekking', CLUSTERPRO_ONLY_REASON),
-        ('webmgr', 'Holdfast has no web manager. Use the command holdfast(8)'),
+        ('webmgr', 'WebManager settings are not applied. Use holdfast(8) or the Holdfast web UI'),
         ('webalert', EVENTS_REASON),
         ('cluster/messages', EVENTS_REASON),
-        ('cluster/mail', 'mails are sent by holdfast-notify(7)'),
+        ('cluster/mail', 'no email is sent until you configure holdfast-notify(7)'),
         ('cluster/snmp', "SNMP is not supported. Use 'holdfast events'"),
         ('cluster/cialert', "chassis signals are not supported. Use 'holdfast events'"),
         (
             'cluster/account',
-            'Holdfast uses accounts of the system. See operate_group and view_group',
+            'Holdfast uses system accounts. See operate_group and view_group',
         ),
-        ('cluster/heartbeat', 'detection_time sets this value too'),
+        ('cluster/heartbeat', 'this value is derived from detection_time'),
         (
             'cluster/networkpartition',
             'a node without quorum stops its groups. See takeover and on_quorum_loss',
@@ -57,7 +55,7 @@ REASONS = [
             'on_stop_failure',
         ),
         ('cluster/survive', 'final_action_on_last_node sets this for starts and stops together'),
-        ('cluster/toratio', "this is not a setting. Use 'holdfast timeouts set'"),
+        ('cluster/toratio', "use the command 'holdfast timeouts set' instead"),
         ('cluster/haltp', SHUTDOWN_REASON),
         ('haltp', SHUTDOWN_REASON),
         ('cluster/forcestop', FORCED_STOP_REASON),
@@ -66,14 +64,13 @@ REASONS = [
         ('pm', 'systemd restarts holdfastd if it fails'),
         (
             'networkpartition/disknp',
-            "a quorum disk does the same. Use 'holdfast disk init', and see QUORUM DISK in "
-            "holdfast.conf(5)",
+            "use a quorum disk instead. See 'holdfast disk init' and QUORUM DISK in "
+            'holdfast.conf(5)',
         ),
         (
             'networkpartition',
-            'a majority of nodes decides, or an arbiter for two nodes. See arbiter, and VOTES AND '
-            'WITNESSES in '
-            'holdfast.conf(5)',
+            'Holdfast uses majority quorum, or an arbiter as the tie-breaker of two nodes. See '
+            'VOTES AND WITNESSES in holdfast.conf(5)',
         ),
         (
             'heartbeat/diskhb',
@@ -84,15 +81,15 @@ REASONS = [
         ('heartbeat/comhb', LAN_ONLY_REASON),
         ('heartbeat/witnesshb', 'the witness must be a node. Add it to nodes with witness = true'),
         ('heartbeat', 'heartbeats have no such setting'),
-        ('server/device', 'only the addresses of heartbeats are needed'),
+        ('server/device', 'only heartbeat addresses are imported'),
         ('server/survive', 'final_action_on_last_node applies to all nodes'),
         ('server', 'nodes have no such setting'),
         ('servergroup', 'each group has its own list of nodes'),
         ('group/gid', 'the order in the file is used instead'),
         ('group', 'groups have no such setting'),
         ('resource/*/server', 'a resource has the same settings on every node'),
-        ('resource/*/act', 'resources of this type have no such setting for a start'),
-        ('resource/*/deact', 'resources of this type have no such setting for a stop'),
+        ('resource/*/act', 'resources of this type have no equivalent start setting'),
+        ('resource/*/deact', 'resources of this type have no equivalent stop setting'),
         ('resource/*/parameters/userlog', LOG_REASON),
         ('resource/*/parameters/logrotate', LOG_REASON),
         ('resource/exec/parameters/act/postrunothers', LOCAL_SCRIPT_REASON),
@@ -112,7 +109,7 @@ REASONS = [
         ('monitor/*/parameters/logrotate', LOG_REASON),
         ('monitor/*/emergency/dumpcollect', 'dumps are not supported'),
         ('monitor/*/emergency', 'recovery has no such step or setting'),
-        ('monitor/userw/parameters', 'the checks of this monitor are fixed'),
+        ('monitor/userw/parameters', 'the checks of this monitor are not configurable'),
         ('monitor', 'monitors of this type have no such setting'),
     )
 ]
@@ -188,14 +185,14 @@ class Item:
         tags = [at.tag for at in self.self_and_ancestors()][::-1]
         why = next((at.why for at in self.self_and_ancestors() if at.why), None)
         if why or SECRET.search(self.tag):
-            return why or 'passwords are not imported and not shown. Enter them by hand'
+            return why or 'passwords are neither imported nor shown. Enter them manually'
         return next(
             (
                 why
                 for path, why in REASONS
                 if len(path) <= len(tags) and all(a in ('*', b) for a, b in zip(path, tags))
             ),
-            'there is no such setting',
+            'Holdfast has no equivalent, so this setting no longer applies',
         )
 
 

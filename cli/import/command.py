@@ -25,8 +25,8 @@ EXIT_DONE, EXIT_NEEDS_EDITING, EXIT_ERRORS, EXIT_USAGE, EXIT_NO_INPUT, EXIT_CANN
     73,
 )
 SUPPORTED_FORMATS_HINT = (
-    'What can be imported: a CIB of Pacemaker (cibadmin --query), keepalived.conf of all nodes, '
-    'clp.conf of CLUSTERPRO X'
+    'Supported formats: a Pacemaker CIB (cibadmin --query), the keepalived.conf files of all '
+    'nodes, and CLUSTERPRO X clp.conf'
 )
 COROSYNC = '/etc/corosync/corosync.conf'
 # The standard locations of the configuration of the supported cluster managers.
@@ -108,7 +108,9 @@ def select_converter(files, notes, own):
     kinds = [detect_file_format(data) for _, data in files]
     if 'pacemaker' in kinds:
         if kinds.count('pacemaker') > 1 or set(kinds) > {'pacemaker', 'corosync'}:
-            raise Failed(EXIT_USAGE, files[-1][0], 'give one CIB, and corosync.conf')
+            raise Failed(
+                EXIT_USAGE, files[-1][0], 'specify exactly one CIB, and optionally corosync.conf'
+            )
         return make_pacemaker_converter(files, kinds, notes, own)
     if set(kinds) == {'keepalived'}:
         read = [
@@ -124,13 +126,13 @@ def select_converter(files, notes, own):
         raise Failed(
             EXIT_ERRORS,
             path,
-            "this is the configuration of Corosync alone. Give the CIB of Pacemaker too: cibadmin "
-            "--query >cib.xml",
+            'this is only the Corosync configuration. Also specify the Pacemaker CIB: cibadmin '
+            '--query >cib.xml',
         )
     for word, text in UNSUPPORTED_FORMATS:
         if word.encode() in data:
             raise Failed(EXIT_ERRORS, path, f'this is {text}')
-    raise Failed(EXIT_ERRORS, path, f'it is not known what this is. {SUPPORTED_FORMATS_HINT}')
+    raise Failed(EXIT_ERRORS, path, f'unrecognized file format. {SUPPORTED_FORMATS_HINT}')
 
 
 def write_output(path, text):
@@ -202,14 +204,14 @@ def load_local_cluster_config():
         raise Failed(
             EXIT_USAGE,
             'this node',
-            f'there are several clusters here. Name the file that is meant: {", ".join(files)}',
+            f'found several cluster configurations. Specify one of: {", ".join(files)}',
         )
     if not files:
         raise Failed(
             EXIT_NO_INPUT,
             'this node',
-            f'there is no cluster here that this user can see ({", ".join(LOCAL_CONFIG_PATHS)}). '
-            f'Name a file. {SUPPORTED_FORMATS_HINT}',
+            'found no cluster configuration that this user can access ('
+            f'{", ".join(LOCAL_CONFIG_PATHS)}). Specify a file. {SUPPORTED_FORMATS_HINT}',
         )
     running = here.query_running_cib() if 'pacemaker' in files[0] else None
     return [(files[0], running or read_input_file(files[0]))]

@@ -8,10 +8,11 @@ from target import ImportRejected
 PAIRS_MAX = 10000
 # Constraints that tools generate, by the prefix of their id.
 GENERATED_CONSTRAINTS = {
-    'cli-ban-': 'a command to move or ban a resource has left this (pcs resource clear)',
-    'cli-prefer-': 'a command to move a resource has left this (pcs resource clear)',
-    'drbd-fence-by-handler-': 'DRBD has set this while the data of another node is old, and '
-    'removes it after the resync',
+    'cli-ban-': 'this constraint was left by a move or ban command (see pcs resource clear)',
+    'cli-prefer-': 'this constraint was left by a move command (see pcs resource clear)',
+    'drbd-fence-by-handler-': (
+        'DRBD set this constraint because a replica is stale, and removes it after the resync'
+    ),
 }
 
 
@@ -68,9 +69,10 @@ class Constraints:
         if kind is None:
             self.report_not_imported(
                 node,
-                'tickets are not supported. Two sites: see site in holdfast.conf(5)'
+                'tickets are not supported. For multi-site clusters, see "site" in '
+                'holdfast.conf(5)'
                 if node.tag == 'rsc_ticket'
-                else 'there is no such constraint',
+                else 'unknown kind of constraint; it is not enforced',
             )
         elif self.is_within_lifetime(node):
             kind(node)
@@ -95,11 +97,16 @@ class Constraints:
         for rule in [rule for life in node.all('lifetime') for rule in life.all('rule')]:
             found = evaluate_rule(rule, {}, self.now)
             if found.holds is False:
-                self.report_not_imported(node, 'its lifetime has ended or not begun')
+                self.report_not_imported(
+                    node,
+                    'the constraint is outside its lifetime now, and will never apply in '
+                    'Holdfast',
+                )
                 return False
             self.report_to_check(
                 node,
-                'it counts for some time only, but is imported without an end. Remove it later',
+                'this temporary constraint is imported as permanent. Update the configuration '
+                'when it expires',
             )
         return True
 
@@ -137,7 +144,9 @@ class Constraints:
                 )
             )
         if sum(len(members) for members, _, _ in found) ** 2 > PAIRS_MAX:
-            raise ImportRejected(node.line, f'{self.element_path(node)}: it has too many resources')
+            raise ImportRejected(
+                node.line, f'{self.element_path(node)}: the constraint has too many resources'
+            )
         return found
 
     def resolve_location_targets(self, node):
@@ -162,11 +171,10 @@ class Constraints:
         except re.error:
             self.report_not_imported(
                 node,
-                'this pattern of names is not supported, so what it may mean starts by command '
-                'only',
+                'this resource pattern is not supported, so all groups must be started manually',
             )
             for target in found:
-                block_autostart(target, 'a constraint that may concern it is not imported')
+                block_autostart(target, 'a constraint that may apply to this group is not imported')
             return []
         return [
             self.of[one.get('id')]
@@ -186,10 +194,15 @@ class Constraints:
         )
         if left:
             self.report_to_check(
-                node, f'{left}. Imported as it is now, so remove it first if it is not needed'
+                node,
+                f'{left}. It is imported as permanent, so remove it first if it is not ' 'needed',
             )
         if node.get('role') in ('Slave', 'Unpromoted', 'Stopped'):
-            self.report_not_imported(node, 'this role does not exist here')
+            self.report_not_imported(
+                node,
+                'constraints on the Unpromoted or Stopped role are not supported and not '
+                'enforced',
+            )
             return
         if {node.get('role'), *(rule.get('role') for rule in node.all('rule'))} & {
             'Master',
@@ -197,8 +210,8 @@ class Constraints:
         } and any(getattr(target, 'roles', False) for target in targets):
             self.report_to_check(
                 node,
-                'imported for the whole group: where it must not be promoted, it does not run '
-                'either',
+                'applied to the whole group: the clone does not run on nodes where it must not '
+                'be promoted',
             )
         for rule in node.all('rule'):
             self.read_location_rule(node, self.resolve_id_ref(rule), targets)
@@ -238,14 +251,16 @@ class Constraints:
                 if score == -INFINITY:
                     self.report_not_imported(
                         node,
-                        'a ban that comes and goes with the time is not supported, so the group '
-                        'needs a command to start',
+                        'recurring time-based bans are not supported, so the group must be '
+                        'started manually',
                     )
                     for target in targets:
-                        target.down = target.down or 'it must not run at all times'
+                        target.down = target.down or 'a time-based ban is not imported'
                 else:
                     self.report_not_imported(
-                        node, 'preferences that come and go with the time are not supported'
+                        node,
+                        'recurring time-based preferences are not supported, so this rule '
+                        'never applies',
                     )
                 return
             if found.holds:
@@ -253,9 +268,8 @@ class Constraints:
         if attributes | ({named} if named else set()):
             self.report_to_check(
                 node,
-                f'imported as the nodes that it means now: {", ".join(sorted(scores)) or "none"}. '
-                'Holdfast has no '
-                'attributes of nodes',
+                'Holdfast has no node attributes, so the rule is fixed to the nodes that match '
+                f'now: {", ".join(sorted(scores)) or "none"}',
             )
         self.prefer(targets, scores, node)
 
@@ -267,13 +281,17 @@ class Constraints:
         for target in targets:
             if isinstance(target, Clone):
                 self.report_not_imported(
-                    node, 'a clone is not stopped by this: only what needs the connection moves'
+                    node, 'the clone keeps running on a node that loses connectivity'
                 )
                 continue
             for attribute in sorted(watched):
                 keys, _ = self.watched[attribute]
                 if not keys.get('addresses') and not keys.get('interface'):
-                    self.report_not_imported(node, f'nothing is known of what sets "{attribute}"')
+                    self.report_not_imported(
+                        node,
+                        f'the resource that sets "{attribute}" has no usable address or '
+                        'interface, so this rule never applies',
+                    )
                 else:
                     target.gates.append(
                         dict(keys, gate=True if score == -INFINITY and not named else 'prefer')
@@ -288,23 +306,27 @@ class Constraints:
         score = parse_score(node.get('score'))
         if node.get('node-attribute', '#uname') != '#uname':
             self.report_not_imported(
-                node, 'resources can only be tied to the same node, not to another attribute'
+                node, 'colocation by node attribute is not supported and not enforced'
             )
             for target in (
                 self.resolve_resource_refs(node, 'rsc')
                 if node.get('rsc') and abs(score) == INFINITY
                 else []
             ):
-                block_autostart(target, 'a constraint that concerns it is not imported')
+                block_autostart(target, 'a constraint on this group is not imported')
             return
         if {node.get('rsc-role'), node.get('with-rsc-role')} & {'Slave', 'Unpromoted', 'Stopped'}:
-            self.report_not_imported(node, 'this role does not exist here')
+            self.report_not_imported(
+                node,
+                'constraints on the Unpromoted or Stopped role are not supported and not '
+                'enforced',
+            )
             for target in (
                 self.resolve_resource_refs(node, 'rsc')
                 if node.get('rsc') and score > 0 and self.is_colocated_with_promotable(node)
                 else []
             ):
-                block_autostart(target, 'it belongs beside a copy that is not promoted')
+                block_autostart(target, 'must be colocated with an unpromoted instance')
             return
         pairs = (
             [
@@ -324,13 +346,13 @@ class Constraints:
             pairs += [(a, b) for a in before for b in members]
             before = members
         if score == 0:
-            self.report_not_imported(node, 'its score is 0, so it has no effect')
+            self.report_not_imported(node, 'a colocation with score 0 has no effect')
             return
         for a, b in pairs:
             if a is not b and 0 < score < INFINITY and getattr(b, 'roles', False):
                 self.report_to_check(
                     node,
-                    f'{a.id} is always where {b.id} is promoted, as if the score were INFINITY',
+                    f'{a.id} always runs where {b.id} is promoted, as if the score were INFINITY',
                 )
                 self.together.append((a, b, INFINITY, node))
             elif a is not b:
@@ -344,10 +366,15 @@ class Constraints:
             'stop',
             'demote',
         ):
-            self.report_not_imported(node, 'only starts can wait for each other')
+            self.report_not_imported(
+                node, 'the ordering of stop and demote actions is not supported and not enforced'
+            )
             return
         if kind == 'Serialize':
-            self.report_not_imported(node, 'starts that only exclude each other are not supported')
+            self.report_not_imported(
+                node,
+                'serialization is not supported, so these resources can start at the same time',
+            )
             return
         pairs = (
             [

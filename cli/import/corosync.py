@@ -36,12 +36,12 @@ def parse_corosync_conf(text):
             stack.append(block)
         elif line == '}':
             if len(stack) == 1:
-                raise ImportRejected(number, 'this } closes nothing')
+                raise ImportRejected(number, 'unmatched closing brace')
             stack.pop()
         else:
             key, colon, value = line.partition(':')
             if not colon:
-                raise ImportRejected(number, f'"{line[:40]}" is not a setting of corosync.conf')
+                raise ImportRejected(number, f'"{line[:40]}" is not valid corosync.conf syntax')
             stack[-1].values[key.strip()] = value.strip(), number
     if len(stack) > 1:
         raise ImportRejected(

@@ -140,7 +140,7 @@ class GroupTracker:
             for part in self.parts
             for one in state.resources.get(part, [])
         ):
-            return MoveReason('it was stopped by command', None, self.before)
+            return MoveReason('stopped by a command', None, self.before)
         if node and (
             is_attribute_true(node, 'shutdown')
             or node.get('expected_up') == 'false'
@@ -152,15 +152,15 @@ class GroupTracker:
         if is_attribute_true(node, 'standby'):
             return MoveReason(f'{last} is on standby', f'leave={last}', self.before)
         if not news:
-            return MoveReason('a command or a rule moved it', f'move={self.name}', self.before)
+            return MoveReason('moved by a command or a rule', f'move={self.name}', self.before)
         text = (
             f'{failed_resource_name(news[-1])} failed on {news[-1].get("node")}: '
             f'{news[-1].get("exitstatus")}'
         )
         interval = news[-1].get('interval') or ''
         more = (
-            f'. Pacemaker checks it every {int(interval) / 1000:g} s, so it can have been down '
-            'for that much longer'
+            f'. The monitor interval is {int(interval) / 1000:g} s, so the outage may have been '
+            'that much longer'
             if news[-1].get('task') == 'monitor' and interval.isdecimal() and int(interval)
             else ''
         )
@@ -235,7 +235,7 @@ class PacemakerTracker:
                 self.seen = False
                 for one in self.followed:
                     one.finish(at, False)
-                    one.tell(at, 'not seen, because Pacemaker does not answer on this node')
+                    one.tell(at, 'not observed, because Pacemaker is not responding on this node')
 
     def finish(self, at):
         self.poll.ended.set()
@@ -255,12 +255,12 @@ class PacemakerTracker:
             ]
             if not checks and not made.at.get('template'):
                 found[name] = (
-                    'Pacemaker never checks it, because it has no operation "monitor" with an '
-                    'interval'
+                    'Pacemaker never checks this resource, because it has no recurring monitor '
+                    'operation'
                 )
         for one in self.last.failures.values() if self.last else []:
             if one.get('exitcode') in PERMANENT_OCF_ERRORS:
                 found[failed_resource_name(one)] = mask_control_chars(
-                    f'it cannot run on {one.get("node")}: {one.get("exitstatus")}'
+                    f'cannot run on {one.get("node")}: {one.get("exitstatus")}'
                 )
         return found

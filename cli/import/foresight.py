@@ -67,11 +67,11 @@ def describe_prediction(group, found, last):
         return None
     node, seconds = found
     if node is None or seconds is None:
-        return 'it would stop until an administrator acts'
+        return 'would stay down until an administrator intervenes'
     programs = any(made['type'] != 'fip' for made in group.made['resources'])
-    return f'it would {"stay" if node == last and not seconds else "run"} on {node}' + (
+    return f'would {"stay" if node == last and not seconds else "run"} on {node}' + (
         f' after {format_duration(seconds)}'
-        f'{" and the time that its programs take" if programs else ""}'
+        f'{" plus the time that its services take" if programs else ""}'
         if seconds
         else ''
     )
@@ -86,7 +86,7 @@ def predict_holdfast_outcomes(tool, config, followed, names):
         for change, reason in zip(group.owners.changes, group.reasons):
             text = None
             if reason and reason.ask == 'restart':
-                text = f'it would start again on {names.get(change[2])} first'
+                text = f'would first be restarted on {names.get(change[2])}'
             elif reason and reason.ask and reason.before:
                 kind, _, what = reason.ask.partition('=')
                 event = reason.ask if kind == 'move' else f'{kind}={names.get(what)}'

@@ -22,42 +22,60 @@ from target import (
     format_config_duration,
 )
 
-TWO_MASTERS = 'keepalived itself can have two masters now, so correct that first'
+TWO_MASTERS = 'keepalived can have two masters with this configuration, so correct it first'
 MASTER, BACKUP, FAULT = 'online', 'standby', 'unavailable'
 TRACK_KEYWORDS = 'track_script', 'track_interface', 'track_process'
 
 NO_FILE = (
-    'there is no such file. Copy the whole directory /etc/keepalived of the node, and give the '
-    'keepalived.conf in it'
+    "there is no such file. Copy the node's whole /etc/keepalived directory, and import the "
+    'keepalived.conf in the copy'
 )
 
 # The reasons for not importing a line, by its keyword or that of the nearest enclosing block.
 REASONS = {
-    'authentication': 'the key of the cluster replaces it. See holdfast keygen',
+    'authentication': 'the cluster key authenticates heartbeats instead. See holdfast keygen',
     'advert_int': (
-        'detection_time sets how fast a failure is noticed, by default 1 s with an arbiter, else '
-        '250 ms'
+        'failures are detected after detection_time instead: by default 1 s with an arbiter, '
+        'otherwise 250 ms'
     ),
     'preempt_delay': (
-        'a group returns as soon as the better node is healthy, or by command with failback = '
-        '"manual"'
+        'the group fails back without delay once the preferred node is healthy. To choose the '
+        'time yourself, set failback = "manual"'
     ),
-    'use_vmac': 'addresses keep the MAC address of the interface. Clients are told by '
-    'gratuitous ARP',
+    'use_vmac': (
+        'virtual MAC addresses are not supported: the MAC address changes at each failover, '
+        "which breaks static ARP entries. Remove use_vmac before 'holdfast cutover'"
+    ),
     'vmac_xmit_base': 'addresses keep the MAC address of the interface',
-    'use_ipvlan': 'addresses are on the interface itself',
+    'use_ipvlan': (
+        "addresses are added directly to the interface. Remove use_ipvlan before 'holdfast "
+        "cutover'"
+    ),
     'virtual_server': (
         'load balancing (LVS) is not supported. Keep it in keepalived without vrrp_instance, or '
         'use HAProxy or ldirectord'
     ),
     'virtual_server_group': 'load balancing (LVS) is not supported',
     'lvs_sync_daemon': 'load balancing (LVS) is not supported',
-    'smtp_alert': 'mails are sent by holdfast-notify(7)',
-    'static_ipaddress': 'configure addresses that do not move in the network settings of the node',
-    'static_routes': 'configure routes that do not move in the network settings of the node',
-    'static_rules': 'configure rules that do not move in the network settings of the node',
-    'track_file': 'use a monitor of type "script" that reads this file',
-    'vrrp_track_file': 'use a monitor of type "script" that reads this file',
+    'smtp_alert': 'no email is sent until you configure holdfast-notify(7)',
+    'static_ipaddress': (
+        "these addresses disappear when keepalived stops. Add them to the node's network "
+        'configuration'
+    ),
+    'static_routes': (
+        "these routes disappear when keepalived stops. Add them to the node's network "
+        'configuration'
+    ),
+    'static_rules': (
+        "these rules disappear when keepalived stops. Add them to the node's network "
+        'configuration'
+    ),
+    'track_file': (
+        'the file no longer affects placement. Use a monitor of type "script" that reads it'
+    ),
+    'vrrp_track_file': (
+        'the file no longer affects placement. Use a monitor of type "script" that reads it'
+    ),
     'track_bfd': 'BFD is not supported. Use a monitor of type "ping"',
     'bfd_instance': 'BFD is not supported. Use a monitor of type "ping"',
     **dict.fromkeys(
@@ -72,12 +90,12 @@ REASONS = {
         'it is not the same on all nodes, and only that of the first one is imported',
     ),
     'include': NO_FILE,
-    'net_namespace': 'addresses are in the network of the node itself',
-    'global_defs': 'only keepalived needs this setting',
-    'vrrp_script': 'monitors have no such setting',
-    'vrrp_track_process': 'monitors have no such setting',
-    'vrrp_sync_group': 'groups have no such setting',
-    'vrrp_instance': 'groups have no such setting',
+    'net_namespace': "addresses are added in the node's default network namespace",
+    'global_defs': 'Holdfast has no equivalent, so this setting no longer applies',
+    'vrrp_script': 'monitors have no equivalent, so the check runs without this setting',
+    'vrrp_track_process': 'monitors have no equivalent, so the check runs without this setting',
+    'vrrp_sync_group': 'groups have no equivalent, so this setting no longer applies',
+    'vrrp_instance': 'groups have no equivalent, so this setting no longer applies',
 }
 # Keywords that are not reported, because Holdfast behaves the same way or they have no effect.
 IGNORED_KEYWORDS = {
@@ -149,7 +167,7 @@ class Instance:
         address = parse_unicast_address(text)
         if not address:
             raise ImportRejected(
-                line.number, f'"{text[:60]}" is not an address that a node can have', line.file
+                line.number, f'"{text[:60]}" is not a valid unicast address', line.file
             )
         words = dict(zip(line.words[1:], line.words[2:]))
         line.used = True
@@ -168,7 +186,7 @@ class Instance:
 class Keepalived:
     repairs = True
     head = [
-        'Made by `holdfast import` from the configuration of keepalived. Check the',
+        'Generated by `holdfast import` from a keepalived configuration. Review the',
         'list of settings that were not imported before you use this file.',
     ]
 
@@ -312,9 +330,8 @@ class Keepalived:
                     if owner is not one and at != i:
                         raise ImportRejected(
                             instance.line.number,
-                            f'vrrp_instance {instance.name[:40]}: it has the address {address}, '
-                            'as in '
-                            f'{other.line.file}:{other.line.number}, but another '
+                            f'vrrp_instance {instance.name[:40]}: address {address} is also in '
+                            f'{other.line.file}:{other.line.number}, with a different '
                             f'virtual_router_id. {TWO_MASTERS}',
                             instance.line.file,
                         )
@@ -384,9 +401,8 @@ class Keepalived:
         if len(self.nodes) == 1:
             self.add_report_entry(
                 self.instances[0][0].line,
-                'this file is of one node. Give the files of all nodes together, or add the '
-                'others later: '
-                'holdfast node add',
+                'only one node is imported. Import the files of all nodes together, or add the '
+                "other nodes later with 'holdfast node add'",
                 False,
             )
         self.report_unused_settings()
@@ -455,9 +471,9 @@ class Keepalived:
             elif len(devices) > 1:
                 self.add_report_entry(
                     line,
-                    f'the interface has another name on each node ({", ".join(sorted(devices))}): '
-                    'give them one alternative name, '
-                    'ip link property add altname, and set interface',
+                    f'the interface name differs between nodes ({", ".join(sorted(devices))}). '
+                    'Give the interfaces a common alternative name (ip link property add), and '
+                    'set "interface"',
                     False,
                 )
             for word in line.words[1:]:
@@ -636,7 +652,9 @@ class Keepalived:
         line = definition.first('script')
         text = line.rest() if line else ''
         if not is_valid_config_text(text) or not text.strip():
-            self.add_report_entry(definition, 'it names no program', True)
+            self.add_report_entry(
+                definition, 'no script is specified, so the check does not run', True
+            )
             return None
         words, _ = split_command_line(text)
         if not words[0].startswith('/'):
@@ -649,16 +667,14 @@ class Keepalived:
 
     def warn_about_check_script(self, line):
         text = line.rest()
-        said = (
-            'run it once on each node before you use the result: a check that fails moves the group'
-        )
+        said = 'run this check on each node before the cutover, because a failure moves the group'
         if re.match(r'/(bin|sbin|lib)/', text):
             said += (
-                '. Newer versions of keepalived ignore it, because its path has a symbolic link. '
-                'Here it counts'
+                '. keepalived 2.3 and later ignore it, because its path contains a symbolic '
+                'link; Holdfast does not'
             )
         elif 'pidof' in text:
-            said += '. With keepalived 2.2 pidof always fails. Here it counts'
+            said += '. pidof always fails under keepalived 2.2, but works under Holdfast'
         self.add_report_entry(line, said, False)
 
     def convert_track_process(self, definition):
@@ -670,8 +686,8 @@ class Keepalived:
         ):
             self.add_report_entry(
                 line or definition,
-                'for a name of more than 15 bytes, give the full path of the program, without '
-                'arguments',
+                'the process is not monitored. Arguments are not supported, and a name of more '
+                'than 15 bytes must be a full path',
                 True,
             )
             return None
@@ -741,7 +757,12 @@ class Keepalived:
                 what = line_identity(line)
                 if what not in said:  # report identical lines of several nodes only once
                     self.add_report_entry(
-                        line, REASONS.get(around.key, 'there is no such setting'), True
+                        line,
+                        REASONS.get(
+                            around.key,
+                            'Holdfast has no equivalent, so this setting no longer applies',
+                        ),
+                        True,
                     )
                 said.add(what)
 

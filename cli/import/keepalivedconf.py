@@ -133,7 +133,7 @@ class Reader:
         if depth > DEPTH_MAX or self.lines > LINES_MAX:
             raise ImportRejected(
                 number,
-                f'definitions use each other more than {DEPTH_MAX} deep, or make more than '
+                f'definitions are nested more than {DEPTH_MAX} deep, or expand to more than '
                 f'{LINES_MAX} lines',
                 file,
             )
@@ -174,7 +174,9 @@ class Reader:
                 flags=re.A,
             )
             if len(text) > LINE_MAX:
-                raise ImportRejected(number, 'with its definitions this line is too long', file)
+                raise ImportRejected(
+                    number, 'this line is too long after its definitions are expanded', file
+                )
             if '\n' in text:
                 break
         return text
@@ -191,7 +193,7 @@ class Reader:
             iterations = []
         if not 0 < len(iterations) <= REPEATS_MAX:
             raise ImportRejected(
-                number, f'~{kind} needs a name and what makes 1 to {REPEATS_MAX} values', file
+                number, f'~{kind} needs a name and must produce 1 to {REPEATS_MAX} values', file
             )
         for iteration in iterations:
             self.definitions.update(iteration)
@@ -213,7 +215,10 @@ class Reader:
         for path in paths:
             if self.files == FILES_MAX or os.path.getsize(path) > 1 << 20:
                 raise ImportRejected(
-                    number, f'more than {FILES_MAX} files are included, or a large one', file
+                    number,
+                    f'more than {FILES_MAX} files are included, or an included file exceeds '
+                    '1 MiB',
+                    file,
                 )
             with open(path, encoding='utf-8-sig', errors='replace') as more:
                 self.read(path, more.read())
@@ -228,7 +233,7 @@ class Reader:
                 self.add_line(file, number, words)
                 words = []
                 if len(self.stack) == 1:
-                    raise ImportRejected(number, 'this } closes nothing', file)
+                    raise ImportRejected(number, 'unmatched closing brace', file)
                 self.stack.pop()
             else:
                 words.append(

@@ -307,9 +307,9 @@ class Listener:
                 one.owners.reset_observation(at)
                 one.owners.say(
                     at,
-                    'not seen, because this node has no link to its network'
+                    "not observed, because this node's link to the network is down"
                     if dark
-                    else 'this node has its link again',
+                    else "this node's link is up again",
                 )
             one.here = (address, one.index) in self.kernel.addresses and not dark
             if one.here:

@@ -55,13 +55,13 @@ def format_manual_cutover_steps(groups):
 
     return '\n'.join(
         (
-            'CLUSTERPRO X cannot be changed over by this command. By hand, as root:',
-            '  1. On one node: clpcl -t -a. It stops on all nodes, and services are down from now '
-            'on',
+            'the cutover from CLUSTERPRO X is manual. Run these steps as root:',
+            '  1. On one node: clpcl -t -a. This stops the cluster and its services on all nodes',
             '  2. On every node, when clpstat shows no server online: systemctl disable clusterpro',
             '  3. On every node: systemctl enable --now holdfast',
-            f'  4. On one node, if holdfast status shows them as stopped: {order("start", names)}',
-            'Back again:',
+            '  4. On one node, if holdfast status shows the groups as stopped: '
+            f'{order("start", names)}',
+            'To roll back:',
             f'  1. On one node: {order("stop", reversed(names))}',
             '  2. On every node: systemctl disable --now holdfast',
             '  3. On every node: systemctl enable clusterpro. Then on one of them: clpcl -s -a',
@@ -122,7 +122,9 @@ class Keepalived:
 
     def __init__(self, holdfast, source, groups, partly, _lock):
         if partly:
-            raise CutoverAborted('keepalived gives up all groups at once. Name none')
+            raise CutoverAborted(
+                'keepalived can only hand over all groups at once. Name all groups or none'
+            )
         self.holdfast, self.groups, self.here = (
             holdfast,
             groups,
@@ -140,7 +142,8 @@ class Keepalived:
         }
         if self.here not in nodes:
             raise CutoverAborted(
-                f'{self.here} is no node of these groups. Run this on {" or ".join(sorted(nodes))}'
+                f'{self.here} is not a node of these groups. Run this command on '
+                f'{" or ".join(sorted(nodes))}'
             )
         self.others = sorted(nodes - {self.here})
         self.probe_keepalived_nodes()
@@ -155,8 +158,8 @@ class Keepalived:
         unknown = [node for node, status in exit_codes.items() if status not in (0, 3, 4)]
         if unknown:
             raise CutoverAborted(
-                f'it is not known whether keepalived runs on {unknown[0]}: systemctl ended with '
-                f'{exit_codes[unknown[0]]}'
+                f'cannot determine whether keepalived is running on {unknown[0]}: systemctl '
+                f'exited with status {exit_codes[unknown[0]]}'
             )
         self.runs, self.runs_here = [
             node for node in self.others if exit_codes[node] == 0
@@ -208,7 +211,9 @@ class Keepalived:
             and not self.runs_here
             and (not back or any(manager != 'holdfast' for manager, _ in state.values()))
         ):
-            raise CutoverAborted(f'keepalived runs on {self.runs[0]}, and not here. Run this there')
+            raise CutoverAborted(
+                f'keepalived is not running on this node. Run this command on {self.runs[0]}'
+            )
         if back:
             away = [
                 name
@@ -218,8 +223,8 @@ class Keepalived:
             return [
                 *(f'move group {name} to {self.here}' for name in away),
                 f'start keepalived on {self.here}, and wait until it is master',
-                'stop the groups in Holdfast. Nobody has the addresses for about '
-                f'{format_duration(self.takeover_seconds() + 0.05)}',
+                'stop the groups in Holdfast (outage: about '
+                f'{format_duration(self.takeover_seconds() + 0.05)})',
                 *(f'start keepalived on {node}' for node in self.others),
             ]
         missing = (
@@ -229,26 +234,21 @@ class Keepalived:
         )
         if missing and len(missing) == len(self.addresses):
             raise CutoverAborted(
-                f'keepalived has {missing[0]} on another node. Run this there: then clients '
-                'notice nothing'
+                f'another node is the keepalived master for {missing[0]}. Run this command on '
+                'that node to avoid an outage'
             )
         return [
-            *(f'stop keepalived on {node}, also for the next boot' for node in self.runs),
+            *(f'stop and disable keepalived on {node}' for node in self.runs),
             *(
                 [
-                    f'keepalived brings {", ".join(missing)} to {self.here}. Nobody has it for '
-                    f'about {format_duration(self.takeover_seconds() + 0.05)}'
+                    f'wait until keepalived moves {", ".join(missing)} to {self.here} (outage: '
+                    f'about {format_duration(self.takeover_seconds() + 0.05)})'
                 ]
                 if missing
                 else []
             ),
-            f'start the groups in Holdfast on {self.here}, beside keepalived. Nobody is without '
-            'them',
-            *(
-                [f'stop keepalived on {self.here}. Nobody has the addresses for about 50 ms']
-                if self.runs_here
-                else []
-            ),
+            f'start the groups in Holdfast on {self.here} (no outage)',
+            *([f'stop keepalived on {self.here} (outage: about 50 ms)'] if self.runs_here else []),
         ]
 
     def wait_for_local_addresses(self, seconds):
@@ -259,7 +259,7 @@ class Keepalived:
 
     def run_script_or_abort(self, node, script):
         if self.holdfast.run_remote_script(node, script):
-            raise CutoverAborted(f'the script {script} failed on {node}. Its journal says why')
+            raise CutoverAborted(f'script {script} failed on {node}. See the journal of that node')
 
     def cut_over(self, state):
         stopped = []
@@ -303,8 +303,8 @@ class Keepalived:
             if not self.runs_here:
                 self.run_systemctl('stop')
             raise CutoverAborted(
-                f'keepalived does not become master on {self.here}, so Holdfast keeps the groups. '
-                'Its log says why'
+                f'keepalived did not become master on {self.here}, so Holdfast keeps the groups. '
+                'See: journalctl -u keepalived'
             )
         for name in reversed(sort_groups_by_dependency(self.groups)):
             if state[name][0] in ('holdfast', 'both'):
@@ -320,12 +320,12 @@ class Keepalived:
     @staticmethod
     def closing_message(back):
         return (
-            "To end Holdfast, on every node: systemctl disable --now holdfast. Do not only "
-            "restart it: it would stop what it finds"
+            "Now run 'systemctl disable --now holdfast' on every node. If Holdfast is restarted "
+            'instead, it stops the resources that it finds running'
             if back
             else (
-                'keepalived is stopped and disabled on all nodes. To go back: holdfast cutover '
-                '--back'
+                'keepalived is stopped and disabled on all nodes. To roll back, run: holdfast '
+                'cutover --back'
             )
         )
 
@@ -351,9 +351,9 @@ class Pacemaker:
             tops = [self.top_level_resource(unit.node) for unit in group.units]
             if name in groups and any(unit.roles for unit in group.units):
                 raise CutoverAborted(
-                    f'group {name} has a promoted resource, which is changed over by hand: see '
-                    'RESOURCES WITH ROLES in '
-                    'holdfast-from-pacemaker(7). Name the other groups'
+                    f'group {name} has a promotable clone and needs a manual cutover; see '
+                    'PROMOTABLE CLONES in holdfast-from-pacemaker(7). Name the other groups to '
+                    'cut them over'
                 )
             if name in groups:
                 self.ids[name] = list(dict.fromkeys(top.get('id') for top in tops))
@@ -371,7 +371,10 @@ class Pacemaker:
                 (other for other in self.ids if other != name and ids & set(self.ids[other])), None
             )
             if shared and name not in groups:
-                raise CutoverAborted(f'Pacemaker has {shared} and {name} as one clone. Name both')
+                raise CutoverAborted(
+                    f'{shared} and {name} belong to the same Pacemaker resource. Name both '
+                    'groups'
+                )
         self.wait_until_idle()
 
     @staticmethod
@@ -380,7 +383,9 @@ class Pacemaker:
         they end.
         """
         if run_command('crm_resource', '--wait', f'--timeout={TIMEOUT_S}s').returncode:
-            raise CutoverAborted(f'Pacemaker does not answer, or is still busy after {TIMEOUT_S} s')
+            raise CutoverAborted(
+                f'Pacemaker is not responding, or is still busy after {TIMEOUT_S} s'
+            )
 
     @staticmethod
     def top_level_resource(node):
@@ -472,13 +477,13 @@ class Pacemaker:
     def describe_steps(self, back, _state):
         if back:
             return [
-                f'group {name}: stop it in Holdfast, and start it here by the agents of '
-                'Pacemaker. It is down for as long as both take'
+                f"group {name}: stop it in Holdfast, and start it on this node with Pacemaker's "
+                'agents (outage: one restart)'
                 for name in reversed(sort_groups_by_dependency(self.groups))
             ]
         return [
-            f'group {name}: Pacemaker leaves it alone, and Holdfast adopts its resources. '
-            'Nobody is without it'
+            f'group {name}: put it into maintenance mode in Pacemaker, and adopt its resources '
+            'in Holdfast (no outage)'
             for name in sort_groups_by_dependency(self.groups)
         ]
 
@@ -491,7 +496,7 @@ class Pacemaker:
                     one, '--meta', '--set-parameter', 'maintenance', '--parameter-value', 'true'
                 ).returncode:
                     raise CutoverAborted(
-                        f'Pacemaker does not leave {one} alone: crm_resource failed'
+                        f'cannot put {one} into maintenance mode: crm_resource failed'
                     )
             try:
                 self.wait_until_idle()
@@ -499,7 +504,7 @@ class Pacemaker:
                 self.holdfast.run_group_command('start', name, *[node] if node else [])
             except CutoverAborted as error:
                 self.return_group_to_pacemaker(name)
-                raise CutoverAborted(f'{error}. Pacemaker has group {name} again') from None
+                raise CutoverAborted(f'{error}. Group {name} was returned to Pacemaker') from None
 
     def return_group_to_pacemaker(self, name):
         """Hands a group back to Pacemaker, with a script that continues if this command is killed.
@@ -559,8 +564,8 @@ class Pacemaker:
             os.close(script)
             if chain.wait():
                 raise CutoverAborted(
-                    f'group {name} did not go back to Pacemaker. To see what Holdfast has: '
-                    f'holdfast group list {name}'
+                    f'cannot return group {name} to Pacemaker. Check its state with: holdfast '
+                    f'group list {name}'
                 )
 
     def roll_back_cutover(self, _state):
@@ -572,10 +577,10 @@ class Pacemaker:
     @staticmethod
     def closing_message(back):
         return (
-            "To end Holdfast, on every node: systemctl disable --now holdfast. Do not only "
-            "restart it: it would stop what it finds"
+            "Now run 'systemctl disable --now holdfast' on every node. If Holdfast is restarted "
+            'instead, it stops the resources that it finds running'
             if back
-            else 'Pacemaker still runs, but leaves these groups alone. To go back: holdfast '
-            'changeover --back. To end it for '
-            'good, on every node: systemctl disable --now pacemaker corosync'
+            else 'Pacemaker is still running, but no longer manages these groups. To roll back, '
+            "run 'holdfast cutover --back'. To finish the migration, run on every node: "
+            'systemctl disable --now pacemaker corosync'
         )

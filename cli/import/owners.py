@@ -32,7 +32,7 @@ class OwnershipTracker:
                 self.record_owner_change(self.free, at, who)
             elif self.owner is None:
                 self.owner = who
-                self.say(at, '{} has it', who)
+                self.say(at, 'owned by {}', who)
         others = [run for other, run in self.runs.items() if other != who]
         since = max((self.runs[who][0], *(run[0] for run in others)))
         if (
@@ -41,7 +41,7 @@ class OwnershipTracker:
             and min(self.runs[who][1], *(run[1] for run in others)) - since >= MIN_OVERLAP_S
         ):
             self.dual_since = since
-            self.say(since, 'two machines have it: {} and {}', *list(self.runs)[:2])
+            self.say(since, 'two owners: {} and {}', *list(self.runs)[:2])
 
     def record_owner_change(self, since, until, who):
         """Records that `who` has the address after a period without an owner, or after another
@@ -51,15 +51,15 @@ class OwnershipTracker:
         self.changes.append((since, seconds, before, who))
         self.owner, self.free = who, None
         if before is None:
-            self.say(
-                until, f'{{}} has it. Before, nobody had it for {format_duration(seconds)}', who
-            )
+            self.say(until, f'owned by {{}} after an outage of {format_duration(seconds)}', who)
         elif before == who:
-            self.say(until, f'{{}} has it again. Nobody had it for {format_duration(seconds)}', who)
+            self.say(
+                until, f'owned by {{}} again after an outage of {format_duration(seconds)}', who
+            )
         else:
             self.say(
                 until,
-                f'moved from {{}} to {{}}. Nobody had it for {format_duration(seconds)}',
+                f'moved from {{}} to {{}} after an outage of {format_duration(seconds)}',
                 before,
                 who,
             )
@@ -79,7 +79,7 @@ class OwnershipTracker:
         self.free = since
         self.say(
             since,
-            'nobody has it. {} had it before' if self.owner else 'nobody has it',
+            'no owner (previously {})' if self.owner else 'no owner',
             *[self.owner] if self.owner else [],
         )
 
@@ -87,7 +87,7 @@ class OwnershipTracker:
         self.both.append((self.dual_since, until - self.dual_since, *machines[:2]))
         self.say(
             until,
-            f'one machine has it again. Two had it for {format_duration(until - self.dual_since)}',
+            f'one owner again, after two owners for {format_duration(until - self.dual_since)}',
         )
         self.dual_since = None
 

@@ -34,7 +34,7 @@ def propagate_autostart_block(cib):
             unit.down = unit.down or 'some of its resources are not imported'
     for a, b, _, _ in cib.together:
         if isinstance(a, Clone) and isinstance(b, Unit):
-            block_autostart(a, f'it must run beside {b.id} only')
+            block_autostart(a, f'must be colocated with {b.id}')
     again = True
     while again:
         again = False
@@ -49,7 +49,9 @@ def propagate_autostart_block(cib):
             if not first.down or isinstance(first, Unit) and first.harmless:
                 continue
             if not then.down:
-                block_autostart(then, f'it needs {first.id}, which is not imported as a whole')
+                block_autostart(
+                    then, f'depends on {first.id}, which is disabled or not fully imported'
+                )
                 again = True
 
 
@@ -63,14 +65,14 @@ def convert_clone_constraints(cib):
             cib.prefer([a], {name: -INFINITY for name in cib.nodes if name not in b.nodes}, node)
         elif isinstance(a, Clone):
             cib.report_not_imported(
-                node, f'{a.id} would run on all of its nodes, not only beside {b.id}'
+                node, f'{a.id} would run on all of its nodes, not only where {b.id} runs'
             )
         elif isinstance(b, Clone) and score == INFINITY:
             cib.prefer([a], {name: -INFINITY for name in cib.nodes if name not in b.nodes}, node)
             a.gates += [dict(gate, gate=True) for gate in b.gates]
         elif isinstance(b, Clone):
             cib.report_not_imported(
-                node, f'{a.id} is not tied to {b.id}, because the score is not INFINITY'
+                node, f'{a.id} is not colocated with {b.id}, because the score is not INFINITY'
             )
         else:
             rest.append((a, b, score, node))
@@ -89,7 +91,7 @@ def convert_clone_constraints(cib):
             rest += [(first, unit, mandatory, node) for unit in then.units.values()]
             if not then.units:
                 cib.report_not_imported(
-                    node, f'systemd starts {then.id} at boot, and waits for nothing'
+                    node, f'systemd starts {then.id} at boot, regardless of this ordering'
                 )
         elif isinstance(first, Clone):
             if mandatory and set(first.nodes) >= {
@@ -112,7 +114,7 @@ def convert_clone_constraints(cib):
         if isinstance(a, Clone) or isinstance(b, Clone):
             cib.apart = [pair for pair in cib.apart if pair[3] is not node]
             cib.report_not_imported(
-                node, 'a clone cannot be kept apart from others. Set nodes of the group'
+                node, 'anti-colocation with a clone is not enforced. Set "nodes" in the group'
             )
 
 
@@ -244,7 +246,9 @@ def resolve_group_ordering(cib, groups):
         if score != INFINITY or ours is other:
             continue
         if other.waits_for(ours) or len(ours.after) == WAITS_MAX:
-            cib.report_not_imported(node, 'these groups cannot be tied to each other')
+            cib.report_not_imported(
+                node, 'these groups cannot be colocated, and may run on different nodes'
+            )
         elif other not in ours.after:
             ours.after.append(other)
             ours.same_node = True
@@ -253,23 +257,33 @@ def resolve_group_ordering(cib, groups):
         if ours is other:
             if then.roles and not first.roles:
                 cib.report_not_imported(
-                    node, f'{then.id} runs on all nodes, and cannot wait for what runs on one'
+                    node,
+                    f'{then.id} runs on all nodes, and cannot wait for a resource that runs '
+                    'on only one',
                 )
-                block_autostart(then, f'it would not wait for {first.id}')
+                block_autostart(then, f'the ordering after {first.id} is not imported')
             elif mandatory:
                 within.append((first, then))
             else:
                 cib.report_not_imported(
-                    node, 'within a group an order is always mandatory. Use depends'
+                    node,
+                    'optional ordering within a group is not enforced. For mandatory '
+                    'ordering, use "depends"',
                 )
         elif other in ours.after:
             continue
         elif ours.same_node or (ours.after and not mandatory and not ours.optional):
             cib.report_not_imported(
-                node, f'{then.id} does not wait for {first.id}: a group can wait in one way only'
+                node,
+                f'{then.id} does not wait for {first.id}, because a group cannot combine '
+                'different kinds of ordering',
             )
         elif other.waits_for(ours) or len(ours.after) == WAITS_MAX:
-            cib.report_not_imported(node, 'these waits would form a circle, or be more than 8')
+            cib.report_not_imported(
+                node,
+                'this ordering is not enforced, because it would form a cycle or exceed 8 '
+                'dependencies',
+            )
         else:
             ours.after.append(other)
             ours.optional = not mandatory
@@ -290,8 +304,8 @@ def form_groups_from_units(cib):
     for units in sets:
         if not place.eligible_nodes(units):
             for unit in units:
-                cib.report_not_imported(unit.node, 'there is no node that may run it')
-                unit.down, unit.resources = 'no node may run it', []
+                cib.report_not_imported(unit.node, 'no node is allowed to run this resource')
+                unit.down, unit.resources = 'no node is allowed to run this resource', []
     propagate_autostart_block(cib)
     for units in sets:
         parts = {}

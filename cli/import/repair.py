@@ -117,7 +117,7 @@ class Repair:
         for other in self.remove_references(groups, group['name']):
             if 'start_after' not in other:
                 other.pop('start_after_same_node', None)
-            disable_group_autostart(other, f'it waited for {group["name"]}, which is not imported')
+            disable_group_autostart(other, f'depends on {group["name"]}, which is not imported')
         for _ in self.remove_references(self.config.get('exclusions', []), group['name']):
             pass
         self.config['exclusions'] = [

@@ -107,7 +107,7 @@ def evaluate_attribute_expression(expression, node, outcome):
     if operation in ('defined', 'not_defined'):
         return (value is not None) == (operation == 'defined')
     if operation not in OPERATIONS:
-        raise ImportRejected(expression.line, f'"{operation[:40]}" is no operation of a rule')
+        raise ImportRejected(expression.line, f'"{operation[:40]}" is not a valid rule operation')
     if value is None:
         return operation == 'ne'
     return OPERATIONS[operation](

@@ -33,12 +33,12 @@ class PlaceholderAddresses:
             else str(self.hosts[1 + number + 32 * i])
             for i, one in enumerate(like[:7])
         ]
-        return Commented(made, f'the address of {name} for heartbeats', todo=True)
+        return Commented(made, f'the heartbeat address of {name}', todo=True)
 
     def arbiter(self):
         return Commented(
             [str(self.hosts[254])],
-            'an address outside both nodes that always answers, mostly the gateway',
+            'the address of a third device that always answers ping, usually the gateway',
             todo=True,
         )
 
@@ -60,7 +60,8 @@ def add_split_brain_protection(config, two, disk='DEVICE'):
     config['agent'] = Settings(
         watchdog=Settings(
             device=Commented(
-                '/dev/watchdog', 'each node needs one. Without hardware for it load softdog'
+                '/dev/watchdog',
+                'required on each node. If there is no hardware watchdog, load softdog',
             )
         )
     )
@@ -72,9 +73,8 @@ def add_split_brain_protection(config, two, disk='DEVICE'):
             **more,
             id=Commented(
                 '0' * 16,
-                f"what 'holdfast disk init {disk}' prints. Or, without a shared disk: fencing, a "
-                "third node, or an arbiter: "
-                'holdfast-two-nodes(7)',
+                f"the ID printed by 'holdfast disk init {disk}'. Without a shared disk, use "
+                'fencing, a third node or an arbiter; see holdfast-two-nodes(7)',
                 todo=True,
             ),
         )

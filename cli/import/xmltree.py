@@ -93,7 +93,9 @@ def decode_xml_bytes(data):
         line = 1 + data.count(b'\n', 0, error.start)
         if codec == 'utf-8':
             raise ImportRejected(line, 'this is not XML: not well-formed (invalid token)') from None
-        raise ImportRejected(line, f'the encoding is not {name}, as the first line says') from None
+        raise ImportRejected(
+            line, f'the encoding is not {name}, which the XML declaration specifies'
+        ) from None
 
 
 def parse_xml(data, file_max=FILE_MAX, check=None):

@@ -494,8 +494,8 @@ def follow(c, owner):
     observer = c.spawn_on_host(c.enter('n1', f'{BIN}/holdfast', 'beside'), 'n1.beside')
     c.wait(
         'it to see the group',
-        lambda: f'group web: {owner} has it' in result()
-        and re.search(f'{VIP}: .* has it', result()),
+        lambda: f'group web: owned by {owner}' in result()
+        and re.search(f'{VIP}: owned by ', result()),
     )
     c.ask('n1', 'crm_standby', '-N', owner, '-v', 'on')
     c.wait(
@@ -510,7 +510,7 @@ def follow(c, owner):
     check(observer.wait(60) == 1, 'the exit status is not 1')
     check(
         re.search(
-            r'group web: it would run on n\d after .* plus the time that its services take',
+            r'group web: would run on n\d after .* plus the time that its services take',
             result(),
         ),
         f'it tells {result()}',

@@ -70,7 +70,7 @@ def longest_outage(client, since):
 
 def reported_outage(text):
     """Returns the outage of the first failover in the output, in seconds."""
-    number, unit = re.search(r'moved from.* for ([0-9.]+) (ms|s)', text).groups()
+    number, unit = re.search(r'moved from.* outage of ([0-9.]+) (ms|s)', text).groups()
     return float(number) / (1000 if unit == 'ms' else 1)
 
 
@@ -117,9 +117,9 @@ def test_observe_keepalived(use_cluster):
     )
 
     sh('ip', '-n', c.ns('n2'), 'addr', 'add', f'{KEEPALIVED_VIP}/24', 'dev', 'eth0')
-    c.wait('both to be seen', lambda: 'two machines have it' in third.text())
+    c.wait('both to be seen', lambda: 'two owners: ' in third.text())
     sh('ip', '-n', c.ns('n2'), 'addr', 'del', f'{KEEPALIVED_VIP}/24', 'dev', 'eth0')
-    c.wait('one to be seen', lambda: 'one machine has it again' in third.text())
+    c.wait('one to be seen', lambda: 'one owner again' in third.text())
     check((standby.end(), third.end()) == (1, 1), 'the exit status is not 1')
 
     c.wait(

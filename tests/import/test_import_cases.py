@@ -611,7 +611,7 @@ KEEPALIVED = [
     (
         'a definition that uses itself',
         [('a.conf', b'global_defs {\n}\n$A= \\\n$A \\\n$A\n$A')],
-        'use each other more than',
+        'definitions are nested more than',
         [],
     ),
     (
@@ -641,7 +641,7 @@ KEEPALIVED = [
     (
         'another router id',
         [vrrp('a'), (vrrp('b')[0], vrrp('b')[1].replace(b'id 51', b'id 52'))],
-        'but another virtual_router_id',
+        'with a different virtual_router_id',
         [],
     ),
     (

@@ -52,17 +52,17 @@ SCENARIOS = [
     (
         'an old failure',
         [('a', UP, FAILED), ('b', UP, FAILED)],
-        [('a', 'b', 'a command or a rule moved it', 'move=db')],
+        [('a', 'b', 'moved by a command or a rule', 'move=db')],
     ),
     (
         'moved',
         [('a', UP), ('', UP), ('b', UP)],
-        [('a', 'b', 'a command or a rule moved it', 'move=db')],
+        [('a', 'b', 'moved by a command or a rule', 'move=db')],
     ),
     (
         'stopped',
         [('a', UP), ('', UP, '', 'target_role="Stopped"')],
-        [('a', None, 'it was stopped by command', None)],
+        [('a', None, 'stopped by a command', None)],
     ),
 ]
 
@@ -123,7 +123,7 @@ def test_resource_problems_are_reported():
     followed.poll.said.put((0, crm_mon_output('a', UP, BROKEN)))
     followed.process_events()
     assert found == [['db'], ['db'], ['db'], []]
-    assert list(followed.problems().values()) == ['it cannot run on b: not installed']
+    assert list(followed.problems().values()) == ['cannot run on b: not installed']
 
 
 def test_prediction_texts():
@@ -140,9 +140,9 @@ def test_prediction_texts():
         )
     ]
     assert words == [
-        'it would run on b after 400 ms',
-        'it would run on b after 400 ms plus the time that its services take',
-        'it would stay on a',
-        'it would stop until an administrator acts',
+        'would run on b after 400 ms',
+        'would run on b after 400 ms plus the time that its services take',
+        'would stay on a',
+        'would stay down until an administrator intervenes',
         None,
     ]
