@@ -24,7 +24,7 @@
 #define ABI_HASH_SIZE	17
 
 /*
- * Replaces the running daemon with one of this build by a hot restart; the groups keep running.
+ * Replaces the running daemon with this build by a hot restart, while the groups keep running.
  * `config` is the hash of the configuration file that the new daemon will read. Returns 0 or
  * -errno.
  */

@@ -63,7 +63,8 @@ enum successor_result {
 };
 
 /*
- * Waits for the daemon that succeeds `old`, and returns whether it started hot, cold or not at all.
+ * Waits for a new daemon to replace `old`. The result says whether the new daemon did a hot
+ * restart, started cold, or did not start in time.
  */
 static enum successor_result wait_for_next_daemon(const char *run_directory,
 						  const struct running_daemon_info *old,

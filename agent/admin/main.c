@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Entry point of holdfast-once. holdfastd executes this program in its own place, so the program
- * logs under the name "holdfastd" (see agent/admin/admin.h).
+ * Entry point of holdfast-once. holdfastd replaces itself with this program by exec(), so the
+ * program logs under the name "holdfastd" (see agent/admin/admin.h).
  */
 #include "agent/api/script.h"
 #include "agent/daemon/load_files.h"

@@ -186,8 +186,8 @@ static bool commands_target_same_object(const struct command *a, const struct co
 }
 
 /*
- * Returns the node that runs the command's group. If there is none and the command is a stop,
- * returns an absent node that may still be running the group. Otherwise returns NODE_NONE.
+ * Returns the node that runs the command's group. For a stop command, falls back to an absent node
+ * that may still be running the group. Returns NODE_NONE if there is no such node.
  */
 static uint8_t find_node_running_group(const struct daemon_context *ctx, const struct command *c)
 {

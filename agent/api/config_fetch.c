@@ -110,8 +110,9 @@ static void start_config_fetch(struct config_txn *a, ha_time now)
 }
 
 /*
- * A configuration file that was edited after the newest configuration was applied is not
- * overwritten. The status shows that it differs.
+ * Fetches the agreed configuration if it is newer than the local one. If the local file was edited
+ * after that configuration was applied, the file is not overwritten, and the status reports the
+ * difference.
  */
 void config_fetch_if_outdated(struct config_txn *a, ha_time now)
 {

@@ -10,8 +10,8 @@
 #include <string.h>
 
 /*
- * Returns whether the resource should have stopped on `node` but has not. Its configured stop
- * program may be the cause, so changing the resource's configuration must remain possible.
+ * Returns whether the resource should have stopped on `node` but has not. The configuration of such
+ * a resource must remain changeable, because a wrong stop command may be the cause.
  */
 static bool is_resource_stop_stuck(const struct daemon_context *ctx, uint16_t resource,
 				   uint8_t node)

@@ -192,9 +192,9 @@ void config_txn_discard(struct config_txn *a)
 }
 
 /*
- * Marks the pending configuration as abandoned because its client has disconnected, possibly while
- * the cluster was agreeing on it. The configuration is kept, but no new agreement on it may begin
- * (C7).
+ * Marks the pending configuration as abandoned because its client has disconnected. The
+ * configuration is kept, since a commit may already be in progress, but no new commit of it may
+ * begin (C7).
  */
 static void abandon_pending_config(struct config_txn *a)
 {
@@ -396,8 +396,8 @@ int config_txn_set_pending(struct config_txn *a, const char *text, struct config
 		return r;
 	if (was_ready)
 		/*
-		 * Withdraw the earlier report. The new configuration is ready only once it is on
-		 * disk.
+		 * Tell the core that no configuration is ready. The new configuration is reported
+		 * as ready once it is on disk.
 		 */
 		post_no_config_ready(a->ctx);
 	a->state = CONFIG_TXN_SAVING;
@@ -572,9 +572,9 @@ static void on_removal_config_written(void *userdata, bool ok, const char *errms
 }
 
 /*
- * Makes this node exit once the cluster has agreed on its removal; until then, the node can be
- * started again. The daemon writes the configuration that excludes the node and restarts. The next
- * process logs the removal and exits (J8).
+ * Makes this node exit once the cluster has agreed on its removal (J8). Until that agreement, the
+ * node can still be started again. The daemon writes the new configuration, which excludes this
+ * node, and restarts itself. The restarted daemon logs the removal and exits.
  */
 static void finish_own_removal(struct config_txn *a, ha_time now)
 {
@@ -1134,8 +1134,8 @@ static void on_upload_validated(void *userdata, bool ok, const char *problems, s
 }
 
 /*
- * Has holdfast-work validate the uploaded text. The daemon itself parses the text only after that
- * has found no error. Returns 0 or -errno.
+ * Sends the uploaded text to holdfast-work for validation. The daemon parses the text itself only
+ * after the validation has passed. Returns 0 or -errno.
  */
 static int start_upload_validation(struct api *api, struct varlink_call *call, const char *base)
 {
@@ -1253,9 +1253,9 @@ static bool all_members_can_apply(const struct api *api, struct varlink_call *ca
 }
 
 /*
- * Returns whether the arbiter may be changed now. An unreachable node that is still alive keeps
- * using the old arbiter, so this node must not switch to another one (C8). In that case, rejects
- * the call and returns false.
+ * Returns whether the arbiter may be changed now, and rejects the call if not. The change is unsafe
+ * while an unreachable node may still be alive, because that node would keep using the old arbiter
+ * (C8).
  */
 static bool may_change_arbiter(const struct api *api, struct varlink_call *call)
 {

@@ -66,7 +66,7 @@ struct config_txn {
 	bool pending_hot_restart; /* the change requires a hot restart (J7) */
 	bool pending_removes_us;  /* the change removes this node (J8) */
 	unsigned int n_saving;	  /* save jobs in progress */
-	bool abandoned;		  /* the client has disconnected, so no new agreement may begin */
+	bool abandoned;		  /* the client has disconnected, so no new commit may begin */
 	ha_time pending_until;
 	config_txn_done_fn on_saved;
 	void *on_saved_userdata;

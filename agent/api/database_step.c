@@ -15,7 +15,10 @@
 
 #define OUTPUT_MAX (48 * 1024)
 
-/* The server's user controls the output, so its size is limited and it is only passed on. */
+/*
+ * Handles the exit of holdfast-postgres. The output is untrusted, because the database server's
+ * user can control it. The daemon therefore limits its size, and only forwards it to the client.
+ */
 static void on_step_exit(uint32_t job, const struct proc_result *end, void *userdata)
 {
 	struct api *api = userdata;
@@ -70,7 +73,10 @@ static json_t *peers_to_json(const struct daemon_context *ctx, const json_t *nam
 	return peers;
 }
 
-/* Adds what the configuration says about this node and, if it exists already, the database. */
+/*
+ * Adds this node's settings to the step's input. If the database is already configured, adds the
+ * database's settings too.
+ */
 static int complete_input(const struct daemon_context *ctx, const json_t *parameters, json_t *input)
 {
 	const struct config *config = ctx->config;

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Fault injection for `holdfast drill`: stopping a node, or forcing a monitor to fail. A fault ends
- * with the connection that requested it, so a killed client leaves nothing behind. A node can only
- * stop itself in this way, because it can undo that even when it is isolated.
+ * Fault injection for `holdfast drill`: stopping a node, or forcing a monitor to fail. A fault is
+ * undone when the connection that requested it closes, so a killed client leaves nothing behind.
+ * Only the local node can be stopped, because the stop of a remote node could not be undone during
+ * a network partition.
  */
 #include "agent/api/internal.h"
 

@@ -40,9 +40,9 @@ void manager_dispatch(struct manager *manager, ha_time now);
 void manager_submit_request(struct manager *manager, struct varlink_call *call,
 			    const struct manager_request *request, json_t *parameters);
 /*
- * Like manager_submit_request(), but the manager only validates the call. It either rejects the
- * call or passes it back to `on_checked`, together with a message that holds the result. A command
- * proceeds even if the manager does not respond; the message is then NULL. The caller keeps
+ * Like manager_submit_request(), but the manager only validates the call. The manager either
+ * rejects the call, or returns a result message that is passed to `on_checked`. A command proceeds
+ * even if the manager does not respond, in which case the message is NULL. The caller keeps
  * ownership of `parameters`.
  */
 typedef void manager_validated_fn(struct api *api, struct varlink_call *call, json_t *parameters,
@@ -75,8 +75,9 @@ void status_shm_close(struct api *api);
  */
 void status_shm_write(struct api *api, bool changing);
 /*
- * Like status_shm_write(), but also allows the manager to answer status queries from the snapshot
- * without asking the daemon, for one second or until status_shm_invalidate() is called.
+ * Like status_shm_write(), but also marks the snapshot as valid, so that the manager can answer
+ * status queries without asking the daemon. The snapshot stays valid for one second, or until
+ * status_shm_invalidate() is called.
  */
 void status_shm_refresh(struct api *api, bool changing);
 bool status_shm_is_core_locked(const struct status_shm *shm);
@@ -159,8 +160,8 @@ bool site_role_on_demote_reply(struct api *api, const struct site_config *site,
 void site_role_run_timers(struct api *api, ha_time now);
 bool site_role_drop_call(struct api *api, const struct varlink_call *call);
 /*
- * Forwards a promote command to the other site if the core has found that only that site can
- * execute it. Returns false if the command was not forwarded.
+ * Forwards a promote command to the other site if the core has determined that the command must be
+ * executed there. Returns false if the command was not forwarded.
  */
 bool site_role_forward_promotion(struct api *api, struct varlink_call *call,
 				 const struct command *command);
@@ -186,8 +187,8 @@ struct pair_term pair_newest_remote_term(struct api *api, const struct pair_conf
 enum pair_state pair_get_state(struct api *api, const struct pair_config *pair);
 /*
  * Whether both sites have written to a volume independently (split brain). A replica that is in use
- * may be written at any time, so a split brain is only possible, not certain, until the replicas
- * have been compared or the volume has been stopped.
+ * may or may not have been written to. The split brain is therefore reported as possible until the
+ * replicas have been compared or the volume has been stopped.
  */
 enum pair_split { PAIR_SPLIT_NONE, PAIR_SPLIT_POSSIBLE, PAIR_SPLIT_CERTAIN };
 enum pair_split pair_detect_split(const struct pair_runtime *live,
@@ -211,9 +212,9 @@ void pair_write_status(struct api *api, uint32_t id, struct shm_pair *to);
 bool pair_parse_remote(const json_t *msg, struct pair_report *ret);
 void pair_parse_remote_list(struct remote_site_state *site_state, const json_t *list, ha_time now);
 /*
- * Returns the list that is sent to any node of `site`: the site replications with that site, and
- * the unused pairing keys. The caller owns the result. Returns NULL if this node has no quorum,
- * because the list could be stale.
+ * Builds the JSON list that this node sends to `site`. The list holds the site replications with
+ * that site and the unused pairing keys. The caller owns the result. Returns NULL if this node has
+ * no quorum, because the list could be stale.
  */
 json_t *pair_list_to_json(const struct api *api, const struct site_config *site);
 /*
@@ -228,9 +229,9 @@ void pair_handle_peer_talk(struct api *api, struct varlink_call *call, uint32_t 
  */
 void pair_reconcile_with_remote(struct api *api, ha_time now);
 /*
- * Makes this site (if `here` is true) or the other site the replication source of the volume,
- * because the volume's group runs only at the active site (docs/design/sites.md, Z10). Requests a
- * switchover, or takes the volume over if the other site is unreachable.
+ * Moves the replication source of the volume to this site if `here` is true, and otherwise to the
+ * other site. This is used for groups that run only at the active site (docs/design/sites.md, Z10).
+ * Requests a switchover, or takes the volume over if the other site is unreachable.
  */
 void pair_move_source(struct api *api, const struct volume_config *volume, bool here);
 
@@ -249,7 +250,10 @@ void pair_update_all(struct api *api, ha_time now);
 /* ---- agent/api/database_step.c ---- */
 
 void method_database_step(struct varlink_call *call, json_t *parameters, void *userdata);
-/* Detaches a disconnected client; the step continues. Returns true if the call was a step. */
+/*
+ * Detaches a call whose client has disconnected, without interrupting its step. Returns true if the
+ * call was a pending DatabaseStep call.
+ */
 bool database_step_drop_call(struct api *api, const struct varlink_call *call);
 
 /* ---- agent/api/fence_methods.c, agent/api/ocf_methods.c, agent/api/config_txn.c ---- */

@@ -31,11 +31,12 @@
 /* minimum interval between two events that report the manager's exit */
 #define EXIT_LOG_INTERVAL_US (60 * USEC_PER_SEC)
 #define ATTEMPTS_MAX	     6
-#define CLIENT_JOBS_MAX	     32 /* limited, because jobs outlive their clients */
+/* the maximum number of client jobs, which needs a limit because jobs outlive their clients */
+#define CLIENT_JOBS_MAX 32
 
 /*
- * For each queue: how many requests run concurrently, and how long a request's process may stay
- * silent. 0 means no limit.
+ * The limits of each queue: the number of concurrent requests, and the longest time between two
+ * messages from a request's process. 0 means no limit.
  */
 static const struct {
 	unsigned int concurrency;
@@ -57,8 +58,9 @@ struct queued_request {
 	struct manager *manager;
 	struct varlink_call *call; /* NULL: no client waits for a reply */
 	bool is_job;		   /* the request continues if its client disconnects */
-	bool abandoned; /* the client has disconnected; kept only to detect a hung manager */
-	bool queued;	/* the request is waiting in `queue` */
+	/* The client has disconnected. The request is kept only to detect a hung manager. */
+	bool abandoned;
+	bool queued; /* the request is waiting in `queue` */
 	uint8_t first_queue, tries;
 	manager_validated_fn *on_checked; /* NULL: the manager replies to the client itself */
 	bool unchecked; /* the request proceeds without validation in the next iteration */
@@ -66,10 +68,11 @@ struct queued_request {
 	/* The request's process. */
 	int control_fd; /* -1: no process */
 	sd_event_source *source;
-	bool accepted;	  /* the process has sent a message */
-	pid_t pid;	  /* known once `accepted` is set */
-	bool has_effects; /* the process may have changed state or replied, so no retry */
-	bool replying;	  /* the client may have received part of the reply */
+	bool accepted; /* the process has sent a message */
+	pid_t pid;     /* known once `accepted` is set */
+	/* The process may have changed state or replied, so the request must not be retried. */
+	bool has_effects;
+	bool replying; /* the client may have received part of the reply */
 	bool overdue;
 	ha_time sent_at, due; /* `due` is the deadline for the process's next message */
 	uint64_t job;
@@ -80,7 +83,7 @@ struct manager {
 	struct api *api;
 	struct supervised_helper process;
 	char program[PATH_MAX], *argv[2];
-	int program_fd; /* the executable as it was when this daemon started */
+	int program_fd; /* the manager's executable, opened when this daemon started */
 	bool ready;	/* the manager has reported that it is running */
 	bool hangs;	/* the manager hangs or keeps failing, and is being terminated */
 	uint64_t accept_timeout_us;
@@ -178,7 +181,10 @@ static void retry_request(struct queued_request *a)
 		fail_request(a);
 		return;
 	}
-	/* restart the manager, because its child processes may inherit the fault from it */
+	/*
+	 * The request has failed repeatedly. Restart the manager, in case its children inherit the
+	 * fault from the main process.
+	 */
 	if (a->tries == 2 && a->manager->ready)
 		restart_hung_manager(a->manager);
 	close_control_socket(a);
@@ -391,7 +397,10 @@ static void schedule_queued_requests(struct manager *m)
 			working[a->queue] += try_start_request(a);
 }
 
-/* Kills the request's process. If it has none yet, the manager itself hangs and is restarted. */
+/*
+ * Kills the process of a request that has timed out. If no process has started yet, the manager's
+ * main process is hung, and is restarted instead.
+ */
 static void kill_unresponsive_process(struct queued_request *a, ha_time now)
 {
 	struct manager *m = a->manager;

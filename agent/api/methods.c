@@ -220,7 +220,8 @@ static void log_modifying_call(const struct varlink_call *call, const char *meth
 
 	name = name ? name + 1 : method;
 	if (strncmp(name, "Ocf", 3) == 0)
-		return; /* holdfast-ocf calls these methods every second. */
+		/* Do not log these methods, because holdfast-ocf calls them every second. */
+		return;
 	if (origin)
 		log_info("command %s by user %u on node %s", name,
 			 (unsigned int)varlink_call_uid(call), origin);
@@ -279,8 +280,9 @@ int api_start(struct api *api)
 }
 
 /*
- * Returns how often the manager should poll jobs and volumes and update the line for `systemctl
- * status` (agent/manager/job_progress.c), or 0 if there is no need.
+ * Returns the interval of the manager's periodic cycle, or 0 if no cycle is needed. The cycle polls
+ * jobs and volumes, and updates the status line for `systemctl status`
+ * (agent/manager/job_progress.c).
  */
 static uint64_t manager_cycle_interval_us(const struct api *api)
 {

@@ -112,8 +112,8 @@ void api_stop(struct api *api);
 void status_shm_lock_core(struct status_shm *shm, ha_time now);
 void status_shm_unlock_core(struct status_shm *shm, ha_time next_turn_at);
 /*
- * Invalidates the snapshot, because state may change without an event. The next status request
- * refreshes it.
+ * Invalidates the snapshot, so that the next status request refreshes it. This is needed for state
+ * changes that log no event.
  */
 void status_shm_invalidate(struct status_shm *shm);
 /*
@@ -133,8 +133,8 @@ void command_on_core_result(struct api *api, uint64_t token, uint8_t code,
 			    const struct request_id *id);
 void fault_inject_on_core_result(struct api *api, uint64_t token, uint8_t code);
 /*
- * Returns true if this node is stopped only by a fault injection. The next daemon then rejoins the
- * cluster.
+ * Returns true if an injected fault is the only reason why this node is stopped. Such a stop does
+ * not persist: after a restart, the daemon rejoins the cluster.
  */
 bool fault_inject_has_stopped_node(const struct api *api);
 /*
@@ -143,7 +143,10 @@ bool fault_inject_has_stopped_node(const struct api *api);
  */
 void api_run_pending_work(struct api *api, ha_time now);
 ha_time api_deadline(const struct api *api);
-/* Returns true if a local client still waits to learn that the new configuration was agreed on. */
+/*
+ * Returns true if a local client is still waiting for the reply that the cluster has agreed on the
+ * new configuration.
+ */
 bool config_txn_has_waiting_client(const struct api *api);
 /*
  * Discards state that refers to objects by index. Call this before a new configuration becomes

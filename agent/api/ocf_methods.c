@@ -147,10 +147,9 @@ void ocf_exchange_free_all(struct api *api)
 }
 
 /*
- * Returns an upper bound for the epoch of any view that a node outside the current view has
- * installed, or JSON null if no bound is known (G72). The bound is read from the quorum disk:
- * before a node holds the disk lock, it writes the lock to the disk together with an epoch limit
- * (B12).
+ * Returns an upper bound for the epochs that nodes outside the current view have installed, or JSON
+ * null if no bound is known (G72). The bound comes from the quorum disk, where each node records an
+ * epoch limit before it takes the disk lock (B12).
  */
 static json_t *find_absent_nodes_epoch(const struct daemon_context *ctx)
 {

@@ -40,7 +40,10 @@ struct fault_injection {
 
 #define UPLOAD_ID_MAX 64
 
-/* A configuration text that is being uploaded. There is only one; a later upload replaces it. */
+/*
+ * A configuration text that is being uploaded. Only one upload can be in progress, so a new upload
+ * replaces the previous one.
+ */
 struct config_upload {
 	char id[UPLOAD_ID_MAX + 1];
 	char *text;
@@ -78,7 +81,10 @@ struct pair_runtime {
 	uint32_t id;		   /* ID of the local volume; 0: the slot is free */
 	char uuid[SITE_UUID_SIZE]; /* identifies the site replication */
 	uint8_t state;		   /* enum pair_state, from the newest event */
-	/* wall-clock times of the last state change and of the last moment in sync */
+	/*
+	 * wall-clock times at which the state last changed, and at which the replicas were last in
+	 * sync
+	 */
 	uint64_t since_us, complete_us;
 	bool consistent;   /* the local data is consistent, or can be made so */
 	bool startup_done; /* the start-up wait for the other site is over (Y5) */
@@ -114,7 +120,7 @@ struct site_pairing {
 
 /* ---- agent/site/role_methods.c ---- */
 
-/* A pending call to promote this site, for which the other site is asked to demote itself. */
+/* A pending call to promote this site, which waits for the other site to demote itself. */
 struct remote_demotion {
 	struct varlink_call *call; /* the waiting call; NULL if there is none */
 	bool wait, accepts_loss;

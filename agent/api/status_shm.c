@@ -17,8 +17,8 @@
 /* minimum interval between requests for statistics from the monitor process */
 #define MONITOR_STATS_INTERVAL_US (100 * USEC_PER_MSEC)
 /*
- * minimum refresh interval, multiplied by the number of peer links, because link statistics are
- * slow to collect
+ * Link statistics are slow to collect. They are refreshed at most once per this time multiplied by
+ * the number of peer links.
  */
 #define LINK_STATS_INTERVAL_US USEC_PER_MSEC
 
@@ -72,8 +72,8 @@ static void record_monitor_event(struct api *api, const struct event *event, uin
 }
 
 /*
- * Counts moves that were caused by a failure of a node or within the group. Planned moves do not
- * count.
+ * Counts a move of a group as a failover if a node or the group itself has failed. Planned moves
+ * are not counted.
  */
 static void count_failover(struct api *api, const struct event *event)
 {

@@ -75,7 +75,10 @@ bool node_has_same_objects(const struct core *c, unsigned int node);
 bool core_in_maintenance_mode(const struct core *c);
 /* Whether maintenance mode was requested for the group or for one that is colocated with it. */
 bool group_has_maintenance_flag(const struct core *c, uint16_t group);
-/* Whether automatic actions on the group are suspended, for any of the reasons in O1 and O8. */
+/*
+ * Whether automatic actions on the group are suspended, because the cluster, the group or the
+ * group's owner is in maintenance mode (O1, O8).
+ */
 bool group_in_maintenance_mode(const struct core *c, uint16_t group);
 /* Whether `node` owns a group that is in maintenance mode. */
 bool node_owns_group_in_maintenance(const struct core *c, unsigned int node);
@@ -146,8 +149,8 @@ bool records_peer_is_complete(struct core *c, unsigned int node);
 enum durability { DURABLE_NOT_YET, DURABLE_EVERYWHERE, DURABLE_FAILED };
 enum durability records_durability(const struct core *c);
 /*
- * Returns whether the desired-state records are on the disks of so many members that every later
- * view will know them (docs/design/volumes.md, U4a).
+ * Returns whether enough members have written the desired-state records to disk that every later
+ * view will know these records (docs/design/volumes.md, U4a).
  */
 bool records_survive_view_change(const struct core *c);
 

@@ -28,8 +28,8 @@ static bool has_same_config(const struct core_config *a, const struct core_confi
 }
 
 /*
- * Returns whether the state file holds everything that this core believes it has written, and
- * nothing from another incarnation of the daemon.
+ * Returns whether the state file contains all state that this core has recorded as written, and has
+ * not been overwritten by another incarnation of the daemon.
  */
 static bool durable_state_matches(const struct core *c, const struct durable_state *durable)
 {
@@ -40,10 +40,10 @@ static bool durable_state_matches(const struct core *c, const struct durable_sta
 }
 
 /*
- * Returns whether the node's mode allows a new daemon to resume this core. It does not if the
- * operating system or a final recovery action told the daemon to stop, because the new daemon must
- * then join afresh. A stop that the cluster requested is resumed, even if the daemon was killed
- * during it (O2).
+ * Returns whether the node's mode allows a new daemon to resume this core. If the operating system
+ * or a final recovery action stopped the old daemon, the new daemon must rejoin the cluster from
+ * scratch instead. If the cluster requested the stop, the new daemon continues that stop, even if
+ * the old daemon was killed partway through (O2).
  */
 static bool is_resumable_mode(const struct core *c)
 {

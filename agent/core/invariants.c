@@ -58,8 +58,8 @@ void core_assert_invariants(const struct core *c)
 	assert(c->now.us % 8 || local_hb(c)->desired_digest == records_desired_digest(c));
 	assert(c->desired.cluster.version.epoch <= c->membership.highest_epoch);
 	/*
-	 * This node never grants a lease that is longer than the time that it would wait for old
-	 * grants after a restart (P4, R5).
+	 * After a restart, this node waits for its earlier grants to expire. It must never grant a
+	 * lease that is longer than that wait (P4, R5).
 	 */
 	assert(local_hb(c)->lease_us <= c->lease.longest_us);
 	assert(!c->node.incarnation_stored || local_hb(c)->lease_us <= c->persist.lease_max_us);

@@ -27,8 +27,8 @@ bool connectivity_lacks_lease(const struct core *c, unsigned int node);
 uint8_t connectivity_placement_bits(const struct heartbeat_header *header,
 				    struct connectivity report);
 /*
- * Returns the round-trip time to `node` if, for a whole heartbeat timeout, it has been too long for
- * the lease phase `phase`. Otherwise returns 0.
+ * Returns the round-trip time to `node` if it has exceeded the limit for the lease phase `phase`
+ * throughout a whole heartbeat timeout. Otherwise returns 0.
  */
 uint64_t connectivity_excess_rtt_us(const struct core *c, unsigned int node,
 				    enum lease_phase phase);
@@ -66,7 +66,7 @@ void member_change_try_complete(struct core *c, bool others_off);
 
 /* ---- agent/core/membership/timeout_ratio.c: the timeout multiplier and the timeouts in force
  * ---- */
-/* Returns the silence after which `node` counts as failed (R4). */
+/* Returns how long `node` may be silent before it is considered failed (R4). */
 uint64_t timeout_for_peer_us(const struct core *c, unsigned int node);
 /*
  * These return how much longer `node` may stay silent before its timeout expires: the first for all
@@ -105,8 +105,8 @@ uint64_t offload_max_heartbeat_gap_us(const struct core *c);
  */
 uint64_t offload_max_probe_gap_us(const struct core *c);
 /*
- * Updates the heartbeat offload for the elapsed time, and returns how much of that time counts as
- * silence of the peers (D3).
+ * Advances the timers of the heartbeat offload. Returns the part of the elapsed time that counts
+ * towards the peers' heartbeat timeouts (D3).
  */
 uint64_t offload_advance_time(struct core *c, const struct core_event *event, uint64_t elapsed_us);
 /* Whether `node` must be probed at every opportunity. */
@@ -163,8 +163,8 @@ ha_time node_mode_next_deadline(const struct core *c);
 
 /* ---- agent/core/membership/state_loss.c: loss of the state directory ---- */
 /*
- * Checks whether an authenticated heartbeat refers to an incarnation of this node that it does not
- * remember (P6).
+ * Detects that this node has lost its state: checks whether an authenticated heartbeat refers to an
+ * incarnation of this node of which there is no local record (P6).
  */
 void state_loss_check_heartbeat(struct core *c, const struct heartbeat_header *h);
 /* Whether the heartbeat comes from a node that has lost its state and does not know it yet. */
@@ -178,25 +178,31 @@ void state_loss_record_sent_stamp(struct core *c, ha_time stamp);
  */
 void state_loss_on_unknown_slot(struct core *c, const struct qdisk_heartbeat *slot);
 /*
- * Returns the time until which this node proposes no view unless it has read the quorum disk, or
- * HA_TIME_ZERO if it does not wait (B9).
+ * This node delays proposing a view until it has read the quorum disk (B9). Returns the deadline of
+ * that wait, or HA_TIME_ZERO if the node is not waiting.
  */
 ha_time state_loss_qdisk_wait_until(const struct core *c);
-/* Returns those among this node and its reachable peers that report a loss of state (P7). */
+/*
+ * Returns the nodes that report a loss of state, considering only this node and its reachable peers
+ * (P7).
+ */
 node_mask state_loss_affected_nodes(const struct core *c);
 /*
  * Returns whether this node has recovered its lost records: every member of the view reports the
  * same records as this node has on disk. The members together know all records.
  */
 bool state_loss_has_caught_up(const struct core *c);
-/* Whether `members` together know every request that was ever accepted. */
+/*
+ * Whether `members` may form a view despite any state loss. They may if every request that the
+ * cluster has accepted is known to at least one of them.
+ */
 bool state_loss_allows_view(const struct core *c, node_mask members);
 
 /* ---- agent/core/membership/view.c: the membership protocol ---- */
 void view_run_membership_protocol(struct core *c);
 /*
- * Whether all nodes of the proposed view propose exactly that view, and know this of each other
- * (V2).
+ * Whether all nodes of the proposed view propose that same view, and each of them has seen the
+ * proposals of the others (V2).
  */
 bool view_is_agreed_by_all(const struct core *c);
 ha_time view_next_deadline(const struct core *c);

@@ -26,8 +26,8 @@ bool node_is_leaving(const struct core *c, unsigned int node)
 }
 
 /*
- * Returns whether `node` holds the reboot lock. It does from the request to leave until it is back
- * online (O6).
+ * Returns whether `node` holds the reboot lock. A node holds the lock from its request to leave
+ * until it is back online (O6).
  */
 bool node_has_reboot_lock(const struct core *c, unsigned int node)
 {
@@ -91,9 +91,9 @@ enum resource_state core_get_resource_state(const struct core *c, uint16_t resou
 }
 
 /*
- * Returns how long a granter must wait, from the receipt of the heartbeat that it answered with a
- * grant of `lease_us`, until that grant has certainly expired. The wait includes clock drift and
- * `lease_margin` (L4).
+ * Returns how long the granting node must wait until a grant of `lease_us` has certainly expired.
+ * The wait starts at the receipt of the heartbeat that the grant answers, and includes clock drift
+ * and `lease_margin` (L4).
  */
 uint64_t lease_expiry_wait_us(const struct core *c, uint64_t lease_us)
 {
@@ -115,7 +115,7 @@ bool node_local_groups_offline(const struct core *c)
 	return true;
 }
 
-/* Whether this node serves nothing, and cannot begin to before it joins another view (Q5). */
+/* Whether this node runs no resources and cannot start any until it joins another view (Q5). */
 bool node_local_holds_nothing(const struct core *c)
 {
 	for (uint16_t i = 0; i < c->cfg.n_resources; i++)

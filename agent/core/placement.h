@@ -17,7 +17,10 @@ bool exclusion_forbids_node(const struct core *c, uint16_t group, unsigned int n
 bool exclusion_discourages_node(const struct core *c, uint16_t group, unsigned int node);
 bool placement_group_lists_node(const struct core *c, uint16_t group, unsigned int node);
 bool placement_is_eligible(const struct core *c, uint16_t group, unsigned int node);
-/* Whether the group follows a database's standby, and belongs on a node other than `node` (U34). */
+/*
+ * Whether the group must run next to a database's standby, and therefore on a node other than
+ * `node` (U34).
+ */
 bool placement_lacks_standby(const struct core *c, uint16_t group, unsigned int node);
 /* Whether one of `nodes` is eligible for the group and meets its prerequisites. */
 bool placement_any_eligible(const struct core *c, uint16_t group, node_mask nodes);
@@ -160,11 +163,17 @@ void scheduler_place_groups(struct core *c);
 bool switchover_group_has_replicas(const struct core *c, uint16_t group);
 /* Returns the members, other than the owner, on which all replicas of the group are in sync. */
 node_mask switchover_in_sync_standbys(const struct core *c, uint16_t group);
-/* Returns the nodes without any one of which a database in strict mode would stop committing. */
+/*
+ * Returns the nodes that a database in strict mode depends on. Losing any one of these nodes would
+ * block commits.
+ */
 node_mask switchover_needed_for_commits(const struct core *c, uint16_t group);
 /* Returns whether a planned action may move the group to at least one of `targets`. */
 enum switchover_state switchover_check(const struct core *c, uint16_t group, node_mask targets);
-/* Returns the worst result for the assigned groups that would move together with `group` (G21). */
+/*
+ * Runs the switchover check for each assigned group that would move together with `group`, and
+ * returns the worst result (G21).
+ */
 enum switchover_state switchover_check_colocated(const struct core *c, uint16_t group,
 						 node_mask targets);
 

@@ -183,8 +183,8 @@ void core_get_peer_info(const struct core *c, uint8_t node, ha_time now, struct 
 		.quarantines_us = p->reachable && node_mask_has(h->quarantined, c->self),
 		.config_differs = p->verified && p->config_differs,
 		/*
-		 * A peer that sleeps under heartbeat offload counts as granting, because its kernel
-		 * grants as soon as it is probed.
+		 * A peer that sleeps under heartbeat offload is shown as granting our lease,
+		 * because the peer's kernel answers any probe with a grant.
 		 */
 		.grants_us = ha_time_before(now, p->lease_until) ||
 			     (core_is_offload_idle(c) && offload_peer_may_be_idle(c, node)),
@@ -299,8 +299,8 @@ static void fill_block_reason(const struct core *c, uint16_t group, struct core_
 }
 
 /*
- * Reports the group as blocked if its start or stop has to wait until a member's unresponsive
- * daemon runs again or counts as failed (K11).
+ * Reports the group as blocked if its start or stop is waiting for a member with an unresponsive
+ * daemon. The wait ends when that daemon resumes or is declared failed (K11).
  */
 static void report_wait_for_unresponsive_node(const struct core *c,
 					      const struct group_desired *record,

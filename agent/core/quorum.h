@@ -42,7 +42,10 @@ bool arbiter_ignores_probe_replies(const struct core *c);
 uint64_t qdisk_lock_duration_us(const struct core *c);
 /* Returns the time between two I/O cycles on the quorum disk. */
 uint64_t qdisk_cycle_interval_us(const struct core *c);
-/* Returns whether this node holds the quorum disk lock against all nodes in `outside` (B5). */
+/*
+ * Returns whether this node holds the quorum disk lock, and the lock excludes all nodes in
+ * `outside` (B5).
+ */
 bool qdisk_lock_is_held(const struct core *c, node_mask outside);
 /*
  * Like qdisk_lock_is_held(), but also requires that more than half of the lock's duration is left
@@ -75,13 +78,13 @@ bool votes_fencing_decides_split(const struct core *c);
 /* Whether `mask` has exactly half of the votes, and fencing decides such a split (X8). */
 bool votes_is_fencing_split(const struct core *c, node_mask mask);
 /*
- * Whether `mask` has exactly half of the votes, and fencing or the quorum disk can make that enough
- * (B10).
+ * Whether `mask` has exactly half of the votes, and fencing or the quorum disk is available to
+ * break the tie (B10).
  */
 bool votes_is_decidable_half(const struct core *c, node_mask mask);
 /*
- * Returns whether `mask` has exactly half of the votes and this node holds the quorum disk lock
- * against all other nodes. Such a half is enough for a lease.
+ * Returns whether `mask` has exactly half of the votes, and this node holds a quorum disk lock that
+ * excludes all other nodes. Grants from such a set of nodes are sufficient for a lease.
  */
 bool votes_is_half_with_disk_lock(const struct core *c, node_mask mask);
 /*
@@ -116,7 +119,10 @@ bool down_all_confirmed(const struct core *c, node_mask nodes);
 bool down_all_confirmed_stopped(const struct core *c, node_mask nodes);
 
 /* ---- agent/core/quorum/even_split.c: even splits ---- */
-/* Whether `mask` has half of the votes, and that is enough for this node's lease (L9). */
+/*
+ * Whether `mask` has exactly half of the votes, and grants from these nodes are sufficient to keep
+ * this node's lease (L9).
+ */
 bool split_half_sustains_lease(const struct core *c, node_mask mask);
 void split_discount_down_voters(struct core *c);
 void split_restore_votes(struct core *c, node_mask members);
@@ -156,8 +162,8 @@ void lease_apply_heartbeat_grant(struct core *c, uint8_t node,
 				 const struct heartbeat_header *header);
 void lease_check_for_exclusion(struct core *c, uint8_t node, const struct heartbeat_header *header);
 /*
- * Returns whether the record version `theirs` from `node` is newer than `ours`. If so, also takes
- * note of its epoch, which ends this node's lease if the node never promised that epoch (N1, L6).
+ * Returns whether the record version `theirs`, received from `node`, is newer than `ours`. A newer
+ * version from an epoch that this node never promised also ends this node's lease (N1, L6).
  */
 bool lease_check_newer_record(struct core *c, uint8_t node, const struct record_version *theirs,
 			      const struct record_version *ours);
@@ -178,7 +184,10 @@ bool lease_is_granted_to(const struct core *c, unsigned int node);
  * votes, and otherwise 0.
  */
 node_mask split_find_local_half(const struct core *c);
-/* Whether one of `nodes` could run a group that should be online, or no group should be. */
+/*
+ * Whether one of `nodes` could run a group that should be online. Also true if no group should be
+ * online.
+ */
 bool split_half_can_serve(const struct core *c, node_mask nodes);
 /* Like split_half_can_serve(), but counts only those of `nodes` that write to the quorum disk. */
 bool split_writers_can_serve(const struct core *c, node_mask nodes);
@@ -205,8 +214,8 @@ ha_time split_next_deadline(const struct core *c);
 void qdisk_on_peer_slot(struct core *c, unsigned int n, const struct qdisk_heartbeat *slot);
 void qdisk_evaluate_peer_slots(struct core *c);
 /*
- * Returns the time from which the quorum disk lock that node `n` has recorded in its slot no longer
- * prevents this node's claim (B6, step 1).
+ * Returns when the quorum disk lock recorded in the slot of node `n` expires, after which it no
+ * longer blocks a claim by this node (B6, step 1).
  */
 ha_time qdisk_peer_lock_expiry(const struct core *c, unsigned int n);
 /*

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Applies a new configuration to a running core (C4). All state is carried over by name, and the
- * state of objects that no longer exist is dropped. Indexes change, so a peer's records count again
- * only when that peer has the new objects too (C3).
+ * Applies a new configuration to a running core (C4). The state of each object is carried over by
+ * name, and the state of deleted objects is dropped. Because object indexes change, a peer's
+ * records are ignored until that peer has applied the new configuration too (C3).
  */
 #include "agent/core/state.h"
 
@@ -37,7 +37,10 @@ static bool has_same_membership(const struct core_config *a, const struct core_c
 	return true;
 }
 
-/* Returns the index of the resource with this name in the group with this name, or UINT16_MAX. */
+/*
+ * Looks up a resource by its name and its group's name. Returns the resource's index, or
+ * UINT16_MAX.
+ */
 static uint16_t find_resource_by_name(const struct core_config *cfg, const char *name,
 				      const char *group)
 {
@@ -182,8 +185,8 @@ static void migrate_replica_state(const struct core *old, struct core *c, uint16
 }
 
 /*
- * Carries the state of the volumes over to their new indexes. Because of these indexes, all
- * instructions to the volume helper are sent again.
+ * Moves the state of the volumes to their new indexes. Instructions to the volume helper refer to
+ * volumes by index, so all instructions are sent again.
  */
 static void migrate_volume_state(const struct core *old, struct core *c,
 				 const struct index_map *map)

@@ -90,16 +90,28 @@ bool replica_prepare_promotion(struct core *c, uint16_t index);
 void replica_set_promotion_flags(const struct core *c, uint16_t index, struct core_action *start);
 
 /* ---- agent/core/replica/database.c: the WAL positions of a database's replicas ---- */
-/* Stores `record` if it is `newer`, and in any case keeps the higher acknowledged position. */
+/*
+ * Stores the peer's `record` if `newer` is true. In either case, keeps the higher of the two
+ * acknowledged WAL positions.
+ */
 void database_merge_record(struct core *c, unsigned int volume, const struct volume_desired *record,
 			   bool newer);
-/* Has the state file written if an acknowledged position has advanced, at most once a second. */
+/*
+ * Schedules a write of the state file if an acknowledged WAL position has advanced. Such writes
+ * happen at most once a second.
+ */
 void database_store_positions(struct core *c);
-/* Returns whether the positions known so far forbid a promotion of `node`. False for a volume. */
+/*
+ * Returns whether the WAL positions known so far rule out promoting the replica on `node`. Always
+ * false for a DRBD volume.
+ */
 bool database_rules_out_node(const struct core *c, unsigned int volume, unsigned int node);
 /* Returns whether the local replica is known to have every acknowledged commit (U29). */
 bool database_may_promote(struct core *c, unsigned int volume);
-/* Returns the bit of the node from which the local replica may stream, or 0 (U28). */
+/*
+ * Returns a mask with the one node from which the local replica may stream WAL, or 0 if there is
+ * none (U28).
+ */
 node_mask database_primary_to_follow(const struct core *c, unsigned int volume);
 /* Publishes the state of the local replica. Returns true if it has changed. */
 bool database_update_local(struct core *c, unsigned int volume);
@@ -107,8 +119,9 @@ bool database_update_local(struct core *c, unsigned int volume);
 node_mask database_nodes_for_readers(const struct core *c, uint16_t group, node_mask available);
 
 /*
- * Returns whether `holdfast restore` wrote this record. It only says that the volume has been used,
- * and remains possibly stale even when it is stored (BK8). No coordinator writes in epoch 0.
+ * Returns whether `holdfast restore` wrote this record, which is recognizable because no
+ * coordinator uses epoch 0. Such a record only says that the volume has been used. It counts as
+ * possibly stale even after it has been written to disk (BK8).
  */
 static inline bool replicas_record_is_from_backup(const struct volume_desired *record)
 {

@@ -217,8 +217,9 @@ static void enqueue_request(struct core *c, const struct request *r, uint64_t to
 }
 
 /*
- * Whether the request moves a clone whose replication is not verified (G80). That follows from the
- * configuration, so the submitting node decides it, and heartbeats need no force flag for a move.
+ * Whether the request moves a clone whose replication is not verified (G80). The answer depends
+ * only on the configuration, so the submitting node makes this check and need not send the force
+ * flag to the coordinator.
  */
 static bool is_unverified_move(const struct core *c, const struct request *r)
 {
@@ -228,7 +229,10 @@ static bool is_unverified_move(const struct core *c, const struct request *r)
 	       switchover_check_colocated(c, r->group, targets) == SWITCHOVER_UNVERIFIED;
 }
 
-/* An older version would drop every heartbeat with a request or flag that it lacks (O9). */
+/*
+ * Returns whether all nodes support standby requests. An older Holdfast version would drop every
+ * heartbeat that contains an unknown request or flag (O9).
+ */
 static bool all_nodes_know_standby(const struct core *c)
 {
 	unsigned int n;
@@ -346,8 +350,8 @@ static bool requests_conflict(const struct core *c, const struct request *a,
 }
 
 /*
- * Returns whether this request would override another one that is about to be accepted (N4). It is
- * then rejected: only a client that submits it after that acceptance can know what it replaces.
+ * Returns whether this request would override another request that is about to be accepted (N4).
+ * Such a request is rejected, because its client cannot have known about the other request.
  */
 static bool conflicts_with_pending_request(const struct core *c, const struct request *r)
 {
@@ -419,8 +423,8 @@ static void execute_request(struct core *c, const struct request *r)
 
 /*
  * Returns whether the record of a configuration request is on the disk of every member. A member
- * that already runs the new configuration counts, since it stored the record before applying it
- * (C1). Its digests now cover other objects and would never match this node's.
+ * that already runs the new configuration must have stored the record before applying it (C1). Such
+ * a member's digests are not compared, because they cover different objects.
  */
 static bool is_config_request_durable(const struct core *c, const struct request_id *id)
 {
@@ -507,8 +511,8 @@ static const struct request_reply *find_request_reply(const struct core *c, uint
 
 /*
  * Returns whether the coordinator already runs the configuration that `r` requested, which implies
- * that it has accepted the request (J3). This replaces the reply after a membership change, when
- * the coordinator's replies no longer reach a node with the old configuration.
+ * that the request was accepted (J3). This check is needed after a membership change, because the
+ * coordinator's reply no longer reaches a node with the old configuration.
  */
 static bool coordinator_applied_config(const struct core *c, uint8_t coordinator,
 				       const struct request *r)
@@ -708,9 +712,8 @@ static bool group_has_failed_resource(const struct core *c, uint16_t group)
 }
 
 /*
- * Returns the node on which the group runs without failures or, if a move is pending, the target of
- * that move. Returns NODE_NONE if the group does not run in this way, so that a request may still
- * choose where it starts.
+ * If the group runs without failures, returns its node, or the target node if a move is pending.
+ * Otherwise returns NODE_NONE, in which case a request may still choose where the group starts.
  */
 static uint8_t node_of_healthy_group(const struct core *c, uint16_t group)
 {

@@ -100,8 +100,8 @@ uint8_t cluster_set_timeout_ratio(struct core *c, const struct request *r)
 /* ---- the configuration ---- */
 
 /*
- * Returns the members that run this configuration and, if `ready` is set, also those that have
- * staged it.
+ * Returns the members that run this configuration. If `ready` is set, the result also includes the
+ * members that have only staged it.
  */
 static node_mask members_with_config(const struct core *c, uint64_t hash, bool ready)
 {
@@ -146,9 +146,9 @@ uint8_t cluster_commit_config(struct core *c, const struct request *r)
 	    members_with_config(c, r->value, false) == local_hb(c)->installed.members)
 		return REPLY_NOTHING_TO_DO;
 	/*
-	 * Either all members apply a configuration or none does, so each must have validated it
-	 * (C1). Membership changes are made one at a time, because a node could otherwise miss a
-	 * configuration that other nodes use (J4).
+	 * A configuration is applied on all members or on none, so every member must have validated
+	 * it (C1). Only one membership change may be in progress, because a node could otherwise
+	 * skip a configuration that other nodes use (J4).
 	 */
 	if (c->desired.cluster.changes_members ||
 	    (c->reconfig.changes_members && !may_change_membership(c)) ||
@@ -207,8 +207,9 @@ static bool are_absent_voters_down(const struct core *c)
 }
 
 /*
- * Returns whether the record of the membership change is on the disks of all members (J3), or was
- * on all of them before some members were lost (J9).
+ * Returns whether all members have written the record of the membership change to disk (J3). For a
+ * change of `takeover`, or with a quorum disk, the result then stays true even if members are lost
+ * afterwards (J9).
  */
 static bool is_change_durable_everywhere(const struct core *c)
 {
@@ -219,10 +220,10 @@ static bool is_change_durable_everywhere(const struct core *c)
 }
 
 /*
- * Returns whether this node may apply the agreed configuration now. Either all nodes apply it or
- * none does (C1). The record must therefore be on this node's disk, and either its request waits
- * for no other disk or a peer has already applied it. If the coordinator fails, its successor takes
- * the record over.
+ * Returns whether this node may apply the agreed configuration now. A configuration must be applied
+ * on all nodes or on none (C1), so its record must be on this node's disk. In addition, either the
+ * request must no longer be waiting for other members to store the record, or a peer must have
+ * applied the configuration already. If the coordinator fails, its successor inherits the record.
  */
 static bool may_apply_config(const struct core *c)
 {
@@ -316,7 +317,10 @@ static void write_node_record(struct core *c, const struct request *r, uint8_t n
 	records_on_desired_change(c);
 }
 
-/* Returns the enum power_action that follows when the nodes have left. */
+/*
+ * Returns the enum power_action, such as a reboot, that the nodes perform after leaving the cluster
+ * for this kind of request.
+ */
 static uint8_t power_action_for_request(uint8_t kind)
 {
 	if (kind == REQUEST_NODE_SHUTDOWN || kind == REQUEST_CLUSTER_SHUTDOWN)
@@ -326,8 +330,9 @@ static uint8_t power_action_for_request(uint8_t kind)
 }
 
 /*
- * Returns whether a request to leave would change nothing for `node`. The request is not redundant
- * if the node is stopping but its stop has been cancelled, which the node may not know yet.
+ * Returns whether a request to leave would change nothing for `node`. A node can still be stopping
+ * after its stop was cancelled, because it has not learned of the cancellation yet. A new request
+ * is not redundant in that case.
  */
 static bool is_leave_redundant(const struct core *c, uint8_t node, uint8_t power)
 {
@@ -515,7 +520,7 @@ static uint8_t set_record_flag(struct core *c, struct record_version *version, b
 	return REPLY_NONE;
 }
 
-/* Returns whether the group is between two nodes and could be assigned to `node` next. */
+/* Returns whether the group is being moved and could be assigned to `node` next. */
 static bool may_arrive_on(const struct core *c, uint16_t group, uint8_t node)
 {
 	uint8_t owner = c->desired.groups[group].owner;

@@ -126,9 +126,9 @@ static void remap_stopped_bits(struct core *c, const struct durable_state *d, ui
 }
 
 /*
- * Returns whether the stored version `theirs` is newer than `ours`, and if so takes note of its
- * epoch. A record that no coordinator has written is never newer: it only holds the defaults of a
- * configuration that may have changed since.
+ * Returns whether the stored version `theirs` is newer than `ours`, and if so marks its epoch as
+ * used. A record that no coordinator has written is never newer, because it holds only the defaults
+ * of a possibly outdated configuration.
  */
 static bool accept_newer_version(struct core *c, const struct record_version *theirs,
 				 const struct record_version *ours)

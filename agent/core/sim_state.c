@@ -56,8 +56,9 @@ static void load_view_and_lease(struct core *c, const struct core_sim_state *sna
 	c->quorum.synced_peers = snapshot->view.members & ~node_bit(c->self);
 	c->membership.installed_at = c->membership.proposed_since = c->now;
 	/*
-	 * No heartbeat has been read yet, as after a stall. Without this, a node of a pair would
-	 * start to fence its healthy peer before their first contact (X3).
+	 * Treat the start like the end of a stall, since no heartbeat has been read yet. In a
+	 * two-node cluster, a node would otherwise fence its healthy peer before their first
+	 * contact (X3).
 	 */
 	c->node.gap_end = c->now;
 	c->lease.valid = true;

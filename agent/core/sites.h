@@ -9,7 +9,10 @@
 /* ---- agent/core/site/site_lease.c: the site lease, which allows the active site to run its groups
  * ---- */
 bool site_role_is_active(uint8_t role);
-/* Returns the time before which no other site can be active, or ZERO if this site is not active. */
+/*
+ * Returns the end of the site lease, before which the other site cannot become active. Returns ZERO
+ * if this site is not active.
+ */
 ha_time site_lease_end(const struct core *c);
 bool site_lease_is_valid(const struct core *c); /* Whether site_lease_end() is in the future. */
 void site_lease_extend(struct core *c, ha_time until, uint32_t term);
@@ -28,9 +31,9 @@ bool site_group_may_start(const struct core *c, uint16_t group);
 bool site_group_may_be_placed(const struct core *c, uint16_t group);
 bool site_group_may_serve(const struct core *c, uint16_t group);
 /*
- * Updates since when this site has run none of the groups that belong on the active site. Call this
- * after each placement pass. `all_confirmed` says that all absent nodes are confirmed down and all
- * members have the same records.
+ * Records the time at which this site finished stopping the groups that may run only on the active
+ * site. Call this after each placement pass. `all_confirmed` says that all absent nodes are
+ * confirmed down and all members have the same records.
  */
 void site_update_drained_state(struct core *c, bool all_confirmed);
 /* Encode and decode the heartbeat field `site_lease_left`. */

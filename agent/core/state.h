@@ -49,8 +49,8 @@
 #define LEASE_CONFIG_MAX_US (EPOCH_MAX / RATIO_MAX / 2)
 
 /*
- * What a peer's BPF responder has replied (docs/design/kernel.md, K11). Silence is counted only
- * while this daemon runs (D3).
+ * The state learned from the replies of a peer's BPF responder (docs/design/kernel.md, K11). The
+ * time without a reply is measured only while the local daemon runs (D3).
  */
 struct peer_responder {
 	/* incarnation of the peer's daemon in the newest reply; 0: no reply yet */
@@ -64,8 +64,8 @@ struct peer_responder {
 	bool lease_valid;
 	bool daemon_late; /* The peer's daemon had missed a heartbeat at the time of the reply. */
 	/*
-	 * The peer's kernel blocks floating IPs under any lease from a view up to this epoch, now
-	 * and in future (Q6).
+	 * The peer's kernel has permanently blocked floating IPs for all leases from views up to
+	 * this epoch (Q6).
 	 */
 	uint64_t fips_blocked_epoch;
 	/* age of the daemon's last heartbeat, including the time since the reply */
@@ -77,9 +77,9 @@ struct peer_responder {
 	uint64_t base_rtt_us; /* usual time to the first reply without queueing delay; 0: unknown */
 	ha_time queued_until; /* Until this time, the path to the peer counts as congested (D9). */
 	/*
-	 * The peer's newest token (its kernel's equivalent of a heartbeat timestamp) and its lease
-	 * epoch. This node's probes grant a lease for them, counted from the time of their receipt
-	 * (K6).
+	 * The peer's newest token and lease epoch. A token is the kernel's equivalent of a
+	 * heartbeat timestamp. A grant in this node's probes refers to these values, and its expiry
+	 * is counted from their receipt (K6).
 	 */
 	uint64_t token, lease_epoch;
 	ha_time received;
@@ -90,15 +90,16 @@ struct peer {
 	ha_time header_received;
 	bool verified; /* `header` is valid. */
 	bool reachable;
-	bool unresponsive; /* Only its BPF responder keeps the peer reachable (K11). */
+	/* The peer's daemon is silent, but its BPF responder still answers (K11). */
+	bool unresponsive;
 	ha_time unresponsive_since;
 	ha_time reachable_since; /* valid while `reachable` */
 	/*
-	 * Since when the peer has been outside every view installed on this node. ZERO if it is a
-	 * member, or if no view has been installed.
+	 * The time since which the peer has not been a member of any view installed on this node.
+	 * ZERO if the peer is a member, or if no view has been installed.
 	 */
 	ha_time outside_since;
-	/* The warning that the peer's heartbeats are late has been logged for this silence. */
+	/* The warning about late heartbeats has been logged since the peer's last heartbeat. */
 	bool late;
 	/* The event that the peer is reachable but outside the view has been logged. */
 	bool isolated;
@@ -154,8 +155,8 @@ struct peer {
 	ha_time fenced_at; /* The node was off at some point after this time; ZERO: unknown. */
 	ha_time incarnation_since; /* when `header.incarnation` was first verified */
 	/*
-	 * when the peer last ceased to report a missing prerequisite (PREREQ_MISSING) for a group
-	 * (E22)
+	 * when the peer last reported that a group's missing prerequisite (PREREQ_MISSING) is
+	 * available again (E22)
 	 */
 	ha_time prereq_restored_at;
 
@@ -228,8 +229,8 @@ struct resource {
 
 /*
  * In a two-node cluster with an arbiter, the groups that this node could take over are divided into
- * sets by who last held their floating IPs. Each set is probed with ARP or ND, and taken over, as a
- * whole (A5).
+ * sets, according to the last known holder of their floating IPs. The groups of a set share their
+ * ARP or ND probes and are taken over together (A5).
  */
 enum probe_set {
 	PROBE_SET_NONE, /* the group is not to be taken over */
@@ -279,8 +280,8 @@ struct probe_count {
 	ha_time since; /* time of the first probe round without a reply; ZERO: none */
 	ha_time next;  /* after a reply, the earliest time for the next round */
 	/*
-	 * numbers of probe rounds after `since` in which the ping to the arbiter was answered
-	 * (`valid`) or not (`lost`)
+	 * The probe rounds after `since`: `valid` counts those in which the arbiter answered the
+	 * ping, and `lost` counts the others.
 	 */
 	uint16_t valid, lost;
 	/* number of groups in the set, and how many of them have a floating IP */
@@ -311,8 +312,9 @@ struct probing {
 
 struct pair_state {
 	/*
-	 * The stop mark says that this node has stopped cleanly, so that the peer may run without
-	 * an arbiter (A12). These are its values in memory, in the write in progress, and on disk.
+	 * The stop mark records that this node has stopped cleanly, which allows the peer to run
+	 * without an arbiter (A12). The three fields hold the mark's value in memory, in the write
+	 * in progress, and on disk.
 	 */
 	bool stop_mark, stop_mark_in_flight, stop_mark_stored;
 	bool awaits_logged;
@@ -320,11 +322,15 @@ struct pair_state {
 	/* The state of an administrator's confirmation that the peer is off (A13). */
 	/* the value of lease.number for which the confirmation was given */
 	uint64_t confirmed_lease;
-	ha_time reached_since; /* since when an arbiter has answered pings without a break */
-	bool arbiter_is_back;  /* an arbiter has become reachable again since the confirmation */
+	/* start of the period in which an arbiter has answered pings continuously */
+	ha_time reached_since;
+	bool arbiter_is_back; /* an arbiter has become reachable again since the confirmation */
 };
 
-/* Exponential backoff for a move that is immediate the first time and then increasingly rare. */
+/*
+ * Exponential backoff for automatic moves. The first move is immediate, and each repetition waits
+ * longer.
+ */
 struct flap_damping {
 	uint8_t doublings;
 	ha_time at; /* time of the last move; ZERO: never */
@@ -371,13 +377,13 @@ struct group {
 	 */
 	uint16_t colocation_set;
 	/*
-	 * Nodes on which a required location constraint fails, and on which one has no result yet
-	 * (M8).
+	 * `banned_on`: the nodes on which a required location constraint fails. `unchecked`: the
+	 * nodes on which such a constraint has no result yet (M8).
 	 */
 	node_mask banned_on, unchecked;
 	/*
-	 * Results of the monitors that express a node preference for the group (M9): how many of
-	 * them fail on each node, and the nodes on which one has no result yet.
+	 * Results of the group's preference monitors (M9): the number of failing monitors on each
+	 * node, and the set of nodes on which a monitor has no result yet.
 	 */
 	uint16_t failed_preferences[NODES_MAX];
 	node_mask preference_unchecked;
@@ -388,7 +394,11 @@ struct group {
 	uint8_t last_owner; /* the owner before the group was unassigned, or NODE_NONE */
 	uint8_t may_run_on;
 	uint8_t no_target_attempt;
-	ha_time last_primary_due; /* end of the wait for its last primary (U47); ZERO: none began */
+	/*
+	 * The deadline for the database's last primary to report its state (U47). ZERO if the group
+	 * has not begun to wait for that report.
+	 */
+	ha_time last_primary_due;
 	bool conflict;
 	/* The group is stopped except for an unmanaged resource that was found here (G22). */
 	bool stopping_misplaced;
@@ -404,8 +414,8 @@ struct group {
 	uint8_t wait_attempt;
 	bool waiting, wait_over, stop_waiting, stop_wait_over;
 	/*
-	 * Since when the group's preference monitors have favoured another node (M9). ZERO if they
-	 * do not.
+	 * When the group's preference monitors began to favour another node (M9). ZERO if they
+	 * favour no other node.
 	 */
 	ha_time worse_since;
 	/* delays repeated moves of the group's colocation set (G21) */
@@ -435,8 +445,8 @@ struct monitor {
 	uint8_t skips;
 	bool final; /* The monitor's final action was taken or suppressed. */
 	/*
-	 * The monitor was added while its target ran and has not succeeded since, so it may be
-	 * misconfigured (M3).
+	 * The monitor was added while its target was already running, and no check has passed yet.
+	 * The monitor may be misconfigured (M3).
 	 */
 	bool untried;
 	uint8_t restarts, failovers;
@@ -473,16 +483,18 @@ struct local_replica {
 	/* The volume's resource has been online since standalone promotion was requested. */
 	bool ran;
 	/*
-	 * This node may have lost records from before this epoch (U11). UINT64_MAX: it has been in
-	 * no view since the loss. 0: it has lost none.
+	 * This node may have lost records that were written before this epoch (U11). The value is
+	 * UINT64_MAX if the node has not joined a view since the loss, and 0 if no records were
+	 * lost.
 	 */
 	uint64_t maybe_stale_before;
 	ha_time frozen_since;
 	ha_time standalone_requested_at;
 	/* Databases only (agent/core/replica/database.c). */
-	ha_time primary_until;	 /* when the replica was last the primary */
-	ha_time comparing_since; /* since when it waits for the other replicas' positions */
-	ha_time position_due;	 /* when a missing position counts as a failure; ZERO: never */
+	ha_time primary_until; /* when the replica was last the primary */
+	/* when this node began to wait for the WAL positions of the other replicas */
+	ha_time comparing_since;
+	ha_time position_due; /* when a missing position counts as a failure; ZERO: never */
 	bool behind_logged;
 	bool comparing;	  /* `comparing_since` is valid. */
 	bool position_ok; /* the last result of database_may_promote() */
@@ -510,8 +522,8 @@ struct fence_job {
 	uint8_t cancel_reason; /* enum fence_cancel_reason */
 	uint8_t on_level;
 	/*
-	 * one bit for each fencing level that is unverified, and therefore neither used nor
-	 * believed (X16)
+	 * One bit for each unverified fencing level. Such a level is not used, and its power
+	 * readings are not trusted (X16).
 	 */
 	uint8_t unverified;
 	uint32_t operation;    /* ID of the power-off operation, while the state is FENCE_RUNNING */
@@ -530,19 +542,19 @@ struct fence_job {
 	 */
 	ha_time due;
 	/*
-	 * When to check next whether the target is off and must be powered on because a group needs
-	 * it (X15). ZERO if no group needs it.
+	 * When to check next whether the target is off, in order to power it on for a group that
+	 * needs it (X15). ZERO if no group needs the target.
 	 */
 	ha_time power_check_at;
-	/* interval between the next such check and the one after it */
+	/* the delay from the check at `power_check_at` to the following check */
 	uint64_t power_check_interval_us;
 };
 
 enum fence_reason { FENCE_REASON_GROUP, FENCE_REASON_EVEN_SPLIT };
 
 /*
- * Why this node may fence a target: the coordinator has chosen it, it is the lowest node of one
- * half in an even split, or both.
+ * Why this node may fence a target: the coordinator has chosen this node as the executor, or this
+ * node has the lowest number in its half of an even split. Both reasons can apply.
  */
 enum fence_mandate {
 	FENCE_MANDATE_NONE,
@@ -600,10 +612,7 @@ struct site {
 	 * (Z12).
 	 */
 	ha_time peer_lease_until;
-	/*
-	 * It has been logged that this site is active under a lease that the other site has
-	 * granted.
-	 */
+	/* The event that this site is running on a lease from the other site has been logged. */
 	bool peer_lease_logged;
 	/* The remaining fields describe the site switchover in progress. */
 	ha_time since; /* time of the last role change */
@@ -614,8 +623,8 @@ struct site {
 	ha_time drained_at;
 	uint8_t undo; /* enum site_undo: why this site must become active again */
 	/*
-	 * The current switchover has certainly not yet sent the write that hands the active role to
-	 * the other site.
+	 * True if the etcd write that hands the active role to the other site is known not to have
+	 * been sent in this switchover.
 	 */
 	bool handover_unsent;
 	bool automatic; /* The switchover was not requested by an administrator. */
@@ -633,8 +642,8 @@ struct qdisk_peer_slot {
 	/* the node's newest incarnation that has written a lock to its slot */
 	uint64_t locked_incarnation;
 	/*
-	 * Since when the node has reported a working quorum disk, so that its writes should be
-	 * visible. ZERO if it does not report one.
+	 * When the node began to report a working quorum disk. Its writes should be visible from
+	 * then on. ZERO if the node reports no working disk.
 	 */
 	ha_time expected;
 };
@@ -662,11 +671,11 @@ struct quorum_disk {
 	 */
 	ha_time succeeded_at, claim_read_at;
 	/*
-	 * This node claims no lock until this time, because another node may hold one whose entry
-	 * on the disk was lost.
+	 * This node must not claim the lock before this time, because the disk may have lost the
+	 * entry of a lock that another node still holds.
 	 */
 	ha_time no_claim_until;
-	/* A node outside this half has held the disk lock since this node last renewed its own. */
+	/* A node in the other half has held the disk lock since this node last renewed the lock. */
 	bool overtaken;
 	uint64_t took_us;
 	struct qdisk_heartbeat slot; /* this node's slot as last written */
@@ -689,13 +698,13 @@ struct quorum_disk {
 	 */
 	uint64_t digest, digest_in_flight;
 	/*
-	 * Whether this node's records on the quorum disk are being replaced by the current I/O
-	 * cycle, and whether they have been replaced during this incarnation.
+	 * `replaces`: the current I/O cycle overwrites this node's records on the quorum disk.
+	 * `replaced`: they have already been overwritten during this incarnation.
 	 */
 	bool replaces, replaced;
 	/*
-	 * `writers` are the peers that write their slots. `disk_only` are those of them that were
-	 * logged as visible on the quorum disk but not on the network.
+	 * `writers`: the peers that are updating their slots. `disk_only`: the writers that have
+	 * been logged as visible on the quorum disk but unreachable on the network.
 	 */
 	node_mask writers, disk_only;
 	node_mask on_other_disk; /* peers that write to a different disk (B3a) */
@@ -715,8 +724,8 @@ struct offload_state {
 	bool on;       /* All nodes propose the same offload, so it is in force. */
 	ha_time since; /* when this node made or withdrew its proposal */
 	/*
-	 * The probing nodes from whose BPF responders this node has received no lease token since
-	 * its daemon woke up.
+	 * The probing nodes whose BPF responders have not sent a lease token since the local daemon
+	 * woke up.
 	 */
 	node_mask tokens_needed;
 	/*
@@ -747,7 +756,10 @@ struct connectivity_state {
 	/* this node was cut off from the arbiter, and the connection is not stable yet (A24) */
 	bool recovering;
 	ha_time lost_at; /* when the arbiter last counted as lost; ZERO: never */
-	/* since when the arbiter has been lost here while another node reaches it (A23), or ZERO */
+	/*
+	 * when this node found that it has lost the arbiter while another node still reaches it
+	 * (A23), or ZERO
+	 */
 	ha_time behind_since;
 	ha_time starved_at; /* when lease grants last arrived too late (L21) */
 	struct round_trip round_trips[NODES_MAX];
@@ -773,7 +785,10 @@ struct clique_cache_key {
 	uint64_t desired_digest;
 };
 
-/* Work that a change makes necessary, in this step or soon after it. */
+/*
+ * Flags for follow-up work after a state change. The work is done in the current step or soon
+ * afterwards.
+ */
 enum pending_work {
 	TODO_PLACE = 1,	   /* The coordinator must re-evaluate placement. */
 	TODO_GROUPS = 2,   /* This node must re-evaluate its groups. */
@@ -829,8 +844,8 @@ struct core_node_state {
 	/* Recent input was lost in a hot restart (K16), or has not been read yet (K21). */
 	bool input_missed;
 	/*
-	 * The end and the length of the latest period in which the daemon was not scheduled. The
-	 * part of that period that counts as silence of the peers is not included (D3).
+	 * The end time and the duration of this daemon's latest stall. The duration excludes the
+	 * part that was counted towards the peers' heartbeat timeouts (D3).
 	 */
 	ha_time gap_end;
 	uint64_t gap_us;
@@ -843,8 +858,8 @@ struct core_membership_state {
 	/* The highest epoch that this node has heard of. */
 	uint64_t highest_epoch;
 	/*
-	 * The newest epoch in which this node accepted a view containing a node that is missing
-	 * from the currently accepted view (Q5).
+	 * The epoch of the newest earlier view that contained a node which the currently accepted
+	 * view leaves out (Q5). Only views that this node accepted are considered.
 	 */
 	uint64_t left_out_epoch;
 	/* The previously accepted view, which another node may or may not have installed (L8). */
@@ -861,7 +876,10 @@ struct core_membership_state {
 	ha_time active_since;
 };
 
-/* Votes, and the evidence that lets exactly half of them continue (docs/design/fencing.md). */
+/*
+ * Vote counts, and the evidence that allows nodes with exactly half of the votes to continue
+ * (docs/design/fencing.md).
+ */
 struct core_quorum_state {
 	uint32_t votes[NODES_MAX];
 	uint32_t votes_total;
@@ -878,8 +896,8 @@ struct core_arbiter_state {
 	/* The send time of the newest ping that an arbiter has answered. */
 	ha_time last_ping_at;
 	/*
-	 * Since when this node has continuously been able to run without its peer. ZERO if it
-	 * cannot at present.
+	 * The start of the current period in which this node may run without its peer. ZERO if it
+	 * currently may not.
 	 */
 	ha_time quorate_since;
 	ha_time probe_deadline;
@@ -891,7 +909,7 @@ struct core_arbiter_state {
 struct core_lease_state {
 	bool valid;
 	ha_time until;
-	/* The end of the lease as far as a quorum has granted it. */
+	/* The end of the lease, counting only grants from a quorum. */
 	ha_time quorum_until;
 	/*
 	 * The lease is supported by only half of the votes (L9), and the event for that has been
@@ -910,7 +928,7 @@ struct core_lease_state {
 		ha_time until;
 		uint64_t number, epoch, installed;
 	} reported;
-	/* The longest lease duration for which a grant of this node may still be running. */
+	/* The longest duration among this node's grants that may not have expired yet. */
 	uint64_t longest_us;
 	/*
 	 * When this node's grants last became shorter, or when the previous run of the daemon
@@ -1068,8 +1086,8 @@ struct core_monitors_state {
 struct core_replicas_state {
 	struct local_replica entries[VOLUMES_MAX];
 	/*
-	 * The peers in quorum.synced_peers for which no volume record has been in doubt on this
-	 * node since they entered that set (U11a).
+	 * The peers that have been in quorum.synced_peers at a time when all volume records on this
+	 * node were current (U11a).
 	 */
 	node_mask known_peers;
 	/*
@@ -1080,7 +1098,7 @@ struct core_replicas_state {
 	struct stored_volume_record retired[VOLUMES_MAX];
 	uint16_t n_retired;
 	bool positions_unsaved; /* An acknowledged position is newer than the state file (U30). */
-	ha_time save_positions_at; /* the earliest time at which it is written */
+	ha_time save_positions_at; /* the earliest time for writing the unsaved WAL positions */
 };
 
 /* The scheduler, which runs on the coordinator. */
@@ -1095,10 +1113,7 @@ struct core_placement_state {
 	node_mask down_logged;
 	/* Absent nodes whose blocked floating IPs have been logged (Q6). */
 	node_mask fips_blocked_logged;
-	/*
-	 * Absent nodes for which it has been logged that the scheduler waits for a down
-	 * confirmation.
-	 */
+	/* Absent nodes for which the wait for a down confirmation has already been logged. */
 	node_mask wait_logged;
 };
 
@@ -1192,9 +1207,8 @@ static inline bool core_is_higher_of_pair(const struct core *c)
 }
 
 /*
- * Returns how long a starting node waits for its peers. The wait only serves to let groups start on
- * their preferred nodes (S2), so it is 0 if the previous daemon had already found the peer absent
- * (K16a).
+ * Returns how long a starting node waits for its peers, so that groups can start on their preferred
+ * nodes (S2). Returns 0 if the previous daemon had already found that the peer is absent (K16a).
  */
 static inline uint64_t core_startup_wait_us(const struct core *c)
 {

@@ -58,7 +58,7 @@ struct agent {
 	struct hot_restart *hot_restart; /* saved state for the next daemon; NULL: none */
 	bool hot_restarted; /* this daemon continues from the state of the previous one */
 	bool handed_over;   /* the previous daemon exited on purpose, to be replaced by this one */
-	/* why this daemon started cold although its predecessor was killed */
+	/* why a hot restart was not possible after the previous daemon was killed */
 	char cold_start_reason[EVENT_TEXT_SIZE];
 	bool stays_stopped; /* an administrator had stopped the node before this daemon started */
 	bool restarts_for_config; /* the daemon exits only to restart with a new configuration */
@@ -97,7 +97,8 @@ struct agent {
 
 	/* The event loop. */
 	struct loop_source sources[LOOP_SOURCES];
-	bool needs_full_pass;	 /* more happened than a routine heartbeat: run all modules */
+	/* an event other than a routine heartbeat occurred, so all modules must run */
+	bool needs_full_pass;
 	bool rx_batching;	 /* heartbeat sockets are not polled, but read on a timer */
 	ha_time rx_batch_at;	 /* time of the next batched read; zero if not scheduled yet */
 	ha_time wake_at;	 /* next wake-up of the loop */
@@ -190,8 +191,8 @@ void resource_probe_all(struct agent *agent);
 bool resource_defer_loss(struct agent *agent, const struct core_event *event);
 void resource_probe_deferred(struct agent *agent);
 /*
- * Probes the resources that are new or changed since configuration `old`. They may be running
- * already, which is often why they were configured (G22).
+ * Probes the resources that are new or changed since configuration `old`. They may already be
+ * running, because administrators often add an existing service to the configuration (G22).
  */
 void resource_probe_changed(struct agent *agent, const struct config *old);
 /*

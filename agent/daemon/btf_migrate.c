@@ -23,8 +23,8 @@ struct type_pair {
 struct migration {
 	const struct btf *from, *to;
 	/*
-	 * Indexed by type ID in `to`: the type in `from` that it was last compared with, and
-	 * whether both have the same layout.
+	 * A cache of type comparisons, indexed by type ID in `to`. Each entry holds the type in
+	 * `from` that was last compared, and whether the two types have the same layout.
 	 */
 	struct compare_result {
 		__u32 from;
@@ -377,9 +377,9 @@ static void migrate_members(struct migration *t, struct type_pair p, const uint8
 }
 
 /*
- * Copies one value from its old layout at `src` to its new layout at `dst`.
- * check_types_compatible() has ensured that anything that is not copied here is a pointer or a
- * dropped field.
+ * Copies one value from its old layout at `src` to its new layout at `dst`. Only pointers and
+ * dropped fields are skipped, because check_types_compatible() has rejected all other unsupported
+ * cases.
  */
 static void migrate_value(struct migration *t, struct type_pair p, const uint8_t *src, uint8_t *dst)
 {

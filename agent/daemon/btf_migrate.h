@@ -3,13 +3,14 @@
 #define HF_AGENT_DAEMON_BTF_MIGRATE_H
 
 /*
- * Maps a structure that another build has left in memory to the layout of this build, by the field
- * names in the type information (BTF) of both (docs/design/kernel.md, "Another build").
+ * Converts a structure that another build has left in memory to the layout of this build. Fields
+ * are matched by name, using the type information (BTF) of both builds (docs/design/kernel.md,
+ * "Another build").
  *
- * A build may add and reorder fields, and add enum values. Every other difference is refused, even
- * if the current values would fit: a wider integer moves sentinels such as UINT8_MAX, and a longer
- * array reorders a ring buffer. The verdict therefore depends only on the two builds, and a check
- * made while the old daemon runs is still valid after that daemon has exited.
+ * A build may add and reorder fields, and add enum values. Every other difference is rejected, even
+ * if the current values would fit: a wider integer changes sentinels such as UINT8_MAX, and a
+ * longer array reorders a ring buffer. Compatibility therefore depends only on the two builds, and
+ * a check made while the old daemon runs is still valid after that daemon has exited.
  */
 
 #include "lib/util/cleanup.h"

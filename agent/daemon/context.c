@@ -12,8 +12,8 @@
 
 /*
  * Returns whether an upgrade has replaced this daemon's executable. Packages request a hot restart
- * after each upgrade, so if the old daemon is still running, the new version has probably rejected
- * its saved state and would start cold.
+ * after each upgrade. If the old daemon is still running, the new version has probably rejected the
+ * saved state, so the next restart would be a cold start.
  */
 static bool is_executable_replaced(void)
 {

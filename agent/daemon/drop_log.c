@@ -7,8 +7,8 @@
 #include <string.h>
 
 /*
- * Probes that this node's kernel did not answer are left out of the count, because they do not
- * indicate an attack. The daemon reports once that the BPF datapath is missing, and the status
+ * The count excludes probes that this node's kernel did not answer, because they indicate a missing
+ * BPF datapath rather than an attack. The missing datapath is logged separately, and the status
  * shows the number of such probes.
  */
 bool drop_log_format_if_due(struct drop_log *drop_log, const uint64_t counts[HB_DROP_REASON_COUNT_],

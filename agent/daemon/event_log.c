@@ -225,9 +225,9 @@ int event_log_init(struct event_log *r)
 	};
 
 	/*
-	 * Peers may have events that this node lost in a crash or together with its event file.
-	 * Leave a gap so that their numbers are not reused. The store leaves the same gap in its
-	 * own numbering.
+	 * Peers may still have events that this node has lost in a crash or with its event file.
+	 * Skip a range of event numbers, so that the numbers of those events are not reused. The
+	 * store skips the same range in its own numbering.
 	 */
 	r->local_number = store_newest_from_origin(r->store, r->ctx->self) + STORE_NUMBER_GAP;
 	r->published = store_next_event_number(r->store) - 1;

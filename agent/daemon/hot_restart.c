@@ -26,21 +26,22 @@
 #define RESTARTS_MAX	    3 /* hot restarts allowed within RESTARTS_WINDOW_US */
 #define RESTARTS_WINDOW_US  (600 * USEC_PER_SEC)
 /*
- * A daemon that starts within this time of a clean stop counts as a restart of this node only, not
- * of the whole cluster.
+ * If the daemon starts within this time after a clean stop, it assumes that only this node was
+ * restarted, not the whole cluster.
  */
 #define QUICK_RESTART_US (5 * USEC_PER_SEC)
 /*
- * Raise this when the meaning of a core field changes without a change of its name. A daemon never
- * resumes from a state of another version. For a new field, 0 must mean the behaviour before the
- * field existed.
+ * Increment this version when a field of the core changes its meaning but keeps its name. A daemon
+ * never resumes from a state with another version. A new field starts as 0 after an upgrade, so 0
+ * must select the behaviour from before the field was added.
  */
 #define STATE_VERSION 3
 
 /*
- * Fields and enum values of earlier builds that a hot restart may discard, spelled as in
- * tests/golden/core-state.txt, for example "node.gap_us". List one only if the core is safe
- * without its value; a renamed field never is. Empty the list when STATE_VERSION is raised.
+ * Fields and enum values of earlier builds that a hot restart may discard. Spell them as in
+ * tests/golden/core-state.txt, for example "node.gap_us". List a field only if the core is safe
+ * without its value. Never list a field that was merely renamed. Empty the list when STATE_VERSION
+ * is raised.
  */
 static const char *const dropped_fields[] = {NULL};
 
@@ -91,7 +92,10 @@ struct hot_restart {
 /* State for the handler of fatal signals, which takes no user data. */
 static struct {
 	struct state_header *header;
-	pid_t pid; /* the daemon's process ID; needed because children inherit the handler */
+	/*
+	 * the daemon's process ID, to tell the daemon from children that inherit the signal handler
+	 */
+	pid_t pid;
 	struct sigaction old_action[NSIG];
 } crash_handler_state;
 
@@ -178,9 +182,9 @@ static const char *find_restart_blocker(const struct state_header *header, const
 }
 
 /*
- * Returns a hash of the configuration text and the identity of this executable, which is included
- * because another build may validate the text differently. Returns 0 if the executable cannot be
- * identified.
+ * Returns a hash of the configuration text and of this executable's identity, or 0 if the
+ * executable cannot be identified. The executable is included because another build may validate
+ * the same text differently.
  */
 static uint64_t hash_config_and_executable(const char *text)
 {
@@ -200,9 +204,9 @@ static bool pread_exact(int fd, void *to, size_t n, off_t at)
 }
 
 /*
- * Reads a core that another build has saved, returns it converted to the layout of this build, and
- * updates `header` to match. Returns NULL if this build saved the core, or if it cannot be
- * converted; in the latter case `mismatch` may say why.
+ * Reads a core that another build has saved, converts it to the layout of this build, and updates
+ * `header` to match. Returns the converted core. Returns NULL if no conversion is needed or if the
+ * conversion fails. After a failure, `mismatch` may hold the reason.
  */
 static void *read_and_migrate_core(int fd, struct state_header *header,
 				   char mismatch[HOT_RESTART_REASON_SIZE])
@@ -311,8 +315,8 @@ static void on_fatal_signal(int number, siginfo_t *info, void *)
 		crash_handler_state.header->status = DAEMON_CRASHED;
 	(void)sigaction(number, &crash_handler_state.old_action[number], NULL);
 	/*
-	 * A real fault recurs when this handler returns. A signal that a process sent does not, so
-	 * raise it again.
+	 * A hardware fault is triggered again when this handler returns. A signal from another
+	 * process is delivered only once, so it must be raised again explicitly.
 	 */
 	if (info->si_code <= 0)
 		(void)raise(number);

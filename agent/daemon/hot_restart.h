@@ -4,8 +4,9 @@
 
 /*
  * Hot restart (docs/design/kernel.md, K16). The core lives in a memory-mapped file in the run
- * directory, so the next daemon can continue with it after a kill. If the file is missing or cannot
- * be trusted, that daemon starts cold. It may be a different build; see agent/daemon/btf_migrate.h.
+ * directory, so that the next daemon can resume from it if this daemon is killed. If the file is
+ * missing or cannot be trusted, the next daemon starts cold. The two daemons may be different
+ * builds; see agent/daemon/btf_migrate.h.
  */
 
 #include "agent/daemon/btf_migrate.h"
@@ -141,14 +142,14 @@ struct running_daemon_info {
 	char mismatch[HOT_RESTART_REASON_SIZE];
 };
 /*
- * Returns NULL if this build could take over from the running daemon, "" if none is running, and
- * otherwise the reason why it cannot.
+ * Checks whether this build could take over from the running daemon. Returns NULL if it could, ""
+ * if no daemon is running, and otherwise the reason why it could not.
  */
 _must_check_ const char *hot_restart_inspect_daemon(const char *run_directory,
 						    struct running_daemon_info *ret);
 /*
- * Returns whether the running daemon's lease would lapse without that daemon (see
- * core_lease_needs_daemon()). Returns false if its state cannot be read.
+ * Returns whether this node's lease would expire while no daemon runs (see
+ * core_lease_needs_daemon()). Returns false if the running daemon's state cannot be read.
  */
 bool hot_restart_lease_needs_daemon(const char *run_directory);
 

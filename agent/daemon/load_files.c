@@ -41,9 +41,10 @@ int agent_exit_code(int error)
 }
 
 /*
- * Entry point of a child process that exits with 0 if a killed daemon was running with the
- * configuration text argv[1]. The run directory is known only from that text, which has not been
- * validated yet. It is therefore parsed in a child process, where a crash is harmless.
+ * Entry point of a child process that checks whether a killed daemon was running with the
+ * configuration text in argv[1]. Exits with 0 if so. Finding the saved state requires parsing that
+ * text, which has not been validated yet. A child process is used so that a parser crash is
+ * harmless.
  */
 static int compare_with_saved_config(int, char **argv)
 {
@@ -80,9 +81,9 @@ static int validate_and_parse_config(const char *path, const char *text, bool ch
 }
 
 /*
- * Inserts the most recent daemon-maintained section into the configuration. If an administrator's
- * file lacks that section or has an old version of it, the definitions of volumes would otherwise
- * be lost.
+ * Inserts the latest version of the daemon-maintained section into the configuration. Without this,
+ * volume definitions would be lost if an administrator's file lacked that section or had an old
+ * version of it.
  */
 static int merge_managed_section(const char *path, bool check, struct config **config,
 				 struct config_report *report, char **text)

@@ -28,9 +28,9 @@ enum agent_exit {
 int agent_exit_code(int error);
 
 /*
- * Validates a configuration like worker_check_config_sync(). A text that a killed daemon was
- * running with has been validated before, so it is accepted without running holdfast-once.
- * Otherwise groups could fail over only because that program is missing or hangs.
+ * Validates a configuration like worker_check_config_sync(). If a killed daemon was running with
+ * the same text, the text is known to be valid, and holdfast-once is not run. A missing or hung
+ * holdfast-once thus cannot delay a hot restart and cause a failover.
  */
 _must_check_ int agent_check_config(const char *path, const char *text,
 				    struct config_report *report);

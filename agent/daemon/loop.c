@@ -128,9 +128,9 @@ static void execute_resource_action(struct agent *agent, const struct core_actio
 }
 
 /*
- * Adds the floating IPs that are waiting, for as long as the lease is valid. The lease may expire
- * while hundreds of addresses are added. The core then either stops the remaining ones, or they are
- * added after the lease has been renewed.
+ * Adds the pending floating IPs, but stops if the lease expires, which can happen while hundreds of
+ * addresses are being added. The remaining addresses stay pending until the core stops them or the
+ * lease is renewed.
  */
 static void add_pending_fips(struct agent *agent)
 {
@@ -217,8 +217,8 @@ static void queue_bpf_probes(struct agent *agent, ha_time now)
 }
 
 /*
- * Renews the kernel lifetime of the floating IPs that have one, provided that the lease is valid.
- * Called with each heartbeat.
+ * Renews the kernel's address lifetime for the floating IPs that have a limited lifetime, provided
+ * that the lease is valid. Called with each heartbeat.
  */
 static void renew_fip_lifetimes(struct agent *agent, ha_time now)
 {
@@ -260,9 +260,9 @@ static void deliver_command_result(struct api *api, const struct core_action *ac
 }
 
 /*
- * Exits if this node has left the cluster and its clone instances have stopped. The peers know
- * nothing about those instances, so they are stopped last (G45). The last role notifications are
- * delivered first (G23).
+ * Exits once this node has left the cluster, its clone instances have stopped, and the final role
+ * notifications have been delivered (G23). The clone instances are stopped last, because no peer
+ * waits for them (G45).
  */
 static void exit_if_shutdown_done(struct agent *agent)
 {
@@ -374,9 +374,9 @@ static void step_core_locked(struct agent *agent, const struct core_event *event
 }
 
 /*
- * Passes `event` to the core and executes the resulting actions. When the delegations to the kernel
- * change, the core is told at once which of them were revoked (K9). That nested call of the core
- * produces further actions, which are executed after the current ones.
+ * Passes `event` to the core and executes the resulting actions. If an action changes the leases
+ * that the kernel may grant, the core is called again immediately to learn which delegations were
+ * revoked (K9). The actions from that nested call are executed last.
  */
 static void step_and_execute_actions(struct agent *agent, const struct core_event *event,
 				     ha_time now)
@@ -459,8 +459,9 @@ static void process_event_and_queue(struct agent *agent, const struct core_event
 }
 
 /*
- * Returns true if this node of a two-node cluster runs without its peer (K16a). If both nodes stop
- * gracefully, the next start is a cold start of the cluster, which waits for both.
+ * Returns true if this node of a two-node cluster runs without its peer (K16a). A graceful stop of
+ * both nodes does not count, because the next start is then a cold start that must wait for both
+ * nodes.
  */
 static bool is_two_node_survivor(const struct agent *agent, const struct core_self_info *self,
 				 ha_time now)
@@ -504,8 +505,8 @@ static void settle_pending_work(struct agent *agent)
 				   : self.mode == NODE_MODE_STOPPED ? ADMIN_STOP_DONE
 								    : ADMIN_STOP_IN_PROGRESS);
 	/*
-	 * Record this only with a quorum, because an expired view does not show whether the peer is
-	 * absent.
+	 * Record whether the peer is absent only while this node has a quorum, because an expired
+	 * view says nothing about the peer.
 	 */
 	if (self.quorate)
 		hot_restart_record_peerless(agent->hot_restart,
@@ -654,9 +655,10 @@ static void run_housekeeping(struct agent *agent, ha_time now)
 /* ---- shutdown ---- */
 
 /*
- * Returns the time allowed for the shutdown. A group that is assigned to this node counts even if
- * it has not started yet. With `for_others`, groups on other nodes count too: a node that runs
- * nothing waits for its peers, which may need its vote until their groups have stopped (O3).
+ * Returns the time allowed for the shutdown, which depends on the groups that must stop. A group
+ * that is assigned to this node is included even if it has not started yet. With `for_others`,
+ * groups on other nodes are included too, because the peers may need this node's vote until those
+ * groups have stopped (O3).
  */
 static uint64_t compute_shutdown_time_us(const struct agent *agent, ha_time now, bool for_others)
 {
@@ -704,7 +706,8 @@ static void enforce_shutdown_deadline(struct agent *agent, ha_time now)
 		set_shutdown_deadline(agent, now);
 		return;
 	}
-	if (agent->left && !roles_notify_exit(&agent->roles)) { /* bounded by notify_timeout */
+	/* Wait for the notify programs. Each run is limited by notify_timeout. */
+	if (agent->left && !roles_notify_exit(&agent->roles)) {
 		set_shutdown_deadline(agent, now);
 		return;
 	}

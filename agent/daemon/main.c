@@ -257,8 +257,9 @@ int main(int argc, char **argv)
 	if (file_ensure_stdio_open() < 0)
 		return AGENT_EXIT_FAILURE;
 	/*
-	 * These options are implemented by holdfast-once. The daemon starts this process to search
-	 * for that program, because the search could block the daemon on a hung disk.
+	 * These options are implemented by holdfast-once. The daemon runs its own executable as an
+	 * intermediary, because searching for holdfast-once itself could block the daemon on a hung
+	 * disk.
 	 */
 	if (argc > 1 && strcmp(argv[1], "--script") == 0) {
 		exec_admin_tool(argv);

@@ -68,7 +68,10 @@ int orphans_clean_at_cold_start(struct agent *agent)
 	resources_find_orphans(agent->resources);
 	if (removed < 0)
 		mark_fips_as_orphans(agent);
-	/* The previous daemon's BPF programs protect its addresses until they are removed (K12). */
+	/*
+	 * The previous daemon's BPF programs had to stay attached until now, to block that daemon's
+	 * floating IPs until their removal (K12).
+	 */
 	r = datapath_start(&agent->bpf);
 	if (r >= 0 && removed >= 0)
 		datapath_prune_retired_fips(&agent->bpf, agent->resources);

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Replaces the configuration of a running daemon. All steps that can fail come first; then all
- * modules switch at once. Running resources keep their operation numbers and addresses, although
- * their indexes may change.
+ * Replaces the configuration of a running daemon. All steps that can fail are done first, and then
+ * all modules switch at once. Running resources keep their operation numbers and addresses,
+ * although their indexes may change.
  */
 #include "agent/daemon/agent.h"
 #include "agent/api/config_txn.h"
@@ -149,10 +149,10 @@ static int activate_pending_config(struct agent *agent, uint64_t generation,
 }
 
 /*
- * Activates a configuration that changes nodes or links by means of a hot restart. Such a change
- * affects all sockets, keys and BPF maps (J7), so a new process creates them and continues with
- * this core (K16). The restart waits for operations in progress, because they would be repeated and
- * their clients would get no reply.
+ * Performs a hot restart to activate a configuration that changes nodes or links. Such a change
+ * affects all sockets, keys and BPF maps (J7), so a new process recreates them and resumes this
+ * core (K16). The restart waits for operations in progress, because an interrupted operation would
+ * be repeated and its client would get no reply.
  */
 static void reload_by_hot_restart(struct agent *agent, ha_time now)
 {
@@ -196,7 +196,8 @@ static void on_config_warnings(void *userdata, bool ok, const char *reply, size_
 void reload_collect_warnings(struct agent *agent, bool log)
 {
 	const struct worker_job job = {
-		.queue = WORKER_QUEUE_NETWORK, /* this queue never delays the start of a group */
+		/* the start of a group never waits for jobs in this queue */
+		.queue = WORKER_QUEUE_NETWORK,
 		.limit_us = 30 * USEC_PER_SEC,
 		.args = {"warnings", agent->config_txn->path, log ? "log" : "quiet"},
 		.text = agent->config_txn->text,

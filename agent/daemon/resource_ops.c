@@ -229,8 +229,9 @@ static bool can_host_group(const struct agent *agent, uint16_t group)
 }
 
 /*
- * After the probes, the core stops resources that run here but should not (G22). Probing a floating
- * IP assigns the address again, so a floating IP is probed only if it should be online.
+ * Probes the local resources. The core then stops any resource that runs here but should not (G22).
+ * Probing a floating IP assigns the address again, so a floating IP is probed only if it should be
+ * online.
  */
 void resource_probe_all(struct agent *agent)
 {

@@ -172,7 +172,7 @@ static void start_next_notification(struct roles *roles, uint16_t group)
 
 /*
  * Appends a role change to the queue. If the queue is full, the change is merged with the previous
- * one, and the notify program never sees the role between them.
+ * change, so the notify program never sees the intermediate role.
  */
 static void queue_role_change(struct group_role *role, const struct role_change *change)
 {
@@ -222,7 +222,8 @@ bool roles_notify_exit(struct roles *roles)
 	for (uint16_t g = 0; g < roles->ctx->config->n_groups; g++) {
 		struct group_role *role = &roles->groups[g];
 
-		if (role->n > 2) { /* merge the changes that wait behind the running program */
+		/* merge the queued changes that have not been passed to the notify program yet */
+		if (role->n > 2) {
 			role->changes[1] = role->changes[role->n - 1];
 			role->changes[1].from = role->changes[0].to;
 			role->n = 2;

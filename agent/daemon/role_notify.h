@@ -44,7 +44,8 @@ struct roles {
 void roles_notify_changes(struct roles *roles);
 /*
  * Reports the role "unavailable" for all groups, because the daemon is about to exit. Returns true
- * once all notify programs have finished, which takes at most two runs of each.
+ * once all notify programs have finished. Each group needs at most two runs: the one in progress
+ * and the final one.
  */
 bool roles_notify_exit(struct roles *roles);
 /*

@@ -419,9 +419,9 @@ static int restore_or_create_core(struct agent *agent, const struct durable_stat
 }
 
 /*
- * Starts all modules in dependency order. The helper processes that write to disk and start
- * programs come first, while few descriptors are open. Real-time priority is enabled last, because
- * the helpers must not inherit it and no slow work may run with it.
+ * Starts all modules in dependency order. The helper processes for disk writes and external
+ * programs are started first, while few descriptors are open. Real-time priority is enabled last,
+ * so that neither the helpers nor slow start-up work run at that priority.
  */
 static int start_all_modules(struct agent *agent)
 {
@@ -456,8 +456,8 @@ static int start_all_modules(struct agent *agent)
 	if (r >= 0)
 		r = start_api(agent);
 	/*
-	 * Binding the API socket has proved that no other daemon runs on this node. The next step
-	 * depends on that, because it would remove such a daemon's BPF programs and addresses.
+	 * Binding the API socket has proved that no other daemon runs on this node. Without that
+	 * proof, the next step could remove the BPF programs and addresses of a running daemon.
 	 */
 	if (r >= 0)
 		r = restore_or_create_core(agent, first ? NULL : state);
@@ -489,7 +489,7 @@ static void add_status_warning(struct daemon_context *ctx, const char *format, .
 	va_end(ap);
 }
 
-/* Passes the context to the modules that need nothing else to be initialized. */
+/* Initializes the modules whose only dependency is the daemon context. */
 static void connect_modules_to_context(struct agent *agent)
 {
 	struct daemon_context *ctx = &agent->ctx;

@@ -3,9 +3,9 @@
 #define HF_AGENT_DAEMON_SUPERVISE_H
 
 /*
- * Supervises a helper program that runs for as long as the daemon does. Its standard input is one
- * end of a SOCK_SEQPACKET socket pair, and it exits when that is closed. If it exits by itself, it
- * is restarted with exponential backoff.
+ * Supervises a helper program that runs for as long as the daemon does. The helper's standard input
+ * is a SOCK_SEQPACKET socket, and the helper exits when the daemon closes the other end. A helper
+ * that exits unexpectedly is restarted with exponential backoff.
  */
 
 #include "agent/daemon/context.h"
@@ -54,7 +54,10 @@ void supervise_start_if_due(struct supervised_helper *c, ha_time now);
  * exits too.
  */
 void supervise_close_socket(struct supervised_helper *c);
-/* Terminates the helper by signal, which also works if it hangs. It is restarted afterwards. */
+/*
+ * Terminates the helper with a signal, so that even a hung helper exits. The helper is restarted
+ * afterwards.
+ */
 void supervise_terminate_helper(struct supervised_helper *c);
 
 #endif

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* File operations that the daemon's loop must not wait for. */
+/* Runs file operations in a worker process, so that they cannot block the daemon's event loop. */
 #include "agent/daemon/worker_client.h"
 
 #include "agent/daemon/context.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * The two connections of the process that handles a request: one to holdfastd
- * (include/ipc/manager.h) and one to the client.
+ * Each request is handled by its own process. This file manages that process's connections to
+ * holdfastd (include/ipc/manager.h) and to the client.
  */
 #include "agent/manager/request.h"
 

@@ -145,8 +145,8 @@ static void fail_if_reboot_lock_held(const struct request_context *q, const stru
 }
 
 /*
- * Fails the request because another command for the same object came first. Of two simultaneous
- * commands, only one is executed (N4).
+ * Fails the request because it conflicts with a concurrent command for the same object. Only one of
+ * two such commands is executed (N4).
  */
 static _Noreturn void fail_with_competing_command(const struct request_context *q,
 						  const struct command *c, const char *name)
@@ -163,8 +163,8 @@ static _Noreturn void fail_with_competing_command(const struct request_context *
 }
 
 /*
- * Fails the request because the target node is unreachable, so that an administrator must act on
- * that node directly.
+ * Fails the request because the target node is unreachable. The administrator has to act on that
+ * node directly.
  */
 static _Noreturn void fail_with_node_unreachable(const struct command *c, const char *name)
 {
@@ -176,7 +176,7 @@ static _Noreturn void fail_with_node_unreachable(const struct command *c, const 
 }
 
 /*
- * Fails the request because the group runs on another node than the target. Unless the command is a
+ * Fails the request because the group runs on a node other than the target. Unless the command is a
  * stop, the message suggests moving the group.
  */
 static _Noreturn void fail_with_runs_elsewhere(const struct request_context *q,
@@ -340,7 +340,10 @@ static void explain_node_rejection(const struct command *c, const char *name)
 		fail_with_node_unreachable(c, name);
 }
 
-/* Fails a planned action with the group whose replicas prevent it, if there is one (G80). */
+/*
+ * If a group's replicas prevent the planned action, fails the request with an error that names the
+ * group (G80).
+ */
 static void explain_switchover_rejection(const struct request_context *q, const struct command *c,
 					 const char *name)
 {
@@ -457,8 +460,8 @@ static _Noreturn void fail_with_rejection_reason(const struct request_context *q
 /* ---- 2. progress ---- */
 
 /*
- * A command counts as stuck after this time without activity. For example, a failed start will then
- * not be retried any more.
+ * A command is considered stuck after this time without activity. For example, any immediate retry
+ * of a failed start would have begun by then.
  */
 #define STUCK_US (3 * USEC_PER_SEC)
 /*
@@ -485,7 +488,7 @@ static bool is_command_superseded(const struct tracked_command *c, const struct 
 		newest->number != c->id.number);
 }
 
-/* Returns true once `holds` has been true for `us` without interruption. */
+/* Returns true once the condition `holds` has been true continuously for `us` microseconds. */
 static bool condition_held_for(const struct request_context *q, struct tracked_command *c,
 			       bool holds, uint64_t us)
 {
@@ -538,8 +541,8 @@ static bool is_resource_state_pending(enum resource_state state)
 }
 
 /*
- * Returns a resource of the group whose start failed on `node`, or NULL if there is none or if
- * another resource is still changing state there.
+ * Returns the name of a resource of the group that failed to start on `node`. Returns NULL if there
+ * is no such resource, or if another resource is still starting or stopping there.
  */
 static const char *find_failed_start(const struct request_context *q, uint16_t group, uint8_t node)
 {
@@ -594,8 +597,9 @@ static bool is_block_permanent(uint8_t block)
 }
 
 /*
- * Returns the extra time for which the group may stay blocked for the reason `block`, because its
- * clone instances must first start and their OCF agents must set a promotion score (G48).
+ * Returns how much longer than usual the group may stay blocked for the reason `block`. A group
+ * with clones needs extra time for its instances to start and for their OCF agents to set a
+ * promotion score (G48).
  */
 static uint64_t clone_start_grace_us(const struct config *config, uint16_t group, uint8_t block)
 {
@@ -648,8 +652,8 @@ static enum command_outcome evaluate_online_group(const struct request_context *
 					 "group %s failed on %s and is online on %s", group,
 					 node_name(q, c->target), node_name(q, info->current));
 	/*
-	 * The group's target node was cleared. The group may have run there, but too briefly to be
-	 * seen by this polling (G21).
+	 * The group's target node was cleared. The group may have started on the target and left it
+	 * again between two polls (G21).
 	 */
 	if (c->target != NODE_NONE && info->current != c->target &&
 	    info->desired.target != c->target)
@@ -836,9 +840,9 @@ static bool node_has_left(const struct core_peer_info *info)
 }
 
 /*
- * Returns the name of a group that failed to stop on `node`, which keeps that node from leaving, or
- * NULL. It checks the resources, because a node that has left has no view and therefore no group
- * states.
+ * Returns the name of a group that keeps `node` from leaving because it failed to stop there, or
+ * NULL. The resource states are checked, because group states are not available on a node that has
+ * left the view.
  */
 static const char *find_group_failed_to_stop(const struct request_context *q, uint8_t node)
 {
@@ -913,8 +917,9 @@ static enum command_outcome evaluate_node_command(const struct request_context *
 /* ---- 2. progress: standby and maintenance mode of a node or group ---- */
 
 /*
- * Standby is complete when the node runs no group, and the groups that commands have set in motion
- * are online again. With --force, a group that has nowhere to go is not waited for.
+ * Evaluates `node standby`. The command is complete when the node runs no group and the groups that
+ * were moved are online again. With --force, the command does not wait for a group that has no
+ * other eligible node.
  */
 static enum command_outcome evaluate_standby(const struct request_context *q,
 					     struct tracked_command *c, char *text)

@@ -14,7 +14,7 @@
 #include <string.h>
 #include <sys/random.h>
 
-/* how long a change is retried while other changes keep coming first */
+/* how long to retry a change that conflicts with concurrent changes */
 #define RETRY_TIMEOUT_US  (20 * USEC_PER_SEC)
 #define RETRY_INTERVAL_US (500 * USEC_PER_MSEC)
 

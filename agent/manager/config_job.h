@@ -14,17 +14,21 @@
 
 struct config_job {
 	char object[NAME_SIZE]; /* name of the volume or site */
-	uint32_t id;	/* ID of the volume or site; the edit sets this and `object` if unknown */
-	uint64_t value; /* target value, such as a size */
+	/*
+	 * ID of the volume or site. If the caller does not know the ID or the name, the edit
+	 * callback fills them in.
+	 */
+	uint32_t id;
+	uint64_t value; /* the value that the job must reach, such as a volume's new size */
 	/* The following fields are set by config_job_apply(). */
 	const struct request_context *q;
 	uint64_t wall_s;
 };
 
 /*
- * Edits a copy of the configuration, or fails the request. Data that the function stores in the
- * copy must outlive the call. The function is called again on the newest configuration if another
- * job came first or a reply was lost.
+ * A callback that edits a copy of the configuration, or fails the request. Data that the callback
+ * stores in the copy must outlive the call. If a concurrent job has changed the configuration or a
+ * reply was lost, the callback runs again on the newest configuration.
  */
 typedef void config_edit_fn(struct config_job *order, struct config *config);
 
@@ -92,8 +96,8 @@ manager_handler_fn handle_volume_create, handle_volume_modify, handle_volume_del
 config_edit_fn volume_edit_snapshot_restored;
 job_progress_fn volume_job_progress, volume_move_job_progress;
 /*
- * These functions return the configuration edit that this node should now apply automatically to a
- * volume that is being deleted or moved, or NULL if there is none.
+ * A volume is deleted or moved in several configuration edits. These functions return the next edit
+ * that this node should apply automatically, or NULL if none is due.
  */
 config_edit_fn *volume_deleted_next_edit(const struct request_context *q, uint8_t i);
 config_edit_fn *volume_move_next_edit(const struct request_context *q, uint8_t index);
@@ -116,8 +120,8 @@ struct volume_steps {
 struct volume_step *volume_steps_add(struct volume_steps *steps, const char *node,
 				     enum volume_command_type what, const char *name);
 /*
- * Starts a job, replies with its number, and executes the steps. Returns that number. If a step
- * fails, the job fails and this process exits.
+ * Starts a job, sends the job number to the client, and then executes the steps. Returns the job
+ * number. If a step fails, the job fails and this process exits.
  */
 uint64_t volume_steps_run_job(struct request_context *q, const struct volume_steps *steps,
 			      uint8_t kind, struct config_job change);

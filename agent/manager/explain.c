@@ -15,8 +15,9 @@
 
 /*
  * A common numbering of objects for all events. The indexes in an event refer to the configuration
- * that was active when it was logged. This table gives each object name one number: its newest
- * index, unless another name already has that number. An empty name marks an unused number.
+ * that was active when the event was logged, so they can differ between events. This table gives
+ * each object name a single number, which is the object's newest index unless that number is taken.
+ * An empty name marks an unused number.
  */
 struct numbering {
 	char node[NODES_MAX][NAME_SIZE], group[GROUPS_MAX][NAME_SIZE];

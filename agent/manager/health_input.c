@@ -14,8 +14,8 @@
 #include <string.h>
 
 /*
- * Returns the links that both nodes have configured and on which heartbeats do not pass in both
- * directions.
+ * Returns the links that are configured on both nodes and that fail to carry heartbeats in at least
+ * one direction.
  */
 static uint8_t links_down_between(const struct request_context *q, uint8_t a, uint8_t b)
 {
@@ -51,7 +51,10 @@ static void collect_down_links(const struct request_context *q, uint8_t a)
 	}
 }
 
-/* how long a link problem counts as current; some are detected only once per second */
+/*
+ * How long a detected link problem is still considered current. Some problems are detected only
+ * once per second.
+ */
 #define LINK_PROBLEM_RECENT_US (4 * USEC_PER_SEC)
 
 /*
@@ -224,9 +227,9 @@ static void collect_group_health(const struct request_context *q, uint16_t g)
 }
 
 /*
- * Returns the nodes that might still write to the shared disk if a SCSI reservation did not prevent
- * it (E16). The reservation is either the resource's own, or the one by which a fence device has
- * cut the node off (X13).
+ * Returns the nodes that only a SCSI reservation keeps from writing to the shared disk (E16). The
+ * reservation may belong to the resource itself, or to a fence device that has cut the node off
+ * from its storage (X13).
  */
 static node_mask find_possible_disk_writers(const struct request_context *q, uint16_t disk)
 {
@@ -260,9 +263,9 @@ static node_mask find_possible_disk_writers(const struct request_context *q, uin
 }
 
 /*
- * Adds the state of each resource to the health input of its group. This includes resources that
- * were stopped individually by a command (G12). Among those, one that failed to stop is named in
- * preference to the others.
+ * Adds the state of each resource to the health input of its group, including resources that a
+ * command has stopped individually (G12). If several resources were stopped that way, the report
+ * preferably names a resource whose stop failed.
  */
 static void collect_resource_health(const struct request_context *q)
 {

@@ -27,7 +27,8 @@ static struct job_progress progress_always_done(const struct request_context *, 
 
 /*
  * Evaluates a job that consists of volume steps. The process that executes the steps ends the job
- * itself, so the job is running while that process is alive, and has failed otherwise.
+ * before exiting. An unfinished job is therefore running if that process is alive, and has failed
+ * if the process is gone.
  */
 static struct job_progress progress_of_step_job(const struct request_context *,
 						const struct job *job)
@@ -57,8 +58,8 @@ static const struct {
 };
 
 /*
- * Returns whether this node must report the end of `job`. That is the task of the node that started
- * the job or, if that node is not a member, of the coordinator.
+ * Returns whether this node must report the end of `job`. The node that started the job is
+ * responsible for that. If that node is not a member, the coordinator takes its place.
  */
 static bool is_responsible_for_job(const struct request_context *q, const struct job *job)
 {
@@ -182,8 +183,8 @@ static void run_next_volume_maintenance(struct request_context *q)
 }
 
 /*
- * Runs background work that is not urgent. holdfastd starts a cycle when there may be work
- * (agent/api/methods.c). An interrupted cycle loses nothing.
+ * Runs one cycle of low-priority background work. holdfastd starts a cycle when there may be work
+ * (agent/api/methods.c). A cycle can safely be interrupted at any point.
  */
 json_t *handle_periodic_cycle(struct request_context *q)
 {

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * holdfast-manager(8): dispatches requests to their handlers. The main process only forks a process
- * for each request, so that no request can harm it.
+ * holdfast-manager(8): dispatches requests to their handlers. Each request runs in a forked child,
+ * so a request that crashes or hangs does not affect the main process.
  */
 #include "agent/manager/config_job.h"
 
@@ -18,12 +18,16 @@
 #include <sys/resource.h>
 #include <sysexits.h>
 
-#define NICE 10 /* nice value for long queries, which any user with read access can repeat */
+/*
+ * The nice value for expensive queries. They run at low priority because any user with read access
+ * can issue them repeatedly.
+ */
+#define NICE 10
 
 static const char usage[] = "holdfast-manager is started by holdfastd and has no options. See "
 			    "holdfast-manager(8).\n";
 
-/* ---- the process of a request ---- */
+/* ---- the child process that handles one request ---- */
 
 static const struct {
 	const char *method;
@@ -115,8 +119,9 @@ static _Noreturn void run_request_and_exit(struct request_context *q, int contro
 /* ---- the main process ---- */
 
 /*
- * Drops all capabilities except CAP_DAC_READ_SEARCH. The manager stays root so that it may use the
- * socket of holdfastd, and needs that capability to reach the socket in any user's directory.
+ * Drops all capabilities except CAP_DAC_READ_SEARCH. The manager keeps the root user ID, which
+ * gives it access to the socket of holdfastd. The capability is needed in case that socket is in
+ * another user's directory.
  */
 static int drop_privileges(void)
 {

@@ -22,7 +22,10 @@ static void require_streaming(const struct request_context *q)
 
 /* ---- GetReport ---- */
 
-/* Filters the strings before they are escaped, since an escaped secret would not be recognized. */
+/*
+ * Sends a JSON file with its secrets removed. Strings are filtered before JSON escaping, because an
+ * escaped secret would not be recognized.
+ */
 static void send_json_file(const struct collector *c, const char *name, json_t *json)
 {
 	redactor_filter_json(&c->redactor, exit_if_null(json));
@@ -80,7 +83,10 @@ json_t *handle_get_report(struct request_context *q)
 
 /* ---- GetBackup ---- */
 
-/* A restored cluster would repeat these operations on newer data (BK4). */
+/*
+ * Fails the backup while an operation that overwrites a volume is pending. A cluster restored from
+ * the backup would repeat the operation and destroy newer data (BK4).
+ */
 static void refuse_pending_overwrites(const struct config *config)
 {
 	for (uint8_t i = 0; i < config->n_volumes; i++) {
@@ -95,7 +101,10 @@ static void refuse_pending_overwrites(const struct config *config)
 	}
 }
 
-/* Cancels deletions that can still be undone, because a restore would purge the data (BK4). */
+/*
+ * Returns the configuration text to store in the backup. Volume deletions that can still be undone
+ * are cancelled in this text, because the restored cluster would otherwise purge the data (BK4).
+ */
 static const char *get_config_for_restore(const struct request_context *q)
 {
 	_cleanup_free_ struct config *copy = exit_if_null(malloc(sizeof *copy));
@@ -114,7 +123,10 @@ static const char *get_config_for_restore(const struct request_context *q)
 							exit_if_null(config_print_managed(copy))));
 }
 
-/* The events are searched too, because a stopped cluster has no view. */
+/*
+ * Returns the highest known epoch. The event log is searched too, because a stopped cluster has no
+ * view from which to read the epoch.
+ */
 static uint64_t find_highest_epoch(const struct event_ring *ring, const json_t *status)
 {
 	uint64_t epoch = (uint64_t)field_get_int(field_get_object(status, "view"), "epoch");

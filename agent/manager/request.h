@@ -49,12 +49,16 @@ typedef json_t *manager_handler_fn(struct request_context *q);
  */
 _must_check_ int state_copy_open(struct request_context *q,
 				 const int fds[static MANAGER_SHM_COUNT]);
-/* Loads a changed configuration in the main process, so that not every child has to. */
+/*
+ * Reloads the configuration in the main process if it has changed, so that the forked children
+ * inherit it already parsed.
+ */
 void state_copy_preload_config(struct request_context *q);
 void state_copy_refresh(struct request_context *q);
 /*
  * Like state_copy_refresh(), for a process that has no control socket. If the snapshot is stale or
- * holdfastd is late, it requests a refresh through the manager's `socket` and waits for it.
+ * the event loop of holdfastd is overdue, requests a new snapshot through the manager's `socket`
+ * and waits for the update.
  */
 void state_copy_refresh_fast_path(struct request_context *q, int socket);
 /* Returns the user groups for each access level, as resolved by holdfastd. */
@@ -96,12 +100,18 @@ void status_socket_open(const struct request_context *q);
 /* Serves clients until holdfastd sends a message or exits. */
 void status_socket_serve(struct request_context *q);
 void status_socket_close(void);
-/* Closes the listener in a child process, so that the socket ends with the main process. */
+/*
+ * Closes the inherited listening socket in a child process, so that the socket does not outlive the
+ * main process.
+ */
 void status_socket_close_in_child(void);
 
 /* ---- agent/manager/agent_conn.c: messages to holdfastd and to the client ---- */
 
-/* From now on, this process exits as soon as holdfastd closes the control socket. */
+/*
+ * Sets up the connections to holdfastd and to the client. After this call, the process exits as
+ * soon as holdfastd closes the control socket.
+ */
 void agent_conn_init(int control, int client);
 /*
  * Used instead of agent_conn_init() for a client that connected directly to the manager. Messages
@@ -112,7 +122,10 @@ void agent_conn_init_client_only(int client);
 uint64_t agent_conn_send(struct manager_msg msg);
 /* Moves the request to another queue, and waits until it may run there. */
 void agent_conn_enter_queue(enum request_queue queue);
-/* Ends a successful validation. holdfastd continues the call with the data in `msg`. */
+/*
+ * Tells holdfastd that the request has passed validation, and exits. holdfastd then executes the
+ * client's call with the data in `msg`.
+ */
 _Noreturn void agent_conn_return_validated(struct manager_msg msg);
 /*
  * Starts a job (docs/design/volumes.md, H1) and returns its number. From now on, failing the
@@ -169,9 +182,9 @@ json_t *status_fencing_to_json(const struct request_context *q);
 void fence_get_effective_info(const struct request_context *q, uint8_t target,
 			      struct core_fence_info *ret);
 /*
- * Combines the results of all members' fence device checks for `target`. Returns FENCE_CHECK_ERROR
- * if no member could fence the target, and FENCE_CHECK_UNKNOWN if the target has devices that no
- * member checks.
+ * Combines the results of all members' checks of the fence devices of `target`. Returns
+ * FENCE_CHECK_ERROR if no member would be able to fence the target, and FENCE_CHECK_UNKNOWN if the
+ * target has devices that no member checks.
  */
 enum fence_check fence_combined_check(const struct request_context *q, uint8_t target,
 				      const struct core_fence_info *info);
@@ -179,8 +192,8 @@ enum fence_check fence_combined_check(const struct request_context *q, uint8_t t
 bool fence_is_recorded_off(const struct request_context *q, uint8_t n,
 			   const struct core_fence_info *info);
 /*
- * Returns true if members are responsible for checking the fence devices of `target`, but none has
- * a result yet.
+ * Returns true if at least one member is responsible for checking the fence devices of `target`,
+ * but no member has reported a result yet.
  */
 bool fence_check_is_pending(const struct request_context *q, uint8_t target,
 			    const struct core_fence_info *info);

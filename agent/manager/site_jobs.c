@@ -34,8 +34,8 @@ static unsigned int count_pairs_with_site(const struct config *config,
 }
 
 /*
- * Returns the job's site, and adds it to the configuration if it does not exist. Before adding it,
- * removes the site entries whose pairing key has expired.
+ * Returns the job's site, which is added to the configuration if necessary. Adding a site also
+ * removes the entries of sites whose pairing key has expired.
  */
 static struct site_config *find_or_add_site(struct config_job *job, struct config *config)
 {
@@ -56,7 +56,7 @@ static struct site_config *find_or_add_site(struct config_job *job, struct confi
 	return site;
 }
 
-/* ---- a site's description of itself ---- */
+/* ---- the name and addresses that the other site reports ---- */
 
 /*
  * Reads the addresses and port of the other site from `msg`. Returns false if they are missing or
@@ -151,7 +151,9 @@ static void check_pairing_permission(const struct request_context *q)
 			  "section site of holdfast.conf");
 }
 
-/* Fails unless this cluster has a site address and can have one more site. */
+/*
+ * Fails the request if this cluster has no site address or already has the maximum number of sites.
+ */
 static void check_can_add_site(const struct config *config)
 {
 	unsigned int n = 0;
@@ -248,8 +250,9 @@ json_t *handle_site_pairing_failed(struct request_context *q)
 }
 
 /*
- * Adds the other site to the configuration after it has accepted the pairing key. The pairing takes
- * effect here at once, and at the other site when this cluster's first message arrives.
+ * Adds the other site to the configuration after that site has accepted the pairing key. The
+ * pairing takes effect immediately in this cluster. At the other site it takes effect when the
+ * first message from this cluster arrives.
  */
 static void edit_complete_pairing(struct config_job *job, struct config *config)
 {

@@ -327,8 +327,8 @@ json_t *handle_pair_complete(struct request_context *q)
 		fail_already_paired(get_volume_param(q));
 	site = wait_for_key_announcement(q, &key);
 	/*
-	 * do not overwrite the volume if the user has interrupted the command, perhaps on noticing
-	 * a wrong volume name
+	 * The user may have interrupted the command after noticing a wrong volume name, so do not
+	 * overwrite the volume if the client has disconnected.
 	 */
 	if (request_client_disconnected(q))
 		fail_exit("failed", "the command was interrupted");
@@ -617,8 +617,8 @@ json_t *handle_pair_auto_takeover(struct request_context *q)
 /* ---- after a split brain ---- */
 
 /*
- * Records that this site gives up its data after a split brain. The other site completes the
- * recovery when it learns of that.
+ * Records that this site discards its data to resolve a split brain. The other site completes the
+ * recovery when it receives this decision.
  */
 static void edit_discard_local_data(struct config_job *change, struct config *config)
 {
@@ -666,8 +666,8 @@ void pair_replicate_snapshot(struct request_context *q, uint32_t id, const char 
 }
 
 /*
- * In the mode SnapshotsOnly, records that the other site has received all data of the snapshot
- * pair->refresh, and should now keep it as a snapshot too.
+ * Records that the other site has received all data of the snapshot pair->refresh. The other site
+ * then takes its own snapshot of that data. Used only in SnapshotsOnly mode.
  */
 void pair_edit_snapshot_synced(struct config_job *change, struct config *config)
 {

@@ -128,8 +128,8 @@ static const char *node_status_name(const struct core_peer_info *info, bool link
 }
 
 /*
- * Lists the monitors that are in error on `node`. With `keep_away`, only those that ban groups from
- * it.
+ * Lists the monitors that report an error on `node`. If `keep_away` is set, lists only the monitors
+ * that ban groups from the node.
  */
 static json_t *failed_monitors_to_json(const struct request_context *q, uint8_t node,
 				       bool keep_away)
@@ -239,8 +239,8 @@ json_t *status_node_to_json(const struct request_context *q, size_t index)
 /* ---- groups ---- */
 
 /*
- * Returns whether `node` is known to be stopped. A node that has left must also still be reachable,
- * because otherwise it may have restarted unnoticed.
+ * Returns whether `node` is known to be stopped. A node that has left the cluster counts as stopped
+ * only while it is reachable, because an unreachable node may have restarted unnoticed.
  */
 static bool is_node_known_stopped(const struct request_context *q, uint8_t node)
 {
@@ -249,9 +249,9 @@ static bool is_node_known_stopped(const struct request_context *q, uint8_t node)
 }
 
 /*
- * Returns whether this node knows what runs in the whole cluster. Without a view, it knows only its
- * own state, and that nodes that left gracefully run nothing. A group that does not run here may
- * then run elsewhere, unless all nodes have left.
+ * Returns whether this node knows which groups run in the whole cluster. A node without a view
+ * knows only its own groups, and that nodes which left gracefully run none. Its knowledge is then
+ * complete only if all nodes have left.
  */
 static bool is_cluster_state_known(const struct request_context *q)
 {
@@ -492,8 +492,8 @@ static json_t *monitor_on_node_to_json(const struct request_context *q,
 }
 
 /*
- * Returns the status that the monitor has on most of `nodes`. The output omits the nodes with that
- * status, because it could otherwise be megabytes long.
+ * Returns the status that the monitor has on most of `nodes`. Nodes with that status are not listed
+ * individually, because the output could otherwise be megabytes long.
  */
 static const char *most_common_monitor_status(const struct core_monitor_info *info, node_mask nodes)
 {

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * The status fast path (docs/design/manager.md): a socket of the manager that serves clients
- * without involving holdfastd. A client with read access gets the reply of GetStatus as soon as it
- * connects; nothing is read from it. In any other case the connection closes without a complete
- * reply, and the client falls back to holdfastd.
+ * The status fast path (docs/design/manager.md): a socket on which the manager serves the status
+ * without involving holdfastd. A client with read access receives the GetStatus reply as soon as it
+ * connects, without sending a request. If access is denied or an error occurs, the connection
+ * closes without a complete reply, and the client falls back to holdfastd.
  */
 #include "agent/manager/request.h"
 
@@ -15,7 +15,7 @@
 #include <sys/socket.h>
 
 #define PROCESSES_MAX 4 /* maximum concurrent clients; further ones wait in the accept queue */
-/* a child is killed after this time, by which its client has timed out */
+/* A child process is killed after this time, because its client has timed out by then. */
 #define PROCESS_TIMEOUT_S 1
 
 static struct varlink_listener listener = {.fd = -1};
@@ -84,8 +84,8 @@ static void accept_status_client(struct request_context *q)
 
 	if (client < 0 && errno != EAGAIN && errno != ECONNABORTED && errno != EINTR) {
 		/*
-		 * out of descriptors or memory: stop listening, or poll() would return at once
-		 * forever
+		 * The process is out of descriptors or memory. Stop listening, because poll() would
+		 * otherwise busy-loop on the pending connection.
 		 */
 		status_socket_close();
 		listen_attempted = false;

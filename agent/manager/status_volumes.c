@@ -46,8 +46,8 @@ static json_t *snapshots_to_json(const struct shm_volume *here)
 }
 
 /*
- * Returns a node whose replica has a problem, or -1. The replica may still be usable, for example
- * if it cannot grow.
+ * Returns a node whose replica has a problem, or -1. Not every problem makes a replica unusable: a
+ * replica that could not be enlarged still works, for example.
  */
 static int find_node_with_problem(const struct health_volume *fact)
 {
@@ -182,7 +182,7 @@ json_t *status_database_to_json(const struct request_context *q, size_t index)
 		status = "Offline";
 	else if (verdict.level == HEALTH_DOWN || group->current == NODE_NONE)
 		status = "Error";
-	/* the database's group has a node, but no primary is running there */
+	/* The database's group is assigned to a node, but no primary is running on that node. */
 	else if (!fact->on[group->current].in_sync)
 		status = "Offline";
 	else if (verdict.level != HEALTH_HEALTHY || fact->up_to_date != fact->replicas)

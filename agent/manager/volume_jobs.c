@@ -15,7 +15,7 @@
 #define ID_WANTED_MAX 65279
 /* time allowed for a new size to reach the configuration */
 #define RESIZE_TIMEOUT_US (180 * USEC_PER_SEC)
-/* A job that creates a volume and reports a problem fails after this time. */
+/* If a problem is reported while a volume is being created, the job fails after this time. */
 #define CREATE_TIMEOUT_US (5 * USEC_PER_SEC)
 
 static uint64_t wall_clock_seconds(void)
@@ -120,8 +120,9 @@ static void assign_volume_id(struct config_job *change, struct config *config,
 }
 
 /*
- * Renames a purged volume that is called `name`, so that the name can be reused. Such a volume
- * stays in the configuration until all nodes have removed it, which may take indefinitely.
+ * Renames a purged volume that is called `name`, so that the name can be reused. A purged volume
+ * stays in the configuration until all nodes have removed their replicas, which can take
+ * arbitrarily long.
  */
 static void rename_purged_volume(struct config *config, const char *name)
 {
@@ -292,8 +293,9 @@ static bool are_replicas_removed(const struct request_context *q, uint8_t volume
 
 /*
  * Handles VolumeDelete. With the parameter "forget", a purged volume is dropped from the
- * configuration without waiting for its absent nodes, so that such a node can be removed from the
- * cluster. Members must have removed their replicas first, because nothing would remove them later.
+ * configuration even if absent nodes still have replicas. This allows those nodes to be removed
+ * from the cluster. Members must have removed their replicas first, because the replicas of a
+ * dropped volume are never cleaned up.
  */
 json_t *handle_volume_delete(struct request_context *q)
 {
@@ -329,9 +331,9 @@ static void edit_purge_expired_volume(struct config_job *change, struct config *
 }
 
 /*
- * Only the coordinator purges and removes deleted volumes. It must itself have seen the volume as
- * deleted for the whole retention time, so that a wrong wall clock cannot cause data to be removed
- * too early.
+ * Only the coordinator purges and removes deleted volumes. The coordinator must itself have
+ * observed the deleted volume for the whole retention period, so that a wrong wall clock cannot
+ * cause data to be removed too early.
  */
 config_edit_fn *volume_deleted_next_edit(const struct request_context *q, uint8_t i)
 {
@@ -420,7 +422,10 @@ static const char *find_creation_problem(const struct health_volume *fact)
 	return NULL;
 }
 
-/* Deletes a volume that could not be created and was never used. It can still be restored. */
+/*
+ * Deletes a volume whose creation failed and that was never used. The deletion can be undone like
+ * any other.
+ */
 static void edit_undo_create(struct config_job *change, struct config *config)
 {
 	struct volume_config *volume = config_job_get_volume(change, config);

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Moves a replica of a volume to another node (docs/design/volumes.md, U17). Each phase is a
- * configuration change (enum config_move_phase), made by the node that has finished its part. The
- * move therefore continues even if a node dies.
+ * Moves a replica of a volume to another node (docs/design/volumes.md, U17). The current phase
+ * (enum config_move_phase) is stored in the configuration, and the node that finishes a phase
+ * writes the next one. The move therefore continues even if a node dies.
  */
 #include "agent/manager/config_job.h"
 
@@ -13,8 +13,8 @@
 
 /*
  * If the new replica cannot be created, the job reports the failure after REPORT_FAILURE_US, and
- * the move is abandoned after CREATE_TIMEOUT_US. The first is shorter, so that a waiting client
- * learns the reason.
+ * the move is abandoned after CREATE_TIMEOUT_US. The failure is reported first, so that a waiting
+ * client learns the reason.
  */
 #define REPORT_FAILURE_US (5 * USEC_PER_SEC)
 #define CREATE_TIMEOUT_US (8 * USEC_PER_SEC)

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * The method VolumeSnapshots. Each node knows only the snapshots of its own replicas, so all of
- * them are queried (docs/design/volumes.md).
+ * The method VolumeSnapshots. It queries all nodes, because each node knows only the snapshots of
+ * its own replicas (docs/design/volumes.md).
  */
 #include "agent/manager/request.h"
 

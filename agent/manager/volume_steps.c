@@ -74,9 +74,9 @@ static struct running_step start_remote_step(struct step_run *run, const struct 
 }
 
 /*
- * Checks that the snapshot on this step's node was taken at the same time as the one on the
- * previously checked node. The snapshots must match, because either node may be the one that
- * restores it (U14b).
+ * Checks that the snapshot has the same creation time on this step's node as on the previously
+ * checked node. Both copies must match, because the volume may be restored from either of them
+ * (U14b).
  */
 static void compare_snapshot_times(struct step_run *run, const struct running_step *b)
 {
@@ -227,7 +227,10 @@ static uint64_t snapshot_all_replicas(struct request_context *q, uint8_t i, cons
 {
 	const struct volume_config *volume = &q->config->volumes[i];
 	uint16_t group = q->health->volumes[i].group;
-	/* An automatic snapshot is not retried, so a partial one is kept. */
+	/*
+	 * An automatic snapshot is not retried, so keep it even if it succeeds on only some
+	 * replicas.
+	 */
 	struct volume_steps steps = {.id = volume->id, .allow_partial = q->internal};
 	const char *writer = NULL;
 

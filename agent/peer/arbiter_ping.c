@@ -13,13 +13,13 @@
 #include <sys/random.h>
 
 /*
- * Routers limit the rate of their replies, and some block a host that pings too often (A20). An
- * unanswered ping is therefore repeated early only if the regular rate is below the limit of
- * ARBITER_PING_GAP_US, and only while a reply can still save the lease.
+ * Routers rate-limit their replies, and some block a host that pings too often (A20). An unanswered
+ * ping is therefore retried early only if ARBITER_PING_GAP_US leaves room between the regular
+ * pings, and only while a reply could still prevent the lease from expiring.
  */
 #define PINGS_PER_TIMEOUT   6  /* regular pings per heartbeat timeout */
 #define RETRIES_PER_TIMEOUT 60 /* maximum number of repeated pings per timeout */
-#define RETRY_TIMEOUTS_MAX  2  /* pings are no longer repeated after this many silent timeouts */
+#define RETRY_TIMEOUTS_MAX  2  /* retries stop after this many heartbeat timeouts without a reply */
 #define PING_SLOTS	    64 /* pings that are remembered; replies to older ones are ignored */
 /* an arbiter is unreachable after this many unanswered regular pings */
 #define UNREACHABLE_MISSES 15
@@ -103,7 +103,8 @@ static void set_arbiter_state(struct arbiters *a, struct arbiter *arbiter, enum 
 				  !config_has_arbiter(a->ctx->config), 0, text);
 	}
 	arbiter->state = state;
-	arbiter->missing = 0; /* an outage that is over does not count as loss */
+	/* pings that were lost during the outage do not count as packet loss */
+	arbiter->missing = 0;
 	arbiter->since_wall_us = clock_wall_us();
 }
 
@@ -278,7 +279,10 @@ static void reresolve_next_hop(struct arbiters *a, struct arbiter *arbiter, ha_t
 	(void)!net_resolve_next_hop(a->net, &address);
 }
 
-/* Returns true, and counts the ping, if a regular ping is due rather than a repeated one. */
+/*
+ * Returns true if the next ping is a regular ping rather than a retry. In that case, also
+ * increments the count of regular pings.
+ */
 static bool count_regular_ping(struct arbiters *a, struct arbiter *arbiter, ha_time now)
 {
 	if (!ha_time_reached(arbiter->regular_at, now))
@@ -305,9 +309,9 @@ static void send_ping(struct arbiters *a, struct arbiter *arbiter, ha_time now)
 {
 	unsigned int slot = arbiter->n_pings % PING_SLOTS;
 	/*
-	 * Let the ping confirm the kernel's neighbour entry, which would otherwise change state
-	 * twice a minute. After each such change, Linux ignores ARP replies with a new MAC address
-	 * for one second (locktime).
+	 * Use the ping to confirm the kernel's neighbour entry, which would otherwise change state
+	 * twice a minute. Each state change makes Linux ignore ARP replies with a new MAC address
+	 * for one second (locktime), which would delay the detection of a router failover.
 	 */
 	struct echo echo = {.id = a->id,
 			    .sequence = (uint16_t)arbiter->n_pings,

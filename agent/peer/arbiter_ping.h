@@ -15,8 +15,8 @@
 struct arbiters;
 
 /*
- * Creates the state for pinging the arbiters. `net` must outlive it, and is used to recognize local
- * addresses and to resolve next hops (A21). Returns 0 or -ENOMEM.
+ * Creates the state for pinging the arbiters. `net` is used to recognize local addresses and to
+ * resolve next hops (A21), and must outlive the new object. Returns 0 or -ENOMEM.
  */
 _must_check_ int arbiters_new(struct daemon_context *ctx, struct net *net, struct arbiters **ret);
 struct arbiters *arbiters_free(struct arbiters *arbiters);

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Keeps first-contact events out of event replication in large clusters. */
+/*
+ * In large clusters, excludes from replication the events that report a first contact with a peer.
+ */
 #include "agent/peer/event_filter.h"
 
 static bool is_peer_state_event(const struct event *event)

@@ -3,9 +3,10 @@
 #define HF_AGENT_PEER_EVENT_FILTER_H
 
 /*
- * Keeps first-contact events out of event replication in large clusters. Each node logs an event
- * for each peer that it meets, so N nodes that start together would store N * N * N copies. Events
- * after the loss of a peer belong to a failover's timeline and are always replicated.
+ * In large clusters, excludes from replication the events that report a first contact with a peer.
+ * Each node logs one such event per peer, so N nodes that start together would store N * N * N
+ * copies in total. Events that follow the loss of a peer are always replicated, because the
+ * timeline of a failover needs them.
  */
 
 #include "include/store.h"

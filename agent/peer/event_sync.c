@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Replicates every node's events to all nodes, so that the survivors can reconstruct the timeline
- * of a dead one.
+ * Replicates every node's events to all nodes, so that a failed node's events remain available for
+ * reconstructing the failover.
  */
 #include "agent/peer/event_sync.h"
 
@@ -66,13 +66,13 @@ struct event_sync {
 	ha_time send_at;   /* time of the next batch of records; HA_TIME_NEVER: nothing to send */
 	ha_time next_batch_at; /* earliest time of the next batch */
 	/*
-	 * time of an early gossip to the peers in `reply_to`, which are new or have sent many
-	 * records
+	 * When to send an extra gossip message to the peers in `reply_to`. Those peers have just
+	 * appeared, or have sent many records that need an acknowledgement.
 	 */
 	ha_time reply_at;
 	node_mask reply_to;
 	uint32_t gossips;
-	uint64_t local_floor; /* the highest number of this node's events that any peer has */
+	uint64_t local_floor; /* the highest event number that any peer has stored for this node */
 	/* the node whose events are sent first in the next batch; rotates for fairness */
 	uint8_t first;
 	struct sync_peer peers[NODES_MAX];
@@ -294,10 +294,10 @@ static void receive_records(struct event_sync *re, uint8_t peer, const struct sy
 	if (++re->peers[peer].unacked_received >= EVENT_SYNC_BURST)
 		schedule_gossip_reply(re, peer, ha_time_add(now, EVENT_SYNC_PACE_US));
 	/*
-	 * Ignore records that claim to be this node's own, even after the loss of the event file,
-	 * because event numbers would otherwise be used twice. Also ignore records after a gap,
-	 * which means that an earlier message was lost; the sender learns of that from the next
-	 * gossip.
+	 * Ignore records whose origin is this node, even after the loss of the local event file,
+	 * because event numbers could otherwise be used twice. Also ignore records that follow a
+	 * gap. A gap means that an earlier message was lost, which the sender will notice from the
+	 * next gossip.
 	 */
 	if (b->origin == re->config.self || b->after > newest)
 		return;
@@ -372,8 +372,8 @@ static bool send_missing_records(struct event_sync *re, uint8_t peer, uint8_t or
 
 /*
  * Returns whether this node should send the events of `origin` to `peer`. Normally each node sends
- * only its own events. If the origin is unreachable, or the peer receives nothing from it, every
- * node that has its events forwards them. The receiver stores each record once.
+ * only its own events. If `origin` is unreachable, or its events are not reaching `peer`, every
+ * node that has those events forwards them. The receiver discards duplicates.
  */
 static bool should_forward_origin(const struct event_sync *re, const struct sync_peer *peer,
 				  uint8_t origin)

@@ -16,7 +16,7 @@
 #include <stdbool.h>
 
 #define EVENT_SYNC_GOSSIP_US USEC_PER_SEC
-/* The gossip period is EVENT_SYNC_GOSSIP_US per this many nodes. */
+/* The gossip period grows by EVENT_SYNC_GOSSIP_US for each multiple of this many nodes. */
 #define EVENT_SYNC_GOSSIP_NODES 16
 #define EVENT_SYNC_BURST	4	 /* maximum number of messages to one peer in one batch */
 #define EVENT_SYNC_WINDOW	8	 /* maximum number of unconfirmed messages per peer */
@@ -76,8 +76,8 @@ _must_check_ int event_sync_receive(struct event_sync *replicate, uint8_t peer, 
 				    size_t n, ha_time now);
 
 /*
- * Returns the highest number of this node's events that any peer has. After the loss of the event
- * file, new events must be numbered above it.
+ * Returns the highest event number that any peer has stored for this node. After the loss of the
+ * local event file, new events must get higher numbers.
  */
 uint64_t event_sync_highest_at_peers(const struct event_sync *replicate);
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Supervises the TLS proxy between nodes (include/ipc/proxy.h): starts it, sends it its settings,
- * and restarts it when it exits.
+ * Supervises the TLS proxy between nodes (include/ipc/proxy.h). This file starts the proxy, sends
+ * the settings, and restarts the proxy after an exit.
  */
 #include "agent/peer/proxy_client.h"
 
@@ -133,8 +133,8 @@ struct proxy_client *proxy_client_free(struct proxy_client *p)
 }
 
 /*
- * Sends the current settings to a running proxy, which applies them or exits if it cannot. A proxy
- * that is not running gets them when it starts.
+ * Sends the current settings to the proxy if it is running. The proxy exits if it cannot apply
+ * them. A stopped proxy receives the settings at its next start.
  */
 static void resend_proxy_settings(struct proxy_client *p)
 {
@@ -151,7 +151,7 @@ void proxy_client_set_keys(struct proxy_client *p, const struct hb_keys *keys)
 	resend_proxy_settings(p);
 }
 
-/* Most configuration changes do not affect the proxy's settings, and nothing is sent then. */
+/* Sends new settings to the proxy, but only if the configuration change affects them. */
 void proxy_client_reload(struct proxy_client *p)
 {
 	uint64_t old_hash = hash64(HASH64_INIT, &p->settings, sizeof p->settings);

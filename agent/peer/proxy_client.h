@@ -3,8 +3,8 @@
 #define HF_AGENT_PEER_PROXY_CLIENT_H
 
 /*
- * Supervises the TLS proxy between nodes (include/ipc/proxy.h): starts it, sends it its settings,
- * and restarts it when it exits.
+ * Supervises the TLS proxy between nodes (include/ipc/proxy.h). This module starts the proxy, sends
+ * the settings, and restarts the proxy after an exit.
  */
 
 #include "agent/daemon/context.h"

@@ -21,8 +21,8 @@
 #define PROXY_FILES_MAX	    512 /* Descriptor limit per process. */
 #define PROXY_QUEUE_BYTES   65536
 /*
- * Limits on connections from other nodes: the total (holdfastd reserves VARLINK_CLIENTS_ROOT client
- * slots for them), the maximum per node, and the number that is reserved for each node.
+ * Limits on connections from other nodes: the total, the maximum per node, and the number reserved
+ * for each node. holdfastd reserves VARLINK_CLIENTS_ROOT client slots for these connections.
  */
 #define PROXY_INBOUND_MAX	    62
 #define PROXY_INBOUND_NODE_MAX	    8
@@ -62,10 +62,7 @@ struct proxy_open_request {
 
 /* The parsers take `n` bytes without the newline, and return -EINVAL for malformed input. */
 
-/*
- * Parses the line in which a local client sends the name or one of the addresses of the target
- * node.
- */
+/* Parses the line in which a local client specifies the target node, by name or by address. */
 #define PROXY_TARGET_SIZE 64
 _must_check_ int line_parse_target(const char *text, size_t n, char ret[PROXY_TARGET_SIZE]);
 /* Parses a line such as "open 1 operate 1000". Returns -EPROTONOSUPPORT for another version. */
@@ -88,8 +85,8 @@ size_t line_format_error(const char *error_id, const char *message, char ret[PRO
 /* ---- Key derivation; these functions have no side effects ---- */
 
 /*
- * Derives the key for connections from `client` to `server`. It is valid neither for other nodes
- * nor for the reverse direction.
+ * Derives the key for connections from `client` to `server`. Each pair of nodes, and each
+ * direction, has a different key.
  */
 void proxy_derive_psk(const struct proxy_secret *secret, const char *client, const char *server,
 		      uint8_t ret[PROXY_SECRET_BYTES]);
@@ -286,8 +283,8 @@ struct proxy_port {
 	/* Text that follows the address in log messages, such as " (link 1)". */
 	char log_suffix[64];
 	/*
-	 * Log text for the effect of failing to open this port, such as "other nodes cannot send
-	 * commands by link 1".
+	 * Log text that describes the consequence if this port cannot be opened, such as "other
+	 * nodes cannot send commands by link 1".
 	 */
 	char impact[96];
 	int fd;		   /* The listening socket; 0 if it is closed. */
@@ -307,8 +304,8 @@ struct proxy {
 	void *new_settings;
 	size_t settings_size;
 	/*
-	 * Called at `timer_at`, and must advance that time. This callback and the following ones
-	 * may be NULL.
+	 * Called at `timer_at`. The callback must set `timer_at` to a later time. This callback and
+	 * the following ones may be NULL.
 	 */
 	void (*on_timer)(struct proxy *carrier, ha_time now);
 	ha_time timer_at;
@@ -352,8 +349,8 @@ typedef void relay_fn(struct relay *relay);
 _must_check_ int relay_spawn(struct proxy *proxy, int fd, const struct conn_slot *info,
 			     relay_fn *run);
 /*
- * If the node or address in `info` has too many unauthenticated connections, kills the oldest so
- * that they cannot exhaust the slots.
+ * If the node or address in `info` has too many unauthenticated connections, kills the oldest one.
+ * This keeps a single peer from occupying all connection slots.
  */
 void proxy_limit_handshakes(struct proxy *proxy, const struct conn_slot *info);
 /* Kills the relay process of this slot. */

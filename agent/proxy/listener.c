@@ -45,10 +45,10 @@ void proxy_log_ratelimited(struct log_ratelimit *limit, enum log_level level, co
 /* ---- Connections to holdfastd that the listener opens for its children ---- */
 
 /*
- * A child process that accepts network input runs as user "nobody", so compromising it gives an
- * attacker neither root's files nor root access to holdfastd. Once the peer has authenticated, the
- * parent opens a single connection to holdfastd, lowers its access level and passes it to the
- * child.
+ * A child process that reads network input runs as user "nobody". An attacker who compromises the
+ * child thus gains no access to root's files and no root access to holdfastd. Once the peer has
+ * authenticated, the parent opens one connection to holdfastd, lowers that connection's access
+ * level, and passes the descriptor to the child.
  */
 
 /*
@@ -159,9 +159,9 @@ static bool switch_to_nobody_user(void)
 }
 
 /*
- * Prepares a newly forked child: sets up its descriptors and, if it has a broker socket, drops
- * root. It closes all descriptors inherited from the listener, because other processes wait for
- * them to be closed.
+ * Prepares a newly forked child: sets up its descriptors, and drops root privileges if the child
+ * has a broker socket. All descriptors inherited from the listener are closed, because other
+ * processes would otherwise not see end-of-file on them.
  */
 static void init_relay_child(int fd, int broker, pid_t parent)
 {
@@ -180,8 +180,8 @@ int relay_spawn(struct proxy *proxy, int fd, const struct conn_slot *info, relay
 {
 	static struct relay
 		/*
-		 * This variable is used only by the child. It is static so that its queues occupy
-		 * memory only when they are touched.
+		 * Only the child uses this variable. With static storage, the pages of its large
+		 * queues are not allocated until they are used.
 		 */
 		relay;
 	_cleanup_close_ int ours = fd;

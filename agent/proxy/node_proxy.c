@@ -52,7 +52,10 @@ static int connect_via_link(struct relay *relay, uint8_t link, const struct prox
 {
 	const struct proxy_settings *s = &relay->channel->settings;
 	const struct proxy_node *server = &s->node[relay->slot->node];
-	/* Bind to our address on the same link, because the peer identifies us by it. */
+	/*
+	 * Bind to our address on the same link, because the peer identifies this node by the source
+	 * address.
+	 */
 	struct sockaddr_storage from = s->node[s->self].link[link], to = server->link[link];
 	struct tls_key key = {.unknown = "it rejected the cluster key. Check that both nodes "
 					 "have the same key file and node names"};
@@ -101,9 +104,9 @@ static bool connect_to_node(struct relay *relay, const char *name)
 }
 
 /*
- * Returns whether this is a read-only client and such clients have used up their connections to the
- * target node. The peer limits the connections from this node, so read-only users get only a share
- * of them.
+ * Returns whether this client is read-only and the connection limit for read-only clients to the
+ * target node has been reached. The limit keeps such clients from using all the connections that
+ * the peer accepts from this node.
  */
 static bool is_reader_limit_reached(const struct relay *relay)
 {
@@ -197,7 +200,7 @@ static void run_outbound_relay(struct relay *relay)
 	}
 }
 
-/* ---- Inbound: nothing reaches holdfastd before the peer has proven its key ---- */
+/* ---- Inbound: no data reaches holdfastd until the peer has authenticated ---- */
 
 static void log_rejected_connection(const struct relay *relay, const char *reason)
 {
@@ -253,9 +256,9 @@ static int find_node_psk(struct relay *relay, const char *identity, size_t n,
 }
 
 /*
- * Returns whether `node` may open another inbound connection; `open` has the current count for each
- * node. A node below its reserved share always may. Beyond that, it may use only slots that are not
- * reserved for other nodes.
+ * Returns whether `node` may open another inbound connection. `open` holds the current number of
+ * connections from each node. Each node has some reserved slots. Once those are in use, the node
+ * may take only slots that are not reserved for other nodes.
  */
 bool proxy_admits_node(const uint8_t open[NODES_MAX], uint8_t n_nodes, uint8_t self, uint8_t node)
 {
@@ -276,9 +279,9 @@ bool proxy_admits_node(const uint8_t open[NODES_MAX], uint8_t n_nodes, uint8_t s
 }
 
 /*
- * Claims an inbound connection slot, and returns false if the node has too many connections. The
- * slot is marked before counting, so that two processes that race for the last slot cannot both get
- * it.
+ * Claims a slot for an inbound connection. Returns false if the node has too many connections. The
+ * process marks its own slot before it counts the used slots, so that two processes cannot both
+ * take the last free slot.
  */
 static bool claim_inbound_slot(const struct relay *relay)
 {
@@ -476,8 +479,8 @@ static bool are_settings_valid(const struct proxy_settings *s)
 }
 
 /*
- * Returns whether `a` and `b` agree on all settings on which listening sockets and open connections
- * depend.
+ * Returns whether `a` and `b` are equal in all settings that affect listening sockets and open
+ * connections.
  */
 static bool has_same_endpoints(const struct proxy_settings *a, const struct proxy_settings *b)
 {

@@ -57,9 +57,9 @@ void relay_queue_consume(struct relay_queue *q, size_t n)
 /* ---- sockets ---- */
 
 /*
- * Maximum TCP segment size in bytes. It fits any IPv6 network, and also passes a network switch
- * that lacks the nodes' jumbo frames, or a tunnel that drops large packets silently. On such a path
- * the connection would otherwise succeed, but longer messages would never arrive.
+ * Maximum TCP segment size in bytes, chosen to fit the minimum IPv6 MTU. Small segments avoid MTU
+ * black holes, such as a switch without jumbo frame support or a tunnel that silently drops large
+ * packets. On such a path, a connection could be established, but long messages would never arrive.
  */
 #define SEGMENT 1220
 
@@ -71,8 +71,8 @@ void tcp_limit_segment_size(int fd)
 }
 
 /*
- * Keepalives are needed because a partitioned node cannot close its connections, so they must time
- * out.
+ * Enables TCP keepalives. Without them, a connection to a node behind a network partition would
+ * stay open forever.
  */
 int tcp_enable_keepalive(int fd)
 {
@@ -349,9 +349,9 @@ void relay_send_error(struct relay *relay, const char *error_id, const char *for
 /* ---- Forwarding ---- */
 
 /*
- * Forwards bytes in one direction. Data for an endpoint that no longer accepts any is discarded,
- * but that endpoint's earlier output is still read. Returns 1 on progress, 0 if it would block, or
- * -errno.
+ * Forwards bytes in one direction. If the destination no longer accepts data, the bytes are
+ * discarded, so that forwarding in the other direction can finish. Returns 1 on progress, 0 if the
+ * operation would block, or -errno.
  */
 static int forward_bytes(struct endpoint *from, struct endpoint *to)
 {
@@ -383,7 +383,11 @@ static struct pollfd make_endpoint_pollfd(const struct endpoint *end, const stru
 	if (reads && relay_queue_length(&end->in) < PROXY_QUEUE_BYTES)
 		p.events |= POLLIN;
 	if (!p.events)
-		p.fd = -1; /* Skip the descriptor, because poll() always reports a hang-up. */
+		/*
+		 * Skip the descriptor, because poll() reports a hang-up even if no events are
+		 * requested.
+		 */
+		p.fd = -1;
 	return p;
 }
 

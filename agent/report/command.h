@@ -75,9 +75,9 @@ bool group_has_failed_for_good(const struct core_group_info *info);
 bool node_is_starting_or_stopping(const struct core_peer_info *info);
 
 /*
- * Returns true if an operation on the command's object is unfinished and will finish by itself. An
- * operation that is blocked, has failed or needs an administrator does not count, because a new
- * command is the remedy there.
+ * Returns true if an operation on the command's object is in progress and will finish without
+ * intervention. Returns false for an operation that is blocked or has failed, because the
+ * administrator may need to issue a new command to fix it.
  */
 bool command_is_in_progress(const struct config *config, const struct core *core,
 			    const struct command *command, ha_time now);

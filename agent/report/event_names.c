@@ -99,8 +99,8 @@ void event_names_store(struct event_record *record, const struct event_names *na
 	(void)resolve_and_store_name(&writer, NAMED_RESOURCE, event->resource);
 	(void)resolve_and_store_name(&writer, NAMED_MONITOR, event_monitor_index(event));
 	/*
-	 * The message text is discarded. Formatting it makes the recorder store every other name
-	 * that the event mentions, with lists of nodes last.
+	 * Format the message only for its side effect: the recorder stores each remaining name that
+	 * the message mentions. Lists of nodes are stored last.
 	 */
 	(void)event_format_message(event, &recorder, message, sizeof message);
 }

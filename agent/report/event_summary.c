@@ -2,14 +2,19 @@
 /* Decides which events a listing can omit. */
 #include "agent/report/event_summary.h"
 
-#define SEARCH_RECORDS 256		  /* How far the log is searched in each direction. */
-#define SAME_FACT_US   (5 * USEC_PER_SEC) /* Maximum time between reports of one fact. */
+#define SEARCH_RECORDS 256 /* How far the log is searched in each direction. */
+/* Reports that are further apart than this describe separate occurrences. */
+#define SAME_FACT_US (5 * USEC_PER_SEC)
 
-/* The facts that every node reports. */
+/* The kinds of events that every node logs for the same occurrence. */
 static const struct shared_fact {
 	uint16_t id;
-	uint16_t ended_by; /* After this event, the same report is a new fact; 0: none. */
-	bool keyed;	   /* The first argument, such as a link number, identifies the fact. */
+	/*
+	 * The event that ends the occurrence, so that a later report is not a duplicate; 0: none.
+	 */
+	uint16_t ended_by;
+	/* Reports are duplicates only if their first argument, such as a link number, matches. */
+	bool keyed;
 } shared_facts[] = {
 	{EVENT_NODE_UNREACHABLE, EVENT_NODE_REACHABLE, false},
 	{EVENT_NODE_REACHABLE, EVENT_NODE_UNREACHABLE, true},
@@ -41,7 +46,10 @@ struct search {
 	const void *log;
 };
 
-/* Reads a record, and returns whether it is about the same node at about the same time. */
+/*
+ * Reads the record at `position`. Returns whether it concerns the same node as the event being
+ * examined, and was logged at about the same time.
+ */
 static bool read_related(const struct search *s, uint64_t position, struct event_record *ret)
 {
 	return s->reader(s->log, position, ret) && ret->event.node == s->record->event.node &&
@@ -66,7 +74,10 @@ static bool was_reported_by_other_node(const struct search *s, const struct shar
 	return false;
 }
 
-/* Returns whether the same node also reported the event `id`, shortly before or after. */
+/*
+ * Returns whether the node that logged the event being examined also logged the event `id` shortly
+ * before or after it.
+ */
 static bool is_accompanied_by(const struct search *s, uint16_t id)
 {
 	uint64_t at = s->position > SEARCH_RECORDS ? s->position - SEARCH_RECORDS : 0;

@@ -23,7 +23,7 @@ const char *health_level_to_string(enum health_level level)
 	return level < HEALTH_LEVEL_COUNT_ ? names[level] : "unknown";
 }
 
-/* ---- The service that clients get from a group ---- */
+/* ---- The availability of a group to its clients ---- */
 
 /*
  * Names and phrases for each service state. This table is the source for the first line of the
@@ -67,9 +67,9 @@ bool health_is_serving(enum group_service service)
 }
 
 /*
- * Returns whether the group's node is unreachable but still a member. It is then unknown whether
- * that node's kernel still serves the floating IPs. This lasts until the other nodes have a
- * majority or half of the votes without it (V2, X9).
+ * Returns whether the group's node is unreachable but still a member. In that state, it is unknown
+ * whether the node's kernel still serves the floating IPs. The node remains a member until the
+ * other nodes have enough votes to form a view without it (V2, X9).
  */
 static bool is_group_node_unreachable(const struct health_input *f, const struct health_group *g)
 {
@@ -104,7 +104,8 @@ enum group_service health_classify_group(const struct health_input *f, const str
 	if (g->state == GROUP_ONLINE && !g->failed)
 		return classify_running_group(f, g);
 	if (!f->quorate && !health_all_nodes_stopped(f))
-		return SERVICE_UNKNOWN; /* The group may run where this node cannot see it. */
+		/* The group may be running on a node that is unreachable from here. */
+		return SERVICE_UNKNOWN;
 	if (g->blocked == GROUP_BLOCK_ADDRESS_IN_USE)
 		return SERVICE_ANSWERED;
 	if (g->failed)
@@ -117,8 +118,9 @@ enum group_service health_classify_group(const struct health_input *f, const str
 }
 
 /*
- * Formats a text such as "2 of 3 groups do not answer, 1 is starting", worst first. Returns the
- * number of distinct states, which is 0, with an empty text, if all wanted groups are online.
+ * Formats a text such as "2 of 3 groups do not answer, 1 is starting", with the worst state first.
+ * Returns the number of distinct states in the text. If all groups that should run are online,
+ * returns 0 and an empty text.
  */
 static unsigned int format_service_counts(const struct health_input *f, char text[HEALTH_TEXT_SIZE])
 {
@@ -504,9 +506,9 @@ static bool survives_even_split(const struct health_input *f)
 }
 
 /*
- * Returns true if the current view would lose quorum without `node`. is_node_always_required()
- * makes the same test with all configured nodes present; if that holds too, the lack of redundancy
- * is by design.
+ * Returns true if the current view would lose quorum without `node`. Compare
+ * is_node_always_required(), which assumes that all configured nodes are present. If both return
+ * true, the missing redundancy is due to the configuration rather than to a failure.
  */
 static bool quorum_depends_on_node(const struct health_input *f, unsigned int node)
 {
@@ -559,9 +561,9 @@ static void check_arbiter_replies(const struct health_input *f, struct health_re
 }
 
 /*
- * Reports unreachable nodes that remain members because the others lack the majority for a new
- * view, and returns true if there are any. The kernels then keep the leases alive, but the cluster
- * can make no decision.
+ * Reports unreachable nodes that remain members because the other nodes lack a majority for a new
+ * view. Returns true if there are such nodes. In that state, the BPF responders keep renewing the
+ * leases, but the cluster cannot make decisions.
  */
 static bool check_unreachable_members(const struct health_input *f, struct health_report *v)
 {
@@ -680,8 +682,8 @@ static void check_stopped_resources(const struct health_input *f, const struct h
 }
 
 /*
- * Reports a resource agent that claims that its resource is running even after a stop. Only a node
- * that has stopped the resource can detect this (G22a).
+ * Reports a resource agent whose monitor still returns "running" after a stop. Only a node that has
+ * stopped the resource can detect this (G22a).
  */
 static void check_always_running_agent(const struct health_group *g, struct health_report *v)
 {
@@ -792,7 +794,10 @@ static void format_headline(const struct health_input *f, struct health_report *
 			online, online, members, count_configured_nodes(f));
 }
 
-/* Replaces the last reason with the number of omitted ones. */
+/*
+ * If there are too many reasons to list, replaces the last entry with a count of the omitted
+ * reasons.
+ */
 static void summarize_excess_reasons(struct health_report *v)
 {
 	if (v->n_reasons <= HEALTH_REASONS_MAX)
@@ -803,8 +808,8 @@ static void summarize_excess_reasons(struct health_report *v)
 }
 
 /*
- * Raises the level for settings with which a single failure would not be survived, although
- * everything works. The other checks have already listed the reasons.
+ * Raises the severity level if everything works but the configuration would not tolerate a single
+ * failure. The other checks have already added the reasons to the report.
  */
 static void raise_level_for_settings(const struct health_input *f, struct health_report *v)
 {

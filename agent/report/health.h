@@ -39,19 +39,23 @@ struct health_node {
 	/* The node was removed and only its ID remains (docs/design/protocol.md, J8). */
 	bool removed;
 	bool leaving;
-	bool standby, maintenance; /* Either keeps new groups away from the node (O7, O8). */
-	bool changing;		   /* The node is starting or stopping. */
-	uint8_t state;		   /* An enum peer_state; PEER_MEMBER for the local node. */
+	/* A node in standby or maintenance mode is assigned no new groups (O7, O8). */
+	bool standby, maintenance;
+	bool changing; /* The node is starting or stopping. */
+	uint8_t state; /* An enum peer_state; PEER_MEMBER for the local node. */
 	/*
 	 * For each other member, a mask of the configured links between the two nodes that are down
 	 * in either direction.
 	 */
 	uint8_t links_down[NODES_MAX];
-	/* Mask of the links from the local node to this one that lose most probes. */
+	/*
+	 * Mask of the links on which most probes from the local node to the described node are
+	 * lost.
+	 */
 	uint8_t links_lossy;
 	/*
-	 * The following fields help to explain why the node is not a member. Those before
-	 * `reachable` come from unauthenticated packets and can be forged.
+	 * The following fields help to explain why the node is not a member. The fields above
+	 * `reachable` are derived from unauthenticated packets, which can be forged.
 	 */
 	uint8_t refused; /* Why the node's heartbeats are dropped (enum hb_drop_reason). */
 	/* For HB_DROP_ADDRESS: the source address of the heartbeats. */
@@ -114,7 +118,10 @@ struct health_group {
 	/* Each node's message about its unmet prerequisite; NULL if unknown. */
 	const char *prereq_text[NODES_MAX];
 	const char *failure; /* Reason for the group's last failure; NULL if unknown. */
-	/* The resource that `failure` is about, or NULL, and its program, unit or address. */
+	/*
+	 * The name of the resource that `failure` refers to, or NULL, followed by that resource's
+	 * program, unit or address.
+	 */
 	const char *failed_resource;
 	char failed_service[HEALTH_TEXT_SIZE];
 	const char *blind_monitor; /* A resource whose monitor always reports "running", or NULL. */
@@ -129,7 +136,7 @@ struct health_group {
 	node_mask late_writers; /* nodes that may have queued writes for a reserved disk (E16) */
 };
 
-/* The service that clients get from a group, from best to worst. */
+/* The availability of a group to its clients, from best to worst. */
 enum group_service {
 	SERVICE_OFF, /* The group is not supposed to run. */
 	SERVICE_ELSEWHERE,
@@ -234,7 +241,10 @@ struct health_input {
 
 struct health_report {
 	enum health_level level;
-	/* Everything is online and works, even if a setting keeps `level` from being healthy. */
+	/*
+	 * All objects are online and working. `level` may still be worse than healthy because of a
+	 * risky setting.
+	 */
 	bool all_working;
 	char text[HEALTH_TEXT_SIZE];
 	size_t n_reasons;
@@ -249,9 +259,9 @@ void health_evaluate(const struct health_input *input, struct health_report *ret
 void health_evaluate_blockers(const struct health_input *input, struct health_report *ret);
 const char *health_level_to_string(enum health_level level);
 /*
- * Formats the reason why a group is not started, phrased as the end of a sentence, or "" if it is
- * not blocked. `other` is the name of the group that it waits for, or of the host that answers for
- * its floating IP, or NULL.
+ * Formats the reason why a group is not started, phrased as the end of a sentence. Returns "" if
+ * the group is not blocked. Depending on the reason, `other` names the group that is being waited
+ * for or the host that answers for the floating IP. It may be NULL.
  */
 char *health_format_block_reason(enum group_block block, const char *other,
 				 char text[HEALTH_TEXT_SIZE]);
@@ -261,7 +271,8 @@ bool health_format_network_warning(const struct health_input *facts, uint8_t nod
 				   enum network_problem kind, char ret[HEALTH_TEXT_SIZE]);
 
 /*
- * Returns the reason why this node cannot use the quorum disk, or NULL if it can or there is none.
+ * Returns why this node cannot use the quorum disk. Returns NULL if the disk is usable or no quorum
+ * disk is configured.
  */
 const char *health_qdisk_problem(const struct health_input *facts);
 
@@ -297,7 +308,7 @@ void health_raise_level(struct health_report *verdict, enum health_level level);
 #define HEALTH_NAMES_SIZE (HEALTH_TEXT_SIZE / 2)
 char *health_format_node_names(const struct health_input *facts, node_mask nodes,
 			       char text[HEALTH_NAMES_SIZE]);
-/* If this node may not run groups, reports that and the reason. */
+/* Adds a problem and its cause to the report if this node may not run groups. */
 void health_check_quorum(const struct health_input *facts, struct health_report *verdict);
 /* Reports nodes that are not members, are leaving, or have link problems. */
 void health_check_nodes(const struct health_input *facts, struct health_report *verdict);
@@ -308,7 +319,10 @@ void health_check_storage(const struct health_input *facts, struct health_report
 void health_check_unresponsive(const struct health_node *node, struct health_report *verdict);
 /* Returns true if there is any sign that the node is powered on, even if it is unreachable. */
 bool health_node_has_power(const struct health_node *node);
-/* Returns true if the node takes no groups because it was taken out of service, not by a fault. */
+/*
+ * Returns true if the node accepts no groups because an administrator took it out of service,
+ * rather than because of a fault.
+ */
 bool health_is_planned_absence(const struct health_node *node);
 /* Returns true if every node reports that its cluster service is stopped. */
 bool health_all_nodes_stopped(const struct health_input *facts);

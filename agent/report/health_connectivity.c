@@ -75,9 +75,9 @@ static void report_unstable_arbiter(const struct health_input *f, uint8_t node,
 }
 
 /*
- * Returns whether the remaining nodes would keep their leases if any one member failed. The votes
- * of a node that cannot get a lease because of slow heartbeats do not count, since its grants to
- * other nodes arrive late too.
+ * Returns whether the remaining nodes would keep their leases if any one member failed. A node
+ * whose heartbeats are too slow for a lease is not counted, because the grants that it sends arrive
+ * too late as well.
  */
 static bool survives_node_failure(const struct health_input *f)
 {

@@ -436,7 +436,7 @@ static void report_version_mismatch(const struct health_input *f, const struct h
 		old ? n->name : f->nodes[f->self].name);
 }
 
-/* Explains why the node's heartbeats are dropped. Returns false if they are not. */
+/* Reports why the node's heartbeats are being dropped. Returns false if none are being dropped. */
 static bool report_dropped_heartbeats(const struct health_input *f, const struct health_node *n,
 				      struct health_report *v)
 {
@@ -496,7 +496,7 @@ static bool can_reach_majority(const struct health_input *f)
 }
 
 /*
- * Returns true if only its configuration keeps the node out of this node's view
+ * Returns true if a configuration mismatch is the only reason why the node is not in the local view
  * (docs/design/operations.md, C3).
  */
 static bool is_excluded_by_config(const struct health_input *f, uint8_t node)
@@ -653,8 +653,8 @@ void health_check_unresponsive(const struct health_node *n, struct health_report
 }
 
 /*
- * Reports a removed node whose daemon still runs. That node does not know of its removal and
- * receives no heartbeats, so only the nodes that see its heartbeats can report it.
+ * Reports a removed node whose daemon is still running. The removed node cannot report the problem
+ * itself, because it receives no heartbeats and has not learned of its removal.
  */
 static void check_removed_node_runs(const struct health_node *n, struct health_report *v)
 {

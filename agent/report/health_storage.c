@@ -14,9 +14,9 @@ static bool is_report_current(const struct health_input *f, uint8_t node)
 }
 
 /*
- * Returns a node that has several paths to disk `id`, or NULL. A path that was removed, or was down
- * when a node booted, is not part of that node's multipath map, so it can be noticed only by
- * comparison with another node.
+ * Returns a node that has several paths to disk `id`, or NULL. A path that was removed, or that was
+ * down at boot, does not appear in a node's multipath map at all. Such a missing path can be
+ * detected only by comparison with another node.
  */
 static const struct health_node *find_node_with_multipath(const struct health_input *f, uint32_t id)
 {
@@ -28,8 +28,8 @@ static const struct health_node *find_node_with_multipath(const struct health_in
 }
 
 /*
- * Reports failed or missing disk paths of a node. A failed cable affects all disks alike, so the
- * node gets a single reason, which names the worst disk.
+ * Reports failed or missing disk paths of a node. One failed cable affects many disks, so only the
+ * worst-affected disk of each node is reported.
  */
 static void check_disk_paths(const struct health_input *f, const struct health_node *n,
 			     struct health_report *v)

@@ -31,7 +31,10 @@ const char *health_replica_state_name(const struct health_input *f,
 	const struct volume_observed *on = &volume->on[node];
 	bool current = node_mask_has(volume->desired.up_to_date, node);
 
-	/* The record names it, but the comparison of WAL positions rules it out (U29). */
+	/*
+	 * The volume's record lists this replica as up to date, but the comparison of WAL positions
+	 * rules out its promotion (U29).
+	 */
 	if (on->database.position.timeline && !volume->maybe_stale)
 		current &= node_mask_has(volume->up_to_date, node);
 
@@ -123,8 +126,8 @@ static void check_replica_in_sync(const struct health_input *f, const struct hea
 }
 
 /*
- * Reports that the replica with the newest data, or possibly the newest, is on a usable node but
- * cannot be used itself.
+ * Reports that the replica which has, or may have, the newest data is unusable, although its node
+ * is available.
  */
 static void report_unusable_newest_data(const struct health_input *f,
 					const struct health_volume *volume, uint8_t node,
@@ -341,8 +344,8 @@ static void report_volume_creation(const struct health_input *f, const struct he
 }
 
 /*
- * Reports a database that has no data yet. Returns false in that case, and also if its group is
- * stopped, because the database servers then report nothing that could be checked.
+ * Reports a database that has no data yet. Returns whether further checks make sense: false if the
+ * database has no data, or if its group is stopped, since stopped database servers report no state.
  */
 static bool check_database_initialized(const struct health_volume *volume,
 				       const struct health_group *g, struct health_report *v)

@@ -42,8 +42,8 @@ static bool group_needs_admin(const struct core_group_info *group)
 }
 
 /*
- * Returns whether the cluster has quorum and is not in maintenance mode. Otherwise a command is not
- * rejected as busy, because the core rejects it with a more useful reason.
+ * Returns whether the cluster has quorum and is not in maintenance mode. If this is false, the busy
+ * check is skipped, so that the core can reject the command with a more useful reason.
  */
 static bool can_cluster_act(const struct core *core, ha_time now)
 {
@@ -56,8 +56,8 @@ static bool can_cluster_act(const struct core *core, ha_time now)
 }
 
 /*
- * Returns whether the group's state is known. It is not if the group's node is unreachable, because
- * that node's last report is out of date.
+ * Returns whether the group's state is known. The state is unknown while the group's node is
+ * unreachable, because that node's last report is out of date.
  */
 static bool is_group_state_known(const struct core *core, const struct core_group_info *group,
 				 ha_time now)
@@ -73,9 +73,9 @@ static bool is_group_state_known(const struct core *core, const struct core_grou
 }
 
 /*
- * Returns true if the observed state differs from the desired one. A group that is down without an
- * owner does not count: apart from the moment in which an owner is chosen, it is waiting for a
- * node, a down confirmation or an administrator.
+ * Returns true if the group's observed state differs from its desired state. A stopped group
+ * without an owner is not considered to be in transition. Assignment is almost instantaneous, so
+ * such a group must be waiting for a node, a down confirmation or an administrator.
  */
 static bool is_group_in_transition(const struct core_group_info *group)
 {

@@ -33,8 +33,8 @@ static bool is_from_incarnation(const struct incarnation_clock *incarnation,
 }
 
 /*
- * Updates the measured lag of the clock that stamped `r`. The delay of replicating an event adds to
- * the observed lag, so the smallest lag is the most accurate.
+ * Updates the estimated lag of the clock that timestamped the record `r`. Each sample also includes
+ * the event's replication delay, so the smallest sample is the best estimate.
  */
 static void measure_clock_lag(struct timeline_clock *clock, const struct event_record *r)
 {
@@ -116,8 +116,8 @@ bool timeline_clock_convert(const struct timeline_clock *clock, const struct eve
 /* ---- Monitors whose recovery affected the group ---- */
 
 /*
- * Returns the monitor that caused an event of the group, or of all groups on the previous owner;
- * otherwise UINT16_MAX.
+ * Returns the index of the monitor that caused the event, or UINT16_MAX. The event must concern the
+ * timeline's group, or all groups on that group's previous owner.
  */
 static uint64_t get_causing_monitor(const struct timeline_context *s, const struct event *e)
 {
@@ -221,8 +221,8 @@ static bool was_resolved_before(const struct timeline_context *s,
 }
 
 /*
- * Returns the time of the involved monitors' first unresolved problem between two times on the
- * reference clock, or `to_us` if there is none.
+ * Returns when an involved monitor first reported a problem that stayed unresolved, or `to_us` if
+ * there was none. The search covers the given interval on the reference clock.
  */
 static int64_t find_first_monitor_problem(const struct timeline_context *s, int64_t from_us,
 					  int64_t to_us)
@@ -365,8 +365,9 @@ static const struct event_record *find_latest_failover(const struct timeline_sou
 /* ---- The failover that an event belongs to ---- */
 
 /*
- * Returns whether `placed` is a placement of the group of event `r` or, if `r` is about a node, a
- * placement that took a group away from that node.
+ * Returns whether the placement event `placed` is related to event `r`. If `r` is about a group,
+ * the placement must be of that group. If `r` is about a node, the placement must have moved a
+ * group away from that node.
  */
 static bool is_related_placement(const struct event_record *placed, const struct event_record *r)
 {
@@ -378,9 +379,9 @@ static bool is_related_placement(const struct event_record *placed, const struct
 }
 
 /*
- * Returns the last related placement before event `r` if `before` is true, otherwise the first one
- * after it, or NULL. It compares times rather than journal positions, because replicated events
- * arrive late.
+ * Returns the related placement that is nearest to event `r`, or NULL. `before` selects whether to
+ * search backwards or forwards. The search compares times rather than journal positions, because
+ * replicated events arrive late.
  */
 static const struct event_record *find_nearest_placement(const struct timeline_source *source,
 							 const struct event_record *r, bool before)
@@ -694,8 +695,8 @@ static bool is_caused_by(const struct event *later, const struct event *earlier)
 }
 
 /*
- * Delays step `i` if an error in the measured clock offsets has placed it before its cause. Returns
- * true if the step was moved.
+ * Moves step `i` to a later time if inaccurate clock offsets have placed it before the step that
+ * caused it. Returns true if the step was moved.
  */
 static bool enforce_causal_order(struct timeline *x, size_t i)
 {
@@ -771,8 +772,9 @@ static size_t find_record_index(const struct timeline_source *source, uint64_t n
 /* ---- Start and end of the timeline ---- */
 
 /*
- * Returns the latest event that satisfies `match` among those that the anchor event's node logged
- * up to the anchor event, in the same incarnation. Returns NULL if there is none.
+ * Searches backwards from the anchor event for an event that satisfies `match`. Only events from
+ * the same node and incarnation as the anchor event are considered. Returns NULL if there is no
+ * match.
  */
 static const struct event_record *find_match_before_anchor(
 	const struct timeline_context *s,
@@ -810,9 +812,9 @@ static bool is_reachability_event(const struct timeline_context *s, const struct
 }
 
 /*
- * Returns the event in which the previous owner became unreachable, or NULL if it has been heard
- * since. There is no time limit, because the node may have been unreachable for hours before its
- * groups could be taken over.
+ * Returns the event in which the previous owner became unreachable, or NULL if that node has been
+ * reachable again since. The search has no time limit, because the node may have been unreachable
+ * for hours before its groups could be taken over.
  */
 static const struct event_record *find_unreachable_event(const struct timeline_context *s)
 {
@@ -833,8 +835,9 @@ static bool is_other_placement(const struct timeline_context *s, const struct ev
 }
 
 /*
- * Returns when the group last came online or was placed before the anchor event. Events of the new
- * owner at about the same time as the anchor event count as later.
+ * Returns when the group last came online or was placed before the anchor event. An event that the
+ * new owner logged at about the same time as the anchor event is treated as following the anchor
+ * event.
  */
 static int64_t find_previous_activity_us(const struct timeline_context *s, int64_t anchor)
 {
@@ -958,8 +961,8 @@ static void find_end_event(struct timeline_context *s)
 }
 
 /*
- * Returns whether the node in the event `unreachable` was heard again before the outage began. If
- * so, that event is unrelated to the outage.
+ * Returns whether the node that the event `unreachable` refers to became reachable again before the
+ * outage began. If so, that event is unrelated to the outage.
  */
 static bool became_reachable_again(const struct timeline_context *s,
 				   const struct event_record *unreachable)
@@ -981,9 +984,8 @@ static bool became_reachable_again(const struct timeline_context *s,
 
 /*
  * Returns when the previous owner lost contact with its peers, according to its own events. If that
- * is unknown,
- returns the start of the outage. A peer that was already unreachable when the last one
- * fell silent belongs to an earlier incident.
+ * is unknown, returns the start of the outage. Peers that had been declared unreachable before the
+ * last peer's final heartbeat are ignored, because they belong to an earlier incident.
  */
 static int64_t find_isolation_start_us(const struct timeline_context *s)
 {
@@ -1042,7 +1044,10 @@ static int64_t find_timeline_start_us(const struct timeline_context *s, int64_t 
 	const struct event_record *placed = find_recent_match(s, is_other_placement), *leaving;
 	int64_t previous = find_previous_activity_us(s, anchor);
 	int64_t low = placed ? (int64_t)placed->event.at.us : anchor - LOOK_BACK_US;
-	/* Include earlier in-place restarts, although the group was online after each. */
+	/*
+	 * Include earlier in-place restarts, even though the group came back online after each
+	 * restart.
+	 */
 	int64_t trouble = find_first_monitor_problem(s, low, anchor);
 
 	if (trouble < anchor)

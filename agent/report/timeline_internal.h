@@ -11,10 +11,10 @@
 #include "include/core.h"
 
 /*
- * Converts the boot-time clocks of several nodes to the clock of one of them. Each incarnation of a
- * node has its own clock, which may restart with the next. This node stamps every event with its
- * own clock on arrival. Two clocks that it has observed during one of its own incarnations can
- * therefore be related without using any wall clock.
+ * Converts the boot-time clocks of several nodes to a common reference clock. Each incarnation of a
+ * node is treated as a separate clock, because the node may have rebooted. The local node also
+ * timestamps every event on arrival. These timestamps give the offset between any two clocks whose
+ * events arrived during the same local incarnation, without relying on a wall clock.
  */
 
 #define TIMELINE_INCARNATIONS_MAX 128
@@ -27,7 +27,10 @@ struct incarnation_clock {
 	 */
 	bool related;
 	uint64_t incarnation, local_incarnation;
-	/* The timestamp, on this clock, of its event closest to the timeline's central event. */
+	/*
+	 * The timestamp of this incarnation's event that is closest to the timeline's central
+	 * event.
+	 */
 	int64_t near_us;
 	int64_t lag_us;	  /* How far this clock was behind this node's clock at `near_us`. */
 	int64_t shift_us; /* Offset that converts a time on this clock to the reference clock. */
@@ -116,20 +119,24 @@ bool timeline_command_was_rejected(const struct timeline_context *story,
 				   const struct event_record *command);
 
 /*
- * Returns true if `a` happened after `b`. Every membership change raises the epoch, and within an
- * epoch a single node places the groups.
+ * Returns true if `a` happened after `b`. Placements are totally ordered, because every membership
+ * change raises the epoch, and only one node places groups within an epoch.
  */
 bool timeline_record_is_newer(const struct event_record *a, const struct event_record *b);
 /*
- * If `record` starts or ends a period in which clients could not reach a group that stayed on its
- * node, returns the event that ends that period. Otherwise returns NULL.
+ * If `record` marks the start or end of a link outage, returns the event that ends the outage.
+ * Otherwise returns NULL. A link outage is a period in which a group stays on its node but clients
+ * cannot reach it.
  */
 const struct event_record *timeline_find_link_recovery(const struct timeline_source *source,
 						       const struct event_record *record);
 /* Returns true if the event assigns a group to a node. */
 bool timeline_is_placement(const struct event_record *record);
 
-/* The reason why a group that is started again was not running on any node. */
+/*
+ * For a timeline in which a group starts again after a downtime: why the group was not running on
+ * any node.
+ */
 enum downtime_cause {
 	DOWNTIME_NONE, /* Not applicable: a first start, or a different kind of timeline. */
 	DOWNTIME_QUORUM_LOST,

@@ -163,8 +163,8 @@ static bool is_summary_event(const struct timeline_context *s, const struct even
 }
 
 /*
- * Shortens the summary to at most TIMELINE_EVIDENCE_MAX lines. It first drops the lines that other
- * lines imply, and then those in the middle. Returns the number of remaining lines.
+ * Shortens the summary to at most TIMELINE_EVIDENCE_MAX lines. Redundant lines are dropped first,
+ * and then lines from the middle. Returns the number of remaining lines.
  */
 static size_t shorten_summary(const struct timeline_step *lines[TIMELINE_STEPS_MAX], size_t n)
 {
@@ -344,7 +344,9 @@ static void format_restart_title(const struct timeline_context *s, const char *g
 		       node ? node : "?", took, monitor ? monitor : "?");
 }
 
-/* Formats the title for a group that ran on no node for a while and was then started again. */
+/*
+ * Formats the title for a group that was down on all nodes for a while and was then started again.
+ */
 static void format_downtime_title(enum downtime_cause reason, const char *group, struct timeline *x)
 {
 	static const char *const texts[] = {
@@ -392,8 +394,8 @@ static void add_gateway_to_title(const struct timeline_context *s, struct timeli
 }
 
 /*
- * Formats the title for a group whose start has failed on its last node, where no further failover
- * ends the timeline. Returns false if that is not what happened.
+ * Formats the title for a timeline that ends with a failed start, after which the group did not
+ * fail over again. Returns false for any other timeline.
  */
 static bool format_failed_start_title(const struct timeline_context *s, const char *group,
 				      const char *node, struct timeline *x)

@@ -162,8 +162,8 @@ static bool is_etcd_needed(const struct etcd_client_process *l)
 }
 
 /*
- * Returns when the outstanding request times out. If the helper hangs beyond its own timeouts, the
- * request fails at that time and the core starts another one.
+ * Returns the deadline of the outstanding request. The deadline matters only if the helper hangs
+ * and misses its own timeouts. The request then fails, and the core starts a new request.
  */
 static ha_time cycle_timeout_at(const struct etcd_client_process *l)
 {

@@ -3,8 +3,8 @@
 #define HF_AGENT_SITE_ETCD_CLIENT_H
 
 /*
- * Supervises the process that asks etcd which site is active (include/ipc/etcd.h). It runs if etcd
- * is configured and another site is paired.
+ * Supervises the helper process that asks etcd which site is active (include/ipc/etcd.h). The
+ * helper runs only if etcd is configured and another site is paired.
  */
 
 #include "agent/daemon/context.h"

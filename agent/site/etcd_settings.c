@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Builds the settings message for holdfast-etcd. Both the daemon and the test of a new
- * configuration use it.
+ * Builds the settings message for holdfast-etcd. This file is used by the daemon, and by the check
+ * that tests etcd before a new configuration is applied.
  */
 #include "agent/site/etcd_client.h"
 

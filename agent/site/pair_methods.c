@@ -117,8 +117,8 @@ static struct varlink_call *end_pairing(struct api *api)
 }
 
 /*
- * Ends a failed pairing and has the manager report the reason to the client. `parameters` are those
- * of the PeerTalk call with the other site's reply, or NULL after a timeout.
+ * Ends a failed pairing and asks the manager to report the reason to the client. `parameters` comes
+ * from the PeerTalk call that delivered the other site's reply. It is NULL after a timeout.
  */
 static void fail_pairing(struct api *api, const json_t *parameters)
 {

@@ -95,8 +95,8 @@ struct pair_term pair_newest_remote_term(struct api *api, const struct pair_conf
 /* ---- on the node that uses the volume ---- */
 
 /*
- * Returns whether the two sites are in split brain. `ours` and `theirs` say whether the local and
- * the remote replica have been written without the other.
+ * Returns whether the two sites are in split brain. `ours` says that the local replica has writes
+ * that were not replicated, and `theirs` says the same of the remote replica.
  */
 static bool is_split_brain(const struct pair_runtime *live, const struct pair_local_state *local,
 			   bool ours, bool theirs)

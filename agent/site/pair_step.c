@@ -101,9 +101,9 @@ static bool is_startup_wait_over(const struct api *api, const struct pair_snapsh
 }
 
 /*
- * Returns whether this site may use the volume. If an administrator has made both sites the source,
- * a site that already uses the volume keeps it, but a site with an older term does not start on its
- * stale data.
+ * Returns whether this site may use the volume. An administrator can force both sites to be the
+ * source. In that case, a site that already uses the volume continues to do so, but the site with
+ * the older term must not begin to use its stale data.
  */
 static bool should_serve_volume(struct api *api, const struct pair_snapshot *snap, ha_time now)
 {
@@ -124,8 +124,8 @@ static bool has_same_replication_mode(const struct pair_config *pair,
 }
 
 /*
- * Returns whether data should be replicated now. That is always so, except in the mode
- * SnapshotsOnly, in which the source requests replication for each snapshot.
+ * Returns whether data should be replicated now. Replication is continuous in all modes except
+ * SnapshotsOnly, where the source requests it once for each snapshot.
  */
 static bool is_replication_due(const struct pair_snapshot *snap)
 {
@@ -190,8 +190,9 @@ static void send_pair_directive(struct api *api, const struct pair_snapshot *sna
 /* ---- the next step of a switchover between sites ---- */
 
 /*
- * Returns whether this site must adopt the other site's replication mode. The mode that has been
- * changed more often wins. If the counts are equal, the source's mode wins.
+ * Returns whether this site must adopt the other site's replication mode. Each site counts the
+ * changes of the mode, and the site with the higher count wins. If the counts are equal, the source
+ * site wins.
  */
 static bool is_local_mode_outdated(const struct pair_snapshot *snap)
 {
@@ -234,8 +235,8 @@ static void start_next_pair_job(struct api *api, const struct pair_snapshot *sna
 }
 
 /*
- * In mode SnapshotsOnly, takes a local snapshot of the data that was received for a snapshot of the
- * source.
+ * Takes a local snapshot after the data of one of the source's snapshots has been received. Used
+ * only in SnapshotsOnly mode.
  */
 static void snapshot_received_data(struct api *api, const struct pair_snapshot *snap)
 {
@@ -253,9 +254,9 @@ static void snapshot_received_data(struct api *api, const struct pair_snapshot *
 /* ---- all volumes ---- */
 
 /*
- * Returns whether the volume should have a block device. It has none while a snapshot is being
- * restored. If the restore is VOLUME_ROLLBACK_NONE, which changes no data, a service that already
- * uses the device keeps it.
+ * Returns whether the volume should have a block device. The device is removed while a snapshot is
+ * being restored. A restore of type VOLUME_ROLLBACK_NONE changes no data, so the device stays if a
+ * service is already using it.
  */
 static bool should_have_device(const struct api *api, uint8_t index)
 {

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * The messages about replicated volumes (pairs) that two sites exchange. Any node sends the data
- * from the configuration; the two nodes that use the volume also exchange their observations
- * (docs/design/volumes.md, Y7a). Everything is repeated periodically, so the loss of a message is
- * harmless.
+ * The messages that two sites exchange about their replicated volumes (pairs). Any node can send
+ * the configured settings of a pair. The runtime state is exchanged only between the two nodes that
+ * use the volume (docs/design/volumes.md, Y7a). All messages are repeated periodically, so the loss
+ * of a message is harmless.
  */
 #include "agent/api/internal.h"
 
@@ -16,16 +16,16 @@
 
 #define MESSAGE_INTERVAL_MS 500
 /*
- * how long the other site must omit a pair before it is ended here, because a remote node may have
- * an outdated configuration
+ * A pair is ended at this site after it has been missing from the other site's messages for this
+ * long. The delay allows for a remote node with an outdated configuration.
  */
 #define PAIR_GONE_TIMEOUT_US (30 * USEC_PER_SEC)
 
 /* ---- JSON encoding ---- */
 
 /*
- * Returns the JSON description of a site replication as far as it follows from the configuration,
- * so that any node can send it. Returns NULL if the volume no longer exists.
+ * Returns the configured settings of a site replication as JSON. They include no runtime state, so
+ * any node can send them. Returns NULL if the volume no longer exists.
  */
 static json_t *pair_config_to_json(const struct api *api, const struct pair_config *pair)
 {
@@ -104,7 +104,7 @@ bool pair_parse_remote(const json_t *msg, struct pair_report *ret)
 	return true;
 }
 
-/* ---- between any two nodes ---- */
+/* ---- messages between any two nodes of different sites ---- */
 
 void pair_parse_remote_list(struct remote_site_state *site_state, const json_t *list, ha_time now)
 {
@@ -160,9 +160,9 @@ static bool is_remote_site_connected(struct api *api, const struct pair_config *
 }
 
 /*
- * Returns whether both the other site's messages and its DRBD link are lost. A site that still
- * sends data is alive and may write, even if this node gets no messages from it. DRBD notices a
- * site that has lost power within 8 s.
+ * Returns whether the other site is lost, which requires that its messages have stopped and that
+ * the DRBD link is down. Missing messages alone are not enough, because a site that still
+ * replicates data is alive and may write. DRBD detects a power loss at the other site within 8 s.
  */
 static bool is_remote_site_lost(struct api *api, const struct pair_config *pair,
 				enum pair_state state)
@@ -180,8 +180,8 @@ static void start_forced_takeover(struct api *api, const struct volume_config *v
 }
 
 /*
- * Takes the volume over if a switchover is waiting for the other site, that site has been lost
- * since, and the administrator has accepted data loss. Returns true if it has started the takeover.
+ * Forces a takeover of the volume if the other site was lost in the middle of a switchover and the
+ * administrator has accepted data loss. Returns true if a takeover was started.
  */
 static bool take_over_if_site_lost(struct api *api, const struct volume_config *volume)
 {
@@ -279,7 +279,7 @@ void pair_reconcile_with_remote(struct api *api, ha_time now)
 	}
 }
 
-/* ---- between the nodes that use the volume ---- */
+/* ---- messages between the two nodes that use the volume ---- */
 
 static json_t *pair_status_to_json(struct api *api, const struct pair_config *pair, uint32_t id)
 {
@@ -289,7 +289,7 @@ static json_t *pair_status_to_json(struct api *api, const struct pair_config *pa
 	struct pair_local_state local;
 
 	if (!msg || !pair_get_local_side(api, pair, &local))
-		return msg; /* this node has no observations of the replica yet */
+		return msg; /* this node does not know the replica's state yet */
 	(void)json_object_update_new(
 		msg, json_pack("{s:b, s:b, s:b, s:b, s:b}", "able", report->consistent, "wants",
 			       !pair->source && pair->until_s, "alone", local.diverged, "written",
@@ -312,7 +312,7 @@ static void apply_remote_pair_status(struct api *api, const struct pair_config *
 		return;
 	live->remote_config = remote;
 	if (!json_is_boolean(json_object_get(msg, "alone")))
-		return; /* the remote node has no observations yet */
+		return; /* the remote node does not know its replica's state yet */
 	live->remote = (struct pair_remote_state){
 		.term = remote.term,
 		.eligible = json_is_true(json_object_get(msg, "able")),

@@ -176,9 +176,8 @@ void method_peer_talk(struct varlink_call *call, json_t *parameters, void *userd
 /* ---- PeerPair, PeerHello ---- */
 
 /*
- * Handles PeerPair. Each caller that has the pairing key gets a new secret, as often as it asks.
- * The first caller to use its secret becomes the paired site, and all other secrets are then
- * worthless.
+ * Handles PeerPair. Every call with a valid pairing key returns a new secret. The first caller to
+ * use its secret becomes the paired site, which invalidates all other secrets.
  */
 void method_peer_pair(struct varlink_call *call, json_t *, void *userdata)
 {

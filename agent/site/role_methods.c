@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
  * API methods that show and change which of two sites is active (docs/design/sites.md), and the
- * messages about this between the sites. The active site decides both promotions and demotions; the
- * passive site forwards them.
+ * related messages between the sites. Promote and demote requests are both decided by the active
+ * site, so the passive site forwards them.
  */
 #include "agent/api/internal.h"
 
@@ -42,9 +42,9 @@ static bool are_site_volumes_released(const struct config *config)
 }
 
 /*
- * Formats this site's request for the other site's promise to stay passive (Z12). The timestamp
- * `at_us` is meaningful only to this incarnation of this node, so the request also contains the
- * node and its incarnation.
+ * Formats a request for a peer-site lease, by which the other site promises to stay passive (Z12).
+ * The request names this node and its incarnation, because no other daemon can interpret the
+ * timestamp `at_us`.
  */
 static void format_lease_request(const struct api *api, uint64_t at_us, char ret[SITE_REQUEST_SIZE])
 {
@@ -118,8 +118,9 @@ unsigned int site_role_message_interval_ms(const struct api *api)
 }
 
 /*
- * Reads the other site's part of the exchange of promises to stay passive. Its request is saved, to
- * be answered in this site's next message, and the promise that it gives is stored in `report`.
+ * Parses the peer-site lease fields in a message from the other site. A lease request is saved, to
+ * be answered in this site's next message. A granted lease, which is the other site's promise to
+ * stay passive, is stored in `report`.
  */
 static void parse_peer_site_lease(struct api *api, const struct site_config *site,
 				  const json_t *role, struct peer_site_report *report)
@@ -231,8 +232,8 @@ bool site_role_on_demote_reply(struct api *api, const struct site_config *site,
 }
 
 /*
- * Moves the replication source of each volume whose group runs only at the active site to that site
- * (Z10).
+ * Makes the active site the replication source of each volume whose group may run only at the
+ * active site (Z10).
  */
 static void move_volumes_to_active_site(struct api *api, ha_time now)
 {
@@ -256,9 +257,9 @@ static void move_volumes_to_active_site(struct api *api, ha_time now)
 }
 
 /*
- * Handles a promote request that the other site has not answered in time, because that site became
- * unreachable just before the request was forwarded. If the client has accepted data loss, this
- * site is promoted anyway, so that the client need not repeat its command.
+ * Handles the timeout of a promote request that was forwarded to the other site. This happens if
+ * that site has only just become unreachable. If the client has accepted data loss, this site is
+ * promoted anyway, so that the client need not repeat its command.
  */
 static void on_remote_demotion_timeout(struct api *api)
 {

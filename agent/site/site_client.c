@@ -255,8 +255,8 @@ struct site_client *site_client_free(struct site_client *p)
 }
 
 /*
- * Sends the current settings to a running proxy. If the proxy is not reading, or is no longer
- * needed, its socket is closed, which makes it exit.
+ * Sends the current settings to a running proxy. If the proxy has stopped reading or is no longer
+ * needed, closes the socket instead, which makes the proxy exit.
  */
 static void resend_proxy_settings(struct site_client *p)
 {

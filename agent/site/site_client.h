@@ -4,7 +4,7 @@
 
 /*
  * Supervises the proxy that connects this cluster with other sites (include/ipc/site.h), and
- * manages its secrets. It runs if the configuration has a site address.
+ * manages the proxy's secrets. The proxy runs only if the configuration has a site address.
  */
 
 #include "agent/daemon/context.h"

@@ -378,8 +378,8 @@ static void serialize_disk_heartbeat(struct codec *c, struct qdisk_heartbeat *be
 }
 
 /*
- * Encodes or decodes each node's heartbeat on the quorum disk. The event for a failed I/O cycle has
- * none.
+ * Encodes or decodes each node's heartbeat on the quorum disk. The event for a failed I/O cycle
+ * contains no heartbeats.
  */
 static void serialize_disk_heartbeats(struct codec *c, struct trace_scratch *scratch,
 				      struct core_event *event, void *)

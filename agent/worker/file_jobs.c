@@ -242,8 +242,8 @@ static int save_and_check_pending(char *const *args, const char *text,
 	int r;
 
 	/*
-	 * Validate the text again, because this node's own watchdog and paths have been substituted
-	 * into it since.
+	 * Validate the text again, because this node's watchdog setting and paths were substituted
+	 * after the first validation.
 	 */
 	if (config_text_has_error(text, errmsg))
 		return reply_error("%s", errmsg);
@@ -380,7 +380,8 @@ static char *merge_with_admin_file(const char *path, const char *text)
 
 /*
  * Writes the configuration file, together with config.applied and config.managed. config.applied is
- * written first, because a new file without it would look as if it had been edited by hand.
+ * written first. In the opposite order, a crash in between would make the new configuration file
+ * look like a manual edit.
  */
 static int install_config_file(char *const *args, const char *text, bool managed)
 {

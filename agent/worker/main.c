@@ -28,9 +28,9 @@ static int dispatch_job(int argc, char **argv)
 }
 
 /*
- * Locks this program's code and data in memory. A monitor must be able to report the loss of the
- * disk that holds the program, so no page may have to be read from that disk then. The daemon locks
- * the shared libraries (agent/node/realtime.c).
+ * Locks this program's code and data in memory, so that a monitor can still report a failure of the
+ * disk on which the program is installed. The shared libraries are locked by the daemon
+ * (agent/node/realtime.c).
  */
 static int mlock_executable(struct dl_phdr_info *program, size_t, void *)
 {
@@ -52,7 +52,10 @@ int main(int argc, char **argv)
 	}
 	if (argc > 2)
 		log_set_level(LOG_LEVEL_DEBUG);
-	/* set the process name, which would otherwise be that of a file descriptor */
+	/*
+	 * Set the process name. The program was executed through a file descriptor, so the name
+	 * would otherwise be the descriptor's number.
+	 */
 	(void)prctl(PR_SET_NAME, WORKER_PROGRAM);
 	(void)dl_iterate_phdr(mlock_executable, NULL);
 	proc_run_fork_server(dispatch_job);

@@ -42,8 +42,8 @@ static enum fence_verification next_verification_state(enum fence_verification s
 		return FENCE_WRONG_MACHINE;
 	if (state == FENCE_WRONG_MACHINE) {
 		/*
-		 * A device that is known to control the wrong machine stays marked as such, even if
-		 * it no longer reports the machine's identifier (X18).
+		 * A device that is known to control the wrong machine keeps that mark, even if the
+		 * device no longer reports a machine identifier (X18).
 		 */
 		if (reading->match == FENCE_MATCH_NOT_REPORTED)
 			return state;

@@ -13,9 +13,9 @@
 #include "lib/util/backoff.h"
 
 /*
- * Returns how long this half waits before it fences in an even split, in which both halves try to
- * fence each other (X10). The half with priority does not wait. A half that could run none of the
- * desired groups waits longest, because it would power off the half that could.
+ * Returns how long this node's half of an even split waits before fencing the other half (X10). The
+ * half with priority does not wait. A half that cannot run any of the desired groups waits longest,
+ * so that it does not power off a half that can run them.
  */
 static uint64_t even_split_fence_delay_us(const struct core *c)
 {
@@ -162,9 +162,9 @@ static void schedule_next_attempt(struct core *c, uint8_t target)
 }
 
 /*
- * Powers the target on again, without waiting for the result (X7b). This is also done if the target
- * was reachable a moment ago, or its fencing was cancelled for that reason: it may be off
- * nevertheless, and powering on a running node is harmless.
+ * Powers the target on again, without waiting for the result (X7b). This is done even if the target
+ * was reachable a moment ago, or if its fencing was cancelled for that reason. The power-off may
+ * have taken effect anyway, and powering on a running node is harmless.
  */
 static void power_target_on(struct core *c, uint8_t target, uint8_t level)
 {
@@ -335,9 +335,9 @@ static void run_due_fence_work(struct core *c, uint8_t target)
 }
 
 /*
- * Returns whether this node has failed to fence `target` and its retry is not due yet. It keeps
- * reporting the failure until then, even if the job was reassigned. Otherwise two failing executors
- * would pass the job back and forth forever (X5).
+ * Returns whether this node has failed to fence `target` and the retry is not due yet. This node
+ * keeps reporting the failure until the retry is due, even if the job was reassigned. Otherwise two
+ * failing executors would pass the job back and forth forever (X5).
  */
 static bool is_in_failure_backoff(const struct core *c, uint8_t target)
 {

@@ -345,8 +345,8 @@ void fence_plan_and_execute(struct core *c)
 }
 
 /*
- * Applies the report of `node` that `target` is off (X6). The time at which the target was off is
- * known only if the installed view requested the fencing.
+ * Applies the report from `node` that `target` is powered off (X6). The report can be dated only if
+ * the fencing was requested in the installed view.
  */
 static void merge_off_confirmation(struct core *c, uint8_t node, uint8_t target)
 {
@@ -356,8 +356,8 @@ static void merge_off_confirmation(struct core *c, uint8_t node, uint8_t target)
 		    record->executor_epoch == local_hb(c)->installed.epoch;
 
 	/*
-	 * The reporter may not know of a later incarnation that has taken the quorum disk lock
-	 * (B11).
+	 * The target may have restarted and taken the quorum disk lock without the reporting node's
+	 * knowledge (B11).
 	 */
 	if ((record->off_incarnation &&
 	     record->off_incarnation >= c->qdisk.seen[target].locked_incarnation) ||

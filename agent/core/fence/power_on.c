@@ -36,8 +36,8 @@ static bool any_node_can_run_group(const struct core *c, uint16_t group, node_ma
 }
 
 /*
- * Returns a group that should be online and could run on `node` but on none of `present`, or
- * UINT16_MAX.
+ * Returns a group that should be online and can run on `node`, but not on any node in `present`.
+ * Returns UINT16_MAX if there is no such group.
  */
 static uint16_t find_group_needing_node(const struct core *c, unsigned int node, node_mask present)
 {

@@ -22,10 +22,10 @@ enum { MARK_UP = 1, MARK_DIRTY = 2, MARK_PROMOTED = 4 };
 /* ---- input from the core ---- */
 
 /*
- * Returns whether this node may start and stop the group's clone instances. Among other things, the
- * group's record must be from the installed view. A newly configured group has no written record
- * until it is assigned, so it is then enough that this node has the same records as the other
- * members.
+ * Returns whether this node may start and stop the group's clone instances. One condition is that
+ * the group's record was written in the installed view. A newly configured group has no record
+ * until it is assigned. For such a group, this node only needs to have the same records as the
+ * other members.
  */
 static bool may_manage_clones(const struct core *c, uint16_t group)
 {
@@ -38,9 +38,9 @@ static bool may_manage_clones(const struct core *c, uint16_t group)
 }
 
 /*
- * Returns whether the group's clone instances are paused for a configuration change. Their pause
- * ends earlier than the group's: the record stays paused until the group is assigned, and the
- * assignment may wait for the instances.
+ * Returns whether the group's clone instances are paused for a configuration change. The instances
+ * resume before the group does, because the group stays paused until it is assigned, and the
+ * assignment may need running instances.
  */
 static bool is_group_paused(const struct core *c, uint16_t group)
 {
@@ -99,9 +99,9 @@ static enum clone_step finish_clone_command(struct clone_instance *i, bool ok)
 }
 
 /*
- * Returns whether the core's promote or demote command has failed or its cancellation has taken
- * effect. If a promotion is cancelled while the instance is still starting, the start may continue
- * on its own.
+ * Returns whether the core's promote or demote command has ended early, by failure or by
+ * cancellation. Cancelling a promotion does not necessarily interrupt a start of the instance that
+ * is still in progress.
  */
 static bool is_command_aborted(const struct clone_instance *i)
 {
@@ -194,7 +194,8 @@ static uint64_t retry_backoff_us(unsigned int failures)
 
 /*
  * Counts a failure of the instance and schedules the retry. The first retry is immediate, and later
- * ones back off. The count is reset once the instance has been up for as long as the last wait.
+ * retries back off. The failure count is reset once the instance's uptime reaches the last backoff
+ * delay.
  */
 static void record_clone_failure(struct clone_instance *i, ha_time now)
 {
@@ -239,8 +240,8 @@ void clone_on_operation_done(struct clone_instance *i, bool ok, ha_time now)
 		break;
 	}
 	/*
-	 * A cancelled promotion may fail while its demotion is already waiting. That does not fail
-	 * the demotion.
+	 * A cancelled promotion may fail after a demote command has arrived. The failure must not
+	 * be attributed to the demote command.
 	 */
 	i->command_failed |= !ok && (i->command == CLONE_PROMOTE || step == CLONE_STOP);
 }

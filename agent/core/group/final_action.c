@@ -114,8 +114,8 @@ bool final_action_execute(struct core *c, enum final_action action, bool even_if
 }
 
 /*
- * Takes the `on_quorum_loss` action, in addition to the stop of the groups that happens in any
- * case. The action is skipped in maintenance mode (O1).
+ * Takes the `on_quorum_loss` action, except in maintenance mode (O1). The groups are stopped
+ * regardless of this action.
  */
 void final_action_on_quorum_loss(struct core *c)
 {

@@ -66,9 +66,10 @@ static bool may_start_group(const struct core *c, uint16_t group)
 }
 
 /*
- * Whether a running group may continue (G2). A group that should be offline keeps its owner while
- * its stop waits for another group (G13). A node that leaves during an even split stops its groups
- * without waiting for a record, because no node may write one (L9).
+ * Whether a running group may keep running on this node (G2). A group that should be offline keeps
+ * its owner while it waits for another group to stop first (G13). A node that leaves during an even
+ * split stops its groups on its own, because no coordinator can unassign them during the split
+ * (L9).
  */
 static bool may_keep_group(const struct core *c, uint16_t group)
 {
@@ -134,8 +135,9 @@ static bool was_just_handed_over(const struct core *c, const struct group *g)
 }
 
 /*
- * Returns the enum placement_cause for stopping the group on this node. After a local failure it is
- * the cause of that failure, because the record still holds the cause that brought the group here.
+ * Returns why the group is being stopped on this node, as an enum placement_cause. After a local
+ * failure, the cause of the failure is returned, because the group's record still says why the
+ * group was placed here.
  */
 static uint8_t reason_for_group_stop(const struct core *c, uint16_t group)
 {
@@ -513,8 +515,8 @@ static void on_start_finished(struct core *c, uint16_t index, bool ok, const cha
 }
 
 /*
- * Returns whether nothing but this node's failed stop keeps the group from starting on another
- * node.
+ * Returns whether the failed stop on this node is the only reason why the group cannot start on
+ * another node.
  */
 static bool failed_stop_blocks_takeover(const struct core *c, uint16_t group)
 {
@@ -624,7 +626,10 @@ void group_on_resource_done(struct core *c, const struct core_event *event)
 					      event->resource_done.text);
 			return;
 		}
-	/* Ignore the result of an abandoned operation. Its resource has been told to stop since. */
+	/*
+	 * Ignore the result of an abandoned operation, because a stop of the resource has
+	 * superseded that operation.
+	 */
 }
 
 /*
@@ -828,8 +833,8 @@ static bool is_out_of_start_retries(const struct core *c, uint16_t i)
 }
 
 /*
- * Counts the failovers that this resource has caused in this attempt, from the failure marks of the
- * members.
+ * Counts the failovers that this resource has caused in the group's current start attempt. The
+ * count is derived from the failures that the members report.
  */
 static unsigned int count_resource_failovers(const struct core *c, uint16_t group, uint16_t i)
 {
@@ -986,7 +991,10 @@ static void start_group_resources(struct core *c, uint16_t group)
 	for (uint16_t i = (uint16_t)(g->first + g->n); i-- > g->first;)
 		if (c->groups.resources[i].stop)
 			stop_resource_when_ready(c, g, i);
-	/* A restart would fail the I/O that is waiting for a storage path (E21). */
+	/*
+	 * Do not restart resources now, because I/O that is waiting for a storage path would then
+	 * fail (E21).
+	 */
 	if (g->storage.access)
 		return;
 	if (!handle_resource_failures(c, group))
@@ -1057,9 +1065,8 @@ static void update_group_state(struct core *c, uint16_t group)
 	struct group *g = &c->groups.entries[group];
 	uint8_t state = compute_group_state(c, g);
 	/*
-	 * Determine the start of the duration that is logged. The restart of an exited resource
-	 * does not change the group's goal, so its duration counts from the last state change
-	 * instead.
+	 * The event reports how long the transition took. The restart of an exited resource does
+	 * not change the group's goal, so a restart is timed from the last state change instead.
 	 */
 	ha_time began =
 		state == GROUP_ONLINE ? ha_time_max(g->goal_since, g->since) : g->goal_since;
@@ -1082,8 +1089,9 @@ static void update_group_state(struct core *c, uint16_t group)
 }
 
 /*
- * Returns the resource's next deadline. A failed stop whose retry is overdue has none: its group is
- * meant to run, and is waiting for something else, such as the end of maintenance mode.
+ * Returns the resource's next deadline. An overdue retry of a failed stop is not a deadline: in
+ * that case the group is meant to run, and the retry is waiting for another condition, such as the
+ * end of maintenance mode.
  */
 static ha_time resource_next_deadline(const struct core *c, const struct resource *r)
 {

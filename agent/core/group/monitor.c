@@ -78,8 +78,8 @@ static void start_or_stop_monitor(struct core *c, uint16_t monitor)
 		m->recovery_due = m->result_logged = false;
 	}
 	/*
-	 * The last result stays in force during a recovery, because the pause does not make the
-	 * target healthy.
+	 * Keep the last result while a recovery pauses the monitor, because pausing the checks does
+	 * not make the target healthy.
 	 */
 	if (!run && !recovery_pauses_monitor(c, monitor)) {
 		m->result = MONITOR_OFFLINE;
@@ -167,9 +167,9 @@ void monitor_on_check_result(struct core *c, const struct core_event *event)
 }
 
 /*
- * Resets a monitor's restart and failover counters once it has been healthy for long enough.
- * Resetting them earlier would keep a service that dies a second after each start from reaching the
- * next recovery step (M4).
+ * Resets a monitor's restart and failover counters once the monitor has been healthy for long
+ * enough. With an earlier reset, the recovery of a service that dies a second after each start
+ * would never escalate (M4).
  */
 static void expire_recovery_counters(struct core *c, uint16_t monitor)
 {
@@ -235,8 +235,8 @@ static node_mask nodes_with_monitor_status(const struct core *c, uint16_t monito
 }
 
 /*
- * Recomputes the nodes on which any monitor, and any critical monitor, reports an error. Returns
- * true if they have changed.
+ * Recomputes two sets: the nodes on which any monitor reports an error, and the nodes on which a
+ * critical monitor does. Returns true if either set has changed.
  */
 static bool update_error_node_sets(struct core *c)
 {

@@ -167,7 +167,7 @@ static bool has_overlapping_recovery(const struct core *c, uint16_t monitor)
 	return false;
 }
 
-/* ---- the steps ---- */
+/* ---- executing recovery steps ---- */
 
 static void restart_group(struct core *c, uint16_t group, uint16_t monitor)
 {
@@ -295,7 +295,7 @@ static void start_recovery_hook(struct core *c, uint16_t monitor, enum recovery_
 	log_recovery_hook(c, monitor, SCRIPT_STARTED, NULL);
 }
 
-/* ---- from an error to a step (rule M2) ---- */
+/* ---- choosing the recovery action after an error (rule M2) ---- */
 
 static void log_recovery_skipped(struct core *c, uint16_t monitor, enum monitor_skip reason)
 {
@@ -309,7 +309,10 @@ static void log_recovery_skipped(struct core *c, uint16_t monitor, enum monitor_
 	e->arg[1] = reason;
 }
 
-/* A recovery of the whole node would also hit a group that is in maintenance mode there (O8). */
+/*
+ * Returns whether maintenance mode suspends this monitor's recovery. A recovery of the whole node
+ * is suspended if any group on the node is in maintenance mode (O8).
+ */
 static bool is_recovery_suspended(const struct core *c, const struct core_monitor_config *cfg)
 {
 	uint16_t group = recovery_target_group(c, cfg);
@@ -360,7 +363,10 @@ static void start_monitor_recovery(struct core *c, uint16_t monitor)
 		execute_recovery_step(c, monitor, step);
 }
 
-/* Executes the recovery step, unless its reason has gone while the hook ran. */
+/*
+ * Executes the recovery step after its pre-recovery hook, unless the step became unnecessary while
+ * the hook ran.
+ */
 static void continue_after_hook(struct core *c, uint16_t monitor, bool ok, const char *text)
 {
 	struct monitor *m = &c->monitors.entries[monitor];

@@ -1,17 +1,18 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Handles a group whose owner has lost all paths to one of its disks (docs/storage-paths.md, E21 to
- * E23). The group pauses: none of its resources is started or restarted on this node. It is handed
- * over if another node has a path. The owner then treats the group as failed, so that the usual
- * rules (G3) keep it from running twice, and a coordinator of an older Holdfast version moves it
- * too.
+ * Handles a group whose owner has lost all paths to one of the group's disks
+ * (docs/storage-paths.md, E21 to E23). The group pauses: none of its resources is started or
+ * restarted on this node. If another node has a path to the disk, the owner hands the group over by
+ * reporting it as failed. The usual failover rules (G3) then keep the group from running twice.
+ * This also works with a coordinator that runs an older Holdfast version.
  */
 #include "agent/core/state.h"
 
 /*
- * The minimum time from the disk's last answer until the group is handed over. A standby node
- * reports an unanswered disk check within 6 s, and the owner's last answer can be 1 s older than
- * the outage. A standby that has reported nothing after this time is therefore not affected.
+ * The minimum time from the disk's last response until the group is handed over. A standby node
+ * reports an unanswered disk check within 6 s, and the last response on the owner can precede the
+ * outage by 1 s. A standby that has reported no error after this time can therefore still reach the
+ * disk.
  */
 #define HANDOVER_US (9 * USEC_PER_SEC)
 /*

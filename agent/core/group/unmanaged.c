@@ -116,8 +116,9 @@ bool unmanaged_is_misplaced(const struct core *c, uint16_t index)
 	    !is_placement_decided(c, group))
 		return false;
 	/*
-	 * An administrator's stop request still holds after a boot, so stop a resource that was
-	 * found at start-up. A resource that an administrator has started since is left alone.
+	 * An administrator's request to stop the group remains in force after a reboot, so stop a
+	 * resource that was found running at start-up. A resource that an administrator has started
+	 * manually since then is left alone.
 	 */
 	if (record->target_state == TARGET_OFFLINE)
 		return r->unmanaged_at_start && record->request.number;

@@ -49,8 +49,8 @@ static bool is_peer_daemon_late(const struct core *c, uint64_t age_us)
 }
 
 /*
- * Returns how much longer this node waits for the first heartbeat of a peer's daemon after the
- * peer's kernel has reported that the daemon runs again.
+ * A peer's kernel has reported that the peer's stalled daemon is running again. Returns how much
+ * longer this node waits for that daemon's first heartbeat.
  */
 static uint64_t wakeup_grace_left_us(const struct core *c, const struct peer_responder *k)
 {
@@ -114,9 +114,9 @@ static void update_congestion_estimate(struct core *c, struct peer_responder *k,
 }
 
 /*
- * Reduces a peer's counted silence if its last heartbeat was sent while this daemon was stalled.
- * The loss of that heartbeat is not the peer's fault, and any earlier stall of the peer has ended
- * (K11).
+ * Reduces the time for which a peer counts as silent, if the peer sent its last heartbeat while the
+ * local daemon was stalled. The local stall explains the loss of that heartbeat, and its sending
+ * shows that the peer's daemon was running (K11).
  */
 static void reduce_silence_after_local_stall(struct core *c, const struct bpf_probe_reply *a)
 {
@@ -207,9 +207,9 @@ uint64_t responder_stall_timeout_us(const struct core *c)
 }
 
 /*
- * Returns how long the peer's daemon has been stalled: the heartbeat age that its kernel reports or
- * the peer's silence, whichever is longer. A daemon that runs now and then, but whose heartbeats
- * never arrive, thus gets no more time than one that hangs.
+ * Returns how long the peer's daemon has been stalled. This is the longer of two times: since the
+ * daemon last sent a heartbeat, according to its kernel, and since this node last received one. A
+ * daemon whose occasional heartbeats never arrive thus times out as early as a hung daemon.
  */
 uint64_t responder_stall_age_us(const struct core *c, unsigned int node)
 {
@@ -258,8 +258,9 @@ bool responder_peer_is_unresponsive(const struct core *c, unsigned int node)
 }
 
 /*
- * Returns whether a probe to `node` may carry a lease grant. The conditions are those for a
- * heartbeat, and the peer's lease must not predate a view that excluded it (K6).
+ * Returns whether a probe to `node` may carry a lease grant. The same conditions apply as for a
+ * grant in a heartbeat. In addition, the peer's lease must not predate a view that excluded the
+ * peer (K6).
  */
 static bool may_grant_by_probe(const struct core *c, uint8_t node)
 {
@@ -404,8 +405,8 @@ void delegation_on_revoked(struct core *c, const struct core_event *event)
 				p->grant_expiry,
 				ha_time_add(at, lease_expiry_wait_us(c, c->lease.longest_us)));
 		/*
-		 * Send a heartbeat now, because those sent during the revocation reported no grant
-		 * expiry for which the coordinator could wait.
+		 * Send a heartbeat now. The coordinator needs to know when our grants expire, and
+		 * the heartbeats sent during the revocation could not report that time.
 		 */
 		if (node_mask_has(c->bpf.sent_while_revoking, n))
 			core_set_pending(c, TODO_SEND);

@@ -116,9 +116,9 @@ static bool other_reaches_arbiter(const struct core *c, ha_time since)
 }
 
 /*
- * Returns whether this node has lost the arbiter while another node still reaches it, so that the
- * fault is on this node's side (A23). If the arbiter itself fails, the nodes notice at slightly
- * different times, so the difference must last for another timeout.
+ * Returns whether this node has lost the arbiter while another node still reaches it, which
+ * indicates a local fault (A23). The condition must persist for one more timeout, because the nodes
+ * notice a failure of the arbiter itself at slightly different times.
  */
 static bool is_cut_off_from_arbiter(struct core *c)
 {
@@ -218,8 +218,8 @@ uint64_t connectivity_excess_rtt_us(const struct core *c, unsigned int node, enu
 }
 
 /*
- * If too few peers answer promptly to form a majority with this node, returns the shortest of the
- * round trips that are too long. Otherwise returns 0.
+ * Returns 0 if this node and the peers with an acceptable round-trip time form a majority.
+ * Otherwise returns the shortest round-trip time that exceeds the limit.
  */
 static uint64_t majority_excess_rtt_us(const struct core *c, enum lease_phase phase)
 {
@@ -238,9 +238,9 @@ static uint64_t majority_excess_rtt_us(const struct core *c, enum lease_phase ph
 }
 
 /*
- * Detects that grants arrive too late for this node to hold a lease (L21). The stricter round-trip
- * limit for beginning a lease applies only after a lease was lost, because exceeding it does not
- * always prevent a lease.
+ * Detects that grants arrive too late for this node to hold a lease (L21). Beginning a lease has a
+ * stricter round-trip limit than renewing one. A node may obtain a lease despite exceeding the
+ * stricter limit, so that limit is applied only after a lease was lost.
  */
 static void detect_lease_starvation(struct core *c)
 {

@@ -91,11 +91,11 @@ node_mask quarantine_cluster_set(const struct core *c)
 	return mask & ~view_newest_members(c);
 }
 
-/* ---- silence ---- */
+/* ---- heartbeat timeouts ---- */
 
 /*
- * Returns the most that one run of the core adds to a peer's silence, however late that run is
- * (D3).
+ * Returns the maximum time that one step of the core counts towards a peer's heartbeat timeout,
+ * even if more time has elapsed since the last step (D3).
  */
 static uint64_t max_silence_per_step_us(const struct core *c)
 {
@@ -213,7 +213,10 @@ static void update_reachability(struct core *c, uint8_t node)
 	struct peer *p = &c->peers[node];
 	uint64_t timeout_us = timeout_for_peer_us(c, node);
 	bool responsive = p->reachable && !p->unresponsive;
-	/* Only a heartbeat makes a peer reachable again; a timeout that has grown does not. */
+	/*
+	 * Only a heartbeat makes a peer reachable again. Raising the timeout must not have that
+	 * effect.
+	 */
 	bool heartbeats_arrive =
 		p->verified && (responsive || !p->silence_us) && timeout_peer_remaining_us(c, node);
 	bool unresponsive =
@@ -244,8 +247,8 @@ static void update_reachability(struct core *c, uint8_t node)
 }
 
 /*
- * Updates whether a peer is isolated: reachable, but outside the proposed membership for longer
- * than a timeout. A peer that has just appeared gets that time to reach the other nodes. This
+ * Updates whether a peer is isolated, which means reachable but outside the proposed membership for
+ * longer than a timeout. The delay gives a new peer time to reach the other nodes. Isolation
  * affects only the status and the event log.
  */
 static void update_isolation_state(struct core *c, uint8_t node)
@@ -263,8 +266,8 @@ static void update_isolation_state(struct core *c, uint8_t node)
 		return;
 	p->isolated = isolated;
 	/*
-	 * Do not log a peer with other groups or resources: the cause is its configuration, not the
-	 * network (C3).
+	 * Do not log the isolation if the peer is configured with different groups or resources,
+	 * because the network is then not the cause (C3).
 	 */
 	if (!isolated || p->objects_differ)
 		return;

@@ -134,7 +134,7 @@ static void update_peer_echo(struct core *c, uint8_t node, const struct heartbea
 	p->echo_received = c->now;
 	/*
 	 * The peer is running, so revoke the administrator's confirmation that it is off. Otherwise
-	 * its next silence would count as confirmed too (A13).
+	 * the peer would be assumed to be off the next time that it becomes unreachable (A13).
 	 */
 	if (c->cfg.arbiter && node_mask_has(c->quorum.admin_confirmed, node)) {
 		c->quorum.admin_confirmed &= ~node_bit(node);
@@ -211,8 +211,8 @@ static void apply_peer_mode(struct core *c, uint8_t node, const struct heartbeat
 }
 
 /*
- * Whether header `a` gives the expiry of the peer's grants to some node, while `b` did not (L4,
- * K9).
+ * Whether header `a` reports an expiry time for the peer's grants to some node, and header `b`
+ * reported none for that node (L4, K9).
  */
 static bool newly_reports_grant_expiry(const struct heartbeat_header *a,
 				       const struct heartbeat_header *b)
@@ -242,10 +242,10 @@ static bool header_affects_placement(const struct heartbeat_header *a,
 }
 
 /*
- * Handles a heartbeat header from a peer that has other nodes or votes configured (J6). The peer's
- * grants count if the two nodes use the old and the new configuration of the current membership
- * change. If the peer's configuration was agreed after ours, its report of a view without this node
- * counts too.
+ * Handles a heartbeat header from a peer that is configured with different nodes or votes (J6). The
+ * peer's grants are accepted if the difference is only the membership change in progress. If the
+ * peer's configuration is newer than ours, the peer is also believed when it reports a view that
+ * excludes this node.
  */
 static void apply_mismatched_header(struct core *c, uint8_t node, const struct heartbeat_header *h)
 {
@@ -402,7 +402,7 @@ static void apply_peer_records(struct core *c, uint8_t node, const struct heartb
 	merge_desired_records(c, v);
 }
 
-/* ---- deciding whether a peer's heartbeat counts ---- */
+/* ---- deciding whether to accept a peer's heartbeat ---- */
 
 void heartbeat_receive(struct core *c, const struct heartbeat *v, uint8_t link)
 {

@@ -8,7 +8,10 @@
 
 /* How many times per interval queued heartbeats are read while the cluster is quiescent. */
 #define READS_PER_INTERVAL 5
-/* How many times per interval our heartbeat is repeated while a member's is missing. */
+/*
+ * How many times per interval this node resends its heartbeat while a member's heartbeat is
+ * overdue.
+ */
 #define RESENDS_PER_INTERVAL 4
 #define RESEND_GAP_MIN_US    (5 * USEC_PER_MSEC)
 /*
@@ -49,9 +52,10 @@ static uint64_t hash_view(uint64_t h, const struct view *v)
 }
 
 /*
- * Returns whether changes of reachability may wait for the next periodic heartbeat. When many nodes
- * start together, each discovers the others one by one, and a view that adds nodes usually waits
- * for a timeout anyway (V3).
+ * Returns whether the announcement of a change in reachability may wait for the next periodic
+ * heartbeat. When many nodes start together, each node discovers the others one by one. Announcing
+ * each discovery would gain little, because a view that adds nodes is usually delayed by a timeout
+ * anyway (V3).
  */
 static bool may_defer_membership_updates(const struct core *c)
 {
@@ -106,8 +110,9 @@ static uint64_t compute_sync_identity(const struct core *c, unsigned int n)
 }
 
 /*
- * Returns whether node `n` has other desired-state records than this node. Only a coordinator and
- * its members are compared, because the coordinator waits until all members have its records (N3).
+ * Returns whether the desired-state records of node `n` differ from those of this node. The
+ * comparison is made only between a coordinator and a member, because the coordinator waits until
+ * all members have its records (N3).
  */
 static bool records_differ_from_peer(const struct core *c, unsigned int n)
 {
@@ -176,8 +181,8 @@ static bool uses_fast_heartbeats(const struct core *c)
 }
 
 /*
- * Returns the time until this member's heartbeat counts as missing, or 0 if it already does or the
- * member reports one of ours missing.
+ * Returns the time until this member's next heartbeat is overdue. Returns 0 if the heartbeat is
+ * already overdue, or if the member reports that it has missed a heartbeat from this node.
  */
 static uint64_t time_until_heartbeat_missed(const struct core *c, const struct peer *p)
 {
@@ -189,9 +194,9 @@ static uint64_t time_until_heartbeat_missed(const struct core *c, const struct p
 }
 
 /*
- * Returns when to repeat our heartbeat because a member's is missing, so that a burst of packet
- * loss costs little more than its own length (D6). The kernel of an unresponsive member is probed
- * at the same rate, because only those probes extend its lease.
+ * Returns when to resend our heartbeat while a member's heartbeat is overdue. Resending restores
+ * contact soon after a burst of packet loss ends (D6). The kernel of an unresponsive member is
+ * probed at the same rate, because only those probes extend the member's lease.
  */
 static ha_time next_resend_time(const struct core *c, bool *ret_unresponsive)
 {
@@ -217,9 +222,9 @@ static ha_time next_resend_time(const struct core *c, bool *ret_unresponsive)
 }
 
 /*
- * Returns whether this node sends its heartbeats right after the coordinator's. A member then wakes
- * up only once for both, and the coordinator, which usually runs the groups, gets a grant for its
- * newest timestamp.
+ * Returns whether this node sends each heartbeat right after receiving one from the coordinator. A
+ * member then needs only one wakeup to receive and to send. In addition, the coordinator, which
+ * usually runs the groups, gets a grant for its newest timestamp.
  */
 static bool is_paced_by_coordinator(const struct core *c)
 {
@@ -269,8 +274,9 @@ static bool is_update_due(const struct core *c)
 }
 
 /*
- * Sends what is due during heartbeat offload. The probing nodes send BPF probes instead of most
- * heartbeats. The remaining, rare heartbeats follow that of the lowest-numbered probing node (K20).
+ * Sends the probes and heartbeats that are due during heartbeat offload. The probing nodes replace
+ * most heartbeats with BPF probes. The few remaining heartbeats are timed to follow the heartbeat
+ * of the lowest-numbered probing node (K20).
  */
 static void send_during_offload(struct core *c)
 {
@@ -334,8 +340,9 @@ static bool has_no_view_or_lease(const struct core *c)
 }
 
 /*
- * Returns whether the cluster is so quiet that incoming heartbeats may be read in batches. It is
- * not while a member's heartbeat is late, because that member may soon be declared failed.
+ * Returns whether the cluster is quiet enough for incoming heartbeats to be read in batches.
+ * Returns false while a member's heartbeat is late, because that member may soon be declared
+ * failed.
  */
 bool core_is_quiescent(const struct core *c, ha_time now, ha_time *ret_read_at)
 {

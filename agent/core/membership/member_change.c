@@ -75,8 +75,9 @@ static node_mask nodes_removed_by(const struct core_config *a, const struct core
 }
 
 /*
- * Returns whether at least two voters remain if `b` removes nodes. With only one, a returning node
- * could not tell whether that voter is the whole cluster or is merely partitioned.
+ * Returns whether at least two voters remain if configuration `b` removes nodes. If a single voter
+ * remained, a returning node could not tell whether that voter now forms the whole cluster or is
+ * merely cut off from the others.
  */
 static bool enough_voters_remain(const struct core_config *a, const struct core_config *b)
 {
@@ -113,8 +114,8 @@ static bool is_takeover_change_safe(const struct core_config *a, const struct co
 /* ---- whether and when the change may proceed ---- */
 
 /*
- * Returns whether a reachable peer already uses the configuration `next`. That peer can never join
- * a view of nodes that do not.
+ * Returns whether a reachable peer already uses the configuration `next`. Such a peer cannot join a
+ * view with nodes that still use the old configuration.
  */
 static bool peer_runs_next_config(const struct core *c, const struct core_config *next)
 {
@@ -252,9 +253,9 @@ static void let_view_expire(struct core *c)
 }
 
 /*
- * Returns whether `b` only removes nodes and leaves all other votes unchanged. Each half of the
- * remaining votes then shares a voter with each old majority, because the removed nodes can no
- * longer be part of one (J4).
+ * Returns whether `b` only removes nodes and leaves all other votes unchanged. In that case, any
+ * set with half of the remaining votes overlaps every majority of the old configuration, because
+ * the removed nodes no longer vote (J4).
  */
 static bool change_only_removes_nodes(const struct core_config *a, const struct core_config *b)
 {
@@ -304,9 +305,9 @@ static bool uses_other_config_of_change(const struct core *c, unsigned int node)
 }
 
 /*
- * Returns whether lease grants from `node` count. They do if it has the same nodes and votes
- * configured, or differs only because one of the two nodes has not applied the current membership
- * change yet (J6).
+ * Returns whether lease grants from `node` are accepted. Either both nodes must be configured with
+ * the same nodes and votes, or the only difference must be the current membership change, which one
+ * of them has not applied yet (J6).
  */
 bool member_change_grants_count(const struct core *c, unsigned int node)
 {
@@ -319,8 +320,8 @@ static uint64_t config_switch_time_limit_us(const struct core *c)
 }
 
 /*
- * Whether the sender's configuration was agreed after ours. Node numbers then mean the same in both
- * (J1).
+ * Whether the cluster agreed on the sender's configuration later than on this node's configuration.
+ * If so, a node number refers to the same node in both configurations (J1).
  */
 bool member_change_sender_is_newer(const struct core *c, const struct heartbeat_header *h)
 {
@@ -337,8 +338,8 @@ static bool peer_has_newer_config(const struct core *c, unsigned int node)
 }
 
 /*
- * Returns whether only one of this node and `node` has applied the new configuration, and the other
- * is expected to follow in its turn.
+ * Returns whether exactly one of the two nodes, this node or `node`, has applied the new
+ * configuration, while the other is still waiting for its turn.
  */
 static bool is_config_switch_pending(const struct core *c, unsigned int node)
 {
@@ -362,9 +363,9 @@ static bool is_restarting_for_change(const struct core *c, unsigned int node)
 }
 
 /*
- * Returns whether it is this node's turn to apply the new configuration. A daemon is unavailable
- * for a moment while it does so. So that leases continue and failures are detected, the nodes go
- * one at a time, lowest number first, and skip nodes that are gone (J7).
+ * Returns whether it is this node's turn to apply the new configuration. A daemon is briefly
+ * unavailable while it applies a configuration. The nodes therefore take turns in ascending order,
+ * skipping absent nodes, which keeps lease renewal and failure detection working (J7).
  */
 bool member_change_is_local_turn(const struct core *c)
 {
@@ -415,8 +416,8 @@ static void purge_removed_from_monitors(struct core *c)
 
 /*
  * Returns whether all voters use the new configuration, so that no quorum can form under the old
- * one (J4). For a change of `takeover`, all members must use it instead, so that none runs anything
- * under the old setting (J9).
+ * one (J4). A change of `takeover` checks all members instead of all voters, so that no member
+ * still runs a group under the old setting (J9).
  */
 static bool all_use_new_config(const struct core *c)
 {
@@ -454,9 +455,9 @@ void member_change_try_complete(struct core *c, bool others_off)
 }
 
 /*
- * Returns the newest cluster record, which may come from a peer that has other nodes configured.
- * Nothing else from such a peer counts, but its cluster record does, because a quorum has agreed on
- * it (J3).
+ * Returns the newest cluster record. The record may come from a peer with a different node list.
+ * Although the other records of such a peer are ignored, its cluster record is valid, because a
+ * quorum has agreed on it (J3).
  */
 const struct cluster_desired *member_change_newest_record(const struct core *c)
 {

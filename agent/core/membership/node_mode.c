@@ -64,7 +64,8 @@ static bool is_leave_requested(const struct core *c)
 }
 
 /*
- * Whether only failed stops keep groups from being OFFLINE, and no operation is in progress (F1).
+ * Whether no operation is in progress, and every group that is not yet OFFLINE is stuck on a failed
+ * stop (F1).
  */
 static bool is_blocked_by_failed_stop(const struct core *c)
 {
@@ -145,9 +146,9 @@ static bool node_has_active_groups(const struct core *c, unsigned int node)
 }
 
 /*
- * Returns whether this node must stay, because other leaving nodes need its vote until they have
- * stopped their groups. They would otherwise lose their leases and could not stop gracefully (O3).
- * A node that was told to leave at the same time may not have reported that yet.
+ * Returns whether this node must delay leaving, because other leaving nodes need its vote until
+ * they have stopped their groups. Those nodes would otherwise lose their leases and could not stop
+ * gracefully (O3). A peer may have been told to leave even if its heartbeats do not show that yet.
  */
 static bool peers_need_local_vote(const struct core *c)
 {
@@ -172,9 +173,9 @@ static bool is_stop_reply_wait_over(const struct core *c)
 }
 
 /*
- * Returns whether this node must delay its stop until the mark of a clean stop is on disk. If it
- * stopped without being able to announce that, a peer that cannot reach the arbiter would lose its
- * lease (A12).
+ * Returns whether this node must delay its stop until the clean-stop marker is on disk. The node
+ * cannot announce its stop before then. After an unannounced stop, a peer that cannot reach the
+ * arbiter would lose its lease (A12).
  */
 static bool waits_for_stop_mark(const struct core *c)
 {

@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Heartbeat offload (docs/design/kernel.md, K19 to K22). While the cluster is quiescent, only the
- * probers stay active, and their BPF probes replace most heartbeats. The other daemons are idle,
- * and a BPF timer wakes them when a probe is missing.
+ * Heartbeat offload (docs/design/kernel.md, K19 to K22). While the cluster is quiescent, only some
+ * nodes, the probers, stay active, and their BPF probes replace most heartbeats. The other daemons
+ * sleep, and a BPF timer wakes them when a probe is missing.
  *
- * The lowest prober offers offload first, the other nodes follow, and it is on once all offer it.
- * It ends when anything changes, anything is late, or a node withdraws its offer.
+ * The lowest-numbered prober offers offload first, and the other nodes then repeat the offer.
+ * Offload begins once all nodes offer it. It ends when the cluster's state changes, a packet is
+ * late, or a node withdraws its offer.
  */
 #include "agent/core/state.h"
 
@@ -20,8 +21,8 @@ static node_mask get_peer_offer(const struct core *c, unsigned int node)
 }
 
 /*
- * Returns the set of probing nodes proposed by a peer that is itself the lowest-numbered node of
- * that set, or 0 if there is no such proposal.
+ * Returns the set of probing nodes that the lead prober proposes, or 0 if there is no proposal. A
+ * peer is the lead prober if it has the lowest number in the set that it proposes.
  */
 static node_mask get_lead_prober_offer(const struct core *c)
 {
@@ -120,10 +121,12 @@ static ha_time wakeup_timer_fires_at(const struct core *c, node_mask probers)
 }
 
 /*
- * Updates the peers' silence on a node whose daemon sleeps under offload, and returns how much of
- * the elapsed time counts as a stall of this daemon. A probing node counts as alive until its last
- * probe, and every other node until a probing node reports otherwise. The stall counts only from
- * the moment at which the wakeup timer fired (K21).
+ * Updates how long each peer has been silent, on a node whose daemon sleeps under offload. A
+ * probing peer is known to have been alive at its last probe. Any other peer is assumed to be alive
+ * until a probing node reports otherwise.
+ *
+ * Returns for how long this daemon was stalled. Sleeping is not a stall, so only the time after the
+ * wakeup timer fired is included (K21).
  */
 uint64_t offload_advance_time(struct core *c, const struct core_event *event, uint64_t elapsed_us)
 {
@@ -188,10 +191,10 @@ void offload_on_probe_reply(struct core *c, const struct core_event *event, uint
 }
 
 /*
- * Returns the age of the peer's lease token, to be added to a grant for a sleeping node, or 0. The
- * token is one interval old and such a node has no other grants, so the grant runs from the probe
- * instead (K22). The age is rounded down, so that the lease expires in time even on the slowest
- * clock.
+ * Returns the time to add to a grant for a sleeping node, or 0 for other nodes. A grant normally
+ * runs from the peer's lease token, which is one interval old. A sleeping node receives no other
+ * grants, so the token's age is added to make the grant run from the probe (K22). The age is
+ * rounded down, so that the lease expires in time even on the slowest clock.
  */
 uint64_t offload_token_age_us(const struct core *c, unsigned int node, ha_time now)
 {

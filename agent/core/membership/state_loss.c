@@ -21,8 +21,9 @@ static uint64_t *locate_stamp_filter_bit(struct core *c, ha_time stamp, uint64_t
 }
 
 /*
- * Remembers the timestamp of a heartbeat that is sent before this node's first view. If a peer
- * echoes any other timestamp, it has seen an incarnation that this node does not remember.
+ * Remembers the timestamp of a heartbeat that is sent before this node's first view. A peer that
+ * echoes a timestamp which is not remembered here must have received it before this node lost its
+ * state.
  */
 void state_loss_record_sent_stamp(struct core *c, ha_time stamp)
 {
@@ -51,9 +52,10 @@ static bool echoes_local_stamp(struct core *c, const struct peer_entry *our_entr
 }
 
 /*
- * Returns whether a peer echoes an incarnation of this node that this node does not remember. That
- * can be a newer incarnation, or an earlier one with the same number. If this node has never joined
- * a view, it can be any incarnation that the peer knew before it received our heartbeats.
+ * Returns whether a peer echoes an incarnation of this node of which there is no local record.
+ * There are three cases: the incarnation has a higher number than ours; it is an earlier run with
+ * the same number; or this node has never joined a view, and the peer knew the incarnation before
+ * it received our heartbeats.
  */
 static bool echoes_unknown_incarnation(struct core *c, const struct peer_entry *our_entry)
 {
@@ -97,9 +99,10 @@ static void assume_worst_case_promises(struct core *c, uint64_t lease_us)
 }
 
 /*
- * Returns whether the sender has lost its state and does not know it yet. Its heartbeats are then
- * ignored, so that ours keep telling it of its earlier incarnation. Its incarnation number proves
- * nothing, because it may have started alone more often than its old installation had.
+ * Returns whether the sender has lost its state and has not noticed yet. The sender's heartbeats
+ * are then ignored, so that our heartbeats keep reporting its earlier incarnation. A higher
+ * incarnation number does not rule out a state loss, because the reinstalled node may have been
+ * restarted many times while it was isolated.
  */
 bool state_loss_peer_is_unaware(struct core *c, uint8_t node, const struct heartbeat_header *h)
 {
@@ -115,8 +118,8 @@ bool state_loss_peer_is_unaware(struct core *c, uint8_t node, const struct heart
 }
 
 /*
- * Returns whether this node may still discover that it has lost state. That is ruled out once it
- * has been in a view, because it remembers everything since.
+ * Returns whether this node may still discover that it has lost state. A loss can be discovered
+ * only until the node has joined its first view after starting.
  */
 static bool may_have_lost_state(const struct core *c)
 {

@@ -31,8 +31,8 @@ static uint64_t desired_lease_us(const struct core *c)
 }
 
 /*
- * Returns the timeout for a peer: this node's timeout, capped at the lease duration that the peer
- * reports, or the peer's own timeout if that is larger (R4, R5).
+ * Returns the heartbeat timeout to apply to a peer. This is the local timeout, capped at the lease
+ * duration that the peer reports. The result is never less than the peer's own timeout (R4, R5).
  */
 static uint64_t compute_peer_timeout_us(const struct core *c, const struct peer *p)
 {
@@ -53,8 +53,8 @@ static void raise_timeout_to(uint64_t *limit, uint64_t us)
 }
 
 /*
- * Recomputes a peer's timeout when a heartbeat arrives from it. Only then may the timeout shrink;
- * during a silence it can only grow (R4).
+ * Recomputes a peer's timeout when a heartbeat arrives from the peer. The timeout may shrink only
+ * at this point. Between heartbeats it can only grow (R4).
  */
 void timeout_reset_on_heartbeat(struct core *c, uint8_t node, uint8_t link)
 {
@@ -80,9 +80,9 @@ static void raise_peer_timeouts(struct core *c)
 }
 
 /*
- * Returns how much longer a silence of `silence_us` may last. After our timeout has shrunk, the old
- * one applies only for a limited time. Otherwise a node that died under a multiplier of 10000 would
- * be detected days later.
+ * Returns the time until a peer that has been silent for `silence_us` times out. After the timeout
+ * has been reduced, the old timeout remains in force only for a limited time. Otherwise the failure
+ * of a node under a multiplier of 10000 would be detected only days later.
  */
 static uint64_t remaining_silence_us(const struct core *c, uint64_t silence_us, uint64_t limit_us)
 {

@@ -12,8 +12,8 @@
 #include <string.h>
 
 /*
- * Returns the time until which member `n` may have other groups, resources or monitors than this
- * node, because one of the two is about to apply a new configuration (C3).
+ * Returns the end of the grace period in which the groups, resources or monitors of member `n` may
+ * differ from ours. The period gives both nodes time to apply a new configuration (C3).
  */
 static ha_time config_grace_period_end(const struct core *c, unsigned int n)
 {
@@ -27,8 +27,9 @@ static bool is_in_config_grace_period(const struct core *c, unsigned int n)
 }
 
 /*
- * Returns whether the joining node `n` has the same groups, resources and monitors as a quorum or,
- * failing that, as all members. Only then will all of them propose it as a member (C3).
+ * Returns whether the joining node `n` is configured with the same groups, resources and monitors
+ * as a quorum of nodes, or else as all members. Those nodes propose `n` as a member only if the
+ * configurations match (C3).
  */
 static bool joiner_has_matching_objects(const struct core *c, unsigned int n)
 {
@@ -68,8 +69,9 @@ static bool is_view_candidate(const struct core *c, unsigned int n)
 }
 
 /*
- * Returns `candidates` without the nodes that still have other groups, resources or monitors after
- * config_grace_period_end(), unless the rest would have no quorum.
+ * Removes from `candidates` the nodes whose groups, resources or monitors still differ from ours
+ * after config_grace_period_end(). Returns `candidates` unchanged if the remaining nodes would have
+ * no quorum.
  */
 static node_mask drop_mismatched_candidates(const struct core *c, node_mask candidates)
 {
@@ -111,9 +113,9 @@ static void build_clique_input(const struct core *c, const struct clique_cache_k
 }
 
 /*
- * Returns the best clique that contains this node. If the current view is quorate and its members
- * reach each other, it is only ever extended: a node outside cannot break it up, however many nodes
- * it reaches (V1).
+ * Returns the best clique that contains this node. While the current view is quorate and its
+ * members reach each other, the result includes all members. A non-member thus cannot break up the
+ * view, however many nodes it reaches (V1).
  */
 static node_mask choose_best_clique(const struct core *c, const struct clique_input *in,
 				    const struct clique_cache_key *q)
@@ -127,9 +129,9 @@ static node_mask choose_best_clique(const struct core *c, const struct clique_in
 }
 
 /*
- * Returns the best clique, treating a node as unable to reach the nodes that it has quarantined,
- * unless both are members of the view. If that leaves no quorum, quarantines are ignored, because a
- * flapping node is better than none (D5).
+ * Returns the best clique, taking quarantines into account. Two nodes count as disconnected if one
+ * has quarantined the other, unless both are members of the view. If the result has no quorum,
+ * quarantines are ignored, because admitting a flapping node is better than losing quorum (D5).
  */
 static node_mask search_clique_with_quarantine(const struct core *c,
 					       const struct clique_cache_key *q)
@@ -235,9 +237,10 @@ static bool is_acceptance_withdrawn(const struct view *accepted)
 }
 
 /*
- * Returns whether view `v` was certainly never installed on any node. Its coordinator must be the
- * first to install it (V5), so this holds if the coordinator has withdrawn it (V7), or has promised
- * a newer view while it still has an older one installed (L8).
+ * Returns whether view `v` was certainly never installed on any node. The coordinator always
+ * installs a view first (V5), so only the coordinator needs to be checked. It must either have
+ * withdrawn `v` (V7), or have promised a newer view while its installed view is older than `v`
+ * (L8).
  */
 static bool was_view_never_installed(const struct core *c, const struct view *v)
 {
@@ -251,9 +254,9 @@ static bool was_view_never_installed(const struct core *c, const struct view *v)
 }
 
 /*
- * If view `v` was accepted but never installed, forgets that it excluded any nodes, so that their
- * leases can be extended again. The view's coordinator may report this only after another node's
- * newer view has arrived, so the check is repeated.
+ * If view `v` was accepted but never installed, lifts the exclusion of the nodes outside `v`, so
+ * that their leases can be extended again. The check is repeated, because the coordinator's report
+ * that `v` was aborted may arrive after a newer view from another node.
  */
 static void undo_aborted_view_exclusions(struct core *c, const struct view *v)
 {
@@ -317,9 +320,9 @@ static bool all_propose_same_members(const struct core *c)
 }
 
 /*
- * Returns whether all nodes of a large cluster are present and none has a view. No node can then
- * still join or be excluded, so the first view need not wait (V3). Small clusters, which have short
- * timeouts, wait anyway.
+ * Returns whether all nodes of a large cluster are present and none of them has a view. The first
+ * view can then be formed without delay, because there are no further nodes to wait for (V3). Small
+ * clusters always wait, since their timeouts are short.
  */
 static bool is_large_full_cold_start(const struct core *c)
 {
@@ -438,8 +441,8 @@ static bool may_propose_view(const struct core *c)
 static ha_time earliest_proposal_time(const struct core *c)
 {
 	/*
-	 * A single-node view waits only from this node's start, so that a flapping peer cannot keep
-	 * it from serving (A3).
+	 * For a single-node view, the delay is measured from this node's start. Otherwise a
+	 * flapping peer could restart the delay and keep this node from running its groups (A3).
 	 */
 	bool single_node = c->cfg.arbiter && local_hb(c)->proposed == node_bit(c->self);
 
@@ -450,9 +453,9 @@ static ha_time earliest_proposal_time(const struct core *c)
 }
 
 /*
- * Returns whether the epoch of view `v` needs no further write to the quorum disk. The epoch of a
- * view with half of the votes must be on that disk first, so that the other half later continues
- * with a higher one (B12).
+ * Returns whether view `v` can proceed without another write to the quorum disk. If a view has only
+ * half of the votes, its epoch must be written to that disk first, so that any later view of the
+ * other half gets a higher epoch (B12).
  */
 static bool is_epoch_reserved_on_qdisk(const struct core *c, const struct view *v)
 {
@@ -523,8 +526,9 @@ static void withdraw_stale_acceptance(struct core *c)
 }
 
 /*
- * A node without a view promises the epoch of any installed view that excludes it, so that it
- * cannot accept an older one (V7). This makes its report that it runs nothing reliable (Q5).
+ * If this node has no view, promises the epoch of any installed view that excludes this node (V7).
+ * The node then cannot join an older view, so the members can rely on its report that it runs no
+ * group (Q5).
  */
 static void promise_excluding_view_epochs(struct core *c)
 {

@@ -53,9 +53,10 @@ static bool is_group_movable(const struct core *c, uint16_t group)
 }
 
 /*
- * Returns whether the group's failover count rules out a failback (G9). Any counted failover does,
- * except after a move caused by a monitor, which may have recovered. Such a move prevents a
- * failback only if a single failover is left before the limit, because that one may be needed.
+ * Returns whether the group's failover count rules out a failback (G9). Normally any nonzero count
+ * does. If a monitor caused the move, the monitor may have recovered since, so a failback is
+ * allowed unless the group is within one failover of its limit. That last failover is reserved for
+ * a real failure.
  */
 static bool failovers_prevent_failback(const struct core *c, uint16_t group)
 {
@@ -91,8 +92,9 @@ static bool is_colocation_set_movable(const struct core *c, uint16_t group, bool
 }
 
 /*
- * Returns how long a move away from `node` waits, because a preference monitor that fails there may
- * be about to fail on the other nodes too.
+ * Returns how long to delay a move away from `node` after a preference monitor has failed there.
+ * The same monitor may be about to fail on the other nodes too, which would make the move
+ * pointless.
  */
 static uint64_t preference_settle_time_us(const struct core *c, unsigned int node)
 {
@@ -138,8 +140,8 @@ static bool move_to_preferred_node(struct core *c, uint16_t group)
 }
 
 /*
- * Moves a group that clients cannot reach if another node is certainly better (G16), or a reachable
- * group to a node that its monitors prefer. Returns true if a move was started.
+ * Starts a move in two cases: clients cannot reach the group and another node is certainly better
+ * (G16), or the group's monitors prefer another node. Returns true if a move was started.
  */
 bool auto_move_to_better_node(struct core *c, uint16_t group)
 {
@@ -159,9 +161,10 @@ bool auto_move_to_better_node(struct core *c, uint16_t group)
 }
 
 /*
- * Moves the group back to a preferred node, and returns true if it does. A group with counted
- * failovers stays, so that a broken preferred node cannot use up its failover limit (G9, G10).
- * Repeated failbacks to a node with a flapping link are delayed increasingly.
+ * Moves the group back to a preferred node. Returns true if a move was started. A group with a
+ * nonzero failover count is not moved, so that a broken preferred node cannot use up the group's
+ * failover limit (G9, G10). Repeated failbacks to a node with a flapping link are subject to a
+ * growing backoff.
  */
 bool auto_move_fail_back(struct core *c, uint16_t group)
 {
@@ -189,9 +192,9 @@ bool auto_move_fail_back(struct core *c, uint16_t group)
 
 /*
  * Moves a whole colocation set because `group` cannot run on the set's current node (G21). A
- * location constraint or an unmet prerequisite may ban it from the next node too, so repeated moves
- * are delayed increasingly. Moves after failed starts are not delayed, because failure marks limit
- * them.
+ * location constraint or an unmet prerequisite may ban the group from the next node too, so
+ * repeated moves are subject to a growing backoff. Moves after failed starts need no backoff,
+ * because a node on which the start has failed is not chosen again.
  */
 bool auto_move_colocation_set(struct core *c, uint16_t group)
 {

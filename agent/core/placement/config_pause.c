@@ -26,8 +26,9 @@ bool config_pause_may_begin(const struct core *c)
 }
 
 /*
- * Returns whether a configuration was agreed but some member does not use it yet. A member that has
- * only just applied it counts too, because it has had no time to report unmanaged resources (G22).
+ * Returns whether an agreed configuration is still being rolled out to the members. The rollout
+ * includes a short time after a member has applied the configuration, in which that member reports
+ * any unmanaged resources (G22).
  */
 static bool is_config_being_applied(const struct core *c)
 {

@@ -65,8 +65,8 @@ bool placement_lacks_disk_lock(const struct core *c, unsigned int node)
 }
 
 /*
- * Whether the node cannot get a lease. One reason is a group that is not confirmed stopped there,
- * because a lease begins only when all groups are OFFLINE (L8).
+ * Whether the node cannot get a lease. For example, a group may not be confirmed stopped on the
+ * node, and a lease begins only when all groups are OFFLINE (L8).
  */
 static bool node_cannot_get_lease(const struct core *c, unsigned int node)
 {
@@ -271,8 +271,8 @@ static bool group_stop_failed_on_node(const struct core *c, uint16_t group, unsi
 
 /*
  * Whether the group consists only of floating IPs, and the BPF filter of `node` blocks them all
- * (Q6). This does not hold if the node has reported that only its daemon enforces the lease, or
- * another unmet prerequisite that could hide such a report.
+ * (Q6). Returns false if the node has reported that it has no such filter. A node reports only one
+ * unmet prerequisite, so the result is also false if another prerequisite could mask that report.
  */
 static bool are_group_fips_blocked(const struct core *c, uint16_t group, unsigned int node)
 {

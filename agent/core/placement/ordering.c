@@ -24,7 +24,8 @@ static node_mask stable_online_node(const struct core *c, uint16_t group)
 
 /*
  * Returns the nodes on which the group may start because all groups in its `start_after` are
- * online. If there are none, sets *ret_missing to the first of those groups that is not.
+ * online. If there is no such node, sets *ret_missing to the first group in `start_after` that is
+ * not online.
  */
 static node_mask nodes_with_predecessors_online(const struct core *c, uint16_t group,
 						uint16_t *ret_missing)
@@ -127,8 +128,8 @@ void ordering_track_start_wait(struct core *c, uint16_t group, uint16_t other)
 	ha_time until;
 
 	/*
-	 * The wait has no time limit if the group was stopped because of the groups in its
-	 * `start_after`, or if they are running and it cannot join them.
+	 * The wait has no time limit in two cases: the group was stopped because of the groups in
+	 * its `start_after`, or those groups run on a node where this group cannot run.
 	 */
 	if (!c->cfg.groups[group].start_wait_continue &&
 	    (c->desired.groups[group].cause == CAUSE_COLOCATION ||

@@ -46,9 +46,10 @@ static bool has_been_online_for(struct core *c, uint16_t group, node_mask active
 }
 
 /*
- * Returns how long the group must be online before its failure marks expire. They expire at once if
- * they bar its last in-sync standby (G81). The failover limit then ends a series of failures. A
- * group that would fail back to where a monitor has failed keeps its marks.
+ * Returns how long the group must be online before its failure marks expire. The marks expire
+ * immediately if they exclude the group's last in-sync standby (G81); the failover limit still
+ * prevents endless failovers. This shortcut does not apply if the group would fail back to a node
+ * on which a monitor has failed.
  */
 static uint64_t failure_expiry_us(const struct core *c, uint16_t group)
 {
@@ -64,9 +65,9 @@ static uint64_t failure_expiry_us(const struct core *c, uint16_t group)
 }
 
 /*
- * Clears the group's failure marks and failover count once it has been online for long enough, and
- * returns true if it does. If they expired earlier, a group that fails everywhere would move around
- * forever.
+ * Clears the group's failure marks and failover count once the group has been online for long
+ * enough. Returns true if they were cleared. Without that wait, a group that fails on every node
+ * would move around forever.
  */
 static bool expire_group_failures(struct core *c, uint16_t group, node_mask active)
 {
@@ -99,7 +100,7 @@ static bool has_node_level_final_action(const struct core *c, uint16_t group)
 	return false;
 }
 
-/* Whether the group has failed so that only a later retry or a request can start it. */
+/* Whether the group has failed and will stay stopped until a later retry or a request starts it. */
 static bool group_needs_retry(const struct core *c, uint16_t group)
 {
 	const struct group_desired *record = &c->desired.groups[group];

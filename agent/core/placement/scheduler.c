@@ -63,8 +63,9 @@ static void log_awaiting_confirmation(struct core *c, unsigned int a, ha_time at
 }
 
 /*
- * Returns whether all members still have this view as their accepted view. If one has accepted
- * another, that view is imminent and may confirm an absent node down without fencing.
+ * Returns whether this view is still the newest one that each member has accepted. If a member has
+ * accepted a newer view, the newer view is about to be installed and may confirm an absent node
+ * down without fencing.
  */
 static bool all_members_accepted_view(const struct core *c)
 {
@@ -78,8 +79,8 @@ static bool all_members_accepted_view(const struct core *c)
 }
 
 /*
- * Returns the absent nodes that are not confirmed down, and so may still run groups (G3). Those for
- * which waiting will bring no confirmation are added to *ret_need_fencing (X1).
+ * Returns the absent nodes that are not confirmed down, and so may still run groups (G3). Nodes
+ * that can be confirmed down only by fencing are also added to *ret_need_fencing (X1).
  */
 static node_mask find_unconfirmed_absent_nodes(struct core *c, node_mask *ret_need_fencing)
 {
@@ -109,8 +110,8 @@ static node_mask find_unconfirmed_absent_nodes(struct core *c, node_mask *ret_ne
 
 /*
  * Returns whether two heartbeat intervals have passed since member `n` changed its configuration.
- * It needs that time to report that it is checking whether the new resources are already running
- * (G22).
+ * The member needs that time to announce its probes for newly configured resources that may already
+ * be running (G22).
  */
 static bool had_time_to_report_unmanaged(struct core *c, unsigned int n)
 {
@@ -231,9 +232,10 @@ static void set_group_owner(struct core *c, uint16_t group, uint8_t owner, uint8
 		replicas_assign_to_node(c, group, owner);
 	}
 	/*
-	 * The target is kept while the group has no owner, unless it is the previous owner. It is
-	 * cleared when the group gets a new owner, unless a command chose that node; the target
-	 * then prevents a failback (G9).
+	 * Update the target, which is the preferred next owner. Unassigning the group keeps the
+	 * target, unless the target is the previous owner. Assigning the group clears the target,
+	 * unless a command chose the new owner. In that case the target remains, to prevent a
+	 * failback (G9).
 	 */
 	if (owner != record->owner && !record->paused &&
 	    (owner == NODE_NONE ? record->target == record->owner
@@ -403,9 +405,9 @@ static bool record_group_halt(struct core *c, uint16_t group)
 }
 
 /*
- * Returns why the group must leave its owner, or CAUSE_NONE if it stays. Besides the reasons why
- * the owner cannot keep it, the group may have to be offline, have another node as its target, be
- * paused (C7), or be separated from the groups with which it is colocated (G21).
+ * Returns why the group must leave its owner, or CAUSE_NONE if the group stays. The possible
+ * reasons are that the owner cannot keep the group, or that the group should be offline, is being
+ * moved, is paused (C7), or is separated from its colocated groups (G21).
  */
 static uint8_t reason_to_unassign(const struct core *c, uint16_t group)
 {
@@ -458,8 +460,8 @@ static bool unassign_group_if_needed(struct core *c, uint16_t group)
 		       record_group_halt(c, group);
 	}
 	/*
-	 * `requested`: the stop was asked for. `healthy`: the group does not leave because of a
-	 * failure.
+	 * `requested` is true for a stop that was explicitly requested. `healthy` is true if the
+	 * group leaves its owner for a reason other than a failure.
 	 */
 	requested = !moving && (cause == CAUSE_ADMIN || cause == CAUSE_LEAVE ||
 				cause == CAUSE_SITE || cause == CAUSE_CONFIG_CHANGE);
@@ -619,10 +621,10 @@ static bool assign_group_to_best_node(struct core *c, uint16_t group, const stru
 }
 
 /*
- * Handles a gracefully unassigned group that should run again while exactly one member has not
- * finished stopping it. That member gets it back immediately, even if its stop hangs (G17),
- * provided that it is eligible, no other node is the target, and nothing blocks a start. Returns
- * true in that case.
+ * Reassigns a gracefully unassigned group to the one member that is still stopping it, if the group
+ * should run again. The reassignment is immediate, even if the stop hangs (G17). It requires that
+ * the member is eligible, that no other node is the target, and that nothing blocks a start.
+ * Returns true if the group was reassigned.
  */
 static bool reassign_to_stopping_node(struct core *c, uint16_t group, const struct group_summary *s)
 {
@@ -650,10 +652,12 @@ static bool reassign_to_stopping_node(struct core *c, uint16_t group, const stru
 }
 
 /*
- * In a single-node view with an arbiter, rewrites the group's record in the view's epoch, but only
- * if the group runs here, or should run and is confirmed not to run on the peer. The peer may still
- * rely on all other records (A7). Returns false if the group must be skipped for now, and always
- * true in any other view.
+ * In a single-node view with an arbiter, rewrites the group's record in the view's epoch. This is
+ * done only if the group runs here, or should run and is confirmed not to run on the peer. Other
+ * records stay unchanged, because the peer may still rely on them (A7).
+ *
+ * Returns false if the scheduler must skip the group for now. In any other kind of view, does
+ * nothing and returns true.
  */
 static bool recommit_under_arbiter_quorum(struct core *c, uint16_t group, bool *changed)
 {
@@ -729,8 +733,8 @@ static bool schedule_all_groups(struct core *c, bool in_sync)
 			placement_find_blocking_absentee(c, g, unconfirmed);
 		/*
 		 * Request fencing of the absent nodes that cannot be confirmed down by waiting. If
-		 * all absent nodes are confirmed down, request it for the node on which the group
-		 * failed to stop or its disk is in use (Q4, G30).
+		 * all absent nodes are confirmed down, fence the node on which the group failed to
+		 * stop or on which the group's disk is in use (Q4, G30).
 		 */
 		if (is_ready_to_assign(c, g))
 			needed |=

@@ -15,8 +15,8 @@
 
 /*
  * Counts the preference monitors of the group and its colocation set that fail on `node` (M9). A
- * monitor without a result counts too, unless the group `runs` there, because a missing result is
- * no reason to move.
+ * monitor that has no result yet is counted as failing, except if `runs` says that the group
+ * already runs on `node`. A missing result is no reason to move a group.
  */
 static unsigned int count_failed_preferences(const struct core *c, uint16_t group,
 					     unsigned int node, bool runs)
@@ -145,8 +145,8 @@ uint8_t placement_select_among(const struct core *c, uint16_t group, node_mask n
 		uint8_t n = g->nodes[i];
 
 		/*
-		 * A group without `start_same_node` moves even if the node does not suit the groups
-		 * that are colocated with it. They come along if they can.
+		 * A group without `start_same_node` moves even if its colocated groups cannot run
+		 * on the new node. Those groups follow only if they can run there.
 		 */
 		if (node_mask_has(nodes, n) && placement_any_eligible(c, group, node_bit(n)) &&
 		    (!g->start_same_node || colocation_set_fits_node(c, group, n)) &&

@@ -63,9 +63,9 @@ bool arbiter_peer_has_left(const struct core *c)
 }
 
 /*
- * Returns whether this node has a quorum without reaching an arbiter. It does after the peer's
- * clean stop (A12), and after an administrator has confirmed the peer off, until an arbiter is
- * reachable again (A13).
+ * Returns whether this node has a quorum without reaching an arbiter. There are two such cases: the
+ * peer has stopped cleanly (A12), or an administrator has confirmed that the peer is off. The
+ * second case ends when an arbiter is reachable again (A13).
  */
 static bool is_quorate_without_arbiter(const struct core *c)
 {
@@ -172,8 +172,8 @@ void arbiter_record_ping_reply(struct core *c, const struct core_event *event)
 }
 
 /*
- * Returns whether this node alone has a quorum. It does if it needs no arbiter, or if it reaches
- * one while the peer is unreachable or runs nothing (A3).
+ * Returns whether this node has a quorum on its own. Unless the node currently needs no arbiter, it
+ * must reach an arbiter, and the peer must be unreachable or run nothing (A3).
  */
 bool arbiter_gives_quorum(const struct core *c)
 {
@@ -191,9 +191,9 @@ bool arbiter_gives_quorum(const struct core *c)
 }
 
 /*
- * Returns whether this node's lease may last as long as `stall_timeout`. It may if no arbiter is
- * needed, and also after an administrator has confirmed the peer off, for as long as an arbiter
- * answers (A13).
+ * Returns whether this node's lease may last as long as `stall_timeout`. The longer lease is
+ * allowed while no arbiter is needed. It is also allowed while an arbiter answers, if an
+ * administrator has confirmed that the peer is off (A13).
  */
 static bool may_use_stall_timeout_lease(const struct core *c)
 {
@@ -202,9 +202,9 @@ static bool may_use_stall_timeout_lease(const struct core *c)
 }
 
 /*
- * Returns the duration of a lease that needs no arbiter. No peer renews such a lease during a
- * restart of holdfastd, and none waits for it to expire, so it may last as long as an unresponsive
- * daemon keeps its groups (K16a).
+ * Returns the duration of a lease that needs no arbiter. The lease must outlast a restart of
+ * holdfastd, because there is no peer to renew it. No peer waits for its expiry either, so it may
+ * last for the whole stall timeout (K16a).
  */
 static uint64_t stall_timeout_lease_us(const struct core *c)
 {
@@ -279,8 +279,9 @@ uint64_t arbiter_next_local_epoch(const struct core *c, uint64_t epoch)
 }
 
 /*
- * Returns whether the link works in one direction only: the peer's heartbeats arrive, but they have
- * not acknowledged ours for longer than a restored link would explain.
+ * Returns whether the link works in one direction only: the peer's heartbeats arrive but do not
+ * acknowledge ours. A link that has just been restored looks the same briefly, so the condition
+ * must persist for some time.
  */
 static bool is_link_one_way(const struct core *c)
 {
@@ -335,7 +336,10 @@ static bool is_peer_in_other_view(const struct core *c)
 	       !view_equal(&local_hb(c)->installed, &get_pair_peer(c)->header.installed);
 }
 
-/* Tracks since when this node has been able to run without its peer, without interruption (A5). */
+/*
+ * Records the start of the current uninterrupted period in which this node has been able to run
+ * without its peer (A5).
+ */
 void arbiter_update_quorum_state(struct core *c)
 {
 	bool without_peer;
@@ -365,12 +369,13 @@ ha_time arbiter_next_deadline(const struct core *c)
 
 /*
  * Returns whether the peer's newest heartbeat was sent before `at`, however recently it arrived.
- * The heartbeat echoes a timestamp of this node's clock, and says how long the peer had held that
- * timestamp.
+ * The send time is derived from the local timestamp that the heartbeat echoes, plus the time for
+ * which the peer had held that timestamp.
  *
- * The heartbeats of a virtual machine whose clock stood still during a pause look just as old. But
- * they keep coming, whereas a node that was cut off reports its groups online for one lease at
- * most. The result is therefore false once the peer has been reachable for a lease.
+ * Fresh heartbeats also look old if they come from a virtual machine whose clock stood still during
+ * a pause. Such heartbeats keep arriving, whereas a node that was cut off reports its groups online
+ * for at most one lease duration. The result is therefore false once the peer has been reachable
+ * for that long.
  */
 static bool peer_heartbeat_predates(const struct core *c, ha_time at)
 {
@@ -407,8 +412,9 @@ static struct connectivity get_connectivity_report(const struct core *c, uint8_t
 }
 
 /*
- * Returns whether node `a` loses clearly more pings to the arbiter than node `b`. The factor of two
- * keeps an overloaded arbiter, which loses the pings of both nodes, from deciding between them.
+ * Returns whether node `a` loses significantly more pings to the arbiter than node `b`. The losses
+ * must differ by a factor of two, because an overloaded arbiter drops pings from both nodes, and
+ * small differences are then random.
  */
 static bool has_worse_ping_loss(const struct core *c, uint8_t a, uint8_t b)
 {
@@ -419,10 +425,10 @@ static bool has_worse_ping_loss(const struct core *c, uint8_t a, uint8_t b)
 }
 
 /*
- * Returns whether to keep a group that both nodes run, and wait for the peer to give it up because
- * the peer loses more pings. The peer does so as soon as one heartbeat reaches it, or it loses its
- * lease. If neither happens in time, no heartbeats pass at all, and only this node can end the
- * conflict.
+ * Both nodes run the group. Returns whether this node should keep the group for now, because the
+ * peer has the higher ping loss and is expected to stop it. The peer stops the group when it
+ * receives a heartbeat or loses its lease. If the peer has not done so in time, our heartbeats are
+ * not getting through, and this node must stop the group instead.
  */
 static bool should_wait_for_lossy_peer(const struct core *c, uint16_t group)
 {
@@ -442,8 +448,9 @@ bool arbiter_may_keep_group(const struct core *c, uint16_t group)
 	if (c->groups.entries[group].address_probe.yields)
 		return false;
 	/*
-	 * Give the group up at once only if a record of the installed view names another owner. A
-	 * record from the peer's own view does not take away a group that the peer does not run.
+	 * Give up the group immediately only if a record of the installed view names another owner.
+	 * A record from the peer's separate view is no reason to stop a group that the peer does
+	 * not run.
 	 */
 	if (!ours && record->version.epoch == local_hb(c)->installed.epoch)
 		return false;

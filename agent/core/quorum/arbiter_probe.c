@@ -53,9 +53,10 @@ static bool is_without_peer(const struct core *c)
 }
 
 /*
- * Returns whether this node probes floating IPs at present. It does from the peer's first overdue
- * heartbeat on. It also does in a single-node view if the peer is reachable but has other groups
- * configured, because the peer's records then do not show what it serves (A8, C3).
+ * Returns whether this node should be probing floating IPs now. Probing begins as soon as a
+ * heartbeat from the peer is overdue. A node in a single-node view also probes if the peer is
+ * reachable but is configured with different groups, because the peer's records then do not show
+ * which addresses it serves (A8, C3).
  */
 static bool may_probe_addresses(const struct core *c)
 {
@@ -68,8 +69,8 @@ static bool may_probe_addresses(const struct core *c)
 }
 
 /*
- * Returns whether this node has listened for probe replies without a gap since `at`. It has not if
- * the daemon stalled or was not probing.
+ * Returns whether this node has listened for probe replies continuously since `at`. Returns false
+ * if the daemon has stalled or has stopped probing since then.
  */
 static bool has_listened_since(const struct core *c, ha_time at)
 {

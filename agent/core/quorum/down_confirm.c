@@ -48,8 +48,8 @@ static bool get_cluster_grant_expiry(const struct core *c, unsigned int a, ha_ti
 
 /*
  * Returns whether the absent node `a` was powered off at some point after member `b` started.
- * Member `b` does not remember which incarnations of `a` it granted leases to before its start. If
- * lease expiry is not accepted as a confirmation, only such a power-off proves that those
+ * Before its start, `b` may have granted leases to incarnations of `a` that it no longer remembers.
+ * Where lease expiry is not accepted as a confirmation, only a later power-off proves that those
  * incarnations have ended (Q4).
  */
 static bool was_off_since_member_start(const struct core *c, unsigned int a, unsigned int b)
@@ -60,10 +60,10 @@ static bool was_off_since_member_start(const struct core *c, unsigned int a, uns
 }
 
 /*
- * Sets *ret_at to the time from which no member can have an unexpired grant to an incarnation of
- * node `a` newer than `incarnation`, which is known to have ended (Q2, Q3). Returns false if that
- * time is unknown. A member that has not seen `a` since it started may still have granted a lease
- * before its start (L5).
+ * `incarnation` of node `a` is known to have ended, but members may have granted leases to a newer
+ * incarnation. Sets *ret_at to the time by which all such grants have expired (Q2, Q3). Returns
+ * false if that time is unknown. Even a member that has not seen `a` since starting may have
+ * granted a lease in its previous run (L5).
  */
 static bool get_incarnation_end_time(const struct core *c, unsigned int a, uint64_t incarnation,
 				     ha_time *ret_at)
@@ -80,8 +80,8 @@ static bool get_incarnation_end_time(const struct core *c, unsigned int a, uint6
 		const struct peer *p = &c->peers[b];
 		const struct peer_entry *e = &p->header.peer[a];
 		/*
-		 * An entry without an age was restored from the member's disk, and so dates from
-		 * before its start (P6).
+		 * An entry without an age was restored from the member's disk, so the information
+		 * predates that member's last start (P6).
 		 */
 		uint64_t newest = is_self(c, b)		    ? absent->echo_incarnation
 				  : e->age_us != UINT32_MAX ? e->incarnation
@@ -98,8 +98,8 @@ static bool get_incarnation_end_time(const struct core *c, unsigned int a, uint6
 }
 
 /*
- * Returns whether `incarnation` of `a` has ended and no member can have a running grant to a later
- * one. If that will only hold at a future time, lowers *ret_at to that time.
+ * Returns whether `incarnation` of node `a` has ended, and no member can have an unexpired grant to
+ * a later incarnation. If such grants have yet to expire, lowers *ret_at to their expiry time.
  */
 static bool has_incarnation_ended(const struct core *c, unsigned int a, uint64_t incarnation,
 				  ha_time *ret_at)
@@ -115,8 +115,9 @@ static bool has_incarnation_ended(const struct core *c, unsigned int a, uint64_t
 }
 
 /*
- * Whether `a` reports that it runs nothing and has no view in which it could start again. Its
- * promised epoch must show that the report is newer than any view that we accepted with it (Q5).
+ * Whether node `a` reports that it runs nothing and has no view in which it could start a group.
+ * The epoch that `a` has promised must show that the report is newer than every view containing `a`
+ * that this node has accepted (Q5).
  */
 static bool reports_holding_nothing(const struct core *c, unsigned int a)
 {
@@ -160,8 +161,8 @@ void down_update_released_nodes(struct core *c)
 }
 
 /*
- * Returns whether the report of `a` that it runs nothing is newer than any view with `a` that
- * member `b` has accepted.
+ * Node `a` has reported that it runs nothing. Returns whether this report is newer than every view
+ * containing `a` that member `b` has accepted.
  */
 static bool member_confirms_release(const struct core *c, unsigned int a, unsigned int b)
 {
@@ -170,8 +171,9 @@ static bool member_confirms_release(const struct core *c, unsigned int a, unsign
 	if (is_self(c, b))
 		return node_mask_has(local_hb(c)->released, a);
 	/*
-	 * Either member `b` has received the report of `a` itself, or this node has, and the epochs
-	 * show that the report is newer than any view that `b` shared with `a`.
+	 * Member `b` may have received the report directly from `a`. Otherwise this node must have
+	 * received the report, and the epochs must show that it is newer than any view that `b`
+	 * shared with `a`.
 	 */
 	return node_mask_has(h->released, a) ||
 	       (node_mask_has(local_hb(c)->released, a) &&

@@ -1,16 +1,17 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Decides when exactly half of the votes is enough (docs/design/fencing.md, X8, X9, X11, L9). For a
- * lease, all other voters must have shared a view and its records with this incarnation. For a
- * view, each of them must also be confirmed down, so that its votes can be discounted.
+ * Decides when exactly half of the votes is sufficient (docs/design/fencing.md, X8, X9, X11, L9).
+ * To keep its lease, this node must have shared a view and the same records with every other voter
+ * since it started. To form a view, each of those voters must also be confirmed down, so that its
+ * votes can be discounted.
  */
 #include "agent/core/state.h"
 
 /*
- * Returns whether `mask` has half of the votes and that is enough for this node's lease (L9). All
- * other voters must have shared a view with this incarnation, or `mask` must contain the installed
- * view. In the second case, some member of that view has established that the other voters are
- * down.
+ * Returns whether `mask` has exactly half of the votes, and grants from these nodes are sufficient
+ * to keep this node's lease (L9). Either all other voters must have shared a view with this
+ * incarnation, or `mask` must contain all members of the installed view. In the second case, a
+ * member has already established that the other voters are down.
  */
 bool split_half_sustains_lease(const struct core *c, node_mask mask)
 {
@@ -109,10 +110,11 @@ void split_reset_state(struct core *c)
 }
 
 /*
- * Returns the first epoch of a block that only this node uses, to which epochs jump after an
- * administrator's confirmation. Records that the other half writes after a similar confirmation can
- * then never be mistaken for ours. The block's position grows with the Unix time in `seconds`, so
- * the half that was confirmed last wins if the clocks are right (X11).
+ * Returns the epoch with which this node continues after an administrator has confirmed that other
+ * nodes are off. The epoch begins a range that only this node uses, so our records cannot be
+ * confused with records that the other half writes after a similar confirmation. A later Unix time
+ * in `seconds` gives a higher range, so the latest confirmation wins if the clocks are correct
+ * (X11).
  */
 static uint64_t next_private_epoch_block(const struct core *c, uint64_t seconds)
 {

@@ -17,7 +17,8 @@ static void discard_view(struct core *c)
 }
 
 /*
- * Whether `node` has no lease, or one that is not older than the last view that excluded it (L8).
+ * Whether `node` has no lease, or its lease is at least as new as the last view that excluded
+ * `node` (L8).
  */
 static bool lease_postdates_exclusion(const struct core *c, unsigned int node)
 {
@@ -67,8 +68,9 @@ static ha_time in_view_grant_until(const struct core *c, unsigned int node)
 }
 
 /*
- * Returns the time until which this node and its granters satisfy `enough`, or HA_TIME_ZERO if they
- * do not. `until_by` is indexed by node, and this node's entry is ignored.
+ * Returns the time until which this node and the peers with unexpired grants satisfy the predicate
+ * `enough`, or HA_TIME_ZERO if they never do. `until_by` holds the expiry of each peer's grant.
+ * This node's own entry is ignored.
  */
 static ha_time sufficient_grants_until(const struct core *c, const ha_time until_by[NODES_MAX],
 				       bool (*enough)(const struct core *c, node_mask granting),
@@ -186,9 +188,9 @@ void lease_terminate(struct core *c)
 }
 
 /*
- * Ends the lease because a newer view excludes this node (L6). A machine that was paused may also
- * wrongly believe that it holds the disk lock, but the newer view either has the lock or needs
- * none.
+ * Ends the lease because a newer view excludes this node (L6). The disk lock is invalidated too. A
+ * machine that was paused may still believe that it holds the lock, although the newer view has
+ * either taken the lock or does not need it.
  */
 void lease_end_on_exclusion(struct core *c, uint8_t node, uint64_t epoch)
 {
@@ -251,9 +253,9 @@ bool lease_check_newer_record(struct core *c, uint8_t node, const struct record_
 }
 
 /*
- * Ends this node's lease if the peer has installed a newer view without it (L6). A view that is
- * merely accepted does not count: it may be the proposal of a node that has long been outside,
- * which no other node will follow.
+ * Ends this node's lease if the peer has installed a newer view that excludes this node (L6). A
+ * view that is only accepted is ignored, because it may be a proposal from a long-isolated node
+ * that will never be installed.
  */
 void lease_check_for_exclusion(struct core *c, uint8_t node, const struct heartbeat_header *header)
 {

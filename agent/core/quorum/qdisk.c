@@ -34,8 +34,8 @@ static void expedite_next_cycle(struct core *c)
 }
 
 /*
- * Returns the rivals: the nodes of the other half, against which the disk lock is or would be held
- * (B5).
+ * Returns the rivals: the nodes in the other half of the split, which this node's disk lock
+ * excludes or would exclude (B5).
  */
 static node_mask get_rival_nodes(const struct core *c)
 {
@@ -90,8 +90,8 @@ static bool rival_has_higher_claim(const struct core *c)
 }
 
 /*
- * Returns whether a node of the other half has written a lock to the quorum disk since the read on
- * which our claim is based.
+ * Returns whether a node of the other half has written a lock to the quorum disk since this node
+ * read the disk to prepare its own claim.
  */
 static bool rival_locked_since_claim(const struct core *c)
 {
@@ -116,8 +116,9 @@ static bool is_lock_needed(const struct core *c)
 }
 
 /*
- * Whether this node has proposed a view without a majority. If the others accepted it after the
- * lock has ended, it would be installed without the lock and with an old epoch.
+ * Whether this node has proposed a view without a majority. Such a proposal depends on the disk
+ * lock: if the other nodes accepted it after the lock had ended, the view would be installed
+ * without the lock and with an outdated epoch.
  */
 static bool has_even_split_proposal(const struct core *c)
 {
@@ -367,8 +368,8 @@ static bool must_obey_poison_pill(const struct core *c, uint8_t sender)
 }
 
 /*
- * Returns whether a poison pill, which stays on the disk indefinitely, no longer applies. That is
- * so if this node has joined a view with the sender since it first read the pill.
+ * Returns whether a poison pill is obsolete because this node has joined a view with the sender
+ * since first reading the pill. The check is needed because pills stay on the disk indefinitely.
  */
 static bool is_poison_pill_obsolete(struct core *c, const struct qdisk_poison_pill *pill)
 {
@@ -383,8 +384,8 @@ static bool is_poison_pill_obsolete(struct core *c, const struct qdisk_poison_pi
 }
 
 /*
- * Obeys a poison pill with the `on_quorum_loss` action, or with a reboot if that action is too
- * mild.
+ * Obeys a poison pill by taking the `on_quorum_loss` action. If that action would leave the node
+ * running, reboots the node instead.
  */
 static void handle_poison_pill(struct core *c, const struct qdisk_poison_pill *pill)
 {
@@ -640,7 +641,8 @@ static void set_local_half(struct core *c, node_mask half)
 	if (!half)
 		d->yields = 0;
 	/*
-	 * Release the lock if the other half now contains a node against which it was not claimed.
+	 * Release the lock if the other half has gained a node since the lock was claimed, because
+	 * the lock does not exclude that node.
 	 */
 	if (half && d->phase != DISK_IDLE && (votes_all_nodes(c) & ~half & ~d->against))
 		release_disk_lock(c);
@@ -722,8 +724,8 @@ static void update_lock_state(struct core *c)
 }
 
 /*
- * Whether to report a working disk to peers. A cycle that hangs is noticed before the lock expires
- * (B10).
+ * Whether to tell the peers that this node's access to the quorum disk works. If disk I/O hangs,
+ * the result becomes false before the lock expires (B10).
  */
 static bool is_disk_responsive(const struct core *c)
 {

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
  * Detects an even split, and decides which half claims the quorum disk lock first
- * (docs/design/disk.md, B10a). Priority goes to the half that runs the services now and could
- * continue to.
+ * (docs/design/disk.md, B10a). Priority goes to the half that currently runs the services and is
+ * able to keep running them.
  */
 #include "agent/core/state.h"
 
@@ -45,8 +45,9 @@ bool split_half_can_serve(const struct core *c, node_mask nodes)
 }
 
 /*
- * Returns whether those of `nodes` that write to the quorum disk could run a group that should be
- * online. The others do not count, because a node without the lock gets no lease (B10).
+ * Returns whether any node in `nodes` writes to the quorum disk and could run a group that should
+ * be online. Nodes without access to the disk are ignored, because they cannot take the lock and so
+ * get no lease (B10).
  */
 bool split_writers_can_serve(const struct core *c, node_mask nodes)
 {
@@ -82,8 +83,9 @@ bool split_half_has_priority(const struct core *c, node_mask half)
 /* ---- late peers ---- */
 
 /*
- * Returns how long node `n` has been silent or, if that is longer, by how much the timestamp that
- * it echoes back to us is older than usual.
+ * Returns how long two-way contact with node `n` has been interrupted. This is the larger of two
+ * values: the time since the node's last heartbeat, and the amount by which the timestamp that it
+ * echoes is older than usual.
  */
 static uint64_t time_without_echo_us(const struct core *c, unsigned int n)
 {
@@ -96,9 +98,9 @@ static uint64_t time_without_echo_us(const struct core *c, unsigned int n)
 }
 
 /*
- * Returns the silence after which peer `n` counts as late, so that an even split is suspected.
- * `first` selects the shorter threshold, for the half with priority. Both tolerate one lost
- * heartbeat and leave time for disk cycles before the lease expires.
+ * Returns how long peer `n` may be silent before an even split is suspected. `first` selects a
+ * shorter threshold, for the half with priority. Both thresholds tolerate one lost heartbeat and
+ * leave time to claim the disk lock before the lease expires.
  */
 static uint64_t late_threshold_us(const struct core *c, unsigned int n, bool first)
 {
@@ -143,8 +145,9 @@ static node_mask find_candidate_half(const struct core *c)
 }
 
 /*
- * Returns whether all peers in `half` have been heard recently. Without this check, a node that is
- * cut off, and loses its peers one after another, would briefly see itself in a half.
+ * Returns whether heartbeats have arrived recently from all peers in `half`. On an isolated node,
+ * the peers time out one after another. Without this check, the node would briefly mistake its
+ * isolation for an even split.
  */
 static bool is_half_fully_reachable(const struct core *c, node_mask half)
 {

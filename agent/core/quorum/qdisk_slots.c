@@ -67,9 +67,9 @@ void qdisk_on_peer_slot(struct core *c, unsigned int n, const struct qdisk_heart
 	if (slot->renewal != s->slot.renewal)
 		invalidate_down_confirmations(c, n, slot->incarnation);
 	/*
-	 * Detect that a node of the other half has acquired the lock. Its claim number and epochs
-	 * are then higher than the previous holder's (B12), which distinguishes it from a delayed
-	 * write of an old claim.
+	 * Detect that a node of the other half has acquired the lock. A new holder's claim number
+	 * and epochs are higher than those of the previous holder (B12), which is not true for a
+	 * delayed write of an old claim.
 	 */
 	c->qdisk.overtaken |= s->read && slot->renewal != s->slot.renewal &&
 			      slot->claim > c->qdisk.slot.claim &&
@@ -86,9 +86,9 @@ static bool missed_slot_updates(const struct core *c)
 }
 
 /*
- * Detects that `n` reports a working quorum disk over the network but does not write to ours (B3a).
- * The time without a write is counted only up to the node's last heartbeat, because a dead node
- * still counts as reachable for a while.
+ * Detects that node `n` uses a different quorum disk: its heartbeats report a working disk, but its
+ * slot on our disk does not change (B3a). Only the time up to the node's last heartbeat is
+ * considered, so that a node that has just died is not reported.
  */
 static void detect_different_disk(struct core *c, unsigned int n)
 {
@@ -112,8 +112,8 @@ static void detect_different_disk(struct core *c, unsigned int n)
 }
 
 /*
- * Whether `n` is unreachable on the network and has written to the disk since then (B4). The margin
- * allows for earlier writes that are read late.
+ * Whether node `n` has written to the quorum disk after becoming unreachable on the network (B4).
+ * The margin allows for writes that were made earlier but read late.
  */
 static bool is_visible_only_on_disk(const struct core *c, unsigned int n)
 {
@@ -159,10 +159,10 @@ void qdisk_evaluate_peer_slots(struct core *c)
 /* ---- the slot of this node's previous incarnation (B9) ---- */
 
 /*
- * Checks whether the lock that the previous incarnation left in our slot has ended. Returns 1 if it
- * is no longer renewed, and 0 if it is too early to tell. Returns -EBUSY if it is still renewed,
- * which means that this machine is a copy of one that is running (B3). The wait delays nothing,
- * because no claim is made while that lock may be valid.
+ * Checks whether the lock that the previous incarnation left in our slot has ended. Returns 1 if
+ * the lock is no longer being renewed, and 0 if it is too early to tell. Returns -EBUSY if the lock
+ * is still being renewed, which means that this machine is a clone of a running machine (B3). The
+ * check costs no extra time, because a new claim must wait for the old lock to expire anyway.
  */
 static int check_previous_lock_ended(struct core *c, const struct qdisk_heartbeat *slot)
 {

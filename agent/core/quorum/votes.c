@@ -67,9 +67,10 @@ static bool fencing_could_decide_split(const struct core *c)
 }
 
 /*
- * Returns whether fencing is the tie-breaker at present. During a membership change it is not,
- * because only majorities are certain to intersect (J4). If only `takeover` changes, fencing
- * remains the tie-breaker, even on nodes that have already changed to takeover by lease (J9).
+ * Returns whether fencing is currently the tie-breaker. The tie-breaker is disabled during a
+ * membership change, because only majorities are then certain to intersect (J4). If only `takeover`
+ * changes, fencing remains the tie-breaker, even on nodes that have already switched to takeover by
+ * lease (J9).
  */
 bool votes_fencing_decides_split(const struct core *c)
 {
@@ -87,9 +88,9 @@ bool votes_is_fencing_split(const struct core *c, node_mask mask)
 }
 
 /*
- * Returns whether the quorum disk is the tie-breaker at present. During a membership change it is
- * not, unless the change only removes nodes (J4). A change of `takeover` affects neither the halves
- * nor the disk (J9).
+ * Returns whether the quorum disk is currently the tie-breaker. The tie-breaker is disabled during
+ * a membership change, unless the change only removes nodes (J4). A change of `takeover` leaves it
+ * enabled, because the votes and the disk stay the same (J9).
  */
 static bool qdisk_decides_split(const struct core *c)
 {

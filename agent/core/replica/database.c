@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
  * Compares the WAL positions of a database's replicas before a promotion (docs/design/postgres.md,
- * U28 to U30). The volume record alone is not enough, because a commit reaches only a majority of
- * the replicas in the record, and because a damaged or restored disk takes a replica back in time.
+ * U28 to U30). The volume record alone is not enough, for two reasons: a commit reaches only a
+ * majority of the replicas in the record, and a replica loses WAL if its disk is damaged or
+ * restored from a backup.
  *
- * The comparison is made twice. The coordinator uses the positions that have arrived so far, to
- * avoid a node that is known to be behind. The node that is assigned the database then waits for
- * current positions, and only its check protects the data.
+ * The comparison is made twice. First the coordinator uses the positions that have arrived so far,
+ * to avoid choosing a node that is known to be behind. The chosen node then waits for current
+ * positions and compares again. Data safety depends only on this second comparison.
  */
 #include "agent/core/state.h"
 
@@ -22,7 +23,10 @@ static const struct database_observed *get_replica(const struct core *c, unsigne
 	return &c->peers[node].volumes[v].database;
 }
 
-/* Returns whether the time `at` has come. If it has not, makes the core run again then. */
+/*
+ * Returns whether the deadline `at` has been reached. If not, schedules a step of the core for that
+ * time.
+ */
 static bool check_deadline(struct core *c, ha_time at)
 {
 	if (ha_time_reached(at, c->now))
@@ -65,7 +69,10 @@ void database_store_positions(struct core *c)
 
 /* ---- comparing positions (U29) ---- */
 
-/* Returns the nodes of the record that are members or, without a view, are about to be. */
+/*
+ * Returns the replicas in the volume's record whose nodes are members of the view. If there is no
+ * view, the proposed membership is used instead.
+ */
 static node_mask get_present_replicas(const struct core *c, unsigned int v)
 {
 	const struct heartbeat_header *h = local_hb(c);
@@ -74,11 +81,11 @@ static node_mask get_present_replicas(const struct core *c, unsigned int v)
 	       (h->installed.epoch ? h->installed.members : h->proposed | node_bit(c->self));
 }
 
-/* How the replicas of the record compare with one candidate for promotion. */
+/* The result of comparing a candidate for promotion with the replicas in the volume's record. */
 struct comparison {
 	node_mask final;    /* replicas whose final position is known */
-	node_mask ahead;    /* those that have more WAL than the candidate */
-	node_mask verified; /* those that cannot have gone back in time */
+	node_mask ahead;    /* replicas that have more WAL than the candidate */
+	node_mask verified; /* replicas that are known not to have lost WAL */
 	node_mask pending;  /* replicas that are expected to report a position */
 	node_mask failed;   /* replicas whose server does not start */
 };
@@ -116,8 +123,9 @@ static bool is_read_quorum(const struct core *c, unsigned int v, node_mask nodes
 }
 
 /*
- * Returns whether `nodes` are enough for a comparison of unverified positions. In strict mode one
- * replica is not while another is absent: it could not commit alone, so waiting costs little.
+ * Returns whether `nodes` contains enough replicas for a comparison of unverified WAL positions. In
+ * strict mode, a single replica is insufficient while another replica is absent. Waiting costs
+ * little in that case, because a single replica could not commit anyway.
  */
 static bool are_enough_to_compare(const struct core *c, unsigned int v, node_mask nodes)
 {
@@ -142,7 +150,10 @@ bool database_rules_out_node(const struct core *c, unsigned int v, unsigned int 
 	r = compare_replicas(c, v, node, votes_all_nodes(c));
 	if (!node_mask_has(r.final, node))
 		return !is_read_quorum(c, v, r.final | r.pending | node_bit(node));
-	/* A standby that has yet to notice the new primary is not behind, only late. */
+	/*
+	 * The last owner is still the primary, so its position is not final. Do not rule out a
+	 * standby that may simply not have caught up with it yet.
+	 */
 	if (node_mask_has(r.pending, c->desired.volumes[v].last_owner) &&
 	    get_replica(c, v, c->desired.volumes[v].last_owner)->primary)
 		return false;
@@ -153,9 +164,9 @@ bool database_rules_out_node(const struct core *c, unsigned int v, unsigned int 
 }
 
 /*
- * Returns the members whose positions cannot be obsolete (U28). Such a member knows that the
- * database is assigned to this node, so it follows no other primary, and it has sent its heartbeat
- * after this node was last the primary.
+ * Returns the members whose reported WAL positions are certain to be current (U28). Such a member
+ * knows that the database is assigned to this node, and so follows no other primary. It must also
+ * have sent its report after this node last ceased to be the primary.
  */
 static node_mask get_current_reporters(struct core *c, unsigned int v)
 {
@@ -207,7 +218,10 @@ node_mask database_primary_to_follow(const struct core *c, unsigned int v)
 	if (owner == NODE_NONE || is_self(c, owner) || !get_replica(c, v, owner)->primary ||
 	    (view->epoch && !node_mask_has(view->members, owner)))
 		return 0;
-	/* A record from an earlier view may be obsolete, so it only lets a stream continue. */
+	/*
+	 * A record from an earlier view may be obsolete. It allows existing replication to
+	 * continue, but not new replication to start.
+	 */
 	if (!view->epoch || record->version.epoch != view->epoch)
 		return c->replicas.entries[v].directive.may_connect & node_bit(owner);
 	return node_bit(owner);

@@ -60,9 +60,9 @@ static bool is_promotion_abandoned(const struct core *c, unsigned int v)
 }
 
 /*
- * Returns whether the volume's record lists only this replica as up to date, although nothing was
- * written here without the others. That happens if a previous daemon prepared a standalone
- * promotion and did not complete it. A replica that an administrator has chosen does not count.
+ * Returns whether the volume's record lists only this replica as up to date, although this replica
+ * never accepted a write on its own. That happens if a previous daemon prepared a standalone
+ * promotion and did not complete it. Returns false if an administrator has chosen this replica.
  */
 static bool is_standalone_record_unused(const struct core *c, unsigned int v)
 {
@@ -77,9 +77,9 @@ static bool is_standalone_record_unused(const struct core *c, unsigned int v)
 }
 
 /*
- * Ends a standalone promotion that has succeeded, or reverts one that has failed: nothing was
- * written then, so the record must be restored (U6). A resource that has been online counts as
- * promoted, even if it stopped before DRBD reported that.
+ * Finishes a standalone promotion. If the promotion has failed, no data was written, so the other
+ * replicas must be listed as up to date again (U6). A resource that has been online counts as
+ * promoted, even if it stopped before DRBD reported the promotion.
  */
 static void update_standalone_state(struct core *c, unsigned int v)
 {
@@ -104,9 +104,9 @@ static void update_standalone_state(struct core *c, unsigned int v)
 }
 
 /*
- * Returns the up-to-date replicas if a resync has added some while the volume was not promoted, so
- * that no node could write. Otherwise returns 0. If the record may be stale, all replicas must be
- * in sync (U11).
+ * Detects a resync that has completed while the volume was not promoted on any node. Returns the
+ * enlarged set of up-to-date replicas, or 0 if there was no such resync. If the record may be
+ * stale, the result is 0 unless all replicas are in sync (U11).
  */
 static node_mask replicas_resynced_while_idle(const struct core *c, unsigned int v)
 {
@@ -243,9 +243,9 @@ static node_mask compute_allowed_connections(const struct core *c, unsigned int 
 }
 
 /*
- * Whether all members have reported their records, and none shows any use of the volume. Two empty
- * replicas are then up to date. If the volume was used, empty replicas mean that its data is lost
- * (U11b).
+ * Whether all members have reported their records, and no record shows that the volume was ever
+ * used. Two empty replicas then count as up to date. For a volume that was used, empty replicas
+ * mean that the data is lost (U11b).
  */
 static bool is_volume_known_unused(const struct core *c, unsigned int v)
 {
@@ -320,8 +320,8 @@ static void log_suspended_writes(struct core *c, unsigned int v)
 }
 
 /*
- * Logs that writes now continue without some replicas, and how long they had to wait, or that all
- * replicas are back.
+ * Logs a change in the set of missing replicas: either that writes continue without some replicas,
+ * with the time for which writes were blocked, or that all replicas are back.
  */
 static void log_missing_replicas(struct core *c, unsigned int v)
 {
@@ -340,8 +340,8 @@ static void log_missing_replicas(struct core *c, unsigned int v)
 }
 
 /*
- * Returns until when the volume's promotion waits for up-to-date peers in the view to connect, as
- * after a cold start. If it did not wait, they would need a resync.
+ * Returns the deadline for up-to-date peers in the view to connect before the volume is promoted,
+ * for example after a cold start. A peer that connects after the promotion needs a resync.
  */
 static ha_time peer_connect_deadline(const struct core *c, unsigned int v)
 {
@@ -352,8 +352,9 @@ static ha_time peer_connect_deadline(const struct core *c, unsigned int v)
 }
 
 /*
- * Returns until when the volume's start waits for permission to promote without the other replicas.
- * The start is then attempted anyway, so that it fails with a reason.
+ * Returns the deadline for getting permission to promote the volume without the other replicas.
+ * After the deadline, the start is attempted without permission, so that it fails and reports the
+ * reason.
  */
 static ha_time standalone_approval_deadline(const struct core *c, unsigned int v)
 {
@@ -381,7 +382,8 @@ static bool update_local_replica(struct core *c, unsigned int v, bool durable)
 	bool committed;
 
 	observed->maybe_stale = replicas_local_staleness(c, v);
-	if (get_volume_config(c, v)->resource == UINT16_MAX) { /* Its resource was deleted. */
+	/* Handle a volume whose resource was deleted from the configuration. */
+	if (get_volume_config(c, v)->resource == UINT16_MAX) {
 		replica->standalone = STANDALONE_NO;
 		replica->waits = false;
 	}

@@ -69,10 +69,10 @@ void replicas_mark_records_stale(struct core *c)
 }
 
 /*
- * Clears the "possibly stale" mark of each volume record that was written in a view which this node
- * joined after its loss of state, because the writer knew of that loss. With a quorum disk, any
- * member may continue alone after a restart, so each member also sets the mark if the record may be
- * stale in its view.
+ * Updates the "possibly stale" marks of the volume records. A mark is cleared if the record was
+ * written in a view that this node joined after losing its state, because that view's coordinator
+ * knew of the loss. With a quorum disk, any member may continue alone after a restart, so each
+ * member also sets its own mark if the view as a whole may have a stale record.
  */
 void replicas_update_staleness(struct core *c)
 {
@@ -93,9 +93,9 @@ void replicas_update_staleness(struct core *c)
 }
 
 /*
- * Returns the enum record_staleness that this node reports for volume `v`. A coordinator rewrites
- * in its own epoch every record that is known to be the newest. If its record is from an older
- * epoch, the record may therefore be stale in the whole view.
+ * Returns the enum record_staleness that this node reports for volume `v`. A coordinator recommits
+ * a record in the view's epoch only if the record is known to be the newest. A record that still
+ * has an older epoch on the coordinator may therefore be stale on all members.
  */
 uint8_t replicas_local_staleness(const struct core *c, unsigned int v)
 {
@@ -232,8 +232,8 @@ bool replicas_never_assigned(const struct core *c, unsigned int v)
 }
 
 /*
- * Returns whether the volume was never used, and no lost record can say otherwise. It then has no
- * data to lose.
+ * Returns whether the volume is certain never to have been used, even allowing for lost records.
+ * Such a volume has no data to lose.
  */
 static bool is_volume_never_used(const struct core *c, unsigned int v)
 {
@@ -347,7 +347,10 @@ static bool apply_owner_report(struct core *c, unsigned int v)
 	return true;
 }
 
-/* Keeps the positions that other nodes remember from being merged into a new record (U30). */
+/*
+ * Begins a new history of the database, so that old WAL positions that other nodes remember are not
+ * merged into the new record (U30).
+ */
 static void begin_new_history(struct core *c, unsigned int v)
 {
 	struct volume_desired *record = &c->desired.volumes[v];
@@ -394,10 +397,10 @@ static bool reset_record_if_all_in_sync(struct core *c, unsigned int v)
 }
 
 /*
- * Assigns the volume to its group's owner if the group was placed without it, because the volume
- * was configured later or its record was possibly stale. This requires that the owner's replica is
- * up to date, no member uses the volume, and its last owner is not absent. Returns true if it was
- * assigned.
+ * Assigns the volume to its group's owner after the group has already been placed. This is needed
+ * if the volume was configured later, or if its record was possibly stale at the time. The owner's
+ * replica must be up to date, no member may be using the volume, and the volume's last owner must
+ * not be absent. Returns true if the volume was assigned.
  */
 static bool assign_volume_to_group_owner(struct core *c, unsigned int v)
 {
@@ -454,7 +457,7 @@ void replicas_assign_to_node(struct core *c, uint16_t group, uint8_t node)
 		    record->last_owner == node || replicas_record_maybe_stale(c, v))
 			continue;
 		record->last_owner = node;
-		/* Only the node's later reports count. */
+		/* Ignore the reports that the node made before this assignment. */
 		record->report_seq = c->peers[node].volumes[v].report_seq;
 		record->version = records_next_version(c);
 	}
@@ -481,9 +484,9 @@ bool replicas_volume_in_use(const struct core *c, unsigned int v)
 }
 
 /*
- * Handles `volume promote`: the record then names only the target's replica, although that is not
- * up to date. Data that only other replicas have is discarded. Returns an enum reply_code, which is
- * REPLY_NONE if the record was written.
+ * Handles `volume promote`, which declares the stale replica on the target node to be the only
+ * up-to-date one. Data that only other replicas have is discarded. Returns an enum reply_code,
+ * which is REPLY_NONE if the record was written.
  */
 uint8_t replicas_handle_promote_request(struct core *c, const struct request *r)
 {

@@ -9,9 +9,10 @@
 #define ENCODED_MAX (UINT16_MAX - 1)
 
 /*
- * Returns the duration of the lease that the passive site grants. It is 1.5 times what an active
- * site with the same settings needs, which leaves time to renew it. It depends only on the
- * configuration, because a restarted node must assume that its previous incarnation granted one.
+ * Returns the duration of the lease that the passive site grants. The duration is 1.5 times the
+ * minimum that an active site with the same settings needs, which leaves time for renewals. It must
+ * depend only on the configuration, so that a restarted node knows how long a lease it may have
+ * granted before the restart.
  */
 static uint64_t peer_lease_duration_us(const struct core *c)
 {
@@ -28,9 +29,9 @@ static ha_time local_promise_until(const struct core *c)
 }
 
 /*
- * Returns how long the sender of the heartbeat promises that its site stays passive. The field is 0
- * if the sender's Holdfast version does not support peer-site leases. Otherwise it is the remaining
- * time, rounded down, plus one.
+ * Returns for how long the heartbeat's sender has promised to keep its site passive. The heartbeat
+ * field holds the remaining time, rounded down, plus one. A value of 0 means that the sender's
+ * Holdfast version does not support peer-site leases.
  */
 static uint64_t decode_promise_us(const struct heartbeat_header *h)
 {
@@ -52,8 +53,9 @@ void site_peer_lease_grant(struct core *c)
 }
 
 /*
- * Adopts another member's promise to keep this site passive, but only if it lasts clearly longer
- * than ours. Otherwise the members would extend it forever by echoing it to each other.
+ * Adopts another member's promise to keep this site passive, but only if that promise ends
+ * significantly later than ours. Without this threshold, the members would keep extending the
+ * promise by echoing it to each other.
  */
 void site_peer_lease_on_heartbeat(struct core *c, const struct heartbeat_header *h)
 {
@@ -66,9 +68,9 @@ void site_peer_lease_on_heartbeat(struct core *c, const struct heartbeat_header 
 }
 
 /*
- * Returns the time until which a peer's promise to keep this site passive certainly lasts. It
- * counts from the timestamp of ours that the peer's heartbeat echoes, because the heartbeat was
- * sent after that.
+ * Returns the earliest time at which a peer's promise to keep this site passive can expire. The
+ * reported duration is added to the local timestamp that the peer's heartbeat echoes, which is a
+ * lower bound for the heartbeat's send time.
  */
 static ha_time member_promise_until(const struct core *c, unsigned int node)
 {
@@ -99,9 +101,9 @@ static bool absent_nodes_cannot_activate(const struct core *c, ha_time now)
 }
 
 /*
- * Encodes for a heartbeat how long this node promises that its site stays passive. The coordinator
- * reports no remaining time while an absent node might have activated the site, which only the
- * coordinator can know.
+ * Encodes, for a heartbeat, the remaining time of this node's promise to keep its site passive. The
+ * coordinator reports no remaining time while an absent node might have activated the site. Other
+ * members lack the information for that check.
  */
 uint16_t site_peer_lease_encode(const struct core *c, ha_time now)
 {
@@ -174,8 +176,8 @@ uint64_t site_peer_lease_remaining_us(const struct core *c, ha_time now)
 /* ---- at the active site ---- */
 
 /*
- * Returns whether the active site must ask the other site for a lease. It must if less than 70 % of
- * the site lease remains, which does not happen while etcd answers.
+ * Returns whether the active site must ask the other site for a lease, because less than 70 % of
+ * the site lease remains. While etcd answers, the site lease is renewed before it gets that short.
  */
 bool site_peer_lease_is_needed(const struct core *c, ha_time now)
 {
@@ -185,9 +187,9 @@ bool site_peer_lease_is_needed(const struct core *c, ha_time now)
 }
 
 /*
- * Extends the site lease on the strength of the other site's promise to stay passive. A node that
- * has not held the site lease in this incarnation cannot do so, because it may belong to a copy of
- * this cluster that was started elsewhere (Z4).
+ * Extends the site lease because the other site has promised to stay passive. This is allowed only
+ * on a node that has held the site lease since its daemon started. Any other node might belong to a
+ * copy of this cluster that was started elsewhere (Z4).
  */
 void site_peer_lease_accept(struct core *c, const struct peer_site_report *report)
 {

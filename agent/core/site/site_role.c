@@ -166,9 +166,9 @@ static bool should_renew_site_record(const struct core *c)
 }
 
 /*
- * Returns whether this site may remain active without waiting. It may if the site lease is valid,
- * so that no other site can be active whatever etcd says, or if this node's own write is still the
- * newest one in etcd.
+ * Returns whether this site may remain active without waiting. Either of two conditions suffices:
+ * the site lease is still valid, which rules out another active site, or the newest write in etcd
+ * came from this node.
  */
 static bool may_continue_as_active(const struct core *c)
 {
@@ -363,9 +363,9 @@ static void adopt_newer_role(struct core *c)
 	if (!term || (term == c->desired.cluster.site_term && same))
 		return;
 	/*
-	 * If this site took the active role itself, it must first wait for its promise to stay
-	 * passive to expire. If the other site handed the role over, no wait is needed, because
-	 * that site has stopped its groups (Z6).
+	 * A site that takes the active role on its own initiative must first wait until its promise
+	 * to stay passive has expired. After a handover no wait is needed, because the other site
+	 * has already stopped its groups (Z6).
 	 */
 	if (ours && uses_etcd && r->held && !site_role_is_active(c->desired.cluster.site) &&
 	    site_peer_lease_is_binding(c))
@@ -545,8 +545,9 @@ void site_after_reconfigure(struct core *c, const struct core_config *previous)
 	    !site_role_is_active(c->desired.cluster.site))
 		return;
 	/*
-	 * etcd has just been configured. Until now only an administrator could activate the other
-	 * site, so assume a site lease, which leaves time to write the first record.
+	 * etcd has just been configured. Until now, only an administrator could have activated the
+	 * other site. This site can therefore start with a valid site lease, which gives it time to
+	 * write the first record to etcd.
 	 */
 	s->lease = (struct site_lease){ha_time_add(c->now, c->cfg.site_lease_us),
 				       c->desired.cluster.site_term};
@@ -598,7 +599,8 @@ static bool etcd_allows_site_switchover(const struct core *c, bool forced)
 
 /*
  * Handles a promote request at a site that has the active role but whose site lease has expired.
- * The site may then resume on a lease from the other site, even if it was restarted since (Z12).
+ * The request allows the site to resume with a lease from the other site, even if its daemons have
+ * restarted in the meantime (Z12).
  */
 static uint8_t reactivate_with_peer_lease(struct core *c, const struct request *r)
 {

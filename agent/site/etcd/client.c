@@ -44,7 +44,7 @@ struct resolver {
 #define RESOLVE_TIMEOUT_US (30 * USEC_PER_SEC)
 #define ADDRESSES_MAX	   4 /* Addresses kept per host name. */
 
-/* ---- the child ---- */
+/* ---- the resolver child process ---- */
 
 struct resolver_result {
 	uint32_t member;
@@ -85,7 +85,7 @@ static _Noreturn void run_resolver_child(const struct resolver *resolver, int ou
 	_exit(0);
 }
 
-/* ---- the parent ---- */
+/* ---- reading the resolver's results in the parent process ---- */
 
 static void resolver_stop(struct resolver *resolver)
 {
@@ -174,7 +174,9 @@ static void resolver_refresh_soon(struct resolver *resolver)
 		ha_time_min(resolver->next, ha_time_add(clock_boottime(), RESOLVE_RETRY_US));
 }
 
-/* Copies the addresses that `old` has for the same hosts. */
+/*
+ * Copies the cached addresses from the resolver `old`, for the host names that both resolvers have.
+ */
 static void resolver_inherit_cache(struct resolver *resolver, const struct resolver *old)
 {
 	for (size_t i = 0; i < ETCD_MEMBERS_MAX; i++)
@@ -216,7 +218,7 @@ static size_t on_curl_data(char *data, size_t size, size_t n, void *userdata)
 	return size * n;
 }
 
-/* ---- one call ---- */
+/* ---- a single HTTP request ---- */
 
 static void set_curl_option_if_set(CURL *curl, CURLoption option, const char *text)
 {

@@ -86,9 +86,9 @@ static int execute_txn(struct etcd_helper *etcd, const struct etcd_round *round,
 }
 
 /*
- * Stores the state that was read from etcd. If the record of the active site is missing or invalid,
- * the timing of the last valid record is kept, because the previously active site may continue for
- * as long as that record allows.
+ * Caches the state that was read from etcd. If the record of the active site is missing or invalid,
+ * the lease timing from the last valid record is kept, because the previously active site may still
+ * be running under that lease.
  */
 static void update_cached_state(struct etcd_helper *etcd, const struct etcd_state *state)
 {

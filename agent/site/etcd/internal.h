@@ -23,7 +23,10 @@ struct etcd_client *etcd_client_free(struct etcd_client *client);
  */
 _must_check_ int etcd_client_post_txn(struct etcd_client *client, const char *body, char **ret,
 				      char errmsg[static ETCD_TEXT_SIZE]);
-/* Compacts the history before `revision`, which etcd would otherwise keep until it is full. */
+/*
+ * Compacts etcd's history before `revision`. Without compaction, old revisions would eventually
+ * fill etcd's database.
+ */
 void etcd_client_compact(struct etcd_client *client, uint64_t revision);
 /* Fetches the status of an etcd member as JSON text. The caller frees *ret. */
 _must_check_ int etcd_client_get_status(struct etcd_client *client, char **ret);

@@ -124,8 +124,8 @@ static void compute_value_mac(const struct etcd_settings *settings, const char *
 
 /*
  * Returns a put operation for `value`, signed with a MAC that only the two sites can compute. The
- * value also includes the etcd key's write count, so if an attacker with write access to etcd
- * replays an old value, etcd's own count no longer matches.
+ * signed value includes the write count of the etcd key. This exposes an attacker who replays an
+ * old value, because the signed count then differs from the count that etcd reports.
  */
 static json_t *build_signed_put_op(const struct etcd_settings *settings, const char *name,
 				   json_t *value, const struct etcd_key_version *version)

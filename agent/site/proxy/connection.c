@@ -52,8 +52,9 @@ static int find_site_psk(struct relay *relay, const char *identity, size_t n,
 }
 
 /*
- * Claims an inbound connection slot, and returns false if the site has too many connections. The
- * slot is marked before counting, so that two processes cannot both get the last one.
+ * Claims a slot for an inbound connection. Returns false if the site has too many connections. The
+ * process marks its own slot before it counts the used slots, so that two processes cannot both
+ * take the last free slot.
  */
 static bool claim_inbound_slot(const struct relay *relay)
 {

@@ -110,8 +110,8 @@ static void queue_mark_frame(struct drbd_stream *c)
 }
 
 /*
- * Queues a frame that tells the other site how far behind it is. If the buffer is empty, a mark
- * frame shows that the other site is up to date.
+ * Queues a frame that reports the replication lag to the other site. If the buffer is empty, a mark
+ * frame tells the other site that it is up to date.
  */
 static void queue_progress_frame(struct drbd_stream *c, ha_time now)
 {

@@ -3,9 +3,9 @@
 #define HF_AGENT_SITE_PROXY_INTERNAL_H
 
 /*
- * Internals of the site proxy. Like the node proxy, it has one listener and a process for each
- * connection. Unlike a node, a site is identified only by its key, and may call only those methods
- * of holdfastd that are meant for other sites.
+ * Internals of the site proxy. Like the proxy between nodes, it has one listener and one process
+ * for each connection. A remote site is identified only by its key, and may call only the holdfastd
+ * methods that are meant for other sites.
  */
 
 #include "agent/proxy/internal.h"

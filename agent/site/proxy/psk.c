@@ -53,9 +53,9 @@ void site_make_client_psk(const struct site_link *site, struct tls_key *ret)
 }
 
 /*
- * Returns whether `identity` is that of a site which has just used this cluster's pairing key, and
- * if so derives its PSK. The secret of such a site is not stored yet, but can be derived from the
- * tag in its identity.
+ * Returns whether `identity` belongs to a site that has just used this cluster's pairing key, and
+ * if so derives that site's PSK. The site's secret is not stored yet, but can be derived from the
+ * tag in `identity`.
  */
 static bool match_newly_paired_site(const struct site_link *site, const char *identity,
 				    uint8_t ret_key[SITE_SECRET_BYTES])

@@ -20,8 +20,9 @@ _Static_assert(SITES_PORT < PROXY_PORTS, "a port for each volume, and one more")
 /* ---- connections ---- */
 
 /*
- * Returns whether a child process may present the name `origin` to holdfastd. A child knows the
- * keys of all sites, so the origin name of any site is allowed.
+ * Returns whether a child process may identify itself to holdfastd as `origin`. The name of any
+ * site is allowed. A stricter check would gain nothing, because each child knows the keys of all
+ * sites.
  */
 static bool is_origin_allowed(enum relay_kind kind, const char *origin)
 {
